@@ -164,11 +164,11 @@ def test_older_machine_has_no_newer_devices(folder):
     assert status != 0 and "--machine 1 has no --vsock: leave out one of the two" in said, said
 
 
-# ---- machine 2 (release 5823d9b) and 3 (95c0ca87) ---------------------------------------------
+# ---- machine 2 (release 5823d9b) and 3 (95c0ca87, 1c5d3d25) -----------------------------------
 
 # The UEFI Shell's `setvar` made it.
 VARIABLE, VARIABLE_GUID, VARIABLE_VALUE = "golden", "5823d9be-4e3f-4c97-9201-2b1ccd8a96c0", bytes.fromhex("5823d9be")
-MACHINES = {"5823d9b": 2, "95c0ca87": 3}  # the newest of each release
+MACHINES = {"5823d9b": 2, "95c0ca87": 3, "1c5d3d25": 3}  # the newest of each release
 
 
 def uefi_machine(machine: int) -> list[str]:
@@ -246,6 +246,10 @@ def test_machine_3_of_95c0ca87_arrives_and_goes_on(folder):
     arrives_and_goes_on("95c0ca87", folder)
 
 
+def test_machine_3_of_1c5d3d25_arrives_and_goes_on(folder):
+    arrives_and_goes_on("1c5d3d25", folder)
+
+
 def snapshot_goes_on(release: str, folder: str) -> None:
     """The guest was writing to its disk: it goes on there, and finds all that it wrote."""
     data = kept(release, "snapshot-{}.tar.xz")
@@ -266,6 +270,10 @@ def test_snapshot_of_5823d9b_goes_on_with_its_disk(folder):
 
 def test_snapshot_of_95c0ca87_goes_on_with_its_disk(folder):
     snapshot_goes_on("95c0ca87", folder)
+
+
+def test_snapshot_of_1c5d3d25_goes_on_with_its_disk(folder):
+    snapshot_goes_on("1c5d3d25", folder)
 
 
 def uefi_variables(release: str) -> bytes:
@@ -319,6 +327,10 @@ def test_uefi_machine_of_5823d9b_loads_whole(folder):
 
 def test_uefi_machine_of_95c0ca87_loads_whole(folder):
     uefi_machine_loads_whole("95c0ca87", folder)
+
+
+def test_uefi_machine_of_1c5d3d25_loads_whole(folder):
+    uefi_machine_loads_whole("1c5d3d25", folder)
 
 
 def test_uefi_variables_of_5823d9b_are_taken(folder):

@@ -1152,7 +1152,7 @@ tests_unit_test_site_token_LDADD = $(AGENT_UNIT_LIBS)
 
 # ---- what earlier releases have stored and promised ----
 check_SCRIPTS += tests/unit/test_promises tests/unit/test_old_cluster tests/unit/test_old_log tests/unit/test_make_bridge
-EXTRA_DIST += tests/unit/test_promises tests/unit/test_old_cluster tests/unit/test_old_log tests/unit/test_make_bridge tests/golden
+EXTRA_DIST += tests/unit/golden.h tests/unit/test_promises tests/unit/test_old_cluster tests/unit/test_old_log tests/unit/test_make_bridge tests/golden
 noinst_PROGRAMS += tests/golden/levels tests/golden/states
 tests_golden_levels_SOURCES = tests/golden/levels.c
 tests_golden_levels_LDADD = consensus/libconsensus.a proto/libproto.a base/libbase.a $(PROTOBUF_C_LIBS) $(ZLIB_LIBS)

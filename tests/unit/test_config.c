@@ -235,6 +235,11 @@ static void test_settings_of_an_earlier_release_have_their_effect(void **state)
     assert_int_equal(config->start_pause_s, 3);
     assert_string_equal(config->disk_address, "10.2.0.7");
     assert_true(config->no_disks);
+    assert_settings_of(fixture, "1c5d3d25");
+    assert_string_equal(config->address2, "10.3.0.7");
+    assert_string_equal(config->trusted_proxies, "10.0.0.9 10.0.1.0/24");
+    assert_int_equal(config->health_every_s, 120);
+    assert_string_equal(config->health_ignore, "eno4, clock");
 }
 
 int main(void)

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "node-agent/api/site_token.h"
+#include "tests/unit/golden.h"
 #include "tests/unit/unit.h"
 
 #define KEY "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff"
@@ -115,6 +116,14 @@ static void test_the_longest_one_comes_through(void **state)
     assert_memory_equal(read.addresses, token.addresses, sizeof(token.addresses));
 }
 
+static void test_token_of_1c5d3d25_is_read(void **state)
+{
+    char path[GOLDEN_PATH_SIZE], token[SITE_TOKEN_SIZE];
+    FILE *file = fopen(golden_path("1c5d3d25", "site-token.txt", path), "re");
+    assert_true(file != NULL && fgets(token, sizeof(token), file) != NULL && fclose(file) == 0);
+    assert_read(token);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -124,6 +133,7 @@ int main(void)
         cmocka_unit_test(test_one_that_is_cut_or_changed_is_refused),
         cmocka_unit_test(test_an_address_that_would_not_come_through_is_refused),
         cmocka_unit_test(test_the_longest_one_comes_through),
+        cmocka_unit_test(test_token_of_1c5d3d25_is_read),
     };
     return cmocka_run_group_tests(tests, set_up, NULL);
 }

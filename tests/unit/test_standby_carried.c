@@ -9,6 +9,7 @@
 
 #include "base/cleanup.h"
 #include "node-agent/standby/carried.h"
+#include "tests/unit/golden.h"
 #include "tests/unit/standby_fixture.h"
 #include "tests/unit/unit.h"
 
@@ -203,6 +204,18 @@ static void test_what_was_not_saved_whole_does_not_count(void **state)
     assert_non_null(strstr(err.text, "can't be written to"));
 }
 
+static void test_disk_carried_from_1c5d3d25_is_loaded(void **state)
+{
+    struct trip *trip = *state;
+    char path[GOLDEN_PATH_SIZE];
+    assert_int_equal(runs_zero(&trip->disk.now, 0, SIZE), 0);
+    standby_seed(1);
+    standby_disk_fill(&trip->disk.now, 0, 5000);
+    standby_disk_fill(&trip->disk.now, SIZE - 3000, 3000);
+    trip->item.folder = golden_path("1c5d3d25", "carried", path);
+    assert_true(carried_has(&trip->item) && loads(trip));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -216,6 +229,7 @@ int main(void)
         TEST(test_a_file_that_ends_early_before_the_next_leaves_no_hole),
         TEST(test_loading_goes_on_from_a_disk_that_was_saved_anew),
         TEST(test_what_was_not_saved_whole_does_not_count),
+        TEST(test_disk_carried_from_1c5d3d25_is_loaded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The TPM: registers, what it keeps in a file, and the whole with the real swtpm, where that is installed. */
+#include "tests/unit/golden.h"
 #include "tests/unit/unit.h"
 
 #include <errno.h>
@@ -301,6 +302,23 @@ static void test_what_it_was_told_to_keep_survives_a_power_cut(void **state)
     place_remove(&place);
 }
 
+static void test_state_of_1c5d3d25_has_its_nv_index(void **state)
+{
+    char path[GOLDEN_PATH_SIZE];
+    static uint8_t bytes[2 * TPM_STORE_PLACE_SIZE];
+    skip_without_swtpm();
+    struct place place = place_make();
+    FILE *from = fopen(golden_path("1c5d3d25", "vars.tpm", path), "re"), *to = fopen(place.file, "we");
+    assert_true(from != NULL && to != NULL);
+    size_t size = fread(bytes, 1, sizeof(bytes), from);
+    assert_true(fwrite(bytes, 1, size, to) == size && fclose(to) == 0 && fclose(from) == 0);
+    struct vm *vm = machine(&place, false);
+    assert_int_equal(ask(vm, STARTUP), 0);
+    assert_int_equal(ask(vm, DEFINE), RC_DEFINED);
+    fake_vm_free(vm);
+    place_remove(&place);
+}
+
 /* The first time after a start it says "again", to keep that passwords are in use. */
 static void use_password(struct vm *vm)
 {
@@ -402,6 +420,7 @@ int main(void)
         cmocka_unit_test(test_a_clone_has_nothing_of_the_other_one),
         cmocka_unit_test(test_an_image_of_a_device_has_it_behind_the_variables),
         cmocka_unit_test(test_what_it_was_told_to_keep_survives_a_power_cut),
+        cmocka_unit_test(test_state_of_1c5d3d25_has_its_nv_index),
         cmocka_unit_test(test_a_reset_is_no_attempt_at_a_password),
         cmocka_unit_test(test_it_goes_on_where_the_guest_migrates_to),
         cmocka_unit_test(test_nothing_is_written_after_the_lease),
