@@ -8,7 +8,13 @@
 #define DROVER_PROTO_MACHINE_H
 
 #define MACHINE_OLDEST 1u
-#define MACHINE_NEWEST 3 /* also in a text */
+#define MACHINE_NEWEST 4 /* also in a text */
+
+/* The newest that a cluster of this level may use: below level 3 a host of an older release may take part. */
+static inline unsigned machine_newest_at(unsigned level)
+{
+    return level >= 3 ? MACHINE_NEWEST : 3;
+}
 
 /* From this one on a guest hears of PCI devices that come while it runs. */
 #define MACHINE_HEARS_OF_DEVICES 3u

@@ -12,6 +12,7 @@
  *     3   and: PCI devices have INTx and a PCI Express capability; disks on the AHCI
  *         controller, Hyper-V's clocks and a port for the guest's agent if asked for;
  *         general purpose events, the VM's generation ID; disks and network cards come and go
+ *     4   open until the next release: what it adds may still change
  */
 #ifndef DROVER_VMM_MACHINE_H
 #define DROVER_VMM_MACHINE_H

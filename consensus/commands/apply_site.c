@@ -145,7 +145,7 @@ static int clean_offer(struct apply_step *step, Drover__Standby *standby, Drover
     uint64_t now_ms = step->command->at_unix_ms,
              age_ms = their_unix_ms > offer->unix_ms ? their_unix_ms - offer->unix_ms : 0;
     offer->unix_ms = age_ms < now_ms ? now_ms - age_ms : 1;
-    int rv = standby_machine_clean(offer, &err);
+    int rv = standby_machine_clean(offer, step->record->level, &err);
     if (rv == 0 && strcmp(offer->id, news->has) != 0) {
         rv = error_set(&err, DROVER_EBADINPUT, "it is not its newest one");
     }

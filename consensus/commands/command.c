@@ -11,6 +11,7 @@
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step.h"
 #include "consensus/state/image.h"
+#include "proto/machine.h"
 #include "proto/spec_fields.h"
 
 #define COUNT(table)      (sizeof(table) / sizeof((table)[0]))
@@ -82,10 +83,17 @@ static bool is_set(const ProtobufCMessage *message, const ProtobufCFieldDescript
     }
 }
 
+/* Older releases refuse this value of an old field. */
+static bool names_newer_machine(const ProtobufCMessage *message)
+{
+    const Drover__VmSpec *spec = message->descriptor == &drover__vm_spec__descriptor ? (const void *)message : NULL;
+    return spec != NULL && spec->machine > machine_newest_at(2) && spec->machine <= MACHINE_NEWEST;
+}
+
 /* By the numbers of all that is set in it. */
 static uint32_t message_level(const ProtobufCMessage *message, unsigned depth)
 {
-    uint32_t level = 0;
+    uint32_t level = names_newer_machine(message) ? 3 : 0;
     CHECK(depth < DEPTH_MAX);
     for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];

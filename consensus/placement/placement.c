@@ -54,7 +54,7 @@ uint32_t placement_machine(const struct cluster_state *state, const Drover__VmRe
     }
     const Drover__ClusterState *record = cluster_state_view(state);
     uint32_t least = vm_spec_machine_least(vm->spec);
-    uint32_t machine = MACHINE_NEWEST;
+    uint32_t machine = machine_newest_at(record->level);
     if (vm->spec->machine != 0) {
         return vm->spec->machine;
     }

@@ -82,7 +82,7 @@ static bool place_valid(const char *place)
     return place[0] == '\0' || pci_place_parse(place, strlen(place), &slot);
 }
 
-static int check_rest(const Drover__StandbyMachine *machine, struct error *err)
+static int check_rest(const Drover__StandbyMachine *machine, uint32_t level, struct error *err)
 {
     const Drover__VmSpec *spec = machine->spec;
     const Drover__DevicePlaces *places = machine->places;
@@ -101,7 +101,7 @@ static int check_rest(const Drover__StandbyMachine *machine, struct error *err)
     if (!valid) {
         return REFUSE("its description makes no sense");
     }
-    if (machine->machine > MACHINE_NEWEST) {
+    if (machine->machine > machine_newest_at(level)) {
         return REFUSE("it has devices of a newer release: update this site");
     }
     return is_public(spec->kernel) && is_public(spec->initrd) && is_public(spec->firmware)
@@ -109,7 +109,7 @@ static int check_rest(const Drover__StandbyMachine *machine, struct error *err)
                : REFUSE("it boots from a file of its host's: make an image of that ('drover image add')");
 }
 
-int standby_machine_clean(Drover__StandbyVersion *offer, struct error *err)
+int standby_machine_clean(Drover__StandbyVersion *offer, uint32_t level, struct error *err)
 {
     Drover__VmSpec *spec = offer->machine != NULL ? offer->machine->spec : NULL;
     if (spec == NULL || !standby_id_valid(offer->id) || offer->n_disks == 0 || spec->n_disks > LIMIT_VM_DISKS) {
@@ -129,7 +129,7 @@ int standby_machine_clean(Drover__StandbyVersion *offer, struct error *err)
         spec->nics[i]->since_epoch = 0;
     }
     int rv = clean_disks(offer, spec, err);
-    rv = rv != 0 ? rv : check_rest(offer->machine, err);
+    rv = rv != 0 ? rv : check_rest(offer->machine, level, err);
     return rv != 0 ? rv : vm_spec_check(spec, err) != 0 ? DROVER_EBADINPUT : 0;
 }
 

@@ -10,7 +10,7 @@ struct error;
 
 /* Leaves only what this site can trust in a version that the other one offers, whose values are malloc'ed. DROVER_EBADINPUT: it is no VM
  * that this site could run; -ENOMEM. */
-int standby_machine_clean(Drover__StandbyVersion *offer, struct error *err);
+int standby_machine_clean(Drover__StandbyVersion *offer, uint32_t level, struct error *err);
 /* The cluster's image with that content; NULL: it has none. */
 const Drover__ImageRecord *standby_machine_image(const Drover__ClusterState *record, const Drover__StandbyImage *image);
 /* The description with this site's names for images and networks; the caller frees it. Drives whose disc is missing are empty. */

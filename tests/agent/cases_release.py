@@ -10,7 +10,7 @@ import time
 import promises
 from loopback import BUILD, TOP, Cluster, Failed, Host, Serial, Skipped, need, ticks, until
 
-RELEASE = os.environ.get("DROVER_TEST_RELEASE", "95c0ca87")  # an earlier one: 5823d9b
+RELEASE = os.environ.get("DROVER_TEST_RELEASE", "1c5d3d25")  # earlier ones: 95c0ca87, 5823d9b
 FAKE = os.path.join(BUILD, "tests/agent/fake_vm")
 
 

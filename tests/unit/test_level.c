@@ -184,7 +184,7 @@ static void test_order_to_use_the_release_outlives_a_busy_day(void **state)
     add.event = &event;
     command.what_case = DROVER__COMMAND__WHAT_EVENT_ADD;
     command.event_add = &add;
-    ((Drover__ClusterState *)(uintptr_t)cluster_state_view(f->cluster.state))->level = 1;
+    ((Drover__ClusterState *)(uintptr_t)cluster_state_view(f->cluster.state))->level = LEVEL_NEWEST - 1;
     assert_int_equal(small_cluster_apply(&f->cluster, &command), 0);
     f->older_id = 3;
     for (unsigned hour = 0; hour < 12; hour++) {

@@ -542,7 +542,7 @@ static void test_nothing_of_a_hosts_own_comes_with_a_description(void **state)
     assert_done(record_set_string(&spec->disks[0]->format, "qcow2")); /* which could name a backing file */
     spec->vars_disk_id = spec->vsock_cid = 7;
     spec->nics[0]->cluster_ports = offer->held = true;
-    assert_done(standby_machine_clean(offer, &err));
+    assert_done(standby_machine_clean(offer, 2, &err));
     for (size_t i = 0; i < sizeof(named) / sizeof(named[0]); i++) {
         assert_string_equal(*named[i], "");
     }
@@ -556,7 +556,7 @@ static void test_nothing_of_a_hosts_own_comes_with_a_description(void **state)
 static void assert_unclean(Drover__StandbyVersion *offer)
 {
     struct error err = {0};
-    assert_int_equal(standby_machine_clean(offer, &err), DROVER_EBADINPUT);
+    assert_int_equal(standby_machine_clean(offer, 2, &err), DROVER_EBADINPUT);
     assert_true(err.text[0] != '\0');
     record_free(offer);
 }
