@@ -31,7 +31,8 @@ static int table_vms(const json_t *answer)
     {
         const json_t *spec = json_object_get(vm, "spec");
         const char *reason = cli_text(vm, "reason");
-        bool outdated = json_is_true(json_object_get(vm, "vmm_outdated"));
+        bool pinned = json_is_true(json_object_get(vm, "needs_restart_to_migrate"));
+        bool outdated = pinned || json_is_true(json_object_get(vm, "vmm_outdated"));
         char memory[CLI_SIZE_SIZE];
         failed |= table_cell(table, "%s", cli_text(vm, "name"));
         failed |= table_cell(table, "%s", cli_text(vm, "state"));
@@ -46,6 +47,7 @@ static int table_vms(const json_t *answer)
         failed |= table_cell(table, "%s", address != NULL ? address : "");
         failed |= table_cell(table, "%s%s%s", strcmp(reason, "-") == 0 ? "" : reason,
                              strcmp(reason, "-") != 0 && outdated ? "; " : "",
+                             pinned   ? "old drover-vmm: needs a restart before it can migrate" :
                              outdated ? "old drover-vmm: its next migration or start "
                                         "renews it"
                                       : "");

@@ -288,10 +288,14 @@ int cli_vm_show_answer(struct cli *cli, const json_t *vm)
     print_usb(vm);
     print_guest(vm);
     print_failures(json_object_get(vm, "failures"));
-    print_flag(vm,
-               "program   the drover-vmm of before an update: its next migration or "
-               "start renews it\n",
-               "vmm_outdated");
+    if (json_is_true(json_object_get(vm, "needs_restart_to_migrate"))) {
+        (void)printf("program   an older drover-vmm that cannot migrate more than 8 vCPUs: restart the VM once\n");
+    } else {
+        print_flag(vm,
+                   "program   the drover-vmm of before an update: its next migration or "
+                   "start renews it\n",
+                   "vmm_outdated");
+    }
     print_number(vm, "crashes   ", "panics");
     (void)printf("%s", cli_number(vm, "panics") != 0 ? "\n" : "");
     print_spec(vm, json_object_get(vm, "spec"));

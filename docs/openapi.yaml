@@ -3949,7 +3949,7 @@ components:
         machine:
           type: integer
           minimum: 0
-          maximum: 3
+          maximum: 4
           default: 0
           description: >-
             version of its set of devices, from the next start on. 0: the one that it has, or the newest
@@ -4622,6 +4622,7 @@ components:
         addresses: {type: array, items: {type: string}, description: "from which its guest speaks (ARP, neighbour discovery), the last one first"}
         usb: {type: string, description: "of the USB devices in its description, those that its guest has"}
         vmm_outdated: {type: boolean, description: "its host was updated, and it still runs the old drover-vmm: its next migration or start renews it"}
+        needs_restart_to_migrate: {type: boolean, description: "it has more than 8 vCPUs, and runs a drover-vmm of an older release that would crash in its migration"}
         agent_answers: {type: boolean, description: "the guest has a qemu-guest-agent, which has answered"}
         guest_system: {type: string, description: "as that says; empty: not known"}
         cpu_model: {type: string, enum: [host, x86-64-v2, x86-64-v3, x86-64-v4], description: "its processor: as `spec` says, or as it was chosen when the VM was made"}

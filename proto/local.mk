@@ -10,7 +10,7 @@ EXTRA_DIST += $(PROTOS)
 noinst_LIBRARIES += proto/libproto.a
 nodist_proto_libproto_a_SOURCES = $(PROTO_C) $(PROTO_H)
 proto_libproto_a_SOURCES = proto/frame.c proto/frame.h \
-	proto/backup_words.h proto/import_words.h proto/machine.h proto/standby_words.h proto/update_words.h \
+	proto/backup_words.h proto/import_words.h proto/machine.h proto/old_vmm.h proto/standby_words.h proto/update_words.h \
 	proto/move_link.c proto/move_link.h \
 	proto/pci_place.c proto/pci_place.h \
 	proto/spec_fields.c proto/spec_fields.h proto/spec_help.c proto/spec_help.h \

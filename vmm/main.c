@@ -64,6 +64,7 @@
 /* Once the VM has ended, so that whoever watches the control socket reads how. */
 #define FAREWELL_NS (200 * NS_PER_MS)
 #define LARGE_BYTES 16384 /* of memory that has pages of its own */
+#define ARENAS_MAX  8     /* of malloc; further threads share them */
 
 struct program {
     struct options options;
@@ -624,6 +625,8 @@ int main(int argc, char **argv)
     }
     /* Pages that are never written to, or freed after the start, cost a VM nothing: */
     (void)mallopt(M_MMAP_THRESHOLD, LARGE_BYTES);
+    /* Without a limit, glibc counts the CPUs on whichever thread takes the tenth arena. */
+    (void)mallopt(M_ARENA_MAX, ARENAS_MAX);
     static struct program program;
     program.signal_fd = -1;
     program.process.cpu_offer_fd = -1;

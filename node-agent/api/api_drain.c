@@ -7,6 +7,7 @@
 #include "consensus/placement/placement.h"
 #include "consensus/state/cluster_state.h"
 #include "node-agent/api/api_core_private.h"
+#include "proto/old_vmm.h"
 
 static bool usable(const void *owner, uint64_t host_id)
 {
@@ -46,6 +47,10 @@ static bool explain_owned(struct api_call *call, const Drover__VmRecord *vm,
         (void)snprintf(ret_why, size, "it is %s%s%s", state,
                        reason[0] != '\0' ? ": " : "", reason);
         return true;
+    }
+    if (old_vmm_needs_restart(seen.status)) {
+        (void)snprintf(ret_why, size, "%s", OLD_VMM_REFUSAL);
+        return false;
     }
     if (placement_choose(api_state(call), &view, vm, vm->owner_host_id, &err) == 0) {
         (void)snprintf(ret_why, size, "%s", err.text);

@@ -6,6 +6,7 @@
 #include "consensus/state/cluster_state.h"
 #include "node-agent/api/api_core_private.h"
 #include "node-agent/api/json_reader.h"
+#include "proto/old_vmm.h"
 
 #define MAX_DOWNTIME_MS_MAX 60000
 #define DEADLINE_S_MAX      604800
@@ -263,6 +264,11 @@ void api_vm_migrate(struct api_call *call)
         api_fail(call, DROVER_EWRONGSTATE,
                  "memory of the VM is still on its way from its last move: wait until it "
                  "is there");
+        return;
+    }
+    const Drover__VmStatus *status = api_vm_seen(call, vm).status;
+    if (!begin.predict_only && old_vmm_needs_restart(status) && status->epoch == vm->epoch) {
+        api_fail(call, DROVER_EWRONGSTATE, "cannot migrate the VM: " OLD_VMM_REFUSAL);
         return;
     }
     struct placement_choice choice;

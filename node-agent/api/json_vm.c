@@ -18,6 +18,7 @@
 #include "base/host_text.h"
 #include "node-agent/api/json_reader.h"
 #include "node-agent/api/json_view.h"
+#include "proto/old_vmm.h"
 
 static const char *wanted_text(const Drover__VmRecord *vm)
 {
@@ -458,7 +459,7 @@ json_t *json_vm(const Drover__VmRecord *vm, const struct cluster_state *state,
     return json_pack(
         "{s:s, s:I, s:s, s:o, s:s, s:s?, s:I, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:I, "
         "s:b, "
-        "s:I, s:o, s:b, s:o, s:I, s:b, s:b, s:o, s:s, s:s, s:o}",
+        "s:I, s:o, s:b, s:o, s:I, s:b, s:b, s:o, s:s, s:s, s:o, s:b}",
         "name", vm->spec->name, "id", (json_int_t)vm->vm_id, "state", text, "reason",
         json_text(reason), "wanted", wanted_text(vm), "host",
         json_host_name(state, vm->owner_host_id), "epoch", (json_int_t)vm->epoch,
@@ -475,5 +476,6 @@ json_t *json_vm(const Drover__VmRecord *vm, const struct cluster_state *state,
         current && seen->status->agent_answers, "guest_system",
         json_text(current ? seen->status->guest_system : ""), "cpu_model",
         placement_processor_name(placement_processor_of(vm), processor), "usb", vm->owner_host_id != 0 ? vm->usb : "",
-        "started_unix_ms", has_started ? json_integer((json_int_t)vm->started_unix_ms) : json_null());
+        "started_unix_ms", has_started ? json_integer((json_int_t)vm->started_unix_ms) : json_null(),
+        "needs_restart_to_migrate", current && old_vmm_needs_restart(seen->status));
 }

@@ -8,6 +8,7 @@
 #include "consensus/state/disk.h"
 #include "consensus/state/update.h"
 #include "node-agent/decide/controller_private.h"
+#include "proto/old_vmm.h"
 
 /* To weigh what guests write against what they hold, a link has to be assumed: 1 Gbit/s,
  * for the faster it is, the less the order matters. */
@@ -55,9 +56,16 @@ static bool is_silent(const struct controller *controller, uint64_t host_id)
     return true;
 }
 
+bool controller_needs_restart(const struct controller *controller, const Drover__VmRecord *vm)
+{
+    uint64_t host_id = 0, at_ms = 0;
+    const Drover__VmStatus *status = controller_observed(controller, vm->vm_id, &host_id, &at_ms);
+    return old_vmm_needs_restart(status) && status->epoch == vm->epoch;
+}
+
 bool controller_may_move(const struct controller *controller, const Drover__VmRecord *vm)
 {
-    return vm->owner_host_id != 0 && vm->migration == NULL &&
+    return vm->owner_host_id != 0 && vm->migration == NULL && !controller_needs_restart(controller, vm) &&
            !is_silent(controller, vm->owner_host_id) &&
            vm->started_epoch == vm->epoch && controller_wants_host(vm) &&
            seen_running(controller, vm);

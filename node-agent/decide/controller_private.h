@@ -169,6 +169,8 @@ struct controller_try *controller_try_find(struct controller *controller, uint64
 /* Also a new one; NULL: there are too many. */
 struct controller_try *controller_try_get(struct controller *controller, uint64_t vm_id);
 
+/* Its VMM would lose the guest in a migration (proto/old_vmm.h). */
+bool controller_needs_restart(const struct controller *controller, const Drover__VmRecord *vm);
 /* Its owner has said that the guest is there, and it is not on its way yet. */
 bool controller_may_move(const struct controller *controller, const Drover__VmRecord *vm);
 /* controller_evacuate.c. A running VM whose host is being drained, and that is not on its

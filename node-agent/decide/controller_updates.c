@@ -22,6 +22,12 @@ static bool is_usable(const void *owner, uint64_t host_id)
     return controller_host_usable(looking->controller, host_id, looking->now_ms);
 }
 
+static bool needs_restart(const void *owner, const Drover__VmRecord *vm)
+{
+    const struct looking *looking = owner;
+    return controller_needs_restart(looking->controller, vm);
+}
+
 static char *text_of(const char *text)
 {
     return (char *)(uintptr_t)text; /* only packed from */
@@ -91,8 +97,12 @@ uint32_t controller_updates(struct controller *controller, const struct cluster_
     }
     const struct night_clock clock = night_clock_at(unix_ms);
     const struct looking looking = {.controller = controller, .now_ms = now_ms};
-    const struct update_view view = {
-        .state = state, .clock = &clock, .leader_id = controller->own_host_id, .usable = is_usable, .owner = &looking};
+    const struct update_view view = {.state = state,
+                                     .clock = &clock,
+                                     .leader_id = controller->own_host_id,
+                                     .usable = is_usable,
+                                     .needs_restart = needs_restart,
+                                     .owner = &looking};
     struct update_turn turn;
     enum update_due due = update_plan_due(record, &clock);
     uint64_t leftover_id = drill_plan_leftover(state);

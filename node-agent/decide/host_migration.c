@@ -18,6 +18,7 @@
 
 #include "base/check.h"
 #include "node-agent/decide/host_core_private.h"
+#include "proto/old_vmm.h"
 
 /* A move that gets less never ends. */
 #define SHARE_MIN (UINT64_C(1) << 20)
@@ -284,6 +285,8 @@ static void source_with_guest(struct host_core *core, struct host_vm *vm,
         order_cancel(core, vm, vmm, now_ms);
     } else if (why != NULL) {
         abort_by_source(core, vm, vmm, record, why, now_ms);
+    } else if (!ordered && !migration->predict_only && old_vmm_needs_restart(vmm->status)) {
+        abort_by_source(core, vm, vmm, record, OLD_VMM_REFUSAL, now_ms); /* a leader of the older release asked */
     } else if (!ordered && is_ready(migration) &&
                host_vmm_state(vmm) != DROVER__VM_RUN_STATE__VM_RUN_FROZEN &&
                host_vmm_state(vmm) != DROVER__VM_RUN_STATE__VM_RUN_FREEZING) {

@@ -72,12 +72,18 @@ static bool go_on(const Drover__UpdateHost *host, Drover__UpdateStep step, struc
 
 /* ---- its VMs move away ------------------------------------------------------------------ */
 
-/* No other host can take it. */
+/* It cannot migrate, or no other host can take it. */
 static bool is_stuck(const struct update_view *view, const Drover__VmRecord *vm, uint64_t host_id, struct error *err)
 {
     const struct placement_view hosts = {view->usable, view->owner};
-    return vm->owner_host_id == host_id && vm->migration == NULL &&
-           placement_choose(view->state, &hosts, vm, host_id, err) == 0;
+    if (vm->owner_host_id != host_id || vm->migration != NULL) {
+        return false;
+    }
+    if (view->needs_restart(view->owner, vm)) {
+        (void)error_set(err, DROVER_EWRONGSTATE, "its old drover-vmm cannot migrate so many vCPUs: restart the VM once");
+        return true;
+    }
+    return placement_choose(view->state, &hosts, vm, host_id, err) == 0;
 }
 
 /* No VM is left that a reboot would stop unasked. Else `ret_due`: the turn has something to tell. */

@@ -20,6 +20,7 @@ struct update_view {
     const struct night_clock *clock;
     uint64_t leader_id;
     bool (*usable)(const void *owner, uint64_t host_id); /* it is up, and has a lease */
+    bool (*needs_restart)(const void *owner, const Drover__VmRecord *vm); /* before it can migrate */
     const void *owner;
 };
 

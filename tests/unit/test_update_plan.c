@@ -29,7 +29,8 @@
 /* What the leader sees beside the state. */
 struct leader {
     uint64_t host_id;
-    bool silent[8]; /* by a host's id */
+    bool silent[8];     /* by a host's id */
+    uint64_t old_vm_id; /* needs a restart before it can migrate */
 };
 
 static char *text_of(const char *text)
@@ -41,6 +42,12 @@ static bool is_usable(const void *owner, uint64_t host_id)
 {
     const struct leader *leader = owner;
     return !leader->silent[host_id];
+}
+
+static bool needs_restart(const void *owner, const Drover__VmRecord *vm)
+{
+    const struct leader *leader = owner;
+    return vm->vm_id == leader->old_vm_id;
 }
 
 static const Drover__UpdatePlan *plan_of(const struct world *world)
@@ -119,8 +126,12 @@ static void all_look(struct world *world, const char *reboot)
 static struct update_view view_of(const struct world *world, const struct leader *leader, struct night_clock *ret_clock)
 {
     *ret_clock = night_clock_at(world->now_unix_ms);
-    return (struct update_view){
-        .state = world->state, .clock = ret_clock, .leader_id = leader->host_id, .usable = is_usable, .owner = leader};
+    return (struct update_view){.state = world->state,
+                                .clock = ret_clock,
+                                .leader_id = leader->host_id,
+                                .usable = is_usable,
+                                .needs_restart = needs_restart,
+                                .owner = leader};
 }
 
 /* One decision; false: there is none. */
@@ -446,6 +457,19 @@ static void test_a_vm_that_can_not_leave_stops_only_if_that_was_agreed(void **st
         }
     }
     assert_int_equal(step_of(world, 2), INSTALLS);
+}
+
+static void test_a_large_vm_of_an_old_vmm_stops_an_update_that_reboots(void **state)
+{
+    struct world *world = *state;
+
+    world_hosts(world, 3);
+    const struct leader leader = {.host_id = 1, .old_vm_id = world_running_vm(world, "web", 2, true)};
+    assert_done(begin(world, false, false, false));
+    all_look(world, "kernel 7 needs it");
+    settle(world, &leader);
+    pass(world, &leader, 2 * MINUTE_MS);
+    assert_non_null(strstr(plan_of(world)->problem, "restart the VM once"));
 }
 
 static void test_a_reboot_that_nobody_foresaw_stops_no_vm_unasked(void **state)
@@ -1066,6 +1090,7 @@ int main(void)
         STATE_TEST(test_what_a_host_can_not_install_ends_it_in_one_sentence),
         STATE_TEST(test_a_disk_without_its_second_copy_holds_it_back),
         STATE_TEST(test_a_vm_that_can_not_leave_stops_only_if_that_was_agreed),
+        STATE_TEST(test_a_large_vm_of_an_old_vmm_stops_an_update_that_reboots),
         STATE_TEST(test_a_reboot_that_nobody_foresaw_stops_no_vm_unasked),
         STATE_TEST(test_a_look_tells_who_would_stop_and_changes_nothing),
         STATE_TEST(test_somebody_ends_it_and_vms_may_come_back),

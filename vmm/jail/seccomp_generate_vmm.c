@@ -87,7 +87,7 @@ static const struct call plain[] = {
     {CALL(set_robust_list), SET_MAIN | SET_MOVE},
     {CALL(rseq), SET_MAIN | SET_MOVE},
     {CALL(sigaltstack), SET_MAIN | SET_MOVE},
-    {CALL(sched_getaffinity), SET_MAIN | SET_MOVE},
+    {CALL(sched_getaffinity), SET_ALL}, /* glibc counts CPUs with it, also inside malloc() */
     {CALL(sched_setaffinity), SET_MAIN},
     {CALL(seccomp), SET_MAIN | SET_MOVE}, /* a storage thread that a move starts */
 };

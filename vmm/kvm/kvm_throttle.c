@@ -243,6 +243,13 @@ int vm_rehearse(struct vm *vm, struct vm_rehearsal *ret_rehearsal)
     if (result < 0) {
         return result;
     }
+    /* A vCPU's first save allocates, and asks KVM for its MSRs and CPUID: that shall not be in the pause. */
+    for (unsigned i = REHEARSE_LOOKS; i < vm_vcpu_count(vm); i++) {
+        struct vm_rehearsal first;
+        if (vm_vcpu(vm, i)->early_ns == 0) {
+            (void)vcpu_rehearse(vm, i, &first); /* on a busy host the next rehearsal tries again */
+        }
+    }
     result = -EAGAIN;
     for (unsigned i = 0; i < REHEARSE_LOOKS; i++) {
         struct vm_rehearsal one;

@@ -8,6 +8,7 @@
 #include "base/buffer.h"
 #include "base/err.h"
 #include "proto/device_state.pb-c.h"
+#include "proto/old_vmm.h"
 #include "vmm/device.h"
 #include "vmm/kvm/kvm_cpu_describe.h"
 #include "vmm/machine.h"
@@ -58,6 +59,7 @@ int migrate_machine_save(struct vm *vm, struct disk_proof *proof, struct buffer 
         return rv;
     }
     kvm_cpu_describe(vm, &cpu, &ours.machine);
+    ours.machine.migrates_any_vcpus = true;
     if (proof != NULL) {
         disk_proof_say(proof, &ours.machine);
     }
@@ -127,6 +129,15 @@ static void devices_settle(struct vm *vm, struct disk_proof *proof, const Drover
     }
 }
 
+/* The source cannot say whether it has a jail: it is taken to have one if this VMM does. */
+static int source_judge(struct vm *vm, const Drover__MachineConfig *theirs, struct error *err)
+{
+    if (theirs->cpus > OLD_VMM_VCPUS_MAX && !theirs->migrates_any_vcpus && vm_config(vm)->seccomp == SECCOMP_KILL) {
+        return error_set(err, DROVER_EVERSION, "%s", OLD_VMM_REFUSAL);
+    }
+    return 0;
+}
+
 int migrate_machine_compare(struct vm *vm, struct disk_proof *proof,
                             const uint8_t *config, size_t size, struct error *err)
 {
@@ -139,6 +150,7 @@ int migrate_machine_compare(struct vm *vm, struct disk_proof *proof,
     devices_settle(vm, proof, theirs);
     int rv = machine_describe(vm, &ours);
     rv = rv != 0 ? error_set(err, rv, "the target has too many devices") : machines_compare(theirs, &ours.machine, err);
+    rv = rv != 0 || proof == NULL ? rv : source_judge(vm, theirs, err); /* a snapshot has no proof, and no source */
     rv = rv != 0 ? rv : kvm_cpu_compare(vm, theirs, err);
     rv = rv != 0 || proof == NULL ? rv : disk_proof_judge(proof, theirs, err);
     drover__machine_config__free_unpacked(theirs, NULL);
