@@ -202,7 +202,7 @@ class Watch:
     def check_records(self, disk, offset=0):
         """Once nothing runs any more."""
         problems = records.check_disk(disk, self.writer.acknowledged, offset)
-        self.s.check(not problems, "; ".join(problems))
+        self.s.check_safety(not problems, "; ".join(problems))
         self.s.figure("records_acknowledged", len(self.writer.acknowledged))
 
     def end(self):

@@ -92,10 +92,10 @@ def check_copies(s: Scenario, guest: Guest) -> None:
     for copy in found["copies"]:
         read_copy(s.lab.host(copy["host"]), found["uid"], guest.disk)
         problems = records.check_disk(guest.disk, guest.writer.acknowledged)
-        s.check(not problems, f"on {copy['host']}: {'; '.join(problems)}")
+        s.check_safety(not problems, f"on {copy['host']}: {'; '.join(problems)}")
         with open(guest.disk, "rb") as f:
             seen.append(f.read())
-    s.check(seen[0] == seen[-1], "the copies differ")
+    s.check_safety(seen[0] == seen[-1], "the copies differ")
     s.figure("records_acknowledged", len(guest.writer.acknowledged))
     s.guests.remove(guest)
     s.cluster.ask("vm", "delete", guest.name, "--disks")

@@ -7,11 +7,15 @@ from __future__ import annotations
 
 import time
 
-from . import drover, net, records, settings
+from . import drover, net, qemu, records, settings
 from .paths import LabError
 
 class Failed(Exception):
     """A check of the scenario did not hold."""
+
+
+class Skipped(Exception):
+    """Raised by a scenario's before(): this machine lacks a package that the scenario needs."""
 
 
 class Guest:
@@ -35,6 +39,7 @@ class Scenario:
         self.lease_s = settings.lease_ms() / 1000.0
         self.figures = {"lease_s": self.lease_s}
         self.guests, self.checks = [], 0
+        self.violations: list[str] = []  # failed safety assertions
         self._resets = {host.name: host.resets for host in lab.hosts}
 
     def figure(self, name, value):
@@ -45,6 +50,20 @@ class Scenario:
         self.checks += 1
         if not holds:
             raise Failed(text)
+
+    def check_safety(self, holds: object, text: str) -> None:
+        """As check(), for a lost or duplicated write, a VM that runs twice, or replicas that diverge. The failure is
+        final. It is recorded here, so that an exception during cleanup cannot replace it."""
+        if not holds:
+            self.violations.append(text)
+        self.check(holds, text)
+
+    def audit_shared_disks(self) -> None:
+        """Checks the records of a scenario that ended before its own check. The hosts must be off."""
+        shared = [self.lab.shared_disk(number) for number in range(qemu.SHARED_DISKS)]
+        for guest in self.guests:
+            if guest.disk in shared:
+                self.violations += records.check_disk(guest.disk, guest.writer.acknowledged)
 
     def take_vm(self) -> Guest:
         """The VM that the scenario before has left, or as create_vm(): a guest's boot takes an emulated host long.
@@ -116,10 +135,11 @@ class Scenario:
         dead = [e for e in events if e["kind"] == "host.dead" and e.get("node") == dead_host.name]
         self.check(dead, f"no event says that {dead_host.name} is dead")
         proof = dead[0].get("proof")
-        self.check(proof and proof["kind"] in kinds, f"host.dead carries no proof: {dead[0]}")
+        self.check_safety(proof and proof["kind"] in kinds, f"host.dead carries no proof: {dead[0]}")
         assigned = [e for e in events if e["kind"] == "vm.assigned"]
-        self.check(assigned and assigned[0]["index"] > dead[0]["index"],
-                   "the VM was assigned before the proof was recorded")
+        self.check(assigned, "no event says that the VM was assigned")
+        self.check_safety(assigned[0]["index"] > dead[0]["index"],
+                          "the VM was assigned before the proof was recorded")
         self.figure("proof", proof["kind"])
 
     def check_records(self, guest, *writers):
@@ -131,7 +151,7 @@ class Scenario:
         problems = records.check_disk(guest.disk, acknowledged)
         self.figure("records_acknowledged", len(acknowledged))
         self.figure("records_problems", len(problems))
-        self.check(not problems, "; ".join(problems))
+        self.check_safety(not problems, "; ".join(problems))
 
     def check_no_resets(self, but=()):
         for host in self.lab.hosts:

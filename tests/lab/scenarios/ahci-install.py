@@ -70,7 +70,7 @@ def install(s: Scenario, host_initrd: str) -> None:
     console = s.vm.console(s.vm.start())
     s.check(console.wait("interrupts: all", 120), f"it is not installed: {console.text[-600:]!r}")
     s.figure("install_s", time.monotonic() - began)
-    s.check("installed: the same" in console.text, f"the disk has something else: {console.text[-600:]!r}")
+    s.check_safety("installed: the same" in console.text, f"the disk has something else: {console.text[-600:]!r}")
     lines = [line for line in console.text.split("\n") if "IO-APIC" in line]
     s.say("\n".join(lines))
     s.check("PCI-MSI" not in console.text and any("ahci" in line for line in lines) and any("virtio" in line for line in lines),

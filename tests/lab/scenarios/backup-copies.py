@@ -46,7 +46,7 @@ def check_disk(s: Scenario, host: Host) -> None:
     disk = host.api("/disks/" + host.api("/vms/web")["spec"]["disks"][0]["disk"])
     # What DRBD writes goes past the page cache of the device below it.
     found = host.run(f"dd if=/dev/mapper/drover-{disk['uid']}-data bs=1M count={MIB} iflag=direct status=none | cmp - {IMAGE}", timeout=120, check=False)
-    s.check(found.status == 0, f"the VM has another disk than was saved: {found.out}{found.err} {disk}")
+    s.check_safety(found.status == 0, f"the VM has another disk than was saved: {found.out}{found.err} {disk}")
 
 
 def run(s: Scenario) -> None:
@@ -69,7 +69,7 @@ def run(s: Scenario) -> None:
     host.run(KERNEL)
     s.check(" done" in typed(s, host, "list", "drover backup list web"), "the backup is not listed")
     said = typed(s, host, "file", "drover vm files web /etc/motd")
-    s.check(said == "of the copy\n", f"it is not the file: {said}")
+    s.check_safety(said == "of the copy\n", f"it is not the file: {said}")
     host.run("drover vm delete web --disks", timeout=120)
     typed(s, host, "restore", "drover vm restore web --no-start")
     check_disk(s, host)

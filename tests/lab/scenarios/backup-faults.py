@@ -85,7 +85,7 @@ def check_restored(s: Scenario, guest: Guest, name: str, acknowledged: dict[str,
     disk = s.cluster.read("/disks/" + s.cluster.vm(name)["spec"]["disks"][0]["disk"])
     own_disks.read_copy(s.lab.host(disk["copies"][0]["host"]), disk["uid"], guest.disk)
     problems = records.check_disk(guest.disk, acknowledged)
-    s.check(not problems, f"{name}: {'; '.join(problems)}")
+    s.check_safety(not problems, f"{name}: {'; '.join(problems)}")
     s.cluster.ask("vm", "delete", name, "--disks")
 
 
@@ -117,7 +117,7 @@ def run(s: Scenario) -> None:
     lose_host(s, guest, server)
     fill(s, guest, server, found["uid"])
     flip(s, guest, server)
-    s.check(len([backup for backup in s.cluster.read("/backups")["backups"] if backup["state"] == "done"]) == 4, "earlier backups are gone")
+    s.check_safety(len([backup for backup in s.cluster.read("/backups")["backups"] if backup["state"] == "done"]) == 4, "earlier backups are gone")
     s.say(server.run(["drover", "backup", "status"]).out)
 
 

@@ -62,7 +62,7 @@ def run(s: Scenario) -> None:
     disk = s.cluster.read("/disks/" + s.cluster.vm("good")["spec"]["disks"][0]["disk"])
     own_disks.read_copy(s.lab.host(disk["copies"][0]["host"]), disk["uid"], guest.disk)
     problems = records.check_disk(guest.disk, before)
-    s.check(not problems, "; ".join(problems))
+    s.check_safety(not problems, "; ".join(problems))
     s.cluster.ask("vm", "delete", "good", "--disks")
     lost.power_on()
     lost.wait_ready()

@@ -31,7 +31,7 @@ def run(s: Scenario) -> None:
     disk = s.cluster.read("/disks/" + s.cluster.vm("older")["spec"]["disks"][0]["disk"])
     own_disks.read_copy(s.lab.host(disk["copies"][0]["host"]), disk["uid"], guest.disk)
     problems = records.check_disk(guest.disk, before)
-    s.check(not problems, f"the restored disk: {'; '.join(problems)}")
+    s.check_safety(not problems, f"the restored disk: {'; '.join(problems)}")
     s.cluster.ask("vm", "delete", "older", "--disks")
     save_both(s)
 
@@ -47,7 +47,7 @@ def save_both(s: Scenario) -> None:
     s.cluster.ask("vm", "restore", guest.name, "--as", "both", "--no-start", timeout=600)
     disk = s.cluster.read("/disks/" + s.cluster.vm("both")["spec"]["disks"][1]["disk"])
     said = s.lab.host(disk["copies"][0]["host"]).run(f"head -c 4 /dev/mapper/drover-{disk['uid']}-data").out
-    s.check(said == "both", f"the second disk begins with {said!r}")
+    s.check_safety(said == "both", f"the second disk begins with {said!r}")
 
 
 def end(s: Scenario) -> None:

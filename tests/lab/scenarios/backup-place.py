@@ -35,7 +35,7 @@ def run(s: Scenario) -> None:
     s.check("nfs" not in host.run("findmnt -n -t nfs,nfs4 -o TARGET; true").out, "the share is still mounted")
     host.run(f"rm /run/disk; truncate -s {SIZE} /run/disk")
     said = backup(host, "restore", place, "one")
-    s.check(host.run("cmp /run/disk /run/was && echo same; true").out.strip() == "same", f"it is not what was saved: {said}")
+    s.check_safety(host.run("cmp /run/disk /run/was && echo same; true").out.strip() == "same", f"it is not what was saved: {said}")
     said = backup(host, "save", place + "nowhere", "two", *moment)
     s.check("can't be mounted" in said and said.split()[-1] == "1", f"a missing folder: {said}")
     server.run("rpc.nfsd 0")

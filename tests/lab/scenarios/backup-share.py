@@ -7,23 +7,23 @@ import os
 import time
 from typing import TYPE_CHECKING
 
-from lab import paths, samba
+from lab import samba, scenario
 
 if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Scenario
 
 COVERS = ("backup",)
-CLUSTER = False
-UNSETTLED = "it needs samba and cifs-utils on this machine, which no list of packages has: the package starts a server"
+CLUSTER, LONG = False, True
 SIZE = 9_000_000  # two parts and a piece
 PASSWORD = "a, 'b' \"c\"=%d\\ ö"
 PROGRAM = "/usr/sbin/mount.cifs"
 
 
 def before() -> None:
+    """The check does not install these packages: samba starts a server."""
     if not all(os.path.exists(program) for program in (samba.PROGRAM, PROGRAM)):
-        raise paths.LabError("install the packages samba and cifs-utils first")
+        raise scenario.Skipped("install the packages samba and cifs-utils first")
 
 
 def backup(host: Host, verb: str, place: str, *more: str) -> str:
@@ -52,7 +52,7 @@ def run(s: Scenario) -> None:
         s.check("cifs" not in host.run("findmnt -n -t cifs -o TARGET; true").out, "the share is still mounted")
         host.run(f"rm /run/disk; truncate -s {SIZE} /run/disk")
         said = backup(host, "restore", place)
-        s.check(host.run("cmp /run/disk /run/was && echo same; true").out.strip() == "same", f"it is not what was saved: {said}")
+        s.check_safety(host.run("cmp /run/disk /run/was && echo same; true").out.strip() == "same", f"it is not what was saved: {said}")
         said = backup(host, "save", place + "/nowhere", *moment)
         s.check("can't be mounted" in said and said.split()[-1] == "1", f"a missing folder: {said}")
         set_password(host, "wrong")

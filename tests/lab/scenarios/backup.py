@@ -33,9 +33,9 @@ def check_restored(s: Scenario, guest: Guest, name: str, backup: dict[str, Any])
     for copy in disk["copies"]:
         own_disks.read_copy(s.lab.host(copy["host"]), disk["uid"], guest.disk)
         problems = records.check_disk(guest.disk, backup["before"])
-        s.check(not problems, f"{name} on {copy['host']}: {'; '.join(problems)}")
+        s.check_safety(not problems, f"{name} on {copy['host']}: {'; '.join(problems)}")
         count = len(records.read_area(guest.disk, "R"))
-        s.check(count <= backup["after"] + 1, f"{name} has {count} records, and there were {backup['after']}")
+        s.check_safety(count <= backup["after"] + 1, f"{name} has {count} records, and there were {backup['after']}")
 
 
 def delete(s: Scenario, name: str) -> None:

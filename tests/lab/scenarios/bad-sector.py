@@ -58,7 +58,7 @@ def read_bad(s: Scenario, guest: Guest, victim: Host, uid: str) -> None:
     sector = find_sector(victim, uid)
     s.say(f"sector {sector} of {victim.name}'s device can't be read from now on")
     victim.run(f"echo {sector} > /sys/module/scsi_debug/parameters/medium_error_start; echo 2 > {SETTINGS}/opts")
-    s.check(victim.run(read).out == victim.run("md5sum < /run/was").out, "the guest reads something else")
+    s.check_safety(victim.run(read).out == victim.run("md5sum < /run/was").out, "the guest reads something else")
     victim.run(f"echo 0 > {SETTINGS}/opts")  # a real disk puts another sector in its place once it is written
 
 

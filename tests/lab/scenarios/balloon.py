@@ -135,7 +135,7 @@ def move(s, guest):
         watch.check_goes_on()
     finally:
         watch.end()
-    s.check(guest.call("CHECK") == "OK 0", "it does not find what it held")
+    s.check_safety(guest.call("CHECK") == "OK 0", "it does not find what it held")
     balloon = guest.balloon()
     s.check(balloon["driver"] and balloon["target_bytes"] == 128 * MIB, f"after the move: {balloon}")
     guest.wait("its figures", lambda: guest.balloon().get("stats"))

@@ -42,10 +42,10 @@ def run(s: Scenario) -> None:
         s.wait_moved(guest, fault, lost)
         s.event_figures(fault_unix, after, guest.name)
         s.check_proof(after, lost, ("power_off",))
-        s.check(power.asked.count("off") > before, "the cluster has not switched it off")
+        s.check_safety(power.asked.count("off") > before, "the cluster has not switched it off")
         # Its last lease began up to a renewal before the stall, so the time since the fault tells nothing.
         proof = next(event["proof"] for event in s.cluster.events(after) if event["kind"] == "host.dead")
-        s.check(proof["silent_ms"] > proof["lease_ms"], f"it was switched off before its lease had ended: {proof}")
+        s.check_safety(proof["silent_ms"] > proof["lease_ms"], f"it was switched off before its lease had ended: {proof}")
         lost.power_on()
         lost.wait_ready()
         s.cluster.wait_nodes_up(60 + 4 * s.lease_s)

@@ -30,6 +30,6 @@ def run(s):
     again = records.wait_answer(guest.address, 90)
     s.check(again is not None, "the VM does not answer after it was started again")
     s.check(again["boot"] != status["boot"], "the VM was not really stopped")
-    s.check(again["records"] == len(guest.writer.acknowledged), "records are gone")
+    s.check_safety(again["records"] == len(guest.writer.acknowledged), "records are gone")
     s.check_no_resets()
     s.leave_vm(guest)

@@ -33,7 +33,7 @@ def run(s: Scenario) -> None:
     s.cluster.wait_vm(guest.name, lambda vm: "drover node fence" in vm["reason"], 60 + 2 * s.lease_s, state="unknown")
     try:
         s.cluster.ask("cluster", "remove", lost.name)
-        s.check(False, f"{lost.name} was removed, though its VM may still run there")
+        s.check_safety(False, f"{lost.name} was removed, though its VM may still run there")
     except LabError as error:
         s.check(f"drover node fence {lost.name} --confirm-off" in str(error), f"it is not said what to do: {error}")
 

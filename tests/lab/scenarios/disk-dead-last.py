@@ -82,6 +82,6 @@ def run(s: Scenario) -> None:
         s.cluster.wait_vm(guest.name, lambda vm: True, 90, state="stopped")
         own_disks.read_copy(third, own_disks.disk(s, guest)["uid"], guest.disk)
         problems = records.check_disk(guest.disk, before)
-        s.check(not problems, f"of what the older copy had: {'; '.join(problems)}")
+        s.check_safety(not problems, f"of what the older copy had: {'; '.join(problems)}")
     finally:
         dying_disk.wipe(s.lab)

@@ -57,7 +57,7 @@ def gone_at_boot(s: Scenario, victim: Host, other: Host, before: dict[str, str])
     s.cluster.ask("storage", "add", victim.name, dying_disk.SECOND)
     for name in SIZES_MIB:
         own_disks.wait(s, name, "it is not filled again", lambda disk: [copy["state"] for copy in disk["copies"]] == ["current"] * 2, 180)
-    s.check(sums(s, victim) == sums(s, other) == before, "a copy is not what it was")
+    s.check_safety(sums(s, victim) == sums(s, other) == before, "a copy is not what it was")
 
 
 def run(s: Scenario) -> None:
@@ -84,7 +84,7 @@ def run(s: Scenario) -> None:
     s.cluster.ask("storage", "add", victim.name, NEW)
     own_disks.wait(s, "three", "it is not filled again", lambda disk: [copy["state"] for copy in disk["copies"]] == ["current"] * 2, 180)
     s.figure("exchanged_s", time.monotonic() - began)
-    s.check(sums(s, victim) == sums(s, other) == before, "a copy is not what it was")
+    s.check_safety(sums(s, victim) == sums(s, other) == before, "a copy is not what it was")
     lost = {event["text"].split("'")[1] for event in s.cluster.events(after) if event["kind"] == "disk.behind"}
     s.check("three" in lost and "one" not in lost, f"these copies were lost: {lost}")
     s.check_no_resets()

@@ -90,7 +90,7 @@ def check_equal(s: Scenario, one: Copy, other: Copy, when: str) -> None:
     one.wait(f"not connected {when}", link="connected", own="whole", other="whole", behind=0)
     if one.digest() != other.digest():
         parts = [n for n, (a, b) in enumerate(zip(one.digest_parts(), other.digest_parts())) if a != b]
-        s.check(False, f"the copies differ {when}, in these of their MiB: {parts}")
+        s.check_safety(False, f"the copies differ {when}, in these of their MiB: {parts}")
 
 
 def make_pools(s: Scenario, first: Copy, second: Copy) -> None:
@@ -238,7 +238,7 @@ def run(s: Scenario) -> None:
     first.connect("leads")
     second.connect("discard")
     check_equal(s, first, second, "after the power cut of both")
-    s.check(first.digest() == wanted, "the wrong copy was filled")
+    s.check_safety(first.digest() == wanted, "the wrong copy was filled")
 
     s.say("the link is ended while flushes are under way")
     part_under_flushes(s, first, second)

@@ -17,8 +17,8 @@ def run(s: scenario.Scenario) -> None:
     lost.power_cut()
     s.wait_moved(guest, fault, lost)
     s.check_proof(after, lost)
-    s.check({copy["host"]: copy["state"] for copy in own_disks.disk(s, guest)["copies"]}[lost.name] == "behind",
-            "the copy of the lost host is not recorded as behind")
+    s.check_safety({copy["host"]: copy["state"] for copy in own_disks.disk(s, guest)["copies"]}[lost.name] == "behind",
+                   "the copy of the lost host is not recorded as behind")
     s.say(f"power on: {lost.name}")
     back = time.monotonic()
     lost.power_on()

@@ -52,7 +52,7 @@ def read(s: Scenario, host: Host, files: tuple[str, ...]) -> None:
     console.type(f"for d in /dev/vd?; do echo $d: $(dd if=$d bs=1 skip={len(CODE)} count={len(WORDS) - 2} 2>/dev/null); done; echo all $((1 + 1))\n")
     s.check(console.wait("all 2", 60), f"the guest does not answer: {console.text[-300:]!r}")
     for index, file in enumerate(files):
-        s.check(f"/dev/vd{chr(ord('a') + index)}: {WORDS.decode().strip()}" in console.text, f"{file} is misread: {console.text[-900:]!r}")
+        s.check_safety(f"/dev/vd{chr(ord('a') + index)}: {WORDS.decode().strip()}" in console.text, f"{file} is misread: {console.text[-900:]!r}")
     console.close()
     vm.kill()
 

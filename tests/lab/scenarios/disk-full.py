@@ -121,7 +121,7 @@ def run(s: Scenario) -> None:
     for host in s.hosts:
         found = host.run(f"dd if=/dev/mapper/drover-{disk['uid']}-data bs=1M count={size} iflag=direct status=none | md5sum").out
         wanted = host.run(f"{MAKE_PIECE} > /run/piece; for n in $(seq {size // PIECE_MIB}); do cat /run/piece; done | md5sum").out
-        s.check(found == wanted, f"the copy on {host.name} lacks something")
+        s.check_safety(found == wanted, f"the copy on {host.name} lacks something")
     console.close()
 
 

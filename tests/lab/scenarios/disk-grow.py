@@ -41,7 +41,7 @@ def run(s: Scenario) -> None:
     hosts = [copy["host"] for copy in disk["copies"]]
     sums = [s.lab.host(name).run(f"dd if=/dev/mapper/drover-{disk['uid']}-data bs=1M skip={END_MIB} count=64 iflag=direct status=none"
                                  " | md5sum").out for name in hosts]
-    s.check(len(set(sums)) == 1, "the copies differ")
+    s.check_safety(len(set(sums)) == 1, "the copies differ")
     console.type("blkdiscard /dev/vda; echo trimmed $((1 + 1))\n")
     s.check(console.wait("trimmed 2", 60), "the disk can't be trimmed")
     end = time.monotonic() + 60 * settings.slack()

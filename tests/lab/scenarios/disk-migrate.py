@@ -16,7 +16,7 @@ def run(s: scenario.Scenario) -> None:
     other = next(host.name for host in s.lab.hosts if host.name not in copies)
     try:
         s.cluster.ask("vm", "migrate", guest.name, "--to", other)
-        s.check(False, f"it migrated to {other}, which has no copy")
+        s.check_safety(False, f"it migrated to {other}, which has no copy")
     except LabError as error:
         s.check("copy" in str(error), f"the refusal does not name the copy: {error}")
     took, pauses = [], []

@@ -24,6 +24,6 @@ def run(s: scenario.Scenario) -> None:
     s.cluster.wait_vm(guest.name, lambda vm: True, 60 + 6 * s.lease_s)
     s.check(records.wait_answer(guest.address, 120) is not None, "the VM does not answer")
     s.figure("power_on_to_answer_s", time.monotonic() - began)
-    s.check(guest.host is last, "it runs where the last flush may be missing")
+    s.check_safety(guest.host is last, "it runs where the last flush may be missing")
     s.check(guest.writer.wait_count(10, 60), "it takes no records")
     own_disks.check_copies(s, guest)

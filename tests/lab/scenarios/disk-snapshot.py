@@ -51,10 +51,10 @@ def check_alike(s: Scenario, guest: Guest, snapshot: dict[str, Any], acknowledge
     for name in snapshot["hosts"]:
         read_snapshot(s.lab.host(name), snapshot, guest.disk)
         problems = records.check_disk(guest.disk, acknowledged)
-        s.check(not problems, f"on {name}: {'; '.join(problems)}")
+        s.check_safety(not problems, f"on {name}: {'; '.join(problems)}")
         with open(guest.disk, "rb") as f:
             seen.append(f.read())
-    s.check(seen[0] == seen[1], "the two hosts' snapshots differ")
+    s.check_safety(seen[0] == seen[1], "the two hosts' snapshots differ")
 
 
 def clone(s: Scenario, guest: Guest) -> None:
@@ -88,7 +88,7 @@ def run(s: Scenario) -> None:
     s.check(len(listed) == 2, f"the present was not kept: {listed}")
     read_snapshot(s.lab.host(listed[1]["hosts"][0]), listed[1], guest.disk)
     problems = records.check_disk(guest.disk, guest.writer.acknowledged)
-    s.check(not problems, f"what it had before it went back: {'; '.join(problems)}")
+    s.check_safety(not problems, f"what it had before it went back: {'; '.join(problems)}")
     guest.writer.acknowledged = before  # these it has again
     own_disks.check_copies(s, guest)
     s.cluster.ask("vm", "delete", CLONE, "--disks")

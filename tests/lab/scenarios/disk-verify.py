@@ -39,7 +39,7 @@ def run(s: Scenario) -> None:
     console.type("dd if=/dev/urandom of=/dev/vda bs=1M count=16 conv=fsync; echo written $((1 + 1))\n")
     s.check(console.wait("written 2", 60), "the disk can't be written")
     disk = own_disks.wait(s, NAME, "a copy is not there", both_current)
-    s.check(verify(s) == 0, "copies differ that nobody has changed")
+    s.check_safety(verify(s) == 0, "copies differ that nobody has changed")
 
     other = s.lab.host(next(copy["host"] for copy in disk["copies"] if copy["host"] != runs.name))
     device = f"/dev/mapper/drover-{disk['uid']}-data"
@@ -54,14 +54,14 @@ def run(s: Scenario) -> None:
 
     s.cluster.ask("disk", "mend", NAME)
     own_disks.wait(s, NAME, "the copy is not filled", lambda disk: both_current(disk) and disk["compared"]["differs_bytes"] == 0)
-    s.check(verify(s) == 0, "the copies still differ")
+    s.check_safety(verify(s) == 0, "the copies still differ")
     sums = [host.run(f"dd if={device} bs=1M count={SIZE_MIB} iflag=direct status=none | md5sum").out for host in (runs, other)]
-    s.check(sums[0] == sums[1], "the copies differ")
+    s.check_safety(sums[0] == sums[1], "the copies differ")
     console.close()
     console = vm.console(runs)  # droverd was restarted
     console.type("md5sum /dev/vda; echo read $((1 + 1))\n")
     s.check(console.wait("read 2", 60), "the disk can't be read")
-    s.check(sums[0].split()[0] in console.text, "the guest reads something else")
+    s.check_safety(sums[0].split()[0] in console.text, "the guest reads something else")
     console.close()
 
 

@@ -35,7 +35,7 @@ class Checker:
         while time.monotonic() < end and not beats:
             beats = self.beats()
         self.s.check(beats, f"{self.name} says nothing")
-        self.s.check(all(beat[3] == 0 for beat in beats), f"{self.name} found pages that lost a write: {beats[-1]}")
+        self.s.check_safety(all(beat[3] == 0 for beat in beats), f"{self.name} found pages that lost a write: {beats[-1]}")
         return beats[-1]
 
     def end(self):

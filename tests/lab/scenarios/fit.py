@@ -10,14 +10,13 @@ import tempfile
 import time
 from typing import TYPE_CHECKING
 
-from lab import foreign_disk, net, paths, records
+from lab import foreign_disk, net, paths, records, scenario
 
 if TYPE_CHECKING:
     from lab.scenario import Scenario
 
 COVERS = ("importer",)
 CLUSTER, HOSTS, LONG = False, 0, True
-UNSETTLED = "it needs deploy/install-packages convert, which the check does not install: that brings mdadm and its services"
 TOOLS = ("/usr/bin/virt-v2v-in-place", "/usr/bin/bwrap", "/usr/lib/python3/dist-packages/guestfs.py")
 FIT_S, BOOT_S = 1800, 600
 # A machine that emulates may have a /dev/kvm all the same, in which guests stand still.
@@ -25,8 +24,9 @@ EMULATED = {"LIBGUESTFS_BACKEND_SETTINGS": "force_tcg", "LIBGUESTFS_HV": os.path
 
 
 def before() -> None:
+    """The check does not install these packages: they bring mdadm and its services."""
     if not all(map(os.path.exists, TOOLS)):
-        raise paths.LabError("libguestfs is missing: sudo deploy/install-packages convert")
+        raise scenario.Skipped("libguestfs is missing: sudo deploy/install-packages convert")
 
 
 def fit(s: Scenario, disk: str, work: str) -> dict[str, object]:

@@ -58,7 +58,7 @@ def check_data(s: Scenario, guest: Guest, sha256: str, marked: str) -> None:
     s.check(host.run(f"pgrep -f 'cdrom /var/lib/drover/images/{sha256}'", check=False).status == 0, "the VM has another CD")
     device = f"/dev/mapper/drover-{own_disks.disk(s, guest)['uid']}"
     found = host.run(f"dd if={device} bs=1M count=1 skip={MARKED_MIB} iflag=direct status=none | md5sum").out
-    s.check(found == marked, f"the disk on {host.name} has not what its image had")
+    s.check_safety(found == marked, f"the disk on {host.name} has not what its image had")
 
 
 def check_uefi(s: Scenario) -> None:

@@ -50,7 +50,8 @@ def run(s: Scenario) -> None:
     wait(s, "it does not go on", 600, done=True)
     s.figure("power_on_to_copied_s", time.monotonic() - began)
     disk = s.cluster.read(f"/disks/{s.cluster.vm('web')['spec']['disks'][0]['disk']}")
-    host.run(f"test \"$(head -c 200M /dev/mapper/drover-{disk['uid']}-data | sha256sum | cut -d' ' -f1)\" = \"$(cat {FOLDER}/sum)\"", timeout=180)
+    compared = host.run(f"test \"$(head -c 200M /dev/mapper/drover-{disk['uid']}-data | sha256sum | cut -d' ' -f1)\" = \"$(cat {FOLDER}/sum)\"", timeout=180, check=False)
+    s.check_safety(compared.status == 0, f"the imported disk differs from its source: {compared.out}{compared.err}")
 
 
 def end(s: Scenario) -> None:

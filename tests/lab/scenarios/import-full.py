@@ -32,5 +32,6 @@ def run(s: Scenario) -> None:
     s.check(refused.status != 0 and "qemu-img convert -O raw old.qcow2" in refused.err, f"an image that finds no room: {refused.out} {refused.err}")
     host.run("cd /run && drover disk import old old.raw --copies 1 --on h1", timeout=300)
     disk = own_disks.wait(s, "old", "it is not ready", lambda disk: disk["state"] == "ready")
-    host.run(f"dd if=/dev/mapper/drover-{disk['uid']}-data bs=1M count={DATA_MIB} iflag=direct status=none | cmp -n {DATA_MIB << 20} - /run/old.raw", timeout=120)
+    compared = host.run(f"dd if=/dev/mapper/drover-{disk['uid']}-data bs=1M count={DATA_MIB} iflag=direct status=none | cmp -n {DATA_MIB << 20} - /run/old.raw", timeout=120, check=False)
+    s.check_safety(compared.status == 0, f"the imported disk differs from its source: {compared.out}{compared.err}")
     s.check(disk["size"] == f"{SIZE_MIB}M", f"it has another size: {disk}")

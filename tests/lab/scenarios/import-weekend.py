@@ -56,7 +56,8 @@ def describe(s: Scenario, name: str) -> None:
 def check_data(s: Scenario, name: str) -> None:
     """On the copy of the host that has the folder."""
     disk = s.cluster.read(f"/disks/{s.cluster.vm(name)['spec']['disks'][0]['disk']}")
-    s.lab.hosts[0].run(f"cmp -i {FIRST_MIB << 20} -n {DATA_MIB << 20} /run/{name}.raw /dev/mapper/drover-{disk['uid']}-data", timeout=120)
+    compared = s.lab.hosts[0].run(f"cmp -i {FIRST_MIB << 20} -n {DATA_MIB << 20} /run/{name}.raw /dev/mapper/drover-{disk['uid']}-data", timeout=120, check=False)
+    s.check_safety(compared.status == 0, f"the imported disk differs from its source: {compared.out}{compared.err}")
 
 
 def run(s: Scenario) -> None:
@@ -85,7 +86,7 @@ def run(s: Scenario) -> None:
     check_data(s, "web")
     host.run("drover import undo web", timeout=60)
     wait(s, "web", "undone")
-    s.check(s.cluster.vm("web")["state"] == "stopped", "it runs at both places")
+    s.check_safety(s.cluster.vm("web")["state"] == "stopped", "it runs at both places")
     refused(s, "vm start web", "--anyway")
     host.run("drover import cancel web db", timeout=60)
     s.check(imports(s) == {} and s.cluster.read("/vms")["vms"] == [], "something of them is left")

@@ -50,7 +50,7 @@ def check_variables(s, source, target):
     """OVMF has written some before the move; each host has a file of its own."""
     s.check(source.run(f"cmp -s {VARS} {TEMPLATE}", check=False).status != 0, "OVMF has written no variable")
     sums = [host.run(f"sha256sum < {VARS}").out for host in (source, target)]
-    s.check(sums[0] == sums[1], "the variables did not come along")
+    s.check_safety(sums[0] == sums[1], "the variables did not come along")
 
 
 def run(s):

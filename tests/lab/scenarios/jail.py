@@ -87,7 +87,7 @@ def run(s):
     s.check(job.ended.wait(30), "it does not end")
     s.check(target.run(f"ls {SERIAL} {CONTROL}", check=False).status != 0, "its sockets are left")
     problems = records.check_disk(s.lab.shared_disk(3), writer.acknowledged)
-    s.check(not problems, "; ".join(problems))
+    s.check_safety(not problems, "; ".join(problems))
     s.figure("records_acknowledged", len(writer.acknowledged))
     s.check_no_resets()
 

@@ -45,10 +45,10 @@ class Move:
         while not ends and time.monotonic() < deadline:
             time.sleep(0.5)  # the host that is asked for events may be a moment behind the one that was asked for the VM
             ends = self.ends()
-        self.s.check(len(ends) == 1, f"the move has these ends: {ends}")
+        self.s.check_safety(len(ends) == 1, f"the move has these ends: {ends}")
         moved = ends[0]["kind"] == "migration.done"
         wanted = self.target if moved else self.source
-        self.s.check(vm["host"] == wanted.name, f"{vm['host']} has the VM after: {ends[0]['text']}")
+        self.s.check_safety(vm["host"] == wanted.name, f"{vm['host']} has the VM after: {ends[0]['text']}")
         return None if moved else ends[0]["text"]
 
     def vmms(self, host):
@@ -150,7 +150,7 @@ def check_one_place(s, guest):
         if [name for name, count in counts.items() if count] == [owner.name]:
             return
         time.sleep(0.5)
-    s.check(False, f"{owner.name} should have the VM; its processes: {counts}")
+    s.check_safety(False, f"{owner.name} should have the VM; its processes: {counts}")
 
 
 def interrupt(s, guest, fault, must_fail):
@@ -175,7 +175,7 @@ def check_unharmed(s, guest, boot, stream, name):
     s.check(records.status(guest.address)["boot"] == boot, f"{name}: the VM was started anew")
     s.check(stream.broken == "", f"{name}: the connection broke: {stream.broken}")
     answer = records.Client(guest.address, 10, 60).call("CHECK")
-    s.check(answer == "OK 0", f"{name}: pages of the guest are wrong: {answer}")
+    s.check_safety(answer == "OK 0", f"{name}: pages of the guest are wrong: {answer}")
 
 
 def kill_source(s, guest, boot):
@@ -193,7 +193,7 @@ def kill_source(s, guest, boot):
     s.check(guest.writer.wait_count(20, 120), "source_killed: no records are written")
     s.figure("source_killed", f"runs on its {'source' if vm['host'] == move.source.name else 'target'}")
     s.figure("source_killed_s", time.monotonic() - fault)
-    s.check(records.status(guest.address)["boot"] != boot, "source_killed: the guest that was killed still runs")
+    s.check_safety(records.status(guest.address)["boot"] != boot, "source_killed: the guest that was killed still runs")
     check_one_place(s, guest)
 
 

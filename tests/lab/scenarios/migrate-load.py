@@ -14,7 +14,7 @@ WRITERS, HELD_MIB = 2, 8
 
 def guest_call(s, guest, line):
     answer = records.Client(guest.address, 10, 60).call(line)
-    s.check(answer == "OK 0", f"the guest answers '{line}' with '{answer}'")
+    s.check_safety(answer == "OK 0", f"the guest answers '{line}' with '{answer}'")
 
 
 def check_writers(s, writers, count):

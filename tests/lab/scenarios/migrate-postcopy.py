@@ -23,7 +23,7 @@ def hurry_khugepaged(s):
 
 def call(s, guest, line):
     answer = records.Client(guest.address, 10, 120).call(line)
-    s.check(answer == "OK 0", f"the guest answers '{line}' with '{answer}'")
+    s.check_safety(answer == "OK 0", f"the guest answers '{line}' with '{answer}'")
 
 
 def away_from_leader(s, guest):
@@ -112,7 +112,7 @@ def source_is_lost(s, guest):
     s.check(guest.writer.wait_count(20, 150), "no records are written after the VM was started again")
     s.figure("power_cut_to_records_s", time.monotonic() - fault)
     s.check(vm["host"] == target.name, f"{vm['host']} has it")
-    s.check(records.status(guest.address)["boot"] != boot, "the guest runs on without its memory")
+    s.check_safety(records.status(guest.address)["boot"] != boot, "the guest runs on without its memory")
     source.power_on()
     source.wait_ready()
     s.cluster.wait_nodes_up(60 + 4 * s.lease_s)

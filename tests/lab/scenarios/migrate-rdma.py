@@ -89,7 +89,7 @@ def wait_alone(s, running, other):
     while time.monotonic() < end and not (state(running) == "running" and state(other) == ""):
         time.sleep(0.3)
     states = state(running), state(other)
-    s.check(states == ("running", ""), f"{running.name} and {other.name} say {states}")
+    s.check_safety(states == ("running", ""), f"{running.name} and {other.name} say {states}")
 
 
 def check_writes(s, writer, what):
@@ -157,8 +157,8 @@ def lose_in_handover(s, source, target, writer):
     elif migration["status"] == "unknown":
         control(source, "quit", check=False)
     else:
-        s.check(arrived == (migration["status"] == "completed"),
-                f"the source says {migration['status']}, the target {state(target)}")
+        s.check_safety(arrived == (migration["status"] == "completed"),
+                       f"the source says {migration['status']}, the target {state(target)}")
     here, there = (target, source) if arrived else (source, target)
     wait_alone(s, here, there)
     check_writes(s, writer, "a link that was lost in the handover")
@@ -205,7 +205,7 @@ def run(s):
     control(here, "stop")
     here.run("for i in $(seq 300); do pgrep -x drover-vmm || exit 0; sleep 0.1; done; exit 1")
     problems = records.check_disk(s.lab.shared_disk(3), writer.acknowledged)
-    s.check(not problems, "; ".join(problems))
+    s.check_safety(not problems, "; ".join(problems))
     s.figure("records_acknowledged", len(writer.acknowledged))
 
 

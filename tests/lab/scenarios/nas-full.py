@@ -51,7 +51,7 @@ def run(s: Scenario) -> None:
     host.run("rm /run/disk; truncate -s %dM /run/disk" % DISK_MIB)
     said = host.run("(drover-backup restore --to nfs://10.77.0.11/ --vm web --key-file /run/key --id id4 "
                     f"1,/run/disk,{DISK_MIB << 20} 2>&1; echo ' '$?) | tr '\\r\\n' '  '", timeout=600).out
-    s.check(host.run("cmp /run/disk /run/disk4 && echo same; true").out.strip() == "same", f"it is not what was saved: {said}")
+    s.check_safety(host.run("cmp /run/disk /run/disk4 && echo same; true").out.strip() == "same", f"it is not what was saved: {said}")
 
 
 def end(s: Scenario) -> None:

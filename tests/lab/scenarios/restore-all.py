@@ -100,7 +100,7 @@ def run(s: Scenario) -> None:
     for guest in guests:
         found = records.wait_answer(guest.address, ANSWER_S)
         s.check(found is not None, f"{guest.name} does not answer after the restore")
-        s.check(found["records"] >= len(before[guest.name]), f"{guest.name} has {found}, and had {len(before[guest.name])} records before its backup")
+        s.check_safety(found["records"] >= len(before[guest.name]), f"{guest.name} has {found}, and had {len(before[guest.name])} records before its backup")
     s.figure("all_answer_s", time.monotonic() - began)
     check_order(s, host)
     wait_filled(s, guests)

@@ -55,7 +55,7 @@ def run(s: Scenario) -> None:
     disk = host.api("/disks/" + host.api("/vms/" + guest.name)["spec"]["disks"][0]["disk"])
     own_disks.read_copy(host, disk["uid"], guest.disk)
     problems = records.check_disk(guest.disk, before)
-    s.check(not problems, "; ".join(problems))
+    s.check_safety(not problems, "; ".join(problems))
     net.forget(guest.address)
     host.run(["drover", "vm", "start", guest.name], timeout=120)
     s.check(records.wait_answer(guest.address, 120) is not None, "the restored VM does not answer")

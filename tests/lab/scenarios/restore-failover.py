@@ -62,7 +62,7 @@ def run(s: Scenario) -> None:
     s.cluster.wait_vm(guest.name, lambda vm: True, 90, state="stopped")
     own_disks.read_copy(other, own_disks.disk(s, guest)["uid"], guest.disk)
     problems = records.check_disk(guest.disk, guest.writer.acknowledged)
-    s.check(not problems, "; ".join(problems))
+    s.check_safety(not problems, "; ".join(problems))
     s.figure("records_acknowledged", len(guest.writer.acknowledged))
     s.guests.remove(guest)
 

@@ -76,5 +76,6 @@ def run(s: Scenario) -> None:
     fills.go_on(host)
     wait(s, host, "test ! -e /dev/mapper/live-live", "it is never filled", 120)
     s.figure("filled_s", time.monotonic() - began)
-    host.run(f"echo 3 > /proc/sys/vm/drop_caches; cmp {DEVICE} {FOLDER}/source", timeout=120)
+    compared = host.run(f"echo 3 > /proc/sys/vm/drop_caches; cmp {DEVICE} {FOLDER}/source", timeout=120, check=False)
+    s.check_safety(compared.status == 0, f"the restored disk differs from its source: {compared.out}{compared.err}")
     wait(s, host, "! pgrep -x drover-backup", "its process goes on")

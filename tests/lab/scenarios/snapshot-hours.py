@@ -58,7 +58,7 @@ def run(s: Scenario) -> None:
     last = wait_taken(s, guest, time.time() + 28 * HOUR_S - 1)
     time.sleep(15)
     names = {one["name"] for one in taken(s, guest)}
-    s.check(names >= {one["name"] for one in (*hours, last)}, f"a jump of the clocks has deleted snapshots: {sorted(names)} are left")
+    s.check_safety(names >= {one["name"] for one in (*hours, last)}, f"a jump of the clocks has deleted snapshots: {sorted(names)} are left")
 
 
 def end(s: Scenario) -> None:

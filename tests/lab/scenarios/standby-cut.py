@@ -47,7 +47,7 @@ def run(s: Scenario) -> None:
     s.figure("line_beside_changed", (received() - first) / (MIB << 20))
     s.check(s.figures["took_s"] > MIB * 0.9, "the limit is not kept")
     s.check(s.figures["line_beside_changed"] < 2, "it began anew")
-    s.check(two.sum_of(version) == wanted, "the version is not what the disk was")
+    s.check_safety(two.sum_of(version) == wanted, "the version is not what the disk was")
 
     two.cellar.ask("standby", "set", "--limit", "none", "--limit-night", "none")
     two.wait(two.office, guest.name, "the office keeps one version", lambda one: len(one["versions"]) == 1)
@@ -59,5 +59,5 @@ def run(s: Scenario) -> None:
     version = two.fetch(guest.name)
     s.figure("by_sums_sent_bytes", version["sent_bytes"])
     s.check(2 << 20 <= version["sent_bytes"] < 8 << 20, f"without a common version more than the differences came: {version}")
-    s.check(two.sum_of(version) == wanted, "the version by sums is not what the disk was")
+    s.check_safety(two.sum_of(version) == wanted, "the version by sums is not what the disk was")
     two.end()

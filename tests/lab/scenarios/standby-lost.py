@@ -55,12 +55,12 @@ def run(s: Scenario) -> None:
     two.office.wait_vm(guest.name, lambda vm: True, 180)
     two.answers(guest)
     kept = [snapshot["name"] for snapshot in two.office.read(f"/vms/{guest.name}/snapshots")["snapshots"]]
-    s.check(any(name.startswith("before-cellar") for name in kept), f"what the office had is gone: {kept}")
+    s.check_safety(any(name.startswith("before-cellar") for name in kept), f"what the office had is gone: {kept}")
 
     guest.writer.stop()
     texts = two.read_records(two.office, guest)
     problems = records.check_disk(guest.disk, {**before, **guest.writer.acknowledged})
-    s.check(not problems, "; ".join(problems))
-    s.check(not later & set(texts), "records of after the version are there")
+    s.check_safety(not problems, "; ".join(problems))
+    s.check_safety(not later & set(texts), "records of after the version are there")
     s.figure("records_lost", len((by_then | later) - set(texts)))
     two.end()

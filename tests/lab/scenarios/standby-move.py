@@ -27,7 +27,7 @@ def run(s: Scenario) -> None:
     first = two.first_copy(guest.name)["versions"][0]
     s.check(first["sent_bytes"] >= 16 << 20, f"the first copy lacks something: {first}")
     refused = two.second.run(["drover", "standby", "start", guest.name, "--yes"], check=False)
-    s.check(refused.status == 1 and "standby move" in refused.err, f"a start beside a site that answers: {refused.err}")
+    s.check_safety(refused.status == 1 and "standby move" in refused.err, f"a start beside a site that answers: {refused.err}")
 
     for here, there, name in ((two.office, two.cellar, "cellar"), (two.cellar, two.office, "office")):
         s.say(f"drover standby move {guest.name} --to {name}")
@@ -38,7 +38,7 @@ def run(s: Scenario) -> None:
         times = [moment for moment in guest.writer.answer_times if moment > began - 5]
         s.figure(f"to_{name}_silent_s", max(after - before for before, after in zip(times, times[1:])))
         refused = here.lab.hosts[0].run(["drover", "vm", "start", guest.name], check=False)
-        s.check(refused.status == 1 and name in refused.err, f"it starts where it has left: {refused.err}")
+        s.check_safety(refused.status == 1 and name in refused.err, f"it starts where it has left: {refused.err}")
 
     back = [version for version in two.office.read(f"/standby/vms/{guest.name}")["versions"] if version["received"]]
     s.figure("back_sent_bytes", sum(version["sent_bytes"] for version in back))
@@ -50,5 +50,5 @@ def run(s: Scenario) -> None:
     two.read_records(two.office, guest)
     problems = records.check_disk(guest.disk, guest.writer.acknowledged)
     s.figure("records_acknowledged", len(guest.writer.acknowledged))
-    s.check(not problems, "; ".join(problems))
+    s.check_safety(not problems, "; ".join(problems))
     two.end()

@@ -81,7 +81,7 @@ def unlock(s: Scenario, host: Host, typed: bytes) -> None:
 def check_known(s: Scenario, host: Host, written: str) -> None:
     uid = own_disks.wait(s, "known", "it is not ready", lambda disk: disk["copies"][0]["state"] == "current")["uid"]
     found = host.run(f"dd if=/dev/mapper/drover-drover--{uid} bs=1M skip=516 count=4 iflag=direct status=none | md5sum").out
-    s.check(found == written, "the disk has not what was written to it")
+    s.check_safety(found == written, "the disk has not what was written to it")
 
 
 def check_locked(s: Scenario, host: Host) -> None:
@@ -139,7 +139,7 @@ def on_a_device(s: Scenario, host: Host) -> str:
     s.cluster.wait_vm(guest.name, lambda vm: True, 90, state="stopped")
     own_disks.read_copy(host, own_disks.disk(s, guest)["uid"], guest.disk)
     problems = records.check_disk(guest.disk, guest.writer.acknowledged)
-    s.check(not problems, "; ".join(problems))
+    s.check_safety(not problems, "; ".join(problems))
     s.guests.remove(guest)
     s.cluster.ask("vm", "delete", guest.name, "--disks")
     return key

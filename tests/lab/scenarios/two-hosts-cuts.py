@@ -66,7 +66,7 @@ def only_the_one_that_left(s: Scenario, leaves: Host, stays: Host, guests: list[
     cut(s, stays, "while the other one boots")
     leaves.wait_ready()
     time.sleep(2 * s.lease_s)
-    s.check(leaves.run("pgrep -c drover-vmm", check=False).out.strip() == "0", f"{leaves.name} runs VMs by what it knew before it left")
+    s.check_safety(leaves.run("pgrep -c drover-vmm", check=False).out.strip() == "0", f"{leaves.name} runs VMs by what it knew before it left")
     all_back(s, guests)
 
 

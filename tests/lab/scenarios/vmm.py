@@ -76,7 +76,7 @@ def run(s):
     control(target, "stop")
     s.check(there.ended.wait(60), "it does not power off")
     problems = records.check_disk(s.lab.shared_disk(3), writer.acknowledged)
-    s.check(not problems, "; ".join(problems))
+    s.check_safety(not problems, "; ".join(problems))
     s.figure("records_acknowledged", len(writer.acknowledged))
 
 

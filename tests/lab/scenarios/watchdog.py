@@ -25,7 +25,7 @@ def run(s):
     s.wait_moved(guest, fault, lost)
     s.event_figures(fault_unix, after, guest.name)
     s.check_proof(after, lost)
-    s.check(s.figures["fault_to_assigned_s"] > reset_s, "the VM was given away before the reset")
+    s.check_safety(s.figures["fault_to_assigned_s"] > reset_s, "the VM was given away before the reset")
     lost.link_restore()
     lost.wait_ready()
     s.cluster.wait_nodes_up(60 + 4 * s.lease_s)
