@@ -7,7 +7,7 @@ PATH = os.path.join(os.path.dirname(os.path.abspath(__file__)), "costs")
 COLUMNS = ("emulated", "kvm")
 HEAD = """# Seconds that each piece of deploy/check takes on two processors that have nothing else to do, in emulated hosts and with
 # hardware virtualization. '~': estimated. '-': not measured; the emulated figure stands in. 'deploy/check --all --renew-costs'
-# measures anew.
+# measures anew. The builds and the linter count with empty caches.
 """
 
 

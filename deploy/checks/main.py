@@ -10,6 +10,7 @@ import time
 from collections.abc import Sequence
 
 sys.dont_write_bytecode = True
+import core_list  # noqa: E402
 import costs  # noqa: E402
 import count  # noqa: E402
 import kept  # noqa: E402
@@ -20,8 +21,7 @@ import tree  # noqa: E402
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PROCESSORS = 2  # that the plan counts on; more of them make the same pieces end earlier
-LIMIT_S = {"emulated": 30 * 60, "kvm": 20 * 60}
-SPARE = 1.15  # a machine may be this much slower than that of the recorded costs
+CORE_S, LIMIT_S = 30 * 60, 35 * 60  # by the recorded costs: the fixed core, and the core with the drawn pieces
 LEAST = 19  # of all priorities
 LAST_RESORT_S = 80 * 60  # a check that is not done after 90 minutes is ended from outside, and says nothing
 
@@ -43,10 +43,10 @@ class Report:
         self.total.add(outcome)
         self.seconds[piece] = outcome.seconds
         self.say(f"{piece}: {outcome.passed} passed, {outcome.failed} failed, {outcome.skipped} skipped ({outcome.seconds:.0f} s)")
-        if not outcome.failed:
-            self.passed.add(piece)
-        else:
+        if outcome.failed:
             print("\n".join(outcome.complaints), flush=True)
+        elif outcome.passed:
+            self.passed.add(piece)
 
     def before(self, piece: str, outcome: count.Outcome) -> None:
         """It passed in an earlier run."""
@@ -61,6 +61,8 @@ class Report:
             print(f"{seconds:7.0f}  {name}")
         if not_run:
             print(f"\nnot run this time ('deploy/check --all' runs everything): {', '.join(not_run)}")
+        retries = ", ".join(f"{name} ({times})" for name, times in sorted(self.total.retries.items()))
+        print(f"retries after emulator faults: {retries or 'none'}")
         print(f"{self.total.passed} passed, {self.total.failed} failed, {self.total.skipped} skipped", flush=True)
         return 0 if self.total.passed and not self.total.failed else 1
 
@@ -106,12 +108,18 @@ def main() -> int:
     kvm, column = virtualization()
     processes = run.Processes()
     setting = pieces.Setting(TOP, options.work, kvm, options.quick, processes, options.all)
-    entries = pieces.table(setting, costs.of(column))
+    try:
+        entries = pieces.table(setting, costs.of(column), core_list.read())
+    except core_list.Invalid as error:
+        print(f"error: {error}\n0 passed, 1 failed, 0 skipped")
+        return 1
+    if options.renew_costs:  # the costs are those of a machine with empty compiler and lint caches
+        os.environ.update(XDG_CACHE_HOME=setting.path("cache"), CCACHE_DIR=setting.path("cache/ccache"))
     every = [entry.piece for entry in entries]
     copy_sources(setting.path("src"))
     content = tree.content(setting.path("src"))
-    limit_s = float("inf") if options.all or options.quick else LIMIT_S[column] / SPARE
-    chosen = plan.choose(every, tree.changes(TOP), tree.commit(TOP) or content, limit_s, PROCESSORS)
+    limit_s = float("inf") if options.all or options.quick else LIMIT_S
+    chosen = plan.choose(every, tree.changes(TOP), tree.day(TOP) or content, limit_s, PROCESSORS)
 
     began = time.monotonic() - options.elapsed
     report = Report(began)
@@ -119,7 +127,7 @@ def main() -> int:
     report.say(f"{len(chosen.chosen)} of {len(every)} pieces, some {chosen.seconds / 60:.0f} minutes on {PROCESSORS} processors")
     if options.plan:
         for piece in every:
-            print(f"{'runs  ' if piece in chosen.chosen else 'waits '} {piece.cost_s:5.0f} s  {piece.name}")
+            print(f"{'core ' if piece.always else 'drawn' if piece in chosen.chosen else 'waits'} {piece.cost_s:5.0f} s  {piece.name}")
         shutil.rmtree(options.work)
         return 0
 
@@ -144,20 +152,16 @@ def main() -> int:
     signal.signal(signal.SIGINT, stop)
     signal.signal(signal.SIGTERM, stop)
     deadline = None if options.all else began + LAST_RESORT_S
-    open_pieces = run.run_all(plan.jobs(to_run), {entry.piece.name: entry.work for entry in entries},
-                              max(PROCESSORS, os.cpu_count() or 1), deadline, ended)
-    if open_pieces:
-        processes.end_all()
+    if not run.run_all(plan.jobs(to_run), {entry.piece.name: entry.work for entry in entries},
+                       max(PROCESSORS, os.cpu_count() or 1), deadline, ended):
         report.say(f"{LAST_RESORT_S // 60} minutes are over: what still runs is ended")
-        for piece in every:
-            if piece.name in open_pieces and piece.always:
-                report.ended(piece.name, count.failure(f"{piece.name}: not done after {LAST_RESORT_S // 60} minutes"))
+        processes.end_all()
     report.say(f"logs: {setting.path('logs')}")
     remove_builds(options.work)
     if options.renew_costs:
-        planned = {piece.name for piece in every if piece.processors}
+        planned = {piece.name for piece in every if piece.processors and not piece.name.startswith("core of ")}
         costs.renew(column, {name: report.seconds[name] for name in planned & report.passed}, planned)
-    return report.finish([piece.name for piece in every if piece in chosen.left_out or piece.name in open_pieces and not piece.always])
+    return report.finish([piece.name for piece in chosen.left_out])
 
 
 if __name__ == "__main__":

@@ -6,15 +6,16 @@ import os
 import re
 import shutil
 import subprocess
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
+from typing import Any
 
+import core_list
 import count
 import plan
 from run import Ended, Processes, Work
 
-MAIN_JOB = ("boot", "migrate", "power-cut", "partition")  # scenarios that always run
 # Units that want a /dev/kvm: without one they run in an emulated host.
 UNITS_INSIDE = ("test_vmm_real", "test_kvm_offer")
 # Units that ThreadSanitizer can judge: threads run in them beside each other. Whole migrations are not among them: their
@@ -24,7 +25,11 @@ THREADS = ("test_api_console", "test_bus", "test_event_loop", "test_gate", "test
 OLDER_RELEASE = "5823d9b"  # tests/agent/cases_release.py takes the last one
 RELEASE_CASES = ("older_member", "states_stay_equal", "vm_moves_between_releases", "host_is_shut_down_during_update")
 UNKNOWN_COST_S = 300.0  # of a piece that the table of costs does not have
-FAILED_CASE = re.compile(r"^FAIL ([a-z_0-9]+)", re.MULTILINE)
+LANE_COUNT = 2  # loopback clusters that run at once: they wait for half of their time
+LANES = f"--lanes={LANE_COUNT}"
+EMULATED_SLOWER = 3  # a case takes about this much longer in an emulated host
+# Of two processors, a lab leaves room only for the linter, which runs at idle priority: other tests would cause timeouts.
+LAB_PROCESSORS, LINT_PROCESSORS = 1.5, 0.5
 
 
 @dataclass(frozen=True)
@@ -115,58 +120,61 @@ def unit(setting: Setting, name: str, folder: str, trs: str) -> count.Outcome:
     return result
 
 
-def cases(setting: Setting, name: str, limit_s: float, command: Sequence[str], environment: Mapping[str, str]) -> count.Outcome:
+def cases(setting: Setting, name: str, limit_s: float, command: Sequence[str], environment: Mapping[str, str],
+          required: Collection[str] = ()) -> count.Outcome:
+    """A suite on this machine. It is never retried."""
     status = setting.processes.run(command, setting.log(name), limit_s, environment)
-    return count.cases(name, setting.log(name), status)
+    return count.cases(name, setting.log(name), status, required)
 
 
-def browser(setting: Setting, name: str, command: Sequence[str], environment: Mapping[str, str]) -> count.Outcome:
-    """A browser needs much of a machine that other pieces use, too: cases that fail run once more, and count if they fail again."""
-    first = cases(setting, name, 3600, command, environment)
-    failed = FAILED_CASE.findall("\n".join(count.lines(setting.log(name))))
-    if first.failed == 0 or not failed:
-        return first
-    second = cases(setting, f"{name} again", 1800, [*command, *failed], environment)
-    second.passed += first.passed
-    second.skipped += first.skipped
-    if second.failed == 0:
-        second.complaints.append(f"note: {name}: this failed once: {' '.join(failed)}")
-    return second
-
-
-def inside(setting: Setting, name: str, command: Sequence[str]) -> count.Outcome:
-    """In an emulated host, for what wants a /dev/kvm that this machine has not. The emulator loses interrupts: cases that
-    fail run once more, and count if they fail again, as scenarios do."""
+def inside(setting: Setting, name: str, command: Sequence[str], required: Collection[str] = ()) -> count.Outcome:
+    """A suite in an emulated host, for a machine without /dev/kvm. It is retried once, and only if a recognised emulator
+    fault ended the host before any case had failed."""
     here = [os.path.join(setting.top, "tests/lab/here")]
     environment = {"DROVER_BUILD": setting.path("build"), "DROVER_MOVES": "5", "DROVER_TEST_LEASE_MS": "9000"}
 
-    def once(log: str, words: Sequence[str]) -> count.Outcome:
-        status = setting.processes.run([*here, *words], log, 2400, environment, setting.path("build"))
-        if "tests/unit/" in words[0]:
+    def once(log: str) -> count.Outcome:
+        status = setting.processes.run([*here, *command], log, 2400, environment, setting.path("build"))
+        if "tests/unit/" in command[0]:
             return count.unit(name, log, "PASS" if status == 0 else "FAIL")
-        return count.cases(name, log, status)
+        return count.cases(name, log, status, required)
 
-    first = once(setting.log(name), command)
-    if first.failed == 0:
+    first = once(setting.log(name))
+    fault = count.excusing_fault(setting.log(name))
+    if not first.failed or not fault:
         return first
-    failed = FAILED_CASE.findall("\n".join(count.lines(setting.log(name))))
-    # Without a name it did not come to its end: all again.
-    second = once(setting.log(name + " again"), [*command, *failed])
-    if failed:
-        second.passed += first.passed
-        second.skipped += first.skipped
-    if second.failed == 0:
-        second.complaints.append(f"note: {name}: its host is emulated, and this failed once: {' '.join(failed) or 'all'}")
+    second = once(setting.log(name + " again"))
+    second.add(count.Outcome(retries={name: 1}, complaints=[f"note: {name}: retried after an {fault}"]))
     return second
 
 
-def scenarios(setting: Setting, lane: str) -> Work:
-    """One after the other on the same hosts. Their JSON lines are the results."""
+def scenario_outcome(name: str, said: Mapping[str, Any], log: str) -> count.Outcome:
+    """From a JSON line of tests/lab/run."""
+    outcome = count.Outcome(seconds=float(said.get("seconds", 0)))
+    if "first_try" in said:
+        outcome.retries[name] = said["tries"] - 1
+        outcome.complaints.append(f"note: {name}: retried after an emulator fault; the first try: {said['first_try']}")
+    if said.get("passed"):
+        outcome.passed = 1
+    elif "skipped" in said:
+        outcome.skipped = 1
+        outcome.complaints.append(f"skip: {name}: {said['skipped']}")
+    else:
+        kind = "safety assertion failed: " if said.get("unsafe") else ""
+        outcome.add(count.failure(f"{name}: {kind}{said.get('reason')}, see {said.get('logs', log)}"))
+    return outcome
+
+
+def scenarios(setting: Setting, lane: str, costs: Mapping[str, float]) -> Work:
+    """One after the other on the same hosts. Their JSON lines are the results. The last result waits for the lab's exit,
+    so that a lab that hangs or crashes at its end fails too."""
     def work(names: Sequence[str], ended: Ended) -> None:
-        missing = list(names)
-        log = setting.log(lane)
+        missing, last = list(names), dict[str, count.Outcome]()
+        log = setting.log(f"lab {lane}")
+        failures = 0
 
         def result(line: str) -> None:
+            nonlocal failures
             try:
                 said = json.loads(line)
                 name = scenario_piece(said["scenario"])
@@ -176,24 +184,30 @@ def scenarios(setting: Setting, lane: str) -> Work:
                 file.write(line)
             if name not in missing:
                 return
+            outcome = scenario_outcome(name, said, log)
+            failures += outcome.failed
             missing.remove(name)
-            outcome = count.Outcome(seconds=float(said.get("seconds", 0)))
-            if said["passed"]:
-                outcome.passed = 1
-                if "first_try" in said:
-                    outcome.complaints.append(f"note: {name}: it passed at its second try; the first: {said['first_try']}")
-            else:
-                outcome.failed = 1
-                outcome.complaints.append(f"fail: {name}: {said.get('reason')}, see {said.get('logs', log)}")
-            ended(name, outcome)
+            (ended if missing else last.__setitem__)(name, outcome)
 
         command = [os.path.join(setting.top, "tests/lab/run"), "--logs", setting.path("logs", "lab"),
                    *(name.removeprefix("lab: ") for name in names)]
         environment = {"DROVER_LAB_BUILD": setting.path("build"), "DROVER_LAB_MOVES": "6"}
-        status = setting.processes.run(command, log, 3 * 3600, environment, each_line=result)
+        limit_s = 1200 + 4 * sum(costs.get(name, UNKNOWN_COST_S) for name in names)
+        status = setting.processes.run(command, log, limit_s, environment, each_line=result)
         for name in missing:
             ended(name, count.failure(f"{name}: it did not end; the lab's exit status is {status}", log))
+        for name, outcome in last.items():
+            if status != 0 and not failures:
+                outcome.add(count.failure(f"{name}: the lab's exit status is {status} after its last scenario", log))
+            ended(name, outcome)
     return work
+
+
+def lint(setting: Setting) -> count.Outcome:
+    """Uses only idle processor time. With autogroup scheduling, a priority counts only inside its session: the
+    session's own priority is lowered too."""
+    idle = '{ echo 19 > /proc/self/autogroup; } 2> /dev/null; exec chrt --idle 0 "$0"'
+    return step(setting, "lint", 3600, ["sh", "-c", idle, f"{setting.top}/deploy/lint"])
 
 
 def scenario_piece(scenario: str) -> str:
@@ -230,14 +244,44 @@ def listed_scenarios(top: str, with_long: bool = False) -> list[tuple[str, str, 
             (line.split("\t") for line in said.stdout.splitlines())]
 
 
-def table(setting: Setting, costs: Mapping[str, float]) -> list[Entry]:
+def suites(top: str) -> dict[str, list[str]]:
+    """The commands that take exact case names, by the name of their piece."""
+    found = {f"kvm: {os.path.basename(test)}": [test] for test in sorted(glob.glob(f"{top}/tests/kvm/test_*"))}
+    return {**found, "cluster": [f"{top}/tests/agent/cluster", LANES, "--exact"], "page": [f"{top}/tests/web/run", "--exact"]}
+
+
+def core_cases(setting: Setting, fixed: core_list.Core) -> list[Entry]:
+    """A piece for each suite of which the core names cases."""
+    entries, commands = list[Entry](), suites(setting.top)
+
+    def add(name: str, cost_s: float, needs: tuple[str, ...], outcome: Callable[[str], count.Outcome]) -> None:
+        entries.append(Entry(plan.Piece(name, cost_s, 1, True, (), needs), single(name, partial(outcome, name))))
+
+    for suite, seconds in fixed.cases.items():
+        if suite not in commands:
+            raise core_list.Invalid(f"deploy/checks/core-list: no suite '{suite}'; there are: {', '.join(commands)}")
+        command = [*commands[suite], *seconds]
+        cost_s = sum(seconds.values()) / (LANE_COUNT if LANES in command else 1)
+        if suite.startswith("kvm: ") and not setting.kvm:
+            add(f"core of {suite}", cost_s * EMULATED_SLOWER, ("build", "image"),
+                partial(inside, setting, command=command, required=list(seconds)))
+            continue
+        add(f"core of {suite}", cost_s, ("build",), partial(cases, setting, limit_s=600 + 4 * cost_s, command=command,
+                                                            environment={"DROVER_BUILD": setting.path("build")}, required=list(seconds)))
+        if suite == "cluster" and not setting.kvm:  # the piece above has skipped the cases with VMs
+            add("core of cluster with VMs", cost_s * EMULATED_SLOWER, ("build", "image"),
+                partial(inside, setting, command=[*(word for word in command if word != LANES), "--vms"]))
+    return entries
+
+
+def table(setting: Setting, costs: Mapping[str, float], fixed: core_list.Core) -> list[Entry]:
     """All pieces, in the order in which they start if nothing holds them back."""
     entries: list[Entry] = []
 
     def add(name: str, processors: float, outcome: Callable[[], count.Outcome], always: bool = False,
             covers: Sequence[str] = (), needs: Sequence[str] = ()) -> None:
         cost_s = costs.get(name, UNKNOWN_COST_S) if processors else 0.0  # the image's time does not count
-        piece = plan.Piece(name, cost_s, processors, always, tuple(covers), tuple(needs))
+        piece = plan.Piece(name, cost_s, processors, always or name in fixed.pieces, tuple(covers), tuple(needs))
         entries.append(Entry(piece, single(name, outcome)))
 
     tests, agent_cluster = os.path.join(setting.top, "tests"), os.path.join(setting.top, "tests/agent/cluster")
@@ -247,19 +291,20 @@ def table(setting: Setting, costs: Mapping[str, float]) -> list[Entry]:
     if setting.quick:
         add("units", 2, lambda: units(setting, "units", "build"), always=True, needs=["build"])
     else:
-        add("image", 0, lambda: step(setting, "image", 2400, [f"{tests}/lab/image", "--media", "--stock"]), always=True)
+        add("image", 0, lambda: step(setting, "image", 2400, [f"{tests}/lab/image", "--media", *["--stock"] * setting.all]), always=True)
         add("build with sanitizers", 2, lambda: build(setting, "build with sanitizers", "build-sanitize",
                                                       ["--enable-werror", "--enable-sanitize"], ["check", "TESTS="],
                                                       ["CFLAGS=-O1 -g1"]), always=True)
-        # Before the others, as a lane is the longest job.
         for name, lane, folders in listed_scenarios(setting.top, setting.all):
-            piece = plan.Piece(scenario_piece(name), costs.get(scenario_piece(name), UNKNOWN_COST_S), 1, name in MAIN_JOB,
-                               (f"tests/lab/scenarios/{name}.py", *folders), ("build", "image"), lane)
-            entries.append(Entry(piece, scenarios(setting, lane)))
-    if os.path.exists(os.path.join(setting.top, "deploy/lint")):
-        add("lint", 1, lambda: step(setting, "lint", 2400, [f"{setting.top}/deploy/lint"]), always=True)
+            name, path = scenario_piece(name), f"tests/lab/scenarios/{name}.py"
+            lane = "core" if name in fixed.pieces else lane  # a drawn scenario must not change the core's hosts
+            piece = plan.Piece(name, costs.get(name, UNKNOWN_COST_S), LAB_PROCESSORS, name in fixed.pieces, (path, *folders),
+                               ("build", "image"), lane)
+            entries.append(Entry(piece, scenarios(setting, lane, costs)))
+    add("lint", LINT_PROCESSORS, partial(lint, setting), always=setting.quick)
     if not setting.quick:
-        add("units", 1, lambda: units(setting, "units", "build-sanitize"), always=True, needs=["build with sanitizers"])
+        add("units", 1, lambda: units(setting, "units", "build-sanitize"), needs=["build with sanitizers"])
+        entries += core_cases(setting, fixed)
     small_guests = sorted(glob.glob(f"{tests}/kvm/test_*"))
     if setting.kvm or setting.quick:
         for test in small_guests:
@@ -272,8 +317,7 @@ def table(setting: Setting, costs: Mapping[str, float]) -> list[Entry]:
         add("cluster with VMs", 1, partial(inside, setting, "cluster with VMs", [agent_cluster, "--vms", "--not-in-lab"]),
             covers=["tests/agent"], needs=["build", "image"])
     without = [] if setting.kvm or setting.quick else ["--no-vms"]
-    lanes = "--lanes=2"  # they wait for half of their time
-    add("cluster", 1, partial(cases, setting, "cluster", 3000, [agent_cluster, lanes, *without], plain), always=setting.quick, needs=["build"])
+    add("cluster", 1, partial(cases, setting, "cluster", 3000, [agent_cluster, LANES, *without], plain), always=setting.quick, needs=["build"])
     if setting.all:
         older = {**plain, "DROVER_TEST_RELEASE": OLDER_RELEASE}
         add("cluster with an older release", 0.5, partial(cases, setting, "cluster with an older release", 1800,
@@ -281,13 +325,15 @@ def table(setting: Setting, costs: Mapping[str, float]) -> list[Entry]:
     if not setting.quick:
         # The same cases as "cluster", which is there for the programs as they are installed: so this one follows changes. It is the longest
         # piece, and waits for the longest build.
-        add("cluster with sanitizers", 1, partial(cases, setting, "cluster with sanitizers", 3600, [agent_cluster, lanes, *without], sanitize),
+        add("cluster with sanitizers", 1, partial(cases, setting, "cluster with sanitizers", 3600, [agent_cluster, LANES, *without], sanitize),
             covers=["tests/agent"], needs=["build with sanitizers"])
-        add("page", 1, partial(browser, setting, "page", [f"{tests}/web/run"], plain), covers=["web", "node-agent/api", "tests/web"],
+        add("page", 1, partial(cases, setting, "page", 3600, [f"{tests}/web/run"], plain), covers=["web", "node-agent/api", "tests/web"],
             needs=["build"])
         add("lab selftest", 1, partial(cases, setting, "lab selftest", 900, [f"{tests}/lab/selftest"],
                                        {"DROVER_LAB_BUILD": setting.path("build")}), covers=["tests/lab/lab"], needs=["build", "image"])
         add("fuzzers", 2, partial(fuzz, setting, "fuzzers", "10"), covers=["tests/fuzz"])
         add("fuzz coverage", 2, partial(fuzz, setting, "fuzz coverage", "--coverage"), covers=["tests/fuzz"])
         add("threads", 2, partial(threads, setting, "threads"))
+        if unknown := fixed.pieces - {entry.piece.name for entry in entries}:
+            raise core_list.Invalid(f"deploy/checks/core-list: no piece '{min(unknown)}'; 'deploy/check --plan' lists the pieces")
     return entries

@@ -89,14 +89,13 @@ def is_in(path: str, folder: str) -> bool:
     return path == folder or path.startswith(folder.rstrip("/") + "/")
 
 
-def last_change(piece: Piece, changes: Sequence[Collection[str]]) -> int | None:
-    """How many changes ago something changed that the piece covers; None: not lately."""
-    return next((age for age, paths in enumerate(changes)
-                 if any(is_in(path, folder) for path in paths for folder in piece.covers)), None)
+def is_changed(piece: Piece, changes: Collection[str]) -> bool:
+    return any(is_in(path, folder) for path in changes for folder in piece.covers)
 
 
-def choose(pieces: Sequence[Piece], changes: Sequence[Collection[str]], commit: str, limit_s: float, processors: float) -> Plan:
-    """`changes`: the paths of each of the last commits, newest first. `commit`: its hash, which draws the order of the others."""
+def choose(pieces: Sequence[Piece], changes: Collection[str], seed: str, limit_s: float, processors: float) -> Plan:
+    """`changes` are the paths that changed lately. `seed` orders the pieces outside the core. It is the commit's date and
+    not its hash: otherwise any new commit would draw other pieces, and so get rid of one that fails."""
     chosen = {piece.name for piece in pieces if piece.always}
 
     def seconds(names: Collection[str]) -> float:
@@ -109,15 +108,13 @@ def choose(pieces: Sequence[Piece], changes: Sequence[Collection[str]], commit: 
 
     def drawn(piece: Piece) -> float:
         """A place by chance. Long pieces tend to come early: later they would hardly ever fit."""
-        number = int.from_bytes(hashlib.sha256(f"{commit} {piece.name}".encode()).digest()[:6], "big")
+        number = int.from_bytes(hashlib.sha256(f"{seed} {piece.name}".encode()).digest()[:6], "big")
         return -math.log((number + 1) / 2**48) / max(piece.cost_s, 1.0)
 
-    ages = [(last_change(piece, changes), piece) for piece in pieces]
     by_chance = sorted((piece for piece in pieces if not piece.always), key=drawn)
     fill(by_chance[:1], limit_s)  # the longest would not fit behind others
-    newest = [piece for _, _, piece in sorted((age, drawn(piece), piece) for age, piece in ages if age is not None)]
     always_s = seconds(chosen)
-    fill(newest, always_s + (limit_s - always_s) * SHARE_OF_CHANGED)
+    fill([piece for piece in by_chance if is_changed(piece, changes)], always_s + (limit_s - always_s) * SHARE_OF_CHANGED)
     fill(by_chance, limit_s)
     return Plan([piece for piece in pieces if piece.name in chosen],
                 [piece for piece in pieces if piece.name not in chosen], seconds(chosen))

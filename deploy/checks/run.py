@@ -88,9 +88,9 @@ def _signal(process: subprocess.Popen[bytes], number: signal.Signals) -> None:
         pass
 
 
-def run_all(jobs: Sequence[plan.Job], work: Mapping[str, Work], processors: float, deadline: float | None, ended: Ended) -> list[str]:
-    """Runs each piece by its entry in `work` (that of a lane by its first piece's). Calls `ended` in this thread. Returns the
-    names of those that had not ended at `deadline`, by time.monotonic()."""
+def run_all(jobs: Sequence[plan.Job], work: Mapping[str, Work], processors: float, deadline: float | None, ended: Ended) -> bool:
+    """Runs each piece by its entry in `work` (that of a lane by its first piece's). Calls `ended` in this thread, for every
+    piece. Returns False when `deadline` (of time.monotonic()) has passed: the pieces without a result have failed then."""
     waiting, running, passed = list(jobs), dict[str, plan.Job](), set[str]()
     news: queue.Queue[tuple[str, count.Outcome | None]] = queue.Queue()
     started: dict[str, float] = {}
@@ -102,7 +102,7 @@ def run_all(jobs: Sequence[plan.Job], work: Mapping[str, Work], processors: floa
         def body() -> None:
             try:
                 work[name]([piece.name for piece in job.pieces], lambda piece, outcome: news.put((piece, outcome)))
-            except Exception:  # pylint: disable=broad-exception-caught  # a fault of the check itself fails the piece
+            except Exception:  # pylint: disable=broad-exception-caught  # a fault of the check itself fails the job
                 news.put((name, count.failure(f"{name}: {traceback.format_exc()}")))
             news.put((name, None))
 
@@ -119,9 +119,14 @@ def run_all(jobs: Sequence[plan.Job], work: Mapping[str, Work], processors: floa
         try:
             name, outcome = news.get(timeout=None if deadline is None else max(0.0, deadline - time.monotonic()))
         except queue.Empty:
-            return [piece.name for job in jobs for piece in job.pieces if piece.name in open_pieces]
+            for name in sorted(open_pieces):
+                ended(name, count.failure(f"{name}: {'still running' if name in started else 'not started'} at the check's time limit"))
+            return False
         if outcome is None:
-            del running[name]
+            for piece in running.pop(name).pieces:
+                if piece.name in open_pieces:
+                    open_pieces.remove(piece.name)
+                    ended(piece.name, count.failure(f"{piece.name}: its job ended without a result"))
             continue
         if not outcome.seconds:
             outcome.seconds = time.monotonic() - started[name]
@@ -132,4 +137,4 @@ def run_all(jobs: Sequence[plan.Job], work: Mapping[str, Work], processors: floa
     for job in waiting:
         for piece in job.pieces:
             ended(piece.name, count.failure(f"{piece.name}: {', '.join(sorted(job.needs - passed))} failed"))
-    return []
+    return True

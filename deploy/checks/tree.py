@@ -1,11 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the check knows of the tree that it checks: its content, its commit, and what changed last."""
+"""What the check knows of the tree that it checks: its content, the day of its commit, and what changed on that day."""
 import hashlib
 import os
 import subprocess
-
-# A landing has several commits; what changed longer ago has its turn by chance.
-COMMITS = 20
+import time
 
 
 def content(folder: str) -> str:
@@ -35,26 +33,28 @@ def git(top: str, *words: str) -> str | None:
     return done.stdout if done.returncode == 0 else None
 
 
-def commit(top: str) -> str | None:
-    """The hash of the commit; None: the tree has none."""
+def day(top: str) -> str | None:
+    """The commit's date in UTC, as YYYY-MM-DD; None: the tree has no commit."""
     if not os.path.exists(os.path.join(top, ".git")):
         return None  # git would look in the folders above
-    return (git(top, "rev-parse", "HEAD") or "").strip() or None
+    seconds = (git(top, "log", "--max-count=1", "--format=%ct") or "").strip()
+    return time.strftime("%Y-%m-%d", time.gmtime(int(seconds))) if seconds else None
 
 
-def changes(top: str) -> list[list[str]]:
-    """The files of each of the last commits, newest first; before them, those that are not committed yet."""
-    if commit(top) is None:
-        return []
+def changes(top: str) -> set[str]:
+    """The files that the commits of that day changed, and those that are not committed yet."""
+    today = day(top)
+    if today is None:
+        return set()
     # In a clone that is not whole the oldest commit seems to have made every file.
     ends = set[str]()
     shallow = (git(top, "rev-parse", "--git-path", "shallow") or "").strip()
     if shallow and os.path.exists(os.path.join(top, shallow)):
         with open(os.path.join(top, shallow), encoding="ascii") as file:
             ends = set(file.read().split())
-    found = [[line[3:] for line in (git(top, "status", "--porcelain", "--no-renames") or "").splitlines()]]
-    for part in (git(top, "log", f"--max-count={COMMITS}", "--format=%x00%H", "--name-only", "--no-renames") or "").split("\0")[1:]:
+    found = {line[3:] for line in (git(top, "status", "--porcelain", "--no-renames") or "").splitlines()}
+    for part in (git(top, "log", f"--since={today}T00:00:00Z", "--format=%x00%H", "--name-only", "--no-renames") or "").split("\0")[1:]:
         name, *paths = part.split("\n")
         if name not in ends:
-            found.append([path for path in paths if path])
-    return [paths for paths in found if paths]
+            found.update(path for path in paths if path)
+    return found
