@@ -11,6 +11,7 @@ noinst_LIBRARIES += proto/libproto.a
 nodist_proto_libproto_a_SOURCES = $(PROTO_C) $(PROTO_H)
 proto_libproto_a_SOURCES = proto/frame.c proto/frame.h \
 	proto/backup_words.h proto/import_words.h proto/machine.h proto/old_vmm.h proto/standby_words.h proto/update_words.h \
+	proto/cpu_features.c proto/cpu_features.h proto/cpu_traits.c proto/cpu_traits.h \
 	proto/move_link.c proto/move_link.h \
 	proto/pci_place.c proto/pci_place.h \
 	proto/spec_fields.c proto/spec_fields.h proto/spec_help.c proto/spec_help.h \

@@ -415,6 +415,7 @@ static int machine_create(struct program *program, struct error *err)
         .new_slots = options_places_slots(&options->new_places),
         .leaving_slots = options_places_slots(&options->leaving_places),
         .cpu_model = options->cpu_model,
+        .cpu_limit = options->has_cpu_limit ? &options->cpu_limit : NULL,
         .hyperv = options->hyperv,
         .no_invariant_tsc = options->no_invariant_tsc,
         .cpu_affinity = &options->cpu_affinity,
@@ -605,7 +606,7 @@ static int run(struct program *program)
 
 static int print_processor(void)
 {
-    char text[CPU_MODEL_TEXT_SIZE];
+    char text[CPU_VIEW_TEXT_SIZE];
     struct error err = {0};
     if (kvm_offer_describe(text, &err) < 0) {
         (void)fprintf(stderr, "drover-vmm: %s\n", err.text);

@@ -22,6 +22,7 @@ struct buffer;
 struct acpi_power;
 struct bus;
 struct device;
+struct cpu_traits;
 struct error;
 struct event_loop;
 struct firmware;
@@ -130,6 +131,7 @@ struct vm_config {
     uint32_t new_slots;     /* a bit for each PCI slot whose device an incoming guest has not got yet, and */
     uint32_t leaving_slots; /* for each whose device it has, and loses when it arrives */
     enum cpu_model cpu_model;
+    const struct cpu_traits *cpu_limit; /* NULL: none; borrowed */
     bool hyperv;           /* the guest sees Hyper-V's interface, not KVM's */
     bool no_invariant_tsc; /* the guest does not count time by its TSC alone */
     const struct options_cpu_set *cpu_affinity; /* NULL or empty: any; borrowed */

@@ -2,15 +2,16 @@
 /*
  * Fuzzer of what is told about processors: the words of the command line, and a baseline
  * built from any CPUID that a host may claim. What must hold: a baseline that is given
- * fits its room, has every feature of its level, and none that is another host's own.
+ * fits its room, has every feature of its level, and none that is another host's own;
+ * a guest that starts with the traits that two hosts share fits both.
  */
 #include <stdint.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/err.h"
-#include "vmm/cpu/cpu_features.h"
-#include "vmm/cpu/cpu_model.h"
+#include "proto/cpu_features.h"
+#include "vmm/cpu/cpu_guest.h"
 #include "vmm/options/options_cpu.h"
 
 #define ENTRIES_MAX 64
@@ -101,6 +102,36 @@ static void build(enum cpu_model model, enum cpu_model host, const uint8_t *data
     }
 }
 
+/* The input is the text of --cpu-limit, the limit itself, and from its end a host's offer. */
+static void traits(const uint8_t *data, size_t size)
+{
+    static struct kvm_cpuid_entry2 built[CPU_MODEL_ENTRIES_MAX];
+    struct kvm_cpuid_entry2 entries[ENTRIES_MAX];
+    char text[2048] = {0}, reason[CPU_TRAITS_REASON_SIZE];
+    struct cpu_traits limit = {0}, again, host, seen;
+    memcpy(text, data, size < sizeof(text) - 1 ? size : sizeof(text) - 1);
+    if (!cpu_traits_parse(text, &limit)) {
+        memcpy(&limit, data, size < sizeof(limit) ? size : sizeof(limit));
+    }
+    cpu_traits_format(&limit, text);
+    CHECK(cpu_traits_parse(text, &again) && memcmp(&limit, &again, sizeof(limit)) == 0);
+
+    struct cpu_view offer = {entries, (uint32_t)host_make(CPU_MODEL_V2, data + size / 2, size - size / 2, entries), 0};
+    struct cpu_view guest = {.entries = built};
+    struct error err = {0};
+    cpu_view_traits(&offer, &host);
+    (void)cpu_traits_judge(&limit, &host, CPU_RULES_COMPLETE, reason);
+    memcpy(limit.vendor, host.vendor, sizeof(limit.vendor));
+    if (cpu_guest_build(&offer, &(struct cpu_guest_config){.limit = &limit}, &guest, &err) < 0) {
+        return;
+    }
+    CHECK(cpu_guest_judge(&guest, CPU_RULES_COMPLETE, &host, &err) == 0);
+    cpu_view_traits(&guest, &seen);
+    if (limit.address_bits >= 32 && cpu_traits_narrow(&host, &limit)) {
+        CHECK(cpu_traits_judge(&seen, &limit, CPU_RULES_COMPLETE, reason) == CPU_VERDICT_FITS);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const enum cpu_model models[] = {CPU_MODEL_V2, CPU_MODEL_V3, CPU_MODEL_V4};
@@ -111,9 +142,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     memcpy(text, data + 2, size - 2 < sizeof(text) - 1 ? size - 2 : sizeof(text) - 1);
     words(text);
     build(models[data[0] % 3], models[data[1] % 3], data + 2, size - 2);
-    struct cpu_word word = {0x7, 0, 'b'};
-    uint32_t bits = 0;
-    memcpy(&bits, data + size - (size < 4 ? size : 4), size < 4 ? size : 4);
-    cpu_model_names(&word, bits, text, 1 + data[1] % sizeof(text));
+    traits(data + 2, size - 2);
     return 0;
 }

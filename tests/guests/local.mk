@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 
 # Small guests that run directly on /dev/kvm, by the PVH entry. Built for no system: no flags of ours but these.
-TEST_GUESTS = tests/guests/checker.elf tests/guests/hello.elf tests/guests/reset.elf tests/guests/timer.elf \
+TEST_GUESTS = tests/guests/checker.elf tests/guests/hello.elf tests/guests/reset.elf tests/guests/timer.elf tests/guests/processor.elf \
 	tests/guests/dirtier.elf tests/guests/block.elf tests/guests/cdrom.elf tests/guests/crash.elf tests/guests/exits.elf tests/guests/echo.elf tests/guests/disks.elf tests/guests/writers.elf \
 	tests/guests/feeder.elf tests/guests/button.elf tests/guests/pit.elf tests/guests/generation.elf tests/guests/tpm.elf
 GUEST_CFLAGS = -std=gnu17 -m64 -O2 -Wall -Wextra -ffreestanding -fno-pie -fno-stack-protector \
@@ -18,6 +18,7 @@ $(TEST_GUESTS): tests/guests/%.elf: tests/guests/%.c $(GUEST_PARTS)
 	    $(top_srcdir)/tests/guests/guest.c $<
 EXTRA_DIST += tests/kvm/cases_cdrom.py tests/kvm/cases_panic.py tests/kvm/cases_screen.py tests/kvm/viewer.py tests/kvm/cases_disk.py tests/kvm/cases_keep.py tests/kvm/cases_storage.py tests/kvm/test_vmm tests/kvm/process.py tests/kvm/cases_input.py tests/kvm/cases_lease.py tests/kvm/cases_limits.py \
 	tests/kvm/suite.py tests/kvm/cases_machine.py tests/kvm/cases_generation.py tests/kvm/cases_plug.py
+EXTRA_DIST += tests/kvm/cases_cpu.py
 
 noinst_PROGRAMS += tests/kvm/state
 tests_kvm_state_SOURCES = tests/kvm/state.c

@@ -164,11 +164,11 @@ class Client:
 class Vmm:
     """A drover-vmm with its sockets and files in `folder`; ended at the end of its `with`."""
 
-    def __init__(self, folder, kernel, *options, name="one", memory="64M", cpus=1, cmdline="", serial=None):
+    def __init__(self, folder, kernel, *options, name="one", memory="64M", cpus=1, cmdline="", serial=None, program=VMM):
         self.control = os.path.join(folder, name + ".sock")
         self.serial = os.path.join(folder, name + ".serial")
         boots = ["--kernel", kernel, "--cmdline", cmdline] if kernel else []  # or by firmware
-        words = [VMM, "--name", name, "--memory", memory, "--cpus", str(cpus), *boots,
+        words = [program, "--name", name, "--memory", memory, "--cpus", str(cpus), *boots,
                  "--control", self.control, "--serial", serial or "file:" + self.serial, *options]
         self.process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                         stderr=subprocess.PIPE, text=True)

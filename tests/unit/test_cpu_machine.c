@@ -68,20 +68,6 @@ static void test_levels_that_are_offered_are_not_doubled(void **state)
     assert_int_equal(count, whole);
 }
 
-static void test_what_is_not_saved_is_not_shown(void **state)
-{
-    (void)state;
-    struct kvm_cpuid_entry2 entries[ROOM];
-    uint32_t count = offer(entries);
-    const struct cpu_machine machine = {.vcpu_count = 1, .is_host_model = true};
-    cpu_machine_apply(&machine, entries, &count, ROOM);
-    const struct kvm_cpuid_entry2 *features = cpu_model_find(entries, count, 7, 0);
-    assert_int_equal(features->ecx, ~(1u << 7));                                   /* shadow stacks */
-    assert_int_equal(features->edx, ~(1u << 20 | 1u << 22 | 1u << 24 | 1u << 25)); /* IBT, AMX */
-    assert_int_equal(cpu_model_find(entries, count, 0xd, 1)->ecx, 0x100);
-    assert_int_equal(cpu_model_find(entries, count, 1, 0)->ecx, ~(1u << 5)); /* VMX */
-}
-
 /* Hyper-V's Top Level Functional Specification, "Implementation Recommendations" and "Partition Privilege Flags". */
 static void test_windows_is_advised_relaxed_timing_and_no_auto_eoi(void **state)
 {
@@ -99,7 +85,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_all_vcpus_are_cores_of_one_socket),
         cmocka_unit_test(test_levels_that_are_offered_are_not_doubled),
-        cmocka_unit_test(test_what_is_not_saved_is_not_shown),
         cmocka_unit_test(test_windows_is_advised_relaxed_timing_and_no_auto_eoi),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

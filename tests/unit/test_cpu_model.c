@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "vmm/cpu/cpu_features.h"
-#include "vmm/cpu/cpu_model.h"
+#include "proto/cpu_features.h"
+#include "vmm/cpu/cpu_guest.h"
 
 #define HOST_ENTRIES 32
 
@@ -284,12 +284,6 @@ static void test_names_are_parsed_and_told(void **state)
         assert_int_equal(cpu_model_parse(wrong[i], &model, &err), DROVER_EBADINPUT);
         assert_int_equal(model, CPU_MODEL_V4);
     }
-    char text[64];
-    const struct cpu_word features = {0x7, 0, 'b'};
-    cpu_model_names(&features, 1u << 5 | 1u << 13, text, sizeof(text));
-    assert_string_equal(text, "avx2, CPUID 0x7.0 ebx bits 0x2000");
-    cpu_model_names(&features, 0xffffffff, text, 20);
-    assert_true(strlen(text) < 20);
 }
 
 static void test_no_feature_stands_twice_in_the_table(void **state)
@@ -311,17 +305,17 @@ static void test_no_feature_stands_twice_in_the_table(void **state)
 /* Other hosts compare it. */
 static void test_a_host_describes_its_processor(void **state)
 {
-    char old[CPU_MODEL_TEXT_SIZE], new[CPU_MODEL_TEXT_SIZE];
-    const struct host three = host_make(3, "GenuineIntel"), four = host_make(4, "AuthenticAMD"), one = host_make(1, "GenuineIntel");
+    char old[CPU_VIEW_TEXT_SIZE], new[CPU_VIEW_TEXT_SIZE];
+    struct host three = host_make(3, "GenuineIntel"), four = host_make(4, "AuthenticAMD"), one = host_make(1, "GenuineIntel");
     (void)state;
-    cpu_model_describe(three.entries, three.count, old);
-    cpu_model_describe(four.entries, four.count, new);
+    cpu_view_describe(&(struct cpu_view){three.entries, (uint32_t)three.count, 0}, old);
+    cpu_view_describe(&(struct cpu_view){four.entries, (uint32_t)four.count, 0}, new);
     assert_memory_equal(old, "GenuineIntel x86-64-v3 ", 23);
     assert_memory_equal(new, "AuthenticAMD x86-64-v4 ", 23);
-    assert_int_equal(strlen(old), strlen(new));
-    assert_int_equal(strspn(old + 23, "0123456789abcdef") % 8, 0);
+    assert_int_equal(strspn(old + 23, "0123456789abcdef"), 13 * 8); /* the words that release 1c5d3d25 compares */
+    assert_int_equal(strspn(new + 23, "0123456789abcdef"), 13 * 8);
     assert_true(strcmp(old + 23, new + 23) != 0);
-    cpu_model_describe(one.entries, one.count, old);
+    cpu_view_describe(&(struct cpu_view){one.entries, (uint32_t)one.count, 0}, old);
     assert_memory_equal(old, "GenuineIntel host ", 18);
 }
 

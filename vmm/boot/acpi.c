@@ -2,7 +2,6 @@
 /* ACPI tables, byte by byte. Offsets and lengths are those of ACPI 6.3 chapter 5. */
 #include "vmm/boot/acpi.h"
 
-#include <cpuid.h>
 #include <errno.h>
 #include <string.h>
 
@@ -275,19 +274,15 @@ int acpi_tables_write(const struct acpi_machine *machine, struct guest_ram *ram)
                       : guest_ram_write(ram, LAYOUT_ACPI_RSDP, rsdp, sizeof(rsdp));
 }
 
-#define GIB (UINT64_C(1) << 30)
+#define GIB              (UINT64_C(1) << 30)
+#define ADDRESS_BITS_MAX 52u /* of x86-64; a saved state may claim more */
 
 void acpi_machine_describe(struct guest_ram *ram, unsigned cpu_count, unsigned machine,
-                           uint64_t ecam, struct acpi_machine *ret_machine)
+                           uint64_t ecam, unsigned address_bits, struct acpi_machine *ret_machine)
 {
     uint64_t end = LAYOUT_HIGH_RAM_START;
     if (guest_ram_region_count(ram) > 1) {
         end += guest_ram_region(ram, 1)->size_bytes;
-    }
-    unsigned eax = 0, ebx = 0, ecx = 0, edx = 0;
-    unsigned bits = 36; /* what each 64-bit processor has */
-    if (__get_cpuid(0x80000008, &eax, &ebx, &ecx, &edx) != 0 && (eax & 0xff) > bits) {
-        bits = eax & 0xff;
     }
     *ret_machine = (struct acpi_machine){
         .has_screen = guest_ram_low_end(ram) < guest_ram_region(ram, 0)->size_bytes,
@@ -295,6 +290,6 @@ void acpi_machine_describe(struct guest_ram *ram, unsigned cpu_count, unsigned m
         .machine = machine,
         .ecam = ecam != 0 ? ecam : LAYOUT_ECAM_START,
         .window64_start = (end + GIB - 1) & ~(GIB - 1),
-        .window64_end = UINT64_C(1) << bits,
+        .window64_end = UINT64_C(1) << (address_bits < ADDRESS_BITS_MAX ? address_bits : ADDRESS_BITS_MAX),
     };
 }

@@ -33,9 +33,9 @@ struct acpi_places {
     unsigned listed_count;
 };
 
-/* `ecam` 0: firmware has not set it up. */
+/* `ecam` 0: firmware has not set it up. `address_bits`: as the guest's CPUID says. */
 void acpi_machine_describe(struct guest_ram *ram, unsigned cpu_count, unsigned machine,
-                           uint64_t ecam, struct acpi_machine *ret_machine); /* without a TPM */
+                           uint64_t ecam, unsigned address_bits, struct acpi_machine *ret_machine); /* without a TPM */
 /* Into guest memory. 0, -ENOMEM or -ENOSPC (more processors than the tables' place
  * holds). */
 int acpi_tables_write(const struct acpi_machine *machine, struct guest_ram *ram);

@@ -224,7 +224,7 @@ int boot_load(struct boot *boot, struct vm *vm, struct kvm_boot_entry *ret_entry
     CHECK(result == 0); /* at least 1 MiB of memory is there */
     struct acpi_machine machine;
     acpi_machine_describe(ram, vm_config(vm)->cpus, vm_config(vm)->machine,
-                          pci_bus_ecam(vm_pci(vm)), &machine);
+                          pci_bus_ecam(vm_pci(vm)), kvm_cpu_address_bits(vm), &machine);
     machine.has_ejects = vm_config(vm)->hyperv;
     machine.has_tpm = vm_config(vm)->tpm;
     result = acpi_tables_write(&machine, ram);

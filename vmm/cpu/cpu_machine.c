@@ -8,16 +8,9 @@
 
 #define TOPOLOGY_LEVELS 3u /* threads, cores, the end */
 
-#define LEAF1_ECX_VMX        (1u << 5)
-#define LEAF1_ECX_HYPERVISOR (1u << 31)
-#define LEAF1_EDX_HTT        (1u << 28)
-#define LEAF7_EDX_AMX        (1u << 22 | 1u << 24 | 1u << 25)
-/* Shadow stacks (CET): KVM tells their pointer (MSR_KVM_GUEST_SSP) beside the list of MSRs that are saved. */
-#define LEAF7_ECX_SHSTK       (1u << 7)
-#define LEAF7_EDX_IBT         (1u << 20)
-#define XSS_CET               (3u << 11)
+#define LEAF1_ECX_HYPERVISOR  (1u << 31)
+#define LEAF1_EDX_HTT         (1u << 28)
 #define LEAF81_ECX_CMP_LEGACY (1u << 1)
-#define LEAF81_ECX_SVM        (1u << 2)
 
 static unsigned bits_for(unsigned count)
 {
@@ -32,7 +25,6 @@ static void leaf_1(const struct cpu_machine *machine, struct kvm_cpuid_entry2 *e
 {
     entry->ebx &= 0x0000ffff;
     entry->ebx |= machine->vcpu_index << 24 | machine->vcpu_count << 16;
-    entry->ecx &= ~LEAF1_ECX_VMX;
     entry->ecx |= LEAF1_ECX_HYPERVISOR;
     entry->edx &= ~LEAF1_EDX_HTT;
     if (machine->vcpu_count > 1) {
@@ -81,17 +73,6 @@ static void entry_adjust(const struct cpu_machine *machine, bool is_amd, struct 
     case 0x8000001d:
         leaf_cache(machine, entry);
         break;
-    case 0x7:
-        if (entry->index == 0) { /* AMX needs more room than is saved, and a permission */
-            entry->ecx &= ~LEAF7_ECX_SHSTK;
-            entry->edx &= ~(LEAF7_EDX_AMX | LEAF7_EDX_IBT);
-        }
-        break;
-    case 0xd:
-        if (entry->index == 1) {
-            entry->ecx &= ~XSS_CET;
-        }
-        break;
     case 0xa: /* no performance counters: their state is not saved */
         entry->eax = 0;
         entry->ebx = 0;
@@ -103,7 +84,6 @@ static void entry_adjust(const struct cpu_machine *machine, bool is_amd, struct 
         leaf_topology(machine, entry);
         break;
     case 0x80000001:
-        entry->ecx &= ~LEAF81_ECX_SVM;
         if (is_amd && machine->vcpu_count > 1) {
             entry->ecx |= LEAF81_ECX_CMP_LEGACY;
         }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What this machine makes of a processor: one socket of single-threaded cores, without what could
- * not be saved (nested virtualization, performance counters, AMX, shadow stacks). Pure.
+ * What this machine makes of a processor: one socket of single-threaded cores, without the leaves of
+ * nested virtualization and performance counters. Features are chosen before (cpu_guest.h). Pure.
  */
 #ifndef DROVER_VMM_CPU_CPU_MACHINE_H
 #define DROVER_VMM_CPU_CPU_MACHINE_H

@@ -40,6 +40,12 @@ enum cpu_msr cpu_migrate_msr(uint32_t index)
     return CPU_MSR_SAVED;
 }
 
+bool cpu_migrate_msr_is_feature(uint32_t index)
+{
+    return index == 0x8b /* microcode revision */ || index == 0xce /* PLATFORM_INFO */ ||
+           index == CPU_MSR_ARCH_CAPABILITIES || index == 0xc0011029 /* AMD's DE_CFG */;
+}
+
 int cpu_migrate_clock(const struct cpu_clock *clock, struct error *err)
 {
     if (!clock->invariant || clock->host_scales || clock->guest_khz == 0 || clock->host_khz == 0 ||

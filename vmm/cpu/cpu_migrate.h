@@ -6,8 +6,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define CPU_LEAF_POWER        0x80000007u
-#define CPU_INVARIANT_TSC_BIT (1u << 8) /* in EDX */
+#include "proto/cpu_traits.h"
+
+#define CPU_LEAF_POWER 0x80000007u /* with CPU_INVARIANT_TSC_BIT */
 
 struct error;
 
@@ -19,6 +20,12 @@ enum cpu_msr {
 
 /* Of a register that KVM lists. */
 enum cpu_msr cpu_migrate_msr(uint32_t index);
+
+/*
+ * Whether the MSR describes the CPU. A reset must leave it as the guest brought it from its first host, and KVM (from
+ * Linux 6.4) refuses another value once the vCPU has run.
+ */
+bool cpu_migrate_msr_is_feature(uint32_t index);
 
 /* A time stamp counter, as the guest was told of it and as a host has it. */
 struct cpu_clock {

@@ -14,9 +14,8 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "vmm/cpu/cpu_features.h"
+#include "proto/cpu_traits.h"
 
-#define NAMES_MAX          6 /* in one message */
 #define ADDRESS_BITS_LEAST 39u
 #define VIRTUAL_BITS       48u
 #define BASIC_LEAF_MAX     0xdu
@@ -129,64 +128,6 @@ bool cpu_model_is_amd(const struct kvm_cpuid_entry2 *entries, size_t count)
     return amd || hygon;
 }
 
-/* ---- names ------------------------------------------------------------------------- */
-
-struct names {
-    char *text;
-    size_t size;
-    unsigned count;
-    unsigned left_out;
-};
-
-static void names_add(struct names *names, const char *name)
-{
-    size_t used = strlen(names->text);
-    size_t more = strlen(name) + 2;
-    if (names->count == NAMES_MAX || used + more + sizeof(" and 99 more") > names->size) {
-        names->left_out++;
-        return;
-    }
-    (void)snprintf(names->text + used, names->size - used, "%s%s",
-                   names->count == 0 ? "" : ", ", name); /* fits */
-    names->count++;
-}
-
-static void names_end(struct names *names)
-{
-    size_t used = strlen(names->text);
-    if (names->left_out > 0) {
-        (void)snprintf(names->text + used, names->size - used, " and %u more",
-                       names->left_out); /* fits */
-    }
-}
-
-static bool same_word(const struct cpu_word *one, const struct cpu_word *other)
-{
-    return one->function == other->function && one->index == other->index &&
-           one->reg == other->reg;
-}
-
-void cpu_model_names(const struct cpu_word *word, uint32_t bits, char *text, size_t size)
-{
-    struct names names = {.text = text, .size = size};
-    CHECK(size > 0);
-    text[0] = '\0';
-    for (size_t i = 0; i < cpu_feature_count && bits != 0; i++) {
-        uint32_t bit = UINT32_C(1) << cpu_features[i].bit;
-        if (same_word(&cpu_features[i].word, word) && (bits & bit) != 0) {
-            names_add(&names, cpu_features[i].name);
-            bits &= ~bit;
-        }
-    }
-    if (bits != 0) {
-        char place[64];
-        (void)snprintf(place, sizeof(place), "CPUID 0x%x.%u e%cx bits 0x%x",
-                       word->function, word->index, word->reg, bits);
-        names_add(&names, place);
-    }
-    names_end(&names);
-}
-
 /* ---- what a host can give ---------------------------------------------------------- */
 
 static bool is_required(const struct cpu_feature *feature, enum cpu_model model)
@@ -201,59 +142,42 @@ static bool is_there(const struct cpu_feature *feature,
     return (cpu_model_word(supported, count, &feature->word) >> feature->bit & 1) != 0;
 }
 
-/* Fills `names` (may be NULL) with what is missing; true if nothing is. */
+/* True if the host has all that the baseline requires. */
 static bool host_gives(enum cpu_model model, const struct kvm_cpuid_entry2 *supported,
-                       size_t count, struct names *names)
+                       size_t count, uint32_t ret_missing[CPU_WORDS])
 {
+    const struct cpu_traits nothing = {0};
+    struct cpu_traits required;
     bool whole = true;
-    for (size_t i = 0; i < cpu_feature_count; i++) {
-        if (is_required(&cpu_features[i], model) &&
-            !is_there(&cpu_features[i], supported, count)) {
-            whole = false;
-            if (names != NULL) {
-                names_add(names, cpu_features[i].name);
-            }
-        }
+    cpu_traits_of_guest(&nothing, &(struct cpu_choice){.level = model}, &required);
+    for (enum cpu_word_id id = 0; id < CPU_WORDS; id++) {
+        ret_missing[id] = required.words[id] & ~cpu_model_word(supported, count, &cpu_traits_rule(id)->word);
+        whole = whole && ret_missing[id] == 0;
     }
     return whole;
 }
 
-static const char *best_name(const struct kvm_cpuid_entry2 *supported, size_t count)
+enum cpu_model cpu_model_best(const struct kvm_cpuid_entry2 *supported, size_t count)
 {
+    uint32_t missing[CPU_WORDS];
     for (unsigned i = 0; i < BASELINES; i++) {
-        if (host_gives(baselines[i].model, supported, count, NULL)) {
-            return baselines[i].name;
+        if (host_gives(baselines[i].model, supported, count, missing)) {
+            return baselines[i].model;
         }
     }
-    return "host";
-}
-
-void cpu_model_describe(const struct kvm_cpuid_entry2 *supported, size_t count, char ret_text[CPU_MODEL_TEXT_SIZE])
-{
-    const struct kvm_cpuid_entry2 none = {0}, *vendor = cpu_model_find(supported, count, 0, 0);
-    vendor = vendor == NULL ? &none : vendor;
-    const uint32_t words[] = {vendor->ebx, vendor->edx, vendor->ecx};
-    char name[sizeof(words) + 1] = "";
-    memcpy(name, words, sizeof(words));
-    size_t used = (size_t)snprintf(ret_text, CPU_MODEL_TEXT_SIZE, "%s %s ", name, best_name(supported, count));
-    for (size_t i = 0; i < cpu_feature_count && used < CPU_MODEL_TEXT_SIZE; i++) {
-        if (i == 0 || !same_word(&cpu_features[i].word, &cpu_features[i - 1].word)) {
-            used += (size_t)snprintf(ret_text + used, CPU_MODEL_TEXT_SIZE - used, "%08x",
-                                     cpu_model_word(supported, count, &cpu_features[i].word));
-        }
-    }
+    return CPU_MODEL_HOST;
 }
 
 static int host_judge(enum cpu_model model, const struct kvm_cpuid_entry2 *supported,
                       size_t count, unsigned address_bits, struct error *err)
 {
-    char text[160] = "";
-    struct names names = {.text = text, .size = sizeof(text)};
-    if (!host_gives(model, supported, count, &names)) {
-        names_end(&names);
+    uint32_t missing[CPU_WORDS];
+    if (!host_gives(model, supported, count, missing)) {
+        char names[CPU_TRAITS_NAMES_SIZE];
+        cpu_traits_names(missing, names);
         return error_set(err, DROVER_EBADINPUT,
                          "--cpu %s: this host lacks %s: choose --cpu %s",
-                         cpu_model_name(model), text, best_name(supported, count));
+                         cpu_model_name(model), names, cpu_model_name(cpu_model_best(supported, count)));
     }
     const struct cpu_word addresses = {0x80000008, 0, 'a'};
     unsigned here = cpu_model_word(supported, count, &addresses) & 0xff;

@@ -2,7 +2,7 @@
 /*
  * What processor a guest sees (--cpu): the host's own, or a named baseline that has the
  * same features on unlike hosts. Pure: from what KVM supports on a host to what the
- * guest is told. Topology is not in it (kvm_cpuid.c).
+ * guest is told. Topology is not in it (cpu_machine.c).
  */
 #ifndef DROVER_VMM_CPU_CPU_MODEL_H
 #define DROVER_VMM_CPU_CPU_MODEL_H
@@ -12,6 +12,8 @@
 #include <stdint.h>
 
 #include <linux/kvm.h>
+
+#include "proto/cpu_features.h"
 
 struct error;
 
@@ -23,13 +25,6 @@ enum cpu_model {
 };
 
 #define CPU_MODEL_ENTRIES_MAX 256
-
-/* A register of CPUID whose bits are features. */
-struct cpu_word {
-    uint32_t function;
-    uint32_t index;
-    char reg; /* a, b, c, d */
-};
 
 /* "x86-64-v3", "host". DROVER_EBADINPUT with one line. */
 int cpu_model_parse(const char *text, enum cpu_model *ret_model, struct error *err);
@@ -46,18 +41,8 @@ uint32_t cpu_model_word(const struct kvm_cpuid_entry2 *entries, size_t count,
 /* By leaf 0, as are its descendants. */
 bool cpu_model_is_amd(const struct kvm_cpuid_entry2 *entries, size_t count);
 
-/*
- * The names of the features `bits` of a word, with commas, shortened by "and N more".
- * Bits without a name are told by their place.
- */
-void cpu_model_names(const struct cpu_word *word, uint32_t bits, char *text, size_t size);
-
-#define CPU_MODEL_TEXT_SIZE 512u
-/*
- * "GenuineIntel x86-64-v3 0123...": who made the processor, the highest baseline that the host supports ("host": none), and the words of
- * the table of features, as hexadecimal digits. Newer releases add words at the end only.
- */
-void cpu_model_describe(const struct kvm_cpuid_entry2 *supported, size_t count, char ret_text[CPU_MODEL_TEXT_SIZE]);
+/* The highest baseline that the host supports; CPU_MODEL_HOST if there is none. */
+enum cpu_model cpu_model_best(const struct kvm_cpuid_entry2 *supported, size_t count);
 
 /*
  * The baseline's CPUID, from what the host supports. `address_bits`: physical address

@@ -27,6 +27,7 @@
 #include "vmm/firmware/secure_keys.h"
 #include "vmm/firmware/smbios.h"
 #include "vmm/firmware/vars_store.h"
+#include "vmm/kvm/kvm.h"
 #include "vmm/layout.h"
 #include "vmm/memory/guest_ram.h"
 #include "vmm/storage/vars_device.h"
@@ -98,7 +99,7 @@ static int log_open(struct firmware *firmware, const char *path, struct error *e
 static void machine_describe(struct vm *vm, struct acpi_machine *ret_machine)
 {
     acpi_machine_describe(vm_ram(vm), vm_config(vm)->cpus, vm_config(vm)->machine,
-                          pci_bus_ecam(vm_pci(vm)),
+                          pci_bus_ecam(vm_pci(vm)), kvm_cpu_address_bits(vm),
                           ret_machine);
     ret_machine->has_ejects = vm_config(vm)->hyperv;
     ret_machine->has_tpm = vm_config(vm)->tpm;

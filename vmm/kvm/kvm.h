@@ -12,8 +12,8 @@
 #include <stdint.h>
 
 struct buffer;
+struct cpu_view;
 struct error;
-struct kvm_cpuid2;
 struct vcpu;
 struct vm;
 
@@ -61,8 +61,10 @@ void kvm_vcpus_was_paused(struct vm *vm);
 void kvm_irqfds_free(struct vm *vm);
 
 /* `offer`: what KVM supports (kvm_offer.h); borrowed, and left as it is. */
-int kvm_cpuid_set(struct vm *vm, struct vcpu *vcpu, const struct kvm_cpuid2 *offer,
+int kvm_cpuid_set(struct vm *vm, struct vcpu *vcpu, const struct cpu_view *offer,
                   struct error *err);
+/* The physical address bits that the guest sees. */
+unsigned kvm_cpu_address_bits(const struct vm *vm);
 
 /* Registers at a boot entry; all vCPUs but the first wait for SIPI. */
 struct kvm_boot_entry {

@@ -470,6 +470,7 @@ int kvm_cpu_reset(struct vcpu *vcpu, const uint8_t *payload, size_t size,
         state->lapic.data[LAPIC_ID_BYTE] = (uint8_t)vcpu->index;
         state->mp_state = KVM_MP_STATE_UNINITIALIZED;
     }
+    kvm_msrs_keep_features(vcpu, state);
     /* The TSC goes on: clocks of the guest's next life are set anew, and vCPUs stay in
      * step. */
     int result = state_load(vcpu, state, 0, false, err);

@@ -7,6 +7,7 @@
 #include <linux/kvm.h>
 #include <stdbool.h>
 
+#include "proto/cpu_traits.h"
 #include "proto/device_state.pb-c.h"
 
 #define CPU_GENERALS        16
@@ -18,6 +19,7 @@
 #define CPU_MSRS_MAX        512
 #define CPU_CPUID_MAX       256
 
+struct cpu_view;
 struct error;
 struct vcpu;
 struct vm;
@@ -26,6 +28,7 @@ struct vm;
 struct kvm_cpu_promise {
     uint64_t arch_capabilities; /* MSR_IA32_ARCH_CAPABILITIES */
     uint32_t tsc_khz;           /* 0: not known */
+    enum cpu_rules rules;
     uint32_t count;
     struct kvm_cpuid_entry2 entries[];
 };
@@ -72,8 +75,10 @@ int kvm_msrs_save(struct vcpu *vcpu, struct cpu_scratch *scratch);
 /* The TSC, and the deadline that is measured by it: into what kvm_msrs_save() has saved. */
 int kvm_tsc_save(struct vcpu *vcpu, struct cpu_message *message);
 int kvm_msrs_load(struct vcpu *vcpu, const Drover__CpuState *state, struct error *err);
-/* What a baseline's guest finds in MSRs that tell about the processor. */
-int kvm_baseline_msrs_set(struct vcpu *vcpu, struct error *err);
+/* What the guest finds in the MSRs of a new vCPU, where that is not KVM's default. */
+int kvm_msrs_power_on(struct vcpu *vcpu, const struct cpu_view *guest, struct error *err);
+/* Before a reset: replaces the feature MSRs in `state` with those that the vCPU has now. */
+void kvm_msrs_keep_features(struct vcpu *vcpu, Drover__CpuState *state);
 uint64_t kvm_arch_capabilities(struct vcpu *vcpu);
 /* Keeps what vCPU 0 was made with: what this host offers, and what its guest has unless
  * one arrives. */

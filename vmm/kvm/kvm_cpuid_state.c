@@ -5,9 +5,7 @@
  * guest runs on it.
  */
 #include <errno.h>
-#include <inttypes.h>
 #include <linux/kvm.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -15,37 +13,16 @@
 #include "base/check.h"
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "vmm/cpu/cpu_guest.h"
 #include "vmm/cpu/cpu_migrate.h"
-#include "vmm/cpu/cpu_model.h"
+#include "vmm/kvm/kvm.h"
 #include "vmm/kvm/kvm_cpu_describe.h"
 #include "vmm/kvm/kvm_cpu_state.h"
 #include "vmm/kvm/kvm_machine.h"
 #include "vmm/kvm/vcpu.h"
 #include "vmm/vm.h"
 
-/* Registers of CPUID whose bits are features, and the bits among them that follow from
- * what the guest itself set. */
-static const struct feature_word {
-    struct cpu_word word;
-    uint32_t ignored;
-} feature_words[] = {
-    {{0x1, 0, 'c'}, 1u << 27 | 1u << 3}, /* OSXSAVE, MONITOR */
-    {{0x1, 0, 'd'}, 1u << 9 | 1u << 28}, /* APIC, HTT */
-    {{0x6, 0, 'a'}, 0},
-    {{0x7, 0, 'b'}, 0},
-    {{0x7, 0, 'c'}, 1u << 4}, /* OSPKE */
-    {{0x7, 0, 'd'}, 0},
-    {{0x7, 1, 'a'}, 0},
-    {{0xd, 0, 'a'}, 0},
-    {{0xd, 1, 'a'}, 0},
-    {{0x40000001, 0, 'a'}, 0},
-    {{0x40000003, 0, 'a'}, 0}, /* Hyper-V's interface */
-    {{0x40000003, 0, 'd'}, 0},
-    {{0x80000001, 0, 'c'}, 0},
-    {{0x80000001, 0, 'd'}, 1u << 9},
-    {{0x80000008, 0, 'b'}, 0},
-};
-#define FEATURE_WORDS (sizeof(feature_words) / sizeof(feature_words[0]))
+#define LEAF_HYPERV_FEATURES 0x40000003u
 
 static void entry_tell(const struct kvm_cpuid_entry2 *from, Drover__CpuidEntry *ret_to)
 {
@@ -63,6 +40,7 @@ static void entry_tell(const struct kvm_cpuid_entry2 *from, Drover__CpuidEntry *
 int kvm_cpuid_save(struct vcpu *vcpu, struct cpu_scratch *scratch)
 {
     struct cpu_message *message = &scratch->message;
+    message->state.cpu_rules = vm_kvm(vcpu->vm)->guest_cpu->rules;
     if (scratch->known) {
         message->state.n_cpuid = scratch->cpuid_count;
         message->state.cpuid = message->cpuid_pointers;
@@ -88,63 +66,31 @@ int kvm_cpuid_save(struct vcpu *vcpu, struct cpu_scratch *scratch)
     return 0;
 }
 
-/* Bits of MSR_IA32_ARCH_CAPABILITIES that say that something need not be feared. */
-#define ARCH_SAFE                                                                        \
-    (UINT64_C(0x3b) | UINT64_C(1) << 6 | UINT64_C(1) << 8 | UINT64_C(7) << 13 |          \
-     UINT64_C(1) << 17 | UINT64_C(1) << 20 | UINT64_C(1) << 24 | UINT64_C(3) << 26 |     \
-     UINT64_C(1) << 62)
-#define MSR_ARCH_CAPABILITIES 0x10au
-
-static const struct cpu_word arch_word = {0x7, 0, 'd'};
-#define ARCH_BIT   (1u << 29)
-#define NAMES_SIZE 72
-
 static uint32_t word_of(const struct kvm_cpu_promise *promise,
                         const struct cpu_word *word)
 {
     return cpu_model_word(promise->entries, promise->count, word);
 }
 
-/* The names of what `guest` has and `here` has not; true if there is anything. */
-static bool missing_find(const struct kvm_cpu_promise *here,
-                         const struct kvm_cpu_promise *guest, char *text, size_t size)
+unsigned kvm_cpu_address_bits(const struct vm *vm)
 {
-    size_t used = 0;
-    text[0] = '\0';
-    for (unsigned i = 0; i < FEATURE_WORDS; i++) {
-        const struct cpu_word *word = &feature_words[i].word;
-        uint32_t missing =
-            word_of(guest, word) & ~word_of(here, word) & ~feature_words[i].ignored;
-        char names[NAMES_SIZE];
-        if (missing == 0) {
-            continue;
-        }
-        cpu_model_names(word, missing, names, sizeof(names));
-        if (used + strlen(names) + sizeof(", ...") > size) {
-            (void)snprintf(text + used, size - used, ", ..."); /* fits */
-            break;
-        }
-        used += (size_t)snprintf(text + used, size - used, "%s%s", used == 0 ? "" : ", ",
-                                 names);
-    }
-    return used > 0;
+    return word_of(vm_kvm(vm)->guest_cpu, &(struct cpu_word){0x80000008, 0, 'a'}) & 0xff;
 }
 
-/* Where the processor puts the components of the XSAVE area. */
-static bool xsave_same(const struct kvm_cpu_promise *here,
-                       const struct kvm_cpu_promise *guest)
+/* Hyper-V's leaves are no part of the host's offer: KVM names them for each vCPU. */
+static int hyperv_judge(const struct kvm_cpu_promise *here, const struct kvm_cpu_promise *guest, struct error *err)
 {
-    const struct cpu_word components = {0xd, 0, 'a'};
-    uint32_t used = word_of(guest, &components);
-    for (uint32_t i = 2; i < 32; i++) {
-        const struct cpu_word size = {0xd, i, 'a'};
-        const struct cpu_word offset = {0xd, i, 'b'};
-        if ((used >> i & 1) != 0 && (word_of(guest, &size) != word_of(here, &size) ||
-                                     word_of(guest, &offset) != word_of(here, &offset))) {
-            return false;
+    static const struct cpu_word words[] = {{LEAF_HYPERV_FEATURES, 0, 'a'}, {LEAF_HYPERV_FEATURES, 0, 'd'}};
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        uint32_t missing = word_of(guest, &words[i]) & ~word_of(here, &words[i]);
+        if (missing != 0) {
+            return error_set(err, DROVER_EBADINPUT,
+                             "the target lacks Hyper-V features that the guest has (CPUID 0x%x e%cx bits 0x%x): "
+                             "start it with --hyperv, or choose another host",
+                             words[i].function, words[i].reg, missing);
         }
     }
-    return true;
+    return 0;
 }
 
 static int clock_judge(const struct vm *vm, const struct kvm_cpu_promise *guest, struct error *err)
@@ -160,42 +106,15 @@ static int clock_judge(const struct vm *vm, const struct kvm_cpu_promise *guest,
     return cpu_migrate_clock(&clock, err);
 }
 
-static int promise_judge(const struct kvm_cpu_promise *here,
-                         const struct kvm_cpu_promise *guest, struct error *err)
+/* `rules` is as another host or a file says: those of a newer release include all of this one's. */
+static int promise_judge(const struct vm *vm, struct kvm_cpu_promise *guest, uint32_t rules, struct error *err)
 {
-    for (char reg = 'b'; reg <= 'd'; reg++) {
-        const struct cpu_word vendor = {.function = 0, .reg = reg};
-        if (word_of(here, &vendor) != word_of(guest, &vendor)) {
-            return error_set(
-                err, DROVER_EBADINPUT,
-                "the guest runs on a processor of another vendor: choose a host with the "
-                "same kind of processor");
-        }
-    }
-    char names[2 * NAMES_SIZE];
-    if (missing_find(here, guest, names, sizeof(names))) {
-        return error_set(err, DROVER_EBADINPUT,
-                         "this host's processor or kernel lacks %s, which the guest has: "
-                         "choose another host, or start such guests with --cpu "
-                         "x86-64-v2 or -v3",
-                         names);
-    }
-    if (!xsave_same(here, guest)) {
-        return error_set(err, DROVER_EBADINPUT,
-                         "this host's processor saves vector registers in another layout "
-                         "than the guest's: choose a host of the same vendor, or start "
-                         "such guests with --cpu x86-64-v3");
-    }
-    uint64_t feared = guest->arch_capabilities & ~here->arch_capabilities & ARCH_SAFE;
-    if ((word_of(guest, &arch_word) & ARCH_BIT) != 0 && feared != 0) {
-        return error_set(err, DROVER_EBADINPUT,
-                         "this host's processor is vulnerable where the guest's was not "
-                         "(arch-capabilities 0x%" PRIx64
-                         "): choose another host, or start such guests with --cpu "
-                         "x86-64-v2 or -v3",
-                         feared);
-    }
-    return 0;
+    const struct kvm_machine *kvm = vm_kvm(vm);
+    const struct cpu_view view = {guest->entries, guest->count, guest->arch_capabilities};
+    guest->rules = rules == CPU_RULES_FIRST ? CPU_RULES_FIRST : CPU_RULES_COMPLETE;
+    int result = cpu_guest_judge(&view, guest->rules, &kvm->host_cpu, err);
+    result = result < 0 ? result : hyperv_judge(kvm->offered_cpu, guest, err);
+    return result < 0 ? result : clock_judge(vm, guest, err);
 }
 
 static void promise_take(struct kvm_cpu_promise *promise,
@@ -220,6 +139,19 @@ static struct kvm_cpu_promise *promise_make(size_t count)
 {
     return calloc(1, sizeof(struct kvm_cpu_promise) +
                          count * sizeof(struct kvm_cpuid_entry2));
+}
+
+/* A KVM that runs guests in software gives a vCPU features that it neither lists nor can hide. */
+static void host_cpu_complete(struct kvm_machine *kvm)
+{
+    struct cpu_traits made;
+    cpu_view_traits(&(struct cpu_view){kvm->offered_cpu->entries, kvm->offered_cpu->count, 0}, &made);
+    for (enum cpu_word_id id = 0; id < CPU_WORDS; id++) {
+        kvm->host_cpu.words[id] |= made.words[id];
+    }
+    for (unsigned i = 0; i < CPU_XSAVE_COMPONENTS; i++) {
+        kvm->host_cpu.xsave_offsets[i] |= made.xsave_offsets[i];
+    }
 }
 
 int kvm_cpu_promise_keep(struct vcpu *vcpu)
@@ -248,11 +180,13 @@ int kvm_cpu_promise_keep(struct vcpu *vcpu)
     int khz = ioctl(vcpu->fd, KVM_GET_TSC_KHZ, 0);
     for (unsigned i = 0; i < 2; i++) {
         promises[i]->count = cpuid->nent;
+        promises[i]->rules = CPU_RULES_COMPLETE;
         promises[i]->arch_capabilities = arch_capabilities;
         promises[i]->tsc_khz = khz > 0 ? (uint32_t)khz : 0;
         memcpy(promises[i]->entries, cpuid->entries,
                cpuid->nent * sizeof(cpuid->entries[0]));
     }
+    host_cpu_complete(kvm);
     return 0;
 }
 
@@ -260,13 +194,7 @@ int kvm_cpu_promise_keep(struct vcpu *vcpu)
 
 static bool is_told(const struct kvm_cpuid_entry2 *entry)
 {
-    bool told = entry->function == 0 || entry->function == CPU_LEAF_POWER ||
-                (entry->function == 0xd && entry->index >= 2);
-    for (unsigned i = 0; i < FEATURE_WORDS; i++) {
-        told = told || (entry->function == feature_words[i].word.function &&
-                        entry->index == feature_words[i].word.index);
-    }
-    return told;
+    return cpu_view_is_trait(entry) || entry->function == LEAF_HYPERV_FEATURES;
 }
 
 void kvm_cpu_describe(const struct vm *vm, struct kvm_cpu_description *description,
@@ -289,12 +217,12 @@ void kvm_cpu_describe(const struct vm *vm, struct kvm_cpu_description *descripti
     machine->cpu_features = description->pointers;
     machine->arch_capabilities = promise->arch_capabilities;
     machine->tsc_khz = promise->tsc_khz;
+    machine->cpu_rules = promise->rules;
 }
 
 int kvm_cpu_compare(const struct vm *vm, const Drover__MachineConfig *theirs,
                     struct error *err)
 {
-    struct kvm_machine *kvm = vm_kvm(vm);
     const char *ours = cpu_model_name(vm_config(vm)->cpu_model);
     if (theirs->n_cpu_features > CPU_CPUID_MAX) {
         return error_set(err, DROVER_EMALFORMED,
@@ -324,8 +252,7 @@ int kvm_cpu_compare(const struct vm *vm, const Drover__MachineConfig *theirs,
     promise_take(guest, theirs->cpu_features, theirs->n_cpu_features);
     guest->arch_capabilities = theirs->arch_capabilities;
     guest->tsc_khz = theirs->tsc_khz;
-    int result = promise_judge(kvm->offered_cpu, guest, err);
-    return result < 0 ? result : clock_judge(vm, guest, err);
+    return promise_judge(vm, guest, theirs->cpu_rules, err);
 }
 
 /* ---- at its end -------------------------------------------------------------------- */
@@ -341,13 +268,12 @@ static int guest_judge(struct vm *vm, const Drover__CpuState *state, unsigned in
     }
     promise_take(guest, state->cpuid, state->n_cpuid);
     for (size_t i = 0; i < state->n_msrs; i++) {
-        if (state->msrs[i]->index == MSR_ARCH_CAPABILITIES) {
+        if (state->msrs[i]->index == CPU_MSR_ARCH_CAPABILITIES) {
             guest->arch_capabilities = state->msrs[i]->value;
         }
     }
     guest->tsc_khz = state->tsc_khz;
-    int result = promise_judge(kvm->offered_cpu, guest, err);
-    result = result < 0 ? result : clock_judge(vm, guest, err);
+    int result = promise_judge(vm, guest, state->cpu_rules, err);
     if (result == 0 && index == 0) {
         free(kvm->guest_cpu);
         kvm->guest_cpu = TAKE(guest);

@@ -6,6 +6,8 @@
 
 #include <stdbool.h>
 
+#include "proto/cpu_traits.h"
+
 struct kvm_cpu_promise;
 struct kvm_irqfds;
 struct vm;
@@ -17,7 +19,8 @@ struct kvm_machine {
     bool dirty_log_manual; /* KVM_CAP_MANUAL_DIRTY_LOG_PROTECT2 is on */
     bool dirty_logging;
     struct kvm_irqfds *irqfds;           /* kvm_irqfd.c; NULL until the first */
-    struct kvm_cpu_promise *offered_cpu; /* what this host gives with this --cpu */
+    struct cpu_traits host_cpu;          /* all that this host offers */
+    struct kvm_cpu_promise *offered_cpu; /* what a guest gets that starts here */
     struct kvm_cpu_promise *guest_cpu;   /* what the guest was told when it booted */
 };
 

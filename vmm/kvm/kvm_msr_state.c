@@ -10,6 +10,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "vmm/cpu/cpu_guest.h"
 #include "vmm/cpu/cpu_migrate.h"
 #include "vmm/kvm/kvm_cpu_state.h"
 #include "vmm/kvm/kvm_hyperv.h"
@@ -20,7 +21,8 @@
 #define MSR_TSC               0x10u
 #define MSR_DEADLINE          0x6e0u
 #define MSR_MICROCODE         0x8bu
-#define MSR_ARCH_CAPABILITIES 0x10au
+#define MSR_MISC_ENABLE       0x1a0u
+#define MISC_FAST_STRINGS     UINT64_C(1)
 #define MICROCODE_BASELINE    (UINT64_C(1) << 32)
 /* From the TSC's being set to its being read: more is no wait for a processor. */
 #define TSC_LATE_MS_MAX       20u
@@ -56,36 +58,50 @@ static int msr_set(struct vcpu *vcpu, uint32_t index, uint64_t value)
     return 0;
 }
 
-/*
- * No promise that the processor is safe from anything (the CPUID bit of that MSR is not
- * shown either), and a microcode that is nobody's. MSR_PLATFORM_INFO is KVM's own, the
- * same everywhere.
- */
-int kvm_baseline_msrs_set(struct vcpu *vcpu, struct error *err)
+/* Sets the bits `mask` of an MSR to `bits`. A KVM without the MSR shows the guest none. */
+static int msr_change(struct vcpu *vcpu, uint32_t index, uint64_t mask, uint64_t bits, struct error *err)
 {
-    static const struct {
-        uint32_t index;
-        uint64_t value;
-    } fixed[] = {{MSR_ARCH_CAPABILITIES, 0}, {MSR_MICROCODE, MICROCODE_BASELINE}};
-    for (unsigned i = 0; i < sizeof(fixed) / sizeof(fixed[0]); i++) {
-        uint64_t present = 0;
-        /* A KVM without the MSR shows the guest none. */
-        if (msr_get(vcpu, fixed[i].index, &present) < 0 || present == fixed[i].value) {
-            continue;
-        }
-        int result = msr_set(vcpu, fixed[i].index, fixed[i].value);
-        if (result < 0) {
-            return error_set(err, DROVER_ENOKVM, "KVM refused MSR 0x%x of vCPU %u: %s",
-                             fixed[i].index, vcpu->index, err_text(result));
-        }
+    uint64_t present = 0;
+    if (msr_get(vcpu, index, &present) < 0 || (present & mask) == bits) {
+        return 0;
+    }
+    int result = msr_set(vcpu, index, (present & ~mask) | bits);
+    if (result < 0) {
+        return error_set(err, DROVER_ENOKVM, "KVM refused MSR 0x%x of vCPU %u: %s", index, vcpu->index,
+                         err_text(result));
     }
     return 0;
+}
+
+int kvm_msrs_power_on(struct vcpu *vcpu, const struct cpu_view *guest, struct error *err)
+{
+    /* KVM begins with fast strings off. Linux then drops ERMS but keeps FSRM, and 6.1's memmove() crashes on that. */
+    int result = msr_change(vcpu, MSR_MISC_ENABLE, MISC_FAST_STRINGS, MISC_FAST_STRINGS, err);
+    bool is_baseline = vm_config(vcpu->vm)->cpu_model != CPU_MODEL_HOST;
+    if (result == 0 && is_baseline) {
+        result = msr_change(vcpu, MSR_MICROCODE, UINT64_MAX, MICROCODE_BASELINE, err);
+    }
+    /* On AMD the guest cannot read this MSR. It keeps KVM's value: with another, a reset under 1c5d3d25 would fail. */
+    if (result == 0 && (is_baseline || !cpu_model_is_amd(guest->entries, guest->count))) {
+        result = msr_change(vcpu, CPU_MSR_ARCH_CAPABILITIES, UINT64_MAX, guest->arch_capabilities, err);
+    }
+    return result;
+}
+
+void kvm_msrs_keep_features(struct vcpu *vcpu, Drover__CpuState *state)
+{
+    for (size_t i = 0; i < state->n_msrs; i++) {
+        Drover__CpuMsr *msr = state->msrs[i];
+        if (cpu_migrate_msr_is_feature(msr->index) && msr_get(vcpu, msr->index, &msr->value) < 0) {
+            msr->value = 0; /* this guest does not have it */
+        }
+    }
 }
 
 uint64_t kvm_arch_capabilities(struct vcpu *vcpu)
 {
     uint64_t value = 0;
-    return msr_get(vcpu, MSR_ARCH_CAPABILITIES, &value) < 0 ? 0 : value;
+    return msr_get(vcpu, CPU_MSR_ARCH_CAPABILITIES, &value) < 0 ? 0 : value;
 }
 
 int kvm_tsc_save(struct vcpu *vcpu, struct cpu_message *message)

@@ -2,6 +2,7 @@
 /* One question to KVM, and a pipe for its answer. */
 #include "vmm/kvm/kvm_offer.h"
 
+#include <cpuid.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
@@ -14,6 +15,8 @@
 #include "base/err.h"
 
 #define LEAF1_ECX_TSC_DEADLINE (1u << 24)
+#define LEAF_BRAND             0x80000002u
+#define LEAF_L1_CACHE          0x80000005u
 
 static size_t offer_size(uint32_t entry_count)
 {
@@ -74,16 +77,27 @@ int kvm_offer_get(int kvm_fd, int pipe_fd, struct kvm_cpuid2 **ret_offer,
     return 0;
 }
 
-void kvm_offer_complete(int kvm_fd, struct kvm_cpuid2 *offer)
+struct cpu_view kvm_offer_complete(int kvm_fd, struct kvm_cpuid2 *offer)
 {
     for (uint32_t i = 0; i < offer->nent; i++) {
-        if (offer->entries[i].function == 0x1 && ioctl(kvm_fd, KVM_CHECK_EXTENSION, KVM_CAP_TSC_DEADLINE_TIMER) > 0) {
-            offer->entries[i].ecx |= LEAF1_ECX_TSC_DEADLINE;
+        struct kvm_cpuid_entry2 *entry = &offer->entries[i];
+        if (entry->function == 0x1 && ioctl(kvm_fd, KVM_CHECK_EXTENSION, KVM_CAP_TSC_DEADLINE_TIMER) > 0) {
+            entry->ecx |= LEAF1_ECX_TSC_DEADLINE;
+        }
+        /* KVM lists the CPU's name as zeros, and in Linux 6.1 also AMD's first-level caches. */
+        if (entry->function >= LEAF_BRAND && entry->function <= LEAF_L1_CACHE) {
+            __cpuid(entry->function, entry->eax, entry->ebx, entry->ecx, entry->edx);
         }
     }
+    struct {
+        struct kvm_msrs head;
+        struct kvm_msr_entry entry;
+    } msr = {.head = {.nmsrs = 1}, .entry = {.index = CPU_MSR_ARCH_CAPABILITIES}};
+    bool known = ioctl(kvm_fd, KVM_GET_MSRS, &msr) == 1;
+    return (struct cpu_view){offer->entries, offer->nent, known ? msr.entry.data : 0};
 }
 
-int kvm_offer_describe(char ret_text[CPU_MODEL_TEXT_SIZE], struct error *err)
+int kvm_offer_describe(char ret_text[CPU_VIEW_TEXT_SIZE], struct error *err)
 {
     CLEANUP(cleanup_free) struct kvm_cpuid2 *offer = NULL;
     CLEANUP(cleanup_fd) int kvm = open("/dev/kvm", O_RDWR | O_CLOEXEC);
@@ -92,8 +106,8 @@ int kvm_offer_describe(char ret_text[CPU_MODEL_TEXT_SIZE], struct error *err)
     }
     int rv = kvm_offer_get(kvm, -1, &offer, err);
     if (rv == 0) {
-        kvm_offer_complete(kvm, offer);
-        cpu_model_describe(offer->entries, offer->nent, ret_text);
+        const struct cpu_view view = kvm_offer_complete(kvm, offer);
+        cpu_view_describe(&view, ret_text);
     }
     return rv;
 }

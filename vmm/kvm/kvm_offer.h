@@ -11,7 +11,7 @@
 
 #include <linux/kvm.h>
 
-#include "vmm/cpu/cpu_model.h"
+#include "vmm/cpu/cpu_guest.h"
 
 #define KVM_OFFER_ENTRIES_MAX 256
 
@@ -31,9 +31,9 @@ void kvm_offer_tell(int pipe_fd);
 int kvm_offer_get(int kvm_fd, int pipe_fd, struct kvm_cpuid2 **ret_offer,
                   struct error *err);
 
-/* Adds what KVM tells by a capability only. */
-void kvm_offer_complete(int kvm_fd, struct kvm_cpuid2 *offer);
-/* As cpu_model_describe(), by /dev/kvm. -ENOMEM, DROVER_ENOKVM. */
-int kvm_offer_describe(char ret_text[CPU_MODEL_TEXT_SIZE], struct error *err);
+/* Adds to `offer` what KVM_GET_SUPPORTED_CPUID leaves out. The view borrows its entries. */
+struct cpu_view kvm_offer_complete(int kvm_fd, struct kvm_cpuid2 *offer);
+/* As cpu_view_describe(), by /dev/kvm. -ENOMEM, DROVER_ENOKVM. */
+int kvm_offer_describe(char ret_text[CPU_VIEW_TEXT_SIZE], struct error *err);
 
 #endif

@@ -316,7 +316,7 @@ static void signals_install(void)
     CHECK(pthread_sigmask(SIG_BLOCK, &signals, NULL) == 0);
 }
 
-static int vcpu_create(struct vm *vm, unsigned index, const struct kvm_cpuid2 *offer,
+static int vcpu_create(struct vm *vm, unsigned index, const struct cpu_view *offer,
                        struct error *err)
 {
     struct kvm_machine *kvm = vm_kvm(vm);
@@ -343,8 +343,12 @@ int kvm_vcpus_create(struct vm *vm, struct error *err)
     CLEANUP(cleanup_free) struct kvm_cpuid2 *offer = NULL;
     signals_install();
     int result = kvm_offer_get(kvm->device_fd, vm_config(vm)->cpu_offer_fd, &offer, err);
+    if (result < 0) {
+        return result;
+    }
+    const struct cpu_view view = kvm_offer_complete(kvm->device_fd, offer);
     for (unsigned i = 0; i < vm_vcpu_count(vm) && result == 0; i++) {
-        result = vcpu_create(vm, i, offer, err);
+        result = vcpu_create(vm, i, &view, err);
     }
     return result;
 }

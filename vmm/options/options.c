@@ -33,6 +33,8 @@ static const char help_head[] =
     "  --cpus N               1 to 64\n";
 
 static const char help_machine[] =
+    "  --cpu-limit TRAITS     give the guest only CPU features that another host has too: the last word that\n"
+    "                         --processor prints there\n"
     "  --no-invariant-tsc     the guest may migrate to hosts whose TSC has another speed\n"
     "  --machine N            devices as in an older release: 1 is 0.1's (" TEXT(MACHINE_NEWEST) ", the newest)\n"
     "  --generation UUID      the guest's generation ID: another one when its disks are of another\n"
@@ -186,6 +188,7 @@ static const struct option long_options[] = {
     {"uuid", required_argument, NULL, OPTIONS_KEY_UUID},
     {"firmware-log", required_argument, NULL, OPTIONS_KEY_FIRMWARE_LOG},
     {"cpu", required_argument, NULL, OPTIONS_KEY_CPU},
+    {"cpu-limit", required_argument, NULL, OPTIONS_KEY_CPU_LIMIT},
     {"cpu-weight", required_argument, NULL, OPTIONS_KEY_CPU_WEIGHT},
     {"cpu-quota", required_argument, NULL, OPTIONS_KEY_CPU_QUOTA},
     {"cpu-affinity", required_argument, NULL, OPTIONS_KEY_CPU_AFFINITY},

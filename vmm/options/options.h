@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "base/limits.h"
+#include "proto/cpu_traits.h"
 #include "vmm/cpu/cpu_model.h"
 #include "vmm/devices/panic.h"
 #include "vmm/options/options_cdrom.h"
@@ -39,6 +40,8 @@ struct options {
     struct options_places new_places;     /* of them, those whose devices an incoming guest has not got yet, */
     struct options_places leaving_places; /* and those whose devices it loses when it arrives */
     enum cpu_model cpu_model;
+    bool has_cpu_limit;
+    struct cpu_traits cpu_limit;
     bool hyperv;
     bool no_invariant_tsc;
     unsigned cpu_weight; /* 0: not given, as the next */

@@ -107,6 +107,12 @@ int options_cpu_option(int key, const char *text, struct options *options,
     switch (key) {
     case OPTIONS_KEY_CPU:
         return cpu_model_parse(text, &options->cpu_model, err);
+    case OPTIONS_KEY_CPU_LIMIT:
+        options->has_cpu_limit = cpu_traits_parse(text, &options->cpu_limit);
+        return options->has_cpu_limit
+                   ? 0
+                   : error_set(err, DROVER_EBADINPUT,
+                               "--cpu-limit: give the last word that 'drover-vmm --processor' prints on the other host");
     case OPTIONS_KEY_CPU_WEIGHT:
         return options_cpu_weight_parse(text, &options->cpu_weight, err);
     case OPTIONS_KEY_CPU_QUOTA:

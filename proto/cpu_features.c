@@ -5,7 +5,7 @@
  * sold for servers has besides, of both vendors: Nehalem, Bulldozer (2), Haswell, Zen
  * (3), Skylake-SP, Zen 4 (4).
  */
-#include "vmm/cpu/cpu_features.h"
+#include "proto/cpu_features.h"
 
 /* X(function, index, register, bit, from baseline on, name) */
 #define FEATURES(X)                                                                      \
@@ -27,16 +27,19 @@
     X(0x1, 0, 'd', 16, 2, "pat")                                                         \
     X(0x1, 0, 'd', 17, 2, "pse36")                                                       \
     X(0x1, 0, 'd', 19, 2, "clflush")                                                     \
+    X(0x1, 0, 'd', 21, NEVER, "ds")                                                      \
     X(0x1, 0, 'd', 23, 2, "mmx")                                                         \
     X(0x1, 0, 'd', 24, 2, "fxsr")                                                        \
     X(0x1, 0, 'd', 25, 2, "sse")                                                         \
     X(0x1, 0, 'd', 26, 2, "sse2")                                                        \
     X(0x1, 0, 'c', 0, 2, "sse3")                                                         \
     X(0x1, 0, 'c', 1, 3, "pclmulqdq")                                                    \
+    X(0x1, 0, 'c', 2, NEVER, "dtes64")                                                   \
     X(0x1, 0, 'c', 3, NEVER, "monitor")                                                  \
     X(0x1, 0, 'c', 9, 2, "ssse3")                                                        \
     X(0x1, 0, 'c', 12, 3, "fma")                                                         \
     X(0x1, 0, 'c', 13, 2, "cx16")                                                        \
+    X(0x1, 0, 'c', 15, NEVER, "pdcm")                                                    \
     X(0x1, 0, 'c', 17, 4, "pcid")                                                        \
     X(0x1, 0, 'c', 19, 2, "sse4.1")                                                      \
     X(0x1, 0, 'c', 20, 2, "sse4.2")                                                      \
@@ -52,6 +55,7 @@
     X(0x6, 0, 'a', 2, NEVER, "arat")                                                     \
     X(0x7, 0, 'b', 0, 3, "fsgsbase")                                                     \
     X(0x7, 0, 'b', 1, 2, "tsc-adjust")                                                   \
+    X(0x7, 0, 'b', 2, NEVER, "sgx")                                                      \
     X(0x7, 0, 'b', 3, 3, "bmi1")                                                         \
     X(0x7, 0, 'b', 4, NEVER, "hle")                                                      \
     X(0x7, 0, 'b', 5, 3, "avx2")                                                         \
@@ -76,6 +80,7 @@
     X(0x7, 0, 'c', 1, NEVER, "avx512vbmi")                                               \
     X(0x7, 0, 'c', 2, NEVER, "umip")                                                     \
     X(0x7, 0, 'c', 3, NEVER, "pku")                                                      \
+    X(0x7, 0, 'c', 5, NEVER, "waitpkg")                                                  \
     X(0x7, 0, 'c', 6, NEVER, "avx512vbmi2")                                              \
     X(0x7, 0, 'c', 8, NEVER, "gfni")                                                     \
     X(0x7, 0, 'c', 9, NEVER, "vaes")                                                     \
@@ -85,8 +90,15 @@
     X(0x7, 0, 'c', 14, NEVER, "avx512vpopcntdq")                                         \
     X(0x7, 0, 'c', 16, NEVER, "la57")                                                    \
     X(0x7, 0, 'c', 22, NEVER, "rdpid")                                                   \
+    X(0x7, 0, 'c', 24, NEVER, "bus-lock-detect")                                         \
+    X(0x7, 0, 'c', 25, NEVER, "cldemote")                                                \
+    X(0x7, 0, 'c', 27, NEVER, "movdiri")                                                 \
+    X(0x7, 0, 'c', 28, NEVER, "movdir64b")                                               \
     X(0x7, 0, 'd', 4, NEVER, "fsrm")                                                     \
+    X(0x7, 0, 'd', 8, NEVER, "avx512vp2intersect")                                       \
     X(0x7, 0, 'd', 10, IF_THERE, "md-clear")                                             \
+    X(0x7, 0, 'd', 14, NEVER, "serialize")                                               \
+    X(0x7, 0, 'd', 16, NEVER, "tsxldtrk")                                                \
     X(0x7, 0, 'd', 22, NEVER, "amx-bf16")                                                \
     X(0x7, 0, 'd', 23, NEVER, "avx512fp16")                                              \
     X(0x7, 0, 'd', 24, NEVER, "amx-tile")                                                \
@@ -98,9 +110,23 @@
     X(0x7, 0, 'd', 31, IF_THERE, "ssbd")                                                 \
     X(0x7, 1, 'a', 4, NEVER, "avx-vnni")                                                 \
     X(0x7, 1, 'a', 5, NEVER, "avx512-bf16")                                              \
+    X(0x7, 1, 'a', 10, NEVER, "fzrm")                                                    \
+    X(0x7, 1, 'a', 11, NEVER, "fsrs")                                                    \
+    X(0x7, 1, 'a', 12, NEVER, "fsrc")                                                    \
+    X(0x7, 1, 'a', 26, NEVER, "lam")                                                     \
+    X(0x7, 1, 'd', 14, NEVER, "prefetchiti")                                             \
+    X(0x7, 1, 'd', 19, NEVER, "avx10")                                                   \
+    X(0x7, 2, 'd', 0, NEVER, "intel-psfd")                                               \
+    X(0x7, 2, 'd', 1, NEVER, "ipred-ctrl")                                               \
+    X(0x7, 2, 'd', 2, NEVER, "rrsba-ctrl")                                               \
+    X(0x7, 2, 'd', 3, NEVER, "ddpd-u")                                                   \
+    X(0x7, 2, 'd', 4, NEVER, "bhi-ctrl")                                                 \
+    X(0x7, 2, 'd', 5, NEVER, "mcdt-no")                                                  \
     X(0xd, 0, 'a', 0, 3, "x87 in xsave")                                                 \
     X(0xd, 0, 'a', 1, 3, "sse in xsave")                                                 \
     X(0xd, 0, 'a', 2, 3, "avx in xsave")                                                 \
+    X(0xd, 0, 'a', 3, NEVER, "mpx bounds in xsave")                                      \
+    X(0xd, 0, 'a', 4, NEVER, "mpx state in xsave")                                       \
     X(0xd, 0, 'a', 5, 4, "avx512 masks in xsave")                                        \
     X(0xd, 0, 'a', 6, 4, "avx512 in xsave")                                              \
     X(0xd, 0, 'a', 7, 4, "avx512 high registers in xsave")                               \
@@ -109,6 +135,7 @@
     X(0xd, 1, 'a', 1, 4, "xsavec")                                                       \
     X(0xd, 1, 'a', 2, 4, "xgetbv1")                                                      \
     X(0xd, 1, 'a', 3, NEVER, "xsaves")                                                   \
+    X(0xd, 1, 'a', 4, NEVER, "xfd")                                                      \
     X(0x40000001, 0, 'a', 0, IF_THERE, "kvmclock-old")                                   \
     X(0x40000001, 0, 'a', 1, IF_THERE, "kvm-nopiodelay")                                 \
     X(0x40000001, 0, 'a', 3, IF_THERE, "kvmclock")                                       \
@@ -132,11 +159,49 @@
     X(0x80000001, 0, 'd', 26, 3, "pdpe1gb")                                              \
     X(0x80000001, 0, 'd', 27, 2, "rdtscp")                                               \
     X(0x80000001, 0, 'd', 29, 2, "lm")                                                   \
+    X(0x80000007, 0, 'd', 8, NEVER, "invtsc")                                            \
     X(0x80000008, 0, 'b', 0, NEVER, "clzero")                                            \
+    X(0x80000008, 0, 'b', 9, NEVER, "wbnoinvd")                                          \
     X(0x80000008, 0, 'b', 12, IF_THERE, "ibpb")                                          \
     X(0x80000008, 0, 'b', 14, IF_THERE, "ibrs")                                          \
     X(0x80000008, 0, 'b', 15, IF_THERE, "amd-stibp")                                     \
-    X(0x80000008, 0, 'b', 24, IF_THERE, "amd-ssbd")
+    X(0x80000008, 0, 'b', 17, NEVER, "stibp-always-on")                                  \
+    X(0x80000008, 0, 'b', 24, IF_THERE, "amd-ssbd")                                      \
+    X(0x80000008, 0, 'b', 25, NEVER, "virt-ssbd")                                        \
+    X(0x80000008, 0, 'b', 28, NEVER, "amd-psfd")                                         \
+    X(0x80000008, 0, 'b', 30, NEVER, "ibpb-ret")                                         \
+    X(0x80000021, 0, 'a', 0, NEVER, "no-nested-data-bp")                                 \
+    X(0x80000021, 0, 'a', 2, NEVER, "lfence-always-serializing")                         \
+    X(0x80000021, 0, 'a', 5, NEVER, "verw-clear")                                        \
+    X(0x80000021, 0, 'a', 6, NEVER, "null-sel-clr-base")                                 \
+    X(0x80000021, 0, 'a', 8, NEVER, "auto-ibrs")                                         \
+    X(0x80000021, 0, 'a', 9, NEVER, "no-smm-ctl-msr")                                    \
+    X(0x80000021, 0, 'a', 27, NEVER, "sbpb")                                             \
+    X(0x80000021, 0, 'a', 28, NEVER, "ibpb-brtype")                                      \
+    X(0x80000021, 0, 'a', 29, NEVER, "srso-no")                                          \
+    X(0x80000021, 0, 'c', 1, NEVER, "tsa-sq-no")                                         \
+    X(0x80000021, 0, 'c', 2, NEVER, "tsa-l1-no")                                         \
+    X(0x80000022, 0, 'a', 0, NEVER, "perfmon-v2")                                        \
+    X(0x10a, 0, 'a', 0, NEVER, "rdcl-no")                                                \
+    X(0x10a, 0, 'a', 1, NEVER, "ibrs-all")                                               \
+    X(0x10a, 0, 'a', 2, NEVER, "rsba")                                                   \
+    X(0x10a, 0, 'a', 3, NEVER, "skip-l1dfl-vmentry")                                     \
+    X(0x10a, 0, 'a', 4, NEVER, "ssb-no")                                                 \
+    X(0x10a, 0, 'a', 5, NEVER, "mds-no")                                                 \
+    X(0x10a, 0, 'a', 6, NEVER, "pschange-mc-no")                                         \
+    X(0x10a, 0, 'a', 7, NEVER, "tsx-ctrl")                                               \
+    X(0x10a, 0, 'a', 8, NEVER, "taa-no")                                                 \
+    X(0x10a, 0, 'a', 13, NEVER, "sbdr-ssdp-no")                                          \
+    X(0x10a, 0, 'a', 14, NEVER, "fbsdp-no")                                              \
+    X(0x10a, 0, 'a', 15, NEVER, "psdp-no")                                               \
+    X(0x10a, 0, 'a', 17, NEVER, "fb-clear")                                              \
+    X(0x10a, 0, 'a', 19, NEVER, "rrsba")                                                 \
+    X(0x10a, 0, 'a', 20, NEVER, "bhi-no")                                                \
+    X(0x10a, 0, 'a', 24, NEVER, "pbrsb-no")                                              \
+    X(0x10a, 0, 'a', 26, NEVER, "gds-no")                                                \
+    X(0x10a, 0, 'a', 27, NEVER, "rfds-no")                                               \
+    X(0x10a, 0, 'a', 28, NEVER, "rfds-clear")                                            \
+    X(0x10a, 0, 'd', 30, NEVER, "its-no")
 
 #define NEVER    CPU_FEATURE_NEVER
 #define IF_THERE CPU_FEATURE_IF_THERE
