@@ -137,12 +137,17 @@ static void print_processors(struct cli *cli)
 {
     json_t *cluster = NULL, *warning = NULL;
     size_t index = 0;
-    if (cli->json || cli_call(cli, "GET", NULL, &cluster, "/cluster") != CLI_OK || strcmp(cli_text(cluster, "cpu_model"), "host") == 0) {
+    if (cli->json || cli_call(cli, "GET", NULL, &cluster, "/cluster") != CLI_OK) {
         json_decref(cluster);
         return;
     }
-    (void)printf("The hosts' processors are unlike. New VMs get what all have, %s, so that they can migrate between hosts of one maker.\n",
-                 cli_text(cluster, "cpu_model"));
+    if (strcmp(cli_text(cluster, "cpu_model"), "host") != 0) {
+        (void)printf("The hosts' processors are unlike. New VMs get what all have, %s, so that they can migrate between hosts of one maker.\n",
+                     cli_text(cluster, "cpu_model"));
+    } else if (cli_text(cluster, "cpu_hidden")[0] != '\0') {
+        (void)printf("The hosts' CPUs differ. From their next cold start, VMs get the features that all hosts of one vendor have, "
+                     "so that they can migrate. Hidden: %s.\n", cli_text(cluster, "cpu_hidden"));
+    }
     json_array_foreach(json_object_get(cluster, "warnings"), index, warning)
     {
         if (strstr(json_string_value(warning), "processor") != NULL) {
@@ -281,6 +286,8 @@ static int print_status(const json_t *answer)
                  cli_number(answer, "vms_running"), cli_number(answer, "vms"));
     if (strncmp(cli_text(answer, "cpu_model"), "x86", 3) == 0) {
         (void)printf("new VMs   get a processor of level %s: the hosts have unlike ones\n", cli_text(answer, "cpu_model"));
+    } else if (cli_text(answer, "cpu_hidden")[0] != '\0') {
+        (void)printf("CPUs      differ: VMs start without %s\n", cli_text(answer, "cpu_hidden"));
     }
     if (json_is_true(json_object_get(json_object_get(answer, "settings"),
                                      "allow_unencrypted_rdma"))) {

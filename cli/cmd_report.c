@@ -54,7 +54,7 @@ static const struct cli_report_part parts[] = {
      "ha.losses_survived ha.limit ha.not_for.host ha.not_for.vm ha.not_for.why vms vms_running version settings.strict "
      "settings.second_factor settings.allow_unencrypted_rdma settings.snapshots settings.heal_minutes "
      "settings.fill_mib_per_second "
-     "warnings cpu_model silent.node silent.address silent.seconds silent.error notice stale"},
+     "warnings cpu_model cpu_hidden silent.node silent.address silent.seconds silent.error notice stale"},
     {"hosts", "/nodes",
      "stale nodes.name nodes.id nodes.state nodes.leaving nodes.vote nodes.leader nodes.witness nodes.draining "
      "nodes.address "
@@ -66,7 +66,7 @@ static const struct cli_report_part parts[] = {
      "vms.failures.reason "
      "vms.failures.count vms.failures.unix_ms vms.guest_panicked vms.panics vms.vmm_outdated vms.needs_restart_to_migrate vms.agent_answers "
      "vms.guest_system "
-     "vms.cpu_model vms.memory_wanted vms.addresses vms.migration.source vms.migration.target vms.migration.phase "
+     "vms.cpu_model vms.cpu_hidden vms.memory_wanted vms.addresses vms.migration.source vms.migration.target vms.migration.phase "
      "vms.migration.round "
      "vms.migration.elapsed_ms vms.migration.bytes_remaining vms.spec.memory vms.spec.cpus vms.spec.machine "
      "vms.spec.ha "

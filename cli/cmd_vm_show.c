@@ -110,6 +110,7 @@ static void print_spec(const json_t *vm, const json_t *spec)
     print_number(spec, ", weight ", "cpu_weight");
     print_number(spec, ", percent at most ", "cpu_quota");
     print_text(spec, ", on processors ", "cpu_affinity");
+    print_text(vm, "\n          hidden for live migration: ", "cpu_hidden");
     (void)printf("\nHA        %s\n",
                  json_is_true(json_object_get(spec, "ha")) ? "yes" : "no");
     if (json_is_true(json_object_get(spec, "protected"))) {

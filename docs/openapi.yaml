@@ -3733,7 +3733,8 @@ components:
         version: {type: string}
         settings: {$ref: "#/components/schemas/Settings"}
         warnings: {type: array, items: {type: string}, description: "what somebody should look after"}
-        cpu_model: {type: string, enum: [host, x86-64-v2, x86-64-v3, x86-64-v4], description: "what new VMs get: where hosts have unlike processors, the highest level that all have"}
+        cpu_model: {type: string, enum: [host, x86-64-v2, x86-64-v3, x86-64-v4], description: "the CPU model of new VMs: `host`, except on unlike hosts before cluster level 3, where it is the highest baseline that all have"}
+        cpu_hidden: {type: string, description: "CPU features that VMs without a CPU model do not get, because some host of the same vendor lacks them; empty: none"}
         silent:
           type: array
           description: "hosts that the one that answers can't reach: where it tried last, for how long, and what came of it"
@@ -3902,8 +3903,8 @@ components:
           enum: ["", x86-64-v2, x86-64-v3, x86-64-v4, host]
           default: ""
           description: >-
-            the same processor on unlike hosts. Left out: host, all that the host has; if the hosts are unlike when the
-            VM is made, the highest level that all have
+            the same processor on unlike hosts. Left out: all features that the hosts of one CPU vendor have in common
+            when the VM starts
         cpu_weight: {type: integer, minimum: 0, maximum: 10000, default: 0, description: "share of a busy host, 1 to 10000. 0: 100"}
         cpu_quota:
           type: integer
@@ -4625,7 +4626,8 @@ components:
         needs_restart_to_migrate: {type: boolean, description: "it has more than 8 vCPUs, and runs a drover-vmm of an older release that would crash in its migration"}
         agent_answers: {type: boolean, description: "the guest has a qemu-guest-agent, which has answered"}
         guest_system: {type: string, description: "as that says; empty: not known"}
-        cpu_model: {type: string, enum: [host, x86-64-v2, x86-64-v3, x86-64-v4], description: "its processor: as `spec` says, or as it was chosen when the VM was made"}
+        cpu_model: {type: string, enum: [host, x86-64-v2, x86-64-v3, x86-64-v4], description: "its CPU model: as `spec` says, or as the cluster chose it"}
+        cpu_hidden: {type: string, description: "CPU features of its present host that its guest did not get at its cold start; empty: none"}
         proof_index: {type: integer, format: int64, description: "of the `host.dead` event that took it from its last host"}
         applied_index: {type: integer, format: int64, description: "how far in the log the host was that says this: for `GET /events`"}
         stale: {type: boolean}

@@ -121,7 +121,7 @@ static const struct spec_field vm_fields[] = {
      .by_default = "made at creation, and kept", .filled_in = true, .word = "tpm-id", .value = "WORD", .example = "second"},
     {"uuid", SPEC_TEXT, AT(uuid), OPERATOR, 0, "by which its system and licences in it know the machine", "With a firmware", .by_default = "made at creation, and kept: a clone has another one",
      .filled_in = true, .word = "uuid", .value = "UUID", .example = "3d0c1a5e-8f2b-4b6e-9d37-5a1f0c9e2b44"},
-    {"cpu_model", SPEC_TEXT, AT(cpu_model), OPERATOR, 0, "the same processor on unlike hosts", .by_default = "host, all that the host has; if the hosts are unlike when the VM is made, the highest level that all have",
+    {"cpu_model", SPEC_TEXT, AT(cpu_model), OPERATOR, 0, "the same processor on unlike hosts", .by_default = "all features that the hosts of one CPU vendor have in common when the VM starts",
      .word = "cpu-model", .value = "x86-64-v2|x86-64-v3|x86-64-v4|host", .vmm_word = "cpu"},
     {"cpu_weight", SPEC_NUMBER_32, AT(cpu_weight), OPERATOR, 0, "share of a busy host, 1 to 10000", .by_default = "100",
      .most = 10000, .word = "cpu-weight", .value = "N", .vmm_word = "cpu-weight"},

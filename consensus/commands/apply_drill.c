@@ -14,6 +14,7 @@
 #include "consensus/commands/apply_update.h"
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step.h"
+#include "consensus/commands/vm_hardware.h"
 #include "consensus/placement/placement.h"
 #include "consensus/state/cluster_state_private.h"
 #include "consensus/state/record.h"
@@ -63,6 +64,7 @@ static int create_vm(struct apply_step *step, uint64_t host_id)
     vm->wanted = DROVER__VM_WANTED__VM_WANTED_RUNNING;
     vm->owner_host_id = host_id;
     vm->epoch = vm->epoch_high = 1;
+    vm_hardware_start_cpu(step, vm);
     return 0;
 }
 

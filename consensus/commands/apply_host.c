@@ -19,6 +19,7 @@
 #include "consensus/commands/apply_site.h"
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step.h"
+#include "consensus/commands/vm_hardware.h"
 #include "consensus/placement/disk_room.h"
 #include "consensus/placement/placement_map.h"
 #include "consensus/placement/placement_processor.h"
@@ -255,6 +256,29 @@ static int take_processor(Drover__HostRecord *host, const Drover__Processor *pro
     return 0;
 }
 
+/* After a reboot the host's VMs start there again without being assigned, perhaps on other microcode or another kernel. */
+static int take_cpu_traits(struct apply_step *step, Drover__HostRecord *host, const Drover__HostUp *order)
+{
+    struct cpu_traits traits;
+    char text[CPU_TRAITS_TEXT_SIZE] = "";
+    if (host->processor != NULL && cpu_traits_parse(order->cpu_traits, &traits)) {
+        cpu_traits_format(&traits, text);
+    }
+    step_set_string(step, &host->cpu_traits, text);
+    bool rebooted = host->boot_id[0] != '\0' && strcmp(host->boot_id, order->boot_id) != 0;
+    for (size_t i = 0; rebooted && i < step->record->n_vms; i++) {
+        const Drover__VmRecord *vm = step_vm_at(step, i);
+        if (vm->owner_host_id == host->host_id && vm->migration == NULL) {
+            Drover__VmRecord *edited = step_edit_vm_at(step, i);
+            if (edited == NULL) {
+                return -ENOMEM;
+            }
+            vm_hardware_start_cpu(step, edited);
+        }
+    }
+    return 0;
+}
+
 int apply_host_up(struct apply_step *step, const Drover__HostUp *order)
 {
     int rv = check_host_up(step, order);
@@ -299,6 +323,9 @@ int apply_host_up(struct apply_step *step, const Drover__HostUp *order)
         const ProtobufCBinaryData none = {0};
         step_set_bytes(step, &host->session_key, order->session_key.len == PEOPLE_KEY_SIZE ? &order->session_key : &none);
         rv = take_processor(host, order->processor);
+    }
+    if (rv == 0 && step->record->level >= 3) {
+        rv = take_cpu_traits(step, host, order);
     }
     step_set_string(step, &host->boot_id, order->boot_id);
     step_set_string(step, &host->incarnation, order->incarnation);

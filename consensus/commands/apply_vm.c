@@ -675,6 +675,7 @@ int apply_vm_assign(struct apply_step *step, const Drover__VmAssign *order)
     vm->restart_host_id = 0;
     apply_home_arrive(vm);
     vm->machine = order->machine;
+    vm_hardware_start_cpu(step, vm);
     apply_usb_start(vm);
     if (apply_vm_take_placement(step, vm, order->placement) != 0) {
         return -ENOMEM;

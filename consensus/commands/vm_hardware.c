@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/id.h"
 #include "consensus/commands/step.h"
+#include "consensus/placement/placement_processor.h"
 #include "consensus/spec/vm_spec.h"
 #include "consensus/state/record.h"
 #include "consensus/state/vm_answers.h"
@@ -253,6 +254,25 @@ static void numbers_fill(const Drover__VmSpec *before, Drover__VmSpec *spec)
 
 /* ---- generation ---------------------------------------------------------------------
  */
+
+void vm_hardware_start_cpu(struct apply_step *step, Drover__VmRecord *vm)
+{
+    if (step->record->level < 3) {
+        return;
+    }
+    /* The hosts as this step has them: the owner may be reporting other traits just now. */
+    Drover__ClusterState record = *step->record;
+    Drover__HostRecord *hosts[LIMIT_HOSTS];
+    for (size_t i = 0; i < record.n_hosts; i++) {
+        hosts[i] = step->hosts[i] != NULL ? step->hosts[i] : record.hosts[i];
+    }
+    record.hosts = hosts;
+    struct placement_processor_start start;
+    placement_processor_start(&record, vm, step_host(step, vm->owner_host_id), &start);
+    vm->cpu_level = start.level;
+    vm->cpu_clock_khz = start.clock_khz;
+    step_set_string(step, &vm->cpu_limit, start.limit);
+}
 
 void vm_hardware_renew_generation(struct apply_step *step, Drover__VmRecord *vm)
 {

@@ -28,6 +28,9 @@ bool vm_hardware_formats_known(const Drover__VmSpec *spec, char *const *formats,
 int vm_hardware_formats_take(struct apply_step *step, Drover__VmSpec *spec,
                              char *const *formats, size_t count);
 
+/* The VM's guest is about to start on its owner: records which CPU it gets (placement_processor_start()). */
+void vm_hardware_start_cpu(struct apply_step *step, Drover__VmRecord *vm);
+
 /* The VM's disks are of another time from this command on: its guest gets another generation ID. */
 void vm_hardware_renew_generation(struct apply_step *step, Drover__VmRecord *vm);
 /* Whether a disk has another one in its place in the VM's next description, as after a restored backup. */

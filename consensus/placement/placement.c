@@ -315,8 +315,15 @@ static int tell_refused(const struct cluster_state *state, const Drover__VmRecor
     if (verdict->refusal == DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_DISK && tell_live(state, spec, verdict->host_id, err)) {
         return err->code;
     }
+    char reason[CPU_TRAITS_REASON_SIZE];
     switch (verdict->refusal) {
     case DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_NONE:
+        if (host->host_id != vm->owner_host_id && placement_processor_refuses(vm, host, reason)) {
+            return error_set(err, DROVER_EWRONGSTATE,
+                             "cannot migrate %s to %s, whose processor %s: choose another host, or see 'drover cluster status'",
+                             spec->name, host->name, reason);
+        }
+        return 0;
     case DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_HAS_IT:
         return 0;
     case DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_RULE:

@@ -439,6 +439,7 @@ static int make_core(struct agent_host *host, struct error *err)
         .tsc_khz = clock.khz,
         .tsc_scaling = clock.scales,
         .processor = known ? &host->processor.told : NULL,
+        .cpu_traits = known ? host->processor.traits : NULL,
         .version = DROVER_VERSION,
         .start_pause_ms = host->context->config->start_pause_s * (uint32_t)MS_PER_S,
         .address = context->identity->address,

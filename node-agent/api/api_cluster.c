@@ -129,6 +129,9 @@ json_t *api_cluster_json(struct api_call *call)
     (void)json_object_set_new(object, "paths", api_paths(view));
     char processor[PLACEMENT_PROCESSOR_NAME_SIZE];
     (void)json_object_set_new(object, "cpu_model", json_string(placement_processor_name(placement_processor_level(view), processor)));
+    char hidden[CPU_TRAITS_NAMES_SIZE];
+    placement_processor_hidden(view, hidden);
+    (void)json_object_set_new(object, "cpu_hidden", json_string(hidden));
     (void)json_object_update(object, rest);
     json_decref(rest);
     api_update_into_cluster(call, object);

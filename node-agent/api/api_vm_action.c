@@ -146,7 +146,7 @@ static int choose_target(struct api_call *call, const Drover__VmRecord *vm,
         if (ret_choice->host_id == 0) {
             (void)placement_choose(state, &view, vm, vm->owner_host_id, err); /* tells why */
         }
-        return ret_choice->host_id == 0 ? err->code : 0;
+        return ret_choice->host_id == 0 ? err->code : placement_check(state, &view, vm, ret_choice->host_id, err);
     }
     const Drover__HostRecord *host = cluster_state_host_by_name(state, target);
     if (host == NULL) {

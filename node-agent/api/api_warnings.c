@@ -144,7 +144,11 @@ static void add_processor(json_t *list, const Drover__ClusterState *view, const 
     if (name_vms(view, host, PLACEMENT_PROCESSOR_RESTART, names) == 0) {
         return;
     }
-    if (level == 0) {
+    if (level == 0 && host->cpu_traits[0] != '\0') {
+        warn(list, "these VMs can't migrate to host '%s' while they run, as it has another processor: %s. After 'drover vm restart VM', "
+                   "a VM without a --cpu-model can migrate between all hosts of one CPU vendor",
+             host->name, names);
+    } else if (level == 0) {
         warn(list, "these VMs can't migrate to host '%s' while they run, as it has another processor: %s", host->name, names);
     } else {
         warn(list, "these VMs can't migrate to host '%s' while they run, as it has another processor: %s. 'drover vm set VM --cpu-model "

@@ -453,13 +453,14 @@ json_t *json_vm(const Drover__VmRecord *vm, const struct cluster_state *state,
     json_t *since =
         current ? json_integer((json_int_t)seen->status->uptime_ms) : json_null();
     bool has_started = vm->owner_host_id != 0 && vm->started_epoch == vm->epoch && vm->started_unix_ms != 0;
-    char balloon[JSON_SIZE_TEXT_SIZE], processor[PLACEMENT_PROCESSOR_NAME_SIZE];
+    char balloon[JSON_SIZE_TEXT_SIZE], processor[PLACEMENT_PROCESSOR_NAME_SIZE], hidden[CPU_TRAITS_NAMES_SIZE];
+    placement_processor_hidden_from(cluster_state_view(state), vm, hidden);
     json_size_text(vm->balloon_bytes != 0 ? vm->balloon_bytes : vm->spec->memory_bytes,
                    balloon);
     return json_pack(
         "{s:s, s:I, s:s, s:o, s:s, s:s?, s:I, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:I, "
         "s:b, "
-        "s:I, s:o, s:b, s:o, s:I, s:b, s:b, s:o, s:s, s:s, s:o, s:b}",
+        "s:I, s:o, s:b, s:o, s:I, s:b, s:b, s:o, s:s, s:s, s:s, s:o, s:b}",
         "name", vm->spec->name, "id", (json_int_t)vm->vm_id, "state", text, "reason",
         json_text(reason), "wanted", wanted_text(vm), "host",
         json_host_name(state, vm->owner_host_id), "epoch", (json_int_t)vm->epoch,
@@ -475,7 +476,7 @@ json_t *json_vm(const Drover__VmRecord *vm, const struct cluster_state *state,
         (json_int_t)cluster_state_applied_index(state), "stale", !seen->leads, "agent_answers",
         current && seen->status->agent_answers, "guest_system",
         json_text(current ? seen->status->guest_system : ""), "cpu_model",
-        placement_processor_name(placement_processor_of(vm), processor), "usb", vm->owner_host_id != 0 ? vm->usb : "",
+        placement_processor_name(placement_processor_of(vm), processor), "cpu_hidden", hidden, "usb", vm->owner_host_id != 0 ? vm->usb : "",
         "started_unix_ms", has_started ? json_integer((json_int_t)vm->started_unix_ms) : json_null(),
         "needs_restart_to_migrate", current && old_vmm_needs_restart(seen->status));
 }

@@ -376,6 +376,9 @@ static void report_up(struct host_core *core, uint64_t now_ms)
     up.tsc_khz = identity->tsc_khz;
     up.tsc_scaling = identity->tsc_scaling;
     up.processor = (Drover__Processor *)(uintptr_t)identity->processor;
+    if (identity->cpu_traits != NULL) {
+        up.cpu_traits = (char *)(uintptr_t)identity->cpu_traits;
+    }
     up.memory_bytes = identity->memory_bytes;
     up.cpus = identity->cpus;
     up.watchdog_ms = identity->watchdog_ms;

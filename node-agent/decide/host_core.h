@@ -44,6 +44,7 @@ struct host_core_identity {
     uint32_t tsc_khz;     /* of its processors; 0: not known */
     bool tsc_scaling;     /* guests can be given another speed */
     const Drover__Processor *processor; /* as in HostRecord; NULL: not known */
+    const char *cpu_traits;             /* the same */
     const char *version;
     uint32_t start_pause_ms; /* between two VMs that start here */
     const char *address, *api_address; /* where it is to be found; NULL: as its record says */

@@ -20,7 +20,7 @@
 
 #define AGENT_MACHINE      3u /* vmm/machine.h: from here on with a port for the guest's agent */
 #define GENERATION_MACHINE 3u /* and with a generation ID */
-#define ARGUMENTS_MAX (2 * (33 + LIMIT_VM_DISKS + LIMIT_VM_NICS))
+#define ARGUMENTS_MAX (2 * (34 + LIMIT_VM_DISKS + LIMIT_VM_NICS))
 
 void vmm_command_mac(uint64_t vm_id, unsigned nic_index, char *ret_mac, size_t size)
 {
@@ -318,6 +318,7 @@ static void add_limits(struct vmm_command *command, int *rv, const Drover__VmRec
         add(command, rv, "--cpu");
         add(command, rv, "x86-64-v%u", vm->cpu_level);
     }
+    add_pair(command, rv, "--cpu-limit", vm->cpu_limit);
     add_number(command, rv, "--cpu-weight", spec->cpu_weight);
     add_number(command, rv, "--cpu-quota", spec->cpu_quota);
     add_pair(command, rv, "--cpu-affinity", spec->cpu_affinity);

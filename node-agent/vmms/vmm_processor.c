@@ -14,8 +14,13 @@ bool vmm_processor_read(const char *line, struct vmm_processor *ret_processor)
     struct vmm_processor read = {0};
     char model[16] = "", digits[2 * sizeof(read.features) + 1] = "";
     unsigned level = 0;
-    if (sscanf(line, "%15s %15s %512s", read.vendor, model, digits) != 3 || strlen(digits) % 2 != 0) {
+    char word[2048] = "";
+    struct cpu_traits traits;
+    if (sscanf(line, "%15s %15s %512s %2047s", read.vendor, model, digits, word) < 3 || strlen(digits) % 2 != 0) {
         return false;
+    }
+    if (cpu_traits_parse(word, &traits)) {
+        cpu_traits_format(&traits, read.traits);
     }
     size_t count = strlen(digits) / 2;
     for (size_t i = 0; i < count; i++) {

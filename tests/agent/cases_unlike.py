@@ -54,4 +54,37 @@ def case_an_older_host_joins(c: Cluster) -> str:
                 host.kill()
 
 
-CASES = [case_an_older_host_joins]
+def with_traits(leaf_7_ebx: int) -> str:
+    """The line of a host whose traits (proto/cpu_traits.h) are all zero, except for the address bits and that word."""
+    numbers = [0, 0, 0, 0, 46, 0, 0, 0, leaf_7_ebx] + [0] * 39
+    return NEW + " " + ".".join(f"{number:x}" for number in numbers)
+
+
+def case_a_restarted_vm_gets_what_all_hosts_share(c: Cluster) -> str:
+    """A running VM cannot migrate to a lesser host that joins later. After a restart it can, and shows what it lacks."""
+    hosts = [Host(c.work, number) for number in (34, 35)]
+    one, lesser = hosts
+    avx2, sha = 1 << 5, 1 << 29
+    try:
+        start_with(one, with_traits(avx2 | sha))
+        start_with(lesser, with_traits(avx2))
+        one.ok("cluster", "init")
+        until("it is up", lambda: one.status()["voters_up"] == 1)
+        need(create(one, "web") == "host", "no baseline")
+        one.ok("vm", "start", "web")
+        joined = lesser.drover("cluster", "join", one.ok("cluster", "token")["token"]).stdout
+        need("Hidden: sha." in joined and "'drover vm restart VM'" in joined, joined)
+        need("VMs start without sha" in one.drover("cluster", "status").stdout, "cluster status")
+        until("the refusal", lambda: "lacks sha" in one.drover("vm", "migrate", "web", "--to", "n35").stderr)
+        need(one.vm("web")["cpu_hidden"] == "", "it keeps its CPU")
+        one.ok("vm", "restart", "web")
+        need("hidden for live migration: sha" in one.drover("vm", "show", "web").stdout, "vm show")
+        need(not any("processor" in warning for warning in one.status()["warnings"]), "no warning is left")
+        return joined.strip().splitlines()[-1]
+    finally:
+        for host in hosts:
+            if host.process is not None and host.process.poll() is None:
+                host.kill()
+
+
+CASES = [case_an_older_host_joins, case_a_restarted_vm_gets_what_all_hosts_share]

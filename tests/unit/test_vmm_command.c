@@ -134,6 +134,7 @@ static void test_each_wish_becomes_its_option(void **state)
     f.spec.firmware = (char *)"uefi";
     f.spec.vars = (char *)"/srv/a.vars";
     f.spec.cpu_model = (char *)"x86-64-v3";
+    f.vm.cpu_limit = (char *)"1.2.3";
     f.spec.cpu_weight = 200;
     f.spec.cpu_quota = 150;
     f.spec.cpu_affinity = (char *)"0-3";
@@ -149,7 +150,7 @@ static void test_each_wish_becomes_its_option(void **state)
     assert_has(&f, "--net tap=dr7e3n0,mac=52:54:00:00:07:00,queues=2,mtu=9000,"
                    "bps=2097152,any-mac,boot=3,vhost=off,offload=off ");
     assert_has(&f, "--firmware uefi --vars /srv/a.vars --uuid 564d1f2e-0000-4000-8000-00000000000a ");
-    assert_has(&f, "--cpu x86-64-v3 --cpu-weight 200 --cpu-quota 150 --cpu-affinity 0-3 "
+    assert_has(&f, "--cpu x86-64-v3 --cpu-limit 1.2.3 --cpu-weight 200 --cpu-quota 150 --cpu-affinity 0-3 "
                    "--huge-pages --prealloc --hyperv --on-panic reset ");
     assert_has(&f, "--vsock cid=9,unix=/run/v ");
     assert_lacks(&f, "--clock");
