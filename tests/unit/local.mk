@@ -607,6 +607,15 @@ EXTRA_DIST += tests/unit/recorded_cpus.txt tests/unit/recorded_cpus_kvm.txt
 check_PROGRAMS += tests/unit/test_recorded_kvm
 tests_unit_test_recorded_kvm_SOURCES = tests/unit/test_recorded_kvm.c $(RECORDED_CPUS)
 tests_unit_test_recorded_kvm_LDADD = $(UNIT_LIBS)
+RECORDED_CLUSTER = tests/unit/recorded_cluster.c tests/unit/recorded_cluster.h tests/unit/cluster_world.c \
+	tests/unit/cluster_world.h $(RECORDED_CPUS)
+RECORDED_CLUSTER_LIBS = vmm/libvmm.a node-agent/libagent.a $(STATE_TEST_LIBS) $(UV_LIBS)
+check_PROGRAMS += tests/unit/test_recorded_guests
+tests_unit_test_recorded_guests_SOURCES = tests/unit/test_recorded_guests.c $(RECORDED_CLUSTER)
+tests_unit_test_recorded_guests_LDADD = $(RECORDED_CLUSTER_LIBS)
+check_PROGRAMS += tests/unit/test_recorded_migrations
+tests_unit_test_recorded_migrations_SOURCES = tests/unit/test_recorded_migrations.c $(RECORDED_CLUSTER)
+tests_unit_test_recorded_migrations_LDADD = $(RECORDED_CLUSTER_LIBS)
 check_PROGRAMS += tests/unit/test_kvm_offer
 tests_unit_test_kvm_offer_SOURCES = tests/unit/test_kvm_offer.c tests/unit/unit.h
 tests_unit_test_kvm_offer_LDADD = $(VMM_TEST_LIBS)
