@@ -213,6 +213,11 @@ const char *json_vm_state(const Drover__VmRecord *vm, const struct cluster_state
     }
     bool current = seen->status != NULL && seen->status->epoch == vm->epoch &&
                    seen->host_id == vm->owner_host_id;
+    /* Until its start is in the log, a migration would be refused as that of a VM that does not run. */
+    if (current && seen->status->run_state == DROVER__VM_RUN_STATE__VM_RUN_RUNNING &&
+        vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING && vm->started_epoch != vm->epoch) {
+        return "starting";
+    }
     if (current) {
         return state_as_seen(vm, seen, json_host_name(state, vm->owner_host_id),
                              ret_reason, size);

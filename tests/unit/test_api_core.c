@@ -187,6 +187,8 @@ static void test_state_joins_what_is_recorded_with_what_is_observed(void **state
     status.run_state = DROVER__VM_RUN_STATE__VM_RUN_RUNNING;
     f->backend.status = &status;
     f->backend.status_host_id = 1;
+    assert_vm_state(f, "starting"); /* it cannot be migrated before its start is in the log */
+    report_started(f);
     assert_vm_state(f, "running");
     status.epoch = 9; /* of another life: does not count */
     assert_vm_state(f, "starting");
