@@ -40,6 +40,7 @@
 #include "vmm/jail/broker.h"
 #include "vmm/kvm/kvm_offer.h"
 #include "vmm/machine.h"
+#include "vmm/memory/memory_failure.h"
 #include "vmm/move/migrate.h"
 #include "vmm/move/migrate_rdma.h"
 #include "vmm/options/options.h"
@@ -172,12 +173,17 @@ static int storage_add(struct program *program, const struct options_disk *disk,
     return storage_broker_add(program->storage, disk->spec.path, &config->storage_index, err);
 }
 
+static void lock_touch(void)
+{
+    (void)futimens(PROCESS_LOCK_FD, NULL); /* then it has less time */
+}
+
 /* Whoever has started this process sees by the time of its lock's file that it goes on: on a busy host, disks
  * and their daemons take a while. */
 static void tell_progress(const struct program *program)
 {
     if (program->process.has_lock) {
-        (void)futimens(PROCESS_LOCK_FD, NULL); /* then it has less time */
+        lock_touch();
     }
 }
 
@@ -406,6 +412,7 @@ static int machine_create(struct program *program, struct error *err)
         .huge_pages = options->huge_pages,
         .mergeable = options->mergeable,
         .preallocated = options->preallocated,
+        .preallocating = program->process.has_lock ? lock_touch : NULL,
         .tpm = options->tpm,
         .screen = options->screen != NULL,
         .cpus = options->cpus,
@@ -580,6 +587,7 @@ static int run(struct program *program)
 {
     struct error err = {0};
     int status = EXIT_FAILURE;
+    memory_failure_watch();
     if (program_start(program, &err) < 0) {
         (void)fprintf(stderr, "drover-vmm: %s\n", err.text);
     } else {

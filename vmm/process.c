@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
@@ -18,7 +19,6 @@
 #include "vmm/options/options.h"
 #include "vmm/storage/storage_keeper.h"
 
-#define THREADS_BESIDE_VCPUS 64u
 #define TPM_UID_BASE         0x68000000u /* and its launcher's pid: as JAIL_UID_BASE, and nobody else's */
 
 /* What a careless caller left open has no business in the jail. */
@@ -33,6 +33,16 @@ static void descriptors_close(struct process *process)
     (void)close_range(first, UINT_MAX, 0); /* a kernel that old has no io_uring either */
 }
 
+/* A shell's soft limit of 1024 is too low for a large VM, whose devices are made before the jail sets its own. */
+static void descriptors_allow(void)
+{
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < JAIL_FILES_MAX) {
+        limit.rlim_cur = limit.rlim_max < JAIL_FILES_MAX ? limit.rlim_max : JAIL_FILES_MAX;
+        (void)setrlimit(RLIMIT_NOFILE, &limit); /* a device that gets no descriptor says so */
+    }
+}
+
 /* The group that the VM's limits hold for. */
 static int limits_make(struct process *process, struct error *err)
 {
@@ -44,7 +54,7 @@ static int limits_make(struct process *process, struct error *err)
     if (process->jailed) {
         struct error unasked = {0};
         limits.memory_max_bytes = cgroup_memory_max(process->options->memory_bytes);
-        limits.processes_max = process->options->cpus + THREADS_BESIDE_VCPUS;
+        limits.processes_max = JAIL_THREADS_MAX;
         if (cgroup_create(process->options->name, &limits, &process->cgroup,
                           asked ? err : &unasked) == 0) {
             return 0;
@@ -119,6 +129,7 @@ int process_init(const struct options *options, const struct log *log,
         .tpm_uid = TPM_UID_BASE + (uid_t)getpid(),
     };
     descriptors_close(&process);
+    descriptors_allow();
     int result = 0;
     if (options->user != NULL) {
         result = jail_user_find(options->user, &process.uid, &process.gid, err);

@@ -85,6 +85,7 @@ static int parts_create(struct vm *vm, struct error *err)
         .huge_pages = vm->config.huge_pages,
         .mergeable = vm->config.mergeable,
         .preallocated = vm->config.preallocated,
+        .preallocating = vm->config.preallocating,
         .kept_bytes = vm->config.screen ? LAYOUT_DISPLAY_BYTES : 0,
     };
     int result = guest_ram_create_config(&ram, &vm->ram, err);

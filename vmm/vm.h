@@ -120,6 +120,7 @@ struct vm_config {
     const char *name;
     uint64_t memory_bytes;
     bool huge_pages, mergeable, preallocated; /* vmm/memory/guest_ram.h */
+    void (*preallocating)(void);              /* the same */
     bool tpm;    /* ACPI tells of one */
     bool screen; /* a display takes LAYOUT_DISPLAY_BYTES of the memory */
     unsigned cpus;

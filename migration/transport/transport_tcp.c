@@ -19,7 +19,7 @@
 #include "base/err.h"
 #include "migration/transport/transport.h"
 
-#define BACKLOG   4
+#define BACKLOG   32 /* a source connects all of its streams before the first is accepted */
 #define HOST_SIZE 128
 #define DEFER_S   60 /* a connection that says nothing for so long is shown all the same */
 

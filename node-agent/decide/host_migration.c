@@ -26,6 +26,8 @@
 #define TARGET_PATIENCE_LEASES 2
 /* A target that isn't ready after this many has trouble that it can't tell. */
 #define SOURCE_PATIENCE_LEASES 6
+/* A target that preallocates its memory gets this much more time for each GiB. */
+#define PREALLOCATE_GIB_MS 1000u
 
 /* ---- both sides ----------------------------------------------------------------------
  */
@@ -215,8 +217,9 @@ static const char *unwanted(const struct host_core *core, const struct host_vm *
         record->wanted == DROVER__VM_WANTED__VM_WANTED_KILLED) {
         return "the VM is to be stopped";
     }
+    uint64_t preallocate_ms = record->spec->prealloc ? (record->spec->memory_bytes >> 30) * PREALLOCATE_GIB_MS : 0;
     if (!is_ready(migration) &&
-        now_ms - vm->phase_ms >= SOURCE_PATIENCE_LEASES * core->timing.lease_ms) {
+        now_ms - vm->phase_ms >= SOURCE_PATIENCE_LEASES * core->timing.lease_ms + preallocate_ms) {
         return "its target did not get ready in time";
     }
     /* The cluster calls no copy old to which the guest may be on its way: without an end its writes would wait until the other host is

@@ -206,6 +206,38 @@ def case_vm_moves_between_releases(c):
         newer.ok("vm", "delete", "clock")
 
 
+def case_large_vm_of_an_old_vmm_needs_a_restart(c):
+    """Whichever hosts are updated, nobody migrates a guest that its old VMM would lose. After a restart it migrates."""
+    c.hosts_have_kvm()
+    with Updated(c.work) as mixed:
+        old, newer = mixed.hosts[:2]
+        for host in mixed.hosts[1:]:
+            old.ok("node", "drain", host.name)
+        old.ok("vm", "create", "large", "--memory", "64M", "--cpus", "16", "--kernel", os.path.join(BUILD, "tests/guests/timer.elf"))
+        old.ok("node", "undrain", newer.name)
+        pid = old.vmm_status(old.vmms()[0])["pid"]
+
+        def refused(*command):
+            done = newer.drover(*command)
+            need(done.returncode != 0 and "restart the VM once" in done.stdout + done.stderr, f"{command}: {done.stdout} {done.stderr}")
+            need(old.vmm_status(old.vmms()[0])["pid"] == pid and len(ticks(Serial(old.vmms()[0]).read(1.0))) > 1, "the guest was harmed")
+
+        leads(mixed, mixed.hosts[1:])
+        until("the leader knows", lambda: newer.vm("large").get("needs_restart_to_migrate"))
+        refused("vm", "migrate", "large", "--to", newer.name)
+        refused("node", "drain", old.name)
+        need("needs a restart" in newer.drover("vm", "list").stdout, "the list does not say it")
+        old.ok("node", "undrain", old.name)
+        old.stop()
+        old.build = BUILD
+        mixed.whole()
+        newer.ok("vm", "reset", "large")
+        need(newer.vm("large")["state"] == "running" and not newer.vm("large")["needs_restart_to_migrate"], f"{newer.vm('large')}")
+        newer.ok("vm", "migrate", "large", "--max-downtime", "10000")
+        newer.ok("vm", "kill", "large")
+        newer.ok("vm", "delete", "large")
+
+
 def case_host_is_shut_down_during_update(c):
     """Older members do not know that hosts leave: the VMs of one that is switched off are shut down by their power buttons."""
     with Updated(c.work) as mixed:
@@ -227,4 +259,5 @@ def case_host_is_shut_down_during_update(c):
         host.ok("vm", "delete", "guest")
 
 
-CASES = [case_older_member, case_states_stay_equal, case_host_is_shut_down_during_update, case_vm_moves_between_releases]
+CASES = [case_older_member, case_states_stay_equal, case_host_is_shut_down_during_update, case_vm_moves_between_releases,
+         case_large_vm_of_an_old_vmm_needs_a_restart]

@@ -120,6 +120,19 @@ bool argument_given(const struct guest_start_info *info, const char *name)
     return argument_find(info, name) != NULL;
 }
 
+bool memory_range(const struct guest_start_info *info, unsigned index, uint64_t *ret_start, uint64_t *ret_end)
+{
+    const struct memory_entry *map = (const struct memory_entry *)(uintptr_t)info->memory_map;
+    for (uint32_t i = 0; i < info->memory_entries; i++) {
+        if (map[i].type == 1 && index-- == 0) {
+            *ret_start = map[i].start;
+            *ret_end = map[i].start + map[i].size;
+            return true;
+        }
+    }
+    return false;
+}
+
 uint64_t memory_end(const struct guest_start_info *info)
 {
     const struct memory_entry *map =

@@ -65,6 +65,8 @@ uint64_t argument_number(const struct guest_start_info *info, const char *name,
 bool argument_given(const struct guest_start_info *info, const char *name);
 /* Bytes of memory below the hole. */
 uint64_t memory_end(const struct guest_start_info *info);
+/* Range `index` of usable memory; false if there is none. */
+bool memory_range(const struct guest_start_info *info, unsigned index, uint64_t *ret_start, uint64_t *ret_end);
 /* The ACPI PM timer, 3579545 ticks a second, 32 bits. */
 uint32_t timer_ticks(void);
 #define TIMER_TICKS_PER_MS 3580u

@@ -13,7 +13,7 @@
  * as two BOOTs that take turns.
  *
  * Port 7000, a line each:  APPEND TEXT | LAST | LIST [FROM] | STATUS | STREAM | LOAD MIB
- * PAGES_PER_S | FILL MIB | CHECK | POWEROFF
+ * PAGES_PER_S | FILL MIB | CHECK | POWEROFF | REBOOT
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -412,6 +412,11 @@ static int handle_line(struct client *client, char *line)
     if (strcmp(line, "POWEROFF") == 0) {
         (void)say(client->fd, "OK 0\n");
         power_off();
+    }
+    if (strcmp(line, "REBOOT") == 0) {
+        (void)say(client->fd, "OK 0\n");
+        sync();
+        (void)reboot(RB_AUTOBOOT);
     }
     return say(client->fd, "ERROR unknown command\n");
 }

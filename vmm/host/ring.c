@@ -23,6 +23,9 @@ int ring_seal(struct io_uring *ring)
         restrictions[i].opcode = IORING_RESTRICTION_SQE_OP;
         restrictions[i].sqe_op = (uint8_t)operations[i];
     }
+    /* Those for files and block devices, then those for anything else. Before Linux 5.15 the default stays. */
+    unsigned workers[2] = {RING_WORKERS_MAX, 1};
+    (void)syscall(SYS_io_uring_register, ring->ring_fd, IORING_REGISTER_IOWQ_MAX_WORKERS, workers, 2);
     /* Not by liburing: some builds of it lack these two. */
     if (syscall(SYS_io_uring_register, ring->ring_fd, IORING_REGISTER_RESTRICTIONS,
                 restrictions, COUNT) < 0 ||

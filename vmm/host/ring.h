@@ -8,6 +8,9 @@
 
 #include <liburing.h>
 
+/* Kernel threads for the requests that block, for each thread that submits. The kernel's default grows with the host. */
+#define RING_WORKERS_MAX 32u
+
 /* Made, not usable yet: then files and eventfds are registered. -errno. */
 int ring_open(struct io_uring *ring, unsigned entries);
 /* From here on it reads, writes, syncs and allocates, and nothing else; nothing more can

@@ -27,9 +27,9 @@
 #include "vmm/jail/jail_world.h"
 #include "vmm/jail/launcher.h"
 
-#define FILES_MAX      4096
+#define FILES_MAX      JAIL_FILES_MAX
 #define POLL_MAX       256 /* divides it */
-#define THREADS_MAX    1024
+#define VMS_OF_A_USER  64u /* RLIMIT_NPROC counts all VMs that share a --user */
 #define FILE_SLACK     (UINT64_C(1) << 30) /* logs, a snapshot's own part */
 #define CAPABILITY_MAX 63                  /* what the kernel's masks can hold */
 /* Pinned beyond guest memory: the buffers of a move's links, and how the kernel counts. */
@@ -199,7 +199,7 @@ static int limits_set(const struct jail_config *config, struct error *err)
     /* A write past the end of all files fails; the signal would kill. */
     CHECK(signal(SIGXFSZ, SIG_IGN) != SIG_ERR);
     if (!limit_set(RLIMIT_CORE, 0) || !limit_set(RLIMIT_NOFILE, FILES_MAX) ||
-        !limit_set(RLIMIT_NPROC, THREADS_MAX) ||
+        !limit_set(RLIMIT_NPROC, (uint64_t)JAIL_THREADS_MAX * (config->uid == 0 ? 1 : VMS_OF_A_USER)) ||
         !limit_set(RLIMIT_FSIZE, file_bytes + FILE_SLACK) ||
         !limit_set(RLIMIT_MSGQUEUE, 0)) {
         return step_failed("limits", err);

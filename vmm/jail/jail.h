@@ -10,6 +10,14 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+/*
+ * Threads of one VM. The largest has 64 vCPUs, 16 disks with a few threads and RING_WORKERS_MAX workers each, and
+ * 128 vhost workers: about 900. Linux 6.1 applies the limit of workers to each NUMA node, hence the margin.
+ */
+#define JAIL_THREADS_MAX 2048u
+/* Descriptors of one VM. Each queue of a disk or NIC has two or more. */
+#define JAIL_FILES_MAX 4096
+
 #include "vmm/jail/seccomp.h"
 
 struct broker;

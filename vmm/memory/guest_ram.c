@@ -117,7 +117,7 @@ int guest_ram_create_config(const struct guest_ram_config *config,
     regions_lay_out(ram);
     if (config->preallocated) {
         ram_backing_prefer_huge(&ram->backing);
-        result = ram_backing_populate(&ram->backing, err);
+        result = ram_backing_populate(&ram->backing, config->preallocating, err);
         if (result < 0) {
             guest_ram_free(ram);
             return result;

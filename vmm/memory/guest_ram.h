@@ -31,6 +31,7 @@ struct guest_ram_config {
     bool huge_pages;   /* of 2 MiB, set aside by the host's administrator */
     bool mergeable;    /* by KSM: then other processes can't be given it */
     bool preallocated; /* all of it is there from the start */
+    void (*preallocating)(void); /* called after each GiB of that, on any thread; may be NULL */
     uint64_t kept_bytes; /* of `size_bytes`: a display's, not told to the guest as memory */
 };
 

@@ -21,6 +21,7 @@
 #define PAGE_BYTES       4096u
 #define POPULATE_THREADS 8u
 #define POPULATE_BYTES   (64 * MIB) /* a thread's least part */
+#define POPULATE_STEP    (1024 * MIB)
 #define VACATE_TRIES     200u
 #define VACATE_WAIT_US   1000u
 
@@ -202,6 +203,7 @@ struct part {
     pthread_t thread;
     uint8_t *start;
     uint64_t size_bytes;
+    void (*progress)(void);
     int result;
 };
 
@@ -209,18 +211,21 @@ static void *part_populate(void *argument)
 {
     struct part *part = argument;
     part->result = 0;
-    if (madvise(part->start, part->size_bytes, MADV_POPULATE_WRITE) == 0) {
-        return NULL;
-    }
-    part->result = -errno;
-    if (errno == EINVAL) { /* before Linux 5.14; the memory is new, nothing is lost */
-        memset(part->start, 0, part->size_bytes);
-        part->result = 0;
+    for (uint64_t at = 0; at < part->size_bytes && part->result == 0; at += POPULATE_STEP) {
+        uint64_t size = part->size_bytes - at < POPULATE_STEP ? part->size_bytes - at : POPULATE_STEP;
+        part->result = madvise(part->start + at, size, MADV_POPULATE_WRITE) == 0 ? 0 : -errno;
+        if (part->result == -EINVAL) { /* before Linux 5.14; the memory is new, nothing is lost */
+            memset(part->start + at, 0, size);
+            part->result = 0;
+        }
+        if (part->progress != NULL) {
+            part->progress();
+        }
     }
     return NULL;
 }
 
-int ram_backing_populate(struct ram_backing *backing, struct error *err)
+int ram_backing_populate(struct ram_backing *backing, void (*progress)(void), struct error *err)
 {
     struct part parts[POPULATE_THREADS];
     long processors = sysconf(_SC_NPROCESSORS_ONLN);
@@ -235,6 +240,7 @@ int ram_backing_populate(struct ram_backing *backing, struct error *err)
         parts[i] = (struct part){
             .start = backing->mapping + start,
             .size_bytes = i + 1 == count ? backing->size_bytes - start : step,
+            .progress = progress,
         };
         /* The first part is done here, as is one that gets no thread. */
         if (i == 0 ||

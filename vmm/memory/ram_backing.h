@@ -37,8 +37,8 @@ void ram_backing_prefer_huge(struct ram_backing *backing);
 /* The opposite, also for what is there already: the kernel joins no small pages to huge
  * ones any more. */
 void ram_backing_refuse_huge(struct ram_backing *backing);
-/* All of it is made to be there, by several threads. */
-int ram_backing_populate(struct ram_backing *backing, struct error *err);
+/* All of it is made to be there, by several threads. They call `progress`, unless it is NULL, after each GiB. */
+int ram_backing_populate(struct ram_backing *backing, void (*progress)(void), struct error *err);
 /* A part that will be written soon: best effort. */
 void ram_backing_back(struct ram_backing *backing, uint64_t offset, uint64_t size);
 /* Gives pages back: they read as zero from then on. Nothing where huge. */

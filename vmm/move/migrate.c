@@ -265,6 +265,7 @@ int migrate_listen(struct migrate *migrate, const char *uri, const char *rdma,
 int migrate_await(struct migrate *migrate, struct error *err)
 {
     if (migrate->restore != NULL) {
+        migrate->guest.from_snapshot = true;
         return snapshot_restore_run(migrate->restore, &migrate->guest.guest,
                                     migrate->snapshot, err);
     }

@@ -286,7 +286,7 @@ static void go_on(struct migration_guest *guest)
 static int config_compare(struct migration_guest *guest, const uint8_t *config,
                           size_t size, struct error *err)
 {
-    return migrate_machine_compare(vm_of(guest), self_of(guest)->proof, config, size, err);
+    return migrate_machine_compare(vm_of(guest), self_of(guest)->proof, self_of(guest)->from_snapshot, config, size, err);
 }
 
 static uint32_t read_u32(const uint8_t *at)

@@ -21,6 +21,7 @@ struct migrate_guest {
     bool tracking;    /* the dirty log is on */
     int uffd;      /* of an arrival, or -1; borrowed */
     bool missing;  /* memory may be absent (migrate_missing.c) */
+    bool from_snapshot; /* it arrives from files, not from another VMM */
     struct disk_proof *proof; /* of the VM's disks; NULL: they are not compared; borrowed */
 };
 

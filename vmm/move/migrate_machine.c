@@ -138,7 +138,7 @@ static int source_judge(struct vm *vm, const Drover__MachineConfig *theirs, stru
     return 0;
 }
 
-int migrate_machine_compare(struct vm *vm, struct disk_proof *proof,
+int migrate_machine_compare(struct vm *vm, struct disk_proof *proof, bool from_snapshot,
                             const uint8_t *config, size_t size, struct error *err)
 {
     struct description ours;
@@ -150,7 +150,7 @@ int migrate_machine_compare(struct vm *vm, struct disk_proof *proof,
     devices_settle(vm, proof, theirs);
     int rv = machine_describe(vm, &ours);
     rv = rv != 0 ? error_set(err, rv, "the target has too many devices") : machines_compare(theirs, &ours.machine, err);
-    rv = rv != 0 || proof == NULL ? rv : source_judge(vm, theirs, err); /* a snapshot has no proof, and no source */
+    rv = rv != 0 || from_snapshot ? rv : source_judge(vm, theirs, err);
     rv = rv != 0 ? rv : kvm_cpu_compare(vm, theirs, err);
     rv = rv != 0 || proof == NULL ? rv : disk_proof_judge(proof, theirs, err);
     drover__machine_config__free_unpacked(theirs, NULL);

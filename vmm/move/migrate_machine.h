@@ -6,6 +6,7 @@
 #ifndef DROVER_VMM_MOVE_MIGRATE_MACHINE_H
 #define DROVER_VMM_MOVE_MIGRATE_MACHINE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -18,7 +19,7 @@ struct vm;
 int migrate_machine_save(struct vm *vm, struct disk_proof *proof, struct buffer *out);
 /* `config` is a peer's word: 0 if this VM can take its guest, else one line that says what
  * to start the target with. */
-int migrate_machine_compare(struct vm *vm, struct disk_proof *proof,
+int migrate_machine_compare(struct vm *vm, struct disk_proof *proof, bool from_snapshot,
                             const uint8_t *config, size_t size, struct error *err);
 
 #endif
