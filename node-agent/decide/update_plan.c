@@ -80,7 +80,7 @@ static bool is_stuck(const struct update_view *view, const Drover__VmRecord *vm,
         return false;
     }
     if (view->needs_restart(view->owner, vm)) {
-        (void)error_set(err, DROVER_EWRONGSTATE, "its old drover-vmm cannot migrate so many vCPUs: restart the VM once");
+        (void)error_set(err, DROVER_EWRONGSTATE, "its old drover-vmm cannot migrate it: restart the VM once");
         return true;
     }
     return placement_choose(view->state, &hosts, vm, host_id, err) == 0;

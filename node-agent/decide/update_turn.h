@@ -19,7 +19,7 @@ struct update_view {
     const struct cluster_state *state;
     const struct night_clock *clock;
     uint64_t leader_id;
-    bool (*usable)(const void *owner, uint64_t host_id); /* it is up, and has a lease */
+    bool (*usable)(const void *owner, uint64_t host_id);                  /* it is up, and has a lease */
     bool (*needs_restart)(const void *owner, const Drover__VmRecord *vm); /* before it can migrate */
     const void *owner;
 };
