@@ -219,7 +219,7 @@ def without_disk_names(before: bytes) -> bytes:
     """The stream for disks that are others than the recorded ones: its hello tells them in a field that no release knows, in place of
     field 80 of Machine (proto/device_state.proto)."""
     size = struct.unpack(">I", before[8:12])[0]
-    hello = re.sub(rb"\x82\x05(?=.\n.host:)", b"\x82\x7d", before[HEADER:HEADER + size], flags=re.DOTALL)
+    hello = re.sub(rb"\x82\x05(?=.\n.host:)", b"\xba\x3e", before[HEADER:HEADER + size], flags=re.DOTALL)
     return before[:12] + struct.pack(">I", zlib.crc32(hello)) + hello + before[HEADER + size:]
 
 
