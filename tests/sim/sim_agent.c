@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "consensus/commands/cluster_state_apply.h"
 #include "node-agent/decide/controller_private.h"
+#include "proto/cpu_traits.h"
 #include "tests/sim/sim.h"
 
 #define REPEAT_MS           8000u
@@ -597,6 +598,16 @@ static const Drover__Processor *processor_of(const struct sim *sim, unsigned hos
     return processor;
 }
 
+/* The same difference in the traits that count from cluster level 3. */
+static const char *traits_of(const struct sim *sim, unsigned host_index)
+{
+    static char texts[2][CPU_TRAITS_TEXT_SIZE];
+    const Drover__Processor *processor = processor_of(sim, host_index);
+    char *text = texts[processor->level == 4];
+    cpu_traits_format(&(struct cpu_traits){.address_bits = 46, .words[CPU_WORD_7_EBX] = processor->features.data[0]}, text);
+    return text;
+}
+
 void sim_agent_start(struct sim *sim, unsigned host_index)
 {
     struct sim_host *host = &sim->hosts[host_index];
@@ -614,6 +625,7 @@ void sim_agent_start(struct sim *sim, unsigned host_index)
                    host->moves);
     struct host_core_identity identity = {
         .processor = processor_of(sim, host_index),
+        .cpu_traits = traits_of(sim, host_index),
         .host_id = host_index + 1,
         .hardware = host->hardware,
         .boot_id = host->boot_id,
