@@ -64,9 +64,11 @@ static const struct cli_report_part parts[] = {
     {"vms", "/vms",
      "stale vms.name vms.id vms.state vms.reason vms.wanted vms.host vms.epoch vms.since_ms vms.failures.host "
      "vms.failures.reason "
-     "vms.failures.count vms.failures.unix_ms vms.guest_panicked vms.panics vms.vmm_outdated vms.needs_restart_to_migrate vms.agent_answers "
+     "vms.failures.count vms.failures.unix_ms vms.guest_panicked vms.panics vms.vmm_outdated "
+     "vms.needs_restart_to_migrate vms.agent_answers "
      "vms.guest_system "
-     "vms.cpu_model vms.cpu_hidden vms.memory_wanted vms.addresses vms.migration.source vms.migration.target vms.migration.phase "
+     "vms.cpu_model vms.cpu_hidden vms.memory_wanted vms.addresses vms.migration.source vms.migration.target "
+     "vms.migration.phase "
      "vms.migration.round "
      "vms.migration.elapsed_ms vms.migration.bytes_remaining vms.spec.memory vms.spec.cpus vms.spec.machine "
      "vms.spec.ha "

@@ -197,8 +197,9 @@ static bool guest_refused(const Drover__VmRecord *vm, const char *limit, enum cp
         return false;
     }
     if (ret_reason != NULL) {
-        (void)snprintf(ret_reason, CPU_TRAITS_REASON_SIZE, "has a TSC of %u MHz, and the guest depends on one of %u MHz",
-                       (host->tsc_khz + 500) / 1000, (vm->cpu_clock_khz + 500) / 1000);
+        (void)snprintf(ret_reason, CPU_TRAITS_REASON_SIZE,
+                       "has a TSC of %u MHz, and the guest depends on one of %u MHz", (host->tsc_khz + 500) / 1000,
+                       (vm->cpu_clock_khz + 500) / 1000);
     }
     return true;
 }

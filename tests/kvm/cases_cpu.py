@@ -46,7 +46,7 @@ def view(vm: Vmm, life: int) -> View:
 
 
 def migrate(source: Vmm, target: Vmm) -> None:
-    source.command("migrate", target.command("status")["incoming_uri"], "--post-copy", "never")
+    source.command("migrate", target.command("status")["incoming_uri"], "--post-copy", "never", "--max-downtime", "10000")
 
 
 def reset(vm: Vmm, life: int) -> View:
@@ -71,7 +71,7 @@ def test_a_new_guest_has_fast_strings_a_cpu_name_and_a_pci_window_within_its_add
 
 def test_a_guest_keeps_its_limited_cpu_through_a_migration_and_a_reset_on_a_better_host(folder: str) -> None:
     older = host_traits()
-    older[SIGNATURE] ^= 1
+    older[SIGNATURE] = 0x50650  # the first Skylake, which needs more mitigations than any host
     older[ADDRESS_BITS] = 38
     older[WORD_1_ECX] &= ~CX16
     older[WORD_ARCH_LOW] &= ~(1 << 6)  # PSCHANGE_MC_NO, which KVM always offers

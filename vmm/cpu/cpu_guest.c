@@ -168,9 +168,9 @@ int cpu_guest_build(const struct cpu_view *offer, const struct cpu_guest_config 
     struct cpu_traits host;
     cpu_view_traits(offer, &host);
     struct cpu_traits traits = host;
-    /* A limit of another vendor is left out: this guest cannot migrate to those hosts anyway. */
-    if (config->limit != NULL && cpu_traits_narrow(&traits, config->limit)) {
-        traits.signature = config->limit->signature;
+    if (config->limit != NULL) {
+        /* A limit of another vendor has no effect: this guest cannot migrate to those hosts anyway. */
+        (void)cpu_traits_narrow(&traits, config->limit);
     }
     const struct cpu_choice choice = {.level = config->model, .memory_bytes = config->memory_bytes};
     cpu_traits_of_guest(&traits, &choice, &traits);
