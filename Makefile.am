@@ -40,6 +40,7 @@ include migration/local.mk
 include vmm/local.mk
 include backup/local.mk
 include importer/local.mk
+include selftest/local.mk
 include tests/unit/local.mk
 include tests/sim/local.mk
 include tests/guests/local.mk

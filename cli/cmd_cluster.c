@@ -282,6 +282,7 @@ static int print_status(const json_t *answer)
     (void)printf("lease     %" PRIu64 " ms\n", cli_number(answer, "lease_ms"));
     print_ha(json_object_get(answer, "ha"));
     cli_update_print_status(answer);
+    cli_selftest_print_status(answer);
     (void)printf("VMs       %" PRIu64 " of %" PRIu64 " running\n",
                  cli_number(answer, "vms_running"), cli_number(answer, "vms"));
     if (strncmp(cli_text(answer, "cpu_model"), "x86", 3) == 0) {
@@ -643,6 +644,7 @@ static const struct cli_command commands[] = {
      "clusters of two). --bridge makes a bridge for VMs on its network card (drover node bridge --help).\n"
      "\n"
      "example: drover cluster join drover1.… --name n2 --address 10.0.0.2\n"},
+    {"selftest", cli_selftest, "verify boot, live migration and replicated disks on all hosts", cli_selftest_help},
     {"update", cli_update, "updates all hosts, one after the other, while VMs run", cli_update_help},
     {"shutdown", cli_cluster_shutdown, "shuts all VMs down before all hosts are switched off",
      cli_cluster_shutdown_help},

@@ -15,6 +15,12 @@ int cli_cluster_balance(struct cli *cli, int argc, char **argv);
 extern const char cli_cluster_links_help[];
 int cli_cluster_links(struct cli *cli, int argc, char **argv);
 
+/* cmd_cluster_selftest.c */
+extern const char cli_selftest_help[];
+int cli_selftest(struct cli *cli, int argc, char **argv);
+/* The line of `drover cluster status` that suggests the self-test until it has passed on the present hosts. */
+void cli_selftest_print_status(const json_t *cluster);
+
 /* cmd_update.c */
 extern const char cli_update_help[];
 int cli_update(struct cli *cli, int argc, char **argv);

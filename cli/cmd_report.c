@@ -90,6 +90,10 @@ static const struct cli_report_part parts[] = {
      "stale backups.id backups.vm backups.state backups.unix_ms backups.ended_unix_ms backups.host backups.percent "
      "backups.bytes "
      "backups.read_bytes backups.added_bytes backups.proof.state backups.proof.unix_ms"},
+    {"selftest", "/cluster/selftest",
+     "state available unverified id begun_unix_ms ended_unix_ms activity reason cpus memory_bytes checks.kind "
+     "checks.node checks.target checks.result checks.reason checks.kernel checks.duration_ms checks.downtime_us "
+     "checks.bytes_per_second"},
     {"events", "/events?limit=1000",
      "stale last_index events.index events.unix_ms events.kind events.text events.node events.vm events.vm_id "
      "events.epoch events.by"},
@@ -166,7 +170,8 @@ struct report {
     char folder[FOLDER_SIZE];
     time_t now;
     struct buffer readme;
-    int error; /* of the first file that could not be written */
+    bool silent; /* the caller has printed its own JSON */
+    int error;   /* of the first file that could not be written */
 };
 
 static void add_file(struct report *report, const char *folder, const char *name, const void *data, size_t size)
@@ -310,6 +315,9 @@ static int finish(struct report *report, const char *path, int fd)
         (void)unlink(path); /* it was made just now, and is of no use */
         return cli_fail("%s can't be written: %s", path, err_text(report->error));
     }
+    if (report->silent) {
+        return CLI_OK;
+    }
     if (report->cli->json) {
         json_t *answer = json_pack("{s:s, s:I}", "file", path, "bytes", (json_int_t)size);
         cli_print_json(answer);
@@ -322,37 +330,20 @@ static int finish(struct report *report, const char *path, int fd)
     return CLI_OK;
 }
 
-int cli_report(struct cli *cli, int argc, char **argv)
+/* An empty `path` stands for a name with the date. */
+static int write_report(struct report report, const char *path, bool here)
 {
-    enum { OPTION_OUTPUT = 1, OPTION_HERE };
-    static const struct option known[] = {
-        {"output", required_argument, NULL, OPTION_OUTPUT},
-        {"here", no_argument, NULL, OPTION_HERE},
-        {NULL, 0, NULL, 0},
-    };
-    struct report report = {.cli = cli, .now = time(NULL)};
+    const struct cli *cli = report.cli;
     struct tm now = {0};
-    char path[LIMIT_PATH_SIZE] = "";
-    bool here = false;
-    int option, fd = -1;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
-        if (option != OPTION_OUTPUT && option != OPTION_HERE) {
-            return cli_bad_option("report", argv, option);
-        }
-        here |= option == OPTION_HERE;
-        if (option == OPTION_OUTPUT && snprintf(path, sizeof(path), "%s", optarg) >= (int)sizeof(path)) {
-            return cli_usage("report", "--output: the name is too long");
-        }
-    }
-    if (optind < argc) {
-        return cli_usage("report", "what is %s?", argv[optind]);
-    }
+    char dated[FOLDER_SIZE + 8];
+    int fd = -1;
     (void)buffer_printf(&report.readme, "Made by `drover report` " DROVER_VERSION
                                         ". cluster/ is what the API says, each other folder is one host's.\n"
                                         "Passwords, keys, tokens, command lines and cloud-init's data are left out.\n");
     (void)strftime(report.folder, sizeof(report.folder), "drover-report-%Y%m%d-%H%M%S", localtime_r(&report.now, &now));
     if (path[0] == '\0') {
-        (void)snprintf(path, sizeof(path), "%s.tar.gz", report.folder);
+        (void)snprintf(dated, sizeof(dated), "%s.tar.gz", report.folder);
+        path = dated;
     }
     int status = open_archive(&report, path, &fd);
     if (status == CLI_OK) {
@@ -378,4 +369,35 @@ int cli_report(struct cli *cli, int argc, char **argv)
         (void)close(fd); /* all was written, or it is gone */
     }
     return status;
+}
+
+int cli_report_write(struct cli *cli, const char *path)
+{
+    return write_report((struct report){.cli = cli, .now = time(NULL), .silent = cli->json}, path, false);
+}
+
+int cli_report(struct cli *cli, int argc, char **argv)
+{
+    enum { OPTION_OUTPUT = 1, OPTION_HERE };
+    static const struct option known[] = {
+        {"output", required_argument, NULL, OPTION_OUTPUT},
+        {"here", no_argument, NULL, OPTION_HERE},
+        {NULL, 0, NULL, 0},
+    };
+    char path[LIMIT_PATH_SIZE] = "";
+    bool here = false;
+    int option;
+    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+        if (option != OPTION_OUTPUT && option != OPTION_HERE) {
+            return cli_bad_option("report", argv, option);
+        }
+        here |= option == OPTION_HERE;
+        if (option == OPTION_OUTPUT && snprintf(path, sizeof(path), "%s", optarg) >= (int)sizeof(path)) {
+            return cli_usage("report", "--output: the name is too long");
+        }
+    }
+    if (optind < argc) {
+        return cli_usage("report", "what is %s?", argv[optind]);
+    }
+    return write_report((struct report){.cli = cli, .now = time(NULL)}, path, here);
 }

@@ -16,4 +16,9 @@ const struct cli_report_part *cli_report_part(size_t index);
 /* What of an answer's `value` is named in `fields`, "name copies.host"; `path` is "" at first. A new reference; NULL: nothing. */
 json_t *cli_report_keep(const json_t *value, const char *fields, const char *path);
 
+struct cli;
+
+/* Writes the archive of `drover report` for another command. Prints nothing with --json. Returns an exit status. */
+int cli_report_write(struct cli *cli, const char *path);
+
 #endif

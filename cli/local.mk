@@ -16,7 +16,7 @@ cli_libcli_a_SOURCES = \
 	cli/user_data.c cli/user_data.h
 cli_libcli_a_SOURCES += cli/cmd_vm_snapshot.c cli/snapshots.h cli/cmd_vm_clone.c
 cli_libcli_a_SOURCES += cli/cmd_standby.c cli/standby.h cli/standby_list.c cli/standby_site.c cli/standby_start.c
-cli_libcli_a_SOURCES += cli/cmd_disk.c cli/disk_protection.c cli/disk_protection.h cli/cmd_storage.c cli/cmd_usb.c cli/cmd_import.c cli/cmd_update.c cli/import_source.c cli/import_source.h
+cli_libcli_a_SOURCES += cli/cmd_disk.c cli/disk_protection.c cli/disk_protection.h cli/cmd_storage.c cli/cmd_usb.c cli/cmd_import.c cli/cmd_update.c cli/cmd_cluster_selftest.c cli/import_source.c cli/import_source.h
 cli_libcli_a_SOURCES += cli/storage_key.c cli/storage_key.h
 cli_libcli_a_SOURCES += cli/cmd_user.c cli/cmd_user.h cli/cmd_right.c cli/cmd_node_health.c cli/cmd_web.c cli/cmd_web.h cli/cmd_directory.c cli/cmd_notify.c
 cli_libcli_a_SOURCES += cli/cmd_backup.c cli/cmd_bin.c cli/cmd_bin.h cli/cmd_backup_delete.c cli/cmd_backup_delete.h cli/cmd_backup_copy.c cli/cmd_backup_copy.h cli/place_login.c cli/place_login.h cli/restore_all.c cli/restore_all.h cli/backup_last.c cli/backup_last.h cli/cmd_vm_files.c cli/file_stream.c cli/file_stream.h

@@ -73,6 +73,8 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/apply_balance.c consensus/commands/apply_balance.h \
 	consensus/commands/apply_update.c consensus/commands/apply_update.h \
 	consensus/commands/apply_drill.c consensus/commands/apply_drill.h \
+	consensus/commands/apply_selftest.c consensus/commands/apply_selftest.h consensus/commands/selftest_checks.c \
+	consensus/commands/selftest_checks.h consensus/state/selftest.c consensus/state/selftest.h \
 	consensus/state/usb_known.c consensus/state/usb_known.h consensus/state/update.c consensus/state/update.h consensus/state/level_wait.c consensus/state/level_wait.h \
 	consensus/commands/apply_join.c \
 	consensus/commands/apply_leave.c consensus/commands/apply_leave.h \

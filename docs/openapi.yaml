@@ -208,6 +208,44 @@ paths:
               schema: {$ref: "#/components/schemas/Balance"}
         4XX: {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
+  /cluster/selftest:
+    get:
+      operationId: showSelftest
+      x-role: viewer
+      summary: Show the current or last self-test
+      responses:
+        "200":
+          description: The current or last run
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Selftest"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      operationId: startSelftest
+      x-role: admin
+      summary: Start the self-test
+      description: The cluster runs the [self-test](install.md#the-self-test) and removes its VMs. Poll until `state` is no longer `running`.
+      responses:
+        "200":
+          description: The run has started
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Selftest"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: cancelSelftest
+      x-role: admin
+      summary: Cancel the self-test
+      responses:
+        "200":
+          description: The run ends once its VMs are removed
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Selftest"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
   /cluster/links:
     get:
       operationId: listClusterLinks
@@ -3709,6 +3747,13 @@ components:
         voters: {type: integer}
         drill: {type: string, nullable: true, example: "If n1 died now, all VMs would be back after 9 s", description: "what [drills](install.md#the-drill) have measured; null: there was none, or no host may be lost now"}
         not_drilled: {type: array, items: {type: string}, description: "hosts that no drill has measured"}
+        selftest:
+          type: object
+          description: "a summary of `GET /cluster/selftest`"
+          properties:
+            state: {type: string, enum: [none, running, passed, failed, incomplete, cancelled], description: "incomplete: no check has failed, but one could not run"}
+            available: {type: boolean, description: "false until all hosts run a release that has the self-test"}
+            unverified: {type: array, items: {type: string}, description: "hosts on which the self-test has not passed"}
         updating: {type: boolean, description: "an update of the hosts is under way"}
         update: {type: string, nullable: true, description: "how far that is, or that somebody has ended the last one. One that has failed is among `warnings`"}
         update_times: {type: object, nullable: true, description: "as `times` of `GET /updates`"}
@@ -4545,6 +4590,36 @@ components:
             from: {type: string}
             to: {type: string}
         waits: {type: string, nullable: true, description: Why nothing moves now}
+    Selftest:
+      type: object
+      required: [state, available, unverified, id, begun_unix_ms, ended_unix_ms, activity, reason, cpus, memory_bytes, checks]
+      properties:
+        state: {type: string, enum: [none, running, passed, failed, incomplete, cancelled], description: "incomplete: no check has failed, but one could not run"}
+        available: {type: boolean, description: "false until all hosts run a release that has the self-test"}
+        unverified: {type: array, items: {type: string}, description: "hosts on which the self-test has not passed"}
+        id: {type: integer, format: int64, description: "grows with each run; 0: none has run"}
+        begun_unix_ms: {type: integer, format: int64}
+        ended_unix_ms: {type: integer, format: int64, description: "0 while it runs"}
+        activity: {type: string, nullable: true, example: booting the guest}
+        reason: {type: string, nullable: true, description: "why the run ended before its VM was removed"}
+        cpus: {type: integer, description: "vCPUs of each test VM"}
+        memory_bytes: {type: integer, format: int64, description: "memory of each test VM"}
+        checks:
+          type: array
+          description: "the migrations are added once all hosts have been booted"
+          items:
+            type: object
+            required: [kind, node, target, result, reason, kernel, duration_ms, downtime_us, bytes_per_second]
+            properties:
+              kind: {type: string, enum: [boot, migration, disk], description: "disk: a live migration with a replicated disk"}
+              node: {type: string, nullable: true, description: "the host, or the source of a migration"}
+              target: {type: string, nullable: true}
+              result: {type: string, enum: [pending, running, passed, failed, skipped, untested], description: "skipped: it does not apply to this cluster; untested: it could not run"}
+              reason: {type: string, nullable: true, description: "why it has not passed"}
+              kernel: {type: string, nullable: true, description: "the kernel release that the guest booted"}
+              duration_ms: {type: integer, format: int64, nullable: true}
+              downtime_us: {type: integer, format: int64, nullable: true, description: "the pause of the guest"}
+              bytes_per_second: {type: integer, format: int64, nullable: true, description: "bytes sent, divided by the migration's duration"}
     Migration:
       type: object
       nullable: true

@@ -128,7 +128,7 @@ WEB_NOVNC = web/vendor/novnc/core/base64.js web/vendor/novnc/core/crypto/aes.js 
 	 web/vendor/novnc/vendor/pako/lib/zlib/inftrees.js web/vendor/novnc/vendor/pako/lib/zlib/messages.js \
 	 web/vendor/novnc/vendor/pako/lib/zlib/trees.js web/vendor/novnc/vendor/pako/lib/zlib/zstream.js
 WEB_FILES = web/index.html web/style.css web/icon.svg web/main.js web/api.js web/help.js web/look.js web/login.js web/overview.js \
-	web/actions.js web/vms.js web/vm.js web/vm_settings.js web/devices.js web/hosts.js web/events.js web/people.js web/rights.js web/paper.js web/later.js web/find.js web/many.js web/clone.js web/files.js web/zip.js web/vm_backups.js web/disk_actions.js web/second_factor.js web/create.js web/storage.js web/networks.js web/backups.js web/imports.js web/updates.js web/settings.js \
+	web/actions.js web/vms.js web/vm.js web/vm_settings.js web/devices.js web/hosts.js web/events.js web/people.js web/rights.js web/paper.js web/later.js web/find.js web/many.js web/clone.js web/files.js web/zip.js web/vm_backups.js web/disk_actions.js web/second_factor.js web/create.js web/storage.js web/networks.js web/backups.js web/imports.js web/updates.js web/selftest.js web/settings.js \
 	web/snapshots.js web/bin.js web/copies.js web/standby.js web/standby_site.js web/standby_vm.js web/standby_words.js web/sizes.js web/images.js web/console.html web/console.js web/vendor/lean-qr.js web/vendor/preact.js web/vendor/hooks.js web/vendor/htm.js \
 	web/vendor/xterm.js web/vendor/xterm.css web/vendor/xterm-fit.js \
 	web/balance.js web/links.js \
@@ -240,6 +240,9 @@ node_agent_libagent_a_SOURCES += node-agent/agent/agent_updates.c node-agent/age
 	node-agent/decide/controller_updates.c node-agent/decide/update_plan.c node-agent/decide/update_plan.h \
 	node-agent/decide/drill_plan.c node-agent/decide/drill_plan.h node-agent/decide/update_turn.h \
 	node-agent/decide/balance_plan.c node-agent/decide/balance_plan.h node-agent/decide/whole.c node-agent/decide/whole.h
+node_agent_libagent_a_SOURCES += node-agent/agent/agent_selftest.c node-agent/agent/agent_selftest.h node-agent/api/api_selftest.c \
+	node-agent/decide/controller_selftest.c node-agent/decide/selftest_plan.c node-agent/decide/selftest_plan.h \
+	node-agent/guests/selftest_guest.c node-agent/guests/selftest_guest.h
 # droverd finds it beside drover-vmm.
 bin_SCRIPTS += drover-update
 EXTRA_DIST += node-agent/update/drover-update

@@ -61,7 +61,7 @@ export function Hosts() {
             ${nodes.filter(silence).map((node) => html`<p key=${node.name}><a href=${'#/hosts/' + node.name}>${node.name}</a>: ${silence(node)}</p>`)}</div>
         <div class="acts"><a class="btn bare" href="#/print">One page to print</a>${may('admin') && html`<button class="btn first" data-cmd="drover cluster token" onClick=${addHost}>Add a host</button>`}</div></div>
         <${AllOff}/>
-        <${HostTable} nodes=${nodes} storage=${storage} technical=${true}/><${Later} name="Updates" nodes=${nodes}/><${Later} name="Balance"/><${Later} name="Links"/>
+        <${HostTable} nodes=${nodes} storage=${storage} technical=${true}/><${Later} name="Updates" nodes=${nodes}/><${Later} name="Selftest"/><${Later} name="Balance"/><${Later} name="Links"/>
         ${may('admin') && !isOff && running > 0 && html`<section class="last"><h2>Before the power goes off</h2><ul><li><p class="soft">Shuts all VMs down. They start by themselves once the hosts have power again.</p>
             <button class="btn harm" data-cmd="drover cluster shutdown" onClick=${() => askAllOff(running)}>Shut all VMs down…</button></li></ul></section>`}`;
 }

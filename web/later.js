@@ -7,7 +7,7 @@ import { html, say, useRead } from './look.js';
 const PARTS = {
     Storage: () => import('./storage.js'), HostRoom: () => import('./storage.js'), Networks: () => import('./networks.js'), Backups: () => import('./backups.js'), Create: () => import('./create.js'),
     VmSettings: () => import('./vm_settings.js'), VmBackups: () => import('./vm_backups.js'), Files: () => import('./files.js'), People: () => import('./people.js'),
-    Balance: () => import('./balance.js'), Links: () => import('./links.js'), Updates: () => import('./updates.js'),
+    Balance: () => import('./balance.js'), Links: () => import('./links.js'), Updates: () => import('./updates.js'), Selftest: () => import('./selftest.js'),
     Standby: () => import('./standby.js'), StandbyLine: () => import('./standby_words.js'), VmStandby: () => import('./standby_words.js'),
     Events: () => import('./events.js'),
     Settings: () => import('./settings.js'), Imports: () => import('./imports.js'), Find: () => import('./find.js'),

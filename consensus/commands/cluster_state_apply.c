@@ -12,6 +12,7 @@
 #include "consensus/commands/apply_disk_vm.h"
 #include "consensus/commands/apply_image.h"
 #include "consensus/commands/apply_request.h"
+#include "consensus/commands/apply_selftest.h"
 #include "consensus/commands/command.h"
 #include "consensus/commands/step.h"
 #include "consensus/commands/vm_place.h"
@@ -33,7 +34,8 @@ static int judge(struct apply_step *step, Drover__Command *command)
     if (rv != 0) {
         return rv < 0 ? rv : 0;
     }
-    rv = apply_image_describe(step, command);
+    rv = apply_selftest_guard(step, command);
+    rv = rv != 0 ? rv : apply_image_describe(step, command);
     rv = rv != 0 ? rv : apply_disk_vm_describe(step, command);
     rv = rv != 0 ? rv : command_apply(step, command);
     if (rv == 0) {

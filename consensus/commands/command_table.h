@@ -134,6 +134,10 @@ struct apply_step;
     ROW(DRILL_CLEAR,           drill_clear,           DrillClear,          2, apply_drill_clear)          \
     ROW(UPDATE_TURN,           update_turn,           UpdateTurn,          2, apply_update_turn)          \
     ROW(UPDATE_WORD,           update_word,           UpdateWord,          2, apply_update_word)          \
+    /* The self-test */                                                                                   \
+    ROW(SELFTEST_BEGIN,        selftest_begin,        SelftestBegin,       3, apply_selftest_begin)       \
+    ROW(SELFTEST_CANCEL,       selftest_cancel,       SelftestCancel,      3, apply_selftest_cancel)      \
+    ROW(SELFTEST_STEP,         selftest_step,         SelftestStep,        3, apply_selftest_step)        \
     /* The same VMs at another site */                                                                    \
     ROW(SITE_SET,              site_set,              SiteSet,             2, apply_site_set)             \
     ROW(SITE_HEARD,            site_heard,            SiteHeard,           2, apply_site_heard)           \

@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "consensus/commands/apply_request.h"
 #include "consensus/commands/apply_secrets.h"
+#include "consensus/commands/apply_selftest.h"
 #include "consensus/commands/apply_setting.h"
 #include "consensus/commands/step_backup.h"
 #include "consensus/commands/step_bin.h"
@@ -250,6 +251,9 @@ void step_event(struct apply_step *step, const char *kind, struct step_subject s
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof(text), format, arguments); /* cut is fine */
     va_end(arguments);
+    if (apply_selftest_takes_event(step, kind, subject.vm_id, text)) {
+        return;
+    }
     Drover__Event **events =
         realloc(step->events, (step->event_count + 1) * sizeof(*events));
     if (events == NULL) {
@@ -300,7 +304,7 @@ static void note_growth(const struct apply_step *step)
         *step->packed_most += size_of_all(step->hosts, LIMIT_HOSTS) + size_of_all(step->tokens, LIMIT_TOKENS) +
                               size_of_all(step->vms, step->vm_count) + size_of(step->new_host) +
                               size_of_all(step->disks.at, step->disks.count) + size_of(step->backups.target) +
-                              size_of(step->notify) + size_of(step->updates) + size_of(step->backups.changed) + size_of(step->backups.search) +
+                              size_of(step->notify) + size_of(step->updates) + size_of(step->selftest) + size_of(step->backups.changed) + size_of(step->backups.search) +
                               size_of(step->backups.store) + size_of(step->backups.copy) + size_of(step->bin.added) + size_of(step->imports.changed) + size_of(step->images) +
                               size_of(step->people) + size_of(step->directory) + size_of(step->new_vm) + size_of(step->new_token) +
                               size_of(step->new_request) + size_of_all(step->events, step->event_count) +
@@ -539,6 +543,10 @@ int step_commit(struct apply_step *step)
         record_free(record->updates);
         record->updates = TAKE(step->updates);
     }
+    if (step->selftest != NULL) {
+        record_free(record->selftest);
+        record->selftest = TAKE(step->selftest);
+    }
     if (step->images != NULL) {
         take_images(step);
     }
@@ -585,6 +593,7 @@ void step_done(struct apply_step *step)
     record_free(step->notify);
     record_free(step->directory);
     record_free(step->updates);
+    record_free(step->selftest);
     record_free(step->new_host);
     record_free(step->new_vm);
     record_free(step->new_token);

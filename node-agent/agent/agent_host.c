@@ -35,6 +35,7 @@
 #include "node-agent/agent/agent_ports.h"
 #include "node-agent/agent/agent_raft.h"
 #include "node-agent/agent/agent_session_key.h"
+#include "node-agent/agent/agent_selftest.h"
 #include "node-agent/agent/agent_snapshots.h"
 #include "node-agent/agent/agent_time.h"
 #include "node-agent/agent/agent_turn.h"
@@ -77,6 +78,7 @@ struct agent_host {
     struct agent_backup_disks *backup_disks;
     struct agent_imports *imports;
     struct agent_updates *updates;
+    struct agent_selftest *selftest;
     struct agent_backup_state *backup_state;
     struct agent_backup_proofs *backup_proofs;
     struct agent_copies *copies;
@@ -185,7 +187,8 @@ static void op_start_vmm(void *owner, const Drover__VmRecord *vm, uint64_t epoch
     vmm_supervisor_allow_invariant_tsc(
         host->supervisor, host_clock_is_common(state, host->context->self.host_id));
     Drover__VmRecord *local = agent_images_resolve(host->images, vm);
-    if (local == NULL) {
+    if (local == NULL || agent_selftest_resolve(host->selftest, local) != 0) {
+        drover__vm_record__free_unpacked(local, NULL);
         fail(host, "out of memory");
         return;
     }
@@ -689,6 +692,7 @@ uint32_t agent_host_tick(struct agent_host *host)
     wait_ms = agent_turn_sooner(wait_ms, agent_downloads_tick(host->downloads));
     wait_ms = agent_turn_sooner(wait_ms, agent_imports_tick(host->imports));
     wait_ms = agent_turn_sooner(wait_ms, agent_updates_tick(host->updates));
+    wait_ms = agent_turn_sooner(wait_ms, agent_selftest_tick(host->selftest, host->supervisor));
     return agent_turn_sooner(wait_ms, agent_backup_disks_tick(host->backup_disks));
 }
 
@@ -911,6 +915,12 @@ static int updates_create(void *owner)
     return agent_updates_create(host->context, host->config.propose, &host->updates);
 }
 
+static int selftest_create(void *owner)
+{
+    struct agent_host *host = owner;
+    return agent_selftest_create(host->context, host->config.propose, &host->selftest);
+}
+
 static int backup_state_create(void *owner)
 {
     struct agent_host *host = owner;
@@ -973,6 +983,7 @@ AGENT_PART_CLOSE(backups_close, struct agent_host, backups, agent_backups_close)
 AGENT_PART_CLOSE(backup_disks_close, struct agent_host, backup_disks, agent_backup_disks_close)
 AGENT_PART_CLOSE(imports_close, struct agent_host, imports, agent_imports_close)
 AGENT_PART_CLOSE(updates_close, struct agent_host, updates, agent_updates_close)
+AGENT_PART_CLOSE(selftest_close, struct agent_host, selftest, agent_selftest_close)
 AGENT_PART_CLOSE(backup_state_close, struct agent_host, backup_state, agent_backup_state_close)
 AGENT_PART_CLOSE(backup_proofs_close, struct agent_host, backup_proofs, agent_backup_proofs_close)
 AGENT_PART_CLOSE(copies_close, struct agent_host, copies, agent_copies_close)
@@ -988,6 +999,7 @@ AGENT_PART_FREE(backups_free, struct agent_host, backups, agent_backups_free)
 AGENT_PART_FREE(backup_disks_free, struct agent_host, backup_disks, agent_backup_disks_free)
 AGENT_PART_FREE(imports_free, struct agent_host, imports, agent_imports_free)
 AGENT_PART_FREE(updates_free, struct agent_host, updates, agent_updates_free)
+AGENT_PART_FREE(selftest_free, struct agent_host, selftest, agent_selftest_free)
 AGENT_PART_FREE(backup_state_free, struct agent_host, backup_state, agent_backup_state_free)
 AGENT_PART_FREE(backup_proofs_free, struct agent_host, backup_proofs, agent_backup_proofs_free)
 AGENT_PART_FREE(copies_free, struct agent_host, copies, agent_copies_free)
@@ -1007,6 +1019,7 @@ static const struct agent_part parts[] = {
     {backup_disks_create, NULL, backup_disks_close, backup_disks_free},
     {imports_create, NULL, imports_close, imports_free},
     {updates_create, NULL, updates_close, updates_free},
+    {selftest_create, NULL, selftest_close, selftest_free},
     {backup_state_create, NULL, backup_state_close, backup_state_free},
     {backup_proofs_create, NULL, backup_proofs_close, backup_proofs_free},
     {copies_create, NULL, copies_close, copies_free},

@@ -135,6 +135,7 @@ json_t *api_cluster_json(struct api_call *call)
     (void)json_object_update(object, rest);
     json_decref(rest);
     api_update_into_cluster(call, object);
+    api_selftest_into_cluster(call, object);
     (void)json_object_set_new(object, "without_vote", without_vote(call, view));
     return object;
 }

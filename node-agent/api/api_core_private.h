@@ -430,6 +430,12 @@ void api_import_answer(struct api_call *call, uint64_t result_id);
 void api_import_look(struct api_call *call);
 void api_import_begin(struct api_call *call);
 void api_import_order(struct api_call *call);
+/* api_selftest.c */
+void api_selftest_into_cluster(const struct api_call *call, json_t *cluster);
+void api_selftest_show(struct api_call *call);
+void api_selftest_answer(struct api_call *call, uint64_t result_id);
+void api_selftest_begin(struct api_call *call);
+void api_selftest_cancel(struct api_call *call);
 /* api_update.c */
 /* Adds what updates and their drills say to the cluster's JSON, which has `ha` and `warnings` already. */
 void api_update_into_cluster(const struct api_call *call, json_t *cluster);

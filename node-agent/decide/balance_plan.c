@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/selftest.h"
 #include "consensus/state/update.h"
 #include "node-agent/decide/night.h"
 #include "node-agent/decide/whole.h"
@@ -80,6 +81,10 @@ static bool is_calm(const struct cluster_state *state, const struct placement_vi
                     const struct night_clock *clock, char *ret_why)
 {
     const Drover__ClusterState *record = cluster_state_view(state);
+    if (selftest_is_running(record->selftest)) {
+        SAY(ret_why, "%s", "the self-test is running");
+        return false;
+    }
     for (size_t i = 0; i < record->n_vms; i++) {
         if (record->vms[i]->migration != NULL) {
             SAY(ret_why, "VM '%s' is being migrated", record->vms[i]->spec->name);

@@ -313,6 +313,7 @@ uint32_t controller_tick(struct controller *controller, const struct cluster_sta
     wait_ms = smaller(wait_ms, controller_backups(controller, state, now_ms));
     wait_ms = smaller(wait_ms, controller_imports(controller, state, now_ms));
     wait_ms = smaller(wait_ms, controller_updates(controller, state, now_ms));
+    wait_ms = smaller(wait_ms, controller_selftest(controller, state, now_ms));
     wait_ms = smaller(wait_ms, controller_bin(controller, state, now_ms));
     return smaller(wait_ms, controller->timing.lease_ms);
 }

@@ -8,6 +8,7 @@
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_map.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/selftest.h"
 #include "consensus/state/standby.h"
 #include "node-agent/decide/controller_private.h"
 
@@ -280,7 +281,8 @@ static uint32_t place_homeless(struct controller *controller,
     const struct cluster_vms *vms = cluster_state_vms(state, CLUSTER_VMS_STARTING);
     uint32_t wait_ms = controller->timing.lease_ms;
     for (size_t i = 0; i < vms->count && flights(controller) < CONTROLLER_FLIGHTS_MAX; i++) {
-        if (vms->at[i]->owner_host_id == 0 && !standby_bars(cluster_state_view(state), vms->at[i]->vm_id)) {
+        if (vms->at[i]->owner_host_id == 0 && !standby_bars(cluster_state_view(state), vms->at[i]->vm_id) &&
+            !selftest_owns_vm(cluster_state_view(state)->selftest, vms->at[i]->vm_id)) {
             wait_ms = smaller(wait_ms, place(controller, state, vms->at[i], now_ms));
         }
     }

@@ -6,6 +6,7 @@
  */
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/disk.h"
+#include "consensus/state/selftest.h"
 #include "consensus/state/update.h"
 #include "node-agent/decide/controller_private.h"
 #include "proto/old_vmm.h"
@@ -92,6 +93,7 @@ bool controller_must_move(const struct controller *controller, const struct clus
     return owner != NULL && (cluster_state_host_empties(owner) || has_lost_copy(cluster_state_view(state), vm)) &&
            owner->leaving <= DROVER__HOST_LEAVING__HOST_LEAVING_MOVE &&
            owner->state == DROVER__HOST_STATE__HOST_STATE_UP &&
+           !selftest_owns_vm(cluster_state_view(state)->selftest, vm->vm_id) &&
            vm->vm_id != update_drill_vm(cluster_state_view(state)) && controller_may_move(controller, vm);
 }
 

@@ -107,6 +107,10 @@ struct controller {
     uint64_t backups_ms;     /* nor for backups */
     uint64_t imports_ms;     /* nor for imports */
     uint64_t updates_ms;     /* nor for updates of hosts */
+    struct {
+        uint64_t step_index, since_ms; /* the phase of the self-test, and when this leader first saw it */
+        uint64_t next_ms;              /* no proposal before */
+    } selftest;
     uint64_t import_away_id, import_away_ms; /* a host that an import waits for, and since when; 0: none */
     uint64_t bin_ms;         /* up to which the bin's time is counted; 0: from now on */
     uint64_t unused_image_id, unused_since_ms; /* that was sent for a disk which nobody made */
@@ -210,6 +214,8 @@ uint32_t controller_bin(struct controller *controller, const struct cluster_stat
 uint32_t controller_backups(struct controller *controller, const struct cluster_state *state, uint64_t now_ms);
 /* controller_imports.c */
 uint32_t controller_imports(struct controller *controller, const struct cluster_state *state, uint64_t now_ms);
+/* controller_selftest.c */
+uint32_t controller_selftest(struct controller *controller, const struct cluster_state *state, uint64_t now_ms);
 /* controller_updates.c */
 uint32_t controller_updates(struct controller *controller, const struct cluster_state *state, uint64_t now_ms);
 uint32_t controller_heal(struct controller *controller, const struct cluster_state *state,

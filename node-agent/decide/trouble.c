@@ -4,6 +4,7 @@
 #include "consensus/state/clock_told.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/copy.h"
+#include "consensus/state/selftest.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -142,7 +143,8 @@ static bool look_ha(struct trouble_memory *memory, const Drover__ClusterState *v
 {
     bool on = facts->no_ha[0] == '\0';
     enum told told = last_told(view, "cluster.ha_lost", "cluster.ha", 0);
-    if (on ? told == TOLD_END : told != TOLD_END) {
+    /* A test VM takes memory that a failover would get back: the failover cancels the self-test. */
+    if ((on ? told == TOLD_END : told != TOLD_END) || selftest_is_running(view->selftest)) {
         memory->ha_since_ms = 0;
         return false;
     }

@@ -211,6 +211,11 @@ tests_unit_test_update_plan_SOURCES = tests/unit/test_update_plan.c \
 	tests/unit/disk_world.c tests/unit/disk_world.h \
 	tests/unit/cluster_world.c tests/unit/cluster_world.h
 tests_unit_test_update_plan_LDADD = $(DECIDE_LIBS) $(JANSSON_LIBS)
+check_PROGRAMS += tests/unit/test_selftest_plan tests/unit/test_selftest_guest
+tests_unit_test_selftest_plan_SOURCES = tests/unit/test_selftest_plan.c tests/unit/disk_world.c tests/unit/cluster_world.c
+tests_unit_test_selftest_plan_LDADD = $(DECIDE_LIBS) $(JANSSON_LIBS)
+tests_unit_test_selftest_guest_SOURCES = tests/unit/test_selftest_guest.c selftest/pattern.c
+tests_unit_test_selftest_guest_LDADD = $(DECIDE_LIBS) $(JANSSON_LIBS)
 check_SCRIPTS += tests/unit/test_drover_update
 EXTRA_DIST += tests/unit/test_drover_update
 check_PROGRAMS += tests/unit/test_snapshot_times

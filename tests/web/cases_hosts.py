@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A host's own page: who switches it off, and its last day in the cluster."""
 import json
+import os
 
 from cases_everyday import STAND_IN, choose, go, sent
 from cases_power import SECRET, Bmc, node, simulated
@@ -137,4 +138,33 @@ def case_an_update_that_has_stopped_goes_on(c):
         page.picture("overview-update")
 
 
-CASES = [case_power_switch_of_a_host, case_balance_and_links_of_hosts, case_updates_and_their_drills, case_an_update_that_has_stopped_goes_on]
+def case_selftest_runs_from_its_button(c):
+    """The button starts a real run, which cannot pass with fake VMs. Progress and metrics come from a stand-in."""
+    one = c.hosts[0]
+    user = one.ok("user", "add", "anna", "--role", "admin")
+    with Page(one) as page:
+        page.first_login(user)
+        go(page, "hosts")
+        page.shows("Not verified yet: ")
+        page.press("Run the self-test")
+        page.press("Start the test")
+        page.shows("Boot and reboot")
+        if os.path.exists(f"/boot/vmlinuz-{os.uname().release}"):  # else the hosts fail at once; a fake VM would never answer
+            page.press("Cancel the test")
+        until("the run has ended", lambda: one.status()["selftest"]["state"] not in ("none", "running"), 60)
+        page.shows({"failed": "has failed", "cancelled": "was cancelled"}[one.status()["selftest"]["state"]])
+        need(one.ok("vm", "list")["vms"] == [], "a test VM is left")
+        page.picture("hosts-selftest")
+        check = {"kind": "migration", "node": "n1", "target": "n2", "result": "passed", "reason": None, "kernel": None,
+                 "duration_ms": 900, "downtime_us": 12300, "bytes_per_second": 1 << 30}
+        running = {"state": "running", "available": True, "unverified": [], "activity": "migrating the guest",
+                   "checks": [check, {**check, "kind": "disk", "result": "running", "downtime_us": None}]}
+        page.driver.execute_script(STAND_IN, {"GET cluster/selftest": running, "DELETE cluster/selftest": running})
+        go(page, "")
+        go(page, "hosts")
+        for words in ("The self-test is running: migrating the guest.", "n1 → n2", "Pause 12.3 ms", "Cancel the test"):
+            page.shows(words)
+        page.picture("hosts-selftest-running")
+
+
+CASES = [case_selftest_runs_from_its_button, case_power_switch_of_a_host, case_balance_and_links_of_hosts, case_updates_and_their_drills, case_an_update_that_has_stopped_goes_on]

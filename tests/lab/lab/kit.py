@@ -8,7 +8,7 @@ import tempfile
 
 from . import initrd, paths
 
-PROGRAMS = ["droverd", "drover", "drover-vmm", "drover-backup", "drover-import", "drover-standby"]
+PROGRAMS = ["droverd", "drover", "drover-vmm", "drover-backup", "drover-import", "drover-standby", "drover-selftest"]
 SIZE = "1G"
 GUESTS = ["checker.elf"]  # small ones of our own, which boot at once
 

@@ -1,0 +1,7 @@
+# SPDX-License-Identifier: Apache-2.0
+# droverd finds it beside drover-vmm. It is also the guest's init, so it is static and has no sanitizer.
+bin_PROGRAMS += drover-selftest
+drover_selftest_SOURCES = selftest/main.c selftest/guest.c selftest/guest.h selftest/pattern.c selftest/pattern.h \
+	backup/initramfs.c backup/child.c base/err.c
+drover_selftest_CFLAGS = -std=gnu17 -g $(WARN_CFLAGS) -pthread
+drover_selftest_LDFLAGS = -static -pthread
