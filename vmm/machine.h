@@ -13,6 +13,7 @@
  *         controller, Hyper-V's clocks and a port for the guest's agent if asked for;
  *         general purpose events, the VM's generation ID; disks and network cards come and go
  *     4   open until the next release: what it adds may still change
+ *         Hyper-V's hypercalls and crash registers; more complete ACPI and SMBIOS tables
  */
 #ifndef DROVER_VMM_MACHINE_H
 #define DROVER_VMM_MACHINE_H
@@ -64,6 +65,24 @@ static inline bool machine_has_general_events(unsigned machine)
 static inline bool machine_has_hyperv(unsigned machine)
 {
     return machine == 0 || machine >= 3;
+}
+
+/* For TLB flushes, IPIs and spinlocks. */
+static inline bool machine_has_hyperv_hypercalls(unsigned machine)
+{
+    return machine == 0 || machine >= 4;
+}
+
+static inline bool machine_has_hyperv_crash(unsigned machine)
+{
+    return machine == 0 || machine >= 4;
+}
+
+/* ACPI has processor devices and a WAET, and names the FACS once; SMBIOS has the processor's speed, and the memory's
+ * true ranges. */
+static inline bool machine_has_complete_tables(unsigned machine)
+{
+    return machine == 0 || machine >= 4;
 }
 
 static inline bool machine_has_sata_disks(unsigned machine)

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
+#include <zlib.h>
 
 #include "base/buffer.h"
 #include "base/err.h"
@@ -18,6 +19,7 @@
 #include "vmm/device.h"
 #include "vmm/firmware/firmware.h"
 #include "vmm/firmware/flash.h"
+#include "vmm/firmware/smbios.h"
 #include "vmm/firmware/vars_store.h"
 #include "vmm/kvm/kvm.h"
 #include "vmm/layout.h"
@@ -132,7 +134,7 @@ static void test_firmware_can_join_the_acpi_tables(void **state)
     assert_int_equal(get(rsdp + 24, 8), PLACE + places.xsdt);
     const uint8_t *xsdt = tables.data + places.xsdt;
     assert_int_equal(sum(xsdt, get(xsdt + 4, 4)), 0);
-    static const char *const names[ACPI_LISTED] = {"FACP", "APIC", "MCFG", "TPM2"};
+    static const char *const names[ACPI_LISTED] = {"FACP", "APIC", "MCFG", "WAET", "TPM2"};
     for (unsigned i = 0; i < ACPI_LISTED; i++) {
         const uint8_t *table = tables.data + get(xsdt + 36 + 8 * i, 8) - PLACE;
         assert_memory_equal(table, names[i], 4);
@@ -144,6 +146,37 @@ static void test_firmware_can_join_the_acpi_tables(void **state)
     assert_int_equal(get(tables.data + places.listed[2] + 44, 8), 0xb0000000);
     buffer_done(&tables);
     buffer_done(&script);
+}
+
+static uint32_t crc_of(const uint8_t *data, size_t size)
+{
+    return (uint32_t)crc32(0, data, (uInt)size);
+}
+
+/* The checksums are of what release 1c5d3d25 makes. */
+static void test_machine_3_keeps_its_acpi_and_smbios_tables(void **state)
+{
+    (void)state;
+    const struct acpi_machine machine = {
+        .cpu_count = 3, .machine = 3, .ecam = 0xb0000000, .has_tpm = true, .has_screen = true, .has_ejects = true};
+    const struct smbios_machine described = {
+        .version = 3, .uuid = {1, 2, 3, 4, 5, 6, 7, 8, 9}, .cpu_count = 3, .memory_bytes = UINT64_C(40) << 30};
+    struct buffer tables = {0};
+    struct buffer script = {0};
+    struct buffer smbios = {0};
+    struct acpi_places places;
+    uint8_t rsdp[ACPI_RSDP_SIZE];
+    uint8_t anchor[SMBIOS_ANCHOR_SIZE];
+    assert_int_equal(acpi_files_make(&machine, &tables, rsdp, &places), 0);
+    assert_int_equal(acpi_loader_make(&places, &script), 0);
+    assert_int_equal(smbios_make(&described, 0, &smbios, anchor), 0);
+    assert_int_equal(crc_of(tables.data, tables.size), 0x27224007);
+    assert_int_equal(crc_of(script.data, script.size), 0xf487bf47);
+    assert_int_equal(crc_of(smbios.data, smbios.size), 0xf6182096);
+    assert_int_equal(crc_of(anchor, sizeof(anchor)), 0x6e7627df);
+    buffer_done(&tables);
+    buffer_done(&script);
+    buffer_done(&smbios);
 }
 
 struct chip {
@@ -322,6 +355,7 @@ int main(void)
         cmocka_unit_test(test_installed_disks_boot_before_their_installers),
         cmocka_unit_test(test_boot_order_names_devices_as_firmware_does),
         cmocka_unit_test(test_firmware_can_join_the_acpi_tables),
+        cmocka_unit_test(test_machine_3_keeps_its_acpi_and_smbios_tables),
         cmocka_unit_test(test_variables_reach_their_file),
         cmocka_unit_test(test_nothing_is_written_without_a_lease),
         cmocka_unit_test(test_an_image_of_a_device_holds_them),

@@ -31,6 +31,7 @@
 #define CMOS_CENTURY           0x32
 #define SPACE_IO               1
 #define TPM2_START_CRB         7
+#define WAET_PM_TIMER_GOOD     0x2
 
 static int append(struct buffer *out, uint64_t value, unsigned bytes)
 {
@@ -107,7 +108,9 @@ static int fadt_make(const struct acpi_machine *machine, struct buffer *out, uin
         4);
     generic_address_set(table + 116, 8, 1, LAYOUT_PORT_RESET);
     table[128] = RESET_VALUE;
-    acpi_set(table + 132, facs, 8);
+    if (!machine_has_complete_tables(machine->machine)) {
+        acpi_set(table + 132, facs, 8); /* ACPI wants only one of its two addresses set */
+    }
     acpi_set(table + 140, dsdt, 8);
     generic_address_set(table + 148, 32, 2, LAYOUT_PORT_ACPI_EVENT);
     generic_address_set(table + 172, 16, 2, LAYOUT_PORT_ACPI_CTRL);
@@ -184,6 +187,16 @@ static int tpm2_make(struct buffer *out)
     return buffer_append(out, table, sizeof(table));
 }
 
+/* Microsoft's Windows ACPI Emulated Devices Table: Windows reads the PM timer once instead of three times. */
+static int waet_make(struct buffer *out)
+{
+    uint8_t table[ACPI_HEADER_SIZE + 4] = {0};
+    acpi_header_set(table, "WAET", 1);
+    acpi_set(table + ACPI_HEADER_SIZE, WAET_PM_TIMER_GOOD, 4);
+    acpi_table_seal(table, sizeof(table));
+    return buffer_append(out, table, sizeof(table));
+}
+
 static int pad(struct buffer *out)
 {
     static const uint8_t zeros[TABLE_ALIGNMENT];
@@ -228,6 +241,12 @@ int acpi_tables_make(const struct acpi_machine *machine, uint64_t base,
     places.listed[2] = base + out->size;
     result = result < 0 ? result : mcfg_make(out, machine->ecam);
     result = result < 0 ? result : pad(out);
+    places.has_x_facs = !machine_has_complete_tables(machine->machine);
+    if (machine_has_complete_tables(machine->machine)) {
+        places.listed[places.listed_count++] = base + out->size;
+        result = result < 0 ? result : waet_make(out);
+        result = result < 0 ? result : pad(out);
+    }
     if (machine->has_tpm) {
         places.listed[places.listed_count++] = base + out->size;
         result = result < 0 ? result : tpm2_make(out);

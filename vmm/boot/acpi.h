@@ -14,7 +14,7 @@ struct buffer;
 struct guest_ram;
 
 #define ACPI_RSDP_SIZE 36
-#define ACPI_LISTED    4 /* tables that RSDT and XSDT list, at most */
+#define ACPI_LISTED    5 /* tables that RSDT and XSDT list, at most */
 
 struct acpi_machine {
     unsigned cpu_count;
@@ -31,6 +31,7 @@ struct acpi_places {
     uint64_t facs, dsdt, fadt, rsdt, xsdt;
     uint64_t listed[ACPI_LISTED]; /* the FADT is the first */
     unsigned listed_count;
+    bool has_x_facs; /* the FADT has a 64-bit address of the FACS, too */
 };
 
 /* `ecam` 0: firmware has not set it up. `address_bits`: as the guest's CPUID says. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The DSDT: host bridge, COM1, clock, generation ID, the motherboard's own resources, S5. */
 #include <assert.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/buffer.h"
@@ -185,6 +186,21 @@ static void aml_tpm(struct aml *aml)
     aml_end(aml);
 }
 
+/* Windows lists processors, and loads their driver, only for these. _UID is the MADT's processor ID. */
+static void aml_processors(struct aml *aml, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        char name[5];
+        (void)snprintf(name, sizeof(name), "C%03X", i & 0xfff); /* fits */
+        aml_device_begin(aml, name);
+        aml_name(aml, "_HID");
+        aml_string(aml, "ACPI0007");
+        aml_name(aml, "_UID");
+        aml_integer(aml, i);
+        aml_end(aml);
+    }
+}
+
 /* What the general purpose events mean. */
 static void aml_events(struct aml *aml)
 {
@@ -236,6 +252,9 @@ int acpi_dsdt_make(const struct acpi_machine *machine, struct buffer *out)
     }
     if (machine->has_tpm) {
         aml_tpm(&aml);
+    }
+    if (machine_has_complete_tables(machine->machine)) {
+        aml_processors(&aml, machine->cpu_count);
     }
     /* The motherboard's own: keeps the ECAM range from being given to others. */
     aml_device_begin(&aml, "MRES");

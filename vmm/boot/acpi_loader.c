@@ -84,7 +84,7 @@ static int root(struct buffer *out, uint64_t table, unsigned bytes, unsigned cou
                                        ACPI_HEADER_SIZE + (uint64_t)count * bytes);
 }
 
-static int fadt(struct buffer *out, uint64_t table)
+static int fadt(struct buffer *out, uint64_t table, bool has_x_facs)
 {
     static const struct {
         unsigned offset;
@@ -97,8 +97,10 @@ static int fadt(struct buffer *out, uint64_t table)
     };
     int result = 0;
     for (unsigned i = 0; result == 0 && i < sizeof(pointers) / sizeof(pointers[0]); i++) {
-        result = pointer_to_tables(out, ACPI_FILE_TABLES, table + pointers[i].offset,
-                                   pointers[i].bytes);
+        if (has_x_facs || pointers[i].offset != ACPI_FADT_X_FACS) {
+            result = pointer_to_tables(out, ACPI_FILE_TABLES, table + pointers[i].offset,
+                                       pointers[i].bytes);
+        }
     }
     return result < 0 ? result : table_checksum(out, table, ACPI_FADT_SIZE);
 }
@@ -125,7 +127,7 @@ int acpi_loader_make(const struct acpi_places *places, struct buffer *out)
 {
     int result = allocate(out, ACPI_FILE_RSDP, 16, ZONE_BIOS);
     result = result < 0 ? result : allocate(out, ACPI_FILE_TABLES, 64, ZONE_HIGH);
-    result = result < 0 ? result : fadt(out, places->fadt);
+    result = result < 0 ? result : fadt(out, places->fadt, places->has_x_facs);
     result = result < 0 ? result : root(out, places->rsdt, 4, places->listed_count);
     result = result < 0 ? result : root(out, places->xsdt, 8, places->listed_count);
     result = result < 0 ? result : pointer_to_tables(out, ACPI_FILE_RSDP, RSDP_RSDT, 4);

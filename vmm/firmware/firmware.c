@@ -144,7 +144,8 @@ static int acpi_add(struct firmware *firmware, struct fw_cfg *fw_cfg)
 
 static int smbios_add(struct vm *vm, struct fw_cfg *fw_cfg, const uint8_t uuid[16])
 {
-    struct smbios_machine machine = {.cpu_count = vm_config(vm)->cpus,
+    struct smbios_machine machine = {.version = vm_config(vm)->machine,
+                                     .cpu_count = vm_config(vm)->cpus,
                                      .memory_bytes = guest_ram_size(vm_ram(vm))};
     memcpy(machine.uuid, uuid, sizeof(machine.uuid));
     uint8_t anchor[SMBIOS_ANCHOR_SIZE];

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * SMBIOS structures, byte by byte; offsets are those of SMBIOS 2.8 chapter 7. Each is a
- * header (type, length, handle), its fields, then its strings, ended by an empty one.
+ * SMBIOS structures; the offsets are those of SMBIOS 2.8, chapter 7. Each is a header (type, length, handle), its
+ * fields, then its strings, which fields name by number. A machine version keeps its bytes for good: software licences
+ * in guests take a change for another computer.
  */
 #include "vmm/firmware/smbios.h"
 
@@ -9,25 +10,116 @@
 
 #include "base/buffer.h"
 #include "base/check.h"
-
-#define TYPE_SYSTEM       1
-#define TYPE_CHASSIS      3
-#define TYPE_PROCESSOR    4
-#define TYPE_MEMORY_ARRAY 16
-#define TYPE_MEMORY       17
-#define TYPE_MEMORY_RANGE 19
-#define TYPE_BOOT         32
-#define TYPE_END          127
+#include "vmm/layout.h"
+#include "vmm/machine.h"
 
 #define HANDLE(type) ((uint16_t)((type) << 8))
 #define HANDLE_NONE  0xfffe
-#define MIB          (UINT64_C(1) << 20)
+#define KIB          UINT64_C(1024)
+#define MIB          (KIB * KIB)
+#define OTHER        1
 #define UNKNOWN      2
-#define STRUCTURES   8
 #define LARGEST      64
 
-/* Not the release's: licences in guests take a change of it for another computer. */
-#define SYSTEM_VERSION "0.1.0"
+#define SYSTEM_VERSION "0.1.0" /* not the release's */
+#define SPEED_MHZ      2000    /* the same on all hosts; Microsoft's validation refuses "unknown" */
+
+enum {
+    TYPE_SYSTEM = 1,
+    TYPE_CHASSIS = 3,
+    TYPE_PROCESSOR = 4,
+    TYPE_ARRAY = 16,
+    TYPE_MEMORY = 17,
+    TYPE_RANGE = 19,
+    TYPE_BOOT = 32,
+    TYPE_END = 127
+};
+enum { HEADER_TYPE = 0, HEADER_LENGTH = 1, HEADER_HANDLE = 2, HEADER_BYTES = 4, BOOT_BYTES = 11 };
+enum {
+    SYSTEM_MAKER = 4,
+    SYSTEM_PRODUCT = 5,
+    SYSTEM_REVISION = 6,
+    SYSTEM_UUID = 8,
+    SYSTEM_WAKE = 24,
+    SYSTEM_BYTES = 27
+};
+enum { CHASSIS_MAKER = 4, CHASSIS_TYPE = 5, CHASSIS_STATES = 9, CHASSIS_SECURITY = 12, CHASSIS_BYTES = 22 };
+enum {
+    PROCESSOR_SOCKET = 4,
+    PROCESSOR_TYPE = 5,
+    PROCESSOR_FAMILY = 6,
+    PROCESSOR_MAKER = 7,
+    PROCESSOR_MAX_SPEED = 20,
+    PROCESSOR_SPEED = 22,
+    PROCESSOR_STATUS = 24,
+    PROCESSOR_UPGRADE = 25,
+    PROCESSOR_CACHES = 26,
+    PROCESSOR_CORES = 35,
+    PROCESSOR_CORES_ENABLED = 36,
+    PROCESSOR_THREADS = 37,
+    PROCESSOR_CHARACTERISTICS = 38,
+    PROCESSOR_FAMILY_2 = 40,
+    PROCESSOR_BYTES = 42,
+};
+enum {
+    ARRAY_LOCATION = 4,
+    ARRAY_USE = 5,
+    ARRAY_CORRECTION = 6,
+    ARRAY_CAPACITY_KIB = 7,
+    ARRAY_ERRORS = 11,
+    ARRAY_DEVICES = 13,
+    ARRAY_EXTENDED_CAPACITY = 15,
+    ARRAY_BYTES = 23
+};
+enum {
+    MEMORY_ARRAY = 4,
+    MEMORY_ERRORS = 6,
+    MEMORY_TOTAL_WIDTH = 8,
+    MEMORY_DATA_WIDTH = 10,
+    MEMORY_SIZE_MIB = 12,
+    MEMORY_FORM = 14,
+    MEMORY_LOCATOR = 16,
+    MEMORY_TYPE = 18,
+    MEMORY_DETAIL = 19,
+    MEMORY_MAKER = 23,
+    MEMORY_EXTENDED_SIZE_MIB = 28,
+    MEMORY_BYTES = 40,
+};
+enum {
+    RANGE_START_KIB = 4,
+    RANGE_END_KIB = 8,
+    RANGE_ARRAY = 12,
+    RANGE_WIDTH = 14,
+    RANGE_EXTENDED_START = 15,
+    RANGE_EXTENDED_END = 23,
+    RANGE_BYTES = 31
+};
+enum {
+    ANCHOR_CHECKSUM = 4,
+    ANCHOR_LENGTH = 5,
+    ANCHOR_MAJOR = 6,
+    ANCHOR_MINOR = 7,
+    ANCHOR_LARGEST = 8,
+    ANCHOR_DMI = 16,
+    ANCHOR_DMI_CHECKSUM = 21,
+    ANCHOR_TABLES_SIZE = 22,
+    ANCHOR_ADDRESS = 24,
+    ANCHOR_COUNT = 28,
+    ANCHOR_REVISION = 30,
+};
+
+/* Values that refer to a structure's extended field. */
+#define CAPACITY_EXTENDED 0x80000000u
+#define SIZE_EXTENDED     0x7fffu
+#define RANGE_EXTENDED    0xffffffffu
+
+/* An error sticks. */
+struct tables {
+    const struct smbios_machine *machine;
+    struct buffer *out;
+    unsigned count;
+    int error;
+};
 
 static void set(uint8_t *at, uint64_t value, unsigned bytes)
 {
@@ -36,106 +128,120 @@ static void set(uint8_t *at, uint64_t value, unsigned bytes)
     }
 }
 
-/* `strings`: each ended by NUL, all by an empty one (the literal's own NUL). */
-static int structure(struct buffer *out, uint8_t *data, unsigned type, unsigned size,
-                     const char *strings)
+static void append(struct tables *tables, const void *data, size_t size)
 {
-    CHECK(size >= 4 && size <= LARGEST);
-    data[0] = (uint8_t)type;
-    data[1] = (uint8_t)size;
-    set(data + 2, HANDLE(type), 2);
-    int result = buffer_append(out, data, size);
+    tables->error = tables->error < 0 ? tables->error : buffer_append(tables->out, data, size);
+}
+
+/* `handle` holds the type. `strings`: each ended by NUL, all by an empty one (the literal's own NUL). */
+static void structure_add(struct tables *tables, uint16_t handle, uint8_t *data, unsigned size, const char *strings)
+{
+    CHECK(size >= HEADER_BYTES && size <= LARGEST);
+    data[HEADER_TYPE] = (uint8_t)(handle >> 8);
+    data[HEADER_LENGTH] = (uint8_t)size;
+    set(data + HEADER_HANDLE, handle, 2);
     size_t strings_size = 0;
     while (strings[strings_size] != '\0') {
         strings_size += strlen(strings + strings_size) + 1;
     }
-    result = result < 0 ? result : buffer_append(out, strings, strings_size);
-    /* Without strings the end is two zeros. */
-    return result < 0 ? result : buffer_append(out, "\0", strings_size == 0 ? 2 : 1);
+    append(tables, data, size);
+    append(tables, strings, strings_size);
+    append(tables, "\0", strings_size == 0 ? 2 : 1); /* without strings the end is two zeros */
+    tables->count++;
 }
 
-static int system_make(const struct smbios_machine *machine, struct buffer *out)
+static void system_add(struct tables *tables)
 {
-    uint8_t data[27] = {0};
-    data[4] = 1; /* strings by number: maker, product, version */
-    data[5] = 2;
-    data[6] = 3;
     /* The first three fields of a UUID are little endian here. */
-    static const uint8_t order[16] = {3, 2, 1, 0, 5,  4,  7,  6,
-                                      8, 9, 10, 11, 12, 13, 14, 15};
-    for (unsigned i = 0; i < 16; i++) {
-        data[8 + i] = machine->uuid[order[i]];
+    static const uint8_t order[16] = {3, 2, 1, 0, 5, 4, 7, 6, 8, 9, 10, 11, 12, 13, 14, 15};
+    uint8_t data[SYSTEM_BYTES] = {
+        [SYSTEM_MAKER] = 1, [SYSTEM_PRODUCT] = 2, [SYSTEM_REVISION] = 3, [SYSTEM_WAKE] = 6, /* by the power switch */
+    };
+    for (unsigned i = 0; i < sizeof(order); i++) {
+        data[SYSTEM_UUID + i] = tables->machine->uuid[order[i]];
     }
-    data[24] = 6; /* woken by the power switch */
-    return structure(out, data, TYPE_SYSTEM, sizeof(data),
-                     "Drover\0Virtual Machine\0" SYSTEM_VERSION "\0");
+    structure_add(tables, HANDLE(TYPE_SYSTEM), data, sizeof(data), "Drover\0Virtual Machine\0" SYSTEM_VERSION "\0");
 }
 
-static int chassis_make(struct buffer *out)
+static void chassis_add(struct tables *tables)
 {
-    uint8_t data[22] = {0};
-    data[4] = 1;
-    data[5] = 1; /* other */
-    data[9] = data[10] = data[11] = 3; /* states: safe */
-    data[12] = UNKNOWN;
-    return structure(out, data, TYPE_CHASSIS, sizeof(data), "Drover\0");
+    uint8_t data[CHASSIS_BYTES] = {[CHASSIS_MAKER] = 1, [CHASSIS_TYPE] = OTHER, [CHASSIS_SECURITY] = UNKNOWN};
+    memset(data + CHASSIS_STATES, 3, 3); /* at boot, of power and temperature: safe */
+    structure_add(tables, HANDLE(TYPE_CHASSIS), data, sizeof(data), "Drover\0");
 }
 
-static int processor_make(const struct smbios_machine *machine, struct buffer *out)
+static void processor_add(struct tables *tables)
 {
-    uint8_t data[42] = {0};
-    uint8_t cores = (uint8_t)(machine->cpu_count > 255 ? 255 : machine->cpu_count);
-    data[4] = 1; /* socket */
-    data[5] = 3; /* central processor */
-    data[6] = 1; /* family: other */
-    data[7] = 2;
-    data[24] = 0x41; /* there, enabled */
-    data[25] = 1;    /* upgrade: other */
-    set(data + 26, 0xffffffffffff, 6); /* no caches described */
-    data[35] = data[36] = data[37] = cores;
-    return structure(out, data, TYPE_PROCESSOR, sizeof(data), "CPU 0\0Drover\0");
+    uint8_t cores = (uint8_t)(tables->machine->cpu_count > UINT8_MAX ? UINT8_MAX : tables->machine->cpu_count);
+    uint8_t data[PROCESSOR_BYTES] = {
+        [PROCESSOR_SOCKET] = 1,      [PROCESSOR_TYPE] = 3,                                 /* central processor */
+        [PROCESSOR_FAMILY] = OTHER,  [PROCESSOR_MAKER] = 2,     [PROCESSOR_STATUS] = 0x41, /* populated, enabled */
+        [PROCESSOR_UPGRADE] = OTHER, [PROCESSOR_CORES] = cores, [PROCESSOR_CORES_ENABLED] = cores,
+        [PROCESSOR_THREADS] = cores,
+    };
+    memset(data + PROCESSOR_CACHES, 0xff, 6); /* three handles: not described */
+    if (machine_has_complete_tables(tables->machine->version)) {
+        set(data + PROCESSOR_MAX_SPEED, SPEED_MHZ, 2);
+        set(data + PROCESSOR_SPEED, SPEED_MHZ, 2);
+        set(data + PROCESSOR_CHARACTERISTICS, UNKNOWN, 2);
+        set(data + PROCESSOR_FAMILY_2, OTHER, 2);
+    }
+    structure_add(tables, HANDLE(TYPE_PROCESSOR), data, sizeof(data), "CPU 0\0Drover\0");
 }
 
-static int memory_array_make(const struct smbios_machine *machine, struct buffer *out)
+static void array_add(struct tables *tables)
 {
-    uint8_t data[23] = {0};
-    data[4] = 1; /* other */
-    data[5] = 3; /* system memory */
-    data[6] = 6; /* multi-bit ECC: the host's affair */
-    set(data + 7, 0x80000000, 4);
-    set(data + 11, HANDLE_NONE, 2);
-    set(data + 13, 1, 2);
-    set(data + 15, machine->memory_bytes, 8);
-    return structure(out, data, TYPE_MEMORY_ARRAY, sizeof(data), "");
+    uint64_t bytes = tables->machine->memory_bytes;
+    bool extended = !machine_has_complete_tables(tables->machine->version) || bytes / KIB >= CAPACITY_EXTENDED;
+    uint8_t data[ARRAY_BYTES] = {
+        [ARRAY_LOCATION] = OTHER,
+        [ARRAY_USE] = 3,        /* system memory */
+        [ARRAY_CORRECTION] = 6, /* multi-bit ECC: the host's affair */
+        [ARRAY_DEVICES] = 1,
+    };
+    set(data + ARRAY_CAPACITY_KIB, extended ? CAPACITY_EXTENDED : bytes / KIB, 4);
+    set(data + ARRAY_ERRORS, HANDLE_NONE, 2);
+    set(data + ARRAY_EXTENDED_CAPACITY, extended ? bytes : 0, 8);
+    structure_add(tables, HANDLE(TYPE_ARRAY), data, sizeof(data), "");
 }
 
-static int memory_make(const struct smbios_machine *machine, struct buffer *out)
+static void memory_add(struct tables *tables)
 {
-    uint8_t data[40] = {0};
-    uint64_t mib = machine->memory_bytes / MIB;
-    set(data + 4, HANDLE(TYPE_MEMORY_ARRAY), 2);
-    set(data + 6, HANDLE_NONE, 2);
-    set(data + 8, 64, 2);
-    set(data + 10, 64, 2);
-    set(data + 12, mib < 0x7fff ? mib : 0x7fff, 2);
-    data[14] = 9; /* DIMM */
-    data[16] = 1;
-    data[18] = 7; /* RAM */
-    set(data + 19, UNKNOWN << 1, 2);
-    data[23] = 2;
-    set(data + 28, mib < 0x7fff ? 0 : mib, 4);
-    return structure(out, data, TYPE_MEMORY, sizeof(data), "DIMM 0\0Drover\0");
+    uint64_t mib = tables->machine->memory_bytes / MIB;
+    uint8_t data[MEMORY_BYTES] = {
+        [MEMORY_TOTAL_WIDTH] = 64,      [MEMORY_DATA_WIDTH] = 64, [MEMORY_FORM] = 9, /* DIMM */
+        [MEMORY_LOCATOR] = 1,           [MEMORY_TYPE] = 7,                           /* RAM */
+        [MEMORY_DETAIL] = 1 << UNKNOWN, [MEMORY_MAKER] = 2,
+    };
+    set(data + MEMORY_ARRAY, HANDLE(TYPE_ARRAY), 2);
+    set(data + MEMORY_ERRORS, HANDLE_NONE, 2);
+    set(data + MEMORY_SIZE_MIB, mib < SIZE_EXTENDED ? mib : SIZE_EXTENDED, 2);
+    set(data + MEMORY_EXTENDED_SIZE_MIB, mib < SIZE_EXTENDED ? 0 : mib, 4);
+    structure_add(tables, HANDLE(TYPE_MEMORY), data, sizeof(data), "DIMM 0\0Drover\0");
 }
 
-static int memory_range_make(const struct smbios_machine *machine, struct buffer *out)
+static void range_add(struct tables *tables, unsigned index, uint64_t start, uint64_t bytes)
 {
-    uint8_t data[31] = {0};
-    set(data + 4, 0xffffffff, 4); /* see the 64-bit fields */
-    set(data + 8, 0xffffffff, 4);
-    set(data + 12, HANDLE(TYPE_MEMORY_ARRAY), 2);
-    data[14] = 1;
-    set(data + 23, machine->memory_bytes - 1, 8);
-    return structure(out, data, TYPE_MEMORY_RANGE, sizeof(data), "");
+    uint64_t end = start + bytes - 1;
+    bool extended = !machine_has_complete_tables(tables->machine->version) || end / KIB >= RANGE_EXTENDED;
+    uint8_t data[RANGE_BYTES] = {[RANGE_WIDTH] = 1};
+    set(data + RANGE_START_KIB, extended ? RANGE_EXTENDED : start / KIB, 4);
+    set(data + RANGE_END_KIB, extended ? RANGE_EXTENDED : end / KIB, 4);
+    set(data + RANGE_ARRAY, HANDLE(TYPE_ARRAY), 2);
+    set(data + RANGE_EXTENDED_START, extended ? start : 0, 8);
+    set(data + RANGE_EXTENDED_END, extended ? end : 0, 8);
+    structure_add(tables, (uint16_t)(HANDLE(TYPE_RANGE) + index), data, sizeof(data), "");
+}
+
+/* Older machines describe one range from 0, across the hole below 4 GiB. */
+static void ranges_add(struct tables *tables)
+{
+    uint64_t bytes = tables->machine->memory_bytes;
+    bool split = machine_has_complete_tables(tables->machine->version) && bytes > LAYOUT_LOW_RAM_END;
+    range_add(tables, 0, 0, split ? LAYOUT_LOW_RAM_END : bytes);
+    if (split) {
+        range_add(tables, 1, LAYOUT_HIGH_RAM_START, bytes - LAYOUT_LOW_RAM_END);
+    }
 }
 
 static uint8_t checksum(const uint8_t *data, size_t size)
@@ -147,40 +253,41 @@ static uint8_t checksum(const uint8_t *data, size_t size)
     return (uint8_t)-sum;
 }
 
-static void anchor_make(uint32_t address, size_t size,
-                        uint8_t anchor[SMBIOS_ANCHOR_SIZE])
+static void anchor_make(const struct tables *tables, uint32_t address, uint8_t ret_anchor[SMBIOS_ANCHOR_SIZE])
 {
-    memset(anchor, 0, SMBIOS_ANCHOR_SIZE);
-    memcpy(anchor, "_SM_", 4);
-    anchor[5] = SMBIOS_ANCHOR_SIZE;
-    anchor[6] = 2; /* version 2.8 */
-    anchor[7] = 8;
-    set(anchor + 8, LARGEST + 64, 2); /* the largest structure with its strings */
-    memcpy(anchor + 16, "_DMI_", 5);
-    set(anchor + 22, size, 2);
-    set(anchor + 24, address, 4);
-    set(anchor + 28, STRUCTURES, 2);
-    anchor[30] = 0x28;
-    anchor[21] = checksum(anchor + 16, 15);
-    anchor[4] = checksum(anchor, SMBIOS_ANCHOR_SIZE);
+    uint8_t data[SMBIOS_ANCHOR_SIZE] = {
+        '_', 'S', 'M', '_', [ANCHOR_DMI] = '_', 'D', 'M', 'I', '_',
+    };
+    data[ANCHOR_LENGTH] = SMBIOS_ANCHOR_SIZE;
+    data[ANCHOR_MAJOR] = 2;
+    data[ANCHOR_MINOR] = 8;
+    data[ANCHOR_REVISION] = 0x28;
+    set(data + ANCHOR_LARGEST, LARGEST + 64, 2); /* with its strings */
+    set(data + ANCHOR_TABLES_SIZE, tables->out->size, 2);
+    set(data + ANCHOR_ADDRESS, address, 4);
+    set(data + ANCHOR_COUNT, tables->count, 2);
+    data[ANCHOR_DMI_CHECKSUM] = checksum(data + ANCHOR_DMI, SMBIOS_ANCHOR_SIZE - ANCHOR_DMI);
+    data[ANCHOR_CHECKSUM] = checksum(data, SMBIOS_ANCHOR_SIZE);
+    memcpy(ret_anchor, data, sizeof(data));
 }
 
-int smbios_make(const struct smbios_machine *machine, uint32_t address,
-                struct buffer *out, uint8_t ret_anchor[SMBIOS_ANCHOR_SIZE])
+int smbios_make(const struct smbios_machine *machine, uint32_t address, struct buffer *out,
+                uint8_t ret_anchor[SMBIOS_ANCHOR_SIZE])
 {
     CHECK(out->size == 0);
-    uint8_t boot[11] = {0};
-    uint8_t end[4] = {0};
-    int result = system_make(machine, out);
-    result = result < 0 ? result : chassis_make(out);
-    result = result < 0 ? result : processor_make(machine, out);
-    result = result < 0 ? result : memory_array_make(machine, out);
-    result = result < 0 ? result : memory_make(machine, out);
-    result = result < 0 ? result : memory_range_make(machine, out);
-    result = result < 0 ? result : structure(out, boot, TYPE_BOOT, sizeof(boot), "");
-    result = result < 0 ? result : structure(out, end, TYPE_END, sizeof(end), "");
-    if (result == 0) {
-        anchor_make(address, out->size, ret_anchor);
+    struct tables tables = {.machine = machine, .out = out};
+    uint8_t boot[BOOT_BYTES] = {0};
+    uint8_t end[HEADER_BYTES] = {0};
+    system_add(&tables);
+    chassis_add(&tables);
+    processor_add(&tables);
+    array_add(&tables);
+    memory_add(&tables);
+    ranges_add(&tables);
+    structure_add(&tables, HANDLE(TYPE_BOOT), boot, sizeof(boot), "");
+    structure_add(&tables, HANDLE(TYPE_END), end, sizeof(end), "");
+    if (tables.error == 0) {
+        anchor_make(&tables, address, ret_anchor);
     }
-    return result;
+    return tables.error;
 }

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The SMBIOS tables of the machine (SMBIOS 2.8): who made it, its UUID, its processor and
- * memory. */
+/* The SMBIOS tables of the machine (SMBIOS 2.8): its maker, UUID, processor and memory. */
 #ifndef DROVER_VMM_FIRMWARE_SMBIOS_H
 #define DROVER_VMM_FIRMWARE_SMBIOS_H
 
@@ -11,14 +10,14 @@ struct buffer;
 #define SMBIOS_ANCHOR_SIZE 31
 
 struct smbios_machine {
+    unsigned version; /* machine.h */
     uint8_t uuid[16];
     unsigned cpu_count;
-    uint64_t memory_bytes;
+    uint64_t memory_bytes; /* laid out as layout.h says */
 };
 
-/* The structures into `out`, which is empty, and the anchor that tells of them; they will
- * stand at `address`. */
-int smbios_make(const struct smbios_machine *machine, uint32_t address,
-                struct buffer *out, uint8_t ret_anchor[SMBIOS_ANCHOR_SIZE]);
+/* Appends the structures to `out`, which is empty, and makes the entry point for structures at `address`. */
+int smbios_make(const struct smbios_machine *machine, uint32_t address, struct buffer *out,
+                uint8_t ret_anchor[SMBIOS_ANCHOR_SIZE]);
 
 #endif
