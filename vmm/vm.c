@@ -18,6 +18,7 @@
 #include "vmm/boot/boot.h"
 #include "vmm/bus/bus.h"
 #include "vmm/bus/pci.h"
+#include "vmm/devices/panic.h"
 #include "vmm/devices/platform.h"
 #include "vmm/firmware/firmware.h"
 #include "vmm/host/event_loop.h"
@@ -286,7 +287,8 @@ int vm_reset(struct vm *vm, struct error *err)
         }
     }
     saved_forget(vm); /* before, and after: it may be under way */
-    int result = kvm_irqchip_reset(vm);
+    int result = kvm_pit_reset(vm);
+    result = result < 0 ? result : kvm_irqchip_reset(vm);
     if (result < 0) {
         return error_set(err, result, "reset failed: KVM refused the irqchip's state");
     }
@@ -398,6 +400,11 @@ void vm_power_eject(struct vm *vm, uint32_t slots)
     if (vm->power != NULL) {
         acpi_power_eject(vm->power, slots);
     }
+}
+
+void vm_crash_report(struct vm *vm, const char *detail)
+{
+    panic_report(vm, detail);
 }
 
 uint64_t vm_uptime_ms(const struct vm *vm)

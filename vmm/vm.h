@@ -102,6 +102,8 @@ void vm_power_device_set(struct vm *vm, struct acpi_power *power);
 void vm_power_event(struct vm *vm, unsigned event);
 /* The guest is asked to let go of the devices in these slots on PCI. As above. */
 void vm_power_eject(struct vm *vm, uint32_t slots);
+/* A vCPU's thread: see panic_report(). */
+void vm_crash_report(struct vm *vm, const char *detail);
 /* What the guest reads at LAYOUT_GENERATION, a page; NULL: its machine has none. */
 uint8_t *vm_generation_page(struct vm *vm);
 /* The guest asked for these; any thread. */

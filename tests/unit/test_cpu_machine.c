@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "base/err.h"
+#include "vmm/cpu/cpu_guest.h"
 #include "vmm/cpu/cpu_machine.h"
 #include "vmm/cpu/cpu_model.h"
 #include "vmm/kvm/kvm_hyperv.h"
@@ -74,10 +76,41 @@ static void test_windows_is_advised_relaxed_timing_and_no_auto_eoi(void **state)
     (void)state;
     struct kvm_cpuid_entry2 advice = {.function = 0x40000004, .eax = UINT32_MAX};
     struct kvm_cpuid_entry2 access = {.function = 0x40000003, .eax = UINT32_MAX};
-    kvm_hyperv_leaf_restrict(&advice);
-    kvm_hyperv_leaf_restrict(&access);
+    kvm_hyperv_leaf_restrict(&advice, 3);
+    kvm_hyperv_leaf_restrict(&access, 3);
     assert_int_equal(advice.eax, 1u << 3 | 1u << 5 | 1u << 9);
     assert_int_equal(access.eax & 0x20e, 0x20e); /* reference counter and page, interrupts, timers */
+}
+
+static void test_machine_4_adds_hypercalls_and_crash_registers(void **state)
+{
+    (void)state;
+    for (unsigned machine = 3; machine <= 4; machine++) {
+        struct kvm_cpuid_entry2 advice = {.function = 0x40000004, .eax = UINT32_MAX, .ebx = 1};
+        struct kvm_cpuid_entry2 access = {.function = 0x40000003, .eax = UINT32_MAX, .edx = UINT32_MAX};
+        kvm_hyperv_leaf_restrict(&advice, machine);
+        kvm_hyperv_leaf_restrict(&access, machine);
+        assert_int_equal(advice.eax, machine == 3 ? 0x228 : 0xe2c);
+        assert_int_equal(advice.ebx, machine == 3 ? UINT32_MAX : 0xfff);
+        assert_int_equal(access.eax, 0xa7e);
+        assert_int_equal(access.edx, machine == 3 ? 0x80100 : 0x80500);
+    }
+}
+
+static void test_a_target_without_one_enlightenment_is_refused(void **state)
+{
+    (void)state;
+    static const unsigned bits[] = {2, 10, 11}; /* TLB flush, IPI, extended masks */
+    for (size_t i = 0; i < sizeof(bits) / sizeof(bits[0]); i++) {
+        struct kvm_cpuid_entry2 all = {.function = 0x40000004, .eax = 0xe2c};
+        struct kvm_cpuid_entry2 fewer = {.function = 0x40000004, .eax = 0xe2c & ~(1u << bits[i])};
+        const struct cpu_view with = {.entries = &all, .count = 1};
+        const struct cpu_view without = {.entries = &fewer, .count = 1};
+        struct error err = {0};
+        assert_true(kvm_hyperv_is_judged(&all));
+        assert_int_equal(kvm_hyperv_judge(&without, &with, &err), 0);
+        assert_int_equal(kvm_hyperv_judge(&with, &without, &err), DROVER_EBADINPUT);
+    }
 }
 
 int main(void)
@@ -86,6 +119,8 @@ int main(void)
         cmocka_unit_test(test_all_vcpus_are_cores_of_one_socket),
         cmocka_unit_test(test_levels_that_are_offered_are_not_doubled),
         cmocka_unit_test(test_windows_is_advised_relaxed_timing_and_no_auto_eoi),
+        cmocka_unit_test(test_machine_4_adds_hypercalls_and_crash_registers),
+        cmocka_unit_test(test_a_target_without_one_enlightenment_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -41,6 +41,14 @@ static int judge(bool invariant, uint32_t guest_khz, uint32_t host_khz, bool sca
     return cpu_migrate_clock(&clock, err);
 }
 
+/* So a guest that arrives with 0 on all vCPUs, as release 1c5d3d25 leaves it after a reset, has the right ones again. */
+static void test_hyperv_vp_index_is_neither_saved_nor_loaded(void **state)
+{
+    (void)state;
+    assert_int_equal(cpu_migrate_msr(0x40000001), CPU_MSR_SAVED);
+    assert_int_equal(cpu_migrate_msr(0x40000002), CPU_MSR_LEFT);
+}
+
 static void test_a_guest_keeps_the_speed_of_the_clock_that_it_was_promised(void **state)
 {
     (void)state;
@@ -75,6 +83,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_amd_counters_migrate_where_the_host_has_them),
         cmocka_unit_test(test_what_guests_are_not_offered_stays),
+        cmocka_unit_test(test_hyperv_vp_index_is_neither_saved_nor_loaded),
         cmocka_unit_test(test_a_guest_keeps_the_speed_of_the_clock_that_it_was_promised),
         cmocka_unit_test(test_servers_of_one_kind_differ_by_what_was_measured),
         cmocka_unit_test(test_a_speed_that_nobody_told_refuses_nothing),

@@ -23,6 +23,8 @@ static const struct {
     {0x4c1, 0x4c8, CPU_MSR_LEFT},
     /* Nested virtualization. */
     {0x480, 0x493, CPU_MSR_LEFT},
+    /* Hyper-V's VP index is the vCPU's number, as KVM sets it. Release 1c5d3d25 saved 0 for all after a reset. */
+    {0x40000002, 0x40000002, CPU_MSR_LEFT},
     /* AMD's performance counters. A guest has the first four whatever its CPUID says, and Linux watches for hangs
      * with one of them. */
     {0xc0000300, 0xc0000302, CPU_MSR_SAVED_IF},

@@ -77,7 +77,7 @@ static uint64_t unix_ms(void)
 }
 
 /* Under lock: notes a crash. True if it is news. */
-static bool crash_note(struct panic *panic, uint8_t events)
+static bool crash_note(struct panic *panic, uint8_t events, const char *detail)
 {
     bool news =
         (events & EVENT_PANICKED) != 0 ? !panic->status.panicked : !panic->crash_loaded;
@@ -94,9 +94,7 @@ static bool crash_note(struct panic *panic, uint8_t events)
     }
     if (panic->log_count < LOGS_MAX) {
         panic->log_count++;
-        log_warn(vm_log(panic->vm), "the guest's kernel has crashed%s vm=%s on_panic=%s",
-                 (events & EVENT_PANICKED) != 0 ? ""
-                                                : ", and its crash kernel takes over",
+        log_warn(vm_log(panic->vm), "the guest's kernel has crashed%s vm=%s on_panic=%s", detail,
                  vm_config(panic->vm)->name, policy_names[panic->policy]);
     }
     return true;
@@ -140,7 +138,7 @@ static void panic_write(void *owner, uint64_t offset, const uint8_t *data, unsig
         return;
     }
     lock(panic);
-    bool news = crash_note(panic, events);
+    bool news = crash_note(panic, events, (events & EVENT_PANICKED) != 0 ? "" : ", and its crash kernel takes over");
     bool acts = news && (events & EVENT_PANICKED) != 0;
     panic->status.ended |= acts && panic->policy == PANIC_POLICY_STOP;
     unlock(panic);
@@ -232,15 +230,34 @@ int panic_create(struct vm *vm, enum panic_policy policy, struct error *err)
     return 0;
 }
 
+static struct panic *panic_find(struct vm *vm)
+{
+    struct device *device = vm_devices(vm);
+    while (device != NULL && device->ops != &panic_device_ops) {
+        device = device->next;
+    }
+    return (struct panic *)device;
+}
+
 void panic_status(struct vm *vm, struct panic_status *ret_status)
 {
+    struct panic *panic = panic_find(vm);
     *ret_status = (struct panic_status){.panicked = false};
-    for (struct device *device = vm_devices(vm); device != NULL; device = device->next) {
-        if (device->ops == &panic_device_ops) {
-            struct panic *panic = (struct panic *)device;
-            lock(panic);
-            *ret_status = panic->status;
-            unlock(panic);
-        }
+    if (panic != NULL) {
+        lock(panic);
+        *ret_status = panic->status;
+        unlock(panic);
+    }
+}
+
+void panic_report(struct vm *vm, const char *detail)
+{
+    struct panic *panic = panic_find(vm);
+    CHECK(panic != NULL);
+    lock(panic);
+    bool news = crash_note(panic, EVENT_LOADED, detail);
+    unlock(panic);
+    if (news) {
+        vm_state_changed(vm);
     }
 }

@@ -34,5 +34,8 @@ int panic_policy_parse(const char *text, enum panic_policy *ret_policy);
 int panic_create(struct vm *vm, enum panic_policy policy, struct error *err);
 /* Any thread. All zero for a VM without the device. */
 void panic_status(struct vm *vm, struct panic_status *ret_status);
+/* A vCPU's thread: the guest has reported a crash by other means, and handles it itself. The crash is counted, and
+ * logged with `detail`; the policy does not apply. The VM must have the device. */
+void panic_report(struct vm *vm, const char *detail);
 
 #endif

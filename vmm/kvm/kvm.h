@@ -105,5 +105,6 @@ int kvm_clock_save(struct vm *vm, struct buffer *out);
 int kvm_clock_load(struct vm *vm, const uint8_t *payload, size_t size,
                    uint64_t *ret_elapsed_ns, struct error *err);
 int kvm_irqchip_reset(struct vm *vm);
+int kvm_pit_reset(struct vm *vm);
 
 #endif

@@ -251,6 +251,14 @@ static int pit_set(struct vm *vm, const Drover__PitState *state, struct error *e
     return 0;
 }
 
+/* As KVM creates it: no channel has a mode, so none counts. */
+int kvm_pit_reset(struct vm *vm)
+{
+    const struct kvm_pit_state2 pit = {
+        .channels = {{.mode = UINT8_MAX, .gate = 1}, {.mode = UINT8_MAX, .gate = 1}, {.mode = UINT8_MAX}}};
+    return ioctl(vm_kvm(vm)->fd, KVM_SET_PIT2, &pit) < 0 ? -errno : 0;
+}
+
 int kvm_pit_load(struct vm *vm, const uint8_t *payload, size_t size, struct error *err)
 {
     Drover__PitState *state = drover__pit_state__unpack(NULL, size, payload);

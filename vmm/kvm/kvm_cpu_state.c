@@ -16,6 +16,7 @@
 #include "proto/device_state.pb-c.h"
 #include "vmm/kvm/kvm.h"
 #include "vmm/kvm/kvm_cpu_state.h"
+#include "vmm/kvm/kvm_hyperv.h"
 #include "vmm/kvm/vcpu.h"
 #include "vmm/state.h"
 #include "vmm/vm.h"
@@ -457,6 +458,18 @@ int kvm_cpu_load(struct vcpu *vcpu, const uint8_t *payload, size_t size,
 
 #define APIC_BASE_BSP 0x100u
 #define LAPIC_ID_BYTE 0x23
+#define LAPIC_LINT0   0x350
+#define LAPIC_MASKED  0x10000u
+
+/* Turns the first vCPU's power-on state into that of another one. */
+static void secondary_make(Drover__CpuState *state, unsigned index)
+{
+    const uint32_t masked = LAPIC_MASKED; /* the PICs interrupt only the first */
+    state->apic_base &= ~(uint64_t)APIC_BASE_BSP;
+    state->lapic.data[LAPIC_ID_BYTE] = (uint8_t)index;
+    memcpy(&state->lapic.data[LAPIC_LINT0], &masked, sizeof(masked));
+    state->mp_state = KVM_MP_STATE_UNINITIALIZED;
+}
 
 int kvm_cpu_reset(struct vcpu *vcpu, const uint8_t *payload, size_t size,
                   struct error *err)
@@ -466,14 +479,13 @@ int kvm_cpu_reset(struct vcpu *vcpu, const uint8_t *payload, size_t size,
         return DROVER_EMALFORMED;
     }
     if (vcpu->index != 0) {
-        state->apic_base &= ~(uint64_t)APIC_BASE_BSP;
-        state->lapic.data[LAPIC_ID_BYTE] = (uint8_t)vcpu->index;
-        state->mp_state = KVM_MP_STATE_UNINITIALIZED;
+        secondary_make(state, vcpu->index);
+    } else if (vm_config(vcpu->vm)->hyperv) {
+        kvm_hyperv_reset(vcpu);
     }
     kvm_msrs_keep_features(vcpu, state);
-    /* The TSC goes on: clocks of the guest's next life are set anew, and vCPUs stay in
-     * step. */
-    int result = state_load(vcpu, state, 0, false, err);
+    int result = kvm_tsc_reset(vcpu, err);
+    result = result < 0 ? result : state_load(vcpu, state, 0, false, err);
     drover__cpu_state__free_unpacked(state, NULL);
     return result;
 }

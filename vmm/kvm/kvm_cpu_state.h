@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Shared by kvm_cpu_state.c, kvm_cpuid_state.c and kvm_msr_state.c only: a CpuState with
- * room for all that it points to. */
+/* For kvm_*.c only: a CpuState with room for all that it points to. */
 #ifndef DROVER_VMM_KVM_KVM_CPU_STATE_H
 #define DROVER_VMM_KVM_KVM_CPU_STATE_H
 
@@ -93,5 +92,10 @@ int kvm_cpuid_load(struct vcpu *vcpu, const Drover__CpuState *state, struct erro
  * backwards. */
 int kvm_tsc_load(struct vcpu *vcpu, const Drover__CpuState *state, uint64_t elapsed_ns,
                  struct error *err);
+/* Restarts the TSC, as a processor's reset does. For vCPU 0 first. */
+int kvm_tsc_reset(struct vcpu *vcpu, struct error *err);
+/* One MSR, with the host's privileges. The vCPU must not be in the guest. */
+int kvm_msr_get(struct vcpu *vcpu, uint32_t index, uint64_t *ret_value);
+int kvm_msr_set(struct vcpu *vcpu, uint32_t index, uint64_t value);
 
 #endif

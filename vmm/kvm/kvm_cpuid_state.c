@@ -18,11 +18,10 @@
 #include "vmm/kvm/kvm.h"
 #include "vmm/kvm/kvm_cpu_describe.h"
 #include "vmm/kvm/kvm_cpu_state.h"
+#include "vmm/kvm/kvm_hyperv.h"
 #include "vmm/kvm/kvm_machine.h"
 #include "vmm/kvm/vcpu.h"
 #include "vmm/vm.h"
-
-#define LEAF_HYPERV_FEATURES 0x40000003u
 
 static void entry_tell(const struct kvm_cpuid_entry2 *from, Drover__CpuidEntry *ret_to)
 {
@@ -77,22 +76,6 @@ unsigned kvm_cpu_address_bits(const struct vm *vm)
     return word_of(vm_kvm(vm)->guest_cpu, &(struct cpu_word){0x80000008, 0, 'a'}) & 0xff;
 }
 
-/* Hyper-V's leaves are no part of the host's offer: KVM names them for each vCPU. */
-static int hyperv_judge(const struct kvm_cpu_promise *here, const struct kvm_cpu_promise *guest, struct error *err)
-{
-    static const struct cpu_word words[] = {{LEAF_HYPERV_FEATURES, 0, 'a'}, {LEAF_HYPERV_FEATURES, 0, 'd'}};
-    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-        uint32_t missing = word_of(guest, &words[i]) & ~word_of(here, &words[i]);
-        if (missing != 0) {
-            return error_set(err, DROVER_EBADINPUT,
-                             "the target lacks Hyper-V features that the guest has (CPUID 0x%x e%cx bits 0x%x): "
-                             "start it with --hyperv, or choose another host",
-                             words[i].function, words[i].reg, missing);
-        }
-    }
-    return 0;
-}
-
 static int clock_judge(const struct vm *vm, const struct kvm_cpu_promise *guest, struct error *err)
 {
     const struct kvm_machine *kvm = vm_kvm(vm);
@@ -111,9 +94,10 @@ static int promise_judge(const struct vm *vm, struct kvm_cpu_promise *guest, uin
 {
     const struct kvm_machine *kvm = vm_kvm(vm);
     const struct cpu_view view = {guest->entries, guest->count, guest->arch_capabilities};
+    const struct cpu_view offered = {.entries = kvm->offered_cpu->entries, .count = kvm->offered_cpu->count};
     guest->rules = rules == CPU_RULES_FIRST ? CPU_RULES_FIRST : CPU_RULES_COMPLETE;
     int result = cpu_guest_judge(&view, guest->rules, &kvm->host_cpu, err);
-    result = result < 0 ? result : hyperv_judge(kvm->offered_cpu, guest, err);
+    result = result < 0 ? result : kvm_hyperv_judge(&view, &offered, err);
     return result < 0 ? result : clock_judge(vm, guest, err);
 }
 
@@ -194,7 +178,7 @@ int kvm_cpu_promise_keep(struct vcpu *vcpu)
 
 static bool is_told(const struct kvm_cpuid_entry2 *entry)
 {
-    return cpu_view_is_trait(entry) || entry->function == LEAF_HYPERV_FEATURES;
+    return cpu_view_is_trait(entry) || kvm_hyperv_is_judged(entry);
 }
 
 void kvm_cpu_describe(const struct vm *vm, struct kvm_cpu_description *description,

@@ -37,7 +37,7 @@ struct one_msr {
     struct kvm_msr_entry entry;
 };
 
-static int msr_get(struct vcpu *vcpu, uint32_t index, uint64_t *ret_value)
+int kvm_msr_get(struct vcpu *vcpu, uint32_t index, uint64_t *ret_value)
 {
     struct one_msr one = {.head = {.nmsrs = 1}, .entry = {.index = index}};
     int count = ioctl(vcpu->fd, KVM_GET_MSRS, &one);
@@ -48,7 +48,7 @@ static int msr_get(struct vcpu *vcpu, uint32_t index, uint64_t *ret_value)
     return 0;
 }
 
-static int msr_set(struct vcpu *vcpu, uint32_t index, uint64_t value)
+int kvm_msr_set(struct vcpu *vcpu, uint32_t index, uint64_t value)
 {
     struct one_msr one = {.head = {.nmsrs = 1}, .entry = {.index = index, .data = value}};
     int count = ioctl(vcpu->fd, KVM_SET_MSRS, &one);
@@ -62,10 +62,10 @@ static int msr_set(struct vcpu *vcpu, uint32_t index, uint64_t value)
 static int msr_change(struct vcpu *vcpu, uint32_t index, uint64_t mask, uint64_t bits, struct error *err)
 {
     uint64_t present = 0;
-    if (msr_get(vcpu, index, &present) < 0 || (present & mask) == bits) {
+    if (kvm_msr_get(vcpu, index, &present) < 0 || (present & mask) == bits) {
         return 0;
     }
-    int result = msr_set(vcpu, index, (present & ~mask) | bits);
+    int result = kvm_msr_set(vcpu, index, (present & ~mask) | bits);
     if (result < 0) {
         return error_set(err, DROVER_ENOKVM, "KVM refused MSR 0x%x of vCPU %u: %s", index, vcpu->index,
                          err_text(result));
@@ -92,7 +92,7 @@ void kvm_msrs_keep_features(struct vcpu *vcpu, Drover__CpuState *state)
 {
     for (size_t i = 0; i < state->n_msrs; i++) {
         Drover__CpuMsr *msr = state->msrs[i];
-        if (cpu_migrate_msr_is_feature(msr->index) && msr_get(vcpu, msr->index, &msr->value) < 0) {
+        if (cpu_migrate_msr_is_feature(msr->index) && kvm_msr_get(vcpu, msr->index, &msr->value) < 0) {
             msr->value = 0; /* this guest does not have it */
         }
     }
@@ -101,7 +101,7 @@ void kvm_msrs_keep_features(struct vcpu *vcpu, Drover__CpuState *state)
 uint64_t kvm_arch_capabilities(struct vcpu *vcpu)
 {
     uint64_t value = 0;
-    return msr_get(vcpu, CPU_MSR_ARCH_CAPABILITIES, &value) < 0 ? 0 : value;
+    return kvm_msr_get(vcpu, CPU_MSR_ARCH_CAPABILITIES, &value) < 0 ? 0 : value;
 }
 
 int kvm_tsc_save(struct vcpu *vcpu, struct cpu_message *message)
@@ -136,6 +136,11 @@ static const struct {
     {0x200, 16},                         /* eight ranges: start, mask */
 };
 
+/* Nor does it list the machine check banks. No error is ever injected, so only their control registers change. */
+#define MSR_BANK_CONTROL 0x400u
+#define BANK_MSRS        4u
+#define BANKS            32u
+
 static void list_add(struct msr_batch *batch, uint32_t index)
 {
     for (unsigned i = 0; i < batch->count; i++) {
@@ -169,6 +174,9 @@ static int msrs_list(struct vcpu *vcpu, struct msr_batch *ret_batch)
         for (uint32_t j = 0; j < unlisted[i].count; j++) {
             list_add(ret_batch, unlisted[i].first + j);
         }
+    }
+    for (uint32_t bank = 0; bank < BANKS; bank++) {
+        list_add(ret_batch, MSR_BANK_CONTROL + bank * BANK_MSRS);
     }
     for (unsigned i = 0; vm_config(vcpu->vm)->hyperv && i < kvm_hyperv_msrs_count; i++) {
         for (uint32_t j = 0; j < kvm_hyperv_msrs[i].count; j++) {
@@ -241,7 +249,7 @@ static bool refusal_matters(struct vcpu *vcpu, const struct kvm_msr_entry *entry
 {
     uint64_t present = 0;
     return entry->data != 0 && cpu_migrate_msr(entry->index) != CPU_MSR_SAVED_IF &&
-           (msr_get(vcpu, entry->index, &present) < 0 || present != entry->data);
+           (kvm_msr_get(vcpu, entry->index, &present) < 0 || present != entry->data);
 }
 
 static int msrs_set(struct vcpu *vcpu, struct msr_batch *batch, struct error *err)
@@ -281,7 +289,7 @@ int kvm_msrs_load(struct vcpu *vcpu, const Drover__CpuState *state, struct error
         return result;
     }
     /* Zero too: it disarms. */
-    if (msr_set(vcpu, MSR_DEADLINE, deadline) < 0 && deadline != 0) {
+    if (kvm_msr_set(vcpu, MSR_DEADLINE, deadline) < 0 && deadline != 0) {
         return error_set(err, DROVER_EMALFORMED, "KVM refused the timer of vCPU %u",
                          vcpu->index);
     }
@@ -307,7 +315,7 @@ static void tsc_insist(struct vcpu *vcpu, uint64_t tsc, uint32_t khz)
     struct kvm_device_attr attribute = {.group = KVM_VCPU_TSC_CTRL,
                                         .attr = KVM_VCPU_TSC_OFFSET,
                                         .addr = (uintptr_t)&offset};
-    if (msr_get(vcpu, MSR_TSC, &now) < 0 ||
+    if (kvm_msr_get(vcpu, MSR_TSC, &now) < 0 ||
         now - tsc <= (uint64_t)khz * TSC_LATE_MS_MAX ||
         ioctl(vcpu->fd, KVM_GET_DEVICE_ATTR, &attribute) < 0) {
         return;
@@ -328,7 +336,7 @@ int kvm_tsc_load(struct vcpu *vcpu, const Drover__CpuState *state, uint64_t elap
                     (unsigned long)khz); /* kvm-clock copes if it can't */
     }
     uint64_t tsc = state->tsc + ticks_of(elapsed_ns, khz);
-    if (msr_set(vcpu, MSR_TSC, tsc) < 0) {
+    if (kvm_msr_set(vcpu, MSR_TSC, tsc) < 0) {
         return error_set(err, DROVER_EMALFORMED, "KVM refused the TSC of vCPU %u",
                          vcpu->index);
     }
@@ -336,4 +344,14 @@ int kvm_tsc_load(struct vcpu *vcpu, const Drover__CpuState *state, uint64_t elap
         tsc_insist(vcpu, tsc, khz != 0 ? khz : (uint32_t)here_khz);
     }
     return 0;
+}
+
+/*
+ * Some versions of Windows hang at a reboot if the TSC is above 2^54, which takes about 80 days (QEMU's commit
+ * 5286c3662294). KVM takes 0 for "in step with the other vCPUs", so the first vCPU starts from 1.
+ */
+int kvm_tsc_reset(struct vcpu *vcpu, struct error *err)
+{
+    int result = kvm_msr_set(vcpu, MSR_TSC, vcpu->index == 0 ? 1 : 0);
+    return result < 0 ? error_set(err, result, "KVM refused the TSC of vCPU %u", vcpu->index) : 0;
 }

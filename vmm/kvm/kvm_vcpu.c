@@ -125,6 +125,9 @@ static enum vcpu_next exit_shutdown(struct vcpu *vcpu)
 
 static enum vcpu_next exit_system_event(struct vcpu *vcpu)
 {
+    if (vcpu->run->system_event.type == KVM_SYSTEM_EVENT_CRASH && kvm_hyperv_crash(vcpu)) {
+        return VCPU_CONTINUE;
+    }
     if (vcpu->run->system_event.type == KVM_SYSTEM_EVENT_SHUTDOWN) {
         vm_request_power_off(vcpu->vm, "the guest powered off");
     } else {
