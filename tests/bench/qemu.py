@@ -19,28 +19,37 @@ def programs():
 
 
 class Qemu:
-    """One QEMU process; `incoming`: waits for a guest."""
+    """One QEMU process; `incoming`: waits for a guest; `words`: more options. Without a `kernel` it boots its firmware."""
 
-    def __init__(self, program, folder, name, kernel, cmdline, memory, incoming=False, accel="kvm"):
+    def __init__(self, program, folder, name, kernel, cmdline, memory, incoming=False, accel="kvm", words=(), serial=None):
         self.name, self.serial_path = name, os.path.join(folder, f"{name}.serial")
         qmp = os.path.join(folder, f"{name}.qmp")
         command = [program, "-accel", accel, "-machine", "q35", "-m", memory, "-smp", "1", "-nodefaults",
-                   "-display", "none", "-serial", f"file:{self.serial_path}", "-kernel", kernel, "-append", cmdline,
-                   "-qmp", f"unix:{qmp},server=on,wait=off"]
+                   "-display", "none", "-serial", serial or f"file:{self.serial_path}",
+                   "-qmp", f"unix:{qmp},server=on,wait=off", *words]
+        command += ["-kernel", kernel, "-append", cmdline] if kernel else []
         command += ["-incoming", "defer"] if incoming else []
-        self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                                        stderr=subprocess.DEVNULL)
+        log_path = os.path.join(folder, f"{name}.log")
+        with open(log_path, "wb") as log:
+            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         self.socket = socket.socket(socket.AF_UNIX)
-        for _ in range(500):
+        for _ in range(5000):
             try:
                 self.socket.connect(qmp)
                 break
             except OSError:
+                if self.process.poll() is not None:
+                    break
                 time.sleep(0.02)
         self.lines = self.socket.makefile("r")
         self.events = []
-        self.next_message()
-        self.command("qmp_capabilities")
+        try:
+            self.next_message()
+            self.command("qmp_capabilities")
+        except (OSError, ValueError) as error:
+            self.end()
+            with open(log_path, encoding="utf-8") as log:
+                raise RuntimeError(f"QEMU did not start: {log.read()}") from error
 
     def next_message(self):
         message = json.loads(self.lines.readline())

@@ -4,7 +4,7 @@
 TEST_GUESTS = tests/guests/checker.elf tests/guests/hello.elf tests/guests/reset.elf tests/guests/timer.elf tests/guests/processor.elf \
 	tests/guests/dirtier.elf tests/guests/block.elf tests/guests/cdrom.elf tests/guests/crash.elf tests/guests/exits.elf tests/guests/echo.elf tests/guests/disks.elf tests/guests/writers.elf \
 	tests/guests/feeder.elf tests/guests/button.elf tests/guests/pit.elf tests/guests/generation.elf tests/guests/tpm.elf
-TEST_GUESTS += tests/guests/large.elf
+TEST_GUESTS += tests/guests/large.elf tests/guests/inventory.elf
 GUEST_CFLAGS = -std=gnu17 -m64 -O2 -Wall -Wextra -ffreestanding -fno-pie -fno-stack-protector \
 	-fcf-protection=none -mno-red-zone -mgeneral-regs-only -fno-asynchronous-unwind-tables
 GUEST_LINK = -nostdlib -static -no-pie -Wl,--build-id=none -Wl,-z,max-page-size=4096 \
@@ -36,6 +36,16 @@ tests/guests/first.elf: tests/guests/first.S tests/guests/guest.lds
 tests/guests/first.rom: tests/guests/first.S
 	$(AM_V_CC)$(MKDIR_P) tests/guests && $(CC) $(GUEST_CFLAGS) -DAS_FIRMWARE -nostdlib -static -no-pie \
 	    -Wl,--build-id=none -Wl,-Ttext=0 -Wl,--oformat=binary -Wl,-e,0 -o $@ $(top_srcdir)/tests/guests/first.S
+
+# A guest in the place of the firmware, for the comparison with QEMU.
+noinst_DATA += tests/guests/inventory.rom
+CLEANFILES += tests/guests/inventory.rom tests/guests/inventory.bin
+EXTRA_DIST += tests/guests/rom.S tests/kvm/test_qemu tests/kvm/qemu_differences.txt tests/kvm/differences.py \
+	tests/kvm/inventory.py tests/kvm/inventory_acpi.py
+tests/guests/inventory.rom: tests/guests/rom.S tests/guests/inventory.elf
+	$(AM_V_CC)objcopy --set-section-flags .bss=alloc,load,contents -O binary tests/guests/inventory.elf tests/guests/inventory.bin && \
+	    $(CC) $(GUEST_CFLAGS) -DGUEST='"tests/guests/inventory.bin"' -nostdlib -static -no-pie \
+	    -Wl,--build-id=none -Wl,-Ttext=0 -Wl,--oformat=binary -Wl,-e,0 -o $@ $(top_srcdir)/tests/guests/rom.S
 
 # What a VMM that a guest has taken over can reach (cases_jail.py).
 noinst_PROGRAMS += tests/kvm/jail_probe
