@@ -4121,7 +4121,13 @@ components:
                 description: >-
                   sata: for systems without virtio drivers. Not with readonly or queues. At most 6, CD-ROM drives
                   included. Left out: virtio
-              queues: {type: integer, minimum: 0, maximum: 64, default: 0, description: "for requests, at most one for each CPU. 0: one"}
+              queues:
+                type: integer
+                minimum: 0
+                maximum: 64
+                default: 0
+                description: >-
+                  for requests, at most one for each CPU. 0: one per vCPU, up to 8; before machine version 4, one
               iops: {type: integer, minimum: 0, default: 0, format: int64, description: "most requests a second. 0: no limit"}
               bandwidth: {type: string, default: "", example: "20M", description: "most bytes a second. Left out: no limit"}
               boot:
@@ -4185,7 +4191,13 @@ components:
                 default: ""
                 description: >-
                   e1000e: for systems without virtio drivers. Not with queues, mtu or vhost. Slower. Left out: virtio
-              queues: {type: integer, minimum: 0, maximum: 64, default: 0, description: "pairs, at most one for each CPU. 0: one"}
+              queues:
+                type: integer
+                minimum: 0
+                maximum: 64
+                default: 0
+                description: >-
+                  pairs, at most one for each CPU. 0: one per vCPU, up to 4; before machine version 4, one
               mtu: {type: integer, minimum: 0, maximum: 65535, default: 0, description: "1280 to 65535. 0: the bridge's"}
               bandwidth: {type: string, default: "", example: "20M", description: "most bytes a second, each way. Left out: no limit"}
               any_mac:

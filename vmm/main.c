@@ -246,6 +246,7 @@ static int nets_create(struct program *program, struct error *err)
         struct virtio_net_config config = {.tap = net->tap,
                                            .has_mac = net->has_mac,
                                            .queues = net->queues,
+                                           .queues_by_default = net->queues_by_default,
                                            .mtu = net->mtu,
                                            .bytes_per_s = net->bytes_per_s,
                                            .vhost = net->vhost,

@@ -88,6 +88,30 @@ def test_a_network_card_comes_at_once_and_moves_along(folder):
             subprocess.run(["ip", "link", "del", tap], check=False)
 
 
+def test_hot_plugged_devices_have_the_default_queues_of_a_migration_target(folder: str) -> None:
+    """A target refuses a guest whose devices have other queue counts than its own."""
+    one = disk(folder, "one")
+    for tap in ("plug2", "plug3"):
+        subprocess.run(["ip", "tuntap", "add", tap, "mode", "tap", "multi_queue"], check=True)
+    try:
+        for machine, disk_queues, nic_queues in (("4", 5, 4), ("3", 1, 1)):
+            def vm(name: str, *words: str, machine: str = machine) -> Vmm:
+                return Vmm(folder, guest("generation"), "--machine", machine, *words, name=name + machine, cpus=5)
+            arrives = ["--incoming", "tcp:127.0.0.1:0", "--places", "00:08.0,00:09.0,00:02.0,00:03.0,00:04.0"]
+            with vm("source", "--places", "00:02.0,00:03.0,00:04.0") as source:
+                source.command("add-disk", one, "00:08.0")
+                source.command("add-net", "tap=plug2", "00:09.0")
+                with vm("default", *arrives, "--disk", one, "--net", "tap=plug3") as second:
+                    move(source, second)
+                    source.ended()
+                    named = ["--disk", f"{one},queues={disk_queues}", "--net", f"tap=plug2,queues={nic_queues}"]
+                    with vm("named", *arrives, *named) as third:
+                        move(second, third)
+    finally:
+        for tap in ("plug2", "plug3"):
+            subprocess.run(["ip", "link", "del", tap], check=False)
+
+
 def test_disks_come_and_go_with_a_migration(folder):
     one, two = disk(folder, "one"), disk(folder, "two")
     places = "00:01.0,00:02.0,00:03.0,00:04.0"

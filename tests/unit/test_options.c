@@ -75,11 +75,33 @@ static void test_all_options(void **state)
     assert_string_equal(options.nets[1].tap, "t1");
     assert_true(options.nets[1].has_mac && options.nets[1].mac[5] == 1);
     assert_false(options.nets[0].has_mac || options.nets[0].any_mac);
-    assert_int_equal(options.nets[0].queues, 1);
+    assert_int_equal(options.nets[0].queues, options.cpus);
     assert_true(options.paused && options.ha);
     assert_int_equal(options.vm_id, 7);
     assert_int_equal(options.epoch, 3);
     assert_string_equal(options.incoming, "tcp:h:1");
+}
+
+static void assert_queues(const char *more, unsigned disk_queues, unsigned nic_queues)
+{
+    struct options options;
+    struct error err = {0};
+    char line[256];
+    (void)snprintf(line, sizeof(line), LEAST "%s", more); /* fits */
+    assert_int_equal(parse(line, &options, &err), 0);
+    assert_int_equal(options.disks[0].spec.queues, disk_queues);
+    assert_int_equal(options.nets[0].queues, nic_queues);
+}
+
+static void test_default_queues_follow_vcpus_and_machine_version(void **state)
+{
+    (void)state;
+    assert_queues("--disk a --net tap=t --cpus 1", 1, 1);
+    assert_queues("--disk a --net tap=t --cpus 3", 3, 3);
+    assert_queues("--disk a --net tap=t --cpus 64", 8, 4);
+    assert_queues("--disk a --net tap=t --cpus 64 --machine 3", 1, 1);
+    assert_queues("--disk a,queues=1 --net tap=t,queues=16 --cpus 64", 1, 16);
+    assert_queues("--disk a,bus=sata --net tap=t,model=e1000e --cpus 64", 1, 1);
 }
 
 static void test_options_of_a_nic(void **state)
@@ -264,6 +286,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_least_that_is_needed),
         cmocka_unit_test(test_all_options),
+        cmocka_unit_test(test_default_queues_follow_vcpus_and_machine_version),
         cmocka_unit_test(test_options_of_a_nic),
         cmocka_unit_test(test_options_of_vsock),
         cmocka_unit_test(test_rdma_beside_what_is_handed_over),

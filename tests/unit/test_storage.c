@@ -86,7 +86,7 @@ static void test_options_are_all_taken(void **state)
     assert_string_equal(disk.spec.key_file, "/k");
     assert_parses("a", &disk);
     assert_int_equal(disk.format, STORAGE_FORMAT_NONE);
-    assert_int_equal(disk.spec.queues, 1);
+    assert_int_equal(disk.spec.queues, 0);
 }
 
 static void test_options_that_make_no_sense_are_refused(void **state)

@@ -105,6 +105,33 @@ static void test_taken_requests_of_all_queues_go_on_elsewhere(void **state)
     }
 }
 
+/* The busy queues together always hold more requests than the device takes at once. */
+static void test_busy_queues_do_not_starve_the_last_one(void **state)
+{
+    enum { LAST = DRIVER_QUEUES - 1, DEPTH = 80, COMPLETIONS_MAX = 2000 };
+    struct block_driver *f = *state;
+    unsigned completions = 0;
+    uint16_t head;
+    uint32_t written;
+
+    block_driver_add_config(f, (struct virtio_block_config){.disk.queues = DRIVER_QUEUES, .disk.iops = 1000},
+                            DRIVER_QUEUES, FEATURES);
+    assert_true(driver_start(&f->driver, FEATURES, DRIVER_QUEUES, 256));
+    for (unsigned i = 0; i < LAST * DEPTH; i++) {
+        (void)read_add(f, i % LAST, 0);
+    }
+    (void)read_add(f, LAST, 0);
+    while (!driver_used(&f->driver, LAST, &head, &written)) {
+        assert_true(completions < COMPLETIONS_MAX);
+        fake_vm_run_ms(f->vm, 1);
+        for (unsigned queue = 0; queue < LAST; queue++) {
+            for (; driver_used(&f->driver, queue, &head, &written); completions++) {
+                (void)read_add(f, queue, 0);
+            }
+        }
+    }
+}
+
 static uint64_t reads_take_ms(struct block_driver *f, unsigned count)
 {
     uint64_t began_ms;
@@ -148,6 +175,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_one_queue_is_offered_without_the_feature,
                                         block_driver_setup, block_driver_teardown),
         cmocka_unit_test_setup_teardown(test_taken_requests_of_all_queues_go_on_elsewhere,
+                                        block_driver_setup, block_driver_teardown),
+        cmocka_unit_test_setup_teardown(test_busy_queues_do_not_starve_the_last_one,
                                         block_driver_setup, block_driver_teardown),
         cmocka_unit_test_setup_teardown(test_requests_are_held_to_their_limit,
                                         block_driver_setup, block_driver_teardown),

@@ -23,6 +23,7 @@
 #include "proto/unix_files.h"
 #include "vmm/control/control_request.h"
 #include "vmm/host/unix_socket.h"
+#include "vmm/machine.h"
 #include "vmm/move/snapshot_folder.h"
 #include "vmm/state.h"
 #include "vmm/storage/disk_handed.h"
@@ -295,12 +296,6 @@ static int descriptors_open(struct control_request *request, struct error *err)
     if (request->message.order_case == DROVER__CONTROL_REQUEST__ORDER_USB) {
         return request->uri[0] == '\0' ? 0 : move_links_open(request->uri, false, 1, &request->files, err);
     }
-    if (request->message.order_case == DROVER__CONTROL_REQUEST__ORDER_ADD_DISK) {
-        return disk_handed_open(&request->add_disk, request->disk_identity, &request->files, err);
-    }
-    if (request->message.order_case == DROVER__CONTROL_REQUEST__ORDER_ADD_NIC) {
-        return net_handed_open(&request->add_nic, &request->files, err);
-    }
     if (request->message.order_case != DROVER__CONTROL_REQUEST__ORDER_MIGRATE &&
         request->message.order_case != DROVER__CONTROL_REQUEST__ORDER_MIGRATE_LINKS) {
         return 0;
@@ -314,13 +309,17 @@ static int descriptors_open(struct control_request *request, struct error *err)
                            &request->files, err);
 }
 
-/* A jailed VMM writes no file beyond the largest that it had at its start, and can't change that. */
-static int limit_raise(struct client *client, const struct control_request *request, struct error *err)
+/* What the client must know of a VM before it adds a device. */
+struct vm_facts {
+    pid_t pid;
+    unsigned machine, cpus;
+};
+
+static int facts_ask(struct client *client, struct vm_facts *ret_facts, struct error *err)
 {
     Drover__ControlRequest ask = DROVER__CONTROL_REQUEST__INIT;
     Drover__ControlStatus nothing = DROVER__CONTROL_STATUS__INIT;
     Drover__ControlMessage *message = NULL;
-    struct rlimit limit = {0};
     ask.order_case = DROVER__CONTROL_REQUEST__ORDER_STATUS;
     ask.status = &nothing;
     int result = request_send(client, &ask, NULL, err);
@@ -328,10 +327,21 @@ static int limit_raise(struct client *client, const struct control_request *requ
     if (result < 0) {
         return result;
     }
-    pid_t pid = message->what_case == DROVER__CONTROL_MESSAGE__WHAT_REPLY && message->reply->status != NULL
-                    ? message->reply->status->pid
-                    : 0;
+    *ret_facts = (struct vm_facts){.machine = MACHINE_OLDEST, .cpus = 1};
+    if (message->what_case == DROVER__CONTROL_MESSAGE__WHAT_REPLY && message->reply->status != NULL) {
+        const Drover__VmStatus *status = message->reply->status;
+        ret_facts->pid = status->pid;
+        ret_facts->machine = status->machine != 0 ? status->machine : MACHINE_OLDEST;
+        ret_facts->cpus = status->cpus != 0 ? status->cpus : 1;
+    }
     drover__control_message__free_unpacked(message, NULL);
+    return 0;
+}
+
+/* A jailed VMM writes no file beyond the largest that it had at its start, and can't change that. */
+static int limit_raise(pid_t pid, const struct control_request *request, struct error *err)
+{
+    struct rlimit limit = {0};
     rlim_t wanted = request->add_disk.size_bytes;
     if (pid <= 0 || prlimit(pid, RLIMIT_FSIZE, NULL, &limit) < 0 || limit.rlim_cur >= wanted) {
         return 0; /* without a jail there is none */
@@ -341,6 +351,31 @@ static int limit_raise(struct client *client, const struct control_request *requ
                ? 0
                : error_set(err, -errno, "disk %s is larger than all that the VM may write: give the order as root",
                            request->add_disk.disk->path);
+}
+
+static bool adds_device(const struct control_request *request)
+{
+    return request->message.order_case == DROVER__CONTROL_REQUEST__ORDER_ADD_DISK ||
+           request->message.order_case == DROVER__CONTROL_REQUEST__ORDER_ADD_NIC;
+}
+
+/* A hot-plugged device gets the queues that a migration's target gives it from the same options. */
+static int device_open(struct client *client, struct control_request *request, struct error *err)
+{
+    bool is_disk = request->message.order_case == DROVER__CONTROL_REQUEST__ORDER_ADD_DISK;
+    struct vm_facts facts;
+    int result = facts_ask(client, &facts, err);
+    if (result < 0) {
+        return result;
+    }
+    if (is_disk) {
+        options_disk_queues_default(&request->new_disk, facts.machine, facts.cpus);
+        result = disk_handed_open(&request->add_disk, request->disk_identity, &request->files, err);
+        return result < 0 ? result : limit_raise(facts.pid, request, err);
+    }
+    options_net_queues_default(&request->new_nic, facts.machine, facts.cpus);
+    request->add_nic.queues = request->new_nic.queues;
+    return net_handed_open(&request->add_nic, request->new_nic.queues_by_default, &request->files, err);
 }
 
 static enum follow follow_of(const struct control_request *request)
@@ -378,8 +413,8 @@ static int client_run(const char *path, struct control_request *request,
         subscribe.subscribe = &nothing;
         result = request_send(&client, &subscribe, NULL, err);
     }
-    if (request->message.order_case == DROVER__CONTROL_REQUEST__ORDER_ADD_DISK) {
-        result = limit_raise(&client, request, err);
+    if (adds_device(request)) {
+        result = device_open(&client, request, err);
     }
     request->message.request_id = 2;
     request->message.descriptors = request->files.count;

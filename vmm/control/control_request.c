@@ -276,7 +276,6 @@ static int add_net_parse(int count, char **words, struct control_request *reques
         return error_set(err, DROVER_EBADINPUT, "a card with model=e1000e comes only with the VM's next start: leave that out, or start it anew");
     }
     add->tap = net->tap;
-    add->queues = net->queues;
     add->mtu = net->mtu;
     add->bandwidth = net->bytes_per_s;
     add->any_mac = net->any_mac;

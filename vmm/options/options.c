@@ -542,5 +542,11 @@ int options_parse(int argc, char **argv, struct options *ret_options, struct err
     if (ret_options->machine == 0) {
         ret_options->machine = MACHINE_NEWEST;
     }
+    for (unsigned i = 0; i < ret_options->disk_count; i++) {
+        options_disk_queues_default(&ret_options->disks[i], ret_options->machine, ret_options->cpus);
+    }
+    for (unsigned i = 0; i < ret_options->net_count; i++) {
+        options_net_queues_default(&ret_options->nets[i], ret_options->machine, ret_options->cpus);
+    }
     return whole_judge(ret_options, err);
 }

@@ -9,6 +9,7 @@
 
 #include "base/err.h"
 #include "proto/spec_fields.h"
+#include "vmm/machine.h"
 #include "vmm/options/options.h"
 #include "vmm/storage/block_disk.h"
 #include "vmm/storage/storage_settle.h"
@@ -158,7 +159,6 @@ int options_disk_parse(const char *text, struct options_disk *disk, struct error
     char *rest = disk->words;
     drover__disk_spec__init(&disk->spec);
     disk->spec.path = strsep(&rest, ",");
-    disk->spec.queues = 1;
     for (char *word = strsep(&rest, ","); word != NULL; word = strsep(&rest, ",")) {
         int ret = word_set(word, &disk->spec, err);
         if (ret < 0) {
@@ -178,6 +178,13 @@ int options_disk_parse(const char *text, struct options_disk *disk, struct error
         return error_set(err, DROVER_EBADINPUT, "--disk: bus=%s: give virtio or sata", disk->spec.bus);
     }
     return whole_judge(disk, err);
+}
+
+void options_disk_queues_default(struct options_disk *disk, unsigned machine, unsigned cpus)
+{
+    if (disk->spec.queues == 0) {
+        disk->spec.queues = disk->is_sata ? 1 : machine_queues(machine, cpus, MACHINE_DISK_QUEUES);
+    }
 }
 
 int options_disk_settle(struct options_disk *disk, struct error *err)

@@ -25,6 +25,8 @@ struct options_disk {
 /* DROVER_EBADINPUT with one line; what is in `disk` then means nothing. It may not be
  * copied. */
 int options_disk_parse(const char *text, struct options_disk *disk, struct error *err);
+/* Sets spec.queues, which is 0 after parsing if the option named no number. */
+void options_disk_queues_default(struct options_disk *disk, unsigned machine, unsigned cpus);
 /* Looks at the disk for what was not said. */
 int options_disk_settle(struct options_disk *disk, struct error *err);
 /* Whether a storage daemon serves it. */

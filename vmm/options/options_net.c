@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "vmm/machine.h"
 #include "vmm/options/options.h"
 #include "vmm/options/options_firmware.h"
 #include "vmm/virtio/net/net_tap.h"
@@ -105,7 +106,7 @@ static int part_set(const char *key, const char *value, struct options_net *net,
 
 int options_net_parse(const char *text, struct options_net *ret_net, struct error *err)
 {
-    struct options_net net = {.queues = 1, .vhost = VIRTIO_NET_VHOST_AUTO};
+    struct options_net net = {.vhost = VIRTIO_NET_VHOST_AUTO};
 
     static_assert(VALUE_SIZE <= LIMIT_NAME_SIZE, "a value fits where it goes");
     for (const char *part = text; *part != '\0';) {
@@ -140,4 +141,12 @@ int options_net_parse(const char *text, struct options_net *ret_net, struct erro
     }
     *ret_net = net;
     return 0;
+}
+
+void options_net_queues_default(struct options_net *net, unsigned machine, unsigned cpus)
+{
+    if (net->queues == 0) {
+        net->queues = net->is_e1000e ? 1 : machine_queues(machine, cpus, MACHINE_NIC_QUEUES);
+        net->queues_by_default = true;
+    }
 }

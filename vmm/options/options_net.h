@@ -19,6 +19,7 @@ struct options_net {
     bool no_offload;
     bool is_e1000e; /* not virtio's */
     unsigned queues;      /* pairs */
+    bool queues_by_default; /* then a tap without multi_queue gets one pair */
     unsigned mtu;         /* 0: the guest is told none */
     uint64_t bytes_per_s; /* 0: no limit */
     unsigned boot;        /* place in the boot order from 1 on; 0: none */
@@ -27,5 +28,7 @@ struct options_net {
 
 /* DROVER_EBADINPUT with one line. */
 int options_net_parse(const char *text, struct options_net *ret_net, struct error *err);
+/* Sets `queues`, which is 0 after parsing if the option named no number. */
+void options_net_queues_default(struct options_net *net, unsigned machine, unsigned cpus);
 
 #endif

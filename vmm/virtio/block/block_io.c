@@ -184,8 +184,10 @@ void block_io_continue(struct virtio_block *block)
     signal_all(block);
     if (block->starved && requests_left(block)) {
         block->starved = false;
+        /* The queues take turns to be first, or a busy one would take all requests that become free. */
+        block->first_queue = (block->first_queue + 1) % block->virtio.queue_count;
         for (unsigned i = 0; i < block->virtio.queue_count; i++) {
-            virtio_queue_kick(&block->virtio, i);
+            virtio_queue_kick(&block->virtio, (block->first_queue + i) % block->virtio.queue_count);
         }
     }
     if (block->submitted_count == 0) {

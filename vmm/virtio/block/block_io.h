@@ -151,6 +151,7 @@ struct virtio_block {
     unsigned submitted_count;
     bool error_logged;
     bool starved; /* a queue has more requests than there are structs for */
+    unsigned first_queue; /* that was served first when it was starved last */
     struct rate_limit request_limit, byte_limit;
     struct block_again *again; /* NULL: it has no other copy */
     struct block_keep *keep;   /* NULL: nobody reads it beside the guest */

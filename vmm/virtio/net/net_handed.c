@@ -1,17 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "vmm/virtio/net/net_handed.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "proto/unix_files.h"
+#include "vmm/machine.h"
 #include "vmm/virtio/net/net_speaker.h"
 #include "vmm/virtio/net/net_tap.h"
 
 #define OTHERS 2u /* lock, speaker */
 
-int net_handed_open(Drover__ControlAddNic *message, struct unix_files *ret_files, struct error *err)
+static_assert(MACHINE_NIC_QUEUES + OTHERS <= UNIX_FILES_MAX, "a NIC with the default queues can be hot-plugged");
+
+int net_handed_open(Drover__ControlAddNic *message, bool queues_by_default, struct unix_files *ret_files, struct error *err)
 {
     struct unix_files files = {0};
     struct net_speaker speaker;
@@ -21,10 +25,12 @@ int net_handed_open(Drover__ControlAddNic *message, struct unix_files *ret_files
                          message->queues, UNIX_FILES_MAX - OTHERS);
     }
     net_tap_init(&tap);
-    int result = net_tap_open(&tap, message->tap, message->queues, err);
+    int result = queues_by_default ? net_tap_open_up_to(&tap, message->tap, message->queues, err)
+                                   : net_tap_open(&tap, message->tap, message->queues, err);
     if (result < 0) {
         return result;
     }
+    message->queues = tap.count;
     for (unsigned i = 0; i < tap.count; i++) {
         files.fds[files.count++] = tap.fds[i];
     }

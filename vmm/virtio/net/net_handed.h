@@ -6,6 +6,8 @@
 #ifndef DROVER_VMM_VIRTIO_NET_HANDED_H
 #define DROVER_VMM_VIRTIO_NET_HANDED_H
 
+#include <stdbool.h>
+
 #include "proto/control.pb-c.h"
 
 struct error;
@@ -13,7 +15,8 @@ struct net_tap;
 struct unix_files;
 
 /* Opens the tap that `message` names, and fills in the rest. One line in `err`, and then `ret_files` is untouched. */
-int net_handed_open(Drover__ControlAddNic *message, struct unix_files *ret_files, struct error *err);
+int net_handed_open(Drover__ControlAddNic *message, bool queues_by_default, struct unix_files *ret_files,
+                    struct error *err);
 /* Takes all of `files`; `*ret_speaker_fd` is 0 if there is none. DROVER_EBADINPUT. */
 int net_handed_take(const Drover__ControlAddNic *message, struct unix_files *files, struct net_tap *ret_tap,
                     int *ret_speaker_fd, struct error *err);

@@ -109,13 +109,13 @@ static unsigned interface_mtu(const char *name)
                                                            : 0;
 }
 
-static int queues_open(struct net_tap *tap, const char *name, unsigned count,
+static int queues_open(struct net_tap *tap, const char *name, unsigned least, unsigned count,
                        struct error *err)
 {
     const short flags = IFF_TAP | IFF_NO_PI | IFF_VNET_HDR;
     int ret = -EINVAL;
 
-    if (count == 1) {
+    if (least == 1) {
         ret = queue_open(name, flags, &tap->fds[0], err);
         tap->count = ret == 0 ? 1 : 0;
         if (ret != -EINVAL) {
@@ -142,7 +142,7 @@ void net_tap_init(struct net_tap *tap)
     *tap = (struct net_tap){.lock_fd = -1};
 }
 
-int net_tap_open(struct net_tap *tap, const char *name, unsigned count, struct error *err)
+static int tap_open(struct net_tap *tap, const char *name, unsigned least, unsigned count, struct error *err)
 {
     size_t length = strlen(name);
     int ret;
@@ -160,7 +160,7 @@ int net_tap_open(struct net_tap *tap, const char *name, unsigned count, struct e
             "tap %s does not exist: make it with 'ip tuntap add %s mode tap'", name,
             name);
     }
-    ret = queues_open(tap, name, count, err);
+    ret = queues_open(tap, name, least, count, err);
     if (ret < 0) {
         net_tap_close(tap);
         return ret;
@@ -171,6 +171,16 @@ int net_tap_open(struct net_tap *tap, const char *name, unsigned count, struct e
     net_guard_clean(name);
     (void)net_tap_filter_set(tap, NULL); /* as any new tap */
     return 0;
+}
+
+int net_tap_open(struct net_tap *tap, const char *name, unsigned count, struct error *err)
+{
+    return tap_open(tap, name, count, count, err);
+}
+
+int net_tap_open_up_to(struct net_tap *tap, const char *name, unsigned count, struct error *err)
+{
+    return tap_open(tap, name, 1, count, err);
 }
 
 void net_tap_close(struct net_tap *tap)

@@ -40,6 +40,8 @@ void net_tap_init(struct net_tap *tap);
  */
 int net_tap_open(struct net_tap *tap, const char *name, unsigned count,
                  struct error *err);
+/* The same, but a tap without multi_queue is opened with its one queue. */
+int net_tap_open_up_to(struct net_tap *tap, const char *name, unsigned count, struct error *err);
 void net_tap_close(struct net_tap *tap);
 /* Which unfinished packets the guest takes: an OR of enum net_offload. 0 or -errno. */
 int net_tap_offload_set(const struct net_tap *tap, unsigned offloads);

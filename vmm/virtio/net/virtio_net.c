@@ -541,6 +541,8 @@ int virtio_net_create(struct vm *vm, const struct virtio_net_config *config,
     if (config->opened != NULL) {
         net->tap = *config->opened;
         net_tap_init(config->opened);
+    } else if (config->queues_by_default) {
+        ret = net_tap_open_up_to(&net->tap, config->tap, config->queues, err);
     } else {
         ret = net_tap_open(&net->tap, config->tap,
                            config->queues != 0 ? config->queues : 1, err);

@@ -31,6 +31,7 @@ struct virtio_net_config {
     bool has_mac; /* else one is made up; a guest that comes in brings its own */
     uint8_t mac[VIRTIO_NET_MAC_SIZE];
     unsigned queues;      /* pairs; 0: one */
+    bool queues_by_default; /* a tap without multi_queue gets one pair instead of an error */
     unsigned mtu;         /* that the guest is told; 0: none */
     bool any_mac;         /* frames from other addresses than its own are let through */
     bool no_offload;      /* the guest computes checksums and cuts its packets by itself */
