@@ -35,6 +35,11 @@ struct device_ops {
     bool (*io_apart)(struct device *device);
     /* Goes on, and looks at all queues again. */
     void (*io_start)(struct device *device);
+    /*
+     * Ends the device's own I/O thread, if it has one now: the VM's I/O loop serves it again. The VM is quiet or
+     * ending, and that loop is not running or waits in a posted call. May be NULL.
+     */
+    void (*io_thread_end)(struct device *device);
     /* Appends the section's payload. vCPUs and I/O are stopped and drained. */
     int (*save)(struct device *device, struct buffer *out);
     /* Before the first entry into the guest. Hostile input: malformed state gives
@@ -73,5 +78,14 @@ struct device {
     atomic_bool is_free; /* no driver uses it */
     struct device *next; /* private to the VM's list */
 };
+
+static inline void device_io_threads_end(struct device *devices)
+{
+    for (struct device *device = devices; device != NULL; device = device->next) {
+        if (device->ops->io_thread_end != NULL) {
+            device->ops->io_thread_end(device);
+        }
+    }
+}
 
 #endif

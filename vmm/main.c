@@ -415,6 +415,7 @@ static int machine_create(struct program *program, struct error *err)
         .preallocated = options->preallocated,
         .preallocating = program->process.has_lock ? lock_touch : NULL,
         .tpm = options->tpm,
+        .disk_threads = true,
         .screen = options->screen != NULL,
         .cpus = options->cpus,
         .machine = options->machine,

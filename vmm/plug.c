@@ -66,6 +66,7 @@ static bool io_stop(struct plug *plug)
     while (sem_wait(&plug->io_rests) < 0) {
         CHECK(errno == EINTR);
     }
+    device_io_threads_end(vm_devices(plug->vm));
     return true;
 }
 

@@ -236,6 +236,7 @@ void vm_stop(struct vm *vm)
         CHECK(pthread_join(vm->io_thread, NULL) == 0);
         vm->io_thread_started = false;
     }
+    device_io_threads_end(vm->devices);
 }
 
 void vm_free(struct vm *vm)

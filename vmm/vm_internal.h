@@ -2,7 +2,7 @@
 /*
  * What a VM consists of, for vm.c, which makes it, and vm_parts.c, where all others get
  * the part that they need. Three kinds of thread: main (owns phase, devices' start and
- * stop), I/O (runs io_loop), and one per vCPU.
+ * stop), I/O (runs io_loop; busy disks have their own), and one per vCPU.
  */
 #ifndef DROVER_VMM_VM_INTERNAL_H
 #define DROVER_VMM_VM_INTERNAL_H

@@ -25,6 +25,7 @@ noinst_PROGRAMS += tests/kvm/state
 tests_kvm_state_SOURCES = tests/kvm/state.c
 tests_kvm_state_LDADD = $(VMM_LIBS)
 EXTRA_DIST += tests/kvm/cases_sizes.py tests/kvm/cases_memory_failure.py tests/kvm/cases_state.py tests/kvm/cases_snapshot.py
+EXTRA_DIST += tests/kvm/cases_disk_thread.py
 
 # The two that need nothing of start.S.
 noinst_DATA += tests/guests/first.elf tests/guests/first.rom

@@ -121,6 +121,32 @@ static void test_a_stop_before_the_run_is_not_lost(void **state)
     assert_int_equal(event_loop_run(fixture->loop), 0);
 }
 
+static bool is_owner(const void *owner, const void *context)
+{
+    return owner == context;
+}
+
+static void loop_stop(void *owner)
+{
+    event_loop_stop(owner);
+}
+
+static void test_transferred_sources_run_on_the_other_loop(void **state)
+{
+    struct fixture *fixture = *state;
+    struct event_loop *other = NULL;
+    struct event_source *stays = NULL;
+    assert_int_equal(event_loop_create(&other), 0);
+    assert_int_equal(event_loop_timer_create(fixture->loop, loop_stop, other, &fixture->timer), 0);
+    assert_int_equal(event_loop_timer_create(fixture->loop, loop_stop, fixture->loop, &stays), 0);
+    assert_int_equal(event_loop_timer_set(fixture->timer, 1), 0); /* due before the transfer */
+    assert_int_equal(event_loop_timer_set(stays, 1), 0);
+    assert_int_equal(event_loop_transfer(fixture->loop, other, is_owner, other), 0);
+    assert_int_equal(event_loop_run(other), 0); /* each returns only by its own timer */
+    assert_int_equal(event_loop_run(fixture->loop), 0);
+    event_loop_free(other);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -131,6 +157,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_timer_fires_once_and_not_early, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_a_stop_before_the_run_is_not_lost, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_transferred_sources_run_on_the_other_loop, setup,
                                         teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

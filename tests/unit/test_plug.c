@@ -182,12 +182,14 @@ static int teardown(void **state)
     return 0;
 }
 
+static const struct device_ops no_ops;
+
 static void test_a_lost_device_is_freed_once_its_driver_has_let_go(void **state)
 {
     struct vm *vm = *state;
-    struct device stays = {.is_free = true};
-    struct device used = {.is_gone = true, .next = &stays};
-    struct device gone = {.is_gone = true, .is_free = true, .next = &used};
+    struct device stays = {.ops = &no_ops, .is_free = true};
+    struct device used = {.ops = &no_ops, .is_gone = true, .next = &stays};
+    struct device gone = {.ops = &no_ops, .is_gone = true, .is_free = true, .next = &used};
     vm->devices = &gone;
     plug_look(vm->plug);
     run(vm, 1, LATEST_NS);
@@ -205,7 +207,7 @@ static void test_a_lost_device_is_freed_once_its_driver_has_let_go(void **state)
 static void test_nothing_is_freed_while_the_guest_is_on_its_way(void **state)
 {
     struct vm *vm = *state;
-    struct device gone = {.is_gone = true, .is_free = true};
+    struct device gone = {.ops = &no_ops, .is_gone = true, .is_free = true};
     vm->devices = &gone;
     vm->moves = true;
     plug_look(vm->plug);

@@ -20,6 +20,7 @@
 struct event_source {
     struct event_loop *loop;
     int fd;
+    uint32_t events;
     bool owns_fd; /* a timer's */
     bool removed; /* freed when the present round of handlers is over */
     event_handler handler;
@@ -187,19 +188,48 @@ int event_loop_run(struct event_loop *loop)
             }
             return -errno;
         }
+        bool posted = false;
         for (int i = 0; i < count; i++) {
             if (events[i].data.ptr == NULL) {
-                stopped = posts_run(loop);
+                posted = true;
             } else {
                 source_dispatch(events[i].data.ptr, events[i].events);
             }
         }
+        /* Posts run last: they may give sources to another loop, which `events` would still point to. */
+        stopped = posted && posts_run(loop);
         removed_free(loop);
     }
     CHECK(pthread_mutex_lock(&loop->lock) == 0);
     loop->stopped = false; /* so that it can be run again */
     CHECK(pthread_mutex_unlock(&loop->lock) == 0);
     return 0;
+}
+
+static void source_link(struct event_loop *loop, struct event_source *source)
+{
+    source->loop = loop;
+    source->previous = NULL;
+    source->next = loop->sources;
+    if (source->next != NULL) {
+        source->next->previous = source;
+    }
+    loop->sources = source;
+}
+
+static void source_unlink(struct event_source *source)
+{
+    /* Fails when the owner has closed the descriptor already, which took it out as well.
+     */
+    (void)epoll_ctl(source->loop->epoll_fd, EPOLL_CTL_DEL, source->fd, NULL);
+    if (source->previous != NULL) {
+        source->previous->next = source->next;
+    } else {
+        source->loop->sources = source->next;
+    }
+    if (source->next != NULL) {
+        source->next->previous = source->previous;
+    }
 }
 
 static int source_add(struct event_loop *loop, const struct event_source *config,
@@ -210,19 +240,14 @@ static int source_add(struct event_loop *loop, const struct event_source *config
         return -ENOMEM;
     }
     *source = *config;
-    source->loop = loop;
+    source->events = events;
     struct epoll_event event = {.events = events, .data = {.ptr = source}};
     if (epoll_ctl(loop->epoll_fd, EPOLL_CTL_ADD, source->fd, &event) < 0) {
         int result = -errno;
         free(source);
         return result;
     }
-    source->previous = NULL;
-    source->next = loop->sources;
-    if (source->next != NULL) {
-        source->next->previous = source;
-    }
-    loop->sources = source;
+    source_link(loop, source);
     *ret_source = source;
     return 0;
 }
@@ -238,6 +263,7 @@ int event_loop_add(struct event_loop *loop, int fd, uint32_t events,
 int event_loop_modify(struct event_source *source, uint32_t events)
 {
     CHECK(!source->removed);
+    source->events = events;
     struct epoll_event event = {.events = events, .data = {.ptr = source}};
     return epoll_ctl(source->loop->epoll_fd, EPOLL_CTL_MOD, source->fd, &event) < 0
                ? -errno
@@ -251,20 +277,37 @@ void event_loop_remove(struct event_source *source)
     }
     CHECK(!source->removed);
     struct event_loop *loop = source->loop;
-    /* Fails when the owner has closed the descriptor already, which took it out as well.
-     */
-    (void)epoll_ctl(loop->epoll_fd, EPOLL_CTL_DEL, source->fd, NULL);
+    source_unlink(source);
     source->removed = true;
-    if (source->previous != NULL) {
-        source->previous->next = source->next;
-    } else {
-        loop->sources = source->next;
-    }
-    if (source->next != NULL) {
-        source->next->previous = source->previous;
-    }
     source->next = loop->removed;
     loop->removed = source;
+}
+
+int event_loop_transfer(struct event_loop *from, struct event_loop *to, event_owner_filter filter, const void *context)
+{
+    struct event_source *failed = NULL;
+    int result = 0;
+    for (struct event_source *source = from->sources; source != NULL && failed == NULL; source = source->next) {
+        struct epoll_event event = {.events = source->events, .data = {.ptr = source}};
+        if (filter(source->owner, context) && epoll_ctl(to->epoll_fd, EPOLL_CTL_ADD, source->fd, &event) < 0) {
+            result = -errno;
+            failed = source;
+        }
+    }
+    struct event_source *next = NULL;
+    for (struct event_source *source = from->sources; source != failed; source = next) {
+        next = source->next;
+        if (!filter(source->owner, context)) {
+            continue;
+        }
+        if (failed != NULL) {
+            (void)epoll_ctl(to->epoll_fd, EPOLL_CTL_DEL, source->fd, NULL); /* it was added above */
+        } else {
+            source_unlink(source);
+            source_link(to, source);
+        }
+    }
+    return result;
 }
 
 int event_loop_timer_create(struct event_loop *loop, event_timer_handler handler,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A small epoll loop: the VMM's main thread and its I/O thread each run one. Handlers run
+ * A small epoll loop: the VMM's main thread and its I/O threads each run one. Handlers run
  * on the loop's thread, may add and remove any handler, themselves included.
  */
 #ifndef DROVER_VMM_HOST_EVENT_LOOP_H
@@ -29,6 +29,13 @@ int event_loop_add(struct event_loop *loop, int fd, uint32_t events,
                    event_handler handler, void *owner, struct event_source **ret_source);
 int event_loop_modify(struct event_source *source, uint32_t events);
 void event_loop_remove(struct event_source *source); /* NULL is fine */
+
+/*
+ * Gives the sources whose owner passes `filter` to another loop: all of them, or none and -errno. Each of the two loops
+ * is not running, or is in a posted call.
+ */
+typedef bool (*event_owner_filter)(const void *owner, const void *context);
+int event_loop_transfer(struct event_loop *from, struct event_loop *to, event_owner_filter filter, const void *context);
 
 /* One-shot timer at CLOCK_BOOTTIME `at_ns`; set again to move it, 0 to disarm. */
 int event_loop_timer_create(struct event_loop *loop, event_timer_handler handler,

@@ -7,6 +7,7 @@ vmm_libvmm_a_SOURCES += \
 	vmm/virtio/block/block_front.c vmm/virtio/block/block_front.h \
 	vmm/virtio/block/block_grown.c \
 	vmm/virtio/block/block_keep.c vmm/virtio/block/block_keep.h \
+	vmm/virtio/block/block_loop.c \
 	vmm/virtio/block/block_room.c \
 	vmm/virtio/block/block_threads.c \
 	vmm/virtio/block/block_uring.c \

@@ -248,6 +248,7 @@ static bool queue_take(struct virtio_block *block, unsigned queue_index)
             break;
         }
         request->queue_index = queue_index;
+        block_loop_count(block);
         block_request_begin(block, request);
     }
     virtqueue_notify_enable(ring);

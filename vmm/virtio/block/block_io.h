@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Shared by virtio_block.c (the device), block_io.c, block_request.c and the two engines,
- * block_uring.c and block_vhost.c. The device's lock guards all of it. */
+ * block_uring.c and block_vhost.c. The device's lock guards all of it. "I/O loop" is the one that
+ * serves the disk at the time: block_loop.c. */
 #ifndef DROVER_VMM_VIRTIO_BLOCK_IO_H
 #define DROVER_VMM_VIRTIO_BLOCK_IO_H
 
 #include <liburing.h>
+#include <semaphore.h>
 
 #include "vmm/storage/block_disk.h"
 #include "vmm/virtio/rate_limit.h"
@@ -89,6 +91,7 @@ struct block_list {
 };
 
 struct block_keep;
+struct event_loop;
 struct virtio_block;
 
 /* Where requests go: the host's kernel, or a storage daemon. */
@@ -133,6 +136,19 @@ struct block_threads {
     pthread_t threads[BLOCK_THREADS_MAX];
 };
 
+/* A disk's own I/O thread while it is busy: block_loop.c. */
+struct block_loop {
+    atomic_uint state;
+    uint64_t counted_since_ns; /* under the device's lock, as the next */
+    unsigned request_count;
+    struct event_loop *loop; /* NULL: there is no thread, and the rest means nothing */
+    struct virtio_block *block;
+    struct event_source *idle_timer; /* its owner is this struct, so it stays in `loop` */
+    pthread_t thread;
+    sem_t go;
+    atomic_bool ending;
+};
+
 struct virtio_block {
     struct virtio_device virtio;
     struct block_disk disk;
@@ -147,6 +163,7 @@ struct virtio_block {
     const struct block_engine *engine;
     struct block_uring uring;
     struct block_threads threads;
+    struct block_loop own;
     struct block_vhost *vhost; /* NULL: none */
     unsigned submitted_count;
     bool error_logged;
@@ -202,6 +219,13 @@ bool block_threads_takes(struct virtio_block *block, struct block_request *reque
 void block_threads_give(struct virtio_block *block, struct block_request *request);
 /* Takes back what the threads have done. I/O loop. */
 void block_threads_return(struct virtio_block *block);
+
+/* block_loop.c. Counts a request that was taken from a queue. I/O loop, lock held. */
+void block_loop_count(struct virtio_block *block);
+/* The loop that serves the disk, for a handler that runs on it. */
+struct event_loop *block_loop_current(struct virtio_block *block);
+/* A member of struct device_ops. */
+void block_loop_end(struct device *device);
 
 /* block_again.c. On the I/O loop, once. */
 int block_again_attach(struct virtio_block *block);

@@ -300,7 +300,7 @@ static void connection_take(struct block_vhost *vhost)
     vhost->socket_fd = vhost->next_fd;
     vhost->next_fd = -1;
     vhost->up = vhost->wanted;
-    ret = event_loop_add(vm_io_loop(vhost->block->virtio.vm), vhost->socket_fd, EPOLLIN,
+    ret = event_loop_add(block_loop_current(vhost->block), vhost->socket_fd, EPOLLIN,
                          socket_event, vhost, &vhost->socket_source);
     if (ret < 0) {
         daemon_lost(vhost, "no memory to listen to its storage daemon");

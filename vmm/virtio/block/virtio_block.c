@@ -323,6 +323,7 @@ static const struct device_ops block_device_ops = {
     .io_drained = virtio_io_drained,
     .io_apart = io_apart,
     .io_start = virtio_io_start,
+    .io_thread_end = block_loop_end,
     .save = save,
     .load = load,
     .arrived = arrived,
