@@ -6,6 +6,7 @@ vmm_libvmm_a_SOURCES = \
 	vmm/device.h \
 	vmm/layout.h \
 	vmm/machine.c vmm/machine.h \
+	vmm/numa_host.c vmm/numa_host.h \
 	vmm/plug.c vmm/plug.h \
 	vmm/plug_order.c vmm/plug_order.h \
 	vmm/process.c vmm/process.h \
@@ -16,6 +17,7 @@ vmm_libvmm_a_SOURCES = \
 	vmm/vm_parts.c vmm/vm_run_state.h vmm/vm_state.h \
 	vmm/vm_hold.c \
 	vmm/vm_lease.c vmm/vm_lease.h \
+	vmm/vm_numa.c vmm/vm_numa.h \
 	vmm/vm_phase.c vmm/vm_phase.h \
 	vmm/vm_state.c
 

@@ -14,6 +14,7 @@
  *         general purpose events, the VM's generation ID; disks and network cards come and go
  *     4   open until the next release: what it adds may still change
  *         Hyper-V's hypercalls and crash registers; more complete ACPI and SMBIOS tables
+ *         a queue per vCPU for disks and NICs; NUMA nodes
  */
 #ifndef DROVER_VMM_MACHINE_H
 #define DROVER_VMM_MACHINE_H
@@ -98,6 +99,11 @@ static inline bool machine_has_generation(unsigned machine)
 static inline bool machine_has_agent(unsigned machine)
 {
     return machine == 0 || machine >= 3;
+}
+
+static inline bool machine_has_numa(unsigned machine)
+{
+    return machine == 0 || machine >= 4;
 }
 
 /*

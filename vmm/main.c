@@ -418,6 +418,7 @@ static int machine_create(struct program *program, struct error *err)
         .disk_threads = true,
         .screen = options->screen != NULL,
         .cpus = options->cpus,
+        .numa_nodes = options->numa_nodes,
         .machine = options->machine,
         .places = options->places.slots,
         .place_count = options->places.count,

@@ -88,6 +88,7 @@ static int parts_create(struct vm *vm, struct error *err)
         .preallocated = vm->config.preallocated,
         .preallocating = vm->config.preallocating,
         .kept_bytes = vm->config.screen ? LAYOUT_DISPLAY_BYTES : 0,
+        .numa = vm->numa.view != NULL ? &vm->numa.plan : NULL,
     };
     int result = guest_ram_create_config(&ram, &vm->ram, err);
     if (result < 0) {
@@ -161,6 +162,7 @@ int vm_create(const struct vm_config *config, const struct log *log, struct vm *
         vm->vcpus[i] = (struct vcpu){.vm = vm, .index = i, .fd = -1, .out = true};
     }
     vm_run_state_init(vm);
+    vm_numa_init(vm);
     result = parts_create(vm, err);
     result = result < 0 ? result : kvm_vm_open(vm, err);
     result = result < 0 ? result : kvm_vcpus_create(vm, err);
@@ -211,7 +213,8 @@ int vm_start(struct vm *vm, struct error *err)
         return result;
     }
     guest_ram_prefer_huge(vm->ram);
-    result = -pthread_create(&vm->io_thread, NULL, io_thread, vm);
+    result = vm_numa_start(vm);
+    result = result < 0 ? result : -pthread_create(&vm->io_thread, NULL, io_thread, vm);
     if (result < 0) {
         return error_set(err, result, "cannot start a thread: %s", err_text(result));
     }
@@ -253,6 +256,7 @@ void vm_free(struct vm *vm)
     pci_bus_free(vm->pci);
     bus_free(vm->port_bus);
     bus_free(vm->memory_bus);
+    vm_numa_done(vm);
     vm_phase_done(vm);
     vm_run_state_done(vm);
     event_loop_free(vm->io_loop);

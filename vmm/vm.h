@@ -127,6 +127,7 @@ struct vm_config {
     bool disk_threads; /* a busy disk gets an I/O thread of its own */
     bool screen; /* a display takes LAYOUT_DISPLAY_BYTES of the memory */
     unsigned cpus;
+    unsigned numa_nodes; /* that the guest sees; 0: vm_create() decides by the host */
     unsigned machine; /* machine.h; 0: the newest */
     /* PCI slots of the devices that have none of their own, in the order of their making; those
      * beyond take the next free one. */
@@ -231,6 +232,8 @@ uint64_t vm_lease_deadline_ns(const struct vm *vm);
  */
 int vm_save(struct vm *vm, struct buffer *out);
 int vm_load(struct vm *vm, const uint8_t *data, size_t size, struct error *err);
+/* An incoming guest keeps the NUMA `nodes` that it booted with (0: one). Before its memory arrives; one thread. */
+int vm_numa_adopt(struct vm *vm, unsigned nodes, struct error *err);
 /* After a migration, here: every device that announces itself does so. Main thread. */
 void vm_arrived(struct vm *vm);
 

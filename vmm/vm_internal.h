@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a VM consists of, for vm.c, which makes it, and vm_parts.c, where all others get
+ * What a VM consists of, for vm.c and vm_numa.c, which make it, and vm_parts.c, where all others get
  * the part that they need. Three kinds of thread: main (owns phase, devices' start and
  * stop), I/O (runs io_loop; busy disks have their own), and one per vCPU.
  */
@@ -16,6 +16,7 @@
 #include "vmm/vm_echo.h"
 #include "vmm/vm_end.h"
 #include "vmm/vm_lease.h"
+#include "vmm/vm_numa.h"
 #include "vmm/vm_phase.h"
 #include "vmm/vm_run_state.h"
 
@@ -50,6 +51,7 @@ struct vm {
     struct vm_phase_state phase;
     struct vm_lease_state lease;
     struct vm_echo_state echo;
+    struct vm_numa_state numa;
     struct vm_end_state end;
     char room_lacks[ERROR_TEXT_SIZE]; /* main thread */
 

@@ -102,6 +102,30 @@ def test_a_vm_moves_while_the_bios_waits(folder):
             assert target.ended(30)[0] == 0
 
 
+def test_a_guest_keeps_its_numa_nodes_in_the_firmware_of_a_migration_target(folder: str) -> None:
+    """After a reset at the target the BIOS loads the ACPI tables again, and leaves them in the guest's memory."""
+    if missing(BIOS):
+        return
+    path = disk(folder, "disk", "booted", code=PRINT + WAIT_FOR_KEY + RESET_ONCE + WAIT_FOR_KEY)
+    for source_nodes, target_nodes, srat_count in (("2", "1", 1), ("1", "2", 0)):
+        def vm(name: str, *words: str) -> Vmm:
+            return Vmm(folder, None, "--firmware", "bios", "--disk", path, *words, name=name, cpus=2, memory="256M",
+                       serial=f"unix:{folder}/{name}.tty")
+        with vm("a", "--numa-nodes", source_nodes) as source, Terminal(folder + "/a.tty") as there:
+            there.wait("booted", 30)
+            with vm("b", "--numa-nodes", target_nodes, "--incoming", "tcp:127.0.0.1:0") as target, \
+                    Terminal(folder + "/b.tty") as here:
+                assert source.command("migrate", target.command("status")["incoming_uri"])["status"] == "completed"
+                here.socket.sendall(b" ")
+                here.wait("booted", 30)
+                fds = f"/proc/{target.pid()}/fd"
+                memory = next(f"{fds}/{fd}" for fd in os.listdir(fds) if "guest-ram" in os.readlink(f"{fds}/{fd}"))
+                with open(memory, "rb") as file:
+                    file.seek(255 << 20)
+                    tables = file.read()
+                assert b"APIC" in tables and tables.count(b"SRAT") == srat_count, (source_nodes, tables.count(b"SRAT"))
+
+
 def test_another_firmware_is_refused_and_the_guest_stays(folder):
     if missing(BIOS):
         return

@@ -129,6 +129,32 @@ static void test_mcfg_names_the_ecam_range(void **state)
     guest_ram_free(ram);
 }
 
+static void test_srat_and_slit_describe_the_nodes_of_a_large_guest_only(void **state)
+{
+    (void)state;
+    const uint64_t gib = UINT64_C(1) << 30;
+    const uint64_t ranges[][3] = {{0, 0, 2 * gib}, {0, 4 * gib, 2 * gib}, {1, 6 * gib, 4 * gib}};
+    struct guest_ram *ram = make(6);
+    assert_null(table_find(ram, "SRAT"));
+    assert_null(table_find(ram, "SLIT"));
+    struct acpi_machine machine = machine_of(6);
+    machine.has_tpm = true; /* the longest list of tables */
+    machine.numa = (struct numa_guest){.memory_bytes = 8 * gib, .cpus = 6, .nodes = 2};
+    assert_int_equal(acpi_tables_write(&machine, ram), 0);
+    const uint8_t *srat = table_find(ram, "SRAT");
+    assert_int_equal(get(srat + 4, 4), 48 + 6 * 16 + 3 * 40);
+    const uint8_t *entry = srat + 48;
+    for (uint8_t cpu = 0; cpu < 6; cpu++, entry += 16) {
+        assert_memory_equal(entry, ((uint8_t[]){0, 16, cpu / 3, cpu, 1}), 5);
+    }
+    for (unsigned i = 0; i < 3; i++, entry += 40) {
+        assert_true(entry[0] == 1 && entry[1] == 40 && get(entry + 28, 4) == 1);
+        assert_memory_equal(((uint64_t[]){get(entry + 2, 4), get(entry + 8, 8), get(entry + 16, 8)}), ranges[i], 24);
+    }
+    assert_memory_equal(table_find(ram, "SLIT") + 36, ((uint8_t[]){2, 0, 0, 0, 0, 0, 0, 0, 10, 20, 20, 10}), 12);
+    guest_ram_free(ram);
+}
+
 static void test_the_most_processors_fit(void **state)
 {
     (void)state;
@@ -267,6 +293,7 @@ int main(void)
         cmocka_unit_test(test_madt_lists_each_processor),
         cmocka_unit_test(test_fadt_leads_to_dsdt_and_facs),
         cmocka_unit_test(test_mcfg_names_the_ecam_range),
+        cmocka_unit_test(test_srat_and_slit_describe_the_nodes_of_a_large_guest_only),
         cmocka_unit_test(test_the_most_processors_fit),
         cmocka_unit_test(test_eisa_ids_and_integers),
         cmocka_unit_test(test_blocks_tell_their_length),

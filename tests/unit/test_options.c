@@ -273,6 +273,10 @@ static void test_processors_are_shared_out_by_options(void **state)
         assert_int_equal(set.count, 7);
     }
     assert_refused(LEAST "--cpu-weight 0", "1 to 10000");
+    assert_refused(LEAST "--numa-nodes 9", "1 to 8");
+    assert_refused(LEAST "--numa-nodes 2", "a vCPU and 128M");
+    assert_refused(LEAST "--numa-nodes 3 --memory 1G", "a vCPU and 128M");
+    assert_refused(LEAST "--numa-nodes 2 --memory 1G --machine 3", "--machine 3 has no --numa-nodes");
     assert_refused(LEAST "--cpu-weight 10001", "1 to 10000");
     assert_refused(LEAST "--cpu-quota 0", "percent of one processor");
     assert_refused(LEAST "--cpu-quota 50%%", "percent of one processor");

@@ -252,6 +252,14 @@ int acpi_tables_make(const struct acpi_machine *machine, uint64_t base,
         result = result < 0 ? result : tpm2_make(out);
         result = result < 0 ? result : pad(out);
     }
+    if (machine->numa.nodes > 1) {
+        places.listed[places.listed_count++] = base + out->size;
+        result = result < 0 ? result : acpi_srat_make(&machine->numa, out);
+        result = result < 0 ? result : pad(out);
+        places.listed[places.listed_count++] = base + out->size;
+        result = result < 0 ? result : acpi_slit_make(&machine->numa, out);
+        result = result < 0 ? result : pad(out);
+    }
     places.rsdt = base + out->size;
     result = result < 0 ? result : root_make(out, "RSDT", 4, &places);
     places.xsdt = base + out->size;
@@ -306,6 +314,7 @@ void acpi_machine_describe(struct guest_ram *ram, unsigned cpu_count, unsigned m
     *ret_machine = (struct acpi_machine){
         .has_screen = guest_ram_low_end(ram) < guest_ram_region(ram, 0)->size_bytes,
         .cpu_count = cpu_count,
+        .numa = {.memory_bytes = guest_ram_size(ram), .cpus = cpu_count, .nodes = 1},
         .machine = machine,
         .ecam = ecam != 0 ? ecam : LAYOUT_ECAM_START,
         .window64_start = (end + GIB - 1) & ~(GIB - 1),

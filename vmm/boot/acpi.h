@@ -10,11 +10,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "vmm/memory/numa_plan.h"
+
 struct buffer;
 struct guest_ram;
 
 #define ACPI_RSDP_SIZE 36
-#define ACPI_LISTED    5 /* tables that RSDT and XSDT list, at most */
+#define ACPI_LISTED    7 /* tables that RSDT and XSDT list, at most */
 
 struct acpi_machine {
     unsigned cpu_count;
@@ -22,6 +24,7 @@ struct acpi_machine {
     bool has_screen; /* and with it a keyboard and a mouse */
     bool has_ejects; /* devices can be ejected, as Windows wants to see it */
     bool has_tpm;
+    struct numa_guest numa; /* with fewer than two nodes there is no SRAT and no SLIT */
     uint64_t ecam;
     uint64_t window64_start; /* for 64-bit BARs */
     uint64_t window64_end;   /* exclusive */
@@ -41,7 +44,7 @@ void acpi_machine_describe(struct guest_ram *ram, unsigned cpu_count, unsigned m
  * holds). */
 int acpi_tables_write(const struct acpi_machine *machine, struct guest_ram *ram);
 /* Into `out`, which is empty, for tables that will stand at `base`. Their size depends on
- * the number of processors only. */
+ * the number of processors and of NUMA nodes only. */
 int acpi_tables_make(const struct acpi_machine *machine, uint64_t base,
                      struct buffer *out, struct acpi_places *ret_places);
 void acpi_rsdp_make(const struct acpi_places *places, uint8_t ret_rsdp[ACPI_RSDP_SIZE]);

@@ -14,6 +14,13 @@
 #define ACPI_FADT_X_FACS     132 /* 8 bytes each */
 #define ACPI_FADT_X_DSDT     140
 
+struct buffer;
+struct numa_guest;
+
+/* acpi_numa.c: each appends its table. */
+int acpi_srat_make(const struct numa_guest *guest, struct buffer *out);
+int acpi_slit_make(const struct numa_guest *guest, struct buffer *out);
+
 void acpi_header_set(uint8_t *table, const char *signature, unsigned revision);
 uint8_t acpi_checksum(const uint8_t *data, size_t size);
 /* Fills in length and checksum. */

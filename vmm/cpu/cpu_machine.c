@@ -21,10 +21,15 @@ static unsigned bits_for(unsigned count)
     return bits;
 }
 
+static uint32_t socket_vcpus(const struct cpu_machine *machine)
+{
+    return machine->socket_vcpus != 0 ? machine->socket_vcpus : machine->vcpu_count;
+}
+
 static void leaf_1(const struct cpu_machine *machine, struct kvm_cpuid_entry2 *entry)
 {
     entry->ebx &= 0x0000ffff;
-    entry->ebx |= machine->vcpu_index << 24 | machine->vcpu_count << 16;
+    entry->ebx |= machine->vcpu_index << 24 | socket_vcpus(machine) << 16;
     entry->ecx |= LEAF1_ECX_HYPERVISOR;
     entry->edx &= ~LEAF1_EDX_HTT;
     if (machine->vcpu_count > 1) {
@@ -33,17 +38,18 @@ static void leaf_1(const struct cpu_machine *machine, struct kvm_cpuid_entry2 *e
 }
 
 /* Caches: who shares them. The first two levels are a core's own, further ones are the
- * socket's. */
+ * socket's, or part of a NUMA node's. */
 static void leaf_cache(const struct cpu_machine *machine, struct kvm_cpuid_entry2 *entry)
 {
     if ((entry->eax & 0x1f) == 0) {
         return;
     }
     unsigned level = entry->eax >> 5 & 7;
-    unsigned sharing = level >= 3 ? (1u << bits_for(machine->vcpu_count)) - 1 : 0;
+    unsigned cache_vcpus = machine->cache_vcpus != 0 ? machine->cache_vcpus : machine->vcpu_count;
+    unsigned sharing = level >= 3 ? (1u << bits_for(cache_vcpus)) - 1 : 0;
     entry->eax = (entry->eax & 0x00003fff) | sharing << 14;
     if (entry->function == 4) {
-        entry->eax |= ((1u << bits_for(machine->vcpu_count)) - 1) << 26;
+        entry->eax |= ((1u << bits_for(socket_vcpus(machine))) - 1) << 26;
     }
 }
 
@@ -56,8 +62,8 @@ static void leaf_topology(const struct cpu_machine *machine, struct kvm_cpuid_en
         entry->ebx = 1;
         entry->ecx |= 1u << 8; /* level of threads */
     } else if (entry->index == 1) {
-        entry->eax = bits_for(machine->vcpu_count);
-        entry->ebx = machine->vcpu_count;
+        entry->eax = bits_for(socket_vcpus(machine));
+        entry->ebx = socket_vcpus(machine);
         entry->ecx |= 2u << 8; /* level of cores */
     }
     entry->edx = machine->vcpu_index;
@@ -95,7 +101,7 @@ static void entry_adjust(const struct cpu_machine *machine, bool is_amd, struct 
         break;
     case 0x80000008:
         if (is_amd || machine->is_host_model) {
-            entry->ecx = bits_for(machine->vcpu_count) << 12 | (machine->vcpu_count - 1);
+            entry->ecx = bits_for(socket_vcpus(machine)) << 12 | (socket_vcpus(machine) - 1);
         }
         break;
     case 0x8000000a: /* SVM features */
@@ -106,8 +112,8 @@ static void entry_adjust(const struct cpu_machine *machine, bool is_amd, struct 
         break;
     case 0x8000001e:
         entry->eax = machine->vcpu_index;
-        entry->ebx = machine->vcpu_index & 0xff;
-        entry->ecx = 0;
+        entry->ebx = machine->vcpu_index % socket_vcpus(machine);
+        entry->ecx = machine->vcpu_index / socket_vcpus(machine);
         break;
     default:
         break;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What this machine makes of a processor: one socket of single-threaded cores, without the leaves of
+ * What this machine makes of a processor: single-threaded cores in one or two sockets, without the leaves of
  * nested virtualization and performance counters. Features are chosen before (cpu_guest.h). Pure.
  */
 #ifndef DROVER_VMM_CPU_CPU_MACHINE_H
@@ -13,7 +13,8 @@
 struct cpu_machine {
     uint32_t vcpu_index; /* whose CPUID it is */
     uint32_t vcpu_count;
-    bool is_host_model; /* --cpu host */
+    uint32_t socket_vcpus, cache_vcpus; /* in a socket, and sharing a last-level cache; 0: all */
+    bool is_host_model;                 /* --cpu host */
     bool no_invariant_tsc;
 };
 

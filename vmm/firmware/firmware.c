@@ -46,6 +46,7 @@ struct firmware {
     struct device device;
     struct vm *vm;
     struct flash *flash;
+    struct fw_cfg *fw_cfg;
     bool is_uefi;
     struct buffer tables; /* scratch, as large as the file of ACPI tables */
     int log_fd;           /* -1: none */
@@ -103,6 +104,7 @@ static void machine_describe(struct vm *vm, struct acpi_machine *ret_machine)
                           ret_machine);
     ret_machine->has_ejects = vm_config(vm)->hyperv;
     ret_machine->has_tpm = vm_config(vm)->tpm;
+    ret_machine->numa.nodes = vm_config(vm)->numa_nodes;
 }
 
 /* Firmware puts the ECAM range somewhere before it reads the tables, which name it. */
@@ -140,6 +142,12 @@ static int acpi_add(struct firmware *firmware, struct fw_cfg *fw_cfg)
         fw_cfg_file_refresh(fw_cfg, ACPI_FILE_TABLES, tables_refresh, firmware);
     }
     return result;
+}
+
+int firmware_acpi_renew(struct firmware *firmware)
+{
+    firmware->tables.size = 0;
+    return acpi_add(firmware, firmware->fw_cfg);
 }
 
 static int smbios_add(struct vm *vm, struct fw_cfg *fw_cfg, const uint8_t uuid[16])
@@ -263,6 +271,7 @@ static int configuration_add(struct firmware *firmware,
     if (result < 0) {
         return result;
     }
+    firmware->fw_cfg = fw_cfg;
     result = acpi_add(firmware, fw_cfg);
     result = result < 0 ? result : smbios_add(firmware->vm, fw_cfg, uuid);
     result = result < 0 ? result : memory_add(firmware->vm, fw_cfg);

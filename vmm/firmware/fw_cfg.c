@@ -259,10 +259,27 @@ int fw_cfg_item_add(struct fw_cfg *fw_cfg, uint16_t key, const void *data, size_
     return 0;
 }
 
+static int file_replace(struct fw_cfg *fw_cfg, struct item *item, const void *data, size_t size)
+{
+    uint8_t *copy = realloc(item->data, size == 0 ? 1 : size);
+    if (copy == NULL) {
+        return -ENOMEM;
+    }
+    item->data = size > 0 ? memcpy(copy, data, size) : copy;
+    item->size = size;
+    set_be32(&fw_cfg->directory[4 + (item->key - KEY_FILES) * DIRECTORY_ENTRY], (uint32_t)size);
+    return 0;
+}
+
 int fw_cfg_file_add(struct fw_cfg *fw_cfg, const char *name, const void *data,
                     size_t size)
 {
-    CHECK(strlen(name) < NAME_SIZE && size <= UINT32_MAX);
+    CHECK(name[0] != '\0' && strlen(name) < NAME_SIZE && size <= UINT32_MAX);
+    for (unsigned i = 0; i < fw_cfg->item_count; i++) {
+        if (strcmp(fw_cfg->items[i].name, name) == 0) {
+            return file_replace(fw_cfg, &fw_cfg->items[i], data, size);
+        }
+    }
     if (fw_cfg->file_count == FILES_MAX) {
         return -ENOSPC;
     }

@@ -24,7 +24,8 @@ struct vm;
 
 /* Adds the device to the VM, which owns it. */
 int fw_cfg_create(struct vm *vm, struct fw_cfg **ret_fw_cfg, struct error *err);
-/* Before the guest runs; data are copied. -ENOMEM, or -ENOSPC when there are too many. */
+/* Before the guest runs; data are copied. -ENOMEM, or -ENOSPC when there are too many. A
+ * file replaces the one of the same name. */
 int fw_cfg_item_add(struct fw_cfg *fw_cfg, uint16_t key, const void *data, size_t size);
 int fw_cfg_file_add(struct fw_cfg *fw_cfg, const char *name, const void *data,
                     size_t size);

@@ -164,6 +164,10 @@ static void arguments_add(scmp_filter_ctx filter, unsigned set)
     /* Names of threads. */
     seccomp_generate_allow_if(filter, SCMP_SYS(prctl),
                               SCMP_A0_32(SCMP_CMP_EQ, 15)); /* PR_SET_NAME */
+    if ((set & (SET_MAIN | SET_MOVE)) != 0) {
+        /* The NUMA nodes of an incoming guest's memory; without flags, so no page is moved. */
+        seccomp_generate_allow_if(filter, SCMP_SYS(mbind), SCMP_A5_32(SCMP_CMP_EQ, 0));
+    }
     /* Limits are read, not set. */
     seccomp_generate_allow_if(filter, SCMP_SYS(prlimit64), SCMP_A2_64(SCMP_CMP_EQ, 0));
     if ((set & SET_TALK) != 0) {

@@ -19,6 +19,7 @@
 #include "vmm/kvm/kvm_offer.h"
 #include "vmm/kvm/vcpu.h"
 #include "vmm/memory/guest_ram.h"
+#include "vmm/memory/numa_plan.h"
 #include "vmm/vm.h"
 
 int kvm_cpuid_set(struct vm *vm, struct vcpu *vcpu, const struct cpu_view *offer,
@@ -42,9 +43,12 @@ int kvm_cpuid_set(struct vm *vm, struct vcpu *vcpu, const struct cpu_view *offer
         return result;
     }
     cpuid->nent = guest.count;
+    const struct numa_guest numa = {.cpus = vm_vcpu_count(vm), .nodes = vm_config(vm)->numa_nodes};
     const struct cpu_machine machine = {
         .vcpu_index = vcpu->index,
         .vcpu_count = vm_vcpu_count(vm),
+        .socket_vcpus = numa_guest_socket_cpus(&numa),
+        .cache_vcpus = numa_guest_cache_cpus(&numa),
         .is_host_model = vm_config(vm)->cpu_model == CPU_MODEL_HOST,
         .no_invariant_tsc = vm_config(vm)->no_invariant_tsc,
     };

@@ -3,6 +3,7 @@
  * guest_ram_dirty.c. */
 #include "vmm/memory/guest_ram.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>
@@ -17,6 +18,7 @@
 #include "base/err.h"
 #include "vmm/layout.h"
 #include "vmm/memory/guest_ram_internal.h"
+#include "vmm/memory/numa_plan.h"
 
 #define MIB (UINT64_C(1) << 20)
 
@@ -115,6 +117,9 @@ int guest_ram_create_config(const struct guest_ram_config *config,
     ram->kept_bytes = config->kept_bytes;
     ram->is_reserved = config->huge_pages || config->preallocated;
     regions_lay_out(ram);
+    if (config->numa != NULL) {
+        guest_ram_nodes_prefer(ram, config->numa);
+    }
     if (config->preallocated) {
         ram_backing_prefer_huge(&ram->backing);
         result = ram_backing_populate(&ram->backing, config->preallocating, err);
@@ -135,6 +140,23 @@ void guest_ram_prefer_huge(struct guest_ram *ram)
         ram_backing_prefer_huge(&ram->backing);
     }
     CHECK(pthread_mutex_unlock(&ram->filling_lock) == 0);
+}
+
+void guest_ram_nodes_prefer(struct guest_ram *ram, const struct numa_plan *plan)
+{
+    CHECK(plan->guest.memory_bytes == ram->size_bytes);
+    for (unsigned i = 0; i < plan->guest.nodes; i++) {
+        uint64_t start = numa_guest_node_start(&plan->guest, i);
+        ram_backing_prefer_node(&ram->backing, start, numa_guest_node_start(&plan->guest, i + 1) - start,
+                                plan->host_nodes[i]);
+    }
+}
+
+uint64_t guest_ram_fill_size(const void *host, uint64_t size)
+{
+    static_assert(NUMA_ALIGN_BYTES % RAM_BACKING_HUGE_BYTES == 0, "nodes begin where huge pages do");
+    uint64_t most = RAM_BACKING_HUGE_BYTES - (uintptr_t)host % RAM_BACKING_HUGE_BYTES;
+    return size < most ? size : most;
 }
 
 void guest_ram_free(struct guest_ram *ram)

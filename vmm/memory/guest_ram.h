@@ -16,6 +16,7 @@
 
 struct error;
 struct guest_ram;
+struct numa_plan;
 
 #define GUEST_PAGE_SIZE       4096u
 #define GUEST_RAM_REGIONS_MAX 2
@@ -33,6 +34,7 @@ struct guest_ram_config {
     bool preallocated; /* all of it is there from the start */
     void (*preallocating)(void); /* called after each GiB of that, on any thread; may be NULL */
     uint64_t kept_bytes; /* of `size_bytes`: a display's, not told to the guest as memory */
+    const struct numa_plan *numa; /* NULL: no host node is preferred */
 };
 
 /* -ENOMEM or DROVER_ELIMIT, with what to do in `err`. The caller frees. */
@@ -44,6 +46,11 @@ void guest_ram_free(struct guest_ram *ram);
 /* What is touched from now on is of huge pages, where the host's kernel will. Who fills
  * some small parts first does so before: a huge page is cleared whole. */
 void guest_ram_prefer_huge(struct guest_ram *ram);
+
+/* What is touched from now on comes from the plan's host nodes while they have memory, and from others after that. */
+void guest_ram_nodes_prefer(struct guest_ram *ram, const struct numa_plan *plan);
+/* How much of a range one call of userfaultfd can fill: the kernel splits the mapping where a guest node begins. */
+uint64_t guest_ram_fill_size(const void *host, uint64_t size);
 
 uint64_t guest_ram_size(const struct guest_ram *ram);
 /* Where the guest's own memory below the hole ends; kept_bytes lie behind it, in region 0. */

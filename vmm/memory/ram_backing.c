@@ -6,11 +6,13 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <linux/falloc.h>
+#include <linux/mempolicy.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -183,6 +185,14 @@ void ram_backing_refuse_huge(struct ram_backing *backing)
     if (backing->kind == RAM_BACKING_SHARED) {
         (void)madvise(backing->mapping, backing->size_bytes, MADV_NOHUGEPAGE);
     }
+}
+
+void ram_backing_prefer_node(struct ram_backing *backing, uint64_t offset, uint64_t size, int node)
+{
+    CHECK(offset + size <= backing->size_bytes && node < 64);
+    uint64_t nodes = node < 0 ? 0 : UINT64_C(1) << node;
+    /* The kernel takes one bit less than it is told. If it refuses, pages come from the node that touches them. */
+    (void)syscall(SYS_mbind, backing->mapping + offset, size, node < 0 ? MPOL_DEFAULT : MPOL_PREFERRED, &nodes, 65UL, 0U);
 }
 
 void ram_backing_done(struct ram_backing *backing)

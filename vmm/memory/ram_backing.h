@@ -39,6 +39,8 @@ void ram_backing_prefer_huge(struct ram_backing *backing);
 void ram_backing_refuse_huge(struct ram_backing *backing);
 /* All of it is made to be there, by several threads. They call `progress`, unless it is NULL, after each GiB. */
 int ram_backing_populate(struct ram_backing *backing, void (*progress)(void), struct error *err);
+/* What is touched in this part from now on comes from that NUMA node first; negative: from any. A wish. */
+void ram_backing_prefer_node(struct ram_backing *backing, uint64_t offset, uint64_t size, int node);
 /* A part that will be written soon: best effort. */
 void ram_backing_back(struct ram_backing *backing, uint64_t offset, uint64_t size);
 /* Gives pages back: they read as zero from then on. Nothing where huge. */

@@ -35,6 +35,7 @@ static int machine_describe(struct vm *vm, struct description *ret_description)
     ret_machine->cpus = config->cpus;
     ret_machine->name = (char *)config->name; /* only read */
     ret_machine->machine = config->machine;
+    ret_machine->numa_nodes = config->numa_nodes > 1 ? config->numa_nodes : 0;
     ret_machine->devices = ret_description->names;
     ret_machine->slots = ret_description->slots;
     for (struct device *device = vm_devices(vm); device != NULL; device = device->next) {
@@ -153,6 +154,7 @@ int migrate_machine_compare(struct vm *vm, struct disk_proof *proof, bool from_s
     rv = rv != 0 || from_snapshot ? rv : source_judge(vm, theirs, err);
     rv = rv != 0 ? rv : kvm_cpu_compare(vm, theirs, err);
     rv = rv != 0 || proof == NULL ? rv : disk_proof_judge(proof, theirs, err);
+    rv = rv != 0 ? rv : vm_numa_adopt(vm, theirs->numa_nodes, err);
     drover__machine_config__free_unpacked(theirs, NULL);
     return rv;
 }

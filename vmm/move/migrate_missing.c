@@ -165,7 +165,7 @@ int migrate_missing_place(struct migration_guest *guest, unsigned region,
     uint64_t size = page_count * GUEST_PAGE_SIZE;
     uint64_t done = 0;
     while (done < size) {
-        int64_t placed = some_place(guest, host + done, size - done,
+        int64_t placed = some_place(guest, host + done, guest_ram_fill_size(host + done, size - done),
                                     data == NULL ? NULL : data + done);
         if (placed > 0) {
             done += (uint64_t)placed;

@@ -132,12 +132,9 @@ static void pages_place(struct snapshot_pager *pager, uint64_t page, unsigned co
         struct uffdio_copy copy = {
             .dst = (uintptr_t)(pager->base + (page + done) * PAGE),
             .src = (uintptr_t)(data + done * PAGE),
-            .len = (count - done) * PAGE,
+            .len = guest_ram_fill_size(pager->base + (page + done) * PAGE, (count - done) * PAGE),
         };
-        if (ioctl(pager->config.uffd, UFFDIO_COPY, &copy) == 0) {
-            return;
-        }
-        if (copy.copy > 0) {
+        if (ioctl(pager->config.uffd, UFFDIO_COPY, &copy) == 0 || copy.copy > 0) {
             done += (unsigned)((size_t)copy.copy / PAGE);
         } else if (errno == EEXIST) {
             wake(pager, page + done);

@@ -36,6 +36,8 @@ static const char help_machine[] =
     "  --cpu-limit TRAITS     give the guest only CPU features that another host has too: the last word that\n"
     "                         --processor prints there\n"
     "  --no-invariant-tsc     the guest may migrate to hosts whose TSC has another speed\n"
+    "  --numa-nodes N         NUMA nodes that the guest sees, 1 to 8 (default: as many as it needs\n"
+    "                         of this host's); an incoming guest keeps those that it has\n"
     "  --machine N            devices as in an older release: 1 is 0.1's (" TEXT(MACHINE_NEWEST) ", the newest)\n"
     "  --generation UUID      the guest's generation ID: another one when its disks are of another\n"
     "                         time (default: by its name)\n"
@@ -196,6 +198,7 @@ static const struct option long_options[] = {
     {"mergeable", no_argument, NULL, OPTIONS_KEY_MERGEABLE},
     {"hyperv", no_argument, NULL, OPTIONS_KEY_HYPERV},
     {"prealloc", no_argument, NULL, OPTIONS_KEY_PREALLOC},
+    {"numa-nodes", required_argument, NULL, OPTIONS_KEY_NUMA_NODES},
     {"no-invariant-tsc", no_argument, NULL, OPTIONS_KEY_NO_INVARIANT_TSC},
     {"disk", required_argument, NULL, KEY_DISK},
     {"cdrom", required_argument, NULL, OPTIONS_KEY_CDROM},

@@ -35,6 +35,7 @@ struct options {
     const char *name;
     uint64_t memory_bytes;
     unsigned cpus;
+    unsigned numa_nodes; /* 0: not given */
     unsigned machine; /* vmm/machine.h */
     struct options_places places;
     struct options_places new_places;     /* of them, those whose devices an incoming guest has not got yet, */

@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "vmm/host/cgroup.h"
+#include "vmm/memory/numa_plan.h"
 #include "vmm/options/options.h"
 #include "vmm/storage/storage.h"
 
@@ -101,6 +102,18 @@ int options_cpu_quota_parse(const char *text, unsigned *ret_percent, struct erro
     return 0;
 }
 
+static int numa_nodes_parse(const char *text, unsigned *ret_nodes, struct error *err)
+{
+    const char *at = text;
+    unsigned nodes = 0;
+    if (!take_number(&at, &nodes) || *at != '\0' || nodes < 1 || nodes > NUMA_GUEST_NODES_MAX) {
+        return error_set(err, DROVER_EBADINPUT, "--numa-nodes %s: give a number from 1 to %u", text,
+                         NUMA_GUEST_NODES_MAX);
+    }
+    *ret_nodes = nodes;
+    return 0;
+}
+
 int options_cpu_option(int key, const char *text, struct options *options,
                        struct error *err)
 {
@@ -119,6 +132,8 @@ int options_cpu_option(int key, const char *text, struct options *options,
         return options_cpu_quota_parse(text, &options->cpu_quota_percent, err);
     case OPTIONS_KEY_CPU_AFFINITY:
         return options_cpu_set_parse(text, &options->cpu_affinity, err);
+    case OPTIONS_KEY_NUMA_NODES:
+        return numa_nodes_parse(text, &options->numa_nodes, err);
     case OPTIONS_KEY_HUGE_PAGES:
         options->huge_pages = true;
         return 0;
@@ -165,6 +180,14 @@ int options_cpu_judge(const struct options *options, struct error *err)
     if (options->huge_pages && options->memory_bytes % HUGE_PAGE_BYTES != 0) {
         return error_set(err, DROVER_EBADINPUT,
                          "--huge-pages: --memory must be a multiple of 2M");
+    }
+    const struct numa_guest numa = {
+        .memory_bytes = options->memory_bytes, .cpus = options->cpus, .nodes = options->numa_nodes};
+    if (numa.nodes != 0 && !numa_guest_valid(&numa)) {
+        return error_set(err, DROVER_EBADINPUT,
+                         "--numa-nodes %u: each node needs a vCPU and 128M of memory: give fewer nodes, or a multiple "
+                         "of their number with --cpus",
+                         numa.nodes);
     }
     unsigned pinned = options->cpu_affinity.count;
     if (options->cpu_quota_percent > options->cpus * 100) {

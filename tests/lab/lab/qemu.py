@@ -8,7 +8,7 @@ import subprocess
 import threading
 import time
 
-from . import image, paths, saved
+from . import image, paths, saved, settings
 from .paths import LabError
 
 SHARED_DISKS = 8
@@ -24,7 +24,9 @@ def _machine(host):
         return ["-accel", "kvm", "-cpu", f"host{lacks}"]
     # On AMD processors before family 22, which the emulator's own is, Linux looks for an AGP bridge at each possible place, twice. For a
     # guest in an emulated host that is half of its time to boot.
-    return ["-accel", "tcg,thread=multi", "-cpu", f"max,+svm,-erms,family=26,model=2,stepping=1{lacks}"]
+    # A host with more processors than usual runs them in one thread: see settings.host_cpus().
+    threads = "single" if host.cpus > settings.host_cpus() else "multi"
+    return ["-accel", f"tcg,thread={threads}", "-cpu", f"max,+svm,-erms,family=26,model=2,stepping=1{lacks}"]
 
 
 def _kvm_module():

@@ -45,7 +45,7 @@ def time_scale():
 
 def host_cpus():
     """Of each host. The emulator runs each processor in a thread of its own, and what one writes into code that the other
-    runs goes wrong at times (README.md): an emulated host has one."""
+    runs goes wrong at times (README.md): an emulated host has one, or all of its processors share one thread."""
     return int(os.environ.get("DROVER_LAB_CPUS", 2 if paths.accelerated() else 1))
 
 
