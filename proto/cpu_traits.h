@@ -3,8 +3,8 @@
  * The traits of a CPU: everything that decides whether a running guest can migrate to a host. The VMM reads them from
  * CPUID and MSRs, the cluster stores them as text, and both reach their verdict with cpu_traits_judge(). Pure.
  *
- * The replicated state is computed with cpu_traits_parse(), _narrow() and _format(). A change of their results, such
- * as another word, needs a new cluster level.
+ * The replicated state and its admission check are computed with these functions. A change of their results, such as
+ * another word, needs a new cluster level.
  */
 #ifndef DROVER_PROTO_CPU_TRAITS_H
 #define DROVER_PROTO_CPU_TRAITS_H
