@@ -48,7 +48,7 @@ uint64_t selftest_acting_host(const Drover__Selftest *test);
 bool selftest_host_unverified(const Drover__Selftest *test, const Drover__HostRecord *host);
 /* Why the host cannot take a test VM, as the rest of a sentence after its name; NULL if it can. */
 const char *selftest_host_obstacle(const Drover__HostRecord *host);
-/* How long a host waits for the guest in one phase. A longer lease stands for slower hosts. */
+/* How long a host waits for the guest after one boot or migration. A longer lease stands for slower hosts. */
 uint32_t selftest_limit_ms(const Drover__ClusterState *record);
 
 #endif

@@ -135,7 +135,12 @@ static void on_answer(void *owner, int error, const char *text, const json_t *an
     struct agent_selftest *selftest = owner;
     selftest->call = NULL;
     if (error == 0) { /* a guest that is booting does not answer */
-        selftest->job.done = selftest_guest_answer(&selftest->job.guest, answer);
+        struct job *job = &selftest->job;
+        bool rebooting = job->guest.rebooting;
+        job->done = selftest_guest_answer(&job->guest, answer);
+        if (job->guest.rebooting && !rebooting) { /* the second boot gets as much time as the first */
+            job->deadline_ms = clock_now_ms() + selftest_limit_ms(cluster_state_view(selftest->context->state));
+        }
     }
     selftest->job.next_ms = clock_now_ms() + (selftest->job.done ? 0 : POLL_MS);
     agent_turn_wake(selftest->context->turn);

@@ -13,7 +13,8 @@
 static bool is_late(const struct selftest_view *view)
 {
     const Drover__ClusterState *record = cluster_state_view(view->state);
-    return view->waited_ms > selftest_limit_ms(record) + (uint64_t)GRACE_LEASES * record->lease_ms;
+    uint64_t boots = record->selftest->phase == SELFTEST_PHASE(BOOT) ? 2 : 1;
+    return view->waited_ms > boots * selftest_limit_ms(record) + (uint64_t)GRACE_LEASES * record->lease_ms;
 }
 
 static enum selftest_move plan_remove(const struct selftest_view *view, const Drover__VmRecord *vm,

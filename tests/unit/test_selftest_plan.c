@@ -347,7 +347,7 @@ static void test_a_silent_host_times_out_and_its_late_report_is_refused(void **s
     assert_refused(begin(world), DROVER_EINUSE);
     run_until(world, SELFTEST_PHASE(BOOT));
     late.step_index = test_of(world)->step_index;
-    assert_false(lead(world, &(struct hosts){.waited_ms = selftest_limit_ms(record_of(world))}));
+    assert_false(lead(world, &(struct hosts){.waited_ms = UINT64_C(2) * selftest_limit_ms(record_of(world))}));
     assert_true(lead(world, &(struct hosts){.waited_ms = LATE_MS}));
     assert_refused(step(world, late), DROVER_ECONFLICT);
     settle(world, (struct hosts){0});
