@@ -287,7 +287,7 @@ static int print_status(const json_t *answer)
                  cli_number(answer, "vms_running"), cli_number(answer, "vms"));
     if (strncmp(cli_text(answer, "cpu_model"), "x86", 3) == 0) {
         (void)printf("new VMs   get a processor of level %s: the hosts have unlike ones\n", cli_text(answer, "cpu_model"));
-    } else if (cli_text(answer, "cpu_hidden")[0] != '\0') {
+    } else if (strcmp(cli_text(answer, "cpu_hidden"), "-") != 0) {
         (void)printf("CPUs      differ: VMs start without %s\n", cli_text(answer, "cpu_hidden"));
     }
     if (json_is_true(json_object_get(json_object_get(answer, "settings"),
