@@ -16,9 +16,9 @@ APIC_REGISTERS = {0x20: "id", 0x30: "version", 0x80: "tpr", 0xa0: "ppr", 0xd0: "
                   0x390: "count", 0x3e0: "divide",
                   **{base + 16 * i: f"{name}{i}" for base, name in ((0x100, "isr"), (0x180, "tmr"), (0x200, "irr"))
                      for i in range(8)}}
-# Only the upper bits are compared of MSRs that count time: the TSC, Hyper-V's run time and reference counter. So it is
-# with the TSC deadline, which a software KVM shifts by microseconds when the TSC is loaded.
-CLOCK_MASKS = {0x10: -1 << 48, 0x40000010: -1 << 48, 0x40000020: -1 << 48, 0x6e0: -1 << 36}
+# MSRs that count time: the upper bits of the TSC and of Hyper-V's reference counter are compared, but none of the vCPU's
+# run time. A software KVM shifts the TSC deadline by microseconds when the TSC is loaded.
+CLOCK_MASKS = {0x10: -1 << 48, 0x40000020: -1 << 48, 0x40000010: 0, 0x6e0: -1 << 36}
 
 PCI_HEADER = """vendor:2 device:2 command:2 status:2 revision:1 class:3 cache_line:1 latency:1 header:1 bist:1 bar0:4
     bar1:4 bar2:4 bar3:4 bar4:4 bar5:4 cardbus:4 subsystem_vendor:2 subsystem:2 rom:4 capabilities:1 reserved:7 line:1
