@@ -288,7 +288,7 @@ class Fed:
             with contextlib.suppress(OSError), open(f"/proc/{self.pid}/task/{task}/wchan", encoding="ascii") as where, \
                     open(f"/proc/{self.pid}/task/{task}/comm", encoding="ascii") as name:
                 if where.read() == "handle_userfault":
-                    found.add(name.read().strip())
+                    found.add(name.read().strip().split("-disk-")[0])  # a busy disk has an I/O thread of its own
         return found
 
     def answers(self, order, body=b"", seconds=1.0):

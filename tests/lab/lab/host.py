@@ -86,6 +86,16 @@ class Host:
             initrd.write_host(image_dir, path)
             self._other = image_dir, path
 
+    def split_into_nodes(self, count: int) -> None:
+        """Boots it again with so many NUMA nodes, each with one processor and an equal part of its memory."""
+        self.power_cut()
+        self.cpus = count
+        for node in range(count):
+            self.devices += ["-object", f"memory-backend-ram,id=node{node},size={self.memory_mib // count}M",
+                             "-numa", f"node,nodeid={node},cpus={node},memdev=node{node}"]
+        self.power_on()
+        self.wait_ready(600)
+
     @property
     def image_dir(self) -> str:
         return self._other[0] if self._other else self.lab.image_dir

@@ -38,16 +38,6 @@ truncate -s $(((size + 3) / 4 * 4)) {INITRD}; cat /run/more.cpio >> {INITRD}
 TWO_NODES = "nodes 0-1 cpus 0 1 distances 10 20 20 10 sockets 0 1 tainted 0 end"
 
 
-def give_two_nodes(host: Host) -> None:
-    host.power_cut()
-    host.cpus, host.memory_mib = 2, 2 * NODE_MIB
-    for node in (0, 1):
-        host.devices += ["-object", f"memory-backend-ram,id=node{node},size={NODE_MIB}M",
-                         "-numa", f"node,nodeid={node},cpus={node},memdev=node{node}"]
-    host.power_on()
-    host.wait_ready(600)
-
-
 def placement(vm: alone.Vmm, host: Host) -> list[tuple[str, list[int]]]:
     """For each part of the guest's memory: its policy, and the host nodes that have pages of it."""
     lines = host.run(f"grep guest-ram /proc/{vm.control(host, 'status')['pid']}/numa_maps").out.splitlines()
@@ -121,6 +111,7 @@ def check_guest_sees_two_nodes(s: Scenario, console: alone.Console, when: str) -
     after, end = len(console.text), time.monotonic() + PATIENCE_S
     while not console.wait(r"nodes .* end", 5, after) and time.monotonic() < end:
         console.type("\n")
+    s.say(f"{when}: {console.text[after:].strip()[-100:]}")
     s.check(TWO_NODES in console.text[after:], f"{when} the guest says: {console.text[after:][-600:]!r}")
 
 
@@ -135,26 +126,30 @@ def large_vm(s: Scenario, two: Host, one: Host) -> None:
     vm = alone.Vmm(s, "large", 20, ["--kernel", drover.KERNEL, "--initrd", INITRD, "--cmdline", cmdline, "--cpu", "x86-64-v2"],
                    memory="256M", cpus=2)
     s.machines.append(vm)
-    vm.start(two)
-    check_guest_sees_two_nodes(s, vm.console(two), "after its start")
-    check_spread(s, vm, two)
+    # It boots on the other host: two emulated processors in one thread are too slow for that.
+    vm.start(two, "--paused")
+    policies = sorted(policy for policy, _ in placement(vm, two))
+    s.check(policies == ["prefer:0", "prefer:1"], f"at its cold start the guest's nodes have {policies}")
     vm.move(two, one)
     vm.wait_end(two)
     console = vm.console(one)
+    vm.control(one, "resume")
+    check_guest_sees_two_nodes(s, console, "after its boot")
     console.type("reboot\n")
     s.check(console.wait("Restarting system", PATIENCE_S), "the guest does not reboot")
     check_guest_sees_two_nodes(s, console, "after a reboot on a host with one node")
     uri = f"tcp:{two.address}:{alone.MIGRATION_PORT}"
     vm.start(two, "--incoming", uri, "--numa-nodes", "1")  # the guest's own nodes count
-    vm.control(one, "migrate", uri, "--postcopy", "now", *settings.pause(), timeout=PATIENCE_S)
-    check_guest_sees_two_nodes(s, vm.console(two), "after a post-copy migration back")
+    vm.control(one, "migrate", uri, "--post-copy", "now", *settings.pause(), timeout=PATIENCE_S)
     check_spread(s, vm, two)
+    check_guest_sees_two_nodes(s, vm.console(two), "after a post-copy migration back")
 
 
 def run(s: Scenario) -> None:
     two, one = s.lab.hosts
     s.machines = []
-    give_two_nodes(two)
+    two.memory_mib = 2 * NODE_MIB
+    two.split_into_nodes(2)
     for host in s.lab.hosts:
         host.put(os.path.join(paths.build_dir(), "tests/guests/checker.elf"), CHECKER)
         host.run(MAKE_INITRD)
