@@ -200,6 +200,7 @@ node_agent_libagent_a_SOURCES += node-agent/state_dir.c node-agent/state_dir.h
 node_agent_libagent_a_SOURCES += node-agent/container.c node-agent/container.h
 node_agent_libagent_a_SOURCES += node-agent/storage/dead_device.c node-agent/storage/dead_device.h
 node_agent_libagent_a_SOURCES += node-agent/storage/discard_limit.c node-agent/storage/discard_limit.h
+node_agent_libagent_a_SOURCES += node-agent/storage/drbd_peer.c node-agent/storage/drbd_peer.h
 node_agent_libagent_a_SOURCES += node-agent/storage/storage_text.c node-agent/storage/storage_text.h
 node_agent_libagent_a_SOURCES += node-agent/storage/tool_run.c node-agent/storage/tool_run.h
 node_agent_libagent_a_SOURCES += node-agent/storage/drbd_control.c node-agent/storage/drbd_control.h

@@ -666,6 +666,7 @@ int apply_disk_vm_removal(struct apply_step *step, const Drover__HostRecord *hos
         if (lost && joins_anew(step, host)) {
             uint64_t host_id = step->record->next_host_id; /* which it gets */
             step_disk_copy_edit(disk, host->host_id)->host_id = host_id;
+            step_disk_new_pair(step, disk);
             disk->writer_host_id =
                 disk->writer_host_id == host->host_id ? host_id : disk->writer_host_id;
             continue;

@@ -106,6 +106,9 @@ int apply_disk_word_ready(struct apply_step *step, const Drover__DiskReady *orde
     Drover__DiskCopy *copy = step_disk_copy_edit(disk, order->host_id);
     step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_FILLING,
                   disk_copy(before, order->host_id)->why);
+    if (disk->pair_index == 0) { /* an older pair is disconnected now, so a new secret costs nothing */
+        step_disk_new_pair(step, disk);
+    }
     return 0;
 }
 

@@ -242,6 +242,13 @@ void step_disk_copy_set(struct apply_step *step, Drover__DiskCopy *copy,
     step_set_text(step, &copy->why, why);
 }
 
+void step_disk_new_pair(const struct apply_step *step, Drover__DiskRecord *disk)
+{
+    if (step->record->level >= 3) {
+        disk->pair_index = step->index;
+    }
+}
+
 int step_disk_copy_add(struct apply_step *step, Drover__DiskRecord *disk, uint64_t host_id,
                   const char *why)
 {
@@ -257,6 +264,7 @@ int step_disk_copy_add(struct apply_step *step, Drover__DiskRecord *disk, uint64
     copy->host_id = host_id;
     step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_MAKING, why);
     disk->copies[disk->n_copies++] = copy;
+    step_disk_new_pair(step, disk);
     return 0;
 }
 

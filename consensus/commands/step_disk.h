@@ -54,7 +54,9 @@ Drover__DiskCopy *step_disk_copy_edit(Drover__DiskRecord *disk, uint64_t host_id
 void step_disk_copy_set(struct apply_step *step, Drover__DiskCopy *copy,
                    Drover__CopyState state, const char *why);
 
-/* -ENOMEM */
+/* Gives the disk a new DRBD secret, from level 3 on. Its hosts reconnect, so call it only while no two replicas are in sync. */
+void step_disk_new_pair(const struct apply_step *step, Drover__DiskRecord *disk);
+/* Begins a new pair. -ENOMEM */
 int step_disk_copy_add(struct apply_step *step, Drover__DiskRecord *disk, uint64_t host_id,
                   const char *why);
 void step_disk_copy_drop(Drover__DiskRecord *disk, uint64_t host_id);

@@ -74,6 +74,7 @@ struct entry {
     uint64_t stuck_ms;    /* since when only a start on another host helps a VM here */
     uint64_t fills_ms;    /* since when it is to be filled, or the cluster is asked for that; 0: it is not */
     bool is_filled;       /* something comes */
+    unsigned refusals;    /* as in disk_view */
     uint64_t standing_ms; /* since when writes wait for the other copy; 0: they don't */
     uint32_t unreadable;  /* bad sectors that the cluster knows of, */
     uint32_t told;        /* and with the word that is on its way */
@@ -801,6 +802,7 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
     bool filling = own->state == DROVER__COPY_STATE__COPY_STATE_FILLING;
     since(&entry->fills_ms, filling || (entry->fills_ms != 0 && entry->wording), now_ms);
     entry->is_filled = filling && seen.link == DISK_LINK_CONNECTED;
+    entry->refusals = filling && !entry->is_filled ? entry->refusals : 0;
     const struct disk_view view = {
         .host_id = context->self.host_id,
         .incarnation = context->self.incarnation,
@@ -809,6 +811,7 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
         .lonely_since_ms = entry->lonely_ms,
         .made_since_ms = entry->made_ms,
         .compare_again_ms = entry->compare_again_ms,
+        .refusals = entry->refusals,
         .apart = is_apart(disks, disk, now_ms),
         .no_room = disks->space.tight,
         .no_turn =
@@ -822,6 +825,9 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
     disk_plan_make(context->state, disk, &seen, &view, &plan);
     wake_at(disks, plan.wake_ms);
     entry->linked_ms = plan.order.kind == DISK_ORDER_CONNECT ? now_ms : entry->linked_ms;
+    if (plan.order.kind == DISK_ORDER_CONNECT && seen.link == DISK_LINK_REFUSED) {
+        entry->refusals = plan.order.forget ? 0 : entry->refusals + 1;
+    }
     since(&entry->fills_ms, entry->fills_ms != 0 || plan.word.kind == DISK_WORD_READY, now_ms);
     say(disks, entry, &plan.word, &seen, now_ms);
     say_unreadable(disks, entry, &seen, now_ms);

@@ -8,12 +8,15 @@
 #include "consensus/state/disk.h"
 #include "consensus/state/update.h"
 
+#include <arpa/inet.h>
 #include <string.h>
 
 #include "base/check.h"
 
 /* For a new disk's other host to make its copy, in terms of the patience with one that has it. */
 #define FIRST_PATIENCE 10u
+/* After so many refusals, the source is assumed not to know this replica's generation any more. */
+#define REFUSALS_MAX 10u
 
 /* All that one look rests on. */
 struct look {
@@ -59,6 +62,13 @@ static bool is_left(const Drover__HostRecord *host, const Drover__VmRecord *vm, 
     return host->leaving != DROVER__HOST_LEAVING__HOST_LEAVING_NO && !seen->held && (vm == NULL || vm->migration == NULL);
 }
 
+/* This replica is the one that counts, and this host may record the other one as out of date. */
+static bool is_source(const struct look *look)
+{
+    return is_current(look->own) && !look->own->given_up &&
+           (look->owner_id != 0 ? look->owner_id == look->own->host_id : disk_copy_usable(look->disk, look->own->host_id));
+}
+
 /* True, so that a step can end with it. */
 static bool order(struct look *look, enum disk_order_kind kind)
 {
@@ -70,6 +80,8 @@ static bool order(struct look *look, enum disk_order_kind kind)
     next->slot = look->disk->slot;
     next->size_bytes = look->disk->size_bytes;
     next->secret = look->disk->secret;
+    next->pair_index = look->disk->pair_index;
+    next->full_resync = look->seen->intruder != NULL && look->seen->attached && is_source(look);
     next->made_from = look->disk->made_from;
     next->half_filled = look->own->half_filled;
     next->expendable =
@@ -267,6 +279,57 @@ static bool notice_loss(struct look *look)
     return lost && look->view->settled && say(look, DISK_WORD_BEHIND, look->other, "its data are not whole");
 }
 
+/* ---- the wrong peer ---------------------------------------------------------------- */
+
+static bool same_address(const char *a, const char *b)
+{
+    struct in6_addr first, second;
+    return a != NULL && (strcmp(a, b) == 0 || (inet_pton(AF_INET6, a, &first) == 1 && inet_pton(AF_INET6, b, &second) == 1 &&
+                                               memcmp(&first, &second, sizeof(first)) == 0));
+}
+
+/*
+ * The link was set up for another pair: this host may never have seen the states between the two. A changed address alone
+ * does not disturb replicas that are in sync.
+ */
+static bool is_for_other_pair(const struct look *look)
+{
+    const struct disk_seen *seen = look->seen;
+    if (look->other_host == NULL || look->other_host->storage == NULL ||
+        (seen->link != DISK_LINK_WAITS && seen->link != DISK_LINK_CONNECTED)) {
+        return false;
+    }
+    return seen->pair_index != look->disk->pair_index ||
+           (look->disk->pair_index == 0 && !(is_current(look->own) && is_current(look->other)) &&
+            !same_address(seen->peer_address, look->other_host->storage->address));
+}
+
+/* Rule: only the host that the log names is the peer. DRBD itself accepts any caller that knows the secret. */
+static bool drop_wrong_peer(struct look *look)
+{
+    const struct disk_seen *seen = look->seen;
+    if (seen->intruder != NULL) {
+        bool missed_writes = is_source(look) && is_current(look->other);
+        if (missed_writes && look->view->settled) {
+            (void)say(look, DISK_WORD_BEHIND, look->other, "a former replica connected in its place");
+        }
+        return seen->link != DISK_LINK_OFF ? order(look, DISK_ORDER_DISCONNECT) : missed_writes;
+    }
+    uint64_t until_ms = look->view->lonely_since_ms + look->view->patience_ms;
+    if (seen->pair_index == DISK_PAIR_NONE && seen->link == DISK_LINK_WAITS && look->view->now_ms < until_ms) {
+        look->plan->wake_ms = until_ms; /* see turn_away() */
+        return false;
+    }
+    return is_for_other_pair(look) && order(look, DISK_ORDER_DISCONNECT);
+}
+
+/* Calls the intruder with a wrong secret. DRBD stops dialling after a failed authentication, until its agent connects it again. */
+static void turn_away(struct look *look)
+{
+    look->plan->order.peer_address = look->seen->intruder;
+    look->plan->order.pair_index = DISK_PAIR_NONE;
+}
+
 /* ---- the way between the copies ---------------------------------------------------- */
 
 /* Both copies are current, and the host of one has booted since: it may lack what the other has. */
@@ -365,7 +428,14 @@ static bool join(struct look *look)
     look->plan->order.patient = filling;
     look->plan->order.discard = is(look->own, DROVER__COPY_STATE__COPY_STATE_FILLING);
     look->plan->order.leads = is(look->other, DROVER__COPY_STATE__COPY_STATE_FILLING);
-    return order(look, DISK_ORDER_CONNECT);
+    /* Each resync of an intruder pushes an older generation out of the source's history. */
+    look->plan->order.forget =
+        look->plan->order.discard && look->disk->pair_index == 0 && look->view->refusals >= REFUSALS_MAX;
+    (void)order(look, DISK_ORDER_CONNECT);
+    if (seen->intruder != NULL) {
+        turn_away(look);
+    }
+    return true;
 }
 
 /* ---- which copy counts ------------------------------------------------------------- */
@@ -379,6 +449,9 @@ static bool first_data(struct look *look)
     bool linked = look->other != NULL && seen->link == DISK_LINK_CONNECTED;
     if (!linked && !goes_ahead(look)) {
         look->plan->wake_ms = first_until_ms(look);
+        return true;
+    }
+    if (seen->peer_unchecked) {
         return true;
     }
     if (linked && look->other->host_id < look->own->host_id) {
@@ -399,7 +472,7 @@ static bool filled(struct look *look)
 {
     const struct disk_seen *seen = look->seen;
     return is_current(look->own) && is(look->other, DROVER__COPY_STATE__COPY_STATE_FILLING) &&
-           seen->link == DISK_LINK_CONNECTED && seen->own == DISK_DATA_WHOLE &&
+           seen->link == DISK_LINK_CONNECTED && !seen->peer_unchecked && seen->own == DISK_DATA_WHOLE &&
            seen->other == DISK_DATA_WHOLE && say(look, DISK_WORD_CURRENT, look->other, "");
 }
 
@@ -514,8 +587,8 @@ void disk_plan_make(const struct cluster_state *state, const Drover__DiskRecord 
                          receives(vm->migration, look.other->host_id);
     }
     (void)(remove_copy(&look) || rest(&look) || give_up(&look) || leave_given_up(&look) || make_copy(&look) ||
-           release_writes(&look) || notice_loss(&look) || settle_restart(&look) || let_go(&look) || join(&look) ||
-           first_data(&look) || filled(&look) || open_device(&look) || grow(&look) || compare(&look));
+           release_writes(&look) || drop_wrong_peer(&look) || notice_loss(&look) || settle_restart(&look) ||
+           let_go(&look) || join(&look) || first_data(&look) || filled(&look) || open_device(&look) || grow(&look) || compare(&look));
 }
 
 bool disk_plan_fails(const struct cluster_state *state, const Drover__DiskRecord *disk, const struct disk_seen *seen,

@@ -10,6 +10,7 @@
  *  - nothing is done before the log shows this run of the agent: a host that has booted may have
  *    lost what the log calls current;
  *  - a host connects a copy that is behind only once nothing can write to it there;
+ *  - only the host that the log names is a disk's peer: by the pair's secret, or else by its address;
  *  - a disk in the bin is as that of a stopped VM until its copies are alike; then nothing of it is up;
  *  - a VM goes on without this host's own copy only once the log has that as given up;
  *  - a VM's device is open for writing only where the record says that the VM may run, or is to
@@ -31,6 +32,8 @@ struct cluster_state;
 #define DISK_PATH_SIZE 64
 
 #define DISK_COMPARE_BYTES (1ull << 30) /* at a time */
+/* In place of a pair's index: a secret that no pair has. */
+#define DISK_PAIR_NONE UINT64_MAX
 
 enum disk_link {
     DISK_LINK_OFF,       /* this side does not want one */
@@ -81,6 +84,10 @@ struct disk_seen {
     enum disk_link link;
     bool two_writers; /* the link allows both sides to be primary */
     bool patient;     /* a write may take the other side long: a copy is being filled */
+    uint64_t pair_index;      /* with which the link was set up */
+    const char *peer_address; /* the same; NULL or "": not known */
+    bool peer_unchecked;      /* connected without a pair's secret, and the peer's address is not confirmed */
+    const char *intruder;     /* another address has connected, and was not turned away yet; NULL: none */
     enum disk_data own, other;
     uint64_t size_bytes;   /* that the VM sees */
     uint64_t behind_bytes; /* in which the copies differ */
@@ -108,12 +115,15 @@ struct disk_order {
     const char *own_address;  /* IP addresses */
     const char *peer_address;
     const char *secret;
+    uint64_t pair_index; /* CONNECT: becomes part of the secret, unless it is 0 */
     bool two_writers;
     bool patient; /* CONNECT: as in disk_seen */
     bool discard; /* CONNECT: this side is filled from the other one, whatever both remember: its data are
                      marked as incomplete first, and what differs stays noted */
     bool leads;   /* CONNECT: the reverse of `discard`, for the other side: the data get a new generation first,
                      unless they have one that it can't know */
+    bool forget;  /* CONNECT, with `discard`: this side drops its generations, and gets a full resync */
+    bool full_resync; /* DISCONNECT: an intruder may have cleared the bitmap, so the next resync must not rely on it */
     bool alone;
     bool expendable;  /* what this host's storage has not written yet may be lost: the copy does not count */
     bool half_filled; /* PROMOTE, alone: also if the data are incomplete */
@@ -155,6 +165,7 @@ struct disk_view {
     uint64_t made_since_ms;   /* the volume is there */
     uint64_t compare_again_ms; /* a comparison that has time goes on then */
     bool relink;               /* the link waits for long: the record may have other addresses than it */
+    unsigned refusals;         /* of the link, in a row, while this copy is to be filled */
     bool apart;                /* no connection with the host of the other copy */
     bool no_room;              /* a copy can't be filled in this host's pool now */
     bool no_turn;              /* as many are filled here as may be at once */

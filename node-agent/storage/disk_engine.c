@@ -21,6 +21,7 @@
 #include "node-agent/storage/disk_job.h"
 #include "node-agent/storage/disk_pool.h"
 #include "node-agent/storage/drbd_control.h"
+#include "node-agent/storage/drbd_peer.h"
 #include "node-agent/storage/storage_text.h"
 
 #define TICK_MS       250u /* whether a program has closed a disk, nobody tells */
@@ -41,6 +42,10 @@ struct disk {
     bool made, failing;
     uint32_t minor; /* 0: not known yet */
     bool link_wanted, two_writers, patient;
+    uint64_t pair_index; /* this and the next three as in disk_seen */
+    char peer_address[INET6_ADDRSTRLEN], intruder[INET6_ADDRSTRLEN];
+    bool peer_confirmed;
+    char ordered_address[INET6_ADDRSTRLEN]; /* the peer of the last CONNECT; "": none in this run */
     uint64_t size_bytes, used_bytes; /* of its volume */
     struct drbd_state state;
     bool open, held;     /* the VM's device is there; a program uses it */
@@ -192,11 +197,54 @@ static bool read_states(struct disk_engine *engine)
             }
         }
         if (!drbd_state_same(&now, &disk->state)) {
+            disk->peer_confirmed &= now.link == disk->state.link && now.copying == disk->state.copying &&
+                                    now.peer_disk == disk->state.peer_disk;
             disk->state = now;
             changed = true;
         }
     }
     return changed;
+}
+
+/* A pair's secret proves who the peer is. Without one, its address is checked after each change of the connection. */
+static bool is_peer_unchecked(const struct disk *disk)
+{
+    return disk->state.link == DRBD_LINK_CONNECTED && disk->pair_index == 0 && !disk->peer_confirmed;
+}
+
+/* True: something new is known. */
+static bool check_peers(struct disk_engine *engine)
+{
+    struct drbd_peer peers[DISK_WORK_DISKS];
+    struct disk *disks[DISK_WORK_DISKS];
+    size_t count = 0;
+    for (size_t i = 0; i < engine->disk_count; i++) {
+        struct disk *disk = engine->disks[i];
+        bool relinks = disk->job != NULL && disk->order.kind == DISK_ORDER_CONNECT;
+        if (is_peer_unchecked(disk) && !relinks && disk->peer_address[0] != '\0' && disk->intruder[0] == '\0') {
+            disks[count] = disk;
+            peers[count++] = (struct drbd_peer){.address = disk->peer_address,
+                                                .port = (uint16_t)(DISK_PORT_FIRST + disk->minor - DISK_MINOR_FIRST)};
+        }
+    }
+    if (count == 0) {
+        return false;
+    }
+    drbd_peer_check(peers, count);
+    bool changed = false;
+    for (size_t i = 0; i < count; i++) {
+        struct disk *disk = disks[i];
+        disk->peer_confirmed = drbd_peer_confirmed(&peers[i]);
+        if (!disk->peer_confirmed && peers[i].caller[0] != '\0') {
+            char text[ERROR_TEXT_SIZE];
+            memcpy(disk->intruder, peers[i].caller, sizeof(disk->intruder));
+            (void)snprintf(text, sizeof(text), "DRBD resource drover-%s: %s has connected in place of %s, and is turned away",
+                           disk->uid, disk->intruder, disk->peer_address);
+            engine->ops.note(engine->owner, text);
+        }
+        changed |= disk->peer_confirmed || disk->intruder[0] != '\0';
+    }
+    return read_states(engine) || changed; /* the sockets may be those of a later connection */
 }
 
 /* What was flushed counts no more. */
@@ -237,6 +285,7 @@ static void end_comparison(struct disk *disk)
 static void refresh(struct disk_engine *engine, bool always)
 {
     bool changed = read_states(engine) || always;
+    changed = check_peers(engine) || changed;
     for (size_t i = 0; i < engine->disk_count; i++) {
         struct disk *disk = engine->disks[i];
         end_comparison(disk);
@@ -316,6 +365,10 @@ static void take_found(struct disk_engine *engine, const struct disk_work_result
             disk->link_wanted = found->linked;
             disk->two_writers = found->two_writers;
             disk->patient = found->patient;
+            if (disk->ordered_address[0] == '\0') { /* else the look may be older than the order */
+                disk->pair_index = found->pair_index;
+                memcpy(disk->peer_address, found->peer_address, sizeof(disk->peer_address));
+            }
             disk->compare_index = found->compare_index;
             disk->compared_bytes = found->compared_bytes;
             (void)read_open(disk);
@@ -601,6 +654,10 @@ static void after_success(struct disk *disk)
         disk->link_wanted = true;
         disk->two_writers = disk->order.two_writers;
         disk->patient = disk->order.patient;
+        disk->pair_index = disk->order.pair_index;
+        memcpy(disk->peer_address, disk->ordered_address, sizeof(disk->peer_address));
+        disk->peer_confirmed = false;
+        disk->intruder[0] = '\0';
         disk->flushes = 0;
         break;
     case DISK_ORDER_DISCONNECT:
@@ -701,10 +758,14 @@ int disk_engine_order(struct disk_engine *engine, const struct disk_order *order
                                       .size_bytes = order->size_bytes,
                                       .two_writers = order->two_writers,
                                       .patient = order->patient,
+                                      .pair_index = order->pair_index,
                                       .alone = order->alone,
                                       .expendable = order->expendable,
                                       .compare_index = order->compare_index,
                                       .from_bytes = order->from_bytes};
+    if (order->kind == DISK_ORDER_CONNECT && order->peer_address != NULL) {
+        (void)snprintf(disk->ordered_address, sizeof(disk->ordered_address), "%s", order->peer_address);
+    }
     disk->job_ms = uv_now(engine->loop);
     disk->flush_late = false;
     return disk_job_start(engine->jobs, &work, NULL, on_ordered, disk, &disk->job);
@@ -784,6 +845,10 @@ bool disk_engine_seen(struct disk_engine *engine, const char *uid,
         .link = link_of(disk),
         .two_writers = disk->two_writers,
         .patient = disk->patient,
+        .pair_index = disk->pair_index,
+        .peer_address = disk->peer_address,
+        .peer_unchecked = is_peer_unchecked(disk),
+        .intruder = disk->intruder[0] != '\0' ? disk->intruder : NULL,
         .own = data_of(state->disk, state->link == DRBD_LINK_CONNECTED),
         .other = other_data(state),
         .size_bytes = disk->open ? disk->open_bytes : disk->size_bytes,

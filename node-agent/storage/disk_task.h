@@ -3,6 +3,7 @@
 #ifndef DROVER_NODE_AGENT_DISK_TASK_H
 #define DROVER_NODE_AGENT_DISK_TASK_H
 
+#include <netinet/in.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -65,6 +66,8 @@ struct disk_found {
     bool failing; /* its volume gives errors */
     bool has_minor, linked, two_writers, patient;
     uint32_t minor;
+    uint64_t pair_index;                 /* as in disk_seen */
+    char peer_address[INET6_ADDRSTRLEN]; /* the same */
     uint64_t compare_index, compared_bytes; /* as in disk_seen */
 };
 

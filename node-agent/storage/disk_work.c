@@ -572,7 +572,7 @@ static int mark_incomplete(struct step *step)
 {
     char path[32], minor[16], said[256] = "", marks[DRBD_MARKS_SIZE];
     struct device_map_info meta = {0}, data = {0};
-    if (step->state.disk <= DRBD_DISK_INCONSISTENT) {
+    if (step->state.disk < DRBD_DISK_INCONSISTENT || (step->state.disk == DRBD_DISK_INCONSISTENT && !step->order->forget)) {
         return 0;
     }
     int error = make_layers(step, &meta, &data);
@@ -590,7 +590,7 @@ static int mark_incomplete(struct step *step)
     }
     if (error == 0) {
         arguments[6] = "set-gi";
-        arguments[7] = marks;
+        arguments[7] = step->order->forget ? DRBD_MARKS_NEW : marks;
         error = tool_run(arguments, TOOL_MS, NULL, 0, step->err);
     }
     return error != 0 ? error : attach(step);
@@ -642,6 +642,7 @@ static int connect_it(struct step *step)
 {
     const struct disk_order *order = step->order;
     const struct drbd_link_settings settings = {.secret = order->secret,
+                                                .pair_index = order->pair_index,
                                                 .two_writers = order->two_writers,
                                                 .patient = order->patient,
                                                 .discard = order->discard};
@@ -662,7 +663,7 @@ static int connect_it(struct step *step)
     bool linked = device.own.size > 0, live = step->state.link == DRBD_LINK_CONNECTED;
     bool new_generation = order->leads && !device.written_alone && !live;
     if (linked && same_address(&own, &device.own) && same_address(&peer, &device.peer) &&
-        (live || (!order->discard && !new_generation))) {
+        device.pair_index == order->pair_index && (live || (!order->discard && !new_generation))) {
         error = device.two_writers == order->two_writers && device.patient == order->patient
                     ? 0
                     : drbd_change_link(&step->control, &device, &settings);
@@ -690,6 +691,14 @@ static void let_writes_fail(struct step *step)
     if (step->order->expendable) {
         (void)device_map_message(step->names.low, "fail_if_no_path"); /* not there: nothing waits */
     }
+}
+
+/* The second new generation moves the last one that the other replica can know into the history, for which DRBD has no bitmap. */
+static int void_bitmap(struct step *step)
+{
+    int error = drbd_new_generation(&step->control, step->names.minor, false);
+    error = error != 0 ? error : drbd_new_generation(&step->control, step->names.minor, false);
+    return error != 0 ? fail(step, error, "cannot prepare a full resync") : 0;
 }
 
 static int disconnect(struct step *step)
@@ -1034,8 +1043,10 @@ static int do_order(struct step *step)
         return attach(step);
     case DISK_ORDER_CONNECT:
         return connect_it(step);
-    case DISK_ORDER_DISCONNECT:
-        return disconnect(step);
+    case DISK_ORDER_DISCONNECT: {
+        int error = disconnect(step);
+        return error == 0 && step->order->full_resync ? void_bitmap(step) : error;
+    }
     case DISK_ORDER_FIRST:
         return first(step);
     case DISK_ORDER_PROMOTE:
@@ -1075,6 +1086,8 @@ static bool note_device(void *owner, const struct drbd_device *device)
             disk->linked = device->own.size > 0;
             disk->two_writers = device->two_writers;
             disk->patient = device->patient;
+            disk->pair_index = device->pair_index;
+            drbd_address_text(&device->peer, disk->peer_address, sizeof(disk->peer_address));
         }
     }
     return true;

@@ -4,10 +4,12 @@
 #include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <linux/genetlink.h>
 #include <linux/netlink.h>
 #include <netinet/in.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -79,6 +81,7 @@ enum {
     NET_PING_S = 9,
     NET_PING_TIMEOUT_DS = 10,
     NET_KO_COUNT = 13,
+    NET_MAX_BUFFERS = 14,
     NET_TWO_PRIMARIES = 24,
     NET_DISCARD = 25,
 };
@@ -113,6 +116,18 @@ enum {
 #define COPY_FILL_SECTORS 2048u
 #define COPY_MOST_KIB     (1024u * 1024u)
 #define COPY_LEAST_KIB    10240u
+
+/*
+ * A resync requests at most half of max-buffers every 100 ms (drbd_rs_number_requests() in the kernel): 40 MiB/s with
+ * the default, 640 MiB/s with the maximum here. The pages are allocated on demand, for each disk, so only a disk that is
+ * being resynced gets more than the default.
+ */
+#define BUFFERS_DEFAULT      2048u
+#define BUFFERS_MAX          32768u
+#define BUFFERS_MEMORY_SHARE 64u
+
+#define SECRET_SIZE    64u /* SHARED_SECRET_MAX */
+#define PAIR_SEPARATOR '-'
 
 struct header {
     struct nlmsghdr netlink;
@@ -429,6 +444,14 @@ static void read_address(const uint8_t *value, size_t size, struct drbd_address 
     }
 }
 
+static uint64_t read_pair_index(const uint8_t *value, size_t size)
+{
+    char secret[SECRET_SIZE];
+    (void)snprintf(secret, sizeof(secret), "%.*s", (int)size, (const char *)value);
+    const char *separator = strrchr(secret, PAIR_SEPARATOR);
+    return separator != NULL ? strtoull(separator + 1, NULL, 10) : 0;
+}
+
 static void read_part(uint16_t part, const uint8_t *at, size_t left,
                       struct drbd_device *device)
 {
@@ -444,6 +467,8 @@ static void read_part(uint16_t part, const uint8_t *at, size_t left,
             read_address(value, size, &device->own);
         } else if (part == PART_CONTEXT && type == CONTEXT_PEER_ADDRESS) {
             read_address(value, size, &device->peer);
+        } else if (part == PART_NET && type == NET_SECRET) {
+            device->pair_index = read_pair_index(value, size);
         } else if (part == PART_NET && type == NET_TWO_PRIMARIES && size > 0) {
             device->two_writers = value[0] != 0;
         } else if (part == PART_NET && type == NET_KO_COUNT && size == sizeof(count)) {
@@ -531,6 +556,18 @@ int drbd_address_read(const char *text, uint16_t port, struct drbd_address *ret_
     return 0;
 }
 
+void drbd_address_text(const struct drbd_address *address, char *text, size_t size)
+{
+    struct sockaddr_in four;
+    struct sockaddr_in6 six;
+    memcpy(&four, address->bytes, sizeof(four));
+    memcpy(&six, address->bytes, sizeof(six));
+    const void *ip = four.sin_family == AF_INET ? (const void *)&four.sin_addr : (const void *)&six.sin6_addr;
+    if (address->size == 0 || inet_ntop(four.sin_family, ip, text, (socklen_t)size) == NULL) {
+        text[0] = '\0';
+    }
+}
+
 /* ---- orders ---- */
 
 int drbd_make(struct drbd_control *control, const char *resource, uint32_t minor)
@@ -600,6 +637,32 @@ int drbd_detach(struct drbd_control *control, uint32_t minor, bool force)
     return ask(control, &message);
 }
 
+uint32_t drbd_resync_buffers(uint64_t memory_pages)
+{
+    uint64_t pages = memory_pages / BUFFERS_MEMORY_SHARE;
+    return pages < BUFFERS_DEFAULT ? BUFFERS_DEFAULT : pages > BUFFERS_MAX ? BUFFERS_MAX : (uint32_t)pages;
+}
+
+/* The settings that a live link can change. */
+static void put_link_options(struct message *message, const struct drbd_link_settings *settings)
+{
+    long memory_pages = settings->patient ? sysconf(_SC_PHYS_PAGES) : 0;
+    put_number(message, NET_MAX_BUFFERS, memory_pages > 0 ? drbd_resync_buffers((uint64_t)memory_pages) : BUFFERS_DEFAULT);
+    put_number(message, NET_KO_COUNT, settings->patient ? KO_COUNT_FILLING : KO_COUNT);
+    put_flag(message, NET_TWO_PRIMARIES, settings->two_writers);
+}
+
+static void put_secret(struct message *message, const struct drbd_link_settings *settings)
+{
+    char secret[SECRET_SIZE];
+    int length = settings->pair_index == 0 ? snprintf(secret, sizeof(secret), "%s", settings->secret)
+                                           : snprintf(secret, sizeof(secret), "%s%c%" PRIu64, settings->secret,
+                                                      PAIR_SEPARATOR, settings->pair_index);
+    message->full |= length >= (int)sizeof(secret);
+    put_text(message, NET_SECRET, secret);
+    put_text(message, NET_SECRET_HASH, "sha256");
+}
+
 int drbd_connect(struct drbd_control *control, const char *resource,
                  const struct drbd_address *own, const struct drbd_address *peer,
                  const struct drbd_link_settings *settings)
@@ -609,8 +672,7 @@ int drbd_connect(struct drbd_control *control, const char *resource,
     put_link(&message, resource, own, peer);
     part_begin(&message, PART_NET);
     if (settings->secret != NULL && settings->secret[0] != '\0') {
-        put_text(&message, NET_SECRET, settings->secret);
-        put_text(&message, NET_SECRET_HASH, "sha256");
+        put_secret(&message, settings);
     }
     put_text(&message, NET_VERIFY_HASH, "sha256");
     put_number(&message, NET_PROTOCOL, PROTOCOL_C);
@@ -618,8 +680,7 @@ int drbd_connect(struct drbd_control *control, const char *resource,
     put_number(&message, NET_TIMEOUT_DS, TIMEOUT_DS);
     put_number(&message, NET_PING_S, PING_S);
     put_number(&message, NET_PING_TIMEOUT_DS, PING_TIMEOUT_DS);
-    put_number(&message, NET_KO_COUNT, settings->patient ? KO_COUNT_FILLING : KO_COUNT);
-    put_flag(&message, NET_TWO_PRIMARIES, settings->two_writers);
+    put_link_options(&message, settings);
     put_flag(&message, NET_DISCARD, settings->discard);
     part_end(&message);
     return ask(control, &message);
@@ -632,8 +693,7 @@ int drbd_change_link(struct drbd_control *control, const struct drbd_device *dev
     begin(&message, control->family, COMMAND_NET_OPTIONS, NO_MINOR);
     put_link(&message, NULL, &device->own, &device->peer);
     part_begin(&message, PART_NET);
-    put_number(&message, NET_KO_COUNT, settings->patient ? KO_COUNT_FILLING : KO_COUNT);
-    put_flag(&message, NET_TWO_PRIMARIES, settings->two_writers);
+    put_link_options(&message, settings);
     part_end(&message);
     return ask(control, &message);
 }

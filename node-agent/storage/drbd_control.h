@@ -43,6 +43,7 @@ struct drbd_device {
     bool two_writers, patient;
     bool written_alone; /* since it was last equal: it has a generation that the other can't know */
     struct drbd_address own, peer;
+    uint64_t pair_index; /* as in drbd_link_settings */
 };
 
 struct drbd_disk_settings {
@@ -52,6 +53,7 @@ struct drbd_disk_settings {
 
 struct drbd_link_settings {
     const char *secret;
+    uint64_t pair_index; /* unless 0, DRBD's secret is "SECRET-INDEX" */
     bool two_writers, discard;
     bool patient; /* a write may take the other host longer before its copy is left behind */
 };
@@ -80,6 +82,10 @@ int drbd_devices(struct drbd_control *control,
                  bool (*found)(void *owner, const struct drbd_device *), void *owner);
 
 int drbd_address_read(const char *text, uint16_t port, struct drbd_address *ret_address);
+/* The IP address without its port; "" where there is none. */
+void drbd_address_text(const struct drbd_address *address, char *text, size_t size);
+/* DRBD's max-buffers, in pages, for a disk that is resynced on a host with so much memory. */
+uint32_t drbd_resync_buffers(uint64_t memory_pages);
 /* A resource with one device; there already: fine. */
 int drbd_make(struct drbd_control *control, const char *resource, uint32_t minor);
 int drbd_attach(struct drbd_control *control, const char *resource, uint32_t minor,

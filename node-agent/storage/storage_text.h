@@ -40,6 +40,8 @@ struct drbd_state {
 bool drbd_state_next(const char **at, struct drbd_state *ret_state);
 bool drbd_state_same(const struct drbd_state *a, const struct drbd_state *b);
 #define DRBD_MARKS_SIZE 128u
+/* For `drbdmeta set-gi`: a replica that was just created, and is neither consistent nor up to date. */
+#define DRBD_MARKS_NEW "0000000000000004:0000000000000000:0000000000000000:0000000000000000:0:0:0:0:0:0:0"
 /*
  * Both copies have the same, now that no write is under way here. Where no VM writes here (`writes`), one may on the other side: a
  * host that was called dead and is reached again still has some on their way.

@@ -19,7 +19,9 @@ static struct disk_plan plan_by(struct world *world, uint64_t host_id, const str
     view.patience_ms = 1000;
     struct disk_plan plan;
 
-    disk_plan_make(world->state, disk_world_disk(world, WEB), seen, &view, &plan);
+    struct disk_seen paired = *seen;
+    paired.pair_index = seen->pair_index != 0 ? seen->pair_index : disk_world_disk(world, WEB)->pair_index;
+    disk_plan_make(world->state, disk_world_disk(world, WEB), &paired, &view, &plan);
     return plan;
 }
 
@@ -353,6 +355,147 @@ static void test_a_disk_in_the_bin_is_taken_down_once_its_copies_are_alike(void 
     assert_int_equal(plan_of(*state, 1, &seen).order.kind, DISK_ORDER_NONE);
 }
 
+/* The replica on host 2 has moved to host 3, which is about to be resynced from host 1. */
+static void move_to_host_3(struct world *world)
+{
+    assert_done(disk_world_place(world, WEB, 3, 2));
+    assert_done(disk_world_made(world, WEB, 3));
+    assert_int_equal(disk_world_state(world, WEB, 3), FILLING);
+}
+
+static void test_a_link_of_the_pair_before_is_ended_and_never_counts(void **state)
+{
+    struct disk_seen seen = writing();
+    run_web(*state);
+    seen.pair_index = disk_world_disk(*state, WEB)->pair_index;
+    seen.patient = true;
+    assert_int_not_equal(seen.pair_index, 0);
+    move_to_host_3(*state);
+
+    struct disk_plan plan = plan_of(*state, 1, &seen);
+    assert_int_equal(plan.word.kind, DISK_WORD_NONE);
+    assert_int_equal(plan.order.kind, DISK_ORDER_DISCONNECT);
+    seen.link = DISK_LINK_OFF;
+    plan = plan_of(*state, 1, &seen);
+    assert_int_equal(plan.order.kind, DISK_ORDER_CONNECT);
+    assert_true(plan.order.pair_index > seen.pair_index);
+}
+
+static void test_the_secret_stays_while_the_pair_does(void **state)
+{
+    run_web(*state);
+    uint64_t pair_index = disk_world_disk(*state, WEB)->pair_index;
+    assert_done(disk_world_behind(*state, WEB, 1, 2));
+    assert_done(disk_world_ready(*state, WEB, 2));
+    assert_done(disk_world_current(*state, WEB, 1, 2));
+    assert_int_equal(disk_world_disk(*state, WEB)->pair_index, pair_index);
+}
+
+static void test_below_level_3_a_replica_counts_only_at_its_confirmed_address(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = writing();
+    world->level = 2;
+    run_web(world);
+    move_to_host_3(world);
+    assert_int_equal(disk_world_disk(world, WEB)->pair_index, 0);
+    seen.patient = true;
+
+    seen.peer_address = "10.0.0.2";
+    assert_int_equal(plan_of(world, 1, &seen).word.kind, DISK_WORD_NONE);
+    assert_int_equal(plan_of(world, 1, &seen).order.kind, DISK_ORDER_DISCONNECT);
+    seen.peer_address = world_host(world, 3)->storage->address;
+    seen.peer_unchecked = true;
+    assert_int_equal(plan_of(world, 1, &seen).word.kind, DISK_WORD_NONE);
+    seen.peer_unchecked = false;
+    assert_int_equal(plan_of(world, 1, &seen).word.kind, DISK_WORD_CURRENT);
+}
+
+static void test_a_changed_address_leaves_replicas_in_sync_connected(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = writing();
+    world->level = 2;
+    run_web(world);
+    seen.peer_address = "10.9.9.9";
+    assert_int_equal(plan_of(world, 1, &seen).order.kind, DISK_ORDER_NONE);
+}
+
+static void test_an_intruder_is_disconnected_and_called_with_a_wrong_secret(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = writing();
+    world->level = 2;
+    run_web(world);
+    move_to_host_3(world);
+    seen.intruder = "10.0.0.2";
+
+    struct disk_plan plan = plan_of(world, 1, &seen);
+    assert_int_equal(plan.word.kind, DISK_WORD_NONE);
+    assert_int_equal(plan.order.kind, DISK_ORDER_DISCONNECT);
+    assert_true(plan.order.full_resync);
+    seen.link = DISK_LINK_OFF;
+    plan = plan_of(world, 1, &seen);
+    assert_int_equal(plan.order.kind, DISK_ORDER_CONNECT);
+    assert_string_equal(plan.order.peer_address, "10.0.0.2");
+    assert_int_equal(plan.order.pair_index, DISK_PAIR_NONE);
+
+    seen.intruder = NULL;
+    seen.link = DISK_LINK_WAITS;
+    seen.pair_index = DISK_PAIR_NONE;
+    assert_int_equal(plan_by(world, 1, &seen, (struct disk_view){.lonely_since_ms = 999999}).order.kind, DISK_ORDER_NONE);
+    assert_int_equal(plan_by(world, 1, &seen, (struct disk_view){.lonely_since_ms = 1}).order.kind, DISK_ORDER_DISCONNECT);
+}
+
+static void test_a_replica_whose_place_an_intruder_took_is_out_of_date(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = writing();
+    world->level = 2;
+    run_web(world);
+    seen.intruder = "10.0.0.3";
+    seen.link = DISK_LINK_OFF;
+
+    struct disk_plan plan = plan_of(world, 1, &seen);
+    assert_int_equal(plan.order.kind, DISK_ORDER_NONE);
+    assert_int_equal(plan.word.kind, DISK_WORD_BEHIND);
+    assert_int_equal(plan.word.copy_host_id, 2);
+}
+
+static void test_a_replica_that_is_refused_again_and_again_starts_from_scratch(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = {.made = true, .attached = true, .link = DISK_LINK_REFUSED, .size_bytes = 40 * GIB};
+    world->level = 2;
+    run_web(world);
+    move_to_host_3(world);
+
+    assert_false(plan_by(world, 3, &seen, (struct disk_view){.refusals = 1}).order.forget);
+    assert_true(plan_by(world, 3, &seen, (struct disk_view){.refusals = 10}).order.forget);
+    assert_false(plan_by(world, 1, &seen, (struct disk_view){.refusals = 10}).order.forget);
+}
+
+static void test_an_older_pair_gets_its_own_secret_with_its_next_resync(void **state)
+{
+    struct world *world = *state;
+    uint64_t host_ids[] = {1, 2, 3};
+    Drover__ClusterLevel raise = DROVER__CLUSTER_LEVEL__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    raise.level = 3;
+    raise.host_ids = host_ids;
+    raise.n_host_ids = 3;
+    command.what_case = DROVER__COMMAND__WHAT_CLUSTER_LEVEL;
+    command.cluster_level = &raise;
+    world->level = 2;
+    run_web(world);
+    assert_done(world_apply(world, &command));
+
+    assert_done(disk_world_behind(world, WEB, 1, 2));
+    assert_int_equal(disk_world_disk(world, WEB)->pair_index, 0);
+    assert_done(disk_world_ready(world, WEB, 2));
+    assert_int_equal(disk_world_disk(world, WEB)->pair_index, world->index);
+}
+
 #define STATE_TEST(name)                                                                 \
     cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
 
@@ -375,6 +518,14 @@ int main(void)
         STATE_TEST(test_a_host_that_shuts_down_closes_the_disks_of_its_vms),
         STATE_TEST(test_a_host_that_shuts_down_lets_no_write_wait),
         STATE_TEST(test_a_disk_in_the_bin_is_taken_down_once_its_copies_are_alike),
+        STATE_TEST(test_a_link_of_the_pair_before_is_ended_and_never_counts),
+        STATE_TEST(test_the_secret_stays_while_the_pair_does),
+        STATE_TEST(test_below_level_3_a_replica_counts_only_at_its_confirmed_address),
+        STATE_TEST(test_a_changed_address_leaves_replicas_in_sync_connected),
+        STATE_TEST(test_an_intruder_is_disconnected_and_called_with_a_wrong_secret),
+        STATE_TEST(test_a_replica_whose_place_an_intruder_took_is_out_of_date),
+        STATE_TEST(test_a_replica_that_is_refused_again_and_again_starts_from_scratch),
+        STATE_TEST(test_an_older_pair_gets_its_own_secret_with_its_next_resync),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

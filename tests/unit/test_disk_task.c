@@ -134,7 +134,9 @@ static struct disk_plan plan_of(const struct world *world, uint64_t host_id, con
                                    .patience_ms = 1000};
     struct disk_plan plan;
 
-    disk_plan_make(world->state, disk_world_disk(world, WEB), seen, &view, &plan);
+    struct disk_seen paired = *seen;
+    paired.pair_index = disk_world_disk(world, WEB)->pair_index;
+    disk_plan_make(world->state, disk_world_disk(world, WEB), &paired, &view, &plan);
     return plan;
 }
 

@@ -57,7 +57,9 @@ static struct disk_plan plan_of(struct world *world, uint64_t host_id, const str
         .compare_again_ms = compare_again_ms,
     };
     struct disk_plan plan;
-    disk_plan_make(world->state, disk_world_disk(world, WEB), seen, &view, &plan);
+    struct disk_seen paired = *seen;
+    paired.pair_index = disk_world_disk(world, WEB)->pair_index;
+    disk_plan_make(world->state, disk_world_disk(world, WEB), &paired, &view, &plan);
     return plan;
 }
 
