@@ -10,10 +10,12 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "proto/control.pb-c.h"
 
-#define OLD_VMM_VCPUS_MAX 8u /* also in the text below */
+#define OLD_VMM_VCPUS_PREPARED 5u
+#define OLD_VMM_VCPUS_MAX      8u /* also in the text below */
 
 #define OLD_VMM_REFUSAL                                                                                                \
     "its drover-vmm is of an older release, which crashes when it migrates more than 8 vCPUs: restart the VM once "    \
@@ -23,6 +25,12 @@
 static inline bool old_vmm_needs_restart(const Drover__VmStatus *status)
 {
     return status != NULL && status->cpus > OLD_VMM_VCPUS_MAX && !status->migrates_any_vcpus;
+}
+
+/* For ControlMigrate; 0 is the default. Each further stream takes an arena, so one stream widens the margin. */
+static inline uint32_t old_vmm_streams(const Drover__VmStatus *status)
+{
+    return status->cpus > OLD_VMM_VCPUS_PREPARED && !status->migrates_any_vcpus ? 1 : 0;
 }
 
 #endif

@@ -187,6 +187,7 @@ static void order_migrate(struct host_core *core, struct host_vm *vm,
     migrate.predict_only = migration->predict_only;
     migrate.rdma_address = migration->rdma_address;
     migrate.postcopy = postcopy_of(migration);
+    migrate.streams = old_vmm_streams(vmm->status);
     migrate.bandwidth_bytes_per_second = vmm->bandwidth = share(core);
     HOST_ORDER(core, vm, vmm, migrate, MIGRATE, &migrate, now_ms);
 }

@@ -196,7 +196,7 @@ def case_vm_moves_between_releases(c):
     c.hosts_have_kvm()
     with Updated(c.work) as mixed:
         old, newer = mixed.hosts[:2]
-        old.ok("vm", "create", "clock", "--memory", "64M", "--kernel", os.path.join(BUILD, "tests/guests/timer.elf"))
+        old.ok("vm", "create", "clock", "--memory", "64M", "--cpus", "8", "--kernel", os.path.join(BUILD, "tests/guests/timer.elf"))
         for target in (old, newer, old, newer):
             if target.vm("clock")["host"] != target.name:
                 mixed.leader()[0].ok("vm", "migrate", "clock", "--to", target.name, "--max-downtime", "10000")

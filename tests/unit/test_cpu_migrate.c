@@ -45,6 +45,7 @@ static int judge(bool invariant, uint32_t guest_khz, uint32_t host_khz, bool sca
 static void test_hyperv_vp_index_is_neither_saved_nor_loaded(void **state)
 {
     (void)state;
+    assert_int_equal(cpu_migrate_msr(0x122), CPU_MSR_SAVED_IF);
     assert_int_equal(cpu_migrate_msr(0x40000001), CPU_MSR_SAVED);
     assert_int_equal(cpu_migrate_msr(0x40000002), CPU_MSR_LEFT);
 }

@@ -21,6 +21,8 @@ static const struct {
     {0x38d, 0x390, CPU_MSR_LEFT},
     {0x3f1, 0x3f1, CPU_MSR_LEFT},
     {0x4c1, 0x4c8, CPU_MSR_LEFT},
+    /* TSX_CTRL. KVM sets it for a guest without RTM; a host that lacks it has no TSX to switch off, or cannot. */
+    {0x122, 0x122, CPU_MSR_SAVED_IF},
     /* Nested virtualization. */
     {0x480, 0x493, CPU_MSR_LEFT},
     /* Hyper-V's VP index is the vCPU's number, as KVM sets it. Release 1c5d3d25 saved 0 for all after a reset. */

@@ -134,6 +134,7 @@ static const struct {
     {0x2ff, 1},                          /* the default, and whether they count */
     {0x250, 1},  {0x258, 2}, {0x268, 8}, /* below 1 MiB */
     {0x200, 16},                         /* eight ranges: start, mask */
+    {0x122, 1},                          /* and TSX_CTRL, which Linux 6.1 does not list */
 };
 
 /* Nor does it list the machine check banks. No error is ever injected, so only their control registers change. */
