@@ -113,6 +113,16 @@ static void test_a_target_without_one_enlightenment_is_refused(void **state)
     }
 }
 
+static void test_tlb_flush_is_withheld_on_amd_after_linux_6_1(void **state)
+{
+    (void)state;
+    assert_true(kvm_hyperv_tlb_flush_is_safe(true, "6.1.0-59-amd64"));
+    assert_false(kvm_hyperv_tlb_flush_is_safe(true, "6.12.122+deb13-amd64"));
+    assert_false(kvm_hyperv_tlb_flush_is_safe(true, "7.0.1"));
+    assert_false(kvm_hyperv_tlb_flush_is_safe(true, ""));
+    assert_true(kvm_hyperv_tlb_flush_is_safe(false, "6.12.122+deb13-amd64"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -121,6 +131,7 @@ int main(void)
         cmocka_unit_test(test_windows_is_advised_relaxed_timing_and_no_auto_eoi),
         cmocka_unit_test(test_machine_4_adds_hypercalls_and_crash_registers),
         cmocka_unit_test(test_a_target_without_one_enlightenment_is_refused),
+        cmocka_unit_test(test_tlb_flush_is_withheld_on_amd_after_linux_6_1),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

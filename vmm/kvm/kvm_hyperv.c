@@ -5,8 +5,10 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/utsname.h>
 
 #include "base/err.h"
 #include "vmm/cpu/cpu_guest.h"
@@ -108,6 +110,23 @@ void kvm_hyperv_leaf_restrict(struct kvm_cpuid_entry2 *entry, unsigned machine)
     }
 }
 
+bool kvm_hyperv_tlb_flush_is_safe(bool is_amd, const char *kernel_release)
+{
+    char *rest = NULL;
+    unsigned long major = strtoul(kernel_release, &rest, 10);
+    unsigned long minor = *rest == '.' ? strtoul(rest + 1, NULL, 10) : 0;
+    return !is_amd || major == 5 || (major == 6 && minor <= 1);
+}
+
+/* A guest that arrives brings its own CPUID, and must not be refused for this. */
+static uint32_t advice_withheld(const struct vcpu *vcpu, const struct kvm_cpuid2 *cpuid)
+{
+    struct utsname host = {0};
+    (void)uname(&host); /* an empty release counts as unsafe */
+    bool is_safe = kvm_hyperv_tlb_flush_is_safe(cpu_model_is_amd(cpuid->entries, cpuid->nent), host.release);
+    return is_safe || vm_config(vcpu->vm)->incoming ? 0 : ADVICE_TLB_FLUSH;
+}
+
 int kvm_hyperv_add(struct vcpu *vcpu, struct kvm_cpuid2 *cpuid, uint32_t room, struct error *err)
 {
     struct kvm_enable_cap synic = {.cap = KVM_CAP_HYPERV_SYNIC2};
@@ -128,6 +147,7 @@ int kvm_hyperv_add(struct vcpu *vcpu, struct kvm_cpuid2 *cpuid, uint32_t room, s
         struct kvm_cpuid_entry2 *entry = &offer.entries[i];
         if (entry->function >= LEAF_FIRST && entry->function <= LEAF_HIGHEST && cpuid->nent < room) {
             kvm_hyperv_leaf_restrict(entry, machine);
+            entry->eax &= ~(entry->function == LEAF_ADVICE ? advice_withheld(vcpu, cpuid) : 0);
             cpuid->entries[cpuid->nent++] = *entry;
         }
     }

@@ -39,5 +39,11 @@ extern const struct kvm_hyperv_msrs kvm_hyperv_msrs[];
 extern const unsigned kvm_hyperv_msrs_count;
 /* Leaves of a leaf that KVM offers what guests of this machine version are shown. Pure. */
 void kvm_hyperv_leaf_restrict(struct kvm_cpuid_entry2 *entry, unsigned machine);
+/*
+ * Whether a guest that starts on this host is advised to flush TLBs by hypercall. Linux 6.1 flushes everything. Later
+ * kernels flush single pages, which on AMD has corrupted Windows' memory ("KVM: SVM: make svm_flush_tlb_gva do a full
+ * asid flush if NPT enabled", KVM's mailing list, July 2026). Pure.
+ */
+bool kvm_hyperv_tlb_flush_is_safe(bool is_amd, const char *kernel_release);
 
 #endif
