@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <pthread.h>
 #include <sched.h>
+#include <signal.h>
 #include <spawn.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -27,10 +28,12 @@
 
 #define PAGE_BYTES       4096u
 #define CHUNK_PAGES      256u
-#define CHUNK_US         2000u /* for all threads together: 512 MiB/s are verified, and 32 MiB/s written */
+#define CHUNK_US         2000u    /* for all threads together: 512 MiB/s are verified, and 32 MiB/s written */
+#define FILL_US          5000000u /* a slow host tests only the memory that it fills in this time */
 #define DISK_BLOCK_BYTES 65536u
-#define DISK_BLOCKS      128u
+#define DISK_BLOCKS      64u
 #define DISK_BLOCK_US    4000u
+#define REST_MAX_US      500000u /* the pause of a migration is not work */
 #define RETRY_US         20000u
 #define DEVICE_TRIES     1500u /* 30 s */
 #define PORT_TRIES       8u    /* the number of a port depends on the other virtio devices */
@@ -71,7 +74,7 @@ static uint64_t now_us(void)
 /* Sleeps at least as long as the thread has worked, so that a slow host keeps time for its other VMs. */
 static void rest(uint64_t *since_us, uint64_t least_us)
 {
-    uint64_t worked_us = now_us() - *since_us, most_us = 10 * least_us;
+    uint64_t worked_us = now_us() - *since_us, most_us = REST_MAX_US;
     (void)usleep((useconds_t)(worked_us < least_us ? least_us : worked_us < most_us ? worked_us : most_us));
     *since_us = now_us();
 }
@@ -87,9 +90,10 @@ static void *verify_memory(void *owner)
     if (memory == MAP_FAILED || sched_setaffinity(0, sizeof(cpus), &cpus) != 0) {
         fail("cannot set up the memory test on vCPU %u: %s", worker->index, strerror(errno));
     }
-    uint64_t since_us = now_us();
+    uint64_t since_us = now_us(), filled_us = since_us + FILL_US;
+    size_t page_count = worker->page_count;
     for (uint64_t pass = 0;; worker->passes = ++pass) {
-        for (size_t page = 0; page < worker->page_count; page++) {
+        for (size_t page = 0; page < page_count; page++) {
             const struct pattern_block block = {.words = memory + page * (PAGE_BYTES / sizeof(uint64_t)),
                                                 .word_count = PAGE_BYTES / sizeof(uint64_t),
                                                 .number = worker->index * worker->page_count + page};
@@ -98,8 +102,9 @@ static void *verify_memory(void *owner)
                      pass);
             }
             (void)pattern_update(&block, pass);
-            if (page % CHUNK_PAGES == 0) {
+            if (page % CHUNK_PAGES == CHUNK_PAGES - 1) {
                 rest(&since_us, (uint64_t)CHUNK_US * worker->count);
+                page_count = pass == 0 && since_us > filled_us ? page + 1 : page_count;
             }
         }
     }
@@ -197,6 +202,7 @@ struct guest {
     char boot_id[ID_TEXT_SIZE];
     struct utsname system;
     int port_fd;
+    sigset_t wakeups; /* blocked in all threads */
 };
 
 /* A failed write means that the host has gone, and it asks again. */
@@ -231,8 +237,8 @@ static _Noreturn void serve(const struct guest *guest)
     size_t size = 0;
     for (;;) {
         ssize_t got = read(guest->port_fd, data, sizeof(data));
-        if (got <= 0) { /* no host is connected */
-            (void)usleep(RETRY_US);
+        if (got <= 0) { /* no host is connected: the driver sends SIGIO when that changes */
+            (void)sigtimedwait(&guest->wakeups, NULL, &(struct timespec){.tv_sec = 1});
         }
         for (ssize_t i = 0; i < got; i++) {
             if (data[i] == '\n') {
@@ -252,6 +258,9 @@ _Noreturn void guest_run(void)
     struct sysinfo memory;
     const char *disk = getenv("selftest_disk"); /* from the kernel's command line */
     load_drivers();
+    (void)sigemptyset(&guest.wakeups); /* these three fail only for invalid arguments */
+    (void)sigaddset(&guest.wakeups, SIGIO);
+    (void)sigprocmask(SIG_BLOCK, &guest.wakeups, NULL);
     guest.cpus = (unsigned)get_nprocs();
     guest.worker_count = guest.cpus + (disk != NULL);
     guest.workers = calloc(guest.worker_count, sizeof(*guest.workers));
@@ -272,5 +281,8 @@ _Noreturn void guest_run(void)
         start(&guest.workers[guest.cpus], verify_disk);
     }
     guest.port_fd = open_port();
+    if (fcntl(guest.port_fd, F_SETOWN, getpid()) != 0 || fcntl(guest.port_fd, F_SETFL, O_ASYNC) != 0) {
+        fail("cannot watch the guest agent port: %s", strerror(errno));
+    }
     serve(&guest);
 }

@@ -3,8 +3,9 @@
 
 #include "consensus/state/cluster_state.h"
 
-#define LIMIT_BASE_MS 60000u
-#define LIMIT_LEASES  12u
+#define LIMIT_BASE_MS   60000u
+#define LIMIT_LEASES    12u
+#define POLLS_PER_LEASE 20u
 
 static bool has_result(const Drover__Selftest *test, Drover__SelftestResult result)
 {
@@ -87,4 +88,9 @@ const char *selftest_host_obstacle(const Drover__HostRecord *host)
 uint32_t selftest_limit_ms(const Drover__ClusterState *record)
 {
     return LIMIT_BASE_MS + LIMIT_LEASES * record->lease_ms;
+}
+
+uint32_t selftest_poll_ms(const Drover__ClusterState *record)
+{
+    return record->lease_ms / POLLS_PER_LEASE;
 }

@@ -50,5 +50,7 @@ bool selftest_host_unverified(const Drover__Selftest *test, const Drover__HostRe
 const char *selftest_host_obstacle(const Drover__HostRecord *host);
 /* How long a host waits for the guest after one boot or migration. A longer lease stands for slower hosts. */
 uint32_t selftest_limit_ms(const Drover__ClusterState *record);
+/* The interval at which the leader and the hosts poll: 250 ms with the default lease. */
+uint32_t selftest_poll_ms(const Drover__ClusterState *record);
 
 #endif

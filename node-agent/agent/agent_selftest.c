@@ -27,7 +27,6 @@
 #include "node-agent/peers/propose.h"
 #include "node-agent/vmms/vmm_supervisor.h"
 
-#define POLL_MS           250u
 #define ANSWER_MS         1000u /* short: a question that meets a reboot is never answered */
 #define CONSOLE_READ_SIZE 4096u
 #define CONSOLE_READS_MAX 16u /* in one tick */
@@ -58,6 +57,11 @@ struct agent_selftest {
 static const Drover__Selftest *record_of(const struct agent_selftest *selftest)
 {
     return cluster_state_view(selftest->context->state)->selftest;
+}
+
+static uint32_t poll_ms(const struct agent_selftest *selftest)
+{
+    return selftest_poll_ms(cluster_state_view(selftest->context->state));
 }
 
 /* ---- the initramfs ----------------------------------------------------------------- */
@@ -142,7 +146,7 @@ static void on_answer(void *owner, int error, const char *text, const json_t *an
             job->deadline_ms = clock_now_ms() + selftest_limit_ms(cluster_state_view(selftest->context->state));
         }
     }
-    selftest->job.next_ms = clock_now_ms() + (selftest->job.done ? 0 : POLL_MS);
+    selftest->job.next_ms = clock_now_ms() + (selftest->job.done ? 0 : poll_ms(selftest));
     agent_turn_wake(selftest->context->turn);
 }
 
@@ -267,7 +271,7 @@ uint32_t agent_selftest_tick(struct agent_selftest *selftest, struct vmm_supervi
     }
     if (job->step_index == 0) {
         if (selftest->build != NULL || selftest->reporting) {
-            return POLL_MS;
+            return poll_ms(selftest);
         }
         *job =
             (struct job){.step_index = test->step_index,
@@ -286,7 +290,7 @@ uint32_t agent_selftest_tick(struct agent_selftest *selftest, struct vmm_supervi
     if (job->done && !selftest->reporting && now_ms >= job->next_ms) {
         report(selftest, now_ms);
     }
-    return POLL_MS;
+    return poll_ms(selftest);
 }
 
 int agent_selftest_create(const struct member_context *context, struct propose *propose,

@@ -5,7 +5,6 @@
 #include "node-agent/decide/controller_private.h"
 #include "node-agent/decide/selftest_plan.h"
 
-#define POLL_MS  250u
 #define AGAIN_MS 1000u /* before a second proposal in the same phase */
 
 struct moment {
@@ -60,5 +59,5 @@ uint32_t controller_selftest(struct controller *controller, const struct cluster
         propose(controller, move, reason.text);
         controller->selftest.next_ms = now_ms + AGAIN_MS;
     }
-    return POLL_MS;
+    return selftest_poll_ms(cluster_state_view(state));
 }

@@ -33,7 +33,7 @@ def wait(s: Scenario, what: str, holds: Callable[[dict[str, Any]], object]) -> d
             return test
         s.check(time.monotonic() < end and not (started and test["state"] != "running"), f"never saw {what}: {test}")
         started |= test["state"] == "running"
-        time.sleep(1)
+        time.sleep(2)
 
 
 def check_clean(s: Scenario, user_vms: list[str]) -> None:
