@@ -21,7 +21,9 @@
 #include "consensus/state/record.h"
 #include "consensus/state/selftest.h"
 
-#define CMDLINE "console=ttyS0 loglevel=5 edd=off cryptomgr.notests"
+#define DEFAULT_LEASE_MS 5000u
+#define DEFAULT_PAUSE_MS 300u
+#define CMDLINE          "console=ttyS0 loglevel=5 edd=off cryptomgr.notests"
 
 /* The record as this step has it so far. */
 static const Drover__Selftest *current(const struct apply_step *step)
@@ -193,6 +195,8 @@ static int send_vm(struct apply_step *step, const Drover__VmRecord *vm, uint64_t
     order.vm_id = vm->vm_id;
     order.expected_epoch = vm->epoch;
     order.target_host_id = host_id;
+    uint32_t slowness = step->record->lease_ms / DEFAULT_LEASE_MS; /* a longer lease stands for slower hosts */
+    order.max_downtime_ms = slowness > 1 ? slowness * DEFAULT_PAUSE_MS : 0;
     return apply_migration_begin(step, &order);
 }
 
