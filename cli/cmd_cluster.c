@@ -144,7 +144,7 @@ static void print_processors(struct cli *cli)
     if (strcmp(cli_text(cluster, "cpu_model"), "host") != 0) {
         (void)printf("The hosts' processors are unlike. New VMs get what all have, %s, so that they can migrate between hosts of one maker.\n",
                      cli_text(cluster, "cpu_model"));
-    } else if (cli_text(cluster, "cpu_hidden")[0] != '\0') {
+    } else if (strcmp(cli_text(cluster, "cpu_hidden"), "-") != 0) {
         (void)printf("The hosts' CPUs differ. From their next cold start, VMs get the features that all hosts of one vendor have, "
                      "so that they can migrate. Hidden: %s.\n", cli_text(cluster, "cpu_hidden"));
     }

@@ -18,8 +18,8 @@
 #define OLD_VMM_VCPUS_MAX      8u /* also in the text below */
 
 #define OLD_VMM_REFUSAL                                                                                                \
-    "its drover-vmm is of an older release, which crashes when it migrates more than 8 vCPUs: restart the VM once "    \
-    "('drover vm restart') on an updated host"
+    "the VM runs an older drover-vmm, which crashes when it migrates more than 8 vCPUs: restart the VM once its "      \
+    "host is updated ('drover vm restart')"
 
 /* `status` may be NULL: the VMM has not reported yet. */
 static inline bool old_vmm_needs_restart(const Drover__VmStatus *status)

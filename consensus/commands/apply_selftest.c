@@ -23,7 +23,8 @@
 
 #define DEFAULT_LEASE_MS 5000u
 #define DEFAULT_PAUSE_MS 300u
-#define CMDLINE          "console=ttyS0 loglevel=5 edd=off cryptomgr.notests"
+/* An oops fails the test, and a crash before the console driver still leaves its message. */
+#define CMDLINE "console=ttyS0 earlyprintk=serial,ttyS0,115200 oops=panic loglevel=5 edd=off cryptomgr.notests"
 
 /* The record as this step has it so far. */
 static const Drover__Selftest *current(const struct apply_step *step)

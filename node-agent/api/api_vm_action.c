@@ -4,6 +4,7 @@
 
 #include "consensus/placement/placement.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/selftest.h"
 #include "node-agent/api/api_core_private.h"
 #include "node-agent/api/json_reader.h"
 #include "proto/old_vmm.h"
@@ -99,7 +100,9 @@ void api_vm_wanted(struct api_call *call)
     if (vm == NULL) {
         return;
     }
-    const char *why = objection(vm, action);
+    const char *why = selftest_owns_vm(cluster_state_view(api_state(call))->selftest, vm->vm_id)
+                          ? "this VM belongs to the self-test: end that with 'drover cluster selftest --cancel'"
+                          : objection(vm, action);
     if (why != NULL) {
         api_fail(call, DROVER_EWRONGSTATE, why);
         return;

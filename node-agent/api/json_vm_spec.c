@@ -17,6 +17,8 @@
 #include "node-agent/api/json_vm.h"
 #include "proto/spec_fields.h"
 
+#define DEVICE_QUEUES_MAX 16u
+
 /* A message made by hand is freed like an unpacked one: all of it is malloc'ed. */
 void json_vm_spec_free(Drover__VmSpec *spec)
 {
@@ -163,6 +165,21 @@ static int read_nics(const json_t *array, Drover__VmSpec *spec, struct error *er
     return 0;
 }
 
+/* The replicated state accepts one for each vCPU, as older releases do, but drover-vmm would not start. */
+static int check_queues(const Drover__VmSpec *spec, struct error *err)
+{
+    uint32_t most = 0;
+    for (size_t i = 0; i < spec->n_disks; i++) {
+        most = spec->disks[i]->queues > most ? spec->disks[i]->queues : most;
+    }
+    for (size_t i = 0; i < spec->n_nics; i++) {
+        most = spec->nics[i]->queues > most ? spec->nics[i]->queues : most;
+    }
+    return most <= DEVICE_QUEUES_MAX
+               ? 0
+               : error_set(err, DROVER_EBADINPUT, "queues: %u are too many for a disk or NIC: give at most %u", most, DEVICE_QUEUES_MAX);
+}
+
 static int read_vm(const json_t *object, const char *name, Drover__VmSpec *spec,
                    bool *ret_start, struct error *err)
 {
@@ -189,7 +206,8 @@ static int read_vm(const json_t *object, const char *name, Drover__VmSpec *spec,
             spec->name);
     }
     rv = rv != 0 ? rv : read_disks(disks, spec, err);
-    return rv != 0 ? rv : read_nics(nics, spec, err);
+    rv = rv != 0 ? rv : read_nics(nics, spec, err);
+    return rv != 0 ? rv : check_queues(spec, err);
 }
 
 int json_vm_spec_read(const json_t *object, const char *name, Drover__VmSpec **ret_spec,

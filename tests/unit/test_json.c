@@ -62,6 +62,13 @@ static void assert_refused(const char *text, const char *hint)
     assert_non_null(strstr(err.text, hint));
 }
 
+static void test_more_queues_than_the_vmm_has_are_refused(void **state)
+{
+    (void)state;
+    assert_refused("{\"name\": \"a\", \"memory\": \"1G\", \"cpus\": 24, \"nics\": [{\"queues\": 17}]}", "at most 16");
+    assert_refused("{\"name\": \"a\", \"memory\": \"1G\", \"cpus\": 24, \"disks\": [{\"path\": \"/a\", \"queues\": 17}]}", "at most 16");
+}
+
 static void test_a_size_that_may_be_two_is_refused_with_both(void **state)
 {
     (void)state;
@@ -380,6 +387,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_size_texts_are_exact),
+        cmocka_unit_test(test_more_queues_than_the_vmm_has_are_refused),
         cmocka_unit_test(test_a_size_that_may_be_two_is_refused_with_both),
         cmocka_unit_test(test_a_body_may_be_as_windows_saves_it),
         cmocka_unit_test(test_wrong_descriptions_are_refused_by_the_name_of_the_field),

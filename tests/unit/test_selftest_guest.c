@@ -2,6 +2,7 @@
 /* The self-test's guest finds lost writes, and its host draws the right conclusions from what the guest reports. */
 #include "tests/unit/unit.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "node-agent/guests/selftest_guest.h"
@@ -99,6 +100,48 @@ static void test_the_console_gives_the_reason(void **state)
     assert_string_equal(guest.problem, "the guest did not respond within 120 s; its last console line: two");
 }
 
+static const char *pick(const char *const *texts, size_t count, unsigned *seed)
+{
+    return texts[(size_t)rand_r(seed) % count];
+}
+
+/* Seeded fuzzing: whatever a guest writes, the texts that reach the log and the user are bounded and printable. */
+static void test_any_console_and_answer_leave_printable_texts(void **state)
+{
+    static const char *const pieces[] = {"\n", "\r\n", "Kernel panic", "selftest failed: ", "%s%n", "\x1b[2J", "\xff"};
+    static const char *const values[] = {"null", "-1", "2", "9223372036854775807", "\"\"", "\"a\"", "\"b\"", "[]"};
+    for (unsigned run = 0; run < 200; run++) {
+        struct selftest_guest guest = {.cpus = 2, .reboot = run % 2 == 0};
+        unsigned seed = run;
+        for (unsigned step = 0; step < 100; step++) {
+            char data[300];
+            size_t size = (size_t)rand_r(&seed) % sizeof(data);
+            for (size_t i = 0; i < size; i++) {
+                data[i] = (char)(run % 4 == 0 ? 'a' : rand_r(&seed)); /* some runs have very long lines */
+            }
+            selftest_guest_console(&guest, data, size);
+            const char *piece = run % 4 == 0 && step < 90 ? "" : pick(pieces, 7, &seed);
+            selftest_guest_console(&guest, piece, strlen(piece));
+            json_t *answer = json_object();
+            static const char *const keys[] = {"boot_id", "kernel", "cpus", "passes"};
+            for (size_t i = 0; i < 4; i++) {
+                json_object_set_new(answer, keys[i], json_loads(pick(values, 8, &seed), JSON_DECODE_ANY, NULL));
+            }
+            (void)selftest_guest_answer(&guest, answer);
+            json_decref(answer);
+            if (step < 90) { /* a guest with a problem is not judged any further */
+                guest.problem[0] = '\0';
+            }
+        }
+        selftest_guest_time_out(&guest, 1000);
+        assert_true(guest.console_size < sizeof(guest.console) && strlen(guest.console) == guest.console_size);
+        assert_true(guest.problem[0] != '\0');
+        for (const char *at = guest.problem; *at != '\0'; at++) {
+            assert_in_range(*at, ' ', '~');
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -107,6 +150,7 @@ int main(void)
         cmocka_unit_test(test_a_boot_check_verifies_before_and_after_the_reboot),
         cmocka_unit_test(test_missing_vcpus_and_unexpected_reboots_fail),
         cmocka_unit_test(test_the_console_gives_the_reason),
+        cmocka_unit_test(test_any_console_and_answer_leave_printable_texts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
