@@ -126,7 +126,8 @@ def large_vm(s: Scenario, two: Host, one: Host) -> None:
     vm = alone.Vmm(s, "large", 20, ["--kernel", drover.KERNEL, "--initrd", INITRD, "--cmdline", cmdline, "--cpu", "x86-64-v2"],
                    memory="256M", cpus=2)
     s.machines.append(vm)
-    # It boots on the other host: two emulated processors in one thread are too slow for that.
+    # The guest runs only on the other host: Linux with two vCPUs hangs on two emulated processors that share a thread,
+    # also under a VMM that knows nothing of NUMA.
     vm.start(two, "--paused")
     policies = sorted(policy for policy, _ in placement(vm, two))
     s.check(policies == ["prefer:0", "prefer:1"], f"at its cold start the guest's nodes have {policies}")
@@ -140,9 +141,16 @@ def large_vm(s: Scenario, two: Host, one: Host) -> None:
     check_guest_sees_two_nodes(s, console, "after a reboot on a host with one node")
     uri = f"tcp:{two.address}:{alone.MIGRATION_PORT}"
     vm.start(two, "--incoming", uri, "--numa-nodes", "1")  # the guest's own nodes count
+    vm.control(one, "pause")
     vm.control(one, "migrate", uri, "--post-copy", "now", *settings.pause(), timeout=PATIENCE_S)
     check_spread(s, vm, two)
-    check_guest_sees_two_nodes(s, vm.console(two), "after a post-copy migration back")
+    vm.control(one, "quit")
+    vm.wait_end(one)
+    vm.move(two, one)
+    vm.wait_end(two)
+    console = vm.console(one)
+    vm.control(one, "resume")
+    check_guest_sees_two_nodes(s, console, "after a migration there and back")
 
 
 def run(s: Scenario) -> None:
