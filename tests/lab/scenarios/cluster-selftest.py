@@ -18,17 +18,19 @@ COVERS = ("selftest", "node-agent/agent", "node-agent/decide", "consensus")
 LONG = True
 FRESH = True
 PATIENT = True
+STEP_S = 900  # without progress; the product's own limit for a step is 780 s with this lease
 PATH = "/cluster/selftest"
 KERNEL = "/boot/vmlinuz-$(uname -r)"  # the lab's hosts have no /boot of their own
 
 
 def wait(s: Scenario, what: str, holds: Callable[[dict[str, Any]], object]) -> dict[str, Any]:
-    end, last, started = time.monotonic() + 900, "", False
+    end, last, started = time.monotonic() + STEP_S, "", False
     while True:
         test: dict[str, Any] = s.cluster.read(PATH)
         now = f"{[check['result'] for check in test['checks']]} {test['activity']}"
         if now != last:
             s.say(last := now)
+            end = time.monotonic() + STEP_S
         if holds(test):
             return test
         s.check(time.monotonic() < end and not (started and test["state"] != "running"), f"never saw {what}: {test}")
