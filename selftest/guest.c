@@ -11,6 +11,7 @@
 #include <spawn.h>
 #include <stdarg.h>
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,7 +30,8 @@
 #define PAGE_BYTES       4096u
 #define CHUNK_PAGES      256u
 #define CHUNK_US         2000u    /* for all threads together: 512 MiB/s are verified, and 32 MiB/s written */
-#define FILL_US          5000000u /* a slow host tests only the memory that it fills in this time */
+#define SLOW_US          1000000u /* a host that fills less than SLOW_PAGES in this time tests only those pages */
+#define SLOW_PAGES       16384u
 #define DISK_BLOCK_BYTES 65536u
 #define DISK_BLOCKS      64u
 #define DISK_BLOCK_US    4000u
@@ -90,7 +92,7 @@ static void *verify_memory(void *owner)
     if (memory == MAP_FAILED || sched_setaffinity(0, sizeof(cpus), &cpus) != 0) {
         fail("cannot set up the memory test on vCPU %u: %s", worker->index, strerror(errno));
     }
-    uint64_t since_us = now_us(), filled_us = since_us + FILL_US;
+    uint64_t since_us = now_us(), slow_us = since_us + SLOW_US;
     size_t page_count = worker->page_count;
     for (uint64_t pass = 0;; worker->passes = ++pass) {
         for (size_t page = 0; page < page_count; page++) {
@@ -104,7 +106,8 @@ static void *verify_memory(void *owner)
             (void)pattern_update(&block, pass);
             if (page % CHUNK_PAGES == CHUNK_PAGES - 1) {
                 rest(&since_us, (uint64_t)CHUNK_US * worker->count);
-                page_count = pass == 0 && since_us > filled_us ? page + 1 : page_count;
+                bool is_slow = pass == 0 && since_us > slow_us && page * worker->count < SLOW_PAGES;
+                page_count = is_slow ? page + 1 : page_count;
             }
         }
     }
