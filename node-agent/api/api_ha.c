@@ -96,11 +96,11 @@ static json_t *look(const struct api_call *call, const struct ha_votes *votes)
                      (int)verdict.losses, "limit", verdict.limit, "not_for", missing);
 }
 
-static uint64_t processor_ms(void)
+static uint64_t processor_ns(void)
 {
     struct timespec used = {0};
     (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used); /* Linux: always there */
-    return (uint64_t)used.tv_sec * MS_PER_S + (uint64_t)used.tv_nsec / NS_PER_MS;
+    return (uint64_t)used.tv_sec * NS_PER_S + (uint64_t)used.tv_nsec;
 }
 
 /* All that the answer depends on. */
@@ -123,11 +123,11 @@ json_t *api_ha(const struct api_call *call, const struct ha_votes *votes)
                 key.voters_up == last->key.voters_up && key.leads == last->key.leads;
     bool good = same || (now_ms < last->until_ms && key.leads == last->key.leads);
     if (last->answer == NULL || !good) {
-        uint64_t before_ms = processor_ms();
+        uint64_t before_ns = processor_ns();
         json_decref(last->answer);
         last->answer = look(call, votes);
         last->key = key;
-        last->until_ms = now_ms + KEEP_TIMES * (processor_ms() - before_ms);
+        last->until_ms = now_ms + KEEP_TIMES * ((processor_ns() - before_ns) / NS_PER_MS); /* a cheap answer is never stale */
     }
     return json_incref(last->answer);
 }
