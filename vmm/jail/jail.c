@@ -190,6 +190,14 @@ static uint64_t largest_file_bytes(void)
     return largest;
 }
 
+/* Never above the present hard limit: raising that needs a capability which root may lack. */
+static uint64_t threads_limit(const struct jail_config *config)
+{
+    struct rlimit present;
+    uint64_t wanted = (uint64_t)JAIL_THREADS_MAX * (config->uid == 0 ? 1 : VMS_OF_A_USER);
+    return getrlimit(RLIMIT_NPROC, &present) == 0 && present.rlim_max < wanted ? present.rlim_max : wanted;
+}
+
 static int limits_set(const struct jail_config *config, struct error *err)
 {
     uint64_t file_bytes = largest_file_bytes();
@@ -199,7 +207,7 @@ static int limits_set(const struct jail_config *config, struct error *err)
     /* A write past the end of all files fails; the signal would kill. */
     CHECK(signal(SIGXFSZ, SIG_IGN) != SIG_ERR);
     if (!limit_set(RLIMIT_CORE, 0) || !limit_set(RLIMIT_NOFILE, FILES_MAX) ||
-        !limit_set(RLIMIT_NPROC, (uint64_t)JAIL_THREADS_MAX * (config->uid == 0 ? 1 : VMS_OF_A_USER)) ||
+        !limit_set(RLIMIT_NPROC, threads_limit(config)) ||
         !limit_set(RLIMIT_FSIZE, file_bytes + FILE_SLACK) ||
         !limit_set(RLIMIT_MSGQUEUE, 0)) {
         return step_failed("limits", err);
