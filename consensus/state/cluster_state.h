@@ -54,6 +54,7 @@ struct cluster_vms {
 enum cluster_vm_group {
     CLUSTER_VMS_STARTING, /* wanted, and without a host, or not started there yet */
     CLUSTER_VMS_MOVING,   /* in a migration */
+    CLUSTER_VMS_PENDING,  /* their migration waits for a replica move */
     CLUSTER_VMS_AWAY,     /* their record names a home */
     CLUSTER_VMS_WISHFUL,  /* they shall run with other VMs, or apart from them */
     CLUSTER_VMS_AWAITED,  /* they run, and others start only once their systems answer */

@@ -257,6 +257,9 @@ static unsigned keys_of(const Drover__VmRecord *vm, uint64_t keys[KEYS_MAX])
     if (vm->migration != NULL) {
         keys[count++] = group_key(CLUSTER_VMS_MOVING);
     }
+    if (vm->pending_migration != NULL) {
+        keys[count++] = group_key(CLUSTER_VMS_PENDING);
+    }
     if (vm->home_host_id != 0) {
         keys[count++] = group_key(CLUSTER_VMS_AWAY);
     }
