@@ -30,6 +30,12 @@
         "backup retention now keeps the last backup of each of {count} {unit}") \
     ROW(13, SETTING_IMPORT_COPIES, "cluster.changed", "imports now copy up to {count} VMs at once") \
     ROW(14, SETTING_RDMA, "cluster.changed", "unencrypted live migration over RDMA is now {enabled?allowed|disabled}") \
+    ROW(930, SETTING_MIGRATION_TRANSPORT, "cluster.changed", \
+        "migrations now use {rdma?RDMA where it is allowed|TCP} by default") \
+    ROW(931, SETTING_MIGRATION_DOWNTIME, "cluster.changed", \
+        "the default downtime limit of migrations is now {duration_ms} ms") \
+    ROW(932, SETTING_MIGRATION_POSTCOPY, "cluster.changed", \
+        "by default, migrations now {postcopy?use post-copy if they cannot meet their limits|never use post-copy}") \
     ROW(15, SETTING_STRICT, "cluster.changed", \
         "strict admission is now {enabled?on: a VM starts only if it could fail over|off: a VM starts even if it " \
         "could not fail over}") \
@@ -291,10 +297,12 @@
     ROW(136, MIGRATION_NOTICE, "migration.notice", \
         "VM '{vm}' is migrating {reason?{reason:200}|over TCP: the target does not support RDMA} (host '{host}')") \
     ROW(137, MIGRATION_READY, "migration.ready", "host '{host}' is ready to receive VM '{vm}'") \
+    ROW(933, MIGRATION_REROUTED, "migration.notice", \
+        "the migration of VM '{vm}' starts over on another network: host '{target}' stopped responding at {address}") \
     ROW(138, MIGRATION_CANCEL_WANTED, "migration.cancel", "the migration of VM '{vm}' is being cancelled") \
     ROW(139, MIGRATION_DONE, "migration.done", \
-        "VM '{vm}' migrated from host '{source}' to host '{target}' in {duration_ms} ms, with a downtime of " \
-        "{downtime_us:thousandths} ms{rdma?, over RDMA: this migration was not " \
+        "VM '{vm}' migrated from host '{source}' to host '{target}'{address? ({address})} in {duration_ms} ms, with a " \
+        "downtime of {downtime_us:thousandths} ms{rdma?, over RDMA: this migration was not " \
         "encrypted|{source_encryption=kernel?, encrypted by the kernel {target_encryption=kernel?on both sides|at " \
         "its source{target_encryption? and by a relay at its target}}}{source_encryption=relay?, encrypted by a " \
         "relay {target_encryption=relay?on both sides|at its source{target_encryption? and by the kernel at its " \
