@@ -66,6 +66,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/storage/apply_disk_task.c consensus/commands/storage/apply_disk_task.h \
 	consensus/commands/storage/apply_disk_verify.c \
 	consensus/commands/storage/apply_disk_vm.c consensus/commands/storage/apply_disk_vm.h \
+	consensus/commands/storage/apply_encryption.c \
 	consensus/commands/storage/apply_snapshot.c consensus/commands/storage/apply_snapshot.h \
 	consensus/commands/storage/disk_check.c consensus/commands/storage/disk_check.h \
 	consensus/commands/storage/disk_valid.c consensus/commands/storage/disk_valid.h \
@@ -169,6 +170,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/standby/standby_start.c consensus/state/standby/standby_start.h \
 	consensus/state/standby/standby_status.c consensus/state/standby/standby_status.h \
 	consensus/state/storage/bin.c consensus/state/storage/bin.h \
+	consensus/state/storage/encryption.c consensus/state/storage/encryption.h \
 	consensus/state/storage/disk.c consensus/state/storage/disk.h \
 	consensus/state/storage/snapshot.c consensus/state/storage/snapshot.h \
 	consensus/state/update/level_wait.c consensus/state/update/level_wait.h \

@@ -282,6 +282,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/storage/disk_loss.c node-agent/decide/storage/disk_loss.h \
 	node-agent/decide/storage/disk_plan.c node-agent/decide/storage/disk_plan.h \
 	node-agent/decide/storage/pool_plan.c node-agent/decide/storage/pool_plan.h \
+	node-agent/decide/storage/resync_share.c node-agent/decide/storage/resync_share.h \
 	node-agent/decide/storage/snapshot_plan.c node-agent/decide/storage/snapshot_plan.h \
 	node-agent/decide/storage/snapshot_schedule.c node-agent/decide/storage/snapshot_schedule.h \
 	node-agent/decide/update/drill_plan.c node-agent/decide/update/drill_plan.h \

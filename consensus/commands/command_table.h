@@ -35,6 +35,7 @@ struct apply_step;
     ROW(HOST_HEALTH,           host_health,           HostHealth,          2, apply_health)               \
     ROW(HOST_REGRADE,          host_regrade,          HostRegrade,         3, apply_grade_regrade)        \
     ROW(HOST_UPLINKS,          host_uplinks,          HostUplinks,         3, apply_uplinks)              \
+    ROW(HOST_IPSEC,            host_ipsec,            HostIpsec,           3, apply_encryption_report)    \
     ROW(SECRETS_SEAL,          secrets_seal,          SecretsSeal,         2, apply_secrets_seal)         \
     ROW(NOTIFY_SET,            notify_set,            NotifySet,           1, apply_notify_set)           \
     ROW(EVENT_ADD,             event_add,             EventAdd,            0, apply_event)                \

@@ -20,7 +20,12 @@
         "replicas on an offline host are now rebuilt on another host after {count} min") \
     ROW(5, SETTING_FILL_UNLIMITED, "cluster.changed", "the resync bandwidth limit was removed") \
     ROW(6, SETTING_FILL_LIMIT, "cluster.changed", \
-        "the resync bandwidth is now limited to {bytes:mib} MiB/s per replica") \
+        "the resync bandwidth is now limited to {bytes:mib} MiB/s per host") \
+    ROW(960, SETTING_ENCRYPT_REPLICATION, "cluster.changed", \
+        "encryption of replication traffic is being turned {enabled?on|off}") \
+    ROW(961, REPLICATION_ENCRYPTED, "replication.encrypted", "all hosts now encrypt their replication traffic") \
+    ROW(962, HOST_IPSEC_FAILED, "host.encryption_failed", "host '{host}' cannot encrypt replication traffic: {reason}") \
+    ROW(963, HOST_IPSEC_WORKS, "host.encryption_works", "replication encryption no longer fails on host '{host}'") \
     ROW(7, SETTING_DISK_PROMISE, "cluster.changed", "the disks on a host may now total {percent} % of its storage") \
     ROW(8, SETTING_SNAPSHOTS_OFF, "cluster.changed", "automatic snapshots are now off") \
     ROW(9, SETTING_SNAPSHOTS_NIGHTLY, "cluster.changed", "automatic snapshots are now taken nightly") \

@@ -165,6 +165,12 @@ int apply_setting_set(struct apply_step *step, const Drover__ClusterSet *order)
         before = record->second_factor;
         message = EVENT_SETTING_TWO_FACTOR;
         break;
+    case DROVER__CLUSTER_SETTING__CLUSTER_SETTING_ENCRYPT_REPLICATION:
+        rv = order->value > 1 ? step_refuse(step, DROVER_EBADINPUT, "setting_value_invalid",
+                                            "encrypt-replication must be on (1) or off (0)") : 0;
+        before = record->encrypt_replication;
+        message = EVENT_SETTING_ENCRYPT_REPLICATION;
+        break;
     case DROVER__CLUSTER_SETTING__CLUSTER_SETTING_HEAL_MINUTES:
         return set_heal_minutes(step, order);
     case DROVER__CLUSTER_SETTING__CLUSTER_SETTING_FILL_MIB:

@@ -531,8 +531,9 @@ int step_commit(struct apply_step *step)
     if (step->new_token != NULL) {
         record->tokens[record->n_tokens++] = TAKE(step->new_token);
     }
+    record->encryption_enforced |= step->enforces_encryption;
     if (step->setting != NULL) {
-        step_setting_take(record, step->setting);
+        step_setting_take(record, step->setting, step->index);
     }
     if (step->level != 0) {
         take_level(record, step->level);

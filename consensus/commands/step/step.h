@@ -65,6 +65,7 @@ struct apply_step {
     const Drover__VmRecord *gone_vm;
     Drover__ClusterState *new_cluster; /* of ClusterInit */
     const Drover__ClusterSet *setting; /* borrowed from the command; judged */
+    bool enforces_encryption;          /* ClusterState.encryption_enforced becomes true */
     uint32_t level;                    /* of the cluster from now on; 0: as it is */
     void **sealed;                     /* of SecretsSeal: its values, malloc'ed; NULL: no such command */
     size_t sealed_count;
@@ -143,7 +144,7 @@ bool step_secrets_match(const struct apply_step *step, const Drover__SecretsSeal
 /* Parts of step_commit(). The first takes `request`, for which there is room, and drops those that are too old. */
 void step_request_add(Drover__ClusterState *record, struct state_index *index, Drover__RequestRecord *request);
 void step_secrets_take(struct apply_step *step);
-void step_setting_take(Drover__ClusterState *record, const Drover__ClusterSet *order);
+void step_setting_take(Drover__ClusterState *record, const Drover__ClusterSet *order, uint64_t index);
 
 /* Makes all of it true; 0, or -ENOMEM with the state unchanged. Only once. */
 int step_commit(struct apply_step *step);

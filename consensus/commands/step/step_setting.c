@@ -5,9 +5,15 @@
 #include "base/check.h"
 #include "consensus/commands/step/step.h"
 
-void step_setting_take(Drover__ClusterState *record, const Drover__ClusterSet *order)
+void step_setting_take(Drover__ClusterState *record, const Drover__ClusterSet *order, uint64_t index)
 {
     bool on = order->value != 0;
+    if (order->setting == DROVER__CLUSTER_SETTING__CLUSTER_SETTING_ENCRYPT_REPLICATION) {
+        record->encrypt_replication = on;
+        record->encryption_index = index;
+        record->encryption_enforced = false;
+        return;
+    }
     if (order->setting == DROVER__CLUSTER_SETTING__CLUSTER_SETTING_STRICT) {
         record->strict = on;
         return;

@@ -39,6 +39,7 @@ static const struct trouble {
     {"host.evacuating", {"host.evacuated"}, false},
     {"host.evacuation_stuck", {"host.evacuated", "host.healthy"}, false},
     {"host.uplink_down", {"host.uplink_up"}, false},
+    {"host.encryption_failed", {"host.encryption_works"}, false},
     {"host.overloaded", {NULL}, false},
     {"cluster.new_defaults", {NULL}, false},
     {"quorum.lost", {"quorum.restored"}, false},

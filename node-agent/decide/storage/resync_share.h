@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Divides a host's resync bandwidth among all that it sends or receives: DRBD's resyncs, and the transfers of replica
+ * moves. Rates are bytes per second, and 0 means no limit. Pure.
+ */
+#ifndef DROVER_NODE_AGENT_DECIDE_STORAGE_RESYNC_SHARE_H
+#define DROVER_NODE_AGENT_DECIDE_STORAGE_RESYNC_SHARE_H
+
+#include <stdint.h>
+
+#include "proto/cluster.pb-c.h"
+
+/* The resyncs and transfers in which the host takes part, by the log. */
+unsigned resync_share_count(const Drover__ClusterState *view, uint64_t host_id);
+/*
+ * The rate of one resync or transfer between two hosts: an equal part of the setting fill-limit on the busier one, so both
+ * compute the same. `spare_rate` is what live migrations leave of the link of `own_id`, and is divided likewise.
+ */
+uint64_t resync_share_rate(const Drover__ClusterState *view, uint64_t own_id, uint64_t peer_id, uint64_t spare_rate);
+
+#endif
