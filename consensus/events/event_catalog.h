@@ -320,6 +320,8 @@
     ROW(871, MIGRATION_AUTOMATIC_PENDING, "migration.automatic", \
         "the cluster migrates VM '{vm}' from host '{source}' to host '{target}', after moving its replicas there from " \
         "host '{peer}': {reason}") \
+    ROW(873, MIGRATION_PENDING_ABORTED, "migration.aborted", \
+        "VM '{vm}' was not migrated to host '{target}': {reason?{reason}|the migration was cancelled}") \
     ROW(872, HOST_DRAINING_REPLICAS, "host.draining", \
         "host '{host}' is entering maintenance mode: its VMs migrate and its replicas move to other hosts") \
     ROW(451, MIGRATION_GAVE_UP, "migration.gave_up", \
