@@ -67,6 +67,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/storage/apply_disk_verify.c \
 	consensus/commands/storage/apply_disk_vm.c consensus/commands/storage/apply_disk_vm.h \
 	consensus/commands/storage/apply_encryption.c \
+	consensus/commands/storage/apply_replica_move.c consensus/commands/storage/apply_replica_move.h \
 	consensus/commands/storage/apply_snapshot.c consensus/commands/storage/apply_snapshot.h \
 	consensus/commands/storage/disk_check.c consensus/commands/storage/disk_check.h \
 	consensus/commands/storage/disk_valid.c consensus/commands/storage/disk_valid.h \
@@ -105,6 +106,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/placement/balance.c consensus/placement/balance.h \
 	consensus/placement/memory_budget.c consensus/placement/memory_budget.h \
 	consensus/placement/relief.c consensus/placement/relief.h \
+	consensus/placement/replica_move_check.c consensus/placement/replica_move_check.h \
 	consensus/placement/disk_capacity.c consensus/placement/disk_capacity.h \
 	consensus/placement/ha.c consensus/placement/ha.h \
 	consensus/placement/placement.c consensus/placement/placement.h \
@@ -172,6 +174,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/storage/bin.c consensus/state/storage/bin.h \
 	consensus/state/storage/encryption.c consensus/state/storage/encryption.h \
 	consensus/state/storage/disk.c consensus/state/storage/disk.h \
+	consensus/state/storage/replica_move.c consensus/state/storage/replica_move.h \
 	consensus/state/storage/snapshot.c consensus/state/storage/snapshot.h \
 	consensus/state/update/level_wait.c consensus/state/update/level_wait.h \
 	consensus/state/update/update.c consensus/state/update/update.h \

@@ -101,6 +101,9 @@ struct apply_step;
     ROW(DISK_UNREADABLE,       disk_unreadable,       DiskUnreadable,      2, apply_disk_report_unreadable) \
     ROW(DISK_VERIFIED,         disk_verified,         DiskVerified,        1, apply_disk_verify_done)     \
     ROW(DISK_MEND,             disk_mend,             DiskMend,            1, apply_disk_verify_mend)     \
+    ROW(REPLICA_MOVE,          replica_move,          ReplicaMove,         3, apply_replica_move)         \
+    ROW(REPLICA_MOVE_CANCEL,   replica_move_cancel,   ReplicaMoveCancel,   3, apply_replica_move_cancel)  \
+    ROW(REPLICA_MOVE_REPORT,   replica_move_report,   ReplicaMoveReport,   3, apply_replica_move_report)  \
     ROW(SNAPSHOT_TAKE,         snapshot_take,         SnapshotTake,        1, apply_snapshot_take)        \
     ROW(SNAPSHOT_TAKEN,        snapshot_taken,        SnapshotTaken,       1, apply_snapshot_taken)       \
     ROW(SNAPSHOT_DELETE,       snapshot_delete,       SnapshotDelete,      1, apply_snapshot_delete)      \

@@ -355,6 +355,17 @@
         "an operator chose the replica of disk '{disk}' on host '{host}' as authoritative: data that only other " \
         "replicas have is discarded") \
     ROW(153, REPLICA_MOVED, "disk.moved", "disk '{disk}' has moved off host '{host}'") \
+    ROW(820, REPLICA_MOVE_BEGUN, "disk.move_begun", \
+        "copying {vm?the disks of VM '{vm}'|disk '{disk}'} to host '{host}'{previous?, to replace host '{previous}'}") \
+    ROW(821, REPLICA_MOVE_DONE, "disk.move_done", \
+        "{vm?the disks of VM '{vm}' are|disk '{disk}' is} now in sync on host '{host}'") \
+    ROW(822, REPLICA_MOVE_CANCELLED, "disk.move_cancelled", \
+        "copying {vm?the disks of VM '{vm}'|disk '{disk}'} to host '{host}' was cancelled") \
+    ROW(823, REPLICA_MOVE_FAILED, "disk.move_failed", \
+        "cannot copy {vm?the disks of VM '{vm}'|disk '{disk}'} to host '{host}': {reason}") \
+    ROW(824, REPLICA_MOVE_SLOW, "disk.move_slow", \
+        "copying {vm?the disks of VM '{vm}'|disk '{disk}'} to host '{host}' cannot catch up with the guest's writes: " \
+        "raise fill-limit, or limit the VM's disk throughput") \
     ROW(154, REPLICA_REMOVED, "disk.removed", \
         "host '{host}' has removed its replica of disk '{disk}'{last?, the last one}") \
     ROW(155, DISK_READY, "disk.ready", "disk '{disk}' is ready") \

@@ -13,7 +13,9 @@
 #include "consensus/commands/step/step_task.h"
 #include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/placement/disk_capacity.h"
+#include "consensus/state/backup/backup.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/snapshot.h"
 #include "consensus/state/record.h"
 
 /* The position of that disk, or where it would be. */
@@ -247,6 +249,7 @@ void step_disk_copy_set(struct apply_step *step, Drover__DiskCopy *copy,
     copy->made = false;
     copy->restarted = false;
     copy->given_up = false;
+    copy->reserved = false;
     step_set_text(step, &copy->why, why);
 }
 
@@ -289,6 +292,24 @@ void step_disk_copy_drop(Drover__DiskRecord *disk, uint64_t host_id)
     disk->n_copies = kept;
 }
 
+/* Backups and standby may be reading theirs, and remove them by themselves. */
+void step_disk_leave_snapshots(const struct apply_step *step, Drover__DiskRecord *disk, uint64_t old_id, uint64_t new_id)
+{
+    for (size_t i = 0; i < disk->n_snapshots; i++) {
+        Drover__DiskSnapshot *snapshot = disk->snapshots[i];
+        const Drover__SnapshotCopy *moved = snapshot_copy(snapshot, new_id);
+        if (moved == NULL || moved->state != DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_TAKEN || snapshot->standby ||
+            backup_find(step->record, snapshot->snapshot_id) != NULL) {
+            continue;
+        }
+        for (size_t k = 0; k < snapshot->n_copies; k++) {
+            if (snapshot->copies[k]->host_id == old_id) {
+                snapshot->copies[k]->state = DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_REMOVING;
+            }
+        }
+    }
+}
+
 /* The copy that another one was made for goes, as soon as nobody needs it. */
 static void let_go(struct apply_step *step, Drover__DiskRecord *disk)
 {
@@ -304,6 +325,9 @@ static void let_go(struct apply_step *step, Drover__DiskRecord *disk)
         disk->leaving_host_id = 0;
         step_disk_copy_set(step, step_disk_copy_edit(disk, host_id), DROVER__COPY_STATE__COPY_STATE_REMOVING,
                            LEGACY_REPLICA_MOVED);
+        if (disk->move != NULL && disk->move->old_host_id == host_id) {
+            step_disk_leave_snapshots(step, disk, host_id, disk->move->to_host_id);
+        }
         step_disk_event(step, EVENT_REPLICA_MOVED, disk, host_id, .disk = disk->name,
                         .host = step_host_name_of(step, host_id));
     }

@@ -60,6 +60,8 @@ void step_disk_new_pair(const struct apply_step *step, Drover__DiskRecord *disk)
 int step_disk_copy_add(struct apply_step *step, Drover__DiskRecord *disk, uint64_t host_id,
                   const char *why);
 void step_disk_copy_drop(Drover__DiskRecord *disk, uint64_t host_id);
+/* Host `old_id` removes the disk's snapshots that host `new_id` has too. */
+void step_disk_leave_snapshots(const struct apply_step *step, Drover__DiskRecord *disk, uint64_t old_id, uint64_t new_id);
 
 /* What follows from a change of its copies. */
 void step_disk_settle(struct apply_step *step, Drover__DiskRecord *disk);

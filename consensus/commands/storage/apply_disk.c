@@ -26,6 +26,7 @@
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 
 #define SIZE_BYTES_MAX    (UINT64_C(1) << 48)
@@ -493,7 +494,8 @@ static int check_use(struct apply_step *step, const Drover__DiskRecord *disk,
     const Drover__DiskCopy *copy = disk_copy(disk, host_id);
     const Drover__VmRecord *vm = step_disk_user(step, disk);
     (void)step_host_name(step, host_id, name);
-    if (copy == NULL || step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING) ||
+    if (copy == NULL ||
+        (step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING) && !replica_move_retains(disk, host_id)) ||
         step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_MAKING)) {
         return step_refuse(step, DROVER_ENOTFOUND, "replica_has_no_data",
                            "host %s has no data of disk '%s': see 'drover disk show %s'",
@@ -532,9 +534,15 @@ int apply_disk_use(struct apply_step *step, const Drover__DiskUse *order)
     if (disk == NULL) {
         return -ENOMEM;
     }
+    bool retained = replica_move_retains(disk, order->host_id);
+    if (retained) {
+        step_disk_new_pair(step, disk);
+    }
     for (size_t i = 0; i < disk->n_copies; i++) {
         Drover__DiskCopy *copy = disk->copies[i];
-        if (copy->host_id == order->host_id) {
+        if (retained && copy->host_id != order->host_id) { /* their bitmaps are about each other, not about this one */
+            step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_REMOVING, LEGACY_REPLICA_NOT_CHOSEN);
+        } else if (copy->host_id == order->host_id) {
             bool half_filled = copy->half_filled;
             step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_CURRENT, LEGACY_REPLICA_CHOSEN);
             copy->half_filled = half_filled; /* its host must know */

@@ -19,6 +19,7 @@
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/replica_move.h"
 #include "consensus/state/record.h"
 
 #define SINGLE_MAX  4u
@@ -94,6 +95,10 @@ int apply_disk_report_ready(struct apply_step *step, const Drover__DiskReady *or
     }
     rv = check_state(step, before, order->host_id, DROVER__COPY_STATE__COPY_STATE_BEHIND,
                      order->changed_index);
+    if (rv == 0 && replica_move_is_cut(before)) { /* a resync would clear bits that the move's target needs */
+        rv = step_refuse(step, DROVER_ECONFLICT, "replica_move_in_progress",
+                         "a replica of disk '%s' is being replaced", before->name);
+    }
     if (rv != 0) {
         return rv;
     }
@@ -120,8 +125,8 @@ int apply_disk_report_gone(struct apply_step *step, const Drover__DiskGone *orde
     }
     char name[STEP_NAME_SIZE];
     (void)step_host_name(step, order->host_id, name);
-    if (!step_disk_copy_is(disk_copy(before, order->host_id),
-                 DROVER__COPY_STATE__COPY_STATE_REMOVING)) {
+    const Drover__DiskCopy *copy = disk_copy(before, order->host_id);
+    if (!step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING) || copy->reserved) {
         return step_refuse(step, DROVER_ECONFLICT, "replica_not_being_removed",
                            "the replica of disk '%s' on host %s is not marked for removal",
                            before->name, name);

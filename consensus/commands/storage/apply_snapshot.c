@@ -61,6 +61,7 @@ static void remove_all(Drover__DiskSnapshot *snapshot)
 {
     for (size_t i = 0; i < snapshot->n_copies; i++) {
         snapshot->copies[i]->state = DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_REMOVING;
+        snapshot->copies[i]->reserved = snapshot->copies[i]->copied = false;
     }
 }
 
@@ -513,7 +514,7 @@ static void drop_copy(Drover__DiskSnapshot *snapshot, uint64_t host_id, bool all
     size_t kept = 0;
     for (size_t i = 0; i < snapshot->n_copies; i++) {
         Drover__SnapshotCopy *copy = snapshot->copies[i];
-        if (copy->host_id == host_id && (all || is(copy, DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_REMOVING))) {
+        if (copy->host_id == host_id && (all || (is(copy, DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_REMOVING) && !copy->reserved))) {
             record_free(copy);
         } else {
             snapshot->copies[kept++] = copy;

@@ -13,6 +13,7 @@
 #include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/state/storage/bin.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/replica_move.h"
 #include "consensus/state/record.h"
 
 #define BROKEN(...) (error_set(err, DROVER_EMALFORMED, __VA_ARGS__), false)
@@ -59,6 +60,9 @@ static bool copies_valid(const Drover__ClusterState *record,
         }
         if (copy->given_up && !step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_CURRENT)) {
             return BROKEN("a replica of disk '%s' is abandoned, but no VM uses the disk", disk->name);
+        }
+        if (copy->reserved && (!goes || replica_move_of_disk(disk) == NULL)) {
+            return BROKEN("a replica of disk '%s' is reserved, but not by a move", disk->name);
         }
         if (record_host_position(record, copy->host_id) < 0 || disk_copy(disk, copy->host_id) != copy) {
             return BROKEN("the replicas of disk '%s' are not on different hosts", disk->name);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "consensus/state/record.h"
+#include "consensus/state/storage/replica_move.h"
 
 const Drover__DiskRecord *disk_find(const Drover__ClusterState *record, uint64_t disk_id)
 {
@@ -156,7 +157,7 @@ bool disk_can_spare(const Drover__DiskRecord *disk, uint64_t host_id)
 {
     bool spare = disk->n_copies == DISK_COPIES_MAX && disk_copy(disk, host_id) != NULL && disk->task == NULL &&
                  !disk_is_awaited(disk) && !disk->importing && disk->leaving_host_id == 0 && disk->verify_index == 0 &&
-                 disk->differs_bytes == 0;
+                 disk->differs_bytes == 0 && replica_move_of_disk(disk) == NULL;
     for (size_t i = 0; spare && i < disk->n_copies; i++) {
         spare = disk_copy_usable(disk, disk->copies[i]->host_id);
     }

@@ -1,0 +1,600 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "consensus/commands/storage/apply_replica_move.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "consensus/commands/command_table.h"
+#include "consensus/commands/host/host_check.h"
+#include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_disk.h"
+#include "consensus/commands/step/step_task.h"
+#include "consensus/placement/disk_capacity.h"
+#include "consensus/placement/replica_move_check.h"
+#include "consensus/state/record.h"
+#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/replica_move.h"
+#include "consensus/state/storage/snapshot.h"
+
+#define FAILED_CUTS_MAX 3u
+#define WHY_SIZE        240
+
+#define COPY_STATE(name)     DROVER__COPY_STATE__COPY_STATE_##name
+#define SNAPSHOT_STATE(name) DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_##name
+
+/* The disks of one move. They may be changed only after group_edit(). */
+struct group {
+    Drover__DiskRecord *disks[REPLICA_MOVE_DISKS];
+    size_t count;
+};
+
+static Drover__ReplicaMoveRecord *move_of(const struct group *group)
+{
+    return group->disks[0]->move;
+}
+
+/* The state's disks, and then those that this step has added. */
+static const Drover__DiskRecord *disk_at(const struct apply_step *step, size_t position)
+{
+    const struct step_disks *disks = &step->disks;
+    size_t known = step->record->n_disks;
+    if (position >= known) {
+        return position - known < disks->added ? disks->at[disks->count - disks->added + position - known] : NULL;
+    }
+    const Drover__DiskRecord *disk = step->record->disks[position];
+    return disks->count > 0 ? step_disk(step, disk->disk_id) : disk;
+}
+
+static bool group_find(const struct apply_step *step, uint64_t move_index, struct group *ret_group)
+{
+    const Drover__DiskRecord *disk;
+    ret_group->count = 0;
+    for (size_t i = 0; (disk = disk_at(step, i)) != NULL && ret_group->count < REPLICA_MOVE_DISKS; i++) {
+        if (replica_move_of_disk(disk) != NULL && disk->move->run->index == move_index) {
+            ret_group->disks[ret_group->count++] = (Drover__DiskRecord *)(uintptr_t)disk;
+        }
+    }
+    return ret_group->count > 0;
+}
+
+static int group_edit(struct apply_step *step, struct group *group)
+{
+    for (size_t i = 0; i < group->count; i++) {
+        group->disks[i] = step_disk_edit(step, group->disks[i]->disk_id);
+        if (group->disks[i] == NULL) {
+            return -ENOMEM;
+        }
+    }
+    return 0;
+}
+
+static bool copy_is(const Drover__DiskRecord *disk, uint64_t host_id, Drover__CopyState state)
+{
+    const Drover__DiskCopy *copy = disk_copy(disk, host_id);
+    return copy != NULL && copy->state == state;
+}
+
+static bool has_replica(const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    return disk_copy(disk, host_id) != NULL && !copy_is(disk, host_id, COPY_STATE(REMOVING));
+}
+
+static bool is_up(const Drover__HostRecord *host)
+{
+    return host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_UP;
+}
+
+/* The replica that the cut disconnects; 0: none, as the source has the only one. */
+static uint64_t peer_id(const Drover__DiskRecord *disk)
+{
+    const Drover__ReplicaMoveRecord *move = disk->move;
+    return move->old_host_id != move->source_host_id && has_replica(disk, move->old_host_id) ? move->old_host_id : 0;
+}
+
+static void tell(struct apply_step *step, const struct group *group, enum event_message message, const char *reason)
+{
+    const Drover__DiskRecord *disk = group->disks[0];
+    const Drover__VmRecord *vm = disk->vm_id != 0 ? step_vm(step, disk->vm_id) : NULL;
+    step_disk_event(step, message, disk, disk->move->to_host_id, .vm = vm != NULL ? vm->spec->name : NULL,
+                    .disk = disk->name, .host = step_host_name_of(step, disk->move->to_host_id),
+                    .previous = step_host_name_of(step, disk->move->from_host_id), .reason = reason);
+}
+
+/* ---- snapshots ----------------------------------------------------------------------- */
+
+static bool snapshot_is_on(const Drover__DiskSnapshot *snapshot, uint64_t host_id)
+{
+    const Drover__SnapshotCopy *copy = snapshot_copy(snapshot, host_id);
+    return copy != NULL && copy->state == SNAPSHOT_STATE(TAKEN);
+}
+
+static bool needs_reservation(const Drover__DiskSnapshot *snapshot, const Drover__ReplicaMoveRecord *move)
+{
+    return snapshot_is_on(snapshot, move->source_host_id) && snapshot_copy(snapshot, move->to_host_id) == NULL;
+}
+
+static int reserve_snapshot(Drover__DiskSnapshot *snapshot, uint64_t host_id)
+{
+    Drover__SnapshotCopy *copy = malloc(sizeof(*copy));
+    Drover__SnapshotCopy **larger = realloc(snapshot->copies, (snapshot->n_copies + 1) * sizeof(Drover__SnapshotCopy *));
+    snapshot->copies = larger != NULL ? larger : snapshot->copies;
+    if (copy == NULL || larger == NULL) {
+        free(copy);
+        return -ENOMEM;
+    }
+    drover__snapshot_copy__init(copy);
+    copy->host_id = host_id;
+    copy->state = SNAPSHOT_STATE(REMOVING);
+    copy->reserved = true;
+    snapshot->copies[snapshot->n_copies++] = copy;
+    return 0;
+}
+
+static int reserve_snapshots(struct apply_step *step, uint64_t disk_id)
+{
+    int rv = 0;
+    for (size_t i = 0; rv == 0 && i < step_disk(step, disk_id)->n_snapshots; i++) {
+        const Drover__DiskRecord *before = step_disk(step, disk_id);
+        if (needs_reservation(before->snapshots[i], before->move)) {
+            Drover__DiskRecord *disk = step_disk_edit(step, disk_id);
+            rv = disk == NULL ? -ENOMEM : reserve_snapshot(disk->snapshots[i], disk->move->to_host_id);
+        }
+    }
+    return rv;
+}
+
+/* The target removes the snapshots that do not become its own. */
+static void release_snapshots(Drover__DiskRecord *disk, bool switched)
+{
+    for (size_t i = 0; i < disk->n_snapshots; i++) {
+        for (size_t k = 0; k < disk->snapshots[i]->n_copies; k++) {
+            Drover__SnapshotCopy *copy = disk->snapshots[i]->copies[k];
+            copy->state = switched && copy->copied ? SNAPSHOT_STATE(TAKEN) : copy->state;
+            copy->reserved = copy->copied = false;
+        }
+    }
+}
+
+static bool lacks_snapshot(const Drover__DiskRecord *disk)
+{
+    for (size_t i = 0; i < disk->n_snapshots; i++) {
+        const Drover__DiskSnapshot *snapshot = disk->snapshots[i];
+        const Drover__SnapshotCopy *copy = snapshot_copy(snapshot, disk->move->to_host_id);
+        bool there = copy != NULL && (copy->copied || copy->state == SNAPSHOT_STATE(TAKEN));
+        if (snapshot_is_taking(snapshot) || (snapshot_is_on(snapshot, disk->move->source_host_id) && !there)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A deletion clears the reservation, so a snapshot that the source had begun to remove while it was read never counts. */
+static void note_snapshot(const struct group *group, const Drover__ReplicaMoveReport *order)
+{
+    for (size_t i = 0; i < group->count; i++) {
+        const Drover__DiskSnapshot *snapshot =
+            group->disks[i]->disk_id == order->disk_id ? snapshot_find(group->disks[i], order->snapshot_id) : NULL;
+        for (size_t k = 0; snapshot != NULL && k < snapshot->n_copies; k++) {
+            snapshot->copies[k]->copied = snapshot->copies[k]->reserved;
+        }
+    }
+}
+
+/* ---- beginning and end --------------------------------------------------------------- */
+
+static int add_disk(struct apply_step *step, struct group *group, uint64_t disk_id, const Drover__ReplicaMoveRecord *move)
+{
+    Drover__DiskRecord *disk = step_disk_edit(step, disk_id);
+    Drover__ReplicaMoveRecord *own = disk != NULL ? record_copy(move) : NULL;
+    if (own == NULL) {
+        return -ENOMEM;
+    }
+    record_free(disk->move);
+    disk->move = own;
+    own->old_host_id = has_replica(disk, move->from_host_id) ? move->from_host_id : 0;
+    own->size_bytes = disk->size_bytes;
+    group->disks[group->count++] = disk;
+
+    uint64_t pair_index = disk->pair_index;
+    if (step_disk_copy_add(step, disk, move->to_host_id, "") != 0) {
+        return -ENOMEM;
+    }
+    disk->pair_index = pair_index; /* the pair stays as it is until the switch */
+    Drover__DiskCopy *copy = step_disk_copy_edit(disk, move->to_host_id);
+    step_disk_copy_set(step, copy, COPY_STATE(REMOVING), "");
+    copy->reserved = true;
+    return reserve_snapshots(step, disk_id);
+}
+
+int apply_replica_move(struct apply_step *step, const Drover__ReplicaMove *order)
+{
+    struct replica_move_plan plan;
+    struct error err = {0};
+    if (replica_move_check(step->record, order, &plan, &err) != 0) {
+        return step_refuse_error(step, &err);
+    }
+    Drover__ReplicaMoveRecord move = DROVER__REPLICA_MOVE_RECORD__INIT;
+    move.phase = REPLICA_MOVE_PHASE(COPYING);
+    move.from_host_id = order->from_host_id;
+    move.to_host_id = order->to_host_id;
+    move.automatic = order->automatic;
+    move.rebuild = order->rebuild;
+    move.source_host_id = plan.source_host_id;
+    move.revision = step->index;
+    step_task_begin(step, &move.run);
+    struct group group = {0};
+    int rv = move.run == NULL ? -ENOMEM : 0;
+    for (size_t i = 0; rv == 0 && i < plan.disks.count; i++) {
+        rv = add_disk(step, &group, plan.disks.at[i]->disk_id, &move);
+    }
+    record_free(move.run);
+    if (rv == 0 && group.count > 0) {
+        tell(step, &group, EVENT_REPLICA_MOVE_BEGUN, NULL);
+        step->result->result_id = step->index;
+    }
+    return rv;
+}
+
+static int end(struct apply_step *step, struct group *group, Drover__ReplicaMovePhase phase, const char *reason)
+{
+    if (group_edit(step, group) != 0) {
+        return -ENOMEM;
+    }
+    bool done = phase == REPLICA_MOVE_PHASE(DONE);
+    for (size_t i = 0; i < group->count; i++) {
+        Drover__DiskRecord *disk = group->disks[i];
+        Drover__ReplicaMoveRecord *move = disk->move;
+        if (done && replica_move_retains(disk, move->old_host_id)) {
+            step_disk_leave_snapshots(step, disk, move->old_host_id, move->to_host_id);
+        }
+        for (size_t k = 0; k < disk->n_copies; k++) {
+            disk->copies[k]->reserved = false;
+        }
+        release_snapshots(disk, false);
+        move->phase = phase;
+        move->rate = 0;
+        move->done_bytes = done ? move->total_bytes : move->done_bytes;
+        step_set_text(step, &move->reason, reason);
+        step_task_end(step, move->run, done);
+    }
+    tell(step, group,
+         done                                  ? EVENT_REPLICA_MOVE_DONE
+         : phase == REPLICA_MOVE_PHASE(FAILED) ? EVENT_REPLICA_MOVE_FAILED
+                                               : EVENT_REPLICA_MOVE_CANCELLED,
+         reason);
+    return 0;
+}
+
+/* The old replica may resync again, from the bitmap that the source has kept. */
+static int undo_cut(struct apply_step *step, struct group *group, const char *reason)
+{
+    if (move_of(group)->failed_cuts + 1 >= FAILED_CUTS_MAX) {
+        return end(step, group, REPLICA_MOVE_PHASE(FAILED), reason);
+    }
+    int rv = group_edit(step, group);
+    for (size_t i = 0; rv == 0 && i < group->count; i++) {
+        Drover__ReplicaMoveRecord *move = group->disks[i]->move;
+        move->phase = REPLICA_MOVE_PHASE(COPYING);
+        move->cut_index = 0;
+        move->failed_cuts++;
+        step_set_text(step, &move->reason, reason);
+    }
+    return rv;
+}
+
+int apply_replica_move_cancel(struct apply_step *step, const Drover__ReplicaMoveCancel *order)
+{
+    const Drover__DiskRecord *disk = order->vm_id == 0 ? disk_find(step->record, order->disk_id) : NULL;
+    const Drover__ReplicaMoveRecord *move = disk != NULL ? replica_move_of_disk(disk) : NULL;
+    move = move != NULL ? move : replica_move_of_vm(step->record, disk != NULL ? disk->vm_id : order->vm_id);
+    struct group group;
+    if (move == NULL || (order->move_index != 0 && order->move_index != move->run->index) ||
+        !group_find(step, move->run->index, &group)) {
+        return 0;
+    }
+    if (order->cut_index != 0) {
+        bool current = move->phase == REPLICA_MOVE_PHASE(CUT) && move->cut_index == order->cut_index;
+        return current ? undo_cut(step, &group, order->reason) : 0;
+    }
+    if (order->reason[0] != '\0') {
+        return end(step, &group, REPLICA_MOVE_PHASE(FAILED), order->reason);
+    }
+    return replica_move_transfers(move) ? end(step, &group, REPLICA_MOVE_PHASE(CANCELLED), "") : 0;
+}
+
+/* ---- cut and switch ------------------------------------------------------------------ */
+
+/* A disk of the same VM that would be left behind; NULL: none. */
+static const Drover__DiskRecord *find_newcomer(const struct apply_step *step, const struct group *group)
+{
+    Drover__ReplicaMove order = DROVER__REPLICA_MOVE__INIT;
+    order.from_host_id = move_of(group)->from_host_id;
+    order.to_host_id = move_of(group)->to_host_id;
+    uint64_t vm_id = group->disks[0]->vm_id;
+    const Drover__DiskRecord *disk;
+    for (size_t i = 0; vm_id != 0 && (disk = disk_at(step, i)) != NULL; i++) {
+        if (disk->vm_id == vm_id && replica_move_of_disk(disk) == NULL && replica_move_check_includes(disk, &order) &&
+            has_replica(disk, move_of(group)->source_host_id)) {
+            return disk;
+        }
+    }
+    return NULL;
+}
+
+/* Why the cut must wait; NULL: it need not. */
+static const char *cut_obstacle(const struct apply_step *step, const struct group *group)
+{
+    if (find_newcomer(step, group) != NULL) {
+        return "waiting for a new disk of the VM";
+    }
+    for (size_t i = 0; i < group->count; i++) {
+        const Drover__DiskRecord *disk = group->disks[i];
+        const Drover__VmRecord *vm = step_disk_user(step, disk);
+        const Drover__HostRecord *peer = step_host(step, peer_id(disk));
+        if (disk->task != NULL) {
+            return "waiting for an import, export or restore to end";
+        }
+        if (vm != NULL && vm->migration != NULL) {
+            return "waiting for the VM's migration to end";
+        }
+        if (lacks_snapshot(disk)) {
+            return "waiting for a snapshot";
+        }
+        if (disk->move->failed_cuts > 0 && !disk->move->rebuild && is_up(peer) &&
+            !disk_copy_usable(disk, peer->host_id)) {
+            return "waiting for the old replica to resync";
+        }
+    }
+    return NULL;
+}
+
+/* One entry for all disks: the VM never has its disks on different pairs of hosts. */
+static int cut(struct apply_step *step, struct group *group)
+{
+    const Drover__ReplicaMoveRecord *first = move_of(group);
+    const char *obstacle = cut_obstacle(step, group);
+    for (size_t i = 0; obstacle == NULL && first->automatic && !first->rebuild && i < group->count; i++) {
+        if (disk_copy_usable(group->disks[i], peer_id(group->disks[i])) &&
+            replica_move_host_fails(step_host(step, first->source_host_id))) {
+            return end(step, group, REPLICA_MOVE_PHASE(FAILED),
+                       "the switch would leave the only in-sync replica on a host with failing disks or memory");
+        }
+    }
+    for (size_t i = 0; i < group->count; i++) {
+        Drover__DiskRecord *disk = group->disks[i];
+        Drover__ReplicaMoveRecord *move = disk->move;
+        step_set_text(step, &move->reason, obstacle != NULL ? obstacle : "");
+        if (obstacle != NULL) {
+            continue;
+        }
+        uint64_t old_id = peer_id(disk);
+        move->phase = REPLICA_MOVE_PHASE(CUT);
+        move->cut_index = step->index;
+        move->slow = false;
+        move->clears_bitmap = !copy_is(disk, old_id, COPY_STATE(CURRENT));
+        disk->writer_host_id = move->source_host_id;
+        if (old_id != 0) {
+            Drover__DiskCopy *old = step_disk_copy_edit(disk, old_id);
+            bool empty = old->state == COPY_STATE(MAKING);
+            step_disk_copy_set(step, old, COPY_STATE(BEHIND), "it is being replaced");
+            old->half_filled |= empty;
+        }
+        step_disk_settle(step, disk);
+    }
+    return 0;
+}
+
+/* The new secret retires the old replica for good: DRBD would send it only the bits that the new one has not cleared yet. */
+static void switch_disk(struct apply_step *step, Drover__DiskRecord *disk)
+{
+    Drover__ReplicaMoveRecord *move = disk->move;
+    uint64_t old_id = peer_id(disk);
+    if (old_id != 0) {
+        Drover__DiskCopy *old = step_disk_copy_edit(disk, old_id);
+        bool half_filled = old->half_filled;
+        step_disk_copy_set(step, old, COPY_STATE(REMOVING), LEGACY_REPLICA_MOVED);
+        old->reserved = true;
+        old->half_filled = half_filled;
+        disk->leaving_host_id = disk->leaving_host_id == old_id ? 0 : disk->leaving_host_id;
+    } else if (move->old_host_id == move->source_host_id) {
+        disk->leaving_host_id = move->source_host_id;
+    } else {
+        disk->copies_wanted = DISK_COPIES_MAX;
+    }
+    step_disk_copy_set(step, step_disk_copy_edit(disk, move->to_host_id), COPY_STATE(FILLING), LEGACY_REPLICA_NEW);
+    step_disk_new_pair(step, disk);
+    release_snapshots(disk, true);
+    disk->differs_bytes = 0;
+    move->phase = REPLICA_MOVE_PHASE(SWITCHED);
+}
+
+static int check_report(struct apply_step *step, const Drover__ReplicaMoveReport *order, struct group *ret_group)
+{
+    int rv = host_check_speaker(step, order->host_id, order->incarnation);
+    if (rv != 0) {
+        return rv;
+    }
+    const Drover__ReplicaMoveRecord *move = group_find(step, order->move_index, ret_group) ? move_of(ret_group) : NULL;
+    bool finished = order->news == REPLICA_MOVE_NEWS(FINISHED);
+    if (!replica_move_transfers(move) || move->to_host_id != order->host_id || move->revision != order->revision ||
+        (finished && (move->phase != REPLICA_MOVE_PHASE(CUT) || move->cut_index != order->cut_index))) {
+        return step_refuse(step, DROVER_ECONFLICT, "replica_move_changed", "the replica move has changed since the report");
+    }
+    return group_edit(step, ret_group);
+}
+
+int apply_replica_move_report(struct apply_step *step, const Drover__ReplicaMoveReport *order)
+{
+    struct group group = {0};
+    int rv = check_report(step, order, &group);
+    if (rv != 0 || group.count == 0) {
+        return rv;
+    }
+    if (order->news == REPLICA_MOVE_NEWS(FAILED)) {
+        return end(step, &group, REPLICA_MOVE_PHASE(FAILED), order->reason);
+    }
+    if (order->news == REPLICA_MOVE_NEWS(SLOW) && !move_of(&group)->slow) {
+        tell(step, &group, EVENT_REPLICA_MOVE_SLOW, NULL);
+    }
+    for (size_t i = 0; i < group.count; i++) {
+        Drover__ReplicaMoveRecord *move = group.disks[i]->move;
+        move->done_bytes = order->done_bytes;
+        move->total_bytes = order->total_bytes > order->done_bytes ? order->total_bytes : order->done_bytes;
+        move->rate = order->rate;
+        move->slow |= order->news == REPLICA_MOVE_NEWS(SLOW);
+        step_set_text(step, &move->reason, order->reason);
+        if (order->news == REPLICA_MOVE_NEWS(FINISHED)) {
+            switch_disk(step, group.disks[i]);
+        }
+    }
+    if (order->news == REPLICA_MOVE_NEWS(SNAPSHOT)) {
+        note_snapshot(&group, order);
+    }
+    bool cuts = order->news == REPLICA_MOVE_NEWS(CAUGHT_UP) && move_of(&group)->phase == REPLICA_MOVE_PHASE(COPYING);
+    return cuts ? cut(step, &group) : 0;
+}
+
+/* ---- after other commands ------------------------------------------------------------ */
+
+/* Why the transfer of this disk is of no use any more; NULL: it is. */
+static const char *find_fault(const struct apply_step *step, const Drover__DiskRecord *disk)
+{
+    const Drover__ReplicaMoveRecord *move = disk->move;
+    const Drover__HostRecord *source = step_host(step, move->source_host_id);
+    const Drover__VmRecord *vm = step_disk_user(step, disk);
+    if (!replica_move_fills(disk, move->to_host_id)) {
+        return "the disk was rolled back, or the target host was removed";
+    }
+    if (!is_up(source) || source == step->gone) {
+        return "the host that sends the data is offline";
+    }
+    if (!disk_copy_usable(disk, move->source_host_id)) {
+        return "the replica that is copied is no longer in sync";
+    }
+    if (vm != NULL && vm->owner_host_id != move->source_host_id) {
+        return "the VM now runs on the host that its replica was to leave";
+    }
+    for (size_t i = 0; i < disk->n_copies; i++) {
+        uint64_t host_id = disk->copies[i]->host_id;
+        if (has_replica(disk, host_id) && host_id != move->source_host_id &&
+            (host_id != move->old_host_id || move->old_host_id == move->source_host_id)) {
+            return "the disk has got a replica on another host";
+        }
+    }
+    return NULL;
+}
+
+static bool has_rebooted(const struct apply_step *step, uint64_t host_id)
+{
+    long at = record_host_position(step->record, host_id);
+    return at >= 0 && strcmp(step->record->hosts[at]->boot_id, step_host(step, host_id)->boot_id) != 0;
+}
+
+static bool has_grown(const struct group *group)
+{
+    for (size_t i = 0; i < group->count; i++) {
+        if (group->disks[i]->size_bytes != group->disks[i]->move->size_bytes) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The target starts a new transfer, which keeps what it has of each disk. */
+static int revise(struct apply_step *step, struct group *group, const Drover__DiskRecord *newcomer)
+{
+    char why[WHY_SIZE], reason[ERROR_TEXT_SIZE];
+    struct disk_capacity capacity;
+    int rv = group_edit(step, group);
+    if (rv == 0 && newcomer != NULL) {
+        step_disk_room(step, &capacity);
+        if (group->count == REPLICA_MOVE_DISKS ||
+            !disk_capacity_fits(&capacity, move_of(group)->to_host_id, newcomer->size_bytes, why, sizeof(why))) {
+            (void)snprintf(reason, sizeof(reason), "the target host cannot take the new disk '%s'", newcomer->name);
+            return end(step, group, REPLICA_MOVE_PHASE(FAILED), reason);
+        }
+        rv = add_disk(step, group, newcomer->disk_id, move_of(group));
+    }
+    for (size_t i = 0; rv == 0 && i < group->count; i++) {
+        group->disks[i]->move->revision = step->index;
+        group->disks[i]->move->size_bytes = group->disks[i]->size_bytes;
+    }
+    return rv;
+}
+
+static int follow_copying(struct apply_step *step, struct group *group)
+{
+    const Drover__DiskRecord *newcomer = find_newcomer(step, group);
+    if (newcomer != NULL && (!disk_copy_usable(newcomer, move_of(group)->source_host_id) ||
+                             disk_copy(newcomer, move_of(group)->to_host_id) != NULL)) {
+        newcomer = NULL; /* later */
+    }
+    int rv = newcomer != NULL || has_grown(group) ? revise(step, group, newcomer) : 0;
+    for (size_t i = 0; rv == 0 && i < group->count && replica_move_transfers(move_of(group)); i++) {
+        rv = reserve_snapshots(step, group->disks[i]->disk_id);
+    }
+    return rv;
+}
+
+static int follow_switched(struct apply_step *step, struct group *group)
+{
+    bool done = true;
+    for (size_t i = 0; i < group->count; i++) {
+        const Drover__DiskRecord *disk = group->disks[i];
+        if (!has_replica(disk, disk->move->to_host_id)) {
+            return end(step, group, REPLICA_MOVE_PHASE(FAILED), "the new replica was removed before it was in sync");
+        }
+        done &= copy_is(disk, disk->move->to_host_id, COPY_STATE(CURRENT));
+    }
+    return done ? end(step, group, REPLICA_MOVE_PHASE(DONE), "") : 0;
+}
+
+static int follow(struct apply_step *step, struct group *group)
+{
+    const Drover__ReplicaMoveRecord *move = move_of(group);
+    for (size_t i = 0; i < group->count; i++) {
+        if (group->disks[i]->removing) {
+            return end(step, group, REPLICA_MOVE_PHASE(CANCELLED), "");
+        }
+    }
+    if (move->phase == REPLICA_MOVE_PHASE(SWITCHED)) {
+        return follow_switched(step, group);
+    }
+    for (size_t i = 0; i < group->count; i++) {
+        const char *fault = find_fault(step, group->disks[i]);
+        if (fault != NULL) {
+            return end(step, group, REPLICA_MOVE_PHASE(FAILED), fault);
+        }
+    }
+    int rv = 0;
+    if (move->phase == REPLICA_MOVE_PHASE(CUT)) {
+        bool rebooted = has_rebooted(step, move->source_host_id) || has_rebooted(step, move->to_host_id);
+        if (rebooted || !is_up(step_host(step, move->to_host_id))) {
+            rv = undo_cut(step, group, "a host failed during the switch");
+        } else if (has_grown(group) || find_newcomer(step, group) != NULL) {
+            rv = undo_cut(step, group, "the VM's disks changed during the switch");
+        }
+    }
+    return rv == 0 && move_of(group)->phase == REPLICA_MOVE_PHASE(COPYING) ? follow_copying(step, group) : rv;
+}
+
+int apply_replica_move_follow(struct apply_step *step)
+{
+    bool changed = step->disks.count > 0 || step->gone != NULL;
+    for (size_t i = 0; i < LIMIT_HOSTS; i++) {
+        changed |= step->hosts[i] != NULL;
+    }
+    int rv = 0;
+    for (size_t i = 0; changed && rv == 0 && i < step->record->n_disks; i++) {
+        const Drover__ReplicaMoveRecord *move = replica_move_of_disk(step->record->disks[i]);
+        struct group group;
+        if (move != NULL && group_find(step, move->run->index, &group) &&
+            group.disks[0]->disk_id == step->record->disks[i]->disk_id) {
+            rv = follow(step, &group);
+        }
+    }
+    return rv != 0 ? rv : step->no_memory ? -ENOMEM : 0;
+}

@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "consensus/placement/replica_move_check.h"
+
+#include "base/err.h"
+#include "consensus/placement/disk_capacity.h"
+#include "consensus/state/record.h"
+#include "consensus/state/storage/disk.h"
+
+#define WHY_SIZE 240
+
+static const Drover__HostRecord *find_host(const Drover__ClusterState *record, uint64_t host_id)
+{
+    long at = record_host_position(record, host_id);
+    return at >= 0 ? record->hosts[at] : NULL;
+}
+
+static bool has_replica(const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    const Drover__DiskCopy *copy = disk_copy(disk, host_id);
+    return copy != NULL && copy->state != DROVER__COPY_STATE__COPY_STATE_REMOVING;
+}
+
+static unsigned count_replicas(const Drover__DiskRecord *disk)
+{
+    unsigned count = 0;
+    for (size_t i = 0; i < disk->n_copies; i++) {
+        count += disk->copies[i]->state != DROVER__COPY_STATE__COPY_STATE_REMOVING;
+    }
+    return count;
+}
+
+bool replica_move_check_includes(const Drover__DiskRecord *disk, const Drover__ReplicaMove *order)
+{
+    bool asked = order->from_host_id == 0 && !order->rebuild && (order->vm_id != 0 || order->disk_id == disk->disk_id);
+    return !disk->removing && !has_replica(disk, order->to_host_id) &&
+           (has_replica(disk, order->from_host_id) ||
+            count_replicas(disk) < (asked ? DISK_COPIES_MAX : disk->copies_wanted));
+}
+
+static int find_disks(const Drover__ClusterState *record, const Drover__ReplicaMove *order, uint64_t *ret_vm_id,
+                      struct replica_move_plan *plan, struct error *err)
+{
+    const Drover__DiskRecord *named = order->vm_id == 0 ? disk_find(record, order->disk_id) : NULL;
+    if (order->vm_id != 0 ? record_vm_position(record, order->vm_id) < 0 : named == NULL || named->removing) {
+        return error_refuse(err, DROVER_ENOTFOUND, order->vm_id != 0 ? "vm_not_found" : "disk_not_found",
+                            "the %s no longer exists", order->vm_id != 0 ? "VM" : "disk");
+    }
+    *ret_vm_id = named != NULL ? named->vm_id : order->vm_id;
+    for (size_t i = 0; i < record->n_disks && plan->disks.count < REPLICA_MOVE_DISKS; i++) {
+        const Drover__DiskRecord *disk = record->disks[i];
+        if (disk != named && (*ret_vm_id == 0 || disk->vm_id != *ret_vm_id)) {
+            continue;
+        }
+        if (replica_move_of_disk(disk) != NULL) {
+            return error_refuse(err, DROVER_EINUSE, "replica_move_in_progress",
+                                "a replica of disk '%s' is already being moved: see 'drover disk show %s'", disk->name,
+                                disk->name);
+        }
+        if (replica_move_check_includes(disk, order)) {
+            plan->disks.at[plan->disks.count++] = disk;
+            plan->size_bytes += disk->size_bytes;
+        }
+    }
+    return plan->disks.count > 0 ? 0
+                                 : error_refuse(err, DROVER_ENOTFOUND, "replica_not_found",
+                                                "no replica can move between these hosts: see 'drover disk list'");
+}
+
+static int check_target(const Drover__ClusterState *record, const Drover__ReplicaMove *order,
+                        const struct replica_move_plan *plan, struct error *err)
+{
+    const Drover__HostRecord *host = find_host(record, order->to_host_id);
+    char why[WHY_SIZE], size[DISK_SIZE_TEXT_SIZE];
+    struct disk_capacity capacity;
+    if (host == NULL) {
+        return error_refuse(err, DROVER_ENOTFOUND, "host_not_found", "the target host is not in this cluster");
+    }
+    for (size_t i = 0; i < plan->disks.count; i++) {
+        if (disk_copy(plan->disks.at[i], host->host_id) != NULL) {
+            return error_refuse(err, DROVER_EEXISTS, "replica_exists",
+                                "host '%s' is still removing an old replica of disk '%s': try again later", host->name,
+                                plan->disks.at[i]->name);
+        }
+    }
+    disk_capacity_init(&capacity, record);
+    if (!disk_capacity_fits(&capacity, host->host_id, plan->size_bytes, why, sizeof(why))) {
+        return error_refuse(err, DROVER_ENOCAPACITY, "host_unfit_for_disk",
+                            "cannot place disk '%s'%s (%s) on host '%s', which %s: choose another host",
+                            plan->disks.at[0]->name, plan->disks.count > 1 ? " and the VM's other disks" : "",
+                            disk_capacity_size_text(plan->size_bytes, size), host->name, why);
+    }
+    return order->automatic && !order->rebuild && replica_move_host_fails(host)
+               ? error_refuse(err, DROVER_EWRONGSTATE, "host_failing",
+                              "host '%s' has failing disks or memory: repair it, or choose another host", host->name)
+               : 0;
+}
+
+/* The first disk that the host cannot send; NULL: none. A replica that is replaced can be sent only if it is the only one. */
+static const Drover__DiskRecord *find_unsendable(const Drover__ClusterState *record, const Drover__ReplicaMove *order,
+                                                 const struct replica_move_plan *plan, const Drover__HostRecord *host)
+{
+    for (size_t i = 0; i < plan->disks.count; i++) {
+        const Drover__DiskRecord *disk = plan->disks.at[i];
+        if (host->state != DROVER__HOST_STATE__HOST_STATE_UP || !disk_copy_sound(record, disk, host->host_id) ||
+            (host->host_id == order->from_host_id && count_replicas(disk) > 1)) {
+            return disk;
+        }
+    }
+    return NULL;
+}
+
+static int choose_source(const Drover__ClusterState *record, const Drover__ReplicaMove *order,
+                         const Drover__VmRecord *vm, struct replica_move_plan *plan, struct error *err)
+{
+    const Drover__HostRecord *owner = vm != NULL ? find_host(record, vm->owner_host_id) : NULL;
+    const Drover__DiskRecord *disk = plan->disks.at[0];
+    for (size_t i = 0; i < record->n_hosts; i++) {
+        const Drover__HostRecord *host = record->hosts[i];
+        if (owner != NULL && host != owner) {
+            continue;
+        }
+        const Drover__DiskRecord *unsendable = find_unsendable(record, order, plan, host);
+        if (unsendable == NULL) {
+            plan->source_host_id = host->host_id;
+            return 0;
+        }
+        disk = owner != NULL ? unsendable : disk;
+    }
+    if (owner != NULL && owner->host_id == order->from_host_id && count_replicas(disk) > 1) {
+        return error_refuse(
+            err, DROVER_EINUSE, "replica_in_use",
+            "VM '%s' is using the replica of disk '%s' on host '%s': migrate it first ('drover vm migrate %s')",
+            vm->spec->name, disk->name, owner->name, vm->spec->name);
+    }
+    return error_refuse(err, DROVER_EWRONGSTATE, "no_current_replica",
+                        "no online host that keeps disk '%s' has an in-sync replica to copy from: wait until one has "
+                        "(see 'drover disk show %s')",
+                        disk->name, disk->name);
+}
+
+int replica_move_check(const Drover__ClusterState *record, const Drover__ReplicaMove *order,
+                       struct replica_move_plan *ret_plan, struct error *err)
+{
+    struct replica_move_plan plan = {0};
+    uint64_t vm_id = 0;
+    if (record->level < REPLICA_MOVE_LEVEL) {
+        return error_refuse(err, DROVER_EWRONGSTATE, "level_too_low",
+                            "replica moves require this release on all hosts: complete the cluster update first");
+    }
+    int rv = find_disks(record, order, &vm_id, &plan, err);
+    long at = vm_id != 0 ? record_vm_position(record, vm_id) : -1;
+    rv = rv != 0 ? rv : choose_source(record, order, at >= 0 ? record->vms[at] : NULL, &plan, err);
+    rv = rv != 0 ? rv : check_target(record, order, &plan, err);
+    if (rv != 0) {
+        return rv;
+    }
+    const Drover__HostRecord *source = find_host(record, plan.source_host_id);
+    for (size_t i = 0; order->automatic && !order->rebuild && i < plan.disks.count; i++) {
+        const Drover__DiskRecord *disk = plan.disks.at[i];
+        if (source->host_id != order->from_host_id && disk_copy_usable(disk, order->from_host_id) &&
+            replica_move_host_fails(source)) {
+            return error_refuse(err, DROVER_EWRONGSTATE, "host_failing",
+                                "the move would leave the only in-sync replica of disk '%s' on host '%s', which has "
+                                "failing disks or memory: move the replica off that host instead",
+                                disk->name, source->name);
+        }
+    }
+    *ret_plan = plan;
+    return 0;
+}

@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "consensus/state/storage/replica_move.h"
+
+#include "consensus/state/monitor/host_grade.h"
+
+const Drover__ReplicaMoveRecord *replica_move_of_disk(const Drover__DiskRecord *disk)
+{
+    const Drover__ReplicaMoveRecord *move = disk->move;
+    return move != NULL && move->run != NULL && move->phase < REPLICA_MOVE_PHASE(DONE) ? move : NULL;
+}
+
+const Drover__ReplicaMoveRecord *replica_move_of_vm(const Drover__ClusterState *record, uint64_t vm_id)
+{
+    for (size_t i = 0; vm_id != 0 && i < record->n_disks; i++) {
+        if (record->disks[i]->vm_id == vm_id && replica_move_of_disk(record->disks[i]) != NULL) {
+            return record->disks[i]->move;
+        }
+    }
+    return NULL;
+}
+
+const Drover__ReplicaMoveRecord *replica_move_last(const Drover__ClusterState *record, uint64_t vm_id)
+{
+    const Drover__ReplicaMoveRecord *last = NULL;
+    for (size_t i = 0; vm_id != 0 && i < record->n_disks; i++) {
+        const Drover__ReplicaMoveRecord *move = record->disks[i]->move;
+        if (record->disks[i]->vm_id == vm_id && move != NULL && move->run != NULL &&
+            (last == NULL || move->run->index > last->run->index)) {
+            last = move;
+        }
+    }
+    return last;
+}
+
+const Drover__ReplicaMoveRecord *replica_move_find(const Drover__ClusterState *record, uint64_t move_index,
+                                                   struct replica_move_disks *ret_disks)
+{
+    ret_disks->count = 0;
+    for (size_t i = 0; i < record->n_disks && ret_disks->count < REPLICA_MOVE_DISKS; i++) {
+        const Drover__ReplicaMoveRecord *move = replica_move_of_disk(record->disks[i]);
+        if (move != NULL && move->run->index == move_index) {
+            ret_disks->at[ret_disks->count++] = record->disks[i];
+        }
+    }
+    return ret_disks->count > 0 ? ret_disks->at[0]->move : NULL;
+}
+
+const char *replica_move_phase_name(const Drover__ReplicaMoveRecord *move)
+{
+    switch (move->phase) {
+    case REPLICA_MOVE_PHASE(CUT):
+    case REPLICA_MOVE_PHASE(SWITCHED):
+        return "switching";
+    case REPLICA_MOVE_PHASE(DONE):
+        return "done";
+    case REPLICA_MOVE_PHASE(FAILED):
+        return "failed";
+    case REPLICA_MOVE_PHASE(CANCELLED):
+        return "cancelled";
+    default:
+        return "copying";
+    }
+}
+
+bool replica_move_is_cut(const Drover__DiskRecord *disk)
+{
+    return disk->move != NULL && disk->move->phase == REPLICA_MOVE_PHASE(CUT);
+}
+
+bool replica_move_transfers(const Drover__ReplicaMoveRecord *move)
+{
+    return move != NULL && (move->phase == REPLICA_MOVE_PHASE(COPYING) || move->phase == REPLICA_MOVE_PHASE(CUT));
+}
+
+static bool is_reserved(const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    for (size_t i = 0; i < disk->n_copies; i++) {
+        if (disk->copies[i]->host_id == host_id) {
+            return disk->copies[i]->reserved;
+        }
+    }
+    return false;
+}
+
+bool replica_move_fills(const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    return disk->move != NULL && disk->move->to_host_id == host_id && is_reserved(disk, host_id);
+}
+
+bool replica_move_retains(const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    return disk->move != NULL && disk->move->old_host_id == host_id && is_reserved(disk, host_id);
+}
+
+bool replica_move_host_fails(const Drover__HostRecord *host)
+{
+    uint32_t faults = 1u << DROVER__HOST_FAULT__HOST_FAULT_DISK | 1u << DROVER__HOST_FAULT__HOST_FAULT_MEMORY;
+    return (host_grade_faults(host->health, DROVER__HOST_GRADE__HOST_GRADE_AVOID) & faults) != 0;
+}

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Queries about make-before-break replica moves (docs/internals/replication.md). Pure.
+ *
+ *                  the transfer has caught up       the last round has arrived        DRBD has resynced
+ *     COPYING ---------------------------------> CUT -------------------> SWITCHED -------------------> DONE
+ *        ^          the cut takes too long        |
+ *        '----------------------------------------'              any of the three ---> FAILED, CANCELLED
+ *
+ *                      COPYING                 CUT                      SWITCHED
+ *     old replica      in sync                 BEHIND, may not resync   REMOVING, reserved
+ *     new replica      REMOVING, reserved      REMOVING, reserved       FILLING
+ *
+ * consensus/placement/replica_move_check.h tells whether a move can begin.
+ */
+#ifndef DROVER_CONSENSUS_STATE_STORAGE_REPLICA_MOVE_H
+#define DROVER_CONSENSUS_STATE_STORAGE_REPLICA_MOVE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/limits.h"
+#include "proto/cluster.pb-c.h"
+
+#define REPLICA_MOVE_LEVEL       3u
+#define REPLICA_MOVE_DISKS       (2u * (LIMIT_VM_DISKS + 1u)) /* of a VM now, and at its next start */
+#define REPLICA_MOVE_PHASE(name) DROVER__REPLICA_MOVE_PHASE__REPLICA_MOVE_PHASE_##name
+#define REPLICA_MOVE_NEWS(name)  DROVER__REPLICA_MOVE_NEWS__REPLICA_MOVE_NEWS_##name
+
+struct replica_move_disks {
+    const Drover__DiskRecord *at[REPLICA_MOVE_DISKS];
+    size_t count;
+};
+
+/* The move under way; NULL: none. */
+const Drover__ReplicaMoveRecord *replica_move_of_disk(const Drover__DiskRecord *disk);
+const Drover__ReplicaMoveRecord *replica_move_of_vm(const Drover__ClusterState *record, uint64_t vm_id);
+/* The VM's latest move, whose phase and reason tell how it has ended, if it has; NULL: there was none. */
+const Drover__ReplicaMoveRecord *replica_move_last(const Drover__ClusterState *record, uint64_t vm_id);
+/* The disks of the move with this index. Returns its record; NULL: it is not under way. */
+const Drover__ReplicaMoveRecord *replica_move_find(const Drover__ClusterState *record, uint64_t move_index,
+                                                   struct replica_move_disks *ret_disks);
+/* "copying", "switching" (CUT and SWITCHED), "done", "failed" or "cancelled". */
+const char *replica_move_phase_name(const Drover__ReplicaMoveRecord *move);
+
+bool replica_move_is_cut(const Drover__DiskRecord *disk);
+/* The transfer goes on: the move is COPYING or CUT. `move` may be NULL. */
+bool replica_move_transfers(const Drover__ReplicaMoveRecord *move);
+/* The host's replica is being created by a transfer, though its state is REMOVING. */
+bool replica_move_fills(const Drover__DiskRecord *disk, uint64_t host_id);
+/* The host's replica was replaced, and is kept until the new one is in sync. */
+bool replica_move_retains(const Drover__DiskRecord *disk, uint64_t host_id);
+/* The host reports failing disks or memory. */
+bool replica_move_host_fails(const Drover__HostRecord *host);
+
+#endif
