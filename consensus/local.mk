@@ -163,6 +163,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/monitor/clock_events.c consensus/state/monitor/clock_events.h \
 	consensus/state/monitor/health.c consensus/state/monitor/health.h \
 	consensus/state/monitor/host_grade.c consensus/state/monitor/host_grade.h \
+	consensus/state/monitor/host_networks.c consensus/state/monitor/host_networks.h \
 	consensus/state/monitor/host_paths.c consensus/state/monitor/host_paths.h \
 	consensus/state/monitor/mtu_events.c consensus/state/monitor/mtu_events.h \
 	consensus/state/monitor/notify_events.c consensus/state/monitor/notify_events.h \
@@ -179,6 +180,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/update/level_wait.c consensus/state/update/level_wait.h \
 	consensus/state/update/update.c consensus/state/update/update.h \
 	consensus/state/vm/guest_clock.c consensus/state/vm/guest_clock.h \
+	consensus/state/vm/migration_defaults.c consensus/state/vm/migration_defaults.h \
 	consensus/state/vm/migration_tries.c consensus/state/vm/migration_tries.h \
 	consensus/state/vm/spec_conflicts.c consensus/state/vm/spec_conflicts.h \
 	consensus/state/vm/usb_identity.c consensus/state/vm/usb_identity.h \

@@ -3576,7 +3576,7 @@ paths:
               additionalProperties: false
               properties:
                 target: {type: string, description: "Target host; by default the cluster chooses one"}
-                max_downtime_ms: {type: integer, minimum: 1, maximum: 60000, description: "Maximum downtime; 300 by default"}
+                max_downtime_ms: {type: integer, minimum: 1, maximum: 60000, description: "Maximum downtime; 300 by default. The cluster settings can change the defaults of this field, `transport` and `postcopy`"}
                 deadline_s: {type: integer, minimum: 1, maximum: 604800, description: "Maximum duration; unlimited by default"}
                 transport: {type: string, enum: [tcp, rdma, auto], default: tcp, description: "`rdma` is unencrypted, and returns 409 `conflict` unless the cluster settings allow it. `auto` uses RDMA where it is allowed"}
                 postcopy: {type: string, enum: [never, auto, now], default: never, description: "`auto` uses post-copy if the limits cannot be met otherwise. Returns 409 `conflict` while a member runs an older release"}
@@ -5036,6 +5036,8 @@ components:
             source: {type: string, enum: [kernel, relay, none, unknown]}
             target: {type: string, enum: [kernel, relay, none, unknown]}
         notice: {type: string, description: How the migration deviated from the request}
+        network: {type: string, enum: [cluster, migration, storage, second, rdma, unknown], description: "The [network](how-to/live-migration.md#use-a-dedicated-migration-network-vmotion-network) that carried the migration"}
+        network_address: {type: string, description: "The target's IP address on that network; empty if it is unknown"}
     Settings:
       type: object
       additionalProperties: false
@@ -5053,6 +5055,9 @@ components:
         import_copies: {type: integer, minimum: 1, maximum: 16, description: "Maximum number of VMs that are imported concurrently; 2 by default"}
         balance: {type: string, enum: [auto, suggest, "on", "off"], description: "The load balancing mode. Read-only: change it with `PUT /cluster/balance`"}
         failing_hosts: {type: string, enum: [evacuate, avoid, warn], description: "How the cluster responds to [failing hosts](how-to/high-availability.md#evacuate-failing-hosts-proactive-ha); `evacuate` by default"}
+        migration_downtime_ms: {type: integer, minimum: 1, maximum: 60000, description: "Default downtime limit of all migrations; 300 by default"}
+        migration_transport: {type: string, enum: [tcp, auto], description: "Default transport of all migrations; `tcp` by default"}
+        migration_postcopy: {type: string, enum: [never, auto], description: "Default post-copy mode, except for VMs that leave a host that is failing or shutting down; `never` by default"}
         backup_months: {type: integer, minimum: 1, maximum: 240, description: "Retention: number of monthly backups; 12 by default"}
     Balance:
       type: object
@@ -5154,6 +5159,7 @@ components:
         dirty_bytes_per_second: {type: integer, format: int64}
         elapsed_ms: {type: integer, format: int64}
         max_downtime_ms: {type: integer, description: The downtime limit}
+        failed_address: {type: string, description: "If the migration has started over on another network: the address of the target that failed"}
         deadline_s: {type: integer}
         begun_unix_ms: {type: integer, format: int64}
         predict_only: {type: boolean}

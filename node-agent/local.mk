@@ -69,6 +69,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/agent/import/agent_imports.c node-agent/agent/import/agent_imports.h \
 	node-agent/agent/import/import_files.c node-agent/agent/import/import_files.h \
 	node-agent/agent/migration/agent_move.c node-agent/agent/migration/agent_move.h \
+	node-agent/agent/migration/agent_networks.c node-agent/agent/migration/agent_networks.h \
 	node-agent/agent/monitor/agent_alerts.c node-agent/agent/monitor/agent_alerts.h \
 	node-agent/agent/monitor/agent_health.c node-agent/agent/monitor/agent_health.h \
 	node-agent/agent/monitor/agent_history.c node-agent/agent/monitor/agent_history.h \
@@ -235,7 +236,10 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/host/host_devices.c \
 	node-agent/decide/host/host_discs.c \
 	node-agent/decide/host/host_disks.c \
+	node-agent/decide/host/host_bandwidth.c \
 	node-agent/decide/host/host_migration.c \
+	node-agent/decide/host/migration_budget.c node-agent/decide/host/migration_budget.h \
+	node-agent/decide/host/migration_route.c node-agent/decide/host/migration_route.h \
 	node-agent/decide/host/host_pool_full.c \
 	node-agent/decide/host/host_postcopy.c \
 	node-agent/decide/host/host_hang.c \

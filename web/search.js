@@ -26,6 +26,7 @@ const PLACES = [
     ['Import OVA', 'ova', 'upload appliance ovf virtualbox vmware', 'operator'],
     ['Users and access', 'people', 'password roles groups two-factor 2fa mfa totp login accounts', 'admin'], ['Permissions', 'people>VM permissions', 'rights acl rbac access', 'admin'],
     ['API tokens', 'people>API tokens', 'key automation', 'admin'], ['Settings', 'settings', 'cluster options datacenter', 'admin'],
+    ['Live migration defaults', 'settings', 'downtime transport rdma post-copy', 'admin'],
     ['Admission control', 'settings', 'ha failover reserve', 'admin'], ['Replica rebuild and resync', 'settings', 'delay bandwidth limit overcommit', 'admin'],
     ['Automatic snapshots', 'settings>Snapshots', 'schedule hourly nightly', 'admin'], ['Failing hosts (proactive HA)', 'settings>Failing hosts', 'evacuate', 'admin'],
     ['Notifications', 'settings>Notifications', 'email mail alerts notify smtp webhook syslog', 'admin'], ['LDAP / Active Directory', 'settings>LDAP', 'ad domain groups', 'admin'],

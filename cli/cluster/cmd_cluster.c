@@ -503,11 +503,42 @@ static int set_failing_hosts(struct cli *cli, const char *text)
     return status;
 }
 
+static const struct setting migration_words[] = {{"migration-transport", "migration_transport"},
+                                                 {"migration-post-copy", "migration_postcopy"}};
+
+/* The cluster checks the word. */
+static int set_migration_word(struct cli *cli, const struct setting *setting, const char *text)
+{
+    json_t *answer = NULL;
+    int status = cli_call(cli, "PUT", json_pack("{s:s}", setting->field, text), &answer, "/cluster/settings");
+    if (status == CLI_OK && cli->json) {
+        cli_print_json(answer);
+    } else if (status == CLI_OK) {
+        (void)printf("%s is %s\n", setting->name, cli_text(answer, setting->field));
+    }
+    json_decref(answer);
+    return status;
+}
+
+static int set_migration_downtime(struct cli *cli, const char *text)
+{
+    uint64_t ms = 0;
+    json_t *answer = NULL;
+    int status = cli_parse_number("cluster set", "migration-downtime", text, 1, 60000, &ms);
+    status = status != CLI_OK ? status : set_number(cli, "migration_downtime_ms", ms, &answer);
+    if (status == CLI_OK && !cli->json) {
+        (void)printf("migration-downtime is %" PRIu64 " ms\n", cli_number(answer, "migration_downtime_ms"));
+    }
+    json_decref(answer);
+    return status;
+}
+
 static void print_settings(const json_t *values)
 {
     static const struct setting counts[] = {
         {"heal-after", "heal_minutes"},   {"disk-promise", "disk_promise_percent"}, {"backup-days", "backup_days"},
-        {"backup-weeks", "backup_weeks"}, {"backup-months", "backup_months"},       {"import-copies", "import_copies"}};
+        {"backup-weeks", "backup_weeks"}, {"backup-months", "backup_months"},       {"import-copies", "import_copies"},
+        {"migration-downtime", "migration_downtime_ms"}};
     uint64_t minute = cli_number(values, "backup_minute"), fill_mib = cli_number(values, "fill_mib_per_second");
     (void)printf("%-23s %s\n", "balance", cli_text(values, "balance"));
     (void)printf("%-23s %s%s\n", "failing-hosts", cli_text(values, "failing_hosts"), failing_hosts_note(values));
@@ -516,6 +547,9 @@ static void print_settings(const json_t *values)
     (void)printf("%-23s %02" PRIu64 ":%02" PRIu64 "\n", "backup-time", minute / 60, minute % 60);
     for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++) {
         (void)printf("%-23s %" PRIu64 "\n", counts[i].name, cli_number(values, counts[i].field));
+    }
+    for (size_t i = 0; i < sizeof(migration_words) / sizeof(migration_words[0]); i++) {
+        (void)printf("%-23s %s\n", migration_words[i].name, cli_text(values, migration_words[i].field));
     }
     for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
         (void)printf("%-23s %s\n", settings[i].name, json_is_true(json_object_get(values, settings[i].field)) ? "on" : "off");
@@ -547,6 +581,7 @@ static int run_set(struct cli *cli, int argc, char **argv)
         return cli_usage("cluster set", "specify a setting and a value: allow-unencrypted-rdma|strict|second-factor "
                                         "on|off, snapshots hourly|nightly|off, heal-after MINUTES, fill-limit SIZE, "
                                         "backup-time HH:MM, backup-days|weeks|months COUNT, import-copies COUNT, "
+                                        "migration-transport tcp|auto, migration-downtime MS, migration-post-copy never|auto, "
                                         "balance MODE, failing-hosts evacuate|avoid|warn, or disk-promise PERCENT");
     }
     if (strcmp(argv[1], "balance") == 0) {
@@ -558,6 +593,14 @@ static int run_set(struct cli *cli, int argc, char **argv)
     }
     if (strcmp(argv[1], "failing-hosts") == 0) {
         return set_failing_hosts(cli, argv[2]);
+    }
+    for (size_t i = 0; i < sizeof(migration_words) / sizeof(migration_words[0]); i++) {
+        if (strcmp(argv[1], migration_words[i].name) == 0) {
+            return set_migration_word(cli, &migration_words[i], argv[2]);
+        }
+    }
+    if (strcmp(argv[1], "migration-downtime") == 0) {
+        return set_migration_downtime(cli, argv[2]);
     }
     if (strcmp(argv[1], "heal-after") == 0) {
         return set_heal_after(cli, argv[2]);
@@ -579,6 +622,7 @@ static int run_set(struct cli *cli, int argc, char **argv)
     if (setting == NULL) {
         return cli_usage("cluster set", "unknown setting %s; use allow-unencrypted-rdma, strict, second-factor, "
                                         "snapshots, heal-after, fill-limit, backup-time, backup-days, backup-weeks, "
+                                        "migration-transport, migration-downtime, migration-post-copy, "
                                         "backup-months, import-copies, balance, failing-hosts or disk-promise",
                          argv[1]);
     }
@@ -690,6 +734,14 @@ static const struct cli_command commands[] = {
      "                        With evacuate (the default), its VMs migrate away. With avoid, the host is\n"
      "                        the last choice for VMs. With warn, the cluster only raises an alert. While\n"
      "                        load balancing is off, every value acts as warn.\n"
+     "  migration-downtime MS Default downtime limit of all live migrations, including those of drains\n"
+     "                        and updates: 1 to 60000 (default: 300).\n"
+     "  migration-transport tcp|auto\n"
+     "                        Their default transport (default: tcp). With auto, they use RDMA while\n"
+     "                        allow-unencrypted-rdma is on.\n"
+     "  migration-post-copy never|auto\n"
+     "                        Their default post-copy mode (default: never). It does not apply to VMs\n"
+     "                        that leave a host that is failing or shutting down.\n"
      "  strict on|off         HA admission control. With on, a VM starts only if it could fail over after\n"
      "                        the loss of any one host. That failover must not displace another VM. With\n"
      "                        off (the default), `drover cluster status` lists the VMs that could not fail\n"

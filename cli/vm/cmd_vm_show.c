@@ -246,6 +246,9 @@ void cli_vm_show_figures(const json_t *figures, const char *title)
     } else {
         print_encryption(json_object_get(figures, "encryption"), title);
     }
+    if (strcmp(cli_text(figures, "network_address"), "-") != 0) {
+        (void)printf("%s network: %s (%s)\n", title, cli_text(figures, "network"), cli_text(figures, "network_address"));
+    }
     if (strcmp(cli_text(figures, "notice"), "-") != 0) {
         (void)printf("%s notice: %s\n", title, cli_text(figures, "notice"));
     }

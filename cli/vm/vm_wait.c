@@ -146,6 +146,8 @@ static const json_t *find_end(const json_t *events, const json_t *before)
     json_array_foreach(events, index, event)
     {
         const char *kind = cli_text(event, "kind");
+        bool rerouted = strcmp(kind, "migration.notice") == 0 && json_object_get(json_object_get(event, "arguments"), "address") != NULL;
+        epoch += epoch != 0 && rerouted && cli_number(event, "epoch") == epoch + 1;
         if ((strcmp(kind, "migration.done") == 0 || strcmp(kind, "migration.aborted") == 0) &&
             (epoch == 0 || cli_number(event, "epoch") == epoch)) {
             end = event;
@@ -271,6 +273,8 @@ int vm_wait_migration(struct cli *cli, const char *name, const json_t *before,
             return status;
         }
         const json_t *migration = json_object_get(*ret_vm, "migration");
+        bool rerouted = strcmp(cli_text(migration, "failed_address"), "-") != 0; /* it goes on under the next epoch */
+        epoch += rerouted && migration_epoch(*ret_vm) == epoch + 1;
         if (!json_is_object(migration) || migration_epoch(*ret_vm) != epoch) {
             break; /* over; the next one may have begun */
         }

@@ -18,6 +18,7 @@
 #include "base/id.h"
 #include "base/formats/size.h"
 #include "consensus/placement/memory_budget.h"
+#include "consensus/state/monitor/host_networks.h"
 #include "fencing/timing.h"
 #include "node-agent/config/own_ips.h"
 
@@ -37,6 +38,7 @@ enum setting_kind {
     SETTING_BYTES,
     SETTING_BOOL,
     SETTING_NETWORKS, /* IP addresses, some with "/BITS", with blanks or commas between them */
+    SETTING_IPS,      /* the same without "/BITS", and only a few */
 };
 
 struct setting {
@@ -81,6 +83,8 @@ static const struct setting settings[] = {
             "lease duration of a cluster that is created on this host [5000]"),
     SETTING("memory-reserve", SETTING_BYTES, memory_reserve_bytes, "SIZE",
             "memory reserved for the host [2G + 2 %; 512M in a failover]"),
+    SETTING("migration-address", SETTING_IPS, migration_address, "IP...",
+            "addresses for incoming migrations [the fastest of address, disk-address and address2]"),
     SETTING("migration-bandwidth", SETTING_BYTES, move_bandwidth, "SIZE",
             "limit for outgoing migrations in bytes per second, 0: none [3/4 of the NIC speed]"),
     SETTING("rdma-address", SETTING_TEXT, rdma_address, "IP",
@@ -156,6 +160,20 @@ static int set_networks(const struct setting *setting, const char *value, char *
         }
         used += (size_t)snprintf(at + used, setting->size - used, "%s%s", used > 0 ? " " : "", word);
         value += size;
+    }
+    return 0;
+}
+
+static int set_ips(const struct setting *setting, const char *value, char *at, const char *where, struct error *err)
+{
+    unsigned count = 1;
+    bool valid = strchr(value, '/') == NULL && set_networks(setting, value, at, where, NULL) == 0;
+    for (const char *blank = strchr(at, ' '); blank != NULL; blank = strchr(blank + 1, ' ')) {
+        count++;
+    }
+    if (!valid || count > HOST_NETWORKS_DEDICATED_MAX) {
+        return error_set(err, DROVER_EBADINPUT, "%s: %s '%s': specify up to %u IP addresses of this host, such as 10.9.0.1",
+                         where, setting->key, value, HOST_NETWORKS_DEDICATED_MAX);
     }
     return 0;
 }
@@ -243,6 +261,8 @@ int config_set(struct agent_config *config, const char *key, const char *value,
         return 0;
     case SETTING_NETWORKS:
         return set_networks(setting, value, at, where, err);
+    case SETTING_IPS:
+        return set_ips(setting, value, at, where, err);
     case SETTING_BYTES:
         if (size_read(value, 'B', (uint64_t *)at, &doubt) != 0) {
             return error_set(err, DROVER_EBADINPUT, "%s: %s '%s': %s", where, key, value,

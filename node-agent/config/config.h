@@ -34,11 +34,12 @@ struct agent_config {
     char state_dir[LIMIT_PATH_SIZE];       /* /var/lib/drover */
     char run_dir[LIMIT_PATH_SIZE];         /* /run/drover: API socket (api.sock), a folder per VMM */
     char rdma_address[LIMIT_NAME_SIZE];    /* of the card that VMs come in by over RDMA; empty: the address's host */
+    char migration_address[LIMIT_ADDRESS_SIZE]; /* IP addresses with blanks between them; empty: the fastest network */
     char vmm_path[LIMIT_PATH_SIZE];        /* drover-vmm beside droverd, else in PATH */
     char bridge[LIMIT_NAME_SIZE];          /* default bridge of VMs' NICs; empty: none */
     char watchdog[LIMIT_PATH_SIZE];        /* device, or "none" */
     uint32_t lease_ms;                     /* for `cluster init` when it names none */
-    uint64_t move_bandwidth;               /* for VMs that leave, bytes/s; 0: no limit */
+    uint64_t move_bandwidth;               /* for VMs that leave, bytes/s; 0: no limit; or CONFIG_MOVE_BANDWIDTH_AUTO */
     uint64_t memory_reserve_bytes;         /* of the host's memory, not for VMs */
     uint32_t shutdown_move_s;              /* so long VMs may move away from a host that is shut down */
     uint32_t shutdown_stop_s;              /* and so long the others may take to shut down */

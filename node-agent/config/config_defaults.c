@@ -3,17 +3,13 @@
 #include "node-agent/config/config.h"
 
 #include <ctype.h>
-#include <ifaddrs.h>
 #include <limits.h>
-#include <net/if.h>
-#include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/id.h"
-#include "node-agent/config/link_speed.h"
 #include "node-agent/config/own_ips.h"
 
 void config_name_from(const char *hostname, char ret_name[LIMIT_NAME_SIZE])
@@ -76,45 +72,6 @@ static void default_vmm_path(struct agent_config *config)
     (void)snprintf(config->vmm_path, sizeof(config->vmm_path), "/usr/bin/drover-vmm");
 }
 
-/* Of the cards behind this address, in Mbit/s; 0: not known, as with virtual cards. */
-static uint64_t link_mbits(const char *host)
-{
-    struct ifaddrs *list = NULL;
-    uint64_t mbits = 0;
-    if (getifaddrs(&list) != 0) {
-        return 0;
-    }
-    for (struct ifaddrs *at = list; at != NULL && mbits == 0; at = at->ifa_next) {
-        char name[64];
-        bool inet = at->ifa_addr != NULL && (at->ifa_addr->sa_family == AF_INET ||
-                                             at->ifa_addr->sa_family == AF_INET6);
-        socklen_t size = inet && at->ifa_addr->sa_family == AF_INET
-                             ? sizeof(struct sockaddr_in)
-                             : sizeof(struct sockaddr_in6);
-        if (inet &&
-            getnameinfo(at->ifa_addr, size, name, sizeof(name), NULL, 0,
-                        NI_NUMERICHOST) == 0 &&
-            strcmp(name, host) == 0) {
-            mbits = link_speed_mbits(LINK_SPEED_DEVICES, at->ifa_name);
-        }
-    }
-    freeifaddrs(list);
-    return mbits;
-}
-
-/* Leases, raft and the guests' own traffic share the card with moves: a quarter stays
- * theirs. */
-static void default_move_bandwidth(struct agent_config *config)
-{
-    char host[LIMIT_ADDRESS_SIZE];
-    unsigned port = 0;
-    config->move_bandwidth = 0;
-    if (config_split_address(config->address, CONFIG_PEER_PORT_DEFAULT, host, &port,
-                             NULL) == 0) {
-        config->move_bandwidth = link_mbits(host) * 1000000 / 8 * 3 / 4;
-    }
-}
-
 int config_fill_defaults(struct agent_config *config, struct error *err)
 {
     if (config->name[0] == '\0') {
@@ -136,9 +93,6 @@ int config_fill_defaults(struct agent_config *config, struct error *err)
         if (rv != 0) {
             return error_set(err, rv, "address: the host name is too long: shorten it");
         }
-    }
-    if (config->move_bandwidth == CONFIG_MOVE_BANDWIDTH_AUTO) {
-        default_move_bandwidth(config);
     }
     if (config->vmm_path[0] == '\0') {
         default_vmm_path(config);

@@ -18,6 +18,8 @@
 #define DEPTH_MAX 8
 #define LOWER     "lower_"
 
+enum count { COUNT_ALL_FLOWS, COUNT_ONE_FLOW };
+
 static bool has(const char *devices, const char *name, const char *entry)
 {
     char path[PATH_MAX];
@@ -44,7 +46,8 @@ static uint64_t said(const char *devices, const char *name)
 }
 
 /* Of the devices below, the fastest; `ret_any`: whether there is a card at all. */
-static uint64_t find(const char *devices, const char *name, unsigned depth, bool *ret_any)
+static uint64_t find(const char *devices, const char *name, unsigned depth, enum count count,
+                     bool *ret_any)
 {
     char path[PATH_MAX];
     int length = snprintf(path, sizeof(path), "%s/%s", devices, name);
@@ -59,23 +62,34 @@ static uint64_t find(const char *devices, const char *name, unsigned depth, bool
     if (dir == NULL) {
         return 0;
     }
-    uint64_t best = 0;
+    uint64_t best = 0, least = 0;
     bool any = false;
     for (struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir)) {
         if (strncmp(entry->d_name, LOWER, strlen(LOWER)) == 0) {
             uint64_t mbits =
-                find(devices, entry->d_name + strlen(LOWER), depth + 1, &any);
+                find(devices, entry->d_name + strlen(LOWER), depth + 1, count, &any);
             best = mbits > best ? mbits : best;
+            least = mbits != 0 && (least == 0 || mbits < least) ? mbits : least;
         }
     }
     (void)closedir(dir); /* only read */
     *ret_any = *ret_any || any;
-    /* A bond adds up those of its cards that it uses. */
-    return any && has(devices, name, "bonding") ? said(devices, name) : best;
+    if (!any || !has(devices, name, "bonding")) {
+        return best;
+    }
+    /* A bond adds up those of its cards that it uses. If that is more than one, a connection may get the slowest. */
+    uint64_t sum = said(devices, name);
+    return count == COUNT_ONE_FLOW && sum > best ? least : sum;
 }
 
 uint64_t link_speed_mbits(const char *devices, const char *name)
 {
     bool any = false;
-    return find(devices, name, 0, &any);
+    return find(devices, name, 0, COUNT_ALL_FLOWS, &any);
+}
+
+uint64_t link_speed_flow_mbits(const char *devices, const char *name)
+{
+    bool any = false;
+    return find(devices, name, 0, COUNT_ONE_FLOW, &any);
 }

@@ -12,5 +12,7 @@
  * something too, and it means nothing. `devices`: LINK_SPEED_DEVICES.
  */
 uint64_t link_speed_mbits(const char *devices, const char *name);
+/* What a single connection can count on: one NIC of a bond. */
+uint64_t link_speed_flow_mbits(const char *devices, const char *name);
 
 #endif

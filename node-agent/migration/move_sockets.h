@@ -7,6 +7,7 @@
 #ifndef DROVER_NODE_AGENT_MIGRATION_MOVE_SOCKETS_H
 #define DROVER_NODE_AGENT_MIGRATION_MOVE_SOCKETS_H
 
+#include <netinet/in.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
@@ -25,6 +26,7 @@ struct move_wish {
     unsigned stream;
     char usb[32]; /* no move: the guest wants the device at this USB port of the target's; "": a move */
     Drover__MoveEncryption encryption; /* at the source; moves_dial() fills it in */
+    char network_ip[INET6_ADDRSTRLEN]; /* of the target, as the source has chosen it; "": on the cluster network */
 };
 
 /* One that stands. */

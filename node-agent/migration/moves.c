@@ -157,6 +157,7 @@ static int say_open(struct move_dial *dial)
     open.epoch = dial->wish.epoch;
     open.stream = dial->wish.stream;
     open.usb = dial->wish.usb;
+    open.network_ip = dial->wish.network_ip;
     dial->by_kernel = move_sockets_prepare(dial->moves->sockets, dial->stream);
     open.encryption = dial->by_kernel ? DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_KERNEL
                                       : DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_RELAY;
@@ -234,6 +235,7 @@ static void take_open(struct move_dial *dial, const Drover__PeerMessage *message
                                         .stream = open->stream,
                                         .encryption = open->encryption};
         (void)snprintf(dial->wish.usb, sizeof(dial->wish.usb), "%s", open->usb); /* a longer one is no port */
+        (void)snprintf(dial->wish.network_ip, sizeof(dial->wish.network_ip), "%s", open->network_ip);
         dial->by_kernel = move_sockets_prepare(dial->moves->sockets, dial->stream);
         rv = moves->config.ops->judge(moves->config.owner, dial->host_id, &dial->wish,
                                       &err);

@@ -4,9 +4,11 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <linux/pkt_sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/buffer.h"
@@ -194,6 +196,15 @@ static void channel_fail(struct peer_channel *channel, struct tls_stream *stream
     channel_free(channel);
 }
 
+/* Leases and Raft get the priority of DRBD's pings, so that they leave the host ahead of migrations and resyncs. */
+static void prioritize(const struct tls_stream *stream, Drover__PeerChannel kind)
+{
+    const int priority = TC_PRIO_INTERACTIVE;
+    if (kind == DROVER__PEER_CHANNEL__PEER_CHANNEL_AGENT || kind == DROVER__PEER_CHANNEL__PEER_CHANNEL_RAFT) {
+        (void)setsockopt(tls_stream_fd(stream), SOL_SOCKET, SO_PRIORITY, &priority, sizeof(priority)); /* works without */
+    }
+}
+
 static void on_opened(void *owner, struct tls_stream *stream)
 {
     struct peer_channel *channel = owner;
@@ -242,6 +253,7 @@ static void on_received(void *owner, struct tls_stream *stream, const uint8_t *d
                                      .generation = message->hello->generation,
                                      .rest = channel->in.data,
                                      .rest_size = channel->in.size};
+        prioritize(stream, opened.kind);
         tls_stream_set_ops(stream, &no_ops, NULL);
         channel->ops->opened(channel->owner, channel, &opened);
         channel_free(channel);

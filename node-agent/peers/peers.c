@@ -101,7 +101,8 @@ static void on_channel_opened(void *owner, struct peer_channel *channel,
 {
     struct link *link = owner;
     struct peers *peers = link->peers;
-    if (peers->closed != NULL) {
+    bool migrates = opened->kind == DROVER__PEER_CHANNEL__PEER_CHANNEL_MOVE;
+    if (peers->closed != NULL || (link->migration_only && !migrates)) {
         tls_stream_close(opened->stream, DROVER_ECANCELLED, NULL);
         peers_link_free(link);
         return;
@@ -130,13 +131,15 @@ static void on_channel_opened(void *owner, struct peer_channel *channel,
         refuse_copy(peers, link, opened);
         return;
     }
-    peers_listener_learn(peers, opened);
+    if (!migrates) { /* a migration may come from another address than the host's leases */
+        peers_listener_learn(peers, opened);
+    }
     if (opened->kind == DROVER__PEER_CHANNEL__PEER_CHANNEL_RAFT) {
         peers_link_free(link);
         peers->config.ops->raft_opened(peers->config.owner, opened);
         return;
     }
-    if (opened->kind == DROVER__PEER_CHANNEL__PEER_CHANNEL_MOVE) {
+    if (migrates) {
         peers_link_free(link);
         peers->config.ops->move_opened(peers->config.owner, opened);
         return;

@@ -61,6 +61,8 @@ struct peers_config {
 
 /* Listens. Copies the config. */
 int peers_create(const struct peers_config *config, struct peers **ret_peers, struct error *err);
+/* Also listens at "IP:PORT", for migrations only. 0 also if it does already; else -errno or DROVER_EBADINPUT. */
+int peers_listen_also(struct peers *peers, const char *address);
 /* 0: sent, or waits for the connection that is being made; DROVER_ENOTFOUND (no address), DROVER_ECLOSED (just failed: try
  * later), DROVER_ELIMIT, -ENOMEM. Not for this host itself. */
 int peers_send(struct peers *peers, uint64_t host_id, const Drover__PeerMessage *message);

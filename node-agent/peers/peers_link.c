@@ -15,7 +15,7 @@
 
 void peers_finish_close(struct peers *peers)
 {
-    if (peers->closed != NULL && peers->door.closed && peers->links == NULL) {
+    if (peers->closed != NULL && peers->door.closed && peers->extras == NULL && peers->links == NULL) {
         void (*closed)(void *owner) = peers->closed;
         peers->closed = NULL;
         closed(peers->closed_owner);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -65,7 +66,7 @@ static bool take_place(struct peers *peers, const struct peers_slot *newcomer)
     return place != PEERS_SLOTS_FULL;
 }
 
-static void let_in(struct peers *peers, int fd, const struct sockaddr *from)
+static void let_in(struct peers *peers, int fd, const struct sockaddr *from, bool migration_only)
 {
     struct peers_slot place;
     peers_slot_fill(from, &place);
@@ -76,6 +77,7 @@ static void let_in(struct peers *peers, int fd, const struct sockaddr *from)
         return;
     }
     link->place = place;
+    link->migration_only = migration_only;
     struct peer_channel_config config = peers_channel_config(peers, link);
     if (peer_channel_accept(&config, fd, !place.member, &link->channel, NULL) != 0) {
         peers_link_free(link);
@@ -88,12 +90,29 @@ static int spare_open(void)
 }
 
 /* Without a descriptor for it, who knocks would be told of again and again: it is turned away. */
-static void shed(struct peers_door *door)
+static void shed(struct peers_door *door, int listener)
 {
     cleanup_fd(&door->spare_fd);
-    int fd = accept4(door->fd, NULL, NULL, SOCK_CLOEXEC);
+    int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
     cleanup_fd(&fd);
     door->spare_fd = spare_open();
+}
+
+static void accept_some(struct peers *peers, int listener)
+{
+    for (unsigned i = 0; i < ACCEPTED_MAX && peers->closed == NULL; i++) {
+        struct sockaddr_storage from = {0};
+        socklen_t size = sizeof(from);
+        int fd = accept4(listener, (struct sockaddr *)&from, &size, SOCK_CLOEXEC | SOCK_NONBLOCK);
+        if (fd >= 0) {
+            let_in(peers, fd, (const struct sockaddr *)&from, listener != peers->door.fd);
+        } else if (errno == EMFILE || errno == ENFILE) {
+            shed(&peers->door, listener);
+            return;
+        } else if (errno != EINTR && errno != ECONNABORTED) {
+            return; /* nobody is left */
+        }
+    }
 }
 
 static void on_knock(uv_poll_t *poll, int status, int events)
@@ -101,19 +120,28 @@ static void on_knock(uv_poll_t *poll, int status, int events)
     struct peers *peers = poll->data;
     (void)status;
     (void)events;
-    for (unsigned i = 0; i < ACCEPTED_MAX && peers->closed == NULL; i++) {
-        struct sockaddr_storage from = {0};
-        socklen_t size = sizeof(from);
-        int fd = accept4(peers->door.fd, (struct sockaddr *)&from, &size, SOCK_CLOEXEC | SOCK_NONBLOCK);
-        if (fd >= 0) {
-            let_in(peers, fd, (const struct sockaddr *)&from);
-        } else if (errno == EMFILE || errno == ENFILE) {
-            shed(&peers->door);
-            return;
-        } else if (errno != EINTR && errno != ECONNABORTED) {
-            return; /* nobody is left */
-        }
+    accept_some(peers, peers->door.fd);
+}
+
+static void on_extra_knock(uv_poll_t *poll, int status, int events)
+{
+    struct peers_extra *extra = poll->data;
+    (void)status;
+    (void)events;
+    accept_some(extra->peers, extra->fd);
+}
+
+static void on_extra_closed(uv_handle_t *handle)
+{
+    struct peers_extra *extra = handle->data;
+    struct peers *peers = extra->peers;
+    struct peers_extra **at = &peers->extras;
+    while (*at != extra) {
+        at = &(*at)->next;
     }
+    *at = extra->next;
+    free(extra);
+    peers_finish_close(peers);
 }
 
 static void on_poll_closed(uv_handle_t *handle)
@@ -129,6 +157,10 @@ void peers_listener_close(struct peers *peers)
     uv_close((uv_handle_t *)&door->poll, on_poll_closed);
     cleanup_fd(&door->fd); /* libuv has let go of it */
     cleanup_fd(&door->spare_fd);
+    for (struct peers_extra *extra = peers->extras; extra != NULL; extra = extra->next) {
+        uv_close((uv_handle_t *)&extra->poll, on_extra_closed);
+        cleanup_fd(&extra->fd);
+    }
 }
 
 static int listen_at(const struct sockaddr *address, socklen_t size, int *ret_fd)
@@ -143,9 +175,8 @@ static int listen_at(const struct sockaddr *address, socklen_t size, int *ret_fd
     return 0;
 }
 
-int peers_listener_open(struct peers *peers, struct error *err)
+static int listen_at_text(const char *text, int *ret_fd, struct error *err)
 {
-    const char *text = peers->config.listen;
     char host[LIMIT_ADDRESS_SIZE];
     unsigned port = 0;
     int rv = config_split_address(text, CONFIG_PEER_PORT_DEFAULT, host, &port, err);
@@ -155,9 +186,9 @@ int peers_listener_open(struct peers *peers, struct error *err)
     struct sockaddr_in in4;
     struct sockaddr_in6 in6;
     if (uv_ip4_addr(host, (int)port, &in4) == 0) {
-        rv = listen_at((const struct sockaddr *)&in4, sizeof(in4), &peers->door.fd);
+        rv = listen_at((const struct sockaddr *)&in4, sizeof(in4), ret_fd);
     } else if (uv_ip6_addr(host, (int)port, &in6) == 0) {
-        rv = listen_at((const struct sockaddr *)&in6, sizeof(in6), &peers->door.fd);
+        rv = listen_at((const struct sockaddr *)&in6, sizeof(in6), ret_fd);
     } else {
         return error_set(err, DROVER_EBADINPUT, "cannot listen on '%s': specify an IP address with --listen", text);
     }
@@ -167,6 +198,37 @@ int peers_listener_open(struct peers *peers, struct error *err)
     if (rv != 0) {
         return error_set(err, rv, "cannot listen on %s: %s: check that it is an address of this host", text,
                          strerror(-rv));
+    }
+    return 0;
+}
+
+int peers_listen_also(struct peers *peers, const char *address)
+{
+    for (const struct peers_extra *extra = peers->extras; extra != NULL; extra = extra->next) {
+        if (strcmp(extra->address, address) == 0) {
+            return 0;
+        }
+    }
+    CLEANUP(cleanup_fd) int fd = -1;
+    int rv = peers->closed != NULL ? DROVER_ECLOSED : listen_at_text(address, &fd, NULL);
+    struct peers_extra *extra = rv == 0 ? calloc(1, sizeof(*extra)) : NULL;
+    if (extra == NULL) {
+        return rv != 0 ? rv : -ENOMEM;
+    }
+    *extra = (struct peers_extra){.next = peers->extras, .peers = peers, .fd = take_fd(&fd)};
+    (void)snprintf(extra->address, sizeof(extra->address), "%s", address);
+    peers->extras = extra;
+    CHECK(uv_poll_init(peers->config.loop, &extra->poll, extra->fd) == 0);
+    extra->poll.data = extra;
+    CHECK(uv_poll_start(&extra->poll, UV_READABLE, on_extra_knock) == 0);
+    return 0;
+}
+
+int peers_listener_open(struct peers *peers, struct error *err)
+{
+    int rv = listen_at_text(peers->config.listen, &peers->door.fd, err);
+    if (rv != 0) {
+        return rv;
     }
     peers->door.spare_fd = spare_open();
     peers->door.poll.data = peers;

@@ -22,6 +22,7 @@ struct link {
     char address[LIMIT_ADDRESS_SIZE]; /* dialled: where */
     struct peers_slot place; /* accepted: where it came from */
     bool leaves;              /* it made room for another */
+    bool migration_only;      /* accepted at an address that serves nothing else */
     char incarnation[ID_TEXT_SIZE];
     struct buffer in;
 };
@@ -44,9 +45,19 @@ struct peers_door {
     bool closed;
 };
 
+/* A further port, for migrations only. */
+struct peers_extra {
+    struct peers_extra *next;
+    struct peers *peers;
+    char address[LIMIT_ADDRESS_SIZE];
+    int fd; /* -1: it is closing */
+    uv_poll_t poll;
+};
+
 struct peers {
     struct peers_config config;
     struct peers_door door;
+    struct peers_extra *extras;
     struct link *links;
     struct peer hosts[PEERS_HOSTS_MAX];
     void (*closed)(void *owner); /* set once closing */

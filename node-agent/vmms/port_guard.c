@@ -67,7 +67,7 @@ bool port_rules_equal(const struct port_rules *a, const struct port_rules *b)
 
 /* ---- an assembler: jumps go forward, to labels ------------------------------------------------------------------ */
 
-#define CODE_MAX   2048u
+#define CODE_MAX   4608u
 #define LABELS_MAX 512u
 
 enum { R0, R1, R2, R3, R4, R5, R6, R7, R8, R9, R10 };

@@ -11,8 +11,8 @@
 
 #include "base/limits.h"
 
-/* Of a host: what its agent is found at and listens at, its API, its copies of disks. */
-#define PORT_RULES_MAX (4 * LIMIT_HOSTS)
+/* Of a host: what its agent is found at and listens at, its API, its copies of disks, five addresses for migrations. */
+#define PORT_RULES_MAX (9 * LIMIT_HOSTS)
 
 struct port_rule {
     uint16_t first, last;

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Hosts with a network of their own each, on one switch: their addresses, names and firewalls can change."""
+import json
 import os
 import signal
 import subprocess
@@ -84,6 +85,20 @@ class Server(Host):
         add_link(card, "type", "veth", "peer", "name", "eth1", "netns", str(self.holder.pid))
         run("ip", "link", "set", card, "master", SECOND_SWITCH, "up")
         self.sh(f"ip link set eth1 up && ip address add {ip}/24 dev eth1")
+
+    def nic_speeds(self, **mbits: int) -> None:
+        """What sysfs reports there, as in nic_speeds(eth0=1000). A veth device has no hardware, so droverd ignores its speed."""
+        self.sh("mount -t tmpfs none /sys/class/net")
+        for nic, speed in mbits.items():
+            self.sh(f"mkdir -p /sys/class/net/{nic}/device && echo {speed} > /sys/class/net/{nic}/speed")
+
+    def shape(self, nic: str, mbits: int) -> None:
+        """Limits what leaves through the NIC."""
+        self.sh(f"tc qdisc replace dev {nic} root tbf rate {mbits}mbit burst 256k latency 50ms")
+
+    def sent_bytes(self, nic: str) -> int:
+        said = subprocess.run([*self.inside, "ip", "-j", "-s", "link", "show", nic], capture_output=True, check=True, timeout=30).stdout
+        return int(json.loads(said)[0]["stats64"]["tx"]["bytes"])
 
     def start(self, *options: str, inside: tuple[str, ...] = ()) -> "Server":
         """With nothing said about addresses, but what `options` say."""

@@ -12,6 +12,7 @@ noinst_PROGRAMS += tests/bench/keep
 tests_bench_keep_SOURCES = tests/bench/keep.c tests/unit/vmm/virtio/block_driver.c tests/unit/vmm/virtio/block_driver.h $(VIRTIO_TEST_SOURCES)
 tests_bench_keep_LDADD = $(VIRTIO_TEST_LIBS)
 EXTRA_DIST += tests/bench/keep.py
+EXTRA_DIST += tests/bench/drain.py
 noinst_PROGRAMS += tests/bench/placement
 tests_bench_placement_SOURCES = tests/bench/placement.c tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h
 tests_bench_placement_LDADD = $(STATE_TEST_LIBS)

@@ -79,6 +79,28 @@ const FailingHosts = ({ settings }) => html`<section class="card"><header><h2>Fa
     <select id="failing" value=${settings.failing_hosts} data-cmd="drover cluster set failing-hosts evacuate|avoid|warn" onChange=${(event) => change({ failing_hosts: event.target.value }, 'Saved.')}>${FAILING.map(([value, title]) => html`
         <option value=${value}>${title}</option>`)}</select></div></section>`;
 
+const TRANSPORTS = [['tcp', 'Encrypted TCP'], ['auto', 'RDMA if allowed, else TCP']];
+const POST_COPY = [['never', 'Never'], ['auto', 'If the downtime limit cannot be met']];
+const Choice = ({ id, title, field, options, settings }) => html`<div class="field"><label for=${id}>${title}</label>
+    <select id=${id} value=${settings[field]} data-cmd=${`drover cluster set ${id} ${options.map(([value]) => value).join('|')}`}
+        onChange=${(event) => change({ [field]: event.target.value }, 'Saved.')}>${options.map(([value, text]) => html`<option value=${value}>${text}</option>`)}</select></div>`;
+
+function Migration({ settings }) {
+    const [typed, setTyped] = useState(null);
+    const limit = Number(typed ?? settings.migration_downtime_ms);
+    const save = async (event) => {
+        event.preventDefault();
+        if (await change({ migration_downtime_ms: limit }, `Migrations pause a guest for at most ${limit} ms.`)) setTyped(null);
+    };
+    return html`<section class="card"><header><h2>Live migration defaults</h2></header>
+        <form class="field" onSubmit=${save}><label for="migration-downtime">Downtime limit (ms)</label>
+            <div class="row"><input id="migration-downtime" type="number" min="1" max="60000" required value=${typed ?? settings.migration_downtime_ms} onInput=${(event) => setTyped(event.target.value)}/>
+            <button class="btn" disabled=${typed === null || limit === settings.migration_downtime_ms} data-cmd=${`drover cluster set migration-downtime ${limit}`}>Save</button></div></form>
+        <${Choice} id="migration-transport" title="Transport" field="migration_transport" options=${TRANSPORTS} settings=${settings}/>
+        <${Choice} id="migration-post-copy" title="Post-copy" field="migration_postcopy" options=${POST_COPY} settings=${settings}/>
+        <p class="muted">These also apply to drains and updates. VMs that leave a failing host never use post-copy.</p></section>`;
+}
+
 function Certificate({ node }) {
     const [web, take] = useAnswer();
     useEffect(() => { take(ask('GET', 'web')).catch(() => {}); }, []);
@@ -113,7 +135,7 @@ async function textOf(file) {
 export function Settings() {
     const { cluster } = useCluster();
     return html`<${Head} title="Settings" note="For the whole cluster"/>
-        <div class="grid two"><div class="stack"><${Safety} settings=${cluster.settings}/><${FailingHosts} settings=${cluster.settings}/><${Snapshots} settings=${cluster.settings}/></div>
+        <div class="grid two"><div class="stack"><${Safety} settings=${cluster.settings}/><${FailingHosts} settings=${cluster.settings}/><${Migration} settings=${cluster.settings}/><${Snapshots} settings=${cluster.settings}/></div>
         <div class="stack"><${Notify}/><${Directory} textOf=${textOf}/><${Certificate} node=${state.here}/><section class="card"><header><h2>Cluster state backup</h2></header><p class="muted">Run this regularly on a host and store the file elsewhere. It holds the VM specifications, users and keys.</p>
             <${Cmd} text="drover cluster backup FILE"/></section></div></div>`;
 }

@@ -163,6 +163,7 @@ static int send_vm(struct apply_step *step, const Drover__VmRecord *vm, uint64_t
     order.vm_id = vm->vm_id;
     order.expected_epoch = vm->epoch;
     order.target_host_id = host_id;
+    order.transport_given = order.postcopy_given = true; /* pre-copy over TCP, whatever the cluster's defaults are */
     uint32_t slowness = step->record->lease_ms / DEFAULT_LEASE_MS; /* a longer lease stands for slower hosts */
     order.max_downtime_ms = slowness > 1 ? slowness * DEFAULT_PAUSE_MS : 0;
     return apply_migration_begin(step, &order);

@@ -17,6 +17,7 @@
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/import/import.h"
 #include "consensus/state/storage/snapshot.h"
+#include "consensus/state/vm/migration_defaults.h"
 
 #define HEAL_MINUTES_MAX 10080u /* a week */
 #define FILL_MIB_MAX     1024u
@@ -140,6 +141,45 @@ static int set_import_copies(struct apply_step *step, const Drover__ClusterSet *
     return 0;
 }
 
+static int set_migration_transport(struct apply_step *step, const Drover__ClusterSet *order)
+{
+    bool rdma = order->value == DROVER__MIGRATION_TRANSPORT__MIGRATION_TRANSPORT_AUTO;
+    if (!rdma && order->value != DROVER__MIGRATION_TRANSPORT__MIGRATION_TRANSPORT_TCP) {
+        return step_refuse(step, DROVER_EBADINPUT, "setting_value_invalid",
+                           "migration-transport must be tcp, or auto for RDMA where it is allowed");
+    }
+    if (order->value != (uint64_t)step->record->migration_transport) {
+        step->setting = order;
+        step_event(step, EVENT_SETTING_MIGRATION_TRANSPORT, STEP_CLUSTER, .rdma = rdma);
+    }
+    return 0;
+}
+
+static int set_migration_downtime(struct apply_step *step, const Drover__ClusterSet *order)
+{
+    if (order->value == 0 || order->value > MIGRATION_DEFAULTS_DOWNTIME_MS_MAX) {
+        return step_refuse(step, DROVER_EBADINPUT, "setting_value_invalid", "migration-downtime must be 1 to %u ms",
+                           MIGRATION_DEFAULTS_DOWNTIME_MS_MAX);
+    }
+    if (order->value != migration_defaults_downtime_ms(step->record)) {
+        step->setting = order;
+        step_event(step, EVENT_SETTING_MIGRATION_DOWNTIME, STEP_CLUSTER, .duration_ms = order->value);
+    }
+    return 0;
+}
+
+static int set_migration_postcopy(struct apply_step *step, const Drover__ClusterSet *order)
+{
+    if (order->value > DROVER__MIGRATION_POSTCOPY__MIGRATION_POSTCOPY_AUTO) {
+        return step_refuse(step, DROVER_EBADINPUT, "setting_value_invalid", "migration-post-copy must be never or auto");
+    }
+    if (order->value != (uint64_t)step->record->migration_postcopy) {
+        step->setting = order;
+        step_event(step, EVENT_SETTING_MIGRATION_POSTCOPY, STEP_CLUSTER, .postcopy = order->value != 0);
+    }
+    return 0;
+}
+
 int apply_setting_set(struct apply_step *step, const Drover__ClusterSet *order)
 {
     const Drover__ClusterState *record = step->record;
@@ -185,6 +225,12 @@ int apply_setting_set(struct apply_step *step, const Drover__ClusterSet *order)
         return apply_balance_now(step, order);
     case DROVER__CLUSTER_SETTING__CLUSTER_SETTING_FAILING_HOSTS:
         return apply_grade_set(step, order);
+    case DROVER__CLUSTER_SETTING__CLUSTER_SETTING_MIGRATION_TRANSPORT:
+        return set_migration_transport(step, order);
+    case DROVER__CLUSTER_SETTING__CLUSTER_SETTING_MIGRATION_DOWNTIME_MS:
+        return set_migration_downtime(step, order);
+    case DROVER__CLUSTER_SETTING__CLUSTER_SETTING_MIGRATION_POSTCOPY:
+        return set_migration_postcopy(step, order);
     case DROVER__CLUSTER_SETTING__CLUSTER_SETTING_SNAPSHOT_TIMES:
         return set_snapshot_times(step, order);
     case DROVER__CLUSTER_SETTING__CLUSTER_SETTING_BACKUP_MINUTE:

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <stdbool.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -30,6 +31,7 @@
 #include "consensus/spec/text.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/auth/users.h"
+#include "consensus/state/monitor/host_networks.h"
 #include "consensus/state/record.h"
 
 #define VERSION_TEXT_SIZE 64
@@ -176,6 +178,25 @@ static int take_processor(Drover__HostRecord *host, const Drover__Processor *pro
     return 0;
 }
 
+static int take_networks(Drover__HostRecord *host, const Drover__HostUp *order)
+{
+    for (size_t i = 0; i < host->n_networks; i++) {
+        record_free(host->networks[i]);
+    }
+    free(host->networks);
+    host->networks = NULL;
+    host->n_networks = 0;
+    if (order->n_networks == 0 || !host_networks_valid(order->networks, order->n_networks)) {
+        return 0;
+    }
+    host->networks = calloc(order->n_networks, sizeof(*host->networks));
+    while (host->networks != NULL && host->n_networks < order->n_networks &&
+           (host->networks[host->n_networks] = record_copy(order->networks[host->n_networks])) != NULL) {
+        host->n_networks++;
+    }
+    return host->n_networks == order->n_networks ? 0 : -ENOMEM;
+}
+
 /* After a reboot the host's VMs start there again without being assigned, perhaps on other microcode or another kernel. */
 static int take_cpu_traits(struct apply_step *step, Drover__HostRecord *host, const Drover__HostUp *order)
 {
@@ -249,6 +270,7 @@ int apply_host_up(struct apply_step *step, const Drover__HostUp *order)
         host->huge_pool_bytes = order->huge_pool_bytes;
         host->huge_limit_bytes = order->huge_limit_bytes;
         rv = take_cpu_traits(step, host, order);
+        rv = rv != 0 ? rv : take_networks(host, order);
     }
     step_set_string(step, &host->boot_id, order->boot_id);
     step_set_string(step, &host->incarnation, order->incarnation);

@@ -17,7 +17,10 @@
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/spec/text.h"
+#include "consensus/state/cluster_state.h"
+#include "consensus/state/monitor/host_networks.h"
 #include "consensus/state/record.h"
+#include "consensus/state/vm/migration_defaults.h"
 
 #define URI_SIZE (LIMIT_ADDRESS_SIZE + 8)
 #define RDMA_KEY_SIZE 40 /* "#", the key, NUL */
@@ -151,7 +154,9 @@ int apply_migration_begin(struct apply_step *step, const Drover__MigrationBegin 
     if (vm == NULL) {
         return -ENOMEM;
     }
-    vm->migration = migration_create(step, vm, order);
+    Drover__MigrationBegin whole = *order;
+    migration_defaults_fill(step->record, step_host(step, vm->owner_host_id), &whole);
+    vm->migration = migration_create(step, vm, &whole);
     if (vm->migration == NULL) {
         return -ENOMEM;
     }
@@ -179,6 +184,40 @@ int apply_migration_begin(struct apply_step *step, const Drover__MigrationBegin 
                .target = step_host_name_of(step, order->target_host_id), .rdma = wants_rdma(vm->migration),
                .task = order->predict_only ? "predict" : NULL);
     return 0;
+}
+
+int apply_migration_reroute(struct apply_step *step, Drover__VmRecord *vm, const char *failed_ip)
+{
+    const Drover__Migration *before = vm->migration;
+    uint64_t now_ms = step->command->at_unix_ms;
+    uint64_t spent_s = now_ms > before->begun_unix_ms ? (now_ms - before->begun_unix_ms) / 1000 : 0;
+    const Drover__HostRecord *source = step_host(step, vm->owner_host_id);
+    const Drover__HostRecord *target = step_host(step, before->target_host_id);
+    bool wanted = !before->cancel_wanted && !before->predict_only && (before->deadline_s == 0 || spent_s < before->deadline_s) &&
+                  (vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING || vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED);
+    bool able = !before->source_dead && !before->target_dead && source->state == DROVER__HOST_STATE__HOST_STATE_UP &&
+                target->state == DROVER__HOST_STATE__HOST_STATE_UP && !cluster_state_host_empties(target);
+    if (!host_networks_ip_valid(failed_ip) || before->failed_ip[0] != '\0' || !wanted || !able) {
+        return 0;
+    }
+    Drover__MigrationBegin order = DROVER__MIGRATION_BEGIN__INIT; /* over TCP: RDMA may have been what failed */
+    order.target_host_id = before->target_host_id;
+    order.max_downtime_ms = before->max_downtime_ms;
+    order.deadline_s = before->deadline_s != 0 ? before->deadline_s - (uint32_t)spent_s : 0;
+    order.postcopy = before->postcopy;
+    Drover__Migration *again = migration_create(step, vm, &order);
+    if (again == NULL) {
+        return -ENOMEM;
+    }
+    apply_migration_clear(vm);
+    vm->migration = again;
+    vm->epoch_high = again->next_epoch;
+    step_set_string(step, &again->failed_ip, failed_ip);
+    step_event(step, EVENT_MIGRATION_REROUTED, step_subject_of(vm, target->host_id, again->next_epoch),
+               .vm = vm->spec->name, .target = target->name, .address = failed_ip);
+    step_event(step, EVENT_MIGRATION_BEGUN, step_subject_of(vm, target->host_id, again->next_epoch),
+               .vm = vm->spec->name, .source = source->name, .target = target->name);
+    return 1;
 }
 
 /* The VM's migration with this epoch; NULL after a refusal. */

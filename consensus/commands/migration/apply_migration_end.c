@@ -15,6 +15,7 @@
 #include "consensus/commands/vm/apply_vm_failure.h"
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/state/monitor/host_networks.h"
 #include "consensus/state/vm/migration_tries.h"
 #include "consensus/state/record.h"
 
@@ -79,11 +80,16 @@ int apply_migration_end_done(struct apply_step *step, const Drover__MigrationDon
         record_free(copy);
         return -ENOMEM;
     }
+    if (!host_networks_ip_valid(copy->network_ip)) {
+        record_clear_string(&copy->network_ip);
+    }
+    bool other_network = copy->network != DROVER__NETWORK_KIND__NETWORK_KIND_CLUSTER && copy->network_ip[0] != '\0';
     step_event(step, EVENT_MIGRATION_DONE, step_subject_of(vm, order->host_id, order->next_epoch), .vm = vm->spec->name,
                .source = step_host_name_of(step, vm->owner_host_id), .target = step_host_name_of(step, order->host_id),
                .duration_ms = figures->total_ms, .downtime_us = figures->downtime_us, .rdma = figures->over_rdma,
                .source_encryption = encryption_keyword(figures->source_encryption),
-               .target_encryption = encryption_keyword(figures->target_encryption), .postcopy = order->depends);
+               .target_encryption = encryption_keyword(figures->target_encryption), .postcopy = order->depends,
+               .address = other_network ? copy->network_ip : NULL);
     record_clear_string(&copy->notice); /* whatever a target put there */
     if (vm->migration->notice[0] != '\0') {
         step_set_text(step, &copy->notice, vm->migration->notice);
@@ -175,6 +181,10 @@ int apply_migration_end_abort(struct apply_step *step, const Drover__MigrationAb
     }
     bool anew = order->by ==
                 DROVER__MIGRATION_ABORT_BY__MIGRATION_ABORT_BY_SOURCE_AFTER_TARGET_DIED;
+    rv = anew ? 0 : apply_migration_reroute(step, vm, order->failed_ip);
+    if (rv != 0) {
+        return rv < 0 ? rv : 0;
+    }
     const char *target = NULL;
     if (order->unable) {
         (void)apply_vm_failure_note(step, vm, vm->migration->target_host_id, order->reason);

@@ -117,11 +117,16 @@ static void figures_inherit(struct apply_step *step, Drover__MigrationFigures *f
                             const Drover__MigrationFigures *before)
 {
     record_clear_string(&figures->notice); /* whatever a target put there */
+    record_clear_string(&figures->network_ip);
     if (before == NULL) {
         return;
     }
     if (before->notice[0] != '\0') {
         step_set_text(step, &figures->notice, before->notice);
+    }
+    figures->network = before->network;
+    if (before->network_ip[0] != '\0') {
+        step_set_string(step, &figures->network_ip, before->network_ip);
     }
     /* Its agent may have been started since. */
     if (figures->source_encryption == DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_UNKNOWN) {

@@ -71,6 +71,18 @@ void step_setting_take(Drover__ClusterState *record, const Drover__ClusterSet *o
         record->backup_months = (uint32_t)order->value;
         return;
     }
+    if (order->setting == DROVER__CLUSTER_SETTING__CLUSTER_SETTING_MIGRATION_TRANSPORT) {
+        record->migration_transport = (Drover__MigrationTransport)order->value;
+        return;
+    }
+    if (order->setting == DROVER__CLUSTER_SETTING__CLUSTER_SETTING_MIGRATION_DOWNTIME_MS) {
+        record->migration_downtime_ms = (uint32_t)order->value;
+        return;
+    }
+    if (order->setting == DROVER__CLUSTER_SETTING__CLUSTER_SETTING_MIGRATION_POSTCOPY) {
+        record->migration_postcopy = (Drover__MigrationPostcopy)order->value;
+        return;
+    }
     CHECK(order->setting == DROVER__CLUSTER_SETTING__CLUSTER_SETTING_ALLOW_UNENCRYPTED_RDMA);
     record->allow_unencrypted_rdma = on;
 }

@@ -142,6 +142,11 @@ int agent_peers_send(struct agent_peers *peers, uint64_t host_id,
     return peers_send(peers->connections, host_id, message);
 }
 
+int agent_peers_listen_also(struct agent_peers *peers, const char *address)
+{
+    return peers_listen_also(peers->connections, address);
+}
+
 void agent_peers_touch(struct agent_peers *peers, uint64_t host_id)
 {
     peers_touch(peers->connections, host_id);
@@ -361,12 +366,23 @@ static bool is_at(const char *address, const struct peers_slot *from)
     return peers_slot_same(&place, from);
 }
 
+static bool migrates_from(const Drover__HostRecord *host, const struct peers_slot *from)
+{
+    char address[LIMIT_ADDRESS_SIZE];
+    bool found = false;
+    for (size_t i = 0; i < host->n_networks && !found; i++) {
+        found = config_join_address(host->networks[i]->ip, CONFIG_PEER_PORT_DEFAULT, address, sizeof(address)) == 0 &&
+                is_at(address, from);
+    }
+    return found;
+}
+
 static bool on_expects(void *owner, const struct peers_slot *from)
 {
     const struct member_context *context = ((const struct agent_peers *)owner)->context;
     const Drover__ClusterState *view = cluster_state_view(context->state);
     for (size_t i = 0; i < view->n_hosts; i++) {
-        if (is_at(view->hosts[i]->address, from)) {
+        if (is_at(view->hosts[i]->address, from) || migrates_from(view->hosts[i], from)) {
             return true;
         }
     }

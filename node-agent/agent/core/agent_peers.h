@@ -43,6 +43,8 @@ int agent_peers_send(struct agent_peers *peers, uint64_t host_id,
                      const Drover__PeerMessage *message);
 /* As in peers.h. */
 void agent_peers_touch(struct agent_peers *peers, uint64_t host_id);
+/* As peers_listen_also(). */
+int agent_peers_listen_also(struct agent_peers *peers, const char *address);
 bool agent_peers_connected(const struct agent_peers *peers, uint64_t host_id);
 /* It was reached, or could not be. */
 bool agent_peers_tried(const struct agent_peers *peers, uint64_t host_id);

@@ -30,6 +30,7 @@
 #include "node-agent/agent/image/agent_images.h"
 #include "node-agent/agent/image/agent_readers.h"
 #include "node-agent/agent/import/agent_imports.h"
+#include "node-agent/agent/migration/agent_networks.h"
 #include "node-agent/agent/core/agent_parts.h"
 #include "node-agent/agent/core/agent_peers.h"
 #include "node-agent/agent/vm/agent_hotplug.h"
@@ -49,6 +50,7 @@
 #include "node-agent/config/own_name.h"
 #include "node-agent/decide/host/host_clock.h"
 #include "node-agent/decide/host/host_core.h"
+#include "node-agent/decide/host/migration_budget.h"
 #include "node-agent/guests/port_probe.h"
 #include "node-agent/watchdog/keeper.h"
 #include "node-agent/peers/propose.h"
@@ -95,6 +97,7 @@ struct agent_host {
     struct agent_downloads *downloads;
     struct agent_readers *readers;
     struct agent_hotplug *plug;
+    struct agent_networks *networks;
     struct host_core *core; /* NULL until the keeper has said what watchdog there is */
     uint64_t core_at_ms;    /* made then even without a word of the keeper */
     uint64_t watchdog_told; /* what the core was made with */
@@ -492,7 +495,8 @@ static int make_core(struct agent_host *host, struct error *err)
         .session_key = agent_session_key_public(context->session_key),
         .move_bandwidth = host->context->config->move_bandwidth,
     };
-    if (identity.move_bandwidth != 0) {
+    _Static_assert(CONFIG_MOVE_BANDWIDTH_AUTO == MIGRATION_BUDGET_AUTO, "passed on as it is");
+    if (identity.move_bandwidth != 0 && identity.move_bandwidth != MIGRATION_BUDGET_AUTO) {
         log_notice(host->context->log, "bandwidth limit for outgoing migrations bytes_per_s=%" PRIu64,
                    identity.move_bandwidth);
     }
@@ -502,6 +506,7 @@ static int make_core(struct agent_host *host, struct error *err)
         return error_set(err, rv, "cannot initialize the host controller: %s",
                          err_text(rv));
     }
+    host_core_networks(host->core, agent_networks_tick(host->networks, clock_now_ms()));
     if (host->supervisor == NULL) {
         host_core_scan_done(host->core, clock_now_ms());
         return 0;
@@ -732,6 +737,7 @@ uint32_t agent_host_tick(struct agent_host *host)
     if (host->supervisor != NULL) { /* before a VM starts */
         wait_ms = agent_turn_sooner(wait_ms, agent_ports_tick(host->context, host->supervisor, &host->ports_index));
         look_at_kernel(host, clock_now_ms());
+        host_core_networks(host->core, agent_networks_tick(host->networks, clock_now_ms()));
     }
     wait_ms = agent_turn_sooner(
         wait_ms, host_core_tick(host->core, host->context->state, clock_now_ms()));
@@ -859,6 +865,24 @@ void agent_host_move_encrypted(struct agent_host *host, uint64_t vm_id, uint64_t
     if (has_core(host)) {
         host_core_move_encrypted(host->core, vm_id, epoch, source, target);
     }
+}
+
+void agent_host_move_routed(struct agent_host *host, uint64_t vm_id, uint64_t next_epoch,
+                            const struct migration_route *route)
+{
+    if (has_core(host)) {
+        host_core_move_routed(host->core, vm_id, next_epoch, route);
+    }
+}
+
+uint64_t agent_host_move_share(struct agent_host *host, uint64_t vm_id, uint64_t epoch)
+{
+    return has_core(host) ? host_core_move_share(host->core, host->context->state, vm_id, epoch) : 0;
+}
+
+const struct host_networks *agent_host_networks(const struct agent_host *host)
+{
+    return agent_networks_known(host->networks);
 }
 
 void agent_host_snapshot(struct agent_host *host, uint64_t host_id, const Drover__PeerMessage *message)
@@ -1036,6 +1060,12 @@ static int readers_create(void *owner)
     return agent_readers_create(host->context, &host->readers);
 }
 
+static int networks_create(void *owner)
+{
+    struct agent_host *host = owner;
+    return agent_networks_create(host->context, host->config.peers, &host->networks);
+}
+
 static int plug_create(void *owner)
 {
     struct agent_host *host = owner;
@@ -1077,6 +1107,7 @@ AGENT_PART_CLOSE(backup_files_close, struct agent_host, backup_files, agent_back
 AGENT_PART_CLOSE(downloads_close, struct agent_host, downloads, agent_downloads_close)
 AGENT_PART_CLOSE(readers_close, struct agent_host, readers, agent_readers_close)
 AGENT_PART_CLOSE(plug_close, struct agent_host, plug, agent_hotplug_close)
+AGENT_PART_CLOSE(networks_close, struct agent_host, networks, agent_networks_close)
 
 AGENT_PART_FREE(supervisor_free, struct agent_host, supervisor, vmm_supervisor_free)
 AGENT_PART_FREE(disks_free, struct agent_host, disks, agent_disks_free)
@@ -1095,6 +1126,7 @@ AGENT_PART_FREE(backup_files_free, struct agent_host, backup_files, agent_backup
 AGENT_PART_FREE(downloads_free, struct agent_host, downloads, agent_downloads_free)
 AGENT_PART_FREE(readers_free, struct agent_host, readers, agent_readers_free)
 AGENT_PART_FREE(plug_free, struct agent_host, plug, agent_hotplug_free)
+AGENT_PART_FREE(networks_free, struct agent_host, networks, agent_networks_free)
 AGENT_PART_FREE(keeper_free, struct agent_host, keeper, keeper_client_free)
 AGENT_PART_FREE(core_free, struct agent_host, core, host_core_free)
 
@@ -1117,6 +1149,7 @@ static const struct agent_part parts[] = {
     {downloads_create, NULL, downloads_close, downloads_free},
     {readers_create, NULL, readers_close, readers_free},
     {plug_create, NULL, plug_close, plug_free},
+    {networks_create, NULL, networks_close, networks_free},
     {NULL, keeper_start, keeper_close, keeper_free},
     {NULL, core_start, NULL, core_free},
 };

@@ -20,6 +20,8 @@ struct agent_imports;
 struct agent_peers;
 struct agent_raft;
 struct member_context;
+struct host_networks;
+struct migration_route;
 struct propose;
 struct unix_files;
 
@@ -86,6 +88,11 @@ void agent_host_move_unsent(struct agent_host *host, uint64_t vm_id, uint64_t ne
 void agent_host_move_encrypted(struct agent_host *host, uint64_t vm_id, uint64_t epoch,
                                Drover__MoveEncryption source,
                                Drover__MoveEncryption target);
+/* As host_core_move_routed() and host_core_move_share(). */
+void agent_host_move_routed(struct agent_host *host, uint64_t vm_id, uint64_t next_epoch,
+                            const struct migration_route *route);
+uint64_t agent_host_move_share(struct agent_host *host, uint64_t vm_id, uint64_t epoch);
+const struct host_networks *agent_host_networks(const struct agent_host *host);
 
 /* For what administrators want of its storage. */
 struct agent_disks *agent_host_storage(struct agent_host *host);

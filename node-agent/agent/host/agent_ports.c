@@ -41,6 +41,19 @@ static void add_api(struct port_rules *rules, const char *address)
     }
 }
 
+static void add_networks(struct port_rules *rules, const Drover__HostRecord *host)
+{
+    char name[LIMIT_ADDRESS_SIZE];
+    unsigned port = 0;
+    bool known = config_split_address(host->address, CONFIG_PEER_PORT_DEFAULT, name, &port, NULL) == 0;
+    for (size_t i = 0; known && i < host->n_networks; i++) {
+        Drover__NetworkKind kind = host->networks[i]->kind;
+        if (kind != DROVER__NETWORK_KIND__NETWORK_KIND_CLUSTER && kind != DROVER__NETWORK_KIND__NETWORK_KIND_RDMA) {
+            port_rules_add(rules, host->networks[i]->ip, port, port);
+        }
+    }
+}
+
 static unsigned disk_ports(const Drover__ClusterState *record)
 {
     unsigned count = 0;
@@ -58,6 +71,7 @@ void agent_ports_rules(const Drover__ClusterState *record, struct port_rules *re
         const Drover__HostRecord *host = record->hosts[i];
         add(ret_rules, host->listen, CONFIG_PEER_PORT_DEFAULT, true);
         add(ret_rules, host->address, CONFIG_PEER_PORT_DEFAULT, host->listen[0] == '\0');
+        add_networks(ret_rules, host);
         add_api(ret_rules, host->api_address);
         if (count > 0 && host->storage != NULL && host->storage->address[0] != '\0') {
             port_rules_add(ret_rules, host->storage->address, DISK_PORT_FIRST, DISK_PORT_FIRST + count - 1);

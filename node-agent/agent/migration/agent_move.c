@@ -10,12 +10,17 @@
 
 #include "base/check.h"
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "base/err.h"
+#include "base/host_text.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "node-agent/agent/host/agent_host.h"
 #include "node-agent/agent/core/agent_turn.h"
 #include "node-agent/agent/core/member_context.h"
+#include "node-agent/agent/migration/agent_networks.h"
+#include "node-agent/config/config.h"
+#include "node-agent/decide/host/migration_route.h"
 #include "node-agent/migration/moves.h"
 #include "node-agent/peers/address_book.h"
 #include "proto/move_link.h"
@@ -23,9 +28,17 @@
 
 #define HANDED "handed:"
 
-/* The first, for control, stands before the others are dialled: the target's VMM gets
- * them in the order in which they come. */
+/* They are dialled one after the other: the target's VMM must get the one for control first, and its agent has only a
+ * few slots for the handshakes of one host. */
 #define STREAMS_MAX UNIX_FILES_MAX
+
+#define FAILURES_MAX LIMIT_HOSTS
+#define FAILURE_LEASES 12u /* for so long, an address that has failed is tried last */
+
+struct failure {
+    char ip[INET6_ADDRSTRLEN];
+    uint64_t until_ms;
+};
 
 struct agent_move {
     const struct member_context *context;
@@ -35,6 +48,8 @@ struct agent_move {
     struct waiting *waiting; /* orders that wait for their connections */
     const struct agent_move_usb *usb;
     void *usb_owner;
+    struct failure failures[FAILURES_MAX];
+    unsigned failure_next;
 };
 
 /* An order to a VMM of this host, that goes to it with fresh connections to another host.
@@ -44,7 +59,7 @@ struct order {
     uint64_t next_epoch;   /* the one there, which waits, or is in post-copy */
     uint64_t host_id;
     const char *address; /* of that host's agent */
-    unsigned stream_count;
+    unsigned stream_count; /* 0: as many as the route is worth */
     bool resumes; /* a post-copy that lost its connection: nothing is said of a failure */
     const Drover__ControlRequest *request; /* MIGRATE or MIGRATE_LINKS */
 };
@@ -66,7 +81,10 @@ struct waiting {
     char told[LIMIT_ADDRESS_SIZE]; /* by the target; tried if it does not answer at `address` */
     Drover__ControlRequest *request;
     bool resumes;
-    unsigned stream_count;
+    struct migration_route routes[MIGRATION_ROUTES_MAX];
+    unsigned route_count, route_index;
+    unsigned streams_wanted; /* as order.stream_count */
+    unsigned stream_count;   /* on the present route */
     struct slot slots[STREAMS_MAX];
 };
 
@@ -90,7 +108,7 @@ static void unlink_order(struct waiting *order)
     *at = order->next;
 }
 
-static void waiting_free(struct waiting *order)
+static void slots_close(struct waiting *order)
 {
     for (unsigned i = 0; i < order->stream_count; i++) {
         if (order->slots[i].dial != NULL) {
@@ -98,8 +116,71 @@ static void waiting_free(struct waiting *order)
         }
         cleanup_fd(&order->slots[i].fd);
     }
+    order->stream_count = 0;
+}
+
+static void waiting_free(struct waiting *order)
+{
+    slots_close(order);
     drover__control_request__free_unpacked(order->request, NULL);
     free(order);
+}
+
+static const struct migration_route *route_of(const struct waiting *order)
+{
+    return &order->routes[order->route_index];
+}
+
+static bool on_cluster_network(const struct waiting *order)
+{
+    return route_of(order)->to.kind == DROVER__NETWORK_KIND__NETWORK_KIND_CLUSTER;
+}
+
+static void failure_note(struct agent_move *move, const char *ip)
+{
+    struct failure *failure = &move->failures[move->failure_next++ % FAILURES_MAX];
+    (void)snprintf(failure->ip, sizeof(failure->ip), "%s", ip);
+    failure->until_ms = clock_now_ms() + (uint64_t)FAILURE_LEASES * move->context->timing.lease_ms;
+}
+
+static bool has_failed(const struct agent_move *move, const char *ip)
+{
+    bool failed = false;
+    for (unsigned i = 0; i < FAILURES_MAX; i++) {
+        failed = failed || (strcmp(move->failures[i].ip, ip) == 0 && clock_now_ms() < move->failures[i].until_ms);
+    }
+    return failed;
+}
+
+static void routes_rank(struct waiting *order)
+{
+    const struct agent_move *move = order->move;
+    struct migration_route_view view = {.source = *agent_host_networks(move->host)};
+    host_networks_read(cluster_state_host(move->context->state, order->host_id), &view.target);
+    for (unsigned i = 0; i < view.target.count; i++) {
+        agent_networks_source(view.target.at[i].ip, view.from_ip[i]);
+        view.failed[i] = has_failed(move, view.target.at[i].ip);
+    }
+    order->route_count = migration_route_rank(&view, order->routes);
+}
+
+static unsigned streams_of(const struct waiting *order)
+{
+    const struct member_context *context = order->move->context;
+    const Drover__HostRecord *self = cluster_state_host(context->state, context->self.host_id);
+    const Drover__HostRecord *target = cluster_state_host(context->state, order->host_id);
+    const Drover__VmStatus *status = agent_host_vmm(order->move->host, order->vm_id, order->epoch);
+    if (order->streams_wanted != 0) {
+        return order->streams_wanted < STREAMS_MAX ? order->streams_wanted : STREAMS_MAX;
+    }
+    if (self == NULL || target == NULL || status == NULL || !status->migrates_any_vcpus) {
+        return MOVE_LINK_STREAMS; /* more threads would kill an older VMM (proto/old_vmm.h) */
+    }
+    bool by_kernel = false;
+    const struct migration_route_hosts hosts = {.cpus = self->cpus < target->cpus ? self->cpus : target->cpus,
+                                                .relayed = !moves_probed(order->move->moves, &by_kernel) || !by_kernel,
+                                                .limit_bytes = context->config->move_bandwidth};
+    return migration_route_streams(route_of(order), &hosts);
 }
 
 /* The order is never given: the host's decisions may say so. */
@@ -130,12 +211,36 @@ static void order_give(struct waiting *order)
         files.fds[files.count++] = take_fd(&order->slots[i].fd);
     }
     unlink_order(order);
+    if (!order->resumes) {
+        agent_host_move_routed(order->move->host, order->vm_id, order->next_epoch, route_of(order));
+        order->request->migrate->bandwidth_bytes_per_second = agent_host_move_share(order->move->host, order->vm_id, order->epoch);
+        agent_turn_wake(order->move->context->turn); /* the shares of the others may have changed */
+    }
     agent_host_order(order->move->host, order->vm_id, order->epoch, order->request,
                      &files);
     waiting_free(order);
 }
 
 static int slot_dial(struct waiting *order, unsigned index, struct error *err);
+
+static int route_dial(struct waiting *order, struct error *err)
+{
+    char host[LIMIT_ADDRESS_SIZE];
+    unsigned port = CONFIG_PEER_PORT_DEFAULT;
+    slots_close(order);
+    order->stream_count = streams_of(order);
+    for (unsigned i = 0; i < order->stream_count; i++) {
+        order->slots[i] = (struct slot){.order = order, .fd = -1};
+    }
+    if (on_cluster_network(order)) {
+        (void)snprintf(order->address, sizeof(order->address), "%s",
+                       address_book_reached(order->move->book, order->host_id, order->told));
+    } else {
+        (void)config_split_address(order->told, CONFIG_PEER_PORT_DEFAULT, host, &port, NULL); /* the state has judged it */
+        (void)config_join_address(route_of(order)->to.ip, port, order->address, sizeof(order->address)); /* fits */
+    }
+    return slot_dial(order, 0, err);
+}
 
 static void on_opened(void *owner, const struct move_socket *socket)
 {
@@ -149,18 +254,11 @@ static void on_opened(void *owner, const struct move_socket *socket)
              "outgoing migration connection established vm=%" PRIu64 " to=%s stream=%u cipher=%s encrypted_by=%s",
              order->vm_id, order->address, index, socket->cipher,
              socket->by_kernel ? "kernel" : "relay");
-    for (unsigned i = 1; index == 0 && i < order->stream_count; i++) {
-        if (slot_dial(order, i, &err) != 0) {
-            order_fail(order, err.text);
-            return;
-        }
+    if (index + 1 == order->stream_count) {
+        order_give(order);
+    } else if (slot_dial(order, index + 1, &err) != 0) {
+        order_fail(order, err.text);
     }
-    for (unsigned i = 0; i < order->stream_count; i++) {
-        if (order->slots[i].fd < 0) {
-            return;
-        }
-    }
-    order_give(order);
 }
 
 static void on_failed(void *owner, int error, const char *text)
@@ -170,11 +268,27 @@ static void on_failed(void *owner, int error, const char *text)
     struct error err = {0};
     (void)error;
     slot->dial = NULL;
-    if (slot == &order->slots[0] && strcmp(order->address, order->told) != 0) {
+    bool first = slot == &order->slots[0]; /* else the target's VMM has a connection, and takes no other for control */
+    bool answered = strncmp(text, HOST_TEXT_TARGET_REFUSED, strlen(HOST_TEXT_TARGET_REFUSED)) == 0;
+    if (first && on_cluster_network(order) && strcmp(order->address, order->told) != 0) {
         (void)snprintf(order->address, sizeof(order->address), "%s", order->told);
         if (slot_dial(order, 0, &err) == 0) {
             return;
         }
+    }
+    if (!answered && !on_cluster_network(order)) {
+        failure_note(order->move, route_of(order)->to.ip);
+    }
+    if (first && !answered && order->route_index + 1 < order->route_count) {
+        log_warn(order->move->context->log,
+                 "a migration falls back to another network vm=%" PRIu64 " host=%" PRIu64 " address=%s err=%s",
+                 order->vm_id, order->host_id, order->address, text);
+        order->route_index++;
+        if (route_dial(order, &err) == 0) {
+            return;
+        }
+    } else if (!first && !order->resumes) { /* so that the migration starts over on another network */
+        agent_host_move_routed(order->move->host, order->vm_id, order->next_epoch, route_of(order));
     }
     order_fail(order, text);
 }
@@ -183,8 +297,10 @@ static const struct move_dial_ops dial_ops = {.opened = on_opened, .failed = on_
 
 static int slot_dial(struct waiting *order, unsigned index, struct error *err)
 {
-    const struct move_wish wish = {
-        .vm_id = order->vm_id, .epoch = order->next_epoch, .stream = index};
+    struct move_wish wish = {.vm_id = order->vm_id, .epoch = order->next_epoch, .stream = index};
+    if (!on_cluster_network(order)) {
+        memcpy(wish.network_ip, route_of(order)->to.ip, sizeof(wish.network_ip));
+    }
     return moves_dial(order->move->moves, order->host_id, order->address, &wish,
                       &dial_ops, &order->slots[index], &order->slots[index].dial, err);
 }
@@ -251,7 +367,6 @@ static void drop(struct agent_move *move, uint64_t vm_id, uint64_t epoch)
 static void begin(struct agent_move *move, const struct order *order)
 {
     struct error err = {0};
-    CHECK(order->stream_count > 0 && order->stream_count <= STREAMS_MAX);
     drop(move, order->vm_id, order->epoch);
     struct waiting *waiting = calloc(1, sizeof(*waiting));
     Drover__ControlRequest *request = request_copy(order->request);
@@ -269,23 +384,15 @@ static void begin(struct agent_move *move, const struct order *order)
                                 .host_id = order->host_id,
                                 .request = request,
                                 .resumes = order->resumes,
-                                .stream_count = order->stream_count};
+                                .streams_wanted = order->stream_count};
     (void)snprintf(waiting->told, sizeof(waiting->told), "%s", order->address);
-    (void)snprintf(waiting->address, sizeof(waiting->address), "%s", address_book_reached(move->book, order->host_id, order->address));
-    for (unsigned i = 0; i < waiting->stream_count; i++) {
-        waiting->slots[i] = (struct slot){.order = waiting, .fd = -1};
-    }
+    routes_rank(waiting);
     move->waiting = waiting;
-    if (slot_dial(waiting, 0, &err) != 0) {
+    if (route_dial(waiting, &err) != 0) {
         unlink_order(waiting);
         waiting_free(waiting);
         fail_later(move, order, err.text);
     }
-}
-
-static unsigned stream_count(uint32_t wanted)
-{
-    return wanted == 0 ? MOVE_LINK_STREAMS : wanted < STREAMS_MAX ? wanted : STREAMS_MAX;
 }
 
 static bool is_waiting(const struct agent_move *move, uint64_t vm_id, uint64_t epoch)
@@ -344,13 +451,16 @@ bool agent_move_take_order(struct agent_move *move, uint64_t vm_id, uint64_t epo
         strncmp(request->migrate->uri, HANDED, strlen(HANDED)) != 0) {
         return false; /* the target's agent is of a version that does not encrypt */
     }
+    if (migration->failed_ip[0] != '\0') {
+        failure_note(move, migration->failed_ip);
+    }
     const struct order order = {
         .vm_id = vm_id,
         .epoch = epoch,
         .next_epoch = migration->next_epoch,
         .host_id = migration->target_host_id,
         .address = request->migrate->uri + strlen(HANDED),
-        .stream_count = stream_count(request->migrate->streams),
+        .stream_count = request->migrate->streams,
         .request = request,
     };
     begin(move, &order);
@@ -437,6 +547,13 @@ static void on_arrived(void *owner, uint64_t host_id, const struct move_wish *wi
                               socket->by_kernel
                                   ? DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_KERNEL
                                   : DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_RELAY);
+    const struct host_networks *own = agent_host_networks(move->host);
+    const struct host_network *network = wish->network_ip[0] != '\0'
+                                             ? host_networks_by_ip(own, wish->network_ip)
+                                             : host_networks_by_kind(own, DROVER__NETWORK_KIND__NETWORK_KIND_CLUSTER);
+    if (network != NULL) {
+        agent_host_move_routed(move->host, wish->vm_id, wish->epoch, &(struct migration_route){.to = *network});
+    }
     Drover__ControlMigrateLinks links = DROVER__CONTROL_MIGRATE_LINKS__INIT;
     Drover__ControlRequest request = DROVER__CONTROL_REQUEST__INIT;
     request.order_case = DROVER__CONTROL_REQUEST__ORDER_MIGRATE_LINKS;

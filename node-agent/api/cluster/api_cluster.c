@@ -17,6 +17,7 @@
 #include "consensus/state/import/import.h"
 #include "consensus/state/storage/snapshot.h"
 #include "fencing/timing.h"
+#include "consensus/state/vm/migration_defaults.h"
 #include "node-agent/api/auth/local_actor.h"
 #include "node-agent/api/cluster/api_status.h"
 #include "node-agent/api/cluster/cluster_handlers.h"
@@ -84,12 +85,17 @@ static const char *const snapshot_words[] = {[DROVER__SNAPSHOT_TIMES__SNAPSHOT_T
 static const char *const failing_words[] = {[DROVER__FAILING_HOSTS__FAILING_HOSTS_EVACUATE] = "evacuate",
                                             [DROVER__FAILING_HOSTS__FAILING_HOSTS_AVOID] = "avoid",
                                             [DROVER__FAILING_HOSTS__FAILING_HOSTS_WARN] = "warn"};
+static const char *const transport_words[] = {[DROVER__MIGRATION_TRANSPORT__MIGRATION_TRANSPORT_TCP] = "tcp",
+                                              [DROVER__MIGRATION_TRANSPORT__MIGRATION_TRANSPORT_RDMA] = "rdma",
+                                              [DROVER__MIGRATION_TRANSPORT__MIGRATION_TRANSPORT_AUTO] = "auto"};
+static const char *const postcopy_words[] = {[DROVER__MIGRATION_POSTCOPY__MIGRATION_POSTCOPY_NEVER] = "never",
+                                             [DROVER__MIGRATION_POSTCOPY__MIGRATION_POSTCOPY_AUTO] = "auto"};
 #define WORDS(words) (sizeof(words) / sizeof((words)[0]))
 
 static json_t *json_settings(const Drover__ClusterState *view)
 {
     struct backup_rules rules = backup_rules(view);
-    return json_pack("{s:b, s:b, s:b, s:i, s:i, s:i, s:s, s:i, s:i, s:i, s:i, s:i, s:s, s:s}", SETTING_FACTOR, (int)view->second_factor, SETTING_RDMA, (int)view->allow_unencrypted_rdma,
+    json_t *settings = json_pack("{s:b, s:b, s:b, s:i, s:i, s:i, s:s, s:i, s:i, s:i, s:i, s:i, s:s, s:s}", SETTING_FACTOR, (int)view->second_factor, SETTING_RDMA, (int)view->allow_unencrypted_rdma,
                      SETTING_STRICT, (int)view->strict, SETTING_HEAL,
                      view->heal_minutes != 0 ? (int)view->heal_minutes : 30, SETTING_FILL, (int)view->fill_mib, SETTING_PROMISE,
                      (int)disk_capacity_promise_percent(view), SETTING_SNAPSHOTS, snapshot_words[snapshot_times(view)], "backup_minute", (int)view->backup_minute, "backup_days",
@@ -97,6 +103,11 @@ static json_t *json_settings(const Drover__ClusterState *view)
                      SETTING_IMPORTS, (int)import_copies(view), SETTING_FAILING,
                      failing_words[(size_t)view->failing_hosts < WORDS(failing_words) ? view->failing_hosts : 0], "balance",
                      api_balance_mode_name(view));
+    (void)json_object_update_new(
+        settings, json_pack("{s:s, s:i, s:s}", "migration_transport", view->migration_transport != 0 ? "auto" : "tcp",
+                            "migration_downtime_ms", (int)migration_defaults_downtime_ms(view), "migration_postcopy",
+                            view->migration_postcopy != 0 ? "auto" : "never"));
+    return settings;
 }
 
 /* Who was shut down, and votes again once it is back. */
@@ -274,6 +285,7 @@ static const struct {
     {"backup_weeks", DROVER__CLUSTER_SETTING__CLUSTER_SETTING_BACKUP_WEEKS, 1, BACKUP_WEEKS_MAX},
     {"backup_months", DROVER__CLUSTER_SETTING__CLUSTER_SETTING_BACKUP_MONTHS, 1, BACKUP_MONTHS_MAX},
     {SETTING_IMPORTS, DROVER__CLUSTER_SETTING__CLUSTER_SETTING_IMPORT_COPIES, 1, IMPORT_COPIES_MAX},
+    {"migration_downtime_ms", DROVER__CLUSTER_SETTING__CLUSTER_SETTING_MIGRATION_DOWNTIME_MS, 1, MIGRATION_DEFAULTS_DOWNTIME_MS_MAX},
 };
 
 void api_cluster_set(struct api_call *call)
@@ -290,6 +302,14 @@ void api_cluster_set(struct api_call *call)
     }
     if (json_object_get(call->body, SETTING_FAILING) != NULL) {
         set_word(call, DROVER__CLUSTER_SETTING__CLUSTER_SETTING_FAILING_HOSTS, SETTING_FAILING, failing_words, WORDS(failing_words)); /* alone */
+        return;
+    }
+    if (json_object_get(call->body, "migration_transport") != NULL) {
+        set_word(call, DROVER__CLUSTER_SETTING__CLUSTER_SETTING_MIGRATION_TRANSPORT, "migration_transport", transport_words, WORDS(transport_words)); /* alone */
+        return;
+    }
+    if (json_object_get(call->body, "migration_postcopy") != NULL) {
+        set_word(call, DROVER__CLUSTER_SETTING__CLUSTER_SETTING_MIGRATION_POSTCOPY, "migration_postcopy", postcopy_words, WORDS(postcopy_words)); /* alone */
         return;
     }
     if (json_object_get(call->body, SETTING_FACTOR) != NULL) {

@@ -11,6 +11,7 @@
 #include "consensus/state/image/image.h"
 #include "consensus/state/import/import.h"
 #include "consensus/state/standby/standby.h"
+#include "consensus/state/monitor/host_networks.h"
 #include "node-agent/api/json/json_vm.h"
 
 #include <stdio.h>
@@ -348,6 +349,7 @@ static json_t *json_migration(const Drover__VmRecord *vm,
                       ? "rdma"
                       : "tcp",
                   "notice", LEGACY_REASON(migration->notice));
+    (void)json_object_set_new(object, "failed_address", json_string(migration->failed_ip));
     (void)json_object_update(object, rest);
     json_decref(rest);
     return object;
@@ -391,7 +393,7 @@ static json_t *json_figures(const Drover__MigrationFigures *figures)
         return json_null();
     }
     return json_pack(
-        "{s:I, s:f, s:f, s:I, s:I, s:I, s:I, s:i, s:s, s:{s:s, s:s}, s:s}", "total_ms",
+        "{s:I, s:f, s:f, s:I, s:I, s:I, s:I, s:i, s:s, s:{s:s, s:s}, s:s, s:s, s:s}", "total_ms",
         (json_int_t)figures->total_ms,
         "downtime_ms", (double)figures->downtime_us / 1000.0, "predicted_downtime_ms",
         (double)figures->predicted_downtime_us / 1000.0, "bytes_sent",
@@ -400,7 +402,8 @@ static json_t *json_figures(const Drover__MigrationFigures *figures)
         (json_int_t)figures->postcopy_pages, "rounds", (int)figures->rounds,
         "transport", figures->over_rdma ? "rdma" : "tcp", "encryption", "source",
         encryption_text(figures, figures->source_encryption), "target",
-        encryption_text(figures, figures->target_encryption), "notice", LEGACY_REASON(figures->notice));
+        encryption_text(figures, figures->target_encryption), "notice", LEGACY_REASON(figures->notice),
+        "network", host_networks_kind_name(figures->network), "network_address", figures->network_ip);
 }
 
 /* Hosts that could not start or receive it. */

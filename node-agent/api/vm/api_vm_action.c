@@ -5,6 +5,7 @@
 #include "consensus/placement/placement.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/vm/migration_defaults.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_core.h"
 #include "node-agent/api/core/api_fault.h"
@@ -239,6 +240,9 @@ void api_vm_migrate(struct api_call *call)
     begin.predict_only = json_reader_bool(&reader, "predict_only", false);
     const char *transport = json_reader_text(&reader, "transport", "tcp");
     const char *postcopy = json_reader_text(&reader, "postcopy", "never");
+    bool has_defaults = cluster_state_view(api_state(call))->level >= MIGRATION_DEFAULTS_LEVEL;
+    begin.transport_given = has_defaults && json_is_string(json_object_get(call->body, "transport"));
+    begin.postcopy_given = has_defaults && json_is_string(json_object_get(call->body, "postcopy"));
     if (json_reader_end(&reader) != 0 ||
         transport_of(call, transport, &begin.transport, &err) != 0 ||
         read_postcopy(call, postcopy, &begin.postcopy, &err) != 0) {

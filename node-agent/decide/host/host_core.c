@@ -381,6 +381,13 @@ static bool huge_pages_known(const struct host_core *core, const Drover__HostRec
                                  record->huge_limit_bytes == core->identity.huge_limit_bytes);
 }
 
+static bool networks_known(const struct host_core *core, const Drover__HostRecord *record)
+{
+    struct host_networks recorded;
+    host_networks_read(record, &recorded);
+    return record->level < 3 || host_networks_equal(&recorded, &core->networks);
+}
+
 static const char *log_stall(const struct host_core *core)
 {
     return core->ops->log_stall != NULL ? core->ops->log_stall(core->owner) : NULL;
@@ -415,6 +422,15 @@ static void report_up(struct host_core *core, uint64_t now_ms)
     up.memory_budget_bytes = identity->memory_budget_bytes;
     up.huge_pool_bytes = identity->huge_pool_bytes;
     up.huge_limit_bytes = identity->huge_limit_bytes;
+    Drover__HostNetwork networks[HOST_NETWORKS_MAX], *network_list[HOST_NETWORKS_MAX];
+    for (unsigned i = 0; i < core->networks.count; i++) {
+        network_list[up.n_networks++] = &networks[i];
+        drover__host_network__init(&networks[i]);
+        networks[i].kind = core->networks.at[i].kind;
+        networks[i].ip = core->networks.at[i].ip;
+        networks[i].mbits = core->networks.at[i].mbits;
+    }
+    up.networks = network_list;
     up.cpus = identity->cpus;
     up.watchdog_ms = identity->watchdog_ms;
     up.machine_newest = MACHINE_NEWEST;
@@ -518,25 +534,12 @@ static void take_in(struct host_core *core, const struct cluster_state *state)
     }
 }
 
-/* Whose source has been told to send, or will be in this round. */
-static unsigned moves_out(const struct host_core *core, const struct cluster_state *state)
-{
-    const struct cluster_vms *vms = cluster_state_vms(state, CLUSTER_VMS_MOVING);
-    unsigned count = 0;
-    for (size_t i = 0; i < vms->count; i++) {
-        const Drover__Migration *migration = vms->at[i]->migration;
-        count += migration->source_host_id == core->identity.host_id &&
-                 migration->phase == DROVER__MIGRATION_PHASE__MIGRATION_PHASE_READY;
-    }
-    return count;
-}
-
 static void reconcile(struct host_core *core, const struct cluster_state *state,
                       uint64_t now_ms)
 {
     core->state = state;
     take_in(core, state);
-    core->moves_out = moves_out(core, state);
+    host_bandwidth_share(core, state);
     host_start_order_look(core, state, now_ms);
     for (size_t i = 0; i < core->vm_count;) {
         struct host_vm *vm = &core->vms[i];
@@ -568,7 +571,8 @@ uint32_t host_core_tick(struct host_core *core, const struct cluster_state *stat
     core->leaving = record != NULL && record->leaving > core->alone ? record->leaving : core->alone;
     core->level = cluster_state_view(state)->level;
     /* Once the cluster has a new level, each host tells what counts only since then. */
-    bool reported = core->up && record->level >= cluster_state_view(state)->level && huge_pages_known(core, record);
+    bool reported = core->up && record->level >= cluster_state_view(state)->level && huge_pages_known(core, record) &&
+                    networks_known(core, record);
     if (record != NULL && !reported && !host_has_left(core, record)) {
         report_up(core, now_ms);
     }

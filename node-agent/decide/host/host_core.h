@@ -26,6 +26,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "node-agent/decide/host/migration_route.h"
 #include "proto/cluster.pb-c.h"
 #include "proto/peer.pb-c.h"
 
@@ -53,7 +54,7 @@ struct host_core_identity {
     const char *listen;                /* where its agent listens; NULL: not known */
     const uint8_t *key_sha256; /* of its certificate's key, 32 bytes; NULL: not told */
     const uint8_t *session_key; /* as in HostRecord, 32 bytes; NULL: none */
-    uint64_t move_bandwidth; /* for all VMs that leave, in bytes a second; 0: no limit */
+    uint64_t move_bandwidth; /* for all VMs that leave, in bytes a second; 0: no limit; or MIGRATION_BUDGET_AUTO */
 };
 
 /* Called from inside host_core_*(); must not call back into it. All messages are
@@ -99,6 +100,8 @@ int host_core_create(const struct timing *timing,
 void host_core_free(struct host_core *core);
 /* An administrator can change the host's huge pages at any time. The next tick reports them. */
 void host_core_huge_pages(struct host_core *core, uint64_t pool_bytes, uint64_t limit_bytes);
+/* The same for the networks on which the host receives migrations. */
+void host_core_networks(struct host_core *core, const struct host_networks *networks);
 
 /* A VMM that the agent found running at its own start, or whose state changed, or that
  * answered an order. */
@@ -118,6 +121,11 @@ void host_core_move_unsent(struct host_core *core, uint64_t vm_id, uint64_t next
 void host_core_move_encrypted(struct host_core *core, uint64_t vm_id, uint64_t epoch,
                               Drover__MoveEncryption source,
                               Drover__MoveEncryption target);
+/* The migration under `next_epoch` takes this route. A target knows only its own end. */
+void host_core_move_routed(struct host_core *core, uint64_t vm_id, uint64_t next_epoch,
+                           const struct migration_route *route);
+/* The bandwidth with which the VMM of `epoch` begins its migration, once the route is known; 0: no limit. */
+uint64_t host_core_move_share(struct host_core *core, const struct cluster_state *state, uint64_t vm_id, uint64_t epoch);
 /* All VMMs that ran before this start of the agent have been reported: before that,
  * nothing is started. */
 void host_core_scan_done(struct host_core *core, uint64_t now_ms);

@@ -12,11 +12,13 @@
 #include "fencing/lease_holder.h"
 #include "fencing/timing.h"
 #include "node-agent/decide/host/host_core.h"
+#include "node-agent/decide/host/migration_budget.h"
 
 #define HOST_VMMS_MAX                                                                    \
     8 /* of one VM on one host: the right one, and old ones that end                     \
        */
 #define HOST_BACKOFF_MAX     5 /* doublings of retry_ms: 32 times */
+#define HOST_FLOWS_MAX       64u /* outgoing migrations that share the budget; further ones get the least share */
 #define HOST_PANIC_RENEWALS  60 /* of the lease, between two crashes of a guest that are told */
 #define HOST_CRASHES_TO_TELL 3 /* in a row, of a guest's kernel: then each is a problem of the VM, too */
 
@@ -102,6 +104,8 @@ struct host_vm {
     uint64_t begun_epoch; /* next_epoch of the last migration that this run saw before it
                              was ready */
     uint64_t ready_epoch; /* next_epoch of the last migration that was stated ready */
+    uint64_t route_epoch; /* next_epoch of the migration that takes `route` */
+    struct migration_route route;
     uint64_t phase_epoch; /* next_epoch and phase whose first sight was at phase_ms */
     Drover__MigrationPhase phase;
     uint64_t phase_ms;
@@ -159,7 +163,9 @@ struct host_core {
     uint64_t turn_since_ms;
     uint32_t turn_patience_ms; /* for that order */
     uint64_t turn_taken_ms; /* when a VM was started here last; 0: never */
-    unsigned moves_out;  /* VMs that leave this host, or are about to */
+    struct host_networks networks;
+    struct migration_flow flows[HOST_FLOWS_MAX]; /* VMs that leave this host, or are about to */
+    size_t flow_count;
     struct host_addresses addresses;
     struct host_vm *vms; /* in the order of their ids */
     size_t vm_count, vm_capacity;
@@ -256,7 +262,7 @@ void host_start(struct host_core *core, struct host_vm *vm,
                 const Drover__VmRecord *record, uint64_t epoch, uint64_t now_ms);
 /* What the VMM that got the guest reports, with what the agent knows of the way. False: it
  * reports nothing. Borrows from `vmm`. */
-bool host_figures(const struct host_vmm *vmm, Drover__MigrationFigures *ret_figures);
+bool host_figures(const struct host_core *core, const struct host_vm *vm, const struct host_vmm *vmm, Drover__MigrationFigures *ret_figures);
 /* A reason as it can be read anywhere: hosts have names in it. `target_host_id`: of the
  * migration that it may be about; 0: none. Good until the next call. */
 const char *host_reason(struct host_core *core, const char *reason, uint64_t target_host_id);
@@ -290,6 +296,12 @@ void host_discs_reconcile(struct host_core *core, struct host_vm *vm, struct hos
 /* host_devices.c */
 void host_devices_reconcile(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
                             const Drover__VmRecord *record, uint64_t now_ms);
+
+/* host_bandwidth.c */
+/* Shares the host's budget anew among its outgoing migrations. */
+void host_bandwidth_share(struct host_core *core, const struct cluster_state *state);
+/* 0: no limit. */
+uint64_t host_bandwidth_of(const struct host_core *core, uint64_t vm_id);
 
 /* host_migration.c */
 void host_source_reconcile(struct host_core *core, struct host_vm *vm,

@@ -20,8 +20,6 @@
 #include "node-agent/decide/host/host_core_private.h"
 #include "proto/old_vmm.h"
 
-/* A move that gets less never ends. */
-#define SHARE_MIN (UINT64_C(1) << 20)
 /* Nobody has connected this many leases after the source was told where: nobody will. */
 #define TARGET_PATIENCE_LEASES 2
 /* A target that isn't ready after this many has trouble that it can't tell. */
@@ -59,6 +57,15 @@ static bool is_ready(const Drover__Migration *migration)
     return migration->phase == DROVER__MIGRATION_PHASE__MIGRATION_PHASE_READY;
 }
 
+/* The address of the target at which the migration's connection was lost; "": none that the migration could avoid. */
+static const char *failed_ip(const struct host_core *core, const struct host_vm *vm, const Drover__Migration *migration,
+                             const char *reason)
+{
+    bool connected = vm->route_epoch == migration->next_epoch;
+    bool avoidable = vm->route.to.kind != DROVER__NETWORK_KIND__NETWORK_KIND_CLUSTER;
+    return core->level >= 3 && connected && avoidable && migration_route_blamed(reason) ? vm->route.to.ip : "";
+}
+
 /* `unable`: the target could not take the guest, so another host shall be tried first. */
 static void state_abort(struct host_core *core, struct host_vm *vm,
                         const Drover__VmRecord *record, Drover__MigrationAbortBy by,
@@ -70,6 +77,7 @@ static void state_abort(struct host_core *core, struct host_vm *vm,
     abort.by = by;
     abort.reason = (char *)(uintptr_t)host_reason(core, reason, migration->target_host_id);
     abort.unable = unable && core->level >= 1 && !migration->predict_only;
+    abort.failed_ip = (char *)(uintptr_t)failed_ip(core, vm, migration, reason);
     HOST_STATE(core, vm, migration_abort, MIGRATION_ABORT, &abort, now_ms);
 }
 
@@ -126,25 +134,14 @@ static void abort_by_source(struct host_core *core, struct host_vm *vm,
                 blames_target(vmm, record), reason, now_ms);
 }
 
-/* Of one move: the host's bandwidth, in equal parts. 0: no limit. */
-static uint64_t share(const struct host_core *core)
-{
-    unsigned moves = core->moves_out > 0 ? core->moves_out : 1;
-    uint64_t part = core->identity.move_bandwidth / moves;
-    return core->identity.move_bandwidth == 0 || part > SHARE_MIN ? part : SHARE_MIN;
-}
-
-/* Moves have begun or ended since. */
+/* Migrations have begun or ended since. A new limit is no repetition of the last order, so it is sent at once. */
 static void order_limit(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
                         uint64_t now_ms)
 {
     Drover__ControlMigrateLimit limit = DROVER__CONTROL_MIGRATE_LIMIT__INIT;
-    limit.bandwidth_bytes_per_second = share(core);
-    uint64_t last_ms = vmm->ordered_ms[HOST_ORDER_MIGRATE_LIMIT];
+    limit.bandwidth_bytes_per_second = vmm->bandwidth = host_bandwidth_of(core, vm->vm_id);
+    vmm->ordered_ms[HOST_ORDER_MIGRATE_LIMIT] = 0;
     HOST_ORDER(core, vm, vmm, migrate_limit, MIGRATE_LIMIT, &limit, now_ms);
-    if (vmm->ordered_ms[HOST_ORDER_MIGRATE_LIMIT] != last_ms) {
-        vmm->bandwidth = limit.bandwidth_bytes_per_second;
-    }
 }
 
 static Drover__MigratePostcopy postcopy_of(const Drover__Migration *migration)
@@ -189,7 +186,7 @@ static void order_migrate(struct host_core *core, struct host_vm *vm,
     migrate.rdma_address = migration->rdma_address;
     migrate.postcopy = postcopy_of(migration);
     migrate.streams = old_vmm_streams(vmm->status);
-    migrate.bandwidth_bytes_per_second = vmm->bandwidth = share(core);
+    migrate.bandwidth_bytes_per_second = vmm->bandwidth = host_bandwidth_of(core, vm->vm_id);
     HOST_ORDER(core, vm, vmm, migrate, MIGRATE, &migrate, now_ms);
 }
 
@@ -267,6 +264,16 @@ static void state_notice(struct host_core *core, struct host_vm *vm,
     HOST_STATE(core, vm, migration_notice, MIGRATION_NOTICE, &notice, now_ms);
 }
 
+/* The target has ended the migration before this one, and the VMM has not noticed yet. It would refuse a new order. */
+static bool sends_for_earlier(const struct host_vmm *vmm, const Drover__Migration *migration)
+{
+    const Drover__VmMigrationStatus *status = vmm->status->migration;
+    return status != NULL && status->next_epoch != 0 && status->next_epoch < migration->next_epoch &&
+           (status->state == DROVER__VM_MIGRATION_STATE__VM_MIGRATION_CONNECTING ||
+            status->state == DROVER__VM_MIGRATION_STATE__VM_MIGRATION_PRECOPY ||
+            status->state == DROVER__VM_MIGRATION_STATE__VM_MIGRATION_HANDOVER);
+}
+
 static void source_with_guest(struct host_core *core, struct host_vm *vm,
                               struct host_vmm *vmm, const Drover__VmRecord *record,
                               uint64_t now_ms)
@@ -292,11 +299,14 @@ static void source_with_guest(struct host_core *core, struct host_vm *vm,
         abort_by_source(core, vm, vmm, record, why, now_ms);
     } else if (!ordered && !migration->predict_only && old_vmm_needs_restart(vmm->status)) {
         abort_by_source(core, vm, vmm, record, OLD_VMM_REFUSAL, now_ms); /* a leader of the older release asked */
+    } else if (!ordered && sends_for_earlier(vmm, migration)) {
+        host_order_cancel(core, vm, vmm, now_ms);
     } else if (!ordered && is_ready(migration) &&
                host_vmm_state(vmm) != DROVER__VM_RUN_STATE__VM_RUN_FROZEN &&
                host_vmm_state(vmm) != DROVER__VM_RUN_STATE__VM_RUN_FREEZING) {
         order_migrate(core, vm, vmm, migration, now_ms);
-    } else if (report != NULL && vmm->bandwidth != share(core)) {
+    } else if (report != NULL && report->state != DROVER__VM_MIGRATION_STATE__VM_MIGRATION_DONE &&
+               vmm->bandwidth != host_bandwidth_of(core, vm->vm_id)) {
         order_limit(core, vm, vmm, now_ms);
     }
 }
@@ -395,7 +405,8 @@ static void state_ready(struct host_core *core, struct host_vm *vm, struct host_
     HOST_STATE(core, vm, migration_ready, MIGRATION_READY, &ready, now_ms);
 }
 
-bool host_figures(const struct host_vmm *vmm, Drover__MigrationFigures *ret_figures)
+bool host_figures(const struct host_core *core, const struct host_vm *vm, const struct host_vmm *vmm,
+                  Drover__MigrationFigures *ret_figures)
 {
     const Drover__VmMigrationStatus *report =
         vmm != NULL && vmm->status != NULL ? vmm->status->migration : NULL;
@@ -406,6 +417,16 @@ bool host_figures(const struct host_vmm *vmm, Drover__MigrationFigures *ret_figu
     /* Not the VMM's to say. */
     ret_figures->source_encryption = vmm->source_encryption;
     ret_figures->target_encryption = vmm->target_encryption;
+    const struct host_network *network = vm->route_epoch == vmm->epoch && core->level >= 3 ? &vm->route.to : NULL;
+    ret_figures->network = DROVER__NETWORK_KIND__NETWORK_KIND_UNKNOWN;
+    ret_figures->network_ip = (char *)(uintptr_t) ""; /* only packed from, as below */
+    if (network != NULL && report->figures->over_rdma) {
+        network = host_networks_by_ip(&core->networks, host_networks_rdma(&core->networks).ip);
+    }
+    if (network != NULL) {
+        ret_figures->network = network->kind;
+        ret_figures->network_ip = (char *)(uintptr_t)network->ip;
+    }
     return true;
 }
 
@@ -416,7 +437,7 @@ static void state_done(struct host_core *core, struct host_vm *vm,
     CHECK(vm->given_up_epoch < migration->next_epoch);
     Drover__MigrationDone done = DROVER__MIGRATION_DONE__INIT;
     Drover__MigrationFigures figures;
-    done.figures = host_figures(vmm, &figures) ? &figures : NULL;
+    done.figures = host_figures(core, vm, vmm, &figures) ? &figures : NULL;
     done.next_epoch = migration->next_epoch;
     if (vmm != NULL && vmm->status->migration != NULL) {
         /* Also while that is not known yet: it is told when all has come. */

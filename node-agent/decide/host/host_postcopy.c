@@ -161,7 +161,7 @@ static void state_complete(struct host_core *core, struct host_vm *vm,
         complete.reason = (char *)(uintptr_t)host_reason(core, vm->gone.reason, 0);
     }
     Drover__MigrationFigures figures;
-    complete.figures = !died && host_figures(vmm, &figures) ? &figures : NULL;
+    complete.figures = !died && host_figures(core, vm, vmm, &figures) ? &figures : NULL;
     HOST_STATE(core, vm, migration_complete, MIGRATION_COMPLETE, &complete, now_ms);
 }
 

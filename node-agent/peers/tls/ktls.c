@@ -18,6 +18,9 @@
 #ifndef TCP_ULP
 #define TCP_ULP 31
 #endif
+#ifndef TLS_RX_EXPECT_NO_PAD
+#define TLS_RX_EXPECT_NO_PAD 4
+#endif
 #ifndef SOL_TLS
 #define SOL_TLS 282
 #endif
@@ -109,6 +112,9 @@ int ktls_install(const struct tls_taken *taken)
     }
     int rv = direction_install(taken->fd, TLS_RX, in, secrets->client_size, key_size,
                                taken->records_in);
+    /* The kernel then decrypts straight into the reader's memory. Drover pads no record; Linux before 6.0 refuses. */
+    const int yes = 1;
+    (void)setsockopt(taken->fd, SOL_TLS, TLS_RX_EXPECT_NO_PAD, &yes, sizeof(yes));
     return rv == -ENOTSUP ? -EIO : rv;
 }
 

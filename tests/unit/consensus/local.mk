@@ -102,6 +102,11 @@ tests_unit_consensus_commands_test_cluster_state_token_SOURCES = \
 	tests/unit/support/cluster_world.h
 tests_unit_consensus_commands_test_cluster_state_token_LDADD = $(STATE_TEST_LIBS)
 
+check_PROGRAMS += tests/unit/consensus/commands/test_cluster_state_reroute
+tests_unit_consensus_commands_test_cluster_state_reroute_SOURCES = tests/unit/consensus/commands/test_cluster_state_reroute.c \
+	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h
+tests_unit_consensus_commands_test_cluster_state_reroute_LDADD = $(STATE_TEST_LIBS)
+
 check_PROGRAMS += tests/unit/consensus/commands/test_cluster_state_transport
 tests_unit_consensus_commands_test_cluster_state_transport_SOURCES = \
 	tests/unit/consensus/commands/test_cluster_state_transport.c tests/unit/support/cluster_world.c \

@@ -303,6 +303,16 @@ tests_unit_node_agent_decide_host_test_host_migration_SOURCES = \
 	tests/unit/node-agent/decide/host/test_host_migration.c $(HOST_TEST_SOURCES)
 tests_unit_node_agent_decide_host_test_host_migration_LDADD = $(DECIDE_LIBS)
 
+check_PROGRAMS += tests/unit/node-agent/decide/host/test_migration_budget
+tests_unit_node_agent_decide_host_test_migration_budget_SOURCES = tests/unit/node-agent/decide/host/test_migration_budget.c \
+	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h
+tests_unit_node_agent_decide_host_test_migration_budget_LDADD = $(DECIDE_LIBS)
+
+check_PROGRAMS += tests/unit/node-agent/decide/host/test_migration_route
+tests_unit_node_agent_decide_host_test_migration_route_SOURCES = tests/unit/node-agent/decide/host/test_migration_route.c \
+	tests/unit/support/unit.h
+tests_unit_node_agent_decide_host_test_migration_route_LDADD = $(DECIDE_LIBS)
+
 check_PROGRAMS += tests/unit/node-agent/decide/host/test_host_postcopy
 tests_unit_node_agent_decide_host_test_host_postcopy_SOURCES = tests/unit/node-agent/decide/host/test_host_postcopy.c \
 	$(HOST_TEST_SOURCES)

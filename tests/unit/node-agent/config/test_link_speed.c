@@ -111,6 +111,12 @@ static void a_bond_adds_up_and_others_pass_on(void **state)
     put("drover0", "lower_bond0.7", "");
     put("drover0", "speed", "20000");
     assert_mbits("drover0", 20000);
+    assert_int_equal(link_speed_flow_mbits(devices, "drover0"), 10000);
+    card("eth1", "1000");
+    put("bond0", "speed", "11000");
+    assert_int_equal(link_speed_flow_mbits(devices, "drover0"), 1000);
+    put("bond0", "speed", "10000"); /* active-backup */
+    assert_int_equal(link_speed_flow_mbits(devices, "drover0"), 10000);
 }
 
 static void a_ring_ends(void **state)

@@ -51,6 +51,19 @@ static void test_source_that_learns_late_of_its_move_sends_all_the_same(void **s
     assert_orders(f, DROVER__CONTROL_REQUEST__ORDER_MIGRATE, 1);
 }
 
+static void test_source_ends_an_earlier_attempt_before_it_sends(void **state)
+{
+    struct host_fixture *f = *state;
+    uint64_t vm = running_vm(f);
+    small_cluster_migrate(&f->cluster, vm, 2);
+    small_cluster_ready(&f->cluster, vm);
+    says_move_of(f, vm, 1, DROVER__VM_RUN_STATE__VM_RUN_RUNNING, DROVER__VM_MIGRATION_STATE__VM_MIGRATION_PRECOPY, 1);
+    assert_orders(f, DROVER__CONTROL_REQUEST__ORDER_MIGRATE_CANCEL, 1);
+    assert_orders(f, DROVER__CONTROL_REQUEST__ORDER_MIGRATE, 0);
+    says_move_of(f, vm, 1, DROVER__VM_RUN_STATE__VM_RUN_RUNNING, DROVER__VM_MIGRATION_STATE__VM_MIGRATION_CANCELLED, 1);
+    assert_orders(f, DROVER__CONTROL_REQUEST__ORDER_MIGRATE, 1);
+}
+
 static void test_failure_of_the_move_before_is_not_this_ones(void **state)
 {
     struct host_fixture *f = *state;
@@ -425,6 +438,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         HOST_TEST(test_source_orders_once_and_states_a_failure_before_the_go),
         HOST_TEST(test_source_that_learns_late_of_its_move_sends_all_the_same),
+        HOST_TEST(test_source_ends_an_earlier_attempt_before_it_sends),
         HOST_TEST(test_failure_of_the_move_before_is_not_this_ones),
         HOST_TEST(test_move_whose_order_was_never_given_is_given_up_with_the_reason),
         HOST_TEST(test_source_gives_up_when_writes_wait_for_the_other_copy),

@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node-agent/decide/host/migration_budget.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+#include "consensus/state/cluster_state.h"
+#include "consensus/state/storage/disk.h"
+
+#define MBIT_BYTES  UINT64_C(125000)
+#define UNLIMITED   UINT64_MAX
+#define RESYNC_PART 4u
+
+static uint64_t budget_of(uint32_t mbits)
+{
+    return mbits * MBIT_BYTES * 3 / 4;
+}
+
+static bool is_storage_ip(const Drover__HostRecord *host, const char *ip)
+{
+    return host != NULL && host->storage != NULL && ip[0] != '\0' && strcmp(host->storage->address, ip) == 0;
+}
+
+static bool resyncs(const Drover__ClusterState *view, uint64_t host_id)
+{
+    for (size_t i = 0; i < view->n_disks; i++) {
+        const Drover__DiskRecord *disk = view->disks[i];
+        for (size_t k = 0; k < disk->n_copies; k++) {
+            if (disk->copies[k]->state == DROVER__COPY_STATE__COPY_STATE_FILLING && disk_copy(disk, host_id) != NULL) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* For all migrations over one NIC of a host. */
+static uint64_t nic_budget(const struct cluster_state *state, uint64_t host_id, const struct host_network *network)
+{
+    uint64_t budget = budget_of(network->mbits);
+    if (budget == 0) {
+        return UNLIMITED;
+    }
+    bool shared =
+        is_storage_ip(cluster_state_host(state, host_id), network->ip) && resyncs(cluster_state_view(state), host_id);
+    return shared ? budget - budget / RESYNC_PART : budget;
+}
+
+static bool is_ready(const Drover__Migration *migration)
+{
+    return migration->phase == DROVER__MIGRATION_PHASE__MIGRATION_PHASE_READY;
+}
+
+/* The migrations from this host and from others that share the NIC of a flow's target. */
+static unsigned arrivals(const struct cluster_state *state, uint64_t host_id, const struct migration_flow *flows,
+                         size_t count, const struct migration_flow *flow)
+{
+    const struct cluster_vms *vms = cluster_state_vms(state, CLUSTER_VMS_MOVING);
+    unsigned found = 0;
+    for (size_t i = 0; i < count; i++) {
+        found +=
+            flows[i].target_host_id == flow->target_host_id && strcmp(flows[i].route.to.ip, flow->route.to.ip) == 0;
+    }
+    for (size_t i = 0; i < vms->count; i++) {
+        const Drover__Migration *other = vms->at[i]->migration;
+        found += other->source_host_id != host_id && other->target_host_id == flow->target_host_id && is_ready(other);
+    }
+    return found;
+}
+
+static bool compete(const struct migration_flow *one, const struct migration_flow *other, uint64_t configured)
+{
+    return configured != MIGRATION_BUDGET_AUTO || strcmp(one->route.from.ip, other->route.from.ip) == 0;
+}
+
+/* The max-min fair share of `total` among the flows that compete with `flow`. */
+static uint64_t fair_share(const struct migration_flow *flows, size_t count, const struct migration_flow *flow,
+                           uint64_t configured, uint64_t total)
+{
+    uint64_t level = 0;
+    for (size_t pass = 0; pass < count; pass++) { /* each pass that changes the level settles another flow */
+        uint64_t left = total;
+        unsigned open = 0;
+        for (size_t i = 0; i < count; i++) {
+            if (compete(&flows[i], flow, configured)) {
+                left -= flows[i].cap < level ? flows[i].cap : 0;
+                open += flows[i].cap >= level;
+            }
+        }
+        if (open == 0 || left / open == level) {
+            break;
+        }
+        level = left / open;
+    }
+    return flow->cap < level ? flow->cap : level;
+}
+
+void migration_budget_share(const struct cluster_state *state, uint64_t host_id, uint64_t configured,
+                            struct migration_flow *flows, size_t count)
+{
+    bool automatic = configured == MIGRATION_BUDGET_AUTO;
+    for (size_t i = 0; i < count; i++) {
+        struct migration_flow *flow = &flows[i];
+        uint64_t intake =
+            automatic ? nic_budget(state, flow->target_host_id, &flow->route.to) : flow->route.to.mbits * MBIT_BYTES;
+        bool limited = configured != 0 && flow->route.to.mbits != 0;
+        flow->cap = limited ? intake / arrivals(state, host_id, flows, count, flow) : UNLIMITED;
+    }
+    for (size_t i = 0; i < count; i++) {
+        struct migration_flow *flow = &flows[i];
+        uint64_t total = automatic ? nic_budget(state, host_id, &flow->route.from) : configured;
+        uint64_t share =
+            total == 0 || total == UNLIMITED ? flow->cap : fair_share(flows, count, flow, configured, total);
+        flow->share = share == UNLIMITED ? 0 : share > MIGRATION_BUDGET_SHARE_MIN ? share : MIGRATION_BUDGET_SHARE_MIN;
+    }
+}
+
+uint64_t migration_budget_for_resyncs(const struct cluster_state *state, uint64_t host_id)
+{
+    const Drover__HostRecord *host = cluster_state_host(state, host_id);
+    struct host_networks networks;
+    host_networks_read(host, &networks);
+    const struct host_network *storage =
+        host != NULL && host->storage != NULL ? host_networks_by_ip(&networks, host->storage->address) : NULL;
+    uint64_t budget = storage != NULL ? budget_of(storage->mbits) : 0;
+    const struct cluster_vms *vms = cluster_state_vms(state, CLUSTER_VMS_MOVING);
+    for (size_t i = 0; i < vms->count; i++) {
+        const Drover__Migration *migration = vms->at[i]->migration;
+        if (migration->source_host_id != host_id && migration->target_host_id != host_id) {
+            continue;
+        }
+        const struct migration_route route = migration_route_guess(
+            cluster_state_host(state, migration->source_host_id), cluster_state_host(state, migration->target_host_id));
+        if (is_storage_ip(host, migration->source_host_id == host_id ? route.from.ip : route.to.ip)) {
+            return budget / RESYNC_PART;
+        }
+    }
+    return 0;
+}

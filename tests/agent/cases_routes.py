@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The network that a migration takes, its fallback, and the cluster's defaults for migrations."""
+import os
+from typing import Any
+
+from cases_paths import last_beat
+from loopback import GUESTS, Cluster, need, until
+from servers import SECOND_SWITCH, Server, Servers, run, together
+
+MIB = 1 << 20
+
+
+def start_mover(server: Server) -> None:
+    server.ok("vm", "create", "mover", "--memory", "48M", "--cpus", "1", "--kernel", os.path.join(GUESTS, "checker.elf"), "--cmdline",
+              "used=16 hot=1 rate=100 khz=2000000 rest=1")
+
+
+def owner(servers: list[Server]) -> Server:
+    name = servers[0].vm("mover")["host"]
+    return next(server for server in servers if server.name == name)
+
+
+def migrate(source: Server, target: Server) -> tuple[str, str]:
+    figures = source.ok("vm", "migrate", "mover", "--to", target.name)["last_migration"]
+    return figures["network"], figures["network_address"]
+
+
+def case_migration_takes_the_fastest_network(c: Cluster) -> None:
+    """The storage network is faster, but s3 is not plugged into it. Later that network fails during a migration."""
+    c.hosts_have_kvm()
+    with Servers(c, 3) as servers:
+        for server in servers:
+            server.second_card(f"10.9.0.{server.number}")
+            server.nic_speeds(eth0=1000, eth1=10000)
+            server.start("--address", server.ip, "--disk-address", f"10.9.0.{server.number}")
+        one, two, three = servers
+        run("ip", "link", "set", "second3", "nomaster")
+        together(servers)
+        one.ok("cluster", "set", "migration-downtime", "10000")  # however slow these hosts are
+        start_mover(one)
+        if owner(servers) is not one:
+            migrate(owner(servers), one)
+        until("the guest counts", lambda: last_beat(one)[0])
+        before = one.sent_bytes("eth1")
+        used = migrate(one, two)
+        need(used == ("storage", "10.9.0.2"), f"it took {used}")
+        need(one.sent_bytes("eth1") - before >= one.vm("mover")["last_migration"]["bytes_sent"], "the data took another NIC")
+        need("network: storage (10.9.0.2)" in one.drover("vm", "show", "mover").stdout, "vm show does not name the network")
+        used = migrate(two, three)
+        need(used == ("cluster", "10.1.0.3"), f"to a host without that network it took {used}")
+        migrate(three, two)
+
+        count, _ = until("the guest counts", lambda: last_beat(two))
+        two.shape("eth1", 1)
+        before = two.sent_bytes("eth1")
+        move = two.popen("vm", "migrate", "mover", "--to", one.name)
+        until("memory is sent", lambda: two.sent_bytes("eth1") - before > MIB // 16)
+        run("ip", "link", "set", SECOND_SWITCH, "down")
+        status = move.wait(120)
+        events = one.drover("events", "--vm", "mover").stdout
+        need(status == 0 and "stopped responding at 10.9.0.1" in events, f"exit {status}: {events}")
+        need(one.vm("mover")["last_migration"]["network"] == "cluster" and owner(servers) is one, f"{one.vm('mover')}")
+        later, errors = last_beat(one)
+        need(later > count and errors == 0, f"it counted to {count}, then to {later} with {errors} errors")
+        one.ok("vm", "kill", "mover")
+
+
+def case_a_drain_follows_the_migration_settings(c: Cluster) -> None:
+    """migration-address names the slower network. The drain takes it, with the cluster's downtime limit, and without RDMA."""
+    c.hosts_have_kvm()
+    with Servers(c, 2) as servers:
+        for server in servers:
+            server.second_card(f"10.9.0.{server.number}")
+            server.nic_speeds(eth0=10000, eth1=1000)
+            server.start("--address", server.ip, "--migration-address", f"10.9.0.{server.number}")
+        together(servers)
+        one = servers[0]
+        one.refused("cluster", "set", "migration-transport", "rdma", says="tcp, or auto")
+        one.refused("cluster", "set", "migration-post-copy", "now", says="never or auto")
+        for name, value in (("migration-transport", "auto"), ("migration-downtime", "9000"), ("migration-post-copy", "auto")):
+            one.ok("cluster", "set", name, value)
+            need([name, value] in [line.split() for line in one.drover("cluster", "set").stdout.splitlines()], f"{name} is not listed")
+        start_mover(one)
+        source = owner(servers)
+        source.shape("eth1", 1)
+        drain = source.popen("node", "drain", source.name)
+        migration: dict[str, Any] = until("the VM leaves", lambda: one.vm("mover")["migration"])
+        need((migration["max_downtime_ms"], migration["transport"]) == (9000, "tcp"), f"{migration}")
+        source.shape("eth1", 1000)
+        need(drain.wait(120) == 0, f"the drain failed: {one.drover('events').stdout}")
+        figures = one.vm("mover")["last_migration"]
+        need(figures["network"] == "migration", f"{figures}")
+        one.ok("vm", "kill", "mover")
+
+
+CASES = [case_migration_takes_the_fastest_network, case_a_drain_follows_the_migration_settings]
