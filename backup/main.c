@@ -349,7 +349,7 @@ int main(int argc, char **argv)
     }
     backpressure_listen();
     int rv = verb == VERB_TRY || verb == VERB_FILES || verb == VERB_LIVE ? sandbox_own_processes(&err)
-                                                    : disks_open(&order.disks, verb == VERB_SAVE ? O_RDONLY : O_WRONLY, &err);
+                                                    : disks_open(&order.disks, verb == VERB_SAVE ? O_RDONLY : O_RDWR, &err);
     rv = rv != 0 || order.vmm_socket == NULL ? rv : save_begin(&save, &err); /* first: its guest may be frozen */
     rv = rv != 0 ? rv : repository_open(&order.repository, &err);
     locks_name_host();

@@ -20,6 +20,7 @@ base_libbase_a_SOURCES = \
 	base/recent.c base/recent.h \
 	base/state_table.c base/state_table.h \
 	base/text.c base/text.h \
+	base/write_through.c base/write_through.h \
 	base/formats/disk_label.c base/formats/disk_label.h \
 	base/formats/encoding.c base/formats/encoding.h \
 	base/formats/http_response.c base/formats/http_response.h \

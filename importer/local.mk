@@ -2,7 +2,7 @@
 # `drover-import`: one file that python3 runs.
 IMPORTER = importer/__init__.py importer/__main__.py importer/copying.py importer/datastore.py importer/fault.py importer/folder.py importer/hyperv.py \
 	importer/image.py importer/login.py importer/machine.py importer/markup.py importer/nbd.py importer/ovf.py importer/proxmox.py \
-	importer/qemu_server.py importer/sender.pl importer/shell.py importer/soap.py importer/source.py importer/target.py importer/vma.py \
+	importer/qemu_server.py importer/sender.pl importer/shell.py importer/soap.py importer/source.py importer/target.py importer/vma.py importer/write_through.py \
 	importer/vmx.py importer/vsphere.py importer/vsphere_site.py importer/vsphere_vm.py importer/web.py importer/protocol.py
 IMPORTER += importer/fit.py importer/fit_nics.py importer/fit_convert.py importer/fit_guest.py importer/fit_jail.py importer/fit_layer.py \
 	importer/fit_names.py importer/fit_windows.py

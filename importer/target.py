@@ -2,12 +2,17 @@
 """The devices that a copy fills."""
 from __future__ import annotations
 
+import fcntl
 import os
+import stat
+import struct
 
 from importer.fault import Fault
+from importer.write_through import WriteThrough
 
 GRAIN = 64 << 10  # what stays unwritten where all of it is zero
 ZEROS = bytes(GRAIN)
+BLKSSZGET = 0x1268
 
 
 class Target:
@@ -23,15 +28,18 @@ class Target:
             self.file = os.open(path, os.O_RDWR | os.O_CLOEXEC)
             if os.lseek(self.file, 0, os.SEEK_END) < self.size:
                 raise Fault(f"{path} is smaller than {self.size} bytes")
+            self.device = as_device(self.file)
         except OSError as error:
             raise Fault(f"cannot open {path}: {error.strerror}") from error
 
     def close(self) -> None:
+        if self.device is not None:
+            self.device.close()
         file, self.file = self.file, -1
         os.close(file)
 
     def read(self, at: int, size: int) -> bytes:
-        return os.pread(self.file, size, at)
+        return os.pread(self.file, size, at) if self.device is None else self.device.read(at, size)
 
     def write(self, at: int, data: bytes | bytearray, blank: bool) -> None:
         """`blank`: the device has zeros there. Only what is none is written."""
@@ -50,6 +58,9 @@ class Target:
             begin = end
 
     def put(self, at: int, data: memoryview) -> None:
+        if self.device is not None:
+            self.device.write(at, data)
+            return
         while len(data) > 0:
             done = os.pwrite(self.file, data, at)
             at, data = at + done, data[done:]
@@ -64,8 +75,19 @@ class Target:
             at += max(len(piece), 1)
 
     def sync(self) -> None:
+        if self.device is not None:
+            self.device.drain()
+            return
         os.fdatasync(self.file)
         os.posix_fadvise(self.file, 0, 0, os.POSIX_FADV_DONTNEED)  # a host's memory is for its VMs
+
+
+def as_device(file: int) -> WriteThrough | None:
+    """None for a regular file."""
+    if not stat.S_ISBLK(os.fstat(file).st_mode):
+        return None
+    fcntl.fcntl(file, fcntl.F_SETFL, os.O_DIRECT)
+    return WriteThrough(file, struct.unpack("i", fcntl.ioctl(file, BLKSSZGET, bytes(4)))[0])
 
 
 def is_empty(data: bytes | bytearray) -> bool:

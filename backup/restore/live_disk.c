@@ -4,23 +4,22 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <linux/fs.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "backup/restore/restore.h"
 #include "base/err.h"
+#include "base/write_through.h"
 
 #define PAGE  4096u
 #define LOCKS 64u
 
 struct live_disk {
     struct live_disk_order order;
+    struct write_through device;
     size_t count;      /* of blocks */
     uint64_t notes_at; /* of the head */
     size_t bits_size;  /* whole pages */
@@ -52,34 +51,6 @@ static uint64_t block_bytes(const struct live_disk *disk, size_t block)
     return left < LIVE_DISK_BLOCK ? left : LIVE_DISK_BLOCK;
 }
 
-static int write_whole(int fd, const uint8_t *data, size_t size, uint64_t at)
-{
-    while (size > 0) {
-        ssize_t wrote = pwrite(fd, data, size, (off_t)at);
-        if (wrote <= 0) {
-            return wrote < 0 ? -errno : -EIO;
-        }
-        data += wrote;
-        size -= (size_t)wrote;
-        at += (uint64_t)wrote;
-    }
-    return 0;
-}
-
-static int read_whole(int fd, uint8_t *data, size_t size, uint64_t at)
-{
-    while (size > 0) {
-        ssize_t got = pread(fd, data, size, (off_t)at);
-        if (got <= 0) {
-            return got < 0 ? -errno : -EIO;
-        }
-        data += got;
-        size -= (size_t)got;
-        at += (uint64_t)got;
-    }
-    return 0;
-}
-
 static int fetch(struct live_disk *disk, size_t block)
 {
     if (is_there(disk, block)) {
@@ -92,7 +63,7 @@ static int fetch(struct live_disk *disk, size_t block)
     (void)pthread_mutex_lock(&disk->locks[block % LOCKS]);
     if (rv == 0 && !is_there(disk, block)) {
         rv = disk->order.read(disk->order.owner, data, size, at);
-        rv = rv != 0 ? rv : restore_write_filled(disk->order.fd, data, size, at);
+        rv = rv != 0 ? rv : write_through_sparse(&disk->device, data, size, at);
         if (rv == 0) {
             set_there(disk, block);
             bool zeros = data[0] == 0 && memcmp(data, data + 1, size - 1) == 0;
@@ -133,26 +104,30 @@ int live_disk_read(struct live_disk *disk, uint8_t *data, size_t size, uint64_t 
     while (rv == 0 && next_piece(disk, &from, &left, &piece)) {
         rv = fetch(disk, piece.block);
     }
-    return rv != 0 ? rv : read_whole(disk->order.fd, data, size, at);
+    return rv != 0 ? rv : write_through_read(&disk->device, data, size, at);
 }
 
-static int zero_range(int fd, uint64_t size, uint64_t at)
+/* `data` NULL: zeros. A device gets them as data, because its write-zeroes is not durable without a flush. */
+static int piece_write(struct live_disk *disk, const uint8_t *data, const struct piece *piece)
 {
-    uint64_t range[2] = {at, size};
-    if (fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)at, (off_t)size) == 0) {
-        return 0;
+    if (data == NULL && !write_through_is_device(&disk->device)) {
+        int mode = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE;
+        return fallocate(disk->order.fd, mode, (off_t)piece->at, (off_t)piece->size) == 0 ? 0 : -errno;
     }
-    return ioctl(fd, BLKZEROOUT, range) == 0 ? 0 : -errno;
+    uint8_t *zeros = data == NULL ? calloc(1, (size_t)piece->size) : NULL;
+    data = data != NULL ? data : zeros;
+    int rv = data == NULL ? -ENOMEM : write_through_write(&disk->device, data, (size_t)piece->size, piece->at);
+    free(zeros);
+    return rv;
 }
 
 /* `data` NULL: zeros. What is overwritten whole need not be fetched. */
 static int overwrite(struct live_disk *disk, const uint8_t *data, const struct piece *piece)
 {
-    int fd = disk->order.fd, rv = 0;
+    int rv = 0;
     if (piece->size == block_bytes(disk, piece->block) && !is_there(disk, piece->block)) {
         (void)pthread_mutex_lock(&disk->locks[piece->block % LOCKS]);
-        rv = data != NULL ? write_whole(fd, data, (size_t)piece->size, piece->at)
-                          : zero_range(fd, piece->size, piece->at);
+        rv = piece_write(disk, data, piece);
         if (rv == 0 && !is_there(disk, piece->block)) {
             set_there(disk, piece->block);
         }
@@ -160,9 +135,7 @@ static int overwrite(struct live_disk *disk, const uint8_t *data, const struct p
         return rv;
     }
     rv = fetch(disk, piece->block);
-    return rv != 0        ? rv
-           : data != NULL ? write_whole(fd, data, (size_t)piece->size, piece->at)
-                          : zero_range(fd, piece->size, piece->at);
+    return rv != 0 ? rv : piece_write(disk, data, piece);
 }
 
 int live_disk_write(struct live_disk *disk, const uint8_t *data, size_t size, uint64_t at)
@@ -191,20 +164,19 @@ int live_disk_zero(struct live_disk *disk, uint64_t size, uint64_t at)
 /* The data first, then the notes of them. */
 int live_disk_flush(struct live_disk *disk)
 {
-    int fd = disk->order.fd;
     bool told = false;
     (void)pthread_mutex_lock(&disk->flushing);
     for (size_t i = 0; i < disk->bits_size; i++) {
         disk->next_told[i] = __atomic_load_n(&disk->bits[i], __ATOMIC_ACQUIRE);
     }
-    int rv = fdatasync(fd) != 0 ? -errno : 0;
+    int rv = write_through_sync(&disk->device);
     for (size_t at = 0; rv == 0 && at < disk->bits_size; at += PAGE) {
         if (memcmp(disk->told + at, disk->next_told + at, PAGE) != 0) {
-            rv = write_whole(fd, disk->next_told + at, PAGE, disk->notes_at + PAGE + at);
+            rv = write_through_write(&disk->device, disk->next_told + at, PAGE, disk->notes_at + PAGE + at);
             told = true;
         }
     }
-    rv = rv == 0 && told && fdatasync(fd) != 0 ? -errno : rv;
+    rv = rv == 0 && told ? write_through_sync(&disk->device) : rv;
     if (rv == 0) {
         memcpy(disk->told, disk->next_told, disk->bits_size);
     }
@@ -220,16 +192,16 @@ static void make_head(const struct live_disk *disk, uint8_t head[PAGE])
 
 static int begin_notes(struct live_disk *disk, const uint8_t head[PAGE])
 {
-    int fd = disk->order.fd, rv = write_whole(fd, disk->told, disk->bits_size, disk->notes_at + PAGE);
-    rv = rv == 0 && fdatasync(fd) != 0 ? -errno : rv;
-    rv = rv != 0 ? rv : write_whole(fd, head, PAGE, disk->notes_at);
-    return rv == 0 && fdatasync(fd) != 0 ? -errno : rv;
+    int rv = write_through_write(&disk->device, disk->told, disk->bits_size, disk->notes_at + PAGE);
+    rv = rv == 0 ? write_through_sync(&disk->device) : rv;
+    rv = rv != 0 ? rv : write_through_write(&disk->device, head, PAGE, disk->notes_at);
+    return rv == 0 ? write_through_sync(&disk->device) : rv;
 }
 
 /* What an earlier run of this host has noted in the file counts, too. */
 static int take_told(struct live_disk *disk)
 {
-    int rv = read_whole(disk->order.fd, disk->told, disk->bits_size, disk->notes_at + PAGE);
+    int rv = write_through_read(&disk->device, disk->told, disk->bits_size, disk->notes_at + PAGE);
     for (size_t i = 0; rv == 0 && i < disk->bits_size; i++) {
         disk->bits[i] |= disk->told[i];
     }
@@ -241,7 +213,7 @@ static int read_notes(struct live_disk *disk, struct error *err)
 {
     uint8_t head[PAGE], found[PAGE];
     make_head(disk, head);
-    int rv = read_whole(disk->order.fd, found, PAGE, disk->notes_at);
+    int rv = write_through_read(&disk->device, found, PAGE, disk->notes_at);
     bool same = rv == 0 && memcmp(head, found, PAGE) == 0,
          none = found[0] == 0 && memcmp(found, found + 1, PAGE - 1) == 0;
     if (same) {
@@ -264,12 +236,12 @@ static int read_notes(struct live_disk *disk, struct error *err)
 int live_disk_finish(struct live_disk *disk)
 {
     static const uint8_t zeros[PAGE];
-    int fd = disk->order.fd, rv = write_whole(fd, zeros, PAGE, disk->notes_at);
-    rv = rv == 0 && fdatasync(fd) != 0 ? -errno : rv;
+    int rv = write_through_write(&disk->device, zeros, PAGE, disk->notes_at);
+    rv = rv == 0 ? write_through_sync(&disk->device) : rv;
     for (size_t at = 0; rv == 0 && at < disk->bits_size; at += PAGE) {
-        rv = write_whole(fd, zeros, PAGE, disk->notes_at + PAGE + at);
+        rv = write_through_write(&disk->device, zeros, PAGE, disk->notes_at + PAGE + at);
     }
-    return rv == 0 && fdatasync(fd) != 0 ? -errno : rv;
+    return rv == 0 ? write_through_sync(&disk->device) : rv;
 }
 
 /* ---- the background ---------------------------------------------------------------- */
@@ -283,11 +255,7 @@ int live_disk_fill(struct live_disk *disk)
     if (block >= disk->count) {
         return 1;
     }
-    int rv = fetch(disk, block);
-    /* As restore.c does: what waits unwritten in memory goes to a pool that is full meanwhile. */
-    (void)sync_file_range(disk->order.fd, (off_t)(block * LIVE_DISK_BLOCK), (off_t)block_bytes(disk, block),
-                          SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
-    return rv;
+    return fetch(disk, block);
 }
 
 double live_disk_share(const struct live_disk *disk)
@@ -308,6 +276,11 @@ int live_disk_open(const struct live_disk_order *order, struct live_disk **ret_d
     if (disk == NULL) {
         return error_set(err, -ENOMEM, "out of memory");
     }
+    int rv = write_through_init(&disk->device, order->fd);
+    if (rv != 0) {
+        free(disk);
+        return error_set(err, rv, "cannot use the disk: %s", strerror(-rv));
+    }
     disk->order = *order;
     disk->count = (size_t)((order->size_bytes + LIVE_DISK_BLOCK - 1) / LIVE_DISK_BLOCK);
     disk->bits_size = (disk->count / 8 + PAGE) / PAGE * PAGE;
@@ -323,10 +296,10 @@ int live_disk_open(const struct live_disk_order *order, struct live_disk **ret_d
                       ? MAP_FAILED
                       : mmap(NULL, disk->bits_size, PROT_READ | PROT_WRITE, MAP_SHARED, order->notes_fd, 0);
     disk->bits = notes != MAP_FAILED ? notes : NULL;
-    int rv = disk->bits == NULL || disk->told == NULL ? error_set(err, -ENOMEM, "out of memory")
-             : end < 0 || (uint64_t)end < disk->notes_at + PAGE + disk->bits_size + LIVE_DISK_TAIL
-                 ? error_set(err, DROVER_ENOCAPACITY, "the disk's device has no space for the live restore bitmap")
-                 : read_notes(disk, err);
+    rv = disk->bits == NULL || disk->told == NULL ? error_set(err, -ENOMEM, "out of memory")
+         : end < 0 || (uint64_t)end < disk->notes_at + PAGE + disk->bits_size + LIVE_DISK_TAIL
+             ? error_set(err, DROVER_ENOCAPACITY, "the disk's device has no space for the live restore bitmap")
+             : read_notes(disk, err);
     if (rv != 0) {
         live_disk_close(disk);
         return rv;
@@ -345,6 +318,7 @@ void live_disk_close(struct live_disk *disk)
         if (disk->bits != NULL) {
             (void)munmap(disk->bits, disk->bits_size);
         }
+        write_through_done(&disk->device);
         free(disk->told);
         free(disk);
     }

@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "backup/restore/restore.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "backup/backpressure.h"
 #include "backup/disks.h"
@@ -14,39 +11,20 @@
 #include "backup/repository/repository.h"
 #include "base/err.h"
 #include "base/formats/tar_header.h"
+#include "base/write_through.h"
 #include "proto/backup_protocol.h"
 
-#define ZERO_BYTES 65536u /* smallest piece of zeros that is left out when a disk is filled */
-
-int restore_write_filled(int fd, const uint8_t *data, size_t size, uint64_t at)
-{
-    static const uint8_t zeros[ZERO_BYTES];
-    for (size_t done = 0; done < size;) {
-        size_t piece = size - done < ZERO_BYTES ? size - done : ZERO_BYTES;
-        if (memcmp(data + done, zeros, piece) != 0) {
-            ssize_t wrote = pwrite(fd, data + done, piece, (off_t)(at + done));
-            if (wrote != (ssize_t)piece) {
-                return wrote < 0 ? -errno : -EIO;
-            }
-        }
-        done += piece;
-    }
-    return 0;
-}
-
-/*
- * Linux would keep a good part of the memory unwritten, which is more than a pool keeps free: it would run full after all. So it is written
- * while the next part is read, and no more than these two wait.
- */
-static int write_out(int fd)
-{
-    return sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) == 0 ? 0 : -errno;
-}
+/* The disk that is filled. It is zero wherever the backup is, since nothing but a backup was ever written to it. */
+struct target {
+    const struct disks *disks;
+    struct write_through writer;
+};
 
 /* One file of the archive; `data` has room for a chunk. 1: it ends too early. */
-static int restore_file(const struct disks *disks, FILE *archive, const struct tar_header *entry, uint8_t *data,
+static int restore_file(struct target *target, FILE *archive, const struct tar_header *entry, uint8_t *data,
                         uint64_t *done_bytes, uint64_t *data_bytes, struct error *err)
 {
+    const struct disks *disks = target->disks;
     char path[CHUNK_PATH_SIZE];
     size_t index = 0, whole = (size_t)((entry->size_bytes + TAR_BLOCK - 1) / TAR_BLOCK * TAR_BLOCK);
     const struct chunks *disk = &disks->chunks[0];
@@ -67,9 +45,8 @@ static int restore_file(const struct disks *disks, FILE *archive, const struct t
     }
     backpressure_wait();
     int rv = entry->type == '0'
-                 ? restore_write_filled(disks->fds[0], data, (size_t)entry->size_bytes, index * CHUNK_BYTES)
+                 ? write_through_sparse(&target->writer, data, (size_t)entry->size_bytes, index * CHUNK_BYTES)
                  : 0;
-    rv = rv != 0 ? rv : write_out(disks->fds[0]);
     for (size_t i = 0; i < parts; i++) { /* also of empty ones */
         *done_bytes += chunks_file_bytes(disk, index + i);
     }
@@ -78,12 +55,12 @@ static int restore_file(const struct disks *disks, FILE *archive, const struct t
     return rv == 0 ? 0 : error_set(err, rv, "cannot write %s: %s", disks->list[0].device, strerror(-rv));
 }
 
-static int restore_all(const struct disks *disks, FILE *archive, struct error *err)
+static int restore_all(struct target *target, FILE *archive, struct error *err)
 {
     uint8_t head[TAR_BLOCK];
     struct tar_header entry;
     uint64_t done_bytes = 0, data_bytes = 0;
-    static uint8_t data[CHUNK_BYTES + TAR_BLOCK]; /* this process does nothing else */
+    static _Alignas(4096) uint8_t data[CHUNK_BYTES + TAR_BLOCK]; /* this process does nothing else */
     int rv = 0;
     while (rv == 0 && fread(head, 1, sizeof(head), archive) == sizeof(head)) {
         int more = tar_header_read(head, &entry);
@@ -91,17 +68,19 @@ static int restore_all(const struct disks *disks, FILE *archive, struct error *e
             break;
         }
         rv = more < 0 ? error_set(err, more, "cannot parse the output of restic")
-                      : restore_file(disks, archive, &entry, data, &done_bytes, &data_bytes, err);
+                      : restore_file(target, archive, &entry, data, &done_bytes, &data_bytes, err);
     }
     while (rv == 0 && fread(head, 1, sizeof(head), archive) > 0) {
     }
-    if (rv == 0 && done_bytes != disks->chunks[0].size_bytes) {
+    if (rv == 0 && done_bytes != target->disks->chunks[0].size_bytes) {
         return 1; /* restic says why */
     }
     (void)printf(BACKUP_PROTOCOL_DATA "%" PRIu64 "\n", data_bytes);
-    return rv != 0                     ? rv
-           : fsync(disks->fds[0]) == 0 ? 0
-                                       : error_set(err, -errno, "cannot flush the disk: %s", strerror(errno));
+    if (rv != 0) {
+        return rv;
+    }
+    rv = write_through_sync(&target->writer);
+    return rv == 0 ? 0 : error_set(err, rv, "cannot flush the disk: %s", strerror(-rv));
 }
 
 int restore_disk(const struct repository *repository, const char *id, const struct disks *disks, struct error *err)
@@ -109,7 +88,12 @@ int restore_disk(const struct repository *repository, const char *id, const stru
     char name[REPOSITORY_NAME_SIZE], folder[CHUNK_PATH_SIZE];
     struct restic_run run;
     struct error said = {0};
-    int rv = repository_find(repository, id, name, err);
+    struct target target = {.disks = disks};
+    int rv = write_through_init(&target.writer, disks->fds[0]);
+    if (rv != 0) {
+        return error_set(err, rv, "cannot write %s: %s", disks->list[0].device, strerror(-rv));
+    }
+    rv = repository_find(repository, id, name, err);
     (void)snprintf(folder, sizeof(folder), "/%" PRIu32, disks->list[0].place);
     const char *const words[] = {"dump", "--archive", "tar", name, folder, NULL};
     rv = rv != 0 ? rv : restic_start(&repository->restic, words, "/", &run, err);
@@ -117,7 +101,8 @@ int restore_disk(const struct repository *repository, const char *id, const stru
         return rv;
     }
     restic_watch(&run);
-    rv = restore_all(disks, run.child.output, err);
+    rv = restore_all(&target, run.child.output, err);
+    write_through_done(&target.writer);
     int ended = restic_end(&run, &said);
     if (rv == 1) {
         return ended != 0 ? error_set(err, ended, "%s", said.text)

@@ -9,12 +9,12 @@
 
 #include "base/check.h"
 #include "base/cleanup.h"
-
-#define BLOCK_BYTES 65536u /* the least that a pool gives out */
+#include "base/write_through.h"
 
 struct image_receive {
     uv_loop_t *loop;
     int fd;
+    struct write_through writer;
     uv_work_t work;
     uint8_t *data; /* NULL: it is to be flushed */
     size_t size;
@@ -26,7 +26,7 @@ struct image_receive {
 
 int image_receive_open(uv_loop_t *loop, const char *device, struct image_receive **ret_receive)
 {
-    CLEANUP(cleanup_fd) int fd = open(device, O_WRONLY | O_CLOEXEC);
+    CLEANUP(cleanup_fd) int fd = open(device, O_RDWR | O_CLOEXEC);
     if (fd < 0) {
         return -errno;
     }
@@ -34,50 +34,24 @@ int image_receive_open(uv_loop_t *loop, const char *device, struct image_receive
     if (receive == NULL) {
         return -ENOMEM;
     }
+    int error = write_through_init(&receive->writer, fd);
+    if (error != 0) {
+        free(receive);
+        return error;
+    }
     receive->loop = loop;
     receive->fd = take_fd(&fd);
     *ret_receive = receive;
     return 0;
 }
 
-static bool is_zero(const uint8_t *data, size_t size)
-{
-    return data[0] == 0 && memcmp(data, data + 1, size - 1) == 0;
-}
-
-static int write_block(const struct image_receive *receive, size_t at, size_t size)
-{
-    while (size > 0) {
-        ssize_t count = pwrite(receive->fd, receive->data + at, size, (off_t)(receive->offset + at));
-        if (count <= 0 && errno != EINTR) {
-            return count == 0 ? -ENOSPC : -errno;
-        }
-        at += count > 0 ? (size_t)count : 0;
-        size -= count > 0 ? (size_t)count : 0;
-    }
-    return 0;
-}
-
-/* On another thread. Blocks of the device, not of the piece: a thin disk takes room for each that is written to. */
+/* On another thread. */
 static void work(uv_work_t *request)
 {
     struct image_receive *receive = request->data;
-    if (receive->data == NULL) {
-        receive->error = fsync(receive->fd) != 0 ? -errno : 0;
-        return;
-    }
-    receive->error = 0;
-    for (size_t at = 0; receive->error == 0 && at < receive->size;) {
-        size_t size = BLOCK_BYTES - (size_t)((receive->offset + at) % BLOCK_BYTES);
-        size = size < receive->size - at ? size : receive->size - at;
-        receive->error = is_zero(receive->data + at, size) ? 0 : write_block(receive, at, size);
-        at += size;
-    }
-    /* Else a good part of the memory may wait unwritten, which is more than a pool keeps free. */
-    if (receive->error == 0 &&
-        sync_file_range(receive->fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) != 0) {
-        receive->error = -errno;
-    }
+    receive->error = receive->data == NULL
+                         ? write_through_sync(&receive->writer)
+                         : write_through_sparse(&receive->writer, receive->data, receive->size, receive->offset);
 }
 
 static void after_work(uv_work_t *request, int status)
@@ -134,6 +108,7 @@ void image_receive_close(struct image_receive *receive)
 {
     if (receive != NULL) {
         CHECK(receive->done == NULL);
+        write_through_done(&receive->writer);
         (void)close(receive->fd); /* what counts was flushed */
         free(receive);
     }

@@ -28,6 +28,7 @@
 #include "node-agent/decide/storage/pool_plan.h"
 #include "node-agent/storage/dead_device.h"
 #include "base/device_map.h"
+#include "base/write_through.h"
 #include "node-agent/storage/discard_limit.h"
 #include "node-agent/storage/disk_pause.h"
 #include "node-agent/storage/disk_pool.h"
@@ -771,26 +772,33 @@ static int promote(struct step *step)
     return open_top(step);
 }
 
+/* Flushes this host's replica below DRBD, where the loss of the peer cannot strand the flush. */
+static int flush_own(struct step *step)
+{
+    char path[sizeof(step->names.low) + 16];
+    if (read_state(step) == 0 && step->state.disk <= DRBD_DISK_FAILED) {
+        return 0;
+    }
+    (void)snprintf(path, sizeof(path), "/dev/mapper/%s", step->names.low);
+    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
+    return fd < 0 || fsync(fd) != 0 ? -errno : 0;
+}
+
 /*
- * The other host's kernel answers a flush before its disk has done it. It does finish it
- * before it takes the next write, so one that is acknowledged tells that all before is
- * durable on both.
+ * The peer flushes its disk before it takes a write that began after others had completed (receive_Barrier() in the
+ * kernel). So a write to the spare tail shows that all earlier ones are durable there, whoever wrote them.
  */
 static int flush(struct step *step)
 {
+    static const uint8_t block[4096];
     char path[32];
-    void *block = NULL;
     uint64_t bytes = drbd_bytes(step->names.minor);
     (void)snprintf(path, sizeof(path), "/dev/drbd%" PRIu32, step->names.minor);
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDWR | O_DIRECT | O_CLOEXEC);
-    if (fd < 0 || bytes <= SPARE_BYTES || posix_memalign(&block, 4096, 4096) != 0) {
-        return fail(step, fd < 0 ? -errno : -EIO, "cannot flush it");
-    }
-    memset(block, 0, 4096);
-    int error = fsync(fd) != 0 || pwrite(fd, block, 4096, (off_t)(bytes - 4096)) != 4096
-                    ? -errno
-                    : 0;
-    free(block);
+    CLEANUP(cleanup_fd) int fd = open(path, O_RDWR | O_CLOEXEC);
+    CLEANUP(write_through_done) struct write_through writer = {0};
+    int error = fd < 0 ? -errno : bytes <= SPARE_BYTES ? -EIO : write_through_init(&writer, fd);
+    error = error != 0 ? error : write_through_write(&writer, block, sizeof(block), bytes - sizeof(block));
+    error = error != 0 ? error : flush_own(step);
     return error != 0 ? fail(step, error, "cannot flush it") : 0;
 }
 

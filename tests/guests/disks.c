@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Reads or writes the first virtio-blk disk for benchmarks: "count" requests of "bytes" each, "depth" of them at a time,
- * "write=1", "random=1" or one after the other, over the first "span" MiB; says "begin" and "end". Sleeps until its interrupt
+ * "write=1", "random=1" or one after the other, over the first "span" MiB;
+ * "flush=1" makes every second request a flush. Says "begin" and "end". Sleeps until its interrupt
  * comes; asks for one per request that comes back, as drivers do. Runs on any PC: finds its device by the configuration
  * ports, and puts its BARs where it wants them.
  */
@@ -180,15 +181,19 @@ static uint64_t next_random(void)
     return seed;
 }
 
+/* Without bytes it is a flush. */
 static void request_add(unsigned index, bool write, uint64_t sector, uint32_t bytes)
 {
     uint16_t first = (uint16_t)(3 * index);
     headers[index] = (struct header){.type = write ? 1 : 0, .sector = sector};
+    if (bytes == 0) {
+        headers[index] = (struct header){.type = 4};
+    }
     statuses[index] = 0xff;
     queue.descriptors[first].address = (uintptr_t)&headers[index];
     queue.descriptors[first].size = sizeof(struct header);
     queue.descriptors[first].flags = DESC_NEXT;
-    queue.descriptors[first].next = (uint16_t)(first + 1);
+    queue.descriptors[first].next = (uint16_t)(first + (bytes == 0 ? 2 : 1));
     queue.descriptors[first + 1].address = (uintptr_t)data[index];
     queue.descriptors[first + 1].size = bytes;
     queue.descriptors[first + 1].flags = (uint16_t)(DESC_NEXT | (write ? 0 : DESC_WRITE));
@@ -225,7 +230,7 @@ static void some_wait(void)
 
 struct plan {
     uint64_t count, span, bytes;
-    bool write, random;
+    bool write, random, flush;
 };
 
 static void plan_run(const struct plan *plan, unsigned depth)
@@ -242,7 +247,8 @@ static void plan_run(const struct plan *plan, unsigned depth)
         while (free_count > 0 && begun < plan->count) {
             uint64_t place = (plan->random ? next_random() : begun) % places;
             request_add(free_slots[--free_count], plan->write,
-                        place * plan->bytes / SECTOR, (uint32_t)plan->bytes);
+                        place * plan->bytes / SECTOR,
+                        plan->flush && begun % 2 == 1 ? 0 : (uint32_t)plan->bytes);
             begun++;
         }
         if (before != queue.available.index) {
@@ -268,6 +274,7 @@ void guest_main(struct guest_start_info *info)
         .bytes = argument_number(info, "bytes", 4096),
         .span = argument_number(info, "span", 64) << 20,
         .write = argument_number(info, "write", 0) != 0,
+        .flush = argument_number(info, "flush", 0) != 0,
         .random = argument_number(info, "random", 0) != 0,
     };
     uint64_t depth = argument_number(info, "depth", 1);

@@ -19,8 +19,8 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/write_through.h"
 #include "node-agent/storage/disk_engine.h"
-#include "vmm/storage/unconfirmed_writes.h"
 
 enum action {
     ACTION_SEEN,
@@ -190,30 +190,13 @@ static void on_note(void *owner, const char *text)
 
 static _Alignas(4096) uint64_t block[512];
 
-/* As drover-vmm does for a guest (vmm/storage/unconfirmed_writes.h). */
-static bool written(int fd, struct unconfirmed_writes *unproven, uint64_t offset, uint64_t took_ns)
-{
-    bool good = true;
-    unconfirmed_writes_ended(unproven, unconfirmed_writes_mark(unproven), offset, sizeof(block), took_ns);
-    if (!unproven->doubtful) {
-        return true;
-    }
-    for (unsigned i = 0; good && i < unproven->count; i++) {
-        off_t at = (off_t)unproven->writes[i].offset;
-        good = pread(fd, block, sizeof(block), at) == (ssize_t)sizeof(block) &&
-               pwrite(fd, block, sizeof(block), at) == (ssize_t)sizeof(block);
-    }
-    unconfirmed_writes_clear(unproven);
-    return good;
-}
-
-/* Numbered blocks, over and over the same 4 MiB. */
+/* Numbered blocks, over and over the same 4 MiB, as drover-vmm writes them. */
 static int write_blocks(const char *path, uint64_t seconds)
 {
-    static struct unconfirmed_writes unproven;
+    struct write_through writer;
     uint64_t longest_ns = 0, count = 0, start_ns = uv_hrtime(), now_ns = start_ns;
     int fd = open(path, O_RDWR | O_DIRECT | O_CLOEXEC);
-    if (fd < 0) {
+    if (fd < 0 || write_through_init(&writer, fd) != 0) {
         perror(path);
         return 1;
     }
@@ -221,10 +204,9 @@ static int write_blocks(const char *path, uint64_t seconds)
         uint64_t before_ns = now_ns;
         block[0] = ++count;
         uint64_t offset = count % 1024u * sizeof(block);
-        if (pwrite(fd, block, sizeof(block), (off_t)offset) != (ssize_t)sizeof(block) ||
-            !written(fd, &unproven, offset, uv_hrtime() - before_ns) ||
-            (count % 16 == 0 && fdatasync(fd) != 0)) {
-            perror(path);
+        int error = write_through_write(&writer, block, sizeof(block), offset);
+        if (error != 0) {
+            (void)fprintf(stderr, "%s: %s\n", path, err_text(error));
             return 1;
         }
         now_ns = uv_hrtime();
@@ -232,6 +214,7 @@ static int write_blocks(const char *path, uint64_t seconds)
     }
     printf("{\"writes\": %" PRIu64 ", \"longest_ms\": %" PRIu64 "}\n", count,
            longest_ns / 1000000u);
+    write_through_done(&writer);
     return close(fd) == 0 ? 0 : 1;
 }
 

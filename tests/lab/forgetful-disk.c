@@ -4,11 +4,15 @@
  * A disk with a volatile write cache, served to one QEMU by NBD. What was written is kept
  * in memory until the guest flushes, as disks may do; so it is gone when this process is
  * killed, which is how a host of the lab loses its power. When only QEMU ends, as at a
- * machine's reset, all of it reaches the file. */
+ * machine's reset, all of it reaches the file.
+ *
+ * While FILE.hold exists, flushes wait, and other requests are served. */
 #include <endian.h>
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -21,6 +25,8 @@
 #define BLOCK         4096u
 #define CACHED_BLOCKS 16384u /* a full cache is written out by itself */
 #define REQUEST_BYTES (32u << 20)
+#define HELD_MAX      64u
+#define HOLD_POLL_MS  10
 
 /* https://github.com/NetworkBlockDevice/nbd/blob/master/doc/proto.md */
 #define GREETING_MAGIC     0x4e42444d41474943ull
@@ -64,6 +70,9 @@ struct disk {
     uint64_t size;
     uint32_t *slot_of; /* block -> its slot in the cache + 1, or 0 */
     uint32_t used;
+    char hold_path[PATH_MAX];
+    unsigned held_count;
+    struct reply held[HELD_MAX]; /* to flushes */
     uint64_t block_of[CACHED_BLOCKS];
     uint8_t cache[CACHED_BLOCKS * BLOCK];
 };
@@ -250,11 +259,29 @@ static bool negotiate(const struct disk *disk)
     return false;
 }
 
+/* Does the waiting flushes, unless they are held and another request arrives. False when the peer has gone. */
+static bool finish_flushes(struct disk *disk)
+{
+    unsigned count = disk->held_count;
+    if (count == 0) {
+        return true;
+    }
+    while (access(disk->hold_path, F_OK) == 0) {
+        struct pollfd next = {.fd = disk->peer, .events = count < HELD_MAX ? POLLIN : 0};
+        if (poll(&next, 1, HOLD_POLL_MS) > 0) {
+            return (next.revents & (POLLHUP | POLLERR)) == 0;
+        }
+    }
+    write_out(disk);
+    disk->held_count = 0;
+    return send_all(disk, disk->held, count * sizeof(disk->held[0]));
+}
+
 /* False when the peer has gone. */
 static bool serve_one(struct disk *disk, uint8_t *data)
 {
     struct request request;
-    if (!receive(disk, &request, sizeof(request)) ||
+    if (!finish_flushes(disk) || !receive(disk, &request, sizeof(request)) ||
         request.magic != htobe32(REQUEST_MAGIC)) {
         return false;
     }
@@ -273,7 +300,8 @@ static bool serve_one(struct disk *disk, uint8_t *data)
     } else if (type == WRITE) {
         write_range(disk, data, offset, bytes);
     } else if (type == FLUSH) {
-        write_out(disk);
+        disk->held[disk->held_count++] = reply;
+        return true;
     } else if (type == TRIM || type == WRITE_ZEROES) {
         clear_range(disk, offset, bytes);
     } else {
@@ -292,6 +320,7 @@ int main(int argc, char **argv)
     if (disk.file < 0 || fstat(disk.file, &about) != 0 || about.st_size % BLOCK != 0) {
         err(2, "usage: forgetful-disk FILE-OF-WHOLE-BLOCKS");
     }
+    (void)snprintf(disk.hold_path, sizeof(disk.hold_path), "%s.hold", argv[1]); /* it was opened, so it fits */
     disk.size = (uint64_t)about.st_size;
     disk.slot_of = calloc(disk.size / BLOCK, sizeof(*disk.slot_of));
     disk.peer = accept(STDIN_FILENO, NULL, NULL);

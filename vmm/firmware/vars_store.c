@@ -18,6 +18,7 @@
 #include "base/err.h"
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/write_through.h"
 #include "vmm/firmware/flash.h"
 #include "vmm/storage/block_disk.h"
 #include "vmm/storage/vars_device.h"
@@ -34,6 +35,7 @@ static const uint8_t variables_guid[16] = {0x8d, 0x2b, 0xf1, 0xff, 0x96, 0x76,
 
 struct vars_store {
     struct block_disk disk;
+    struct write_through writer;
 };
 
 static int content_judge(const char *path, const char *option, const uint8_t *data,
@@ -77,21 +79,6 @@ static int all_read(int fd, uint8_t *data, uint64_t size)
             return got < 0 ? -errno : -EIO;
         }
         done += (uint64_t)got;
-    }
-    return 0;
-}
-
-static int all_write(int fd, const uint8_t *data, uint64_t offset, uint64_t size)
-{
-    for (uint64_t done = 0; done < size;) {
-        ssize_t put = pwrite(fd, data + done, size - done, (off_t)(offset + done));
-        if (put < 0 && errno == EINTR) {
-            continue;
-        }
-        if (put <= 0) {
-            return put < 0 ? -errno : -EIO;
-        }
-        done += (uint64_t)put;
     }
     return 0;
 }
@@ -140,7 +127,9 @@ static int file_make(const char *path, const uint8_t *data, uint64_t size)
     if (fd < 0) {
         return -errno;
     }
-    int result = all_write(fd, data, 0, size);
+    struct write_through writer;
+    write_through_init_known(&writer, fd, 0);
+    int result = write_through_write(&writer, data, size, 0);
     if (result == 0 && fsync(fd) < 0) {
         result = -errno;
     }
@@ -203,8 +192,8 @@ static int device_make(struct vars_store *store, const uint8_t *initial, uint64_
     int result = all_read(store->disk.fd, data, FLASH_SECTOR_SIZE);
     if (result == 0 && memcmp(data, nothing, sizeof(nothing)) == 0) {
         memcpy(data, initial, size);
-        result = all_write(store->disk.fd, data, 0, size);
-        result = result == 0 && fdatasync(store->disk.fd) < 0 ? -errno : result;
+        result = vars_store_write(store, 0, data, size);
+        result = result == 0 ? vars_store_sync(store) : result;
     }
     return result == 0 ? 0
                        : error_set(err, result, "cannot create --vars %s: %s",
@@ -258,6 +247,7 @@ int vars_store_open(const char *path, const uint8_t *initial, uint64_t size,
     if (result < 0) {
         return speak_of_vars(path, err);
     }
+    write_through_init_known(&store->writer, store->disk.fd, store->disk.is_device ? store->disk.offset_align : 0);
     result = extent_judge(store, &status, size, err);
     if (result == 0 && !unlocked) {
         result = vars_store_lock(store, err);
@@ -276,6 +266,7 @@ void vars_store_close(struct vars_store *store)
     if (store == NULL) {
         return;
     }
+    write_through_done(&store->writer);
     block_disk_close(&store->disk);
     free(store);
 }
@@ -307,12 +298,12 @@ int vars_store_write(struct vars_store *store, uint64_t offset, const uint8_t *d
 {
     CHECK(offset % FLASH_SECTOR_SIZE == 0 && size % FLASH_SECTOR_SIZE == 0);
     CHECK(offset + size <= store->disk.size_bytes);
-    return all_write(store->disk.fd, data, offset, size);
+    return write_through_write(&store->writer, data, size, offset);
 }
 
 int vars_store_sync(struct vars_store *store)
 {
-    return fdatasync(store->disk.fd) < 0 ? -errno : 0;
+    return write_through_sync(&store->writer);
 }
 
 const char *vars_store_path(const struct vars_store *store)

@@ -23,6 +23,7 @@
 #include "vmm/memory/guest_ram.h"
 #include "vmm/migration/migrate_guest.h"
 #include "vmm/migration/snapshot_manifest.h"
+#include "vmm/virtio/block/virtio_block.h"
 #include "vmm/vm.h"
 
 #define STACK_BYTES   (128u * 1024u)
@@ -251,7 +252,9 @@ static int rest_write(struct snapshot *snapshot, const struct buffer *state,
     for (unsigned i = 0; i < snapshot->disk_count; i++) {
         /* So that after a power cut the disk is not older than the memory. One that is no
          * file has its own way. */
-        (void)fdatasync(snapshot->disks[i].fd);
+        if (!virtio_block_writes_through(vm_devices(snapshot->vm), snapshot->disks[i].path)) {
+            (void)fdatasync(snapshot->disks[i].fd);
+        }
     }
     rv = rv != 0 ? rv : manifest_fill(snapshot, state, map);
     rv = rv != 0 ? rv : snapshot_manifest_encode(&snapshot->manifest, &manifest);

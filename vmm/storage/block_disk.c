@@ -459,13 +459,6 @@ int block_disk_lock(struct block_disk *disk, struct error *err)
     if (ret < 0) {
         return error_set(err, ret, "cannot lock disk %s: %s", disk->path, err_text(ret));
     }
-    if (disk->ruled && !disk->read_only && fdatasync(disk->fd) < 0) {
-        /* The host that the guest comes from has flushed its own copy: this one must not lose either, what the
-         * guest takes for safe. */
-        ret = -errno;
-        (void)range_lock(disk->fd, F_UNLCK);
-        return error_set(err, ret, "cannot flush disk %s: %s", disk->path, err_text(ret));
-    }
     disk->locked = true;
     if (disk->networked && !disk->direct) {
         /* Another host may have written it since it was opened. */

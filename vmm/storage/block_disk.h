@@ -34,7 +34,7 @@ struct block_disk {
     bool networked; /* a file on a network file system */
     bool is_device; /* a block device */
     bool ruled; /* a disk of the cluster's: where another host takes it over, what is still in
-                   flight here reaches this host's copy alone */
+                   flight here reaches this host's copy alone. It gets no flush (base/write_through.h) */
     bool locked;
     uint64_t size_bytes;
     uint32_t

@@ -15,6 +15,7 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "base/limits.h"
+#include "base/write_through.h"
 #include "proto/machine.h"
 #include "vmm/storage/vars_device.h"
 
@@ -30,6 +31,7 @@ struct tpm_store {
     char path[LIMIT_PATH_SIZE + sizeof(TPM_STORE_SUFFIX)];
     char id[TPM_ID_SIZE];
     int fd;
+    struct write_through writer;
     uint64_t offset;
     uint64_t written; /* how often; 0: not looked yet */
 };
@@ -46,29 +48,8 @@ static uint64_t get(const uint8_t *at, unsigned bytes)
 static int read_at(const struct tpm_store *store, uint64_t offset, uint8_t *data, size_t size)
 {
     memset(data, 0, size); /* a new file is short */
-    for (size_t done = 0; done < size;) {
-        ssize_t got = pread(store->fd, data + done, size - done, (off_t)(store->offset + offset + done));
-        if (got < 0 && errno != EINTR) {
-            return -errno;
-        }
-        if (got == 0) {
-            return 0;
-        }
-        done += got > 0 ? (size_t)got : 0;
-    }
-    return 0;
-}
-
-static int write_at(const struct tpm_store *store, uint64_t offset, const uint8_t *data, size_t size)
-{
-    for (size_t done = 0; done < size;) {
-        ssize_t put = pwrite(store->fd, data + done, size - done, (off_t)(store->offset + offset + done));
-        if (put <= 0 && errno != EINTR) {
-            return put < 0 ? -errno : -EIO;
-        }
-        done += put > 0 ? (size_t)put : 0;
-    }
-    return 0;
+    int rv = write_through_read(&store->writer, data, size, store->offset + offset);
+    return rv == -ENODATA ? 0 : rv;
 }
 
 static uint32_t crc_of(const uint8_t *head, const uint8_t *data, size_t size)
@@ -168,11 +149,9 @@ int tpm_store_write(struct tpm_store *store, const uint8_t *data, size_t size)
     for (unsigned i = 0; i < 4; i++) {
         head[CRC_AT + i] = (uint8_t)(crc >> (24 - 8 * i));
     }
-    rv = write_at(store, place + HEAD_SIZE, data, size);
-    rv = rv != 0 ? rv : write_at(store, place, head, sizeof(head));
-    if (rv == 0 && fdatasync(store->fd) != 0) {
-        rv = -errno;
-    }
+    rv = write_through_write(&store->writer, data, size, store->offset + place + HEAD_SIZE);
+    rv = rv != 0 ? rv : write_through_write(&store->writer, head, sizeof(head), store->offset + place);
+    rv = rv != 0 ? rv : write_through_sync(&store->writer);
     store->written = rv == 0 ? written : store->written;
     return rv;
 }
@@ -189,7 +168,7 @@ int tpm_store_open(const char *vars, const char *id, struct tpm_store **ret_stor
     (void)snprintf(store->id, sizeof(store->id), "%s", id != NULL ? id : "");
     store->offset = in_device ? TPM_STORE_OFFSET : 0;
     store->fd = open(store->path, O_RDWR | O_CLOEXEC | (in_device ? 0 : O_CREAT), 0600);
-    int rv = store->fd < 0 ? -errno : 0;
+    int rv = store->fd < 0 ? -errno : write_through_init(&store->writer, store->fd);
     off_t end = rv == 0 && in_device ? lseek(store->fd, 0, SEEK_END) : 0;
     if (rv == 0 && in_device && (uint64_t)end < TPM_STORE_OFFSET + PLACES * TPM_STORE_PLACE_SIZE) {
         rv = error_set(err, DROVER_EBADINPUT, "--vars %s is too small for the TPM state: it needs 3 MiB", vars);
@@ -212,6 +191,7 @@ const char *tpm_store_path(const struct tpm_store *store)
 void tpm_store_close(struct tpm_store *store)
 {
     if (store != NULL) {
+        write_through_done(&store->writer);
         cleanup_fd(&store->fd);
         free(store);
     }

@@ -3,7 +3,6 @@
 vmm_libvmm_a_SOURCES += \
 	vmm/virtio/block/block_io.c vmm/virtio/block/block_io.h \
 	vmm/virtio/block/block_request.c \
-	vmm/virtio/block/block_replay.c \
 	vmm/virtio/block/block_front.c vmm/virtio/block/block_front.h \
 	vmm/virtio/block/block_grown.c \
 	vmm/virtio/block/block_cbw.c vmm/virtio/block/block_cbw.h \

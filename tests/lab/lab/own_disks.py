@@ -2,6 +2,7 @@
 """VMs on disks of the cluster's: made by a size, with copies on the hosts' own storage."""
 from __future__ import annotations
 
+import contextlib
 import os
 import time
 from typing import TYPE_CHECKING, Any
@@ -10,7 +11,7 @@ from . import drover, net, records, settings
 from .scenario import Guest
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
     from .host import Host
     from .scenario import Scenario
@@ -63,6 +64,24 @@ def wait_copies(s: Scenario, guest: Guest, timeout: float, states: tuple[str, ..
             return found
         s.check(time.monotonic() < end, f"the copies are not {states}: {found['copies']}")
         time.sleep(0.5)
+
+
+def peer_of(s: Scenario, found: dict[str, Any], host: Host) -> Host:
+    """The host of the disk's other replica."""
+    peer: Host = s.lab.host(next(copy["host"] for copy in found["copies"] if copy["host"] != host.name))
+    return peer
+
+
+@contextlib.contextmanager
+def flushes_held(host: Host) -> Iterator[None]:
+    """The host's own disk completes no flush, and serves all other requests (forgetful-disk.c)."""
+    path = f"{host.data_disk}.hold"
+    with open(path, "wb"):
+        pass
+    try:
+        yield
+    finally:
+        os.unlink(path)
 
 
 def read_copy(host: Host, uid: str, path: str) -> None:

@@ -57,8 +57,6 @@ def run(s: scenario.Scenario) -> None:
     lost.power_cut()
     wait_copy(s, guest, lost.name, "the copy is not recorded as behind", lambda copy: copy["state"] == "behind")
     s.check(guest.writer.wait_count(5, 60), "the VM takes no records without the other copy")
-    again = guest.host.run("cat /run/drover/vms/*/vmm.log | grep 'replayed its last' || true").out
-    s.check_safety(again, "what the lost host had not stored yet is not written again")
     s.figure("writes_stood_s", longest_pause(guest, fault))
     s.figure("writes_stood_leases", longest_pause(guest, fault) / s.cluster.lease_s)
     guest.host.run(f"dd if=/dev/urandom of=/dev/mapper/drover-{found['uid']} bs=1M seek={FIRST_MIB} count={WRITTEN_MIB}"

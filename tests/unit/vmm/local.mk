@@ -242,11 +242,6 @@ tests_unit_vmm_storage_test_storage_root_SOURCES = tests/unit/vmm/storage/test_s
 	tests/unit/support/unit.h
 tests_unit_vmm_storage_test_storage_root_LDADD = $(VMM_TEST_LIBS) $(JANSSON_LIBS)
 
-check_PROGRAMS += tests/unit/vmm/storage/test_unconfirmed_writes
-tests_unit_vmm_storage_test_unconfirmed_writes_SOURCES = tests/unit/vmm/storage/test_unconfirmed_writes.c \
-	tests/unit/support/unit.h
-tests_unit_vmm_storage_test_unconfirmed_writes_LDADD = $(VMM_TEST_LIBS)
-
 check_PROGRAMS += tests/unit/vmm/tpm/test_tpm
 tests_unit_vmm_tpm_test_tpm_SOURCES = tests/unit/vmm/tpm/test_tpm.c tests/unit/vmm/fake_vm.c tests/unit/vmm/fake_vm.h \
 	tests/unit/support/unit.h

@@ -62,7 +62,7 @@ void block_front_begin(struct virtio_block *block, const struct block_front_requ
     request->queue_index = request->retries = 0;
     request->offset = from->offset;
     request->size = from->size;
-    request->done = request->begun_ns = 0;
+    request->done = 0;
     request->bounce = NULL;
     chain_make(&request->chain, from);
     bool fits = from->offset <= block->disk.size_bytes &&

@@ -45,22 +45,21 @@ static void submit(struct virtio_block *block)
 {
     struct block_request *request;
 
-    if (block->pending.first == NULL && !block->engine->unsent(block) && block->again == NULL) {
+    if (block->pending.first == NULL && !block->engine->unsent(block)) {
         return;
     }
     if (!virtio_io_allowed(&block->virtio) || !block->engine->ready(block)) {
         return;
     }
-    if (block_replay_waits(block)) {
-        block->engine->submit(block);
-        return;
-    }
     while ((request = block->pending.first) != NULL && limits_allow(block, request)) {
         (void)block_list_take(&block->pending);
+        if (request->kind == BLOCK_FLUSH && block->disk.ruled) {
+            block_request_end(block, request, BLOCK_STATUS_OK); /* every completed write is durable */
+            continue;
+        }
         if (block_cbw_takes(block, request)) {
             continue;
         }
-        block_replay_begun(block, request);
         if (block->engine->prepare(block, request)) {
             block->submitted_count++;
         } else {
@@ -79,8 +78,7 @@ static void log_once(struct virtio_block *block, const struct block_request *req
                                         [BLOCK_WRITE] = "write",
                                         [BLOCK_FLUSH] = "flush",
                                         [BLOCK_DISCARD] = "discard",
-                                        [BLOCK_ZEROES] = "write of zeroes",
-                                        [BLOCK_AGAIN] = "second write"};
+                                        [BLOCK_ZEROES] = "write of zeroes"};
 
     if (!block->error_logged) {
         block->error_logged = true;
@@ -142,7 +140,7 @@ static void range_complete(struct virtio_block *block, struct block_request *req
 void block_io_returned(struct virtio_block *block, struct block_request *request,
                        int64_t ret)
 {
-    bool is_transfer = request->kind == BLOCK_READ || request->kind == BLOCK_WRITE;
+    bool is_transfer = block_request_transfers(block, request);
 
     CHECK(block->submitted_count > 0);
     block->submitted_count--;
@@ -177,10 +175,8 @@ static void signal_all(struct virtio_block *block)
     }
 }
 
-void block_io_continue(struct virtio_block *block)
+static void starved_serve(struct virtio_block *block)
 {
-    submit(block);
-    signal_all(block);
     if (block->starved && requests_left(block)) {
         block->starved = false;
         /* The queues take turns to be first, or a busy one would take all requests that become free. */
@@ -189,6 +185,13 @@ void block_io_continue(struct virtio_block *block)
             virtio_queue_kick(&block->virtio, (block->first_queue + i) % block->virtio.queue_count);
         }
     }
+}
+
+void block_io_continue(struct virtio_block *block)
+{
+    submit(block);
+    signal_all(block);
+    starved_serve(block);
     if (block->submitted_count == 0) {
         virtio_became_idle(&block->virtio);
     }
@@ -266,6 +269,7 @@ void block_io_run(struct virtio_block *block, unsigned queue_index)
     }
     submit(block);
     signal_all(block);
+    starved_serve(block); /* flushes may have ended without the engine */
 }
 
 void block_io_forget(struct virtio_block *block)
@@ -329,7 +333,6 @@ int block_io_attach(struct virtio_block *block)
 
     ret = ret < 0 ? ret : block_full_attach(block);
     ret = ret < 0 ? ret : block_grown_attach(block);
-    ret = ret < 0 ? ret : block_replay_attach(block);
     return ret < 0 ? ret : block->engine->attach(block);
 }
 
@@ -341,7 +344,6 @@ void block_io_done(struct virtio_block *block)
     if (block->engine != NULL) {
         block->engine->free(block);
     }
-    block_replay_done(block);
     block_cbw_done(block);
     free(block->requests);
 }

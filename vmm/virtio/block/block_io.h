@@ -8,6 +8,7 @@
 #include <liburing.h>
 #include <semaphore.h>
 
+#include "base/write_through.h"
 #include "vmm/storage/block_disk.h"
 #include "vmm/virtio/rate_limit.h"
 #include "vmm/virtio/virtio.h"
@@ -48,7 +49,6 @@ enum block_kind {
     BLOCK_FLUSH,
     BLOCK_DISCARD,
     BLOCK_ZEROES,
-    BLOCK_AGAIN, /* none of the guest's: block_replay.c */
 };
 
 /*
@@ -75,7 +75,6 @@ struct block_request {
     uint64_t flush_mark; /* of BLOCK_FLUSH: the writes that it covers */
     uint8_t *bounce;     /* NULL: none */
     size_t submitted_bytes;
-    uint64_t begun_ns, proves; /* block_replay.c's */
     int worked; /* what a thread has said */
     int handed_count; /* of a read or write that a thread does, as the next two */
     bool through;     /* stable at once */
@@ -135,6 +134,7 @@ struct block_threads {
     struct block_list wanted, done;
     unsigned count; /* main, as the next */
     pthread_t threads[BLOCK_THREADS_MAX];
+    struct write_through writer; /* of a replicated disk */
 };
 
 /* A disk's own I/O thread while it is busy: block_loop.c. */
@@ -171,7 +171,6 @@ struct virtio_block {
     bool starved; /* a queue has more requests than there are structs for */
     unsigned first_queue; /* that was served first when it was starved last */
     struct rate_limit request_limit, byte_limit;
-    struct block_again *again; /* NULL: it has no other copy */
     struct block_keep *keep;   /* NULL: nobody reads it beside the guest */
     struct event_source *limit_timer;
     struct event_source *room_timer;
@@ -229,18 +228,6 @@ struct event_loop *block_loop_current(struct virtio_block *block);
 /* A member of struct device_ops. */
 void block_loop_end(struct device *device);
 
-/* block_replay.c. On the I/O loop, once. */
-int block_replay_attach(struct virtio_block *block);
-void block_replay_done(struct virtio_block *block);
-/* A request goes to the engine; it has ended well. */
-void block_replay_begun(struct virtio_block *block, struct block_request *request);
-void block_replay_ended(struct virtio_block *block, const struct block_request *request);
-/* True: no request may begin yet. */
-bool block_replay_waits(struct virtio_block *block);
-void block_replay_returned(struct virtio_block *block, int ret);
-/* On a thread: what it says, 0 or -errno. */
-int block_replay_work(struct virtio_block *block);
-
 /* block_cbw.c. True: a thread has it first; it is pending again after block_cbw_returned(). */
 bool block_cbw_takes(struct virtio_block *block, struct block_request *request);
 void block_cbw_returned(struct virtio_block *block, struct block_request *request);
@@ -267,6 +254,16 @@ static inline struct virtqueue *block_ring(struct virtio_block *block,
                                            const struct block_request *request)
 {
     return &block->virtio.queues[request->queue_index].ring;
+}
+
+/*
+ * True if the request moves bytes. A replicated disk gets every write with FUA and no flush (base/write_through.h).
+ * The kernel's write-zeroes has no FUA, so there the zeroes are written.
+ */
+static inline bool block_request_transfers(const struct virtio_block *block, const struct block_request *request)
+{
+    return request->kind == BLOCK_READ || request->kind == BLOCK_WRITE ||
+           (request->kind == BLOCK_ZEROES && block->disk.ruled);
 }
 
 void block_list_add(struct block_list *list, struct block_request *request);

@@ -95,9 +95,6 @@ void block_request_end(struct virtio_block *block, struct block_request *request
     } else if (status == BLOCK_STATUS_OK && request->kind == BLOCK_WRITE) {
         atomic_fetch_add_explicit(&block->written_bytes, request->size, memory_order_relaxed);
     }
-    if (status == BLOCK_STATUS_OK) {
-        block_replay_ended(block, request);
-    }
     if (block->hidden) {
         block_request_put(block, request);
         block->front_done(block->front_owner, status == BLOCK_STATUS_OK);
@@ -191,7 +188,6 @@ void block_request_begin(struct virtio_block *block, struct block_request *reque
     request->kind = BLOCK_READ;
     request->done = request->size = request->offset = 0;
     request->retries = 0;
-    request->begun_ns = 0;
     request->flushing = request->charged = false;
     request->bounce = NULL;
     if (chain->writable_bytes < 1 ||

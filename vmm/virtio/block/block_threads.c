@@ -2,8 +2,8 @@
 /*
  * What waits in the host's kernel, on threads of its own. Discards on block devices: making a
  * hole there means to write zeroes, which a thin LVM volume takes without freeing anything; what
- * frees space is an ioctl that io_uring does not know on all kernels. block_replay.c's writes, and
- * what block_cbw.c copies. And all requests of a disk that came while the VM ran: no ring is made inside the jail.
+ * frees space is an ioctl that io_uring does not know on all kernels.
+ * What block_cbw.c copies. And all requests of a disk that came while the VM ran: no ring is made inside the jail.
  */
 #include <errno.h>
 #include <linux/falloc.h>
@@ -33,6 +33,7 @@ void block_threads_init(struct virtio_block *block)
 {
     CHECK(pthread_mutex_init(&block->threads.lock, NULL) == 0);
     CHECK(pthread_cond_init(&block->threads.changed, NULL) == 0);
+    write_through_init_known(&block->threads.writer, block->disk.fd, block->disk.offset_align);
     block->threads.ready = true;
 }
 
@@ -68,9 +69,11 @@ static int work_one(struct virtio_block *block, const struct block_request *requ
         block_cbw_work(block, request);
         return 0;
     }
+    if (block->disk.ruled && (request->kind == BLOCK_WRITE || request->kind == BLOCK_ZEROES)) {
+        return (int)write_through_vectors(&block->threads.writer, request->handed, request->handed_count,
+                                          request->offset + request->done);
+    }
     switch (request->kind) {
-    case BLOCK_AGAIN:
-        return block_replay_work(block);
     case BLOCK_READ:
     case BLOCK_WRITE:
         ret = transfer(block, request);
@@ -172,8 +175,6 @@ void block_threads_return(struct virtio_block *block)
         unlock(&block->threads);
         if (request != NULL && request->keep != NULL) {
             block_cbw_returned(block, request);
-        } else if (request != NULL && request->kind == BLOCK_AGAIN) {
-            block_replay_returned(block, request->worked);
         } else if (request != NULL) {
             block_io_returned(block, request, request->worked);
         }
@@ -194,6 +195,7 @@ void block_threads_done(struct virtio_block *block)
     for (unsigned i = 0; i < threads->count; i++) {
         CHECK(pthread_join(threads->threads[i], NULL) == 0);
     }
+    write_through_done(&threads->writer);
     (void)pthread_cond_destroy(&threads->changed); /* nobody uses these any more */
     (void)pthread_mutex_destroy(&threads->lock);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* virtio-blk's requests to a raw file or block device, by io_uring or block_threads.c. */
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/falloc.h>
@@ -21,6 +22,10 @@
 #define SUBMIT_TRIES_MAX                                                                 \
     100 /* a millisecond each: the host's kernel is out of memory                        \
          */
+
+#define ZEROES_SIZE 16384u
+
+static_assert(BLOCK_SUBMIT_MAX / ZEROES_SIZE <= VIRTQUEUE_SEGMENTS_MAX, "a piece of zeroes fits the vectors");
 
 /* ---- preparing ------------------------------------------------------------ */
 
@@ -62,11 +67,25 @@ static bool bounce_take(struct virtio_block *block, struct block_request *reques
     return true;
 }
 
+/* Returns the number of vectors. */
+static int zeroes_point(struct iovec *vectors, size_t size)
+{
+    static const _Alignas(BLOCK_DISK_ALIGN_MAX) uint8_t zeroes[ZEROES_SIZE];
+    int count = 0;
+
+    for (size_t at = 0; at < size; at += ZEROES_SIZE) {
+        vectors[count++] = (struct iovec){.iov_base = (void *)(uintptr_t)zeroes,
+                                          .iov_len = size - at < ZEROES_SIZE ? size - at : ZEROES_SIZE};
+    }
+    return count;
+}
+
 static bool transfer_prepare(struct virtio_block *block, struct block_request *request)
 {
-    bool is_write = request->kind == BLOCK_WRITE;
+    bool is_write = request->kind != BLOCK_READ;
+    bool is_zeroes = request->kind == BLOCK_ZEROES;
     uint64_t offset = request->offset + request->done;
-    bool is_small =
+    bool is_small = !is_zeroes &&
         request->chain.readable_count + request->chain.writable_count <= BLOCK_FEW;
     struct iovec *vectors = is_small ? request->few : request->vectors;
     struct io_uring_sqe *sqe;
@@ -77,12 +96,12 @@ static bool transfer_prepare(struct virtio_block *block, struct block_request *r
     if (request->submitted_bytes > BLOCK_SUBMIT_MAX) {
         request->submitted_bytes = BLOCK_SUBMIT_MAX;
     }
-    count =
+    count = is_zeroes ? zeroes_point(vectors, request->submitted_bytes) :
         virtqueue_chain_vectors(block_ring(block, request), &request->chain, !is_write,
                                 (is_write ? BLOCK_HEADER_SIZE : 0) + request->done,
                                 request->submitted_bytes, vectors);
     CHECK(count > 0);
-    if (block->disk.direct && !vectors_aligned(&block->disk, vectors, count)) {
+    if (!is_zeroes && block->disk.direct && !vectors_aligned(&block->disk, vectors, count)) {
         if (!bounce_take(block, request)) {
             return false;
         }
@@ -90,7 +109,7 @@ static bool transfer_prepare(struct virtio_block *block, struct block_request *r
         count = 1;
     }
     /* Without flush there is no other time at which the guest could learn that it is stable. */
-    through = !virtio_feature(&block->virtio, BLOCK_FEATURE_FLUSH);
+    through = block->disk.ruled || !virtio_feature(&block->virtio, BLOCK_FEATURE_FLUSH);
     if (!block->uring.ring_ready) {
         request->handed = vectors;
         request->handed_count = count;
@@ -114,7 +133,7 @@ static bool request_prepare(struct virtio_block *block, struct block_request *re
 {
     struct io_uring_sqe *sqe;
 
-    if (request->kind == BLOCK_READ || request->kind == BLOCK_WRITE) {
+    if (block_request_transfers(block, request)) {
         return transfer_prepare(block, request);
     }
     if (block_threads_takes(block, request)) {

@@ -542,6 +542,15 @@ const char *virtio_block_path(const struct device *disk)
     return ((const struct virtio_block *)disk)->path;
 }
 
+bool virtio_block_writes_through(struct device *devices, const char *path)
+{
+    struct virtio_block *block = virtio_block_next(devices, NULL);
+    while (block != NULL && strcmp(block->path, path) != 0) {
+        block = virtio_block_next(devices, block);
+    }
+    return block != NULL && block->disk.ruled;
+}
+
 size_t virtio_block_formats(struct device *devices, char **ret_formats)
 {
     size_t count = 0;

@@ -43,6 +43,8 @@ int virtio_block_create(struct vm *vm, const struct virtio_block_config *config,
 /* Whether a device is a disk, also behind another controller. */
 bool virtio_block_is_disk(const struct device *device);
 const char *virtio_block_path(const struct device *disk);
+/* True if the disk with this path is a replicated one, whose writes are durable without a flush. */
+bool virtio_block_writes_through(struct device *devices, const char *path);
 
 /*
  * The format of each disk of `devices` (vm_devices()) in turn, where `disk.format` did not say

@@ -15,6 +15,7 @@
 #include "tests/unit/vmm/virtio/block_driver.h"
 #include "vmm/device.h"
 #include "vmm/storage/block_disk.h"
+#include "vmm/virtio/block/block_io.h"
 #include "vmm/virtio/block/virtio_block.h"
 
 static void test_data_that_was_written_is_on_the_disk(void **state)
@@ -246,6 +247,48 @@ static void test_zeroes_are_written_without_a_ring(void **state)
     assert_writes_zeroes(*state);
 }
 
+/* The disk's file stands in for the device. */
+static void assert_writes_through(struct block_driver *f)
+{
+    enum { FIRST = 3, COUNT = BLOCK_SUBMIT_MAX / 512 + 35, SIZE = (FIRST + COUNT + 1) * 512 };
+    static uint8_t expected[SIZE], found[SIZE];
+    struct virtio_block *block = virtio_block_next(vm_devices(f->vm), NULL);
+
+    memset(expected, 0xee, SIZE);
+    assert_int_equal(pwrite(f->fd, expected, SIZE, 0), SIZE);
+    block->disk.size_bytes = SIZE;
+    block->disk.ruled = true;
+    range_put(f, FIRST, COUNT, 1);
+    block_driver_request_run(f, BLOCK_DRIVER_ZEROES, 0, BLOCK_DRIVER_PAYLOAD_GPA, 16, BLOCK_DRIVER_OK);
+    memset(expected + FIRST * 512, 0, COUNT * 512);
+    memset(expected, 7, 512);
+    driver_memory_write(&f->driver, BLOCK_DRIVER_PAYLOAD_GPA, expected, 512);
+    block_driver_request_run(f, BLOCK_DRIVER_OUT, 0, BLOCK_DRIVER_PAYLOAD_GPA, 512, BLOCK_DRIVER_OK);
+    assert_int_equal(pread(f->fd, found, SIZE, 0), SIZE);
+    assert_memory_equal(found, expected, SIZE);
+    assert_true(lseek(f->fd, 0, SEEK_HOLE) >= SIZE); /* written, not punched */
+
+    /* A flush that reached this descriptor would fail. */
+    int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+    assert_int_equal(dup2(null, block->disk.fd), block->disk.fd);
+    assert_int_equal(close(null), 0);
+    block_driver_request_run(f, BLOCK_DRIVER_FLUSH, 0, 0, 0, BLOCK_DRIVER_OK);
+    block->disk.ruled = false;
+    block_driver_request_run(f, BLOCK_DRIVER_FLUSH, 0, 0, 0, BLOCK_DRIVER_IOERR);
+}
+
+static void test_replicated_disk_gets_zeroes_as_data_and_no_flush(void **state)
+{
+    block_driver_add(*state, false, false);
+    assert_writes_through(*state);
+}
+
+static void test_replicated_disk_writes_through_without_a_ring(void **state)
+{
+    opened_add(*state, false);
+    assert_writes_through(*state);
+}
+
 static void test_disk_that_shrank_gives_an_error_once_in_the_log(void **state)
 {
     struct block_driver *f = *state;
@@ -434,6 +477,8 @@ int main(void)
         BLOCK_TEST(test_requests_beyond_the_end_fail),
         BLOCK_TEST(test_unknown_request_is_unsupported),
         BLOCK_TEST(test_read_only_disk_refuses_writes),
+        BLOCK_TEST(test_replicated_disk_gets_zeroes_as_data_and_no_flush),
+        BLOCK_TEST(test_replicated_disk_writes_through_without_a_ring),
         BLOCK_TEST(test_zeroes_are_written),
         BLOCK_TEST(test_zeroes_are_written_without_a_ring),
         BLOCK_TEST(test_a_disk_that_was_opened_outside_needs_no_ring),

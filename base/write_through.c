@@ -1,0 +1,234 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "base/write_through.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/aio_abi.h>
+#include <linux/fs.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/cleanup.h"
+
+#define MEMORY_ALIGN 4096u
+#define CHUNK_BYTES  65536u /* the least that a thin pool allocates */
+
+/* The whole sectors around a range, and aligned memory for them. */
+struct span {
+    uint64_t offset;
+    size_t size, head_bytes;
+    uint8_t *data;
+};
+
+void write_through_init_known(struct write_through *writer, int fd, uint32_t sector_bytes)
+{
+    *writer = (struct write_through){.fd = fd, .sector_bytes = sector_bytes};
+}
+
+int write_through_init(struct write_through *writer, int fd)
+{
+    struct stat status;
+    int sector_bytes = 0;
+
+    if (fstat(fd, &status) < 0 ||
+        (S_ISBLK(status.st_mode) && (ioctl(fd, BLKSSZGET, &sector_bytes) < 0 || fcntl(fd, F_SETFL, O_DIRECT) < 0))) {
+        return -errno;
+    }
+    write_through_init_known(writer, fd, (uint32_t)sector_bytes);
+    return 0;
+}
+
+void write_through_done(struct write_through *writer)
+{
+    for (unsigned i = 0; i < WRITE_THROUGH_CONTEXTS; i++) {
+        aio_context_t context = atomic_exchange(&writer->idle[i], 0);
+
+        if (context != 0) {
+            (void)syscall(SYS_io_destroy, context); /* nothing is in flight */
+        }
+    }
+}
+
+bool write_through_is_device(const struct write_through *writer)
+{
+    return writer->sector_bytes != 0;
+}
+
+/* Each write has a context to itself, so that it gets its own completion. */
+static int context_take(struct write_through *writer, aio_context_t *ret_context)
+{
+    aio_context_t context = 0;
+
+    for (unsigned i = 0; context == 0 && i < WRITE_THROUGH_CONTEXTS; i++) {
+        context = atomic_exchange(&writer->idle[i], 0);
+    }
+    if (context == 0 && syscall(SYS_io_setup, 1L, &context) < 0) {
+        return -errno;
+    }
+    *ret_context = context;
+    return 0;
+}
+
+static void context_put(struct write_through *writer, aio_context_t context)
+{
+    for (unsigned i = 0; context != 0 && i < WRITE_THROUGH_CONTEXTS; i++) {
+        context = atomic_exchange(&writer->idle[i], context);
+    }
+    if (context != 0) {
+        (void)syscall(SYS_io_destroy, context); /* nothing is in flight */
+    }
+}
+
+int64_t write_through_vectors(struct write_through *writer, const struct iovec *vectors, int count, uint64_t offset)
+{
+    struct iocb request = {.aio_lio_opcode = IOCB_CMD_PWRITEV,
+                           .aio_rw_flags = RWF_DSYNC,
+                           .aio_fildes = (uint32_t)writer->fd,
+                           .aio_buf = (uintptr_t)vectors,
+                           .aio_nbytes = (uint64_t)count,
+                           .aio_offset = (int64_t)offset};
+    struct iocb *requests[] = {&request};
+    struct io_event event = {0};
+    aio_context_t context = 0;
+    int error = context_take(writer, &context);
+
+    if (error != 0) {
+        return error;
+    }
+    if (syscall(SYS_io_submit, context, 1L, requests) < 0) {
+        event.res = -errno;
+    } else {
+        /* The kernel reads the caller's memory until the write ends, so a signal must not end the wait. */
+        for (long ended = 0; ended != 1;) {
+            ended = syscall(SYS_io_getevents, context, 1L, 1L, &event, NULL);
+            CHECK(ended >= 0 || errno == EINTR);
+        }
+    }
+    context_put(writer, context);
+    return event.res;
+}
+
+static int write_all(struct write_through *writer, const uint8_t *data, size_t size, uint64_t offset)
+{
+    for (size_t done = 0; done < size;) {
+        const struct iovec rest = {.iov_base = (void *)(uintptr_t)(data + done), .iov_len = size - done};
+        int64_t written;
+
+        if (write_through_is_device(writer)) {
+            written = write_through_vectors(writer, &rest, 1, offset + done);
+        } else {
+            written = pwrite(writer->fd, rest.iov_base, rest.iov_len, (off_t)(offset + done));
+            written = written < 0 ? -errno : written;
+        }
+        if (written <= 0 && written != -EINTR) {
+            return written < 0 ? (int)written : -ENOSPC;
+        }
+        done += written > 0 ? (size_t)written : 0;
+    }
+    return 0;
+}
+
+static int read_all(int fd, uint8_t *data, size_t size, uint64_t offset)
+{
+    for (size_t done = 0; done < size;) {
+        ssize_t got = pread(fd, data + done, size - done, (off_t)(offset + done));
+
+        if (got == 0 || (got < 0 && errno != EINTR)) {
+            return got < 0 ? -errno : -ENODATA;
+        }
+        done += got > 0 ? (size_t)got : 0;
+    }
+    return 0;
+}
+
+static bool is_aligned(const struct write_through *writer, const void *data, size_t size, uint64_t offset)
+{
+    return !write_through_is_device(writer) || size == 0 ||
+           ((uintptr_t)data | size | offset) % writer->sector_bytes == 0;
+}
+
+static size_t round_up(size_t size, size_t unit)
+{
+    return (size + unit - 1) / unit * unit;
+}
+
+static int span_init(struct span *span, const struct write_through *writer, size_t size, uint64_t offset)
+{
+    span->head_bytes = (size_t)(offset % writer->sector_bytes);
+    span->offset = offset - span->head_bytes;
+    span->size = round_up(span->head_bytes + size, writer->sector_bytes);
+    span->data = aligned_alloc(MEMORY_ALIGN, round_up(span->size, MEMORY_ALIGN));
+    return span->data == NULL ? -ENOMEM : 0;
+}
+
+static void span_done(struct span *span)
+{
+    free(span->data);
+}
+
+int write_through_write(struct write_through *writer, const void *data, size_t size, uint64_t offset)
+{
+    if (is_aligned(writer, data, size, offset)) {
+        return write_all(writer, data, size, offset);
+    }
+    CLEANUP(span_done) struct span span = {0};
+    int error = span_init(&span, writer, size, offset);
+    size_t last = span.size - writer->sector_bytes;
+
+    if (error == 0 && span.head_bytes > 0) {
+        error = read_all(writer->fd, span.data, writer->sector_bytes, span.offset);
+    }
+    if (error == 0 && span.head_bytes + size < span.size) {
+        error = read_all(writer->fd, span.data + last, writer->sector_bytes, span.offset + last);
+    }
+    if (error != 0) {
+        return error == -ENODATA ? -ENOSPC : error;
+    }
+    memcpy(span.data + span.head_bytes, data, size);
+    return write_all(writer, span.data, span.size, span.offset);
+}
+
+int write_through_sparse(struct write_through *writer, const void *data, size_t size, uint64_t offset)
+{
+    const uint8_t *bytes = data;
+    size_t first = 0; /* of the run that is not written yet */
+    int error = 0;
+
+    for (size_t at = 0; error == 0 && at < size;) {
+        size_t piece = CHUNK_BYTES - (size_t)((offset + at) % CHUNK_BYTES);
+
+        piece = piece < size - at ? piece : size - at;
+        if (bytes[at] == 0 && memcmp(bytes + at, bytes + at + 1, piece - 1) == 0) {
+            error = write_through_write(writer, bytes + first, at - first, offset + first);
+            first = at + piece;
+        }
+        at += piece;
+    }
+    return error != 0 ? error : write_through_write(writer, bytes + first, size - first, offset + first);
+}
+
+int write_through_read(const struct write_through *writer, void *data, size_t size, uint64_t offset)
+{
+    if (is_aligned(writer, data, size, offset)) {
+        return read_all(writer->fd, data, size, offset);
+    }
+    CLEANUP(span_done) struct span span = {0};
+    int error = span_init(&span, writer, size, offset);
+
+    error = error != 0 ? error : read_all(writer->fd, span.data, span.size, span.offset);
+    if (error == 0) {
+        memcpy(data, span.data + span.head_bytes, size);
+    }
+    return error == -ENODATA ? -EIO : error;
+}
+
+int write_through_sync(const struct write_through *writer)
+{
+    return write_through_is_device(writer) || fdatasync(writer->fd) == 0 ? 0 : -errno;
+}

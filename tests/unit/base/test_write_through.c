@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/unit/support/unit.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/write_through.h"
+
+#define SECTOR 512u
+#define CHUNK  65536u
+#define SIZE   (4 * CHUNK)
+#define OLD    0xee
+
+/* A file that is used as a block device is: by AIO, in whole sectors. */
+static int device_open(struct write_through *writer, uint8_t expected[SIZE])
+{
+    int fd = memfd_create("device", MFD_CLOEXEC);
+
+    memset(expected, OLD, SIZE);
+    assert_int_equal(pwrite(fd, expected, SIZE, 0), SIZE);
+    write_through_init_known(writer, fd, SECTOR);
+    return fd;
+}
+
+static void device_check_and_close(struct write_through *writer, int fd, const uint8_t expected[SIZE])
+{
+    static uint8_t found[SIZE + 1];
+
+    assert_int_equal(pread(fd, found, sizeof(found), 0), SIZE);
+    assert_memory_equal(found, expected, SIZE);
+    write_through_done(writer);
+    assert_int_equal(close(fd), 0);
+}
+
+static void test_unaligned_writes_keep_their_neighbours(void **state)
+{
+    static const unsigned sizes[] = {0, 1, SECTOR - 1, SECTOR, SECTOR + 1, 3 * SECTOR};
+    static uint8_t expected[SIZE];
+    uint8_t data[3 * SECTOR], back[3 * SECTOR];
+    struct write_through writer;
+    int fd = device_open(&writer, expected);
+    size_t base = 0;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+        for (size_t j = 0; j < sizeof(sizes) / sizeof(sizes[0]); j++, base += 8 * SECTOR) {
+            for (size_t k = 0; k < sizes[i]; k++) {
+                expected[base + sizes[j] + k] = data[k] = (uint8_t)(k % 199);
+            }
+            assert_int_equal(write_through_write(&writer, data, sizes[i], base + sizes[j]), 0);
+            assert_int_equal(write_through_read(&writer, back, sizes[i], base + sizes[j]), 0);
+            assert_memory_equal(back, data, sizes[i]);
+        }
+    }
+    device_check_and_close(&writer, fd, expected);
+}
+
+static void test_sparse_write_skips_only_chunks_of_zeros(void **state)
+{
+    static uint8_t expected[SIZE], data[SIZE];
+    struct write_through writer;
+    int fd = device_open(&writer, expected);
+
+    (void)state;
+    data[CHUNK - 1] = data[2 * CHUNK] = 1;
+    assert_int_equal(write_through_sparse(&writer, data + 100, SIZE - 200, 100), 0);
+    memcpy(expected + 100, data + 100, CHUNK - 100);
+    memcpy(expected + 2 * CHUNK, data + 2 * CHUNK, CHUNK);
+    device_check_and_close(&writer, fd, expected);
+}
+
+static void test_errors_are_returned(void **state)
+{
+    static uint8_t expected[SIZE];
+    static const _Alignas(SECTOR) uint8_t sector[SECTOR];
+    struct write_through writer, closed;
+    int fd = device_open(&writer, expected);
+
+    (void)state;
+    assert_int_equal(write_through_write(&writer, "xy", 2, SIZE - 1), -ENOSPC);
+    write_through_init_known(&closed, -1, SECTOR);
+    assert_int_equal(write_through_write(&closed, sector, SECTOR, 0), -EBADF);
+    write_through_done(&closed);
+    device_check_and_close(&writer, fd, expected);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_unaligned_writes_keep_their_neighbours),
+        cmocka_unit_test(test_sparse_write_skips_only_chunks_of_zeros),
+        cmocka_unit_test(test_errors_are_returned),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
