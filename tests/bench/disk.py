@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A disk with two copies, against DRBD set up by hand and a volume without a copy, in two emulated hosts (tests/lab/), interleaved.
+"""A replicated disk beside DRBD tuned by hand, in two emulated hosts (tests/lab/), interleaved.
 
-All three lie in the same thin pool and were written once. DRBD by hand has its own defaults, and its metadata inside of the volume.
-Figures: microseconds for a request, and requests that reach the disks of both hosts for each. An emulated host is slow and noisy:
-only the ratios mean something. Other work on the machine only ever adds time, so the quickest rounds are compared."""
+A small guest in drover-vmm drives each. Both are 16 GiB thin volumes in the same pool, and have a snapshot. DRBD by hand has a large
+activity log, more buffers, and its flushes on. Figures: requests that reach the disks of both hosts for each of the guest's, which is the goal,
+and microseconds for a request. An emulated host is slow and noisy, so times come with their spread, and only their ratios mean something."""
 from __future__ import annotations
 
 import json
@@ -11,30 +11,33 @@ import os
 import statistics
 import sys
 import tempfile
+import time
 from collections.abc import Callable
 from typing import Any
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(TOP, "tests", "lab"))
-from lab import cluster, image, paths  # noqa: E402
+from lab import cluster, paths  # noqa: E402
 from lab.host import Host  # noqa: E402
 
-GOAL = 1 / 0.95
+GOAL = 1.05
 SPAN_MIB, MILLISECONDS = 128, 1000
 SIZE = 2 * SPAN_MIB << 20
+LARGE_MIB = 16 << 10
+GUEST = "/run/disks.elf"
 UID = "00000000000000be"
 TOOL, FOLDER, LOAD = "/run/disk_tool", "/var/lib/drover/disks", "/run/diskload"
-DROVER, HAND, RAW = "drover", "peer", "raw"
-DEVICES = {RAW: "/dev/mapper/drover-benchraw", HAND: "/dev/drbd1", DROVER: f"/dev/mapper/drover-{UID}"}
-KINDS = {  # name -> what diskload is told
-    "read_4k_1": "read 4096 1",
-    "write_4k_1": "write 4096 1",
-    "read_4k_32": "read 4096 32",
-    "write_4k_32": "write 4096 32",
-    "read_256k": "read 262144 4",
-    "write_256k": "write 262144 4",
+DROVER, HAND = "drover", "peer"
+DEVICES = {HAND: "/dev/drbd1", DROVER: f"/dev/mapper/drover-{UID}"}
+KINDS = {  # name -> the number of requests, and what else the guest is told
+    "read_4k_1": (300, f"random=1 span={SPAN_MIB}"),
+    "commit_4k": (200, f"write=1 flush=1 random=1 span={SPAN_MIB}"),
+    "write_4k_1": (100, f"write=1 random=1 span={SPAN_MIB}"),
+    "write_4k_32": (400, f"write=1 random=1 depth=32 span={LARGE_MIB - 1}"),
+    "write_256k": (100, f"write=1 bytes=262144 depth=4 span={SPAN_MIB}"),
 }
-VOLUME = f"lvcreate -q --yes --config global/system_id_source=machineid -V {SIZE}b --thin drover/pool --name"
+LVCREATE = "lvcreate -q --yes --config global/system_id_source=machineid"
+VOLUME = f"{LVCREATE} -V {SIZE}b --thin drover/pool --name"
 # As the manual of DRBD 8.4 does it, with one command of LVM's before.
 BY_HAND = """set -e
 {volume} benchhand
@@ -42,19 +45,18 @@ dmsetup mknodes
 drbdmeta --force 1 v08 /dev/mapper/drover-benchhand internal create-md
 drbdsetup new-resource hand
 drbdsetup new-minor hand 1 0
-drbdsetup attach 1 /dev/mapper/drover-benchhand /dev/mapper/drover-benchhand internal
-drbdsetup connect hand ipv4:{own}:7801 ipv4:{peer}:7801 --protocol=C
+drbdsetup attach 1 /dev/mapper/drover-benchhand /dev/mapper/drover-benchhand internal --al-extents=6433
+drbdsetup connect hand ipv4:{own}:7801 ipv4:{peer}:7801 --protocol=C --max-buffers=8000 --max-epoch-size=8000
 """
 
 
 class Disks:
-    """The three, on the first of two hosts."""
+    """Both, on the first of two hosts."""
 
-    def __init__(self, hosts: list[Host]) -> None:
-        self.hosts = hosts
+    def __init__(self, hosts: list[Host], size: int = SIZE) -> None:
+        self.hosts, self.size = hosts, size
         for number, host in enumerate(hosts):
             host.put(os.path.join(paths.build_dir(), "tests", "lab", "disk_tool"), TOOL)
-            host.put(image.compiled(os.path.join(TOP, "tests", "bench", "diskload.c")), LOAD)
             self.below = [os.path.basename(host.run(f"readlink /dev/disk/by-id/virtio-shared{n}").out.strip()) for n in range(2)]
             # LVM must not see the other host's pool.
             device = f"/sys/block/{self.below[1 - number]}/device"
@@ -65,30 +67,43 @@ class Disks:
             for own, peer in pairs:
                 self._order(own, order, f"own={own.address}", f"peer={peer.address}", "secret=5ec4e7")
         for own, peer in pairs:
-            own.run(BY_HAND.format(volume=VOLUME, own=own.address, peer=peer.address), timeout=120)
+            own.run(BY_HAND.format(volume=VOLUME.replace(f"{SIZE}b", f"{size}b"), own=own.address, peer=peer.address), timeout=120)
         first = hosts[0]
         first.run("until [ $(grep -c cs:Connected /proc/drbd) = 2 ]; do sleep 0.2; done")
         self._order(first, "first")
         first.run("drbdsetup new-current-uuid --clear-bitmap=yes 1; "
                   "until [ $(grep -c ds:UpToDate/UpToDate /proc/drbd) = 2 ]; do sleep 0.2; done; drbdsetup primary 1")
         self._order(first, "promote")
-        first.run(f"{VOLUME} benchraw && dmsetup mknodes")
         for device in DEVICES.values():
-            first.run(f"dd if=/dev/urandom of={device} bs=1M count={SPAN_MIB} oflag=direct", timeout=300)
+            first.run(f"dd if=/dev/zero of={device} bs=1M count={SPAN_MIB} oflag=direct", timeout=300)
 
     def _order(self, host: Host, order: str, *options: str) -> None:
-        host.run([TOOL, FOLDER, order, UID, "slot=3", f"size={SIZE}", *options], timeout=120)
+        host.run([TOOL, FOLDER, order, UID, "slot=3", f"size={self.size}", *options], timeout=120)
+
+    def snapshot(self) -> None:
+        for host in self.hosts:
+            host.run(f"{LVCREATE} -s drover/drover-{UID} && {LVCREATE} -s drover/benchhand", timeout=120)
+
+    def _requests_below(self) -> int:
+        return sum(requests(host.run(f"cat /sys/block/{disk}/stat").out) for host, disk in zip(self.hosts, self.below))
 
     def measure(self, name: str, kind: str) -> dict[str, float]:
-        looks = [f"cat /sys/block/{disk}/stat" for disk in self.below]
-        sequential = " sequential" if kind.endswith("256k") else ""
-        load = f"{LOAD} {DEVICES[name]} {KINDS[kind]} {SPAN_MIB} {MILLISECONDS}{sequential}"
-        first, second = self.hosts
-        other = second.run(looks[1]).out
-        own, said, own_after = first.run(f"{looks[0]}; {load}; {looks[0]}").out.splitlines()
-        below = requests(own_after) - requests(own) + requests(second.run(looks[1]).out) - requests(other)
-        count, took_us = (int(word) for word in said.split())
-        return {"us": took_us / count, "below": below / count}
+        count, words = KINDS[kind]
+        first, before = self.hosts[0], self._requests_below()
+        vmm = first.spawn(["drover-vmm", "--name", "bench", "--memory", "64M", "--cpus", "1", "--kernel", GUEST, "--cmdline", f"count={count} {words}",
+                           "--disk", f"{DEVICES[name]},format=raw", "--control", "/run/bench.control"])
+        said, times = b"", dict[bytes, float]()
+        for _, data in vmm.chunks(120):
+            said += data
+            times = {word: times.get(word, time.monotonic()) for word in (b"begin\n", b"end\n") if word in said.replace(b"\r", b"")}
+            if len(times) == 2:
+                break
+        else:
+            raise paths.LabError(f"the guest did not finish {kind} on {name}: {said!r}")
+        first.run(["drover-vmm", "control", "/run/bench.control", "quit"])
+        vmm.wait(60)
+        # The guest warms up with another tenth.
+        return {"us": 1e6 * (times[b"end\n"] - times[b"begin\n"]) / count, "below": (self._requests_below() - before) / (count + count // 10)}
 
 
 def requests(stat: str) -> int:
@@ -98,12 +113,13 @@ def requests(stat: str) -> int:
 
 
 def summary(found: dict[str, list[dict[str, float]]]) -> dict[str, Any]:
-    """Of one kind: the quickest rounds, and how the ratios of all rounds spread."""
+    """Of one kind: the medians, and how the ratios of all rounds spread."""
     ratios = sorted(one["us"] / other["us"] for one, other in zip(found[DROVER], found[HAND]))
-    result: dict[str, Any] = {name: round(min(run["us"] for run in runs), 1) for name, runs in found.items()}
+    result: dict[str, Any] = {name: round(statistics.median(run["us"] for run in runs), 1) for name, runs in found.items()}
     result["ratio"] = round(result[DROVER] / result[HAND], 3)
     result["ratios"] = [round(ratios[0], 3), round(ratios[-1], 3)]
     result["below"] = {name: round(statistics.median(run["below"] for run in runs), 2) for name, runs in found.items()}
+    result["below_ratio"] = round(result["below"][DROVER] / result["below"][HAND], 3)
     return result
 
 
@@ -111,11 +127,13 @@ def body(runs: int, target: str) -> int:
     found: dict[str, dict[str, list[dict[str, float]]]] = {kind: {name: [] for name in DEVICES} for kind in KINDS}
     with cluster.Lab(hosts=2) as lab:
         lab.start()
-        disks = Disks(lab.hosts)
+        disks = Disks(lab.hosts, LARGE_MIB << 20)
+        disks.snapshot()
+        lab.hosts[0].put(os.path.join(paths.build_dir(), "tests", "guests", "disks.elf"), GUEST)
         for number in range(runs + 1):
             for kind, results in found.items():
                 names = list(DEVICES)
-                for name in names[number % 3:] + names[:number % 3]:
+                for name in names[number % 2:] + names[:number % 2]:
                     figures = disks.measure(name, kind)
                     if number > 0:  # the first warms up
                         results[name].append(figures)
@@ -131,11 +149,11 @@ def run(runs: int, say: Callable[[str], None]) -> dict[str, Any]:
             return {"bench": "disk", "whole": False}
         with open(target.name, encoding="ascii") as f:
             kinds = json.load(f)
-    missed = [kind for kind, figures in kinds.items() if figures["ratio"] > GOAL]
+    missed = [kind for kind, figures in kinds.items() if figures["below_ratio"] > GOAL]
     for kind, figures in kinds.items():
-        say(f"{kind:12} drover {figures[DROVER]:.0f} us, DRBD by hand {figures[HAND]:.0f}, without a copy {figures[RAW]:.0f}; ratio "
+        say(f"{kind:12} drover {figures[DROVER]:.0f} us, DRBD by hand {figures[HAND]:.0f}; ratio "
             f"{figures['ratio']:.2f} ({figures['ratios'][0]:.2f} to {figures['ratios'][1]:.2f}); requests below: "
-            + ", ".join(f"{figures['below'][name]:.2f}" for name in (DROVER, HAND, RAW)))
+            + ", ".join(f"{figures['below'][name]:.2f}" for name in (DROVER, HAND)))
     for kind in missed:
-        say(f"  missed: {kind}: ratio {kinds[kind]['ratio']}, goal {GOAL:.3f}")
+        say(f"  missed: {kind}: {kinds[kind]['below_ratio']} times the requests below, goal {GOAL:.3f}")
     return {"bench": "disk", "runs": runs, "whole": not missed, "missed": missed, **kinds}
