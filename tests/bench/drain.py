@@ -37,8 +37,10 @@ def measure(runs: int) -> list[dict[str, float]]:
     tests.own_namespaces()
     work, lock = tests.workplace()
     drains = []
+    cluster = tests.Cluster(work)
+    cluster.hosts = []  # none on the loopback
     try:
-        with Servers(tests.Cluster(work), 2) as servers:
+        with Servers(cluster, 2) as servers:
             for server in servers:
                 server.nic_speeds(eth0=LINK_MBITS)
                 server.shape("eth0", LINK_MBITS)
