@@ -4095,13 +4095,18 @@ components:
               kind:
                 type: string
                 enum: [affinity_broken, backup_late, backup_state_failed, bridge_missing, clock_wrong, cpu_blocks_migration, cpu_unsupported, guest_hung, hardware_failing,
-                       host_overloaded, host_stalled, import_stalled, migration_failing, mtu_mismatch, uplink_down, notify_failed, offsite_late, ransomware_suspected, replicas_differ,
+                       host_overloaded, host_stalled, import_stalled, migration_failing, mtu_mismatch, uplink_down, encryption_failed, notify_failed, offsite_late, ransomware_suspected, replicas_differ,
                        site_awaited, split_brain, standby_late, standby_not_running, standby_start_failed, standby_test_failed, storage_failed,
                        storage_filling, storage_full, storage_locked, update_held, update_stopped]
               node: {type: string, nullable: true, description: The affected host}
               summary: {type: string, description: "`text` without the command-line advice"}
               text: {type: string}
         cpu_model: {type: string, enum: [host, x86-64-v2, x86-64-v3, x86-64-v4], description: "CPU model of new VMs: `host`, except on mixed hardware before cluster level 3, where it is the highest baseline that all hosts support"}
+        replication_encryption:
+          type: object
+          properties:
+            state: {type: string, enum: ["off", starting, "on"], description: "With `on`, no host replicates without encryption"}
+            waiting_for: {type: array, items: {type: string}, description: "Hosts that have not switched yet"}
         cpu_hidden: {type: string, description: "CPU features hidden from VMs without a CPU model because a host with the same CPU vendor lacks them; empty if none"}
         silent:
           type: array
@@ -5043,10 +5048,11 @@ components:
       additionalProperties: false
       properties:
         allow_unencrypted_rdma: {type: boolean, description: "Allow live migration over RDMA, which is unencrypted. Applies to VMs that are started or migrated afterwards. This and the next two settings are false by default"}
+        encrypt_replication: {type: boolean, description: "Encrypt replication traffic with IPsec; `replication_encryption` of the cluster shows the progress"}
         second_factor: {type: boolean, description: Require two-factor authentication for all users}
         strict: {type: boolean, description: "Admission control: a VM starts only if it and all other VMs could still fail over after the loss of any one host (otherwise 409 `no_capacity`)"}
         heal_minutes: {type: integer, minimum: 1, maximum: 10080, description: "Time that a host must be offline before its replicas are rebuilt on other hosts; 30 by default"}
-        fill_mib_per_second: {type: integer, minimum: 0, maximum: 1024, description: "Bandwidth limit for each replica resync; 0 to use the bandwidth that guests leave free"}
+        fill_mib_per_second: {type: integer, minimum: 0, maximum: 1024, description: "Bandwidth limit for all resyncs of a host; 0 to use the bandwidth that guests leave free"}
         disk_promise_percent: {type: integer, minimum: 100, maximum: 1000, description: "Overcommit limit: total provisioned disk size as a percentage of a host's storage; 150 by default"}
         snapshots: {type: string, enum: [hourly, nightly, "off"], description: "Schedule of automatic VM snapshots; `nightly` by default"}
         backup_minute: {type: integer, minimum: 0, maximum: 1439, description: "Minute of the day at which the five-hour backup window opens; 0 (midnight) by default"}

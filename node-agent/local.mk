@@ -84,6 +84,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/agent/standby/agent_standby.c node-agent/agent/standby/agent_standby.h \
 	node-agent/agent/standby/standby_file.c node-agent/agent/standby/standby_file.h \
 	node-agent/agent/storage/agent_disks.c node-agent/agent/storage/agent_disks.h \
+	node-agent/agent/storage/agent_ipsec.c node-agent/agent/storage/agent_ipsec.h \
 	node-agent/agent/storage/agent_snapshot_schedule.c node-agent/agent/storage/agent_snapshot_schedule.h \
 	node-agent/agent/storage/agent_snapshots.c node-agent/agent/storage/agent_snapshots.h \
 	node-agent/agent/update/agent_update_check.c node-agent/agent/update/agent_update_check.h \
@@ -156,6 +157,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/api/import/import_reason.c node-agent/api/import/import_reason.h \
 	node-agent/api/json/json_passwords.c node-agent/api/json/json_passwords.h \
 	node-agent/api/json/json_reader.c node-agent/api/json/json_reader.h \
+	node-agent/api/json/json_encryption.c node-agent/api/json/json_encryption.h \
 	node-agent/api/json/json_standby.c node-agent/api/json/json_standby.h \
 	node-agent/api/json/json_alert.c node-agent/api/json/json_alert.h \
 	node-agent/api/json/json_audit.c node-agent/api/json/json_audit.h \
@@ -285,6 +287,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/standby/standby_retention.c node-agent/decide/standby/standby_retention.h \
 	node-agent/decide/storage/disk_loss.c node-agent/decide/storage/disk_loss.h \
 	node-agent/decide/storage/disk_plan.c node-agent/decide/storage/disk_plan.h \
+	node-agent/decide/storage/ipsec_plan.c node-agent/decide/storage/ipsec_plan.h \
 	node-agent/decide/storage/pool_plan.c node-agent/decide/storage/pool_plan.h \
 	node-agent/decide/storage/resync_share.c node-agent/decide/storage/resync_share.h \
 	node-agent/decide/storage/snapshot_plan.c node-agent/decide/storage/snapshot_plan.h \
@@ -413,6 +416,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/storage/disk_work.c node-agent/storage/disk_work.h \
 	node-agent/storage/drbd_control.c node-agent/storage/drbd_control.h \
 	node-agent/storage/drbd_peer.c node-agent/storage/drbd_peer.h \
+	node-agent/storage/ipsec_xfrm.c node-agent/storage/ipsec_xfrm.h \
 	node-agent/storage/pool_crypt.c node-agent/storage/pool_crypt.h \
 	node-agent/storage/pool_exchange.c node-agent/storage/pool_exchange.h \
 	node-agent/storage/pool_file.c node-agent/storage/pool_file.h \

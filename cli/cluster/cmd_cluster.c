@@ -290,6 +290,26 @@ static void print_automation(const json_t *values)
     }
 }
 
+/* A host of an older release does not report it. */
+static void print_encryption(const json_t *encryption)
+{
+    size_t index;
+    const json_t *name;
+    const char *state = cli_text(encryption, "state");
+    if (strcmp(state, "on") == 0) {
+        (void)printf("replicas  replication is encrypted\n");
+    } else if (strcmp(state, "off") == 0) {
+        (void)printf("replicas  replication is not encrypted (`drover cluster set encrypt-replication on`)\n");
+    } else if (strcmp(state, "starting") == 0) {
+        (void)printf("replicas  replication is not encrypted yet");
+        json_array_foreach(json_object_get(encryption, "waiting_for"), index, name)
+        {
+            (void)printf("%s%s", index == 0 ? ": waiting for " : ", ", json_string_value(name));
+        }
+        (void)printf("\n");
+    }
+}
+
 static int print_status(const json_t *answer)
 {
     if (!json_is_true(json_object_get(answer, "formed"))) {
@@ -322,6 +342,7 @@ static int print_status(const json_t *answer)
     cli_update_print_status(answer);
     cli_selftest_print_status(answer);
     print_vms(answer, stale);
+    print_encryption(json_object_get(answer, "replication_encryption"));
     if (strncmp(cli_text(answer, "cpu_model"), "x86", 3) == 0) {
         (void)printf("new VMs   get CPU model %s, because the hosts' CPUs differ\n", cli_text(answer, "cpu_model"));
     } else if (strcmp(cli_text(answer, "cpu_hidden"), "-") != 0) {
@@ -378,6 +399,7 @@ static const struct setting {
     {"allow-unencrypted-rdma", "allow_unencrypted_rdma"},
     {"strict", "strict"},
     {"second-factor", "second_factor"},
+    {"encrypt-replication", "encrypt_replication"},
 };
 
 static const struct setting *setting_find(const char *name)
@@ -428,7 +450,7 @@ static int set_fill_limit(struct cli *cli, const char *text)
     if (status == CLI_OK && !cli->json && mib == 0) {
         (void)printf("fill-limit is none\n");
     } else if (status == CLI_OK && !cli->json) {
-        (void)printf("fill-limit is %" PRIu64 "M per second for each replica\n", mib);
+        (void)printf("fill-limit is %" PRIu64 "M per second for each host\n", mib);
     }
     json_decref(answer);
     return status;
@@ -579,7 +601,8 @@ static int run_set(struct cli *cli, int argc, char **argv)
     }
     if (argc != 3) {
         return cli_usage("cluster set", "specify a setting and a value: allow-unencrypted-rdma|strict|second-factor "
-                                        "on|off, snapshots hourly|nightly|off, heal-after MINUTES, fill-limit SIZE, "
+                                        "on|off, encrypt-replication on|off, "
+                                        "snapshots hourly|nightly|off, heal-after MINUTES, fill-limit SIZE, "
                                         "backup-time HH:MM, backup-days|weeks|months COUNT, import-copies COUNT, "
                                         "migration-transport tcp|auto, migration-downtime MS, migration-post-copy never|auto, "
                                         "balance MODE, failing-hosts evacuate|avoid|warn, or disk-promise PERCENT");
@@ -621,6 +644,7 @@ static int run_set(struct cli *cli, int argc, char **argv)
     bool on = strcmp(argv[2], "on") == 0;
     if (setting == NULL) {
         return cli_usage("cluster set", "unknown setting %s; use allow-unencrypted-rdma, strict, second-factor, "
+                                        "encrypt-replication, "
                                         "snapshots, heal-after, fill-limit, backup-time, backup-days, backup-weeks, "
                                         "migration-transport, migration-downtime, migration-post-copy, "
                                         "backup-months, import-copies, balance, failing-hosts or disk-promise",
@@ -718,8 +742,11 @@ static const struct cli_command commands[] = {
      "                        (the default) for a week.\n"
      "  heal-after MINUTES    Delay before the replicas of an offline host are rebuilt elsewhere: 1 to\n"
      "                        10080 (default: 30).\n"
-     "  fill-limit SIZE|none  Bandwidth limit for the resync of each replica, in bytes per second: 1M to\n"
-     "                        1G (default: none).\n"
+     "  fill-limit SIZE|none  Bandwidth limit for all resyncs of a host, in bytes per second: 1M to 1G\n"
+     "                        (default: none).\n"
+     "  encrypt-replication on|off\n"
+     "                        Encrypt replication traffic with IPsec (default: off). VMs keep running.\n"
+     "                        Firewalls between the hosts must allow ESP (IP protocol 50).\n"
      "  disk-promise PERCENT  Storage overcommit limit per host: 100 to 1000 (default: 150). Once a pool\n"
      "                        is 85 % full, new disks must fit into its free space.\n"
      "  backup-time HH:MM     Start of the five-hour backup window (default: 00:00).\n"

@@ -44,7 +44,7 @@ static const struct cli_report_part parts[] = {
      "ha.why "
      "ha.losses_survived ha.limit ha.not_for.host ha.not_for.vm ha.not_for.why vms vms_running version settings.strict "
      "settings.second_factor settings.allow_unencrypted_rdma settings.snapshots settings.heal_minutes "
-     "settings.fill_mib_per_second "
+     "settings.fill_mib_per_second replication_encryption.state "
      "warnings alerts.area alerts.kind alerts.node cpu_model cpu_hidden silent.node silent.address silent.seconds "
      "silent.error notice stale incidents.kind incidents.severity incidents.node incidents.vm_count ha.state "
      "ha.summary"},

@@ -144,6 +144,9 @@ void check_modules(struct check *check)
     if (missing[0] != '\0') {
         check_add(check, "kernel", CHECK_BAD, "missing modules %s: run `apt install linux-image-amd64`, and reboot",
                   missing);
+    } else if (!check->config.no_disks && !(has_module(check, "xfrm_user") && has_module(check, "esp4"))) {
+        check_add(check, "kernel", CHECK_WEAK,
+                  "missing modules xfrm_user or esp4, which encrypt-replication needs: use Debian's kernel");
     } else {
         check_add(check, "kernel", CHECK_GOOD, "all modules for VM disks and networking are available");
     }

@@ -34,7 +34,6 @@
 #define EMPTIED_MS    5000u /* then nobody waits for a device to be emptied */
 #define FOLDER_SIZE   512u
 #define DEVICES_MOST  64u
-#define FILL_UNTOLD   UINT32_MAX /* an earlier run may have told anything */
 
 struct disk {
     struct disk_engine *engine;
@@ -45,6 +44,9 @@ struct disk {
     uint64_t pair_index; /* this and the next three as in disk_seen */
     char peer_address[INET6_ADDRSTRLEN], intruder[INET6_ADDRSTRLEN];
     bool peer_confirmed;
+    char own_address[INET6_ADDRSTRLEN], ordered_own_address[INET6_ADDRSTRLEN];
+    struct resync_pace pace;
+    bool pace_unset; /* DRBD may have another one */
     char ordered_address[INET6_ADDRSTRLEN]; /* the peer of the last CONNECT; "": none in this run */
     uint64_t size_bytes, used_bytes; /* of its volume */
     struct drbd_state state;
@@ -72,8 +74,7 @@ struct disk_engine {
     char folder[FOLDER_SIZE];
     bool pool_used; /* by others than disks */
     uint64_t file_pool_bytes;
-    uint32_t fill_mib, fill_told; /* wanted; what all disks were told last */
-    struct disk_job *fill_job;
+    struct disk_job *pace_job;
     bool ready, looking;
     bool look_again; /* something has changed since the one under way began */
     struct disk_job *look_job;
@@ -199,6 +200,8 @@ static bool read_states(struct disk_engine *engine)
         if (!drbd_state_same(&now, &disk->state)) {
             disk->peer_confirmed &= now.link == disk->state.link && now.copying == disk->state.copying &&
                                     now.peer_disk == disk->state.peer_disk;
+            /* When they connect, both sides adopt the pace that the other one had. */
+            disk->pace_unset |= now.link == DRBD_LINK_CONNECTED && disk->state.link != DRBD_LINK_CONNECTED;
             disk->state = now;
             changed = true;
         }
@@ -333,8 +336,7 @@ static struct disk_work work_of(const struct disk_engine *engine,
     return (struct disk_work){.kind = kind,
                               .folder = engine->folder,
                               .file_pool_bytes = engine->file_pool_bytes,
-                              .makes_pool = engine->pool_used,
-                              .fill_mib = engine->fill_mib};
+                              .makes_pool = engine->pool_used};
 }
 
 static void take_pool(struct disk_engine *engine, const struct disk_work_result *result)
@@ -367,6 +369,7 @@ static void take_found(struct disk_engine *engine, const struct disk_work_result
             disk->patient = found->patient;
             if (disk->ordered_address[0] == '\0') { /* else the look may be older than the order */
                 disk->pair_index = found->pair_index;
+                memcpy(disk->own_address, found->own_address, sizeof(disk->own_address));
                 memcpy(disk->peer_address, found->peer_address, sizeof(disk->peer_address));
             }
             disk->compare_index = found->compare_index;
@@ -564,22 +567,42 @@ static void on_space(void *owner, struct disk_job *job,
     }
 }
 
-static void on_filling_limited(void *owner, struct disk_job *job, const struct disk_work_result *result)
+static void on_paced(void *owner, struct disk_job *job, const struct disk_work_result *result)
 {
     struct disk_engine *engine = owner;
     (void)job;
-    engine->fill_job = NULL;
-    if (result->error.code != 0) {
-        engine->fill_told = FILL_UNTOLD;
+    engine->pace_job = NULL;
+    for (size_t i = 0; result->error.code != 0 && i < engine->disk_count; i++) {
+        engine->disks[i]->pace_unset = true;
     }
 }
 
-static void limit_filling(struct disk_engine *engine)
+static bool needs_pace(const struct disk *disk)
 {
-    if (engine->fill_told != engine->fill_mib && engine->fill_job == NULL) {
-        const struct disk_work work = work_of(engine, DISK_WORK_FILLING);
-        engine->fill_told = engine->fill_mib;
-        (void)disk_job_start(engine->jobs, &work, NULL, on_filling_limited, engine, &engine->fill_job);
+    return disk->pace_unset && disk->pace.max_kib != 0 && disk->job == NULL && disk->state.configured &&
+           disk->state.disk > DRBD_DISK_BUSY && !disk->failing && !disk->state.suspended;
+}
+
+static void fill_paces(void *owner, struct disk_work_result *result)
+{
+    const struct disk_engine *engine = owner;
+    for (size_t i = 0; i < engine->disk_count; i++) {
+        struct disk *disk = engine->disks[i];
+        if (needs_pace(disk)) {
+            disk->pace_unset = false;
+            result->disks[result->count++] = (struct disk_found){.minor = disk->minor, .pace = disk->pace};
+        }
+    }
+}
+
+static void set_paces(struct disk_engine *engine)
+{
+    for (size_t i = 0; engine->pace_job == NULL && i < engine->disk_count; i++) {
+        if (needs_pace(engine->disks[i])) {
+            const struct disk_work work = work_of(engine, DISK_WORK_PACE);
+            (void)disk_job_start(engine->jobs, &work, fill_paces, on_paced, engine, &engine->pace_job);
+            return;
+        }
     }
 }
 
@@ -588,9 +611,24 @@ void disk_engine_use_pool(struct disk_engine *engine, bool used)
     engine->pool_used = used;
 }
 
-void disk_engine_limit_filling(struct disk_engine *engine, uint32_t fill_mib)
+void disk_engine_pace(struct disk_engine *engine, const char *uid, const struct resync_pace *pace)
 {
-    engine->fill_mib = fill_mib;
+    struct disk *disk = find(engine, uid);
+    if (disk != NULL && memcmp(&disk->pace, pace, sizeof(*pace)) != 0) {
+        disk->pace = *pace;
+        disk->pace_unset = true;
+    }
+}
+
+bool disk_engine_link(const struct disk_engine *engine, const char *uid, const char **ret_own, const char **ret_peer)
+{
+    const struct disk *disk = find(engine, uid);
+    if (disk == NULL || !disk->link_wanted) {
+        return false;
+    }
+    *ret_own = disk->own_address;
+    *ret_peer = disk->peer_address;
+    return true;
 }
 
 static bool is_working(const struct disk_engine *engine)
@@ -623,7 +661,7 @@ static void on_tick(uv_timer_t *timer)
     }
     if (engine->disk_count > 0) {
         refresh(engine, false);
-        limit_filling(engine);
+        set_paces(engine);
     }
     uint64_t pause_ms = engine->fills ? SPACE_SOON_MS : SPACE_MS;
     if (engine->emptying[0] != '\0' && engine->pool_done != NULL &&
@@ -655,6 +693,7 @@ static void after_success(struct disk *disk)
         disk->two_writers = disk->order.two_writers;
         disk->patient = disk->order.patient;
         disk->pair_index = disk->order.pair_index;
+        memcpy(disk->own_address, disk->ordered_own_address, sizeof(disk->own_address));
         memcpy(disk->peer_address, disk->ordered_address, sizeof(disk->peer_address));
         disk->peer_confirmed = false;
         disk->intruder[0] = '\0';
@@ -753,6 +792,7 @@ int disk_engine_order(struct disk_engine *engine, const struct disk_order *order
         disk_job_forget(TAKE(disk->job));
     }
     work.order = *order;
+    work.pace = disk->pace;
     disk->minor = DISK_MINOR_FIRST + order->slot;
     disk->order = (struct disk_order){.kind = order->kind,
                                       .size_bytes = order->size_bytes,
@@ -765,6 +805,8 @@ int disk_engine_order(struct disk_engine *engine, const struct disk_order *order
                                       .from_bytes = order->from_bytes};
     if (order->kind == DISK_ORDER_CONNECT && order->peer_address != NULL) {
         (void)snprintf(disk->ordered_address, sizeof(disk->ordered_address), "%s", order->peer_address);
+        (void)snprintf(disk->ordered_own_address, sizeof(disk->ordered_own_address), "%s",
+                       order->own_address != NULL ? order->own_address : "");
     }
     disk->job_ms = uv_now(engine->loop);
     disk->flush_late = false;
@@ -1092,7 +1134,6 @@ int disk_engine_create(uv_loop_t *loop, const struct disk_engine_config *config,
     }
     engine->loop = loop;
     engine->ops = *ops;
-    engine->fill_told = FILL_UNTOLD;
     engine->owner = owner;
     engine->file_pool_bytes = config->file_pool_bytes;
     engine->states = states;

@@ -16,6 +16,7 @@
 
 #include "base/err.h"
 #include "node-agent/decide/storage/disk_plan.h"
+#include "node-agent/decide/storage/resync_share.h"
 #include "node-agent/decide/storage/snapshot_plan.h"
 
 struct disk_engine;
@@ -67,8 +68,10 @@ void disk_engine_written(struct disk_engine *engine, const char *uid);
 /* All that are here, also such as the cluster does not know: numbered from 0. */
 bool disk_engine_at(struct disk_engine *engine, size_t index, const char **ret_uid);
 void disk_engine_pool(struct disk_engine *engine, struct disk_pool *ret_pool);
-/* MiB in a second for each copy that is filled, at most; 0: what the guests leave. */
-void disk_engine_limit_filling(struct disk_engine *engine, uint32_t fill_mib);
+/* For the disk's resyncs and verifications from now on. */
+void disk_engine_pace(struct disk_engine *engine, const char *uid, const struct resync_pace *pace);
+/* The IP addresses with which the disk's link was set up. False: it has no link. */
+bool disk_engine_link(const struct disk_engine *engine, const char *uid, const char **ret_own, const char **ret_peer);
 
 /*
  * Gives devices to the pool, and makes it if there is none. One that holds data is refused by

@@ -67,7 +67,7 @@ static uint32_t limit_ms(const struct disk_work *work)
     case DISK_WORK_SNAPSHOT:
         return work->snapshot.step == DISK_SNAPSHOT_REMOVE ? POOL_MS : LONG_ORDER_MS;
     case DISK_WORK_SPACE:
-    case DISK_WORK_FILLING:
+    case DISK_WORK_PACE:
         break;
     }
     return ORDER_MS;

@@ -10,6 +10,7 @@
 
 #include "base/err.h"
 #include "node-agent/decide/storage/disk_plan.h"
+#include "node-agent/decide/storage/resync_share.h"
 #include "node-agent/decide/storage/snapshot_plan.h"
 
 #define DISK_WORK_DISKS   1024u
@@ -32,7 +33,7 @@ enum disk_work_kind {
     DISK_WORK_POOL_ENCRYPT,
     DISK_WORK_POOL_UNLOCK,
     DISK_WORK_SNAPSHOT,
-    DISK_WORK_FILLING, /* how fast copies are filled, from then on */
+    DISK_WORK_PACE, /* of the disks whose `minor` and `pace` the caller has put into the result */
 };
 
 /* A disk with a copy on this host. */
@@ -45,7 +46,7 @@ struct disk_work {
     enum disk_work_kind kind;
     const char *folder;
     uint64_t file_pool_bytes;
-    uint32_t fill_mib; /* in a second; 0: no limit */
+    struct resync_pace pace; /* of the order's disk */
     struct disk_order order;
     const char *const *devices;
     size_t device_count;
@@ -68,6 +69,8 @@ struct disk_found {
     uint32_t minor;
     uint64_t pair_index;                 /* as in disk_seen */
     char peer_address[INET6_ADDRSTRLEN]; /* the same */
+    char own_address[INET6_ADDRSTRLEN];
+    struct resync_pace pace;
     uint64_t compare_index, compared_bytes; /* as in disk_seen */
 };
 

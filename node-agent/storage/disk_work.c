@@ -537,7 +537,7 @@ static int attach(struct step *step)
     (void)snprintf(note, sizeof(note), "%s/minor-%" PRIu32, step->work->folder,
                    step->names.minor);
     read_boot(boot, sizeof(boot));
-    const struct drbd_disk_settings settings = {.fill_mib = step->work->fill_mib, .chunk_bytes = disk_pool_chunk()};
+    const struct drbd_disk_settings settings = {.pace = step->work->pace, .chunk_bytes = disk_pool_chunk()};
     bool was_given_up = read_state(step) == 0 && step->state.disk <= DRBD_DISK_FAILED &&
                         file_is(note, boot);
     error = drbd_make(&step->control, step->names.resource, step->names.minor);
@@ -1095,6 +1095,7 @@ static bool note_device(void *owner, const struct drbd_device *device)
             disk->two_writers = device->two_writers;
             disk->patient = device->patient;
             disk->pair_index = device->pair_index;
+            drbd_address_text(&device->own, disk->own_address, sizeof(disk->own_address));
             drbd_address_text(&device->peer, disk->peer_address, sizeof(disk->peer_address));
         }
     }
@@ -1391,34 +1392,15 @@ static int change_pool(const struct disk_work *work, struct disk_work_result *re
     return add ? disk_pool_add(&own, &result->error) : disk_pool_remove(&own, &result->error);
 }
 
-struct limited {
-    struct drbd_control *control;
-    uint32_t fill_mib;
-};
-
-static bool limit_one(void *owner, const struct drbd_device *device)
+static int set_paces(const struct disk_work_result *result)
 {
-    const struct limited *limited = owner;
-    if (strncmp(device->resource, "drover-", 7) == 0) {
-        (void)drbd_limit_filling(limited->control, device->minor, limited->fill_mib); /* not attached: later, with that */
+    struct drbd_control control;
+    int error = drbd_control_open(&control);
+    for (size_t i = 0; error == 0 && i < result->count; i++) {
+        /* A disk that was detached meanwhile gets its pace when it is attached. */
+        (void)drbd_set_pace(&control, result->disks[i].minor, &result->disks[i].pace);
     }
-    return true;
-}
-
-static int limit_filling(const struct disk_work *work)
-{
-    struct drbd_control list, orders;
-    int error = drbd_control_open(&list);
-    if (error != 0) {
-        return error;
-    }
-    error = drbd_control_open(&orders);
-    if (error == 0) {
-        struct limited limited = {.control = &orders, .fill_mib = work->fill_mib};
-        error = drbd_devices(&list, limit_one, &limited);
-        drbd_control_close(&orders);
-    }
-    drbd_control_close(&list);
+    drbd_control_close(&control);
     return error;
 }
 
@@ -1448,8 +1430,8 @@ static int run(const struct disk_work *work, struct disk_work_result *result)
         return disk_pool_extend(&result->error);
     case DISK_WORK_SNAPSHOT:
         return disk_snapshot_run(work, result);
-    case DISK_WORK_FILLING:
-        return limit_filling(work);
+    case DISK_WORK_PACE:
+        return set_paces(result);
     case DISK_WORK_ORDER:
         break;
     }

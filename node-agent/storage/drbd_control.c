@@ -62,6 +62,8 @@ enum {
     DISK_ON_ERROR = 6,
     DISK_FENCING = 7,
     DISK_COPY_RATE = 8,
+    DISK_LOG_EXTENTS = 10,
+    DISK_COPY_PLAN_DS = 11,
     DISK_COPY_FILL = 13,
     DISK_COPY_MOST = 14,
     DISK_COPY_LEAST = 15,
@@ -93,35 +95,38 @@ enum {
 #define NO_ERROR          101
 
 /*
- * When the other host is dead: it is asked each PING_S, and has PING_TIMEOUT_DS to
- * answer; one whose disk hangs has KO_COUNT times TIMEOUT_DS. Writes stand that long.
+ * A dead host misses a ping: one is sent each PING_S, and it has PING_TIMEOUT_DS to answer. A host that answers pings
+ * while its disk stalls has KO_COUNT times TIMEOUT_DS, some 10 s. Writes wait that long.
  */
 #define CONNECT_S       1u
 #define PING_S          1u
 #define PING_TIMEOUT_DS 5u
 #define TIMEOUT_DS      9u
-#define KO_COUNT        2u
+#define KO_COUNT        11u
 /* A copy that is filled keeps its disk busy: thrown off for that, it would begin anew, and be as busy again. */
-#define KO_COUNT_FILLING 10u
+#define KO_COUNT_FILLING 22u
 
 /*
- * How fast a copy is filled. It begins at the first rate, and keeps so much under way.
- * While programs use the disk it slows down to the least: by DRBD's own default that
- * would be so little that a large disk is never done.
+ * A resync begins at the first rate. The controller spreads each correction over COPY_PLAN_DS steps of 100 ms, and its
+ * acceleration falls with their number (drbd_rs_controller() in the kernel).
  */
-#define COPY_FIRST_KIB    10240u
-#define SECTOR            512u
-#define COPY_FILL_SECTORS 2048u
-#define COPY_MOST_KIB     (1024u * 1024u)
-#define COPY_LEAST_KIB    10240u
+#define COPY_FIRST_KIB 10240u
+#define COPY_PLAN_DS   5u
+#define SECTOR         512u
+
+/*
+ * A write outside of the activity log's extents of 4 MiB first waits for a metadata write. This is the most that the
+ * default metadata hold: 25 GiB, which is also the most that a crash adds to a resync.
+ */
+#define LOG_EXTENTS 6433u
 
 /*
  * A resync requests at most half of max-buffers every 100 ms (drbd_rs_number_requests() in the kernel): 40 MiB/s with
- * the default, 640 MiB/s with the maximum here. The pages are allocated on demand, for each disk, so only a disk that is
+ * the default, 2.5 GiB/s with DRBD's maximum. The pages are allocated on demand, for each disk, so only a disk that is
  * being resynced gets more than the default.
  */
 #define BUFFERS_DEFAULT      2048u
-#define BUFFERS_MAX          32768u
+#define BUFFERS_MAX          131072u
 #define BUFFERS_MEMORY_SHARE 64u
 
 #define SECRET_SIZE    64u /* SHARED_SECRET_MAX */
@@ -278,8 +283,11 @@ int drbd_events_open(uint32_t events_group)
 {
     CLEANUP(cleanup_fd)
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_GENERIC);
-    if (fd < 0 || setsockopt(fd, SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, &events_group,
-                             sizeof(events_group)) != 0) {
+    /* An unbound socket gets no broadcasts. An overflow must not become an error, which would end libuv's polling. */
+    const struct sockaddr_nl address = {.nl_family = AF_NETLINK};
+    if (fd < 0 || bind(fd, (const struct sockaddr *)&address, sizeof(address)) != 0 ||
+        setsockopt(fd, SOL_NETLINK, NETLINK_NO_ENOBUFS, &(int){1}, sizeof(int)) != 0 ||
+        setsockopt(fd, SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, &events_group, sizeof(events_group)) != 0) {
         return -errno;
     }
     return take_fd(&fd);
@@ -362,7 +370,7 @@ static void read_part(const struct nlattr *nest, struct drbd_device *device)
         } else if (part == PART_NET && type == NET_TWO_PRIMARIES && size > 0) {
             device->two_writers = value[0] != 0;
         } else if (part == PART_NET && type == NET_KO_COUNT && size == sizeof(uint32_t)) {
-            device->patient = mnl_attr_get_u32(field) > KO_COUNT;
+            device->patient = mnl_attr_get_u32(field) != KO_COUNT; /* so an older release's value is replaced */
         } else if (part == PART_STATE && type == STATE_GENERATIONS && size >= 16) {
             uint64_t shared;
             memcpy(&shared, value + sizeof(shared), sizeof(shared));
@@ -465,21 +473,24 @@ int drbd_make(struct drbd_control *control, const char *resource, uint32_t minor
     return ask(control, &message);
 }
 
-static void put_filling(struct netlink_request *message, uint32_t fill_mib)
+static void put_pace(struct netlink_request *message, const struct resync_pace *pace)
 {
-    uint32_t most = fill_mib != 0 ? fill_mib * 1024u : COPY_MOST_KIB;
-    netlink_put_u32(message, DISK_COPY_RATE, most < COPY_FIRST_KIB ? most : COPY_FIRST_KIB);
-    netlink_put_u32(message, DISK_COPY_FILL, COPY_FILL_SECTORS);
-    netlink_put_u32(message, DISK_COPY_MOST, most);
-    netlink_put_u32(message, DISK_COPY_LEAST, most < COPY_LEAST_KIB ? most : COPY_LEAST_KIB);
+    if (pace->max_kib == 0) {
+        return;
+    }
+    netlink_put_u32(message, DISK_COPY_RATE, pace->max_kib < COPY_FIRST_KIB ? pace->max_kib : COPY_FIRST_KIB);
+    netlink_put_u32(message, DISK_COPY_PLAN_DS, COPY_PLAN_DS);
+    netlink_put_u32(message, DISK_COPY_FILL, pace->queue_kib * (1024u / SECTOR));
+    netlink_put_u32(message, DISK_COPY_MOST, pace->max_kib);
+    netlink_put_u32(message, DISK_COPY_LEAST, pace->min_kib);
 }
 
-int drbd_limit_filling(struct drbd_control *control, uint32_t minor, uint32_t fill_mib)
+int drbd_set_pace(struct drbd_control *control, uint32_t minor, const struct resync_pace *pace)
 {
     struct netlink_request message;
     begin(&message, control->family, COMMAND_DISK_OPTIONS, minor);
     struct nlattr *part = netlink_nest_start(&message, PART_DISK);
-    put_filling(&message, fill_mib);
+    put_pace(&message, pace);
     netlink_nest_end(&message, part);
     return ask(control, &message);
 }
@@ -496,7 +507,8 @@ int drbd_attach(struct drbd_control *control, const char *resource, uint32_t min
     netlink_put_u32(&message, DISK_METADATA_INDEX, (uint32_t)METADATA_FLEXIBLE);
     netlink_put_u32(&message, DISK_ON_ERROR, ON_ERROR_DETACH);
     netlink_put_u32(&message, DISK_FENCING, FENCING_STONITH);
-    put_filling(&message, settings->fill_mib);
+    netlink_put_u32(&message, DISK_LOG_EXTENTS, LOG_EXTENTS);
+    put_pace(&message, &settings->pace);
     netlink_put_u32(&message, DISK_ZEROES_GRANULARITY, settings->chunk_bytes);
     netlink_nest_end(&message, part);
     return ask(control, &message);

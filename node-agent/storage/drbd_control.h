@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "node-agent/decide/storage/resync_share.h"
 
 #define DRBD_NAME_SIZE    64u
 #define DRBD_ADDRESS_SIZE 128u
@@ -47,7 +48,7 @@ struct drbd_device {
 };
 
 struct drbd_disk_settings {
-    uint32_t fill_mib;    /* as in drbd_limit_filling() */
+    struct resync_pace pace; /* zero: DRBD's defaults */
     uint32_t chunk_bytes; /* in which the storage below gives back what is zero */
 };
 
@@ -92,8 +93,8 @@ uint32_t drbd_resync_buffers(uint64_t memory_pages);
 int drbd_make(struct drbd_control *control, const char *resource, uint32_t minor);
 int drbd_attach(struct drbd_control *control, const char *resource, uint32_t minor,
                 const char *data, const char *metadata, const struct drbd_disk_settings *settings);
-/* A copy that is filled gets at most so much in a second; 0: what programs that use the disk leave. */
-int drbd_limit_filling(struct drbd_control *control, uint32_t minor, uint32_t fill_mib);
+/* The peer adopts all of it but `min_kib`. */
+int drbd_set_pace(struct drbd_control *control, uint32_t minor, const struct resync_pace *pace);
 int drbd_detach(struct drbd_control *control, uint32_t minor, bool force);
 int drbd_connect(struct drbd_control *control, const char *resource, const struct drbd_address *own,
                  const struct drbd_address *peer, const struct drbd_link_settings *settings);

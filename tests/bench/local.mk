@@ -24,3 +24,4 @@ tests_bench_relief_SOURCES = tests/bench/relief.c tests/bench/hindsight.c tests/
 	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h
 tests_bench_relief_LDADD = $(DECIDE_LIBS)
 EXTRA_DIST += tests/bench/relief.py
+EXTRA_DIST += tests/bench/resync.py

@@ -23,12 +23,12 @@ function Filling({ settings }) {
     const limit = Number(typed ?? settings.fill_mib_per_second);
     const save = async (event) => {
         event.preventDefault();
-        if (await change({ fill_mib_per_second: limit }, limit > 0 ? `Each resync is limited to ${limit} MiB/s.` : 'Resync bandwidth is unlimited.')) setTyped(null);
+        if (await change({ fill_mib_per_second: limit }, limit > 0 ? `The resyncs of each host are limited to ${limit} MiB/s.` : 'Resync bandwidth is unlimited.')) setTyped(null);
     };
     return html`<form class="field" onSubmit=${save}><label for="fill-limit">Resync bandwidth limit (MiB/s)</label>
         <div class="row"><input id="fill-limit" type="number" min="0" max="1024" required value=${typed ?? settings.fill_mib_per_second} onInput=${(event) => setTyped(event.target.value)}/>
         <button class="btn" disabled=${typed === null || limit === settings.fill_mib_per_second} data-cmd=${`drover cluster set fill-limit ${limit > 0 ? `${limit}M` : 'none'}`}>Save</button></div>
-        <small>0 means no limit: a resync uses the bandwidth that VMs leave free.</small></form>`;
+        <small>Per host. 0 means no limit: a resync uses the bandwidth that VMs leave free.</small></form>`;
 }
 
 function Room({ settings }) {
@@ -42,6 +42,16 @@ function Room({ settings }) {
         <div class="row"><input id="disk-promise" type="number" min="100" max="1000" required value=${typed ?? settings.disk_promise_percent} onInput=${(event) => setTyped(event.target.value)}/>
         <button class="btn" disabled=${typed === null || percent === settings.disk_promise_percent} data-cmd=${`drover cluster set disk-promise ${percent}`}>Save</button></div>
         <small>Disks are thin provisioned: they use only the space that was written.</small></form>`;
+}
+
+const ENCRYPTION = { off: 'Replication is not encrypted.', starting: 'Replication is not encrypted yet: the hosts are switching.', on: 'Replication is encrypted.' };
+
+function Encryption({ settings }) {
+    const { cluster } = useCluster();
+    const set = (event) => change({ encrypt_replication: event.target.checked }, 'Saved.');
+    return html`<label class="tick" data-cmd=${`drover cluster set encrypt-replication ${settings.encrypt_replication ? 'off' : 'on'}`}>
+        <input id="encrypt-replication" type="checkbox" checked=${settings.encrypt_replication} onChange=${set}/>
+        <span>Encrypt replication traffic<small>${ENCRYPTION[cluster.replication_encryption?.state ?? 'off']} IPsec needs ESP (IP protocol 50) between the hosts.</small></span></label>`;
 }
 
 function Safety({ settings }) {
@@ -65,6 +75,7 @@ function Safety({ settings }) {
             <small>Choose a delay longer than a host reboot.</small></form>
         <${Filling} settings=${settings}/>
         <${Room} settings=${settings}/>
+        <${Encryption} settings=${settings}/>
         <label class="tick" data-cmd=${`drover cluster set allow-unencrypted-rdma ${settings.allow_unencrypted_rdma ? 'off' : 'on'}`}>
             <input id="rdma" type="checkbox" checked=${settings.allow_unencrypted_rdma} onChange=${setRdma}/><span>Allow live migration over RDMA<small>Faster, but not encrypted.</small></span></label></div></section>`;
 }

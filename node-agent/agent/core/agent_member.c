@@ -35,6 +35,7 @@
 #include "node-agent/agent/core/agent_requests.h"
 #include "node-agent/agent/auth/agent_session_key.h"
 #include "node-agent/agent/auth/agent_secrets.h"
+#include "node-agent/agent/storage/agent_ipsec.h"
 #include "node-agent/agent/storage/agent_snapshot_schedule.h"
 #include "node-agent/agent/cluster/agent_balance.h"
 #include "node-agent/agent/monitor/agent_mtu.h"
@@ -63,6 +64,7 @@ struct agent_member {
     struct agent_usb *usb;
     struct agent_health *health;
     struct agent_uplinks *uplinks;
+    struct agent_ipsec *ipsec;
     struct agent_paths *paths;
     struct agent_requests *requests;
     struct agent_secrets *secrets;
@@ -123,6 +125,10 @@ static void peers_received(void *owner, uint64_t host_id,
                    host_id);
         agent_member_leave(member);
         agent_turn_wake(member->context.turn);
+        return;
+    }
+    if (message->what_case == DROVER__PEER_MESSAGE__WHAT_IPSEC_STATUS) {
+        agent_ipsec_received(member->ipsec, host_id, message->ipsec_status);
         return;
     }
     if (message->what_case == DROVER__PEER_MESSAGE__WHAT_SECRETS_KEY) {
@@ -450,6 +456,21 @@ static int uplinks_start(void *owner, struct error *err)
     return 0;
 }
 
+static int ipsec_create(void *owner)
+{
+    struct agent_member *member = owner;
+    const struct agent_member_parts *parts = &member->parts;
+    return agent_ipsec_create(&member->context, parts->peers, parts->propose, agent_host_storage(parts->host),
+                              &member->ipsec);
+}
+
+static int ipsec_start(void *owner, struct error *err)
+{
+    (void)err;
+    agent_ipsec_start(((const struct agent_member *)owner)->ipsec);
+    return 0;
+}
+
 static int requests_create(void *owner)
 {
     struct agent_member *member = owner;
@@ -485,6 +506,7 @@ AGENT_PART_CLOSE(move_close, struct agent_member, move, agent_move_close)
 AGENT_PART_CLOSE(usb_close, struct agent_member, usb, agent_usb_close)
 AGENT_PART_CLOSE(health_close, struct agent_member, health, agent_health_close)
 AGENT_PART_CLOSE(uplinks_close, struct agent_member, uplinks, agent_uplinks_close)
+AGENT_PART_CLOSE(ipsec_close, struct agent_member, ipsec, agent_ipsec_close)
 AGENT_PART_CLOSE(requests_close, struct agent_member, requests, agent_requests_close)
 
 AGENT_PART_FREE(raft_free, struct agent_member, parts.raft, agent_raft_free)
@@ -511,6 +533,7 @@ AGENT_PART_FREE(move_free, struct agent_member, move, agent_move_free)
 AGENT_PART_FREE(usb_free, struct agent_member, usb, agent_usb_free)
 AGENT_PART_FREE(health_free, struct agent_member, health, agent_health_free)
 AGENT_PART_FREE(uplinks_free, struct agent_member, uplinks, agent_uplinks_free)
+AGENT_PART_FREE(ipsec_free, struct agent_member, ipsec, agent_ipsec_free)
 AGENT_PART_FREE(requests_free, struct agent_member, requests, agent_requests_free)
 
 static const struct agent_part all_parts[] = {
@@ -541,6 +564,7 @@ static const struct agent_part all_parts[] = {
     {usb_create, usb_start, usb_close, usb_free},
     {health_create, health_start, health_close, health_free},
     {uplinks_create, uplinks_start, uplinks_close, uplinks_free},
+    {ipsec_create, ipsec_start, ipsec_close, ipsec_free},
     {requests_create, NULL, requests_close, requests_free},
     {NULL, NULL, NULL, reads_free}, /* who still waits gets an answer, while all are there */
     {NULL, NULL, NULL, proposals_free},
@@ -658,7 +682,7 @@ uint32_t agent_member_tick(struct agent_member *member)
     const struct agent_member_parts *parts = &member->parts;
     if (agent_voters_removed(member->parts.voters) || member->leaving) {
         member->leaving = true;
-        member->left = agent_host_leave(parts->host);
+        member->left = agent_host_leave(parts->host) && agent_ipsec_leave(member->ipsec);
         return LEAVE_LOOK_MS;
     }
     uint32_t wait_ms = agent_leader_look(parts->leader);

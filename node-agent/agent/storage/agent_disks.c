@@ -26,6 +26,7 @@
 #include "node-agent/config/config.h"
 #include "node-agent/config/own_ips.h"
 #include "node-agent/config/own_name.h"
+#include "node-agent/decide/host/migration_budget.h"
 #include "node-agent/decide/storage/disk_loss.h"
 #include "node-agent/decide/storage/disk_plan.h"
 #include "node-agent/decide/storage/pool_plan.h"
@@ -40,6 +41,7 @@
 #define WAITING_LOOK_MS   2000u
 #define TOLD_MS           5000u /* for the cluster to learn of a changed pool */
 #define APART_LOOK_MS     1000u
+#define GUARD_LOOK_MS     250u
 #define RATE_MS           2000u
 #define REST_TIMES        4u /* as long as a piece was compared, before the next one */
 #define COMPARE_EACH_MS   (30ull * 24 * 3600 * 1000)
@@ -102,6 +104,8 @@ struct agent_disks {
     char folder[LIMIT_PATH_SIZE + 16];
     char address[INET6_ADDRSTRLEN];
     char address_problem[ERROR_TEXT_SIZE];
+    bool (*may_connect)(void *owner, const char *own, const char *peer);
+    void *guard_owner;
     struct own_name *resolving; /* this host's name; NULL: `address` is known, or why not */
     struct entry *entries; /* in the order of their ids */
     size_t entry_count, entry_capacity;
@@ -678,6 +682,12 @@ static void give_order(struct agent_disks *disks, struct entry *entry, const str
         wake_at(disks, entry->order_again_ms);
         return;
     }
+    /* A call with DISK_PAIR_NONE only turns an intruder away, and carries no data. */
+    if (order->kind == DISK_ORDER_CONNECT && order->pair_index != DISK_PAIR_NONE && disks->may_connect != NULL &&
+        !disks->may_connect(disks->guard_owner, order->own_address, order->peer_address)) {
+        wake_at(disks, now_ms + GUARD_LOOK_MS);
+        return;
+    }
     log_info(disks->context->log, "disk=%s order=%d alone=%d two_writers=%d", order->name,
              (int)order->kind, order->alone, order->two_writers);
     CLEANUP(buffer_done) struct buffer secret = {0};
@@ -798,6 +808,23 @@ static bool look_at_stall(const struct agent_disks *disks, struct entry *entry, 
     return entry->stalled;
 }
 
+static void set_pace(const struct agent_disks *disks, const Drover__DiskRecord *disk, bool primary)
+{
+    const struct cluster_state *state = disks->context->state;
+    bool resyncs = false;
+    uint64_t spare_rate = 0;
+    for (size_t i = 0; i < disk->n_copies; i++) {
+        resyncs |= disk->copies[i]->state == DROVER__COPY_STATE__COPY_STATE_FILLING;
+    }
+    for (size_t i = 0; resyncs && i < disk->n_copies; i++) {
+        uint64_t rate = migration_budget_for_resyncs(state, disk->copies[i]->host_id);
+        spare_rate = rate != 0 && (spare_rate == 0 || rate < spare_rate) ? rate : spare_rate;
+    }
+    const struct resync_pace pace =
+        resync_share_pace(cluster_state_view(state), disk, disks->context->self.host_id, spare_rate, primary);
+    disk_engine_pace(disks->engine, disk->uid, &pace);
+}
+
 static void look(struct agent_disks *disks, struct entry *entry, const Drover__DiskRecord *disk,
                  bool settled, uint64_t now_ms)
 {
@@ -855,6 +882,7 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
                   now_ms >= entry->linked_ms + RELINK_MS,
         .patience_ms = context->timing.suspect_ms,
     };
+    set_pace(disks, disk, seen.leads);
     disk_plan_make(context->state, disk, &seen, &view, &plan);
     wake_at(disks, plan.wake_ms);
     entry->linked_ms = plan.order.kind == DISK_ORDER_CONNECT ? now_ms : entry->linked_ms;
@@ -916,7 +944,6 @@ uint32_t agent_disks_tick(struct agent_disks *disks, bool settled)
     if (!is_idle(disks, settled, now_ms)) {
         const Drover__ClusterState *view = cluster_state_view(disks->context->state);
         if (disks->engine != NULL) {
-            disk_engine_limit_filling(disks->engine, view->fill_mib);
             disk_engine_use_pool(disks->engine, standby_host_keeps(view, disks->context->self.host_id));
         }
         disks->changed = false;
@@ -1098,6 +1125,13 @@ void agent_disks_report(struct agent_disks *disks, Drover__LeaseRequest *request
         disks->pool.not_emptied = disks->pool_not_emptied;
         request->pool = &disks->pool;
     }
+}
+
+void agent_disks_guard_links(struct agent_disks *disks, bool (*may_connect)(void *owner, const char *own, const char *peer),
+                             void *owner)
+{
+    disks->may_connect = may_connect;
+    disks->guard_owner = owner;
 }
 
 struct disk_engine *agent_disks_engine(struct agent_disks *disks)

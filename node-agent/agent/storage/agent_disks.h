@@ -56,6 +56,9 @@ bool agent_disks_closed(const struct agent_disks *disks);
 void agent_disks_written(struct agent_disks *disks, uint64_t disk_id);
 /* Fills in what the leader is told of them; it is good until the next call. */
 void agent_disks_report(struct agent_disks *disks, Drover__LeaseRequest *request);
+/* No replica is connected between two IP addresses while `may_connect` says no. */
+void agent_disks_guard_links(struct agent_disks *disks,
+                             bool (*may_connect)(void *owner, const char *own, const char *peer), void *owner);
 /* For who gives it devices; NULL: none was started. */
 struct disk_engine *agent_disks_engine(struct agent_disks *disks);
 /* The disks stay open. `closed` once, perhaps from inside the call; then free. */

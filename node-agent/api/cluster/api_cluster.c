@@ -26,6 +26,7 @@
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_alert.h"
+#include "node-agent/api/json/json_encryption.h"
 #include "node-agent/api/json/json_passwords.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/monitor/monitor_handlers.h"
@@ -45,6 +46,7 @@
 #define SETTING_IMPORTS "import_copies"
 #define SETTING_STRICT    "strict"
 #define SETTING_FACTOR "second_factor"
+#define SETTING_ENCRYPT "encrypt_replication"
 #define SETTING_SNAPSHOTS "snapshots"
 #define SETTING_FAILING "failing_hosts"
 
@@ -95,7 +97,8 @@ static const char *const postcopy_words[] = {[DROVER__MIGRATION_POSTCOPY__MIGRAT
 static json_t *json_settings(const Drover__ClusterState *view)
 {
     struct backup_rules rules = backup_rules(view);
-    json_t *settings = json_pack("{s:b, s:b, s:b, s:i, s:i, s:i, s:s, s:i, s:i, s:i, s:i, s:i, s:s, s:s}", SETTING_FACTOR, (int)view->second_factor, SETTING_RDMA, (int)view->allow_unencrypted_rdma,
+    json_t *settings = json_pack("{s:b, s:b, s:b, s:b, s:i, s:i, s:i, s:s, s:i, s:i, s:i, s:i, s:i, s:s, s:s}", SETTING_FACTOR, (int)view->second_factor,
+                     SETTING_ENCRYPT, (int)view->encrypt_replication, SETTING_RDMA, (int)view->allow_unencrypted_rdma,
                      SETTING_STRICT, (int)view->strict, SETTING_HEAL,
                      view->heal_minutes != 0 ? (int)view->heal_minutes : 30, SETTING_FILL, (int)view->fill_mib, SETTING_PROMISE,
                      (int)disk_capacity_promise_percent(view), SETTING_SNAPSHOTS, snapshot_words[snapshot_times(view)], "backup_minute", (int)view->backup_minute, "backup_days",
@@ -172,6 +175,7 @@ json_t *api_cluster_json(struct api_call *call)
                              DROVER_VERSION, "stale", !self.leads, "settings",
                              json_settings(view), "alerts", api_alerts(api_state(call), api_now_ms(call->core)), "silent", api_unreachable(call));
     (void)json_object_set_new(object, "cut", api_links_cut(call));
+    (void)json_object_set_new(object, "replication_encryption", json_encryption(view));
     (void)json_object_set_new(object, "paths", api_paths(view));
     char processor[PLACEMENT_PROCESSOR_NAME_SIZE];
     (void)json_object_set_new(object, "cpu_model", json_string(placement_processor_name(placement_processor_level(view), processor)));
@@ -234,15 +238,15 @@ static void set_number(struct api_call *call, Drover__ClusterSetting setting, co
     api_propose(call, &command, api_settings_answer);
 }
 
-static void set_second_factor(struct api_call *call)
+static void set_flag(struct api_call *call, Drover__ClusterSetting setting, const char *name)
 {
     struct error err = {0};
     struct json_reader reader;
     Drover__Command command = DROVER__COMMAND__INIT;
     Drover__ClusterSet order = DROVER__CLUSTER_SET__INIT;
     api_reader_init(&reader, call, &err);
-    order.setting = DROVER__CLUSTER_SETTING__CLUSTER_SETTING_SECOND_FACTOR;
-    order.value = json_reader_bool(&reader, SETTING_FACTOR, false);
+    order.setting = setting;
+    order.value = json_reader_bool(&reader, name, false);
     if (json_reader_end(&reader) != 0) {
         api_fail_err(call, &err);
         return;
@@ -313,7 +317,11 @@ void api_cluster_set(struct api_call *call)
         return;
     }
     if (json_object_get(call->body, SETTING_FACTOR) != NULL) {
-        set_second_factor(call); /* alone */
+        set_flag(call, DROVER__CLUSTER_SETTING__CLUSTER_SETTING_SECOND_FACTOR, SETTING_FACTOR); /* alone */
+        return;
+    }
+    if (json_object_get(call->body, SETTING_ENCRYPT) != NULL) {
+        set_flag(call, DROVER__CLUSTER_SETTING__CLUSTER_SETTING_ENCRYPT_REPLICATION, SETTING_ENCRYPT); /* alone */
         return;
     }
     if (json_object_get(call->body, SETTING_HEAL) != NULL) {

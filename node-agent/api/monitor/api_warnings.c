@@ -21,6 +21,7 @@
 #include "consensus/state/storage/disk.h"
 #include "node-agent/api/cluster/api_status.h"
 #include "node-agent/api/json/json_alert.h"
+#include "node-agent/api/json/json_encryption.h"
 #include "node-agent/api/json/json_standby.h"
 #include "proto/machine.h"
 #include "proto/old_texts.h"
@@ -301,6 +302,7 @@ json_t *api_alerts(const struct cluster_state *state, uint64_t now_unix_ms)
                               view->disks[i]->name);
         }
     }
+    json_encryption_alerts(list, view);
     add_placement(list, state);
     add_hung_vms(list, view);
     add_backups(list, view, now_unix_ms);

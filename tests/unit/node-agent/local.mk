@@ -246,6 +246,19 @@ tests_unit_node_agent_decide_test_disk_plan_SOURCES = tests/unit/node-agent/deci
 	tests/unit/support/cluster_world.h
 tests_unit_node_agent_decide_test_disk_plan_LDADD = $(DECIDE_LIBS)
 
+check_PROGRAMS += tests/unit/node-agent/decide/test_encryption
+tests_unit_node_agent_decide_test_encryption_SOURCES = tests/unit/node-agent/decide/test_encryption.c \
+	tests/unit/support/small_cluster.c tests/unit/support/small_cluster.h
+tests_unit_node_agent_decide_test_encryption_LDADD = $(DECIDE_LIBS)
+
+check_PROGRAMS += tests/unit/node-agent/decide/test_ipsec_plan
+tests_unit_node_agent_decide_test_ipsec_plan_SOURCES = tests/unit/node-agent/decide/test_ipsec_plan.c
+tests_unit_node_agent_decide_test_ipsec_plan_LDADD = $(DECIDE_LIBS)
+
+check_PROGRAMS += tests/unit/node-agent/decide/test_resync_share
+tests_unit_node_agent_decide_test_resync_share_SOURCES = tests/unit/node-agent/decide/test_resync_share.c
+tests_unit_node_agent_decide_test_resync_share_LDADD = $(DECIDE_LIBS)
+
 check_PROGRAMS += tests/unit/node-agent/decide/test_pool_plan
 tests_unit_node_agent_decide_test_pool_plan_SOURCES = tests/unit/node-agent/decide/test_pool_plan.c
 tests_unit_node_agent_decide_test_pool_plan_LDADD = $(DECIDE_LIBS)

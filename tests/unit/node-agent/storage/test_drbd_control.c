@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The netlink messages to and from DRBD. The test takes the kernel's place behind libmnl's socket calls, so nothing is
- * sent. drbd_requests.txt holds the bytes that the code sent before it used libmnl, recorded with the same calls.
+ * sent. drbd_requests.txt holds the bytes of each request.
  */
 #include "tests/unit/support/unit.h"
 
@@ -135,10 +135,10 @@ static void send_link_requests(struct drbd_control *control, const char *own, co
 static void send_disk_requests(struct drbd_control *control, bool flag)
 {
     const char *resource = flag ? "drover-0123456789abcdef" : "r0";
-    const struct drbd_disk_settings settings = {.fill_mib = flag ? 5 : 0, .chunk_bytes = 65536};
+    const struct drbd_disk_settings settings = {.pace = {flag ? 5120 : 0, 0, 1024}, .chunk_bytes = 65536};
     assert_int_equal(drbd_make(control, resource, 1003), 0);
     assert_int_equal(drbd_attach(control, resource, 1003, "/dev/drover/data", "/dev/drover/meta1", &settings), 0);
-    assert_int_equal(drbd_limit_filling(control, 1003, flag ? 200 : 0), 0);
+    assert_int_equal(drbd_set_pace(control, 1003, &(struct resync_pace){204800, flag ? 10240 : 0, 8192}), 0);
     assert_int_equal(drbd_primary(control, 1003, flag), 0);
     assert_int_equal(drbd_new_generation(control, 1003, flag), 0);
     assert_int_equal(drbd_compare(control, 1003, UINT64_C(3) << 40, flag ? UINT64_C(8) << 40 : 0), 0);
@@ -235,7 +235,7 @@ static struct netlink_request *add_device(uint32_t minor, const char *resource, 
     netlink_nest_end(reply, part);
     part = netlink_nest_start(reply, 5);
     netlink_put_string(reply, MANDATORY | 1, "secret-4711");
-    netlink_put_u32(reply, MANDATORY | 13, minor % 2 == 1 ? 10 : 2);
+    netlink_put_u32(reply, MANDATORY | 13, minor % 2 == 1 ? 22 : 11);
     netlink_put_u8(reply, MANDATORY | 24, minor % 2);
     netlink_nest_end(reply, part);
     part = netlink_nest_start(reply, 8);

@@ -1,0 +1,128 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A new replica and a replica move, beside a plain copy of the same data, in three emulated hosts (tests/lab/).
+
+Each host sends at most LINK_MBITS, which emulated hosts can fill. A time runs from the first MiB on the target's cable until the cluster
+has the replica in sync; `total_s` includes creating the volume."""
+from __future__ import annotations
+
+import json
+import os
+import statistics
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+from typing import Any
+
+TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+sys.path.insert(0, os.path.join(TOP, "tests", "lab"))
+from lab import cluster, drover, paths  # noqa: E402
+from lab.host import Host  # noqa: E402
+
+GOAL = 1 / 0.8
+LINK_MBITS = 120
+DISKS = {"full": (256, 256), "mostly_empty": (1024, 32)}  # MiB in all, and written
+LIMIT_S = 300
+COPY = "/var/lib/drover/plain-copy"
+
+
+def received(hosts: list[Host]) -> int:
+    with open("/proc/thread-self/net/dev", encoding="ascii") as f:
+        devices = [line.replace(":", " ").split() for line in f]
+    return sum(int(words[9]) for words in devices if words[0] in {host.port.tap for host in hosts})
+
+
+def timed(targets: list[Host], is_done: Callable[[], bool]) -> dict[str, float]:
+    began, before, flowing, looked = time.monotonic(), received(targets), 0.0, 0.0
+    while (now := time.monotonic()) < began + LIMIT_S:
+        if not flowing and received(targets) > before + (1 << 20):
+            flowing = now
+        if flowing and now > looked + 0.3:
+            looked = now
+            if is_done():
+                return {"s": time.monotonic() - flowing, "total_s": time.monotonic() - began}
+        time.sleep(0.05)
+    raise paths.LabError(f"a copy has not ended after {LIMIT_S} s")
+
+
+class Disk:
+    """Begins with one replica, on the first host."""
+
+    def __init__(self, hosts: list[Host], api: drover.Cluster, name: str, kind: str) -> None:
+        self.hosts, self.api, self.name = hosts, api, name
+        size_mib, self.data_mib = DISKS[kind]
+        api.ask("disk", "create", name, f"{size_mib}M", "--copies", "1", "--on", hosts[0].name)
+        end = time.monotonic() + LIMIT_S
+        while not self.in_sync() and time.monotonic() < end:
+            time.sleep(0.5)
+        device = f"/dev/mapper/drover-{api.read(f'/disks/{name}')['uid']}-data"
+        self.read = f"dd if={device} bs=1M count={self.data_mib} iflag=direct status=none"
+        hosts[0].run(f"head -c 4M /dev/urandom > /run/piece; for i in $(seq {self.data_mib // 4}); do echo /run/piece; done | xargs cat | "
+                     f"dd of={device} bs=1M iflag=fullblock oflag=direct conv=fsync status=none", timeout=LIMIT_S)
+
+    def in_sync(self) -> list[Host]:
+        names = {copy["host"] for copy in self.api.read(f"/disks/{self.name}")["copies"] if copy["state"] == "current"}
+        return [host for host in self.hosts if host.name in names]
+
+    def plain_copy(self) -> dict[str, float]:
+        source, target = self.hosts[:2]
+        sink = target.spawn(f"socat -u -b 262144 TCP-LISTEN:7999,reuseaddr - | dd of={COPY} bs=1M iflag=fullblock oflag=direct conv=fsync")
+        source.spawn(f"{self.read} | socat -u -b 262144 - TCP:{target.address}:7999,retry=50,interval=0.2")
+        figures = timed([target], sink.ended.is_set)
+        target.run(f"test $(stat -c %s {COPY}) = {self.data_mib << 20} && rm {COPY}")
+        return figures
+
+    def replicate(self, *words: str) -> dict[str, float]:
+        before = self.in_sync()
+        self.hosts[0].spawn(["drover", "disk", *words])
+        figures = timed([host for host in self.hosts if host not in before], lambda: any(host not in before for host in self.in_sync()))
+        if len({host.run(f"{self.read} | cksum", timeout=LIMIT_S).out for host in self.in_sync()}) != 1:
+            raise paths.LabError(f"the replicas of {self.name} differ")
+        return figures
+
+    def measure(self) -> dict[str, dict[str, float]]:
+        found = {"plain": self.plain_copy(), "resync": self.replicate("replicas", self.name, "2")}
+        old = self.in_sync()[1]
+        new = next(host for host in self.hosts[1:] if host is not old)
+        found["move"] = self.replicate("move", self.name, "--from", old.name, "--to", new.name, "--yes")
+        self.api.ask("disk", "delete", self.name)
+        return found
+
+
+def summary(rounds: list[dict[str, dict[str, float]]], way: str) -> dict[str, Any]:
+    own, plain = (statistics.median(found[name]["s"] for found in rounds) for name in (way, "plain"))
+    return {"drover": round(own, 1), "peer": round(plain, 1), "ratio": round(own / plain, 2),
+            "total_s": round(statistics.median(found[way]["total_s"] for found in rounds), 1)}
+
+
+def body(runs: int, target: str) -> int:
+    found: dict[str, list[dict[str, dict[str, float]]]] = {kind: [] for kind in DISKS}
+    with cluster.Lab(hosts=3) as lab:
+        lab.start()
+        api = drover.Cluster(lab)
+        api.form()
+        api.wait_nodes_up()
+        for host in lab.hosts:
+            host.run(f"tc qdisc replace dev eth0 root tbf rate {LINK_MBITS}mbit burst 512k latency 50ms")
+        for number in range(runs):
+            for index, (kind, rounds) in enumerate(found.items()):
+                rounds.append(Disk(lab.hosts, api, f"disk{number}-{index}", kind).measure())
+                paths.note(f"{kind}: {rounds[-1]}")
+    with open(target, "w", encoding="ascii") as f:
+        json.dump({f"{way}_{kind}": summary(rounds, way) for kind, rounds in found.items() for way in ("resync", "move")}, f)
+    return 0
+
+
+def run(runs: int, say: Callable[[str], None]) -> dict[str, Any]:
+    with tempfile.NamedTemporaryFile() as target:
+        if cluster.run(lambda _detach: body(runs, target.name)) != 0:
+            return {"bench": "resync", "whole": False}
+        with open(target.name, encoding="ascii") as f:
+            kinds = json.load(f)
+    for kind, figures in kinds.items():
+        say(f"{kind:20} drover {figures['drover']} s ({figures['total_s']} s in all), plain copy {figures['peer']} s; "
+            f"ratio {figures['ratio']}")
+    missed = [kind for kind, figures in kinds.items() if kind.endswith("full") and figures["ratio"] > GOAL]
+    for kind in missed:
+        say(f"  missed: {kind}: ratio {kinds[kind]['ratio']}, goal {GOAL}")
+    return {"bench": "resync", "runs": runs, "whole": not missed, "missed": missed, **kinds}

@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The setting encrypt-replication and the hosts' reports, in the replicated state. */
+#include "tests/unit/support/unit.h"
+
+#include "consensus/state/cluster_state.h"
+#include "tests/unit/support/small_cluster.h"
+
+static void init(struct small_cluster *cluster)
+{
+    uint64_t host_ids[] = {1, 2, 3};
+    Drover__ClusterLevel level = DROVER__CLUSTER_LEVEL__INIT;
+    Drover__HostStorage storage = DROVER__HOST_STORAGE__INIT;
+    Drover__HostStorageSet set = DROVER__HOST_STORAGE_SET__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    char address[] = "10.0.0.1", run[] = "run1";
+    small_cluster_init(cluster);
+    level.level = 3;
+    level.host_ids = host_ids;
+    level.n_host_ids = 3;
+    command.what_case = DROVER__COMMAND__WHAT_CLUSTER_LEVEL;
+    command.cluster_level = &level;
+    assert_int_equal(small_cluster_apply(cluster, &command), 0);
+    storage.address = address;
+    set.incarnation = run;
+    set.storage = &storage;
+    command.what_case = DROVER__COMMAND__WHAT_HOST_STORAGE_SET;
+    command.host_storage_set = &set;
+    for (set.host_id = 1; set.host_id <= 2; set.host_id++) { /* the third host keeps no replicas */
+        assert_int_equal(small_cluster_apply(cluster, &command), 0);
+        address[7]++;
+    }
+}
+
+/* Returns the log index. */
+static uint64_t set(struct small_cluster *cluster, bool on)
+{
+    Drover__ClusterSet order = DROVER__CLUSTER_SET__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    order.setting = DROVER__CLUSTER_SETTING__CLUSTER_SETTING_ENCRYPT_REPLICATION;
+    order.value = on;
+    command.what_case = DROVER__COMMAND__WHAT_CLUSTER_SET;
+    command.cluster_set = &order;
+    assert_int_equal(small_cluster_apply(cluster, &command), 0);
+    return cluster_state_view(cluster->state)->encryption_index;
+}
+
+/* Returns whether encryption is enforced afterwards. */
+static bool report_secured(struct small_cluster *cluster, uint64_t host_id, uint64_t setting_index)
+{
+    Drover__HostIpsec order = DROVER__HOST_IPSEC__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    order.host_id = host_id;
+    order.incarnation = cluster_state_host(cluster->state, host_id)->incarnation;
+    order.setting_index = setting_index;
+    order.secured = true;
+    command.what_case = DROVER__COMMAND__WHAT_HOST_IPSEC;
+    command.host_ipsec = &order;
+    assert_int_equal(small_cluster_apply(cluster, &command), 0);
+    return cluster_state_view(cluster->state)->encryption_enforced;
+}
+
+static void test_the_last_host_to_switch_enforces_it_until_it_is_turned_off(void **state)
+{
+    struct small_cluster cluster;
+    init(&cluster);
+    uint64_t index = set(&cluster, true);
+    assert_false(report_secured(&cluster, 1, index));
+    assert_true(report_secured(&cluster, 2, index));
+    assert_int_equal(set(&cluster, true), index);
+    small_cluster_up(&cluster, 2, "boot2", "run2", 0);
+    assert_true(cluster_state_view(cluster.state)->encryption_enforced);
+    assert_false(report_secured(&cluster, 2, set(&cluster, false)));
+    small_cluster_done(&cluster);
+}
+
+static void test_reports_of_an_earlier_switch_or_agent_do_not_count(void **state)
+{
+    struct small_cluster cluster;
+    init(&cluster);
+    uint64_t earlier = set(&cluster, true);
+    assert_false(report_secured(&cluster, 1, earlier));
+    (void)set(&cluster, false);
+    uint64_t index = set(&cluster, true);
+    assert_false(report_secured(&cluster, 2, index));
+    assert_false(report_secured(&cluster, 1, earlier));
+    small_cluster_up(&cluster, 2, "boot2", "run2", 0);
+    assert_false(report_secured(&cluster, 1, index));
+    assert_true(report_secured(&cluster, 2, index));
+    small_cluster_done(&cluster);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_last_host_to_switch_enforces_it_until_it_is_turned_off),
+        cmocka_unit_test(test_reports_of_an_earlier_switch_or_agent_do_not_count),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
