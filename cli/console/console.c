@@ -26,6 +26,7 @@
 #define HISTORY_SIZE 65536 /* what the port keeps */
 #define PAUSE_US     (300 * LWS_US_PER_MS)
 #define LINGER_US    LWS_US_PER_SEC /* after the end of a stdin that is no terminal */
+#define SILENCE_US   (5 * LWS_US_PER_SEC) /* instead, until output arrives: a busy host can take that long to send the history */
 
 struct console {
     const char *server; /* for people */
@@ -38,6 +39,7 @@ struct console {
     uint8_t typed[LWS_PRE + TYPED_SIZE]; /* waits to be sent */
     size_t typed_size;
     bool connected, over;
+    bool heard, lingering;
     bool hung_up; /* stdin's other end is closed, but not all of it is read */
     /* What the guest wrote before comes at once, and unmarked: all that arrives before a
      * pause. Only when not all of it shall be shown. */
@@ -74,8 +76,9 @@ static void linger_over(lws_sorted_usec_list_t *timer)
 
 static void linger(struct console *console)
 {
+    console->lingering = true;
     lws_sul_schedule(console->context, 0, &console->linger, linger_over,
-                     LINGER_US);
+                     console->heard ? LINGER_US : SILENCE_US);
 }
 
 /* ---- stdin ---------------------------------------------------------------------------
@@ -189,6 +192,11 @@ static void pause_over(lws_sorted_usec_list_t *timer)
 
 static int received(struct console *console, const uint8_t *data, size_t size)
 {
+    bool first = !console->heard;
+    console->heard = true;
+    if (first && console->lingering) {
+        linger(console);
+    }
     if (!console->gathering) {
         return show(console, data, size);
     }

@@ -27,7 +27,7 @@ class Checker:
     def beats(self):
         """What it said on its serial port since it is where it is."""
         host = self.s.cluster.vm_host(self.name)
-        said = host.run(f"timeout 2 drover vm console {shlex.quote(self.name)} --lines 50 </dev/null", check=False, timeout=30).out
+        said = host.run(f"drover vm console {shlex.quote(self.name)} --lines 50 </dev/null", check=False, timeout=30).out
         return [tuple(map(int, found)) for found in BEAT.findall(said)]
 
     def check_alive(self):
@@ -100,6 +100,7 @@ def run(s):
     s.check(1 < most <= 4, f"{most} moved at once")
     upset = [e["text"] for e in events if e["kind"] in ("leader.elected", "vm.frozen", "host.suspect", "host.dead")]
     s.check(not upset, f"the cluster was upset: {upset}")
+    s.figure("loop_blocked", {host.name: re.findall(r"blocked for (\d+) ms", host.run("journalctl -u droverd").out) for host in s.lab.hosts})
     s.check(s.cluster.leader().name == leader, "another host leads")
     for guest in guests:
         s.check(guest.host is not first, f"{guest.name} is still there")
