@@ -8,7 +8,7 @@
  * again (0: none), rate=PAGES a second (0: as fast as it goes), khz=TSC_KHZ, rest=1 (it
  * halts where it has nothing to write, and looks again each 10 ms), zeros=0 (no page is made
  * all zeros, which takes much longer where instructions are emulated). Prints
- * "ready", then each 100 ms: beat N writes W checked C errors E gap_us G late_us L
+ * "ready", then each beat=MS (100): beat N writes W checked C errors E gap_us G late_us L
  */
 #include "guest.h"
 
@@ -117,19 +117,20 @@ static void check(struct progress *progress, uint32_t page)
     }
 }
 
-static void run(uint32_t used, uint32_t hot, uint32_t rate, uint32_t khz, bool rest)
+static void run(uint32_t used, uint32_t hot, uint32_t rate, uint32_t khz, bool rest, uint32_t beat_ms)
 {
     struct progress progress = {0};
     uint64_t tick = (uint64_t)khz * 100; /* 100 ms */
     uint64_t per_page = rate == 0 ? 0 : (uint64_t)khz * 1000 / rate;
-    uint64_t next_beat = tsc_read() + tick;
+    uint64_t per_beat = (uint64_t)khz * beat_ms;
+    uint64_t next_beat = tsc_read() + per_beat;
     uint64_t next_write = tsc_read();
     uint32_t cold = 0, page = 0;
     for (;;) {
         uint64_t now = look(&progress);
         if (now >= next_beat) {
             beat(&progress, khz, now - next_beat);
-            next_beat = now + tick;
+            next_beat = now + per_beat;
         }
         if (hot == 0 || (rate != 0 && now < next_write)) {
             if (rest) {
@@ -173,5 +174,5 @@ void guest_main(struct guest_start_info *info)
     if (rest) {
         interrupts_each_ms(10);
     }
-    run(used, hot, (uint32_t)argument_number(info, "rate", 0), khz, rest);
+    run(used, hot, (uint32_t)argument_number(info, "rate", 0), khz, rest, (uint32_t)argument_number(info, "beat", 100));
 }
