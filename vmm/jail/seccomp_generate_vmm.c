@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Filters of the VMM's threads: nothing but what is listed. Why each call is there:
- * docs/internals/jail.md. */
+/* Filters of the VMM's threads: nothing but what is listed. docs/internals/jail.md explains the restricted calls. */
 #include "vmm/jail/seccomp_generate.h"
 
 #include <errno.h>
