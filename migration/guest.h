@@ -3,8 +3,8 @@
  * What the engine needs of a guest. The engine knows neither KVM nor devices: whoever has
  * a guest embeds struct migration_guest and fills in the operations. All are called on
  * the engine's own thread, one at a time, and may block within the bounds given here; but
- * populated, given_back, dirty_forget, clear and back on the streams' threads, several at
- * once.
+ * populated, given_back, clear and back on the streams' threads, several at once, and
+ * dirty_forget on any one of them.
  */
 #ifndef DROVER_MIGRATION_GUEST_H
 #define DROVER_MIGRATION_GUEST_H
@@ -49,12 +49,12 @@ struct migration_guest_ops {
     /* ---- source ---- */
 
     /*
-     * The next range of a region, in bytes from its start and at or after `from`, that
+     * The next range of a region, in bytes from its start, that begins in [from, until) and
      * may hold anything but zeros: 1, or 0 when there is none. Memory outside is not even
      * read: neither in the first round nor, when it is dirty because it was given back,
      * later. NULL: all of it may.
      */
-    int (*populated)(struct migration_guest *guest, unsigned region, uint64_t from,
+    int (*populated)(struct migration_guest *guest, unsigned region, uint64_t from, uint64_t until,
                      uint64_t *ret_start, uint64_t *ret_end);
     /*
      * How often memory was given back to the host so far. As long as it is the same as
@@ -73,9 +73,9 @@ struct migration_guest_ops {
     int (*dirty_fetch)(struct migration_guest *guest, unsigned region, uint64_t *bitmap,
                        uint64_t first_page, uint64_t page_count);
     /*
-     * The two halves of that, for a whole region, and right before pages are read: peek
-     * ORs what was written, and forgets nothing; forget forgets those pages of the range
-     * that `bitmap` holds. NULL: they are fetched.
+     * The two halves of that. Peek overwrites `bitmap` with what was written in a whole region,
+     * and forgets nothing. Forget forgets those pages of the range that `bitmap` holds, before
+     * they are read. Each call may interrupt all vCPUs. NULL: pages are fetched.
      */
     int (*dirty_peek)(struct migration_guest *guest, unsigned region, uint64_t *bitmap);
     int (*dirty_forget)(struct migration_guest *guest, unsigned region,

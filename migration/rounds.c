@@ -11,7 +11,8 @@
 /* A round that sends less says nothing about the link's speed. */
 #define SPEED_BYTES_MIN (1024u * 1024u)
 
-/* How often it is looked in the first round what the guest has written again already. */
+/* The first round reads the dirty log after this time, and then at doubling intervals: each reading interrupts all
+ * vCPUs, and pages that are written all the time show in the first ones. */
 #define LOOK_MS 100u
 
 /* The link's speed, from a round that took `ns` up to the target's word that it has all.
@@ -54,8 +55,10 @@ static int round_tick(void *owner)
     if (rv != 0 || source->round != 1 || now_ms < source->look_ms) {
         return rv;
     }
-    source->look_ms = now_ms + LOOK_MS;
-    rv = pages_defer_dirty(&source->pages);
+    uint64_t deferred = 0;
+    source->look_ms = now_ms + (now_ms - source->round_ms);
+    rv = pages_defer_dirty(&source->pages, &deferred);
+    source->round_pages -= deferred; /* they say nothing about the link's speed */
     return rv != 0
                ? error_set(&source->err, rv, "reading the dirty log: %s", err_text(rv))
                : 0;
@@ -214,9 +217,9 @@ int source_rounds(struct migration_source *source)
         return rv;
     }
     source->fetched_ns = clock_now_ns();
-    rv = rv != 0 ? rv : pages_mark_populated(&source->pages);
+    rv = rv != 0 ? rv : pages_mark_populated(&source->pages, source_tick, source);
     if (rv != 0) {
-        return error_set(&source->err, rv, "starting the dirty log: %s", err_text(rv));
+        return source->err.code != 0 ? rv : error_set(&source->err, rv, "starting the dirty log: %s", err_text(rv));
     }
     rv = goals_foresee(source);
     if (rv != 0) {

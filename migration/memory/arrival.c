@@ -80,17 +80,32 @@ static bool bit_get(const atomic_uint_least64_t *words, uint64_t bit)
             1) != 0;
 }
 
-static void bit_set(atomic_uint_least64_t *words, uint64_t bit)
+/* True if that changed it. */
+static bool bit_set(atomic_uint_least64_t *words, uint64_t bit)
 {
-    (void)atomic_fetch_or_explicit(&words[bit / 64], UINT64_C(1) << (bit % 64),
-                                   memory_order_relaxed);
+    uint64_t mask = UINT64_C(1) << (bit % 64);
+    return (atomic_fetch_or_explicit(&words[bit / 64], mask, memory_order_relaxed) & mask) == 0;
 }
 
-static void bit_clear(atomic_uint_least64_t *words, uint64_t bit)
+/* True if that changed it. */
+static bool bit_clear(atomic_uint_least64_t *words, uint64_t bit)
 {
-    if (bit_get(words, bit)) {
-        (void)atomic_fetch_and_explicit(&words[bit / 64], ~(UINT64_C(1) << (bit % 64)),
-                                        memory_order_relaxed);
+    uint64_t mask = UINT64_C(1) << (bit % 64);
+    return bit_get(words, bit) &&
+           (atomic_fetch_and_explicit(&words[bit / 64], ~mask, memory_order_relaxed) & mask) != 0;
+}
+
+static void suspect_add(struct arrival *arrival, unsigned index, uint64_t page)
+{
+    if (bit_set(arrival->regions[index].suspect, page)) {
+        atomic_fetch_add(&arrival->suspect_count, 1);
+    }
+}
+
+static void suspect_remove(struct arrival *arrival, unsigned index, uint64_t page)
+{
+    if (bit_clear(arrival->regions[index].suspect, page)) {
+        atomic_fetch_sub(&arrival->suspect_count, 1);
     }
 }
 
@@ -107,7 +122,7 @@ static void mark(struct arrival *arrival, unsigned index, uint64_t first, uint64
         }
         uint64_t start = page;
         for (; page < first + count && !bit_get(held, page); page++) {
-            bit_set(held, page);
+            (void)bit_set(held, page); /* it was clear */
         }
         if (guest->ops->back != NULL && page - start >= BACK_PAGES_MIN) {
             guest->ops->back(guest, index, start, page - start);
@@ -115,29 +130,55 @@ static void mark(struct arrival *arrival, unsigned index, uint64_t first, uint64
     }
 }
 
+static void zero(struct arrival *arrival, unsigned index, uint64_t first, uint64_t count)
+{
+    if (arrival->guest->ops->clear != NULL) {
+        arrival->guest->ops->clear(arrival->guest, index, first, count);
+    } else {
+        memset(arrival->regions[index].where.host + first * MIGRATION_PAGE_SIZE, 0, count * MIGRATION_PAGE_SIZE);
+    }
+}
+
 /* Memory that was never written is zero already, and is not touched: it would be backed
- * for nothing. */
-static void clear(struct arrival *arrival, unsigned index, uint64_t first, uint64_t count)
+ * for nothing. With `is_zero`, none is touched. */
+static void clear(struct arrival *arrival, unsigned index, uint64_t first, uint64_t count, bool is_zero)
 {
     atomic_uint_least64_t *held = arrival->regions[index].held;
-    for (uint64_t page = first; page < first + count;) {
-        bit_clear(arrival->regions[index].suspect, page);
-        if (!bit_get(held, page)) {
-            page++;
-            continue;
-        }
+    for (uint64_t page = first; page < first + count; page++) {
+        suspect_remove(arrival, index, page);
+    }
+    for (uint64_t page = first; page < first + count; page++) {
         uint64_t start = page;
-        for (; page < first + count && bit_get(held, page); page++) {
-            bit_clear(held, page);
-            bit_clear(arrival->regions[index].suspect, page);
+        while (page < first + count && bit_clear(held, page)) {
+            page++;
         }
-        if (arrival->guest->ops->clear != NULL) {
-            arrival->guest->ops->clear(arrival->guest, index, start, page - start);
-        } else {
-            memset(arrival->regions[index].where.host + start * MIGRATION_PAGE_SIZE, 0,
-                   (page - start) * MIGRATION_PAGE_SIZE);
+        if (page > start && !is_zero) {
+            zero(arrival, index, start, page - start);
         }
     }
+}
+
+/* Whether the extent zeroes all the data of its 2 MiB, which can then be given back as one huge page. */
+static bool empties(const struct arrival *arrival, const struct extent *extent)
+{
+    const atomic_uint_least64_t *held = arrival->regions[extent->region].held;
+    uint64_t end = extent->first_page + EXTENT_PAGES;
+    if (extent->data_pages != 0 || arrival->guest->ops->clear == NULL ||
+        end > arrival->regions[extent->region].page_count) {
+        return false;
+    }
+    bool any = false;
+    uint64_t page = extent->first_page;
+    for (unsigned i = 0; i <= extent->run_count; i++) {
+        bool is_rest = i == extent->run_count;
+        for (uint64_t next = is_rest ? end : page + extent->runs[i].page_count; page < next; page++) {
+            if (bit_get(held, page) && (is_rest || extent->runs[i].kind != EXTENT_RUN_ZERO)) {
+                return false;
+            }
+            any = any || bit_get(held, page);
+        }
+    }
+    return any;
 }
 
 static bool fits(const struct arrival *arrival, const struct extent *extent)
@@ -157,12 +198,16 @@ static bool fits(const struct arrival *arrival, const struct extent *extent)
 static void prepare(struct arrival *arrival, const struct extent *extent)
 {
     uint64_t page = extent->first_page;
+    bool is_zero = empties(arrival, extent);
+    if (is_zero) {
+        zero(arrival, extent->region, page, EXTENT_PAGES);
+    }
     for (unsigned i = 0; i < extent->run_count; i++) {
         uint64_t pages = extent->runs[i].page_count;
         if (extent->runs[i].kind == EXTENT_RUN_DATA) {
             mark(arrival, extent->region, page, pages);
         } else if (extent->runs[i].kind == EXTENT_RUN_ZERO) {
-            clear(arrival, extent->region, page, pages);
+            clear(arrival, extent->region, page, pages, is_zero);
         }
         page += pages;
     }
@@ -214,7 +259,6 @@ static unsigned pages_check(struct arrival *arrival, const struct extent *extent
                             const struct iovec *iov, unsigned count, unsigned *next)
 {
     const uint8_t *region = arrival->regions[extent->region].where.host;
-    atomic_uint_least64_t *suspect = arrival->regions[extent->region].suspect;
     unsigned wrong = 0;
     for (unsigned i = 0; i < count; i++) {
         const uint8_t *at = iov[i].iov_base;
@@ -223,9 +267,9 @@ static unsigned pages_check(struct arrival *arrival, const struct extent *extent
             uint64_t page = (uint64_t)(at - region) / MIGRATION_PAGE_SIZE;
             uint32_t crc = extent->page_crcs[(*next)++];
             if (arrival->crc32c(0, at, MIGRATION_PAGE_SIZE) == crc) {
-                bit_clear(suspect, page);
+                suspect_remove(arrival, extent->region, page);
             } else {
-                bit_set(suspect, page);
+                suspect_add(arrival, extent->region, page);
                 wrong++;
             }
         }
@@ -323,17 +367,11 @@ void arrival_vacated(struct arrival *arrival, unsigned region, uint64_t word,
                      uint64_t bits)
 {
     (void)atomic_fetch_and(&arrival->regions[region].held[word], ~bits);
-    (void)atomic_fetch_and(&arrival->regions[region].suspect[word], ~bits);
+    uint64_t suspects = atomic_fetch_and(&arrival->regions[region].suspect[word], ~bits) & bits;
+    atomic_fetch_sub(&arrival->suspect_count, (uint64_t)__builtin_popcountll(suspects));
 }
 
 uint64_t arrival_suspects(const struct arrival *arrival)
 {
-    uint64_t sum = 0;
-    for (unsigned i = 0; i < arrival->region_count; i++) {
-        for (uint64_t word = 0; word <= arrival->regions[i].page_count / 64; word++) {
-            sum += (uint64_t)__builtin_popcountll(
-                atomic_load(&arrival->regions[i].suspect[word]));
-        }
-    }
-    return sum;
+    return atomic_load(&arrival->suspect_count);
 }

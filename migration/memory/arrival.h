@@ -31,6 +31,7 @@ struct arrival {
     unsigned region_count;
     atomic_uint_least64_t pages_received;
     /* private */
+    atomic_uint_least64_t suspect_count;
     struct migration_guest *guest;
     crc32c_function crc32c;
 };

@@ -15,6 +15,14 @@
 #define WORD_PAGES   64u
 #define EXTENT_WORDS (EXTENT_PAGES / WORD_PAGES)
 
+/*
+ * Clearing the dirty log interrupts all vCPUs, so it is done for many extents at once. A page that is written between
+ * the clearing and its turn is sent twice, so a round has several batches. KVM holds its MMU lock for a whole batch.
+ */
+#define BATCHES_PER_ROUND 4u
+#define BATCH_PAGES_MIN   2048u  /* 8 MiB */
+#define BATCH_PAGES_MAX   32768u /* 128 MiB */
+
 static_assert(EXTENT_PAGES % WORD_PAGES == 0, "an extent is whole words of the bitmap");
 
 static bool bit_get(const uint64_t *words, uint64_t bit)
@@ -32,25 +40,45 @@ static void bit_clear(uint64_t *words, uint64_t bit)
     words[bit / 64] &= ~(UINT64_C(1) << (bit % 64));
 }
 
-/* Whole extents, so that no extent's words lie beyond the end. */
-static uint64_t words_of(uint64_t page_count)
+static uint64_t extents_of(const struct pages_region *region)
 {
-    return (page_count + EXTENT_PAGES - 1) / EXTENT_PAGES * EXTENT_WORDS;
+    return (region->page_count + EXTENT_PAGES - 1) / EXTENT_PAGES;
 }
 
-static uint64_t count_bits(const uint64_t *words, uint64_t count)
+static bool extent_any(const uint64_t *words)
 {
-    uint64_t sum = 0;
-    for (uint64_t i = 0; i < count; i++) {
-        sum += (uint64_t)__builtin_popcountll(words[i]);
+    static_assert(EXTENT_WORDS == 8, "unrolled: the pause scans the whole log with this");
+    return (words[0] | words[1] | words[2] | words[3] | words[4] | words[5] | words[6] | words[7]) != 0;
+}
+
+static unsigned extent_count(const uint64_t *words)
+{
+    unsigned sum = 0;
+    for (unsigned i = 0; i < EXTENT_WORDS; i++) {
+        sum += words[i] != 0 ? (unsigned)__builtin_popcountll(words[i]) : 0;
     }
     return sum;
+}
+
+/* The first extent from `extent` on that may have pending pages; extents_of() if there is none. */
+static uint64_t occupied_next(const struct pages_region *region, uint64_t extent)
+{
+    uint64_t count = extents_of(region);
+    while (extent < count) {
+        uint64_t bits = region->occupied[extent / 64] >> (extent % 64);
+        if (bits != 0) {
+            return extent + (unsigned)__builtin_ctzll(bits);
+        }
+        extent += 64 - extent % 64;
+    }
+    return count;
 }
 
 int pages_init(struct pages *pages, struct migration_guest *guest)
 {
     memset(pages, 0, sizeof(*pages));
     pages->guest = guest;
+    pages->lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
     pages->is_zero = zero_page_pick();
     pages->crc32c = crc32c_pick();
     pages->region_count = guest->ops->region_count(guest);
@@ -60,12 +88,13 @@ int pages_init(struct pages *pages, struct migration_guest *guest)
         guest->ops->region(guest, i, &region->where);
         CHECK(region->where.size_bytes % MIGRATION_PAGE_SIZE == 0);
         region->page_count = region->where.size_bytes / MIGRATION_PAGE_SIZE;
-        region->pending = calloc(words_of(region->page_count), sizeof(uint64_t));
-        region->held = calloc(words_of(region->page_count), sizeof(uint64_t));
-        region->hot = calloc(words_of(region->page_count), sizeof(*region->hot));
-        region->looked = calloc(words_of(region->page_count), sizeof(uint64_t));
-        if (region->pending == NULL || region->held == NULL || region->hot == NULL ||
-            region->looked == NULL) {
+        uint64_t words = extents_of(region) * EXTENT_WORDS; /* no extent's words lie beyond the end */
+        region->pending = calloc(words, sizeof(uint64_t));
+        region->held = calloc(words, sizeof(uint64_t));
+        region->peeked = calloc(words, sizeof(uint64_t));
+        region->occupied = calloc(extents_of(region) / 64 + 1, sizeof(uint64_t));
+        if (region->pending == NULL || region->held == NULL || region->peeked == NULL ||
+            region->occupied == NULL) {
             pages_done(pages);
             return -ENOMEM;
         }
@@ -78,12 +107,12 @@ void pages_done(struct pages *pages)
     for (unsigned i = 0; i < MIGRATION_REGIONS_MAX; i++) {
         free(pages->regions[i].pending);
         free(pages->regions[i].held);
-        free((void *)pages->regions[i].hot);
-        free(pages->regions[i].looked);
+        free(pages->regions[i].occupied);
+        free(pages->regions[i].peeked);
         pages->regions[i].pending = NULL;
         pages->regions[i].held = NULL;
-        pages->regions[i].hot = NULL;
-        pages->regions[i].looked = NULL;
+        pages->regions[i].occupied = NULL;
+        pages->regions[i].peeked = NULL;
     }
 }
 
@@ -112,7 +141,7 @@ static void set_range(struct pages_region *region, uint64_t start, uint64_t end)
     }
 }
 
-static int mark_region(struct pages *pages, unsigned index)
+static int mark_region(struct pages *pages, unsigned index, pages_tick tick, void *owner)
 {
     struct migration_guest *guest = pages->guest;
     struct pages_region *region = &pages->regions[index];
@@ -124,13 +153,17 @@ static int mark_region(struct pages *pages, unsigned index)
     while (at < region->where.size_bytes) {
         uint64_t start = 0;
         uint64_t end = 0;
-        int rv = guest->ops->populated(guest, index, at, &start, &end);
+        int rv = guest->ops->populated(guest, index, at, region->where.size_bytes, &start, &end);
         if (rv <= 0) {
             return rv;
         }
         CHECK(start >= at && end > start);
         set_range(region, start, end);
         at = end;
+        rv = tick != NULL ? tick(owner) : 0;
+        if (rv != 0) {
+            return rv;
+        }
     }
     return 0;
 }
@@ -139,130 +172,205 @@ void pages_count_pending(struct pages *pages)
 {
     uint64_t pending = 0;
     for (unsigned i = 0; i < pages->region_count; i++) {
-        pending +=
-            count_bits(pages->regions[i].pending, words_of(pages->regions[i].page_count));
+        struct pages_region *region = &pages->regions[i];
+        for (uint64_t extent = 0; extent < extents_of(region); extent++) {
+            const uint64_t *words = region->pending + extent * EXTENT_WORDS;
+            if (extent_any(words)) {
+                bit_set(region->occupied, extent);
+                pending += extent_count(words);
+            }
+        }
     }
     pages->pending_count = pending;
 }
 
-int pages_mark_populated(struct pages *pages)
+unsigned pages_extent_pending(const struct pages *pages, unsigned index, uint64_t extent)
+{
+    const struct pages_region *region = &pages->regions[index];
+    return bit_get(region->occupied, extent) ? extent_count(region->pending + extent * EXTENT_WORDS) : 0;
+}
+
+int pages_mark_populated(struct pages *pages, pages_tick tick, void *owner)
 {
     struct migration_guest *guest = pages->guest;
-    pages->pending_count = 0;
     pages->given_back =
         guest->ops->given_back != NULL ? guest->ops->given_back(guest) : 0;
     for (unsigned i = 0; i < pages->region_count; i++) {
-        int rv = mark_region(pages, i);
+        int rv = mark_region(pages, i, tick, owner);
         if (rv != 0) {
             return rv;
         }
-        pages->pending_count +=
-            count_bits(pages->regions[i].pending, words_of(pages->regions[i].page_count));
     }
+    pages_count_pending(pages);
     return 0;
 }
 
-static int dirty_into_pending(struct pages *pages, bool peek, uint64_t *ret_dirty_count)
+/* Nothing behind the end, whatever the log says. */
+static void tail_clear(const struct pages_region *region, uint64_t *bitmap)
 {
-    struct migration_guest *guest = pages->guest;
-    uint64_t pending = 0;
-    for (unsigned i = 0; i < pages->region_count; i++) {
-        struct pages_region *region = &pages->regions[i];
-        int rv = peek ? guest->ops->dirty_peek(guest, i, region->pending)
-                      : guest->ops->dirty_fetch(guest, i, region->pending, 0,
-                                                region->page_count);
-        if (rv != 0) {
-            return rv;
-        }
-        uint64_t words = (region->page_count + WORD_PAGES - 1) / WORD_PAGES;
-        if (region->page_count % WORD_PAGES != 0) {
-            /* Nothing behind the end, whatever the log says. */
-            region->pending[words - 1] &=
-                (UINT64_C(1) << (region->page_count % WORD_PAGES)) - 1;
-        }
-        pending += count_bits(region->pending, words);
+    if (region->page_count % WORD_PAGES != 0) {
+        bitmap[region->page_count / WORD_PAGES] &= (UINT64_C(1) << (region->page_count % WORD_PAGES)) - 1;
     }
-    CHECK(pending >= pages->pending_count);
-    *ret_dirty_count = pending - pages->pending_count;
-    pages->pending_count = pending;
-    return 0;
 }
 
 int pages_fetch_dirty(struct pages *pages, uint64_t *ret_dirty_count)
 {
-    return dirty_into_pending(pages, false, ret_dirty_count);
+    struct migration_guest *guest = pages->guest;
+    uint64_t before = pages->pending_count;
+    for (unsigned i = 0; i < pages->region_count; i++) {
+        struct pages_region *region = &pages->regions[i];
+        int rv = guest->ops->dirty_fetch(guest, i, region->pending, 0, region->page_count);
+        if (rv != 0) {
+            return rv;
+        }
+        tail_clear(region, region->pending);
+    }
+    pages_count_pending(pages);
+    CHECK(pages->pending_count >= before);
+    *ret_dirty_count = pages->pending_count - before;
+    return 0;
+}
+
+/* Makes the peeked pages pending, and returns how many were not yet. The pause's only pass over all memory. */
+static uint64_t peeked_merge(struct pages_region *region)
+{
+    uint64_t added = 0;
+    uint64_t count = extents_of(region);
+    tail_clear(region, region->peeked);
+    for (uint64_t extent = 0; extent < count; extent++) {
+        const uint64_t *dirty = region->peeked + extent * EXTENT_WORDS;
+        if (!extent_any(dirty)) {
+            continue;
+        }
+        uint64_t *pending = region->pending + extent * EXTENT_WORDS;
+        unsigned before = extent_count(pending);
+        for (unsigned i = 0; i < EXTENT_WORDS; i++) {
+            pending[i] |= dirty[i];
+        }
+        added += extent_count(pending) - before;
+        bit_set(region->occupied, extent);
+    }
+    return added;
 }
 
 int pages_peek_dirty(struct pages *pages, uint64_t *ret_dirty_count)
 {
-    return dirty_into_pending(pages, pages->guest->ops->dirty_forget != NULL,
-                              ret_dirty_count);
-}
-
-int pages_defer_dirty(struct pages *pages)
-{
     struct migration_guest *guest = pages->guest;
     if (guest->ops->dirty_forget == NULL) {
-        return 0; /* what was fetched is not dirty any more */
+        return pages_fetch_dirty(pages, ret_dirty_count);
     }
-    pages->is_deferring = true;
+    uint64_t before = pages->pending_count;
     for (unsigned i = 0; i < pages->region_count; i++) {
-        struct pages_region *region = &pages->regions[i];
-        uint64_t words = words_of(region->page_count);
-        memset(region->looked, 0, words * sizeof(uint64_t));
-        int rv = guest->ops->dirty_peek(guest, i, region->looked);
+        int rv = guest->ops->dirty_peek(guest, i, pages->regions[i].peeked);
         if (rv != 0) {
             return rv;
         }
-        for (uint64_t word = 0; word < words; word++) {
-            if (region->looked[word] != 0) {
-                atomic_fetch_or_explicit(&region->hot[word], region->looked[word],
-                                         memory_order_relaxed);
-            }
+        pages->pending_count += peeked_merge(&pages->regions[i]);
+    }
+    *ret_dirty_count = pages->pending_count - before;
+    return 0;
+}
+
+/* The peeked pages are not pending any more; returns how many were. */
+static uint64_t peeked_remove(struct pages_region *region)
+{
+    uint64_t removed = 0;
+    for (uint64_t extent = occupied_next(region, 0); extent < extents_of(region);
+         extent = occupied_next(region, extent + 1)) {
+        const uint64_t *dirty = region->peeked + extent * EXTENT_WORDS;
+        if (!extent_any(dirty)) {
+            continue;
         }
+        uint64_t *pending = region->pending + extent * EXTENT_WORDS;
+        unsigned before = extent_count(pending);
+        for (unsigned i = 0; i < EXTENT_WORDS; i++) {
+            pending[i] &= ~dirty[i];
+        }
+        removed += before - extent_count(pending);
+    }
+    return removed;
+}
+
+/* A deferred page is known only to the dirty log. It stays there: the log is cleared only for pending pages, and the
+ * lock keeps that from happening between the peek and the removal. */
+int pages_defer_dirty(struct pages *pages, uint64_t *ret_deferred_count)
+{
+    struct migration_guest *guest = pages->guest;
+    bool peeks = guest->ops->dirty_forget != NULL; /* what was fetched is not dirty any more */
+    uint64_t deferred = 0;
+    int rv = 0;
+    CHECK(pthread_mutex_lock(&pages->lock) == 0);
+    for (unsigned i = pages->cursor.region; peeks && rv == 0 && i < pages->region_count; i++) {
+        rv = guest->ops->dirty_peek(guest, i, pages->regions[i].peeked);
+        deferred += rv == 0 ? peeked_remove(&pages->regions[i]) : 0;
+    }
+    atomic_fetch_sub(&pages->pending_count, deferred);
+    CHECK(pthread_mutex_unlock(&pages->lock) == 0);
+    if (rv == 0) {
+        *ret_deferred_count = deferred;
+    }
+    return rv;
+}
+
+/* Locked. Clears the dirty log for the next batch of pending pages, which begins with extent `first`. */
+static int batch_forget(struct pages *pages, uint64_t first)
+{
+    struct migration_guest *guest = pages->guest;
+    struct pages_cursor *cursor = &pages->cursor;
+    struct pages_region *region = &pages->regions[cursor->region];
+    uint64_t sum = 0;
+    for (uint64_t extent = first; extent < extents_of(region) && sum < cursor->batch_pages;
+         extent = occupied_next(region, extent + 1)) {
+        sum += extent_count(region->pending + extent * EXTENT_WORDS);
+        cursor->cleared_end = extent + 1;
+    }
+    if (sum == 0 || guest->ops->dirty_forget == NULL) {
+        return 0;
+    }
+    uint64_t first_page = first * EXTENT_PAGES;
+    uint64_t end_page = cursor->cleared_end * EXTENT_PAGES;
+    end_page = end_page < region->page_count ? end_page : region->page_count;
+    return guest->ops->dirty_forget(guest, cursor->region, region->pending + first * EXTENT_WORDS, first_page,
+                                    end_page - first_page);
+}
+
+/* The pages of an extent that one stream sends. */
+struct taken {
+    unsigned index; /* of the region */
+    uint64_t first_page;
+    uint64_t words[EXTENT_WORDS];
+};
+
+/* Locked. 1 with the next extent, whose later writes the dirty log will show; 0 if none is left. */
+static int extent_take(struct pages *pages, bool standing, struct taken *ret_taken)
+{
+    struct pages_cursor *cursor = &pages->cursor;
+    while (!cursor->is_cut && cursor->region < pages->region_count) {
+        struct pages_region *region = &pages->regions[cursor->region];
+        uint64_t extent = occupied_next(region, cursor->extent);
+        if (extent == extents_of(region)) {
+            *cursor = (struct pages_cursor){.region = cursor->region + 1, .batch_pages = cursor->batch_pages};
+            continue;
+        }
+        int rv = standing || extent < cursor->cleared_end ? 0 : batch_forget(pages, extent);
+        if (rv != 0) {
+            cursor->is_cut = true;
+            return rv;
+        }
+        uint64_t *pending = region->pending + extent * EXTENT_WORDS;
+        ret_taken->index = cursor->region;
+        ret_taken->first_page = extent * EXTENT_PAGES;
+        memcpy(ret_taken->words, pending, sizeof(ret_taken->words));
+        memset(pending, 0, sizeof(ret_taken->words));
+        bit_clear(region->occupied, extent);
+        atomic_fetch_sub(&pages->pending_count, extent_count(ret_taken->words));
+        cursor->extent = extent + 1;
+        return 1;
     }
     return 0;
 }
 
-static void defer_end(struct pages *pages)
-{
-    for (unsigned i = 0; pages->is_deferring && i < pages->region_count; i++) {
-        uint64_t words = words_of(pages->regions[i].page_count);
-        for (uint64_t word = 0; word < words; word++) {
-            atomic_store_explicit(&pages->regions[i].hot[word], 0, memory_order_relaxed);
-        }
-    }
-    pages->is_deferring = false;
-}
-
-/* Takes what of an extent is to be sent now. Nobody else has it. */
-static void extent_take(struct pages_region *region, uint64_t first_page,
-                        uint64_t ret_words[EXTENT_WORDS])
-{
-    uint64_t *pending = region->pending + first_page / WORD_PAGES;
-    _Atomic(uint64_t) *hot = region->hot + first_page / WORD_PAGES;
-    for (unsigned i = 0; i < EXTENT_WORDS; i++) {
-        ret_words[i] = pending[i] & ~atomic_load_explicit(&hot[i], memory_order_relaxed);
-        pending[i] = 0;
-    }
-}
-
-/* What is sent now is not dirty any more; what is written from here on is. */
-static int extent_forget(struct pages *pages, unsigned index, uint64_t first_page,
-                         const uint64_t *words)
-{
-    struct migration_guest *guest = pages->guest;
-    struct pages_region *region = &pages->regions[index];
-    uint64_t left = region->page_count - first_page;
-    if (guest->ops->dirty_forget == NULL) {
-        return 0;
-    }
-    return guest->ops->dirty_forget(guest, index, words, first_page,
-                                    left < EXTENT_PAGES ? left : EXTENT_PAGES);
-}
-
-/* Whether all that is pending is there: the kernel finds out by walking through much more
- * than an extent, which took most of a short pause. */
+/* Whether all that is pending is there, so that the kernel need not be asked for each extent. */
 static bool all_there(const struct pages *pages)
 {
     struct migration_guest *guest = pages->guest;
@@ -281,7 +389,7 @@ int pages_there(struct migration_guest *guest, unsigned index, uint64_t first_pa
     for (uint64_t at = base; !all && at < limit;) {
         uint64_t start = 0;
         uint64_t end = 0;
-        int rv = guest->ops->populated(guest, index, at, &start, &end);
+        int rv = guest->ops->populated(guest, index, at, limit, &start, &end);
         if (rv <= 0 || start >= limit) {
             return rv < 0 ? rv : 0;
         }
@@ -371,16 +479,6 @@ static uint64_t extent_fill(const struct pages *pages, struct pages_region *regi
     return zero_count;
 }
 
-static bool extent_pending(const struct pages *pages, unsigned index, uint64_t first_page)
-{
-    const uint64_t *words = pages->regions[index].pending + first_page / WORD_PAGES;
-    uint64_t any = 0;
-    for (unsigned i = 0; i < EXTENT_WORDS; i++) {
-        any |= words[i];
-    }
-    return any != 0;
-}
-
 struct scan {
     const struct pages *pages;
     struct pages_region *region;
@@ -403,27 +501,22 @@ static void extent_scan(void *owner)
     }
 }
 
-static int send_extent(struct pages *pages, unsigned index, uint64_t first_page,
-                       bool standing, struct stream_out *out)
+static int send_extent(struct pages *pages, const struct taken *taken, bool standing, struct stream_out *out)
 {
+    unsigned index = taken->index;
+    uint64_t first_page = taken->first_page;
     struct pages_region *region = &pages->regions[index];
     struct extent extent;
-    uint64_t words[EXTENT_WORDS];
     uint64_t there[EXTENT_WORDS];
-    uint64_t pending =
-        count_bits(region->pending + first_page / WORD_PAGES, EXTENT_WORDS);
-    extent_take(region, first_page, words);
-    atomic_fetch_sub(&pages->pending_count, pending);
-    if (count_bits(words, EXTENT_WORDS) == 0) {
+    if (!extent_any(taken->words)) {
         return 0;
     }
-    int rv = standing ? 0 : extent_forget(pages, index, first_page, words);
-    rv = rv != 0 ? rv : there_find(pages, index, first_page, there);
+    int rv = there_find(pages, index, first_page, there);
     if (rv != 0) {
         return rv;
     }
     extent_init(&extent, (uint16_t)index, first_page);
-    struct scan scan = {pages, region, words, there, standing, &extent, 0};
+    struct scan scan = {pages, region, taken->words, there, standing, &extent, 0};
     rv = read_guard_run(extent_scan, &scan);
     if (rv != 0) {
         return rv;
@@ -439,42 +532,30 @@ static int send_extent(struct pages *pages, unsigned index, uint64_t first_page,
 
 void pages_deal_begin(struct pages *pages)
 {
-    defer_end(pages);
-    atomic_store(&pages->next_extent, 0);
+    uint64_t batch = (pages->pending_count + BATCHES_PER_ROUND - 1) / BATCHES_PER_ROUND;
+    batch = batch < BATCH_PAGES_MIN ? BATCH_PAGES_MIN : batch;
+    pages->cursor = (struct pages_cursor){.batch_pages = batch < BATCH_PAGES_MAX ? batch : BATCH_PAGES_MAX};
 }
 
 void pages_deal_cut(struct pages *pages)
 {
-    atomic_store(&pages->next_extent, UINT64_MAX / 2); /* and it still counts up */
-}
-
-/* The region and first page of an extent by its number; false behind the last. */
-static bool extent_find(const struct pages *pages, uint64_t number, unsigned *ret_index,
-                        uint64_t *ret_first_page)
-{
-    for (unsigned i = 0; i < pages->region_count; i++) {
-        uint64_t count = (pages->regions[i].page_count + EXTENT_PAGES - 1) / EXTENT_PAGES;
-        if (number < count) {
-            *ret_index = i;
-            *ret_first_page = number * EXTENT_PAGES;
-            return true;
-        }
-        number -= count;
-    }
-    return false;
+    CHECK(pthread_mutex_lock(&pages->lock) == 0);
+    pages->cursor.is_cut = true;
+    CHECK(pthread_mutex_unlock(&pages->lock) == 0);
 }
 
 int pages_deal(struct pages *pages, struct stream_out *out, bool standing,
                pages_tick tick, void *owner)
 {
-    unsigned index = 0;
-    uint64_t first_page = 0;
-    while (extent_find(pages, atomic_fetch_add(&pages->next_extent, 1), &index,
-                       &first_page)) {
-        if (!extent_pending(pages, index, first_page)) {
-            continue; /* most of them, in all rounds but the first */
+    for (;;) {
+        struct taken taken;
+        CHECK(pthread_mutex_lock(&pages->lock) == 0);
+        int rv = extent_take(pages, standing, &taken);
+        CHECK(pthread_mutex_unlock(&pages->lock) == 0);
+        if (rv != 1) {
+            return rv;
         }
-        int rv = send_extent(pages, index, first_page, standing, out);
+        rv = send_extent(pages, &taken, standing, out);
         if (rv == 0 && tick != NULL) {
             rv = tick(owner);
         }
@@ -482,7 +563,6 @@ int pages_deal(struct pages *pages, struct stream_out *out, bool standing,
             return rv;
         }
     }
-    return 0;
 }
 
 int pages_send(struct pages *pages, struct stream_out *out, bool standing,

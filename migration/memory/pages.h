@@ -7,6 +7,7 @@
 #ifndef DROVER_MIGRATION_PAGES_H
 #define DROVER_MIGRATION_PAGES_H
 
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -22,8 +23,17 @@ struct pages_region {
     uint64_t page_count;
     uint64_t *pending; /* bit n: page n must be sent */
     uint64_t *held;    /* bit n: the target may hold something else than zeros there */
-    _Atomic(uint64_t) *hot; /* bit n: left for the next round */
-    uint64_t *looked;       /* what hot is made from */
+    uint64_t *occupied; /* bit n: extent n may have pending pages */
+    uint64_t *peeked;   /* the dirty log as it was last read */
+};
+
+/* How far a round has got. */
+struct pages_cursor {
+    unsigned region;
+    uint64_t extent;      /* the next one of that region */
+    uint64_t cleared_end; /* the dirty log was cleared for the region's extents before this one */
+    uint64_t batch_pages; /* pending pages for which it is cleared at once */
+    bool is_cut;
 };
 
 struct pages {
@@ -38,8 +48,8 @@ struct pages {
     /* private */
     zero_page_function is_zero;
     crc32c_function crc32c;
-    atomic_uint_least64_t next_extent; /* of all regions, to be dealt out */
-    bool is_deferring; /* some of `hot` may be set */
+    pthread_mutex_t lock; /* during a round: of `cursor`, `pending`, `occupied` and the dirty log */
+    struct pages_cursor cursor;
     uint64_t given_back; /* how often the guest had, when populated pages were marked */
 };
 
@@ -49,8 +59,8 @@ typedef int (*pages_tick)(void *owner);
 int pages_init(struct pages *pages, struct migration_guest *guest);
 void pages_done(struct pages *pages);
 uint64_t pages_total_bytes(const struct pages *pages);
-/* Everything that the guest ever touched is pending. */
-int pages_mark_populated(struct pages *pages);
+/* Everything that the guest ever touched is pending. `tick` (may be NULL) is called after each range. */
+int pages_mark_populated(struct pages *pages, pages_tick tick, void *owner);
 /* After somebody else has marked pages pending, with nobody sending. */
 void pages_count_pending(struct pages *pages);
 /* What was written since the last call is pending; how many pages that were. */
@@ -61,9 +71,11 @@ int pages_peek_dirty(struct pages *pages, uint64_t *ret_dirty_count);
 /*
  * While it is dealt out, and the guest runs: what is pending and dirty again already is not
  * sent, but left to the next pages_peek_dirty(), so that what the guest writes all the time
- * does not go in each round. Until the next pages_deal_begin().
+ * does not go in each round.
  */
-int pages_defer_dirty(struct pages *pages);
+int pages_defer_dirty(struct pages *pages, uint64_t *ret_deferred_count);
+/* The pending pages of an extent. Not during a round. */
+unsigned pages_extent_pending(const struct pages *pages, unsigned index, uint64_t extent);
 /*
  * Which of the pages of `word_count` words are there to be read (bit 0: `first_page`). One
  * that the guest gave back is zero; reading it would back it again. -errno.

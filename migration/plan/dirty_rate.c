@@ -155,6 +155,9 @@ static int watch_look(struct watch *watch, uint64_t *ret_pages)
             return rv;
         }
         for (uint64_t word = 0; word < words_of(watch->page_counts[i]); word++) {
+            if (watch->window[i][word] == 0) {
+                continue;
+            }
             pages += (unsigned)__builtin_popcountll(watch->window[i][word]);
             watch->all[i][word] |= watch->window[i][word];
             watch->window[i][word] = 0;
@@ -169,7 +172,8 @@ static uint64_t watch_all(const struct watch *watch)
     uint64_t pages = 0;
     for (unsigned i = 0; i < watch->region_count; i++) {
         for (uint64_t word = 0; word < words_of(watch->page_counts[i]); word++) {
-            pages += (unsigned)__builtin_popcountll(watch->all[i][word]);
+            uint64_t bits = watch->all[i][word];
+            pages += bits != 0 ? (unsigned)__builtin_popcountll(bits) : 0;
         }
     }
     return pages;

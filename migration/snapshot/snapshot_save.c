@@ -345,7 +345,7 @@ static int run(struct save *save, struct buffer *state)
         return rv;
     }
     rv = guest->ops->dirty_start(guest);
-    rv = rv != 0 ? rv : pages_mark_populated(&save->pages);
+    rv = rv != 0 ? rv : pages_mark_populated(&save->pages, NULL, NULL);
     if (rv != 0) {
         (void)error_set(save->err, rv, "reading the dirty log: %s", err_text(rv));
     } else {

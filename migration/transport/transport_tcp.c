@@ -24,7 +24,7 @@
 #define DEFER_S   60 /* a connection that says nothing for so long is shown all the same */
 
 /* The kernel doubles what it is asked for. */
-#define NEAR_RTT_US       50u
+#define LOOPBACK_MTU      65535u /* no NIC has it */
 #define NEAR_BUFFER_BYTES (128 * 1024)
 
 struct tcp_link {
@@ -97,18 +97,16 @@ static int option_set(int fd, int level, int name, int value)
 }
 
 /*
- * Lets little wait in the kernel where the other side is near, which means on this host
- * or behind its bridge: what was copied in is then still in the processor's caches when
- * it is copied out. 256 KiB in 50 us are 5 GB/s for each stream, so no link is held up.
- * Farther links keep the kernel's own tuning. Called when the buffer is full for the
- * first time: the round trip of the handshake alone is often a cold one.
+ * Lets little wait in the kernel on the loopback: what was copied in is then still in the
+ * processor's caches when it is copied out. Real links keep the kernel's own tuning, as their
+ * round trip grows under load. Called when the buffer is full for the first time.
  */
 static void buffer_fit(struct tcp_link *link)
 {
     struct tcp_info info = {0};
     socklen_t size = sizeof(info);
     if (!link->fitted && getsockopt(link->fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
-        info.tcpi_min_rtt <= NEAR_RTT_US) {
+        info.tcpi_pmtu >= LOOPBACK_MTU) {
         (void)option_set(link->fd, SOL_SOCKET, SO_SNDBUF,
                          NEAR_BUFFER_BYTES); /* only speed is at stake */
     }

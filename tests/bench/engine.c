@@ -77,10 +77,10 @@ static int config_compare(struct migration_guest *guest, const uint8_t *config,
     return 0;
 }
 
-static int populated(struct migration_guest *guest, unsigned index, uint64_t from,
+static int populated(struct migration_guest *guest, unsigned index, uint64_t from, uint64_t until,
                      uint64_t *ret_start, uint64_t *ret_end)
 {
-    return guest_ram_populated(ram_of(guest), index, from, ret_start, ret_end);
+    return guest_ram_populated(ram_of(guest), index, from, until, ret_start, ret_end);
 }
 
 static uint64_t given_back(struct migration_guest *guest)

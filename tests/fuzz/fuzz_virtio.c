@@ -190,7 +190,7 @@ static void memory_round(struct target *target, struct input *input)
     }
     memset(bitmap, 0, sizeof(bitmap));
     guest_ram_fetch_dirty(ram, 0, bitmap);
-    while (guest_ram_populated(ram, 0, end, &start, &end) > 0) {
+    while (guest_ram_populated(ram, 0, end, UINT64_MAX, &start, &end) > 0) {
         CHECK(start < end);
     }
     guest_ram_zero(ram, (uint64_t)what * GUEST_PAGE_SIZE, GUEST_PAGE_SIZE);

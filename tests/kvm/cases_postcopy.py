@@ -134,6 +134,36 @@ def test_postcopy_a_guest_that_never_converges_arrives_by_itself():
         return f"downtime {out.split('downtime_ms')[1].split(',')[0].strip(' :' + chr(34))} ms"
 
 
+def shared_kib(guest):
+    """Of the guest's memory: what is mapped, and how much of that in huge pages."""
+    with open(f"/proc/{guest.status()['pid']}/smaps_rollup", encoding="ascii") as rollup:
+        fields = dict(line.split()[:2] for line in rollup)
+    return int(fields["Pss_Shmem:"]), int(fields["ShmemPmdMapped:"])
+
+
+def test_postcopy_and_zeroed_pages_leave_the_guest_its_huge_pages():
+    with open("/sys/kernel/mm/transparent_hugepage/shmem_enabled", encoding="ascii") as policy:
+        has_huge_pages = "[advise]" in policy.read()
+    notes = []
+    for words in (["--post-copy", "never", "--bandwidth", "60M"], ["--post-copy", "now"]):
+        with vmm.Machines() as machines:
+            guest = machines.start("source", cmdline=f"used=48 hot=1 rate=0 khz={vmm.tsc_khz()}", memory="64M")
+            guest.wait_for(lambda guest=guest: b"ready" in guest.serial(), 60, "the filled memory")
+            target = machines.start("target", "--incoming", "tcp:127.0.0.1:0", memory="64M")
+            guest.control("migrate", target.status()["incoming_uri"], "--compress", "never", *words)
+            began = time.monotonic()
+
+            def settled(target=target):
+                mapped, huge = shared_kib(target)
+                return huge >= 48 << 10 and huge == mapped if has_huge_pages else huge == 0
+            target.wait_for(settled, 60, "huge pages exactly where the host's policy has them")
+            notes.append(f"{shared_kib(target)[1] >> 10} MiB of huge pages after {time.monotonic() - began:.1f} s")
+            seen = len(target.beats())
+            target.wait_for(lambda target=target, seen=seen: len(target.beats()) > seen + 2, 20, "the guest")
+            check(target.beats()[-1][3] == 0, f"the guest lost writes: {target.serial()[-200:]!r}")
+    return "; ".join(notes)
+
+
 def test_postcopy_a_link_that_is_cut_comes_back_again_and_again():
     with vmm.Machines() as machines:
         guest, target, link, mover = begun(machines, "--post-copy", "now", rate=10 << 20)

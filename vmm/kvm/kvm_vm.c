@@ -96,7 +96,8 @@ static int chips_make(struct vm *vm, struct error *err)
         return step_failed(err, "a PIT");
     }
     /* Optional: protects pages again only as they are fetched, so that a fetch of a part
-     * costs a part. */
+     * costs a part. KVM_DIRTY_LOG_INITIALLY_SET is left off: the dirty rate is measured before the first round, for
+     * which all of the log would have to be cleared, at a cost that follows the VM's size and not its mapped memory. */
     struct kvm_enable_cap cap = {.cap = KVM_CAP_MANUAL_DIRTY_LOG_PROTECT2,
                                  .args = {KVM_DIRTY_LOG_MANUAL_PROTECT_ENABLE}};
     kvm->dirty_log_manual = ioctl(kvm->fd, KVM_ENABLE_CAP, &cap) == 0;
@@ -282,6 +283,13 @@ static int log_clear(struct vm *vm, unsigned slot, const uint64_t *bitmap,
                      uint64_t first_page, uint64_t page_count)
 {
     struct kvm_machine *kvm = vm_kvm(vm);
+    uint64_t word = 0;
+    while (word < (page_count + 63) / 64 && bitmap[word] == 0) {
+        word++;
+    }
+    if (word == (page_count + 63) / 64) {
+        return 0; /* KVM would interrupt all vCPUs even for nothing */
+    }
     struct kvm_clear_dirty_log clear = {
         .slot = slot,
         .first_page = first_page,
@@ -327,7 +335,9 @@ int vm_dirty_log_fetch(struct vm *vm, unsigned region_index, uint64_t *bitmap,
         keep_outside(vm, region, whole, first_page, page_count);
     }
     for (uint64_t word = 0; word < (page_count + 63) / 64; word++) {
-        bitmap[word] |= whole[first_page / 64 + word];
+        if (whole[first_page / 64 + word] != 0) {
+            bitmap[word] |= whole[first_page / 64 + word];
+        }
     }
     for (struct device *device = vm_devices(vm); device != NULL; device = device->next) {
         if (device->ops->dirty_sync != NULL) {
@@ -343,21 +353,13 @@ int vm_dirty_log_peek(struct vm *vm, unsigned region_index, uint64_t *bitmap)
 {
     struct kvm_machine *kvm = vm_kvm(vm);
     const struct guest_ram_region *region = guest_ram_region(vm_ram(vm), region_index);
-    uint64_t words = (region->size_bytes / GUEST_PAGE_SIZE + 63) / 64;
     CHECK(kvm->dirty_logging);
-    CLEANUP(cleanup_free) uint64_t *whole = calloc(words, sizeof(uint64_t));
-    if (whole == NULL) {
-        return -ENOMEM;
-    }
-    int result = log_get(vm, region_index, whole);
+    int result = log_get(vm, region_index, bitmap);
     if (result < 0) {
         return result;
     }
     if (!kvm->dirty_log_manual) {
-        keep_outside(vm, region, whole, 0, 0);
-    }
-    for (uint64_t word = 0; word < words; word++) {
-        bitmap[word] |= whole[word];
+        keep_outside(vm, region, bitmap, 0, 0);
     }
     for (struct device *device = vm_devices(vm); device != NULL; device = device->next) {
         if (device->ops->dirty_sync != NULL) {

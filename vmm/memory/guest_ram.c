@@ -19,6 +19,7 @@
 #include "vmm/layout.h"
 #include "vmm/memory/guest_ram_internal.h"
 #include "vmm/memory/numa_plan.h"
+#include "vmm/memory/ram_collapse.h"
 
 #define MIB (UINT64_C(1) << 20)
 
@@ -110,7 +111,6 @@ int guest_ram_create_config(const struct guest_ram_config *config,
     }
     CHECK(pthread_mutex_init(&ram->filling_lock, NULL) == 0);
     CHECK(pthread_cond_init(&ram->filled, NULL) == 0);
-    CHECK(pthread_mutex_init(&ram->found_lock, NULL) == 0);
     ram->size_bytes = config->size_bytes;
     ram->kept_bytes = config->kept_bytes;
     ram->is_reserved = config->huge_pages || config->preallocated;
@@ -162,13 +162,14 @@ void guest_ram_free(struct guest_ram *ram)
     if (ram == NULL) {
         return;
     }
+    ram_collapse_free(ram->collapse);
     ram_backing_done(&ram->backing);
     for (unsigned i = 0; i < GUEST_RAM_REGIONS_MAX; i++) {
         free((void *)ram->dirty[i]);
+        free((void *)ram->dirty_blocks[i]);
     }
     (void)pthread_cond_destroy(&ram->filled); /* nobody uses them any more */
     (void)pthread_mutex_destroy(&ram->filling_lock);
-    (void)pthread_mutex_destroy(&ram->found_lock);
     free(ram);
 }
 
@@ -245,9 +246,12 @@ void guest_ram_filling_set(struct guest_ram *ram, bool filling)
     /* Linux before 6.4 joins small pages of a memfd to huge ones without asking whether
      * somebody waits for those between them by userfaultfd: they became zero. */
     if (filling) {
+        ram_collapse_free(ram->collapse);
+        ram->collapse = NULL;
         ram_backing_refuse_huge(&ram->backing);
-    } else if (ram->prefers_huge) {
+    } else if (ram->prefers_huge && atomic_load(&ram->filling)) {
         ram_backing_prefer_huge(&ram->backing);
+        ram->collapse = ram_collapse_start(&ram->backing, &ram->tracking);
     }
     atomic_store(&ram->filling, filling);
     CHECK(pthread_cond_broadcast(&ram->filled) == 0);
@@ -268,45 +272,19 @@ static void filled_wait(struct guest_ram *ram)
     CHECK(pthread_mutex_unlock(&ram->filling_lock) == 0);
 }
 
-/* As ram_backing_populated(), and remembers. */
-static int populated_find(struct guest_ram *ram, uint64_t from, uint64_t limit,
-                          uint64_t *ret_start, uint64_t *ret_end)
-{
-    uint64_t discards = atomic_load(&ram->discards);
-    CHECK(pthread_mutex_lock(&ram->found_lock) == 0);
-    bool known = ram->found.discards == discards && from >= ram->found.start &&
-                 from < ram->found.end;
-    uint64_t known_end = ram->found.end < limit ? ram->found.end : limit;
-    CHECK(pthread_mutex_unlock(&ram->found_lock) == 0);
-    if (known) {
-        *ret_start = from;
-        *ret_end = known_end;
-        return 1;
-    }
-    int result = ram_backing_populated(&ram->backing, from, limit, ret_start, ret_end);
-    if (result > 0) {
-        CHECK(pthread_mutex_lock(&ram->found_lock) == 0);
-        ram->found.start = *ret_start;
-        ram->found.end = *ret_end;
-        ram->found.discards = discards;
-        CHECK(pthread_mutex_unlock(&ram->found_lock) == 0);
-    }
-    return result;
-}
-
-int guest_ram_populated(struct guest_ram *ram, unsigned region_index, uint64_t from,
+int guest_ram_populated(struct guest_ram *ram, unsigned region_index, uint64_t from, uint64_t until,
                         uint64_t *ret_start, uint64_t *ret_end)
 {
     const struct guest_ram_region *region = guest_ram_region(ram, region_index);
     uint64_t first = (uint64_t)(region->host - ram->backing.mapping);
     uint64_t start = 0;
     uint64_t end = 0;
-    if (from >= region->size_bytes) {
+    until = until < region->size_bytes ? until : region->size_bytes;
+    if (from >= until) {
         return 0;
     }
     filled_wait(ram);
-    int result =
-        populated_find(ram, first + from, first + region->size_bytes, &start, &end);
+    int result = ram_backing_populated(&ram->backing, first + from, first + until, &start, &end);
     if (result > 0) {
         *ret_start = start - first;
         *ret_end = end - first;
@@ -411,6 +389,8 @@ void guest_ram_zero(struct guest_ram *ram, uint64_t gpa, uint64_t size)
     uint8_t *host = guest_ram_pointer(ram, gpa, size);
     CHECK(host != NULL && gpa % GUEST_PAGE_SIZE == 0 && size % GUEST_PAGE_SIZE == 0);
     bool gives_back = guest_ram_can_discard(ram) && !ram->is_reserved;
+    /* A smaller hole would split its huge page, and guests zero single pages all the time. */
+    gives_back = gives_back && (uintptr_t)host % RAM_BACKING_HUGE_BYTES == 0 && size % RAM_BACKING_HUGE_BYTES == 0;
     if (!gives_back || guest_ram_discard(ram, gpa, size) < 0) {
         memset(host, 0, size);
         guest_ram_mark_dirty(ram, gpa, size);

@@ -78,7 +78,7 @@ bool guest_ram_is_shared(const struct guest_ram *ram);
 /*
  * While memory is still on its way here (a snapshot's, post-copy's), nothing is given back,
  * guest_ram_populated() waits, and the kernel makes no huge pages. Set before the first page
- * is absent that somebody may wait for. Any thread.
+ * is absent that somebody may wait for. Afterwards threads restore the huge pages. Any thread.
  */
 void guest_ram_filling_set(struct guest_ram *ram, bool filling);
 bool guest_ram_is_filling(const struct guest_ram *ram);
@@ -104,18 +104,18 @@ void guest_ram_fetch_dirty(struct guest_ram *ram, unsigned region_index,
 void guest_ram_fetch_dirty_range(struct guest_ram *ram, unsigned region_index,
                                  uint64_t *bitmap, uint64_t first_page,
                                  uint64_t page_count);
-/* The two halves of that: looks, and clears what `bitmap` holds. */
+/* The two halves of that: looks (one thread at a time), and clears what `bitmap` holds. */
 void guest_ram_peek_dirty(struct guest_ram *ram, unsigned region_index, uint64_t *bitmap);
 void guest_ram_forget_dirty(struct guest_ram *ram, unsigned region_index,
                             const uint64_t *bitmap, uint64_t first_page,
                             uint64_t page_count);
 
 /*
- * The next range of a region, in bytes from its start and at or after `from`, that was
- * ever touched: 1, or 0 when there is none; -errno. Memory outside is zero, and reading
- * it would back it for nothing.
+ * The next range of a region, in bytes from its start and within [from, until), that was
+ * ever touched: 1, or 0 when there is none; -errno. A long range comes in pieces. Memory
+ * outside is zero, and reading it would back it for nothing.
  */
-int guest_ram_populated(struct guest_ram *ram, unsigned region_index, uint64_t from,
+int guest_ram_populated(struct guest_ram *ram, unsigned region_index, uint64_t from, uint64_t until,
                         uint64_t *ret_start, uint64_t *ret_end);
 
 /* How often something was given back to the host: as long as it does not change, what was
@@ -143,7 +143,7 @@ bool guest_ram_is_huge(const struct guest_ram *ram);
 bool guest_ram_can_discard(const struct guest_ram *ram);
 /* Huge pages or preallocated: what the guest merely does not use is not to be taken. */
 bool guest_ram_is_reserved(const struct guest_ram *ram);
-/* Whole pages within one region become zero, by giving them back where that is wanted. */
+/* Whole pages within one region become zero, by giving them back where that is wanted and splits no huge page. */
 void guest_ram_zero(struct guest_ram *ram, uint64_t gpa, uint64_t size);
 
 #endif

@@ -11,6 +11,8 @@
 #include "vmm/memory/guest_ram.h"
 #include "vmm/memory/ram_backing.h"
 
+struct ram_collapse;
+
 struct guest_ram {
     struct ram_backing backing;
     atomic_bool fd_asked;
@@ -26,20 +28,13 @@ struct guest_ram {
     unsigned region_count;
     struct guest_ram_region regions[GUEST_RAM_REGIONS_MAX];
     atomic_bool tracking;
-    /*
-     * The range that guest_ram_populated() found last: the kernel finds the end of a
-     * range by walking all of it, and callers ask for one small part after the other.
-     * Good as long as nothing was given back since.
-     */
-    pthread_mutex_t found_lock;
-    struct {
-        uint64_t start, end; /* in the backing; empty: none */
-        uint64_t discards;
-    } found;
     atomic_uint_least64_t discards; /* how often something was given back */
     /* One bit per page; made by the first guest_ram_track_dirty(true), kept until the
      * end. */
     _Atomic(uint64_t) *_Atomic dirty[GUEST_RAM_REGIONS_MAX];
+    /* One flag for each block of words of `dirty`: it may have bits. Made with it. */
+    atomic_bool *_Atomic dirty_blocks[GUEST_RAM_REGIONS_MAX];
+    struct ram_collapse *collapse; /* NULL: none was started; under filling_lock */
 };
 
 /* The region that all of the range lies in, or NULL. */

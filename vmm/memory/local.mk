@@ -5,4 +5,5 @@ vmm_libvmm_a_SOURCES += \
 	vmm/memory/guest_ram_dirty.c \
 	vmm/memory/memory_failure.c vmm/memory/memory_failure.h \
 	vmm/memory/numa_plan.c vmm/memory/numa_plan.h \
-	vmm/memory/ram_backing.c vmm/memory/ram_backing.h
+	vmm/memory/ram_backing.c vmm/memory/ram_backing.h \
+	vmm/memory/ram_collapse.c vmm/memory/ram_collapse.h

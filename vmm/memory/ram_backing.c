@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -86,6 +87,22 @@ static uint8_t *place_reserve(uint64_t size_bytes)
     return place + ahead;
 }
 
+static bool shared_has_huge_pages(void)
+{
+    char policy[128] = "";
+    CLEANUP(cleanup_fd) int fd = open("/sys/kernel/mm/transparent_hugepage/shmem_enabled", O_RDONLY | O_CLOEXEC);
+    return fd >= 0 && read(fd, policy, sizeof(policy) - 1) > 0 && strstr(policy, "[never]") == NULL &&
+           strstr(policy, "[deny]") == NULL;
+}
+
+/* Before Linux 6.4, collapse_file() puts the new huge page into the file before it has copied the data. Until then
+ * the page is locked and not up to date, which SEEK_DATA takes for a hole. */
+static bool kernel_shows_false_holes(void)
+{
+    struct utsname kernel;
+    return uname(&kernel) != 0 || strverscmp(kernel.release, "6.4") < 0;
+}
+
 static int file_make(struct ram_backing *backing)
 {
     if (backing->kind == RAM_BACKING_PRIVATE) {
@@ -152,6 +169,8 @@ int ram_backing_make(struct ram_backing *backing, enum ram_backing_kind kind,
 {
     *backing = (struct ram_backing){
         .kind = kind, .fd = -1, .pagemap_fd = -1, .size_bytes = size_bytes};
+    backing->has_huge_pages = kind == RAM_BACKING_SHARED && shared_has_huge_pages();
+    backing->false_holes = kind == RAM_BACKING_SHARED && kernel_shows_false_holes();
     int result = file_make(backing);
     result = result < 0 ? result : memory_map(backing);
     if (result < 0 && kind == RAM_BACKING_HUGE) {
@@ -325,28 +344,75 @@ int ram_backing_vacate(struct ram_backing *backing, uint64_t offset, uint64_t si
 
 /* ---- what is there ----------------------------------------------------------------- */
 
-/* The memfd knows what is backed, also what is swapped out. Nobody else uses its
- * position. */
+#define LOOK_PAGES       512u
+#define LOOK_PAGES_FIRST 16u /* between many small holes, looking further would be wasted */
+
+/* The first data in [from, end), or `end`. The memfd knows what is backed, also what is swapped out. Nobody else uses
+ * its position. */
+static int data_seek(const struct ram_backing *backing, uint64_t from, uint64_t end, uint64_t *ret_data)
+{
+    off_t data = lseek(backing->fd, (off_t)from, SEEK_DATA);
+    if (data < 0 && errno != ENXIO) {
+        return -errno;
+    }
+    *ret_data = data < 0 || (uint64_t)data > end ? end : (uint64_t)data;
+    return 0;
+}
+
+/* The same, where a hole may be a huge page in the making. Reading its first byte waits until it is complete, and
+ * backs nothing in a real hole. */
+static int data_find(const struct ram_backing *backing, uint64_t from, uint64_t end, uint64_t *ret_data)
+{
+    uint64_t data = end;
+    int result = data_seek(backing, from, end, &data);
+    if (result == 0 && backing->false_holes && data > from) {
+        for (uint64_t at = from - from % RAM_BACKING_HUGE_BYTES; at < data; at += RAM_BACKING_HUGE_BYTES) {
+            char byte = 0;
+            if (pread(backing->fd, &byte, 1, (off_t)at) < 0 && errno != EIO) { /* EIO: a poisoned page */
+                return -errno;
+            }
+        }
+        result = data_seek(backing, from, data, &data);
+    }
+    if (result == 0) {
+        *ret_data = data;
+    }
+    return result;
+}
+
+/*
+ * SEEK_HOLE would walk to the end of the range, however far that is. mincore() looks at no more than it is asked. It
+ * misses what is swapped out, which only ends the range early: SEEK_DATA alone decides what is a hole.
+ */
 static int shared_populated(const struct ram_backing *backing, uint64_t from,
                             uint64_t end, uint64_t *ret_start, uint64_t *ret_end)
 {
-    off_t data = lseek(backing->fd, (off_t)from, SEEK_DATA);
-    if (data < 0) {
-        return errno == ENXIO ? 0 : -errno;
+    uint64_t data = end;
+    int result = data_find(backing, from, end, &data);
+    if (result < 0 || data == end) {
+        return result;
     }
-    if ((uint64_t)data >= end) {
-        return 0;
+    uint64_t limit = data - data % RAM_BACKING_HUGE_BYTES + RAM_BACKING_HUGE_BYTES;
+    uint64_t at = data - data % PAGE_BYTES + PAGE_BYTES;
+    limit = limit < end ? limit : end;
+    for (uint64_t step = LOOK_PAGES_FIRST; at < limit; step = LOOK_PAGES) {
+        unsigned char resident[LOOK_PAGES];
+        uint64_t count = (limit - at + PAGE_BYTES - 1) / PAGE_BYTES;
+        count = count < step ? count : step;
+        if (mincore(backing->mapping + at, count * PAGE_BYTES, resident) < 0) {
+            return -errno;
+        }
+        uint64_t there = 0;
+        while (there < count && (resident[there] & 1) != 0) {
+            there++;
+        }
+        at += there * PAGE_BYTES;
+        limit = there < count ? at : limit;
     }
-    off_t hole = lseek(backing->fd, data, SEEK_HOLE);
-    if (hole < 0) {
-        return -errno;
-    }
-    *ret_start = (uint64_t)data;
-    *ret_end = (uint64_t)hole;
+    *ret_start = data;
+    *ret_end = at;
     return 1;
 }
-
-#define LOOK_PAGES 512u
 
 /* One bit per page for LOOK_PAGES pages from `from` on, by the page tables. */
 static int look(const struct ram_backing *backing, uint64_t from, uint64_t page_count,

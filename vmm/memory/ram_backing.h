@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The host's memory behind the guest's: made and mapped once, given back in parts while
- * the guest runs. For guest_ram.c only; offsets are bytes from the start of the mapping.
+ * the guest runs. For vmm/memory only; offsets are bytes from the start of the mapping.
  */
 #ifndef DROVER_VMM_MEMORY_RAM_BACKING_H
 #define DROVER_VMM_MEMORY_RAM_BACKING_H
@@ -25,6 +25,8 @@ struct ram_backing {
     int pagemap_fd; /* where private; -1: can't be told */
     uint8_t *mapping;
     uint64_t size_bytes;
+    bool has_huge_pages; /* shared, and the host's policy gives such memory transparent huge pages */
+    bool false_holes;    /* shared, and the kernel shows a hole where it is making a huge page */
 };
 
 /* Nothing of it is touched. `err` says what to do. */
@@ -48,7 +50,7 @@ int ram_backing_discard(struct ram_backing *backing, uint64_t offset, uint64_t s
 /* The same for pages that somebody else will put here: 0 only if none of them is there, or
  * -EBUSY. */
 int ram_backing_vacate(struct ram_backing *backing, uint64_t offset, uint64_t size);
-/* The next range at or after `from` that is there: 1, 0 when there is none below `end`.
+/* The next range at or after `from` that is there, or its first 2 MiB at most: 1, 0 when there is none below `end`.
  */
 int ram_backing_populated(const struct ram_backing *backing, uint64_t from, uint64_t end,
                           uint64_t *ret_start, uint64_t *ret_end);

@@ -92,10 +92,10 @@ static int config_save(struct migration_guest *guest, struct buffer *out)
 
 /* ---- source ------------------------------------------------------------------------ */
 
-static int populated(struct migration_guest *guest, unsigned index, uint64_t from,
+static int populated(struct migration_guest *guest, unsigned index, uint64_t from, uint64_t until,
                      uint64_t *ret_start, uint64_t *ret_end)
 {
-    return guest_ram_populated(vm_ram(vm_of(guest)), index, from, ret_start, ret_end);
+    return guest_ram_populated(vm_ram(vm_of(guest)), index, from, until, ret_start, ret_end);
 }
 
 static int dirty_start(struct migration_guest *guest)

@@ -293,7 +293,7 @@ static bool lazy_possible(struct snapshot_pager *pager)
     for (unsigned i = 0; i < guest_ram_region_count(ram); i++) {
         uint64_t start = 0;
         uint64_t end = 0;
-        if (guest_ram_populated(ram, i, 0, &start, &end) != 0) {
+        if (guest_ram_populated(ram, i, 0, UINT64_MAX, &start, &end) != 0) {
             return false;
         }
     }

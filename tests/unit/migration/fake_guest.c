@@ -174,7 +174,7 @@ static int config_compare(struct migration_guest *guest, const uint8_t *config,
 }
 
 /* All of the first region's used part, and nothing of the second. */
-static int populated(struct migration_guest *guest, unsigned index, uint64_t from,
+static int populated(struct migration_guest *guest, unsigned index, uint64_t from, uint64_t until,
                      uint64_t *ret_start, uint64_t *ret_end)
 {
     uint64_t end = fake_of(guest)->config.used_pages * MIGRATION_PAGE_SIZE;
@@ -213,7 +213,7 @@ static int dirty_peek(struct migration_guest *guest, unsigned index, uint64_t *b
     struct fake_guest *fake = fake_of(guest);
     uint64_t base = region_first(fake, index);
     for (uint64_t page = 0; page < region_pages(fake, index); page += 64) {
-        bitmap[page / 64] |= atomic_load(&fake->dirty[(base + page) / 64]);
+        bitmap[page / 64] = atomic_load(&fake->dirty[(base + page) / 64]);
     }
     return 0;
 }

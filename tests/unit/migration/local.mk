@@ -8,6 +8,11 @@ tests_unit_migration_test_migration_compress_SOURCES = tests/unit/migration/test
 	tests/unit/support/unit.h
 tests_unit_migration_test_migration_compress_LDADD = $(MIGRATION_TEST_LIBS)
 
+check_PROGRAMS += tests/unit/migration/test_migration_dirty_log
+tests_unit_migration_test_migration_dirty_log_SOURCES = tests/unit/migration/test_migration_dirty_log.c \
+	tests/unit/support/unit.h
+tests_unit_migration_test_migration_dirty_log_LDADD = $(MIGRATION_TEST_LIBS)
+
 check_PROGRAMS += tests/unit/migration/test_migration_goals
 tests_unit_migration_test_migration_goals_SOURCES = tests/unit/migration/test_migration_goals.c \
 	tests/unit/support/unit.h

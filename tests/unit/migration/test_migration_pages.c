@@ -42,7 +42,7 @@ static void region(struct migration_guest *guest, unsigned index,
                                             .host = fixture_of(guest)->memory};
 }
 
-static int populated(struct migration_guest *guest, unsigned index, uint64_t from,
+static int populated(struct migration_guest *guest, unsigned index, uint64_t from, uint64_t until,
                      uint64_t *ret_start, uint64_t *ret_end)
 {
     struct fixture *f = fixture_of(guest);
@@ -85,7 +85,7 @@ static int dirty_peek(struct migration_guest *guest, unsigned index, uint64_t *b
 {
     struct fixture *f = fixture_of(guest);
     for (unsigned i = 0; i < PAGES / 64; i++) {
-        bitmap[i] |= f->dirty[i];
+        bitmap[i] = f->dirty[i];
     }
     return 0;
 }
@@ -157,7 +157,7 @@ static void send_all(struct fixture *f)
 static void test_what_is_there_is_not_looked_for_with_each_extent(void **state)
 {
     struct fixture *f = *state;
-    assert_int_equal(pages_mark_populated(&f->pages), 0);
+    assert_int_equal(pages_mark_populated(&f->pages, NULL, NULL), 0);
     unsigned asked = f->asked;
     send_all(f);
     assert_int_equal(f->pages.sent_count, USED);
@@ -177,7 +177,7 @@ static void test_memory_that_was_given_back_meanwhile_is_not_read(void **state)
 {
     struct fixture *f = *state;
     unsigned left = USED / 4;
-    assert_int_equal(pages_mark_populated(&f->pages), 0);
+    assert_int_equal(pages_mark_populated(&f->pages, NULL, NULL), 0);
     f->populated_pages = left;
     f->given_back++;
     assert_int_equal(mprotect(f->memory + left * MIGRATION_PAGE_SIZE,
@@ -204,7 +204,9 @@ static int write_then_look(void *owner)
     if (f->pages.sent_count == EXTENT_PAGES) {
         f->dirty[AHEAD_PAGE / 64] |= UINT64_C(1) << AHEAD_PAGE % 64;
         f->dirty[BEHIND_PAGE / 64] |= UINT64_C(1) << BEHIND_PAGE % 64;
-        assert_int_equal(pages_defer_dirty(&f->pages), 0);
+        uint64_t deferred = 0;
+        assert_int_equal(pages_defer_dirty(&f->pages, &deferred), 0);
+        assert_int_equal(deferred, 1);
     }
     return 0;
 }
@@ -215,7 +217,7 @@ static void test_what_is_written_before_its_turn_goes_once(void **state)
     f->guest.ops = &peeking_ops;
     memset(f->memory, 1, PAGES * MIGRATION_PAGE_SIZE);
     f->populated_pages = PAGES;
-    assert_int_equal(pages_mark_populated(&f->pages), 0);
+    assert_int_equal(pages_mark_populated(&f->pages, NULL, NULL), 0);
     pages_deal_begin(&f->pages);
     assert_int_equal(pages_deal(&f->pages, &f->out, false, write_then_look, f), 0);
     assert_int_equal(f->pages.sent_count, PAGES - 1);

@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "vmm/layout.h"
 #include "vmm/memory/guest_ram.h"
+#include "vmm/memory/ram_backing.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define GIB (UINT64_C(1) << 30)
@@ -134,18 +135,18 @@ static void test_memory_that_is_given_back_is_populated_no_more(void **state)
     uint64_t start = 0;
     uint64_t end = 0;
     guest_ram_back(ram, 16 * 4096, 64 * 4096);
-    assert_int_equal(guest_ram_populated(ram, 0, 0, &start, &end), 1);
+    assert_int_equal(guest_ram_populated(ram, 0, 0, UINT64_MAX, &start, &end), 1);
     assert_int_equal(start, 16 * 4096);
     assert_int_equal(end, 80 * 4096);
-    assert_int_equal(guest_ram_populated(ram, 0, 20 * 4096, &start, &end), 1);
+    assert_int_equal(guest_ram_populated(ram, 0, 20 * 4096, UINT64_MAX, &start, &end), 1);
     assert_int_equal(start, 20 * 4096);
     assert_int_equal(guest_ram_discard(ram, 30 * 4096, 10 * 4096), 0);
-    assert_int_equal(guest_ram_populated(ram, 0, 20 * 4096, &start, &end), 1);
+    assert_int_equal(guest_ram_populated(ram, 0, 20 * 4096, UINT64_MAX, &start, &end), 1);
     assert_int_equal(end, 30 * 4096);
-    assert_int_equal(guest_ram_populated(ram, 0, 30 * 4096, &start, &end), 1);
+    assert_int_equal(guest_ram_populated(ram, 0, 30 * 4096, UINT64_MAX, &start, &end), 1);
     assert_int_equal(start, 40 * 4096);
     assert_int_equal(end, 80 * 4096);
-    assert_int_equal(guest_ram_populated(ram, 0, 80 * 4096, &start, &end), 0);
+    assert_int_equal(guest_ram_populated(ram, 0, 80 * 4096, UINT64_MAX, &start, &end), 0);
     guest_ram_free(ram);
 }
 
@@ -173,7 +174,7 @@ static uint64_t pages_there(struct guest_ram *ram, unsigned region)
     for (uint64_t at = 0;;) {
         uint64_t start = 0;
         uint64_t end = 0;
-        int rv = guest_ram_populated(ram, region, at, &start, &end);
+        int rv = guest_ram_populated(ram, region, at, UINT64_MAX, &start, &end);
         assert_true(rv >= 0);
         if (rv == 0) {
             return sum;
@@ -331,7 +332,7 @@ static void test_what_is_touched_after_the_wish_is_of_huge_pages(void **state)
     assert_int_equal(guest_ram_write(ram, 4 * MIB, "x", 1), 0);
     uint64_t start = 0;
     uint64_t end = 0; /* of the second alone: khugepaged may make the first one huge any time now */
-    int found = guest_ram_populated(ram, 0, 2 * MIB, &start, &end);
+    int found = guest_ram_populated(ram, 0, 2 * MIB, UINT64_MAX, &start, &end);
     assert_int_equal(pwrite(policy, before, strlen(before), 0), strlen(before));
     cleanup_fd(&policy);
     assert_int_equal(first, 1);
@@ -343,6 +344,41 @@ static void test_what_is_touched_after_the_wish_is_of_huge_pages(void **state)
     assert_int_equal(guest_ram_read(ram, 4 * MIB, &seen, 1), 0);
     assert_int_equal(seen, 'x');
     guest_ram_free(ram);
+}
+
+static void test_zeroing_gives_back_whole_huge_pages_only(void **state)
+{
+    struct guest_ram *ram = make(8 * MIB);
+    uint8_t *host = guest_ram_pointer(ram, 0, 8 * MIB);
+    memset(host, 1, 8 * MIB);
+    guest_ram_zero(ram, 4096, 4096);
+    guest_ram_zero(ram, 2 * MIB, MIB);
+    assert_int_equal(pages_there(ram, 0), 2048);
+    assert_true(host[4095] == 1 && host[4096] == 0 && host[3 * MIB - 1] == 0 && host[3 * MIB] == 1);
+    guest_ram_zero(ram, 4 * MIB, 2 * MIB);
+    assert_int_equal(pages_there(ram, 0), 1536);
+    guest_ram_free(ram);
+}
+
+/* The way of Linux before 6.4 must find the same, and back nothing. */
+static void test_waiting_for_huge_pages_in_the_making_changes_no_answer(void **state)
+{
+    struct ram_backing backing;
+    struct error err = {0};
+    uint64_t start = 0;
+    uint64_t end = 0;
+    assert_int_equal(ram_backing_make(&backing, RAM_BACKING_SHARED, 16 * MIB, &err), 0);
+    backing.false_holes = true;
+    memset(backing.mapping + 7 * MIB, 1, 2 * MIB);
+    for (unsigned pass = 0; pass < 2; pass++) {
+        assert_int_equal(ram_backing_populated(&backing, 0, 7 * MIB, &start, &end), 0);
+        assert_int_equal(ram_backing_populated(&backing, 0, 16 * MIB, &start, &end), 1);
+        assert_true(start == 7 * MIB && end == 8 * MIB);
+        assert_int_equal(ram_backing_populated(&backing, 8 * MIB, 16 * MIB, &start, &end), 1);
+        assert_true(start == 8 * MIB && end == 9 * MIB);
+        assert_int_equal(ram_backing_populated(&backing, 9 * MIB, 16 * MIB, &start, &end), 0);
+    }
+    ram_backing_done(&backing);
 }
 
 #define KHUGEPAGED "/sys/kernel/mm/transparent_hugepage/khugepaged/"
@@ -458,6 +494,8 @@ int main(void)
         cmocka_unit_test(test_memory_that_is_set_aside_is_not_taken),
         cmocka_unit_test(test_huge_pages_are_there_or_are_told_to_be_too_few),
         cmocka_unit_test(test_what_is_touched_after_the_wish_is_of_huge_pages),
+        cmocka_unit_test(test_zeroing_gives_back_whole_huge_pages_only),
+        cmocka_unit_test(test_waiting_for_huge_pages_in_the_making_changes_no_answer),
         cmocka_unit_test(test_pages_that_are_waited_for_stay_absent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -63,7 +63,7 @@ static uint64_t there_bytes(struct fixture *f)
     uint64_t sum = 0;
     uint64_t start = 0;
     for (uint64_t end = 0;; sum += end - start) {
-        int rv = guest_ram_populated(f->vm->ram, 0, end, &start, &end);
+        int rv = guest_ram_populated(f->vm->ram, 0, end, UINT64_MAX, &start, &end);
         assert_true(rv >= 0);
         if (rv == 0) {
             return sum;
