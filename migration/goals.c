@@ -34,6 +34,8 @@
  * would make it). */
 #define NOTICE_US 20u
 #define GO_US     40u
+/* Over RDMA the pause's pages are copied on both hosts, unlike those of the rounds, which may be much faster. */
+#define COPIED_BYTES_PER_SECOND UINT64_C(2000000000)
 
 /* False: the guest could not be tried, and costs are what is assumed then. */
 static bool rehearse(struct migration_source *source)
@@ -124,6 +126,9 @@ static uint64_t one_stream(const struct migration_source *source, uint64_t speed
 {
     uint64_t streams = source->streams.count == 0 ? 1 : source->streams.count + 1;
     uint64_t one = source->goals.probe.bytes_per_second;
+    if (source->out.places) {
+        return speed < COPIED_BYTES_PER_SECOND ? speed : COPIED_BYTES_PER_SECOND;
+    }
     if (source->goals.probe.long_count == 0) {
         return speed; /* too short to tell */
     }

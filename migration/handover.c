@@ -260,7 +260,6 @@ int source_handover(struct migration_source *source)
     const uint8_t *payload;
     size_t size;
     source->out.pace = NULL; /* the pause is not made longer */
-    source->out.places_ask = false; /* what is asked for now would be waited for */
     int rv = data_streams_end(source);
     if (rv != 0) {
         return rv;

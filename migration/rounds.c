@@ -64,13 +64,47 @@ static int round_tick(void *owner)
                : 0;
 }
 
+/* The data streams place the pages, and the control stream only prepares their way. */
+static bool control_prepares(const struct migration_source *source)
+{
+    return source->out.places && source->streams.count > 0;
+}
+
+/* A place backs all of its extent on both hosts, which a few pages are not worth. */
+static bool place_is_needed(void *owner, unsigned region, uint64_t place)
+{
+    return pages_extent_pending(owner, region, place) >= EXTENT_PAGES / 8;
+}
+
+/* Until the data streams have sent the end of the round. `prepares`: places are made ready ahead of them meanwhile. */
+static int data_streams_wait(struct migration_source *source, bool prepares)
+{
+    for (;;) {
+        int rv = streams_wait(&source->streams, prepares ? 0 : source->config.times.keepalive_ms / 4);
+        if (rv != -EAGAIN) {
+            return rv;
+        }
+        rv = prepares ? source->link->ops->prepare(source->link, source->out.idle_ms) : 0;
+        prepares = rv == 1;
+        rv = rv < 0 ? rv : round_tick(source);
+        if (rv != 0) {
+            return rv;
+        }
+    }
+}
+
 /* Over all streams: what is pending, and the end of the round on each. */
 static int round_send(struct migration_source *source)
 {
+    bool prepares = control_prepares(source);
     source->out.idle_ms = source_send_patience_ms(source);
+    if (prepares) {
+        source->link->ops->expect(source->link, place_is_needed, &source->pages);
+    }
     pages_deal_begin(&source->pages);
     streams_round(&source->streams, source->round, source->out.idle_ms);
-    int rv = pages_deal(&source->pages, &source->out, false, round_tick, source);
+    int rv = prepares ? data_streams_wait(source, true)
+                      : pages_deal(&source->pages, &source->out, false, round_tick, source);
     struct wire_round round = {.round = source->round};
     CLEANUP(buffer_done) struct buffer frame = {0};
     if (rv == 0) {
@@ -82,14 +116,8 @@ static int round_send(struct migration_source *source)
     }
     /* The target may confirm the round before the last thread has told that it is over. */
     source->answer_due = true;
-    while (rv == 0) {
-        rv = streams_wait(&source->streams, source->config.times.keepalive_ms / 4);
-        if (rv == 0) {
-            return 0;
-        }
-        rv = rv == -EAGAIN ? round_tick(source) : rv;
-    }
-    return source->err.code != 0 ? rv : source_link_error(source, rv, "sending memory");
+    rv = rv != 0 ? rv : data_streams_wait(source, false);
+    return rv == 0 || source->err.code != 0 ? rv : source_link_error(source, rv, "sending memory");
 }
 
 static int round_run(struct migration_source *source, struct migration_round *ret_round)
@@ -127,7 +155,7 @@ static int round_run(struct migration_source *source, struct migration_round *re
     }
     /* A limit says nothing about the link, which the pause will have to itself. */
     uint64_t waited_ns = (atomic_load(&source->pace.waited_ns) - start_waited_ns) /
-                         (source->streams.count + 1);
+                         (source->streams.count + (control_prepares(source) ? 0 : 1));
     uint64_t took_ns = end_ns - start_ns;
     /* In bytes of memory, which may be more than those that went over the link. */
     uint64_t sent = source_bytes_sent(source) - start_bytes;

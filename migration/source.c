@@ -211,29 +211,32 @@ static int move(struct migration_source *source)
     return source_handover(source);
 }
 
-/* Tells the target why, if it can still understand, and closes. Never waits while the
- * guest stands. */
-static void close_link(struct migration_source *source, bool say_why)
+/* If the target can still understand. Never waits while the guest stands. */
+static void say_why(struct migration_source *source)
+{
+    if (source->link == NULL || source->out.broken) {
+        return;
+    }
+    source->link->ops->set_cancel(source->link, -1);
+    stream_out_drop(&source->out);
+    struct wire_refusal refusal = {.code = source->err.code};
+    CLEANUP(buffer_done) struct buffer frame = {0};
+    memcpy(refusal.reason, source->err.text, WIRE_REASON_BYTES_MAX);
+    source->out.idle_ms = source->stopping ? 0 : SAY_WHY_MS;
+    if (wire_refusal_encode(&frame, WIRE_ABORT, &refusal) == 0) {
+        (void)stream_out_frames(&source->out, &frame, NULL); /* it will notice the end anyway */
+    }
+    if (!source->stopping && !source->out.broken && !source->peer_ended) {
+        transport_link_linger(source->link, source->config.times.keepalive_ms);
+    }
+}
+
+static void close_link(struct migration_source *source)
 {
     if (source->link == NULL) {
         return;
     }
     source->link->ops->set_cancel(source->link, -1);
-    /* Before the other streams end: by that alone the target would not know why. */
-    if (say_why && !source->out.broken) {
-        stream_out_drop(&source->out);
-        struct wire_refusal refusal = {.code = source->err.code};
-        CLEANUP(buffer_done) struct buffer frame = {0};
-        memcpy(refusal.reason, source->err.text, WIRE_REASON_BYTES_MAX);
-        source->out.idle_ms = source->stopping ? 0 : SAY_WHY_MS;
-        if (wire_refusal_encode(&frame, WIRE_ABORT, &refusal) == 0) {
-            (void)stream_out_frames(&source->out, &frame,
-                                    NULL); /* it will notice the end anyway */
-        }
-        if (!source->stopping && !source->out.broken && !source->peer_ended) {
-            transport_link_linger(source->link, source->config.times.keepalive_ms);
-        }
-    }
     streams_stop(&source->streams);
     stream_out_done(&source->out);
     stream_in_done(&source->in);
@@ -243,15 +246,19 @@ static void close_link(struct migration_source *source, bool say_why)
     source->placing = 0;
 }
 
-static void go_on(struct migration_source *source)
+static void guest_resume(struct migration_source *source)
 {
-    struct migration_guest *guest = source->config.guest;
-    goals_end(source);
     if (source->stopping) {
-        guest->ops->go_on(guest);
+        source->config.guest->ops->go_on(source->config.guest);
         source->stopping = false;
     }
-    guest->ops->dirty_stop(guest);
+}
+
+static void go_on(struct migration_source *source)
+{
+    goals_end(source);
+    guest_resume(source);
+    source->config.guest->ops->dirty_stop(source->config.guest);
 }
 
 static void *source_main(void *owner)
@@ -265,13 +272,13 @@ static void *source_main(void *owner)
     enum migration_state end;
     if (rv == 0) {
         end = MIGRATION_STATE_DONE;
-        close_link(source, false);
+        close_link(source);
     } else if (source->postcopy.entered) {
-        close_link(source, false);
+        close_link(source);
         return NULL; /* how it stands was told */
     } else if (source->handed_over) {
         end = MIGRATION_STATE_UNKNOWN;
-        close_link(source, false);
+        close_link(source);
     } else {
         /* From here on the go can't be sent, whoever asks. */
         (void)gate_decide(&source->gate,
@@ -279,7 +286,11 @@ static void *source_main(void *owner)
         end =
             rv == DROVER_ECANCELLED ? MIGRATION_STATE_CANCELLED : MIGRATION_STATE_FAILED;
         goals_end(source); /* before anything that waits */
-        close_link(source, true);
+        say_why(source);   /* before the other streams end: by that alone the target would not know why */
+        if (source->over_rdma) {
+            guest_resume(source); /* closing takes commands to the device's firmware */
+        }
+        close_link(source);
         go_on(source);
     }
     status_board_move(&source->board, end, rv == 0 ? NULL : &source->err);
@@ -409,7 +420,7 @@ void migration_source_free(struct migration_source *source)
         source); /* after the go it ends by itself, within done_ms */
     (void)postcopy_source_quit(source, false);
     join(source);
-    close_link(source, false);
+    close_link(source);
     streams_done(&source->streams);
     pace_done(&source->pace);
     postcopy_source_done(source);

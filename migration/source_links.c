@@ -29,7 +29,7 @@ static int link_open(struct migration_source *source, unsigned index,
     struct migration_source_config *config = &source->config;
     if (source->over_rdma) {
         return transport_rdma_connect(config->rdma, rdma_address(source), source->cancel_fd,
-                                      config->times.connect_ms, config->times.idle_ms,
+                                      config->times.connect_ms,
                                       ret_link, &source->err);
     }
     if (config->link_count == 0) {
@@ -61,7 +61,7 @@ static int rdma_open(struct migration_source *source)
         return 0;
     }
     int rv = transport_rdma_connect(config->rdma, rdma_address(source), source->cancel_fd,
-                                    config->times.connect_ms / 2, config->times.idle_ms,
+                                    config->times.connect_ms / 2,
                                     &source->link, &err);
     if (rv == DROVER_ECANCELLED) {
         return source_link_error(source, rv, "");
@@ -207,6 +207,10 @@ static int streams_agree(struct migration_source *source, uint64_t session,
 {
     const struct migration_source_config *config = &source->config;
     unsigned wanted = config->link_count != 0 ? config->link_count : config->streams;
+    if (source->over_rdma) {
+        wanted = (wanted == 0 ? 1 : wanted) + 1; /* the control stream places nothing */
+        wanted = wanted < MIGRATION_STREAMS_MAX ? wanted : MIGRATION_STREAMS_MAX;
+    }
     unsigned count = wanted < accept->streams_max ? wanted : accept->streams_max;
     count = count == 0 ? 1 : count;
     source->version = accept->version;
@@ -219,7 +223,6 @@ static int streams_agree(struct migration_source *source, uint64_t session,
         return rv;
     }
     source->out.places = placing_begin(source->link, config->guest, false);
-    source->out.places_ask = source->out.places;
     source->placing =
         source->out.places + streams_place(&source->streams, config->guest);
     if (source->placing != 0) {

@@ -84,8 +84,7 @@ static int load(struct migration_target *target, const uint8_t *payload, size_t 
     const uint8_t *state;
     size_t state_size;
     /* All memory is there: what a source still wrote would go unseen. */
-    arrival_streams_seal(&target->streams);
-    if (target->in.places) {
+    if (target->link->ops->seal != NULL) {
         target->link->ops->seal(target->link);
     }
     uint64_t suspects = arrival_suspects(&target->arrival);

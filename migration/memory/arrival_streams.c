@@ -160,6 +160,8 @@ static void *stream_main(void *owner)
         monitor_tell(&set->monitor);
         monitor_unlock(&set->monitor);
         (void)eventfd_write(set->cancel_fd, 1); /* full means that it is readable */
+    } else if (stream->link->ops->seal != NULL) {
+        stream->link->ops->seal(stream->link); /* here, so that the streams do it at once and not in turn */
     }
     return NULL;
 }
@@ -260,17 +262,6 @@ unsigned arrival_streams_placing(const struct arrival_streams *set)
         count += set->streams[i].link != NULL && set->streams[i].in.places;
     }
     return count;
-}
-
-void arrival_streams_seal(struct arrival_streams *set)
-{
-    for (unsigned i = 0; i < MIGRATION_STREAMS_MAX - 1; i++) {
-        struct arrival_stream *stream = &set->streams[i];
-        CHECK(!stream->started); /* a link has one owner */
-        if (stream->link != NULL && stream->in.places) {
-            stream->link->ops->seal(stream->link);
-        }
-    }
 }
 
 int arrival_streams_error(struct arrival_streams *set, struct error *err)

@@ -57,13 +57,12 @@ int arrival_streams_start(struct arrival_streams *set, unsigned count, uint64_t 
                           struct transport_listener *listener, struct error *err);
 /* How many of them may put data straight into memory. */
 unsigned arrival_streams_placing(const struct arrival_streams *set);
-/* After end: from now on none may. */
-void arrival_streams_seal(struct arrival_streams *set);
 /* Waits up to `wait_ms`: 0 when the round has ended on all, -EAGAIN, or the first error
  * of any. */
 int arrival_streams_wait(struct arrival_streams *set, uint32_t round, uint32_t wait_ms,
                          struct error *err);
-/* Waits until the source has said on each that nothing more comes, or an error. */
+/* Waits until the source has said on each that nothing more comes, or an error. After success none can
+ * put data into memory any more. */
 int arrival_streams_end(struct arrival_streams *set, struct error *err);
 /* The first error of any thread; 0: none. */
 int arrival_streams_error(struct arrival_streams *set, struct error *err);

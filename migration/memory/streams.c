@@ -148,7 +148,6 @@ unsigned streams_place(struct streams *set, struct migration_guest *guest)
     for (unsigned i = 0; i < set->count; i++) {
         struct stream_out *out = &set->data[i].out;
         out->places = placing_begin(out->link, guest, false);
-        out->places_ask = out->places;
         count += out->places;
     }
     return count;

@@ -59,20 +59,28 @@ struct transport_link_ops {
     int (*offer)(struct transport_link *link, const struct transport_region *regions,
                  unsigned count, bool writable);
     /*
+     * The first link between two peers (the control stream's) places nothing. It has the places made ready that all
+     * later links use. Source, first link, while nothing is placed: the places (TRANSPORT_PLACE_BYTES each, by number)
+     * that will be needed next.
+     */
+    void (*expect)(struct transport_link *link, bool (*is_needed)(void *owner, unsigned region, uint64_t place),
+                   void *owner);
+    /* Source, first link: makes some more of them ready and returns 1; 0 when none is left. Else as send(). */
+    int (*prepare)(struct transport_link *link, uint32_t idle_ms);
+    /*
      * Source: these pieces of one TRANSPORT_PLACE_BYTES (aligned) go to the same place in
-     * the peer's region; what is sent afterwards arrives behind them. `ask`: the peer may
-     * be asked for a place that it has not told yet. DROVER_ENOTFOUND: they can't, send
-     * them as bytes of the stream. Else as send().
+     * the peer's region; what is sent afterwards arrives behind them. Waits for a place that
+     * is expected. DROVER_ENOTFOUND: they can't, send them as bytes of the stream. Else as
+     * send().
      */
     int (*place)(struct transport_link *link, unsigned region,
-                 const struct transport_piece *pieces, unsigned count, bool ask,
-                 uint32_t idle_ms);
+                 const struct transport_piece *pieces, unsigned count, uint32_t idle_ms);
     /* Source: a number that the peer finds in marked() once all that was placed before is
      * in place. */
     int (*mark)(struct transport_link *link, uint32_t value, uint32_t idle_ms);
     uint32_t (*marked)(struct transport_link *link);
-    /* Target: from its return on the peer writes to nothing any more; what can't be
-     * stopped otherwise is disconnected. */
+    /* Target: from its return on the peer writes to nothing over this link. Only the first
+     * link is still connected then. */
     void (*seal)(struct transport_link *link);
 };
 

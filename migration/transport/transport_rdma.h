@@ -41,7 +41,7 @@ int transport_rdma_settle(struct transport_rdma *rdma, struct error *err);
 /* Any thread. `address` ("HOST:PORT" or "HOST:PORT#KEY") by number, once the process is in a
  * jail. As transport_ops. */
 int transport_rdma_connect(struct transport_rdma *rdma, const char *address,
-                           int cancel_fd, uint32_t wait_ms, uint32_t idle_ms,
+                           int cancel_fd, uint32_t wait_ms,
                            struct transport_link **ret_link, struct error *err);
 /* No link and no listener is left. NULL is fine. */
 void transport_rdma_close(struct transport_rdma *rdma);

@@ -17,6 +17,12 @@
 
 #define RETRIES    7 /* the most that there are */
 #define HOST_BYTES 128
+/* As rdma-core's rc_pingpong sets them. Only the first finds a lost last packet, which the pause would wait for. */
+#define ACK_TIMEOUT   14 /* 4.096 us times two to the power of this: 67 ms */
+#define MIN_RNR_TIMER 12 /* 0.64 ms; rdma_cm leaves it at 655 ms */
+/* Soft-RoCE acknowledges from the peer's processors, which may be busy for longer than all retries would take. */
+#define SOFT_VENDOR_ID   0xffffffu
+#define SOFT_ACK_TIMEOUT 19 /* 2.1 s */
 
 int rdma_resolve(const char *address, bool passive, struct addrinfo **ret_infos,
                  struct error *err)
@@ -124,18 +130,23 @@ static int event_wait(struct rdma_link *link, enum rdma_cm_event_type wanted,
     }
 }
 
-/* How long the device tries again, before it gives the peer up: about `idle_ms`. */
-static void patience_set(struct rdma_link *link, uint32_t idle_ms)
+/* Before the queue pair is connected. If this fails, rdma_cm has a longer one. */
+static void ack_timeout_set(struct rdma_link *link)
 {
-    uint8_t exponent = 0; /* 4.096 us times two to the power of this, for each try */
-    while (exponent < 31 &&
-           (UINT64_C(4096) << exponent) / 1000000 * (RETRIES + 1) < idle_ms) {
-        exponent++;
-    }
-    /* Without it the device has its own. */
+    struct ibv_device_attr device = {0};
+    bool is_soft =
+        link->library->verbs.query_device(link->id->verbs, &device) == 0 && device.vendor_id == SOFT_VENDOR_ID;
+    uint8_t exponent = is_soft ? SOFT_ACK_TIMEOUT : ACK_TIMEOUT;
     (void)link->library->manager.set_option(link->id, RDMA_OPTION_ID,
                                             RDMA_OPTION_ID_ACK_TIMEOUT, &exponent,
                                             sizeof(exponent));
+}
+
+/* After it is connected. Credits keep a peer from finding no buffer, so a device that refuses this loses little. */
+static void rnr_timer_set(struct rdma_link *link)
+{
+    struct ibv_qp_attr attributes = {.min_rnr_timer = MIN_RNR_TIMER};
+    (void)link->library->verbs.modify_qp(link->id->qp, &attributes, IBV_QP_MIN_RNR_TIMER);
 }
 
 static struct rdma_conn_param parameters(uint8_t hello[RDMA_HELLO_SIZE], const char *key)
@@ -150,7 +161,7 @@ static struct rdma_conn_param parameters(uint8_t hello[RDMA_HELLO_SIZE], const c
 /* ---- connecting -------------------------------------------------------------------- */
 
 static int link_connect(struct rdma_link *link, struct sockaddr *to, const char *key,
-                        uint32_t wait_ms, uint32_t idle_ms)
+                        uint32_t wait_ms)
 {
     uint8_t hello[RDMA_HELLO_SIZE];
     struct rdma_hello theirs;
@@ -163,7 +174,7 @@ static int link_connect(struct rdma_link *link, struct sockaddr *to, const char 
     if (rv != 0) {
         return rv;
     }
-    patience_set(link, idle_ms);
+    ack_timeout_set(link);
     if (library->manager.resolve_route(link->id, (int)wait_ms) != 0) {
         return -errno;
     }
@@ -178,7 +189,7 @@ static int link_connect(struct rdma_link *link, struct sockaddr *to, const char 
     }
     rv = event_wait(link, RDMA_CM_EVENT_ESTABLISHED, until_ms, &theirs);
     if (rv == 0) {
-        rdma_place_seal(&link->link); /* nobody writes into the source */
+        rnr_timer_set(link);
     }
     return rv;
 }
@@ -199,7 +210,7 @@ static int key_cut(const char *address, char ret_plain[TRANSPORT_URI_SIZE],
 }
 
 int transport_rdma_connect(struct transport_rdma *rdma, const char *address,
-                           int cancel_fd, uint32_t wait_ms, uint32_t idle_ms,
+                           int cancel_fd, uint32_t wait_ms,
                            struct transport_link **ret_link, struct error *err)
 {
     struct addrinfo *infos = NULL;
@@ -213,7 +224,7 @@ int transport_rdma_connect(struct transport_rdma *rdma, const char *address,
     }
     struct rdma_cm_id *id = rdma_id_take(rdma);
     rv = id == NULL ? DROVER_ELIMIT : link_create(rdma, id, false, cancel_fd, &link);
-    rv = rv != 0 ? rv : link_connect(link, infos->ai_addr, key, wait_ms, idle_ms);
+    rv = rv != 0 ? rv : link_connect(link, infos->ai_addr, key, wait_ms);
     freeaddrinfo(infos);
     if (rv == 0) {
         *ret_link = &link->link;
@@ -231,7 +242,7 @@ int transport_rdma_connect(struct transport_rdma *rdma, const char *address,
 static int link_answer(struct rdma_link *link, uint32_t idle_ms)
 {
     uint8_t hello[RDMA_HELLO_SIZE];
-    patience_set(link, idle_ms);
+    ack_timeout_set(link);
     int rv = rdma_link_open(link);
     if (rv != 0) {
         return rv;
@@ -240,6 +251,7 @@ static int link_answer(struct rdma_link *link, uint32_t idle_ms)
     if (link->library->manager.accept(link->id, &param) != 0) {
         return -errno;
     }
+    rnr_timer_set(link);
     return event_wait(link, RDMA_CM_EVENT_ESTABLISHED, clock_now_ms() + idle_ms, NULL);
 }
 

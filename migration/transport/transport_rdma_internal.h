@@ -9,11 +9,11 @@
 
 #include "migration/transport/transport.h"
 #include "migration/transport/transport_rdma_library.h"
+#include "migration/transport/transport_rdma_memory.h"
 #include "migration/transport/transport_rdma_wire.h"
 
 struct addrinfo;
 struct error;
-struct rdma_memory;
 struct transport_rdma;
 
 #define RDMA_SEND_BUFFERS 16u
@@ -24,21 +24,7 @@ struct transport_rdma;
 #define RDMA_WRITES_BYTES   (4u * 1024 * 1024) /* of all */
 #define RDMA_COMPLETIONS    16u
 #define RDMA_LINGER_MS      1000u /* target: for what was sent last to arrive */
-#define RDMA_LINGER_LEAVE_MS 50u  /* source: the guest may be standing */
-
-/* Where the peer lets us place a chunk. */
-enum rdma_place_state {
-    RDMA_PLACE_UNKNOWN,
-    RDMA_PLACE_ASKED,
-    RDMA_PLACE_GRANTED,
-    RDMA_PLACE_REFUSED,
-};
-
-struct rdma_place {
-    uint64_t address;
-    uint32_t key;
-    enum rdma_place_state state;
-};
+#define RDMA_LINGER_LEAVE_MS 50u  /* source */
 
 /* One queue pair. Its owner's thread. */
 struct rdma_link {
@@ -48,6 +34,7 @@ struct rdma_link {
     struct rdma_memory *memory;
     bool passive; /* the target's */
     bool joined;  /* the memory's */
+    bool first;   /* of the memory's links: it has a `pd` of its own, in which no guest memory lies */
     bool armed;   /* the next completion makes `completions` readable */
     int cancel_fd;
     int error; /* the first one; what came before it is still delivered */
@@ -78,8 +65,10 @@ struct rdma_link {
     struct rdma_key asks[RDMA_BUFFERS]; /* target: not answered yet */
     unsigned ask_first, ask_count;
 
-    struct rdma_place *places[TRANSPORT_REGIONS_MAX]; /* source: by chunk */
+    struct rdma_place *places[TRANSPORT_REGIONS_MAX]; /* source: by chunk; the memory's */
     uint32_t place_count[TRANSPORT_REGIONS_MAX];
+    unsigned next_region; /* source, first link: where prepare() goes on */
+    uint32_t next_chunk;
     bool offered;
     uint32_t marked;
 };
@@ -119,9 +108,11 @@ int rdma_link_accept(struct transport_rdma *rdma, struct rdma_cm_id *id, int can
 /* transport_rdma_place.c */
 int rdma_place_offer(struct transport_link *link, const struct transport_region *regions,
                      unsigned count, bool writable);
+void rdma_place_expect(struct transport_link *link, bool (*is_needed)(void *owner, unsigned region, uint64_t place),
+                       void *owner);
+int rdma_place_prepare(struct transport_link *link, uint32_t idle_ms);
 int rdma_place_place(struct transport_link *link, unsigned region,
-                     const struct transport_piece *pieces, unsigned count, bool ask,
-                     uint32_t idle_ms);
+                     const struct transport_piece *pieces, unsigned count, uint32_t idle_ms);
 int rdma_place_mark(struct transport_link *link, uint32_t value, uint32_t idle_ms);
 uint32_t rdma_place_marked(struct transport_link *link);
 void rdma_place_seal(struct transport_link *link);
@@ -130,7 +121,6 @@ int rdma_place_message(struct rdma_link *link, const struct rdma_header *header,
                        const uint8_t *payload);
 /* Answers what can be answered now. */
 int rdma_place_answer(struct rdma_link *link);
-void rdma_place_done(struct rdma_link *link);
 
 /* transport_rdma.c: event channels for links; NULL: none is left. */
 struct rdma_event_channel *rdma_channel_take(struct transport_rdma *rdma);

@@ -26,7 +26,8 @@ struct error;
     X(get_cq_event)                                                                      \
     X(ack_cq_events)                                                                     \
     X(modify_qp)                                                                         \
-    X(query_qp)
+    X(destroy_qp)                                                                        \
+    X(query_device)
 
 #define RDMA_MANAGER_FUNCTIONS(X)                                                        \
     X(create_id)                                                                         \

@@ -374,11 +374,15 @@ int rdma_link_open(struct rdma_link *link)
     if (!rdma_device_serves(device->device->transport_type)) {
         return -EOPNOTSUPP; /* the migration goes over TCP then */
     }
-    int rv = rdma_memory_join(link->memory, device, &link->pd);
+    int rv = rdma_memory_join(link->memory, device, &link->pd, &link->first);
     if (rv != 0) {
         return rv;
     }
     link->joined = true;
+    link->pd = link->first ? link->library->verbs.alloc_pd(device) : link->pd;
+    if (link->pd == NULL) {
+        return -errno;
+    }
     link->completions = link->library->verbs.create_comp_channel(device);
     if (link->completions == NULL) {
         return -errno;
@@ -435,23 +439,28 @@ void rdma_link_free(struct rdma_link *link)
     }
     const struct rdma_library *library = link->library;
     if (link->id != NULL && link->id->qp != NULL) {
-        linger(link);
+        if (link->first) {
+            linger(link); /* the others have nothing to say at the end */
+        }
         (void)library->manager.disconnect(link->id); /* there may be no connection */
         library->manager.destroy_qp(link->id);
     }
+    /* A device that has failed or was removed refuses these. That must not end the guest. */
     if (link->queue != NULL) {
-        CHECK(library->verbs.destroy_cq(link->queue) == 0);
+        (void)library->verbs.destroy_cq(link->queue);
     }
     if (link->completions != NULL) {
-        CHECK(library->verbs.destroy_comp_channel(link->completions) == 0);
+        (void)library->verbs.destroy_comp_channel(link->completions);
     }
     if (link->buffers_mr != NULL) {
-        CHECK(library->verbs.dereg_mr(link->buffers_mr) == 0);
+        (void)library->verbs.dereg_mr(link->buffers_mr);
     }
     if (link->buffers != NULL) {
         CHECK(munmap(link->buffers, BUFFERS_SIZE) == 0);
     }
-    rdma_place_done(link);
+    if (link->first && link->pd != NULL) {
+        (void)library->verbs.dealloc_pd(link->pd);
+    }
     if (link->joined) {
         rdma_memory_leave(link->memory);
     }
@@ -477,6 +486,8 @@ const struct transport_link_ops *rdma_link_ops(void)
         .set_cancel = link_set_cancel,
         .close = link_close,
         .offer = rdma_place_offer,
+        .expect = rdma_place_expect,
+        .prepare = rdma_place_prepare,
         .place = rdma_place_place,
         .mark = rdma_place_mark,
         .marked = rdma_place_marked,

@@ -40,13 +40,12 @@ int transport_rdma_settle(struct transport_rdma *rdma, struct error *err)
 }
 
 int transport_rdma_connect(struct transport_rdma *rdma, const char *address,
-                           int cancel_fd, uint32_t wait_ms, uint32_t idle_ms,
+                           int cancel_fd, uint32_t wait_ms,
                            struct transport_link **ret_link, struct error *err)
 {
     (void)address;
     (void)cancel_fd;
     (void)wait_ms;
-    (void)idle_ms;
     (void)ret_link;
     CHECK(rdma != NULL);
     return error_set(err, -ENOSYS, "this build has no RDMA support");

@@ -1,19 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Guest memory straight into the peer's. The source asks for a chunk before its first
- * write there, and gets address and key; what it says afterwards on the same queue pair
- * arrives behind the writes. The target ends the right to write all at once, by its queue
- * pair (seal).
+ * Guest memory straight into the peer's. The source's first link asks for chunks ahead of need, and gets addresses and
+ * keys. Its other links write there; what they say afterwards on the same queue pair arrives behind the writes.
+ *
+ * The right to write cannot be taken from a queue pair: irdma and bnxt_re accept the request, and ignore it. So the
+ * target's first link, which must outlive the writes, lies in a protection domain without guest memory, and the others
+ * are destroyed (seal).
  */
 #include <endian.h>
-#include <errno.h>
-#include <stdlib.h>
 
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "migration/transport/transport_rdma_internal.h"
 #include "migration/transport/transport_rdma_memory.h"
+
+/* A link waits for an expected place for this part of its patience, as the peer hears nothing on it meanwhile. */
+#define EXPECTED_WAIT_PARTS 4u
+#define EXPECTED_LOOK_MS    2u
 
 int rdma_place_offer(struct transport_link *base, const struct transport_region *regions,
                      unsigned count, bool writable)
@@ -23,23 +27,11 @@ int rdma_place_offer(struct transport_link *base, const struct transport_region 
     int rv = rdma_memory_offer(link->memory, regions, count, writable);
     CHECK(writable == link->passive);
     for (unsigned i = 0; rv == 0 && !writable && i < count; i++) {
-        uint64_t chunks =
-            (regions[i].size_bytes + RDMA_CHUNK_BYTES - 1) / RDMA_CHUNK_BYTES;
-        link->places[i] = calloc(chunks, sizeof(*link->places[i]));
-        link->place_count[i] = (uint32_t)chunks;
-        rv = link->places[i] == NULL ? -ENOMEM : 0;
+        link->places[i] = rdma_memory_places(link->memory, i, &link->place_count[i]);
     }
     /* A target that has nothing to offer says so to whoever asks. */
     link->offered = rv == 0 || writable;
     return rv;
-}
-
-void rdma_place_done(struct rdma_link *link)
-{
-    for (unsigned i = 0; i < TRANSPORT_REGIONS_MAX; i++) {
-        free(link->places[i]);
-        link->places[i] = NULL;
-    }
 }
 
 /* ---- asking and answering ---------------------------------------------------------- */
@@ -56,16 +48,15 @@ static int ask_came(struct rdma_link *link, const struct rdma_key *key)
 
 static int key_came(struct rdma_link *link, const struct rdma_key *key)
 {
-    if (!link->offered || link->passive || key->region >= TRANSPORT_REGIONS_MAX ||
+    if (!link->offered || link->passive || !link->first || key->region >= TRANSPORT_REGIONS_MAX ||
         key->chunk >= link->place_count[key->region] ||
         link->places[key->region][key->chunk].state != RDMA_PLACE_ASKED) {
         return DROVER_EMALFORMED;
     }
-    link->places[key->region][key->chunk] = (struct rdma_place){
-        .address = key->address,
-        .key = key->key,
-        .state = key->granted ? RDMA_PLACE_GRANTED : RDMA_PLACE_REFUSED,
-    };
+    struct rdma_place *place = &link->places[key->region][key->chunk];
+    place->address = key->address;
+    place->key = key->key;
+    place->state = key->granted ? RDMA_PLACE_GRANTED : RDMA_PLACE_REFUSED;
     return 0;
 }
 
@@ -92,45 +83,115 @@ int rdma_place_answer(struct rdma_link *link)
     int rv = 0;
     while (rv == 0 && link->offered && link->ask_count > 0 && may_answer(link)) {
         struct rdma_key key = link->asks[link->ask_first];
-        struct ibv_mr *mr = NULL;
+        struct rdma_pinned pinned = {0};
         link->ask_first = (link->ask_first + 1) % RDMA_BUFFERS;
         link->ask_count--;
-        /* What can't be registered comes by the stream. */
-        key.granted = rdma_memory_chunk(link->memory, key.region, key.chunk, &mr) == 0;
-        key.address = key.granted ? (uintptr_t)mr->addr : 0;
-        key.key = key.granted ? mr->rkey : 0;
+        /* What can't be registered comes by the stream, as does what an older source would write on the first link. */
+        key.granted = (!link->first || key.key != 0) &&
+                      rdma_memory_chunk(link->memory, key.region, key.chunk, key.key, &pinned) == 0;
+        key.address = pinned.address;
+        key.key = pinned.remote_key;
         rdma_key_encode(rdma_link_payload(link), &key);
         rv = rdma_link_post(link, RDMA_KEY, RDMA_KEY_SIZE);
     }
     return rv;
 }
 
-/* Until the place of a chunk is known. */
-static int find_place(struct rdma_link *link, unsigned region, uint32_t chunk,
-                      uint32_t idle_ms)
+void rdma_place_expect(struct transport_link *base, bool (*is_needed)(void *owner, unsigned region, uint64_t place),
+                       void *owner)
 {
-    struct rdma_place *place = &link->places[region][chunk];
-    if (place->state == RDMA_PLACE_UNKNOWN) {
-        const struct rdma_key ask = {.region = (uint16_t)region, .chunk = chunk};
-        int rv = rdma_link_room(link, RDMA_ASK, idle_ms);
-        if (rv != 0) {
-            return rv;
-        }
-        rdma_key_encode(rdma_link_payload(link), &ask);
-        rv = rdma_link_post(link, RDMA_ASK, RDMA_KEY_SIZE);
-        if (rv != 0) {
-            return rv;
-        }
-        place->state = RDMA_PLACE_ASKED;
-    }
-    uint64_t until_ms = clock_now_ms() + idle_ms;
-    while (place->state == RDMA_PLACE_ASKED) {
-        int rv = rdma_link_progress(link, until_ms);
-        if (rv != 0) {
-            return rv;
+    struct rdma_link *link = (struct rdma_link *)base;
+    CHECK(link->offered && !link->passive && link->first);
+    for (unsigned region = 0; region < TRANSPORT_REGIONS_MAX; region++) {
+        for (uint32_t chunk = 0; chunk < link->place_count[region]; chunk++) {
+            struct rdma_place *place = &link->places[region][chunk];
+            enum rdma_place_state state = place->state;
+            if (state == RDMA_PLACE_UNKNOWN || state == RDMA_PLACE_EXPECTED) {
+                enum rdma_place_state next = is_needed(owner, region, chunk) ? RDMA_PLACE_EXPECTED : RDMA_PLACE_UNKNOWN;
+                atomic_store_explicit(&place->state, next, memory_order_relaxed);
+            }
         }
     }
-    return place->state == RDMA_PLACE_GRANTED ? 0 : DROVER_ENOTFOUND;
+    link->next_region = 0;
+    link->next_chunk = 0;
+}
+
+/* Moves to the next expected chunk, and returns how many adjacent ones are taken with it; 0 if none is left. */
+static uint32_t run_find(struct rdma_link *link)
+{
+    for (; link->next_region < TRANSPORT_REGIONS_MAX; link->next_region++, link->next_chunk = 0) {
+        const struct rdma_place *places = link->places[link->next_region];
+        uint32_t end = link->place_count[link->next_region];
+        while (link->next_chunk < end && places[link->next_chunk].state != RDMA_PLACE_EXPECTED) {
+            link->next_chunk++;
+        }
+        uint32_t count = 0;
+        while (count < RDMA_RUN_CHUNKS && link->next_chunk + count < end &&
+               places[link->next_chunk + count].state == RDMA_PLACE_EXPECTED) {
+            count++;
+        }
+        if (count > 0) {
+            return count;
+        }
+    }
+    return 0;
+}
+
+/* Registers the next chunk here, and asks for its place. `count`: what is left of its run. */
+static int ask(struct rdma_link *link, uint32_t count, uint32_t idle_ms)
+{
+    const struct rdma_key key = {.region = (uint16_t)link->next_region, .chunk = link->next_chunk++, .key = count};
+    struct rdma_place *place = &link->places[key.region][key.chunk];
+    if (rdma_memory_chunk(link->memory, key.region, key.chunk, count, &place->ours) != 0) {
+        place->state = RDMA_PLACE_REFUSED; /* this end's device can't: by the stream */
+        return 0;
+    }
+    int rv = rdma_link_room(link, RDMA_ASK, idle_ms);
+    if (rv != 0) {
+        return rv;
+    }
+    place->state = RDMA_PLACE_ASKED;
+    rdma_key_encode(rdma_link_payload(link), &key);
+    return rdma_link_post(link, RDMA_ASK, RDMA_KEY_SIZE);
+}
+
+int rdma_place_prepare(struct transport_link *base, uint32_t idle_ms)
+{
+    struct rdma_link *link = (struct rdma_link *)base;
+    CHECK(link->offered && !link->passive && link->first);
+    uint32_t count = run_find(link);
+    if (count == 0) {
+        return 0;
+    }
+    const struct rdma_place *run = &link->places[link->next_region][link->next_chunk];
+    int rv = 0;
+    for (uint32_t i = 0; rv == 0 && i < count; i++) {
+        rv = ask(link, count - i, idle_ms);
+    }
+    for (uint32_t i = 0; rv == 0 && i < count; i++) {
+        uint64_t until_ms = clock_now_ms() + idle_ms;
+        while (rv == 0 && run[i].state == RDMA_PLACE_ASKED) {
+            rv = rdma_link_progress(link, until_ms);
+        }
+    }
+    return rv != 0 ? rv : 1;
+}
+
+/* 0 when the place is granted; DROVER_ENOTFOUND when it is not, or not soon. */
+static int place_wait(struct rdma_link *link, const struct rdma_place *place, uint32_t idle_ms)
+{
+    uint64_t until_ms = clock_now_ms() + idle_ms / EXPECTED_WAIT_PARTS;
+    for (;;) {
+        enum rdma_place_state state = place->state;
+        uint64_t now_ms = clock_now_ms();
+        if ((state != RDMA_PLACE_EXPECTED && state != RDMA_PLACE_ASKED) || now_ms >= until_ms) {
+            return state == RDMA_PLACE_GRANTED ? 0 : DROVER_ENOTFOUND;
+        }
+        int rv = rdma_link_progress(link, now_ms + EXPECTED_LOOK_MS);
+        if (rv != 0 && rv != DROVER_ETIMEDOUT2) {
+            return rv;
+        }
+    }
 }
 
 /* ---- writing ----------------------------------------------------------------------- */
@@ -169,12 +230,11 @@ static int batch_send(struct rdma_link *link, struct batch *batch, uint32_t idle
     return rdma_link_post_chain(link, batch->work, count);
 }
 
-static void batch_add(struct batch *batch, const struct ibv_mr *mr,
-                      const struct rdma_place *place, uint64_t offset, uint32_t size)
+static void batch_add(struct batch *batch, const struct rdma_place *place, uint64_t offset, uint32_t size)
 {
     unsigned at = batch->count++;
     batch->parts[at] = (struct ibv_sge){
-        .addr = (uintptr_t)mr->addr + offset, .length = size, .lkey = mr->lkey};
+        .addr = place->ours.address + offset, .length = size, .lkey = place->ours.local_key};
     batch->work[at] = (struct ibv_send_wr){
         .sg_list = &batch->parts[at],
         .num_sge = 1,
@@ -184,18 +244,8 @@ static void batch_add(struct batch *batch, const struct ibv_mr *mr,
     batch->bytes += size;
 }
 
-static uint64_t bytes_of(const struct transport_piece *pieces, unsigned count)
-{
-    uint64_t bytes = 0;
-    for (unsigned i = 0; i < count; i++) {
-        bytes += pieces[i].size;
-    }
-    return bytes;
-}
-
 int rdma_place_place(struct transport_link *base, unsigned region,
-                     const struct transport_piece *pieces, unsigned count, bool ask,
-                     uint32_t idle_ms)
+                     const struct transport_piece *pieces, unsigned count, uint32_t idle_ms)
 {
     struct rdma_link *link = (struct rdma_link *)base;
     struct batch batch = {.count = 0};
@@ -203,17 +253,8 @@ int rdma_place_place(struct transport_link *base, unsigned region,
     uint32_t chunk = (uint32_t)(pieces[0].offset / RDMA_CHUNK_BYTES);
     uint64_t start = (uint64_t)chunk * RDMA_CHUNK_BYTES;
     CHECK(region < TRANSPORT_REGIONS_MAX && chunk < link->place_count[region]);
-    /* A place backs all of a chunk, on both sides: not for a few pages. */
-    if (link->places[region][chunk].state == RDMA_PLACE_UNKNOWN &&
-        (!ask || bytes_of(pieces, count) < RDMA_CHUNK_BYTES / 8)) {
-        return DROVER_ENOTFOUND;
-    }
-    struct ibv_mr *mr = NULL;
-    int rv = rdma_memory_chunk(link->memory, region, chunk, &mr);
-    if (rv != 0) {
-        return DROVER_ENOTFOUND; /* this end's device can't: by the stream */
-    }
-    rv = find_place(link, region, chunk, idle_ms);
+    const struct rdma_place *place = &link->places[region][chunk];
+    int rv = link->first ? DROVER_ENOTFOUND : place_wait(link, place, idle_ms);
     for (unsigned i = 0; rv == 0 && i < count; i++) {
         uint64_t offset = pieces[i].offset - start;
         uint64_t left = pieces[i].size;
@@ -221,7 +262,7 @@ int rdma_place_place(struct transport_link *base, unsigned region,
         while (rv == 0 && left > 0) {
             uint32_t size =
                 left < RDMA_WRITE_BYTES ? (uint32_t)left : RDMA_WRITE_BYTES;
-            batch_add(&batch, mr, &link->places[region][chunk], offset, size);
+            batch_add(&batch, place, offset, size);
             offset += size;
             left -= size;
             rv = batch.count == RDMA_BATCH ? batch_send(link, &batch, idle_ms) : 0;
@@ -252,16 +293,11 @@ uint32_t rdma_place_marked(struct transport_link *base)
 void rdma_place_seal(struct transport_link *base)
 {
     struct rdma_link *link = (struct rdma_link *)base;
-    struct ibv_qp_attr attributes = {.qp_access_flags = 0};
-    if (link->id->qp == NULL) {
+    if (link->first || link->id->qp == NULL) {
         return;
     }
-    /* Whoever has said goodbye could write on, until the queue pair is gone. */
-    if (link->error != 0 ||
-        link->library->verbs.modify_qp(link->id->qp, &attributes, IBV_QP_ACCESS_FLAGS) !=
-            0) {
-        (void)rdma_link_fail(link, DROVER_ECLOSED); /* stays in the link */
-        link->library->manager.destroy_qp(link->id);
-        link->id->qp = NULL;
-    }
+    (void)rdma_link_fail(link, DROVER_ECLOSED); /* stays in the link */
+    /* rdma_destroy_qp() would hide a failure. The guest has not run here yet, and must not while the peer can write. */
+    CHECK(link->library->verbs.destroy_qp(link->id->qp) == 0);
+    link->id->qp = NULL;
 }

@@ -13,6 +13,7 @@
 #define KEEP    1u /* credits that only CREDIT and KEY may take */
 
 static_assert(RDMA_BUFFERS >= 8, "messages of both kinds flow");
+static_assert(RDMA_RUN_CHUNKS <= RDMA_BUFFERS, "a target remembers all questions of a run");
 static_assert(RDMA_KEY_SIZE <= RDMA_PAYLOAD_MAX, "a key fits");
 
 static void put(uint8_t *at, uint64_t value, unsigned size)

@@ -18,8 +18,10 @@
 #define RDMA_HELLO_LEAST  16u /* by a build that knows no keys */
 #define RDMA_KEY_TEXT     32u /* characters */
 #define RDMA_KEY_SIZE     26u
-/* Guest memory is registered, and its keys are asked for, in pieces of this size. */
+/* The keys of guest memory are asked for in pieces of this size, */
 #define RDMA_CHUNK_BYTES  (2u * 1024 * 1024)
+/* and so many adjacent ones at most are registered as one, and asked for at once. */
+#define RDMA_RUN_CHUNKS   32u
 
 enum rdma_message {
     RDMA_DATA = 1,   /* bytes of the stream */
@@ -34,7 +36,10 @@ struct rdma_header {
     uint32_t size;    /* of what follows */
 };
 
-/* Of ASK all but `granted`, `address` and `key`. */
+/*
+ * An ASK has no `granted` and `address`. Its `key` says how many chunks from this one on are being asked for, and that
+ * the answer is for the links after the first. Older sources send 0 there, and older targets ignore it.
+ */
 struct rdma_key {
     uint16_t region;
     bool granted;

@@ -46,8 +46,7 @@ void placing_end(struct migration_guest *guest, unsigned begun)
     }
 }
 
-int placing_send(struct transport_link *link, const struct extent *extent, bool ask,
-                 uint32_t idle_ms)
+int placing_send(struct transport_link *link, const struct extent *extent, uint32_t idle_ms)
 {
     struct transport_piece pieces[EXTENT_RUNS_MAX];
     uint64_t offset = extent->first_page * MIGRATION_PAGE_SIZE;
@@ -60,6 +59,5 @@ int placing_send(struct transport_link *link, const struct extent *extent, bool 
         offset += size;
     }
     return count == 0 ? DROVER_ENOTFOUND
-                      : link->ops->place(link, extent->region, pieces, count, ask,
-                                         idle_ms);
+                      : link->ops->place(link, extent->region, pieces, count, idle_ms);
 }

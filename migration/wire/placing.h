@@ -22,11 +22,7 @@ bool placing_begin(struct transport_link *link, struct migration_guest *guest,
                    bool writable);
 /* `begun`: how often placing_begin() was true. */
 void placing_end(struct migration_guest *guest, unsigned begun);
-/*
- * The data of an extent. 0; DROVER_ENOTFOUND: it must go over the stream. `ask`: there is
- * time to ask the peer for a place.
- */
-int placing_send(struct transport_link *link, const struct extent *extent, bool ask,
-                 uint32_t idle_ms);
+/* The data of an extent. 0; DROVER_ENOTFOUND: it must go over the stream. */
+int placing_send(struct transport_link *link, const struct extent *extent, uint32_t idle_ms);
 
 #endif

@@ -125,7 +125,7 @@ static int place(struct stream_out *out, struct extent *extent)
     uint64_t bytes = (uint64_t)extent->data_pages * MIGRATION_PAGE_SIZE;
     int rv = out->broken ? DROVER_ECLOSED : pace_keep(out);
     rv = rv != 0 ? rv
-                 : placing_send(out->link, extent, out->places_ask, out->idle_ms);
+                 : placing_send(out->link, extent, out->idle_ms);
     if (rv == 0) {
         extent->placed = true;
         out->last_sent_ms = clock_now_ms();

@@ -29,7 +29,6 @@ struct stream_out {
     atomic_uint_least64_t bytes_placed; /* of these, straight into the target's memory */
     uint64_t last_sent_ms;
     bool places; /* data goes straight into the peer's memory, where it can */
-    bool places_ask; /* ... also where the peer must be asked first */
     bool broken; /* a send ended half-way: the peer can't make sense of what might follow
                   */
     /* private */

@@ -48,7 +48,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (unsigned i = 0; i < CHUNKS; i++) {
         places[i].state = i % 2 == 0 ? RDMA_PLACE_ASKED : RDMA_PLACE_UNKNOWN;
     }
-    struct rdma_link link = {.passive = (data[0] & 1) != 0, .offered = true};
+    struct rdma_link link = {.passive = (data[0] & 1) != 0, .first = (data[0] & 2) == 0, .offered = true};
     link.credits.there = data[0] >> 3;
     if (!link.passive) {
         link.places[1] = places;

@@ -85,6 +85,12 @@ tests_unit_migration_test_transport_handed_SOURCES = tests/unit/migration/test_t
 tests_unit_migration_test_transport_handed_LDADD = $(MIGRATION_TEST_LIBS)
 
 if HAVE_RDMA
+check_PROGRAMS += tests/unit/migration/test_migration_rdma
+tests_unit_migration_test_migration_rdma_SOURCES = tests/unit/migration/test_migration_rdma.c \
+	tests/unit/support/unit.h tests/unit/migration/fake_guest.c tests/unit/migration/fake_guest.h \
+	tests/unit/migration/fake_verbs.c tests/unit/migration/fake_verbs.h
+tests_unit_migration_test_migration_rdma_LDADD = $(MIGRATION_TEST_LIBS)
+
 check_PROGRAMS += tests/unit/migration/test_transport_rdma
 tests_unit_migration_test_transport_rdma_SOURCES = tests/unit/migration/test_transport_rdma.c \
 	tests/unit/support/unit.h

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "migration/transport/transport_rdma_internal.h"
 #include "migration/transport/transport_rdma_memory.h"
@@ -169,6 +170,7 @@ static void test_a_peer_that_gives_more_credits_than_there_are_is_caught(void **
 static struct {
     unsigned domains, registered, fail_from;
     int access;
+    size_t size;
 } seen;
 
 static struct ibv_pd *alloc_pd(struct ibv_context *context)
@@ -180,7 +182,7 @@ static struct ibv_pd *alloc_pd(struct ibv_context *context)
 
 static int dealloc_pd(struct ibv_pd *pd)
 {
-    assert_int_equal(seen.registered, 0); /* a real one would refuse */
+    CHECK(seen.registered == 0); /* a real one would refuse */
     seen.domains--;
     free(pd);
     return 0;
@@ -199,6 +201,7 @@ static struct ibv_mr *reg_mr(struct ibv_pd *pd, void *address, size_t size, int 
     mr->length = size;
     mr->rkey = ++seen.registered;
     seen.access = access;
+    seen.size = size;
     return mr;
 }
 
@@ -227,48 +230,52 @@ static void test_a_chunk_is_registered_once_for_all_links_and_forgotten_with_the
     struct rdma_memory *memory = NULL;
     struct ibv_pd *one = NULL;
     struct ibv_pd *two = NULL;
-    struct ibv_mr *mr = NULL;
-    struct ibv_mr *again = NULL;
+    struct rdma_pinned pinned;
+    bool first = false;
     memset(&seen, 0, sizeof(seen));
     assert_int_equal(rdma_memory_create(&library, &memory), 0);
-    assert_int_equal(rdma_memory_join(memory, &device, &one), 0);
-    assert_int_equal(rdma_memory_join(memory, &device, &two), 0);
-    assert_ptr_equal(one, two);
-    assert_int_equal(rdma_memory_join(memory, &other_device, &two), -EXDEV);
+    assert_int_equal(rdma_memory_join(memory, &device, &one, &first), 0);
+    assert_true(first);
+    assert_int_equal(rdma_memory_join(memory, &device, &two, &first), 0);
+    assert_true(one == two && !first);
+    assert_int_equal(rdma_memory_join(memory, &other_device, &two, &first), -EXDEV);
     /* nothing is offered yet */
-    assert_int_equal(rdma_memory_chunk(memory, 0, 0, &mr), DROVER_EBADINPUT);
+    assert_int_equal(rdma_memory_chunk(memory, 0, 0, 1, &pinned), DROVER_EBADINPUT);
     assert_int_equal(rdma_memory_offer(memory, regions, 2, true), 0);
     assert_int_equal(rdma_memory_offer(memory, regions, 2, true), 0);
     assert_int_equal(rdma_memory_offer(memory, regions, 2, false), DROVER_EINUSE);
     assert_int_equal(rdma_memory_offer(memory, regions, 1, true), DROVER_EINUSE);
     assert_int_equal(seen.registered, 0); /* only when needed */
-    assert_int_equal(rdma_memory_chunk(memory, 0, 3, &mr), 0);
-    assert_int_equal(mr->length, 4096); /* the last one ends with the region */
+    assert_int_equal(rdma_memory_chunk(memory, 0, 3, UINT32_MAX, &pinned), 0);
+    assert_int_equal(seen.size, 4096); /* the last one ends with the region */
     assert_int_equal(seen.access, IBV_ACCESS_LOCAL_WRITE | IBV_ACCESS_REMOTE_WRITE);
-    assert_int_equal(rdma_memory_chunk(memory, 0, 3, &again), 0);
-    assert_ptr_equal(mr, again);
-    assert_int_equal(seen.registered, 1);
-    assert_int_equal(rdma_memory_chunk(memory, 0, 4, &mr), DROVER_EBADINPUT);
-    assert_int_equal(rdma_memory_chunk(memory, 1, 1, &mr), DROVER_EBADINPUT);
-    assert_int_equal(rdma_memory_chunk(memory, 2, 0, &mr), DROVER_EBADINPUT);
-    assert_int_equal(rdma_memory_chunk(memory, 65535, UINT32_MAX, &mr), DROVER_EBADINPUT);
+    assert_int_equal(rdma_memory_chunk(memory, 0, 3, 1, &pinned), 0);
+    assert_true(seen.registered == 1 && pinned.remote_key == 1);
+    assert_int_equal(rdma_memory_chunk(memory, 0, 1, 3, &pinned), 0);
+    assert_int_equal(seen.size, 2 * RDMA_CHUNK_BYTES); /* up to what is registered */
+    assert_int_equal(rdma_memory_chunk(memory, 0, 2, 1, &pinned), 0);
+    assert_true(seen.registered == 2 && pinned.remote_key == 2);
+    assert_int_equal(pinned.address, (uintptr_t)guest_memory + 2 * RDMA_CHUNK_BYTES);
+    assert_int_equal(rdma_memory_chunk(memory, 0, 4, 1, &pinned), DROVER_EBADINPUT);
+    assert_int_equal(rdma_memory_chunk(memory, 1, 1, 1, &pinned), DROVER_EBADINPUT);
+    assert_int_equal(rdma_memory_chunk(memory, 2, 0, 1, &pinned), DROVER_EBADINPUT);
+    assert_int_equal(rdma_memory_chunk(memory, 65535, UINT32_MAX, 1, &pinned), DROVER_EBADINPUT);
     rdma_memory_leave(memory);
-    assert_int_equal(seen.registered, 1);
+    assert_int_equal(seen.registered, 2);
     rdma_memory_leave(memory);
-    assert_int_equal(seen.registered, 0);
-    assert_int_equal(seen.domains, 0);
     /* the next move: the peer may only read what this side sends from */
-    assert_int_equal(rdma_memory_join(memory, &other_device, &one), 0);
+    assert_int_equal(rdma_memory_join(memory, &other_device, &one, &first), 0);
+    assert_true(first && seen.registered == 0 && seen.domains == 1);
     assert_int_equal(rdma_memory_offer(memory, regions, 1, false), 0);
-    assert_int_equal(rdma_memory_chunk(memory, 0, 0, &mr), 0);
-    assert_int_equal(seen.access, 0);
+    assert_int_equal(rdma_memory_chunk(memory, 0, 0, 0, &pinned), 0);
+    assert_true(seen.access == 0 && seen.size == RDMA_CHUNK_BYTES);
     seen.fail_from = 2;
-    assert_int_equal(rdma_memory_chunk(memory, 0, 1, &mr), -ENOMEM);
+    assert_int_equal(rdma_memory_chunk(memory, 0, 1, 1, &pinned), -ENOMEM);
     seen.fail_from = 0;
-    assert_int_equal(rdma_memory_chunk(memory, 0, 1, &mr), 0);
+    assert_int_equal(rdma_memory_chunk(memory, 0, 1, 1, &pinned), 0);
     rdma_memory_leave(memory);
-    assert_int_equal(seen.registered, 0);
     rdma_memory_free(memory);
+    assert_true(seen.registered == 0 && seen.domains == 0);
 }
 
 /* ---- places ------------------------------------------------------------------------ */
@@ -285,10 +292,13 @@ static void test_a_source_takes_only_the_keys_that_it_asked_for(void **state)
 {
     struct rdma_place places[4] = {0};
     struct rdma_link link = {
-        .offered = true, .places = {[1] = places}, .place_count = {[1] = 4}};
+        .offered = true, .first = true, .places = {[1] = places}, .place_count = {[1] = 4}};
     struct rdma_key key = {.region = 1, .granted = true, .chunk = 2, .key = 5};
     assert_int_equal(say(&link, RDMA_KEY, &key), DROVER_EMALFORMED);
     places[2].state = RDMA_PLACE_ASKED;
+    link.first = false; /* only the first link asks */
+    assert_int_equal(say(&link, RDMA_KEY, &key), DROVER_EMALFORMED);
+    link.first = true;
     assert_int_equal(say(&link, RDMA_KEY, &key), 0);
     assert_true(places[2].state == RDMA_PLACE_GRANTED && places[2].key == 5);
     assert_int_equal(say(&link, RDMA_KEY, &key), DROVER_EMALFORMED); /* twice */
