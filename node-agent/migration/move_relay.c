@@ -21,6 +21,7 @@
 #include "base/err.h"
 
 #define PIPE_SIZE    (128u * 1024u)
+#define RECORDS_SIZE (PIPE_SIZE + 4096) /* a full pipe, encrypted */
 #define PAIR_BUFFER  (1024 * 1024)  /* of the kernel's, each way */
 #define STACK_SIZE   (1024u * 1024u) /* OpenSSL needs less; sanitizers and thread-local data more */
 #define LINGER_MS    1000u /* after the VMM has gone: else its last words would be lost to a reset */
@@ -42,7 +43,9 @@ struct move_relay {
     atomic_bool over;
     /* The thread's, until it is over: */
     struct pipe in, out; /* from, and to, the TLS connection */
+    bool unflushed;      /* records wait in the connection's buffer */
     bool deaf;           /* the VMM takes nothing any more */
+    int read_error;      /* why `in` has ended; it counts once the VMM has what came before it */
     short tls_events;    /* what OpenSSL waits for */
     short pair_events;
     struct move_relay_end end;
@@ -66,6 +69,11 @@ static void drop(struct pipe *pipe, size_t size)
     pipe->size -= size;
 }
 
+static int socket_error(int error)
+{
+    return error == 0 || error == ECONNRESET || error == EPIPE ? DROVER_ECLOSED : -error;
+}
+
 /* After a call of OpenSSL's that did nothing: 0, or why the connection is over. */
 static int tls_waits(struct move_relay *relay, int result)
 {
@@ -83,8 +91,7 @@ static int tls_waits(struct move_relay *relay, int result)
         return 0;
     case SSL_ERROR_SYSCALL:
         ERR_clear_error();
-        return saved == 0 || saved == ECONNRESET || saved == EPIPE ? DROVER_ECLOSED
-                                                                   : -saved;
+        return socket_error(saved);
     default:
         ERR_clear_error();
         return DROVER_EPEER;
@@ -93,43 +100,63 @@ static int tls_waits(struct move_relay *relay, int result)
 
 /* The next ones return 1 when they got on, 0, or why the connection is over. */
 
+/* OpenSSL takes one record a call; the kernel gets many at once on either side. */
+
 static int tls_read(struct move_relay *relay)
 {
     struct pipe *in = &relay->in;
+    int result = 0;
     if (relay->deaf) {
         in->size = 0;
     }
-    size_t size = room(in);
-    if (in->ended || size == 0) {
+    for (size_t size = room(in); !in->ended && size > 0;) {
+        errno = 0;
+        int got = SSL_read(relay->taken.ssl, in->data + in->start + in->size, (int)size);
+        if (got <= 0) {
+            relay->read_error = tls_waits(relay, got);
+            in->ended = in->ended || relay->read_error != 0;
+            return result;
+        }
+        in->size += (size_t)got;
+        size -= (size_t)got;
+        relay->end.bytes_in += (uint64_t)got;
+        result = 1;
+    }
+    return result;
+}
+
+static int tls_flush(struct move_relay *relay)
+{
+    BIO *records = SSL_get_wbio(relay->taken.ssl);
+    errno = 0;
+    if (BIO_flush(records) > 0) {
+        relay->unflushed = false;
+        return 1;
+    }
+    if (BIO_should_retry(records)) {
+        relay->tls_events |= POLLOUT;
         return 0;
     }
-    errno = 0;
-    ERR_clear_error();
-    int got =
-        SSL_read(relay->taken.ssl, in->data + in->start + in->size, (int)size);
-    if (got <= 0) {
-        return tls_waits(relay, got);
-    }
-    in->size += (size_t)got;
-    relay->end.bytes_in += (uint64_t)got;
-    return 1;
+    return socket_error(errno);
 }
 
 static int tls_write(struct move_relay *relay)
 {
     struct pipe *out = &relay->out;
-    if (out->size == 0) {
-        return 0;
+    int result = 0;
+    while (out->size > 0) {
+        errno = 0;
+        int sent = SSL_write(relay->taken.ssl, out->data + out->start, (int)out->size);
+        if (sent <= 0) {
+            int rv = tls_waits(relay, sent);
+            return rv < 0 ? rv : result;
+        }
+        drop(out, (size_t)sent);
+        relay->end.bytes_out += (uint64_t)sent;
+        relay->unflushed = true;
+        result = 1;
     }
-    errno = 0;
-    ERR_clear_error();
-    int sent = SSL_write(relay->taken.ssl, out->data + out->start, (int)out->size);
-    if (sent <= 0) {
-        return tls_waits(relay, sent);
-    }
-    drop(out, (size_t)sent);
-    relay->end.bytes_out += (uint64_t)sent;
-    return 1;
+    return relay->unflushed ? tls_flush(relay) : 0;
 }
 
 static int pair_read(struct move_relay *relay)
@@ -181,7 +208,7 @@ static void pass_ends(struct move_relay *relay)
         relay->in.closed = true;
         (void)shutdown(relay->pair_fd, SHUT_WR); /* it may have closed it itself */
     }
-    if (relay->out.ended && !relay->out.closed && relay->out.size == 0) {
+    if (relay->out.ended && !relay->out.closed && relay->out.size == 0 && !relay->unflushed) {
         relay->out.closed = true;
         (void)shutdown(relay->taken.fd, SHUT_WR); /* as above */
     }
@@ -194,12 +221,16 @@ static int step(struct move_relay *relay)
     int result = 0;
     relay->tls_events = 0;
     relay->pair_events = 0;
+    ERR_clear_error();
     for (unsigned i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
         int rv = steps[i](relay);
         if (rv < 0) {
             return rv;
         }
         result |= rv;
+    }
+    if (relay->read_error != 0 && (relay->in.size == 0 || relay->deaf)) {
+        return relay->read_error;
     }
     pass_ends(relay);
     return result;
@@ -285,6 +316,21 @@ static int pair_open(int ret_fds[2])
     return 0;
 }
 
+/* OpenSSL's own read-ahead would move all that it holds for each record, and it has nothing of the kind for writes. */
+static int buffer_insert(SSL *ssl, int fd)
+{
+    BIO *buffer = BIO_new(BIO_f_buffer());
+    BIO *socket = BIO_new_socket(fd, BIO_NOCLOSE);
+    if (buffer == NULL || socket == NULL || BIO_set_buffer_size(buffer, RECORDS_SIZE) != 1) {
+        (void)BIO_free(buffer); /* both take NULL */
+        (void)BIO_free(socket);
+        return -ENOMEM;
+    }
+    SSL_set_bio(ssl, BIO_push(buffer, socket), buffer);
+    (void)SSL_clear_mode(ssl, SSL_MODE_RELEASE_BUFFERS); /* returns the new mode */
+    return 0;
+}
+
 int move_relay_start(struct tls_taken *taken, void (*ended)(void *owner), void *owner,
                      struct move_relay **ret_relay, int *ret_fd)
 {
@@ -299,13 +345,8 @@ int move_relay_start(struct tls_taken *taken, void (*ended)(void *owner), void *
     relay->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     int rv = relay->stop_fd < 0 ? -errno : pair_open(fds);
     relay->pair_fd = fds[0];
-    if (rv == 0 && SSL_set_fd(taken->ssl, taken->fd) != 1) {
-        rv = -ENOMEM;
-    }
+    rv = rv != 0 ? rv : buffer_insert(taken->ssl, taken->fd);
     if (rv == 0) {
-        /* Fewer calls into the kernel: tls_read() goes on until nothing is buffered. */
-        SSL_set_read_ahead(taken->ssl, 1);
-        SSL_set_default_read_buffer_len(taken->ssl, PIPE_SIZE);
         (void)SSL_set_mode(taken->ssl, SSL_MODE_ENABLE_PARTIAL_WRITE |
                                            SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
         (void)SSL_set_options(taken->ssl, SSL_OP_IGNORE_UNEXPECTED_EOF);
