@@ -25,3 +25,7 @@ tests_bench_relief_SOURCES = tests/bench/relief.c tests/bench/hindsight.c tests/
 tests_bench_relief_LDADD = $(DECIDE_LIBS)
 EXTRA_DIST += tests/bench/relief.py
 EXTRA_DIST += tests/bench/resync.py
+noinst_PROGRAMS += tests/bench/tls_copy
+tests_bench_tls_copy_SOURCES = tests/bench/tls_copy.c
+tests_bench_tls_copy_LDADD = base/libbase.a $(OPENSSL_LIBS)
+EXTRA_DIST += tests/bench/migrate_pause.py tests/bench/migrate_tls.py

@@ -109,20 +109,26 @@ def free_port():
         return probe.getsockname()[1]
 
 
+def qemu_listen(source, target, channels, **parameters):
+    """Sets both up for a migration; where the target then waits."""
+    for side in (source, target):
+        if channels:
+            side.command("migrate-set-capabilities", capabilities=[{"capability": "multifd", "state": True}])
+            side.command("migrate-set-parameters", **{"multifd-channels": channels})
+        side.command("migrate-set-capabilities", capabilities=[{"capability": "events", "state": True}])
+        side.command("migrate-set-parameters", **{"max-bandwidth": 1 << 40, "downtime-limit": 300, **parameters})
+    uri = f"tcp:127.0.0.1:{free_port()}"
+    target.command("migrate-incoming", uri=uri)
+    return uri
+
+
 def move_qemu(folder, program, memory, line, channels, accel="kvm"):
     source = qemu.Qemu(program, folder, "source", vmm.GUEST, line, memory, accel=accel)
     target = None
     try:
         wait(lambda: b"ready" in source.serial() and len(beats(source.serial())) >= 3, 60, "filled memory")
         target = qemu.Qemu(program, folder, "target", vmm.GUEST, line, memory, incoming=True, accel=accel)
-        for side in (source, target):
-            if channels:
-                side.command("migrate-set-capabilities", capabilities=[{"capability": "multifd", "state": True}])
-                side.command("migrate-set-parameters", **{"multifd-channels": channels})
-            side.command("migrate-set-capabilities", capabilities=[{"capability": "events", "state": True}])
-            side.command("migrate-set-parameters", **{"max-bandwidth": 1 << 40, "downtime-limit": 300})
-        uri = f"tcp:127.0.0.1:{free_port()}"
-        target.command("migrate-incoming", uri=uri)
+        uri = qemu_listen(source, target, channels)
         settle()
         pids = (source.process.pid, target.process.pid)
         before, used, start = beats(source.serial())[-1], cpu_seconds(*pids), time.time()

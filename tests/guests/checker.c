@@ -7,13 +7,15 @@
  * Arguments: used=MIB that hold something, hot=MIB of them that are written again and
  * again (0: none), rate=PAGES a second (0: as fast as it goes), khz=TSC_KHZ, rest=1 (it
  * halts where it has nothing to write, and looks again each 10 ms), zeros=0 (no page is made
- * all zeros, which takes much longer where instructions are emulated). Prints
+ * all zeros, which takes much longer where instructions are emulated), pulse=US (it prints a
+ * dot that often, for an observer outside). Prints
  * "ready", then each beat=MS (100): beat N writes W checked C errors E gap_us G late_us L
  */
 #include "guest.h"
 
 #define PAGE_SIZE  4096u
 #define PAGE_WORDS 1024u
+#define PORT_SERIAL 0x3f8
 #define MIB_PAGES  256u
 #define USED_START 0x1000000u /* pages that are used: from 16 MiB on */
 #define TABLE      0x800000u  /* generation of each: from 8 MiB on */
@@ -42,6 +44,7 @@ static volatile uint32_t *generation(uint32_t page)
 }
 
 static bool zeros = true;
+static uint64_t pulse_ticks;
 
 /* Every eighth generation of a page is all zeros. */
 static bool is_zero(uint32_t value)
@@ -125,12 +128,17 @@ static void run(uint32_t used, uint32_t hot, uint32_t rate, uint32_t khz, bool r
     uint64_t per_beat = (uint64_t)khz * beat_ms;
     uint64_t next_beat = tsc_read() + per_beat;
     uint64_t next_write = tsc_read();
+    uint64_t next_pulse = 0;
     uint32_t cold = 0, page = 0;
     for (;;) {
         uint64_t now = look(&progress);
         if (now >= next_beat) {
             beat(&progress, khz, now - next_beat);
             next_beat = now + per_beat;
+        }
+        if (pulse_ticks != 0 && now >= next_pulse) {
+            port_write8(PORT_SERIAL, '.');
+            next_pulse = now + pulse_ticks;
         }
         if (hot == 0 || (rate != 0 && now < next_write)) {
             if (rest) {
@@ -164,6 +172,7 @@ void guest_main(struct guest_start_info *info)
         print("does not fit\n");
         power_off();
     }
+    pulse_ticks = argument_number(info, "pulse", 0) * khz / 1000;
     zeros = argument_number(info, "zeros", 1) != 0;
     for (uint32_t page = 0; page < used; page++) {
         *generation(page) = 0;

@@ -45,11 +45,11 @@ def reason_to_skip():
 class Vmm:
     """One drover-vmm. Ends with the `with` block, however that ends."""
 
-    def __init__(self, folder, name, *words, kernel=GUEST, cmdline="", memory="128M", cpus=1, disks=()):
+    def __init__(self, folder, name, *words, kernel=GUEST, cmdline="", memory="128M", cpus=1, disks=(), program=None):
         self.name, self.control_path = name, os.path.join(folder, f"{name}.sock")
         self.serial_path = os.path.join(folder, f"{name}.serial")
         self.log_path = os.path.join(folder, f"{name}.log")
-        command = [PROGRAM, "--name", "guest", "--memory", memory, "--cpus", str(cpus),
+        command = [program or PROGRAM, "--name", "guest", "--memory", memory, "--cpus", str(cpus),
                    "--control", self.control_path, "--serial", f"file:{self.serial_path}"]
         command += ["--kernel", kernel, "--cmdline", cmdline]
         for disk in disks:
