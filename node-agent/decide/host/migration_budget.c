@@ -56,10 +56,10 @@ static unsigned arrivals(const struct cluster_state *state, uint64_t host_id, co
                          size_t count, const struct migration_flow *flow)
 {
     const struct cluster_vms *vms = cluster_state_vms(state, CLUSTER_VMS_MOVING);
-    unsigned found = 0;
+    unsigned found = 1;
     for (size_t i = 0; i < count; i++) {
-        found +=
-            flows[i].target_host_id == flow->target_host_id && strcmp(flows[i].route.to.ip, flow->route.to.ip) == 0;
+        found += &flows[i] != flow && flows[i].target_host_id == flow->target_host_id &&
+                 strcmp(flows[i].route.to.ip, flow->route.to.ip) == 0;
     }
     for (size_t i = 0; i < vms->count; i++) {
         const Drover__Migration *other = vms->at[i]->migration;
