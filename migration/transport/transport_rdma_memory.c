@@ -74,7 +74,7 @@ void rdma_memory_free(struct rdma_memory *memory)
 
 static int domain_create(struct rdma_memory *memory, struct ibv_context *device)
 {
-    CLEANUP(cleanup_free) struct domain *domain = calloc(1, sizeof(*domain));
+    struct domain *domain = calloc(1, sizeof(*domain));
     if (domain == NULL) {
         return -ENOMEM;
     }
@@ -82,9 +82,11 @@ static int domain_create(struct rdma_memory *memory, struct ibv_context *device)
     *domain = (struct domain){.library = memory->library, .device = device};
     domain->pd = memory->library->verbs.alloc_pd(device);
     if (domain->pd == NULL) {
-        return errno != 0 ? -errno : -EIO;
+        int rv = errno != 0 ? -errno : -EIO;
+        free(domain);
+        return rv;
     }
-    memory->domain = TAKE(domain);
+    memory->domain = domain;
     return 0;
 }
 

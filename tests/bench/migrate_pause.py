@@ -17,9 +17,10 @@ from typing import Any
 import compare
 import migrate
 import qemu
-import vmm
 
 import cases_sizes  # isort: skip (of tests/kvm, which migrate puts on the path)
+
+vmm: Any = migrate.vmm  # tests/kvm/vmm.py; imported by name, mypy takes it for the directory vmm/
 
 PULSE_US = 200
 MEMORY = "2048M"
@@ -88,7 +89,8 @@ def move_drover(cpus: int, memory: str) -> Figures:
         words = [vmm.PROGRAM, "control", source.control_path, "migrate", target.status()["incoming_uri"],
                  "--compress", "never"]
         figures = observer.handover(lambda: stack.enter_context(subprocess.Popen(words, stdout=subprocess.DEVNULL)))
-        return {**figures, "vmm_ms": source.status()["migration"]["downtime_ms"]}
+        figures["vmm_ms"] = source.status()["migration"]["downtime_ms"]
+    return figures
 
 
 def move_qemu(program: str, channels: int) -> Figures:
@@ -100,7 +102,8 @@ def move_qemu(program: str, channels: int) -> Figures:
         stack.callback(target.end)
         uri = migrate.qemu_listen(source, target, channels)
         figures = observer.handover(lambda: source.command("migrate", uri=uri))
-        return {**figures, "vmm_ms": (target.wait_event("RESUME") - source.wait_event("STOP")) * 1000}
+        figures["vmm_ms"] = (target.wait_event("RESUME") - source.wait_event("STOP")) * 1000
+    return figures
 
 
 def spread(contenders: dict[str, Callable[[], Figures]], runs: int, say: Say) -> dict[str, Figures]:

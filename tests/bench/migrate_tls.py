@@ -22,8 +22,8 @@ import compare
 import machine
 import migrate
 import qemu
-import vmm
 
+vmm: Any = migrate.vmm  # tests/kvm/vmm.py; imported by name, mypy takes it for the directory vmm/
 sys.path.insert(0, os.path.join(vmm.TOP, "tests/agent"))
 import loopback  # noqa: E402
 
@@ -142,7 +142,7 @@ def move_qemu(program: str, channels: int) -> Figures:
         found = figures((target.wait_event("RESUME", 600) - start) * 1000, busy_s() - began)
         verify(target.process.pid)
         migrate.after(target.serial, before)
-        return found
+    return found
 
 
 def calls_per_gib() -> float:
