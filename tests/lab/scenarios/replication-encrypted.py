@@ -123,9 +123,8 @@ def restart_with_new_address(s: Scenario, peer: Host) -> None:
 def switch_off(s: Scenario) -> None:
     began = time.monotonic()
     s.cluster.ask("cluster", "set", "encrypt-replication", "off")
-    for host in s.lab.hosts:
-        wait(s, f"{host.name} keeps policies or keys",
-             lambda host=host: "10.77." not in host.run("ip xfrm policy; ip xfrm state list nokeys").out)
+    wait(s, "a host keeps policies or keys",
+         lambda: all("10.77." not in host.run("ip xfrm policy; ip xfrm state list nokeys").out for host in s.lab.hosts))
     s.figure("switch_off_s", time.monotonic() - began)
 
 
