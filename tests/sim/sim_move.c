@@ -52,7 +52,7 @@ static void move_to(struct sim *sim, struct sim_vmm *vmm, Drover__VmMigrationSta
 
 static void on_letter(struct sim *sim, struct sim_event *event);
 
-static void send(struct sim *sim, struct sim_vmm *from, enum word word)
+static void send_word(struct sim *sim, struct sim_vmm *from, enum word word)
 {
     const struct sim_vmm *to = &sim->vmms[from->move.peer];
     if (to->life != from->move.peer_life) {
@@ -126,7 +126,7 @@ static void source_hears(struct sim *sim, struct sim_vmm *vmm, enum word word)
             vmm->state == SIM_VMM_GUEST) {
             vmm->state = SIM_VMM_HANDED_OVER;
             vmm->move.go_sent = true;
-            send(sim, vmm, WORD_GO);
+            send_word(sim, vmm, WORD_GO);
             sim_vmm_send_status(sim, vmm);
             sim_fault_near(sim, vmm);
         }
@@ -161,13 +161,13 @@ static void source_step(struct sim *sim, struct sim_vmm *vmm)
         source_loses_stream(sim, vmm);
         return;
     }
-    send(sim, vmm, WORD_PING);
+    send_word(sim, vmm, WORD_PING);
     /* Its I/O is drained before the handover: one whose I/O hangs has to wait. */
     bool hangs = sim_vmm_run_state(sim, vmm) == DROVER__VM_RUN_STATE__VM_RUN_FREEZING;
     if (vmm->move.state == DROVER__VM_MIGRATION_STATE__VM_MIGRATION_PRECOPY &&
         sim->now_ms >= vmm->move.precopy_until_ms && !hangs) {
         vmm->handover = true;
-        send(sim, vmm, WORD_LAST);
+        send_word(sim, vmm, WORD_LAST);
         sim_fault_near(sim, vmm);
         move_to(sim, vmm, DROVER__VM_MIGRATION_STATE__VM_MIGRATION_HANDOVER);
     }
@@ -178,7 +178,7 @@ static void source_step(struct sim *sim, struct sim_vmm *vmm)
 
 static void target_never(struct sim *sim, struct sim_vmm *vmm)
 {
-    send(sim, vmm, WORD_NEVER);
+    send_word(sim, vmm, WORD_NEVER);
     vmm->state = SIM_VMM_FAILED;
     move_to(sim, vmm, DROVER__VM_MIGRATION_STATE__VM_MIGRATION_FAILED);
 }
@@ -186,7 +186,7 @@ static void target_never(struct sim *sim, struct sim_vmm *vmm)
 static void target_enters(struct sim *sim, struct sim_vmm *vmm)
 {
     if (!vmm->move.postcopy) {
-        send(sim, vmm, WORD_DONE);
+        send_word(sim, vmm, WORD_DONE);
         move_to(sim, vmm, DROVER__VM_MIGRATION_STATE__VM_MIGRATION_DONE);
         sim_fault_near(sim, vmm);
         return;
@@ -196,7 +196,7 @@ static void target_enters(struct sim *sim, struct sim_vmm *vmm)
     if (sim_chance(sim, 20)) {
         sim_vmm_send_status(sim, vmm); /* it runs, and does not know what it is yet */
     }
-    send(sim, vmm, WORD_DONE);
+    send_word(sim, vmm, WORD_DONE);
     move_to(sim, vmm, DROVER__VM_MIGRATION_STATE__VM_MIGRATION_POSTCOPY);
     sim_fault_near(sim, vmm);
 }
@@ -208,10 +208,10 @@ static void target_step(struct sim *sim, struct sim_vmm *vmm)
         interrupt(sim, vmm);
     } else if (vmm->move.needed_ms > STEP_MS) {
         vmm->move.needed_ms -= STEP_MS;
-        send(sim, vmm, WORD_PING);
+        send_word(sim, vmm, WORD_PING);
     } else {
         vmm->move.needed_ms = 0;
-        send(sim, vmm, WORD_COMPLETE);
+        send_word(sim, vmm, WORD_COMPLETE);
         move_to(sim, vmm, DROVER__VM_MIGRATION_STATE__VM_MIGRATION_DONE);
         sim_fault_near(sim, vmm);
     }
@@ -223,7 +223,7 @@ static void target_hears(struct sim *sim, struct sim_vmm *vmm,
     switch (letter->word) {
     case WORD_LAST:
         vmm->move.state = DROVER__VM_MIGRATION_STATE__VM_MIGRATION_HANDOVER;
-        send(sim, vmm, WORD_READY);
+        send_word(sim, vmm, WORD_READY);
         break;
     case WORD_GO:
         vmm->state = SIM_VMM_GUEST;
@@ -266,7 +266,7 @@ static void on_step(struct sim *sim, struct sim_event *event)
         if (sim->now_ms - vmm->move.heard_ms > sim->timing.migration_idle_ms) {
             target_never(sim, vmm);
         } else {
-            send(sim, vmm, WORD_PING);
+            send_word(sim, vmm, WORD_PING);
         }
     }
     if (is_active(vmm)) {
@@ -299,11 +299,11 @@ static void target_resumes(struct sim *sim, struct sim_vmm *vmm,
     vmm->move.peer_life = letter->from_life;
     vmm->move.heard_ms = sim->now_ms;
     if (done) {
-        send(sim, vmm, WORD_COMPLETE);
+        send_word(sim, vmm, WORD_COMPLETE);
         return;
     }
     vmm->move.interrupted = false;
-    send(sim, vmm, WORD_RESUMED);
+    send_word(sim, vmm, WORD_RESUMED);
     sim_vmm_send_status(sim, vmm);
     step_begin(sim, vmm);
 }
@@ -344,7 +344,7 @@ static void on_letter(struct sim *sim, struct sim_event *event)
             .postcopy = letter->postcopy,
         };
         (void)snprintf(vmm->move.uri, sizeof(vmm->move.uri), "tcp:peer:1");
-        send(sim, vmm, WORD_ACCEPT);
+        send_word(sim, vmm, WORD_ACCEPT);
         sim_vmm_send_status(sim, vmm);
         step_begin(sim, vmm);
         return;
@@ -415,7 +415,7 @@ void sim_move_start(struct sim *sim, struct sim_vmm *vmm,
     if (peer != NULL) {
         vmm->move.peer = (unsigned)(peer - sim->vmms);
         vmm->move.peer_life = peer->life;
-        send(sim, vmm, WORD_HELLO);
+        send_word(sim, vmm, WORD_HELLO);
     }
     step_begin(sim, vmm);
 }
@@ -429,7 +429,7 @@ bool sim_move_resume(struct sim *sim, struct sim_vmm *vmm)
     if (peer != NULL && sim_agent_runs(sim, peer->host)) {
         vmm->move.peer = (unsigned)(peer - sim->vmms);
         vmm->move.peer_life = peer->life;
-        send(sim, vmm, WORD_RESUME);
+        send_word(sim, vmm, WORD_RESUME);
     }
     return true;
 }
@@ -450,7 +450,7 @@ bool sim_move_cancel(struct sim *sim, struct sim_vmm *vmm)
     if (vmm->state != SIM_VMM_GUEST || !is_active(vmm) || vmm->move.target) {
         return false;
     }
-    send(sim, vmm, WORD_CLOSED);
+    send_word(sim, vmm, WORD_CLOSED);
     vmm->handover = false;
     vmm->move.state = DROVER__VM_MIGRATION_STATE__VM_MIGRATION_CANCELLED;
     return true;
@@ -462,6 +462,6 @@ void sim_move_end(struct sim *sim, struct sim_vmm *vmm, const char *why)
         return; /* a host without power says nothing */
     }
     bool never = vmm->state == SIM_VMM_FAILED;
-    send(sim, vmm, never ? WORD_NEVER : WORD_CLOSED);
+    send_word(sim, vmm, never ? WORD_NEVER : WORD_CLOSED);
     vmm->move.state = DROVER__VM_MIGRATION_STATE__VM_MIGRATION_FAILED;
 }
