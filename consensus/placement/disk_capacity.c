@@ -13,6 +13,8 @@
 
 #define WHY_SIZE        120
 #define PROMISE_PERCENT 150u
+#define PAIRS_LEVEL     3u
+#define ROOMY_PERCENT   85u /* of a pool: beyond this, free space counts more than the spread of pairs */
 
 unsigned disk_capacity_promise_percent(const Drover__ClusterState *record)
 {
@@ -60,6 +62,39 @@ void disk_capacity_leave_out(struct disk_capacity *room, uint64_t host_id)
     long at = record_host_position(room->record, host_id);
     if (at >= 0) {
         room->left_out[at] = true;
+    }
+}
+
+void disk_capacity_add_pair(struct disk_capacity *room, uint64_t host_id, uint64_t other_id, uint64_t memory_bytes)
+{
+    long one = record_host_position(room->record, host_id), other = record_host_position(room->record, other_id);
+    if (one >= 0 && other >= 0) {
+        room->pair_bytes[one][other] += memory_bytes / 2;
+        room->pair_bytes[other][one] += memory_bytes / 2;
+    }
+}
+
+/* A VM's first disk stands for all. A running VM without a second replica counts as its own host's pair. */
+void disk_capacity_weigh_pairs(struct disk_capacity *room)
+{
+    room->weighs_pairs = room->record->level >= PAIRS_LEVEL;
+    for (size_t i = 0; room->weighs_pairs && i < room->record->n_vms; i++) {
+        const Drover__VmSpec *spec = room->record->vms[i]->spec;
+        uint64_t owner_id = room->record->vms[i]->owner_host_id;
+        const Drover__DiskRecord *disk = NULL;
+        for (size_t k = 0; disk == NULL && k < spec->n_disks; k++) {
+            disk = disk_find(room->record, spec->disks[k]->disk_id);
+        }
+        const Drover__DiskCopy *other =
+            disk != NULL && disk->n_copies > 0 ? disk_copy_other(disk, disk->copies[0]->host_id) : NULL;
+        const Drover__DiskCopy *partner = owner_id != 0 && other != NULL ? disk_copy_other(disk, owner_id) : NULL;
+        long at = record_host_position(room->record, owner_id);
+        long to = partner != NULL ? record_host_position(room->record, partner->host_id) : at;
+        if (at >= 0 && to >= 0) {
+            room->pair_bytes[at][to] += spec->memory_bytes;
+        } else if (other != NULL) {
+            disk_capacity_add_pair(room, disk->copies[0]->host_id, other->host_id, spec->memory_bytes);
+        }
     }
 }
 
@@ -129,12 +164,34 @@ bool disk_capacity_fits(const struct disk_capacity *room, uint64_t host_id, uint
     return left >= size_bytes;
 }
 
-/* For a new replica: the better grade, then more free space. */
-static bool is_better(const struct disk_capacity *room, size_t at, size_t other)
+/*
+ * The share of its memory, in millionths, that the host at `at` would need after the loss of `first`, or needs now if that
+ * is -1. UINT64_MAX: its pool is too full for that to count.
+ */
+static uint64_t failover_load(const struct disk_capacity *room, size_t at, long first, uint64_t size_bytes)
+{
+    const Drover__HostRecord *host = room->record->hosts[at];
+    uint64_t bytes = first >= 0 ? room->pair_bytes[first][at] : 0;
+    for (size_t i = 0; i < room->record->n_hosts; i++) {
+        bytes += room->pair_bytes[at][i];
+    }
+    bool roomy = room->used_bytes[at] + size_bytes <= host->storage->pool_bytes / 100 * ROOMY_PERCENT;
+    return roomy ? bytes / (host->memory_bytes / 1000000 + 1) : UINT64_MAX;
+}
+
+/* For a new replica: the better grade, then the lower load after a failover from `first`, then more free space. */
+static bool is_better(const struct disk_capacity *room, size_t at, size_t other, long first, uint64_t size_bytes)
 {
     Drover__HostGrade grade = host_grade_in_force(room->record, room->record->hosts[at]);
     Drover__HostGrade other_grade = host_grade_in_force(room->record, room->record->hosts[other]);
-    return grade != other_grade ? grade < other_grade : free_bytes(room, at) > free_bytes(room, other);
+    if (grade != other_grade) {
+        return grade < other_grade;
+    }
+    /* The VM will start on the first host. A disk without a VM adds no load, so all such disks would go to one host. */
+    bool by_load = room->weighs_pairs && (first >= 0 || room->spec != NULL);
+    uint64_t load = by_load ? failover_load(room, at, first, size_bytes) : 0;
+    uint64_t other_load = by_load ? failover_load(room, other, first, size_bytes) : 0;
+    return load != other_load ? load < other_load : free_bytes(room, at) > free_bytes(room, other);
 }
 
 unsigned disk_capacity_choose(const struct disk_capacity *room, uint64_t size_bytes,
@@ -143,11 +200,11 @@ unsigned disk_capacity_choose(const struct disk_capacity *room, uint64_t size_by
     unsigned count = 0;
     bool chosen[LIMIT_HOSTS] = {false};
     while (count < copies && count < DISK_COPIES_MAX) {
-        long best = -1;
+        long best = -1, first = record_host_position(room->record, count > 0 ? ret_host_ids[0] : room->partner_id);
         for (size_t i = 0; i < room->record->n_hosts; i++) {
             char why[WHY_SIZE];
-            if (!chosen[i] && (best < 0 || is_better(room, i, (size_t)best)) &&
-                disk_capacity_fits(room, room->record->hosts[i]->host_id, size_bytes, why, sizeof(why))) {
+            if (!chosen[i] && disk_capacity_fits(room, room->record->hosts[i]->host_id, size_bytes, why, sizeof(why)) &&
+                (best < 0 || is_better(room, i, (size_t)best, first, size_bytes))) {
                 best = (long)i;
             }
         }

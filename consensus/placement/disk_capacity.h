@@ -26,6 +26,10 @@ struct disk_capacity {
     const Drover__VmSpec *spec;       /* only hosts that may run this VM; NULL: all */
     uint64_t used_bytes[LIMIT_HOSTS]; /* by the host's position in the state */
     uint64_t bin_bytes[LIMIT_HOSTS];  /* of disks in the bin, which makes way */
+    /* The memory of the VMs that run on the first host and would fail over to the second; see disk_capacity_weigh_pairs(). */
+    uint64_t pair_bytes[LIMIT_HOSTS][LIMIT_HOSTS];
+    bool weighs_pairs;
+    uint64_t partner_id; /* the host that has the disk's other replica; 0: none yet */
     bool left_out[LIMIT_HOSTS];       /* it has a copy already */
     bool stored;                      /* the reasons go into the state (legacy_refusal.h) */
 };
@@ -38,7 +42,11 @@ void disk_capacity_init(struct disk_capacity *room, const Drover__ClusterState *
 void disk_capacity_change(struct disk_capacity *room, const Drover__DiskRecord *before,
                       const Drover__DiskRecord *now);
 void disk_capacity_leave_out(struct disk_capacity *room, uint64_t host_id);
-/* Those with most free space first; returns how many, up to `copies`. */
+/* From cluster level 3 on, the choice then spreads the pairs of hosts, so that a host's VMs fit on the others. */
+void disk_capacity_weigh_pairs(struct disk_capacity *room);
+/* For a VM that could run on either host. */
+void disk_capacity_add_pair(struct disk_capacity *room, uint64_t host_id, uint64_t other_id, uint64_t memory_bytes);
+/* The least loaded first, if pairs are weighed, and then by free space; returns how many, up to `copies`. */
 unsigned disk_capacity_choose(const struct disk_capacity *room, uint64_t size_bytes,
                           unsigned copies, uint64_t ret_host_ids[DISK_COPIES_MAX]);
 uint64_t disk_capacity_left(const struct disk_capacity *room, uint64_t host_id);

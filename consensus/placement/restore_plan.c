@@ -162,6 +162,7 @@ unsigned restore_plan_hosts(const Drover__ClusterState *record, const Drover__Ba
 {
     struct disk_capacity room;
     disk_capacity_init(&room, record);
+    disk_capacity_weigh_pairs(&room);
     return choose_hosts(&room, backup, ret_host_ids);
 }
 
@@ -189,6 +190,9 @@ static void place(struct restore_plan *plan, struct disk_capacity *room, struct 
     disk.copies = list;
     disk.n_copies = count;
     disk_capacity_change(room, NULL, &disk);
+    if (count == DISK_COPIES_MAX) {
+        disk_capacity_add_pair(room, host_ids[0], host_ids[1], entry->backup->spec->memory_bytes);
+    }
 }
 
 int restore_plan_make(const struct cluster_state *state, uint64_t at_unix_ms, struct restore_plan *ret_plan)
@@ -206,6 +210,7 @@ int restore_plan_make(const struct cluster_state *state, uint64_t at_unix_ms, st
     judge(ret_plan, record, at_unix_ms);
     qsort(ret_plan->vms, ret_plan->count, sizeof(*ret_plan->vms), compare);
     disk_capacity_init(&room, record);
+    disk_capacity_weigh_pairs(&room);
     for (size_t i = 0; i < ret_plan->count; i++) {
         if (ret_plan->vms[i].what == RESTORE_PLAN_COMES) {
             place(ret_plan, &room, &ret_plan->vms[i]);

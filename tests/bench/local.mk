@@ -29,3 +29,8 @@ noinst_PROGRAMS += tests/bench/tls_copy
 tests_bench_tls_copy_SOURCES = tests/bench/tls_copy.c
 tests_bench_tls_copy_LDADD = base/libbase.a $(OPENSSL_LIBS)
 EXTRA_DIST += tests/bench/migrate_pause.py tests/bench/migrate_tls.py
+noinst_PROGRAMS += tests/bench/pairs
+tests_bench_pairs_SOURCES = tests/bench/pairs.c tests/unit/support/disk_world.c tests/unit/support/disk_world.h \
+	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h
+tests_bench_pairs_LDADD = $(STATE_TEST_LIBS)
+EXTRA_DIST += tests/bench/pairs.py

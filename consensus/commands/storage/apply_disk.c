@@ -65,7 +65,7 @@ static int check_new(struct apply_step *step, const Drover__DiskCreate *order,
     return apply_disk_check_size(step, name, order->size_bytes);
 }
 
-/* Those that are named first, then others by free space. Returns how many, or the
+/* Those that are named first, then as disk_capacity_choose(). Returns how many, or the
  * refusal. */
 static int choose_hosts(struct apply_step *step, const Drover__DiskCreate *order,
                         const char *name, uint64_t total_bytes,
@@ -75,6 +75,7 @@ static int choose_hosts(struct apply_step *step, const Drover__DiskCreate *order
     struct disk_capacity room;
     char why[WHY_SIZE], host_name[STEP_NAME_SIZE], size[DISK_SIZE_TEXT_SIZE];
     step_disk_room(step, &room);
+    disk_capacity_weigh_pairs(&room);
     room.spec = spec;
     unsigned count = 0;
     for (size_t i = 0; i < order->n_host_ids; i++) {
@@ -84,7 +85,7 @@ static int choose_hosts(struct apply_step *step, const Drover__DiskCreate *order
                                name, disk_capacity_size_text(total_bytes, size),
                                step_host_name(step, host_id, host_name), why);
         }
-        ret_host_ids[count++] = host_id;
+        ret_host_ids[count++] = room.partner_id = host_id;
         disk_capacity_leave_out(&room, host_id);
     }
     unsigned wanted = order->copies == 0 ? DISK_COPIES_MAX : order->copies;
