@@ -239,7 +239,9 @@ static void think_room(struct scales *scales, const struct pair *pair)
             continue;
         }
         struct idea idea = {
-            .change = {pair->vm->vm_id, scales->record->hosts[from]->host_id, scales->record->hosts[pair->to]->host_id},
+            .change = {.vm_id = pair->vm->vm_id,
+                       .from_host_id = scales->record->hosts[from]->host_id,
+                       .to_host_id = scales->record->hosts[pair->to]->host_id},
             .before = share_with(scales, from, pair, 0).room,
             .other = share_with(scales, pair->to, pair, 0).room,
             .after = larger(share_with(scales, from, pair, -1).room, share_with(scales, pair->to, pair, 1).room)};

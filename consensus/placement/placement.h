@@ -29,9 +29,12 @@ struct placement_view {
     const void *owner;
 };
 
+#define PLACEMENT_GROUP_MAX 4u /* VMs that migrate together */
+
 /* Supposed of one VM: it migrates; or, with `from_host_id`, the copies of all its disks move. */
 struct placement_change {
     uint64_t vm_id, from_host_id, to_host_id;
+    uint64_t partner_ids[PLACEMENT_GROUP_MAX - 1]; /* VMs of the same host that migrate with it; 0: none */
 };
 
 /* One host, judged for one VM. */

@@ -79,11 +79,20 @@ static uint64_t restart(const struct placement_map *map, const Drover__VmRecord 
     return host != NULL && placement_rules_processors_there(vm->spec, host) ? choice.host_id : 0;
 }
 
+static bool is_changed(const struct placement_change *change, uint64_t vm_id)
+{
+    bool changed = change->vm_id == vm_id;
+    for (unsigned i = 0; i < PLACEMENT_GROUP_MAX - 1; i++) {
+        changed = changed || change->partner_ids[i] == vm_id;
+    }
+    return changed;
+}
+
 static uint64_t place_of(const struct supposition *supposed, size_t position)
 {
     const Drover__VmRecord *vm = cluster_state_view(supposed->state)->vms[position];
     const struct placement_change *migrated = supposed->migrated;
-    uint64_t place = migrated != NULL && migrated->vm_id == vm->vm_id ? migrated->to_host_id : placement_place(vm);
+    uint64_t place = migrated != NULL && is_changed(migrated, vm->vm_id) ? migrated->to_host_id : placement_place(vm);
     return place == 0 && supposed->given != NULL ? supposed->given[position] : place;
 }
 
@@ -289,13 +298,16 @@ int placement_loss_stranded(const struct cluster_state *state, const struct plac
 static bool is_harmless(struct supposition *supposed, const struct placement_map *now, const struct placement_change *change)
 {
     const Drover__ClusterState *record = cluster_state_view(supposed->state);
-    const Drover__VmRecord *vm = cluster_state_vm(supposed->state, change->vm_id), *homeless = NULL;
+    const Drover__VmRecord *homeless = NULL;
     bool migrates = change->from_host_id == 0;
     struct placement_map then = *now;
     then.change = change;
-    if (migrates) {
-        placement_map_release(&then, (size_t)record_host_position(record, vm->owner_host_id), vm->spec);
-        placement_map_take(&then, (size_t)record_host_position(record, change->to_host_id), vm->spec);
+    for (size_t i = 0; migrates && i < record->n_vms; i++) {
+        const Drover__VmRecord *vm = record->vms[i];
+        if (is_changed(change, vm->vm_id)) {
+            placement_map_release(&then, (size_t)record_host_position(record, vm->owner_host_id), vm->spec);
+            placement_map_take(&then, (size_t)record_host_position(record, change->to_host_id), vm->spec);
+        }
     }
     for (uint32_t hosts = hosts_with_vms(record); hosts != 0; hosts &= hosts - 1) {
         supposed->lost = hosts & -hosts;

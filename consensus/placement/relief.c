@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/cleanup.h"
+#include "consensus/placement/affinity.h"
 #include "consensus/placement/placement_health.h"
 #include "consensus/placement/placement_loss.h"
 #include "consensus/placement/placement_map.h"
@@ -18,11 +19,11 @@
 
 #define OVER_CAPACITY_WEIGHT 3.0
 #define AT_QUOTA             0.9
-#define UNKNOWN_VCPU_USE     0.25 /* of a VM that has not run lately */
-#define HOST_WORK_SHARE      0.25 /* of a VM's CPU time, at most, that the kernel adds for its disks and NICs */
-#define SMT_SLOWDOWN         1.5  /* of a thread whose sibling is busy */
-#define NEGLIGIBLE_SHARE     0.02 /* of a host's capacity */
-#define MIGRATION_COST       GIB  /* beside the bytes that it sends: each one pauses a guest */
+#define UNKNOWN_VCPU_USE     0.25      /* of a VM that has not run lately */
+#define HOST_WORK_SHARE      0.25      /* of a VM's CPU time, at most, that the kernel adds for its disks and NICs */
+#define SMT_SLOWDOWN         1.5       /* of a thread whose sibling is busy */
+#define NEGLIGIBLE_SHARE     0.02      /* of a host's capacity */
+#define MIGRATION_COST       (8 * GIB) /* beside the bytes that it sends: it pauses a guest, which has only two a day */
 
 /*
  * A migration takes CPU time on both hosts, and a VM has only two a day. On a cluster that is busy as a whole, small gains
@@ -51,14 +52,18 @@ struct model {
     struct relief_advice *advice;
     struct placement_map map;
     uint64_t *places; /* by a VM's position */
+    size_t *partners; /* by a VM's position: the next VM in the ring of those that rules join on one host */
     double loads[LIMIT_HOSTS][RELIEF_RESOURCES];
     double io_bytes[LIMIT_HOSTS]; /* per second, as measured */
     bool waits[LIMIT_HOSTS][RELIEF_RESOURCES];
     bool sheds[LIMIT_HOSTS];
 };
 
+/* A VM with its partners. */
 struct candidate {
-    size_t position;
+    size_t positions[PLACEMENT_GROUP_MAX];
+    unsigned count;
+    Drover__VmSpec total; /* the first VM's, with the memory of all */
     double demand, cost, rank;
     double gain_min;  /* of excess, for its migration to be worthwhile */
     uint32_t targets; /* bit i: the host at position i */
@@ -169,6 +174,7 @@ static bool waits_for_host(const Drover__VmSpec *spec, const struct relief_vm *m
 static void model_done(struct model *model)
 {
     free(model->places);
+    free(model->partners);
 }
 
 static void shift_load(struct model *model, const Drover__VmRecord *vm, size_t to)
@@ -203,6 +209,24 @@ static void suppose(struct model *model, size_t position, size_t to)
     shift_load(model, vm, to);
 }
 
+/* Exchanging the successors of two members of different rings makes one ring of them. */
+static void join(void *owner, const struct affinity_rule *rule)
+{
+    struct model *model = owner;
+    size_t one = (size_t)record_vm_position(model->record, rule->vm->vm_id);
+    size_t other = (size_t)record_vm_position(model->record, rule->other->vm_id), next = model->partners[one];
+    if (rule->kind != AFFINITY_TOGETHER || model->places[one] != model->places[other]) {
+        return;
+    }
+    for (size_t at = next; at != one; at = model->partners[at]) {
+        if (at == other) {
+            return;
+        }
+    }
+    model->partners[one] = model->partners[other];
+    model->partners[other] = next;
+}
+
 static void model_fill(struct model *model)
 {
     const Drover__ClusterState *record = model->record;
@@ -213,6 +237,7 @@ static void model_fill(struct model *model)
     for (size_t i = 0; i < record->n_vms; i++) {
         const Drover__VmRecord *vm = record->vms[i];
         model->places[i] = placement_place(vm);
+        model->partners[i] = i;
         long from = record_host_position(record, vm->owner_host_id),
              to = record_host_position(record, model->places[i]);
         if (from >= 0) {
@@ -230,6 +255,7 @@ static void model_fill(struct model *model)
             suppose(model, (size_t)at, (size_t)to);
         }
     }
+    affinity_each_pair(model->map.state, join, model);
 }
 
 /* Nothing tells how much I/O a host could do. Each is assumed to manage what the overloaded one achieves. */
@@ -282,14 +308,31 @@ static uint32_t open_hosts(const struct search *search)
 /* Nothing at all may speak against a target, because the VM could as well stay. */
 static uint32_t allowed_hosts(const struct search *search, const Drover__VmRecord *vm)
 {
-    const struct model *model = search->model;
     struct placement_choice choice;
     uint32_t hosts = 0;
-    placement_map_judge(&model->map, vm, vm->owner_host_id, &choice);
+    placement_map_judge(&search->model->map, vm, vm->owner_host_id, &choice);
     for (unsigned i = 0; i < choice.count; i++) {
         hosts |= (uint32_t)placement_is_flawless(&choice.verdicts[i]) << i;
     }
-    return hosts & ~placement_health_excluded_by_uplink(model->record, model->record->hosts[search->from], vm->spec);
+    return hosts & ~placement_health_excluded_by_uplink(search->model->record,
+                                                        search->model->record->hosts[search->from], vm->spec);
+}
+
+/* Meanwhile its VMs count as nowhere, so that the rules between them refuse no host. */
+static uint32_t allowed_hosts_of_all(const struct search *search, const struct candidate *candidate)
+{
+    const struct model *model = search->model;
+    uint32_t hosts = UINT32_MAX;
+    for (unsigned k = 0; k < candidate->count; k++) {
+        model->places[candidate->positions[k]] = 0;
+    }
+    for (unsigned k = 0; k < candidate->count; k++) {
+        hosts &= allowed_hosts(search, model->record->vms[candidate->positions[k]]);
+    }
+    for (unsigned k = 0; k < candidate->count; k++) {
+        model->places[candidate->positions[k]] = model->record->hosts[search->from]->host_id;
+    }
+    return hosts;
 }
 
 static void keep(struct search *search, const struct candidate *candidate)
@@ -306,7 +349,7 @@ static bool find_target(const struct search *search, const struct candidate *can
                         double *ret_added)
 {
     const struct model *model = search->model;
-    const Drover__VmSpec *spec = model->record->vms[candidate->position]->spec;
+    const Drover__VmSpec *spec = &candidate->total;
     enum relief_resource resource = search->resource;
     double removed =
         excess_of(search, search->from, resource, 0) - excess_of(search, search->from, resource, -candidate->demand);
@@ -330,40 +373,73 @@ static bool find_target(const struct search *search, const struct candidate *can
     return found;
 }
 
-static void consider(struct search *search, size_t position, uint32_t open)
+/* False: it cannot migrate, and so neither can its partners. */
+static bool add_member(const struct search *search, size_t position, struct candidate *candidate)
 {
     const struct model *model = search->model;
     const Drover__VmRecord *vm = model->record->vms[position];
     const struct relief_vm measured = measure(model, vm);
-    enum relief_resource resource = search->resource;
-    struct candidate candidate = {.position = position, .demand = demand_of(vm->spec, &measured, resource)};
-    if (candidate.demand < least(demands_min[resource], search->negligible) || vm->dependence != NULL ||
-        (resource == RELIEF_CPU && vm->spec->cpu_affinity[0] != '\0') || rests(vm, model->view->now_unix_ms)) {
-        return;
+    if (candidate->count == PLACEMENT_GROUP_MAX || vm->dependence != NULL ||
+        vm->owner_host_id != model->places[position] || vm->spec->huge_pages != candidate->total.huge_pages ||
+        (search->resource == RELIEF_CPU && vm->spec->cpu_affinity[0] != '\0') || rests(vm, model->view->now_unix_ms)) {
+        return false;
     }
+    double demand = demand_of(vm->spec, &measured, search->resource);
+    candidate->positions[candidate->count++] = position;
+    candidate->demand += demand;
+    candidate->total.memory_bytes += vm->spec->memory_bytes;
     if (is_within(vm->load_move_unix_ms, model->view->now_unix_ms, DAY_MS)) {
-        candidate.gain_min = least(search->worthwhile, SECOND_GAIN * candidate.demand);
+        candidate->gain_min = least(search->worthwhile, candidate->gain_min + SECOND_GAIN * demand);
     }
     for (size_t to = 0; to < model->record->n_hosts; to++) {
         for (enum relief_resource each = 0; each < RELIEF_RESOURCES; each++) {
-            candidate.arriving[to][each] = demand_at(model, vm->spec, &measured, (long)search->from, to, each);
+            candidate->arriving[to][each] += demand_at(model, vm->spec, &measured, (long)search->from, to, each);
         }
     }
-    size_t to = 0;
+    return true;
+}
+
+/* False: one of its VMs cannot migrate now. */
+static bool add_costs(const struct search *search, struct candidate *candidate)
+{
+    const struct model *model = search->model;
+    for (unsigned k = 0; k < candidate->count; k++) {
+        uint64_t cost = model->view->cost(model->view->owner, model->record->vms[candidate->positions[k]]);
+        if (cost == RELIEF_NEVER) {
+            return false;
+        }
+        candidate->cost += (double)cost + MIGRATION_COST;
+    }
+    return true;
+}
+
+/* A group is considered at its first VM. */
+static void consider(struct search *search, size_t position, uint32_t open)
+{
+    const struct model *model = search->model;
+    enum relief_resource resource = search->resource;
+    struct candidate candidate = {.total = *model->record->vms[position]->spec, .targets = open};
+    size_t at = position, to = 0;
     double added = 0;
-    candidate.targets = open;
-    /* The cheap test comes first: in a cluster that is overloaded as a whole, no VM passes it. */
-    uint64_t cost =
-        find_target(search, &candidate, &to, &added) ? model->view->cost(model->view->owner, vm) : RELIEF_NEVER;
-    double needed =
-        model->loads[search->from][resource] - goals[resource] * capacity_of(search, search->from, resource);
-    candidate.cost = (double)cost + MIGRATION_COST;
-    candidate.rank = least(candidate.demand, needed) / candidate.cost;
-    if (cost == RELIEF_NEVER ||
-        (search->candidate_count == CANDIDATES_MAX && candidate.rank <= search->candidates[CANDIDATES_MAX - 1].rank)) {
+    candidate.total.memory_bytes = 0;
+    do {
+        if (at < position || !add_member(search, at, &candidate)) {
+            return;
+        }
+        at = model->partners[at];
+    } while (at != position);
+    /* The cheap tests come first: in a cluster that is overloaded as a whole, no VM passes them. */
+    if (candidate.demand < least(demands_min[resource], search->negligible) ||
+        !find_target(search, &candidate, &to, &added) || !add_costs(search, &candidate)) {
         return;
     }
-    candidate.targets &= allowed_hosts(search, vm);
+    double needed =
+        model->loads[search->from][resource] - goals[resource] * capacity_of(search, search->from, resource);
+    candidate.rank = least(candidate.demand, needed) / candidate.cost;
+    if (search->candidate_count == CANDIDATES_MAX && candidate.rank <= search->candidates[CANDIDATES_MAX - 1].rank) {
+        return;
+    }
+    candidate.targets &= allowed_hosts_of_all(search, &candidate);
     if (find_target(search, &candidate, &to, &added)) {
         keep(search, &candidate);
     }
@@ -401,7 +477,9 @@ static void extend(struct search *search, unsigned first)
         for (enum relief_resource resource = 0; resource < RELIEF_RESOURCES; resource++) {
             model->loads[to][resource] += candidate->arriving[to][resource];
         }
-        placement_map_add(&model->map, to, model->record->vms[candidate->position]->spec);
+        for (unsigned k = 0; k < candidate->count; k++) {
+            placement_map_add(&model->map, to, model->record->vms[candidate->positions[k]]->spec);
+        }
         search->set.cost += candidate->cost;
         search->set.moves[before.count].candidate = i;
         search->set.moves[search->set.count++].to = to;
@@ -423,8 +501,11 @@ static bool strike_harmful(struct search *search)
     for (unsigned i = 0; i < search->best.count; i++) {
         struct candidate *candidate = &search->candidates[search->best.moves[i].candidate];
         size_t to = search->best.moves[i].to;
-        const struct placement_change change = {.vm_id = model->record->vms[candidate->position]->vm_id,
-                                                .to_host_id = model->record->hosts[to]->host_id};
+        struct placement_change change = {.vm_id = model->record->vms[candidate->positions[0]]->vm_id,
+                                          .to_host_id = model->record->hosts[to]->host_id};
+        for (unsigned k = 1; k < candidate->count; k++) {
+            change.partner_ids[k - 1] = model->record->vms[candidate->positions[k]]->vm_id;
+        }
         if (!placement_loss_allows(model->map.state, &model->view->hosts, &change)) {
             candidate->targets &= ~(UINT32_C(1) << to);
             return true;
@@ -440,10 +521,22 @@ static bool is_worthwhile(const struct search *search, const struct set *set)
            excess_of(search, search->from, search->resource, 0) - set->excess >= search->worthwhile;
 }
 
-static void relieve(struct model *model, size_t from, enum relief_resource resource)
+static void advise(struct model *model, const struct candidate *candidate, size_t to, enum relief_resource resource)
+{
+    struct relief_advice *advice = model->advice;
+    for (unsigned k = 0; k < candidate->count; k++) {
+        suppose(model, candidate->positions[k], to);
+        advice->moves[advice->move_count++] =
+            (struct relief_move){model->record->vms[candidate->positions[k]]->vm_id, model->record->hosts[to]->host_id,
+                                 resource, k == 0 ? candidate->count : 0};
+    }
+}
+
+static void relieve(struct model *model, size_t from)
 {
     const Drover__ClusterState *record = model->record;
     struct relief_advice *advice = model->advice;
+    enum relief_resource resource = advice->scarce[from];
     struct search search = {.model = model, .from = from, .resource = resource};
     uint32_t open = capacity_of(&search, from, resource) > 0 ? open_hosts(&search) : 0;
     search.negligible = least(NEGLIGIBLE_SHARE * capacity_of(&search, from, resource), negligible_max[resource]);
@@ -463,11 +556,11 @@ static void relieve(struct model *model, size_t from, enum relief_resource resou
         harmful = strike_harmful(&search);
     }
     unsigned count = !harmful && is_worthwhile(&search, &search.best) ? search.best.count : 0;
-    for (unsigned i = 0; i < count && advice->move_count < RELIEF_MOVES_MAX; i++) {
-        size_t position = search.candidates[search.best.moves[i].candidate].position, to = search.best.moves[i].to;
-        suppose(model, position, to);
-        advice->moves[advice->move_count++] =
-            (struct relief_move){record->vms[position]->vm_id, record->hosts[to]->host_id, resource};
+    for (unsigned i = 0; i < count; i++) {
+        const struct candidate *candidate = &search.candidates[search.best.moves[i].candidate];
+        if (advice->move_count + candidate->count <= RELIEF_MOVES_MAX) {
+            advise(model, candidate, search.best.moves[i].to, resource);
+        }
     }
 }
 
@@ -506,7 +599,9 @@ int relief_advise(const struct cluster_state *state, const struct relief_view *v
     const Drover__ClusterState *record = cluster_state_view(state);
     CLEANUP(model_done) struct model model = {.record = record, .view = view, .advice = advice};
     model.places = calloc(record->n_vms + 1, sizeof(*model.places));
-    if (model.places == NULL) {
+    model.partners = calloc(record->n_vms + 1, sizeof(*model.partners));
+    if (model.places == NULL || model.partners == NULL) {
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the linter does not know CLEANUP */
         return -ENOMEM;
     }
     placement_map_init(&model.map, state, &view->hosts);
@@ -521,7 +616,7 @@ int relief_advise(const struct cluster_state *state, const struct relief_view *v
     uint32_t done = 0;
     for (long from; advice->move_count < RELIEF_MOVES_MAX && (from = next_source(&model, done)) >= 0;) {
         done |= UINT32_C(1) << from;
-        relieve(&model, (size_t)from, advice->scarce[from]);
+        relieve(&model, (size_t)from);
         advice->stuck[from] = !model.sheds[from];
     }
     return 0;

@@ -6,7 +6,7 @@
  * the capacity is the host's excess, and load above the capacity counts four times. A migration helps if it adds at most
  * half as much excess to the target as it takes from the source. A bounded search finds the set of such migrations that
  * leaves the least excess, and among those the cheapest. A set that does not end the overload, and a VM's second
- * migration in a day, must gain more than a little.
+ * migration in a day, must gain more than a little. VMs that together_with rules join migrate as one.
  */
 #ifndef DROVER_CONSENSUS_PLACEMENT_RELIEF_H
 #define DROVER_CONSENSUS_PLACEMENT_RELIEF_H
@@ -59,6 +59,7 @@ struct relief_view {
 struct relief_move {
     uint64_t vm_id, to_host_id;
     enum relief_resource resource;
+    unsigned group_count; /* this move and so many less one after it must begin together; 0: it is one of those */
 };
 
 /* Arrays of hosts are by the position in the state. */

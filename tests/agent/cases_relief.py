@@ -10,7 +10,7 @@ from loopback import BUILD, LEASE_MS, Cluster, need, until
 FAKE = os.path.join(BUILD, "tests/agent/fake_vm")
 CPUS = os.cpu_count() or 1
 HUGE_PAGES = "sys/kernel/mm/hugepages/hugepages-2048kB"
-SUSTAINED_S = min(180, 36 * LEASE_MS / 1000)
+SUSTAINED_S = min(180, 36 * LEASE_MS / 1000) / 3  # for a severe lack of CPUs
 
 
 def set_pressure(machine: Machine, percent: int) -> None:
@@ -51,7 +51,7 @@ def case_a_vm_leaves_an_overloaded_host(c: Cluster) -> str:
         began = time.monotonic()
         until("the VM has left", lambda: told(one, "migration.done"), SUSTAINED_S + 60)
         took = time.monotonic() - began
-        need(took > SUSTAINED_S - 10, f"the VM has left after only {took:.0f} s")
+        need(took > SUSTAINED_S - 5, f"the VM has left after only {took:.0f} s")
         events = told(one, "migration.automatic")
         need(len(events) == 1 and "VMs wait for a CPU" in events[0] and "'drover vm migrate web --to n1'" in events[0], f"{events}")
         one.ok("vm", "migrate", "web", "--to", "n1")

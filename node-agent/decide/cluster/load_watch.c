@@ -10,11 +10,20 @@
 #define VM_OLD_MS   600000u /* outlasts a failover, so that the VM counts on its next host at once */
 
 #define PRESSURE_HIGH    0.10
+#define PRESSURE_SEVERE  0.20 /* of CPUs: such contention is sustained SEVERE_PACE times sooner */
+#define SEVERE_PACE      3u
 #define CPUS_BUSY        0.85 /* below this, VMs wait for their quota or for pinned CPUs, and not for the host */
 #define MEMORY_FULL      0.90 /* below this, a VM reclaims page cache within its own limit */
 #define CPUS_SATURATED   0.95 /* without PSI, this is taken for contention */
 #define PRESSURE_GUESSED 0.20
 #define PRESSURE_MAX     0.9 /* beyond which a VM's demand is not extrapolated */
+#define SMOOTHING_PARTS  9   /* averages span this part of the time after which contention is sustained */
+
+/*
+ * A guest with a backlog is always runnable, so its vCPU times give only an upper bound of its demand. The lower bound is
+ * what it gets. On a host with idle CPUs, the waiting work is merely done later.
+ */
+#define UNMET_SHARE 0.5
 
 /* I/O pressure alone says little: one guest that syncs causes 50 % on an idle SSD. */
 #define READ_SLOW_MS   20.0 /* about twice a seek of a hard disk */
@@ -45,6 +54,7 @@ struct sample {
     uint64_t host_id, now_ms, sustained_ms;
     double pressure[RELIEF_RESOURCES]; /* of the host */
     unsigned io_waiters;               /* VMs */
+    bool saturated;                    /* the host's CPUs */
 };
 
 struct load_watch *load_watch_create(void)
@@ -109,10 +119,10 @@ static struct watched_host *get_host(struct load_watch *watch, uint64_t host_id)
     return oldest;
 }
 
-/* The weight of a new value in a moving average over a third of the time after which contention is sustained. */
+/* The weight of a new value in a moving average. */
 static double weight_of(const struct sample *sample, bool first, uint64_t elapsed_ms)
 {
-    return first ? 1 : (double)elapsed_ms / ((double)elapsed_ms + (double)sample->sustained_ms / 3);
+    return first ? 1 : (double)elapsed_ms / ((double)elapsed_ms + (double)sample->sustained_ms / SMOOTHING_PARTS);
 }
 
 static void smooth(double *average, double value, double weight)
@@ -158,7 +168,7 @@ static void add_waiting(struct relief_vm *load, const Drover__Figure *figure, co
     /* Without schedstat, PSI gives an estimate that is too low on a host with many CPUs. */
     double unmet = cpus / (1 - (pressure[RELIEF_CPU] < PRESSURE_MAX ? pressure[RELIEF_CPU] : PRESSURE_MAX)) - cpus;
     if (figure->has_vcpu_times) {
-        unmet = figure->vcpu_unmet / 1000.0;
+        unmet = sample->saturated ? UNMET_SHARE * figure->vcpu_unmet / 1000.0 : 0;
         pressure[RELIEF_CPU] = figure->vcpu_waiting < 1000 ? figure->vcpu_waiting / 1000.0 : 1;
     }
     smooth(&load->unmet_cpus, unmet, weight);
@@ -226,12 +236,12 @@ static double add_vms(struct load_watch *watch, const struct cluster_state *stat
 }
 
 /* On a host that is itself a VM, the CPUs can be neither working nor idle. */
-static bool are_cpus_busy(const struct watched_host *host, const Drover__Figure *figure, uint32_t cpus)
+static bool are_cpus_busy(const struct watched_host *host, const Drover__Figure *figure, uint32_t cpus, double share)
 {
     uint64_t elapsed_ms = figure->at_ms - host->at_ms;
-    return per_second(host->cpu_ns, figure->cpu_ns, elapsed_ms) / 1e9 >= CPUS_BUSY * cpus ||
+    return per_second(host->cpu_ns, figure->cpu_ns, elapsed_ms) / 1e9 >= share * cpus ||
            (host->idle_ns != 0 && figure->idle_ns >= host->idle_ns &&
-            per_second(host->idle_ns, figure->idle_ns, elapsed_ms) / 1e9 <= (1 - CPUS_BUSY) * cpus);
+            per_second(host->idle_ns, figure->idle_ns, elapsed_ms) / 1e9 <= (1 - share) * cpus);
 }
 
 static bool are_reads_slow(const struct watched_host *host, const Drover__Figure *figure)
@@ -249,7 +259,7 @@ static void judge(struct watched_host *host, const struct sample *sample, const 
     struct relief_host *load = &host->load;
     uint64_t elapsed_ms = figure->at_ms - host->at_ms;
     const bool full[RELIEF_RESOURCES] = {
-        [RELIEF_CPU] = are_cpus_busy(host, figure, cpus),
+        [RELIEF_CPU] = are_cpus_busy(host, figure, cpus, CPUS_BUSY),
         [RELIEF_MEMORY] = (double)load->memory_used_bytes >= MEMORY_FULL * (double)load->memory_total_bytes,
         [RELIEF_IO] = sample->io_waiters >= IO_WAITERS_MIN && are_reads_slow(host, figure)};
     uint64_t most_ms = sample->sustained_ms + sample->sustained_ms / 6;
@@ -257,7 +267,9 @@ static void judge(struct watched_host *host, const struct sample *sample, const 
         uint64_t *ms = &host->contended_ms[resource];
         load->contended[resource] = full[resource] && sample->pressure[resource] >= PRESSURE_HIGH;
         if (load->contended[resource]) {
-            *ms = *ms + elapsed_ms < most_ms ? *ms + elapsed_ms : most_ms;
+            bool severe = resource == RELIEF_CPU && load->has_pressure && sample->pressure[resource] >= PRESSURE_SEVERE;
+            uint64_t added_ms = severe ? SEVERE_PACE * elapsed_ms : elapsed_ms;
+            *ms = *ms + added_ms < most_ms ? *ms + added_ms : most_ms;
         } else {
             *ms = *ms > 2 * elapsed_ms ? *ms - 2 * elapsed_ms : 0;
         }
@@ -307,6 +319,7 @@ void load_watch_add(struct load_watch *watch, const struct cluster_state *state,
     if (!figure->has_pressure && cpus >= CPUS_SATURATED * record->cpus) {
         sample.pressure[RELIEF_CPU] = PRESSURE_GUESSED;
     }
+    sample.saturated = continues && are_cpus_busy(host, figure, record->cpus, CPUS_SATURATED);
     other_cpus -= add_vms(watch, state, report, &sample);
     struct relief_host *load = &host->load;
     if (continues) {

@@ -13,7 +13,7 @@
 #include "consensus/placement/relief.h"
 #include "proto/peer.pb-c.h"
 
-/* Contention is sustained after so many leases, and at the latest after three minutes. */
+/* Contention is sustained after so many leases, and at the latest after three minutes; a severe lack of CPUs sooner. */
 #define LOAD_WATCH_SUSTAINED_LEASES 36u
 #define LOAD_WATCH_SUSTAINED_MS_MAX 180000u
 

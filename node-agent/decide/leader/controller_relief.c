@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Carries out overload relief (consensus/placement/relief.h). Each turn begins one migration and the next one plans
- * again, so that every migration is checked against the failover capacity that the earlier ones have left.
+ * Carries out overload relief (consensus/placement/relief.h). Each turn begins one migration, or those of one group,
+ * and the next one plans again, so that every migration is checked against the failover capacity that the earlier ones have left.
  */
 #include <stdio.h>
 
@@ -139,20 +139,22 @@ static bool begin(struct controller *controller, const struct cluster_state *sta
                    describe(source, load, move->resource, text), vm->spec->name, source->name,
                    is_automatic(cluster_state_view(state)) ? "To turn this off: 'drover cluster balance --mode suggest'"
                                                            : "Requested with 'drover cluster balance --now'");
-    return moves_from(state, source->host_id) < CONTROLLER_MOVES_PER_HOST &&
-           controller_migrate(controller, state, vm, move->to_host_id, &departure, now_ms);
+    return controller_migrate(controller, state, vm, move->to_host_id, &departure, now_ms);
 }
 
-static const char *why_stuck(const struct cluster_state *state, uint64_t host_id)
+/* Should a partner fail to follow, the repair of affinity rules reunites the group. */
+static bool begin_group(struct controller *controller, const struct cluster_state *state,
+                        const struct relief_advice *advice, const struct relief_move *moves, uint64_t now_ms)
 {
-    const struct cluster_vms *vms = cluster_state_host_vms(state, host_id);
-    for (size_t i = 0; i < vms->count; i++) {
-        if (vms->at[i]->spec->together_with[0] != '\0') {
-            return "no permitted migration would help; VMs that a --together-with rule joins do not migrate for their "
-                   "load: see 'drover cluster balance'";
-        }
+    unsigned count = moves->group_count, begun = 0;
+    if (moves_from(state, cluster_state_vm(state, moves->vm_id)->owner_host_id) + count > CONTROLLER_MOVES_PER_HOST ||
+        controller_moves_to(state, moves->to_host_id) + count > CONTROLLER_MOVES_PER_HOST) {
+        return false;
     }
-    return "no permitted migration would help: see 'drover cluster balance'";
+    while (begun < count && begin(controller, state, advice, &moves[begun], now_ms)) {
+        begun++;
+    }
+    return begun > 0;
 }
 
 /* Once a day for each host, and only on the kernel's own word that VMs wait. */
@@ -174,7 +176,7 @@ static void warn(struct controller *controller, const struct cluster_state *stat
     char text[MEASUREMENT_SIZE];
     (void)snprintf(host->overload, sizeof(host->overload), "%s, and %s",
                    describe(record->hosts[at], &advice->hosts[at], advice->scarce[at], text),
-                   advice->stuck[at] ? why_stuck(state, host->host_id) : hold);
+                   advice->stuck[at] ? "no permitted migration would help: see 'drover cluster balance'" : hold);
     if (now_ms - host->overloaded_ms < WARN_AFTER_MS || now_ms < host->overload_quiet_ms) {
         return;
     }
@@ -212,7 +214,7 @@ uint32_t controller_relieve(struct controller *controller, const struct cluster_
     }
     bool waits = controller_relief_hold(record) != NULL || controller_flights(controller) > 0;
     for (unsigned i = 0; !waits && i < advice.move_count; i++) {
-        if (begin(controller, state, &advice, &advice.moves[i], now_ms)) {
+        if (begin_group(controller, state, &advice, &advice.moves[i], now_ms)) {
             controller->relief_ms = now_ms + BUSY_PERIOD_MS;
             break;
         }

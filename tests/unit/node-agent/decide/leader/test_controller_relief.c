@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Overload relief from the hosts' reports to the migration, and the memory budget. Hosts have 8 CPUs. */
+/* Overload relief from the hosts' reports to the migration, the memory budget, and replica pairs. Hosts have 8 CPUs. */
+#include <stdio.h>
 #include <string.h>
 
 #include "consensus/placement/memory_budget.h"
@@ -56,9 +57,9 @@ static void test_the_cheapest_set_leaves_within_five_minutes_and_says_why(void *
     struct load_world *l = *state;
     uint64_t large = add(l, 4, 64, 1, 4), small = add(l, 2, 4, 1, 2), other = add(l, 2, 8, 1, 2);
     uint64_t medium = add(l, 2, 32, 1, 2), idle = add(l, 2, 1, 1, 0.01);
-    load_world_pass(l, 2 * MINUTE + MINUTE / 2);
+    load_world_pass(l, MINUTE);
     assert_int_equal(l->f.migrations, 0);
-    load_world_pass(l, 2 * MINUTE + MINUTE / 2);
+    load_world_pass(l, 2 * MINUTE);
     assert_true(host_of(l, small) != 1 && host_of(l, other) != 1);
     assert_true(host_of(l, large) == 1 && host_of(l, medium) == 1 && host_of(l, idle) == 1);
     load_world_pass(l, 2 * HOUR);
@@ -69,6 +70,41 @@ static void test_the_cheapest_set_leaves_within_five_minutes_and_says_why(void *
     assert_non_null(strstr(text, "overloaded (VMs wait for a CPU "));
     assert_non_null(strstr(text, "'drover vm migrate vm3 --to host1'"));
     assert_non_null(strstr(text, "'drover cluster balance --mode suggest'"));
+}
+
+static void test_mild_contention_must_last_three_minutes(void **state)
+{
+    struct load_world *l = *state;
+    uint64_t vm_id = overload(l, load_world_spec(4, 8));
+    l->demand[1] = 5;
+    l->demand[vm_id] = 2.6;
+    load_world_pass(l, 2 * MINUTE + MINUTE / 2);
+    assert_int_equal(l->f.migrations, 0);
+    load_world_pass(l, 2 * MINUTE + MINUTE / 2);
+    assert_int_not_equal(host_of(l, vm_id), 1);
+}
+
+static void test_vms_that_belong_together_leave_together(void **state)
+{
+    struct load_world *l = *state;
+    Drover__VmSpec partner = load_world_spec(1, 4);
+    uint64_t vm_id = overload(l, load_world_spec(4, 8));
+    partner.together_with = TEXT("vm2");
+    uint64_t partner_id = load_world_vm(l, partner, 1, 0);
+    load_world_pass(l, 5 * MINUTE);
+    assert_true(host_of(l, vm_id) != 1 && host_of(l, partner_id) == host_of(l, vm_id));
+    load_world_pass(l, 2 * HOUR);
+    assert_int_equal(l->f.migrations, 2);
+}
+
+static void test_a_pinned_partner_holds_its_group(void **state)
+{
+    struct load_world *l = *state;
+    Drover__VmSpec spec = load_world_spec(4, 8);
+    spec.together_with = TEXT("vm1");
+    (void)overload(l, spec);
+    load_world_pass(l, HOUR);
+    assert_int_equal(l->f.migrations, 0);
 }
 
 static void test_relief_goes_on_while_a_host_is_down(void **state)
@@ -523,12 +559,36 @@ static void test_the_budget_refuses_a_new_vm_and_no_failover(void **state)
     assert_int_equal(host_of(l, fresh), 0);
 }
 
+/* By free space alone, four equal hosts would form the same two pairs for ever. */
+static void test_new_vms_get_all_pairs_of_hosts(void **state)
+{
+    static const char *const unnamed[] = {""};
+    static const uint64_t size_bytes = GIB;
+    struct world world;
+    uint32_t pairs = 0;
+    (void)state;
+    world_init(&world);
+    disk_world_hosts(&world, 4);
+    for (unsigned id = 1; id <= 12; id++) {
+        char name[8];
+        (void)snprintf(name, sizeof(name), "vm%u", id);
+        assert_done(disk_world_vm(&world, name, unnamed, &size_bytes, 1));
+        const Drover__DiskRecord *disk = disk_world_disk(&world, id);
+        pairs |= UINT32_C(1) << (1U << (disk->copies[0]->host_id - 1) | 1U << (disk->copies[1]->host_id - 1));
+    }
+    assert_int_equal(__builtin_popcount(pairs), 6);
+    world_done(&world);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_the_cheapest_set_leaves_within_five_minutes_and_says_why),
+        TEST(test_mild_contention_must_last_three_minutes),
+        TEST(test_vms_that_belong_together_leave_together),
+        TEST(test_a_pinned_partner_holds_its_group),
         TEST(test_relief_goes_on_while_a_host_is_down),
         TEST(test_a_vm_that_fills_a_host_stays_until_there_is_a_larger_one),
         TEST(test_nothing_moves_when_all_hosts_are_busy),
@@ -553,6 +613,7 @@ int main(void)
         TEST(test_a_vm_that_a_user_sends_back_stays_for_a_day),
         TEST(test_level_3_turns_suggest_into_auto_once_and_keeps_on_and_off),
         TEST(test_the_budget_refuses_a_new_vm_and_no_failover),
+        cmocka_unit_test(test_new_vms_get_all_pairs_of_hosts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
