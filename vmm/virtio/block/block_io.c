@@ -20,7 +20,7 @@
 /* False: it has to wait; the timer will look again. */
 static bool limits_allow(struct virtio_block *block, struct block_request *request)
 {
-    bool is_transfer = request->kind == BLOCK_READ || request->kind == BLOCK_WRITE;
+    bool is_transfer = block_request_transfers(block, request);
     uint64_t now_ns, wait_ns, bytes_ns;
 
     if (!is_transfer || request->charged ||
