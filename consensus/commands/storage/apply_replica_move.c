@@ -581,9 +581,19 @@ static int follow(struct apply_step *step, struct group *group)
     return rv == 0 && move_of(group)->phase == REPLICA_MOVE_PHASE(COPYING) ? follow_copying(step, group) : rv;
 }
 
+/* A disk that joins or leaves a VM may concern the move of that VM's other disks. */
+static bool may_concern_a_move(const struct apply_step *step, const Drover__DiskRecord *disk)
+{
+    const Drover__DiskRecord *before = disk_find(step->record, disk->disk_id);
+    return before == NULL || before->vm_id != disk->vm_id || replica_move_of_disk(before) != NULL;
+}
+
 int apply_replica_move_follow(struct apply_step *step)
 {
-    bool changed = step->disks.count > 0 || step->gone != NULL;
+    bool changed = step->gone != NULL;
+    for (size_t i = 0; !changed && i < step->disks.count; i++) {
+        changed = may_concern_a_move(step, step->disks.at[i]);
+    }
     for (size_t i = 0; i < LIMIT_HOSTS; i++) {
         changed |= step->hosts[i] != NULL;
     }

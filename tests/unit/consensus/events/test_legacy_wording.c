@@ -120,6 +120,9 @@ static void test_an_untyped_event_reads_like_a_typed_one(void **state)
         struct event_sample sample;
         if (legacy_template(2, message) != NULL) {
             sample_fill(&sample, &seed);
+            if (message == EVENT_MIGRATION_DONE) {
+                sample.arguments.address = ""; /* hosts report a migration's network only from level 3 */
+            }
             assert_string_equal(shown(2, message, &sample.arguments, untyped),
                                 shown(EVENT_TYPED_LEVEL, message, &sample.arguments, typed));
             (void)shown(i % 2, message, &sample.arguments, untyped); /* these levels said less */
