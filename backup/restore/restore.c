@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "backup/restore/restore.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,6 +21,13 @@ struct target {
     const struct disks *disks;
     struct write_through writer;
 };
+
+/* A file is written through the page cache. Each part is written back while the next is read, so at most two are dirty. */
+static int write_back(const struct write_through *writer)
+{
+    const unsigned flags = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE;
+    return write_through_is_device(writer) || sync_file_range(writer->fd, 0, 0, flags) == 0 ? 0 : -errno;
+}
 
 /* One file of the archive; `data` has room for a chunk. 1: it ends too early. */
 static int restore_file(struct target *target, FILE *archive, const struct tar_header *entry, uint8_t *data,
@@ -47,6 +56,7 @@ static int restore_file(struct target *target, FILE *archive, const struct tar_h
     int rv = entry->type == '0'
                  ? write_through_sparse(&target->writer, data, (size_t)entry->size_bytes, index * CHUNK_BYTES)
                  : 0;
+    rv = rv != 0 ? rv : write_back(&target->writer);
     for (size_t i = 0; i < parts; i++) { /* also of empty ones */
         *done_bytes += chunks_file_bytes(disk, index + i);
     }
