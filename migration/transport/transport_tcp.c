@@ -23,8 +23,9 @@
 #define HOST_SIZE 128
 #define DEFER_S   60 /* a connection that says nothing for so long is shown all the same */
 
+#define LOOPBACK_MTU   65535u /* no NIC has it */
+#define SEND_BYTES_MAX ((size_t)256 * 1024)
 /* The kernel doubles what it is asked for. */
-#define LOOPBACK_MTU      65535u /* no NIC has it */
 #define NEAR_BUFFER_BYTES (128 * 1024)
 
 struct tcp_link {
@@ -113,6 +114,26 @@ static void buffer_fit(struct tcp_link *link)
     link->fitted = true;
 }
 
+/*
+ * Kernel TLS keeps the socket locked while it encrypts all of one call's bytes, and the socket then answers no keepalive. A thread
+ * that gets little CPU on an overloaded host would lose the connection, so each call is short.
+ */
+static ssize_t send_part(int fd, struct iovec *iov, unsigned count)
+{
+    struct msghdr message = {.msg_iov = iov, .msg_iovlen = 1};
+    size_t room = SEND_BYTES_MAX;
+    struct iovec *last = iov;
+    for (; message.msg_iovlen < count && last->iov_len < room; message.msg_iovlen++) {
+        room -= last->iov_len;
+        last++;
+    }
+    size_t whole = last->iov_len;
+    last->iov_len = whole < room ? whole : room;
+    ssize_t size = sendmsg(fd, &message, MSG_NOSIGNAL | MSG_DONTWAIT);
+    last->iov_len = whole;
+    return size;
+}
+
 static int link_send(struct transport_link *base, struct iovec *iov, unsigned count,
                      uint32_t idle_ms, size_t *ret_accepted)
 {
@@ -122,8 +143,7 @@ static int link_send(struct transport_link *base, struct iovec *iov, unsigned co
     CHECK(count <= TRANSPORT_IOV_MAX);
     advance(&iov, &count, 0);
     while (count > 0 && rv == 0) {
-        struct msghdr message = {.msg_iov = iov, .msg_iovlen = count};
-        ssize_t size = sendmsg(link->fd, &message, MSG_NOSIGNAL | MSG_DONTWAIT);
+        ssize_t size = send_part(link->fd, iov, count);
         if (size >= 0) {
             accepted += (size_t)size;
             advance(&iov, &count, (size_t)size);

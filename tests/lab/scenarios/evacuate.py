@@ -20,7 +20,7 @@ class Checker:
         self.s, self.name = s, f"small{number}"
         self.used_mib = used_mib
         # Each printed character exits to the VMM. At ten lines a second, six guests leave an emulated host no CPU for migrating.
-        cmdline = f"used={used_mib} hot={hot_mib} rate={500 if paths.accelerated() else 50} khz=2000000 rest=1 beat=2000"
+        cmdline = f"used={used_mib} hot={hot_mib} rate={500 if paths.accelerated() else 20} khz=2000000 rest=1 beat=2000"
         s.cluster.ask("vm", "create", self.name, "--memory", f"{SMALL_MIB}M", "--cpus", "1",
                       "--kernel", "/opt/drover/guest/checker.elf", "--cmdline", cmdline)
         s.cluster.wait_vm(self.name, lambda vm: True, 60)
