@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The host with a VM's other copy is away while the VM writes much. When it is back only the difference is copied, and the guest's writes go
+"""A disk that stalls for some seconds keeps its replica.
+
+The host with a VM's other copy is away while the VM writes much. When it is back only the difference is copied, and the guest's writes go
 on beside that. The host fails once more in the middle; in the end both copies have every acknowledged record."""
 from __future__ import annotations
 
@@ -14,6 +16,7 @@ if TYPE_CHECKING:
 COVERS = ("node-agent/storage", "node-agent/decide")
 FIRST_MIB, WRITTEN_MIB = 32, 192  # between the server's records and its heartbeats
 LIMIT_MIB = 8  # a second
+STALL_S = 5
 BEARABLE_S = 3.0  # between two records, at most
 
 
@@ -48,10 +51,22 @@ def check_reported(s: scenario.Scenario, host: str) -> None:
     s.check("replicas_degraded" in [incident["kind"] for incident in incidents], f"the degraded disk is no incident: {incidents}")
 
 
+def check_stall_keeps_replica(s: scenario.Scenario, guest: scenario.Guest, peer: Host) -> None:
+    began = time.monotonic()
+    guest.host.run("dmesg --clear")
+    peer.run(f"export DM_DISABLE_UDEV=1; dmsetup suspend --noflush --nolockfs drover-pool_tdata; sleep {STALL_S}; "
+             "dmsetup resume drover-pool_tdata")
+    s.check(guest.writer.wait_count(5, 60), "the VM takes no records after the stall")
+    s.figure("pause_in_stall_s", longest_pause(guest, began))
+    s.check(longest_pause(guest, began) > STALL_S - 1, "the guest's writes did not wait for the stalled replica")
+    s.check("Connection closed" not in guest.host.run("dmesg").out, f"a stall of {STALL_S} s has cost the replica")
+
+
 def run(s: scenario.Scenario) -> None:
     guest = own_disks.create_vm(s)
     found = own_disks.wait_copies(s, guest, 60)
     lost = s.lab.host(next(copy["host"] for copy in found["copies"] if copy["host"] != guest.host.name))
+    check_stall_keeps_replica(s, guest, lost)
     s.say(f"power cut: {lost.name}")
     fault = time.monotonic()
     lost.power_cut()
