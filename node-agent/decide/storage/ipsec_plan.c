@@ -93,7 +93,7 @@ static void plan_sending_key(struct ipsec_path *path, const struct ipsec_view *v
         path->send_spi = path->received.spi;
         path->rekey_ms = view->now_ms + IPSEC_REKEY_MS;
         path->ask = 0;
-        explicit_bzero(&path->received, sizeof(path->received));
+        path->received = (struct ipsec_key){0};
         return;
     }
     bool has_key = find_key(path, IPSEC_OUT, path->send_spi) != NULL;
@@ -159,8 +159,8 @@ static void plan_off(struct ipsec_path *path, const struct ipsec_view *view, str
     path->ask = 0;
     path->missing_ms = 0;
     path->offer_unsent = false;
-    explicit_bzero(&path->received, sizeof(path->received));
-    explicit_bzero(&path->offered, sizeof(path->offered));
+    path->received = (struct ipsec_key){0};
+    path->offered = (struct ipsec_key){0};
     drop_rule(path, IPSEC_RULE_DEMAND, actions);
     drop_rule(path, IPSEC_RULE_PROBE, actions);
     if (alone || (agrees(path, view) && !path->heard.demands)) {
