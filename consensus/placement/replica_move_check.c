@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "consensus/placement/replica_move_check.h"
 
+#include "base/check.h"
 #include "base/err.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/state/record.h"
@@ -48,7 +49,7 @@ static int find_disks(const Drover__ClusterState *record, const Drover__ReplicaM
     *ret_vm_id = named != NULL ? named->vm_id : order->vm_id;
     for (size_t i = 0; i < record->n_disks && plan->disks.count < REPLICA_MOVE_DISKS; i++) {
         const Drover__DiskRecord *disk = record->disks[i];
-        if (disk != named && (*ret_vm_id == 0 || disk->vm_id != *ret_vm_id)) {
+        if (*ret_vm_id != 0 ? disk->vm_id != *ret_vm_id : disk->disk_id != order->disk_id) {
             continue;
         }
         if (replica_move_of_disk(disk) != NULL) {
@@ -148,8 +149,12 @@ int replica_move_check(const Drover__ClusterState *record, const Drover__Replica
                             "replica moves require this release on all hosts: complete the cluster update first");
     }
     int rv = find_disks(record, order, &vm_id, &plan, err);
+    if (rv != 0) {
+        return rv;
+    }
+    CHECK(plan.disks.count > 0);
     long at = vm_id != 0 ? record_vm_position(record, vm_id) : -1;
-    rv = rv != 0 ? rv : choose_source(record, order, at >= 0 ? record->vms[at] : NULL, &plan, err);
+    rv = choose_source(record, order, at >= 0 ? record->vms[at] : NULL, &plan, err);
     rv = rv != 0 ? rv : check_target(record, order, &plan, err);
     if (rv != 0) {
         return rv;

@@ -119,7 +119,8 @@ static bool needs_reservation(const Drover__DiskSnapshot *snapshot, const Drover
 static int reserve_snapshot(Drover__DiskSnapshot *snapshot, uint64_t host_id)
 {
     Drover__SnapshotCopy *copy = malloc(sizeof(*copy));
-    Drover__SnapshotCopy **larger = realloc(snapshot->copies, (snapshot->n_copies + 1) * sizeof(Drover__SnapshotCopy *));
+    Drover__SnapshotCopy **larger =
+        realloc(snapshot->copies, (snapshot->n_copies + 1) * sizeof(Drover__SnapshotCopy *));
     snapshot->copies = larger != NULL ? larger : snapshot->copies;
     if (copy == NULL || larger == NULL) {
         free(copy);
@@ -185,7 +186,8 @@ static void note_snapshot(const struct group *group, const Drover__ReplicaMoveRe
 
 /* ---- beginning and end --------------------------------------------------------------- */
 
-static int add_disk(struct apply_step *step, struct group *group, uint64_t disk_id, const Drover__ReplicaMoveRecord *move)
+static int add_disk(struct apply_step *step, struct group *group, uint64_t disk_id,
+                    const Drover__ReplicaMoveRecord *move)
 {
     Drover__DiskRecord *disk = step_disk_edit(step, disk_id);
     Drover__ReplicaMoveRecord *own = disk != NULL ? record_copy(move) : NULL;
@@ -419,9 +421,11 @@ static int check_report(struct apply_step *step, const Drover__ReplicaMoveReport
     }
     const Drover__ReplicaMoveRecord *move = group_find(step, order->move_index, ret_group) ? move_of(ret_group) : NULL;
     bool finished = order->news == REPLICA_MOVE_NEWS(FINISHED);
-    if (!replica_move_transfers(move) || move->to_host_id != order->host_id || move->revision != order->revision ||
+    if (move == NULL || !replica_move_transfers(move) || move->to_host_id != order->host_id ||
+        move->revision != order->revision ||
         (finished && (move->phase != REPLICA_MOVE_PHASE(CUT) || move->cut_index != order->cut_index))) {
-        return step_refuse(step, DROVER_ECONFLICT, "replica_move_changed", "the replica move has changed since the report");
+        return step_refuse(step, DROVER_ECONFLICT, "replica_move_changed",
+                           "the replica move has changed since the report");
     }
     return group_edit(step, ret_group);
 }
