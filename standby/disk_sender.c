@@ -93,8 +93,7 @@ static int compare_range(struct sending *sending, uint64_t begin, uint64_t end)
     return rv;
 }
 
-/* The first one that ends behind that offset of the disk. */
-static size_t range_at(const struct disk_sender_disk *disk, uint64_t offset)
+size_t disk_sender_range_at(const struct disk_sender_disk *disk, uint64_t offset)
 {
     size_t low = 0, high = disk->ranges->count;
     while (low < high) {
@@ -114,7 +113,7 @@ static int by_base(struct sending *sending, const Drover__StandbyRead *read)
     const struct disk_sender_disk *disk = sending->disk;
     uint64_t head = disk->now.head, done = read->offset;
     int rv = 0;
-    for (size_t i = range_at(disk, read->offset);
+    for (size_t i = disk_sender_range_at(disk, read->offset);
          rv == 0 && i < disk->ranges->count && disk->ranges->at[i].begin < head + read->end; i++) {
         const struct thin_range *range = &disk->ranges->at[i];
         uint64_t begin = range->begin > head + done ? (range->begin - head) / EXTENTS_BLOCK * EXTENTS_BLOCK : done;
@@ -134,7 +133,7 @@ static int by_sums(struct sending *sending, const Drover__StandbyRead *read)
     for (uint64_t offset = read->offset; rv == 0 && offset < read->end;
          offset += EXTENTS_SUMMED, theirs += EXTENTS_SUM_SIZE) {
         uint8_t sum[EXTENTS_SUM_SIZE];
-        size_t at = range_at(disk, offset);
+        size_t at = disk_sender_range_at(disk, offset);
         bool written =
             at < disk->ranges->count && disk->ranges->at[at].begin < disk->now.head + offset + EXTENTS_SUMMED;
         if (!written && extents_is_zero(theirs, EXTENTS_SUM_SIZE)) {
@@ -169,7 +168,7 @@ int disk_sender_answer(int line, const struct disk_sender_disk *disk, const Drov
         sending->packer = packer;
         sending->sent_ms = clock_now_ms();
         sending->runs.size = 0;
-        (void)ZSTD_CCtx_setParameter(packer, ZSTD_c_compressionLevel, LEVEL);
+        (void)ZSTD_CCtx_setParameter(packer, ZSTD_c_compressionLevel, disk->level != 0 ? disk->level : LEVEL);
         (void)ZSTD_CCtx_setParameter(packer, ZSTD_c_checksumFlag, 1);
         rv = read->sums.len != 0 ? by_sums(sending, read) : by_base(sending, read);
         rv = rv != 0 ? rv : flush(sending, read->end);

@@ -11,8 +11,11 @@ struct disk_sender_disk {
     struct extents_disk now, base;
     /* Nowhere else do the two differ; counted from the beginning of their volumes. */
     const struct thin_ranges *ranges;
+    int level; /* of zstd; 0: one for a WAN link */
 };
 
+/* The first range that ends behind that offset of the disk. */
+size_t disk_sender_range_at(const struct disk_sender_disk *disk, uint64_t offset);
 /* DROVER_ECLOSED; other failures were told to who asks. */
 int disk_sender_answer(int line, const struct disk_sender_disk *disk, const Drover__StandbyRead *read);
 /* In place of an answer. */

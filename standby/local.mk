@@ -9,6 +9,10 @@ standby_libstandby_a_SOURCES = \
 	standby/offline_seed.c standby/offline_seed.h \
 	standby/receive.c standby/receive.h \
 	standby/sandbox.c standby/sandbox.h \
+	standby/seed.c standby/seed.h \
+	standby/seed_batch.c standby/seed_batch.h \
+	standby/seed_receive.c standby/seed_receive.h \
+	standby/seed_send.c standby/seed_send.h \
 	standby/send.c standby/send.h \
 	standby/serve.c standby/serve.h \
 	standby/status_exchange.c standby/status_exchange.h \
@@ -18,7 +22,7 @@ standby_libstandby_a_SOURCES = \
 	standby/wan_link.c standby/wan_link.h
 standby_libstandby_a_CFLAGS = $(AM_CFLAGS) $(OPENSSL_CFLAGS) $(PROTOBUF_C_CFLAGS) $(ZSTD_CFLAGS) $(SECCOMP_CFLAGS)
 STANDBY_LIBS = standby/libstandby.a node-agent/libagent.a proto/libproto.a base/libbase.a \
-	$(OPENSSL_LIBS) $(PROTOBUF_C_LIBS) $(ZSTD_LIBS) $(SECCOMP_LIBS) $(ZLIB_LIBS)
+	$(OPENSSL_LIBS) $(PROTOBUF_C_LIBS) $(ZSTD_LIBS) $(SECCOMP_LIBS) $(ZLIB_LIBS) $(MNL_LIBS)
 bin_PROGRAMS += drover-standby
 drover_standby_SOURCES = standby/main.c
 drover_standby_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS)

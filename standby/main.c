@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* drover-standby: all that a host does with another site, outside of droverd (docs/how-to/disaster-recovery.md). */
+/* drover-standby: transfers disks to another site (docs/how-to/disaster-recovery.md), or to another host for a replica move. */
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,6 +9,8 @@
 #include "standby/disk_receiver.h"
 #include "standby/offline_seed.h"
 #include "standby/sandbox.h"
+#include "standby/seed_receive.h"
+#include "standby/seed_send.h"
 #include "standby/serve.h"
 #include "standby/tunnel.h"
 
@@ -30,6 +32,12 @@ int main(int argc, char **argv)
     }
     if (argc == 4 && strcmp(verb, "save") == 0) {
         return offline_seed_save(&view, argv[3]);
+    }
+    if (argc == 3 && (strcmp(verb, "seed-send") == 0 || strcmp(verb, "seed-receive") == 0)) {
+        return strcmp(verb, "seed-send") == 0 ? seed_send_run(argv[2]) : seed_receive_run(argv[2]);
+    }
+    if (argc >= 3 && strcmp(verb, "seed-tidy") == 0) {
+        return seed_send_tidy(argv[2], argv + 3, (size_t)argc - 3);
     }
     /* Cells (sandbox.h), which may call nothing that an ordinary end needs. */
     if (argc == 2 && (strcmp(verb, "tls-dial") == 0 || strcmp(verb, "tls-accept") == 0)) {

@@ -197,7 +197,8 @@ void wan_link_join(int one, int other)
 int wan_link_send_bytes(int fd, const void *data, size_t size)
 {
     uint32_t head = htobe32((uint32_t)size);
-    return send_all(fd, &head, sizeof(head), MSG_MORE) && send_all(fd, data, size, 0) ? 0 : DROVER_ECLOSED;
+    int more = size > 0 ? MSG_MORE : 0; /* kTLS would hold the header of an empty message for ever */
+    return send_all(fd, &head, sizeof(head), more) && send_all(fd, data, size, 0) ? 0 : DROVER_ECLOSED;
 }
 
 int wan_link_send(int fd, const void *message)

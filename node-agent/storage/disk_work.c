@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -365,7 +366,7 @@ static int make_layers(struct step *step, struct device_map_info *ret_meta,
     return error != 0 ? map_error(step, step->names.meta, error) : make_data(step, &volume, &low, ret_data);
 }
 
-static uint64_t volume_bytes(uint64_t size_bytes)
+uint64_t disk_work_volume_bytes(uint64_t size_bytes)
 {
     uint64_t bytes = META_BYTES + size_bytes + SPARE_BYTES;
     return (bytes + EXTENT - 1) / EXTENT * EXTENT;
@@ -469,7 +470,7 @@ static int make(struct step *step)
                     ? error_set(step->err, error, "%s: %s", half_made, strerror(-error))
                 : step->order->made_from != NULL && step->order->made_from[0] != '\0'
                     ? disk_volume_clone(step->order->uid, step->order->made_from, step->err)
-                    : disk_volume_make(step->order->uid, volume_bytes(size), step->err);
+                    : disk_volume_make(step->order->uid, disk_work_volume_bytes(size), step->err);
         if (error != 0) {
             return error;
         }
@@ -943,8 +944,8 @@ static int grow(struct step *step)
     if (error != 0) {
         return fail(step, error, "its volume is missing on this host");
     }
-    if (device_map_bytes(volume.major, volume.minor) < volume_bytes(wanted)) {
-        error = disk_volume_grow(step->order->uid, volume_bytes(wanted), step->err);
+    if (device_map_bytes(volume.major, volume.minor) < disk_work_volume_bytes(wanted)) {
+        error = disk_volume_grow(step->order->uid, disk_work_volume_bytes(wanted), step->err);
     }
     error = error != 0 ? error : grow_layers(step);
     if (error != 0 || access("/proc/drbd", F_OK) != 0 || read_state(step) != 0 ||
@@ -1016,6 +1017,8 @@ static int remove_it(struct step *step)
         (void)unlink(lock);
         note_path(step, ".compared", compared, sizeof(compared));
         (void)unlink(compared);
+        (void)snprintf(lock, sizeof(lock), "%s/" DISK_WORK_SEED_FILE "-%s", step->work->folder, step->order->uid);
+        (void)unlink(lock);
     }
     return error;
 }
@@ -1078,6 +1081,114 @@ static int do_order(struct step *step)
     }
     return error_set(step->err, DROVER_EBADINPUT, "unknown disk operation %d",
                      (int)step->order->kind);
+}
+
+/* ---- replica moves ---- */
+
+struct seed_step {
+    struct disk_work work;
+    struct step step;
+    char unreadable[DISK_WORK_DEVICES];
+    int lock;
+};
+
+static int seed_step_init(struct seed_step *own, const struct disk_work_seed *seed, struct error *err)
+{
+    own->work = (struct disk_work){.folder = seed->folder, .order = {.uid = seed->uid, .name = seed->name, .slot = seed->slot}};
+    own->step = (struct step){.work = &own->work, .order = &own->work.order, .err = err, .unreadable = own->unreadable};
+    fill_names(&own->work.order, &own->step.names);
+    int error = take_lock(&own->step, &own->lock);
+    return error != 0 ? error : open_drbd(&own->step);
+}
+
+static void seed_step_done(struct seed_step *own)
+{
+    drbd_control_close(&own->step.control);
+    cleanup_fd(&own->lock);
+}
+
+/* Without a peer DRBD keeps its old size, and would resync all new space after the switch. */
+static int forget_size(struct step *step)
+{
+    struct device_map_info meta = {0}, data = {0};
+    int error = make_layers(step, &meta, &data);
+    if (error != 0 || drbd_bytes(step->names.minor) >= device_map_bytes(data.major, data.minor)) {
+        return error;
+    }
+    error = drbd_remove(&step->control, step->names.resource);
+    error = error != 0 ? fail(step, error, "cannot detach it")
+                       : run_metadata(step, meta.minor, "create-md", "--initialize-bitmap=skip");
+    return error != 0 ? error : attach(step);
+}
+
+/* The first attach sets every bit. */
+int disk_work_seed_prepare(const struct disk_work_seed *seed, struct error *err)
+{
+    CLEANUP(seed_step_done) struct seed_step own = {.lock = -1};
+    struct step *step = &own.step;
+    int error = seed_step_init(&own, seed, err);
+    error = error != 0 ? error : attach(step);
+    error = error != 0 ? error : forget_size(step);
+    if (error != 0) {
+        return error;
+    }
+    error = drbd_new_generation(&step->control, step->names.minor, true);
+    error = error != 0 ? error : drbd_remove(&step->control, step->names.resource);
+    return error != 0 ? fail(step, error, "cannot prepare its DRBD metadata") : 0;
+}
+
+/* A write that the old peer has confirmed sets no bit, and may still be on its way to this host's volume. */
+static int drain(struct step *step)
+{
+    sigset_t ends, before;
+    (void)sigemptyset(&ends);
+    (void)sigaddset(&ends, SIGTERM);
+    (void)sigprocmask(SIG_BLOCK, &ends, &before);
+    disk_pause_limit(QUIET_TRY_MS);
+    int error = device_map_suspend(step->names.resource);
+    disk_pause_unlimit();
+    error = error == 0 ? device_map_resume(step->names.resource) : error == -ENXIO ? 0 : error; /* no device, no writer */
+    (void)sigprocmask(SIG_SETMASK, &before, NULL);
+    return error;
+}
+
+int disk_work_seed_cut(const struct disk_work_seed *seed, bool clears, uint64_t *ret_generation, struct error *err)
+{
+    CLEANUP(seed_step_done) struct seed_step own = {.lock = -1};
+    struct step *step = &own.step;
+    struct drbd_device device;
+    int error = seed_step_init(&own, seed, err);
+    error = error != 0 ? error : find_device(step, &device);
+    if (error != 0) {
+        return error;
+    }
+    bool alone = read_state(step) == 0 && device.own.size == 0 && step->state.link == DRBD_LINK_ALONE &&
+                 !step->state.suspended && step->state.disk >= DRBD_DISK_CONSISTENT;
+    error = alone ? drain(step) : -EBUSY;
+    if (error == 0 && device.bitmap_uuid == 0) {
+        error = drbd_new_generation(&step->control, step->names.minor, false);
+    }
+    if (error == 0 && clears) { /* this one moves the old peer's generation into the history */
+        error = drbd_new_generation(&step->control, step->names.minor, true);
+    }
+    error = error != 0 ? error : find_device(step, &device);
+    if (error != 0) {
+        return fail(step, error, "cannot start its last round");
+    }
+    *ret_generation = device.bitmap_uuid;
+    return 0;
+}
+
+int disk_work_seed_adopt(const struct disk_work_seed *seed, uint64_t generation, struct error *err)
+{
+    CLEANUP(seed_step_done) struct seed_step own = {.lock = -1};
+    struct device_map_info meta;
+    char marks[DRBD_MARKS_SIZE];
+    int error = seed_step_init(&own, seed, err);
+    error = error != 0 ? error : device_map_info(own.step.names.meta, &meta);
+    /* The lowest bit only says that the source was primary. */
+    (void)snprintf(marks, sizeof(marks), "%016" PRIX64 "%s", generation & ~UINT64_C(1), strchr(DRBD_MARKS_NEW, ':'));
+    return error != 0 ? error : run_metadata(&own.step, meta.minor, "set-gi", marks);
 }
 
 /* ---- looking ---- */

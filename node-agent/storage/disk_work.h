@@ -10,5 +10,26 @@
 #include "node-agent/storage/disk_task.h"
 
 void disk_work_run(const struct disk_work *work, struct disk_work_result *result);
+/* The size of the thin volume for a disk of this size. */
+uint64_t disk_work_volume_bytes(uint64_t size_bytes);
+
+/* ---- DRBD's part in a replica move, for the processes of standby/seed.h ---- */
+
+#define DISK_WORK_SEED_FILE "receiving" /* "receiving-UID" in the folder: locked by the process that fills the volume */
+
+struct disk_work_seed {
+    const char *folder, *uid, *name;
+    uint32_t slot;
+};
+
+/* On the target: the replica's bitmap becomes empty, and DRBD is detached from it. */
+int disk_work_seed_prepare(const struct disk_work_seed *seed, struct error *err);
+/*
+ * On the source, which must be disconnected: on return the bitmap gets each write that is not on the volume yet, and counts
+ * since `ret_generation`. With `clears` it forgets earlier writes, so that a former peer would get a full resync.
+ */
+int disk_work_seed_cut(const struct disk_work_seed *seed, bool clears, uint64_t *ret_generation, struct error *err);
+/* On the prepared target: DRBD takes it for an inconsistent replica of that generation, and resyncs only the source's bitmap. */
+int disk_work_seed_adopt(const struct disk_work_seed *seed, uint64_t generation, struct error *err);
 
 #endif

@@ -375,6 +375,7 @@ static void read_part(const struct nlattr *nest, struct drbd_device *device)
             uint64_t shared;
             memcpy(&shared, value + sizeof(shared), sizeof(shared));
             device->written_alone = shared != 0;
+            device->bitmap_uuid = shared;
         }
     }
 }

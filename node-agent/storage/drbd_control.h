@@ -43,6 +43,7 @@ struct drbd_device {
     uint32_t minor;
     bool two_writers, patient;
     bool written_alone; /* since it was last equal: it has a generation that the other can't know */
+    uint64_t bitmap_uuid; /* the generation since which its bitmap counts; 0: none */
     struct drbd_address own, peer;
     uint64_t pair_index; /* as in drbd_link_settings */
 };

@@ -162,7 +162,8 @@ static void measure_line(bool data, uint64_t writes, uint64_t span, char **mbits
     for (struct volume *volume = volumes; volume < volumes + VOLUMES; volume++) {
         volume->copy = standby_disk(0, span);
         standby_disk_fill(&volume->copy, 0, span);
-        volume->disk = (struct disk_sender_disk){standby_disk_copy(&volume->copy, span), {.fd = -1}, &volume->ranges};
+        volume->disk = (struct disk_sender_disk){
+            .now = standby_disk_copy(&volume->copy, span), .base = {.fd = -1}, .ranges = &volume->ranges};
     }
     for (; *mbits != NULL; mbits++) {
         long processor_us[2] = {0};

@@ -11,12 +11,14 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include <zlib.h>
 #include <zstd.h>
 
 #include "base/check.h"
 #include "base/cleanup.h"
 #include "node-agent/api/standby/site_token.h"
 #include "standby/offline_seed.h"
+#include "standby/seed_batch.h"
 #include "tests/unit/standby/standby_fixture.h"
 #include "tests/unit/standby/thin_trees.h"
 
@@ -117,6 +119,39 @@ static bool fuzz_read(void)
     }
     CHECK((close(copy.fd) | close(pair[1])) == 0);
     return changed > 0;
+}
+
+/* A batch of a replica move counts only if the copy equals the source in its ranges. Nothing outside the disk is written. */
+static bool fuzz_batch(void)
+{
+    static struct extents runs;
+    static uint8_t packed[2 * SIZE], data[BLOCK];
+    const struct extents_disk copy = standby_disk(HEAD, SIZE), head = {copy.fd, 0, HEAD}, zeros = {-1, 0, HEAD};
+    uint64_t offset = standby_random(SIZE / BLOCK) * BLOCK, bounds[] = {offset, offset + BLOCK, any_offset(), any_offset()};
+    Drover__SeedSums sums = DROVER__SEED_SUMS__INIT;
+    Drover__StandbyPiece piece = DROVER__STANDBY_PIECE__INIT;
+    struct seed_batch batch = {0};
+    struct error err = {0};
+    int pair[2];
+    CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0);
+    memset(data, 7, sizeof(data));
+    sums.bounds = bounds;
+    sums.n_bounds = standby_random(2) == 0 ? 2 : 1 + standby_random(4);
+    sums.crc = (uint32_t)crc32(0, data, sizeof(data));
+    send_spoiled(pair[1], &sums);
+    bool damaged = standby_random(4) == 0;
+    data[0] ^= damaged;
+    runs.size = 0;
+    CHECK(extents_add(&runs, offset, data, BLOCK));
+    piece.end = offset + BLOCK;
+    piece.data = (ProtobufCBinaryData){ZSTD_compress(packed, sizeof(packed), runs.data, runs.size, 1), packed};
+    send_spoiled(pair[1], &piece);
+    CHECK(shutdown(pair[1], SHUT_WR) == 0);
+    int rv = seed_batch_receive(pair[0], &copy, &batch, &err);
+    CHECK(rv == 0 ? batch.offset <= SIZE && (batch.bytes == 0 || !damaged) : err.text[0] != '\0');
+    CHECK(standby_disks_alike(&head, &zeros) && lseek(copy.fd, 0, SEEK_END) == HEAD + SIZE);
+    CHECK((close(copy.fd) | close(pair[0]) | close(pair[1])) == 0);
+    return rv == 0;
 }
 
 static void spoil_node(const struct thin_trees *trees)
@@ -245,6 +280,7 @@ int main(int argc, char **argv)
         unsigned long times; /* in ten rounds */
     } kinds[] = {{"pieces", fuzz_pieces, 30},
                  {"reads", fuzz_read, 30},
+                 {"batches", fuzz_batch, 30},
                  {"pools", fuzz_thin_map, 20},
                  {"carried files", fuzz_carried, 2},
                  {"tokens", fuzz_token, 200}};

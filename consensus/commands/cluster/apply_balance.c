@@ -8,6 +8,7 @@
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/replica_move.h"
 
 int apply_balance_set(struct apply_step *step, const Drover__ClusterSet *order)
 {
@@ -52,7 +53,7 @@ static int move_copy(struct apply_step *step, const Drover__DiskRecord *disk, co
     place.disk_id = disk->disk_id;
     place.add_host_id = order->to_host_id;
     place.drop_host_id = order->from_host_id;
-    return apply_disk_place(step, &place);
+    return step->record->level < REPLICA_MOVE_LEVEL ? apply_disk_place(step, &place) : 0;
 }
 
 int apply_balance_copies(struct apply_step *step, const Drover__VmCopiesMove *order)
@@ -68,7 +69,12 @@ int apply_balance_copies(struct apply_step *step, const Drover__VmCopiesMove *or
             rv = move_copy(step, disk, order);
         }
     }
-    return rv;
+    Drover__ReplicaMove move = DROVER__REPLICA_MOVE__INIT;
+    move.vm_id = order->vm_id;
+    move.from_host_id = order->from_host_id;
+    move.to_host_id = order->to_host_id;
+    move.automatic = true;
+    return rv != 0 || step->record->level < REPLICA_MOVE_LEVEL ? rv : apply_replica_move(step, &move);
 }
 
 int apply_balance_filled(struct apply_step *step, const Drover__HostFilled *order)

@@ -494,7 +494,8 @@ static const char *find_fault(const struct apply_step *step, const Drover__DiskR
 static bool has_rebooted(const struct apply_step *step, uint64_t host_id)
 {
     long at = record_host_position(step->record, host_id);
-    return at >= 0 && strcmp(step->record->hosts[at]->boot_id, step_host(step, host_id)->boot_id) != 0;
+    const Drover__HostRecord *host = step_host(step, host_id);
+    return at >= 0 && host != NULL && strcmp(step->record->hosts[at]->boot_id, host->boot_id) != 0;
 }
 
 static bool has_grown(const struct group *group)
@@ -543,29 +544,56 @@ static int follow_copying(struct apply_step *step, struct group *group)
     return rv;
 }
 
+/* DRBD confirms resynced blocks before they are durable, and the target's own bitmap is empty: it would never get them again. */
+static int drop_new_replicas(struct apply_step *step, struct group *group)
+{
+    int rv = group_edit(step, group);
+    for (size_t i = 0; rv == 0 && i < group->count; i++) {
+        Drover__DiskRecord *disk = group->disks[i];
+        uint64_t host_id = disk->move->to_host_id;
+        if (has_replica(disk, host_id) && step_disk_open_host(step, disk) != host_id &&
+            step_disk_goes_on_without(disk, host_id)) {
+            step_disk_copy_set(step, step_disk_copy_edit(disk, host_id), COPY_STATE(REMOVING), "its host has rebooted");
+            disk->leaving_host_id = 0;
+            step_disk_settle(step, disk);
+        }
+    }
+    return rv;
+}
+
+/* The old replicas are released together, and not while one of them may be all that is left of its disk. */
 static int follow_switched(struct apply_step *step, struct group *group)
 {
-    bool done = true;
+    if (has_rebooted(step, move_of(group)->to_host_id) && drop_new_replicas(step, group) != 0) {
+        return -ENOMEM;
+    }
+    bool done = true, source_up = is_up(step_host(step, move_of(group)->source_host_id));
     for (size_t i = 0; i < group->count; i++) {
         const Drover__DiskRecord *disk = group->disks[i];
-        if (!has_replica(disk, disk->move->to_host_id)) {
-            return end(step, group, REPLICA_MOVE_PHASE(FAILED), "the new replica was removed before it was in sync");
+        if (copy_is(disk, disk->move->to_host_id, COPY_STATE(CURRENT))) {
+            continue;
         }
-        done &= copy_is(disk, disk->move->to_host_id, COPY_STATE(CURRENT));
+        if (has_replica(disk, disk->move->to_host_id) ||
+            (!source_up && replica_move_retains(disk, disk->move->old_host_id))) {
+            return 0;
+        }
+        done = false;
     }
-    return done ? end(step, group, REPLICA_MOVE_PHASE(DONE), "") : 0;
+    return done ? end(step, group, REPLICA_MOVE_PHASE(DONE), "")
+                : end(step, group, REPLICA_MOVE_PHASE(FAILED),
+                      "that host rebooted, or its replica was removed, before the replica was in sync");
 }
 
 static int follow(struct apply_step *step, struct group *group)
 {
     const Drover__ReplicaMoveRecord *move = move_of(group);
+    if (move->phase == REPLICA_MOVE_PHASE(SWITCHED)) {
+        return follow_switched(step, group);
+    }
     for (size_t i = 0; i < group->count; i++) {
         if (group->disks[i]->removing) {
             return end(step, group, REPLICA_MOVE_PHASE(CANCELLED), "");
         }
-    }
-    if (move->phase == REPLICA_MOVE_PHASE(SWITCHED)) {
-        return follow_switched(step, group);
     }
     for (size_t i = 0; i < group->count; i++) {
         const char *fault = find_fault(step, group->disks[i]);

@@ -36,6 +36,7 @@
 #include "node-agent/agent/auth/agent_session_key.h"
 #include "node-agent/agent/auth/agent_secrets.h"
 #include "node-agent/agent/storage/agent_ipsec.h"
+#include "node-agent/agent/storage/agent_replica_moves.h"
 #include "node-agent/agent/storage/agent_snapshot_schedule.h"
 #include "node-agent/agent/cluster/agent_balance.h"
 #include "node-agent/agent/monitor/agent_mtu.h"
@@ -62,6 +63,7 @@ struct agent_member {
     struct agent_member_parts parts;
     struct agent_move *move;
     struct agent_usb *usb;
+    struct agent_replica_moves *replica_moves;
     struct agent_health *health;
     struct agent_uplinks *uplinks;
     struct agent_ipsec *ipsec;
@@ -428,6 +430,16 @@ static int usb_start(void *owner, struct error *err)
     return rv == 0 ? 0 : error_set(err, rv, "cannot initialize droverd: %s", err_text(rv));
 }
 
+static int replica_moves_create(void *owner)
+{
+    struct agent_member *member = owner;
+    const struct agent_replica_moves_config config = {.context = &member->context,
+                                                      .disks = agent_host_disks(member->parts.host),
+                                                      .connections = member->move,
+                                                      .propose = member->parts.propose};
+    return agent_replica_moves_create(&config, &member->replica_moves);
+}
+
 static int health_create(void *owner)
 {
     struct agent_member *member = owner;
@@ -504,6 +516,7 @@ AGENT_PART_CLOSE(notify_close, struct agent_member, parts.notify, agent_notify_c
 AGENT_PART_CLOSE(packets_close, struct agent_member, parts.packets, agent_mtu_close)
 AGENT_PART_CLOSE(move_close, struct agent_member, move, agent_move_close)
 AGENT_PART_CLOSE(usb_close, struct agent_member, usb, agent_usb_close)
+AGENT_PART_CLOSE(replica_moves_close, struct agent_member, replica_moves, agent_replica_moves_close)
 AGENT_PART_CLOSE(health_close, struct agent_member, health, agent_health_close)
 AGENT_PART_CLOSE(uplinks_close, struct agent_member, uplinks, agent_uplinks_close)
 AGENT_PART_CLOSE(ipsec_close, struct agent_member, ipsec, agent_ipsec_close)
@@ -531,6 +544,7 @@ AGENT_PART_FREE(balance_free, struct agent_member, parts.balance, agent_balance_
 AGENT_PART_FREE(packets_free, struct agent_member, parts.packets, agent_mtu_free)
 AGENT_PART_FREE(move_free, struct agent_member, move, agent_move_free)
 AGENT_PART_FREE(usb_free, struct agent_member, usb, agent_usb_free)
+AGENT_PART_FREE(replica_moves_free, struct agent_member, replica_moves, agent_replica_moves_free)
 AGENT_PART_FREE(health_free, struct agent_member, health, agent_health_free)
 AGENT_PART_FREE(uplinks_free, struct agent_member, uplinks, agent_uplinks_free)
 AGENT_PART_FREE(ipsec_free, struct agent_member, ipsec, agent_ipsec_free)
@@ -562,6 +576,7 @@ static const struct agent_part all_parts[] = {
     {packets_create, NULL, packets_close, packets_free},
     {move_create, NULL, move_close, move_free},
     {usb_create, usb_start, usb_close, usb_free},
+    {replica_moves_create, NULL, replica_moves_close, replica_moves_free},
     {health_create, health_start, health_close, health_free},
     {uplinks_create, uplinks_start, uplinks_close, uplinks_free},
     {ipsec_create, ipsec_start, ipsec_close, ipsec_free},
@@ -694,6 +709,7 @@ uint32_t agent_member_tick(struct agent_member *member)
                                    clock_now_ms()));
     wait_ms = agent_turn_sooner(wait_ms, agent_secrets_tick(member->secrets, agent_leader_leads(parts->leader)));
     wait_ms = agent_turn_sooner(wait_ms, agent_host_tick(parts->host));
+    wait_ms = agent_turn_sooner(wait_ms, agent_replica_moves_tick(member->replica_moves));
     wait_ms = agent_turn_sooner(wait_ms, agent_leader_decide(parts->leader));
     wait_ms = agent_turn_sooner(wait_ms, agent_metrics_tick(parts->figures));
     wait_ms = agent_turn_sooner(wait_ms, agent_history_tick(parts->history));

@@ -727,6 +727,11 @@ static void look_at_kernel(struct agent_host *host, uint64_t now_ms)
     host_core_huge_pages(host->core, host->huge_pages.pool_bytes, host->huge_pages.limit_bytes);
 }
 
+struct agent_disks *agent_host_disks(struct agent_host *host)
+{
+    return host->disks;
+}
+
 uint32_t agent_host_tick(struct agent_host *host)
 {
     uint32_t wait_ms = look_after_core(host);

@@ -46,10 +46,12 @@ struct agent_move {
     struct agent_host *host;
     struct moves *moves;     /* NULL: not started */
     struct waiting *waiting; /* orders that wait for their connections */
-    const struct agent_move_usb *usb;
+    const struct agent_move_service *usb;
     void *usb_owner;
     struct failure failures[FAILURES_MAX];
     unsigned failure_next;
+    const struct agent_move_service *replicas;
+    void *replicas_owner;
 };
 
 /* An order to a VMM of this host, that goes to it with fresh connections to another host.
@@ -486,6 +488,10 @@ static int on_judge(void *owner, uint64_t host_id, const struct move_wish *wish,
                     struct error *err)
 {
     const struct agent_move *move = owner;
+    if (wish->replica_move != 0) {
+        return move->replicas != NULL ? move->replicas->judge(move->replicas_owner, host_id, wish, err)
+                                      : error_set(err, -EAGAIN, "this host is not ready for the replica move");
+    }
     if (wish->usb[0] != '\0') {
         return move->usb != NULL ? move->usb->judge(move->usb_owner, host_id, wish, err)
                                  : error_set(err, DROVER_EWRONGSTATE, "host %" PRIu64 " is not serving USB devices yet",
@@ -531,6 +537,14 @@ static void on_arrived(void *owner, uint64_t host_id, const struct move_wish *wi
         unix_files_done(&files);
         return;
     }
+    if (wish->replica_move != 0) {
+        if (move->replicas != NULL) {
+            move->replicas->arrived(move->replicas_owner, wish, socket);
+        } else {
+            unix_files_done(&files);
+        }
+        return;
+    }
     if (wish->usb[0] != '\0') {
         if (move->usb != NULL) {
             move->usb->arrived(move->usb_owner, wish, socket);
@@ -573,10 +587,22 @@ static const struct moves_ops moves_ops = {
     .note = on_note,
 };
 
-void agent_move_serve_usb(struct agent_move *move, const struct agent_move_usb *ops, void *owner)
+void agent_move_serve_usb(struct agent_move *move, const struct agent_move_service *ops, void *owner)
 {
     move->usb = ops;
     move->usb_owner = owner;
+}
+
+void agent_move_serve_replicas(struct agent_move *move, const struct agent_move_service *ops, void *owner)
+{
+    move->replicas = ops;
+    move->replicas_owner = owner;
+}
+
+int agent_move_dial_at(struct agent_move *move, uint64_t host_id, const char *address, const struct move_wish *wish,
+                       const struct move_dial_ops *ops, void *owner, struct move_dial **ret_dial, struct error *err)
+{
+    return moves_dial(move->moves, host_id, address, wish, ops, owner, ret_dial, err);
 }
 
 int agent_move_dial(struct agent_move *move, uint64_t host_id, const char *told, const struct move_wish *wish, const struct move_dial_ops *ops,

@@ -36,12 +36,16 @@ void agent_move_free(struct agent_move *move);
  * called. */
 bool agent_move_take_order(struct agent_move *move, uint64_t vm_id, uint64_t epoch,
                            const Drover__ControlRequest *request);
-/* For connections of guests to USB devices of this host: as judge and arrived of moves_ops. `ops` NULL: they are refused. */
-struct agent_move_usb {
+/* For connections of guests to USB devices of this host, and of replica moves: as judge and arrived of moves_ops. `ops` NULL: they are refused. */
+struct agent_move_service {
     int (*judge)(void *owner, uint64_t host_id, const struct move_wish *wish, struct error *err);
     void (*arrived)(void *owner, const struct move_wish *wish, const struct move_socket *socket);
 };
-void agent_move_serve_usb(struct agent_move *move, const struct agent_move_usb *ops, void *owner);
+void agent_move_serve_usb(struct agent_move *move, const struct agent_move_service *ops, void *owner);
+void agent_move_serve_replicas(struct agent_move *move, const struct agent_move_service *ops, void *owner);
+/* As moves_dial(). */
+int agent_move_dial_at(struct agent_move *move, uint64_t host_id, const char *address, const struct move_wish *wish,
+                       const struct move_dial_ops *ops, void *owner, struct move_dial **ret_dial, struct error *err);
 /* As moves_dial(), to the agent of another host, whose address in the log is `told`. */
 int agent_move_dial(struct agent_move *move, uint64_t host_id, const char *told, const struct move_wish *wish, const struct move_dial_ops *ops,
                     void *owner, struct move_dial **ret_dial, struct error *err);

@@ -573,7 +573,7 @@ static void on_arrived(void *owner, const struct move_wish *wish, const struct m
 
 int agent_usb_start(struct agent_usb *usb)
 {
-    static const struct agent_move_usb ops = {.judge = on_judge, .arrived = on_arrived};
+    static const struct agent_move_service ops = {.judge = on_judge, .arrived = on_arrived};
     agent_move_serve_usb(usb->move, &ops, usb);
     CHECK(uv_timer_init(usb->context->loop, &usb->timer) == 0);
     usb->timer.data = usb;

@@ -100,7 +100,7 @@ static json_t *json_settings(const Drover__ClusterState *view)
     json_t *settings = json_pack("{s:b, s:b, s:b, s:b, s:i, s:i, s:i, s:s, s:i, s:i, s:i, s:i, s:i, s:s, s:s}", SETTING_FACTOR, (int)view->second_factor,
                      SETTING_ENCRYPT, (int)view->encrypt_replication, SETTING_RDMA, (int)view->allow_unencrypted_rdma,
                      SETTING_STRICT, (int)view->strict, SETTING_HEAL,
-                     view->heal_minutes != 0 ? (int)view->heal_minutes : 30, SETTING_FILL, (int)view->fill_mib, SETTING_PROMISE,
+                     view->heal_minutes != 0 ? (int)view->heal_minutes : view->level >= 3 ? 5 : 30, SETTING_FILL, (int)view->fill_mib, SETTING_PROMISE,
                      (int)disk_capacity_promise_percent(view), SETTING_SNAPSHOTS, snapshot_words[snapshot_times(view)], "backup_minute", (int)view->backup_minute, "backup_days",
                      (int)rules.days, "backup_weeks", (int)rules.weeks, "backup_months", (int)rules.months,
                      SETTING_IMPORTS, (int)import_copies(view), SETTING_FAILING,

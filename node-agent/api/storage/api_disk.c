@@ -7,6 +7,7 @@
 #include "base/id.h"
 #include "consensus/events/legacy_reason.h"
 #include "consensus/placement/disk_capacity.h"
+#include "consensus/placement/replica_move_check.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/storage/disk.h"
@@ -486,6 +487,21 @@ void api_disk_grow(struct api_call *call)
 
 /* ---- where its copies are ---------------------------------------------------------- */
 
+/* Without an in-sync replica to lose, or data to copy, the plain resync does no harm and refuses less. */
+static bool is_made_before_break(const struct api_call *call, const Drover__DiskRecord *disk, const Drover__ReplicaMove *order)
+{
+    const Drover__ClusterState *view = cluster_state_view(api_state(call));
+    struct replica_move_plan plan;
+    struct error unused;
+    if (view->level < REPLICA_MOVE_LEVEL || order->to_host_id == 0 || !replica_move_check_includes(disk, order) ||
+        (order->from_host_id != 0 && disk_copy(disk, order->from_host_id) == NULL)) {
+        return false;
+    }
+    const Drover__DiskCopy *other = disk_copy_other(disk, order->from_host_id);
+    return replica_move_check(view, order, &plan, &unused) == 0 || replica_move_of_disk(disk) != NULL ||
+           (disk_copy_usable(disk, order->from_host_id) && other != NULL && disk_copy_usable(disk, other->host_id));
+}
+
 static void propose_place(struct api_call *call, const Drover__DiskRecord *disk,
                           uint64_t add_host_id, uint64_t drop_host_id)
 {
@@ -496,6 +512,14 @@ static void propose_place(struct api_call *call, const Drover__DiskRecord *disk,
     order.drop_host_id = drop_host_id;
     command.what_case = DROVER__COMMAND__WHAT_DISK_PLACE;
     command.disk_place = &order;
+    Drover__ReplicaMove move = DROVER__REPLICA_MOVE__INIT;
+    move.disk_id = disk->disk_id;
+    move.from_host_id = drop_host_id;
+    move.to_host_id = add_host_id;
+    if (is_made_before_break(call, disk, &move)) {
+        command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE;
+        command.replica_move = &move;
+    }
     api_propose(call, &command, api_disk_answer);
 }
 

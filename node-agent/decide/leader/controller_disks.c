@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Disks that lack a copy get another one: after a while where its host is gone, and at once where
- * there was no second host for it. Few at a time, since each is copied as a whole.
+ * there was no second host for it. Few at a time, since each is copied as a whole. Replica moves that
+ * stall are undone here too.
  */
 #include "consensus/placement/disk_capacity.h"
+#include "consensus/placement/replica_move_check.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
 #include "node-agent/decide/leader/controller_private.h"
@@ -12,6 +14,8 @@
 #define AFTER_ASK_MS 30000u
 #define GONE_MINUTES 30u /* a host that is serviced is back by then */
 #define FILLING_MAX  2u
+#define REBUILD_MINUTES 5u /* a move gives up nothing if the host is back before its switch */
+#define CUT_LEAST_MS 5000u
 
 /* Since when each host is away, or its storage for disks, in this leader's term. */
 static void watch_hosts(struct controller *controller, const Drover__ClusterState *record,
@@ -74,7 +78,7 @@ static struct need need_of(struct controller *controller, const struct cluster_s
 
 static bool lacks_copy(const Drover__DiskRecord *disk, const struct need *need)
 {
-    return !disk->removing && disk->leaving_host_id == 0 && need->usable &&
+    return !disk->removing && disk->leaving_host_id == 0 && replica_move_of_disk(disk) == NULL && need->usable &&
            (need->gone_host_id != 0 || need->kept < disk->copies_wanted);
 }
 
@@ -100,41 +104,163 @@ static uint64_t choose(const Drover__ClusterState *record, const Drover__DiskRec
     return chosen;
 }
 
-uint32_t controller_heal(struct controller *controller, const struct cluster_state *state,
-                         uint64_t now_ms)
+/* ---- replica moves ------------------------------------------------------------------- */
+
+static void cancel_move(struct controller *controller, const Drover__DiskRecord *disk, uint64_t cut_index, const char *reason)
+{
+    Drover__ReplicaMoveCancel cancel = DROVER__REPLICA_MOVE_CANCEL__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    cancel.disk_id = disk->disk_id;
+    cancel.move_index = disk->move->run->index;
+    cancel.cut_index = cut_index;
+    cancel.reason = (char *)(uintptr_t)reason; /* only packed from */
+    command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE_CANCEL;
+    command.replica_move_cancel = &cancel;
+    (void)controller_propose(controller, &command); /* refused or lost: the next look sees it */
+}
+
+/* A cut that has cost an in-sync replica is undone after one lease: the old replica then resyncs from the bitmap. */
+static uint32_t watch_cuts(struct controller *controller, const Drover__ClusterState *record, uint64_t now_ms)
+{
+    const Drover__DiskRecord *oldest = NULL;
+    uint32_t limit_ms = controller->timing.lease_ms > CUT_LEAST_MS ? controller->timing.lease_ms : CUT_LEAST_MS;
+    for (size_t i = 0; i < record->n_disks; i++) {
+        const Drover__DiskRecord *disk = record->disks[i];
+        if (replica_move_is_cut(disk) && !disk->move->clears_bitmap && !disk->move->rebuild &&
+            (oldest == NULL || disk->move->cut_index < oldest->move->cut_index)) {
+            oldest = disk;
+        }
+    }
+    if (oldest == NULL) {
+        return UINT32_MAX;
+    }
+    if (controller->cut_index == oldest->move->cut_index && now_ms < controller->cut_ms) {
+        return (uint32_t)(controller->cut_ms - now_ms);
+    }
+    if (controller->cut_index == oldest->move->cut_index) {
+        cancel_move(controller, oldest, controller->cut_index, "the last round took too long");
+    }
+    controller->cut_index = oldest->move->cut_index;
+    controller->cut_ms = now_ms + limit_ms;
+    return limit_ms;
+}
+
+static bool is_redundant(struct controller *controller, const Drover__DiskRecord *disk)
+{
+    const struct controller_host *old = disk->move->old_host_id != 0 ? controller_host_get(controller, disk->move->old_host_id) : NULL;
+    return old != NULL && old->away_ms == 0 && disk_copy_usable(disk, disk->move->old_host_id);
+}
+
+static void watch_move(struct controller *controller, const Drover__ClusterState *record, uint32_t minutes,
+                       const Drover__DiskRecord *disk, uint64_t now_ms)
+{
+    struct replica_move_disks disks;
+    const Drover__ReplicaMoveRecord *move = replica_move_find(record, disk->move->run->index, &disks);
+    if (move == NULL || disks.at[0] != disk) {
+        return;
+    }
+    bool needless = move->rebuild && move->phase == REPLICA_MOVE_PHASE(COPYING);
+    for (size_t i = 0; needless && i < disks.count; i++) {
+        needless = is_redundant(controller, disks.at[i]);
+    }
+    const struct controller_host *source = controller_host_get(controller, move->source_host_id);
+    if (needless) {
+        cancel_move(controller, disk, 0, "");
+    } else if (is_gone(controller, minutes, move->to_host_id, now_ms) && source != NULL && source->away_ms == 0) {
+        cancel_move(controller, disk, 0, "that host or its storage is offline"); /* else the old replica may be needed */
+    }
+}
+
+/* False: only a plain resync can give the disk its replica. A move needs snapshots, which a nearly full pool refuses. */
+static bool plan_rebuild(const struct cluster_state *state, const Drover__DiskRecord *disk, const struct need *need,
+                         Drover__ReplicaMove *ret_order)
+{
+    const Drover__ClusterState *record = cluster_state_view(state);
+    const Drover__HostStorage *storage = cluster_state_host(state, need->usable_id)->storage;
+    const Drover__ReplicaMoveRecord *last = disk->move;
+    struct replica_move_plan plan;
+    struct error unused;
+    uint64_t best_id = choose(record, disk, need);
+    drover__replica_move__init(ret_order);
+    ret_order->disk_id = disk->disk_id;
+    ret_order->from_host_id = need->gone_host_id;
+    ret_order->automatic = ret_order->rebuild = true;
+    for (size_t i = 0; storage != NULL && storage->filled_percent == 0 && i <= record->n_hosts; i++) {
+        ret_order->to_host_id = i == 0 ? best_id : record->hosts[i - 1]->host_id;
+        bool failed = last != NULL && last->rebuild && last->phase == REPLICA_MOVE_PHASE(FAILED) &&
+                      last->to_host_id == ret_order->to_host_id;
+        if (!failed && disk_copy(disk, ret_order->to_host_id) == NULL &&
+            replica_move_check(record, ret_order, &plan, &unused) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- each look ----------------------------------------------------------------------- */
+
+static bool heal(struct controller *controller, const struct cluster_state *state, uint32_t rebuild_minutes,
+                 const Drover__DiskRecord *disk, uint64_t now_ms)
+{
+    const Drover__ClusterState *record = cluster_state_view(state);
+    Drover__Command command = DROVER__COMMAND__INIT;
+    Drover__DiskPlace place = DROVER__DISK_PLACE__INIT;
+    Drover__ReplicaMove move;
+    struct need need = need_of(controller, state, rebuild_minutes, disk, now_ms);
+    if (record->level >= REPLICA_MOVE_LEVEL && lacks_copy(disk, &need) && plan_rebuild(state, disk, &need, &move)) {
+        command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE;
+        command.replica_move = &move;
+    } else {
+        need = need_of(controller, state, record->heal_minutes, disk, now_ms);
+        place.disk_id = disk->disk_id;
+        place.add_host_id = lacks_copy(disk, &need) ? choose(record, disk, &need) : 0;
+        place.drop_host_id = need.gone_host_id;
+        command.what_case = DROVER__COMMAND__WHAT_DISK_PLACE;
+        command.disk_place = &place;
+        if (place.add_host_id == 0) {
+            return false;
+        }
+    }
+    (void)controller_propose(controller, &command); /* refused or lost: the next look sees it */
+    return true;
+}
+
+static uint32_t look(struct controller *controller, const struct cluster_state *state, uint64_t now_ms)
+{
+    const Drover__ClusterState *record = cluster_state_view(state);
+    uint32_t minutes = record->heal_minutes != 0 ? record->heal_minutes : REBUILD_MINUTES;
+    uint64_t counted_index = 0;
+    unsigned filling = 0;
+    watch_hosts(controller, record, now_ms);
+    for (size_t i = 0; i < record->n_disks; i++) {
+        const Drover__DiskRecord *disk = record->disks[i];
+        const Drover__ReplicaMoveRecord *move = replica_move_of_disk(disk);
+        if (move == NULL) {
+            filling += need_of(controller, state, record->heal_minutes, disk, now_ms).filling > 0;
+            continue;
+        }
+        filling += move->rebuild && move->run->index != counted_index;
+        counted_index = move->run->index;
+        watch_move(controller, record, minutes, disk, now_ms);
+    }
+    for (size_t i = 0; filling < FILLING_MAX && i < record->n_disks; i++) {
+        if (heal(controller, state, minutes, record->disks[i], now_ms)) {
+            return AFTER_ASK_MS;
+        }
+    }
+    return LOOK_MS;
+}
+
+uint32_t controller_heal(struct controller *controller, const struct cluster_state *state, uint64_t now_ms)
 {
     const Drover__ClusterState *record = cluster_state_view(state);
     if (record->n_disks == 0) {
         return UINT32_MAX;
     }
-    if (now_ms < controller->heal_ms) {
-        return (uint32_t)(controller->heal_ms - now_ms);
+    uint32_t cut_ms = watch_cuts(controller, record, now_ms);
+    if (now_ms >= controller->heal_ms) {
+        controller->heal_ms = now_ms + look(controller, state, now_ms);
     }
-    controller->heal_ms = now_ms + LOOK_MS;
-    watch_hosts(controller, record, now_ms);
-    const Drover__DiskRecord *next = NULL;
-    struct need next_need = {0};
-    unsigned filling = 0;
-    for (size_t i = 0; i < record->n_disks; i++) {
-        struct need need = need_of(controller, state, record->heal_minutes, record->disks[i], now_ms);
-        filling += need.filling > 0;
-        if (next == NULL && lacks_copy(record->disks[i], &need) &&
-            choose(record, record->disks[i], &need) != 0) {
-            next = record->disks[i];
-            next_need = need;
-        }
-    }
-    if (next == NULL || filling >= FILLING_MAX) {
-        return LOOK_MS;
-    }
-    Drover__DiskPlace place = DROVER__DISK_PLACE__INIT;
-    place.disk_id = next->disk_id;
-    place.add_host_id = choose(record, next, &next_need);
-    place.drop_host_id = next_need.gone_host_id;
-    Drover__Command command = DROVER__COMMAND__INIT;
-    command.what_case = DROVER__COMMAND__WHAT_DISK_PLACE;
-    command.disk_place = &place;
-    (void)controller_propose(controller, &command); /* refused or lost: the next look sees it */
-    controller->heal_ms = now_ms + AFTER_ASK_MS;
-    return AFTER_ASK_MS;
+    uint32_t heal_ms = (uint32_t)(controller->heal_ms - now_ms);
+    return cut_ms < heal_ms ? cut_ms : heal_ms;
 }

@@ -150,6 +150,7 @@ struct controller {
     uint64_t grades_ms;      /* grades are not looked at before; 0: one lease from now */
     uint64_t relief_ms;      /* overloaded hosts are not looked for before */
     uint64_t heal_ms;        /* disks are not looked at before */
+    uint64_t cut_index, cut_ms; /* the oldest cut of a replica move, and when it is undone */
     uint64_t images_ms;      /* nor for images */
     uint64_t backups_ms;     /* nor for backups */
     uint64_t imports_ms;     /* nor for imports */

@@ -54,6 +54,8 @@ static const struct trouble {
     {"vm.lost", {"vm.started"}, false},
     {"vm.storage_trouble", {"vm.storage_well"}, true},
     {"disk.differs", {"disk.verified"}, false},
+    {"disk.move_failed", {NULL}, false},
+    {"disk.move_slow", {NULL}, false},
     {"disk.lost", {NULL}, false},
     {"disk.unreadable", {NULL}, false},
     {"backup.failed", {"backup.done"}, false},

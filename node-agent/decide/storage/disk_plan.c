@@ -6,6 +6,7 @@
 #include "node-agent/decide/storage/disk_plan.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/replica_move.h"
 #include "consensus/state/update/update.h"
 
 #include <arpa/inet.h>
@@ -106,6 +107,20 @@ static bool say(struct look *look, enum disk_word_kind kind, const Drover__DiskC
 
 /* ---- made, and removed ------------------------------------------------------------- */
 
+/* DRBD stays detached: the move's transfer writes to the volume. */
+static bool make_target(struct look *look)
+{
+    if (!replica_move_fills(look->disk, look->own->host_id)) {
+        return false;
+    }
+    if (!look->seen->made) {
+        (void)order(look, DISK_ORDER_MAKE);
+    } else if (look->seen->size_bytes < look->disk->size_bytes) {
+        (void)order(look, DISK_ORDER_GROW);
+    }
+    return true;
+}
+
 static bool remove_copy(struct look *look)
 {
     const struct disk_seen *seen = look->seen;
@@ -113,7 +128,7 @@ static bool remove_copy(struct look *look)
         return false;
     }
     if (!seen->made) {
-        return say(look, DISK_WORD_GONE, look->own, "");
+        return look->own->reserved || say(look, DISK_WORD_GONE, look->own, "");
     }
     if (seen->held && !seen->suspended) {
         return true; /* its VM's program is on its way out */
@@ -127,7 +142,7 @@ static bool remove_copy(struct look *look)
     if (seen->primary) {
         return order(look, DISK_ORDER_DEMOTE);
     }
-    return order(look, seen->attached ? DISK_ORDER_DETACH : DISK_ORDER_REMOVE);
+    return look->own->reserved || order(look, seen->attached ? DISK_ORDER_DETACH : DISK_ORDER_REMOVE);
 }
 
 /*
@@ -205,7 +220,7 @@ static bool is_settled(const Drover__DiskRecord *disk)
             return false;
         }
     }
-    return disk->leaving_host_id == 0;
+    return disk->leaving_host_id == 0 && replica_move_of_disk(disk) == NULL;
 }
 
 /*
@@ -405,6 +420,7 @@ static bool let_go(struct look *look)
         CHECK(!seen->primary || look->entitled);
         const Drover__UpdateHost *drilled = update_drilled_host(cluster_state_view(look->state));
         bool waits = seen->primary || seen->failing || look->view->no_room || look->view->no_turn || !can_fill(look) ||
+                     replica_move_is_cut(look->disk) ||
                      (drilled != NULL && drilled->host_id == look->own->host_id); /* writes would wait for it at its reset */
         return waits || say(look, DISK_WORD_READY, look->own, "");
     }
@@ -428,9 +444,10 @@ static bool join(struct look *look)
     look->plan->order.patient = filling;
     look->plan->order.discard = is(look->own, DROVER__COPY_STATE__COPY_STATE_FILLING);
     look->plan->order.leads = is(look->other, DROVER__COPY_STATE__COPY_STATE_FILLING);
-    /* Each resync of an intruder pushes an older generation out of the source's history. */
+    /* Each resync of an intruder pushes an older generation out of the source's history, and so does each rebuild that is undone. */
     look->plan->order.forget =
-        look->plan->order.discard && look->disk->pair_index == 0 && look->view->refusals >= REFUSALS_MAX;
+        look->plan->order.discard && (look->disk->pair_index == 0 || look->disk->move != NULL) &&
+        look->view->refusals >= REFUSALS_MAX;
     (void)order(look, DISK_ORDER_CONNECT);
     if (seen->intruder != NULL) {
         turn_away(look);
@@ -586,7 +603,7 @@ void disk_plan_make(const struct cluster_state *state, const Drover__DiskRecord 
                      receives(vm->migration, look.own->host_id) !=
                          receives(vm->migration, look.other->host_id);
     }
-    (void)(remove_copy(&look) || rest(&look) || give_up(&look) || leave_given_up(&look) || make_copy(&look) ||
+    (void)(make_target(&look) || remove_copy(&look) || rest(&look) || give_up(&look) || leave_given_up(&look) || make_copy(&look) ||
            release_writes(&look) || drop_wrong_peer(&look) || notice_loss(&look) || settle_restart(&look) ||
            let_go(&look) || join(&look) || first_data(&look) || filled(&look) || open_device(&look) || grow(&look) || compare(&look));
 }
@@ -616,6 +633,17 @@ bool disk_plan_lost(const Drover__DiskRecord *disk, const struct disk_seen *seen
     bool fails = own != NULL && (!seen->made || seen->failing || (own->given_up && !seen->primary));
     return fails && !is(own, DROVER__COPY_STATE__COPY_STATE_MAKING) && other != NULL &&
            disk_copy_usable(disk, other->host_id);
+}
+
+bool disk_plan_can_receive(const Drover__DiskRecord *disk, const struct disk_seen *seen)
+{
+    return seen->made && !seen->busy && seen->size_bytes >= disk->size_bytes;
+}
+
+bool disk_plan_is_isolated(const Drover__DiskRecord *disk, const struct disk_seen *seen)
+{
+    return replica_move_is_cut(disk) && seen->attached && seen->link == DISK_LINK_OFF && !seen->suspended &&
+           !seen->busy && !seen->failing && seen->own == DISK_DATA_WHOLE;
 }
 
 bool disk_plan_may_wait(const struct disk_seen *seen)

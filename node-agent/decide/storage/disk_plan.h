@@ -184,6 +184,10 @@ bool disk_plan_fails(const struct cluster_state *state, const Drover__DiskRecord
 bool disk_plan_stuck(const Drover__DiskRecord *disk, const struct disk_seen *seen, uint64_t host_id, bool before);
 /* This host's storage does not have it, or does not answer, and the other copy is as good. */
 bool disk_plan_lost(const Drover__DiskRecord *disk, const struct disk_seen *seen, uint64_t host_id);
+/* On the target of a replica move: its volume is ready for the transfer. */
+bool disk_plan_can_receive(const Drover__DiskRecord *disk, const struct disk_seen *seen);
+/* On the source of a replica move that is cut: DRBD has no peer, and records each write in its bitmap. */
+bool disk_plan_is_isolated(const Drover__DiskRecord *disk, const struct disk_seen *seen);
 /* Reading it may wait for another host: while it does, this host can't be shut down. */
 bool disk_plan_may_wait(const struct disk_seen *seen);
 /* Its device is there, for a guest that starts here or arrives, or for the disk's task. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/replica_move.h"
 
 /* DRBD requests whole 4 KiB blocks ten times a second, and stops below 40 KiB/s. */
 #define RATE_MIN (64u << 10)
@@ -31,7 +32,14 @@ static bool is_resynced(const Drover__DiskRecord *disk, uint64_t host_id)
 unsigned resync_share_count(const Drover__ClusterState *view, uint64_t host_id)
 {
     unsigned count = 0;
+    uint64_t counted_index = 0; /* a move sends one disk at a time, and a VM's disks are mostly neighbours here */
     for (size_t i = 0; i < view->n_disks; i++) {
+        const Drover__ReplicaMoveRecord *move = replica_move_of_disk(view->disks[i]);
+        if (replica_move_transfers(move) && move->run->index != counted_index &&
+            (move->source_host_id == host_id || move->to_host_id == host_id)) {
+            counted_index = move->run->index;
+            count++;
+        }
         count += is_resynced(view->disks[i], host_id);
     }
     return count;

@@ -17,7 +17,7 @@ struct group {
 static bool has_state(const Drover__DiskSnapshot *snapshot, uint64_t host_id, Drover__SnapshotState state)
 {
     const Drover__SnapshotCopy *copy = snapshot_copy(snapshot, host_id);
-    return copy != NULL && copy->state == state;
+    return copy != NULL && copy->state == state && !copy->reserved;
 }
 
 static void find_group(const struct cluster_state *state, uint64_t snapshot_id, struct group *ret_group)

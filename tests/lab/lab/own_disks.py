@@ -22,14 +22,15 @@ SLOTS_READ = 8192  # at once: a VM of half an hour has more
 LVM_FILTER = 'global_filter=["r|^/dev/drbd|","r|^/dev/mapper/drover-|"]'
 
 
-def create_vm(s: Scenario, name: str = "own", number: int = 9, size: str = SIZE, more: str = "") -> Guest:
+def create_vm(s: Scenario, name: str = "own", number: int = 9, size: str = SIZE, more: str = "",
+              options: tuple[str, ...] = ()) -> Guest:
     """As Scenario.create_vm(), on hosts that share nothing. `more`: of the kernel's command line."""
     words, address = drover.create_words(name, number, 1, drover.QUICKER + more)
     words[words.index("--disk") + 1] = size
     net.forget(address)
     began = time.monotonic()
     s.say(f"drover vm create {name} --disk {size} …")
-    s.cluster.ask(*words)
+    s.cluster.ask(*words, *options)
     s.figure("create_to_running_s", time.monotonic() - began)
     s.check(records.wait_answer(address, 120) is not None, f"the server in {name} does not answer")
     guest = Guest(s, name, address, os.path.join(s.lab.run.disks, f"{name}.read"))

@@ -145,6 +145,11 @@ tests_unit_consensus_commands_test_disk_snapshots_SOURCES = tests/unit/consensus
 	tests/unit/support/cluster_world.h
 tests_unit_consensus_commands_test_disk_snapshots_LDADD = $(DECIDE_LIBS)
 
+check_PROGRAMS += tests/unit/consensus/commands/test_replica_move
+tests_unit_consensus_commands_test_replica_move_SOURCES = tests/unit/consensus/commands/test_replica_move.c \
+	tests/unit/support/disk_world.c tests/unit/support/disk_world.h tests/unit/support/cluster_world.c \
+	tests/unit/support/cluster_world.h
+tests_unit_consensus_commands_test_replica_move_LDADD = $(DECIDE_LIBS)
 check_PROGRAMS += tests/unit/consensus/commands/test_disk_verify
 tests_unit_consensus_commands_test_disk_verify_SOURCES = tests/unit/consensus/commands/test_disk_verify.c \
 	tests/unit/support/disk_world.c tests/unit/support/disk_world.h tests/unit/support/cluster_world.c \

@@ -42,8 +42,9 @@ static void sites_init(struct sites *sites, enum way way, uint64_t filled, uint6
     standby_disk_fill(&sites->base, 0, filled);
     sites->now = standby_disk_copy(&sites->base, size);
     sites->copy = way == WHOLE ? standby_disk(HEAD, size) : standby_disk_copy(&sites->base, size);
-    sites->disk = (struct disk_sender_disk){sites->now, way == BY_BASE ? sites->base : (struct extents_disk){.fd = -1},
-                                            &sites->ranges};
+    sites->disk = (struct disk_sender_disk){.now = sites->now,
+                                            .base = way == BY_BASE ? sites->base : (struct extents_disk){.fd = -1},
+                                            .ranges = &sites->ranges};
     sites->order = (struct disk_receiver_order){.place = 1, .sums = way == BY_SUMS, .head = HEAD, .size = size};
     assert_int_equal(thin_ranges_add(&sites->ranges, 0, way == BY_BASE ? CHUNK : HEAD + filled), 0);
 }

@@ -75,11 +75,13 @@ static void propose(void *owner, uint64_t proposal_id, const Drover__Command *co
         }
         break;
     case DROVER__COMMAND__WHAT_DISK_PLACE:
+    case DROVER__COMMAND__WHAT_REPLICA_MOVE:
         f->places++;
         keep(f, command);
         break;
     case DROVER__COMMAND__WHAT_HOST_POWER_PROVEN:
     case DROVER__COMMAND__WHAT_DISK_TASK_BEGIN:
+    case DROVER__COMMAND__WHAT_REPLICA_MOVE_CANCEL:
         keep(f, command);
         break;
     default:

@@ -5,6 +5,7 @@
 
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/replica_move.h"
 #include "tests/unit/node-agent/decide/leader/leader_fixture.h"
 #include "tests/unit/support/unit.h"
 
@@ -81,7 +82,7 @@ static void make_disk(struct leader_fixture *f, uint32_t copies)
     }
 }
 
-static void test_a_lost_copy_is_made_anew_after_half_an_hour(void **state)
+static void test_a_lost_copy_is_rebuilt_after_five_minutes_unless_its_host_returns(void **state)
 {
     struct leader_fixture *f = *state;
     for (uint64_t host_id = 1; host_id <= 3; host_id++) {
@@ -89,12 +90,14 @@ static void test_a_lost_copy_is_made_anew_after_half_an_hour(void **state)
     }
     make_disk(f, 2);
     leader_pass(f, MINUTE_MS, true, true);
-    leader_pass(f, 29 * MINUTE_MS, true, false);
+    leader_pass(f, 4 * MINUTE_MS, true, false);
     assert_int_equal(f->places, 0);
     leader_pass(f, 2 * MINUTE_MS, true, false);
     assert_int_equal(f->places, 1);
-    assert_int_equal(disk_copy(disk_of(f), 2)->state, DROVER__COPY_STATE__COPY_STATE_MAKING);
-    assert_int_equal(disk_copy(disk_of(f), 3)->state, DROVER__COPY_STATE__COPY_STATE_REMOVING);
+    assert_true(replica_move_fills(disk_of(f), 2));
+    assert_int_equal(disk_copy(disk_of(f), 3)->state, DROVER__COPY_STATE__COPY_STATE_CURRENT);
+    leader_pass(f, MINUTE_MS, true, true);
+    assert_int_equal(disk_of(f)->move->phase, REPLICA_MOVE_PHASE(CANCELLED));
 }
 
 /* Its host is well, but for the device below its disks. */
@@ -108,11 +111,11 @@ static void test_a_copy_on_a_dead_device_is_made_anew_elsewhere(void **state)
     leader_pass(f, 31 * MINUTE_MS, true, true);
     assert_int_equal(f->places, 0);
     storage_says(f, 3, "its devices don't answer");
-    leader_pass(f, 29 * MINUTE_MS, true, true);
+    leader_pass(f, 4 * MINUTE_MS, true, true);
     assert_int_equal(f->places, 0);
     leader_pass(f, 2 * MINUTE_MS, true, true);
     assert_int_equal(f->places, 1);
-    assert_int_equal(disk_copy(disk_of(f), 2)->state, DROVER__COPY_STATE__COPY_STATE_MAKING);
+    assert_true(replica_move_fills(disk_of(f), 2));
 }
 
 static void test_a_locked_copy_is_not_given_up(void **state)
@@ -143,7 +146,7 @@ static void test_a_second_copy_is_made_once_there_is_a_host_for_it(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_a_lost_copy_is_made_anew_after_half_an_hour, leader_setup,
+        cmocka_unit_test_setup_teardown(test_a_lost_copy_is_rebuilt_after_five_minutes_unless_its_host_returns, leader_setup,
                                         leader_teardown),
         cmocka_unit_test_setup_teardown(test_a_copy_on_a_dead_device_is_made_anew_elsewhere, leader_setup, leader_teardown),
         cmocka_unit_test_setup_teardown(test_a_locked_copy_is_not_given_up, leader_setup, leader_teardown),

@@ -1,0 +1,634 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node-agent/agent/storage/agent_replica_moves.h"
+
+#include <errno.h>
+#include <glob.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buffer.h"
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "consensus/state/cluster_state.h"
+#include "consensus/state/storage/replica_move.h"
+#include "consensus/state/storage/snapshot.h"
+#include "node-agent/agent/core/agent_turn.h"
+#include "node-agent/agent/core/member_context.h"
+#include "node-agent/agent/migration/agent_move.h"
+#include "node-agent/agent/storage/agent_disks.h"
+#include "node-agent/child/child_run.h"
+#include "node-agent/config/config.h"
+#include "node-agent/decide/storage/resync_share.h"
+#include "node-agent/migration/moves.h"
+#include "node-agent/peers/propose.h"
+#include "node-agent/storage/disk_engine.h"
+#include "proto/standby.pb-c.h"
+#include "proto/standby_protocol.h"
+
+#define LOOK_MS       500u
+#define AGAIN_MS      1000u
+#define PROGRESS_MS   5000u
+#define GIVE_UP_MS    300000u /* of attempts in which nothing arrives */
+#define STEADY_MS     60000u  /* a process that still receives after this time works; no start within it is a failure */
+#define TIDY_AGAIN_MS 60000u
+#define CLOSE_MS      2000u /* for a process to resume the devices that it has suspended */
+#define KEPT_MAX      1024u
+#define PATH_SIZE     (LIMIT_PATH_SIZE + 64)
+#define VOLUME_SIZE   (SNAPSHOT_VOLUME_SIZE + 8)
+
+/* One revision of one move, of which this host is the source or the target. */
+struct transfer {
+    struct transfer *next;
+    struct agent_replica_moves *moves;
+    uint64_t move_index, revision;
+    bool is_target, met;
+    struct move_dial *dial;
+    struct child_run *run;
+    bool stopping;
+    struct buffer view; /* as in its file */
+    uint64_t again_ms;
+    uint64_t changed_ms; /* when a process last started or ended */
+    /* Of the target: */
+    Drover__ReplicaMoveReport report; /* the next one */
+    char reason[ERROR_TEXT_SIZE];
+    bool due, reporting;
+    uint64_t report_ms, reported_bytes, reported_ms;
+    uint64_t earlier_bytes; /* that earlier processes have received */
+    uint64_t failing_ms;    /* since when attempts fail; 0: they do not */
+    uint64_t finished_cut;  /* nothing may write to the volumes while this cut stands; 0: none */
+    bool failed, on_storage_network;
+};
+
+struct agent_replica_moves {
+    struct agent_replica_moves_config config;
+    const struct member_context *context;
+    struct transfer *transfers;
+    char directory[PATH_SIZE], program[PATH_SIZE];
+    uint64_t looked_index;
+    struct child_run *tidy;
+    bool tidy_due;
+    uint64_t tidy_ms;
+    uv_timer_t close_timer;
+    bool closing, timer_open;
+    void (*closed)(void *owner);
+    void *closed_owner;
+};
+
+static const Drover__ClusterState *record_of(const struct agent_replica_moves *moves)
+{
+    return cluster_state_view(moves->context->state);
+}
+
+static void view_path(const struct transfer *transfer, char ret_path[PATH_SIZE])
+{
+    (void)snprintf(ret_path, PATH_SIZE, "%s/seed-%" PRIu64 "-%" PRIu64 ".view", transfer->moves->context->config->run_dir,
+                   transfer->move_index, transfer->revision);
+}
+
+static void on_timer_closed(uv_handle_t *handle)
+{
+    struct agent_replica_moves *moves = handle->data;
+    moves->closed(moves->closed_owner);
+}
+
+static void wake(struct agent_replica_moves *moves)
+{
+    bool running = moves->tidy != NULL;
+    for (const struct transfer *transfer = moves->transfers; transfer != NULL; transfer = transfer->next) {
+        running |= transfer->run != NULL;
+    }
+    if (!moves->closing) {
+        agent_turn_wake(moves->context->turn);
+    } else if (!running && moves->timer_open) {
+        moves->timer_open = false;
+        uv_close((uv_handle_t *)&moves->close_timer, on_timer_closed);
+    }
+}
+
+/* ---- the view ------------------------------------------------------------------------ */
+
+struct view_disk {
+    Drover__SeedDisk disk;
+    Drover__SeedSnapshot snapshots[LIMIT_DISK_SNAPSHOTS], *list[LIMIT_DISK_SNAPSHOTS];
+    char volumes[LIMIT_DISK_SNAPSHOTS][VOLUME_SIZE];
+};
+
+static void describe_disk(const Drover__DiskRecord *record, struct view_disk *entry)
+{
+    Drover__SeedDisk *disk = &entry->disk;
+    drover__seed_disk__init(disk);
+    disk->disk_id = record->disk_id;
+    disk->uid = record->uid;
+    disk->name = record->name;
+    disk->slot = record->slot;
+    disk->size_bytes = record->size_bytes;
+    disk->clears_bitmap = record->move->clears_bitmap;
+    disk->snapshots = entry->list;
+    for (size_t i = 0; i < record->n_snapshots && disk->n_snapshots < LIMIT_DISK_SNAPSHOTS; i++) {
+        const Drover__SnapshotCopy *copy = snapshot_copy(record->snapshots[i], record->move->to_host_id);
+        char name[SNAPSHOT_VOLUME_SIZE];
+        size_t at = disk->n_snapshots;
+        if (copy == NULL || !copy->reserved || copy->copied) {
+            continue;
+        }
+        snapshot_volume(record->snapshots[i], name);
+        (void)snprintf(entry->volumes[at], VOLUME_SIZE, "snap-%s", name);
+        drover__seed_snapshot__init(&entry->snapshots[at]);
+        entry->snapshots[at].snapshot_id = record->snapshots[i]->snapshot_id;
+        entry->snapshots[at].size_bytes = record->snapshots[i]->size_bytes;
+        entry->snapshots[at].volume = entry->volumes[at];
+        entry->list[disk->n_snapshots++] = &entry->snapshots[at];
+    }
+}
+
+/* Whether that holds for this host's replica of each disk. */
+static bool all_disks(const struct agent_replica_moves *moves, const struct replica_move_disks *disks,
+                      bool (*holds)(const Drover__DiskRecord *disk, const struct disk_seen *seen))
+{
+    struct disk_engine *engine = agent_disks_engine(moves->config.disks);
+    for (size_t i = 0; i < disks->count; i++) {
+        struct disk_seen seen;
+        if (!disk_engine_seen(engine, disks->at[i]->uid, &seen) || !holds(disks->at[i], &seen)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static int write_view(struct transfer *transfer, const Drover__ReplicaMoveRecord *move, const struct replica_move_disks *disks)
+{
+    struct agent_replica_moves *moves = transfer->moves;
+    CLEANUP(cleanup_free) struct view_disk *entries = calloc(REPLICA_MOVE_DISKS, sizeof(*entries));
+    CLEANUP(buffer_done) struct buffer packed = {0};
+    Drover__SeedDisk *list[REPLICA_MOVE_DISKS];
+    Drover__SeedView view = DROVER__SEED_VIEW__INIT;
+    char path[PATH_SIZE];
+    for (size_t i = 0; entries != NULL && i < disks->count; i++) {
+        describe_disk(disks->at[i], &entries[i]);
+        list[view.n_disks++] = &entries[i].disk;
+    }
+    view.disks = list;
+    view.move_index = transfer->move_index;
+    view.directory = moves->directory;
+    view.rebuild = move->rebuild;
+    view.rate = resync_share_rate(record_of(moves), move->source_host_id, move->to_host_id, 0);
+    view.cut_index = transfer->is_target || all_disks(moves, disks, disk_plan_is_isolated) ? move->cut_index : 0;
+    if (entries == NULL || buffer_reserve(&packed, drover__seed_view__get_packed_size(&view)) != 0) {
+        return -ENOMEM;
+    }
+    packed.size = drover__seed_view__pack(&view, packed.data);
+    if (packed.size == transfer->view.size && memcmp(packed.data, transfer->view.data, packed.size) == 0) {
+        return 0;
+    }
+    view_path(transfer, path);
+    transfer->view.size = 0;
+    int rv = file_replace(path, packed.data, packed.size, 0600, FILE_UNTIL_REBOOT);
+    return rv != 0 ? rv : buffer_append(&transfer->view, packed.data, packed.size);
+}
+
+/* ---- the target's reports ------------------------------------------------------------ */
+
+static void on_answer(void *owner, const struct propose_answer *answer)
+{
+    struct transfer *transfer = owner;
+    transfer->reporting = false;
+    transfer->report_ms = answer->error != 0 ? clock_now_ms() + AGAIN_MS : 0;
+    if (!transfer->moves->closing) {
+        wake(transfer->moves);
+    }
+}
+
+static void measure_rate(struct transfer *transfer, uint64_t now_ms)
+{
+    Drover__ReplicaMoveReport *report = &transfer->report;
+    if (transfer->reported_ms != 0 && now_ms < transfer->reported_ms + AGAIN_MS) {
+        return;
+    }
+    if (transfer->reported_ms != 0 && report->done_bytes >= transfer->reported_bytes) {
+        uint64_t rate = (report->done_bytes - transfer->reported_bytes) * 1000u / (now_ms - transfer->reported_ms);
+        report->rate = report->rate == 0 ? rate : (3u * report->rate + rate) / 4u;
+    }
+    transfer->reported_bytes = report->done_bytes;
+    transfer->reported_ms = now_ms;
+}
+
+/* News that is lost is repeated by the process, or here until the log has it. */
+static void send_report(struct transfer *transfer, const Drover__ReplicaMoveRecord *move, uint64_t now_ms)
+{
+    const struct member_context *context = transfer->moves->context;
+    Drover__ReplicaMoveReport *report = &transfer->report;
+    bool changed = report->done_bytes != move->done_bytes || report->total_bytes > move->total_bytes;
+    bool finished = transfer->finished_cut != 0 && transfer->run == NULL;
+    bool due = transfer->due || transfer->failed || finished || (changed && now_ms >= transfer->reported_ms + PROGRESS_MS);
+    if (!due || transfer->reporting || now_ms < transfer->report_ms) {
+        return;
+    }
+    measure_rate(transfer, now_ms);
+    report->news = transfer->failed ? REPLICA_MOVE_NEWS(FAILED) : finished ? REPLICA_MOVE_NEWS(FINISHED) : report->news;
+    report->move_index = transfer->move_index;
+    report->revision = transfer->revision;
+    report->cut_index = transfer->finished_cut;
+    report->host_id = context->self.host_id;
+    report->incarnation = (char *)(uintptr_t)context->self.incarnation; /* only packed from */
+    report->reason = transfer->reason;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE_REPORT;
+    command.replica_move_report = report;
+    transfer->reporting = propose_command(transfer->moves->config.propose, &command, now_ms,
+                                          2 * context->timing.lease_ms, on_answer, transfer) == 0;
+    transfer->due = false;
+    report->news = REPLICA_MOVE_NEWS(PROGRESS);
+}
+
+static void note_failure(struct transfer *transfer, const char *text, bool fatal)
+{
+    uint64_t now_ms = clock_now_ms();
+    if (strcmp(transfer->reason, text) != 0) {
+        log_notice(transfer->moves->context->log, "replica_move=%" PRIu64 ": %s", transfer->move_index, text);
+        (void)snprintf(transfer->reason, sizeof(transfer->reason), "%s", text);
+        transfer->due = true;
+    }
+    transfer->failing_ms = transfer->failing_ms != 0 ? transfer->failing_ms : now_ms;
+    transfer->failed = fatal || now_ms >= transfer->failing_ms + GIVE_UP_MS;
+    transfer->again_ms = now_ms + AGAIN_MS + (now_ms - transfer->failing_ms) / 8;
+}
+
+/* ---- processes ----------------------------------------------------------------------- */
+
+static bool says(const char *line, const char *keyword, uint64_t ret_numbers[2])
+{
+    size_t length = strlen(keyword);
+    char *end = NULL;
+    if (strncmp(line, keyword, length) != 0 || line[length] != ' ') {
+        return false;
+    }
+    ret_numbers[0] = strtoull(line + length, &end, 10);
+    ret_numbers[1] = strtoull(end, &end, 10);
+    return *end == '\0';
+}
+
+static void note_news(struct transfer *transfer, Drover__ReplicaMoveNews news)
+{
+    transfer->report.news = news;
+    transfer->due = true;
+    transfer->failing_ms = 0;
+    transfer->reason[0] = '\0';
+}
+
+static void on_line(void *owner, const char *line)
+{
+    struct transfer *transfer = owner;
+    Drover__ReplicaMoveReport *report = &transfer->report;
+    uint64_t numbers[2];
+    if (says(line, SEED_SAYS_PROGRESS, numbers)) {
+        if (transfer->earlier_bytes + numbers[0] > report->done_bytes) {
+            transfer->failing_ms = clock_now_ms() >= transfer->changed_ms + STEADY_MS ? 0 : transfer->failing_ms;
+            transfer->reason[0] = '\0';
+        }
+        report->done_bytes = transfer->earlier_bytes + numbers[0];
+        report->total_bytes = transfer->earlier_bytes + numbers[1];
+        return;
+    }
+    log_info(transfer->moves->context->log, "replica_move=%" PRIu64 " %s", transfer->move_index, line);
+    if (says(line, SEED_SAYS_SNAPSHOT, numbers)) {
+        report->disk_id = numbers[0];
+        report->snapshot_id = numbers[1];
+        note_news(transfer, REPLICA_MOVE_NEWS(SNAPSHOT));
+    } else if (says(line, SEED_SAYS_CAUGHT_UP, numbers)) {
+        note_news(transfer, REPLICA_MOVE_NEWS(CAUGHT_UP));
+    } else if (says(line, SEED_SAYS_SLOW, numbers)) {
+        note_news(transfer, REPLICA_MOVE_NEWS(SLOW));
+    } else if (says(line, SEED_SAYS_FINISHED, numbers)) {
+        transfer->finished_cut = numbers[0];
+    }
+    wake(transfer->moves);
+}
+
+static void on_done(void *owner, const struct child_run_end *end)
+{
+    struct transfer *transfer = owner;
+    char line[ERROR_TEXT_SIZE];
+    transfer->run = NULL;
+    transfer->changed_ms = clock_now_ms();
+    if (!transfer->stopping && transfer->is_target && (end->error != 0 || end->status != 0)) {
+        child_run_explain(end, STANDBY_PROGRAM, line);
+        note_failure(transfer, line, end->error == 0 && end->status == SEED_STATUS_FATAL);
+    }
+    transfer->stopping = false;
+    wake(transfer->moves);
+}
+
+/* Takes `fd`. */
+static void start_process(struct transfer *transfer, int fd)
+{
+    static const struct child_run_ops ops = {.line = on_line, .done = on_done};
+    char path[PATH_SIZE];
+    view_path(transfer, path);
+    const char *const arguments[] = {transfer->moves->program, transfer->is_target ? "seed-receive" : "seed-send", path, NULL};
+    const struct child_run_order order = {.arguments = arguments, .extra_fd = fd};
+    transfer->earlier_bytes = transfer->report.done_bytes;
+    transfer->changed_ms = clock_now_ms();
+    int rv = child_run_start(transfer->moves->context->loop, &order, &ops, transfer, &transfer->run);
+    (void)close(fd); /* the process has its own */
+    if (rv != 0) {
+        note_failure(transfer, err_text(rv), false);
+    }
+}
+
+/* By SIGTERM, which the process defers while a guest's device is suspended. */
+static void stop(struct transfer *transfer)
+{
+    if (transfer->dial != NULL) {
+        moves_dial_cancel(TAKE(transfer->dial));
+    }
+    if (transfer->run != NULL && !transfer->stopping) {
+        transfer->stopping = true;
+        child_run_interrupt(transfer->run);
+    }
+}
+
+/* ---- connections --------------------------------------------------------------------- */
+
+static void on_opened(void *owner, const struct move_socket *socket)
+{
+    struct transfer *transfer = owner;
+    transfer->dial = NULL;
+    start_process(transfer, socket->fd);
+}
+
+static void on_dial_failed(void *owner, int error, const char *text)
+{
+    struct transfer *transfer = owner;
+    transfer->dial = NULL;
+    if (error == -EAGAIN) {
+        transfer->again_ms = clock_now_ms() + LOOK_MS;
+    } else {
+        char line[ERROR_TEXT_SIZE];
+        (void)snprintf(line, sizeof(line), "cannot reach the sending host: %.200s", text);
+        note_failure(transfer, line, false);
+    }
+    wake(transfer->moves);
+}
+
+/* On the replication network, if the source's agent listens there too. Else, and on every other retry, on the cluster network. */
+static void dial(struct transfer *transfer, const Drover__HostRecord *source, uint64_t now_ms)
+{
+    static const struct move_dial_ops ops = {.opened = on_opened, .failed = on_dial_failed};
+    const struct move_wish wish = {.replica_move = transfer->move_index, .epoch = transfer->revision};
+    const char *port = strrchr(source->listen, ':');
+    bool anywhere = strncmp(source->listen, "0.0.0.0:", 8) == 0 || strncmp(source->listen, "[::]:", 5) == 0;
+    char address[LIMIT_ADDRESS_SIZE];
+    struct error err = {0};
+    transfer->on_storage_network = anywhere && source->storage != NULL && source->storage->address[0] != '\0' &&
+                                   !(transfer->on_storage_network && transfer->failing_ms != 0);
+    if (transfer->on_storage_network) {
+        bool six = strchr(source->storage->address, ':') != NULL;
+        (void)snprintf(address, sizeof(address), "%s%.45s%s%.6s", six ? "[" : "", source->storage->address, six ? "]" : "", port);
+    }
+    struct agent_move *connections = transfer->moves->config.connections;
+    transfer->again_ms = now_ms + AGAIN_MS;
+    int rv = transfer->on_storage_network
+                 ? agent_move_dial_at(connections, source->host_id, address, &wish, &ops, transfer, &transfer->dial, &err)
+                 : agent_move_dial(connections, source->host_id, source->address, &wish, &ops, transfer, &transfer->dial, &err);
+    if (rv != 0) {
+        note_failure(transfer, err.text, false);
+    }
+}
+
+static struct transfer *find_transfer(const struct agent_replica_moves *moves, uint64_t move_index, uint64_t revision)
+{
+    struct transfer *transfer = moves->transfers;
+    while (transfer != NULL && (transfer->move_index != move_index || transfer->revision != revision)) {
+        transfer = transfer->next;
+    }
+    return transfer;
+}
+
+static int on_judge(void *owner, uint64_t host_id, const struct move_wish *wish, struct error *err)
+{
+    struct agent_replica_moves *moves = owner;
+    struct replica_move_disks disks;
+    const Drover__ReplicaMoveRecord *move = replica_move_find(record_of(moves), wish->replica_move, &disks);
+    struct transfer *transfer = find_transfer(moves, wish->replica_move, wish->epoch);
+    if (move == NULL || move->to_host_id != host_id || transfer == NULL || transfer->is_target || !transfer->met ||
+        transfer->view.size == 0) {
+        return error_set(err, -EAGAIN, "this host is not ready for the replica move");
+    }
+    stop(transfer); /* the target has given up its last connection */
+    return transfer->run != NULL ? error_set(err, -EAGAIN, "the previous transfer is still ending") : 0;
+}
+
+static void on_arrived(void *owner, const struct move_wish *wish, const struct move_socket *socket)
+{
+    struct transfer *transfer = find_transfer(owner, wish->replica_move, wish->epoch);
+    if (transfer != NULL && transfer->met && transfer->run == NULL) {
+        start_process(transfer, socket->fd);
+    } else {
+        (void)close(socket->fd); /* the target calls again */
+    }
+}
+
+/* ---- what moves leave on their source ------------------------------------------------ */
+
+static void on_tidied(void *owner, const struct child_run_end *end)
+{
+    struct agent_replica_moves *moves = owner;
+    char line[ERROR_TEXT_SIZE];
+    moves->tidy = NULL;
+    if (!moves->closing && (end->error != 0 || end->status != 0)) {
+        child_run_explain(end, STANDBY_PROGRAM, line);
+        log_warn(moves->context->log, "%s", line);
+        moves->tidy_due = true;
+        moves->tidy_ms = clock_now_ms() + TIDY_AGAIN_MS;
+    }
+    wake(moves);
+}
+
+/* After the whole move: removing volumes would slow the resync that ends it. */
+static void tidy(struct agent_replica_moves *moves)
+{
+    static const struct child_run_ops ops = {.done = on_tidied};
+    const Drover__ClusterState *record = record_of(moves);
+    const char *arguments[KEPT_MAX + 4] = {moves->program, "seed-tidy", moves->directory};
+    char pattern[PATH_SIZE + 16];
+    size_t count = 3;
+    glob_t found = {0};
+    (void)snprintf(pattern, sizeof(pattern), "%s/" SEED_VERSIONS_FILE "-*", moves->directory);
+    bool any = glob(pattern, 0, NULL, &found) == 0;
+    globfree(&found);
+    for (size_t i = 0; i < record->n_disks && count < KEPT_MAX + 3; i++) {
+        const Drover__ReplicaMoveRecord *move = replica_move_of_disk(record->disks[i]);
+        if (move != NULL && move->source_host_id == moves->context->self.host_id) {
+            arguments[count++] = record->disks[i]->uid;
+        }
+    }
+    const struct child_run_order order = {.arguments = arguments};
+    moves->tidy_due = any && child_run_start(moves->context->loop, &order, &ops, moves, &moves->tidy) != 0;
+    moves->tidy_ms = moves->tidy_due ? clock_now_ms() + TIDY_AGAIN_MS : 0;
+}
+
+/* ---- each turn ----------------------------------------------------------------------- */
+
+static void steer(struct transfer *transfer, uint64_t now_ms)
+{
+    struct agent_replica_moves *moves = transfer->moves;
+    struct replica_move_disks disks;
+    const Drover__ReplicaMoveRecord *move = replica_move_find(record_of(moves), transfer->move_index, &disks);
+    if (!replica_move_transfers(move) || write_view(transfer, move, &disks) != 0 || !transfer->is_target) {
+        return;
+    }
+    transfer->finished_cut = transfer->finished_cut == move->cut_index ? transfer->finished_cut : 0;
+    if (transfer->run == NULL && transfer->finished_cut == 0 && now_ms >= transfer->changed_ms + STEADY_MS) {
+        transfer->changed_ms = now_ms;
+        note_failure(transfer, "the transfer does not start: see 'drover disk show' for the state of both replicas", false);
+    }
+    send_report(transfer, move, now_ms);
+    if (transfer->run == NULL && transfer->dial == NULL && transfer->finished_cut == 0 && !transfer->failed &&
+        now_ms >= transfer->again_ms && all_disks(moves, &disks, disk_plan_can_receive)) {
+        dial(transfer, cluster_state_host(moves->context->state, move->source_host_id), now_ms);
+    }
+}
+
+static void meet(struct agent_replica_moves *moves, const Drover__ReplicaMoveRecord *move)
+{
+    uint64_t own_id = moves->context->self.host_id;
+    if (move == NULL || (move->source_host_id != own_id && move->to_host_id != own_id)) {
+        return;
+    }
+    struct transfer *transfer = find_transfer(moves, move->run->index, move->revision);
+    if (transfer == NULL) {
+        transfer = calloc(1, sizeof(*transfer));
+        if (transfer == NULL) {
+            moves->looked_index = 0;
+            return;
+        }
+        *transfer = (struct transfer){.next = moves->transfers,
+                                      .moves = moves,
+                                      .move_index = move->run->index,
+                                      .revision = move->revision,
+                                      .changed_ms = clock_now_ms(),
+                                      .is_target = move->to_host_id == own_id,
+                                      .report = DROVER__REPLICA_MOVE_REPORT__INIT};
+        transfer->report.done_bytes = move->done_bytes;
+        transfer->report.total_bytes = move->total_bytes;
+        moves->transfers = transfer;
+    }
+    transfer->met = true;
+}
+
+static void transfer_free(struct transfer *transfer)
+{
+    char path[PATH_SIZE];
+    view_path(transfer, path);
+    (void)unlink(path); /* or there was none */
+    buffer_done(&transfer->view);
+    free(transfer);
+}
+
+uint32_t agent_replica_moves_tick(struct agent_replica_moves *moves)
+{
+    const struct member_context *context = moves->context;
+    const Drover__ClusterState *record = record_of(moves);
+    const Drover__HostRecord *host = cluster_state_host(context->state, context->self.host_id);
+    struct disk_engine *engine = moves->config.disks != NULL ? agent_disks_engine(moves->config.disks) : NULL;
+    uint64_t now_ms = clock_now_ms();
+    /* A log without this run of the agent may be older than a switch, after which a transfer would destroy the replica. */
+    if (moves->closing || !context->active || host == NULL || strcmp(host->incarnation, context->self.incarnation) != 0 ||
+        engine == NULL || !disk_engine_ready(engine)) {
+        return UINT32_MAX;
+    }
+    if (moves->looked_index != record->applied_index) {
+        moves->looked_index = record->applied_index;
+        for (struct transfer *transfer = moves->transfers; transfer != NULL; transfer = transfer->next) {
+            transfer->met = false;
+        }
+        for (size_t i = 0; i < record->n_disks; i++) {
+            meet(moves, replica_move_of_disk(record->disks[i]));
+        }
+    }
+    for (struct transfer **at = &moves->transfers; *at != NULL;) {
+        struct transfer *transfer = *at;
+        if (transfer->met) {
+            steer(transfer, now_ms);
+        } else {
+            stop(transfer);
+        }
+        if (transfer->met || transfer->run != NULL || transfer->reporting) {
+            at = &transfer->next;
+            continue;
+        }
+        *at = transfer->next;
+        moves->tidy_due |= !transfer->is_target;
+        transfer_free(transfer);
+    }
+    if (moves->tidy_due && moves->tidy == NULL && now_ms >= moves->tidy_ms) {
+        tidy(moves);
+    }
+    return moves->transfers != NULL ? LOOK_MS : moves->tidy_due ? TIDY_AGAIN_MS : UINT32_MAX;
+}
+
+/* ---- its life ------------------------------------------------------------------------ */
+
+int agent_replica_moves_create(const struct agent_replica_moves_config *config, struct agent_replica_moves **ret_moves)
+{
+    static const struct agent_move_service service = {.judge = on_judge, .arrived = on_arrived};
+    struct agent_replica_moves *moves = calloc(1, sizeof(*moves));
+    if (moves == NULL) {
+        return -ENOMEM;
+    }
+    const struct agent_config *settings = config->context->config;
+    const char *end = strrchr(settings->vmm_path, '/');
+    moves->config = *config;
+    moves->context = config->context;
+    moves->tidy_due = true;
+    (void)snprintf(moves->directory, sizeof(moves->directory), "%s/disks", settings->state_dir);
+    (void)snprintf(moves->program, sizeof(moves->program), "%.*s" STANDBY_PROGRAM,
+                   end != NULL ? (int)(end + 1 - settings->vmm_path) : 0, settings->vmm_path);
+    agent_move_serve_replicas(config->connections, &service, moves);
+    *ret_moves = moves;
+    return 0;
+}
+
+static void on_close_late(uv_timer_t *timer)
+{
+    struct agent_replica_moves *moves = timer->data;
+    for (struct transfer *transfer = moves->transfers; transfer != NULL; transfer = transfer->next) {
+        if (transfer->run != NULL) {
+            child_run_stop(transfer->run);
+        }
+    }
+}
+
+void agent_replica_moves_close(struct agent_replica_moves *moves, void (*closed)(void *owner), void *owner)
+{
+    moves->closing = true;
+    moves->closed = closed;
+    moves->closed_owner = owner;
+    agent_move_serve_replicas(moves->config.connections, NULL, NULL);
+    for (struct transfer *transfer = moves->transfers; transfer != NULL; transfer = transfer->next) {
+        stop(transfer);
+    }
+    if (moves->tidy != NULL) {
+        child_run_stop(moves->tidy);
+    }
+    moves->close_timer.data = moves;
+    moves->timer_open = true;
+    (void)uv_timer_init(moves->context->loop, &moves->close_timer); /* these two cannot fail */
+    (void)uv_timer_start(&moves->close_timer, on_close_late, CLOSE_MS, 0);
+    wake(moves);
+}
+
+void agent_replica_moves_free(struct agent_replica_moves *moves)
+{
+    while (moves != NULL && moves->transfers != NULL) {
+        struct transfer *transfer = moves->transfers;
+        moves->transfers = transfer->next;
+        transfer_free(transfer);
+    }
+    free(moves);
+}

@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "standby/seed.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "base/device_map.h"
+#include "base/limits.h"
+#include "node-agent/storage/disk_pause.h"
+#include "standby/sandbox.h"
+#include "standby/wan_link.h"
+
+#define POOL_DEVICE "drover-pool-tpool"
+#define MARK_MAGIC  UINT64_C(0x6472767365656431) /* "drvseed1" */
+#define MARK_WORDS  5u
+#define LOCK_MS     60000u
+#define STALL_S     900 /* the other side may wait for LVM */
+
+/* Five big-endian words in one sector: the magic, and the members of struct seed_mark in their order. */
+int seed_mark_read(int fd, uint64_t at, struct seed_mark *ret_mark)
+{
+    uint64_t words[MARK_WORDS];
+    ssize_t got = pread(fd, words, sizeof(words), (off_t)at);
+    if (got != (ssize_t)sizeof(words)) {
+        return got < 0 ? -errno : -EIO;
+    }
+    if (be64toh(words[0]) != MARK_MAGIC) {
+        memset(words, 0, sizeof(words));
+    }
+    *ret_mark = (struct seed_mark){.move_index = be64toh(words[1]),
+                                   .version = be64toh(words[2]),
+                                   .next = be64toh(words[3]),
+                                   .offset = be64toh(words[4])};
+    return 0;
+}
+
+int seed_mark_write(int fd, uint64_t at, const struct seed_mark *mark)
+{
+    const uint64_t words[MARK_WORDS] = {htobe64(MARK_MAGIC), htobe64(mark->move_index), htobe64(mark->version),
+                                        htobe64(mark->next), htobe64(mark->offset)};
+    ssize_t written = pwrite(fd, words, sizeof(words), (off_t)at);
+    if (written != (ssize_t)sizeof(words)) {
+        return written < 0 ? -errno : -EIO;
+    }
+    return fdatasync(fd) != 0 ? -errno : 0;
+}
+
+void seed_process_start(void)
+{
+    const struct timeval limit = {.tv_sec = STALL_S};
+    (void)prctl(PR_SET_PDEATHSIG, SIGTERM); /* else it ends with its connection, or at its next report */
+    (void)fcntl(SEED_LINE_FD, F_SETFL, 0);  /* a bad descriptor fails at its first use */
+    (void)fcntl(SEED_LINE_FD, F_SETFD, FD_CLOEXEC);
+    (void)setsockopt(SEED_LINE_FD, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
+    (void)setsockopt(SEED_LINE_FD, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
+    (void)setsockopt(SEED_LINE_FD, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)); /* a relay has its own */
+    (void)setvbuf(stdout, NULL, _IOLBF, 0);
+}
+
+/* The I/O priority follows the nice value. */
+void seed_process_yield(bool yields)
+{
+    (void)setpriority(PRIO_PROCESS, 0, yields ? SANDBOX_NICE : 0); /* else it only competes */
+}
+
+void seed_view_read(const char *path, Drover__SeedView **view)
+{
+    struct stat status;
+    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
+    size_t size = fd >= 0 && fstat(fd, &status) == 0 ? (size_t)status.st_size : 0;
+    uint8_t *data = size > 0 ? malloc(size) : NULL;
+    Drover__SeedView *fresh =
+        data != NULL && read(fd, data, size) == (ssize_t)size ? drover__seed_view__unpack(NULL, size, data) : NULL;
+    free(data);
+    if (fresh != NULL) {
+        wan_link_free(view);
+        *view = fresh;
+    }
+}
+
+const Drover__SeedDisk *seed_view_disk(const Drover__SeedView *view, uint64_t disk_id)
+{
+    for (size_t i = 0; i < view->n_disks; i++) {
+        if (view->disks[i]->disk_id == disk_id) {
+            return view->disks[i];
+        }
+    }
+    return NULL;
+}
+
+int seed_lock(const char *directory, const char *prefix, const char *uid, bool wait)
+{
+    char path[LIMIT_PATH_SIZE + 64];
+    struct stat status = {0};
+    (void)snprintf(path, sizeof(path), "%s/%s-%.16s", directory, prefix, uid);
+    for (;;) { /* the previous holder may have removed it */
+        CLEANUP(cleanup_fd) int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+        if (fd < 0 || flock(fd, LOCK_EX | (wait ? 0 : LOCK_NB)) != 0 || fstat(fd, &status) != 0) {
+            return -errno;
+        }
+        if (status.st_nlink > 0) {
+            return take_fd(&fd);
+        }
+    }
+}
+
+/* As node-agent/storage/disk_snapshot.c does. SIGTERM waits: it would leave the origin suspended. */
+int seed_snapshot(uint32_t thin_id, uint32_t origin_id, const char *directory, const char *uid, struct error *err)
+{
+    char text[64], device[64];
+    sigset_t ends, before;
+    (void)snprintf(text, sizeof(text), "delete %" PRIu32, thin_id);
+    int rv = device_map_message(POOL_DEVICE, text);
+    rv = rv == -ENODATA ? 0 : rv;
+    (void)snprintf(text, sizeof(text), "create_snap %" PRIu32 " %" PRIu32, thin_id, origin_id);
+    (void)snprintf(device, sizeof(device), "drover-drover--%.16s", uid != NULL ? uid : "");
+    CLEANUP(cleanup_fd) int lock = uid != NULL ? disk_pause_lock(directory, uid, disk_pause_now_ms() + LOCK_MS) : -1;
+    rv = rv == 0 && uid != NULL && lock < 0 ? lock : rv;
+    (void)sigemptyset(&ends);
+    (void)sigaddset(&ends, SIGTERM);
+    (void)sigprocmask(SIG_BLOCK, &ends, &before);
+    rv = rv != 0 || uid == NULL ? rv : device_map_suspend(device);
+    if (rv == 0) {
+        rv = device_map_message(POOL_DEVICE, text);
+        int resumed = uid != NULL ? device_map_resume(device) : 0;
+        rv = rv != 0 ? rv : resumed;
+    }
+    (void)sigprocmask(SIG_SETMASK, &before, NULL);
+    return rv != 0 ? error_set(err, rv, "the storage pool failed to take a snapshot: %s", strerror(-rv)) : 0;
+}

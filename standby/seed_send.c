@@ -1,0 +1,390 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Each disk has two thin volumes, `seed-UID-0` and `seed-UID-1`: the target's base, and the version that is sent. LVM only
+ * reserves their numbers, as it is too slow for the last round.
+ */
+#include "standby/seed_send.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <inttypes.h>
+#include <linux/fs.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/random.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "base/limits.h"
+#include "node-agent/storage/disk_pool.h"
+#include "node-agent/storage/disk_work.h"
+#include "proto/standby_protocol.h"
+#include "standby/seed.h"
+#include "standby/seed_batch.h"
+#include "standby/volume.h"
+#include "standby/wan_link.h"
+
+#define POOL_DEVICE     "drover-pool-tpool"
+#define SLOTS           2u
+#define SECTOR          512u
+#define FULL_PERCENT    85u /* as for snapshots */
+#define CUT_WAIT_MS     20000u
+#define BATCHES_A_SECOND 4u
+#define LEVEL           (-3)        /* of zstd: the link is a LAN */
+#define GENTLE_BYTES    (1ull << 30) /* a version with more blocks of its own is not deleted at one go */
+#define DISCARD_BYTES   (64u << 20)
+#define NAME_SIZE       64
+
+struct slot {
+    struct volume volume; /* its descriptor is -1 while the pool has no such volume */
+    uint64_t version;     /* 0: none */
+};
+
+struct source_disk {
+    uint64_t disk_id; /* 0: not opened yet */
+    char uid[DISK_UID_SIZE];
+    uint64_t bytes; /* of its volume */
+    uint32_t origin_id;
+    struct slot slots[SLOTS];
+    struct thin_ranges ranges; /* in which the slots differ */
+};
+
+struct sender {
+    const char *view_path;
+    Drover__SeedView *view;
+    struct source_disk disks[SEED_DISKS_MAX]; /* in the order of the view */
+    bool fatal;
+    struct error err;
+};
+
+static const char *slot_name(const char *prefix, const char *uid, unsigned slot, char ret_name[NAME_SIZE])
+{
+    (void)snprintf(ret_name, NAME_SIZE, "%sseed-%.16s-%u", prefix, uid, slot);
+    return ret_name;
+}
+
+static const char *origin_device(const char *uid, char ret_name[NAME_SIZE])
+{
+    (void)snprintf(ret_name, NAME_SIZE, "drover-drover--%.16s", uid);
+    return ret_name;
+}
+
+/* ---- versions ------------------------------------------------------------------------ */
+
+static int close_slot(struct source_disk *disk, unsigned index)
+{
+    char name[NAME_SIZE];
+    cleanup_fd(&disk->slots[index].volume.fd);
+    disk->slots[index].volume.fd = -1;
+    disk->slots[index].version = 0;
+    return device_map_remove(slot_name("drover-", disk->uid, index, name));
+}
+
+/* A thin volume has no size of its own: a smaller snapshot reads as zeros behind its end. */
+static int open_slot(struct source_disk *disk, unsigned index)
+{
+    struct volume *volume = &disk->slots[index].volume;
+    struct device_map_info pool;
+    struct seed_mark mark = {0};
+    char name[NAME_SIZE], uuid[NAME_SIZE], text[NAME_SIZE];
+    int rv = device_map_info(POOL_DEVICE, &pool);
+    if (rv != 0) {
+        return rv;
+    }
+    (void)snprintf(text, sizeof(text), "%u:%u %" PRIu64, pool.major, pool.minor, volume->thin_id);
+    const struct device_map_table table = {.target = "thin", .parameters = text, .sectors = disk->bytes / SECTOR};
+    rv = device_map_create(slot_name("drover-", disk->uid, index, name), slot_name("DROVER-", disk->uid, index, uuid),
+                           &table, &volume->device);
+    if (rv != 0) {
+        return rv;
+    }
+    (void)snprintf(text, sizeof(text), "/dev/dm-%u", volume->device.minor);
+    volume->bytes = disk->bytes;
+    volume->fd = open(text, O_RDWR | O_CLOEXEC);
+    if (volume->fd < 0) {
+        return -errno;
+    }
+    (void)posix_fadvise(volume->fd, 0, 0, POSIX_FADV_RANDOM); /* a hint */
+    rv = seed_mark_read(volume->fd, SEED_SOURCE_MARK, &mark);
+    disk->slots[index].version = mark.version;
+    return rv;
+}
+
+static int open_disk(struct sender *sender, const Drover__SeedDisk *spec, struct source_disk *disk)
+{
+    char name[NAME_SIZE], table[NAME_SIZE] = "";
+    struct error unused;
+    *disk = (struct source_disk){.bytes = disk_work_volume_bytes(spec->size_bytes),
+                                 .slots = {{.volume = VOLUME_NONE}, {.volume = VOLUME_NONE}}};
+    (void)snprintf(disk->uid, sizeof(disk->uid), "%s", spec->uid);
+    int rv = seed_lock(sender->view->directory, SEED_VERSIONS_FILE, disk->uid, true); /* held until this process ends */
+    rv = rv < 0 ? rv : device_map_parameters(origin_device(disk->uid, name), table, sizeof(table));
+    const char *number = strchr(table, ' ');
+    if (rv != 0 || number == NULL) {
+        return error_set(&sender->err, -EIO, "the replica of disk '%s' is not active on the sending host", spec->name);
+    }
+    disk->origin_id = (uint32_t)strtoul(number, NULL, 10);
+    for (unsigned i = 0; rv == 0 && i < SLOTS; i++) {
+        uint32_t thin_id = 0;
+        rv = disk_snapshot_volume_make(slot_name("", disk->uid, i, name), disk->bytes, &unused);
+        rv = rv != 0 ? error_set(&sender->err, rv, "%s", unused.text) : disk_volume_thin_id(name, &thin_id, &sender->err);
+        disk->slots[i].volume.thin_id = thin_id;
+        rv = rv != 0 ? rv : close_slot(disk, i); /* an earlier process may have left it, with another size */
+        if (rv == 0 && open_slot(disk, i) != 0) { /* that process ended between two versions */
+            rv = close_slot(disk, i);
+        }
+    }
+    disk->disk_id = rv == 0 ? spec->disk_id : 0;
+    return rv;
+}
+
+static struct slot *find_slot(struct source_disk *disk, uint64_t version)
+{
+    for (unsigned i = 0; version != 0 && i < SLOTS; i++) {
+        if (disk->slots[i].version == version) {
+            return &disk->slots[i];
+        }
+    }
+    return NULL;
+}
+
+/* The pool serves no disk while it deletes a volume, so a large one returns its blocks piece by piece first. */
+static int empty_slot(const struct source_disk *disk, const struct slot *slot)
+{
+    const struct thin_ranges *ranges = &disk->ranges;
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < ranges->count; i++) {
+        bytes += ranges->at[i].end - ranges->at[i].begin;
+    }
+    if (slot->version == 0 || bytes < GENTLE_BYTES) {
+        return 0;
+    }
+    int rv = seed_mark_write(slot->volume.fd, SEED_SOURCE_MARK, &(struct seed_mark){0});
+    for (size_t i = 0; rv == 0 && i < ranges->count; i++) {
+        for (uint64_t at = ranges->at[i].begin; at < ranges->at[i].end; at += DISCARD_BYTES) {
+            uint64_t range[2] = {at, ranges->at[i].end - at < DISCARD_BYTES ? ranges->at[i].end - at : DISCARD_BYTES};
+            (void)ioctl(slot->volume.fd, BLKDISCARD, range); /* else it goes with the volume */
+        }
+    }
+    return rv;
+}
+
+/* Waits until DRBD is disconnected. From then on its bitmap has each write that a later snapshot lacks. */
+static int begin_last_round(struct sender *sender, const Drover__SeedAsk *ask, uint64_t *ret_generation)
+{
+    for (uint64_t until_ms = clock_now_ms() + CUT_WAIT_MS; sender->view->cut_index != ask->cut_index;) {
+        if (clock_now_ms() >= until_ms || sender->view->cut_index > ask->cut_index) {
+            return error_set(&sender->err, -ETIMEDOUT, "the sending host has not disconnected the old replica");
+        }
+        (void)poll(NULL, 0, SEED_LOOK_MS);
+        seed_view_read(sender->view_path, &sender->view);
+    }
+    const Drover__SeedDisk *spec = seed_view_disk(sender->view, ask->disk_id);
+    const struct disk_work_seed seed = {sender->view->directory, spec->uid, spec->name, spec->slot};
+    return disk_work_seed_cut(&seed, spec->clears_bitmap, ret_generation, &sender->err);
+}
+
+static int find_snapshot(struct sender *sender, const Drover__SeedAsk *ask, uint32_t *ret_thin_id)
+{
+    for (uint64_t until_ms = clock_now_ms() + CUT_WAIT_MS; clock_now_ms() < until_ms;) { /* the log may lag here */
+        const Drover__SeedDisk *spec = seed_view_disk(sender->view, ask->disk_id);
+        for (size_t i = 0; i < spec->n_snapshots; i++) {
+            if (spec->snapshots[i]->snapshot_id == ask->snapshot_id) {
+                return disk_volume_thin_id(spec->snapshots[i]->volume, ret_thin_id, &sender->err);
+            }
+        }
+        if (spec->n_snapshots > 0 && spec->snapshots[spec->n_snapshots - 1]->snapshot_id > ask->snapshot_id) {
+            break;
+        }
+        (void)poll(NULL, 0, SEED_LOOK_MS);
+        seed_view_read(sender->view_path, &sender->view);
+    }
+    return error_set(&sender->err, DROVER_ENOTFOUND, "a snapshot was deleted before it was copied");
+}
+
+static int take_version(struct sender *sender, const Drover__SeedAsk *ask, struct source_disk *disk, struct slot *slot,
+                        Drover__SeedOffer *offer)
+{
+    unsigned index = (unsigned)(slot - disk->slots);
+    uint32_t origin_id = disk->origin_id;
+    struct seed_mark mark = {.move_index = sender->view->move_index};
+    int rv = ask->snapshot_id != 0 ? find_snapshot(sender, ask, &origin_id) : 0;
+    rv = rv != 0 ? rv : empty_slot(disk, slot);
+    rv = rv != 0 ? rv : close_slot(disk, index);
+    rv = rv != 0 || ask->cut_index == 0 ? rv : begin_last_round(sender, ask, &offer->generation);
+    rv = rv != 0 ? rv
+                 : seed_snapshot((uint32_t)slot->volume.thin_id, origin_id, sender->view->directory,
+                                 ask->snapshot_id == 0 ? disk->uid : NULL, &sender->err);
+    rv = rv != 0 ? rv : open_slot(disk, index);
+    rv = rv != 0 ? rv : getrandom(&mark.version, sizeof(mark.version), 0) == sizeof(mark.version) ? 0 : -EIO;
+    mark.version |= 1;
+    rv = rv != 0 ? rv : seed_mark_write(slot->volume.fd, SEED_SOURCE_MARK, &mark);
+    slot->version = rv == 0 ? mark.version : 0;
+    return rv;
+}
+
+/* ---- answers ------------------------------------------------------------------------- */
+
+static int check_room(struct sender *sender)
+{
+    struct error unused;
+    if (volume_check_room(FULL_PERCENT, &unused) != DROVER_ENOSPACE) {
+        return 0;
+    }
+    sender->fatal = true;
+    return error_set(&sender->err, DROVER_ENOSPACE,
+                     "the storage of the sending host is over %u %% full, and the transfer needs snapshots: add a "
+                     "device there, or delete disks or snapshots",
+                     FULL_PERCENT);
+}
+
+static uint64_t later_bytes(const struct sender *sender)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < sender->view->n_disks; i++) {
+        char name[NAME_SIZE], status[NAME_SIZE];
+        if (sender->disks[i].disk_id == 0 &&
+            device_map_status(origin_device(sender->view->disks[i]->uid, name), status, sizeof(status)) == 0) {
+            bytes += strtoull(status, NULL, 10) * SECTOR;
+        }
+    }
+    return bytes;
+}
+
+static int make_offer(struct sender *sender, const Drover__SeedAsk *ask, Drover__SeedOffer *offer,
+                      struct disk_sender_disk *ret_disk)
+{
+    size_t at = 0;
+    while (at < sender->view->n_disks && sender->view->disks[at]->disk_id != ask->disk_id) {
+        at++;
+    }
+    if (at == sender->view->n_disks) {
+        return error_set(&sender->err, DROVER_ENOTFOUND, "the disk is not part of the move");
+    }
+    struct source_disk *disk = &sender->disks[at];
+    int rv = ask->cut_index == 0 ? check_room(sender) : 0;
+    rv = rv != 0 || disk->disk_id != 0 ? rv : open_disk(sender, sender->view->disks[at], disk);
+    const struct slot *base = rv == 0 ? find_slot(disk, ask->base_version) : NULL;
+    struct slot *slot = ask->resume != 0 ? find_slot(disk, ask->resume) : &disk->slots[base == &disk->slots[0]];
+    if (rv != 0 || slot == NULL || (ask->base_version != 0 && base == NULL)) {
+        offer->no_base = rv == 0;
+        return rv;
+    }
+    rv = ask->resume != 0 ? 0 : take_version(sender, ask, disk, slot, offer);
+    thin_ranges_done(&disk->ranges);
+    uint64_t size = disk->bytes - DISK_VOLUME_HEAD;
+    rv = rv != 0 ? rv : volume_compare(&slot->volume, base != NULL ? &base->volume : NULL, size, &disk->ranges, &sender->err);
+    *ret_disk = (struct disk_sender_disk){.now = {slot->volume.fd, DISK_VOLUME_HEAD, size},
+                                          .base = {base != NULL ? base->volume.fd : -1, DISK_VOLUME_HEAD, size},
+                                          .ranges = &disk->ranges,
+                                          .level = LEVEL};
+    offer->version = slot->version;
+    offer->changed_bytes = seed_batch_left(ret_disk, ask->offset);
+    offer->later_bytes = later_bytes(sender);
+    return rv;
+}
+
+/* The last round is neither limited nor polite: the VM has one replica meanwhile. */
+static int send_version(struct sender *sender, const Drover__SeedAsk *ask, const struct disk_sender_disk *disk)
+{
+    struct seed_batch batch = {.offset = ask->offset, .bytes = 1};
+    int rv = 0;
+    seed_process_yield(ask->cut_index == 0 && seed_batch_left(disk, ask->offset) >= SEED_LARGE_BYTES);
+    while (rv == 0 && batch.bytes > 0) {
+        seed_view_read(sender->view_path, &sender->view);
+        uint64_t rate = ask->cut_index == 0 ? sender->view->rate : 0, began_ms = clock_now_ms();
+        if (ask->cut_index == 0 && check_room(sender) != 0) {
+            (void)seed_batch_refuse(SEED_LINE_FD, sender->err.text, true); /* else the target sees the connection end */
+            return DROVER_ENOSPACE;
+        }
+        rv = seed_batch_send(SEED_LINE_FD, disk, rate != 0 ? rate / BATCHES_A_SECOND : UINT64_MAX, &batch, &sender->err);
+        uint64_t until_ms = rate != 0 ? began_ms + batch.bytes * 1000u / rate : 0, now_ms = clock_now_ms();
+        (void)poll(NULL, 0, until_ms > now_ms ? (int)(until_ms - now_ms) : 0);
+    }
+    seed_process_yield(false);
+    return rv;
+}
+
+static int answer(struct sender *sender, const Drover__SeedAsk *ask)
+{
+    Drover__SeedOffer offer = DROVER__SEED_OFFER__INIT;
+    struct disk_sender_disk disk = {0};
+    seed_view_read(sender->view_path, &sender->view);
+    int rv = make_offer(sender, ask, &offer, &disk);
+    if (rv != 0 && sender->err.text[0] == '\0') {
+        (void)error_set(&sender->err, rv, "the sending host cannot open a snapshot: %s", err_text(rv));
+    }
+    offer.problem = rv != 0 ? sender->err.text : offer.problem;
+    offer.fatal = sender->fatal;
+    int sent = wan_link_send(SEED_LINE_FD, &offer);
+    rv = rv != 0 ? rv : sent;
+    return rv != 0 || offer.no_base ? rv : send_version(sender, ask, &disk);
+}
+
+int seed_send_run(const char *view_path)
+{
+    static struct sender sender;
+    sender.view_path = view_path;
+    seed_process_start();
+    seed_view_read(view_path, &sender.view);
+    int rv = sender.view != NULL && sender.view->n_disks <= SEED_DISKS_MAX
+                 ? 0
+                 : error_set(&sender.err, -EINVAL, "cannot read %s", view_path);
+    while (rv == 0) {
+        CLEANUP(wan_link_free) Drover__SeedAsk *ask = NULL;
+        if (wan_link_read(SEED_LINE_FD, &drover__seed_ask__descriptor, WAN_LINK_SMALL_BYTES, &ask) != 0) {
+            break; /* the target has all, or calls again */
+        }
+        rv = answer(&sender, ask);
+    }
+    for (size_t i = 0; i < SEED_DISKS_MAX * SLOTS; i++) {
+        if (sender.disks[i / SLOTS].disk_id != 0) {
+            (void)close_slot(&sender.disks[i / SLOTS], i % SLOTS); /* else seed_send_tidy() does */
+        }
+    }
+    if (rv != 0) {
+        (void)fprintf(stderr, "%s\n", sender.err.text[0] != '\0' ? sender.err.text : err_text(rv));
+    }
+    return rv != 0;
+}
+
+/* ---- after a move -------------------------------------------------------------------- */
+
+static int tidy_disk(const char *directory, const char *path, const char *uid, struct error *err)
+{
+    char name[NAME_SIZE], near[NAME_SIZE];
+    CLEANUP(cleanup_fd) int lock = seed_lock(directory, SEED_VERSIONS_FILE, uid, true);
+    int rv = lock < 0 ? lock : 0;
+    (void)snprintf(near, sizeof(near), "drover-%.16s", uid);
+    for (unsigned i = 0; rv == 0 && i < SLOTS; i++) {
+        rv = device_map_remove(slot_name("drover-", uid, i, name));
+        rv = rv != 0 ? rv : disk_snapshot_volume_remove(slot_name("", uid, i, name), near, err);
+    }
+    return rv != 0 ? rv : unlink(path) != 0 ? -errno : 0;
+}
+
+int seed_send_tidy(const char *directory, char *const *kept_uids, size_t kept_count)
+{
+    char pattern[LIMIT_PATH_SIZE + 64];
+    glob_t found = {0};
+    int status = 0;
+    (void)snprintf(pattern, sizeof(pattern), "%s/" SEED_VERSIONS_FILE "-*", directory);
+    for (size_t i = 0, count = glob(pattern, 0, NULL, &found) == 0 ? found.gl_pathc : 0; i < count; i++) {
+        const char *uid = strrchr(found.gl_pathv[i], '-') + 1;
+        struct error err = {0};
+        bool kept = false;
+        for (size_t k = 0; k < kept_count; k++) {
+            kept |= strcmp(kept_uids[k], uid) == 0;
+        }
+        int rv = kept ? 0 : tidy_disk(directory, found.gl_pathv[i], uid, &err);
+        if (rv != 0) {
+            (void)fprintf(stderr, "cannot remove the volumes seed-%s-*: %s\n", uid, err.text[0] != '\0' ? err.text : err_text(rv));
+            status = 1;
+        }
+    }
+    globfree(&found);
+    return status;
+}

@@ -1,0 +1,108 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Moves a running VM's replicas to the third host, and compares the replicas while the VM runs."""
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING, Any
+
+from . import own_disks, records, settings
+
+if TYPE_CHECKING:
+    from .host import Host
+    from .scenario import Guest, Scenario
+
+FREE_MIB, FREE_SIZE_MIB = 32, 8  # a part of the disk that the records server leaves alone
+RECORDS_MIB = 2  # of each of its areas
+DMSETUP = "dmsetup --noudevsync"
+
+
+def disks(s: Scenario, guest: Guest) -> list[dict[str, Any]]:
+    names = [disk["disk"] for disk in s.cluster.vm(guest.name)["spec"]["disks"]]
+    return [s.cluster.read(f"/disks/{name}") for name in names]
+
+
+def states(disk: dict[str, Any]) -> dict[str, str]:
+    return {copy["host"]: copy["state"] for copy in disk["copies"]}
+
+
+def calm(s: Scenario, guest: Guest) -> None:
+    """At its full rate the guest takes all of an emulated host's CPU, and load relief would migrate it."""
+    guest.writer.pause_s = 0.25
+    s.cluster.ask("cluster", "balance", "--mode", "suggest")
+
+
+def fill(host: Host, uid: str) -> None:
+    host.run(f"dd if=/dev/urandom of=/dev/mapper/drover-{uid} bs=1M seek={FREE_MIB} count={FREE_SIZE_MIB} "
+             "oflag=direct status=none")
+
+
+def describe(s: Scenario) -> str:
+    """What explains a move that does not end."""
+    look = "grep -A1 cs: /proc/drbd; dmesg | grep drbd | tail -n 12; journalctl -u droverd -o cat | tail -n 12"
+    return "\n".join(f"{host.name}: {host.run(look, check=False).out}" for host in s.lab.hosts if host.is_on)
+
+
+def wait_settled(s: Scenario, guest: Guest, timeout: float) -> None:
+    """Until each disk has two in-sync replicas, and no other."""
+    end = time.monotonic() + timeout * settings.slack()
+    while any(list(states(disk).values()) != ["current", "current"] for disk in disks(s, guest)):
+        if time.monotonic() > end:
+            s.check(False, f"the replicas do not settle: {[disk['copies'] for disk in disks(s, guest)]}\n{describe(s)}")
+        time.sleep(0.5)
+
+
+class Move:
+    """Starts `disk move` from the host of the VM's second replica to the third host."""
+
+    def __init__(self, s: Scenario, guest: Guest) -> None:
+        disk = own_disks.disk(s, guest)
+        self.s, self.names, self.source = s, [one["name"] for one in disks(s, guest)], guest.host
+        self.old = s.lab.host(next(name for name in states(disk) if name != self.source.name))
+        self.new = next(host for host in s.lab.hosts if host.name not in states(disk))
+        s.say(f"the replicas move from {self.old.name} to {self.new.name}")
+        self.began = time.monotonic()
+        s.cluster.ask("disk", "move", disk["name"], "--from", self.old.name, "--to", self.new.name, "--yes")
+
+    def step(self) -> str:
+        """ "copying", "cut", "switched" or "done", by the states of the replicas."""
+        for name in self.names:
+            found = states(self.s.cluster.read(f"/disks/{name}"))
+            if found.get(self.new.name) == "filling":
+                return "switched"
+            if found.get(self.new.name) != "current":
+                return "copying" if found.get(self.old.name) == "current" else "cut"
+        return "done"
+
+    def wait(self, steps: tuple[str, ...], timeout: float) -> float:
+        """Returns the last time at which the move had not reached one of these steps."""
+        before, end = time.monotonic(), time.monotonic() + timeout * settings.slack()
+        while True:
+            asked = time.monotonic()
+            if self.step() in steps:
+                return before
+            if asked > end:
+                self.s.check(False, f"the move does not reach {steps}: {self.step()}\n{describe(self.s)}")
+            before = asked
+            time.sleep(0.5)  # each request takes CPU time from an emulated host
+
+
+def checksum(host: Host, device: str) -> str:
+    """Of the parts of a records disk that are written to."""
+    parts = [(first * records.SLOT >> 20, RECORDS_MIB) for first in records.AREAS.values()] + [(FREE_MIB, FREE_SIZE_MIB)]
+    reads = "; ".join(f"dd if={device} bs=1M skip={first} count={count} iflag=direct status=none" for first, count in parts)
+    return str(host.run(f"set -e; ({reads}) > /run/parts; md5sum < /run/parts; wc -c < /run/parts; rm /run/parts").out)
+
+
+def check_equal(s: Scenario, guest: Guest) -> None:
+    """Compares the replicas of the VM's first disk while its writes are suspended."""
+    disk, host = own_disks.disk(s, guest), guest.host
+    top, peers = f"drover-{disk['uid']}", [name for name, state in states(disk).items() if state == "current"]
+    s.check(len(peers) == 2, f"the disk is not redundant: {disk['copies']}")
+    lock = f"/var/lib/drover/disks/{top}.lock"  # else droverd would resume it
+    host.run(["systemd-run", "--quiet", "--collect", "--unit=hold-disk", "flock", lock, "sleep", "600"])
+    try:
+        host.run(f"{DMSETUP} suspend --nolockfs {top}")
+        sums = [checksum(s.lab.host(name), f"/dev/mapper/{top}-data") for name in peers]
+    finally:
+        host.run(f"{DMSETUP} resume {top}; systemctl stop hold-disk")
+    s.check_safety(sums[0] == sums[1], f"the replicas on {peers} differ: {sums}")

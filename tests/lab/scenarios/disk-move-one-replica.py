@@ -1,0 +1,79 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The replicas of a VM with a nearly empty 20 GiB disk, a second disk and a snapshot move back and forth under steady writes. Each
+time the VM has a single in-sync replica only for seconds, and the new one equals its source. DROVER_LAB_MOVES sets how often."""
+from __future__ import annotations
+
+import os
+import time
+from typing import TYPE_CHECKING
+
+from lab import own_disks, replica_moves, settings
+
+if TYPE_CHECKING:
+    from lab.host import Host
+    from lab.scenario import Guest, Scenario
+
+COVERS = ("node-agent/storage", "node-agent/agent/storage", "standby", "consensus")
+FRESH = SPOILS = True
+MOVES = int(os.environ.get("DROVER_LAB_MOVES", "2"))
+SINGLE_S, MOVE_S = 10, 60  # on real hosts
+BLOCK_KIB = 256
+
+
+def snapshot_sum(host: Host) -> str:
+    """Of the snapshot of the first disk, without the volume's head."""
+    lvm = f"--config 'global{{system_id_source=machineid}} activation{{udev_sync=0 udev_rules=0}} devices{{use_devicesfile=0 {own_disks.LVM_FILTER}}}'"
+    return str(host.run(f"set -e; name=$(lvs {lvm} --noheadings -o lv_name drover | grep -o 'snap-.*-1'); "
+                        f"lvchange {lvm} -ay -K drover/$name; dd if=/dev/mapper/drover-$(echo $name | sed 's/-/--/g') bs=1M skip=516 "
+                        f"count={replica_moves.FREE_MIB + replica_moves.FREE_SIZE_MIB} iflag=direct status=none > /run/snapshot; "
+                        f"lvchange {lvm} -an drover/$name; md5sum < /run/snapshot; rm /run/snapshot").out)
+
+
+def start_writes(host: Host, uid: str) -> None:
+    first, count = (replica_moves.FREE_MIB << 10) // BLOCK_KIB, (replica_moves.FREE_SIZE_MIB << 10) // BLOCK_KIB
+    host.run(["systemd-run", "--quiet", "--unit=steady", "bash", "-c",
+              (f"n=0; while :; do n=$(((n + 37) % {count})); dd if=/dev/urandom of=/dev/mapper/drover-{uid} bs={BLOCK_KIB}k count=1 "
+               f"seek=$(({first} + n)) oflag=direct status=none; sleep 1; done").replace("$", "$$")])
+
+
+def move(s: Scenario, guest: Guest) -> tuple[float, float, Host]:
+    """The seconds of the whole move, and those with one in-sync replica; and its target."""
+    one = replica_moves.Move(s, guest)
+    cut = one.wait(("cut", "switched", "done"), MOVE_S * settings.time_scale())
+    switched = one.wait(("switched", "done"), 60)
+    one.wait(("done",), 60)
+    done = time.monotonic()
+    s.say(f"copied in {cut - one.began:.1f} s, last round {switched - cut:.1f} s, resync {done - switched:.1f} s")
+    replica_moves.check_equal(s, guest)
+    replica_moves.wait_settled(s, guest, 120)
+    for disk in replica_moves.disks(s, guest):
+        s.check(set(replica_moves.states(disk)) == {one.source.name, one.new.name}, f"a disk has not moved: {disk}")
+    return done - one.began, done - cut, one.new
+
+
+def run(s: Scenario) -> None:
+    for host in s.lab.hosts:
+        device = host.run("modprobe loop; truncate -s 40G /var/lib/drover/pool; losetup -f --show --direct-io=on /var/lib/drover/pool").out
+        s.cluster.ask("storage", "add", host.name, device.strip())
+    guest = own_disks.create_vm(s, size="20G", options=("--disk", "8M"))
+    replica_moves.calm(s, guest)
+    replica_moves.wait_settled(s, guest, 60)
+    source, uid = guest.host, own_disks.disk(s, guest)["uid"]
+    replica_moves.fill(source, uid)
+    s.cluster.ask("vm", "snapshot", guest.name, "--name", "before")
+    start_writes(source, uid)
+    s.check(source.run("sleep 1; systemctl is-active steady").out.strip() == "active", "nothing writes")
+
+    times = [move(s, guest) for _ in range(MOVES)]
+    source.run("systemctl stop steady")
+    s.figure("move_s", [round(whole, 1) for whole, _, _ in times])
+    s.figure("one_replica_s", [round(single, 1) for _, single, _ in times])
+    s.check(max(single for _, single, _ in times) < SINGLE_S * settings.time_scale(), f"one replica for too long: {times}")
+    s.check_safety(snapshot_sum(source) == snapshot_sum(times[-1][2]), "the snapshot differs on the target")
+    s.check(guest.writer.connections == 1, "the VM's writer had to connect again")
+    end = time.monotonic() + 60 * settings.slack()
+    while left := source.run("(ls /var/lib/drover/disks; dmsetup ls) | grep -E 'versions-|seed' || true").out:
+        s.check(time.monotonic() < end, f"the moves have left volumes on their source: {left}")
+        time.sleep(1)
+    own_disks.check_copies(s, guest)
+    s.check_no_resets()

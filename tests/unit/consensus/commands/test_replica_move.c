@@ -1,0 +1,182 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Make-before-break replica moves: a stopped VM with two disks on hosts 1 and 2, which move from host 2 to host 3. */
+#include "tests/unit/support/unit.h"
+
+#include "base/err.h"
+#include "consensus/state/storage/replica_move.h"
+#include "tests/unit/support/disk_world.h"
+
+#define DISKS 2u
+
+static const Drover__ReplicaMoveRecord *move_of(const struct world *world)
+{
+    return disk_world_disk(world, 1)->move;
+}
+
+static int begin(struct world *world, uint64_t from_id, uint64_t to_id)
+{
+    Drover__ReplicaMove order = DROVER__REPLICA_MOVE__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    order.disk_id = 1;
+    order.from_host_id = from_id;
+    order.to_host_id = to_id;
+    command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE;
+    command.replica_move = &order;
+    return world_apply(world, &command);
+}
+
+static int report(struct world *world, Drover__ReplicaMoveNews news, uint64_t cut_index)
+{
+    Drover__ReplicaMoveReport order = DROVER__REPLICA_MOVE_REPORT__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    order.move_index = move_of(world)->run->index;
+    order.revision = move_of(world)->revision;
+    order.host_id = move_of(world)->to_host_id;
+    order.incarnation = cluster_state_host(world->state, order.host_id)->incarnation;
+    order.news = news;
+    order.cut_index = cut_index;
+    command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE_REPORT;
+    command.replica_move_report = &order;
+    return world_apply(world, &command);
+}
+
+static void cancel(struct world *world, uint64_t cut_index)
+{
+    Drover__ReplicaMoveCancel order = DROVER__REPLICA_MOVE_CANCEL__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    order.disk_id = 1;
+    order.cut_index = cut_index;
+    command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE_CANCEL;
+    command.replica_move_cancel = &order;
+    assert_int_equal(world_apply(world, &command), 0);
+}
+
+static void assert_all(const struct world *world, Drover__ReplicaMovePhase phase, Drover__CopyState old, Drover__CopyState new)
+{
+    for (uint64_t id = 1; id <= DISKS; id++) {
+        assert_int_equal(disk_world_disk(world, id)->move->phase, phase);
+        assert_int_equal(disk_world_state(world, id, 2), old);
+        assert_int_equal(disk_world_state(world, id, 3), new);
+    }
+}
+
+static struct world *copying(void **state)
+{
+    static const char *const names[DISKS] = {"web", "data"};
+    static const uint64_t sizes[DISKS] = {0};
+    struct world *world = *state;
+    disk_world_hosts(world, 3);
+    assert_int_equal(disk_world_storage(world, 3, 0, "it has no device"), 0);
+    for (size_t i = 0; i < DISKS; i++) {
+        assert_int_equal(disk_world_whole(world, names[i]), i + 1);
+    }
+    assert_int_equal(disk_world_vm(world, "web", names, sizes, DISKS), 0);
+    assert_int_equal(disk_world_storage(world, 3, 100 * GIB, ""), 0);
+    assert_int_equal(begin(world, 2, 3), 0);
+    return world;
+}
+
+static struct world *switched(void **state)
+{
+    struct world *world = copying(state);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(FINISHED), move_of(world)->cut_index), 0);
+    return world;
+}
+
+static void test_all_disks_of_a_vm_are_cut_and_switched_by_one_entry(void **state)
+{
+    struct world *world = copying(state);
+    uint64_t pair_index = disk_world_disk(world, 1)->pair_index;
+    assert_all(world, REPLICA_MOVE_PHASE(COPYING), CURRENT, REMOVING);
+    assert_int_equal(begin(world, 1, 3), DROVER_EINUSE);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);
+    assert_all(world, REPLICA_MOVE_PHASE(CUT), BEHIND, REMOVING);
+    assert_int_equal(disk_world_ready(world, 1, 2), DROVER_ECONFLICT);
+    assert_int_equal(disk_world_disk(world, 1)->pair_index, pair_index);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(FINISHED), move_of(world)->cut_index), 0);
+    assert_all(world, REPLICA_MOVE_PHASE(SWITCHED), REMOVING, FILLING);
+    assert_true(disk_world_disk(world, 1)->pair_index > pair_index);
+}
+
+static void test_the_old_replicas_stay_until_all_new_ones_are_in_sync(void **state)
+{
+    struct world *world = switched(state);
+    assert_int_equal(disk_world_current(world, 1, 1, 3), 0);
+    assert_int_equal(disk_world_gone(world, 1, 2), DROVER_ECONFLICT);
+    assert_int_equal(disk_world_current(world, 2, 1, 3), 0);
+    assert_all(world, REPLICA_MOVE_PHASE(DONE), REMOVING, CURRENT);
+    assert_int_equal(disk_world_gone(world, 1, 2), 0);
+}
+
+static void test_a_retained_replica_can_be_chosen_and_an_unfinished_one_cannot(void **state)
+{
+    struct world *world = switched(state);
+    assert_int_equal(disk_world_use(world, 1, 3), DROVER_EWRONGSTATE);
+    assert_int_equal(disk_world_use(world, 1, 2), 0);
+    assert_int_equal(disk_world_state(world, 1, 1), REMOVING);
+    assert_int_equal(disk_world_state(world, 1, 2), CURRENT);
+    assert_int_equal(disk_world_use(world, 2, 2), 0);
+    assert_all(world, REPLICA_MOVE_PHASE(FAILED), CURRENT, REMOVING);
+}
+
+static void test_the_last_round_of_an_undone_cut_is_void(void **state)
+{
+    struct world *world = copying(state);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);
+    uint64_t cut_index = move_of(world)->cut_index;
+    cancel(world, cut_index);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);
+    assert_all(world, REPLICA_MOVE_PHASE(COPYING), BEHIND, REMOVING); /* the old replica resyncs first */
+    for (uint64_t id = 1; id <= DISKS; id++) {
+        assert_int_equal(disk_world_ready(world, id, 2), 0);
+        assert_int_equal(disk_world_current(world, id, 1, 2), 0);
+    }
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(FINISHED), cut_index), DROVER_ECONFLICT);
+    assert_all(world, REPLICA_MOVE_PHASE(CUT), BEHIND, REMOVING);
+}
+
+static void test_a_grown_disk_undoes_the_cut_and_revises_the_move(void **state)
+{
+    struct world *world = copying(state);
+    uint64_t revision = move_of(world)->revision;
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);
+    assert_int_equal(disk_world_grow(world, 2, 41 * GIB), 0);
+    assert_all(world, REPLICA_MOVE_PHASE(COPYING), BEHIND, REMOVING);
+    assert_true(move_of(world)->revision > revision);
+}
+
+static void test_a_cancelled_move_leaves_the_old_replicas_in_sync(void **state)
+{
+    struct world *world = copying(state);
+    assert_int_equal(disk_world_gone(world, 1, 3), DROVER_ECONFLICT);
+    assert_int_equal(disk_world_use(world, 1, 3), DROVER_ENOTFOUND);
+    cancel(world, 0);
+    assert_all(world, REPLICA_MOVE_PHASE(CANCELLED), CURRENT, REMOVING);
+    assert_int_equal(disk_world_gone(world, 1, 3), 0);
+}
+
+static void test_a_target_that_reboots_during_its_resync_loses_all_its_replicas(void **state)
+{
+    struct world *world = switched(state);
+    assert_int_equal(disk_world_current(world, 1, 1, 3), 0);
+    assert_int_equal(world_host_up(world, 3, "boot9", "run9"), 0);
+    assert_all(world, REPLICA_MOVE_PHASE(FAILED), REMOVING, REMOVING);
+}
+
+#define WORLD_TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WORLD_TEST(test_all_disks_of_a_vm_are_cut_and_switched_by_one_entry),
+        WORLD_TEST(test_the_old_replicas_stay_until_all_new_ones_are_in_sync),
+        WORLD_TEST(test_a_retained_replica_can_be_chosen_and_an_unfinished_one_cannot),
+        WORLD_TEST(test_the_last_round_of_an_undone_cut_is_void),
+        WORLD_TEST(test_a_grown_disk_undoes_the_cut_and_revises_the_move),
+        WORLD_TEST(test_a_cancelled_move_leaves_the_old_replicas_in_sync),
+        WORLD_TEST(test_a_target_that_reboots_during_its_resync_loses_all_its_replicas),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
