@@ -90,6 +90,7 @@ cli_libcli_a_SOURCES = \
 	cli/storage/cmd_storage.c \
 	cli/storage/cmd_vm_snapshot.c \
 	cli/storage/disk_protection.c cli/storage/disk_protection.h \
+	cli/storage/move_text.c cli/storage/move_text.h \
 	cli/storage/snapshots.h \
 	cli/storage/storage_key.c cli/storage/storage_key.h \
 	cli/update/cmd_update.c \

@@ -33,6 +33,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/import/apply_import.c consensus/commands/import/apply_import.h \
 	consensus/commands/migration/apply_migration.c consensus/commands/migration/apply_migration.h \
 	consensus/commands/migration/apply_migration_end.c \
+	consensus/commands/migration/apply_migration_pending.c consensus/commands/migration/apply_migration_pending.h \
 	consensus/commands/migration/apply_migration_tries.c consensus/commands/migration/apply_migration_tries.h \
 	consensus/commands/migration/apply_postcopy.c consensus/commands/migration/apply_postcopy.h \
 	consensus/commands/monitor/apply_event.c \
@@ -116,6 +117,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/placement/placement_loss.c consensus/placement/placement_loss.h \
 	consensus/placement/placement_map.h \
 	consensus/placement/placement_processor.c consensus/placement/placement_processor.h \
+	consensus/placement/placement_replicas.c consensus/placement/placement_replicas.h \
 	consensus/placement/placement_rules.c \
 	consensus/placement/restore_plan.c consensus/placement/restore_plan.h \
 	consensus/raft/raft_connect.c \

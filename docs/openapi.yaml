@@ -1229,8 +1229,17 @@ paths:
       description: >-
         The host's VMs migrate to other hosts, and it receives no new ones. VMs that cannot run on it are released so
         that another host starts them, and incoming migrations are cancelled. The drain is complete when `remaining` is
-        empty and `stale` is false.
+        empty, as well as `remaining_replicas`, and `stale` is false.
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                replicas: {type: boolean, description: Also move the host's replicas to other hosts}
       responses:
         "200": {$ref: "#/components/responses/Node"}
         4XX: {$ref: "#/components/responses/Error"}
@@ -3487,6 +3496,13 @@ paths:
                         refusal: {type: string, enum: [none, has_it, witness, rule, not_up, draining, no_lease, machine, memory, disk, processor, other]}
                         text: {type: string}
                         memory_left_bytes: {type: integer, format: int64}
+                        replica_move:
+                          type: object
+                          description: With `now`, for a host without a replica of a running VM. A migration there begins with this move
+                          properties:
+                            from: {type: string, nullable: true}
+                            bytes: {type: integer, format: int64, description: "The disks' data in use, or their size if that is not known"}
+                            problem: {type: string, nullable: true, description: Why the host cannot take the VM even so}
         4XX: {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
   /vms/{name}/start:
@@ -3723,7 +3739,7 @@ paths:
       summary: List active tasks, oldest first, then those that finished in the last 24 hours, newest first
       parameters:
         - {name: state, in: query, schema: {type: string, enum: [active, finished]}}
-        - {name: kind, in: query, schema: {type: string, enum: [migration, drain, backup, restore, import, resync, update]}}
+        - {name: kind, in: query, schema: {type: string, enum: [migration, drain, backup, restore, import, resync, update, move]}}
         - {name: vm, in: query, schema: {$ref: "#/components/schemas/Name"}}
         - {name: limit, in: query, schema: {type: integer, minimum: 0, maximum: 500, default: 100}}
       responses:
@@ -4183,6 +4199,16 @@ components:
         memory_used_bytes: {type: integer, format: int64, description: Memory allocated to the host's VMs}
         memory_of: {type: array, items: {type: string}, description: VMs that have migrated away and still depend on memory on this host (post-copy)}
         vms: {type: array, items: {type: string}, description: VMs assigned to the host}
+        replica_moves: {type: array, items: {$ref: "#/components/schemas/ReplicaMove"}, description: "Of a single host: the moves of its own replicas, and of its VMs' replicas"}
+        remaining_replicas:
+          type: array
+          description: "Of a single host: the replicas that a drain with `replicas` waits for"
+          items:
+            type: object
+            properties:
+              disk: {type: string}
+              why: {type: string}
+              stuck: {type: boolean, description: It will not move without an administrator's help}
         remaining:
           type: array
           description: VMs that keep the drain from completing; only in the response for a single host
@@ -4738,6 +4764,7 @@ components:
         id: {type: integer, format: int64}
         size: {$ref: "#/components/schemas/Size"}
         state: {type: string, enum: [making, importing, restoring, ready, degraded, failed, lost, removing], description: "See [disk states](reference/states.md#disk-states)"}
+        replica_move: {$ref: "#/components/schemas/ReplicaMove"}
         reason: {type: string, description: Why the disk is not ready}
         vm: {type: string, nullable: true}
         copies_wanted: {type: integer}
@@ -4747,7 +4774,7 @@ components:
             type: object
             properties:
               host: {type: string}
-              state: {type: string, enum: [making, current, restarted, behind, filling, removing], description: "See [replica states](reference/states.md#replica-states)"}
+              state: {type: string, enum: [making, copying, current, restarted, behind, filling, removing], description: "See [replica states](reference/states.md#replica-states)"}
               half_filled: {type: boolean, description: "A resync is incomplete, so the replica holds a mix of old and new data"}
               why: {type: string}
               since_unix_ms: {type: integer, format: int64}
@@ -4861,7 +4888,7 @@ components:
       required: [id, kind, title, state]
       properties:
         id: {type: string, example: backup-4181, description: Stable from start to finish}
-        kind: {type: string, enum: [migration, drain, backup, restore, import, resync, update]}
+        kind: {type: string, enum: [migration, drain, backup, restore, import, resync, update, move]}
         title: {type: string, example: Back up web}
         state: {type: string, enum: [waiting, running, cancelling, completed, failed, cancelled]}
         target: {type: string, nullable: true, description: "Name of the VM, host or disk; null for the whole cluster"}
@@ -5148,6 +5175,20 @@ components:
               duration_ms: {type: integer, format: int64, nullable: true}
               downtime_us: {type: integer, format: int64, nullable: true, description: Downtime of the guest}
               bytes_per_second: {type: integer, format: int64, nullable: true, description: "Bytes sent, divided by the duration of the migration"}
+    ReplicaMove:
+      type: object
+      nullable: true
+      description: A replica move that is under way
+      properties:
+        name: {type: string, description: "The VM, or a disk that has none"}
+        from: {type: string, nullable: true}
+        to: {type: string, nullable: true}
+        phase: {type: string, enum: [copying, switching]}
+        bytes_done: {type: integer, format: int64}
+        bytes_total: {type: integer, format: int64, description: 0 until the transfer has started}
+        progress_percent: {type: integer}
+        bytes_per_second: {type: integer, format: int64}
+        remaining_ms: {type: integer, format: int64, nullable: true}
     Migration:
       type: object
       nullable: true
@@ -5155,7 +5196,7 @@ components:
         source: {type: string, nullable: true}
         target: {type: string, nullable: true}
         epoch: {type: integer, format: int64, description: "Epoch of the VM on the target host, and of the event that reports the end of the migration"}
-        phase: {type: string, enum: [preparing, copying, handover, postcopy, finishing]}
+        phase: {type: string, enum: [moving_replicas, preparing, copying, handover, postcopy, finishing], description: "During `moving_replicas`, the progress is that of the replica move"}
         cancel_wanted: {type: boolean}
         round: {type: integer}
         bytes_total: {type: integer, format: int64}
@@ -5203,6 +5244,7 @@ components:
             interrupted: {type: boolean, description: The connection is down and is being re-established}
             bytes_remaining: {type: integer, format: int64}
         last_migration: {$ref: "#/components/schemas/Figures"}
+        replica_move: {$ref: "#/components/schemas/ReplicaMove"}
         memory_wanted: {$ref: "#/components/schemas/Size"}
         guest_memory:
           type: object

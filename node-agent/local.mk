@@ -164,6 +164,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/api/json/json_audit.c node-agent/api/json/json_audit.h \
 	node-agent/api/json/json_event.c node-agent/api/json/json_event.h \
 	node-agent/api/json/json_view.c node-agent/api/json/json_view.h \
+	node-agent/api/json/json_move.c node-agent/api/json/json_move.h node-agent/status/move_progress.h \
 	node-agent/api/json/json_vm.c node-agent/api/json/json_vm.h \
 	node-agent/api/json/json_vm_changes.c \
 	node-agent/api/json/json_vm_spec.c \
@@ -269,6 +270,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/leader/controller_imports.c \
 	node-agent/decide/leader/controller_level.c \
 	node-agent/decide/leader/controller_manual_fence.c \
+	node-agent/decide/leader/controller_pending.c \
 	node-agent/decide/leader/controller_plan.c \
 	node-agent/decide/leader/controller_power.c \
 	node-agent/decide/leader/controller_private.h \

@@ -217,7 +217,7 @@ async function readSome(names, parts = []) {
 }
 
 // What moves or waits has no events for each of its steps.
-const isUnderWay = (vm) => vm.migration || !['running', 'stopped', 'paused'].includes(vm.state);
+const isUnderWay = (vm) => vm.migration || vm.replica_move || !['running', 'stopped', 'paused'].includes(vm.state);
 
 // This computer was asleep, or its clock was set: all ages are wrong then.
 const clockAhead = () => Date.now() - performance.now();

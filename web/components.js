@@ -130,7 +130,7 @@ export function statusOfVm(vm) {
 }
 export function Is({ vm, badge }) {
     const [kind, icon, name] = statusOfVm(vm);
-    return html`<${Status} kind=${kind} icon=${icon} badge=${badge}>${name}${vm.migration && ` ${vm.migration.progress_percent}%`}<//>`;
+    return html`<${Status} kind=${kind} icon=${icon} badge=${badge}>${name}${vm.migration && vm.state === 'migrating' && ` ${vm.migration.progress_percent}%`}<//>`;
 }
 
 export const statusOfReplica = (copy) => ({ current: 'in sync', filling: 'resyncing', behind: 'out of date', restarted: 'unverified', making: 'creating' }[copy.state] ?? copy.state);
@@ -432,7 +432,7 @@ function Told({ event }) {
 }
 
 export const moveOf = (event) => event.kind.startsWith('migration.') && `${event.vm_id} ${event.epoch}`;
-const TELLING = ['migration.begun', 'migration.done', 'migration.aborted', 'migration.lost']; // the later, the more
+const TELLING = ['migration.pending', 'migration.begun', 'migration.done', 'migration.aborted', 'migration.lost']; // the later, the more
 
 // Of each migration the event that tells most, by whoever has begun it. Newest first.
 export function linesOf(events) {

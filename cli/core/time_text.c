@@ -189,3 +189,16 @@ uint64_t time_text_read_start(const char *text)
     uint64_t length_ms = colons == 0 ? UINT64_C(86400000) : colons == 1 ? 60000 : 1000;
     return end_unix_ms >= length_ms ? end_unix_ms - length_ms + 1 : 0;
 }
+
+const char *time_text_duration(uint64_t ms, char text[TIME_TEXT_SIZE])
+{
+    unsigned long long seconds = (ms + 500) / 1000, minutes = seconds / 60;
+    if (minutes == 0) {
+        (void)snprintf(text, TIME_TEXT_SIZE, "%llu s", seconds);
+    } else if (minutes < 60) {
+        (void)snprintf(text, TIME_TEXT_SIZE, "%llu min %llu s", minutes, seconds % 60);
+    } else {
+        (void)snprintf(text, TIME_TEXT_SIZE, "%llu h %llu min", minutes / 60, minutes % 60);
+    }
+    return text;
+}

@@ -13,6 +13,8 @@
 const char *time_text(uint64_t unix_ms, char text[TIME_TEXT_SIZE]);
 /* The same without thousandths. */
 const char *time_text_seconds(uint64_t unix_ms, char text[TIME_TEXT_SIZE]);
+/* "42 s", "3 min 5 s", "2 h 10 min" */
+const char *time_text_duration(uint64_t ms, char text[TIME_TEXT_SIZE]);
 /*
  * What people type where a past moment is wanted: "14:00", "2026-12-20 14:00", "friday 18:00", "yesterday", "2 hours ago", "2026-12-20", or what the
  * others print. In ms since 1970, to the end of what it names; 0: it is no time. Without a day it is today, or yesterday where that is

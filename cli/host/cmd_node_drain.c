@@ -9,25 +9,31 @@
 #include "cli/core/cli.h"
 #include "cli/host/cmd_node.h"
 #include "cli/storage/disk_protection.h"
+#include "cli/storage/move_text.h"
 
 #define DRAIN_POLL_MS   500u
 #define DRAIN_TIMEOUT_S 900u
+#define MOVES_TOLD_MS   30000u
 /* So long no other host may have room, until that is the answer: leases come and go. */
 #define STUCK_MS 15000u
 
 const char cli_node_drain_help[] =
-    "usage: drover node drain HOST [--timeout SECONDS]\n"
+    "usage: drover node drain HOST [--replicas] [--timeout SECONDS]\n"
     "\n"
     "Puts the host into maintenance mode. Running VMs are live-migrated to other hosts. VMs that cannot\n"
     "start on this host are started on another. Migrations to this host are cancelled. The command lists\n"
     "the remaining VMs and waits until the host is empty. If no other host can take those VMs, the\n"
     "command fails after 15 seconds. Ctrl-C cancels the drain.\n"
     "\n"
-    "  --timeout SECONDS  Fail if no VM leaves the host for this long (default: 900). The host keeps\n"
-    "                     draining until you run `drover node undrain HOST`.\n";
+    "If the host with a VM's second replica cannot take the VM, that replica moves to one that can.\n"
+    "\n"
+    "  --replicas         Also move the host's replicas away, so that all disks stay redundant while it\n"
+    "                     is off.\n"
+    "  --timeout SECONDS  Fail if no VM leaves the host and no data moves for this long (default: 900).\n"
+    "                     The host keeps draining until you run `drover node undrain HOST`.\n";
 
 const char cli_node_maintenance_help[] =
-    "usage: drover node maintenance HOST [--timeout SECONDS]\n"
+    "usage: drover node maintenance HOST [--replicas] [--timeout SECONDS]\n"
     "       drover node maintenance HOST --off [--no-return]\n"
     "\n"
     "Live-migrates all VMs off the host, places no new VMs there, and waits until the host is empty.\n"
@@ -35,8 +41,9 @@ const char cli_node_maintenance_help[] =
     "\n"
     "  --off              Exit maintenance mode. The VMs that left the host migrate back.\n"
     "  --no-return        With --off, leave those VMs where they are.\n"
-    "  --timeout SECONDS  Fail if no VM leaves the host for this long (default: 900). The host keeps\n"
-    "                     draining after the timeout.\n";
+    "  --replicas         Also move the host's replicas away.\n"
+    "  --timeout SECONDS  Fail if no VM leaves the host and no data moves for this long (default: 900).\n"
+    "                     The host keeps draining after the timeout.\n";
 
 void cli_remainder_read(const json_t *node, struct cli_remainder *ret_remainder)
 {
@@ -93,26 +100,73 @@ static bool is_empty(const json_t *node, const struct cli_remainder *left)
     return left->count == 0 && !json_is_true(json_object_get(node, "stale"));
 }
 
+/* Once the VMs have left, what remains are the replicas of a drain with --replicas. */
+static void read_replicas(const json_t *node, struct cli_remainder *left)
+{
+    const json_t *list = json_object_get(node, "remaining_replicas");
+    size_t index, used = 0;
+    json_t *replica;
+    left->count = json_array_size(list);
+    left->stuck = true;
+    json_array_foreach(list, index, replica)
+    {
+        left->stuck = left->stuck && json_is_true(json_object_get(replica, "stuck"));
+        if (used < sizeof(left->text)) {
+            used += (size_t)snprintf(left->text + used, sizeof(left->text) - used, "%sdisk %s: %s",
+                                     used == 0 ? "" : "; ", cli_text(replica, "disk"), cli_text(replica, "why"));
+        }
+    }
+}
+
+/* Returns the bytes that the drain's replica moves have transferred. */
+static uint64_t read_moves(const json_t *node, bool print)
+{
+    uint64_t bytes = 0;
+    size_t index;
+    json_t *move;
+    json_array_foreach(json_object_get(node, "replica_moves"), index, move)
+    {
+        char text[MOVE_TEXT_SIZE];
+        bytes += cli_number(move, "bytes_done");
+        if (print) {
+            (void)fprintf(stderr, "replicas of %s: %s\n", cli_text(move, "name"), move_text(move, text));
+        }
+    }
+    return bytes;
+}
+
 static int wait_empty(struct cli *cli, const char *name, uint64_t timeout_s, json_t *node)
 {
     struct cli_remainder left = {0}, before = {0};
-    uint64_t left_ms = clock_now_ms(), free_ms = left_ms;
+    uint64_t left_ms = clock_now_ms(), free_ms = left_ms, told_ms = left_ms, moved_bytes = 0;
     for (;;) {
         cli_remainder_read(node, &left);
+        bool only_replicas = left.count == 0;
+        if (only_replicas) {
+            read_replicas(node, &left);
+        }
         if (is_empty(node, &left)) {
             disk_protection_tell(cli, name);
             cli_node_warn_of_quorum(cli, name);
             return cli_node_show_answer(cli, node);
         }
         bool draining = json_is_true(json_object_get(node, "draining"));
+        uint64_t now_ms = clock_now_ms();
+        bool tells = !cli->json && !cli->quiet && now_ms - told_ms >= MOVES_TOLD_MS;
+        uint64_t bytes = read_moves(node, tells);
+        told_ms = tells ? now_ms : told_ms;
         json_decref(node);
         node = NULL;
         if (!draining) {
             return cli_fail("the drain of %s was cancelled by another request", name);
         }
-        cli_remainder_tell(cli, name, &left, &before);
-        uint64_t now_ms = clock_now_ms();
-        left_ms = left.count < before.count ? now_ms : left_ms;
+        if (!only_replicas) {
+            cli_remainder_tell(cli, name, &left, &before);
+        } else if (!cli->json && !cli->quiet && left.count > 0 && strcmp(left.text, before.text) != 0) {
+            (void)fprintf(stderr, "%s: %zu replica%s left: %s\n", name, left.count, left.count == 1 ? "" : "s", left.text);
+        }
+        left_ms = left.count < before.count || bytes != moved_bytes ? now_ms : left_ms;
+        moved_bytes = bytes;
         free_ms = left.count == 0 || !left.stuck ? now_ms : free_ms;
         before = left;
         if (now_ms - free_ms > STUCK_MS || now_ms - left_ms > timeout_s * MS_PER_S) {
@@ -128,11 +182,11 @@ static int wait_empty(struct cli *cli, const char *name, uint64_t timeout_s, jso
 }
 
 struct maintenance {
-    bool off, no_return;
+    bool off, no_return, replicas;
     uint64_t timeout_s;
 };
 
-enum { OPTION_TIMEOUT = 1, OPTION_NO_RETURN, OPTION_OFF };
+enum { OPTION_TIMEOUT = 1, OPTION_NO_RETURN, OPTION_OFF, OPTION_REPLICAS };
 
 static int parse(const char *verb, const struct option *known, int argc, char **argv, struct maintenance *maintenance)
 {
@@ -147,6 +201,7 @@ static int parse(const char *verb, const struct option *known, int argc, char **
         }
         maintenance->no_return |= option == OPTION_NO_RETURN;
         maintenance->off |= option == OPTION_OFF;
+        maintenance->replicas |= option == OPTION_REPLICAS;
     }
     return CLI_OK;
 }
@@ -158,6 +213,9 @@ static int change(struct cli *cli, const char *verb, const struct maintenance *m
     if (count != 1 || !id_name_typed(names[0])) {
         return cli_usage(verb, "specify one host (see `drover node list`)");
     }
+    if (maintenance->off && maintenance->replicas) {
+        return cli_usage(verb, "--replicas cannot be combined with --off");
+    }
     if (maintenance->off) {
         json_t *body = maintenance->no_return ? json_pack("{s:b}", "no_return", true) : NULL;
         int status = cli_call(cli, "POST", body, &node, "/nodes/%s/undrain", names[0]);
@@ -166,7 +224,8 @@ static int change(struct cli *cli, const char *verb, const struct maintenance *m
     if (maintenance->no_return) {
         return cli_usage(verb, "--no-return requires --off");
     }
-    if (cli_call(cli, "POST", NULL, &node, "/nodes/%s/drain", names[0]) != CLI_OK) {
+    json_t *body = maintenance->replicas ? json_pack("{s:b}", "replicas", true) : NULL;
+    if (cli_call(cli, "POST", body, &node, "/nodes/%s/drain", names[0]) != CLI_OK) {
         return CLI_FAIL;
     }
     cli_catch_interrupt();
@@ -175,7 +234,9 @@ static int change(struct cli *cli, const char *verb, const struct maintenance *m
 
 int cli_node_drain(struct cli *cli, int argc, char **argv)
 {
-    static const struct option known[] = {{"timeout", required_argument, NULL, OPTION_TIMEOUT}, {NULL, 0, NULL, 0}};
+    static const struct option known[] = {{"timeout", required_argument, NULL, OPTION_TIMEOUT},
+                                          {"replicas", no_argument, NULL, OPTION_REPLICAS},
+                                          {NULL, 0, NULL, 0}};
     struct maintenance maintenance = {0};
     int status = parse("node drain", known, argc, argv, &maintenance);
     return status != CLI_OK ? status : change(cli, "node drain", &maintenance, argc - optind, argv + optind);
@@ -203,6 +264,7 @@ int cli_node_maintenance(struct cli *cli, int argc, char **argv)
     static const struct option known[] = {{"timeout", required_argument, NULL, OPTION_TIMEOUT},
                                           {"no-return", no_argument, NULL, OPTION_NO_RETURN},
                                           {"off", no_argument, NULL, OPTION_OFF},
+                                          {"replicas", no_argument, NULL, OPTION_REPLICAS},
                                           {NULL, 0, NULL, 0}};
     struct maintenance maintenance = {0};
     int status = parse("node maintenance", known, argc, argv, &maintenance);

@@ -11,8 +11,6 @@
 #include "base/id.h"
 #include "cli/vm/vm_wait.h"
 
-#define MIGRATION_WAIT_S 3600u
-
 const char cli_vm_migrate_help[] =
     "usage: drover vm migrate VM [HOST] [--max-downtime MS] [--deadline SECONDS] [--predict]\n"
     "                         [--transport tcp|rdma|auto] [--post-copy auto|never|now]\n"
@@ -24,6 +22,9 @@ const char cli_vm_migrate_help[] =
     "\n"
     "`drover cluster set` has the defaults for downtime, transport and post-copy (initially 300, tcp and\n"
     "never).\n"
+    "\n"
+    "If the target has no replica of the VM's disks, their second replica moves there first. The command\n"
+    "says how much data that is; --predict says so without moving anything.\n"
     "\n"
     "  --to HOST           Same as the second argument. --target is a synonym.\n"
     "  --max-downtime MS   Pause the guest for at most this long.\n"
@@ -40,7 +41,8 @@ const char cli_vm_migrate_help[] =
     "                      the link fails, the VM waits for it. If the source host fails, the VM\n"
     "                      restarts.\n"
     "  --no-wait           Return once the migration has started.\n"
-    "  --timeout SECONDS   Wait this long (default: 3600). The migration continues after the timeout.\n";
+    "  --timeout SECONDS   Wait this long (default: 3600, not counting a replica move that makes\n"
+    "                      progress). The migration continues after the timeout.\n";
 
 enum {
     OPTION_TO = 1,
@@ -186,6 +188,61 @@ static bool next_may_take(const json_t *before, const json_t *vm, json_t *refuse
     return json_object_set_new(refused, target, json_true()) == 0;
 }
 
+/* The API's `replica_move` for that host, borrowed from `placement`; NULL: it needs none. */
+static const json_t *find_move(const json_t *placement, const char *target)
+{
+    size_t index;
+    json_t *host;
+    json_array_foreach(json_object_get(placement, "hosts"), index, host)
+    {
+        if (strcmp(cli_text(host, "host"), target) == 0) {
+            return json_object_get(host, "replica_move");
+        }
+    }
+    return NULL;
+}
+
+/* Also in a script's log, which shall say why it takes so long. */
+static void announce_move(struct cli *cli, const char *name, const json_t *vm)
+{
+    const json_t *migration = json_object_get(vm, "migration");
+    json_t *answer = NULL;
+    char size[CLI_SIZE_SIZE];
+    if (cli->json || cli->quiet || strcmp(cli_text(migration, "phase"), "moving_replicas") != 0 ||
+        cli_call(cli, "GET", NULL, &answer, "/vms/%s/placement?now=yes", name) != CLI_OK) {
+        return;
+    }
+    const json_t *move = find_move(answer, cli_text(migration, "target"));
+    if (move != NULL) {
+        (void)fprintf(stderr, "%s: its replicas move from %s to %s first, about %s; the VM keeps running\n", name,
+                      cli_text(move, "from"), cli_text(migration, "target"), cli_size(cli_number(move, "bytes"), size));
+    }
+    json_decref(answer);
+}
+
+/* False: the target needs no replica move, or could not have one, which the request itself then reports. */
+static bool predict_move(struct cli *cli, const char *name, const char *target, int *ret_status)
+{
+    json_t *answer = NULL;
+    char size[CLI_SIZE_SIZE], text[ERROR_TEXT_SIZE];
+    *ret_status = cli_call(cli, "GET", NULL, &answer, "/vms/%s/placement?now=yes", name);
+    const json_t *move = find_move(answer, target);
+    bool moves = json_is_object(move) && !json_is_string(json_object_get(move, "problem"));
+    if (moves) {
+        (void)snprintf(text, sizeof(text), "its replicas would move from %s to %s first, about %s",
+                       cli_text(move, "from"), target, cli_size(cli_number(move, "bytes"), size));
+    }
+    if (moves && cli->json) {
+        json_t *object = json_pack("{s:s, s:s, s:O}", "vm", name, "prediction", text, "replica_move", move);
+        cli_print_json(object);
+        json_decref(object);
+    } else if (moves) {
+        (void)printf("%s: %s\n", name, text);
+    }
+    json_decref(answer);
+    return moves || *ret_status != CLI_OK;
+}
+
 /* One try after the other, until a host takes it, if the cluster may choose. Takes the options'
  * body. */
 static int migrate(struct cli *cli, const char *name, const struct migrate_options *options,
@@ -196,6 +253,7 @@ static int migrate(struct cli *cli, const char *name, const struct migrate_optio
     int status;
     for (;;) {
         status = cli_call(cli, "POST", json_incref(options->body), ret_before, "/vms/%s/migrate", name);
+        announce_move(cli, name, *ret_before);
         if (status != CLI_OK || !options->wait) {
             break;
         }
@@ -218,13 +276,18 @@ static int migrate(struct cli *cli, const char *name, const struct migrate_optio
 int cli_vm_migrate(struct cli *cli, int argc, char **argv)
 {
     struct migrate_options options = {
-        .body = json_object(), .wait = true, .timeout_s = MIGRATION_WAIT_S};
+        .body = json_object(), .wait = true};
     int status = parse_migrate(argc, argv, &options);
     if (status != CLI_OK) {
         json_decref(options.body);
         return status;
     }
     const char *name = argv[optind];
+    const char *named = json_string_value(json_object_get(options.body, "target"));
+    if (options.predict && named != NULL && predict_move(cli, name, named, &status)) {
+        json_decref(options.body);
+        return status;
+    }
     json_t *before = NULL, *vm = NULL;
     status = migrate(cli, name, &options, &before, &vm);
     if (status == CLI_OK && options.wait) {

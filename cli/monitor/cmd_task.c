@@ -40,18 +40,7 @@ static bool is_finished(const json_t *task)
 /* "42 s", "3 min 5 s", "2 h 10 min"; "-" if it is not known. */
 static const char *duration_text(const json_t *task, const char *key, char text[TEXT_SIZE])
 {
-    uint64_t seconds = (cli_number(task, key) + MS_PER_S / 2) / MS_PER_S, minutes = seconds / 60;
-    if (!has(task, key)) {
-        return "-";
-    }
-    if (minutes == 0) {
-        (void)snprintf(text, TEXT_SIZE, "%" PRIu64 " s", seconds);
-    } else if (minutes < 60) {
-        (void)snprintf(text, TEXT_SIZE, "%" PRIu64 " min %" PRIu64 " s", minutes, seconds % 60);
-    } else {
-        (void)snprintf(text, TEXT_SIZE, "%" PRIu64 " h %" PRIu64 " min", minutes / 60, minutes % 60);
-    }
-    return text;
+    return has(task, key) ? time_text_duration(cli_number(task, key), text) : "-";
 }
 
 /* "running, 64 %, 11 s left" */
@@ -323,7 +312,7 @@ static const struct cli_command commands[] = {
      "Active tasks come first, then those that finished in the last 24 hours.\n"
      "\n"
      "  --active     Omit finished tasks.\n"
-     "  --kind KIND  migration, drain, backup, restore, import, resync or update.\n"
+     "  --kind KIND  migration, drain, backup, restore, import, resync, move or update.\n"
      "  --vm VM      Only the tasks of this VM, even if it was deleted.\n"
      "  --limit N    Show up to N tasks (default 50, at most 500).\n"},
     {"show", run_show, "Show a task's progress or result", "usage: drover task show ID [--json]\n"},

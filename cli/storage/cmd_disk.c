@@ -14,6 +14,7 @@
 #include "cli/core/state_names.h"
 #include "cli/core/table.h"
 #include "cli/core/time_text.h"
+#include "cli/storage/move_text.h"
 
 enum { OPTION_COPIES = 1, OPTION_ON, OPTION_TO, OPTION_FROM, OPTION_COPY_OF, OPTION_HALF_FILLED, OPTION_YES };
 
@@ -130,6 +131,10 @@ static int show(struct cli *cli, json_t *disk)
     if (json_is_object(task)) {
         (void)printf("task      %s on %s, %" PRIu64 " %%\n", cli_text(task, "kind"), cli_text(task, "host"),
                      cli_number(task, "permille") / 10);
+    }
+    char moved[MOVE_TEXT_SIZE];
+    if (json_is_object(json_object_get(disk, "replica_move"))) {
+        (void)printf("move      %s\n", move_text(json_object_get(disk, "replica_move"), moved));
     }
     json_array_foreach(json_object_get(disk, "copies"), index, copy)
     {

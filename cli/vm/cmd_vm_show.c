@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/monitor/incidents.h"
+#include "cli/storage/move_text.h"
 #include "cli/vm/vm_options.h"
 
 static void print_text(const json_t *object, const char *before, const char *field)
@@ -345,11 +346,15 @@ int cli_vm_show_answer(struct cli *cli, const json_t *vm)
     print_spec(vm, json_object_get(vm, "spec"));
     print_place(json_object_get(vm, "spec"));
     print_guest_memory(vm);
+    char moved[MOVE_TEXT_SIZE];
+    if (json_is_object(json_object_get(vm, "replica_move"))) {
+        (void)printf("replicas  %s\n", move_text(json_object_get(vm, "replica_move"), moved));
+    }
     const json_t *migration = json_object_get(vm, "migration");
     if (json_is_object(migration)) {
         (void)printf("migration %s -> %s, %s, %" PRIu64 " %%\n",
                      cli_text(migration, "source"), cli_text(migration, "target"),
-                     cli_text(migration, "phase"),
+                     strcmp(cli_text(migration, "phase"), "moving_replicas") == 0 ? "moving replicas" : cli_text(migration, "phase"),
                      cli_number(migration, "progress_percent"));
     }
     const json_t *postcopy = json_object_get(vm, "postcopy");

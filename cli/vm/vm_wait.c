@@ -10,8 +10,11 @@
 #include "base/limits.h"
 #include "cli/core/cli.h"
 #include "cli/core/old_answers.h"
+#include "cli/storage/move_text.h"
 
 #define POLL_MS     200u
+#define MOVE_POLL_MS 1000u /* while replicas move */
+#define MIGRATION_WAIT_S 3600u
 #define STOPPING_MS 5000u /* then people want to know what they wait for */
 #define PATIENCE_MS                                                                      \
     10000u /* so long may a VM be without owner, or failing, before that is the answer   \
@@ -264,8 +267,9 @@ int vm_wait_migration(struct cli *cli, const char *name, const json_t *before,
                       unsigned timeout_s, json_t **ret_vm)
 {
     uint64_t start_ms = clock_now_ms();
-    uint64_t epoch = migration_epoch(before);
-    bool progress = cli_shows_progress(cli), shown = false;
+    uint64_t epoch = migration_epoch(before), moved_bytes = 0;
+    bool progress = cli_shows_progress(cli), shown = false, patient = timeout_s == 0;
+    timeout_s = patient ? MIGRATION_WAIT_S : timeout_s;
     cli_catch_interrupt();
     for (;;) {
         int status = poll_vm(cli, name, ret_vm);
@@ -278,16 +282,25 @@ int vm_wait_migration(struct cli *cli, const char *name, const json_t *before,
         if (!json_is_object(migration) || migration_epoch(*ret_vm) != epoch) {
             break; /* over; the next one may have begun */
         }
-        if (progress) {
+        const json_t *move = json_object_get(*ret_vm, "replica_move");
+        bool moves = json_is_object(move) && strcmp(cli_text(migration, "phase"), "moving_replicas") == 0;
+        char text[MOVE_TEXT_SIZE];
+        if (progress && moves) {
+            (void)fprintf(stderr, "\rreplicas %s\033[K", move_text(move, text));
+        } else if (progress) {
             show_progress(migration);
-            shown = true;
+        }
+        shown = progress;
+        if (patient && moves && cli_number(move, "bytes_done") != moved_bytes) {
+            moved_bytes = cli_number(move, "bytes_done");
+            start_ms = clock_now_ms();
         }
         if (clock_now_ms() - start_ms > timeout_s * MS_PER_S) {
             return cli_fail("%s is still migrating after %u s; check with `drover vm show %s`, or cancel with "
                             "`drover vm cancel %s`",
                             name, timeout_s, name, name);
         }
-        if (cli_sleep_ms(POLL_MS)) {
+        if (cli_sleep_ms(moves ? MOVE_POLL_MS : POLL_MS)) {
             (void)cancel(cli, name); /* it may be over already: the next look tells */
         }
     }

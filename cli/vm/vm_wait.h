@@ -19,7 +19,8 @@ int vm_wait_state(struct cli *cli, const char *name, const char *state,
 /*
  * Waits until the migration is over, showing its progress; SIGINT cancels it. `before` is
  * the VM as it was answered to the request. CLI_OK only when the VM runs on the other
- * host. The time-out only ends the waiting, not the migration.
+ * host. The time-out only ends the waiting, not the migration. With a time-out of 0, it
+ * waits for an hour after the last progress of a replica move.
  */
 int vm_wait_migration(struct cli *cli, const char *name, const json_t *before,
                       unsigned timeout_s, json_t **ret_vm);

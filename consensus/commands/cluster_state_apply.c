@@ -12,6 +12,7 @@
 #include "consensus/commands/command.h"
 #include "consensus/commands/host/apply_drain.h"
 #include "consensus/commands/image/apply_image.h"
+#include "consensus/commands/migration/apply_migration_pending.h"
 #include "consensus/commands/migration/apply_migration_tries.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/storage/apply_bin_evict.h"
@@ -48,6 +49,7 @@ static int judge(struct apply_step *step, Drover__Command *command)
     }
     rv = rv != 0 ? rv : apply_disk_vm_follow(step, command);
     rv = rv != 0 ? rv : apply_disk_task_follow(step);
+    rv = rv != 0 ? rv : apply_migration_pending_follow(step);
     rv = rv != 0 ? rv : apply_migration_tries_follow(step);
     rv = rv != 0 ? rv : apply_disk_plug(step);
     rv = rv != 0 ? rv : apply_bin_evict(step);

@@ -137,6 +137,12 @@ static bool vm_right_valid(const Drover__ClusterState *record, const Drover__VmR
     if (vm->epoch > vm->epoch_high || vm->started_epoch > vm->epoch) {
         return BROKEN("the epochs of VM '%s' are not in order", name);
     }
+    const Drover__PendingMigration *pending = vm->pending_migration;
+    if (pending != NULL && (pending->order == NULL || pending->run == NULL || migration != NULL ||
+                            vm->owner_host_id == 0 || pending->next_epoch <= vm->epoch ||
+                            pending->next_epoch > vm->epoch_high)) {
+        return BROKEN("the pending migration of VM '%s' does not match the VM", name);
+    }
     if (vm->proof_index > record->applied_index) {
         return BROKEN("VM '%s' was failed over by a fencing confirmation that does not exist yet", name);
     }

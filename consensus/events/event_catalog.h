@@ -315,6 +315,15 @@
         "relay} at its target}}}{postcopy?; post-copy transfers the remaining memory}") \
     ROW(450, MIGRATION_AUTOMATIC, "migration.automatic", \
         "the cluster migrates VM '{vm}' from host '{source}' to host '{target}': {reason}") \
+    ROW(870, MIGRATION_PENDING, "migration.pending", \
+        "VM '{vm}' migrates to host '{target}' once its replicas have moved there from host '{peer}'") \
+    ROW(871, MIGRATION_AUTOMATIC_PENDING, "migration.automatic", \
+        "the cluster migrates VM '{vm}' from host '{source}' to host '{target}', after moving its replicas there from " \
+        "host '{peer}': {reason}") \
+    ROW(873, MIGRATION_PENDING_ABORTED, "migration.aborted", \
+        "VM '{vm}' was not migrated to host '{target}': {reason?{reason}|the migration was cancelled}") \
+    ROW(872, HOST_DRAINING_REPLICAS, "host.draining", \
+        "host '{host}' is entering maintenance mode: its VMs migrate and its replicas move to other hosts") \
     ROW(451, MIGRATION_GAVE_UP, "migration.gave_up", \
         "VM '{vm}' cannot leave host '{source}': its live migration failed {count} times. Migrate it with a longer " \
         "--max-downtime, stop it, or run 'drover node drain {source}' to retry") \

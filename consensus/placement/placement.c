@@ -105,6 +105,38 @@ void placement_map_init(struct placement_map *map, const struct cluster_state *s
             placement_map_add(map, i, vms->at[v]->spec);
         }
     }
+    const struct cluster_vms *pending = cluster_state_vms(state, CLUSTER_VMS_PENDING);
+    for (size_t i = 0; i < pending->count; i++) {
+        long at = record_host_position(record, pending->at[i]->pending_migration->order->target_host_id);
+        if (at >= 0) {
+            placement_map_add(map, (size_t)at, pending->at[i]->spec);
+            map->reserves = true;
+        }
+    }
+}
+
+static void unreserve(struct placement_map *map, const Drover__VmRecord *vm)
+{
+    const Drover__ClusterState *record = cluster_state_view(map->state);
+    long at = record_host_position(record, vm->pending_migration->order->target_host_id);
+    if (at >= 0) {
+        placement_map_release(map, (size_t)at, vm->spec);
+        map->overhead_bytes[at] -= memory_budget_overhead(record->hosts[at], vm->spec);
+    }
+}
+
+void placement_map_unreserve(struct placement_map *map)
+{
+    const struct cluster_vms *pending = cluster_state_vms(map->state, CLUSTER_VMS_PENDING);
+    for (size_t i = 0; map->reserves && i < pending->count; i++) {
+        unreserve(map, pending->at[i]);
+    }
+    map->reserves = false;
+}
+
+bool placement_map_overrides(const Drover__VmRecord *vm)
+{
+    return vm->owner_host_id == 0 && (vm->proof_index != 0 || vm->restart_host_id != 0);
 }
 
 static uint32_t newest_of(const Drover__HostRecord *host)
@@ -153,7 +185,9 @@ static bool has_disks(const struct placement_map *map, const Drover__VmRecord *v
     if (moved && (host_id == change->from_host_id || host_id == change->to_host_id)) {
         return host_id == change->to_host_id;
     }
-    return disk_copies_usable(cluster_state_view(map->state), vm->spec, host_id, &disk);
+    const Drover__ClusterState *record = cluster_state_view(map->state);
+    return (map->moved_replicas != 0 && (map->moved_replicas >> record_host_position(record, host_id) & 1) != 0) ||
+           disk_copies_usable(record, vm->spec, host_id, &disk);
 }
 
 static Drover__PlacementRefusal refusal(const struct placement_map *map,
@@ -216,8 +250,8 @@ static bool is_better(const struct placement_verdict *a, const struct placement_
     return a->left_bytes > b->left_bytes;
 }
 
-void placement_map_judge(const struct placement_map *map, const Drover__VmRecord *vm,
-                         uint64_t except_host_id, struct placement_choice *ret_choice)
+static void judge(const struct placement_map *map, const Drover__VmRecord *vm, uint64_t except_host_id,
+                  struct placement_choice *ret_choice)
 {
     const Drover__ClusterState *record = cluster_state_view(map->state);
     uint32_t machine = placement_machine(map->state, vm);
@@ -256,6 +290,31 @@ void placement_map_judge(const struct placement_map *map, const Drover__VmRecord
         }
     }
     ret_choice->host_id = best != NULL ? best->host_id : 0;
+}
+
+void placement_map_judge(const struct placement_map *map, const Drover__VmRecord *vm,
+                         uint64_t except_host_id, struct placement_choice *ret_choice)
+{
+    if (!map->reserves || (vm->pending_migration == NULL && !placement_map_overrides(vm))) {
+        judge(map, vm, except_host_id, ret_choice);
+        return;
+    }
+    struct placement_map own = *map;
+    if (placement_map_overrides(vm)) {
+        placement_map_unreserve(&own);
+    } else {
+        unreserve(&own, vm);
+    }
+    judge(&own, vm, except_host_id, ret_choice);
+}
+
+void placement_judge_moved(const struct cluster_state *state, const struct placement_view *view,
+                           const Drover__VmRecord *vm, uint32_t moved_replicas, struct placement_choice *ret_choice)
+{
+    struct placement_map map;
+    placement_map_init(&map, state, view);
+    map.moved_replicas = moved_replicas;
+    placement_map_judge(&map, vm, vm->owner_host_id, ret_choice);
 }
 
 void placement_judge(const struct cluster_state *state, const struct placement_view *view,
@@ -504,6 +563,14 @@ int placement_check(const struct cluster_state *state, const struct placement_vi
                         (unsigned long long)host_id);
 }
 
+int placement_check_moved(const struct cluster_state *state, const struct placement_view *view,
+                          const Drover__VmRecord *vm, uint64_t host_id, struct error *err)
+{
+    const struct placement_change change = {.vm_id = vm->vm_id, .from_host_id = vm->owner_host_id, .to_host_id = host_id};
+    const struct placement_verdict verdict = placement_suppose(state, view, &change);
+    return tell_refused(state, vm, &verdict, err);
+}
+
 int placement_check_restart(const struct cluster_state *state, const struct placement_view *view,
                             const Drover__VmRecord *vm, const Drover__VmSpec *spec, struct error *err)
 {
@@ -517,6 +584,7 @@ int placement_check_restart(const struct cluster_state *state, const struct plac
     stopped.owner_host_id = 0;
     stopped.migration = NULL;
     placement_map_init(&map, state, view);
+    placement_map_unreserve(&map);
     placement_map_release(&map, (size_t)record_host_position(record, vm->owner_host_id), vm->spec);
     placement_map_judge(&map, &stopped, 0, &choice);
     struct error cause = {0};

@@ -35,6 +35,7 @@ struct placement_view {
 struct placement_change {
     uint64_t vm_id, from_host_id, to_host_id;
     uint64_t partner_ids[PLACEMENT_GROUP_MAX - 1]; /* VMs of the same host that migrate with it; 0: none */
+    bool follows;                                  /* with `from_host_id`: the VM migrates there, too */
 };
 
 /* One host, judged for one VM. */
@@ -74,7 +75,10 @@ struct placement_choice {
 void placement_judge(const struct cluster_state *state, const struct placement_view *view,
                      const Drover__VmRecord *vm, uint64_t except_host_id,
                      struct placement_choice *ret_choice);
-/* The same; returns the host's id, or 0 with the reason in `err` (DROVER_ENOCAPACITY). */
+/* The same, as if the hosts of `moved_replicas` (a bit for each position) had the VM's replicas. */
+void placement_judge_moved(const struct cluster_state *state, const struct placement_view *view,
+                           const Drover__VmRecord *vm, uint32_t moved_replicas, struct placement_choice *ret_choice);
+/* As placement_judge(); returns the host's id, or 0 with the reason in `err` (DROVER_ENOCAPACITY). */
 uint64_t placement_choose(const struct cluster_state *state,
                           const struct placement_view *view, const Drover__VmRecord *vm,
                           uint64_t except_host_id, struct error *err);
@@ -93,6 +97,10 @@ void placement_record(const struct placement_choice *choice, const char *why,
  * with the reason. */
 int placement_check(const struct cluster_state *state, const struct placement_view *view,
                     const Drover__VmRecord *vm, uint64_t host_id, struct error *err);
+
+/* The same for a host to which the VM's replicas are to move first. */
+int placement_check_moved(const struct cluster_state *state, const struct placement_view *view,
+                          const Drover__VmRecord *vm, uint64_t host_id, struct error *err);
 
 /* Whether some host could start the VM with this specification once it has stopped; 0, or the reason in `err`. */
 int placement_check_restart(const struct cluster_state *state, const struct placement_view *view,

@@ -104,6 +104,7 @@ static unsigned play(struct supposition *supposed, const struct placement_map *n
     const Drover__ClusterState *record = cluster_state_view(supposed->state);
     const struct placement_view left = {is_left, supposed};
     struct placement_map map = *now;
+    placement_map_unreserve(&map);
     map.view = &left;
     map.places = supposed->places;
     for (size_t i = 0; i < record->n_vms; i++) {
@@ -148,6 +149,7 @@ static unsigned plan(struct supposition *supposed, const struct placement_map *n
     const struct placement_view left = {is_left, supposed};
     struct placement_map map = *now;
     struct placement_plan plan = {0};
+    placement_map_unreserve(&map);
     map.view = &left;
     map.places = supposed->places;
     for (size_t i = 0; i < record->n_vms; i++) {
@@ -299,7 +301,7 @@ static bool is_harmless(struct supposition *supposed, const struct placement_map
 {
     const Drover__ClusterState *record = cluster_state_view(supposed->state);
     const Drover__VmRecord *homeless = NULL;
-    bool migrates = change->from_host_id == 0;
+    bool migrates = change->from_host_id == 0 || change->follows;
     struct placement_map then = *now;
     then.change = change;
     for (size_t i = 0; migrates && i < record->n_vms; i++) {

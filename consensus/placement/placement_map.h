@@ -30,6 +30,8 @@ struct placement_map {
     const uint32_t *companions;
     size_t companion_count;
     const struct placement_change *change; /* of the copies of one VM's disks; NULL: none */
+    uint32_t moved_replicas; /* bit i: the judged VM's replicas are supposed to be on the host at position i */
+    bool reserves;           /* pending migrations count for their targets */
 };
 
 void placement_map_init(struct placement_map *map, const struct cluster_state *state,
@@ -39,6 +41,10 @@ void placement_map_add(struct placement_map *map, size_t at, const Drover__VmSpe
 /* Count, or stop counting, only its guest's memory. */
 void placement_map_take(struct placement_map *map, size_t at, const Drover__VmSpec *spec);
 void placement_map_release(struct placement_map *map, size_t at, const Drover__VmSpec *spec);
+/* Stops counting pending migrations. */
+void placement_map_unreserve(struct placement_map *map);
+/* A failover or a restart may take the memory that is reserved for pending migrations. */
+bool placement_map_overrides(const Drover__VmRecord *vm);
 /* As memory_budget_of_kind(). */
 uint64_t placement_map_of_kind(const struct placement_map *map, size_t at, bool huge_pages);
 /* The guest memory that the host's budget has left for a VM like this one; `spec` NULL: for any VM's total. */

@@ -12,16 +12,20 @@
 #include "consensus/placement/placement_health.h"
 #include "consensus/placement/placement_map.h"
 #include "consensus/placement/placement_processor.h"
+#include "consensus/placement/placement_replicas.h"
 #include "consensus/placement/planner.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby.h"
+#include "consensus/state/storage/replica_move.h"
+#include "consensus/state/update/update.h"
 
 /* What speaks against a host, the gravest first. A broken affinity rule, PLANNER_RULE_COST, follows COST_EVACUATE. */
 #define COST_FAILURE   (UINT32_C(1) << 25) /* each time that the host failed to start or receive the VM */
 #define COST_CROWDED   (UINT32_C(1) << 22) /* it has fewer CPUs than the VM, or no memory but its huge pages */
 #define COST_EVACUATE  (UINT32_C(1) << 21) /* it is graded evacuate, or an uplink that the VM needs is down */
+#define COST_REPLICAS  (UINT32_C(1) << 14) /* the VM's replicas must move there first, and one more for each GiB */
 #define COST_AWAY      (UINT32_C(1) << 12) /* the VM is restarted, or returns, and this is not its host */
 #define COST_AVOID     (UINT32_C(3) << 10) /* it is graded avoid */
 #define COST_UNLIKE    (UINT32_C(1) << 11) /* its CPU may lack a feature of the running guest */
@@ -29,6 +33,8 @@
 #define COST_MIGRATION 1u                  /* of an optional migration, and as much again for each GiB */
 #define FAILURES_MAX   64u
 #define MIGRATION_MAX  1000u
+#define REPLICAS_MAX   (COST_REPLICAS - 1)
+#define FAILURES_FEW   2u /* so often a host with a replica may fail before the replicas move */
 
 #define PRIORITY_NONE UINT16_MAX
 #define NOT_PLANNED   UINT32_MAX
@@ -42,6 +48,7 @@ struct builder {
     size_t first; /* the request of the problem's first VM; those before it are promises */
     struct planner_rule *rules;
     size_t rule_capacity;
+    const struct placement_replicas *replicas; /* NULL: only hosts with a replica count */
     bool no_memory;
 };
 
@@ -192,6 +199,27 @@ static uint32_t host_cost(const Drover__VmRecord *vm, const struct placement_req
            (crowded || verdict->in_pool ? COST_CROWDED : 0) + graded + away + (verdict->unlike ? COST_UNLIKE : 0);
 }
 
+/* A shutdown never waits for a replica move, and an update waits for none that merely takes a VM home. */
+static bool may_move_replicas(const struct builder *builder, const struct placement_request *request,
+                              const Drover__VmRecord *vm)
+{
+    const Drover__HostRecord *owner = cluster_state_host(builder->map.state, vm->owner_host_id);
+    return builder->record->level >= REPLICA_MOVE_LEVEL && owner != NULL &&
+           owner->leaving == DROVER__HOST_LEAVING__HOST_LEAVING_NO &&
+           (request->need == PLACEMENT_NEED_LEAVE ||
+            (request->need == PLACEMENT_NEED_RETURN && update_plan_open(builder->record) == NULL));
+}
+
+static uint32_t find_replica_targets(const struct builder *builder, const struct placement_request *request,
+                                     const Drover__VmRecord *vm)
+{
+    if (builder->replicas == NULL || !may_move_replicas(builder, request, vm)) {
+        return 0;
+    }
+    uint32_t failures = placement_failures(vm, placement_replicas_source(builder->record, vm));
+    return failures == 0 || failures > FAILURES_FEW ? placement_replicas_targets(builder->replicas, vm) : 0;
+}
+
 static void describe_vm(const struct builder *builder, const struct placement_request *request,
                         struct planner_vm *ret_vm)
 {
@@ -201,17 +229,27 @@ static void describe_vm(const struct builder *builder, const struct placement_re
         vm.owner_host_id = 0; /* as the loss of its host would leave it */
         vm.migration = NULL;
     }
-    placement_map_judge(&builder->map, &vm, vm.owner_host_id, &choice);
+    struct placement_map map = builder->map;
+    map.moved_replicas = find_replica_targets(builder, request, &vm);
+    placement_map_judge(&map, &vm, vm.owner_host_id, &choice);
     *ret_vm = (struct planner_vm){
         .memory_bytes = vm.spec->memory_bytes,
         .pool = vm.spec->huge_pages ? PLANNER_POOL_HUGE : PLANNER_POOL_ORDINARY,
         .priority = request->rank,
         .current = may_stay(request) ? (int)record_host_position(builder->record, vm.owner_host_id) : PLANNER_NO_HOST,
     };
+    uint64_t gib = map.moved_replicas != 0 ? placement_replicas_size(builder->record, &vm) >> 30 : 0;
     for (unsigned i = 0; i < choice.count; i++) {
         bool excluded = (request->excluded_hosts >> i & 1) != 0 && (int)i != ret_vm->current;
         ret_vm->cost[i] =
             excluded ? PLANNER_NEVER : host_cost(&vm, request, builder->record->hosts[i], &choice.verdicts[i]);
+        if ((map.moved_replicas >> i & 1) != 0 && ret_vm->cost[i] != PLANNER_NEVER && !may_stay(request)) {
+            ret_vm->cost[i] += COST_REPLICAS + (uint32_t)(gib < REPLICAS_MAX ? gib : REPLICAS_MAX);
+        }
+    }
+    if (request->need == PLACEMENT_NEED_LEAVE && vm.pending_migration != NULL && map.reserves) {
+        /* Its memory is reserved there, so it needs none that is free. */
+        ret_vm->current = (int)record_host_position(builder->record, vm.pending_migration->order->target_host_id);
     }
 }
 
@@ -272,12 +310,19 @@ static void describe_hosts(struct builder *builder)
             placement_map_add(&builder->map, (size_t)at, vm->spec);
         }
     }
+    /* The costs still keep other VMs from the reserved memory, one by one. */
+    struct placement_map map = builder->map;
+    for (size_t i = builder->first; map.reserves && i < builder->plan->count; i++) {
+        if (placement_map_overrides(cluster_state_vm(map.state, builder->plan->requests[i].vm_id))) {
+            placement_map_unreserve(&map);
+        }
+    }
     builder->problem.host_count = (unsigned)record->n_hosts;
     for (size_t i = 0; i < record->n_hosts; i++) {
-        uint64_t used_bytes = builder->map.used_bytes[i], bytes = record->hosts[i]->memory_bytes;
+        uint64_t used_bytes = map.used_bytes[i], bytes = record->hosts[i]->memory_bytes;
         builder->problem.free_bytes[i] = bytes > used_bytes ? bytes - used_bytes : 0;
-        builder->problem.pool_bytes[PLANNER_POOL_ORDINARY][i] = placement_map_of_kind(&builder->map, i, false);
-        builder->problem.pool_bytes[PLANNER_POOL_HUGE][i] = placement_map_of_kind(&builder->map, i, true);
+        builder->problem.pool_bytes[PLANNER_POOL_ORDINARY][i] = placement_map_of_kind(&map, i, false);
+        builder->problem.pool_bytes[PLANNER_POOL_HUGE][i] = placement_map_of_kind(&map, i, true);
     }
 }
 
@@ -323,13 +368,12 @@ static int solve_into_pools(struct builder *builder)
     return rv;
 }
 
-static int solve(struct builder *builder)
+static int solve_once(struct builder *builder)
 {
     struct placement_plan *plan = builder->plan;
     struct planner_problem *problem = &builder->problem;
-    sort_requests(builder);
-    describe_hosts(builder);
     problem->vm_count = plan->count - builder->first;
+    problem->rule_count = 0;
     for (size_t i = 0; i < problem->vm_count; i++) {
         describe_vm(builder, &plan->requests[builder->first + i], &problem->vms[i]);
     }
@@ -339,7 +383,36 @@ static int solve(struct builder *builder)
         return rv;
     }
     take_hosts(builder);
-    return solve_into_pools(builder);
+    return 0;
+}
+
+/* The hosts with replicas leave a VM without a good target. */
+static bool wants_replica_moves(const struct builder *builder)
+{
+    for (size_t i = 0; builder->record->n_disks > 0 && i < builder->problem.vm_count; i++) {
+        const struct planner_vm *planned = &builder->problem.vms[i];
+        const struct placement_request *request = &builder->plan->requests[builder->first + i];
+        bool poor = planned->host == PLANNER_NO_HOST || planned->cost[planned->host] >= COST_AWAY;
+        if (poor && may_move_replicas(builder, request, cluster_state_vm(builder->map.state, request->vm_id))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int solve(struct builder *builder)
+{
+    struct placement_replicas replicas;
+    sort_requests(builder);
+    describe_hosts(builder);
+    int rv = solve_once(builder);
+    if (rv == 0 && wants_replica_moves(builder)) {
+        placement_replicas_init(&replicas, builder->map.state);
+        builder->replicas = &replicas;
+        rv = solve_once(builder);
+        builder->replicas = NULL;
+    }
+    return rv != 0 ? rv : solve_into_pools(builder);
 }
 
 int placement_plan_solve_map(struct placement_plan *plan, const struct placement_map *map)
@@ -393,6 +466,10 @@ int placement_plan_explain(const struct cluster_state *state, const struct place
                             vm->spec->name);
     }
     uint64_t host_id = placement_choose(state, view, vm, vm->owner_host_id, err);
+    if (host_id == 0 && owner != NULL && owner->leaving == DROVER__HOST_LEAVING__HOST_LEAVING_NO &&
+        placement_replicas_explain(state, view, vm, err)) {
+        return err->code;
+    }
     if (host_id == 0 || placement_check(state, view, vm, host_id, err) != 0) {
         return err->code;
     }
@@ -406,7 +483,9 @@ bool placement_plan_is_excluded(const struct cluster_state *state, const struct 
                                 const Drover__VmRecord *vm, uint32_t excluded_hosts)
 {
     struct placement_choice choice;
-    placement_judge(state, view, vm, vm->owner_host_id, &choice);
+    struct placement_replicas replicas;
+    placement_replicas_init(&replicas, state);
+    placement_judge_moved(state, view, vm, placement_replicas_targets(&replicas, vm), &choice);
     for (unsigned i = 0; i < choice.count; i++) {
         if (choice.verdicts[i].refusal == DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_NONE &&
             (excluded_hosts >> i & 1) == 0) {

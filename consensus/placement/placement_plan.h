@@ -4,7 +4,10 @@
  * rules. The caller adds the VMs, and placement_plan_solve() turns the cluster state into a problem of planner.h.
  *
  * VMs that are down get capacity first, then VMs that must leave their host, then those that may stay. Within each
- * group the HA priority decides. No replicated command uses a plan, so the planner may change between releases. Pure.
+ * group the HA priority decides. A VM that leaves or returns may get a host without a replica, at a cost that grows with
+ * its data (placement_replicas.h).
+ *
+ * No replicated command uses a plan, so the planner may change between releases. Pure.
  */
 #ifndef DROVER_CONSENSUS_PLACEMENT_PLACEMENT_PLAN_H
 #define DROVER_CONSENSUS_PLACEMENT_PLACEMENT_PLAN_H

@@ -10,6 +10,7 @@
 #include "consensus/placement/placement_loss.h"
 #include "consensus/placement/placement_map.h"
 #include "consensus/placement/placement_plan.h"
+#include "consensus/placement/placement_replicas.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 
@@ -57,13 +58,15 @@ struct model {
     double io_bytes[LIMIT_HOSTS]; /* per second, as measured */
     bool waits[LIMIT_HOSTS][RELIEF_RESOURCES];
     bool sheds[LIMIT_HOSTS];
+    bool moves_replicas[LIMIT_HOSTS]; /* one of its VMs waits for a replica move */
 };
 
 /* A VM with its partners. */
 struct candidate {
     size_t positions[PLACEMENT_GROUP_MAX];
     unsigned count;
-    Drover__VmSpec total; /* the first VM's, with the memory of all */
+    Drover__VmSpec total;  /* the first VM's, with the memory of all */
+    uint64_t from_host_id; /* whose replicas must move to the target first; 0: none */
     double demand, cost, rank;
     double gain_min;  /* of excess, for its migration to be worthwhile */
     uint32_t targets; /* bit i: the host at position i */
@@ -83,6 +86,7 @@ struct search {
     struct model *model;
     size_t from;
     enum relief_resource resource;
+    const struct placement_replicas *replicas;   /* not NULL: the targets are hosts without a replica */
     struct candidate candidates[CANDIDATES_MAX]; /* the most relief for its cost first */
     unsigned candidate_count, steps;
     double negligible, worthwhile;
@@ -209,6 +213,21 @@ static void suppose(struct model *model, size_t position, size_t to)
     shift_load(model, vm, to);
 }
 
+/* Such a VM loads its host for a long time yet, and nothing else may fill its target. */
+static void add_pending(struct model *model, const Drover__VmRecord *vm)
+{
+    const struct relief_vm measured = measure(model, vm);
+    long from = record_host_position(model->record, vm->owner_host_id);
+    long to = record_host_position(model->record, vm->pending_migration->order->target_host_id);
+    if (from < 0 || to < 0) {
+        return;
+    }
+    model->moves_replicas[from] = true;
+    for (enum relief_resource resource = 0; resource < RELIEF_RESOURCES; resource++) {
+        model->loads[to][resource] += demand_at(model, vm->spec, &measured, from, (size_t)to, resource);
+    }
+}
+
 /* Exchanging the successors of two members of different rings makes one ring of them. */
 static void join(void *owner, const struct affinity_rule *rule)
 {
@@ -238,6 +257,9 @@ static void model_fill(struct model *model)
         const Drover__VmRecord *vm = record->vms[i];
         model->places[i] = placement_place(vm);
         model->partners[i] = i;
+        if (vm->pending_migration != NULL) {
+            add_pending(model, vm);
+        }
         long from = record_host_position(record, vm->owner_host_id),
              to = record_host_position(record, model->places[i]);
         if (from >= 0) {
@@ -251,7 +273,7 @@ static void model_fill(struct model *model)
         const struct placement_request *request = &model->view->pending->requests[i];
         long at = record_vm_position(record, request->vm_id), to = record_host_position(record, request->host_id);
         if (at >= 0 && to >= 0 && model->places[at] == record->vms[at]->owner_host_id &&
-            model->places[at] != request->host_id) {
+            model->places[at] != request->host_id && record->vms[at]->pending_migration == NULL) {
             suppose(model, (size_t)at, (size_t)to);
         }
     }
@@ -308,12 +330,15 @@ static uint32_t open_hosts(const struct search *search)
 /* Nothing at all may speak against a target, because the VM could as well stay. */
 static uint32_t allowed_hosts(const struct search *search, const Drover__VmRecord *vm)
 {
+    struct placement_map map = search->model->map;
     struct placement_choice choice;
     uint32_t hosts = 0;
-    placement_map_judge(&search->model->map, vm, vm->owner_host_id, &choice);
+    map.moved_replicas = search->replicas != NULL ? placement_replicas_targets(search->replicas, vm) : 0;
+    placement_map_judge(&map, vm, vm->owner_host_id, &choice);
     for (unsigned i = 0; i < choice.count; i++) {
         hosts |= (uint32_t)placement_is_flawless(&choice.verdicts[i]) << i;
     }
+    hosts &= search->replicas != NULL ? map.moved_replicas : UINT32_MAX;
     return hosts & ~placement_health_excluded_by_uplink(search->model->record,
                                                         search->model->record->hosts[search->from], vm->spec);
 }
@@ -379,7 +404,7 @@ static bool add_member(const struct search *search, size_t position, struct cand
     const struct model *model = search->model;
     const Drover__VmRecord *vm = model->record->vms[position];
     const struct relief_vm measured = measure(model, vm);
-    if (candidate->count == PLACEMENT_GROUP_MAX || vm->dependence != NULL ||
+    if (candidate->count == PLACEMENT_GROUP_MAX || vm->dependence != NULL || vm->pending_migration != NULL ||
         vm->owner_host_id != model->places[position] || vm->spec->huge_pages != candidate->total.huge_pages ||
         (search->resource == RELIEF_CPU && vm->spec->cpu_affinity[0] != '\0') || rests(vm, model->view->now_unix_ms)) {
         return false;
@@ -410,7 +435,13 @@ static bool add_costs(const struct search *search, struct candidate *candidate)
         }
         candidate->cost += (double)cost + MIGRATION_COST;
     }
-    return true;
+    if (search->replicas == NULL) {
+        return true;
+    }
+    const Drover__VmRecord *vm = model->record->vms[candidate->positions[0]];
+    candidate->from_host_id = placement_replicas_source(model->record, vm);
+    candidate->cost += (double)placement_replicas_size(model->record, vm);
+    return candidate->count == 1; /* partners would arrive hours apart */
 }
 
 /* A group is considered at its first VM. */
@@ -486,7 +517,7 @@ static void extend(struct search *search, unsigned first)
         if (is_better(search, &search->set)) {
             search->best = search->set;
         }
-        if (search->set.count < SET_MAX) {
+        if (search->set.count < SET_MAX && search->replicas == NULL) { /* one replica move at a time */
             extend(search, i + 1);
         }
         *model = saved;
@@ -502,7 +533,9 @@ static bool strike_harmful(struct search *search)
         struct candidate *candidate = &search->candidates[search->best.moves[i].candidate];
         size_t to = search->best.moves[i].to;
         struct placement_change change = {.vm_id = model->record->vms[candidate->positions[0]]->vm_id,
-                                          .to_host_id = model->record->hosts[to]->host_id};
+                                          .from_host_id = candidate->from_host_id,
+                                          .to_host_id = model->record->hosts[to]->host_id,
+                                          .follows = true};
         for (unsigned k = 1; k < candidate->count; k++) {
             change.partner_ids[k - 1] = model->record->vms[candidate->positions[k]]->vm_id;
         }
@@ -532,12 +565,12 @@ static void advise(struct model *model, const struct candidate *candidate, size_
     }
 }
 
-static void relieve(struct model *model, size_t from)
+static void relieve(struct model *model, size_t from, const struct placement_replicas *replicas)
 {
     const Drover__ClusterState *record = model->record;
     struct relief_advice *advice = model->advice;
     enum relief_resource resource = advice->scarce[from];
-    struct search search = {.model = model, .from = from, .resource = resource};
+    struct search search = {.model = model, .from = from, .resource = resource, .replicas = replicas};
     uint32_t open = capacity_of(&search, from, resource) > 0 ? open_hosts(&search) : 0;
     search.negligible = least(NEGLIGIBLE_SHARE * capacity_of(&search, from, resource), negligible_max[resource]);
     search.worthwhile =
@@ -616,8 +649,13 @@ int relief_advise(const struct cluster_state *state, const struct relief_view *v
     uint32_t done = 0;
     for (long from; advice->move_count < RELIEF_MOVES_MAX && (from = next_source(&model, done)) >= 0;) {
         done |= UINT32_C(1) << from;
-        relieve(&model, (size_t)from);
-        advice->stuck[from] = !model.sheds[from];
+        relieve(&model, (size_t)from, NULL);
+        if (!model.sheds[from] && !model.moves_replicas[from] && (view->long_stuck >> from & 1) != 0) {
+            struct placement_replicas replicas;
+            placement_replicas_init(&replicas, state);
+            relieve(&model, (size_t)from, &replicas);
+        }
+        advice->stuck[from] = !model.sheds[from] && !model.moves_replicas[from];
     }
     return 0;
 }

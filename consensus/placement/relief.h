@@ -54,6 +54,7 @@ struct relief_view {
     uint64_t (*cost)(const void *owner, const Drover__VmRecord *vm);
     const void *owner;
     uint64_t now_unix_ms;
+    uint32_t long_stuck; /* bit i: the overload of the host at position i has lasted long enough for a replica move */
 };
 
 struct relief_move {

@@ -5,6 +5,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/replica_move.h"
 #include "node-agent/status/status_view.h"
 
 /* NULL: there is no such host. */
@@ -107,7 +108,11 @@ static void count_disk(struct census *census, const Drover__DiskRecord *disk)
         resyncs |= copy->state == DROVER__COPY_STATE__COPY_STATE_FILLING;
     }
     size_t wanted = disk->copies_wanted < record->n_hosts ? disk->copies_wanted : record->n_hosts;
-    if (available >= wanted || making == disk->n_copies) {
+    /* The switch of a planned replica move takes seconds, unless its target fails. */
+    const Drover__ReplicaMoveRecord *move = replica_move_of_disk(disk);
+    bool switches =
+        move != NULL && move->phase != REPLICA_MOVE_PHASE(COPYING) && !move->rebuild && available > 0 && away == NULL;
+    if (available >= wanted || making == disk->n_copies || switches) {
         return;
     }
     incident_names_add(&census->degraded, disk->name);

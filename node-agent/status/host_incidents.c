@@ -413,7 +413,8 @@ static bool describe_blocked_drain(const struct census *census, const Drover__Ho
     struct incident_names blocked = {0};
     char first[INCIDENT_TEXT_SIZE], other[INCIDENT_TEXT_SIZE];
     for (size_t i = 0; i < vms->count; i++) {
-        if (vms->at[i]->migration != NULL) { /* it makes progress, which spares the planner */
+        if (vms->at[i]->migration != NULL ||
+            vms->at[i]->pending_migration != NULL) { /* it makes progress, which spares the planner */
             return false;
         }
     }

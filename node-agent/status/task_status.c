@@ -7,10 +7,13 @@
 
 #include "base/clock.h"
 #include "consensus/events/event.h"
+#include "consensus/placement/placement_replicas.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/import/import.h"
+#include "consensus/state/storage/replica_move.h"
 #include "consensus/state/update/update.h"
+#include "node-agent/status/move_progress.h"
 #include "node-agent/status/tasks.h"
 
 #define PERMILLE_ALL      1000u
@@ -145,9 +148,41 @@ static void describe_transfer(const struct subject *subject, struct task_status 
     }
 }
 
+static void describe_move_progress(const struct subject *subject, struct task_status *status,
+                                   const Drover__ReplicaMoveRecord *move)
+{
+    status->percent = (int)move_progress_percent(move);
+    status->bytes_per_second = move->rate;
+    status->left_ms = move_progress_left_ms(move);
+    const char *hindrance = move->slow ? "the guest writes faster than the copy catches up" : move->reason;
+    set_detail(status, "%s%s%s", move->phase == REPLICA_MOVE_PHASE(COPYING) ? "copying replicas" : "switching replicas",
+               hindrance[0] != '\0' ? ": " : "", hindrance);
+    if (!waits_for_host(subject, status, move->source_host_id)) {
+        (void)waits_for_host(subject, status, move->to_host_id);
+    }
+}
+
+static void describe_move(const struct subject *subject, struct task_status *status)
+{
+    const Drover__ReplicaMoveRecord *move = subject->task->disk->move;
+    describe_move_progress(subject, status, move);
+    if (move->rebuild || !replica_move_transfers(move)) {
+        status->cancel_refusal = "the disks have no redundancy until the move has completed";
+    }
+}
+
 static void describe_migration(const struct subject *subject, struct task_status *status)
 {
     const Drover__VmRecord *vm = cluster_state_vm(subject->state, subject->task->vm_id);
+    if (vm->pending_migration != NULL) {
+        const Drover__ReplicaMoveRecord *move = replica_move_of_vm(cluster_state_view(subject->state), vm->vm_id);
+        if (move != NULL) {
+            describe_move_progress(subject, status, move);
+        } else {
+            wait_for(status, "its turn to migrate");
+        }
+        return;
+    }
     uint64_t source_id = vm->migration != NULL ? vm->migration->source_host_id : vm->dependence->host_id;
     describe_transfer(subject, status);
     if (!waits_for_host(subject, status, source_id)) {
@@ -161,11 +196,22 @@ static void describe_drain(const struct subject *subject, struct task_status *st
     const struct cluster_vms *vms = cluster_state_host_vms(subject->state, host->host_id);
     status->waiting = true;
     for (size_t i = 0; i < vms->count; i++) {
-        status->waiting &= vms->at[i]->migration == NULL && vms->at[i]->dependence == NULL;
+        status->waiting &=
+            vms->at[i]->migration == NULL && vms->at[i]->dependence == NULL && vms->at[i]->pending_migration == NULL;
     }
-    set_share(status, vms->count, host->drain->total);
-    set_detail(status, "%zu of %" PRIu32 " %s left", vms->count, host->drain->total,
-               host->drain->total == 1 ? "VM" : "VMs");
+    const Drover__ClusterState *record = cluster_state_view(subject->state);
+    size_t left = vms->count;
+    for (size_t i = 0; host->drains_replicas && i < record->n_disks; i++) {
+        if (placement_replicas_holds(record->disks[i], host->host_id)) {
+            left++;
+            status->waiting &= replica_move_of_disk(record->disks[i]) == NULL;
+        }
+    }
+    set_share(status, left, host->drain->total);
+    set_detail(status, "%zu of %" PRIu32 " %s left", left, host->drain->total,
+               host->drains_replicas     ? "VMs and replicas"
+               : host->drain->total == 1 ? "VM"
+                                         : "VMs");
     (void)waits_for_host(subject, status, host->host_id);
 }
 
@@ -350,6 +396,10 @@ static void set_title(const struct task *task, struct task_status *status)
     case TASK_RESYNC:
         (void)snprintf(title, TASK_TITLE_SIZE, "Resync disk %s on %s", task->disk->name, host);
         break;
+    case TASK_MOVE:
+        (void)snprintf(title, TASK_TITLE_SIZE, "Move replicas of %s to %s", status->vm != NULL ? vm : task->disk->name,
+                       host);
+        break;
     default:
         (void)snprintf(title, TASK_TITLE_SIZE, "Update all hosts");
         break;
@@ -362,7 +412,7 @@ void task_status(const struct cluster_state *state, const struct task *task, con
     static void (*const describe[TASK_KIND_COUNT])(const struct subject *, struct task_status *) = {
         [TASK_MIGRATION] = describe_migration, [TASK_DRAIN] = describe_drain,   [TASK_BACKUP] = describe_backup,
         [TASK_RESTORE] = describe_restore,     [TASK_IMPORT] = describe_import, [TASK_RESYNC] = describe_resync,
-        [TASK_UPDATE] = describe_update,
+        [TASK_UPDATE] = describe_update,       [TASK_MOVE] = describe_move,
     };
     const struct subject subject = {state, task, observer, now_unix_ms};
     *ret_status =

@@ -15,6 +15,7 @@
 #include "consensus/state/backup/backup_events.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/storage/replica_move.h"
 #include "consensus/state/update/update.h"
 
 #define FIRST_CAPACITY 64u
@@ -89,17 +90,24 @@ static struct migration_past read_migration(const Drover__ClusterState *record, 
     struct migration_past past = {0};
     for (size_t i = before; i > 0; i--) {
         const Drover__Event *event = record->events[i - 1];
+        if (event->vm_id == task->key && event->epoch != 0 && event->epoch < task->subkey && task->host_name != NULL &&
+            (is(event, "migration.done") || is(event, "migration.aborted"))) {
+            break; /* that is the migration before */
+        }
         if (!is_of_migration(event, task)) {
             continue;
         }
         past.cancel_wanted |= is(event, "migration.cancel");
-        if (is(event, "migration.begun")) {
+        if (is(event, "migration.begun") || is(event, "migration.pending")) {
             past.predicts = strcmp(arguments_of(event)->task, "predict") == 0;
             task->host_id = event->host_id;
             task->host_name = arguments_of(event)->target;
             task->begun_unix_ms = event->unix_ms;
             task->by = event->by;
-            break;
+            if (event->by[0] != '\0' ||
+                is(event, "migration.pending")) { /* else the leader may have continued a pending one */
+                break;
+            }
         }
     }
     return past;
@@ -108,6 +116,9 @@ static struct migration_past read_migration(const Drover__ClusterState *record, 
 /* The epoch of the VM's migration or post-copy; 0: it has neither. */
 static uint64_t migrating_epoch(const Drover__VmRecord *vm)
 {
+    if (vm != NULL && vm->pending_migration != NULL) {
+        return vm->pending_migration->next_epoch;
+    }
     if (vm == NULL || (vm->migration == NULL && vm->dependence == NULL)) {
         return 0;
     }
@@ -125,6 +136,10 @@ static void add_active_migration(const struct search *search, const Drover__VmRe
         .host_id = migration != NULL ? migration->target_host_id : vm->owner_host_id,
         .begun_unix_ms = migration != NULL ? migration->begun_unix_ms : 0,
     };
+    if (vm->pending_migration != NULL) {
+        task.host_id = vm->pending_migration->order->target_host_id;
+        take_beginning(&task, vm->pending_migration->run);
+    }
     if ((migration == NULL || !migration->predict_only) && !selftest_owns_vm(search->record->selftest, vm->vm_id)) {
         (void)read_migration(search->record, search->record->n_events, &task); /* the record has the rest */
         add(search, &task);
@@ -308,15 +323,67 @@ static void add_resync(const struct search *search, const Drover__DiskRecord *di
     add(search, &task);
 }
 
+/* The short resync with which a replica move ends. */
+static bool is_part_of_move(const Drover__DiskRecord *disk, const Drover__DiskCopy *copy)
+{
+    const Drover__TaskRun *run = disk->move != NULL && disk->move->to_host_id == copy->host_id ? disk->move->run : NULL;
+    return run != NULL && copy->resync->index > run->index &&
+           (run->ended_unix_ms == 0 || copy->resync->begun_unix_ms <= run->ended_unix_ms);
+}
+
 static void find_resyncs(const struct search *search)
 {
     for (size_t i = 0; i < search->record->n_disks; i++) {
         const Drover__DiskRecord *disk = search->record->disks[i];
         for (size_t k = 0; k < disk->n_copies; k++) {
-            if (disk->copies[k]->resync != NULL) {
+            if (disk->copies[k]->resync != NULL && !is_part_of_move(disk, disk->copies[k])) {
                 add_resync(search, disk, disk->copies[k]);
             }
         }
+    }
+}
+
+/* ---- replica moves ----------------------------------------------------------------- */
+
+/* A move that a migration has started is part of that migration's task. */
+static bool is_listed(const struct search *search, const Drover__DiskRecord *disk)
+{
+    const Drover__TaskRun *run = disk->move->run;
+    const Drover__VmRecord *vm = cluster_state_vm(search->state, disk->vm_id);
+    const struct task_list *list = search->list;
+    for (size_t i = list->count; vm != NULL && i > 0 && list->at[i - 1].kind == TASK_MOVE; i--) {
+        if (list->at[i - 1].key == run->index) {
+            return true;
+        }
+    }
+    if (vm != NULL && vm->pending_migration != NULL && vm->pending_migration->run->index == run->index) {
+        return true;
+    }
+    for (size_t i = search->record->n_events; vm != NULL && run->ended_unix_ms != 0 && i > 0; i--) {
+        const Drover__Event *event = search->record->events[i - 1];
+        if (event->index < run->index || (event->index == run->index && is(event, "migration.pending"))) {
+            return event->index == run->index;
+        }
+    }
+    return false;
+}
+
+static void find_moves(const struct search *search)
+{
+    for (size_t i = 0; i < search->record->n_disks; i++) {
+        const Drover__DiskRecord *disk = search->record->disks[i];
+        const Drover__ReplicaMoveRecord *move = disk->move;
+        if (move == NULL || move->run == NULL ||
+            (move->run->ended_unix_ms != 0 && move->run->ended_unix_ms < search->since_unix_ms) ||
+            is_listed(search, disk)) {
+            continue;
+        }
+        struct task task = task_of_disk(TASK_MOVE, disk, move->run);
+        task.key = move->run->index;
+        task.host_id = move->to_host_id;
+        task.result = move->phase == REPLICA_MOVE_PHASE(CANCELLED) ? TASK_CANCELLED : task.result;
+        task.problem = task.result == TASK_FAILED ? move->reason : NULL;
+        add(search, &task);
     }
 }
 
@@ -446,7 +513,7 @@ static const struct {
     [TASK_MIGRATION] = {"migration", find_migrations}, [TASK_DRAIN] = {"drain", find_drains},
     [TASK_BACKUP] = {"backup", find_backups},          [TASK_RESTORE] = {"restore", find_restores},
     [TASK_IMPORT] = {"import", find_imports},          [TASK_RESYNC] = {"resync", find_resyncs},
-    [TASK_UPDATE] = {"update", find_updates},
+    [TASK_UPDATE] = {"update", find_updates},          [TASK_MOVE] = {"move", find_moves},
 };
 
 static int order_of(uint64_t one, uint64_t other)

@@ -6,6 +6,7 @@
  * An id is the kind and numbers that the operation's own record has from start to finish:
  *
  *     migration-VM-EPOCH   drain-INDEX   backup-ID   restore-DISK   import-VM   resync-DISK-INDEX   update-INDEX
+ *     move-INDEX
  */
 #ifndef DROVER_NODE_AGENT_STATUS_TASKS_H
 #define DROVER_NODE_AGENT_STATUS_TASKS_H
@@ -29,6 +30,7 @@ enum task_kind {
     TASK_IMPORT,
     TASK_RESYNC,
     TASK_UPDATE,
+    TASK_MOVE,
     TASK_KIND_COUNT
 };
 

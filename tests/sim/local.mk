@@ -40,6 +40,7 @@ dist_check_SCRIPTS += tests/sim/test_year_rules
 EXTRA_DIST += tests/sim/test_year_rules
 check_PROGRAMS += tests/sim/sim_health
 tests_sim_sim_health_SOURCES = tests/sim/sim_health.c tests/unit/support/failing_world.c tests/unit/support/failing_world.h \
+	tests/unit/support/move_world.c tests/unit/support/move_world.h tests/unit/support/disk_world.c tests/unit/support/disk_world.h \
 	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h
 tests_sim_sim_health_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS) $(JANSSON_CFLAGS)
 tests_sim_sim_health_LDADD = node-agent/libagent.a consensus/libconsensus.a fencing/libfencing.a \

@@ -8,6 +8,8 @@
  *   - every uplink fails while its host runs VMs, and returns when the host is empty;
  *   - the room gets hot, and the switch fails and returns, for all hosts at slightly different times.
  *
+ * In every second dozen of seeds the VMs have two replicas, whose moves take ten minutes.
+ *
  * What must hold: no VM migrates more often in a day than the manual says; one host is evacuated at a time, and not
  * onto a host that reports heat; a common cause moves nothing; and afterwards a single fault still empties its host.
  *
@@ -19,11 +21,15 @@
 #include "consensus/state/monitor/host_grade.h"
 #include "node-agent/decide/monitor/uplink_watch.h"
 #include "node-agent/health/health_judge.h"
+#include "tests/unit/support/disk_world.h"
 #include "tests/unit/support/failing_world.h"
+#include "tests/unit/support/move_world.h"
 
 #define HOSTS_MAX      5u
 #define VMS            4u
-#define SEEDS          12u
+#define LAYOUTS        12u /* four troubles on three to five hosts */
+#define SEEDS          (2 * LAYOUTS)
+#define MOVE_RATE      (100 * MIB)
 #define LEASE_MS       60000u
 #define LOOK_MS        UINT64_C(300000)
 #define HOUR_MS        UINT64_C(3600000)
@@ -159,6 +165,7 @@ static void pass(struct sim *sim, uint64_t ms)
             }
         }
         failing_world_pass(&sim->f, step_ms);
+        move_world_step(&sim->f.world, step_ms, MOVE_RATE);
     }
 }
 
@@ -172,15 +179,28 @@ static const char *run(unsigned seed, enum mutation mutation, unsigned *ret_migr
     sim.f.begun = on_begun;
     sim.f.owner = &sim;
     for (unsigned id = 1; id <= sim.f.host_count; id++) {
+        check(&sim, disk_world_storage(&sim.f.world, id, 1000 * GIB, "") == 0, "a report is refused");
         sim.hosts[id].memory = json_object();
         sim.hosts[id].lag_ms = (uint64_t)nrand48(sim.dice) % (UINT64_C(2) * LEASE_MS);
         uplink_watch_init(&sim.hosts[id].watch, DROVER__UPLINK_STATE__UPLINK_STATE_UP, sim.f.now_ms);
     }
     for (unsigned id = 1; id <= VMS; id++) {
-        (void)failing_world_vm(&sim.f, sim.trouble == HEAT_FOLLOWS_VMS ? 1 : 1 + id % 2);
+        uint64_t host_id = sim.trouble == HEAT_FOLLOWS_VMS ? 1 : 1 + id % 2;
+        bool replicated = seed / LAYOUTS % 2 == 1;
+        char disk[8];
+        (void)snprintf(disk, sizeof(disk), "disk%u", id);
+        if (replicated) {
+            move_world_disk(&sim.f.world, disk, 600 * MOVE_RATE, host_id, 3 - host_id);
+        }
+        (void)failing_world_vm_on(&sim.f, host_id, replicated ? disk : NULL);
     }
     pass(&sim, DAYS * DAY_MS);
     *ret_migrations = sim.f.migrations;
+    bool moved = false;
+    for (size_t i = 0; i < cluster_state_view(sim.f.world.state)->n_disks; i++) {
+        moved = moved || cluster_state_view(sim.f.world.state)->disks[i]->move != NULL;
+    }
+    check(&sim, moved || seed / LAYOUTS % 2 == 0 || sim.trouble != HEAT_FOLLOWS_VMS, "no replica has moved");
     sim.healed = true;
     pass(&sim, HOST_GRADE_PROBATION_MS + HOUR_MS);
     uint64_t host_id = world_vm(&sim.f.world, 1)->owner_host_id;

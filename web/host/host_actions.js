@@ -14,9 +14,10 @@ export function quorumWarning({ name, vote }) {
 const warned = (warning, text) => html`${warning && html`<b class="tint warn">${warning} </b>`}${text}`;
 
 export const askDrain = (node) => question({
-    title: `Put ${node.name} into maintenance mode?`, does: `Put ${node.name} into maintenance mode`, cmd: `drover node drain ${node.name}`,
+    title: `Put ${node.name} into maintenance mode?`, does: `Put ${node.name} into maintenance mode`, cmd: (form) => `drover node drain ${node.name}${form.get('replicas') ? ' --replicas' : ''}`,
     text: warned(quorumWarning(node), `${node.vms.length === 0 ? '' : `Live migration moves ${count(node.vms.length, 'VM')} to other hosts and back afterwards. `}The host runs no new VMs until you exit maintenance mode.`),
-    run: () => order('POST', `nodes/${node.name}/drain`, undefined, `Maintenance mode was requested for ${node.name}.`),
+    fields: () => html`<label class="tick"><input type="checkbox" name="replicas"/><span>Also move its replicas away<small>For long maintenance: all disks stay redundant while the host is off.</small></span></label>`,
+    run: (form) => order('POST', `nodes/${node.name}/drain`, form.get('replicas') ? { replicas: true } : undefined, `Maintenance mode was requested for ${node.name}.`),
 });
 
 const askReboot = (node) => question({

@@ -22,6 +22,7 @@ function ifMigrationIsCancelled({ vm }) {
 const CONSEQUENCES = {
     migration: ifMigrationIsCancelled,
     drain: ({ host }) => `${host} leaves maintenance mode, and the VMs that have left it migrate back.`,
+    move: () => 'The partial replica is removed, and the old one stays in use.',
     backup: () => 'The partial backup is removed. Earlier backups are kept. A scheduled backup is not repeated until the next day.',
     import: ({ vm }) => `${vm} and its copied disks are deleted from this cluster. The source VM is unchanged.`,
     update: () => 'A host that is installing or rebooting finishes that step. The remaining hosts are not updated.',
@@ -152,7 +153,7 @@ export function RunningTasks() {
         <${Running} tasks=${list.tasks} again=${again}/><//>`;
 }
 
-const KINDS = { migration: 'Migrations', drain: 'Drains', backup: 'Backups', restore: 'Restores', import: 'Imports', resync: 'Resyncs', update: 'Updates' };
+const KINDS = { migration: 'Migrations', drain: 'Drains', backup: 'Backups', restore: 'Restores', import: 'Imports', resync: 'Resyncs', move: 'Replica moves', update: 'Updates' };
 const OF_CLUSTER = ['drain', 'import', 'update'];
 
 export function Tasks() {

@@ -17,15 +17,20 @@ const percentOf = (disk, copy) => Math.max(0, 100 * (1 - copy.behind_bytes / siz
 const downHostOf = (copy) => state.nodes.find((node) => node.name === copy.host && ['suspect', 'dead', 'off'].includes(node.state));
 
 // Its state changes without an event.
-export const isChanging = (disk) => Boolean(disk.task || disk.compared?.under_way || disk.copies.some((copy) => copy.state === 'filling'));
+export const isChanging = (disk) => Boolean(disk.task || disk.replica_move || disk.compared?.under_way || disk.copies.some((copy) => copy.state === 'filling'));
 
 export function IsDisk({ disk }) {
     const [kind, name] = statusOfDisk(disk);
     return html`<${Status} kind=${kind}>${name}<//>`;
 }
 
-// How far a resync, an import or an export is.
+// How far a replica move, a resync, an import or an export is.
 export function DiskProgress({ disk }) {
+    const move = disk.replica_move;
+    if (move) {
+        return html`<div><${Use} percent=${move.progress_percent} label=${`Progress of ${disk.name}`}/>
+            <small>Move to ${move.to}${move.remaining_ms > 0 && `, ${duration(move.remaining_ms)} left`}</small></div>`;
+    }
     const copy = disk.copies.find(isResyncing);
     if (!copy && !disk.task) return null;
     const left = copy?.bytes_per_second > 0 ? `, ${duration(1000 * copy.behind_bytes / copy.bytes_per_second)} left` : '';
@@ -34,7 +39,7 @@ export function DiskProgress({ disk }) {
 }
 
 function Replica({ copy }) {
-    const down = downHostOf(copy), kind = down ? 'warn' : { current: 'ok', filling: 'busy', making: 'busy', removing: 'off' }[copy.state] ?? 'warn';
+    const down = downHostOf(copy), kind = down ? 'warn' : { current: 'ok', copying: 'busy', filling: 'busy', making: 'busy', removing: 'off' }[copy.state] ?? 'warn';
     return html`<${Status} kind=${kind}>${copy.host}: ${statusOfReplica(copy)}${down && ` (host ${statusOfHost(down)[2].toLowerCase()})`}<//>`;
 }
 export const Replicas = ({ disk }) => html`<div class="row">${disk.copies.map((copy) => html`<${Replica} key=${copy.host} copy=${copy}/>`)}</div>`;

@@ -25,12 +25,13 @@ const REFUSALS = {                 // as the cluster judges hosts for a VM
 
 const COPY_FIRST = 'To use a host without a replica, first choose “Move replica…” for each disk';
 
-// The other hosts: {node, whyNot, free}, in bytes of memory.
+// The other hosts: {node, whyNot, free, move}. `free` is bytes of memory; `move` is the replica move that must come first.
 export async function whereTo(vm) {
     const judged = await ask('GET', `vms/${vm.name}/placement?now=yes`).catch(() => ({ hosts: [] })); // an older leader knows no such question
     return places(vm).map((node) => {
         const verdict = judged.hosts.find(({ host }) => host === node.name);
-        return { node, whyNot: REFUSALS[verdict?.refusal] ?? '', free: verdict?.memory_left_bytes ?? node.memory_bytes - node.memory_used_bytes };
+        const move = verdict?.replica_move, whyNot = !move ? REFUSALS[verdict?.refusal] ?? '' : move.problem ? `cannot take it: ${move.problem}` : '';
+        return { node, whyNot, move, free: verdict?.memory_left_bytes ?? node.memory_bytes - node.memory_used_bytes };
     });
 }
 
@@ -47,9 +48,9 @@ async function askMove(vm) {
         title: `Migrate ${vm.name}`, text: vm.state === 'paused' ? 'The VM stays paused.' : 'The VM keeps running.', does: `Migrate ${vm.name}`,
         cmd: (form) => `drover vm migrate ${vm.name}${form.get('target') ? ` --to ${form.get('target')}` : ''}`,
         fields: () => html`<fieldset class="options"><legend class="sr">Target host</legend>
-            <label><input type="radio" name="target" value="" checked/><b>Automatic</b><span class="muted">Host with the most free memory</span><span></span></label>
-            ${all.map(({ node, whyNot, free }) => html`<label><input type="radio" name="target" value=${node.name} disabled=${whyNot !== ''}/><b>${node.name}</b>
-                <span class="muted">${whyNot || `${bytes(Math.max(0, free))} of memory free`}</span><span></span></label>`)}</fieldset>
+            <label><input type="radio" name="target" value="" checked/><b>Automatic</b><span class="muted">Host with the most free memory, preferably one with a replica</span><span></span></label>
+            ${all.map(({ node, whyNot, free, move }) => html`<label><input type="radio" name="target" value=${node.name} disabled=${whyNot !== ''}/><b>${node.name}</b>
+                <span class="muted">${whyNot || `${bytes(Math.max(0, free))} of memory free${move ? `. About ${bytes(move.bytes)} of disk data moves there from ${move.from} first.` : ''}`}</span><span></span></label>`)}</fieldset>
             ${lacksCopy && html`<p class="muted">${COPY_FIRST} under <a href="#/storage">Storage</a>.</p>`}`,
         run: (form) => simple(vm, 'migrate', `Migration of ${vm.name} started.`, form.get('target') ? { target: form.get('target') } : {}),
     });
@@ -100,7 +101,7 @@ const askKill = (vm) => question({
 export const ACTIONS = [
     { title: 'Start', verb: 'start', fits: (vm) => vm.wanted === 'stopped' && !runs(vm), run: (vm) => simple(vm, 'start', `${vm.name} is starting.`) },
     { title: 'Resume', verb: 'resume', fits: (vm) => vm.wanted === 'paused', run: (vm) => simple(vm, 'resume', `${vm.name} was resumed.`) },
-    { title: 'Migrate…', verb: 'migrate', wide: true, fits: (vm) => ['running', 'paused'].includes(vm.state) && places(vm).length > 0, run: askMove },
+    { title: 'Migrate…', verb: 'migrate', wide: true, fits: (vm) => ['running', 'paused'].includes(vm.state) && !vm.migration && places(vm).length > 0, run: askMove },
     { title: 'Clone…', verb: 'clone', wide: true, fits: (vm) => hasClusterDisk(vm) && !vm.import, run: (vm) => later(() => import('./clone.js'), 'askClone', vm) },
     { title: 'Cancel migration', verb: 'cancel', wide: true, fits: (vm) => vm.migration, run: (vm) => simple(vm, 'cancel', `Migration of ${vm.name} cancelled.`) },
     { title: 'Pause…', verb: 'pause', apart: true, fits: (vm) => vm.state === 'running', run: askPause },

@@ -26,9 +26,10 @@ let left = 0;                      // of what this tab still has to ask for
 addEventListener('beforeunload', (event) => left > 0 && event.preventDefault());
 
 async function settled(vm, isSettled) {
-    for (const until = Date.now() + BACK_MS; Date.now() < until; await pause(LOOK_MS)) {
+    for (let until = Date.now() + BACK_MS; Date.now() < until; await pause(LOOK_MS)) {
         const now = await ask('GET', `vms/${vm.name}`).catch((error) => { if (error.code === 'away') return null; throw error; });
         if (now && isSettled(now)) return now;
+        if (now?.replica_move?.bytes_per_second > 0) until = Date.now() + BACK_MS;
     }
     throw new Error('timed out waiting for the VM; the remaining VMs were not changed');
 }
@@ -99,7 +100,7 @@ function stays(judged, target) {
     return judged.flatMap(({ vm, places }) => {
         if (vm.host === target) return [[vm, 'already on that host']];
         const all = places.filter(({ node, whyNot }) => !whyNot && (!target || node.name === target));
-        const best = all.sort((one, other) => left(other) - left(one))[0];
+        const best = all.sort((one, other) => Boolean(one.move) - Boolean(other.move) || left(other) - left(one))[0];
         if (!best) return [[vm, target ? `${target} ${places.find(({ node }) => node.name === target)?.whyNot ?? 'accepts no VMs'}` : 'no other host can run it']];
         if (left(best) < sizeOf(vm.spec.memory)) return [[vm, 'not enough memory left after the other VMs']];
         taken.set(best.node.name, (taken.get(best.node.name) ?? 0) + sizeOf(vm.spec.memory));
@@ -112,8 +113,10 @@ const Left = ({ vms }) => vms.length > 0 && html`<p class="tint warn" role="stat
 function Targets({ judged }) {
     const [target, setTarget] = useState('');
     const hosts = state.nodes.filter((node) => !node.witness && node.state === 'up' && !node.draining);
+    const moved = judged.flatMap(({ places }) => places.filter(({ node, whyNot, move }) => move && !whyNot && node.name === target)).reduce((sum, { move }) => sum + move.bytes, 0);
     return html`<div class="field"><label for="target">Target host</label><select id="target" name="target" onChange=${(event) => setTarget(event.target.value)}><option value="">Host with the most free memory</option>
-        ${hosts.map((node) => html`<option value=${node.name}>${node.name}, ${bytes(Math.max(0, node.memory_bytes - node.memory_used_bytes))} of memory free</option>`)}</select></div><${Left} vms=${stays(judged, target)}/>`;
+        ${hosts.map((node) => html`<option value=${node.name}>${node.name}, ${bytes(Math.max(0, node.memory_bytes - node.memory_used_bytes))} of memory free</option>`)}</select></div><${Left} vms=${stays(judged, target)}/>
+        ${moved > 0 && html`<p class="muted" role="status">About ${bytes(moved)} of disk data moves to ${target} first.</p>`}`;
 }
 
 async function askMove(vms) {

@@ -48,9 +48,21 @@ function Badges({ vm }) {
 
 // ---- what is happening ----
 
+// Alone, or as the first part of a migration.
+function ReplicaMove({ vm }) {
+    const { from, to, phase, progress_percent: percent, bytes_done: done, bytes_total: total, bytes_per_second: rate, remaining_ms: left } = vm.replica_move;
+    const cancel = vm.migration && actionsOf(vm).find(({ verb }) => verb === 'cancel');
+    const stats = [['Copied', total > 0 && `${bytes(done)} of ${bytes(total)}`], ['Throughput', rate > 0 && `${bytes(rate)}/s`], ['Time left', left > 0 && duration(left)], ['Step', sentence(phase).slice(0, -1)]];
+    return html`<${Card} kind="busy" icon="move" title=${`Replica move from ${from} to ${to}`} actions=${cancel && html`<${ActionButton} action=${cancel} vm=${vm}/>`}
+        note=${vm.migration ? `The VM keeps running, and migrates to ${vm.migration.target} afterwards.` : 'The old replica is kept until the new one is in sync.'}><div class="pad stack">
+        <div class="progress"><b class="percent">${percent}%</b><${Bar} tall percent=${percent} label="Replica move"/></div>
+        <dl class="stats">${stats.filter(([, value]) => value).map(([title, value]) => html`<div><dt>${title}</dt><dd>${value}</dd></div>`)}</dl></div><//>`;
+}
+
 function Migration({ vm }) {
+    if (vm.replica_move && vm.migration.phase === 'moving_replicas') return null;
     const { source, target, phase, progress_percent: percent, bytes_total: total, bytes_remaining: remaining, predicted_total_ms: expected, elapsed_ms: elapsed, ...migration } = vm.migration;
-    const cancel = actionsOf(vm).find(({ verb }) => verb === 'cancel'), current = { preparing: 0, copying: 1 }[phase] ?? 2;
+    const cancel = actionsOf(vm).find(({ verb }) => verb === 'cancel'), current = { moving_replicas: 0, preparing: 0, copying: 1 }[phase] ?? 2;
     const stats = [['Remaining', total > 0 && `${bytes(remaining)} of ${bytes(total)}`], ['Throughput', `${bytes(migration.bytes_per_second)}/s`], ['Dirty rate', `${bytes(migration.dirty_bytes_per_second)}/s`],
         ['Time left', expected > elapsed && duration(expected - elapsed)], ['Predicted downtime', migration.predicted_downtime_ms > 0 && `${Math.round(migration.predicted_downtime_ms)} ms`]];
     return html`<${Card} kind="busy" icon="move" title=${`Live migration from ${source} to ${target}`} actions=${cancel && html`<${ActionButton} action=${cancel} vm=${vm}/>`}
@@ -94,7 +106,7 @@ function Page({ vm, tab }) {
     return html`<${Head} title=${name} badges=${html`<${Badges} vm=${vm}/>`} note=${vm.host ? `On ${vm.host}${upFor(vm) && `, up for ${upFor(vm)}`}` : 'Not assigned to a host'}>
             ${may('operator', vm) ? html`<${Actions} vm=${vm} readSnapshots=${readSnapshots}/>` : html`<small>You have read-only access.</small>`}<//>
         <${Tabs} base=${`#/vms/${name}`} current=${key} tabs=${tabs.map((one) => ({ ...one, number: one.numberOf?.(known) }))}/>
-        ${(vm.reason || vm.guest_panicked) && html`<${Problem} vm=${vm}/>`}${vm.migration && html`<${Migration} vm=${vm}/>`}${vm.state === 'stopping' && html`<${Shutdown} vm=${vm} events=${events}/>`}
+        ${(vm.reason || vm.guest_panicked) && html`<${Problem} vm=${vm}/>`}${vm.replica_move && html`<${ReplicaMove} vm=${vm}/>`}${vm.migration && html`<${Migration} vm=${vm}/>`}${vm.state === 'stopping' && html`<${Shutdown} vm=${vm} events=${events}/>`}
         <${IfStandby} name="VmAtOtherSite" vm=${vm}/>${vm.failures.length > 0 && html`<${FailedStarts} failures=${vm.failures}/>`}
         <${Body} ...${known}/>`;
 }

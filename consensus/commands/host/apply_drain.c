@@ -6,6 +6,7 @@
 #include "base/cleanup.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_task.h"
+#include "consensus/placement/placement_replicas.h"
 #include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
 
@@ -30,22 +31,38 @@ void apply_drain_changed(struct apply_step *step, Drover__HostRecord *host)
         apply_drain_tell_end(step, EVENT_HOST_UNDRAINED, host);
         return;
     }
-    step_event(step, EVENT_HOST_DRAINING, STEP_SUBJECT(.host_id = host->host_id), .host = host->name);
-    step_task_begin(step, &host->drain);
+    step_event(step, host->drains_replicas ? EVENT_HOST_DRAINING_REPLICAS : EVENT_HOST_DRAINING,
+               STEP_SUBJECT(.host_id = host->host_id), .host = host->name);
+    if (host->drain != NULL && host->drains_replicas) { /* the task of a drain under way goes on */
+        host->drain->complete = false;
+        host->drain->ended_unix_ms = 0;
+    } else {
+        step_task_begin(step, &host->drain);
+    }
     if (host->drain != NULL) {
         host->drain->total = (uint32_t)state_index_host(step->state_index, host->host_id)->count;
+    }
+    for (size_t i = 0; host->drain != NULL && host->drains_replicas && i < step->record->n_disks; i++) {
+        host->drain->total += placement_replicas_holds(step->record->disks[i], host->host_id);
     }
 }
 
 /* A host that is drained gets no new VMs, so those that it had before this step are all that count. */
-static bool is_empty(const struct apply_step *step, uint64_t host_id)
+static bool is_empty(const struct apply_step *step, const Drover__HostRecord *host)
 {
+    uint64_t host_id = host->host_id;
     const struct cluster_vms *vms = state_index_host(step->state_index, host_id);
     for (size_t i = 0; i < vms->count; i++) {
         const Drover__VmRecord *vm = vms->at[i] != step->gone_vm ? step_vm(step, vms->at[i]->vm_id) : NULL;
         if (vm != NULL &&
             (vm->owner_host_id == host_id || (vm->migration != NULL && vm->migration->target_host_id == host_id) ||
              (vm->dependence != NULL && vm->dependence->host_id == host_id))) {
+            return false;
+        }
+    }
+    for (size_t i = 0; host->drains_replicas && i < step->record->n_disks; i++) {
+        const Drover__DiskRecord *disk = step_disk(step, step->record->disks[i]->disk_id);
+        if (disk != NULL && placement_replicas_holds(disk, host_id)) {
             return false;
         }
     }
@@ -57,7 +74,7 @@ int apply_drain_follow(struct apply_step *step)
     for (size_t i = 0; i < step->record->n_hosts; i++) {
         const Drover__HostRecord *now = step->hosts[i] != NULL ? step->hosts[i] : step->record->hosts[i];
         if (now->drain == NULL || step->record->hosts[i] == step->gone ||
-            (now->draining && (now->drain->complete || !is_empty(step, now->host_id)))) {
+            (now->draining && (now->drain->complete || !is_empty(step, now)))) {
             continue;
         }
         Drover__HostRecord *host = step_edit_host(step, now->host_id);
@@ -68,6 +85,7 @@ int apply_drain_follow(struct apply_step *step)
             step_task_end(step, host->drain, true);
         } else {
             record_free(TAKE(host->drain));
+            host->drains_replicas = false;
         }
     }
     return 0;

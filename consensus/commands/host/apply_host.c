@@ -426,7 +426,8 @@ int apply_host_drain(struct apply_step *step, const Drover__HostDrain *order)
     if (order->no_return && !order->draining && apply_home_forget(step, order->host_id) != 0) {
         return -ENOMEM;
     }
-    if (!!before->draining == !!order->draining) {
+    bool replicas = order->draining && order->replicas;
+    if (!!before->draining == !!order->draining && (!replicas || before->drains_replicas)) {
         return 0;
     }
     Drover__HostRecord *host = step_edit_host(step, order->host_id);
@@ -434,6 +435,7 @@ int apply_host_drain(struct apply_step *step, const Drover__HostDrain *order)
         return -ENOMEM;
     }
     host->draining = order->draining;
+    host->drains_replicas = replicas;
     apply_drain_changed(step, host);
     return 0;
 }

@@ -39,7 +39,7 @@ int host_check_speaker(struct apply_step *step, uint64_t host_id, const char *in
     return 0;
 }
 
-int host_check_room(struct apply_step *step, uint64_t host_id, const Drover__VmRecord *vm)
+int host_check_memory(struct apply_step *step, uint64_t host_id, const Drover__VmRecord *vm)
 {
     const Drover__HostRecord *host = step_host(step, host_id);
     if (host == NULL) {
@@ -66,7 +66,13 @@ int host_check_room(struct apply_step *step, uint64_t host_id, const Drover__VmR
                            disk_capacity_size_text(vm->spec->memory_bytes, needed), host->name,
                            disk_capacity_size_text(free_bytes, left));
     }
-    return disk_check_assign(step, vm, host_id);
+    return 0;
+}
+
+int host_check_room(struct apply_step *step, uint64_t host_id, const Drover__VmRecord *vm)
+{
+    int rv = host_check_memory(step, host_id, vm);
+    return rv != 0 ? rv : disk_check_assign(step, vm, host_id);
 }
 
 /* Proofs that do not rest on the host's own freezing: nothing at all runs there. */

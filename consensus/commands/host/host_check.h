@@ -15,6 +15,8 @@ int host_check_refuse_unknown(struct apply_step *step, uint64_t host_id);
 int host_check_speaker(struct apply_step *step, uint64_t host_id, const char *incarnation);
 /* The host may be given this VM: it is up, is not drained, and has the memory and the replicas. */
 int host_check_room(struct apply_step *step, uint64_t host_id, const Drover__VmRecord *vm);
+/* The same, whatever replicas it has. */
+int host_check_memory(struct apply_step *step, uint64_t host_id, const Drover__VmRecord *vm);
 
 bool host_check_proof_is_strong(const Drover__Proof *proof);
 /* Whether this proof shows that the VM does not run on the dead host. A VM without HA runs on without a lease. */

@@ -8,10 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "base/err.h"
 #include "base/limits.h"
 #include "consensus/commands/host/host_check.h"
 #include "consensus/commands/vm/apply_home.h"
+#include "consensus/commands/migration/apply_migration_pending.h"
 #include "consensus/commands/migration/apply_postcopy.h"
 #include "consensus/commands/vm/apply_vm.h"
 #include "consensus/commands/command_table.h"
@@ -62,7 +64,8 @@ static int check_begin(struct apply_step *step, const Drover__MigrationBegin *or
                            (unsigned long long)order->vm_id);
     }
     const char *name = vm->spec->name;
-    if (vm->migration != NULL) {
+    bool waits = order->replicas_from_host_id != 0;
+    if (vm->migration != NULL || (vm->pending_migration != NULL && (waits || order->predict_only))) {
         return step_refuse(step, DROVER_EINUSE, "vm_migrating", STEP_WORDING(step, VM_MIGRATING_2), name);
     }
     if (vm->dependence != NULL) {
@@ -88,7 +91,7 @@ static int check_begin(struct apply_step *step, const Drover__MigrationBegin *or
                            source->name);
     }
     int rv = check_transport(step, order);
-    return rv != 0 ? rv : host_check_room(step, order->target_host_id, vm);
+    return rv != 0 ? rv : (waits ? host_check_memory : host_check_room)(step, order->target_host_id, vm);
 }
 
 /* What the order comes to here and now. */
@@ -144,7 +147,28 @@ static bool is_first_automatic(const Drover__Placement *placement)
            placement->cause != DROVER__PLACEMENT_CAUSE__PLACEMENT_CAUSE_RETURN;
 }
 
-int apply_migration_begin(struct apply_step *step, const Drover__MigrationBegin *order)
+/* Records and explains the decision, once for a migration, also if that is pending at first. */
+static int take_decision(struct apply_step *step, Drover__VmRecord *vm, const Drover__MigrationBegin *order)
+{
+    Drover__PlacementCause cause =
+        order->placement != NULL ? order->placement->cause : DROVER__PLACEMENT_CAUSE__PLACEMENT_CAUSE_UNSPECIFIED;
+    if (cause == DROVER__PLACEMENT_CAUSE__PLACEMENT_CAUSE_OVERLOAD ||
+        cause == DROVER__PLACEMENT_CAUSE__PLACEMENT_CAUSE_BALANCE) {
+        vm->earlier_load_move_unix_ms = order->pending_epoch == 0 ? vm->load_move_unix_ms : vm->earlier_load_move_unix_ms;
+        vm->load_move_unix_ms = step->command->at_unix_ms;
+    }
+    if (order->pending_epoch == 0 && is_first_automatic(order->placement)) {
+        bool waits = order->replicas_from_host_id != 0;
+        step_event(step, waits ? EVENT_MIGRATION_AUTOMATIC_PENDING : EVENT_MIGRATION_AUTOMATIC,
+                   step_subject_of(vm, vm->owner_host_id, vm->epoch_high + 1), .vm = vm->spec->name,
+                   .source = step_host_name_of(step, vm->owner_host_id),
+                   .target = step_host_name_of(step, order->target_host_id), .reason = order->placement->why,
+                   .peer = waits ? step_host_name_of(step, order->replicas_from_host_id) : NULL);
+    }
+    return apply_vm_take_placement(step, vm, order->placement);
+}
+
+static int begin(struct apply_step *step, const Drover__MigrationBegin *order)
 {
     int rv = check_begin(step, order);
     if (rv != 0) {
@@ -154,36 +178,57 @@ int apply_migration_begin(struct apply_step *step, const Drover__MigrationBegin 
     if (vm == NULL) {
         return -ENOMEM;
     }
+    if (vm->pending_migration != NULL && order->pending_epoch == 0) {
+        rv = apply_migration_pending_end(step, vm, "another migration has taken its place");
+    }
+    rv = rv != 0 ? rv : take_decision(step, vm, order);
+    if (rv != 0 || order->replicas_from_host_id != 0) {
+        return rv != 0 ? rv : apply_migration_pending_begin(step, vm, order);
+    }
     Drover__MigrationBegin whole = *order;
     migration_defaults_fill(step->record, step_host(step, vm->owner_host_id), &whole);
     vm->migration = migration_create(step, vm, &whole);
     if (vm->migration == NULL) {
         return -ENOMEM;
     }
-    vm->epoch_high = vm->migration->next_epoch;
-    if (apply_vm_take_placement(step, vm, order->placement) != 0) {
-        return -ENOMEM;
+    if (order->pending_epoch != 0) {
+        vm->migration->next_epoch = order->pending_epoch;
+        record_free(TAKE(vm->pending_migration));
+    } else {
+        vm->epoch_high = vm->migration->next_epoch;
     }
-    Drover__PlacementCause cause =
-        order->placement != NULL ? order->placement->cause : DROVER__PLACEMENT_CAUSE__PLACEMENT_CAUSE_UNSPECIFIED;
-    bool overload = cause == DROVER__PLACEMENT_CAUSE__PLACEMENT_CAUSE_OVERLOAD;
-    if (overload || cause == DROVER__PLACEMENT_CAUSE__PLACEMENT_CAUSE_BALANCE) {
-        vm->earlier_load_move_unix_ms = vm->load_move_unix_ms;
-        vm->load_move_unix_ms = step->command->at_unix_ms;
-    }
-    if (!overload) { /* a VM that is away for its host's maintenance still returns */
+    /* A VM that is away for its host's maintenance still returns after relief. */
+    if (order->placement == NULL || order->placement->cause != DROVER__PLACEMENT_CAUSE__PLACEMENT_CAUSE_OVERLOAD) {
         apply_home_leave(step, vm, order->target_host_id);
-    }
-    if (is_first_automatic(order->placement)) {
-        step_event(step, EVENT_MIGRATION_AUTOMATIC, step_subject_of(vm, vm->owner_host_id, vm->migration->next_epoch),
-                   .vm = vm->spec->name, .source = step_host_name_of(step, vm->owner_host_id),
-                   .target = step_host_name_of(step, order->target_host_id), .reason = order->placement->why);
     }
     step_event(step, EVENT_MIGRATION_BEGUN, step_subject_of(vm, order->target_host_id, vm->migration->next_epoch),
                .vm = vm->spec->name, .source = step_host_name_of(step, vm->owner_host_id),
                .target = step_host_name_of(step, order->target_host_id), .rdma = wants_rdma(vm->migration),
                .task = order->predict_only ? "predict" : NULL);
     return 0;
+}
+
+static const Drover__PendingMigration *find_pending(const struct apply_step *step, uint64_t vm_id, uint64_t next_epoch)
+{
+    const Drover__VmRecord *vm = step_vm(step, vm_id);
+    return vm != NULL && vm->pending_migration != NULL && vm->pending_migration->next_epoch == next_epoch
+               ? vm->pending_migration
+               : NULL;
+}
+
+int apply_migration_begin(struct apply_step *step, const Drover__MigrationBegin *order)
+{
+    if (order->pending_epoch == 0) {
+        return begin(step, order);
+    }
+    const Drover__PendingMigration *pending = find_pending(step, order->vm_id, order->pending_epoch);
+    if (pending == NULL) {
+        return step_refuse(step, DROVER_ECONFLICT, "migration_not_found", "the pending migration has ended");
+    }
+    Drover__MigrationBegin kept = *pending->order; /* borrows from the state's record, not from the step's copy */
+    kept.replicas_from_host_id = 0;
+    kept.pending_epoch = order->pending_epoch;
+    return begin(step, &kept);
 }
 
 int apply_migration_reroute(struct apply_step *step, Drover__VmRecord *vm, const char *failed_ip)
@@ -363,6 +408,9 @@ int apply_migration_notice(struct apply_step *step, const Drover__MigrationNotic
 
 int apply_migration_cancel(struct apply_step *step, const Drover__MigrationCancel *order)
 {
+    if (find_pending(step, order->vm_id, order->next_epoch) != NULL) {
+        return apply_migration_pending_cancel(step, order);
+    }
     const Drover__Migration *before =
         apply_migration_find(step, order->vm_id, order->next_epoch);
     if (before == NULL) {

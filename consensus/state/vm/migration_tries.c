@@ -10,7 +10,7 @@ uint32_t migration_tries_made(const Drover__VmRecord *vm)
 
 bool migration_tries_exhausted(const Drover__VmRecord *vm)
 {
-    return vm->migration == NULL && migration_tries_made(vm) >= MIGRATION_TRIES_MAX;
+    return vm->migration == NULL && vm->pending_migration == NULL && migration_tries_made(vm) >= MIGRATION_TRIES_MAX;
 }
 
 uint32_t migration_tries_pause_ms(const Drover__VmRecord *vm)

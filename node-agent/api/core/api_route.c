@@ -297,7 +297,7 @@ static const struct api_route routes[] = {
     {"PUT", "updates/times", api_update_times, .role = ADMIN, .repeat = api_update_answer, .audit = "update.schedule"},
     {"GET", "vms/@/screen", api_vm_screen, .role = OPERATOR, .scope = API_SCOPE_VM, .flags = API_ROUTE_LOCAL},
     {"GET", "tasks", api_task_list, .role = VIEWER, .scope = API_SCOPE_OWN,
-     .query = "state=active|finished,kind=migration|drain|backup|restore|import|resync|update,vm,limit"},
+     .query = "state=active|finished,kind=migration|drain|backup|restore|import|resync|update|move,vm,limit"},
     {"GET", "tasks/@", api_task_show, .role = VIEWER, .scope = API_SCOPE_TASK},
     {"POST", "tasks/@/cancel", api_task_cancel, .role = OPERATOR, .scope = API_SCOPE_TASK,
      .repeat = api_task_cancelled, .audit = "task.cancel"},

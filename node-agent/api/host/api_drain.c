@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What keeps a host from being empty: each VM that is there, is on its way there, or
  * needs memory there, with the reason. */
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -8,12 +9,16 @@
 #include "consensus/events/legacy_reason.h"
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_plan.h"
+#include "consensus/placement/placement_replicas.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/replica_move.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/host/host_handlers.h"
 #include "node-agent/status/drain_obstacle.h"
+
+#define REPLICAS_JUDGED 16u /* each takes a pass over all disks */
 
 static bool usable(const void *owner, uint64_t host_id)
 {
@@ -56,6 +61,12 @@ static bool explain_owned(struct api_call *call, const struct placement_plan *pl
     }
     if (drain_obstacle_find(plan, api_state(call), &view, vm, seen.status, ret_why, size)) {
         return false;
+    }
+    const struct placement_request *request = placement_plan_find(plan, vm->vm_id);
+    if (request != NULL && placement_replicas_are_missing(cluster_state_view(api_state(call)), vm, request->host_id)) {
+        (void)snprintf(ret_why, size, "it is waiting for its turn to move its replicas to %s",
+                       json_host_name(api_state(call), request->host_id));
+        return true;
     }
     bool waits = placement_choose(api_state(call), &view, vm, vm->owner_host_id, &err) == 0;
     (void)snprintf(ret_why, size, "%s", waits ? err.text : "it is waiting for its turn to migrate");
@@ -111,6 +122,9 @@ static bool explain(struct api_call *call, const struct placement_plan *plan, co
         return false;
     } else if (explain_silent(call, host, vm, ret_why, size, ret_stuck)) {
         return true;
+    } else if (vm->pending_migration != NULL) {
+        (void)snprintf(ret_why, size, "it migrates to %s once its replicas have moved there",
+                       json_host_name(state, vm->pending_migration->order->target_host_id));
     } else if (migration != NULL) {
         const Drover__VmFailure *failure = record_failure(vm, migration->target_host_id);
         *ret_stuck = failure != NULL && migration->phase == DROVER__MIGRATION_PHASE__MIGRATION_PHASE_BEGUN;
@@ -135,6 +149,44 @@ json_t *api_drain_remaining(struct api_call *call, const Drover__HostRecord *hos
             (void)json_array_append_new(list, json_pack("{s:s, s:o, s:b}", "vm",
                                                         view->vms[i]->spec->name, "why",
                                                         json_text(why), "stuck", stuck));
+        }
+    }
+    return list;
+}
+
+/* True: the replica will not move without an administrator's help. `replicas` NULL: no target is looked for. */
+static bool explain_replica(struct api_call *call, const struct placement_replicas *replicas,
+                            const Drover__HostRecord *host, const Drover__DiskRecord *disk, struct error *err)
+{
+    const Drover__ReplicaMoveRecord *move = disk->move;
+    if (replica_move_of_disk(disk) != NULL) {
+        (void)error_set(err, -EAGAIN, "it is being copied to %s", json_host_name(api_state(call), move->to_host_id));
+    } else if (move != NULL && move->run != NULL && !move->run->complete && move->run->index > host->drain->index) {
+        (void)error_refuse(err, DROVER_EWRONGSTATE, "replica_move_failed", "its move %s%.200s, and is retried after 10 minutes",
+                        move->reason[0] != '\0' ? "has failed: " : "was cancelled", move->reason);
+    } else if (replicas == NULL || placement_replicas_drain_to(replicas, &(struct placement_view){usable_soon, call->core},
+                                                               disk, host->host_id, err) != 0) {
+        (void)error_set(err, -EAGAIN, "it is waiting for its turn");
+    }
+    return err->code != -EAGAIN;
+}
+
+json_t *api_drain_remaining_replicas(struct api_call *call, const Drover__HostRecord *host)
+{
+    const Drover__ClusterState *record = cluster_state_view(api_state(call));
+    json_t *list = json_array();
+    struct placement_replicas replicas;
+    if (!host->drains_replicas || host->drain == NULL) {
+        return list;
+    }
+    placement_replicas_init(&replicas, api_state(call));
+    for (size_t i = 0; i < record->n_disks; i++) {
+        struct error err = {0};
+        if (placement_replicas_holds(record->disks[i], host->host_id)) {
+            bool stuck = explain_replica(call, json_array_size(list) < REPLICAS_JUDGED ? &replicas : NULL, host,
+                                         record->disks[i], &err);
+            (void)json_array_append_new(list, json_pack("{s:s, s:o, s:b}", "disk", record->disks[i]->name, "why",
+                                                        json_text(err.text), "stuck", stuck));
         }
     }
     return list;

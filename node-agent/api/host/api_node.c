@@ -9,6 +9,7 @@
 #include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/host/host_handlers.h"
+#include "node-agent/api/json/json_move.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/monitor/api_health.h"
 
@@ -62,6 +63,8 @@ void api_host_answer(struct api_call *call, unsigned status)
     }
     json_t *object = node_json(call, host);
     (void)json_object_set_new(object, "remaining", api_status_drain_remaining(call, host));
+    (void)json_object_set_new(object, "remaining_replicas", api_drain_remaining_replicas(call, host));
+    (void)json_object_set_new(object, "replica_moves", json_moves_of_host(host, state));
     api_finish(call, status, object);
 }
 
@@ -97,6 +100,7 @@ void api_node_drain(struct api_call *call)
     api_reader_init(&reader, call, &err);
     bool draining = strcmp(call->segments[2], "drain") == 0;
     bool no_return = !draining && json_reader_bool(&reader, "no_return", false);
+    bool replicas = draining && json_reader_bool(&reader, "replicas", false);
     if (json_reader_end(&reader) != 0) {
         api_fail_err(call, &err);
         return;
@@ -110,6 +114,7 @@ void api_node_drain(struct api_call *call)
     drain.host_id = host->host_id;
     drain.draining = draining;
     drain.no_return = no_return;
+    drain.replicas = replicas;
     command.what_case = DROVER__COMMAND__WHAT_HOST_DRAIN;
     command.host_drain = &drain;
     api_propose(call, &command, api_node_drained);

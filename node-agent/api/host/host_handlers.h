@@ -17,6 +17,8 @@ void api_bridge_make(struct api_call *call);
 /* api_drain.c */
 /* What keeps this host from being empty: each VM with the reason. */
 json_t *api_drain_remaining(struct api_call *call, const Drover__HostRecord *host);
+/* The same of its replicas, if its drain moves those: [{"disk", "why", "stuck"}]. */
+json_t *api_drain_remaining_replicas(struct api_call *call, const Drover__HostRecord *host);
 
 /* api_node.c */
 /* The host that /nodes/NAME names becomes the call's subject; NULL: there is none, which was answered. */

@@ -20,8 +20,10 @@
 #include "base/clock.h"
 #include "base/host_text.h"
 #include "consensus/spec/text.h"
+#include "node-agent/api/json/json_move.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/json/json_view.h"
+#include "node-agent/status/move_progress.h"
 #include "proto/old_vmm.h"
 
 static const char *wanted_text(const Drover__VmRecord *vm)
@@ -300,12 +302,10 @@ static const char *phase_text(const Drover__Migration *migration,
     }
 }
 
-static json_t *json_migration(const Drover__VmRecord *vm,
-                              const struct cluster_state *state,
-                              const struct json_vm_seen *seen)
+static json_t *json_migration(const Drover__VmRecord *vm, const Drover__Migration *migration,
+                              const struct cluster_state *state, const struct json_vm_seen *seen)
 {
     static const Drover__VmMigrationStatus nothing = DROVER__VM_MIGRATION_STATUS__INIT;
-    const Drover__Migration *migration = vm->migration;
     if (migration == NULL) {
         return json_null();
     }
@@ -352,6 +352,30 @@ static json_t *json_migration(const Drover__VmRecord *vm,
     (void)json_object_set_new(object, "failed_address", json_string(migration->failed_ip));
     (void)json_object_update(object, rest);
     json_decref(rest);
+    return object;
+}
+
+/* It looks like a migration in its first phase, with the progress of its replica move. */
+static json_t *json_pending(const Drover__VmRecord *vm, const struct cluster_state *state)
+{
+    const Drover__PendingMigration *pending = vm->pending_migration;
+    const Drover__DiskRecord *disk = json_move_disk(vm, state);
+    Drover__Migration migration = DROVER__MIGRATION__INIT;
+    migration.source_host_id = vm->owner_host_id;
+    migration.target_host_id = pending->order->target_host_id;
+    migration.next_epoch = pending->next_epoch;
+    migration.max_downtime_ms = pending->order->max_downtime_ms;
+    migration.deadline_s = pending->order->deadline_s;
+    migration.transport = pending->order->transport;
+    migration.begun_unix_ms = pending->run->begun_unix_ms;
+    json_t *object = json_migration(vm, &migration, state, &(struct json_vm_seen){0});
+    if (disk != NULL) {
+        (void)json_object_update_new(
+            object, json_pack("{s:s, s:I, s:I, s:i, s:I}", "phase", "moving_replicas", "bytes_total",
+                              (json_int_t)disk->move->total_bytes, "bytes_remaining",
+                              (json_int_t)move_progress_left_bytes(disk->move), "progress_percent",
+                              (int)move_progress_percent(disk->move), "bytes_per_second", (json_int_t)disk->move->rate));
+    }
     return object;
 }
 
@@ -528,13 +552,13 @@ json_t *json_vm(const Drover__VmRecord *vm, const struct cluster_state *state,
     return json_pack(
         "{s:s, s:I, s:s, s:o, s:s, s:s, s:s?, s:I, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:I, "
         "s:b, s:b, s:I, "
-        "s:I, s:o, s:b, s:o, s:I, s:b, s:b, s:o, s:s, s:s, s:s, s:o, s:b, s:o}",
+        "s:I, s:o, s:b, s:o, s:I, s:b, s:b, s:o, s:s, s:s, s:s, s:o, s:b, s:o, s:o}",
         "name", vm->spec->name, "id", (json_int_t)vm->vm_id, "state", text, "reason",
         json_text(reason), "reason_kind", reason[0] != '\0' ? kind : "", "wanted", wanted_text(vm), "host",
         json_host_name(state, vm->owner_host_id), "epoch", (json_int_t)vm->epoch,
         "since_ms", since, "spec", json_described(vm->spec, state), "memory_wanted", balloon,
         "guest_memory", json_guest_memory(current ? seen->status : NULL), "migration",
-        json_migration(vm, state, seen), "postcopy",
+        vm->pending_migration != NULL ? json_pending(vm, state) : json_migration(vm, vm->migration, state, seen), "postcopy",
         json_postcopy(vm, state, current ? seen->status : NULL), "last_migration",
         json_figures(vm->last_migration), "proof_index", (json_int_t)vm->proof_index,
         "guest_panicked", current && seen->status->guest_panicked, "guest_hung", vm->hung && vm->owner_host_id != 0,
@@ -548,5 +572,6 @@ json_t *json_vm(const Drover__VmRecord *vm, const struct cluster_state *state,
         placement_processor_name(placement_processor_of(vm), processor), "cpu_hidden", hidden, "usb", vm->owner_host_id != 0 ? vm->usb : "",
         "started_unix_ms", has_started ? json_integer((json_int_t)vm->started_unix_ms) : json_null(),
         "needs_restart_to_migrate", current && old_vmm_needs_restart(seen->status), "hang_detection",
-        json_hang_detection(vm, state, current ? seen->status : NULL));
+        json_hang_detection(vm, state, current ? seen->status : NULL), "replica_move",
+        json_move(json_move_disk(vm, state), state));
 }

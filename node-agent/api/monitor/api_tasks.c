@@ -282,7 +282,13 @@ static void propose_cancel(struct api_call *call, const struct task *task)
     Drover__BackupCancel backup = DROVER__BACKUP_CANCEL__INIT;
     Drover__ImportSet import = DROVER__IMPORT_SET__INIT;
     Drover__UpdateEnd update = DROVER__UPDATE_END__INIT;
-    if (task->kind == TASK_MIGRATION) {
+    Drover__ReplicaMoveCancel move = DROVER__REPLICA_MOVE_CANCEL__INIT;
+    if (task->kind == TASK_MOVE) {
+        move.disk_id = task->disk->disk_id;
+        move.move_index = task->key;
+        command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE_CANCEL;
+        command.replica_move_cancel = &move;
+    } else if (task->kind == TASK_MIGRATION) {
         migration.vm_id = task->key;
         migration.next_epoch = task->subkey;
         command.what_case = DROVER__COMMAND__WHAT_MIGRATION_CANCEL;

@@ -11,12 +11,14 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/replica_move.h"
 #include "node-agent/api/auth/api_permissions.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_list.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_shared.h"
+#include "node-agent/api/json/json_move.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/storage/api_disk.h"
 #include "node-agent/api/storage/storage_handlers.h"
@@ -28,8 +30,11 @@ static bool is(const Drover__DiskCopy *copy, Drover__CopyState state)
     return copy->state == state;
 }
 
-static const char *copy_text(const Drover__DiskCopy *copy)
+static const char *copy_text(const Drover__DiskRecord *disk, const Drover__DiskCopy *copy)
 {
+    if (replica_move_fills(disk, copy->host_id)) {
+        return "copying";
+    }
     switch (copy->state) {
     case DROVER__COPY_STATE__COPY_STATE_MAKING:
         return "making";
@@ -156,7 +161,7 @@ static json_t *copy_json(const struct api_call *call, const Drover__DiskRecord *
             : NULL;
     const Drover__DiskStatus *shown = seen != NULL ? seen : &nothing;
     return json_pack("{s:s?, s:s, s:b, s:o, s:I, s:b, s:I, s:I, s:I, s:o}", "host",
-                     json_host_name(api_state(call), copy->host_id), "state", copy_text(copy), "half_filled", copy->half_filled, "why",
+                     json_host_name(api_state(call), copy->host_id), "state", copy_text(disk, copy), "half_filled", copy->half_filled, "why",
                      json_text(LEGACY_REASON(copy->why)), "since_unix_ms", (json_int_t)copy->changed_unix_ms,
                      "seen", seen != NULL, "behind_bytes", (json_int_t)shown->behind_bytes,
                      "bytes_per_second", (json_int_t)shown->rate, "used_bytes",
@@ -216,12 +221,12 @@ static json_t *disk_json(const struct api_call *call, const Drover__DiskRecord *
     json_size_text(disk->size_bytes, size);
     json_t *compared = compared_json(call, disk);
     const char *text = disk_text(state, disk, why);
-    return json_pack("{s:s, s:I, s:s, s:s, s:o, s:s?, s:i, s:o, s:I, s:s, s:o, s:o}", "name", disk->name, "id",
+    return json_pack("{s:s, s:I, s:s, s:s, s:o, s:s?, s:i, s:o, s:I, s:s, s:o, s:o, s:o}", "name", disk->name, "id",
                      (json_int_t)disk->disk_id, "size", size, "state", text, "reason",
                      fault_json(call, disk, why), "vm", vm != NULL ? vm->spec->name : NULL, "copies_wanted",
                      (int)disk->copies_wanted, "copies", copies, "created_unix_ms",
                      (json_int_t)disk->created_unix_ms, "uid", disk->uid, "compared", compared, "task",
-                     task_json(call, disk));
+                     task_json(call, disk), "replica_move", json_move(disk, state));
 }
 
 static int by_name(const void *left, const void *right)

@@ -4,6 +4,7 @@
 
 #include "consensus/events/legacy_reason.h"
 #include "consensus/placement/placement.h"
+#include "consensus/placement/placement_replicas.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/host_grade.h"
 #include "node-agent/api/core/api_call.h"
@@ -130,15 +131,63 @@ static bool host_usable(const void *owner, uint64_t host_id)
     return core->backend->host_usable(core->owner, host_id);
 }
 
+/* As the VM's host reports it. A disk of which it reports nothing counts with its size. */
+static uint64_t data_in_use(const struct api_call *call, const Drover__VmRecord *vm)
+{
+    const Drover__ClusterState *record = cluster_state_view(api_state(call));
+    const struct api_core *core = call->core;
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < record->n_disks; i++) {
+        const Drover__DiskRecord *disk = record->disks[i];
+        if (disk->vm_id != vm->vm_id || disk->removing) {
+            continue;
+        }
+        const Drover__DiskStatus *seen = api_self_of(call).leads && core->backend->disk_observed != NULL
+                                             ? core->backend->disk_observed(core->owner, disk->disk_id, vm->owner_host_id)
+                                             : NULL;
+        bytes += seen != NULL && seen->used_bytes != 0 ? seen->used_bytes : disk->size_bytes;
+    }
+    return bytes;
+}
+
+/* Adds to each host without a replica what a migration there would move first. */
+static void add_moves(const struct api_call *call, const Drover__VmRecord *vm, json_t *hosts)
+{
+    const struct cluster_state *state = api_state(call);
+    const Drover__ClusterState *record = cluster_state_view(state);
+    const struct placement_view view = {host_usable, call->core};
+    uint64_t bytes = data_in_use(call, vm);
+    size_t index;
+    json_t *entry;
+    json_array_foreach(hosts, index, entry)
+    {
+        const Drover__HostRecord *host = cluster_state_host_by_name(state, json_string_value(json_object_get(entry, "host")));
+        struct error err = {0};
+        if (host->witness || !placement_replicas_are_missing(record, vm, host->host_id)) {
+            continue;
+        }
+        bool possible = placement_check_moved(state, &view, vm, host->host_id, &err) == 0 &&
+                        placement_replicas_check(record, vm, host->host_id, &err) == 0;
+        (void)json_object_set_new(entry, "replica_move",
+                                  json_pack("{s:s?, s:I, s:s?}", "from",
+                                            json_host_name(state, placement_replicas_source(record, vm)), "bytes",
+                                            (json_int_t)bytes, "problem", possible ? NULL : err.text));
+    }
+}
+
 static void answer(struct api_call *call, const Drover__VmRecord *vm,
                    const Drover__Placement *placement)
 {
     const struct cluster_state *state = api_state(call);
+    json_t *hosts = json_hosts(state, vm, placement);
+    if (placement->host_id == 0 && vm->owner_host_id != 0) {
+        add_moves(call, vm, hosts);
+    }
     api_finish(call, 200,
                json_pack("{s:s, s:s?, s:I, s:s, s:o, s:b}", "vm", vm->spec->name, "host",
                          json_host_name(state, placement->host_id), "unix_ms",
                          (json_int_t)placement->unix_ms, "why", LEGACY_REASON(placement->why), "hosts",
-                         json_hosts(state, vm, placement), "stale", !api_self_of(call).leads));
+                         hosts, "stale", !api_self_of(call).leads));
 }
 
 /* As it would be judged now: nobody has it, or somebody wants to move it. */
@@ -156,7 +205,8 @@ static void answer_now(struct api_call *call, const Drover__VmRecord *vm, const 
 /* Why the VM must leave its host and has not begun to; NULL: it may stay. */
 static const char *why_leaving(const struct cluster_state *state, const Drover__VmRecord *vm)
 {
-    const Drover__HostRecord *owner = vm->migration == NULL ? cluster_state_host(state, vm->owner_host_id) : NULL;
+    const Drover__HostRecord *owner =
+        vm->migration == NULL && vm->pending_migration == NULL ? cluster_state_host(state, vm->owner_host_id) : NULL;
     if (owner == NULL || owner->state != DROVER__HOST_STATE__HOST_STATE_UP) {
         return NULL;
     }

@@ -3,8 +3,10 @@
 #include <string.h>
 
 #include "consensus/placement/placement.h"
+#include "consensus/placement/placement_replicas.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/record.h"
 #include "consensus/state/vm/migration_defaults.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_core.h"
@@ -146,6 +148,18 @@ static bool host_usable(const void *owner, uint64_t host_id)
     return view->core->backend->host_usable(view->core->owner, host_id);
 }
 
+/* Also a host to which the VM's replicas must move first. */
+static int check_target(const struct cluster_state *state, const struct placement_view *view,
+                        const Drover__VmRecord *vm, uint64_t host_id, struct error *err)
+{
+    const Drover__ClusterState *record = cluster_state_view(state);
+    if (!placement_replicas_are_missing(record, vm, host_id)) {
+        return placement_check(state, view, vm, host_id, err);
+    }
+    int rv = placement_check_moved(state, view, vm, host_id, err);
+    return rv != 0 ? rv : placement_replicas_check(record, vm, host_id, err);
+}
+
 static int choose_target(struct api_call *call, const Drover__VmRecord *vm,
                          const char *target, struct placement_choice *ret_choice,
                          struct error *err)
@@ -156,9 +170,14 @@ static int choose_target(struct api_call *call, const Drover__VmRecord *vm,
     if (target[0] == '\0') {
         placement_judge(state, &view, vm, vm->owner_host_id, ret_choice);
         if (ret_choice->host_id == 0) {
+            struct placement_replicas replicas;
+            placement_replicas_init(&replicas, state);
+            placement_judge_moved(state, &view, vm, placement_replicas_targets(&replicas, vm), ret_choice);
+        }
+        if (ret_choice->host_id == 0 && !placement_replicas_explain(state, &view, vm, err)) {
             (void)placement_choose(state, &view, vm, vm->owner_host_id, err); /* tells why */
         }
-        return ret_choice->host_id == 0 ? err->code : placement_check(state, &view, vm, ret_choice->host_id, err);
+        return ret_choice->host_id == 0 ? err->code : check_target(state, &view, vm, ret_choice->host_id, err);
     }
     const Drover__HostRecord *host = cluster_state_host_by_name(state, target);
     if (host == NULL) {
@@ -170,9 +189,11 @@ static int choose_target(struct api_call *call, const Drover__VmRecord *vm,
                             "VM '%s' is already on %s: choose another host", vm->spec->name,
                             target);
     }
-    placement_judge(state, &view, vm, vm->owner_host_id, ret_choice);
+    bool missing = placement_replicas_are_missing(cluster_state_view(state), vm, host->host_id);
+    placement_judge_moved(state, &view, vm,
+                          (uint32_t)missing << record_host_position(cluster_state_view(state), host->host_id), ret_choice);
     ret_choice->host_id = host->host_id;
-    return placement_check(state, &view, vm, host->host_id, err);
+    return check_target(state, &view, vm, host->host_id, err);
 }
 
 static int transport_of(const struct api_call *call, const char *text,
@@ -264,7 +285,7 @@ void api_vm_migrate(struct api_call *call)
                    "cannot migrate a VM that is not running: start it first");
         return;
     }
-    if (vm->migration != NULL) {
+    if (vm->migration != NULL || vm->pending_migration != NULL) {
         api_refuse(call, DROVER_EWRONGSTATE, "vm_migrating",
                    "the VM is already migrating: wait, or cancel the migration");
         return;
@@ -291,6 +312,15 @@ void api_vm_migrate(struct api_call *call)
         api_refuse(call, rv, err.reason, err.text);
         return;
     }
+    if (placement_replicas_are_missing(cluster_state_view(api_state(call)), vm, choice.host_id)) {
+        begin.replicas_from_host_id = placement_replicas_source(cluster_state_view(api_state(call)), vm);
+    }
+    if (begin.replicas_from_host_id != 0 && begin.predict_only) {
+        api_refuse(call, DROVER_EWRONGSTATE, "no_current_replica",
+                   "cannot measure a migration to a host without a replica: 'drover vm migrate VM HOST --predict' says "
+                   "how much data must move there first");
+        return;
+    }
     placement_record(&choice, target[0] != '\0' ? "a user chose this host" : "a user requested a migration",
                      &placement);
     if (target[0] != '\0' && cluster_state_view(api_state(call))->level >= 3) {
@@ -313,14 +343,14 @@ void api_vm_cancel(struct api_call *call)
     if (vm == NULL) {
         return;
     }
-    if (vm->migration == NULL) {
+    if (vm->migration == NULL && vm->pending_migration == NULL) {
         api_refuse(call, DROVER_EWRONGSTATE, "migration_not_found", "the VM is not migrating");
         return;
     }
     Drover__Command command = DROVER__COMMAND__INIT;
     Drover__MigrationCancel cancel = DROVER__MIGRATION_CANCEL__INIT;
     cancel.vm_id = vm->vm_id;
-    cancel.next_epoch = vm->migration->next_epoch;
+    cancel.next_epoch = vm->migration != NULL ? vm->migration->next_epoch : vm->pending_migration->next_epoch;
     command.what_case = DROVER__COMMAND__WHAT_MIGRATION_CANCEL;
     command.migration_cancel = &cancel;
     api_propose(call, &command, api_vm_answer_202);

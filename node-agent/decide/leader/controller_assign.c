@@ -298,6 +298,8 @@ uint32_t controller_assign(struct controller *controller,
     drop_old_tries(controller, state, now_ms);
     uint32_t wait_ms = place_homeless(controller, state, now_ms);
     wait_ms = smaller(wait_ms, controller_turn_back(controller, state, now_ms));
+    wait_ms = smaller(wait_ms, controller_pending(controller, state, now_ms)); /* before evacuation puts its try off */
+    wait_ms = smaller(wait_ms, controller_drain_replicas(controller, state, now_ms));
     wait_ms = smaller(wait_ms, controller_return(controller, state, now_ms));
     wait_ms = smaller(wait_ms, place_evacuated(controller, state, now_ms));
     return smaller(wait_ms, controller_affinity(controller, state, now_ms));

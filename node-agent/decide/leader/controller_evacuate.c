@@ -8,6 +8,7 @@
 
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_health.h"
+#include "consensus/placement/placement_replicas.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/cluster/selftest.h"
@@ -24,6 +25,26 @@
 /* So many renewals of its lease a host has to find out how fast its guests write. */
 #define MEASURE_RENEWALS 2u
 
+/*
+ * A replica move may take hours, so it does not begin because the replica's host has missed a renewal or a new leader has
+ * not heard from it yet: the wish must last for a lease. Relief and returns have waited already.
+ */
+static bool may_move_replicas(const struct controller *controller, const struct cluster_state *state,
+                              const Drover__VmRecord *vm, struct controller_try *attempt, uint64_t now_ms)
+{
+    const struct cluster_vms *pending = cluster_state_vms(state, CLUSTER_VMS_PENDING);
+    unsigned count = 0;
+    for (size_t i = 0; i < pending->count; i++) {
+        count += pending->at[i]->owner_host_id == vm->owner_host_id;
+    }
+    if (attempt->remote_ms == 0 || now_ms - attempt->remote_last_ms > controller->timing.lease_ms) {
+        attempt->remote_ms = now_ms;
+    }
+    attempt->remote_last_ms = now_ms;
+    return count < CONTROLLER_PENDING_PER_HOST && vm->pending_migration == NULL && controller_flights(controller) == 0 &&
+           (now_ms - attempt->remote_ms >= controller->timing.lease_ms || !controller_must_move(controller, state, vm));
+}
+
 bool controller_migrate(struct controller *controller, const struct cluster_state *state, const Drover__VmRecord *vm,
                         uint64_t host_id, const struct controller_departure *departure, uint64_t now_ms)
 {
@@ -31,7 +52,10 @@ bool controller_migrate(struct controller *controller, const struct cluster_stat
     struct controller_try *attempt = controller_try_get(controller, vm->vm_id);
     struct placement_choice choice;
     struct placement_record record;
+    bool remote = placement_replicas_are_missing(cluster_state_view(state), vm, host_id);
     if (attempt == NULL || attempt->proposal_id != 0 || now_ms < attempt->next_ms ||
+        (vm->pending_migration != NULL && vm->pending_migration->order->target_host_id == host_id) ||
+        (remote && !may_move_replicas(controller, state, vm, attempt, now_ms)) ||
         !controller_plan_confirm(controller, state, vm, host_id, now_ms, &choice)) {
         return false;
     }
@@ -40,6 +64,7 @@ bool controller_migrate(struct controller *controller, const struct cluster_stat
     begin.vm_id = vm->vm_id;
     begin.expected_epoch = vm->epoch;
     begin.target_host_id = host_id;
+    begin.replicas_from_host_id = remote ? placement_replicas_source(cluster_state_view(state), vm) : 0;
     begin.placement = level >= 1 ? &record.placement : NULL;
     if (level >= MIGRATION_TRIES_LEVEL) {
         record.placement.cause = departure->cause;

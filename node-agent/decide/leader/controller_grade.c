@@ -73,7 +73,7 @@ static enum outlook judge_vm(const struct judging *judging, const Drover__HostRe
         selftest_owns_vm(view->selftest, vm->vm_id)) {
         return OUTLOOK_EMPTY;
     }
-    if (vm->migration != NULL) {
+    if (vm->migration != NULL || vm->pending_migration != NULL) {
         return OUTLOOK_MIGRATES;
     }
     const char *obstacle = obstacle_of(judging->controller, vm);

@@ -2,6 +2,7 @@
 /* The leader's one plan for all VMs that need a host (consensus/placement/placement_plan.h), and when it is renewed. */
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_map.h"
+#include "consensus/placement/placement_replicas.h"
 #include "consensus/placement/planner.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
@@ -136,6 +137,11 @@ bool controller_plan_confirm(const struct controller *controller, const struct c
             placement_map_add(&map, (size_t)to, promised->spec);
             arrivals += to == at && attempt->move;
         }
+    }
+    if (vm->owner_host_id != 0 && placement_replicas_are_missing(record, vm, host_id)) {
+        struct placement_replicas replicas;
+        placement_replicas_init(&replicas, state);
+        map.moved_replicas = placement_replicas_targets(&replicas, vm);
     }
     placement_map_judge(&map, vm, vm->owner_host_id, ret_choice);
     ret_choice->host_id = host_id;

@@ -23,6 +23,8 @@
     4 /* at once: each sees the room that the ones before it left */
 /* Moves off a draining host, and moves to one host, at once. */
 #define CONTROLLER_MOVES_PER_HOST 4
+/* Pending migrations that the cluster begins off one host at once: more would only share its link. */
+#define CONTROLLER_PENDING_PER_HOST 2
 #define CONTROLLER_BACKOFF_MAX 5 /* doublings of retry_ms: 32 times */
 
 enum controller_power_step {
@@ -96,6 +98,7 @@ struct controller_host {
     uint64_t overloaded_ms;         /* since when it is overloaded without relief; 0: it is not */
     char overload[ERROR_TEXT_SIZE]; /* what was measured, while `overloaded_ms` is set */
     uint64_t overload_quiet_ms;     /* that is not reported again before */
+    size_t drain_position;          /* of the next disk whose replica a drain looks at */
     bool suspect;
     bool heard; /* since this leader leads */
     bool unprovable_told;
@@ -114,6 +117,7 @@ struct controller_try {
     uint64_t next_ms;
     uint64_t waits_ms; /* since when no host can take it; 0: one can */
     bool told;         /* that it waits */
+    uint64_t remote_ms, remote_last_ms; /* since when, and when last, its target was a host without a replica */
 };
 
 struct controller_plan {
@@ -149,6 +153,7 @@ struct controller {
     uint64_t affinity_ms;    /* broken affinity rules are not repaired before; 0: one period from now */
     uint64_t grades_ms;      /* grades are not looked at before; 0: one lease from now */
     uint64_t relief_ms;      /* overloaded hosts are not looked for before */
+    uint64_t drain_ms;       /* nor the replicas of drained hosts */
     uint64_t heal_ms;        /* disks are not looked at before */
     uint64_t cut_index, cut_ms; /* the oldest cut of a replica move, and when it is undone */
     uint64_t images_ms;      /* nor for images */
@@ -292,6 +297,11 @@ uint32_t controller_raise_level(struct controller *controller,
  * until it wants to look again. */
 uint32_t controller_turn_back(struct controller *controller,
                               const struct cluster_state *state, uint64_t now_ms);
+
+/* Moves the replicas off hosts whose drain asks for that. Returns ms until it wants to look again. */
+uint32_t controller_drain_replicas(struct controller *controller, const struct cluster_state *state, uint64_t now_ms);
+/* controller_pending.c: pending migrations begin or end. Returns ms until it wants to look again. */
+uint32_t controller_pending(struct controller *controller, const struct cluster_state *state, uint64_t now_ms);
 
 /* controller_disks.c: disks that lack a copy get one. Returns ms until it wants to look again. */
 /* Disks that wait for an image's data get a host that fills them. */

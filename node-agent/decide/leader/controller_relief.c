@@ -19,6 +19,7 @@
 #define IDLE_PERIOD_MS   10000u
 #define WARN_AFTER_MS    60000u /* in which a host that was relieved has measured that */
 #define WARN_AGAIN_MS    (UINT64_C(24) * 3600 * 1000)
+#define LONG_STUCK_MS    900000u /* an overload that has lasted so long may outlast a replica move */
 #define MEASUREMENT_SIZE 80
 
 struct survey {
@@ -51,6 +52,18 @@ static uint64_t cost(const void *owner, const Drover__VmRecord *vm)
     return controller_move_cost(vm, controller_observed(survey->controller, vm->vm_id, &host_id, &at_ms));
 }
 
+static uint32_t find_long_stuck(const struct controller *controller, const Drover__ClusterState *record,
+                                uint64_t now_ms)
+{
+    uint32_t hosts = 0;
+    for (size_t i = 0; i < record->n_hosts; i++) {
+        const struct controller_host *host = controller_host_find(controller, record->hosts[i]->host_id);
+        hosts |= (uint32_t)(host != NULL && host->overloaded_ms != 0 && now_ms - host->overloaded_ms >= LONG_STUCK_MS)
+                 << i;
+    }
+    return hosts;
+}
+
 int controller_relief_advise(const struct controller *controller, const struct cluster_state *state,
                              const struct load_watch *watch, uint64_t now_ms, struct relief_advice *ret_advice)
 {
@@ -74,7 +87,8 @@ int controller_relief_advise(const struct controller *controller, const struct c
                                      .measured = measured,
                                      .cost = cost,
                                      .owner = &survey,
-                                     .now_unix_ms = controller_clock(controller, state, now_ms)};
+                                     .now_unix_ms = controller_clock(controller, state, now_ms),
+                                     .long_stuck = find_long_stuck(controller, record, now_ms)};
     controller_plan_add_all(controller, state, now_ms, &pending);
     int rv = controller_plan_solve(controller, state, now_ms, &pending);
     return rv != 0 ? rv : relief_advise(state, &view, ret_advice);

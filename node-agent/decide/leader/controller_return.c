@@ -16,7 +16,8 @@ bool controller_return_is_due(const struct controller *controller, const struct 
                               const Drover__VmRecord *vm, uint64_t now_ms)
 {
     if (vm->home_host_id == 0 || vm->home_host_id == vm->owner_host_id || vm->dependence != NULL ||
-        placement_failures(vm, vm->home_host_id) != 0 || !controller_may_move(controller, vm)) {
+        vm->pending_migration != NULL || placement_failures(vm, vm->home_host_id) != 0 ||
+        !controller_may_move(controller, vm)) {
         return false;
     }
     const Drover__HostRecord *record = cluster_state_host(state, vm->home_host_id);

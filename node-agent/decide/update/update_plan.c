@@ -9,6 +9,7 @@
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_plan.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/storage/replica_move.h"
 #include "consensus/state/update/update.h"
 #include "consensus/state/vm/migration_tries.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
@@ -80,7 +81,7 @@ static bool is_stuck(const struct update_view *view, const struct placement_plan
                      uint64_t host_id, struct error *err)
 {
     const struct placement_view hosts = {view->usable, view->owner};
-    if (vm->owner_host_id != host_id || vm->migration != NULL) {
+    if (vm->owner_host_id != host_id || vm->migration != NULL || vm->pending_migration != NULL) {
         return false;
     }
     if (view->needs_restart(view->owner, vm)) {
@@ -104,6 +105,28 @@ static struct placement_plan plan_drain(const struct update_view *view, uint64_t
     return drain;
 }
 
+/* A replica move may take days, so its limit starts anew with each percent. False: no VM of the host waits for one. */
+static bool holds_for_move(const struct update_view *view, uint64_t host_id, struct update_decision *turn,
+                           bool *ret_due)
+{
+    const struct cluster_vms *vms = cluster_state_vms(view->state, CLUSTER_VMS_PENDING);
+    char text[ERROR_TEXT_SIZE], problem[ERROR_TEXT_SIZE];
+    for (size_t i = 0; i < vms->count; i++) {
+        const Drover__VmRecord *vm = vms->at[i];
+        const Drover__ReplicaMoveRecord *move =
+            vm->owner_host_id == host_id ? replica_move_of_vm(record_of(view), vm->vm_id) : NULL;
+        if (move != NULL) {
+            SAY(text, "the replicas of VM '%s' are moving to host '%s' (%u %%)", vm->spec->name,
+                name_of(view, move->to_host_id), (unsigned)(move->done_bytes / (move->total_bytes / 100 + 1)));
+            SAY(problem, "the replica move of VM '%s' has made no progress for 12 hours: see 'drover task list'",
+                vm->spec->name);
+            *ret_due = hold(view, DISK_MS, text, problem, turn);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* No VM is left that a reboot would stop unasked. Else `ret_due`: the turn has something to tell. */
 static bool is_emptied(const struct update_view *view, const Drover__UpdateHost *host, struct update_decision *turn,
                        bool *ret_due)
@@ -118,6 +141,9 @@ static bool is_emptied(const struct update_view *view, const Drover__UpdateHost 
     if (!cluster_state_host(view->state, host->host_id)->draining) {
         SAY(turn->problem, DRAIN_BACK, name);
         *ret_due = true;
+        return false;
+    }
+    if (holds_for_move(view, host->host_id, turn, ret_due)) {
         return false;
     }
     CLEANUP(placement_plan_done) struct placement_plan drain = plan_drain(view, host->host_id);

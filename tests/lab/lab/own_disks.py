@@ -85,6 +85,12 @@ def flushes_held(host: Host) -> Iterator[None]:
         os.unlink(path)
 
 
+def wait_pair(s: Scenario, guest: Guest, hosts: set[str], timeout: float = 120) -> None:
+    """Until exactly these hosts have a replica, and both are in sync."""
+    wait(s, disk(s, guest)["name"], f"the replicas are not in sync on {sorted(hosts)}",
+         lambda found: {(copy["host"], copy["state"]) for copy in found["copies"]} == {(host, "current") for host in hosts}, timeout)
+
+
 def read_copy(host: Host, uid: str, path: str) -> None:
     """What the records' check looks at, from below: also where the copy is not in use."""
     source = f"/dev/mapper/drover-{uid}-data"

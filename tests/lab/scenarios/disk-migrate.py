@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A VM on a disk with two copies migrates between their hosts while it writes, and back: only its memory is sent. A host without a
-copy is refused with the command that brings one there."""
+"""A VM on a disk with two copies migrates between their hosts while it writes, and back: only its memory is sent."""
 import time
 
 from lab import own_disks, scenario
-from lab.paths import LabError
 
 COVERS = ("node-agent/storage", "node-agent/decide", "vmm/storage")
 MOVES = 2
@@ -13,12 +11,6 @@ MOVES = 2
 def run(s: scenario.Scenario) -> None:
     guest = own_disks.create_vm(s)
     copies = [copy["host"] for copy in own_disks.wait_copies(s, guest, 60)["copies"]]
-    other = next(host.name for host in s.lab.hosts if host.name not in copies)
-    try:
-        s.cluster.ask("vm", "migrate", guest.name, "--to", other)
-        s.check_safety(False, f"it migrated to {other}, which has no copy")
-    except LabError as error:
-        s.check("replica" in str(error), f"the refusal does not name the replica: {error}")
     took, pauses = [], []
     for _ in range(MOVES):
         target = next(name for name in copies if name != guest.host.name)

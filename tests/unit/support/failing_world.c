@@ -80,6 +80,12 @@ static int create_vm(struct failing_world *f, Drover__VmCreate *order)
 
 uint64_t failing_world_vm(struct failing_world *f, uint64_t host_id)
 {
+    return failing_world_vm_on(f, host_id, NULL);
+}
+
+uint64_t failing_world_vm_on(struct failing_world *f, uint64_t host_id, const char *disk_name)
+{
+    Drover__DiskSpec disk = DROVER__DISK_SPEC__INIT, *disks = &disk;
     char name[16], kernel[] = "/k";
     Drover__NicSpec nic = DROVER__NIC_SPEC__INIT, *nics = &nic;
     Drover__VmSpec spec = DROVER__VM_SPEC__INIT;
@@ -93,6 +99,9 @@ uint64_t failing_world_vm(struct failing_world *f, uint64_t host_id)
     spec.ha = true;
     spec.n_nics = 1;
     spec.nics = &nics;
+    disk.disk = (char *)(uintptr_t)disk_name;
+    spec.n_disks = disk_name != NULL;
+    spec.disks = &disks;
     create.spec = &spec;
     create.wanted = DROVER__VM_WANTED__VM_WANTED_RUNNING;
     assert_done(create_vm(f, &create));

@@ -37,6 +37,8 @@ struct failing_world {
 /* Hosts 1 to `host_count` with 1 GiB each. */
 void failing_world_init(struct failing_world *f, unsigned host_count, uint32_t lease_ms);
 void failing_world_done(struct failing_world *f);
+/* As the next one, with the cluster disk of that name. */
+uint64_t failing_world_vm_on(struct failing_world *f, uint64_t host_id, const char *disk_name);
 /* A VM of 128 MiB with one NIC that runs on the host, or, with 0, where the leader starts it. Returns its id. */
 uint64_t failing_world_vm(struct failing_world *f, uint64_t host_id);
 void failing_world_pass(struct failing_world *f, uint64_t ms);

@@ -127,6 +127,42 @@ static void run_web(struct fixture *f)
     apply(f, &command);
 }
 
+static void test_a_vm_migrates_to_a_host_without_a_replica(void **state)
+{
+    struct fixture *f = *state;
+    run_web(f);
+    json_t *hosts = json_object_get(ask(f, "GET", "/vms/web/placement?now=yes", NULL, 200), "hosts");
+    json_t *move = json_object_get(json_array_get(hosts, 2), "replica_move");
+    assert_string_equal(text_of(move, "from"), "n2");
+    assert_int_equal(json_integer_value(json_object_get(move, "bytes")), 1 << 30);
+    assert_true(json_is_null(json_object_get(move, "problem")));
+    (void)ask(f, "POST", "/vms/web/migrate", "{\"target\":\"n3\",\"predict_only\":true}", 409);
+    (void)ask(f, "POST", "/vms/web/migrate", "{\"target\":\"n3\"}", 202);
+    assert_string_equal(text_of(json_object_get(f->body, "migration"), "phase"), "moving_replicas");
+    assert_string_equal(text_of(json_object_get(f->body, "replica_move"), "to"), "n3");
+    (void)ask(f, "POST", "/vms/web/migrate", "{\"target\":\"n2\"}", 409);
+    (void)ask(f, "GET", "/disks/web", NULL, 200);
+    assert_string_equal(text_of(json_array_get(json_object_get(f->body, "copies"), 2), "state"), "copying");
+    json_t *tasks = json_object_get(ask(f, "GET", "/tasks?state=active", NULL, 200), "tasks");
+    assert_int_equal(json_array_size(tasks), 1);
+    assert_string_equal(text_of(json_array_get(tasks, 0), "title"), "Migrate web to n3");
+    (void)ask(f, "POST", "/vms/web/cancel", NULL, 202);
+    assert_true(json_is_null(json_object_get(f->body, "migration")));
+    assert_true(json_is_null(json_object_get(f->body, "replica_move")));
+}
+
+static void test_a_drain_of_replicas_lists_those_that_remain(void **state)
+{
+    struct fixture *f = *state;
+    run_web(f);
+    json_t *left = json_object_get(ask(f, "POST", "/nodes/n2/drain", "{\"replicas\":true}", 200), "remaining_replicas");
+    assert_int_equal(json_array_size(left), 1);
+    assert_true(json_is_false(json_object_get(json_array_get(left, 0), "stuck")));
+    (void)ask(f, "POST", "/nodes/n3/drain", NULL, 200);
+    left = json_object_get(ask(f, "GET", "/nodes/n2", NULL, 200), "remaining_replicas");
+    assert_true(json_is_true(json_object_get(json_array_get(left, 0), "stuck")));
+}
+
 /* A snapshot of web. */
 static uint64_t take_monday(struct fixture *f)
 {
@@ -437,6 +473,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_disk_is_made_shown_and_deleted, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_a_vm_migrates_to_a_host_without_a_replica, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_a_drain_of_replicas_lists_those_that_remain, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_storage_tells_around_when_it_is_full, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_copy_on_a_dead_device_does_not_count, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_hosts_storage_is_changed_there, setup_storage, teardown),
