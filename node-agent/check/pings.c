@@ -139,7 +139,7 @@ int pings_send(const struct sockaddr *to, socklen_t to_size, size_t size, unsign
         return -EINVAL;
     }
     int rv = open_talk(&talk, to, to_size);
-    uint64_t start_ns = clock_now_ns(), now_ns = start_ns, first_ns = 0, last_ns = start_ns;
+    uint64_t start_ns = clock_now_ns(), now_ns = start_ns, last_ns = start_ns;
     bool quiet = false;
     while (rv == 0 && !quiet && (pings.answered < pings.sent || (pings.sent < most && now_ns - start_ns < limit_ns))) {
         uint16_t sequence;
@@ -156,13 +156,13 @@ int pings_send(const struct sockaddr *to, socklen_t to_size, size_t size, unsign
             uint64_t took_ns = now_ns - sent_ns[sequence % PINGS_AT_ONCE_MAX];
             pings.fastest_ns = pings.fastest_ns == 0 || took_ns < pings.fastest_ns ? took_ns : pings.fastest_ns;
             pings.answered++;
-            first_ns = first_ns == 0 ? now_ns : first_ns;
             last_ns = now_ns;
         }
     }
     close_talk(&talk);
-    if (pings.answered > 1 && last_ns > first_ns) {
-        pings.mbits = (uint64_t)(pings.answered - 1) * size * 8 * 1000 / (last_ns - first_ns);
+    /* Timed from the first request: replies that queued while this process was preempted are read in a burst. */
+    if (last_ns > start_ns) {
+        pings.mbits = (uint64_t)pings.answered * size * 8 * 1000 / (last_ns - start_ns);
     }
     *ret_pings = pings;
     return rv;
