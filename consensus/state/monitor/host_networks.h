@@ -18,6 +18,7 @@ struct host_network {
     Drover__NetworkKind kind;
     char ip[INET6_ADDRSTRLEN];
     uint32_t mbits;
+    uint32_t nic;
 };
 
 struct host_networks {
@@ -33,6 +34,8 @@ bool host_networks_equal(const struct host_networks *one, const struct host_netw
 /* NULL: there is none. */
 const struct host_network *host_networks_by_kind(const struct host_networks *networks, Drover__NetworkKind kind);
 const struct host_network *host_networks_by_ip(const struct host_networks *networks, const char *ip);
+/* Whether two networks of one host compete for bandwidth. */
+bool host_networks_share_nic(const struct host_network *one, const struct host_network *other);
 /* The network of rdma-address, which is the cluster network unless it is set; zeroed: not known. */
 struct host_network host_networks_rdma(const struct host_networks *networks);
 /* "cluster", "migration", "storage", "second", "rdma" or "unknown". */
