@@ -9,13 +9,14 @@
 #define STANDBY_TEST_DISK  "/dev/mapper/drover-test-%u" /* with the disk's place */
 
 /* Replica moves (standby/seed.h). Each line of the target is a keyword and two numbers. */
-#define SEED_SAYS_PROGRESS  "progress"  /* bytes done, and in all */
-#define SEED_SAYS_SNAPSHOT  "snapshot"  /* the ids of the disk and of its snapshot */
-#define SEED_SAYS_ROUND     "round"     /* its bytes and ms, as in the next two */
+#define SEED_SAYS_PROGRESS  "progress" /* bytes done, and in all */
+#define SEED_SAYS_SNAPSHOT  "snapshot" /* the ids of the disk and of its snapshot */
+#define SEED_SAYS_ROUND     "round"    /* its bytes and ms, as in the next two */
 #define SEED_SAYS_CAUGHT_UP "caught-up"
 #define SEED_SAYS_SLOW      "slow"
-#define SEED_SAYS_FINISHED  "finished"  /* the index of the cut, and 0 */
-#define SEED_STATUS_FATAL   3           /* an exit status: trying again would not help */
-#define SEED_VERSIONS_FILE  "versions"  /* "versions-UID" in the directory of the disks: the pool may have versions of that disk */
+#define SEED_SAYS_FINISHED  "finished" /* the index of the cut, and 0 */
+#define SEED_STATUS_FATAL   3          /* an exit status: trying again would not help */
+#define SEED_VERSIONS_FILE                                                                                             \
+    "versions" /* "versions-UID" in the directory of the disks: the pool may have versions of that disk */
 
 #endif

@@ -35,10 +35,10 @@
 #define SEED_SOURCE_MARK (DISK_VOLUME_HEAD - 8192u) /* written only in versions, so a new version has none */
 
 struct seed_mark {
-    uint64_t move_index;  /* 0: the volume holds nothing of use */
-    uint64_t version;     /* that the volume holds; 0: an empty disk */
-    uint64_t next;        /* that is being written over it; 0: none */
-    uint64_t offset;      /* below which `next` is durable and verified */
+    uint64_t move_index; /* 0: the volume holds nothing of use */
+    uint64_t version;    /* that the volume holds; 0: an empty disk */
+    uint64_t next;       /* that is being written over it; 0: none */
+    uint64_t offset;     /* below which `next` is durable and verified */
 };
 
 /* A volume without a mark gives zeros. -errno */

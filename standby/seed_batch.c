@@ -11,8 +11,8 @@
 #include "standby/disk_receiver.h"
 #include "standby/wan_link.h"
 
-#define BOUNDS_MAX 1024u
-#define READ_BYTES (1u << 20)
+#define BOUNDS_MAX  1024u
+#define READ_BYTES  (1u << 20)
 #define AHEAD_BYTES (128u << 10) /* the kernel cuts one request to read ahead to the device's limit */
 
 /* All ranges are requested at once, as small ones would each wait for the disk. */
@@ -92,7 +92,8 @@ int seed_batch_send(int line, const struct disk_sender_disk *disk, uint64_t most
     for (size_t i = disk_sender_range_at(disk, batch->offset);
          i < disk->ranges->count && sums.n_bounds < BOUNDS_MAX && batch->bytes < most; i++) {
         if (clip(disk, i, batch->offset, &range)) {
-            uint64_t size = range.end - range.begin < most - batch->bytes ? range.end - range.begin : most - batch->bytes;
+            uint64_t size =
+                range.end - range.begin < most - batch->bytes ? range.end - range.begin : most - batch->bytes;
             bounds[sums.n_bounds++] = range.begin;
             bounds[sums.n_bounds++] = range.begin + size;
             batch->bytes += size;

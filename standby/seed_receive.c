@@ -18,14 +18,14 @@
 #include "standby/volume.h"
 #include "standby/wan_link.h"
 
-#define FULL_PERCENT    90u
-#define SHORT_ROUND_MS  2000u
+#define FULL_PERCENT      90u
+#define SHORT_ROUND_MS    2000u
 #define SMALL_ROUND_BYTES (8u << 20) /* its time is overhead, which more rounds would not shorten */
-#define REBUILD_ROUNDS  2u
-#define SLOW_ROUNDS     10u
-#define CUT_WAIT_MS     3000u
-#define NOTED_WAIT_MS   5000u
-#define NAME_SIZE       64
+#define REBUILD_ROUNDS    2u
+#define SLOW_ROUNDS       10u
+#define CUT_WAIT_MS       3000u
+#define NOTED_WAIT_MS     5000u
+#define NAME_SIZE         64
 
 struct target_disk {
     const Drover__SeedDisk *spec; /* of the first view */
@@ -73,7 +73,8 @@ static int open_disk(struct receiver *receiver, const Drover__SeedDisk *spec, st
     disk->spec = spec;
     disk->work = (struct disk_work_seed){receiver->first->directory, spec->uid, spec->name, spec->slot};
     (void)snprintf(name, sizeof(name), "drover-%.16s", spec->uid);
-    int rv = seed_lock(receiver->first->directory, DISK_WORK_SEED_FILE, spec->uid, true); /* held until this process ends */
+    int rv =
+        seed_lock(receiver->first->directory, DISK_WORK_SEED_FILE, spec->uid, true); /* held until this process ends */
     rv = rv < 0 ? rv : disk_work_seed_prepare(&disk->work, &receiver->err);
     rv = rv != 0 ? rv : volume_open(name, O_RDWR, &disk->volume, &receiver->err);
     disk->data = (struct extents_disk){disk->volume.fd, DISK_VOLUME_HEAD,
@@ -113,8 +114,9 @@ static int take_batches(struct receiver *receiver, struct target_disk *disk, con
         (void)printf(SEED_SAYS_PROGRESS " %" PRIu64 " %" PRIu64 "\n", receiver->done_bytes, total_bytes);
     }
     seed_process_yield(false);
-    return rv != 0 ? rv
-                   : write_mark(receiver, disk, (struct seed_mark){.move_index = mark.move_index, .version = mark.next});
+    return rv != 0
+               ? rv
+               : write_mark(receiver, disk, (struct seed_mark){.move_index = mark.move_index, .version = mark.next});
 }
 
 /* Asks for what the mark says is missing, or else for a new version. DROVER_ESTALEEPOCH: the volume had to be wiped. */
@@ -182,7 +184,9 @@ static int take_snapshot(struct receiver *receiver, struct target_disk *disk, co
     }
     rv = disk_snapshot_volume_make(name, bytes, &receiver->err);
     rv = rv != 0 ? rv : disk_volume_thin_id(name, &thin_id, &receiver->err);
-    rv = rv != 0 ? rv : seed_snapshot(thin_id, (uint32_t)disk->volume.thin_id, disk->work.folder, disk->work.uid, &receiver->err);
+    rv = rv != 0 ? rv
+                 : seed_snapshot(thin_id, (uint32_t)disk->volume.thin_id, disk->work.folder, disk->work.uid,
+                                 &receiver->err);
     for (uint64_t again_ms = 0; rv == 0 && is_missing(receiver, disk, snapshot_id);) {
         if (clock_now_ms() >= again_ms) {
             (void)printf(SEED_SAYS_SNAPSHOT " %" PRIu64 " %" PRIu64 "\n", disk->spec->disk_id, snapshot_id);

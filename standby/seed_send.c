@@ -27,16 +27,16 @@
 #include "standby/volume.h"
 #include "standby/wan_link.h"
 
-#define POOL_DEVICE     "drover-pool-tpool"
-#define SLOTS           2u
-#define SECTOR          512u
-#define FULL_PERCENT    85u /* as for snapshots */
-#define CUT_WAIT_MS     20000u
+#define POOL_DEVICE      "drover-pool-tpool"
+#define SLOTS            2u
+#define SECTOR           512u
+#define FULL_PERCENT     85u /* as for snapshots */
+#define CUT_WAIT_MS      20000u
 #define BATCHES_A_SECOND 4u
-#define LEVEL           (-3)        /* of zstd: the link is a LAN */
-#define GENTLE_BYTES    (1ull << 30) /* a version with more blocks of its own is not deleted at one go */
-#define DISCARD_BYTES   (64u << 20)
-#define NAME_SIZE       64
+#define LEVEL            (-3)         /* of zstd: the link is a LAN */
+#define GENTLE_BYTES     (1ull << 30) /* a version with more blocks of its own is not deleted at one go */
+#define DISCARD_BYTES    (64u << 20)
+#define NAME_SIZE        64
 
 struct slot {
     struct volume volume; /* its descriptor is -1 while the pool has no such volume */
@@ -130,9 +130,10 @@ static int open_disk(struct sender *sender, const Drover__SeedDisk *spec, struct
     for (unsigned i = 0; rv == 0 && i < SLOTS; i++) {
         uint32_t thin_id = 0;
         rv = disk_snapshot_volume_make(slot_name("", disk->uid, i, name), disk->bytes, &unused);
-        rv = rv != 0 ? error_set(&sender->err, rv, "%s", unused.text) : disk_volume_thin_id(name, &thin_id, &sender->err);
+        rv = rv != 0 ? error_set(&sender->err, rv, "%s", unused.text)
+                     : disk_volume_thin_id(name, &thin_id, &sender->err);
         disk->slots[i].volume.thin_id = thin_id;
-        rv = rv != 0 ? rv : close_slot(disk, i); /* an earlier process may have left it, with another size */
+        rv = rv != 0 ? rv : close_slot(disk, i);  /* an earlier process may have left it, with another size */
         if (rv == 0 && open_slot(disk, i) != 0) { /* that process ended between two versions */
             rv = close_slot(disk, i);
         }
@@ -276,7 +277,9 @@ static int make_offer(struct sender *sender, const Drover__SeedAsk *ask, Drover_
     rv = ask->resume != 0 ? 0 : take_version(sender, ask, disk, slot, offer);
     thin_ranges_done(&disk->ranges);
     uint64_t size = disk->bytes - DISK_VOLUME_HEAD;
-    rv = rv != 0 ? rv : volume_compare(&slot->volume, base != NULL ? &base->volume : NULL, size, &disk->ranges, &sender->err);
+    rv = rv != 0
+             ? rv
+             : volume_compare(&slot->volume, base != NULL ? &base->volume : NULL, size, &disk->ranges, &sender->err);
     *ret_disk = (struct disk_sender_disk){.now = {slot->volume.fd, DISK_VOLUME_HEAD, size},
                                           .base = {base != NULL ? base->volume.fd : -1, DISK_VOLUME_HEAD, size},
                                           .ranges = &disk->ranges,
@@ -300,7 +303,8 @@ static int send_version(struct sender *sender, const Drover__SeedAsk *ask, const
             (void)seed_batch_refuse(SEED_LINE_FD, sender->err.text, true); /* else the target sees the connection end */
             return DROVER_ENOSPACE;
         }
-        rv = seed_batch_send(SEED_LINE_FD, disk, rate != 0 ? rate / BATCHES_A_SECOND : UINT64_MAX, &batch, &sender->err);
+        rv =
+            seed_batch_send(SEED_LINE_FD, disk, rate != 0 ? rate / BATCHES_A_SECOND : UINT64_MAX, &batch, &sender->err);
         uint64_t until_ms = rate != 0 ? began_ms + batch.bytes * 1000u / rate : 0, now_ms = clock_now_ms();
         (void)poll(NULL, 0, until_ms > now_ms ? (int)(until_ms - now_ms) : 0);
     }
@@ -381,7 +385,8 @@ int seed_send_tidy(const char *directory, char *const *kept_uids, size_t kept_co
         }
         int rv = kept ? 0 : tidy_disk(directory, found.gl_pathv[i], uid, &err);
         if (rv != 0) {
-            (void)fprintf(stderr, "cannot remove the volumes seed-%s-*: %s\n", uid, err.text[0] != '\0' ? err.text : err_text(rv));
+            (void)fprintf(stderr, "cannot remove the volumes seed-%s-*: %s\n", uid,
+                          err.text[0] != '\0' ? err.text : err_text(rv));
             status = 1;
         }
     }

@@ -127,7 +127,8 @@ static bool fuzz_batch(void)
     static struct extents runs;
     static uint8_t packed[2 * SIZE], data[BLOCK];
     const struct extents_disk copy = standby_disk(HEAD, SIZE), head = {copy.fd, 0, HEAD}, zeros = {-1, 0, HEAD};
-    uint64_t offset = standby_random(SIZE / BLOCK) * BLOCK, bounds[] = {offset, offset + BLOCK, any_offset(), any_offset()};
+    uint64_t offset = standby_random(SIZE / BLOCK) * BLOCK,
+             bounds[] = {offset, offset + BLOCK, any_offset(), any_offset()};
     Drover__SeedSums sums = DROVER__SEED_SUMS__INIT;
     Drover__StandbyPiece piece = DROVER__STANDBY_PIECE__INIT;
     struct seed_batch batch = {0};
@@ -278,12 +279,8 @@ int main(int argc, char **argv)
         const char *name;
         bool (*run)(void);
         unsigned long times; /* in ten rounds */
-    } kinds[] = {{"pieces", fuzz_pieces, 30},
-                 {"reads", fuzz_read, 30},
-                 {"batches", fuzz_batch, 30},
-                 {"pools", fuzz_thin_map, 20},
-                 {"carried files", fuzz_carried, 2},
-                 {"tokens", fuzz_token, 200}};
+    } kinds[] = {{"pieces", fuzz_pieces, 30},  {"reads", fuzz_read, 30},           {"batches", fuzz_batch, 30},
+                 {"pools", fuzz_thin_map, 20}, {"carried files", fuzz_carried, 2}, {"tokens", fuzz_token, 200}};
     unsigned long count = argc > 1 ? strtoul(argv[1], NULL, 10) : COUNT_DEFAULT;
     standby_seed(argc > 2 ? strtoull(argv[2], NULL, 10) : 1);
     begin();

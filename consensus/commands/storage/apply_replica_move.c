@@ -481,6 +481,9 @@ static const char *find_fault(const struct apply_step *step, const Drover__DiskR
     if (vm != NULL && vm->owner_host_id != move->source_host_id) {
         return "the VM now runs on the host that its replica was to leave";
     }
+    if (disk->copies_wanted == 1 && move->old_host_id != 0 && !has_replica(disk, move->old_host_id)) {
+        return "the disk was reduced to one replica";
+    }
     for (size_t i = 0; i < disk->n_copies; i++) {
         uint64_t host_id = disk->copies[i]->host_id;
         if (has_replica(disk, host_id) && host_id != move->source_host_id &&

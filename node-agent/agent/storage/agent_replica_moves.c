@@ -86,8 +86,8 @@ static const Drover__ClusterState *record_of(const struct agent_replica_moves *m
 
 static void view_path(const struct transfer *transfer, char ret_path[PATH_SIZE])
 {
-    (void)snprintf(ret_path, PATH_SIZE, "%s/seed-%" PRIu64 "-%" PRIu64 ".view", transfer->moves->context->config->run_dir,
-                   transfer->move_index, transfer->revision);
+    (void)snprintf(ret_path, PATH_SIZE, "%s/seed-%" PRIu64 "-%" PRIu64 ".view",
+                   transfer->moves->context->config->run_dir, transfer->move_index, transfer->revision);
 }
 
 static void on_timer_closed(uv_handle_t *handle)
@@ -160,7 +160,8 @@ static bool all_disks(const struct agent_replica_moves *moves, const struct repl
     return true;
 }
 
-static int write_view(struct transfer *transfer, const Drover__ReplicaMoveRecord *move, const struct replica_move_disks *disks)
+static int write_view(struct transfer *transfer, const Drover__ReplicaMoveRecord *move,
+                      const struct replica_move_disks *disks)
 {
     struct agent_replica_moves *moves = transfer->moves;
     CLEANUP(cleanup_free) struct view_disk *entries = calloc(REPLICA_MOVE_DISKS, sizeof(*entries));
@@ -224,7 +225,8 @@ static void send_report(struct transfer *transfer, const Drover__ReplicaMoveReco
     Drover__ReplicaMoveReport *report = &transfer->report;
     bool changed = report->done_bytes != move->done_bytes || report->total_bytes > move->total_bytes;
     bool finished = transfer->finished_cut != 0 && transfer->run == NULL;
-    bool due = transfer->due || transfer->failed || finished || (changed && now_ms >= transfer->reported_ms + PROGRESS_MS);
+    bool due =
+        transfer->due || transfer->failed || finished || (changed && now_ms >= transfer->reported_ms + PROGRESS_MS);
     if (!due || transfer->reporting || now_ms < transfer->report_ms) {
         return;
     }
@@ -329,7 +331,8 @@ static void start_process(struct transfer *transfer, int fd)
     static const struct child_run_ops ops = {.line = on_line, .done = on_done};
     char path[PATH_SIZE];
     view_path(transfer, path);
-    const char *const arguments[] = {transfer->moves->program, transfer->is_target ? "seed-receive" : "seed-send", path, NULL};
+    const char *const arguments[] = {transfer->moves->program, transfer->is_target ? "seed-receive" : "seed-send", path,
+                                     NULL};
     const struct child_run_order order = {.arguments = arguments, .extra_fd = fd};
     transfer->earlier_bytes = transfer->report.done_bytes;
     transfer->changed_ms = clock_now_ms();
@@ -388,13 +391,15 @@ static void dial(struct transfer *transfer, const Drover__HostRecord *source, ui
                                    !(transfer->on_storage_network && transfer->failing_ms != 0);
     if (transfer->on_storage_network) {
         bool six = strchr(source->storage->address, ':') != NULL;
-        (void)snprintf(address, sizeof(address), "%s%.45s%s%.6s", six ? "[" : "", source->storage->address, six ? "]" : "", port);
+        (void)snprintf(address, sizeof(address), "%s%.45s%s%.6s", six ? "[" : "", source->storage->address,
+                       six ? "]" : "", port);
     }
     struct agent_move *connections = transfer->moves->config.connections;
     transfer->again_ms = now_ms + AGAIN_MS;
-    int rv = transfer->on_storage_network
-                 ? agent_move_dial_at(connections, source->host_id, address, &wish, &ops, transfer, &transfer->dial, &err)
-                 : agent_move_dial(connections, source->host_id, source->address, &wish, &ops, transfer, &transfer->dial, &err);
+    int rv = transfer->on_storage_network ? agent_move_dial_at(connections, source->host_id, address, &wish, &ops,
+                                                               transfer, &transfer->dial, &err)
+                                          : agent_move_dial(connections, source->host_id, source->address, &wish, &ops,
+                                                            transfer, &transfer->dial, &err);
     if (rv != 0) {
         note_failure(transfer, err.text, false);
     }
@@ -485,7 +490,8 @@ static void steer(struct transfer *transfer, uint64_t now_ms)
     transfer->finished_cut = transfer->finished_cut == move->cut_index ? transfer->finished_cut : 0;
     if (transfer->run == NULL && transfer->finished_cut == 0 && now_ms >= transfer->changed_ms + STEADY_MS) {
         transfer->changed_ms = now_ms;
-        note_failure(transfer, "the transfer does not start: see 'drover disk show' for the state of both replicas", false);
+        note_failure(transfer, "the transfer does not start: see 'drover disk show' for the state of both replicas",
+                     false);
     }
     send_report(transfer, move, now_ms);
     if (transfer->run == NULL && transfer->dial == NULL && transfer->finished_cut == 0 && !transfer->failed &&
@@ -538,8 +544,8 @@ uint32_t agent_replica_moves_tick(struct agent_replica_moves *moves)
     struct disk_engine *engine = moves->config.disks != NULL ? agent_disks_engine(moves->config.disks) : NULL;
     uint64_t now_ms = clock_now_ms();
     /* A log without this run of the agent may be older than a switch, after which a transfer would destroy the replica. */
-    if (moves->closing || !context->active || host == NULL || strcmp(host->incarnation, context->self.incarnation) != 0 ||
-        engine == NULL || !disk_engine_ready(engine)) {
+    if (moves->closing || !context->active || host == NULL ||
+        strcmp(host->incarnation, context->self.incarnation) != 0 || engine == NULL || !disk_engine_ready(engine)) {
         return UINT32_MAX;
     }
     if (moves->looked_index != record->applied_index) {

@@ -51,7 +51,8 @@ static void cancel(struct world *world, uint64_t cut_index)
     assert_int_equal(world_apply(world, &command), 0);
 }
 
-static void assert_all(const struct world *world, Drover__ReplicaMovePhase phase, Drover__CopyState old, Drover__CopyState new)
+static void assert_all(const struct world *world, Drover__ReplicaMovePhase phase, Drover__CopyState old,
+                       Drover__CopyState new)
 {
     for (uint64_t id = 1; id <= DISKS; id++) {
         assert_int_equal(disk_world_disk(world, id)->move->phase, phase);

@@ -10,9 +10,11 @@
 
 #include "consensus/placement/placement_loss.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/replica_move.h"
 #include "node-agent/decide/cluster/balance_plan.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
 #include "tests/unit/support/disk_world.h"
+#include "tests/unit/support/move_world.h"
 
 #define MINUTE_MS UINT64_C(60000)
 #define HOUR_MS   (60 * MINUTE_MS)
@@ -87,6 +89,9 @@ static void finish_disk(struct world *world, uint64_t disk_id)
 static void finish_all(struct office *office)
 {
     for (size_t i = 0; i < record_of(office)->n_disks; i++) {
+        while (replica_move_of_disk(record_of(office)->disks[i]) != NULL) {
+            move_world_step(office->world, MINUTE_MS, GIB);
+        }
         finish_disk(office->world, record_of(office)->disks[i]->disk_id);
     }
     for (size_t i = 0; i < record_of(office)->n_vms; i++) {
@@ -227,6 +232,33 @@ static void test_a_fourth_host_gets_its_share_at_night(void **state)
     assert_in_range(office.copied, 6, 7);
     assert_int_equal(world_event_count(office.world, "host.filled"), 1);
     assert_false(balance_plan_may_act(record_of(&office)));
+}
+
+/* The state of the replica that the first move of load balancing replaces, just after its order. */
+static Drover__CopyState replaced_state(void **state)
+{
+    struct office office = office_of(state, 6);
+    join(&office);
+    ask_now(&office);
+    assert_true(look(&office));
+    const struct placement_change change = office.turn.advice.change;
+    order(&office);
+    Drover__CopyState found = disk_world_state(office.world, 2 * change.vm_id, change.from_host_id);
+    finish_all(&office);
+    assert_int_equal(disk_world_state(office.world, 2 * change.vm_id, change.from_host_id), NO_COPY);
+    assert_int_equal(disk_world_state(office.world, 2 * change.vm_id, change.to_host_id), CURRENT);
+    return found;
+}
+
+static void test_a_replica_stays_in_sync_while_its_successor_is_copied(void **state)
+{
+    assert_int_equal(replaced_state(state), CURRENT);
+}
+
+static void test_at_level_2_a_replica_is_dropped_first(void **state)
+{
+    ((struct world *)*state)->level = 2;
+    assert_int_equal(replaced_state(state), REMOVING);
 }
 
 /* `kind` NULL: it is well. */
@@ -510,6 +542,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_fourth_host_gets_its_share_at_night, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_a_replica_stays_in_sync_while_its_successor_is_copied, world_setup,
+                                        world_teardown),
+        cmocka_unit_test_setup_teardown(test_at_level_2_a_replica_is_dropped_first, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_new_host_with_a_bad_cable_gets_its_share_once_that_is_mended,
                                         world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_host_has_not_got_its_share_while_sick_ones_hold_that_up, world_setup,

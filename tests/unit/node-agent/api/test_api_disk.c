@@ -287,9 +287,24 @@ static void test_the_clone_of_a_protected_vm_is_not_protected(void **state)
     assert_false(json_is_true(json_object_get(json_object_get(f->body, "spec"), "protected")));
 }
 
-static void test_copies_move_and_change_in_number(void **state)
+static void test_a_disk_stays_redundant_while_a_replica_moves(void **state)
 {
     struct fixture *f = *state;
+    run_web(f);
+    (void)ask(f, "POST", "/disks/web/move", "{\"to\":\"n3\"}", 200);
+    assert_string_equal(text_of(f->body, "state"), "ready");
+    assert_string_equal(text_of(json_object_get(f->body, "replica_move"), "from"), "n2");
+    assert_string_equal(text_of(json_array_get(json_object_get(f->body, "copies"), 2), "state"), "copying");
+    (void)ask(f, "POST", "/disks/web/move", "{\"to\":\"n3\"}", 409);
+    (void)ask(f, "POST", "/disks/web/copies", "{\"copies\":1}", 200);
+    assert_string_equal(text_of(f->body, "state"), "ready");
+    assert_true(json_is_null(json_object_get(f->body, "replica_move")));
+}
+
+static void test_at_level_2_copies_move_and_change_in_number(void **state)
+{
+    struct fixture *f = *state;
+    ((Drover__ClusterState *)(uintptr_t)cluster_state_view(f->backend.state))->level = 2;
     (void)ask(f, "POST", "/disks", "{\"name\":\"web\",\"size\":\"40G\",\"hosts\":\"n1,n2\"}", 201);
     make_whole(f, 1);
     (void)ask(f, "POST", "/disks/web/move", "{\"to\":\"n3\",\"from\":\"n2\"}", 200);
@@ -482,7 +497,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_right_reaches_the_disks_of_its_vm_only, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_only_an_administrators_clone_gives_rights, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_the_clone_of_a_protected_vm_is_not_protected, setup_storage, teardown),
-        cmocka_unit_test_setup_teardown(test_copies_move_and_change_in_number, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_a_disk_stays_redundant_while_a_replica_moves, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_at_level_2_copies_move_and_change_in_number, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_cdrom_drive_does_not_shift_a_disk_of_a_size, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_vm_is_created_with_a_disk_of_a_size, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_what_is_asked_for_wrongly_is_told, setup_storage, teardown),

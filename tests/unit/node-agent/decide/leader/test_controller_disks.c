@@ -82,7 +82,7 @@ static void make_disk(struct leader_fixture *f, uint32_t copies)
     }
 }
 
-static void test_a_lost_copy_is_rebuilt_after_five_minutes_unless_its_host_returns(void **state)
+static void test_a_lost_copy_is_rebuilt_after_five_minutes(void **state)
 {
     struct leader_fixture *f = *state;
     for (uint64_t host_id = 1; host_id <= 3; host_id++) {
@@ -96,12 +96,27 @@ static void test_a_lost_copy_is_rebuilt_after_five_minutes_unless_its_host_retur
     assert_int_equal(f->places, 1);
     assert_true(replica_move_fills(disk_of(f), 2));
     assert_int_equal(disk_copy(disk_of(f), 3)->state, DROVER__COPY_STATE__COPY_STATE_CURRENT);
+}
+
+static void test_at_level_2_a_lost_copy_is_dropped_and_resynced_after_half_an_hour(void **state)
+{
+    struct leader_fixture *f = *state;
+    ((Drover__ClusterState *)(uintptr_t)cluster_state_view(f->cluster.state))->level = 2;
+    for (uint64_t host_id = 1; host_id <= 3; host_id++) {
+        storage(f, host_id);
+    }
+    make_disk(f, 2);
     leader_pass(f, MINUTE_MS, true, true);
-    assert_int_equal(disk_of(f)->move->phase, REPLICA_MOVE_PHASE(CANCELLED));
+    leader_pass(f, 29 * MINUTE_MS, true, false);
+    assert_int_equal(f->places, 0);
+    leader_pass(f, 2 * MINUTE_MS, true, false);
+    assert_int_equal(f->places, 1);
+    assert_int_equal(disk_copy(disk_of(f), 2)->state, DROVER__COPY_STATE__COPY_STATE_MAKING);
+    assert_int_equal(disk_copy(disk_of(f), 3)->state, DROVER__COPY_STATE__COPY_STATE_REMOVING);
 }
 
 /* Its host is well, but for the device below its disks. */
-static void test_a_copy_on_a_dead_device_is_made_anew_elsewhere(void **state)
+static void test_a_copy_on_a_dead_device_is_rebuilt_unless_the_device_returns(void **state)
 {
     struct leader_fixture *f = *state;
     for (uint64_t host_id = 1; host_id <= 3; host_id++) {
@@ -116,6 +131,9 @@ static void test_a_copy_on_a_dead_device_is_made_anew_elsewhere(void **state)
     leader_pass(f, 2 * MINUTE_MS, true, true);
     assert_int_equal(f->places, 1);
     assert_true(replica_move_fills(disk_of(f), 2));
+    storage(f, 3);
+    leader_pass(f, MINUTE_MS, true, true);
+    assert_int_equal(disk_of(f)->move->phase, REPLICA_MOVE_PHASE(CANCELLED));
 }
 
 static void test_a_locked_copy_is_not_given_up(void **state)
@@ -146,9 +164,11 @@ static void test_a_second_copy_is_made_once_there_is_a_host_for_it(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_a_lost_copy_is_rebuilt_after_five_minutes_unless_its_host_returns, leader_setup,
+        cmocka_unit_test_setup_teardown(test_a_lost_copy_is_rebuilt_after_five_minutes, leader_setup,
                                         leader_teardown),
-        cmocka_unit_test_setup_teardown(test_a_copy_on_a_dead_device_is_made_anew_elsewhere, leader_setup, leader_teardown),
+        cmocka_unit_test_setup_teardown(test_at_level_2_a_lost_copy_is_dropped_and_resynced_after_half_an_hour,
+                                        leader_setup, leader_teardown),
+        cmocka_unit_test_setup_teardown(test_a_copy_on_a_dead_device_is_rebuilt_unless_the_device_returns, leader_setup, leader_teardown),
         cmocka_unit_test_setup_teardown(test_a_locked_copy_is_not_given_up, leader_setup, leader_teardown),
         cmocka_unit_test_setup_teardown(test_a_second_copy_is_made_once_there_is_a_host_for_it,
                                         leader_setup, leader_teardown),
