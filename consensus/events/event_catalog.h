@@ -215,6 +215,11 @@
         "'drover web certificate' on that host") \
     ROW(95, HOST_CERTIFICATE_RENEWED, "host.certificate_lasts", \
         "the web UI certificate of host '{host}' is valid until {unix_ms:date}") \
+    ROW(1010, HOST_ACME_ISSUED, "host.acme_issued", \
+        "host '{host}' has a new web UI certificate for {address} by ACME, valid until {unix_ms:date}") \
+    ROW(1011, HOST_ACME_FAILED, "host.acme_failed", \
+        "host '{host}' cannot renew its web UI certificate, which is valid until {unix_ms:date}: {reason}") \
+    ROW(1012, HOST_ACME_OFF, "host.acme_off", "host '{host}' no longer renews its web UI certificate by ACME") \
     ROW(96, HOST_CLOCK_WRONG, "host.clock_wrong", \
         "the clock of host '{host}' is {count} {unit} {ahead?fast|slow}: check it with 'timedatectl', and enable " \
         "NTP with 'timedatectl set-ntp true'") \
