@@ -202,6 +202,24 @@
     ROW(459, HOST_UPLINK_DOWN, "host.uplink_down", \
         "bridge {device} of host '{host}' has lost its uplink {part}: check the NIC, the cable and the switch") \
     ROW(460, HOST_UPLINK_UP, "host.uplink_up", "bridge {device} of host '{host}' has its uplink {part} again") \
+    ROW(310, UPS_ADDED, "ups.added", "UPS '{device}' ({address}) was added") \
+    ROW(311, UPS_CHANGED, "ups.changed", "the settings of UPS '{device}' were changed") \
+    ROW(312, UPS_REMOVED, "ups.removed", "UPS '{device}' was removed") \
+    ROW(313, UPS_ON_BATTERY, "ups.on_battery", \
+        "UPS '{device}' is on battery{percent?, charged to {percent} %}{duration_ms?, with about " \
+        "{duration_ms:minutes_up} min left}") \
+    ROW(314, UPS_LOW, "ups.low", \
+        "UPS '{device}' {reason?was on battery and cannot be read|is running out of battery}: " \
+        "{cause=cluster?all VMs are shut down}{cause=hosts?VMs leave the hosts that it feeds}" \
+        "{cause=none?its hosts have another UPS, so their VMs keep running}") \
+    ROW(315, UPS_ON_MAINS, "ups.on_mains", \
+        "UPS '{device}' {reason?still cannot be read, and is assumed to be on mains power|is on mains power " \
+        "again}{restarts?: its hosts return to service}") \
+    ROW(316, UPS_UNREACHABLE, "ups.unreachable", \
+        "no host can read UPS '{device}', so a power failure would go unnoticed: {reason}") \
+    ROW(317, UPS_REACHABLE, "ups.reachable", "UPS '{device}' can be read again") \
+    ROW(318, UPS_BATTERY_WORN, "ups.battery_worn", "UPS '{device}' reports a worn battery: replace the battery") \
+    ROW(319, UPS_BATTERY_GOOD, "ups.battery_good", "UPS '{device}' no longer reports a worn battery") \
     ROW(461, SETTING_FAILING_EVACUATE, "cluster.changed", \
         "VMs now migrate off failing hosts and off hosts with a lost uplink") \
     ROW(462, SETTING_FAILING_AVOID, "cluster.changed", \
