@@ -177,6 +177,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/storage/bin.c consensus/state/storage/bin.h \
 	consensus/state/storage/encryption.c consensus/state/storage/encryption.h \
 	consensus/state/storage/disk.c consensus/state/storage/disk.h \
+	consensus/state/storage/move_progress.h \
 	consensus/state/storage/replica_move.c consensus/state/storage/replica_move.h \
 	consensus/state/storage/snapshot.c consensus/state/storage/snapshot.h \
 	consensus/state/update/level_wait.c consensus/state/update/level_wait.h \

@@ -3501,7 +3501,8 @@ paths:
                           description: With `now`, for a host without a replica of a running VM. A migration there begins with this move
                           properties:
                             from: {type: string, nullable: true}
-                            bytes: {type: integer, format: int64, description: "The disks' data in use, or their size if that is not known"}
+                            bytes: {type: integer, format: int64, description: "The disks' data in use, or their size if that is not known, and `snapshot_bytes`"}
+                            snapshot_bytes: {type: integer, format: int64, description: An estimate of the data that only snapshots hold}
                             problem: {type: string, nullable: true, description: Why the host cannot take the VM even so}
         4XX: {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}

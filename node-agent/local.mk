@@ -164,7 +164,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/api/json/json_audit.c node-agent/api/json/json_audit.h \
 	node-agent/api/json/json_event.c node-agent/api/json/json_event.h \
 	node-agent/api/json/json_view.c node-agent/api/json/json_view.h \
-	node-agent/api/json/json_move.c node-agent/api/json/json_move.h node-agent/status/move_progress.h \
+	node-agent/api/json/json_move.c node-agent/api/json/json_move.h \
 	node-agent/api/json/json_vm.c node-agent/api/json/json_vm.h \
 	node-agent/api/json/json_vm_changes.c \
 	node-agent/api/json/json_vm_spec.c \
@@ -201,6 +201,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/api/vm/api_vm_guest.c \
 	node-agent/api/vm/api_vm_list.c \
 	node-agent/api/vm/api_vm_restart.c \
+	node-agent/api/vm/move_size.c node-agent/api/vm/move_size.h \
 	node-agent/api/vm/spec_match.c node-agent/api/vm/spec_match.h \
 	node-agent/api/vm/spec_nics.c node-agent/api/vm/spec_nics.h \
 	node-agent/api/vm/vm_handlers.h \
@@ -295,6 +296,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/storage/resync_share.c node-agent/decide/storage/resync_share.h \
 	node-agent/decide/storage/snapshot_plan.c node-agent/decide/storage/snapshot_plan.h \
 	node-agent/decide/storage/snapshot_schedule.c node-agent/decide/storage/snapshot_schedule.h \
+	node-agent/decide/storage/target_needs.c node-agent/decide/storage/target_needs.h \
 	node-agent/decide/update/drill_plan.c node-agent/decide/update/drill_plan.h \
 	node-agent/decide/update/update_decision.h \
 	node-agent/decide/update/update_plan.c node-agent/decide/update/update_plan.h \

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* drover-standby: transfers disks to another site (docs/how-to/disaster-recovery.md), or to another host for a replica move. */
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "proto/standby_protocol.h"
 #include "standby/disk_receiver.h"
 #include "standby/offline_seed.h"
 #include "standby/sandbox.h"
@@ -21,6 +23,18 @@ static const char help[] =
     "Replicate recovery points of VMs between sites. droverd and 'drover standby seed-export' run this\n"
     "program; use 'drover standby' instead. VIEW is the file in which droverd lists the work to do.\n";
 
+/* `needs` has a path and its name for users, in turn, for all that the VM needs on this host. */
+static int receive_replicas(const char *view_path, char **needs)
+{
+    for (size_t i = 0; needs[i] != NULL; i += 2) {
+        if (access(needs[i], F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR)) {
+            (void)fprintf(stderr, "that host lacks %s, which the VM needs\n", needs[i + 1]);
+            return SEED_STATUS_FATAL;
+        }
+    }
+    return seed_receive_run(view_path);
+}
+
 int main(int argc, char **argv)
 {
     static struct jobs view;
@@ -33,8 +47,11 @@ int main(int argc, char **argv)
     if (argc == 4 && strcmp(verb, "save") == 0) {
         return offline_seed_save(&view, argv[3]);
     }
-    if (argc == 3 && (strcmp(verb, "seed-send") == 0 || strcmp(verb, "seed-receive") == 0)) {
-        return strcmp(verb, "seed-send") == 0 ? seed_send_run(argv[2]) : seed_receive_run(argv[2]);
+    if (argc == 3 && strcmp(verb, "seed-send") == 0) {
+        return seed_send_run(argv[2]);
+    }
+    if (argc >= 3 && argc % 2 == 1 && strcmp(verb, "seed-receive") == 0) {
+        return receive_replicas(argv[2], argv + 3);
     }
     if (argc >= 3 && strcmp(verb, "seed-tidy") == 0) {
         return seed_send_tidy(argv[2], argv + 3, (size_t)argc - 3);

@@ -118,27 +118,41 @@ static void read_replicas(const json_t *node, struct cli_remainder *left)
     }
 }
 
-/* Returns the bytes that the drain's replica moves have transferred. */
-static uint64_t read_moves(const json_t *node, bool print)
+struct moves {
+    uint64_t bytes;   /* that the drain's replica moves have transferred */
+    size_t estimates; /* how many of them know their time left */
+    uint64_t told_ms;
+};
+
+/* Prints the moves when one more has an estimate, and at intervals. True: data has moved since the last call. */
+static bool follow_moves(const struct cli *cli, const json_t *node, struct moves *moves, uint64_t now_ms)
 {
-    uint64_t bytes = 0;
+    const json_t *list = json_object_get(node, "replica_moves");
+    const struct moves before = *moves;
     size_t index;
     json_t *move;
-    json_array_foreach(json_object_get(node, "replica_moves"), index, move)
+    *moves = (struct moves){.told_ms = before.told_ms};
+    json_array_foreach(list, index, move)
     {
-        char text[MOVE_TEXT_SIZE];
-        bytes += cli_number(move, "bytes_done");
-        if (print) {
+        moves->bytes += cli_number(move, "bytes_done");
+        moves->estimates += cli_number(move, "remaining_ms") != 0;
+    }
+    if (!cli->json && !cli->quiet && (moves->estimates > before.estimates || now_ms - moves->told_ms >= MOVES_TOLD_MS)) {
+        moves->told_ms = now_ms;
+        json_array_foreach(list, index, move)
+        {
+            char text[MOVE_TEXT_SIZE];
             (void)fprintf(stderr, "replicas of %s: %s\n", cli_text(move, "name"), move_text(move, text));
         }
     }
-    return bytes;
+    return moves->bytes != before.bytes;
 }
 
 static int wait_empty(struct cli *cli, const char *name, uint64_t timeout_s, json_t *node)
 {
     struct cli_remainder left = {0}, before = {0};
-    uint64_t left_ms = clock_now_ms(), free_ms = left_ms, told_ms = left_ms, moved_bytes = 0;
+    uint64_t left_ms = clock_now_ms(), free_ms = left_ms;
+    struct moves moves = {.told_ms = left_ms};
     for (;;) {
         cli_remainder_read(node, &left);
         bool only_replicas = left.count == 0;
@@ -152,9 +166,7 @@ static int wait_empty(struct cli *cli, const char *name, uint64_t timeout_s, jso
         }
         bool draining = json_is_true(json_object_get(node, "draining"));
         uint64_t now_ms = clock_now_ms();
-        bool tells = !cli->json && !cli->quiet && now_ms - told_ms >= MOVES_TOLD_MS;
-        uint64_t bytes = read_moves(node, tells);
-        told_ms = tells ? now_ms : told_ms;
+        bool moved = follow_moves(cli, node, &moves, now_ms);
         json_decref(node);
         node = NULL;
         if (!draining) {
@@ -165,8 +177,7 @@ static int wait_empty(struct cli *cli, const char *name, uint64_t timeout_s, jso
         } else if (!cli->json && !cli->quiet && left.count > 0 && strcmp(left.text, before.text) != 0) {
             (void)fprintf(stderr, "%s: %zu replica%s left: %s\n", name, left.count, left.count == 1 ? "" : "s", left.text);
         }
-        left_ms = left.count < before.count || bytes != moved_bytes ? now_ms : left_ms;
-        moved_bytes = bytes;
+        left_ms = left.count < before.count || moved ? now_ms : left_ms;
         free_ms = left.count == 0 || !left.stuck ? now_ms : free_ms;
         before = left;
         if (now_ms - free_ms > STUCK_MS || now_ms - left_ms > timeout_s * MS_PER_S) {

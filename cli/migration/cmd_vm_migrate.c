@@ -11,6 +11,8 @@
 #include "base/id.h"
 #include "cli/vm/vm_wait.h"
 
+#define AMOUNT_SIZE (2 * CLI_SIZE_SIZE + 32)
+
 const char cli_vm_migrate_help[] =
     "usage: drover vm migrate VM [HOST] [--max-downtime MS] [--deadline SECONDS] [--predict]\n"
     "                         [--transport tcp|rdma|auto] [--post-copy auto|never|now]\n"
@@ -202,20 +204,30 @@ static const json_t *find_move(const json_t *placement, const char *target)
     return NULL;
 }
 
+/* "about 40G (6G of it in snapshots)" */
+static const char *amount_text(const json_t *move, char ret_text[AMOUNT_SIZE])
+{
+    char size[CLI_SIZE_SIZE], part[CLI_SIZE_SIZE];
+    uint64_t snapshot_bytes = cli_number(move, "snapshot_bytes");
+    (void)snprintf(ret_text, AMOUNT_SIZE, snapshot_bytes != 0 ? "about %s (%s of it in snapshots)" : "about %s",
+                   cli_size(cli_number(move, "bytes"), size), cli_size(snapshot_bytes, part));
+    return ret_text;
+}
+
 /* Also in a script's log, which shall say why it takes so long. */
 static void announce_move(struct cli *cli, const char *name, const json_t *vm)
 {
     const json_t *migration = json_object_get(vm, "migration");
     json_t *answer = NULL;
-    char size[CLI_SIZE_SIZE];
+    char amount[AMOUNT_SIZE];
     if (cli->json || cli->quiet || strcmp(cli_text(migration, "phase"), "moving_replicas") != 0 ||
         cli_call(cli, "GET", NULL, &answer, "/vms/%s/placement?now=yes", name) != CLI_OK) {
         return;
     }
     const json_t *move = find_move(answer, cli_text(migration, "target"));
     if (move != NULL) {
-        (void)fprintf(stderr, "%s: its replicas move from %s to %s first, about %s; the VM keeps running\n", name,
-                      cli_text(move, "from"), cli_text(migration, "target"), cli_size(cli_number(move, "bytes"), size));
+        (void)fprintf(stderr, "%s: its replicas move from %s to %s first, %s; the VM keeps running\n", name,
+                      cli_text(move, "from"), cli_text(migration, "target"), amount_text(move, amount));
     }
     json_decref(answer);
 }
@@ -224,13 +236,13 @@ static void announce_move(struct cli *cli, const char *name, const json_t *vm)
 static bool predict_move(struct cli *cli, const char *name, const char *target, int *ret_status)
 {
     json_t *answer = NULL;
-    char size[CLI_SIZE_SIZE], text[ERROR_TEXT_SIZE];
+    char amount[AMOUNT_SIZE], text[ERROR_TEXT_SIZE];
     *ret_status = cli_call(cli, "GET", NULL, &answer, "/vms/%s/placement?now=yes", name);
     const json_t *move = find_move(answer, target);
     bool moves = json_is_object(move) && !json_is_string(json_object_get(move, "problem"));
     if (moves) {
-        (void)snprintf(text, sizeof(text), "its replicas would move from %s to %s first, about %s",
-                       cli_text(move, "from"), target, cli_size(cli_number(move, "bytes"), size));
+        (void)snprintf(text, sizeof(text), "its replicas would move from %s to %s first, %s",
+                       cli_text(move, "from"), target, amount_text(move, amount));
     }
     if (moves && cli->json) {
         json_t *object = json_pack("{s:s, s:s, s:O}", "vm", name, "prediction", text, "replica_move", move);

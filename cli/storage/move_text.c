@@ -2,6 +2,7 @@
 #include "cli/storage/move_text.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "cli/core/cli.h"
 #include "cli/core/time_text.h"
@@ -12,6 +13,11 @@ const char *move_text(const json_t *move, char ret_text[MOVE_TEXT_SIZE])
     if (cli_number(move, "remaining_ms") != 0) {
         (void)snprintf(pace, sizeof(pace), ", %.20s/s, %s left", cli_size(cli_number(move, "bytes_per_second"), rate),
                        time_text_duration(cli_number(move, "remaining_ms"), left));
+    }
+    if (cli_number(move, "bytes_total") == 0 && strcmp(cli_text(move, "phase"), "copying") == 0) {
+        (void)snprintf(ret_text, MOVE_TEXT_SIZE, "%.63s -> %.63s, starting", cli_text(move, "from"),
+                       cli_text(move, "to"));
+        return ret_text;
     }
     (void)snprintf(ret_text, MOVE_TEXT_SIZE, "%.63s -> %.63s, %.16s, %u %% of %.20s%s", cli_text(move, "from"),
                    cli_text(move, "to"), cli_text(move, "phase"), (unsigned)cli_number(move, "progress_percent"),

@@ -8,11 +8,10 @@
 #include "consensus/placement/placement.h"
 #include "consensus/placement/replica_move_check.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/monitor/uplinks.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/replica_move.h"
-
-#define WHY_SIZE 120
 
 void placement_replicas_init(struct placement_replicas *replicas, const struct cluster_state *state)
 {
@@ -154,6 +153,23 @@ static const Drover__ReplicaMoveRecord *move_of(const Drover__ClusterState *reco
     return NULL;
 }
 
+/* The migration would fail after the move. The target itself looks for files, and for bridges without an uplink. */
+static int check_networks(const Drover__ClusterState *record, const Drover__VmRecord *vm, uint64_t host_id,
+                          struct error *err)
+{
+    long from = record_host_position(record, vm->owner_host_id), to = record_host_position(record, host_id);
+    for (size_t i = 0; from >= 0 && to >= 0 && i < vm->spec->n_nics; i++) {
+        const Drover__Uplink *uplink = uplinks_of_nic(record->hosts[from], vm->spec->nics[i]);
+        if (uplink != NULL && uplinks_of_nic(record->hosts[to], vm->spec->nics[i]) == NULL) {
+            return error_refuse(err, DROVER_EWRONGSTATE, "host_unavailable",
+                                "host '%s' has no bridge %s with an uplink for VM '%s': run 'drover node bridge' "
+                                "there, or choose another host",
+                                record->hosts[to]->name, uplink->bridge, vm->spec->name);
+        }
+    }
+    return 0;
+}
+
 int placement_replicas_check(const Drover__ClusterState *record, const Drover__VmRecord *vm, uint64_t host_id,
                              struct error *err)
 {
@@ -162,8 +178,11 @@ int placement_replicas_check(const Drover__ClusterState *record, const Drover__V
         placement_replicas_order(record, vm, placement_replicas_source(record, vm), host_id);
     struct replica_move_plan plan;
     int rv = check_vm(record, vm, err);
-    return rv != 0 || (move != NULL && move->to_host_id == host_id) ? rv
-                                                                    : replica_move_check(record, &order, &plan, err);
+    if (rv != 0 || (move != NULL && move->to_host_id == host_id)) {
+        return rv;
+    }
+    rv = check_networks(record, vm, host_id, err);
+    return rv != 0 ? rv : replica_move_check(record, &order, &plan, err);
 }
 
 static bool is_sound_target(const Drover__HostRecord *host)
@@ -189,6 +208,7 @@ uint32_t placement_replicas_targets(const struct placement_replicas *replicas, c
         const Drover__HostRecord *host = record->hosts[i];
         char why[2];
         hosts |= (uint32_t)(is_sound_target(host) && placement_replicas_are_missing(record, vm, host->host_id) &&
+                            check_networks(record, vm, host->host_id, NULL) == 0 &&
                             disk_capacity_fits(&replicas->room, host->host_id, size_bytes, why, sizeof(why)))
                  << i;
     }
@@ -269,6 +289,7 @@ uint64_t placement_replicas_drain_to(const struct placement_replicas *replicas, 
     while (disk_capacity_choose(&room, size_bytes, 1, chosen) > 0) {
         order.to_host_id = chosen[0];
         if (is_sound_target(cluster_state_host(replicas->state, chosen[0])) &&
+            (vm == NULL || check_networks(record, vm, chosen[0], NULL) == 0) &&
             could_run(replicas, view, disk, &order)) {
             return replica_move_check(record, &order, &plan, err) == 0 ? chosen[0] : 0;
         }

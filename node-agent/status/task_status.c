@@ -11,9 +11,9 @@
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/import/import.h"
+#include "consensus/state/storage/move_progress.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/update/update.h"
-#include "node-agent/status/move_progress.h"
 #include "node-agent/status/tasks.h"
 
 #define PERMILLE_ALL      1000u

@@ -24,6 +24,7 @@
 #include "node-agent/child/child_run.h"
 #include "node-agent/config/config.h"
 #include "node-agent/decide/storage/resync_share.h"
+#include "node-agent/decide/storage/target_needs.h"
 #include "node-agent/migration/moves.h"
 #include "node-agent/peers/propose.h"
 #include "node-agent/storage/disk_engine.h"
@@ -325,14 +326,32 @@ static void on_done(void *owner, const struct child_run_end *end)
     wake(transfer->moves);
 }
 
+/* The VM whose migration waits for this move, while no data has arrived; NULL: none. */
+static const Drover__VmRecord *find_newcomer(const struct transfer *transfer)
+{
+    const struct cluster_vms *vms = cluster_state_vms(transfer->moves->context->state, CLUSTER_VMS_PENDING);
+    for (size_t i = 0; transfer->is_target && transfer->report.done_bytes == 0 && i < vms->count; i++) {
+        if (vms->at[i]->pending_migration->run->index == transfer->move_index) {
+            return vms->at[i];
+        }
+    }
+    return NULL;
+}
+
 /* Takes `fd`. */
 static void start_process(struct transfer *transfer, int fd)
 {
     static const struct child_run_ops ops = {.line = on_line, .done = on_done};
     char path[PATH_SIZE];
     view_path(transfer, path);
-    const char *const arguments[] = {transfer->moves->program, transfer->is_target ? "seed-receive" : "seed-send", path,
-                                     NULL};
+    const char *arguments[2 * TARGET_NEEDS_MAX + 4] = {transfer->moves->program,
+                                                       transfer->is_target ? "seed-receive" : "seed-send", path};
+    const Drover__VmRecord *vm = find_newcomer(transfer);
+    struct target_needs needs;
+    if (vm != NULL) { /* the process looks for them, as a file server may hang */
+        target_needs_list(vm->spec, transfer->moves->context->config->bridge, &needs);
+        memcpy((void *)(arguments + 3), (const void *)needs.words, sizeof(needs.words));
+    }
     const struct child_run_order order = {.arguments = arguments, .extra_fd = fd};
     transfer->earlier_bytes = transfer->report.done_bytes;
     transfer->changed_ms = clock_now_ms();

@@ -3,9 +3,9 @@
 
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/move_progress.h"
 #include "consensus/state/storage/replica_move.h"
 #include "node-agent/api/json/json_view.h"
-#include "node-agent/status/move_progress.h"
 
 json_t *json_move(const Drover__DiskRecord *disk, const struct cluster_state *state)
 {

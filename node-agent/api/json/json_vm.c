@@ -20,10 +20,10 @@
 #include "base/clock.h"
 #include "base/host_text.h"
 #include "consensus/spec/text.h"
+#include "consensus/state/storage/move_progress.h"
 #include "node-agent/api/json/json_move.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/json/json_view.h"
-#include "node-agent/status/move_progress.h"
 #include "proto/old_vmm.h"
 
 static const char *wanted_text(const Drover__VmRecord *vm)

@@ -10,6 +10,7 @@
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_shared.h"
+#include "node-agent/api/vm/move_size.h"
 #include "node-agent/api/vm/vm_handlers.h"
 
 #define TEXT_SIZE (ERROR_TEXT_SIZE + 64)
@@ -131,32 +132,13 @@ static bool host_usable(const void *owner, uint64_t host_id)
     return core->backend->host_usable(core->owner, host_id);
 }
 
-/* As the VM's host reports it. A disk of which it reports nothing counts with its size. */
-static uint64_t data_in_use(const struct api_call *call, const Drover__VmRecord *vm)
-{
-    const Drover__ClusterState *record = cluster_state_view(api_state(call));
-    const struct api_core *core = call->core;
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < record->n_disks; i++) {
-        const Drover__DiskRecord *disk = record->disks[i];
-        if (disk->vm_id != vm->vm_id || disk->removing) {
-            continue;
-        }
-        const Drover__DiskStatus *seen = api_self_of(call).leads && core->backend->disk_observed != NULL
-                                             ? core->backend->disk_observed(core->owner, disk->disk_id, vm->owner_host_id)
-                                             : NULL;
-        bytes += seen != NULL && seen->used_bytes != 0 ? seen->used_bytes : disk->size_bytes;
-    }
-    return bytes;
-}
-
 /* Adds to each host without a replica what a migration there would move first. */
 static void add_moves(const struct api_call *call, const Drover__VmRecord *vm, json_t *hosts)
 {
     const struct cluster_state *state = api_state(call);
     const Drover__ClusterState *record = cluster_state_view(state);
     const struct placement_view view = {host_usable, call->core};
-    uint64_t bytes = data_in_use(call, vm);
+    const struct move_size size = move_size_estimate(call, vm);
     size_t index;
     json_t *entry;
     json_array_foreach(hosts, index, entry)
@@ -169,9 +151,10 @@ static void add_moves(const struct api_call *call, const Drover__VmRecord *vm, j
         bool possible = placement_check_moved(state, &view, vm, host->host_id, &err) == 0 &&
                         placement_replicas_check(record, vm, host->host_id, &err) == 0;
         (void)json_object_set_new(entry, "replica_move",
-                                  json_pack("{s:s?, s:I, s:s?}", "from",
+                                  json_pack("{s:s?, s:I, s:I, s:s?}", "from",
                                             json_host_name(state, placement_replicas_source(record, vm)), "bytes",
-                                            (json_int_t)bytes, "problem", possible ? NULL : err.text));
+                                            (json_int_t)size.bytes, "snapshot_bytes", (json_int_t)size.snapshot_bytes,
+                                            "problem", possible ? NULL : err.text));
     }
 }
 

@@ -2,7 +2,7 @@
 /*
  * The leader's part in the grades of hosts (consensus/state/monitor/host_grade.h): it ends probations, and gives one
  * host at a time its turn to be evacuated. A host keeps the turn only while its VMs can go somewhere, so that a VM
- * without a target holds up no other host.
+ * without a target holds up no other host. Nor does a host whose VMs only wait for replica moves, which need no turn.
  */
 #include <stdio.h>
 #include <string.h>
@@ -10,6 +10,7 @@
 #include "base/cleanup.h"
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_health.h"
+#include "consensus/placement/placement_replicas.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
@@ -28,7 +29,8 @@ struct judging {
 enum outlook {
     OUTLOOK_EMPTY,
     OUTLOOK_STUCK,
-    OUTLOOK_LATER, /* its VMs cannot migrate at this moment: they are starting, or the host is unreachable */
+    OUTLOOK_LATER,  /* its VMs cannot migrate at this moment: they are starting, or the host is unreachable */
+    OUTLOOK_COPIES, /* nothing more can begin before a replica move has ended */
     OUTLOOK_MIGRATES,
 };
 
@@ -74,7 +76,7 @@ static enum outlook judge_vm(const struct judging *judging, const Drover__HostRe
         return OUTLOOK_EMPTY;
     }
     if (vm->migration != NULL || vm->pending_migration != NULL) {
-        return OUTLOOK_MIGRATES;
+        return vm->migration != NULL ? OUTLOOK_MIGRATES : OUTLOOK_COPIES;
     }
     const char *obstacle = obstacle_of(judging->controller, vm);
     if (obstacle != NULL) {
@@ -97,9 +99,11 @@ static enum outlook judge_host(const struct judging *judging, const Drover__Host
     const struct cluster_vms *vms = cluster_state_host_vms(judging->state, host->host_id);
     CLEANUP(placement_plan_done) struct placement_plan plan = {0};
     enum outlook outlook = OUTLOOK_EMPTY;
+    unsigned copying = 0;
     for (size_t i = 0; i < vms->count && outlook != OUTLOOK_MIGRATES; i++) {
         enum outlook one = judge_vm(judging, host, vms->at[i], &plan, err);
         outlook = one > outlook ? one : outlook;
+        copying += one == OUTLOOK_COPIES;
     }
     if (outlook == OUTLOOK_MIGRATES || plan.count == 0) {
         return outlook;
@@ -108,7 +112,11 @@ static enum outlook judge_host(const struct judging *judging, const Drover__Host
         return OUTLOOK_MIGRATES; /* no memory: the next look decides */
     }
     for (size_t i = 0; i < plan.count; i++) {
-        if (plan.requests[i].host_id != 0) {
+        const struct placement_request *request = &plan.requests[i];
+        if (request->host_id != 0 &&
+            (copying < CONTROLLER_PENDING_PER_HOST ||
+             !placement_replicas_are_missing(cluster_state_view(judging->state),
+                                             cluster_state_vm(judging->state, request->vm_id), request->host_id))) {
             return OUTLOOK_MIGRATES;
         }
     }
@@ -152,7 +160,7 @@ static bool is_stuck_for(const Drover__HostGrading *grading, const char *obstacl
 static void take_turns(const struct judging *judging)
 {
     const Drover__ClusterState *view = cluster_state_view(judging->state);
-    const Drover__HostRecord *running = host_grade_evacuating(view), *next = NULL, *stalled = NULL;
+    const Drover__HostRecord *running = host_grade_evacuating(view), *next = NULL, *stalled = NULL, *copying = NULL;
     struct error stalled_err = {0};
     for (size_t i = 0; i < view->n_hosts; i++) {
         const Drover__HostRecord *host = view->hosts[i];
@@ -169,11 +177,19 @@ static void take_turns(const struct judging *judging)
         } else if (outlook == OUTLOOK_LATER && host == running) {
             stalled = host;
             stalled_err = err;
+        } else if (outlook == OUTLOOK_COPIES && host == running) {
+            stalled = host;
+            (void)error_set(&stalled_err, DROVER_EWRONGSTATE,
+                            "its VMs leave once their replicas have moved, and another failing host goes first: see "
+                            "'drover task list'");
+        } else if (outlook == OUTLOOK_COPIES) {
+            copying = host;
         } else if (outlook == OUTLOOK_MIGRATES && host != running &&
                    (next == NULL || host->grading->since_index < next->grading->since_index)) {
             next = host;
         }
     }
+    next = next == NULL && running == NULL ? copying : next;
     if (next != NULL && running == NULL) {
         propose(judging->controller, next, DROVER__REGRADE_ACTION__REGRADE_ACTION_BEGIN_EVACUATION, "");
     } else if (next != NULL && stalled != NULL) {

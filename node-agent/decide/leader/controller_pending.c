@@ -107,8 +107,7 @@ static enum verdict judge(const struct controller *controller, const struct clus
     }
     if (move != NULL && move->phase == REPLICA_MOVE_PHASE(FAILED)) {
         (void)error_set(err, DROVER_EWRONGSTATE,
-                        "its replicas could not move there (%.160s): see 'drover disk list', and try again",
-                        move->reason);
+                        "its replicas could not move there (%.160s): fix that, or choose another host", move->reason);
         return VERDICT_FAIL_TARGET;
     }
     struct error cause = {0};

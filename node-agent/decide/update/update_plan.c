@@ -9,6 +9,7 @@
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_plan.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/storage/move_progress.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/update/update.h"
 #include "consensus/state/vm/migration_tries.h"
@@ -105,26 +106,31 @@ static struct placement_plan plan_drain(const struct update_view *view, uint64_t
     return drain;
 }
 
-/* A replica move may take days, so its limit starts anew with each percent. False: no VM of the host waits for one. */
-static bool holds_for_move(const struct update_view *view, uint64_t host_id, struct update_decision *turn,
-                           bool *ret_due)
+/* A replica move may take days, so its limit starts anew with each percent. */
+static bool hold_for_move(const struct update_view *view, const Drover__DiskRecord *disk, struct update_decision *turn)
 {
-    const struct cluster_vms *vms = cluster_state_vms(view->state, CLUSTER_VMS_PENDING);
     char text[ERROR_TEXT_SIZE], problem[ERROR_TEXT_SIZE];
-    for (size_t i = 0; i < vms->count; i++) {
-        const Drover__VmRecord *vm = vms->at[i];
-        const Drover__ReplicaMoveRecord *move =
-            vm->owner_host_id == host_id ? replica_move_of_vm(record_of(view), vm->vm_id) : NULL;
-        if (move != NULL) {
-            SAY(text, "the replicas of VM '%s' are moving to host '%s' (%u %%)", vm->spec->name,
-                name_of(view, move->to_host_id), (unsigned)(move->done_bytes / (move->total_bytes / 100 + 1)));
-            SAY(problem, "the replica move of VM '%s' has made no progress for 12 hours: see 'drover task list'",
-                vm->spec->name);
-            *ret_due = hold(view, DISK_MS, text, problem, turn);
-            return true;
+    SAY(text, "the replica of disk '%s' is moving to host '%s' (%u %%)", disk->name,
+        name_of(view, disk->move->to_host_id), move_progress_percent(disk->move));
+    SAY(problem, "the replica move of disk '%s' has made no progress for 12 hours: see 'drover task list'", disk->name);
+    return hold(view, DISK_MS, text, problem, turn);
+}
+
+/* A disk that is moving for the migration of one of the host's VMs, or, with 0, for any reason. NULL: none. */
+static const Drover__DiskRecord *find_moving(const struct update_view *view, uint64_t host_id)
+{
+    const Drover__ClusterState *record = record_of(view);
+    for (size_t i = 0; i < record->n_disks; i++) {
+        const Drover__DiskRecord *disk = record->disks[i];
+        if (replica_move_of_disk(disk) == NULL) {
+            continue;
+        }
+        const Drover__VmRecord *vm = cluster_state_vm(view->state, disk->vm_id);
+        if (host_id == 0 || (vm != NULL && vm->pending_migration != NULL && vm->owner_host_id == host_id)) {
+            return disk;
         }
     }
-    return false;
+    return NULL;
 }
 
 /* No VM is left that a reboot would stop unasked. Else `ret_due`: the turn has something to tell. */
@@ -143,7 +149,9 @@ static bool is_emptied(const struct update_view *view, const Drover__UpdateHost 
         *ret_due = true;
         return false;
     }
-    if (holds_for_move(view, host->host_id, turn, ret_due)) {
+    const Drover__DiskRecord *moving_disk = find_moving(view, host->host_id);
+    if (moving_disk != NULL) {
+        *ret_due = hold_for_move(view, moving_disk, turn);
         return false;
     }
     CLEANUP(placement_plan_done) struct placement_plan drain = plan_drain(view, host->host_id);
@@ -400,6 +408,10 @@ bool update_plan_next(const struct update_view *view, struct update_decision *re
     }
     if (!preflight_hosts(view->state, &hosts, 0, text)) {
         return hold(view, AWAY_MS, text, NULL, ret_turn);
+    }
+    const Drover__DiskRecord *moving_disk = find_moving(view, 0); /* a drain or a reboot would undo hours of it */
+    if (moving_disk != NULL) {
+        return hold_for_move(view, moving_disk, ret_turn);
     }
     if (!preflight_disks(view->state, text)) {
         return hold(view, DISK_MS, text, NULL, ret_turn);

@@ -31,8 +31,8 @@ def calm(s: Scenario, guest: Guest) -> None:
     s.cluster.ask("cluster", "balance", "--mode", "suggest")
 
 
-def fill(host: Host, uid: str) -> None:
-    host.run(f"dd if=/dev/urandom of=/dev/mapper/drover-{uid} bs=1M seek={FREE_MIB} count={FREE_SIZE_MIB} "
+def fill(host: Host, uid: str, size_mib: int = FREE_SIZE_MIB) -> None:
+    host.run(f"dd if=/dev/urandom of=/dev/mapper/drover-{uid} bs=1M seek={FREE_MIB} count={size_mib} "
              "oflag=direct status=none")
 
 

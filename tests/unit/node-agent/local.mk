@@ -259,6 +259,10 @@ check_PROGRAMS += tests/unit/node-agent/decide/test_resync_share
 tests_unit_node_agent_decide_test_resync_share_SOURCES = tests/unit/node-agent/decide/test_resync_share.c
 tests_unit_node_agent_decide_test_resync_share_LDADD = $(DECIDE_LIBS)
 
+check_PROGRAMS += tests/unit/node-agent/decide/test_target_needs
+tests_unit_node_agent_decide_test_target_needs_SOURCES = tests/unit/node-agent/decide/test_target_needs.c
+tests_unit_node_agent_decide_test_target_needs_LDADD = $(DECIDE_LIBS)
+
 check_PROGRAMS += tests/unit/node-agent/decide/test_pool_plan
 tests_unit_node_agent_decide_test_pool_plan_SOURCES = tests/unit/node-agent/decide/test_pool_plan.c
 tests_unit_node_agent_decide_test_pool_plan_LDADD = $(DECIDE_LIBS)
@@ -282,6 +286,7 @@ tests_unit_node_agent_status_test_tasks_LDADD = $(DECIDE_LIBS) $(JANSSON_LIBS)
 
 check_PROGRAMS += tests/unit/node-agent/decide/test_update_plan
 tests_unit_node_agent_decide_test_update_plan_SOURCES = tests/unit/node-agent/decide/test_update_plan.c \
+	tests/unit/support/move_world.c tests/unit/support/move_world.h \
 	tests/unit/support/disk_world.c tests/unit/support/disk_world.h tests/unit/support/cluster_world.c \
 	tests/unit/support/cluster_world.h
 tests_unit_node_agent_decide_test_update_plan_LDADD = $(DECIDE_LIBS) $(JANSSON_LIBS)

@@ -182,6 +182,46 @@ static uint64_t take_monday(struct fixture *f)
     return taken.snapshot_id;
 }
 
+static const Drover__PoolStatus *pool_with_snapshots(void *owner, uint64_t host_id)
+{
+    static Drover__PoolStatus pool = DROVER__POOL_STATUS__INIT;
+    (void)owner;
+    pool.size_bytes = UINT64_C(100) << 30;
+    pool.used_bytes = host_id == 1 ? 500 << 20 : 0;
+    return &pool;
+}
+
+static const Drover__DiskStatus *disk_in_use(void *owner, uint64_t disk_id, uint64_t host_id)
+{
+    static Drover__DiskStatus disk = DROVER__DISK_STATUS__INIT;
+    (void)owner;
+    (void)host_id;
+    disk.used_bytes = disk_id == 1 ? 300 << 20 : 50 << 20;
+    return &disk;
+}
+
+static json_int_t predicted_mib(struct fixture *f, const char *key)
+{
+    json_t *hosts = json_object_get(ask(f, "GET", "/vms/web/placement?now=yes", NULL, 200), "hosts");
+    return json_integer_value(json_object_get(json_object_get(json_array_get(hosts, 2), "replica_move"), key)) >> 20;
+}
+
+static void test_the_size_of_a_move_includes_snapshots(void **state)
+{
+    struct fixture *f = *state;
+    static struct api_backend ops;
+    ops = fake_backend_ops;
+    ops.pool_observed = pool_with_snapshots;
+    ops.disk_observed = disk_in_use;
+    f->core->backend = &ops;
+    run_web(f);
+    (void)ask(f, "POST", "/disks", "{\"name\":\"other\",\"size\":\"1G\",\"hosts\":\"n1\"}", 201);
+    assert_int_equal(predicted_mib(f, "bytes"), 300);
+    (void)take_monday(f);
+    assert_int_equal(predicted_mib(f, "bytes"), 450);
+    assert_int_equal(predicted_mib(f, "snapshot_bytes"), 150);
+}
+
 static void test_a_vm_that_runs_goes_back_by_one_request(void **state)
 {
     struct fixture *f = *state;
@@ -489,6 +529,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_disk_is_made_shown_and_deleted, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_vm_migrates_to_a_host_without_a_replica, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_the_size_of_a_move_includes_snapshots, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_drain_of_replicas_lists_those_that_remain, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_storage_tells_around_when_it_is_full, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_copy_on_a_dead_device_does_not_count, setup_storage, teardown),

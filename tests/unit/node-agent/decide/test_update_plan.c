@@ -14,6 +14,7 @@
 #include "node-agent/decide/update/drill_plan.h"
 #include "node-agent/decide/update/update_plan.h"
 #include "tests/unit/support/disk_world.h"
+#include "tests/unit/support/move_world.h"
 
 #define MINUTE_MS UINT64_C(60000)
 #define HOUR_MS   (60 * MINUTE_MS)
@@ -432,6 +433,72 @@ static void test_a_disk_without_its_second_copy_holds_it_back(void **state)
     assert_done(disk_world_current(world, disk_id, 1, 2));
     settle(world, &leader);
     assert_int_equal(step_of(world, 1), INSTALLS);
+}
+
+/* The VM web runs on host 1, and has 8 GiB on hosts 1 and 2. */
+static void run_replicated(struct world *world)
+{
+    disk_world_hosts(world, 3);
+    move_world_disk(world, "web", 8 * GIB, 1, 2);
+    assert_done(disk_world_vm(world, "web", (const char *const[]){"web"}, (const uint64_t[]){0}, 1));
+    assert_done(world_wanted(world, 1, DROVER__VM_WANTED__VM_WANTED_RUNNING));
+    assert_done(world_assign(world, 1, 1));
+    assert_done(world_started(world, 1, world_vm(world, 1)->epoch, 1));
+}
+
+static void migrate_to_third(struct world *world)
+{
+    Drover__MigrationBegin order = DROVER__MIGRATION_BEGIN__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    order.vm_id = 1;
+    order.expected_epoch = world_vm(world, 1)->epoch;
+    order.target_host_id = 3;
+    order.replicas_from_host_id = 2;
+    command.what_case = DROVER__COMMAND__WHAT_MIGRATION_BEGIN;
+    command.migration_begin = &order;
+    assert_done(world_apply(world, &command));
+}
+
+static void test_no_host_begins_while_a_replica_moves(void **state)
+{
+    struct world *world = *state;
+    const struct leader leader = {.host_id = 1};
+
+    run_replicated(world);
+    migrate_to_third(world);
+    assert_done(begin(world, false, false, false));
+    all_look(world, "");
+    for (unsigned gib = 0; gib < 8; gib++) {
+        pass(world, &leader, HOUR_MS);
+        assert_int_equal(step_of(world, 2), WAITS);
+        assert_non_null(strstr(plan_of(world)->waits_for, "the replica of disk 'web' is moving to host 'host3'"));
+        move_world_step(world, 1000, GIB);
+    }
+    move_world_step(world, 1000, GIB); /* the switch */
+    move_world_step(world, 1000, GIB); /* the resync */
+    settle(world, &leader);
+    assert_int_equal(step_of(world, 2), INSTALLS);
+}
+
+static void test_a_host_waits_for_a_replica_move_while_that_makes_progress(void **state)
+{
+    struct world *world = *state;
+    const struct leader leader = {.host_id = 3};
+
+    run_replicated(world);
+    assert_done(begin(world, false, false, false));
+    all_look(world, "kernel 7 needs it");
+    settle(world, &leader);
+    migrate_to_third(world);
+    for (unsigned gib = 0; gib < 4; gib++) {
+        move_world_step(world, 1000, GIB);
+        settle(world, &leader);
+        pass(world, &leader, 11 * HOUR_MS);
+        assert_int_equal(step_of(world, 1), EMPTIES);
+    }
+    assert_string_equal(plan_of(world)->waits_for, "the replica of disk 'web' is moving to host 'host3' (49 %)");
+    pass(world, &leader, 2 * HOUR_MS);
+    assert_non_null(strstr(plan_of(world)->problem, "has made no progress for 12 hours"));
 }
 
 /* ---- VMs that cannot leave, and two hosts ------------------------------------------------------- */
@@ -1092,6 +1159,8 @@ int main(void)
         STATE_TEST(test_a_host_that_hangs_while_it_installs_ends_it),
         STATE_TEST(test_what_a_host_can_not_install_ends_it_in_one_sentence),
         STATE_TEST(test_a_disk_without_its_second_copy_holds_it_back),
+        STATE_TEST(test_no_host_begins_while_a_replica_moves),
+        STATE_TEST(test_a_host_waits_for_a_replica_move_while_that_makes_progress),
         STATE_TEST(test_a_vm_that_can_not_leave_stops_only_if_that_was_agreed),
         STATE_TEST(test_a_large_vm_of_an_old_vmm_stops_an_update_that_reboots),
         STATE_TEST(test_a_reboot_that_nobody_foresaw_stops_no_vm_unasked),

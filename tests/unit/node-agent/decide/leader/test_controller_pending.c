@@ -175,7 +175,7 @@ static void test_a_failed_move_fails_the_migration_with_its_reason(void **state)
     move_world_fail(&l->f.world, WEB, "a checksum differs");
     pass(l, 5 * MINUTE);
     assert_at(l, 1, 2);
-    assert_told(l, "migration.aborted", "(a checksum differs): see 'drover disk list'");
+    assert_told(l, "migration.aborted", "(a checksum differs): fix that");
     assert_int_equal(only_task(l).result, TASK_FAILED);
 }
 
@@ -285,6 +285,40 @@ static void test_failing_memory_never_gets_the_only_replica(void **state)
     assert_int_equal(web(l)->owner_host_id, 2);
 }
 
+static void test_memory_that_fails_during_a_move_ends_it_before_the_switch(void **state)
+{
+    struct load_world *l = *state;
+    (void)add_pinned(l, 200, 2, 0);
+    assert_done(world_host_drain(&l->f.world, 1, true));
+    pass(l, HOUR / 2);
+    assert_done(failing_world_fault(&l->f, 1, DROVER__HOST_FAULT__HOST_FAULT_MEMORY, true));
+    for (unsigned minutes = 0; minutes < 120; minutes++) {
+        pass(l, MINUTE);
+        assert_int_equal(disk_world_state(&l->f.world, WEB, 2), CURRENT);
+    }
+    assert_at(l, 1, 2);
+    assert_int_equal(world_event_count(&l->f.world, "disk.move_begun"), 1);
+    assert_told(l, "disk.move_failed", "the only in-sync replica on a host with failing disks or memory");
+}
+
+static void test_a_host_that_waits_for_a_move_lets_another_be_evacuated(void **state)
+{
+    struct load_world *l = *state;
+    (void)add_pinned(l, 200, 2, 0);
+    uint64_t other = load_world_vm(l, load_world_spec(1, 8), 2, 0);
+    assert_done(failing_world_fault(&l->f, 1, DROVER__HOST_FAULT__HOST_FAULT_HEAT, true));
+    pass(l, 10 * MINUTE);
+    assert_done(failing_world_fault(&l->f, 2, DROVER__HOST_FAULT__HOST_FAULT_MEMORY, true));
+    pass(l, 10 * MINUTE);
+    assert_int_equal(world_vm(&l->f.world, other)->owner_host_id, 3);
+    assert_non_null(web(l)->pending_migration);
+    assert_int_equal(world_host(&l->f.world, 1)->grading->evacuation, DROVER__EVACUATION__EVACUATION_RUNNING);
+    pass(l, HOUR);
+    assert_at(l, 3, 1);
+    assert_int_equal(world_event_count(&l->f.world, "disk.move_begun"), 1);
+    assert_int_equal(world_event_count(&l->f.world, "host.evacuating"), 3);
+}
+
 static bool any_host(const void *owner, uint64_t host_id)
 {
     return owner == NULL && host_id != 0;
@@ -303,6 +337,26 @@ static void test_a_drain_says_that_the_third_host_lacks_storage(void **state)
         placement_plan_explain(l->f.world.state, &(struct placement_view){.usable = any_host}, web(l), &err),
         DROVER_ENOCAPACITY);
     assert_non_null(strstr(err.text, "on host 'host3', which"));
+}
+
+static void test_no_replica_moves_to_a_host_without_the_bridge(void **state)
+{
+    struct load_world *l = *state;
+    struct error err = {0};
+    move_world_disk(&l->f.world, "wired", GIB, 1, 2);
+    uint64_t wired = failing_world_vm_on(&l->f, 1, "wired");
+    assert_done(failing_world_uplink(&l->f, 1, DROVER__UPLINK_STATE__UPLINK_STATE_UP));
+    assert_done(world_host_drain(&l->f.world, 2, true));
+    assert_done(world_host_drain(&l->f.world, 1, true));
+    pass(l, 10 * MINUTE);
+    assert_null(disk_world_disk(&l->f.world, 2)->move);
+    assert_int_equal(placement_plan_explain(l->f.world.state, &(struct placement_view){.usable = any_host},
+                                            world_vm(&l->f.world, wired), &err),
+                     DROVER_EWRONGSTATE);
+    assert_non_null(strstr(err.text, "host 'host3' has no bridge br0"));
+    assert_done(failing_world_uplink(&l->f, 3, DROVER__UPLINK_STATE__UPLINK_STATE_UP));
+    pass(l, 10 * MINUTE);
+    assert_int_equal(world_vm(&l->f.world, wired)->owner_host_id, 3);
 }
 
 static void test_a_long_overload_moves_a_replica(void **state)
@@ -357,6 +411,9 @@ int main(void)
         TEST(test_a_shutdown_waits_for_no_move),
         TEST(test_a_hot_host_is_evacuated_and_says_why_once),
         TEST(test_failing_memory_never_gets_the_only_replica),
+        TEST(test_memory_that_fails_during_a_move_ends_it_before_the_switch),
+        TEST(test_a_host_that_waits_for_a_move_lets_another_be_evacuated),
+        TEST(test_no_replica_moves_to_a_host_without_the_bridge),
         TEST(test_a_drain_says_that_the_third_host_lacks_storage),
         TEST(test_a_long_overload_moves_a_replica),
         TEST(test_a_drain_of_replicas_ends_when_none_is_left),

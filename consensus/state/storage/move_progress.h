@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How far a replica move has come, as users are told. Pure. */
-#ifndef DROVER_NODE_AGENT_STATUS_MOVE_PROGRESS_H
-#define DROVER_NODE_AGENT_STATUS_MOVE_PROGRESS_H
+#ifndef DROVER_CONSENSUS_STATE_STORAGE_MOVE_PROGRESS_H
+#define DROVER_CONSENSUS_STATE_STORAGE_MOVE_PROGRESS_H
 
 #include <stdint.h>
 
