@@ -136,10 +136,13 @@ static bool remove_copy(struct look *look)
     if (seen->link != DISK_LINK_OFF) {
         return order(look, DISK_ORDER_DISCONNECT);
     }
-    if (seen->suspended) { /* The other host has removed its copy first. Whoever reads or flushes this one hangs until then. */
+    /* The other host has removed its copy first. Whoever reads or flushes this one hangs until then. Without data of its
+     * own it stays suspended, and is closed as in leave_given_up(). */
+    if (seen->suspended && (seen->attached || seen->held)) {
         return order(look, DISK_ORDER_RESUME);
     }
     if (seen->primary) {
+        look->plan->order.alone = !seen->attached;
         return order(look, DISK_ORDER_DEMOTE);
     }
     return look->own->reserved || order(look, seen->attached ? DISK_ORDER_DETACH : DISK_ORDER_REMOVE);

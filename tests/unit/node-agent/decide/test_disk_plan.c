@@ -287,6 +287,22 @@ static void test_writes_to_a_copy_that_is_removed_never_wait(void **state)
     assert_int_equal(plan_of(*state, 1, &seen).order.kind, DISK_ORDER_DEMOTE);
 }
 
+/* The VM went on there without data of that host's, and has left. DRBD never resumes such a device. */
+static void test_a_removed_replica_without_its_own_data_is_closed_while_suspended(void **state)
+{
+    struct disk_seen seen = {.made = true, .primary = true, .held = true, .suspended = true};
+
+    run_web(*state);
+    assert_done(disk_world_place(*state, WEB, 3, 2));
+    assert_int_equal(plan_of(*state, 2, &seen).order.kind, DISK_ORDER_RESUME);
+    seen.held = false;
+    struct disk_plan plan = plan_of(*state, 2, &seen);
+    assert_int_equal(plan.order.kind, DISK_ORDER_DEMOTE);
+    assert_true(plan.order.alone);
+    seen.primary = seen.suspended = false;
+    assert_int_equal(plan_of(*state, 2, &seen).order.kind, DISK_ORDER_REMOVE);
+}
+
 static void leave(struct world *world, uint64_t host_id)
 {
     Drover__HostLeave order = DROVER__HOST_LEAVE__INIT;
@@ -515,6 +531,7 @@ int main(void)
         STATE_TEST(test_a_guest_finds_its_disk_open_only_after_a_flush),
         STATE_TEST(test_a_volume_that_was_there_is_not_made_anew),
         STATE_TEST(test_writes_to_a_copy_that_is_removed_never_wait),
+        STATE_TEST(test_a_removed_replica_without_its_own_data_is_closed_while_suspended),
         STATE_TEST(test_a_host_that_shuts_down_closes_the_disks_of_its_vms),
         STATE_TEST(test_a_host_that_shuts_down_lets_no_write_wait),
         STATE_TEST(test_a_disk_in_the_bin_is_taken_down_once_its_copies_are_alike),
