@@ -38,6 +38,15 @@ bool replica_move_check_includes(const Drover__DiskRecord *disk, const Drover__R
             count_replicas(disk) < (asked ? DISK_COPIES_MAX : disk->copies_wanted));
 }
 
+/* The disks of a VM move together, also in the recycle bin: it must be able to fail over once it is restored. */
+static bool moves_with(const Drover__DiskRecord *disk, uint64_t vm_id, const Drover__DiskRecord *named)
+{
+    if (vm_id != 0) {
+        return disk->vm_id == vm_id;
+    }
+    return disk == named || (named != NULL && named->bin_id != 0 && disk->bin_id == named->bin_id);
+}
+
 static int find_disks(const Drover__ClusterState *record, const Drover__ReplicaMove *order, uint64_t *ret_vm_id,
                       struct replica_move_plan *plan, struct error *err)
 {
@@ -49,7 +58,7 @@ static int find_disks(const Drover__ClusterState *record, const Drover__ReplicaM
     *ret_vm_id = named != NULL ? named->vm_id : order->vm_id;
     for (size_t i = 0; i < record->n_disks && plan->disks.count < REPLICA_MOVE_DISKS; i++) {
         const Drover__DiskRecord *disk = record->disks[i];
-        if (*ret_vm_id != 0 ? disk->vm_id != *ret_vm_id : disk->disk_id != order->disk_id) {
+        if (!moves_with(disk, *ret_vm_id, named)) {
             continue;
         }
         if (replica_move_of_disk(disk) != NULL) {

@@ -47,6 +47,8 @@ struct need {
     bool usable;           /* there is something to copy from */
     uint64_t usable_id;    /* where */
     uint64_t gone_host_id; /* 0: none */
+    uint64_t target_id;    /* the only host for the next one; 0: any */
+    uint64_t left_host_id; /* a host that is gone, and has replicas of the VM's other disks only; 0: none */
 };
 
 static struct need need_of(struct controller *controller, const struct cluster_state *state, uint32_t minutes,
@@ -82,10 +84,55 @@ static bool lacks_copy(const Drover__DiskRecord *disk, const struct need *need)
            (need->gone_host_id != 0 || need->kept < disk->copies_wanted);
 }
 
+/* A host that has a replica of another disk of the same VM, and none of this one; 0: none. */
+static uint64_t sibling_host_id(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
+{
+    for (size_t i = 0; (disk->vm_id != 0 || disk->bin_id != 0) && i < record->n_disks; i++) {
+        const Drover__DiskRecord *other = record->disks[i];
+        for (size_t k = 0; other->vm_id == disk->vm_id && other->bin_id == disk->bin_id && k < other->n_copies; k++) {
+            const Drover__DiskCopy *copy = other->copies[k], *own = disk_copy(disk, copy->host_id);
+            if (copy->state != DROVER__COPY_STATE__COPY_STATE_REMOVING && copy->host_id != other->leaving_host_id &&
+                (own == NULL || own->state == DROVER__COPY_STATE__COPY_STATE_REMOVING)) {
+                return copy->host_id;
+            }
+        }
+    }
+    return 0;
+}
+
+/*
+ * Whether the disk should get a replica now. A VM can fail over only to a host that has all its disks, so the replica joins
+ * those of the other disks. It waits for their host until that is gone, and goes elsewhere if that host has no room.
+ */
+static bool is_due(struct controller *controller, const struct cluster_state *state, uint32_t minutes,
+                   const Drover__DiskRecord *disk, uint64_t now_ms, struct need *ret_need)
+{
+    const Drover__ClusterState *record = cluster_state_view(state);
+    struct disk_capacity room;
+    char why[ERROR_TEXT_SIZE];
+    *ret_need = need_of(controller, state, minutes, disk, now_ms);
+    bool lacks = lacks_copy(disk, ret_need);
+    uint64_t host_id = lacks ? sibling_host_id(record, disk) : 0;
+    const struct controller_host *host = host_id != 0 ? controller_host_get(controller, host_id) : NULL;
+    if (host == NULL) {
+        return lacks;
+    }
+    if (host->away_ms != 0) {
+        ret_need->left_host_id = host_id;
+        return is_gone(controller, minutes, host_id, now_ms);
+    }
+    disk_capacity_init(&room, record);
+    ret_need->target_id = disk_capacity_fits(&room, host_id, disk->size_bytes, why, sizeof(why)) ? host_id : 0;
+    return true;
+}
+
 /* One without a copy of it, even an old one; best where the VM's other disks are, for it can run only where all are. */
 static uint64_t choose(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
                        const struct need *need)
 {
+    if (need->target_id != 0) {
+        return disk_copy(disk, need->target_id) == NULL ? need->target_id : 0;
+    }
     uint64_t host_ids[DISK_COPIES_MAX] = {0}, chosen = 0;
     unsigned count =
         disk_capacity_choose_hosts(record, disk->size_bytes, DISK_COPIES_MAX, need->usable_id, host_ids);
@@ -183,10 +230,13 @@ static bool plan_rebuild(const struct cluster_state *state, const Drover__DiskRe
     uint64_t best_id = choose(record, disk, need);
     drover__replica_move__init(ret_order);
     ret_order->disk_id = disk->disk_id;
-    ret_order->from_host_id = need->gone_host_id;
+    ret_order->from_host_id = need->gone_host_id != 0 ? need->gone_host_id : need->left_host_id;
     ret_order->automatic = ret_order->rebuild = true;
     for (size_t i = 0; storage != NULL && storage->filled_percent == 0 && i <= record->n_hosts; i++) {
         ret_order->to_host_id = i == 0 ? best_id : record->hosts[i - 1]->host_id;
+        if (need->target_id != 0 && ret_order->to_host_id != need->target_id) {
+            continue;
+        }
         bool failed = last != NULL && last->rebuild && last->phase == REPLICA_MOVE_PHASE(FAILED) &&
                       last->to_host_id == ret_order->to_host_id;
         if (!failed && disk_copy(disk, ret_order->to_host_id) == NULL &&
@@ -206,14 +256,15 @@ static bool heal(struct controller *controller, const struct cluster_state *stat
     Drover__Command command = DROVER__COMMAND__INIT;
     Drover__DiskPlace place = DROVER__DISK_PLACE__INIT;
     Drover__ReplicaMove move;
-    struct need need = need_of(controller, state, rebuild_minutes, disk, now_ms);
-    if (record->level >= REPLICA_MOVE_LEVEL && lacks_copy(disk, &need) && plan_rebuild(state, disk, &need, &move)) {
+    struct need need;
+    bool due = is_due(controller, state, rebuild_minutes, disk, now_ms, &need);
+    if (record->level >= REPLICA_MOVE_LEVEL && due && plan_rebuild(state, disk, &need, &move)) {
         command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE;
         command.replica_move = &move;
     } else {
-        need = need_of(controller, state, record->heal_minutes, disk, now_ms);
+        due = is_due(controller, state, record->heal_minutes, disk, now_ms, &need);
         place.disk_id = disk->disk_id;
-        place.add_host_id = lacks_copy(disk, &need) ? choose(record, disk, &need) : 0;
+        place.add_host_id = due ? choose(record, disk, &need) : 0;
         place.drop_host_id = need.gone_host_id;
         command.what_case = DROVER__COMMAND__WHAT_DISK_PLACE;
         command.disk_place = &place;

@@ -166,6 +166,24 @@ static void test_a_target_that_reboots_during_its_resync_loses_all_its_replicas(
     assert_all(world, REPLICA_MOVE_PHASE(FAILED), REMOVING, REMOVING);
 }
 
+static void test_the_disks_of_a_vm_in_the_recycle_bin_move_together(void **state)
+{
+    struct world *world = copying(state);
+    Drover__VmDelete order = DROVER__VM_DELETE__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    cancel(world, 0);
+    for (uint64_t id = 1; id <= DISKS; id++) {
+        assert_int_equal(disk_world_gone(world, id, 3), 0);
+    }
+    order.vm_id = disk_world_disk(world, 1)->vm_id;
+    order.disks = true;
+    command.what_case = DROVER__COMMAND__WHAT_VM_DELETE;
+    command.vm_delete = &order;
+    assert_int_equal(world_apply(world, &command), 0);
+    assert_int_equal(begin(world, 2, 3), 0);
+    assert_all(world, REPLICA_MOVE_PHASE(COPYING), CURRENT, REMOVING);
+}
+
 #define WORLD_TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
 
 int main(void)
@@ -175,6 +193,7 @@ int main(void)
         WORLD_TEST(test_the_old_replicas_stay_until_all_new_ones_are_in_sync),
         WORLD_TEST(test_a_retained_replica_can_be_chosen_and_an_unfinished_one_cannot),
         WORLD_TEST(test_the_last_round_of_an_undone_cut_is_void),
+        WORLD_TEST(test_the_disks_of_a_vm_in_the_recycle_bin_move_together),
         WORLD_TEST(test_a_grown_disk_undoes_the_cut_and_revises_the_move),
         WORLD_TEST(test_a_cancelled_move_leaves_the_old_replicas_in_sync),
         WORLD_TEST(test_a_target_that_reboots_during_its_resync_loses_all_its_replicas),

@@ -42,15 +42,18 @@ static void storage(struct leader_fixture *f, uint64_t host_id)
     storage_says(f, host_id, "");
 }
 
+/* The one that was made last. */
 static const Drover__DiskRecord *disk_of(struct leader_fixture *f)
 {
-    return disk_find(cluster_state_view(f->cluster.state), 1);
+    const Drover__ClusterState *record = cluster_state_view(f->cluster.state);
+    return record->disks[record->n_disks - 1];
 }
 
 /* Current on each of these hosts. */
 static void make_disk(struct leader_fixture *f, uint32_t copies)
 {
-    static char name[] = "web", uid[] = "0123456789abcdef", secret[] = "0123456789abcdef0123456789abcdef";
+    char name[] = "web0", uid[] = "0123456789abcdef", secret[] = "0123456789abcdef0123456789abcdef";
+    name[3] = uid[0] = (char)('0' + cluster_state_view(f->cluster.state)->n_disks);
     uint64_t host_ids[] = {1, 3};
     Drover__Command command = DROVER__COMMAND__INIT;
     Drover__DiskCreate create = DROVER__DISK_CREATE__INIT;
@@ -68,7 +71,7 @@ static void make_disk(struct leader_fixture *f, uint32_t copies)
         const Drover__DiskCopy *copy = disk_of(f)->copies[last ? 0 : i];
         Drover__DiskMade made = DROVER__DISK_MADE__INIT;
         Drover__DiskCurrent current = DROVER__DISK_CURRENT__INIT;
-        made.disk_id = current.disk_id = 1;
+        made.disk_id = current.disk_id = disk_of(f)->disk_id;
         made.host_id = current.host_id = copy->host_id;
         made.incarnation = current.incarnation = run;
         made.changed_index = current.changed_index = copy->changed_index;
@@ -161,6 +164,60 @@ static void test_a_second_copy_is_made_once_there_is_a_host_for_it(void **state)
     assert_non_null(disk_copy(disk_of(f), 2));
 }
 
+/* A VM with a disk on hosts 1 and 3, and one on host 1 alone. The storage of host 3 has failed four minutes ago. */
+static struct leader_fixture *with_a_disk_that_lacks_a_replica(void **state)
+{
+    static char name[] = "web", kernel[] = "/boot/vmlinuz", first[] = "web0", second[] = "web1";
+    struct leader_fixture *f = *state;
+    Drover__DiskSpec specs[] = {DROVER__DISK_SPEC__INIT, DROVER__DISK_SPEC__INIT}, *list[] = {&specs[0], &specs[1]};
+    Drover__VmSpec spec = DROVER__VM_SPEC__INIT;
+    Drover__VmCreate create = DROVER__VM_CREATE__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    leader_pass(f, MINUTE_MS, true, true);
+    for (uint64_t host_id = 1; host_id <= 3; host_id++) {
+        storage(f, host_id);
+    }
+    make_disk(f, 2);
+    storage_says(f, 3, "its devices don't answer");
+    storage_says(f, 2, "it has no device");
+    make_disk(f, 1);
+    storage(f, 2);
+    specs[0].disk = first;
+    specs[1].disk = second;
+    spec.name = name;
+    spec.kernel = kernel;
+    spec.memory_bytes = GIB;
+    spec.cpus = 1;
+    spec.disks = list;
+    spec.n_disks = 2;
+    create.spec = &spec;
+    create.wanted = DROVER__VM_WANTED__VM_WANTED_STOPPED;
+    command.what_case = DROVER__COMMAND__WHAT_VM_CREATE;
+    command.vm_create = &create;
+    apply(f, &command);
+    leader_pass(f, 4 * MINUTE_MS, true, true);
+    assert_int_equal(f->places, 0);
+    return f;
+}
+
+static void test_a_missing_replica_joins_those_of_the_other_disks_when_their_host_returns(void **state)
+{
+    struct leader_fixture *f = with_a_disk_that_lacks_a_replica(state);
+    storage(f, 3);
+    leader_pass(f, MINUTE_MS, true, true);
+    assert_int_equal(f->places, 1);
+    assert_true(replica_move_fills(disk_of(f), 3));
+}
+
+static void test_a_missing_replica_is_rebuilt_with_those_of_the_other_disks_when_their_host_is_gone(void **state)
+{
+    struct leader_fixture *f = with_a_disk_that_lacks_a_replica(state);
+    leader_pass(f, 2 * MINUTE_MS, true, true);
+    assert_int_equal(f->places, 1);
+    assert_true(replica_move_fills(disk_of(f), 2));
+    assert_true(replica_move_fills(cluster_state_view(f->cluster.state)->disks[0], 2));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -170,6 +227,11 @@ int main(void)
                                         leader_setup, leader_teardown),
         cmocka_unit_test_setup_teardown(test_a_copy_on_a_dead_device_is_rebuilt_unless_the_device_returns, leader_setup, leader_teardown),
         cmocka_unit_test_setup_teardown(test_a_locked_copy_is_not_given_up, leader_setup, leader_teardown),
+        cmocka_unit_test_setup_teardown(test_a_missing_replica_joins_those_of_the_other_disks_when_their_host_returns,
+                                        leader_setup, leader_teardown),
+        cmocka_unit_test_setup_teardown(
+            test_a_missing_replica_is_rebuilt_with_those_of_the_other_disks_when_their_host_is_gone, leader_setup,
+            leader_teardown),
         cmocka_unit_test_setup_teardown(test_a_second_copy_is_made_once_there_is_a_host_for_it,
                                         leader_setup, leader_teardown),
     };
