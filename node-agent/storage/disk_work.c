@@ -54,6 +54,7 @@
 #define QUIET_MS      10000u /* for what is under way to end, before a link is ended all the same */
 #define QUIET_TRY_MS  2000u  /* as long as DRBD takes to miss a host */
 #define QUIET_LOOK_US 50000u
+#define RESYNC_NOTE   ".resync"
 
 #define HELPER_PARAMETER "/sys/module/drbd/parameters/usermode_helper"
 #define HELPER_NAME      "drbd-helper"
@@ -566,6 +567,27 @@ static int attach(struct step *step)
 }
 
 /*
+ * A resync target confirms blocks that are only in its cache, and both sides then clear their bits (e_end_resync_block()
+ * in the kernel). DRBD flushes them when the resync ends. So a note has the boot in which this side was last connected as a
+ * target, and a replica that is still inconsistent in another boot gets a full resync.
+ */
+static int note_resync(const struct step *step)
+{
+    char note[512], boot[64];
+    note_path(step, RESYNC_NOTE, note, sizeof(note));
+    read_boot(boot, sizeof(boot));
+    return file_is(note, boot) ? 0 : write_text(note, boot, 0600);
+}
+
+static bool has_booted_since_resync(const struct step *step)
+{
+    char note[512], boot[64];
+    note_path(step, RESYNC_NOTE, note, sizeof(note));
+    read_boot(boot, sizeof(boot));
+    return access(note, F_OK) == 0 && !file_is(note, boot);
+}
+
+/*
  * Which side is filled is what the two sides remember, unless one of them is incomplete:
  * then it is that one, by what is noted as different. DRBD has no order for this that
  * keeps these notes.
@@ -574,7 +596,12 @@ static int mark_incomplete(struct step *step)
 {
     char path[32], minor[16], said[256] = "", marks[DRBD_MARKS_SIZE];
     struct device_map_info meta = {0}, data = {0};
-    if (step->state.disk < DRBD_DISK_INCONSISTENT || (step->state.disk == DRBD_DISK_INCONSISTENT && !step->order->forget)) {
+    bool booted = has_booted_since_resync(step);
+    bool forget = step->order->forget || (booted && step->state.disk == DRBD_DISK_INCONSISTENT);
+    if (step->state.disk < DRBD_DISK_INCONSISTENT) {
+        return booted ? -ENODEV : 0; /* the note stays until the replica is attached */
+    }
+    if (step->state.disk == DRBD_DISK_INCONSISTENT && !forget) {
         return 0;
     }
     int error = make_layers(step, &meta, &data);
@@ -592,7 +619,7 @@ static int mark_incomplete(struct step *step)
     }
     if (error == 0) {
         arguments[6] = "set-gi";
-        arguments[7] = step->order->forget ? DRBD_MARKS_NEW : marks;
+        arguments[7] = forget ? DRBD_MARKS_NEW : marks;
         error = tool_run(arguments, TOOL_MS, NULL, 0, step->err);
     }
     return error != 0 ? error : attach(step);
@@ -664,6 +691,10 @@ static int connect_it(struct step *step)
     (void)read_state(step);
     bool linked = device.own.size > 0, live = step->state.link == DRBD_LINK_CONNECTED;
     bool new_generation = order->leads && !device.written_alone && !live;
+    error = order->discard && live ? note_resync(step) : 0; /* a new disk's link may be older than its resync */
+    if (error != 0) {
+        return fail(step, error, "cannot connect it");
+    }
     if (linked && same_address(&own, &device.own) && same_address(&peer, &device.peer) &&
         device.pair_index == order->pair_index && (live || (!order->discard && !new_generation))) {
         error = device.two_writers == order->two_writers && device.patient == order->patient
@@ -674,6 +705,7 @@ static int connect_it(struct step *step)
     error = linked ? end_link(step, &device, true) : 0;
     if (error == 0 && order->discard && !live) {
         error = mark_incomplete(step);
+        error = error != 0 ? error : note_resync(step);
     }
     if (error == 0 && new_generation) {
         error = drbd_new_generation(&step->control, step->names.minor, false);
@@ -1017,6 +1049,8 @@ static int remove_it(struct step *step)
         (void)unlink(lock);
         note_path(step, ".compared", compared, sizeof(compared));
         (void)unlink(compared);
+        note_path(step, RESYNC_NOTE, lock, sizeof(lock));
+        (void)unlink(lock);
         (void)snprintf(lock, sizeof(lock), "%s/" DISK_WORK_SEED_FILE "-%s", step->work->folder, step->order->uid);
         (void)unlink(lock);
     }
@@ -1043,6 +1077,18 @@ static int take_lock(struct step *step, int *ret_lock)
     return 0;
 }
 
+/* A resync that was interrupted and flushed can go on after a reboot. On an error the note stays, which is safe. */
+static void flush_resync(struct step *step)
+{
+    char note[512];
+    note_path(step, RESYNC_NOTE, note, sizeof(note));
+    if (step->order->expendable && access(note, F_OK) == 0 && read_state(step) == 0 &&
+        step->state.disk == DRBD_DISK_INCONSISTENT && !has_booted_since_resync(step) && flush_own(step) == 0 &&
+        unlink(note) == 0) {
+        (void)file_sync_folder(step->work->folder);
+    }
+}
+
 static int do_order(struct step *step)
 {
     switch (step->order->kind) {
@@ -1056,6 +1102,9 @@ static int do_order(struct step *step)
         return connect_it(step);
     case DISK_ORDER_DISCONNECT: {
         int error = disconnect(step);
+        if (error == 0) {
+            flush_resync(step);
+        }
         return error == 0 && step->order->full_resync ? void_bitmap(step) : error;
     }
     case DISK_ORDER_FIRST:
