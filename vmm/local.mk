@@ -15,6 +15,7 @@ vmm_libvmm_a_SOURCES = \
 	vmm/vm_echo.c vmm/vm_echo.h \
 	vmm/vm_end.c vmm/vm_end.h \
 	vmm/vm_parts.c vmm/vm_run_state.h vmm/vm_state.h \
+	vmm/vm_vcpu_job.c vmm/vm_vcpu_job.h \
 	vmm/vm_watchdog.c vmm/vm_watchdog.h \
 	vmm/vm_hold.c \
 	vmm/vm_lease.c vmm/vm_lease.h \

@@ -15,6 +15,7 @@
 #include "vmm/vm_lease.h"
 #include "vmm/vm_phase.h"
 #include "vmm/vm_run_state.h"
+#include "vmm/vm_vcpu_job.h"
 
 /* Around a handover nobody is told of the VM's state for so long: a pause is over by
  * then, and who is told wants the processors that it needs. */
@@ -27,6 +28,7 @@ void vm_run_state_init(struct vm *vm)
     CHECK(pthread_mutex_init(&run->lock, NULL) == 0);
     CHECK(pthread_cond_init(&run->go, NULL) == 0);
     CHECK(pthread_cond_init(&run->early_done, NULL) == 0);
+    CHECK(pthread_cond_init(&run->job_done, NULL) == 0);
     unsigned holds = VM_HOLD_START;
     holds |= config->ha ? VM_HOLD_LEASE : 0;
     holds |= config->incoming ? VM_HOLD_INCOMING : 0;
@@ -41,6 +43,7 @@ void vm_run_state_done(struct vm *vm)
     struct vm_run_state *run = vm_run_state(vm);
     (void)pthread_cond_destroy(&run->go); /* nobody uses these any more */
     (void)pthread_cond_destroy(&run->early_done);
+    (void)pthread_cond_destroy(&run->job_done);
     (void)pthread_mutex_destroy(&run->lock);
 }
 
@@ -100,6 +103,9 @@ bool vm_vcpu_park(struct vm *vm, struct vcpu *vcpu)
         }
     }
     while (!run->ending_threads && !atomic_load(&run->may_run)) {
+        if (vm_vcpu_job_serve(vcpu)) {
+            continue;
+        }
         if (kvm_cpu_early_begin(vcpu)) {
             kvm_cpu_early_run(vcpu);
             continue;

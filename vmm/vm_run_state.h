@@ -15,6 +15,7 @@
 #include "vmm/vm.h"
 
 struct vcpu;
+struct vm_vcpu_job;
 
 #define VM_QUIET_WAITERS_MAX 8
 
@@ -27,6 +28,8 @@ struct vm_run_state {
     pthread_mutex_t lock;
     pthread_cond_t go;         /* vCPUs wait for RUNNING or ending */
     pthread_cond_t early_done; /* a vCPU has saved itself: early_busy */
+    pthread_cond_t job_done;   /* no part of `job` is running, or it has ended */
+    struct vm_vcpu_job *job;   /* under lock: vm_vcpu_job.c; NULL: none */
     atomic_uint holds;         /* enum vm_hold; written under lock */
     atomic_bool may_run;       /* RUNNING, and no hold was set since */
     atomic_bool reset_wanted;  /* written under lock */

@@ -26,6 +26,7 @@
 #include "vmm/state.h"
 #include "vmm/vm.h"
 #include "vmm/vm_state.h"
+#include "vmm/vm_vcpu_job.h"
 
 #define STATE_VERSION 1u
 #define CORE_VERSION  1u /* of the sections below that are not devices */
@@ -54,13 +55,10 @@ static void builder_free(struct state_builder **builder)
 }
 
 /* Takes the payload out of `payload`. */
-static int section_add(struct state_builder *builder, const char *name, uint32_t instance,
-                       uint32_t version, struct buffer *payload)
+static void section_fill(struct state_builder *builder, unsigned place, const char *name,
+                         uint32_t instance, uint32_t version, struct buffer *payload)
 {
-    if (builder->count == SECTIONS_MAX) {
-        return DROVER_ELIMIT;
-    }
-    Drover__DeviceSection *section = &builder->sections[builder->count];
+    Drover__DeviceSection *section = &builder->sections[place];
     drover__device_section__init(section);
     section->name = (char *)name; /* protobuf-c does not write to it */
     section->instance = instance;
@@ -69,9 +67,34 @@ static int section_add(struct state_builder *builder, const char *name, uint32_t
     section->payload.data = buffer_take(payload, &size);
     section->payload.len = size;
     section->crc32 = (uint32_t)crc32(0, section->payload.data, (uInt)size);
-    builder->pointers[builder->count] = section;
-    builder->count++;
+    builder->pointers[place] = section;
+}
+
+static int section_add(struct state_builder *builder, const char *name, uint32_t instance,
+                       uint32_t version, struct buffer *payload)
+{
+    if (builder->count == SECTIONS_MAX) {
+        return DROVER_ELIMIT;
+    }
+    section_fill(builder, builder->count++, name, instance, version, payload);
     return 0;
+}
+
+/* The vCPUs have the builder's last sections. No save depends on another. */
+static int cpu_save(struct vcpu *vcpu, void *owner, struct error *err)
+{
+    struct state_builder *builder = owner;
+    CLEANUP(buffer_done) struct buffer payload = {0};
+    (void)err;
+    if (vcpu->index == 0) {
+        vm_vcpu_job_open(vcpu->vm);
+    }
+    int result = kvm_cpu_save(vcpu, &payload);
+    if (result == 0) {
+        section_fill(builder, builder->count - vm_vcpu_count(vcpu->vm) + vcpu->index, "cpu",
+                     vcpu->index, CORE_VERSION, &payload);
+    }
+    return result;
 }
 
 static int pci_host_save(struct vm *vm, struct buffer *out)
@@ -112,10 +135,9 @@ static int core_save(struct vm *vm, struct state_builder *builder)
     int result = kvm_clock_save(vm, &payload);
     result =
         result < 0 ? result : section_add(builder, "clock", 0, CORE_VERSION, &payload);
-    for (unsigned i = 0; result == 0 && i < vm_vcpu_count(vm); i++) {
-        result = kvm_cpu_save(vm_vcpu(vm, i), &payload);
-        result =
-            result < 0 ? result : section_add(builder, "cpu", i, CORE_VERSION, &payload);
+    if (result == 0) {
+        builder->count += vm_vcpu_count(vm);
+        result = vm_vcpu_job_run(vm, cpu_save, builder, NULL);
     }
     for (unsigned i = 0; result == 0 && i < CORE_SECTIONS; i++) {
         result = core_sections[i].save(vm, &payload);
@@ -252,6 +274,30 @@ static const Drover__DeviceSection *section_find(const Drover__VmDeviceState *st
     return NULL;
 }
 
+struct cpus_load {
+    const Drover__VmDeviceState *state;
+    uint64_t elapsed_ns;
+};
+
+/* KVM brings each TSC in step with the one that was set before it, so the others wait for that of vCPU 0. */
+static void tsc_loaded(struct vcpu *vcpu)
+{
+    if (vcpu->index == 0) {
+        vm_vcpu_job_open(vcpu->vm);
+    }
+}
+
+static int cpu_load(struct vcpu *vcpu, void *owner, struct error *err)
+{
+    const struct cpus_load *load = owner;
+    const Drover__DeviceSection *section =
+        section_find(load->state, "cpu", vcpu->index, CORE_VERSION, err);
+    return section == NULL ? err->code
+                           : kvm_cpu_load(vcpu, section->payload.data, section->payload.len,
+                                          load->elapsed_ns, tsc_loaded, err);
+}
+
+/* The clock before the vCPUs, and all local APICs before the I/O APIC, which delivers what is pending. */
 static int core_load(struct vm *vm, const Drover__VmDeviceState *state, struct error *err)
 {
     const Drover__DeviceSection *section =
@@ -259,15 +305,10 @@ static int core_load(struct vm *vm, const Drover__VmDeviceState *state, struct e
     if (section == NULL) {
         return err->code;
     }
-    uint64_t elapsed_ns = 0;
+    struct cpus_load load = {.state = state};
     int result =
-        kvm_clock_load(vm, section->payload.data, section->payload.len, &elapsed_ns, err);
-    for (unsigned i = 0; result == 0 && i < vm_vcpu_count(vm); i++) {
-        section = section_find(state, "cpu", i, CORE_VERSION, err);
-        result = section == NULL ? err->code
-                                 : kvm_cpu_load(vm_vcpu(vm, i), section->payload.data,
-                                                section->payload.len, elapsed_ns, err);
-    }
+        kvm_clock_load(vm, section->payload.data, section->payload.len, &load.elapsed_ns, err);
+    result = result < 0 ? result : vm_vcpu_job_run(vm, cpu_load, &load, err);
     for (unsigned i = 0; result == 0 && i < CORE_SECTIONS; i++) {
         section = section_find(state, core_sections[i].name, 0, CORE_VERSION, err);
         result = section == NULL ? err->code

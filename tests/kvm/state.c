@@ -5,6 +5,7 @@
  * [ROUNDS]]. Damage goes both into the whole message and, with checksums made good again,
  * into the sections, where only the devices' own judgement is left.
  */
+#include <cpuid.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,9 +19,13 @@
 #include "proto/device_state.pb-c.h"
 #include "vmm/devices/platform.h"
 #include "vmm/devices/serial.h"
+#include "vmm/kvm/kvm.h"
+#include "vmm/state.h"
 #include "vmm/vm.h"
 
 #define ROUNDS_DEFAULT 400
+#define MANY_VCPUS     16u
+#define MANY_ROUNDS    20u
 
 static uint64_t random_next(uint64_t *state)
 {
@@ -35,13 +40,13 @@ static void output_ignore(void *owner, const uint8_t *data, size_t size)
     (void)size;
 }
 
-static struct vm *vm_make(const char *kernel, const struct log *log)
+static struct vm *vm_make(const char *kernel, unsigned cpus, const struct log *log)
 {
     static const struct serial_config serial_config = {.output = output_ignore};
     const struct vm_config config = {.cpu_offer_fd = -1,
                                      .name = "state",
                                      .memory_bytes = 4u << 20,
-                                     .cpus = 2,
+                                     .cpus = cpus,
                                      .kernel = kernel};
     struct vm *vm = NULL;
     struct serial *serial = NULL;
@@ -137,6 +142,100 @@ static int section_round(struct vm *vm, const struct buffer *saved, uint64_t *ra
     return result;
 }
 
+/* The sections of the vCPUs follow that of the clock. */
+static Drover__CpuState *cpu_unpack(const Drover__VmDeviceState *state, unsigned index)
+{
+    const Drover__DeviceSection *section = state->sections[1 + index];
+    CHECK(strcmp(section->name, "cpu") == 0 && section->instance == index);
+    Drover__CpuState *cpu = drover__cpu_state__unpack(NULL, section->payload.len, section->payload.data);
+    CHECK(cpu != NULL);
+    return cpu;
+}
+
+static void cpu_replace(Drover__VmDeviceState *state, unsigned index, Drover__CpuState *cpu)
+{
+    Drover__DeviceSection *section = state->sections[1 + index];
+    struct buffer packed = {0};
+    CHECK(state_pack(&cpu->base, &packed) == 0);
+    drover__cpu_state__free_unpacked(cpu, NULL);
+    free(section->payload.data);
+    section->payload.data = buffer_take(&packed, &section->payload.len);
+    section->crc32 = (uint32_t)crc32(0, section->payload.data, (uInt)section->payload.len);
+}
+
+static Drover__VmDeviceState *state_get(struct vm *vm)
+{
+    struct buffer saved = {0};
+    CHECK(vm_save(vm, &saved) == 0);
+    Drover__VmDeviceState *state = drover__vm_device_state__unpack(NULL, saved.size, saved.data);
+    CHECK(state != NULL);
+    buffer_done(&saved);
+    return state;
+}
+
+/* Frees `state`. */
+static int state_put(struct vm *vm, Drover__VmDeviceState *state, struct error *err)
+{
+    struct buffer packed = {0};
+    CHECK(state_pack(&state->base, &packed) == 0);
+    int result = vm_load(vm, packed.data, packed.size, err);
+    drover__vm_device_state__free_unpacked(state, NULL);
+    buffer_done(&packed);
+    return result;
+}
+
+/* A KVM that runs guests in software, without VMX or SVM, gives them the host's TSC whatever is loaded. */
+static bool tsc_can_be_set(void)
+{
+    unsigned a = 0, b = 0, c = 0, d = 0;
+    return (__get_cpuid(1, &a, &b, &c, &d) != 0 && (c & 1u << 5) != 0) ||
+           (__get_cpuid(0x80000001, &a, &b, &c, &d) != 0 && (c & 1u << 2) != 0);
+}
+
+/* Half a second ahead, which KVM ignores for a vCPU that is loaded before vCPU 0 has got its way. */
+static void many_round(struct vm *vm, uint64_t round)
+{
+    struct error err = {0};
+    Drover__VmDeviceState *state = state_get(vm);
+    uint64_t tsc = 0;
+    for (unsigned i = 0; i < MANY_VCPUS; i++) {
+        Drover__CpuState *cpu = cpu_unpack(state, i);
+        tsc = i == 0 ? cpu->tsc + (uint64_t)cpu->tsc_khz * 500 : tsc;
+        cpu->tsc = tsc;
+        cpu->general[0] = round * MANY_VCPUS + i;
+        cpu_replace(state, i, cpu);
+    }
+    CHECK(state_put(vm, state, &err) == 0);
+    state = state_get(vm);
+    for (unsigned i = 0; i < MANY_VCPUS; i++) {
+        Drover__CpuState *cpu = cpu_unpack(state, i);
+        CHECK(cpu->general[0] == round * MANY_VCPUS + i);
+        CHECK(cpu->tsc >= tsc || !tsc_can_be_set());
+        drover__cpu_state__free_unpacked(cpu, NULL);
+    }
+    drover__vm_device_state__free_unpacked(state, NULL);
+}
+
+/* With their threads, which save and load in parallel. The guest never runs. */
+static void many_check(const char *kernel, const struct log *log)
+{
+    struct error err = {0};
+    struct vm *vm = vm_make(kernel, MANY_VCPUS, log);
+    CHECK(kvm_vcpus_start(vm, &err) == 0);
+    for (unsigned round = 1; round <= MANY_ROUNDS; round++) {
+        many_round(vm, round);
+    }
+    Drover__VmDeviceState *state = state_get(vm);
+    for (unsigned i = 5; i < MANY_VCPUS; i++) {
+        Drover__CpuState *cpu = cpu_unpack(state, i);
+        cpu->mp_state = UINT32_MAX;
+        cpu_replace(state, i, cpu);
+    }
+    CHECK(state_put(vm, state, &err) == DROVER_EMALFORMED && strstr(err.text, "MP state of vCPU 5:") != NULL);
+    (void)printf("%u vCPUs in parallel, TSCs %s\n", MANY_VCPUS, tsc_can_be_set() ? "checked" : "not checked");
+    vm_free(vm);
+}
+
 int main(int argc, char **argv)
 {
     if (argc < 2) {
@@ -148,7 +247,7 @@ int main(int argc, char **argv)
     (void)printf("seed %" PRIu64 "\n", random);
     struct log log;
     log_init(&log, "state", LOG_LEVEL_ERROR);
-    struct vm *vm = vm_make(argv[1], &log);
+    struct vm *vm = vm_make(argv[1], 2, &log);
     struct buffer saved = {0};
     struct buffer again = {0};
     CHECK(vm_save(vm, &saved) == 0);
@@ -167,5 +266,6 @@ int main(int argc, char **argv)
     buffer_done(&saved);
     buffer_done(&again);
     vm_free(vm);
+    many_check(argv[1], &log);
     return refused > rounds / 2 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -87,8 +87,9 @@ int kvm_cpu_save(struct vcpu *vcpu, struct buffer *out);
 int kvm_cpus_prepare(struct vm *vm);
 bool kvm_cpu_early_begin(struct vcpu *vcpu);
 void kvm_cpu_early_run(struct vcpu *vcpu);
+/* The TSC comes first, and `tsc_loaded` is called after it. Different vCPUs may be loaded at once. */
 int kvm_cpu_load(struct vcpu *vcpu, const uint8_t *payload, size_t size,
-                 uint64_t elapsed_ns, struct error *err);
+                 uint64_t elapsed_ns, void (*tsc_loaded)(struct vcpu *vcpu), struct error *err);
 /* Power-on state of `vcpu`, from that of vCPU 0. */
 int kvm_cpu_reset(struct vcpu *vcpu, const uint8_t *payload, size_t size,
                   struct error *err);

@@ -410,10 +410,10 @@ static int registers_load(struct vcpu *vcpu, const Drover__CpuState *state,
                       : set(vcpu, KVM_SET_DEBUGREGS, &debug, "debug registers", err);
 }
 
-/* The order matters: APIC base before the APIC, the APIC before its deadline MSR, the MP
+/* The order matters: APIC base before the APIC, TSC and APIC before the deadline MSR, the MP
  * state last. */
 static int state_load(struct vcpu *vcpu, const Drover__CpuState *state,
-                      uint64_t elapsed_ns, bool with_tsc, struct error *err)
+                      struct error *err)
 {
     struct kvm_lapic_state lapic;
     memcpy(&lapic, state->lapic.data, sizeof(lapic));
@@ -421,9 +421,6 @@ static int state_load(struct vcpu *vcpu, const Drover__CpuState *state,
     events_load(state->events, &events);
     struct kvm_mp_state mp_state = {.mp_state = state->mp_state};
     int result = registers_load(vcpu, state, err);
-    if (result == 0 && with_tsc) {
-        result = kvm_tsc_load(vcpu, state, elapsed_ns, err);
-    }
     result = result < 0 ? result : set(vcpu, KVM_SET_LAPIC, &lapic, "local APIC", err);
     result = result < 0 ? result : kvm_msrs_load(vcpu, state, err);
     result = result < 0 ? result : set(vcpu, KVM_SET_VCPU_EVENTS, &events, "events", err);
@@ -444,14 +441,18 @@ static Drover__CpuState *state_unpack(const uint8_t *payload, size_t size,
 }
 
 int kvm_cpu_load(struct vcpu *vcpu, const uint8_t *payload, size_t size,
-                 uint64_t elapsed_ns, struct error *err)
+                 uint64_t elapsed_ns, void (*tsc_loaded)(struct vcpu *vcpu), struct error *err)
 {
     Drover__CpuState *state = state_unpack(payload, size, err);
     if (state == NULL) {
         return DROVER_EMALFORMED;
     }
-    int result = kvm_cpuid_load(vcpu, state, err);
-    result = result < 0 ? result : state_load(vcpu, state, elapsed_ns, true, err);
+    int result = kvm_tsc_load(vcpu, state, elapsed_ns, err);
+    if (result == 0) {
+        tsc_loaded(vcpu);
+    }
+    result = result < 0 ? result : kvm_cpuid_load(vcpu, state, err);
+    result = result < 0 ? result : state_load(vcpu, state, err);
     drover__cpu_state__free_unpacked(state, NULL);
     return result;
 }
@@ -485,7 +486,7 @@ int kvm_cpu_reset(struct vcpu *vcpu, const uint8_t *payload, size_t size,
     }
     kvm_msrs_keep_features(vcpu, state);
     int result = kvm_tsc_reset(vcpu, err);
-    result = result < 0 ? result : state_load(vcpu, state, 0, false, err);
+    result = result < 0 ? result : state_load(vcpu, state, err);
     drover__cpu_state__free_unpacked(state, NULL);
     return result;
 }

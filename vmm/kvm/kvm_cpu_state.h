@@ -84,7 +84,7 @@ uint64_t kvm_arch_capabilities(struct vcpu *vcpu);
 int kvm_cpu_promise_keep(struct vcpu *vcpu);
 /*
  * The guest keeps the processor that it booted on. Load refuses, with the feature's
- * place, what this host can't offer; it must come first.
+ * place, what this host can't offer; it must come before all but the TSC.
  */
 int kvm_cpuid_save(struct vcpu *vcpu, struct cpu_scratch *scratch);
 int kvm_cpuid_load(struct vcpu *vcpu, const Drover__CpuState *state, struct error *err);

@@ -271,10 +271,11 @@ static int msrs_set(struct vcpu *vcpu, struct msr_batch *batch, struct error *er
 
 int kvm_msrs_load(struct vcpu *vcpu, const Drover__CpuState *state, struct error *err)
 {
-    CLEANUP(cleanup_free) struct msr_batch *batch = calloc(1, sizeof(*batch));
-    if (batch == NULL) {
-        return error_set(err, -ENOMEM, "out of memory");
-    }
+    /* malloc() would map a block of this size, and vCPUs would wait for each other's mmap(). */
+    struct msr_batch room;
+    struct msr_batch *batch = &room;
+    batch->count = 0;
+    batch->call.head = (struct kvm_msrs){0};
     uint64_t deadline = 0;
     for (size_t i = 0; i < state->n_msrs; i++) {
         const Drover__CpuMsr *msr = state->msrs[i];
