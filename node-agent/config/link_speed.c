@@ -20,6 +20,11 @@
 
 enum count { COUNT_ALL_FLOWS, COUNT_ONE_FLOW };
 
+struct cards {
+    bool any;
+    uint64_t first_index; /* 0: not known */
+};
+
 static bool has(const char *devices, const char *name, const char *entry)
 {
     char path[PATH_MAX];
@@ -28,10 +33,10 @@ static bool has(const char *devices, const char *name, const char *entry)
 }
 
 /* What the device itself says. */
-static uint64_t said(const char *devices, const char *name)
+static uint64_t said(const char *devices, const char *name, const char *entry)
 {
     char path[PATH_MAX];
-    int length = snprintf(path, sizeof(path), "%s/%s/speed", devices, name);
+    int length = snprintf(path, sizeof(path), "%s/%s/%s", devices, name, entry);
     if (length <= 0 || (size_t)length >= sizeof(path)) {
         return 0;
     }
@@ -45,15 +50,23 @@ static uint64_t said(const char *devices, const char *name)
     return is_known ? (uint64_t)speed : 0;
 }
 
-/* Of the devices below, the fastest; `ret_any`: whether there is a card at all. */
+static void cards_add(struct cards *cards, const struct cards *more)
+{
+    cards->any = cards->any || more->any;
+    if (more->first_index != 0 && (cards->first_index == 0 || more->first_index < cards->first_index)) {
+        cards->first_index = more->first_index;
+    }
+}
+
+/* Of the devices below, the fastest; the cards that it finds are added to `cards`. */
 static uint64_t find(const char *devices, const char *name, unsigned depth, enum count count,
-                     bool *ret_any)
+                     struct cards *cards)
 {
     char path[PATH_MAX];
     int length = snprintf(path, sizeof(path), "%s/%s", devices, name);
     if (has(devices, name, "device")) {
-        *ret_any = true;
-        return said(devices, name);
+        cards_add(cards, &(struct cards){.any = true, .first_index = said(devices, name, "ifindex")});
+        return said(devices, name, "speed");
     }
     if (depth == DEPTH_MAX || length <= 0 || (size_t)length >= sizeof(path)) {
         return 0;
@@ -63,33 +76,40 @@ static uint64_t find(const char *devices, const char *name, unsigned depth, enum
         return 0;
     }
     uint64_t best = 0, least = 0;
-    bool any = false;
+    struct cards below = {0};
     for (struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir)) {
         if (strncmp(entry->d_name, LOWER, strlen(LOWER)) == 0) {
             uint64_t mbits =
-                find(devices, entry->d_name + strlen(LOWER), depth + 1, count, &any);
+                find(devices, entry->d_name + strlen(LOWER), depth + 1, count, &below);
             best = mbits > best ? mbits : best;
             least = mbits != 0 && (least == 0 || mbits < least) ? mbits : least;
         }
     }
     (void)closedir(dir); /* only read */
-    *ret_any = *ret_any || any;
-    if (!any || !has(devices, name, "bonding")) {
+    cards_add(cards, &below);
+    if (!below.any || !has(devices, name, "bonding")) {
         return best;
     }
     /* A bond adds up those of its cards that it uses. If that is more than one, a connection may get the slowest. */
-    uint64_t sum = said(devices, name);
+    uint64_t sum = said(devices, name, "speed");
     return count == COUNT_ONE_FLOW && sum > best ? least : sum;
 }
 
 uint64_t link_speed_mbits(const char *devices, const char *name)
 {
-    bool any = false;
-    return find(devices, name, 0, COUNT_ALL_FLOWS, &any);
+    struct cards cards = {0};
+    return find(devices, name, 0, COUNT_ALL_FLOWS, &cards);
 }
 
 uint64_t link_speed_flow_mbits(const char *devices, const char *name)
 {
-    bool any = false;
-    return find(devices, name, 0, COUNT_ONE_FLOW, &any);
+    struct cards cards = {0};
+    return find(devices, name, 0, COUNT_ONE_FLOW, &cards);
+}
+
+uint32_t link_speed_nic(const char *devices, const char *name)
+{
+    struct cards cards = {0};
+    (void)find(devices, name, 0, COUNT_ONE_FLOW, &cards);
+    return (uint32_t)cards.first_index;
 }

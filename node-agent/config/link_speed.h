@@ -14,5 +14,7 @@
 uint64_t link_speed_mbits(const char *devices, const char *name);
 /* What a single connection can count on: one NIC of a bond. */
 uint64_t link_speed_flow_mbits(const char *devices, const char *name);
+/* The lowest interface index of those NICs, which is the same for all VLANs and bridges on them; 0: not known. */
+uint32_t link_speed_nic(const char *devices, const char *name);
 
 #endif

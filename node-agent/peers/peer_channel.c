@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <linux/pkt_sched.h>
+#include <netinet/ip.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -196,12 +197,16 @@ static void channel_fail(struct peer_channel *channel, struct tls_stream *stream
     channel_free(channel);
 }
 
-/* Leases and Raft get the priority of DRBD's pings, so that they leave the host ahead of migrations and resyncs. */
+/* Leases and Raft get the priority of DRBD's pings, so that they leave the host ahead of migrations and resyncs,
+ * and the DSCP of network control for switches. The priority comes last, because IP_TOS changes it. All works without. */
 static void prioritize(const struct tls_stream *stream, Drover__PeerChannel kind)
 {
     const int priority = TC_PRIO_INTERACTIVE;
+    const int mark = IPTOS_CLASS_CS6;
     if (kind == DROVER__PEER_CHANNEL__PEER_CHANNEL_AGENT || kind == DROVER__PEER_CHANNEL__PEER_CHANNEL_RAFT) {
-        (void)setsockopt(tls_stream_fd(stream), SOL_SOCKET, SO_PRIORITY, &priority, sizeof(priority)); /* works without */
+        (void)setsockopt(tls_stream_fd(stream), IPPROTO_IP, IP_TOS, &mark, sizeof(mark));
+        (void)setsockopt(tls_stream_fd(stream), IPPROTO_IPV6, IPV6_TCLASS, &mark, sizeof(mark));
+        (void)setsockopt(tls_stream_fd(stream), SOL_SOCKET, SO_PRIORITY, &priority, sizeof(priority));
     }
 }
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The network that a migration takes, its fallback, and the cluster's defaults for migrations."""
 import os
+import re
 from typing import Any
 
 from cases_paths import last_beat
@@ -93,4 +94,31 @@ def case_a_drain_follows_the_migration_settings(c: Cluster) -> None:
         one.ok("vm", "kill", "mover")
 
 
-CASES = [case_migration_takes_the_fastest_network, case_a_drain_follows_the_migration_settings]
+def case_a_fast_link_gets_eight_streams(c: Cluster) -> None:
+    """Both ends of the connections for leases and Raft mark their packets, so that switches can prefer them to the streams."""
+    c.hosts_have_kvm()
+    with Servers(c, 2) as servers:
+        for server in servers:
+            server.nic_speeds(eth0=100000)
+            server.cpus(32)
+            server.start("--address", server.ip)
+        together(servers)
+        servers[0].ok("cluster", "set", "migration-downtime", "10000")  # however slow these hosts are
+        start_mover(servers[0])
+        source = owner(servers)
+        target = next(server for server in servers if server is not source)
+        until("the guest counts", lambda: last_beat(source)[0])
+        count, _ = last_beat(source)
+        migrate(source, target)
+        with open(target.log_path, encoding="utf-8") as log:
+            streams = re.findall(r"incoming migration connection established .* stream=(\d+)", log.read())
+        need(sorted(streams) == list("01234567"), f"the streams were {streams}")
+        until("the guest counts on", lambda: last_beat(target)[0] > count)
+        need(last_beat(target)[1] == 0, "the guest has lost writes")
+        for server in servers:
+            for end in ("sport", "dport"):
+                server.sh(f"ss -Htn --tos '{end} = 7400' | grep -q tos:0xc0")
+        source.ok("vm", "kill", "mover")
+
+
+CASES = [case_migration_takes_the_fastest_network, case_a_drain_follows_the_migration_settings, case_a_fast_link_gets_eight_streams]

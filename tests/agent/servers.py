@@ -92,6 +92,11 @@ class Server(Host):
         for nic, speed in mbits.items():
             self.sh(f"mkdir -p /sys/class/net/{nic}/device && echo {speed} > /sys/class/net/{nic}/speed")
 
+    def cpus(self, count: int) -> None:
+        """How many processors sysfs reports there."""
+        online = os.path.join(self.folder, "online")
+        self.sh(f"echo 0-{count - 1} > {online} && mount --bind {online} /sys/devices/system/cpu/online")
+
     def shape(self, nic: str, mbits: int) -> None:
         """Limits what leaves through the NIC."""
         self.sh(f"tc qdisc replace dev {nic} root tbf rate {mbits}mbit burst 256k latency 50ms")

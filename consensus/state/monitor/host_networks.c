@@ -29,6 +29,7 @@ void host_networks_read(const Drover__HostRecord *host, struct host_networks *re
         struct host_network *network = &ret_networks->at[ret_networks->count++];
         network->kind = host->networks[i]->kind;
         network->mbits = host->networks[i]->mbits;
+        network->nic = host->networks[i]->nic;
         (void)snprintf(network->ip, sizeof(network->ip), "%s", host->networks[i]->ip);
     }
 }
@@ -38,7 +39,7 @@ bool host_networks_equal(const struct host_networks *one, const struct host_netw
     bool equal = one->count == other->count;
     for (unsigned i = 0; equal && i < one->count; i++) {
         equal = one->at[i].kind == other->at[i].kind && one->at[i].mbits == other->at[i].mbits &&
-                strcmp(one->at[i].ip, other->at[i].ip) == 0;
+                one->at[i].nic == other->at[i].nic && strcmp(one->at[i].ip, other->at[i].ip) == 0;
     }
     return equal;
 }
@@ -61,6 +62,11 @@ const struct host_network *host_networks_by_ip(const struct host_networks *netwo
         }
     }
     return NULL;
+}
+
+bool host_networks_share_nic(const struct host_network *one, const struct host_network *other)
+{
+    return strcmp(one->ip, other->ip) == 0 || (one->nic != 0 && one->nic == other->nic);
 }
 
 struct host_network host_networks_rdma(const struct host_networks *networks)

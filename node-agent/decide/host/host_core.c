@@ -429,6 +429,7 @@ static void report_up(struct host_core *core, uint64_t now_ms)
         networks[i].kind = core->networks.at[i].kind;
         networks[i].ip = core->networks.at[i].ip;
         networks[i].mbits = core->networks.at[i].mbits;
+        networks[i].nic = core->networks.at[i].nic;
     }
     up.networks = network_list;
     up.cpus = identity->cpus;

@@ -2,7 +2,6 @@
 #include "node-agent/decide/host/migration_budget.h"
 
 #include <stdbool.h>
-#include <string.h>
 
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
@@ -16,9 +15,15 @@ static uint64_t budget_of(uint32_t mbits)
     return mbits * MBIT_BYTES * 3 / 4;
 }
 
-static bool is_storage_ip(const Drover__HostRecord *host, const char *ip)
+static bool is_on_storage_nic(const Drover__HostRecord *host, const struct host_network *network)
 {
-    return host != NULL && host->storage != NULL && ip[0] != '\0' && strcmp(host->storage->address, ip) == 0;
+    if (host == NULL || host->storage == NULL || network->ip[0] == '\0') {
+        return false;
+    }
+    struct host_networks networks;
+    host_networks_read(host, &networks);
+    const struct host_network *storage = host_networks_by_ip(&networks, host->storage->address);
+    return storage != NULL && host_networks_share_nic(storage, network);
 }
 
 static bool resyncs(const Drover__ClusterState *view, uint64_t host_id)
@@ -42,7 +47,7 @@ static uint64_t nic_budget(const struct cluster_state *state, uint64_t host_id, 
         return UNLIMITED;
     }
     bool shared =
-        is_storage_ip(cluster_state_host(state, host_id), network->ip) && resyncs(cluster_state_view(state), host_id);
+        is_on_storage_nic(cluster_state_host(state, host_id), network) && resyncs(cluster_state_view(state), host_id);
     return shared ? budget - budget / RESYNC_PART : budget;
 }
 
@@ -59,7 +64,7 @@ static unsigned arrivals(const struct cluster_state *state, uint64_t host_id, co
     unsigned found = 1;
     for (size_t i = 0; i < count; i++) {
         found += &flows[i] != flow && flows[i].target_host_id == flow->target_host_id &&
-                 strcmp(flows[i].route.to.ip, flow->route.to.ip) == 0;
+                 host_networks_share_nic(&flows[i].route.to, &flow->route.to);
     }
     for (size_t i = 0; i < vms->count; i++) {
         const Drover__Migration *other = vms->at[i]->migration;
@@ -70,7 +75,7 @@ static unsigned arrivals(const struct cluster_state *state, uint64_t host_id, co
 
 static bool compete(const struct migration_flow *one, const struct migration_flow *other, uint64_t configured)
 {
-    return configured != MIGRATION_BUDGET_AUTO || strcmp(one->route.from.ip, other->route.from.ip) == 0;
+    return configured != MIGRATION_BUDGET_AUTO || host_networks_share_nic(&one->route.from, &other->route.from);
 }
 
 /* The max-min fair share of `total` among the flows that compete with `flow`. */
@@ -131,7 +136,7 @@ uint64_t migration_budget_for_resyncs(const struct cluster_state *state, uint64_
         }
         const struct migration_route route = migration_route_guess(
             cluster_state_host(state, migration->source_host_id), cluster_state_host(state, migration->target_host_id));
-        if (is_storage_ip(host, migration->source_host_id == host_id ? route.from.ip : route.to.ip)) {
+        if (is_on_storage_nic(host, migration->source_host_id == host_id ? &route.from : &route.to)) {
             return budget / RESYNC_PART;
         }
     }

@@ -119,6 +119,26 @@ static void a_bond_adds_up_and_others_pass_on(void **state)
     assert_int_equal(link_speed_flow_mbits(devices, "drover0"), 10000);
 }
 
+static void vlans_and_bridges_are_on_the_nic_below(void **state)
+{
+    (void)state;
+    card("eth0", "10000");
+    card("eth1", "10000");
+    tap("dr1e1n0");
+    put("eth0", "ifindex", "4");
+    put("eth1", "ifindex", "3");
+    put("dr1e1n0", "ifindex", "2");
+    put("bond0", "lower_eth0", "");
+    put("bond0", "lower_eth1", "");
+    put("bond0.7", "lower_bond0", "");
+    put("drover0", "lower_bond0", "");
+    put("drover0", "lower_dr1e1n0", "");
+    assert_int_equal(link_speed_nic(devices, "eth0"), 4);
+    assert_int_equal(link_speed_nic(devices, "bond0.7"), 3);
+    assert_int_equal(link_speed_nic(devices, "drover0"), 3);
+    assert_int_equal(link_speed_nic(devices, "dr1e1n0"), 0);
+}
+
 static void a_ring_ends(void **state)
 {
     (void)state;
@@ -137,6 +157,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_bridge_is_as_fast_as_its_card, setup, teardown),
         cmocka_unit_test_setup_teardown(a_bond_adds_up_and_others_pass_on, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(vlans_and_bridges_are_on_the_nic_below, setup, teardown),
         cmocka_unit_test_setup_teardown(a_ring_ends, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -97,6 +97,22 @@ static void test_each_nic_has_its_budget_unless_one_is_configured(void **state)
     assert_int_equal(flows[0].share, MIGRATION_BUDGET_SHARE_MIN);
 }
 
+static void test_vlans_on_one_nic_share_its_budget(void **state)
+{
+    const struct world *world = *state;
+    struct migration_flow flows[] = {flow(2, 3, 10000, 10000), flow(3, 4, 10000, 10000)};
+    flows[0].route.from.nic = flows[1].route.from.nic = 2;
+    migration_budget_share(world->state, 1, AUTO, flows, 2);
+    assert_int_equal(flows[0].share, FAST / 2);
+    flows[1].route.from.nic = 3;
+    migration_budget_share(world->state, 1, AUTO, flows, 2);
+    assert_int_equal(flows[0].share, FAST);
+    flows[1].target_host_id = 2;
+    flows[0].route.to.nic = flows[1].route.to.nic = 2;
+    migration_budget_share(world->state, 1, AUTO, flows, 2);
+    assert_int_equal(flows[0].share, FAST / 2);
+}
+
 static void test_an_unknown_speed_sets_no_limit(void **state)
 {
     const struct world *world = *state;
@@ -145,6 +161,12 @@ static void test_resyncs_keep_a_quarter_of_the_storage_nic(void **state)
     migration_budget_share(world->state, 1, AUTO, flows, 2);
     assert_int_equal(flows[0].share, FAST - (FAST / 4));
     assert_int_equal(flows[1].share, SLOW);
+
+    cluster_state_view(world->state)->hosts[0]->networks[1]->nic = 2;
+    flows[0] = flow(2, 3, 10000, 10000);
+    flows[0].route.from.nic = 2; /* another VLAN on the storage NIC */
+    migration_budget_share(world->state, 1, AUTO, flows, 1);
+    assert_int_equal(flows[0].share, FAST - (FAST / 4));
 }
 
 int main(void)
@@ -153,6 +175,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ON_WORLD(test_what_a_slow_target_leaves_goes_to_the_others),
         ON_WORLD(test_each_nic_has_its_budget_unless_one_is_configured),
+        ON_WORLD(test_vlans_on_one_nic_share_its_budget),
         ON_WORLD(test_an_unknown_speed_sets_no_limit),
         ON_WORLD(test_sources_share_their_target),
         ON_WORLD(test_resyncs_keep_a_quarter_of_the_storage_nic),
