@@ -184,6 +184,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/update/update.c consensus/state/update/update.h \
 	consensus/state/vm/guest_clock.c consensus/state/vm/guest_clock.h \
 	consensus/state/vm/migration_defaults.c consensus/state/vm/migration_defaults.h \
+	consensus/state/vm/migration_rdma.c consensus/state/vm/migration_rdma.h \
 	consensus/state/vm/migration_tries.c consensus/state/vm/migration_tries.h \
 	consensus/state/vm/spec_conflicts.c consensus/state/vm/spec_conflicts.h \
 	consensus/state/vm/usb_identity.c consensus/state/vm/usb_identity.h \

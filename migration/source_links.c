@@ -228,8 +228,8 @@ static int streams_agree(struct migration_source *source, uint64_t session,
     if (source->placing != 0) {
         /* What a device has registered can't be made absent. */
         source->plan.goals.postcopy = MIGRATION_POSTCOPY_NEVER;
-        if (config->postcopy == MIGRATION_POSTCOPY_NOW) {
-            notice_set(source, "post-copy is not supported over RDMA");
+        if (config->postcopy != MIGRATION_POSTCOPY_NEVER) {
+            notice_set(source, "over RDMA, which rules out post-copy");
         }
     }
     rv = coders_make(source);

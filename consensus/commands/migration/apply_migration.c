@@ -23,6 +23,7 @@
 #include "consensus/state/monitor/host_networks.h"
 #include "consensus/state/record.h"
 #include "consensus/state/vm/migration_defaults.h"
+#include "consensus/state/vm/migration_rdma.h"
 
 #define URI_SIZE (LIMIT_ADDRESS_SIZE + 8)
 #define RDMA_KEY_SIZE 40 /* "#", the key, NUL */
@@ -249,11 +250,14 @@ int apply_migration_reroute(struct apply_step *step, Drover__VmRecord *vm, const
     order.target_host_id = before->target_host_id;
     order.max_downtime_ms = before->max_downtime_ms;
     order.deadline_s = before->deadline_s != 0 ? before->deadline_s - (uint32_t)spent_s : 0;
-    order.postcopy = before->postcopy;
+    order.postcopy = migration_defaults_postcopy_again(source, before->postcopy);
     Drover__Migration *again = migration_create(step, vm, &order);
     if (again == NULL) {
         return -ENOMEM;
     }
+    char rdma_ip[INET6_ADDRSTRLEN];
+    migration_rdma_ip(before, rdma_ip);
+    again->rdma_failed = migration_rdma_in_use(before, "") && strcmp(rdma_ip, failed_ip) == 0;
     apply_migration_clear(vm);
     vm->migration = again;
     vm->epoch_high = again->next_epoch;

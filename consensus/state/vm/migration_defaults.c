@@ -21,9 +21,10 @@ void migration_defaults_fill(const Drover__ClusterState *record, const Drover__H
                              Drover__MigrationBegin *order)
 {
     bool postcopy_asked = order->postcopy != DROVER__MIGRATION_POSTCOPY__MIGRATION_POSTCOPY_NEVER;
-    /* RDMA rules out post-copy, and an explicit request outranks a default. */
+    bool first_try = order->placement == NULL || order->placement->tries <= 1;
+    /* RDMA rules out post-copy, and an explicit request outranks a default. A try may have failed because of RDMA. */
     if (order->transport == DROVER__MIGRATION_TRANSPORT__MIGRATION_TRANSPORT_TCP && !order->transport_given &&
-        !postcopy_asked) {
+        !postcopy_asked && first_try) {
         order->transport = record->migration_transport;
     }
     if (!postcopy_asked && !order->postcopy_given && !source_may_vanish(source, order->placement)) {
@@ -34,6 +35,14 @@ void migration_defaults_fill(const Drover__ClusterState *record, const Drover__H
     if (order->max_downtime_ms == 0 || (retries && order->max_downtime_ms < record->migration_downtime_ms)) {
         order->max_downtime_ms = record->migration_downtime_ms;
     }
+}
+
+Drover__MigrationPostcopy migration_defaults_postcopy_again(const Drover__HostRecord *source,
+                                                            Drover__MigrationPostcopy before)
+{
+    return before == DROVER__MIGRATION_POSTCOPY__MIGRATION_POSTCOPY_AUTO && source_may_vanish(source, NULL)
+               ? DROVER__MIGRATION_POSTCOPY__MIGRATION_POSTCOPY_NEVER
+               : before;
 }
 
 uint32_t migration_defaults_downtime_ms(const Drover__ClusterState *record)

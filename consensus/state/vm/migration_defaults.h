@@ -12,6 +12,9 @@
 /* Fills in what `order` leaves open. The VM runs on `source`. */
 void migration_defaults_fill(const Drover__ClusterState *record, const Drover__HostRecord *source,
                              Drover__MigrationBegin *order);
+/* For a migration that starts over: its source may have begun to fail since. */
+Drover__MigrationPostcopy migration_defaults_postcopy_again(const Drover__HostRecord *source,
+                                                            Drover__MigrationPostcopy before);
 uint32_t migration_defaults_downtime_ms(const Drover__ClusterState *record);
 
 #endif

@@ -453,7 +453,7 @@ bool agent_move_take_order(struct agent_move *move, uint64_t vm_id, uint64_t epo
         strncmp(request->migrate->uri, HANDED, strlen(HANDED)) != 0) {
         return false; /* the target's agent is of a version that does not encrypt */
     }
-    if (migration->failed_ip[0] != '\0') {
+    if (migration->failed_ip[0] != '\0' && !migration->rdma_failed) {
         failure_note(move, migration->failed_ip);
     }
     const struct order order = {

@@ -23,6 +23,7 @@
 #include "node-agent/config/own_name.h"
 
 #define CHECK_MS 10000u
+#define LEVEL    3u /* from which the cluster records networks, and the guests' port filter covers them */
 
 struct agent_networks {
     const struct member_context *context;
@@ -32,6 +33,7 @@ struct agent_networks {
     uint64_t check_ms;               /* 0: never checked */
     char named_ip[INET6_ADDRSTRLEN]; /* what this host's name means, if its address is one */
     struct own_name *name;           /* being resolved */
+    bool recorded;                   /* the cluster had LEVEL at the last check */
     bool warned;
     bool working;
     uv_work_t work;
@@ -77,10 +79,10 @@ static bool listens(struct agent_networks *networks, Drover__NetworkKind kind, c
         config_split_address(address, CONFIG_PEER_PORT_DEFAULT, host, &port, NULL) != 0) {
         return false;
     }
-    if (strcmp(host, ip) == 0 || strcmp(host, "::") == 0 || strcmp(host, "0.0.0.0") == 0) {
+    if (strcmp(host, ip) == 0 || strcmp(host, "::") == 0 || (strcmp(host, "0.0.0.0") == 0 && strchr(ip, ':') == NULL)) {
         return true;
     }
-    if (context->config->listen[0] != '\0' && !dedicated) {
+    if (!networks->recorded || (context->config->listen[0] != '\0' && !dedicated)) {
         return false;
     }
     int rv = config_join_address(ip, port, address, sizeof(address));
@@ -161,6 +163,7 @@ static void measure(uv_work_t *work)
         for (unsigned i = 0; i < next->count && ip_text(at->ifa_addr, ip); i++) {
             if (next->at[i].mbits == 0 && strcmp(next->at[i].ip, ip) == 0) {
                 next->at[i].mbits = (uint32_t)link_speed_flow_mbits(LINK_SPEED_DEVICES, at->ifa_name);
+                next->at[i].nic = link_speed_nic(LINK_SPEED_DEVICES, at->ifa_name);
             }
         }
     }
@@ -196,9 +199,13 @@ static void on_measured(uv_work_t *work, int status)
 
 const struct host_networks *agent_networks_tick(struct agent_networks *networks, uint64_t now_ms)
 {
-    if (networks->working || now_ms < networks->check_ms || networks->context->identity->witness) {
+    const struct member_context *context = networks->context;
+    bool recorded = cluster_state_view(context->known != NULL ? context->known : context->state)->level >= LEVEL;
+    bool due = now_ms >= networks->check_ms || recorded != networks->recorded;
+    if (networks->working || networks->closed != NULL || !due || context->identity->witness) {
         return &networks->known;
     }
+    networks->recorded = recorded;
     bool first = networks->check_ms == 0;
     networks->check_ms = now_ms + CHECK_MS;
     gather(networks);
@@ -206,7 +213,7 @@ const struct host_networks *agent_networks_tick(struct agent_networks *networks,
         measure(&networks->work);
         take(networks);
     } else {
-        networks->working = uv_queue_work(networks->context->loop, &networks->work, measure, on_measured) == 0;
+        networks->working = uv_queue_work(context->loop, &networks->work, measure, on_measured) == 0;
     }
     return &networks->known;
 }
@@ -234,7 +241,6 @@ void agent_networks_close(struct agent_networks *networks, void (*closed)(void *
 {
     own_name_cancel(networks->name);
     networks->name = NULL;
-    networks->check_ms = UINT64_MAX;
     networks->closed = closed;
     networks->closed_owner = owner;
     if (!networks->working) {

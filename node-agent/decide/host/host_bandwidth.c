@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The routes of this host's migrations, and their shares of its bandwidth budget. */
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/vm/migration_rdma.h"
 #include "node-agent/decide/host/host_core_private.h"
 
 void host_core_networks(struct host_core *core, const struct host_networks *networks)
@@ -62,7 +63,7 @@ void host_bandwidth_share(struct host_core *core, const struct cluster_state *st
         if (reports && has_ended(report)) {
             continue;
         }
-        bool over_rdma = migration->rdma_address[0] != '\0' && (!reports || report->notice[0] == '\0');
+        bool over_rdma = migration_rdma_in_use(migration, reports ? report->notice : "");
         core->flows[core->flow_count++] =
             (struct migration_flow){.vm_id = vm->vm_id,
                                     .target_host_id = migration->target_host_id,

@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "consensus/state/vm/migration_rdma.h"
 #include "node-agent/decide/host/host_core_private.h"
 #include "proto/old_vmm.h"
 
@@ -57,40 +58,6 @@ static bool is_ready(const Drover__Migration *migration)
     return migration->phase == DROVER__MIGRATION_PHASE__MIGRATION_PHASE_READY;
 }
 
-/* The address of the target at which the migration's connection was lost; "": none that the migration could avoid. */
-static const char *failed_ip(const struct host_core *core, const struct host_vm *vm, const Drover__Migration *migration,
-                             const char *reason)
-{
-    bool connected = vm->route_epoch == migration->next_epoch;
-    bool avoidable = vm->route.to.kind != DROVER__NETWORK_KIND__NETWORK_KIND_CLUSTER;
-    return core->level >= 3 && connected && avoidable && migration_route_blamed(reason) ? vm->route.to.ip : "";
-}
-
-/* `unable`: the target could not take the guest, so another host shall be tried first. */
-static void state_abort(struct host_core *core, struct host_vm *vm,
-                        const Drover__VmRecord *record, Drover__MigrationAbortBy by,
-                        bool unable, const char *reason, uint64_t now_ms)
-{
-    const Drover__Migration *migration = record->migration;
-    Drover__MigrationAbort abort = DROVER__MIGRATION_ABORT__INIT;
-    abort.next_epoch = migration->next_epoch;
-    abort.by = by;
-    abort.reason = (char *)(uintptr_t)host_reason(core, reason, migration->target_host_id);
-    abort.unable = unable && core->level >= 1 && !migration->predict_only;
-    abort.failed_ip = (char *)(uintptr_t)failed_ip(core, vm, migration, reason);
-    HOST_STATE(core, vm, migration_abort, MIGRATION_ABORT, &abort, now_ms);
-}
-
-/* ---- source --------------------------------------------------------------------------
- */
-
-/* Before the go, for certain: the source goes on by itself. */
-static bool has_failed(const Drover__VmMigrationStatus *status)
-{
-    return status->state == DROVER__VM_MIGRATION_STATE__VM_MIGRATION_FAILED ||
-           status->state == DROVER__VM_MIGRATION_STATE__VM_MIGRATION_CANCELLED;
-}
-
 /*
  * The VMM's report, if it is about this migration. Moves to one host have one URI, and the
  * order waits for its connections: until it is given, the VMM tells of the one before.
@@ -109,6 +76,58 @@ static const Drover__VmMigrationStatus *report_of(const struct host_vmm *vmm,
         return NULL;
     }
     return status;
+}
+
+/* A source whose VMM has no report never got as far as RDMA. */
+static bool used_rdma(const struct host_core *core, struct host_vm *vm, const Drover__VmRecord *record)
+{
+    if (record->migration->source_host_id != core->identity.host_id) {
+        return migration_rdma_in_use(record->migration, "");
+    }
+    const struct host_vmm *vmm = host_vmm_find(vm, record->epoch);
+    const Drover__VmMigrationStatus *report = vmm != NULL && vmm->status != NULL ? report_of(vmm, record->migration) : NULL;
+    return report != NULL && migration_rdma_in_use(record->migration, report->notice);
+}
+
+/* The address of the target at which the migration's connection was lost; "": none that the migration could avoid. */
+static const char *failed_ip(const struct host_core *core, struct host_vm *vm, const Drover__VmRecord *record,
+                             const char *reason, char rdma_ip[INET6_ADDRSTRLEN])
+{
+    if (core->level < 3 || !migration_route_blamed(reason)) {
+        return "";
+    }
+    if (used_rdma(core, vm, record)) {
+        migration_rdma_ip(record->migration, rdma_ip);
+        return rdma_ip;
+    }
+    bool connected = vm->route_epoch == record->migration->next_epoch;
+    return connected && vm->route.to.kind != DROVER__NETWORK_KIND__NETWORK_KIND_CLUSTER ? vm->route.to.ip : "";
+}
+
+/* `unable`: the target could not take the guest, so another host shall be tried first. */
+static void state_abort(struct host_core *core, struct host_vm *vm,
+                        const Drover__VmRecord *record, Drover__MigrationAbortBy by,
+                        bool unable, const char *reason, uint64_t now_ms)
+{
+    const Drover__Migration *migration = record->migration;
+    Drover__MigrationAbort abort = DROVER__MIGRATION_ABORT__INIT;
+    abort.next_epoch = migration->next_epoch;
+    abort.by = by;
+    abort.reason = (char *)(uintptr_t)host_reason(core, reason, migration->target_host_id);
+    abort.unable = unable && core->level >= 1 && !migration->predict_only;
+    char rdma_ip[INET6_ADDRSTRLEN];
+    abort.failed_ip = (char *)(uintptr_t)failed_ip(core, vm, record, reason, rdma_ip);
+    HOST_STATE(core, vm, migration_abort, MIGRATION_ABORT, &abort, now_ms);
+}
+
+/* ---- source --------------------------------------------------------------------------
+ */
+
+/* Before the go, for certain: the source goes on by itself. */
+static bool has_failed(const Drover__VmMigrationStatus *status)
+{
+    return status->state == DROVER__VM_MIGRATION_STATE__VM_MIGRATION_FAILED ||
+           status->state == DROVER__VM_MIGRATION_STATE__VM_MIGRATION_CANCELLED;
 }
 
 /* Nobody wanted the migration to end, and its source was fine. */

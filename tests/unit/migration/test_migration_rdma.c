@@ -41,6 +41,7 @@ struct fixture {
     struct migration_status status; /* the source's last */
     atomic_uint ways_at_load, destroyed_at_go_on;
     bool loses_done;
+    enum migration_postcopy postcopy;
 };
 
 /* The guests' operations have no argument for it. */
@@ -122,6 +123,7 @@ static void migrate(struct fixture *f, unsigned streams)
                                                  .uri = f->uri,
                                                  .rdma = f->rdma[FAKE_VERBS_SOURCE],
                                                  .streams = streams,
+                                                 .postcopy = f->postcopy,
                                                  .max_downtime_ms = 10000,
                                                  .times = times};
     assert_int_equal(migration_target_create(&to, &f->target, &err), 0);
@@ -270,6 +272,16 @@ static void test_an_older_source_gets_keys_only_on_the_links_that_can_use_them(v
     hosts_close(f);
 }
 
+static void test_a_notice_says_that_automatic_post_copy_is_off(void **state)
+{
+    struct fixture *f = begin(&mlx5);
+    f->postcopy = MIGRATION_POSTCOPY_AUTO;
+    migrate(f, 2);
+    assert_arrived(f);
+    assert_string_equal(f->status.notice, "over RDMA, which rules out post-copy");
+    end(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -278,6 +290,7 @@ int main(void)
         cmocka_unit_test(test_after_a_refused_handover_the_guest_resumes_before_anything_is_torn_down),
         cmocka_unit_test(test_reclaiming_a_guest_waits_for_no_deregistration),
         cmocka_unit_test(test_an_older_source_gets_keys_only_on_the_links_that_can_use_them),
+        cmocka_unit_test(test_a_notice_says_that_automatic_post_copy_is_off),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,6 +20,11 @@ tests_unit_node_agent_agent_test_agent_parts_CPPFLAGS = $(AM_CPPFLAGS) $(UV_CFLA
 tests_unit_node_agent_agent_test_agent_parts_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=agent_parts_create
 tests_unit_node_agent_agent_test_agent_parts_LDADD = $(droverd_LDADD) $(UNIT_LIBS)
 
+check_PROGRAMS += tests/unit/node-agent/agent/test_agent_networks
+tests_unit_node_agent_agent_test_agent_networks_SOURCES = tests/unit/node-agent/agent/test_agent_networks.c \
+	tests/unit/support/small_cluster.c tests/unit/support/small_cluster.h tests/unit/support/unit.h
+tests_unit_node_agent_agent_test_agent_networks_LDADD = $(AGENT_UNIT_LIBS)
+
 check_PROGRAMS += tests/unit/node-agent/agent/test_agent_ports
 tests_unit_node_agent_agent_test_agent_ports_SOURCES = tests/unit/node-agent/agent/test_agent_ports.c \
 	tests/unit/support/unit.h

@@ -92,6 +92,17 @@ static void test_no_post_copy_from_a_host_that_may_vanish(void **state)
     assert_int_equal(filled(world, &source, order).postcopy, POSTCOPY(NEVER));
 }
 
+static void test_a_retry_does_not_take_rdma_by_default(void **state)
+{
+    struct world *world = *state;
+    Drover__Placement placement = {.tries = 1};
+    const Drover__MigrationBegin order = {.placement = &placement};
+    set_all(world);
+    assert_int_equal(filled(world, world_host(world, 1), order).transport, TRANSPORT(AUTO));
+    placement.tries = 2;
+    assert_int_equal(filled(world, world_host(world, 1), order).transport, TRANSPORT(TCP));
+}
+
 static void lose_network(struct world *world, Drover__MigrationAbortBy by)
 {
     char ip[] = "10.9.0.2";
@@ -127,6 +138,42 @@ static void test_a_migration_starts_over_once_under_a_new_epoch(void **state)
     assert_null(world_vm(world, 1)->migration);
 }
 
+static void test_a_restart_drops_post_copy_once_its_source_may_vanish(void **state)
+{
+    struct world *world = *state;
+    set_all(world);
+    assert_done(world_begin(world, 1, 2));
+    lose_network(world, BY(SOURCE));
+    assert_int_equal(world_vm(world, 1)->migration->postcopy, POSTCOPY(AUTO));
+    assert_done(world_abort(world, 1, BY(SOURCE)));
+    assert_done(world_begin(world, 1, 2));
+    cluster_state_view(world->state)->hosts[0]->leaving = DROVER__HOST_LEAVING__HOST_LEAVING_MOVE;
+    lose_network(world, BY(SOURCE));
+    assert_int_equal(world_vm(world, 1)->migration->postcopy, POSTCOPY(NEVER));
+}
+
+static void test_a_restart_knows_whether_rdma_failed(void **state)
+{
+    struct world *world = *state;
+    set_all(world);
+    assert_done(world_allow_rdma(world, 1));
+    assert_done(world_begin(world, 1, 2));
+    assert_done(world_ready_rdma(world, 1, "10.9.0.2:18515", ""));
+    lose_network(world, BY(SOURCE));
+    assert_true(world_vm(world, 1)->migration->rdma_failed);
+    assert_int_equal(world_vm(world, 1)->migration->transport, TRANSPORT(TCP));
+    assert_done(world_abort(world, 1, BY(SOURCE)));
+    assert_done(world_begin(world, 1, 2));
+    assert_done(world_ready_rdma(world, 1, "", "over TCP: no device"));
+    lose_network(world, BY(SOURCE));
+    assert_false(world_vm(world, 1)->migration->rdma_failed);
+    assert_done(world_abort(world, 1, BY(SOURCE)));
+    assert_done(world_begin(world, 1, 2));
+    assert_done(world_ready_rdma(world, 1, "10.9.0.22:18515", ""));
+    lose_network(world, BY(SOURCE)); /* while the agents connected */
+    assert_false(world_vm(world, 1)->migration->rdma_failed);
+}
+
 static void test_a_cancelled_or_uncertain_migration_does_not_start_over(void **state)
 {
     struct world *world = *state;
@@ -149,6 +196,9 @@ int main(void)
         ON_WORLD(test_a_request_outranks_the_defaults_and_a_retry_does_not_lower_them),
         ON_WORLD(test_no_post_copy_from_a_host_that_may_vanish),
         ON_WORLD(test_a_migration_starts_over_once_under_a_new_epoch),
+        ON_WORLD(test_a_retry_does_not_take_rdma_by_default),
+        ON_WORLD(test_a_restart_drops_post_copy_once_its_source_may_vanish),
+        ON_WORLD(test_a_restart_knows_whether_rdma_failed),
         ON_WORLD(test_a_cancelled_or_uncertain_migration_does_not_start_over),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

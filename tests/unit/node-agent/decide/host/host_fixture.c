@@ -70,6 +70,7 @@ static void propose(void *owner, uint64_t proposal_id, const Drover__Command *co
     case DROVER__COMMAND__WHAT_MIGRATION_ABORT:
         f->abort_by = command->migration_abort->by;
         f->unable = command->migration_abort->unable;
+        (void)snprintf(f->failed_ip, sizeof(f->failed_ip), "%s", command->migration_abort->failed_ip);
         (void)snprintf(f->reason, sizeof(f->reason), "%s",
                        command->migration_abort->reason);
         break;
@@ -240,6 +241,7 @@ void says_move_of(struct host_fixture *f, uint64_t vm_id, uint64_t epoch,
     migration.interrupted = f->says_interrupted;
     migration.uri = (char *)(uintptr_t)SMALL_CLUSTER_URI;
     migration.notice = (char *)(uintptr_t)(f->says_notice != NULL ? f->says_notice : "");
+    migration.error = (char *)(uintptr_t)(f->says_error != NULL ? f->says_error : "");
     status.incoming_rdma = (char *)(uintptr_t)(f->says_rdma != NULL ? f->says_rdma : "");
     if (move != DROVER__VM_MIGRATION_STATE__VM_MIGRATION_NONE) {
         status.migration = &migration;

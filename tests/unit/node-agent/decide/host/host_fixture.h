@@ -41,9 +41,10 @@ struct host_fixture {
     int64_t clock_s;
     char notice[64];
     bool unable;
+    char failed_ip[64];
     char reason[80]; /* of a VmStopped or MigrationAbort */
     /* Of VMMs from now on: */
-    const char *says_notice, *says_rdma;
+    const char *says_notice, *says_rdma, *says_error;
     bool says_interrupted;
     bool says_deaf;          /* nothing listens to the power button */
     int64_t says_clock_s;    /* that the guest's clock chip is ahead */

@@ -144,6 +144,44 @@ static void test_source_tries_rdma_and_tells_of_its_fallback(void **state)
     assert_string_equal(f->notice, "over TCP: no device");
 }
 
+/* The agents connect on the storage network. RDMA was asked for. */
+static uint64_t source_with_rdma(struct host_fixture *f)
+{
+    const struct migration_route route = {.to = {.kind = DROVER__NETWORK_KIND__NETWORK_KIND_STORAGE, .ip = "10.2.0.9"}};
+    small_cluster_rdma(&f->cluster);
+    uint64_t vm = source(f);
+    host_core_move_routed(f->core, vm, 2, &route);
+    f->says_error = "sending: the connection is closed";
+    return vm;
+}
+
+static void test_source_blames_the_rdma_address_for_a_failure_over_rdma(void **state)
+{
+    struct host_fixture *f = *state;
+    uint64_t vm = source_with_rdma(f);
+    f->says_notice = "over RDMA, which rules out post-copy";
+    says_move(f, vm, 1, DROVER__VM_RUN_STATE__VM_RUN_RUNNING, DROVER__VM_MIGRATION_STATE__VM_MIGRATION_FAILED);
+    assert_string_equal(f->failed_ip, "10.1.0.9");
+}
+
+static void test_source_blames_its_route_after_a_fallback_from_rdma(void **state)
+{
+    struct host_fixture *f = *state;
+    uint64_t vm = source_with_rdma(f);
+    f->says_notice = "over TCP: no device";
+    says_move(f, vm, 1, DROVER__VM_RUN_STATE__VM_RUN_RUNNING, DROVER__VM_MIGRATION_STATE__VM_MIGRATION_FAILED);
+    assert_string_equal(f->failed_ip, "10.2.0.9");
+}
+
+static void test_source_blames_its_route_if_rdma_was_never_tried(void **state)
+{
+    struct host_fixture *f = *state;
+    host_core_move_unsent(f->core, source_with_rdma(f), 2, "no answer in time", f->now_ms);
+    f->now_ms += 100;
+    tick(f);
+    assert_string_equal(f->failed_ip, "10.2.0.9");
+}
+
 static void test_moves_share_the_bandwidth_of_their_host(void **state)
 {
     struct host_fixture *f = *state;
@@ -444,6 +482,9 @@ int main(void)
         HOST_TEST(test_source_gives_up_when_writes_wait_for_the_other_copy),
         HOST_TEST(test_source_is_told_of_rdma_only_if_it_was_asked_for),
         HOST_TEST(test_source_tries_rdma_and_tells_of_its_fallback),
+        HOST_TEST(test_source_blames_the_rdma_address_for_a_failure_over_rdma),
+        HOST_TEST(test_source_blames_its_route_after_a_fallback_from_rdma),
+        HOST_TEST(test_source_blames_its_route_if_rdma_was_never_tried),
         HOST_TEST(test_moves_share_the_bandwidth_of_their_host),
         HOST_TEST(test_source_that_handed_over_waits_for_the_target),
         HOST_TEST(test_source_reclaims_on_the_targets_word_only),

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Whether a migration uses RDMA, and at which address. Pure. */
+#ifndef DROVER_CONSENSUS_STATE_VM_MIGRATION_RDMA_H
+#define DROVER_CONSENSUS_STATE_VM_MIGRATION_RDMA_H
+
+#include <netinet/in.h>
+#include <stdbool.h>
+
+#include "proto/cluster.pb-c.h"
+
+/* `notice`: of the source's VMM, which the record gets a moment later; "" if it is not known. */
+bool migration_rdma_in_use(const Drover__Migration *migration, const char *notice);
+/* "" if the target offers no RDMA. */
+void migration_rdma_ip(const Drover__Migration *migration, char ret_ip[INET6_ADDRSTRLEN]);
+
+#endif
