@@ -4766,6 +4766,7 @@ components:
         size: {$ref: "#/components/schemas/Size"}
         state: {type: string, enum: [making, importing, restoring, ready, degraded, failed, lost, removing], description: "See [disk states](reference/states.md#disk-states)"}
         replica_move: {$ref: "#/components/schemas/ReplicaMove"}
+        make_before_break: {type: boolean, description: "A replica that is moved stays in sync until its successor is nearly complete. False while a host runs an older release, or if the pool that would send the data is nearly full"}
         reason: {type: string, description: Why the disk is not ready}
         vm: {type: string, nullable: true}
         copies_wanted: {type: integer}
@@ -5079,7 +5080,7 @@ components:
         encrypt_replication: {type: boolean, description: "Encrypt replication traffic with IPsec; `replication_encryption` of the cluster shows the progress"}
         second_factor: {type: boolean, description: Require two-factor authentication for all users}
         strict: {type: boolean, description: "Admission control: a VM starts only if it and all other VMs could still fail over after the loss of any one host (otherwise 409 `no_capacity`)"}
-        heal_minutes: {type: integer, minimum: 1, maximum: 10080, description: "Time that a host must be offline before its replicas are rebuilt on other hosts; 30 by default"}
+        heal_minutes: {type: integer, minimum: 1, maximum: 10080, description: "Time that a host must be offline before its replicas are rebuilt on other hosts; 5 by default, or 30 while a host runs an older release"}
         fill_mib_per_second: {type: integer, minimum: 0, maximum: 1024, description: "Bandwidth limit for all resyncs of a host; 0 to use the bandwidth that guests leave free"}
         disk_promise_percent: {type: integer, minimum: 100, maximum: 1000, description: "Overcommit limit: total provisioned disk size as a percentage of a host's storage; 150 by default"}
         snapshots: {type: string, enum: [hourly, nightly, "off"], description: "Schedule of automatic VM snapshots; `nightly` by default"}

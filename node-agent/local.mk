@@ -427,6 +427,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/storage/pool_file.c node-agent/storage/pool_file.h \
 	node-agent/storage/storage_text.c node-agent/storage/storage_text.h \
 	node-agent/storage/thin_loss.c node-agent/storage/thin_loss.h \
+	node-agent/storage/thin_map.c node-agent/storage/thin_map.h \
 	node-agent/storage/thin_parts.c node-agent/storage/thin_parts.h \
 	node-agent/storage/tool_run.c node-agent/storage/tool_run.h \
 	node-agent/usb/usb_list.c node-agent/usb/usb_list.h \

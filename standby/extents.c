@@ -13,6 +13,7 @@
 
 #define HEAD_BYTES 12u
 #define ZEROS      (UINT32_C(1) << 31)
+#define DIRECT_MIN (256u << 10) /* smaller extents would each wait for the disk */
 #define RUN_MAX    (UINT32_C(1) << 30)
 
 static uint32_t length_at(const uint8_t *run)
@@ -57,8 +58,26 @@ static int write_all(const struct extents_disk *disk, uint64_t offset, const uin
     return 0;
 }
 
+static int write_extent(const struct extents_disk *disk, int direct_fd, uint64_t offset, const uint8_t *data,
+                        size_t size)
+{
+    static _Alignas(EXTENTS_BLOCK) uint8_t aligned[EXTENTS_BYTES];
+    if (direct_fd < 0 || size < DIRECT_MIN || size > sizeof(aligned) ||
+        ((disk->head + offset) | size) % EXTENTS_BLOCK != 0) {
+        return write_all(disk, offset, data, size);
+    }
+    memcpy(aligned, data, size);
+    return write_all(&(struct extents_disk){direct_fd, disk->head, disk->size}, offset, aligned, size);
+}
+
 int extents_write(const uint8_t *data, size_t size, const struct extents_disk *disk, uint64_t from, uint64_t to,
                   uint64_t *changed)
+{
+    return extents_write_direct(data, size, disk, -1, from, to, changed);
+}
+
+int extents_write_direct(const uint8_t *data, size_t size, const struct extents_disk *disk, int direct_fd,
+                         uint64_t from, uint64_t to, uint64_t *changed)
 {
     int rv = to <= disk->size ? 0 : DROVER_EMALFORMED;
     uint64_t least = 0;
@@ -79,7 +98,7 @@ int extents_write(const uint8_t *data, size_t size, const struct extents_disk *d
         if (begin < least && bytes == 0) {
             rv = extents_zero(disk, begin, least - begin);
         } else if (begin < least) {
-            rv = write_all(disk, begin, data + at + (begin - offset), least - begin);
+            rv = write_extent(disk, direct_fd, begin, data + at + (begin - offset), least - begin);
             *changed += least - begin;
         }
         at += bytes;

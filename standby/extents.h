@@ -41,6 +41,10 @@ bool extents_add(struct extents *runs, uint64_t offset, const uint8_t *data, uin
  * the bytes that are no zeros to `*changed`. */
 int extents_write(const uint8_t *data, size_t size, const struct extents_disk *disk, uint64_t from, uint64_t to,
                   uint64_t *changed);
+/* The same, but large extents go to `direct_fd`, the disk opened with O_DIRECT (-1: none). The page cache would send a
+ * thin pool 4 KiB at a time, for which it zeroes each new chunk first. */
+int extents_write_direct(const uint8_t *data, size_t size, const struct extents_disk *disk, int direct_fd,
+                         uint64_t from, uint64_t to, uint64_t *changed);
 
 /* Behind its end it has zeros. -errno */
 int extents_read(const struct extents_disk *disk, uint64_t offset, uint8_t *ret_data, size_t size);

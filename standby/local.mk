@@ -16,7 +16,6 @@ standby_libstandby_a_SOURCES = \
 	standby/send.c standby/send.h \
 	standby/serve.c standby/serve.h \
 	standby/status_exchange.c standby/status_exchange.h \
-	standby/thin_map.c standby/thin_map.h \
 	standby/tunnel.c standby/tunnel.h \
 	standby/volume.c standby/volume.h \
 	standby/wan_link.c standby/wan_link.h

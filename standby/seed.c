@@ -28,6 +28,7 @@
 #define MARK_MAGIC  UINT64_C(0x6472767365656431) /* "drvseed1" */
 #define MARK_WORDS  5u
 #define LOCK_MS     60000u
+#define STREAM_S    60  /* for one batch to be read, or written */
 #define STALL_S     900 /* the other side may wait for LVM */
 
 /* Five big-endian words in one sector: the magic, and the members of struct seed_mark in their order. */
@@ -48,7 +49,7 @@ int seed_mark_read(int fd, uint64_t at, struct seed_mark *ret_mark)
     return 0;
 }
 
-int seed_mark_write(int fd, uint64_t at, const struct seed_mark *mark)
+int seed_mark_write_cached(int fd, uint64_t at, const struct seed_mark *mark)
 {
     const uint64_t words[MARK_WORDS] = {htobe64(MARK_MAGIC), htobe64(mark->move_index), htobe64(mark->version),
                                         htobe64(mark->next), htobe64(mark->offset)};
@@ -56,7 +57,19 @@ int seed_mark_write(int fd, uint64_t at, const struct seed_mark *mark)
     if (written != (ssize_t)sizeof(words)) {
         return written < 0 ? -errno : -EIO;
     }
-    return fdatasync(fd) != 0 ? -errno : 0;
+    return 0;
+}
+
+int seed_mark_write(int fd, uint64_t at, const struct seed_mark *mark)
+{
+    int rv = seed_mark_write_cached(fd, at, mark);
+    return rv != 0 ? rv : fdatasync(fd) != 0 ? -errno : 0;
+}
+
+void seed_process_expect(bool streams)
+{
+    const struct timeval limit = {.tv_sec = streams ? STREAM_S : STALL_S};
+    (void)setsockopt(SEED_LINE_FD, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
 }
 
 void seed_process_start(void)
@@ -65,7 +78,9 @@ void seed_process_start(void)
     (void)prctl(PR_SET_PDEATHSIG, SIGTERM); /* else it ends with its connection, or at its next report */
     (void)fcntl(SEED_LINE_FD, F_SETFL, 0);  /* a bad descriptor fails at its first use */
     (void)fcntl(SEED_LINE_FD, F_SETFD, FD_CLOEXEC);
-    (void)setsockopt(SEED_LINE_FD, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
+    seed_process_expect(false);
+    /* A migration's limit is too short: it also ends a connection whose receiver waits for its disk. */
+    (void)setsockopt(SEED_LINE_FD, IPPROTO_TCP, TCP_USER_TIMEOUT, &(int){STREAM_S * 1000}, sizeof(int));
     (void)setsockopt(SEED_LINE_FD, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
     (void)setsockopt(SEED_LINE_FD, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)); /* a relay has its own */
     (void)setvbuf(stdout, NULL, _IOLBF, 0);

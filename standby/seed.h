@@ -9,11 +9,11 @@
  *     target                                source
  *       SeedAsk ---------------------------->  takes a version, and compares its block map with the base's
  *       <---------------------------- SeedOffer
- *       <----------------------------- SeedSums   the ranges of a batch, and their CRC       -.
- *       StandbyRead ------------------------>                                                 | for each batch
- *       <------------------------- StandbyPiece   the blocks that differ from the base        |
- *     flushes, reads the ranges back, and compares the CRC                                   -'
+ *       <----------------------------- SeedSums   the ranges of a batch, and their CRC       -. for each batch
+ *       <------------------------- StandbyPiece   the blocks that differ from the base       -'
  *       <----------------------------- SeedSums   without ranges
+ *
+ * The source does not wait for the target, which flushes each batch, reads it back and compares its CRC.
  *
  * Both keep their state in the volumes' heads, behind DRBD's metadata, so it cannot outlive the data that it describes.
  */
@@ -43,11 +43,15 @@ struct seed_mark {
 
 /* A volume without a mark gives zeros. -errno */
 int seed_mark_read(int fd, uint64_t at, struct seed_mark *ret_mark);
+/* -errno */
+int seed_mark_write_cached(int fd, uint64_t at, const struct seed_mark *mark);
 /* Durably. -errno */
 int seed_mark_write(int fd, uint64_t at, const struct seed_mark *mark);
 
 /* Prepares this process and its connection. It ends with droverd, by SIGTERM. */
 void seed_process_start(void);
+/* While data `streams`, a silent source counts as lost much sooner. */
+void seed_process_expect(bool streams);
 /* Guests come first while a large version is copied. A small one would never catch up, and LVM has a lock that VMs wait for. */
 void seed_process_yield(bool yields);
 /* Replaces `*view` (which may be NULL) by the file's; it stays as it is if the file cannot be read. */

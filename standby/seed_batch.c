@@ -3,46 +3,80 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <string.h>
+#include <unistd.h>
 #include <zlib.h>
+#include <zstd.h>
 
 #include "base/cleanup.h"
 #include "base/err.h"
-#include "standby/disk_receiver.h"
 #include "standby/wan_link.h"
 
 #define BOUNDS_MAX  1024u
 #define READ_BYTES  (1u << 20)
 #define AHEAD_BYTES (128u << 10) /* the kernel cuts one request to read ahead to the device's limit */
 
-/* All ranges are requested at once, as small ones would each wait for the disk. */
-static void read_ahead(const struct extents_disk *disk, const Drover__SeedSums *sums)
+struct batch {
+    const struct extents_disk *disk, *base;
+    uint64_t bounds[BOUNDS_MAX]; /* pairs of begin and end */
+    size_t count;
+    uint64_t bytes;
+    uint32_t wanted_crc;
+    /* These belong to its thread until batch_wait(): */
+    uint32_t crc;
+    int error;
+    bool unwritten; /* the error is one of the flush */
+    pthread_t thread;
+    bool threaded;
+};
+
+static uint64_t end_of(const struct batch *batch)
 {
-    for (size_t i = 0; disk->fd >= 0 && i < sums->n_bounds; i += 2) {
-        for (uint64_t at = sums->bounds[i]; at < sums->bounds[i + 1]; at += AHEAD_BYTES) {
-            uint64_t size = sums->bounds[i + 1] - at < AHEAD_BYTES ? sums->bounds[i + 1] - at : AHEAD_BYTES;
+    return batch->bounds[batch->count - 1];
+}
+
+/* One at a time. */
+static void batch_start(struct batch *batch, void *(*work)(void *))
+{
+    batch->threaded = pthread_create(&batch->thread, NULL, work, batch) == 0;
+    if (!batch->threaded) {
+        (void)work(batch);
+    }
+}
+
+static void batch_wait(struct batch *batch)
+{
+    if (batch->threaded) {
+        (void)pthread_join(batch->thread, NULL); /* cannot fail */
+    }
+    batch->threaded = false;
+}
+
+/* All ranges are requested at once, as small ones would each wait for the disk. */
+static void read_ahead(const struct extents_disk *disk, const struct batch *batch)
+{
+    for (size_t i = 0; disk->fd >= 0 && i < batch->count; i += 2) {
+        for (uint64_t at = batch->bounds[i]; at < batch->bounds[i + 1]; at += AHEAD_BYTES) {
+            uint64_t size = batch->bounds[i + 1] - at < AHEAD_BYTES ? batch->bounds[i + 1] - at : AHEAD_BYTES;
             (void)posix_fadvise(disk->fd, (off_t)(disk->head + at), (off_t)size, POSIX_FADV_WILLNEED); /* a hint */
         }
     }
 }
 
-static int sum_ranges(const struct extents_disk *disk, const Drover__SeedSums *sums, uint32_t *ret_crc)
+static void sum_ranges(struct batch *batch)
 {
     static uint8_t data[READ_BYTES];
     uLong crc = 0;
-    read_ahead(disk, sums);
-    for (size_t i = 0; i < sums->n_bounds; i += 2) {
-        for (uint64_t at = sums->bounds[i]; at < sums->bounds[i + 1]; at += READ_BYTES) {
-            size_t size = sums->bounds[i + 1] - at < READ_BYTES ? (size_t)(sums->bounds[i + 1] - at) : READ_BYTES;
-            int rv = extents_read(disk, at, data, size);
-            if (rv != 0) {
-                return rv;
-            }
+    read_ahead(batch->disk, batch);
+    for (size_t i = 0; i < batch->count; i += 2) {
+        for (uint64_t at = batch->bounds[i]; batch->error == 0 && at < batch->bounds[i + 1]; at += READ_BYTES) {
+            size_t size = batch->bounds[i + 1] - at < READ_BYTES ? (size_t)(batch->bounds[i + 1] - at) : READ_BYTES;
+            batch->error = extents_read(batch->disk, at, data, size);
             crc = crc32(crc, data, (uInt)size);
         }
     }
-    *ret_crc = (uint32_t)crc;
-    return 0;
+    batch->crc = (uint32_t)crc;
 }
 
 static int interrupted(struct error *err)
@@ -80,43 +114,81 @@ int seed_batch_refuse(int line, const char *problem, bool fatal)
     return wan_link_send(line, &sums);
 }
 
-int seed_batch_send(int line, const struct disk_sender_disk *disk, uint64_t most_bytes, struct seed_batch *batch,
-                    struct error *err)
+static void *read_batch(void *argument)
 {
-    uint64_t bounds[BOUNDS_MAX], most = most_bytes < SEED_BATCH_BYTES ? most_bytes : SEED_BATCH_BYTES;
-    Drover__SeedSums sums = DROVER__SEED_SUMS__INIT;
+    struct batch *batch = argument;
+    sum_ranges(batch);
+    read_ahead(batch->base, batch);
+    return NULL;
+}
+
+/* Starts reading the next ranges, up to `most_bytes` of them. */
+static void begin_batch(const struct disk_sender_disk *disk, uint64_t offset, uint64_t most_bytes, struct batch *batch)
+{
+    uint64_t most = most_bytes < SEED_BATCH_BYTES ? most_bytes : SEED_BATCH_BYTES;
     struct thin_range range;
     most = most < EXTENTS_SUMMED ? EXTENTS_SUMMED : most / EXTENTS_SUMMED * EXTENTS_SUMMED;
-    sums.bounds = bounds;
-    batch->bytes = 0;
-    for (size_t i = disk_sender_range_at(disk, batch->offset);
-         i < disk->ranges->count && sums.n_bounds < BOUNDS_MAX && batch->bytes < most; i++) {
-        if (clip(disk, i, batch->offset, &range)) {
+    *batch = (struct batch){.disk = &disk->now, .base = &disk->base};
+    for (size_t i = disk_sender_range_at(disk, offset);
+         i < disk->ranges->count && batch->count < BOUNDS_MAX && batch->bytes < most; i++) {
+        if (clip(disk, i, offset, &range)) {
             uint64_t size =
                 range.end - range.begin < most - batch->bytes ? range.end - range.begin : most - batch->bytes;
-            bounds[sums.n_bounds++] = range.begin;
-            bounds[sums.n_bounds++] = range.begin + size;
+            batch->bounds[batch->count++] = range.begin;
+            batch->bounds[batch->count++] = range.begin + size;
             batch->bytes += size;
         }
     }
-    int rv = sum_ranges(&disk->now, &sums, &sums.crc);
+    if (batch->count > 0) {
+        batch_start(batch, read_batch);
+    }
+}
+
+static int send_batch(const struct seed_batch_source *source, struct batch *batch, struct error *err)
+{
+    Drover__SeedSums sums = DROVER__SEED_SUMS__INIT;
+    Drover__StandbyRead read = DROVER__STANDBY_READ__INIT;
+    if (batch->error != 0) {
+        (void)error_set(err, batch->error, "cannot read the replica that is copied: %s", err_text(batch->error));
+        (void)seed_batch_refuse(source->line, err->text, true); /* else the target sees the connection end */
+        return batch->error;
+    }
+    sums.bounds = batch->bounds;
+    sums.n_bounds = batch->count;
+    sums.crc = batch->crc;
+    int rv = wan_link_send(source->line, &sums);
+    if (rv == 0 && batch->count > 0) {
+        read.offset = batch->bounds[0];
+        read.end = end_of(batch);
+        rv = disk_sender_answer(source->line, source->disk, &read);
+    }
+    return rv != 0 ? interrupted(err) : 0;
+}
+
+int seed_batch_send(const struct seed_batch_source *source, uint64_t offset, struct error *err)
+{
+    struct batch batches[2];
+    uint64_t most_bytes = 0, sent_bytes = 0;
+    int rv = source->pace(source->owner, 0, &most_bytes);
     if (rv != 0) {
-        (void)error_set(err, rv, "cannot read the replica that is copied: %s", err_text(rv));
-        (void)seed_batch_refuse(line, err->text, true); /* else the target sees the connection end */
         return rv;
     }
-    read_ahead(&disk->base, &sums);
-    if (wan_link_send(line, &sums) != 0) {
-        return interrupted(err);
+    begin_batch(source->disk, offset, most_bytes, &batches[0]);
+    batch_wait(&batches[0]);
+    for (unsigned at = 0; rv == 0; at ^= 1) {
+        struct batch *batch = &batches[at], *next = &batches[at ^ 1];
+        if (batch->count == 0) {
+            return send_batch(source, batch, err);
+        }
+        rv = source->pace(source->owner, sent_bytes, &most_bytes);
+        if (rv == 0) {
+            begin_batch(source->disk, end_of(batch), most_bytes, next);
+            rv = send_batch(source, batch, err);
+            batch_wait(next);
+        }
+        sent_bytes = batch->bytes;
     }
-    if (sums.n_bounds == 0) {
-        return 0;
-    }
-    CLEANUP(wan_link_free) Drover__StandbyRead *read = NULL;
-    rv = wan_link_read(line, &drover__standby_read__descriptor, WAN_LINK_SMALL_BYTES, &read);
-    rv = rv != 0 ? rv : disk_sender_answer(line, disk, read);
-    batch->offset = bounds[sums.n_bounds - 1];
-    return rv != 0 ? interrupted(err) : 0;
+    return rv;
 }
 
 /* ---- target -------------------------------------------------------------------------- */
@@ -139,35 +211,101 @@ static uint64_t measure(const Drover__SeedSums *sums, uint64_t offset, uint64_t 
     return bytes <= SEED_BATCH_BYTES ? bytes : 0;
 }
 
-int seed_batch_receive(int line, const struct extents_disk *disk, struct seed_batch *batch, struct error *err)
+static void drop_cache(const struct batch *batch)
+{
+    (void)posix_fadvise(batch->disk->fd, (off_t)(batch->disk->head + batch->bounds[0]),
+                        (off_t)(end_of(batch) - batch->bounds[0]), POSIX_FADV_DONTNEED); /* a hint */
+}
+
+static void *read_back(void *argument)
+{
+    struct batch *batch = argument;
+    batch->unwritten = fdatasync(batch->disk->fd) != 0;
+    batch->error = batch->unwritten ? -errno : 0;
+    drop_cache(batch);
+    sum_ranges(batch);
+    drop_cache(batch);
+    return NULL;
+}
+
+static int write_failed(int error, struct error *err)
+{
+    return error_set(err, error, "cannot write the new replica: %s", err_text(error));
+}
+
+static int take_piece(const struct seed_batch_target *target, uint64_t *done, uint64_t end, struct error *err)
+{
+    static uint8_t data[EXTENTS_BYTES];
+    CLEANUP(wan_link_free) Drover__StandbyPiece *piece = NULL;
+    uint64_t unused = 0;
+    if (wan_link_read(target->line, &drover__standby_piece__descriptor, EXTENTS_PIECE_BYTES, &piece) != 0) {
+        return interrupted(err);
+    }
+    if (piece->problem[0] != '\0') {
+        return error_set(err, DROVER_EPEER, "the sending host reports: %s", piece->problem);
+    }
+    size_t size = piece->data.len > 0 ? ZSTD_decompress(data, sizeof(data), piece->data.data, piece->data.len) : 0;
+    int rv = ZSTD_isError(size) || piece->end < *done || piece->end > end
+                 ? DROVER_EMALFORMED
+                 : extents_write_direct(data, size, &target->disk, target->direct_fd, *done, piece->end, &unused);
+    *done = piece->end;
+    if (rv == DROVER_EMALFORMED) {
+        return error_set(err, rv, "the sending host sent invalid data");
+    }
+    return rv != 0 ? write_failed(rv, err) : 0;
+}
+
+/* Behind the last one it is empty. */
+static int take_batch(struct seed_batch_target *target, uint64_t offset, struct batch *batch, struct error *err)
 {
     CLEANUP(wan_link_free) Drover__SeedSums *sums = NULL;
-    if (wan_link_read(line, &drover__seed_sums__descriptor, WAN_LINK_SMALL_BYTES, &sums) != 0) {
+    *batch = (struct batch){.disk = &target->disk};
+    if (wan_link_read(target->line, &drover__seed_sums__descriptor, WAN_LINK_SMALL_BYTES, &sums) != 0) {
         return interrupted(err);
     }
     if (sums->problem[0] != '\0') {
-        batch->fatal = sums->fatal;
+        target->fatal = sums->fatal;
         return error_set(err, DROVER_EPEER, "%s", sums->problem);
     }
-    batch->bytes = measure(sums, batch->offset, disk->size);
+    batch->bytes = measure(sums, offset, target->disk.size);
     if (batch->bytes == 0) {
         return sums->n_bounds == 0 ? 0 : error_set(err, DROVER_EMALFORMED, "the sending host named invalid ranges");
     }
-    struct disk_receiver_order order = {
-        .place = 1, .head = disk->head, .size = sums->bounds[sums->n_bounds - 1], .done = batch->offset};
-    disk_receiver_run(line, disk->fd, &order); /* ends with a flush, and drops the page cache */
-    if (order.done != order.size || order.problem[0] != '\0') {
-        const char *cause = strrchr(order.problem, ':'); /* the rest speaks of sites and recovery points */
-        return error_set(err, DROVER_EPEER, "the transfer failed%s", cause != NULL ? cause : "");
+    batch->count = sums->n_bounds;
+    batch->wanted_crc = sums->crc;
+    memcpy(batch->bounds, sums->bounds, batch->count * sizeof(*batch->bounds));
+    int rv = 0;
+    for (uint64_t done = batch->bounds[0]; rv == 0 && done < end_of(batch);) {
+        rv = take_piece(target, &done, end_of(batch), err);
     }
-    uint32_t crc = 0;
-    int rv = sum_ranges(disk, sums, &crc);
-    (void)posix_fadvise(disk->fd, 0, 0, POSIX_FADV_DONTNEED); /* a hint */
-    if (rv != 0 || crc != sums->crc) {
-        batch->fatal = true;
+    return rv;
+}
+
+static int end_batch(struct seed_batch_target *target, struct batch *batch, struct error *err)
+{
+    batch_wait(batch);
+    if (batch->unwritten) {
+        return write_failed(batch->error, err);
+    }
+    if (batch->error != 0 || batch->crc != batch->wanted_crc) {
+        target->fatal = true;
         return error_set(err, -EIO, "the new replica %s: check the disks and memory of both hosts",
-                         rv != 0 ? "cannot be read back" : "differs from its source");
+                         batch->error != 0 ? "cannot be read back" : "differs from its source");
     }
-    batch->offset = order.size;
-    return 0;
+    return batch->count > 0 ? target->verified(target->owner, end_of(batch), batch->bytes) : 0;
+}
+
+int seed_batch_receive(struct seed_batch_target *target, uint64_t offset, struct error *err)
+{
+    struct batch batches[2] = {0};
+    for (unsigned at = 0;; at ^= 1) {
+        struct batch *batch = &batches[at];
+        int rv = take_batch(target, offset, batch, err);
+        int ended = end_batch(target, &batches[at ^ 1], err);
+        if (ended != 0 || rv != 0 || batch->count == 0) {
+            return ended != 0 ? ended : rv;
+        }
+        offset = end_of(batch);
+        batch_start(batch, read_back);
+    }
 }

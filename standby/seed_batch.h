@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One batch of a version (seed.h): sent, received and verified. All of it blocks. */
+/*
+ * The batches of a version (seed.h): sent, received and verified. All of it blocks. On each side a second thread works on
+ * the neighbouring batch, so that the link and both disks stay busy.
+ */
 #ifndef DROVER_STANDBY_SEED_BATCH_H
 #define DROVER_STANDBY_SEED_BATCH_H
 
@@ -12,21 +15,31 @@ struct error;
 
 #define SEED_BATCH_BYTES (32u << 20)
 
-/* How far a version has come. */
-struct seed_batch {
-    uint64_t offset; /* on the disk: all below it is done */
-    uint64_t bytes;  /* of the ranges in the last batch; 0: the version is complete */
-    bool fatal;      /* after a failure: trying again would not help */
+struct seed_batch_source {
+    int line;
+    const struct disk_sender_disk *disk;
+    /* Before each batch is read: how large it may be. `sent_bytes` have gone since the last call. A failure ends all. */
+    int (*pace)(void *owner, uint64_t sent_bytes, uint64_t *ret_most_bytes);
+    void *owner;
+};
+
+struct seed_batch_target {
+    int line;
+    struct extents_disk disk;
+    int direct_fd; /* as in extents_write_direct() */
+    /* Another `bytes` are durable and have been read back, and so is all below `offset`. A failure ends all. */
+    int (*verified)(void *owner, uint64_t offset, uint64_t bytes);
+    void *owner;
+    bool fatal; /* after a failure: trying again would not help */
 };
 
 /* The bytes of the disk's ranges from `offset` on. */
 uint64_t seed_batch_left(const struct disk_sender_disk *disk, uint64_t offset);
-/* The next ranges, up to `most_bytes` of them. */
-int seed_batch_send(int line, const struct disk_sender_disk *disk, uint64_t most_bytes, struct seed_batch *batch,
-                    struct error *err);
+/* All ranges from `offset` on. */
+int seed_batch_send(const struct seed_batch_source *source, uint64_t offset, struct error *err);
 /* In place of a batch. */
 int seed_batch_refuse(int line, const char *problem, bool fatal);
-/* On success the batch is durable, and has been read back. */
-int seed_batch_receive(int line, const struct extents_disk *disk, struct seed_batch *batch, struct error *err);
+/* 0: the version is complete, durable and verified. */
+int seed_batch_receive(struct seed_batch_target *target, uint64_t offset, struct error *err);
 
 #endif

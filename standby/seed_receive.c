@@ -25,6 +25,7 @@
 #define SLOW_ROUNDS       10u
 #define CUT_WAIT_MS       3000u
 #define NOTED_WAIT_MS     5000u
+#define WIPE_BYTES        (256u << 20) /* between two signs of life */
 #define NAME_SIZE         64
 
 struct target_disk {
@@ -32,6 +33,7 @@ struct target_disk {
     struct disk_work_seed work;
     struct volume volume;
     struct extents_disk data;
+    int direct_fd;
     struct seed_mark mark;
     uint64_t generation;
 };
@@ -40,7 +42,9 @@ struct receiver {
     const char *view_path;
     Drover__SeedView *first, *view;
     struct target_disk disks[SEED_DISKS_MAX];
-    uint64_t done_bytes;
+    uint64_t done_bytes, total_bytes;
+    struct target_disk *written; /* by the version that arrives */
+    bool last_round;
     bool fatal;
     struct error err;
 };
@@ -52,6 +56,11 @@ static int write_mark(struct receiver *receiver, struct target_disk *disk, struc
     return rv != 0 ? error_set(&receiver->err, rv, "cannot write the new replica: %s", strerror(-rv)) : 0;
 }
 
+static void say_progress(const struct receiver *receiver)
+{
+    (void)printf(SEED_SAYS_PROGRESS " %" PRIu64 " %" PRIu64 "\n", receiver->done_bytes, receiver->total_bytes);
+}
+
 static int wipe(struct receiver *receiver, struct target_disk *disk)
 {
     CLEANUP(thin_ranges_done) struct thin_ranges ranges = {0};
@@ -61,7 +70,10 @@ static int wipe(struct receiver *receiver, struct target_disk *disk)
         uint64_t begin = ranges.at[i].begin > DISK_VOLUME_HEAD ? ranges.at[i].begin - DISK_VOLUME_HEAD : 0;
         uint64_t end = ranges.at[i].end > DISK_VOLUME_HEAD ? ranges.at[i].end - DISK_VOLUME_HEAD : 0;
         end = end < disk->data.size ? end : disk->data.size;
-        rv = begin < end ? extents_zero(&disk->data, begin, end - begin) : 0;
+        for (; rv == 0 && begin < end; begin += WIPE_BYTES) {
+            rv = extents_zero(&disk->data, begin, end - begin < WIPE_BYTES ? end - begin : WIPE_BYTES);
+            say_progress(receiver);
+        }
     }
     rv = rv != 0 ? rv : fdatasync(disk->volume.fd) != 0 ? -errno : 0;
     return rv != 0 ? rv : write_mark(receiver, disk, (struct seed_mark){.move_index = receiver->first->move_index});
@@ -77,6 +89,8 @@ static int open_disk(struct receiver *receiver, const Drover__SeedDisk *spec, st
         seed_lock(receiver->first->directory, DISK_WORK_SEED_FILE, spec->uid, true); /* held until this process ends */
     rv = rv < 0 ? rv : disk_work_seed_prepare(&disk->work, &receiver->err);
     rv = rv != 0 ? rv : volume_open(name, O_RDWR, &disk->volume, &receiver->err);
+    (void)snprintf(name, sizeof(name), "/dev/dm-%u", disk->volume.device.minor);
+    disk->direct_fd = rv == 0 ? open(name, O_WRONLY | O_DIRECT | O_CLOEXEC) : -1; /* else through the page cache */
     disk->data = (struct extents_disk){disk->volume.fd, DISK_VOLUME_HEAD,
                                        disk_work_volume_bytes(spec->size_bytes) - DISK_VOLUME_HEAD};
     rv = rv != 0 ? rv : seed_mark_read(disk->volume.fd, SEED_TARGET_MARK, &disk->mark);
@@ -96,27 +110,57 @@ static int check_room(struct receiver *receiver)
                      "its storage is %u %% full: add a device there, or choose another host", FULL_PERCENT);
 }
 
+/* A mark that is lost only makes batches come again. */
+static int note_batch(void *owner, uint64_t offset, uint64_t bytes)
+{
+    struct receiver *receiver = owner;
+    struct target_disk *disk = receiver->written;
+    receiver->done_bytes += bytes;
+    say_progress(receiver);
+    if (receiver->last_round) {
+        return 0;
+    }
+    disk->mark.offset = offset;
+    int rv = seed_mark_write_cached(disk->volume.fd, SEED_TARGET_MARK, &disk->mark);
+    return rv != 0 ? rv : check_room(receiver);
+}
+
 static int take_batches(struct receiver *receiver, struct target_disk *disk, const Drover__SeedOffer *offer, bool last)
 {
-    uint64_t total_bytes = receiver->done_bytes + offer->changed_bytes + offer->later_bytes;
+    struct seed_batch_target target = {.line = SEED_LINE_FD,
+                                       .disk = disk->data,
+                                       .direct_fd = disk->direct_fd,
+                                       .verified = note_batch,
+                                       .owner = receiver};
     struct seed_mark mark = disk->mark;
-    struct seed_batch batch = {.offset = mark.offset, .bytes = 1};
+    receiver->total_bytes = receiver->done_bytes + offer->changed_bytes + offer->later_bytes;
+    receiver->written = disk;
+    receiver->last_round = last;
+    say_progress(receiver);
     mark.next = offer->version;
-    int rv = offer->changed_bytes > 0 ? write_mark(receiver, disk, mark) : 0; /* the volume stops being its base */
+    int rv = last ? 0 : check_room(receiver);
+    rv = rv == 0 && offer->changed_bytes > 0 ? write_mark(receiver, disk, mark)
+                                             : rv; /* the volume stops being its base */
     seed_process_yield(!last && offer->changed_bytes >= SEED_LARGE_BYTES);
-    while (rv == 0 && batch.bytes > 0) {
-        rv = last ? 0 : check_room(receiver);
-        rv = rv != 0 ? rv : seed_batch_receive(SEED_LINE_FD, &disk->data, &batch, &receiver->err);
-        mark.offset = batch.offset;
-        rv = rv != 0 || batch.bytes == 0 || last ? rv : write_mark(receiver, disk, mark);
-        receiver->done_bytes += rv == 0 ? batch.bytes : 0;
-        receiver->fatal |= batch.fatal;
-        (void)printf(SEED_SAYS_PROGRESS " %" PRIu64 " %" PRIu64 "\n", receiver->done_bytes, total_bytes);
-    }
+    seed_process_expect(true);
+    rv = rv != 0 ? rv : seed_batch_receive(&target, mark.offset, &receiver->err);
+    receiver->fatal |= target.fatal;
+    seed_process_expect(false);
     seed_process_yield(false);
     return rv != 0
                ? rv
                : write_mark(receiver, disk, (struct seed_mark){.move_index = mark.move_index, .version = mark.next});
+}
+
+static int request(struct receiver *receiver, const Drover__SeedAsk *ask, Drover__SeedOffer **ret_offer)
+{
+    if (wan_link_send(SEED_LINE_FD, ask) != 0 ||
+        wan_link_read(SEED_LINE_FD, &drover__seed_offer__descriptor, WAN_LINK_SMALL_BYTES, ret_offer) != 0) {
+        (void)error_set(&receiver->err, DROVER_ECLOSED, "the connection was interrupted");
+        return DROVER_ECLOSED;
+    }
+    receiver->fatal = (*ret_offer)->fatal;
+    return (*ret_offer)->problem[0] != '\0' ? error_set(&receiver->err, DROVER_EPEER, "%s", (*ret_offer)->problem) : 0;
 }
 
 /* Asks for what the mark says is missing, or else for a new version. DROVER_ESTALEEPOCH: the volume had to be wiped. */
@@ -130,16 +174,12 @@ static int exchange(struct receiver *receiver, struct target_disk *disk, uint64_
     ask.offset = disk->mark.offset;
     ask.snapshot_id = snapshot_id;
     ask.cut_index = cut_index;
-    if (wan_link_send(SEED_LINE_FD, &ask) != 0 ||
-        wan_link_read(SEED_LINE_FD, &drover__seed_offer__descriptor, WAN_LINK_SMALL_BYTES, &offer) != 0) {
-        return error_set(&receiver->err, DROVER_ECLOSED, "the connection was interrupted");
-    }
-    if (offer->problem[0] != '\0') {
-        receiver->fatal = offer->fatal;
-        return error_set(&receiver->err, DROVER_EPEER, "%s", offer->problem);
+    int rv = request(receiver, &ask, &offer);
+    if (rv != 0) {
+        return rv;
     }
     if (offer->no_base) {
-        int rv = wipe(receiver, disk);
+        rv = wipe(receiver, disk);
         return rv != 0 ? rv : DROVER_ESTALEEPOCH;
     }
     if (offer->version == 0 || (cut_index != 0 && offer->generation == 0)) {
@@ -214,6 +254,20 @@ static int take_round(struct receiver *receiver, uint64_t cut_index)
     return rv;
 }
 
+static int prepare_cut(struct receiver *receiver)
+{
+    int rv = 0;
+    for (size_t i = 0; rv == 0 && i < receiver->first->n_disks; i++) {
+        CLEANUP(wan_link_free) Drover__SeedOffer *offer = NULL;
+        Drover__SeedAsk ask = DROVER__SEED_ASK__INIT;
+        ask.disk_id = receiver->disks[i].spec->disk_id;
+        ask.base_version = receiver->disks[i].mark.version;
+        ask.prepares = true;
+        rv = request(receiver, &ask, &offer);
+    }
+    return rv;
+}
+
 static uint64_t wait_for_cut(struct receiver *receiver, uint32_t wait_ms)
 {
     uint64_t until_ms = clock_now_ms() + wait_ms;
@@ -236,8 +290,14 @@ static int receive(struct receiver *receiver)
         }
         uint64_t took_ms = clock_now_ms() - began_ms, bytes = receiver->done_bytes - began_bytes;
         bool is_short = took_ms < SHORT_ROUND_MS || bytes < SMALL_ROUND_BYTES;
+        bool must_end = receiver->first->rebuild && long_rounds + 1 >= REBUILD_ROUNDS;
+        rv = is_short || must_end ? prepare_cut(receiver) : 0;
+        if (rv != 0) {
+            return rv;
+        }
+        is_short &= clock_now_ms() < began_ms + took_ms + SHORT_ROUND_MS; /* else the guest has written much since */
         long_rounds = is_short ? 0 : long_rounds + 1;
-        bool caught_up = is_short || (receiver->first->rebuild && long_rounds >= REBUILD_ROUNDS);
+        bool caught_up = is_short || must_end;
         (void)printf("%s %" PRIu64 " %" PRIu64 "\n",
                      caught_up                    ? SEED_SAYS_CAUGHT_UP
                      : long_rounds >= SLOW_ROUNDS ? SEED_SAYS_SLOW

@@ -33,6 +33,7 @@
 #define FULL_PERCENT     85u /* as for snapshots */
 #define CUT_WAIT_MS      20000u
 #define BATCHES_A_SECOND 4u
+#define PAUSE_MAX_MS     2000u        /* a batch that was sized for a higher limit must not look like a hang */
 #define LEVEL            (-3)         /* of zstd: the link is a LAN */
 #define GENTLE_BYTES     (1ull << 30) /* a version with more blocks of its own is not deleted at one go */
 #define DISCARD_BYTES    (64u << 20)
@@ -56,6 +57,9 @@ struct sender {
     const char *view_path;
     Drover__SeedView *view;
     struct source_disk disks[SEED_DISKS_MAX]; /* in the order of the view */
+    int pool_lock;                            /* -1, but from just before a cut until its last comparison */
+    bool last_round;                          /* of the version that is being sent */
+    uint64_t paced_ms;                        /* when its last batch began */
     bool fatal;
     struct error err;
 };
@@ -255,6 +259,26 @@ static uint64_t later_bytes(const struct sender *sender)
     return bytes;
 }
 
+static void unlock_pool(struct sender *sender)
+{
+    cleanup_fd(&sender->pool_lock);
+    sender->pool_lock = -1;
+}
+
+static int lock_pool(struct sender *sender)
+{
+    sender->pool_lock = sender->pool_lock >= 0 ? sender->pool_lock : volume_lock_pool();
+    return sender->pool_lock >= 0 ? 0 : sender->pool_lock;
+}
+
+/* A cut must wait neither for the older version to go, nor for a backup that reads the pool. */
+static int prepare_cut(struct sender *sender, struct source_disk *disk, const struct slot *slot, bool last_disk)
+{
+    int rv = empty_slot(disk, slot);
+    rv = rv != 0 ? rv : close_slot(disk, (unsigned)(slot - disk->slots));
+    return rv != 0 || !last_disk ? rv : lock_pool(sender);
+}
+
 static int make_offer(struct sender *sender, const Drover__SeedAsk *ask, Drover__SeedOffer *offer,
                       struct disk_sender_disk *ret_disk)
 {
@@ -274,12 +298,20 @@ static int make_offer(struct sender *sender, const Drover__SeedAsk *ask, Drover_
         offer->no_base = rv == 0;
         return rv;
     }
+    bool last_disk = at + 1 == sender->view->n_disks;
+    if (ask->prepares) {
+        return prepare_cut(sender, disk, slot, last_disk);
+    }
     rv = ask->resume != 0 ? 0 : take_version(sender, ask, disk, slot, offer);
     thin_ranges_done(&disk->ranges);
     uint64_t size = disk->bytes - DISK_VOLUME_HEAD;
-    rv = rv != 0
-             ? rv
-             : volume_compare(&slot->volume, base != NULL ? &base->volume : NULL, size, &disk->ranges, &sender->err);
+    rv = rv != 0 ? rv : lock_pool(sender);
+    rv = rv != 0 ? rv
+                 : volume_compare_locked(&slot->volume, base != NULL ? &base->volume : NULL, size, &disk->ranges,
+                                         &sender->err);
+    if (ask->cut_index == 0 || last_disk) {
+        unlock_pool(sender);
+    }
     *ret_disk = (struct disk_sender_disk){.now = {slot->volume.fd, DISK_VOLUME_HEAD, size},
                                           .base = {base != NULL ? base->volume.fd : -1, DISK_VOLUME_HEAD, size},
                                           .ranges = &disk->ranges,
@@ -291,23 +323,29 @@ static int make_offer(struct sender *sender, const Drover__SeedAsk *ask, Drover_
 }
 
 /* The last round is neither limited nor polite: the VM has one replica meanwhile. */
+static int pace(void *owner, uint64_t sent_bytes, uint64_t *ret_most_bytes)
+{
+    struct sender *sender = owner;
+    seed_view_read(sender->view_path, &sender->view);
+    uint64_t rate = sender->last_round ? 0 : sender->view->rate, now_ms = clock_now_ms();
+    uint64_t until_ms = rate != 0 ? sender->paced_ms + sent_bytes * 1000u / rate : 0;
+    uint64_t wait_ms = until_ms > now_ms ? until_ms - now_ms : 0;
+    (void)poll(NULL, 0, (int)(wait_ms < PAUSE_MAX_MS ? wait_ms : PAUSE_MAX_MS));
+    sender->paced_ms = clock_now_ms();
+    *ret_most_bytes = rate != 0 ? rate / BATCHES_A_SECOND : UINT64_MAX;
+    if (!sender->last_round && check_room(sender) != 0) {
+        (void)seed_batch_refuse(SEED_LINE_FD, sender->err.text, true); /* else the target sees the connection end */
+        return DROVER_ENOSPACE;
+    }
+    return 0;
+}
+
 static int send_version(struct sender *sender, const Drover__SeedAsk *ask, const struct disk_sender_disk *disk)
 {
-    struct seed_batch batch = {.offset = ask->offset, .bytes = 1};
-    int rv = 0;
-    seed_process_yield(ask->cut_index == 0 && seed_batch_left(disk, ask->offset) >= SEED_LARGE_BYTES);
-    while (rv == 0 && batch.bytes > 0) {
-        seed_view_read(sender->view_path, &sender->view);
-        uint64_t rate = ask->cut_index == 0 ? sender->view->rate : 0, began_ms = clock_now_ms();
-        if (ask->cut_index == 0 && check_room(sender) != 0) {
-            (void)seed_batch_refuse(SEED_LINE_FD, sender->err.text, true); /* else the target sees the connection end */
-            return DROVER_ENOSPACE;
-        }
-        rv =
-            seed_batch_send(SEED_LINE_FD, disk, rate != 0 ? rate / BATCHES_A_SECOND : UINT64_MAX, &batch, &sender->err);
-        uint64_t until_ms = rate != 0 ? began_ms + batch.bytes * 1000u / rate : 0, now_ms = clock_now_ms();
-        (void)poll(NULL, 0, until_ms > now_ms ? (int)(until_ms - now_ms) : 0);
-    }
+    const struct seed_batch_source source = {.line = SEED_LINE_FD, .disk = disk, .pace = pace, .owner = sender};
+    sender->last_round = ask->cut_index != 0;
+    seed_process_yield(!sender->last_round && seed_batch_left(disk, ask->offset) >= SEED_LARGE_BYTES);
+    int rv = seed_batch_send(&source, ask->offset, &sender->err);
     seed_process_yield(false);
     return rv;
 }
@@ -317,6 +355,9 @@ static int answer(struct sender *sender, const Drover__SeedAsk *ask)
     Drover__SeedOffer offer = DROVER__SEED_OFFER__INIT;
     struct disk_sender_disk disk = {0};
     seed_view_read(sender->view_path, &sender->view);
+    if (ask->cut_index == 0) {
+        unlock_pool(sender);
+    }
     int rv = make_offer(sender, ask, &offer, &disk);
     if (rv != 0 && sender->err.text[0] == '\0') {
         (void)error_set(&sender->err, rv, "the sending host cannot open a snapshot: %s", err_text(rv));
@@ -325,13 +366,14 @@ static int answer(struct sender *sender, const Drover__SeedAsk *ask)
     offer.fatal = sender->fatal;
     int sent = wan_link_send(SEED_LINE_FD, &offer);
     rv = rv != 0 ? rv : sent;
-    return rv != 0 || offer.no_base ? rv : send_version(sender, ask, &disk);
+    return rv != 0 || offer.no_base || ask->prepares ? rv : send_version(sender, ask, &disk);
 }
 
 int seed_send_run(const char *view_path)
 {
     static struct sender sender;
     sender.view_path = view_path;
+    sender.pool_lock = -1;
     seed_process_start();
     seed_view_read(view_path, &sender.view);
     int rv = sender.view != NULL && sender.view->n_disks <= SEED_DISKS_MAX
@@ -344,6 +386,7 @@ int seed_send_run(const char *view_path)
         }
         rv = answer(&sender, ask);
     }
+    unlock_pool(&sender);
     for (size_t i = 0; i < SEED_DISKS_MAX * SLOTS; i++) {
         if (sender.disks[i / SLOTS].disk_id != 0) {
             (void)close_slot(&sender.disks[i / SLOTS], i % SLOTS); /* else seed_send_tidy() does */

@@ -10,9 +10,9 @@
 
 #include "base/cleanup.h"
 #include "node-agent/storage/disk_pool.h"
+#include "node-agent/storage/thin_map.h"
 #include "proto/backup_protocol.h"
 #include "standby/extents.h"
-#include "standby/thin_map.h"
 
 #define POOL        "drover-pool-tpool"
 #define BOOKKEEPING "drover-pool_tmeta"
@@ -118,15 +118,28 @@ static int with_tail(const struct thin_ranges *found, uint64_t begin, uint64_t e
     return rv;
 }
 
-/* The bookkeeping changes while it is read, so the kernel is asked for a copy of it; it has one at a time. */
+int volume_lock_pool(void)
+{
+    CLEANUP(cleanup_fd) int lock = open(BACKUP_POOL_LOCK, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    return lock < 0 || flock(lock, LOCK_EX) != 0 ? -errno : take_fd(&lock);
+}
+
 int volume_compare(const struct volume *volume, const struct volume *base, uint64_t base_size,
                    struct thin_ranges *ret_ranges, struct error *err)
 {
+    CLEANUP(cleanup_fd) int lock = volume_lock_pool();
+    return lock < 0 ? error_set(err, -EIO, "cannot lock the storage pool: %s", strerror(-lock))
+                    : volume_compare_locked(volume, base, base_size, ret_ranges, err);
+}
+
+/* The bookkeeping changes while it is read, so the kernel is asked for a copy of it; it has one at a time. */
+int volume_compare_locked(const struct volume *volume, const struct volume *base, uint64_t base_size,
+                          struct thin_ranges *ret_ranges, struct error *err)
+{
     struct device_map_info info;
     CLEANUP(thin_ranges_done) struct thin_ranges found = {0};
-    CLEANUP(cleanup_fd) int lock = open(BACKUP_POOL_LOCK, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     CLEANUP(cleanup_fd) int fd = open_device(BOOKKEEPING, O_RDONLY | O_DIRECT, &info);
-    int rv = fd < 0 ? fd : lock < 0 || flock(lock, LOCK_EX) != 0 ? -EIO : 0;
+    int rv = fd < 0 ? fd : 0;
     if (rv == 0) {
         (void)device_map_message(POOL, "release_metadata_snap"); /* of one that was killed; else there is none */
         rv = device_map_message(POOL, "reserve_metadata_snap");

@@ -31,6 +31,11 @@ int volume_make(const char *name, uint64_t size, const char *from, uint64_t from
 /* Where two may differ, as far as the disk of `base` reaches and behind it; `base` NULL: where one has anything. */
 int volume_compare(const struct volume *volume, const struct volume *base, uint64_t base_size,
                    struct thin_ranges *ret_ranges, struct error *err);
+/* Waits until nobody else reads the pool's metadata. A descriptor that keeps others out, or -errno. */
+int volume_lock_pool(void);
+/* As volume_compare(), for a caller that holds that lock. */
+int volume_compare_locked(const struct volume *volume, const struct volume *base, uint64_t base_size,
+                          struct thin_ranges *ret_ranges, struct error *err);
 /* 0 while the pool is less full; DROVER_ENOSPACE. */
 int volume_check_room(unsigned percent, struct error *err);
 

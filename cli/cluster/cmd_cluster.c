@@ -741,7 +741,7 @@ static const struct cli_command commands[] = {
      "                        Automatic VM snapshots. Hourly snapshots are kept for a day, nightly ones\n"
      "                        (the default) for a week.\n"
      "  heal-after MINUTES    Delay before the replicas of an offline host are rebuilt elsewhere: 1 to\n"
-     "                        10080 (default: 30).\n"
+     "                        10080 (default: 5).\n"
      "  fill-limit SIZE|none  Bandwidth limit for all resyncs of a host, in bytes per second: 1M to 1G\n"
      "                        (default: none).\n"
      "  encrypt-replication on|off\n"

@@ -387,10 +387,12 @@ static const struct cli_command commands[] = {
     {"move", run_move, "Move a replica to another host while the VM runs",
      "usage: drover disk move DISK --to HOST [--from HOST] [--yes]\n"
      "\n"
-     "By default, the replica on the host that does not run the VM is moved. Until the new replica has\n"
-     "resynced, the disk has only one replica in sync. The command estimates how long the resync takes,\n"
-     "and asks for confirmation. If the disk has a single replica, that replica is kept until the new one\n"
-     "is complete.\n"
+     "Moves the replicas of all disks of the VM, with their snapshots. By default, those on the host that\n"
+     "does not run the VM are moved. The old replica stays in sync while the data is copied, and is removed\n"
+     "once the new one is verified. The command returns at once; `drover disk show` shows the progress.\n"
+     "\n"
+     "If the sending host's pool is 85% full, or a host runs an older release, only this disk moves, and\n"
+     "its old replica is dropped first, after a confirmation.\n"
      "\n"
      "  --to HOST    The host that receives the replica.\n"
      "  --from HOST  The host whose replica is moved.\n"
@@ -413,7 +415,7 @@ static const struct cli_command commands[] = {
      "usage: drover disk repair DISK\n"
      "\n"
      "Overwrites the blocks that `drover disk verify` found to differ. The data is copied from the replica\n"
-     "that the VM reads.\n"},
+     "that the VM reads. After a replica move that was never verified, it is copied from the move's source.\n"},
     {"snapshot", run_snapshot, "Take or delete a snapshot of a disk",
      "usage: drover disk snapshot DISK [NAME]\n"
      "       drover disk snapshot DISK --delete NAME\n"

@@ -99,7 +99,9 @@ void disk_protection_while_moved(const json_t *disk, char ret_text[DISK_PROTECTI
     ret_text[0] = '\0';
     if (current_copies(disk, "", &there) == 2) {
         (void)snprintf(ret_text, DISK_PROTECTION_TEXT_SIZE,
-                       "Disk %s has one replica until %s are resynced: about %" PRIu64 " min at 1 Gbit/s.",
+                       json_is_true(json_object_get(disk, "make_before_break"))
+                           ? "Disk %s stays redundant while %s are copied: about %" PRIu64 " min at 1 Gbit/s."
+                           : "Disk %s has one replica until %s are resynced: about %" PRIu64 " min at 1 Gbit/s.",
                        cli_text(disk, "name"), cli_size(bytes, size), bytes / LINK_BYTES_PER_S / 60 + 1);
     }
 }
@@ -116,6 +118,7 @@ int disk_protection_ask(struct cli *cli, const char *name, bool yes)
         return status;
     }
     disk_protection_while_moved(disk, text);
+    yes = yes || json_is_true(json_object_get(disk, "make_before_break"));
     json_decref(disk);
     if (text[0] == '\0') {
         return CLI_OK;

@@ -247,7 +247,8 @@ bool placement_replicas_explain(const struct cluster_state *state, const struct 
 
 bool placement_replicas_holds(const Drover__DiskRecord *disk, uint64_t host_id)
 {
-    return !disk->removing && disk->bin_id == 0 && (has_replica(disk, host_id) || replica_move_retains(disk, host_id));
+    return !disk->removing && disk->bin_id == 0 &&
+           (has_replica(disk, host_id) || (replica_move_of_disk(disk) != NULL && replica_move_retains(disk, host_id)));
 }
 
 /* The VM must be able to fail over there, though perhaps only once memory is free. */

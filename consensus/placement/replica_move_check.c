@@ -85,13 +85,6 @@ static int check_target(const Drover__ClusterState *record, const Drover__Replic
     if (host == NULL) {
         return error_refuse(err, DROVER_ENOTFOUND, "host_not_found", "the target host is not in this cluster");
     }
-    for (size_t i = 0; i < plan->disks.count; i++) {
-        if (disk_copy(plan->disks.at[i], host->host_id) != NULL) {
-            return error_refuse(err, DROVER_EEXISTS, "replica_exists",
-                                "host '%s' is still removing an old replica of disk '%s': try again later", host->name,
-                                plan->disks.at[i]->name);
-        }
-    }
     disk_capacity_init(&capacity, record);
     if (!disk_capacity_fits(&capacity, host->host_id, plan->size_bytes, why, sizeof(why))) {
         return error_refuse(err, DROVER_ENOCAPACITY, "host_unfit_for_disk",

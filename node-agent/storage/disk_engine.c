@@ -55,7 +55,7 @@ struct disk {
     uint32_t flushes;
     bool flush_late; /* the one under way began before the last writes */
     bool comparing; /* by our order */
-    uint64_t compare_index, compared_bytes;
+    uint64_t compare_index, compared_bytes, compare_end_bytes;
     bool gave_up;        /* it was not DRBD that let go of the device below */
     uint32_t unreadable; /* how often */
     char unreadable_device[DISK_WORK_DEVICES];
@@ -280,8 +280,7 @@ static void end_comparison(struct disk *disk)
 {
     if (disk->comparing && disk->job == NULL && !disk->state.verifying) {
         disk->comparing = false;
-        disk->compared_bytes +=
-            disk->state.link == DRBD_LINK_CONNECTED ? DISK_COMPARE_BYTES : 0;
+        disk->compared_bytes = disk->state.link == DRBD_LINK_CONNECTED ? disk->compare_end_bytes : disk->compared_bytes;
     }
 }
 
@@ -680,7 +679,7 @@ static void on_tick(uv_timer_t *timer)
 
 /* ---- orders ---- */
 
-static void after_success(struct disk *disk)
+static void after_success(struct disk *disk, const struct disk_work_result *result)
 {
     switch (disk->order.kind) {
     case DISK_ORDER_MAKE:
@@ -723,6 +722,7 @@ static void after_success(struct disk *disk)
         disk->comparing = true;
         disk->compare_index = disk->order.compare_index;
         disk->compared_bytes = disk->order.from_bytes;
+        disk->compare_end_bytes = result->compare_end_bytes;
         break;
     case DISK_ORDER_NONE:
     case DISK_ORDER_ATTACH:
@@ -758,7 +758,7 @@ static void on_ordered(void *owner, struct disk_job *job, const struct disk_work
     if (result->error.code == 0 && disk->order.kind == DISK_ORDER_REMOVE) {
         drop(disk);
     } else if (result->error.code == 0) {
-        after_success(disk);
+        after_success(disk, result);
         note_unreadable(disk, result);
         (void)read_open(disk);
         if (disk->order.kind == DISK_ORDER_MAKE && engine->pool.devices[0] == '\0') {

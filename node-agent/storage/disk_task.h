@@ -107,6 +107,7 @@ struct disk_work_result {
     bool release;                        /* set by the other process: writes may go on */
     bool in_time;
     uint32_t stood_ms;
+    uint64_t compare_end_bytes; /* COMPARE: where the part ends that it has begun */
     char unreadable
         [DISK_WORK_DEVICES]; /* ATTACH: DRBD had given the copy up, as a sector of this device could not be read; "": it had not */
     size_t count;

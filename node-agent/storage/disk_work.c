@@ -38,6 +38,7 @@
 #include "node-agent/storage/pool_crypt.h"
 #include "node-agent/storage/pool_exchange.h"
 #include "node-agent/storage/storage_text.h"
+#include "node-agent/storage/thin_parts.h"
 #include "node-agent/storage/tool_run.h"
 
 #define SECTOR 512u
@@ -55,6 +56,7 @@
 #define QUIET_TRY_MS  2000u  /* as long as DRBD takes to miss a host */
 #define QUIET_LOOK_US 50000u
 #define RESYNC_NOTE   ".resync"
+#define BLIND_BYTES   (64u << 20) /* compared at a time while the pool does not tell what is used */
 
 #define HELPER_PARAMETER "/sys/module/drbd/parameters/usermode_helper"
 #define HELPER_NAME      "drbd-helper"
@@ -74,6 +76,7 @@ struct step {
     struct drbd_state state;     /* by read_state() */
     struct error *err;
     char *unreadable; /* as in disk_work_result */
+    struct thin_range compared; /* on the disk */
 };
 
 static void fill_names(const struct disk_order *order, struct names *names)
@@ -1011,8 +1014,18 @@ static int grow(struct step *step)
 
 static int compare_drbd(struct step *step)
 {
-    uint64_t from = step->order->from_bytes, end = from + DISK_COMPARE_BYTES;
+    uint64_t from = step->compared.begin, end = step->compared.end;
     return drbd_compare(&step->control, step->names.minor, from, end < drbd_bytes(step->names.minor) ? end : 0);
+}
+
+static struct thin_range next_to_compare(const struct step *step)
+{
+    const struct disk_order *order = step->order;
+    struct thin_range used = {META_BYTES + order->from_bytes, META_BYTES + order->size_bytes};
+    if (order->only_used && thin_parts_next_used(step->names.volume, DISK_COMPARE_BYTES, &used) == 0) {
+        return (struct thin_range){used.begin - META_BYTES, used.end - META_BYTES};
+    }
+    return (struct thin_range){order->from_bytes, order->from_bytes + (order->only_used ? BLIND_BYTES : DISK_COMPARE_BYTES)};
 }
 
 /*
@@ -1030,7 +1043,8 @@ static int compare(struct step *step)
     (void)snprintf(text, sizeof(text), "%" PRIu64 " %" PRIu64 "\n", order->compare_index,
                    order->from_bytes);
     error = write_text(note, text, 0600);
-    error = error != 0 ? error : when_quiet(step, compare_drbd);
+    step->compared = next_to_compare(step);
+    error = error != 0 || step->compared.begin == step->compared.end ? error : when_quiet(step, compare_drbd);
     return error != 0 ? fail(step, error, "cannot verify its replicas") : 0;
 }
 
@@ -1600,6 +1614,7 @@ static int run(const struct disk_work *work, struct disk_work_result *result)
     int error = take_lock(&step, &lock);
     error = error != 0 ? error : do_order(&step);
     result->events_group = step.control.events_group;
+    result->compare_end_bytes = step.compared.end;
     drbd_control_close(&step.control);
     return error;
 }

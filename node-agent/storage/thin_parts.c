@@ -18,6 +18,9 @@
 
 #define POOL       "drover-pool-tpool"
 #define COMPARE_MS 600000u
+#define GAP_BYTES  (16u << 20) /* reading less costs no more than a new part */
+#define LOCK_TRIES 25u
+#define LOCK_US    20000u
 #define TEXT_SIZE  (16u << 20) /* where more differs, all is alone as well */
 
 static int read_changes(const char *text, size_t count, bool *ret_alone)
@@ -68,4 +71,30 @@ int thin_parts_compare(const struct thin_pair *pair, bool *ret_alone, struct err
     memset(ret_alone, 0, pair->count * sizeof(*ret_alone));
     rv = read_changes(text, pair->count, ret_alone);
     return rv == 0 ? 0 : error_set(err, rv, "cannot parse the output of thin_delta");
+}
+
+int thin_parts_next_used(const char *device, uint64_t most_bytes, struct thin_range *range)
+{
+    char table[64] = "", path[32];
+    struct device_map_info metadata;
+    int rv = device_map_parameters(device, table, sizeof(table));
+    rv = rv != 0 ? rv : device_map_info("drover-pool_tmeta", &metadata);
+    const char *number = strchr(table, ' ');
+    if (rv != 0 || number == NULL) {
+        return rv != 0 ? rv : -EINVAL;
+    }
+    (void)snprintf(path, sizeof(path), "/dev/dm-%u", metadata.minor);
+    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
+    CLEANUP(cleanup_fd) int lock = open(BACKUP_POOL_LOCK, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    for (unsigned tries = 0; fd < 0 || lock < 0 || flock(lock, LOCK_EX | LOCK_NB) != 0; tries++) {
+        if (tries == LOCK_TRIES) {
+            return -EBUSY;
+        }
+        (void)usleep(LOCK_US); /* woken early: tried early */
+    }
+    (void)device_map_message(POOL, "release_metadata_snap"); /* of one that was killed; else there is none */
+    rv = device_map_message(POOL, "reserve_metadata_snap");
+    rv = rv != 0 ? rv : thin_map_next(fd, strtoull(number, NULL, 10), GAP_BYTES, most_bytes, range);
+    (void)device_map_message(POOL, "release_metadata_snap"); /* else the next one does */
+    return rv;
 }

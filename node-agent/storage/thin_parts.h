@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "node-agent/storage/thin_map.h"
 
 #define THIN_PARTS_CHUNKS 256u /* of the pool, in one part: as many as are listed together */
 
@@ -21,5 +22,7 @@ struct thin_pair {
 
 /* Fills in `ret_alone`, which has room for all parts. Not: while a backup asks the same, and where thin_delta does not answer. */
 int thin_parts_compare(const struct thin_pair *pair, bool *ret_alone, struct error *err);
+/* As thin_map_next(), for the thin volume with this device-mapper name. -EBUSY: somebody else reads the pool. */
+int thin_parts_next_used(const char *device, uint64_t most_bytes, struct thin_range *range);
 
 #endif

@@ -121,6 +121,13 @@ static bool fuzz_read(void)
     return changed > 0;
 }
 
+static int note_verified(void *owner, uint64_t offset, uint64_t bytes)
+{
+    CHECK(offset <= SIZE && bytes > 0);
+    *(bool *)owner = true;
+    return 0;
+}
+
 /* A batch of a replica move counts only if the copy equals the source in its ranges. Nothing outside the disk is written. */
 static bool fuzz_batch(void)
 {
@@ -131,7 +138,7 @@ static bool fuzz_batch(void)
              bounds[] = {offset, offset + BLOCK, any_offset(), any_offset()};
     Drover__SeedSums sums = DROVER__SEED_SUMS__INIT;
     Drover__StandbyPiece piece = DROVER__STANDBY_PIECE__INIT;
-    struct seed_batch batch = {0};
+    bool verified = false;
     struct error err = {0};
     int pair[2];
     CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0);
@@ -147,9 +154,13 @@ static bool fuzz_batch(void)
     piece.end = offset + BLOCK;
     piece.data = (ProtobufCBinaryData){ZSTD_compress(packed, sizeof(packed), runs.data, runs.size, 1), packed};
     send_spoiled(pair[1], &piece);
-    CHECK(shutdown(pair[1], SHUT_WR) == 0);
-    int rv = seed_batch_receive(pair[0], &copy, &batch, &err);
-    CHECK(rv == 0 ? batch.offset <= SIZE && (batch.bytes == 0 || !damaged) : err.text[0] != '\0');
+    sums.n_bounds = 0;
+    sums.crc = 0;
+    CHECK(wan_link_send(pair[1], &sums) == 0 && shutdown(pair[1], SHUT_WR) == 0);
+    struct seed_batch_target target = {
+        .line = pair[0], .disk = copy, .direct_fd = -1, .verified = note_verified, .owner = &verified};
+    int rv = seed_batch_receive(&target, 0, &err);
+    CHECK((!verified || !damaged) && (rv == 0 || err.text[0] != '\0'));
     CHECK(standby_disks_alike(&head, &zeros) && lseek(copy.fd, 0, SEEK_END) == HEAD + SIZE);
     CHECK((close(copy.fd) | close(pair[0]) | close(pair[1])) == 0);
     return rv == 0;

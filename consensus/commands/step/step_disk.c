@@ -15,6 +15,7 @@
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 #include "consensus/state/record.h"
 
@@ -310,6 +311,12 @@ void step_disk_leave_snapshots(const struct apply_step *step, Drover__DiskRecord
     }
 }
 
+bool step_disk_host_is_filled(const struct apply_step *step, uint64_t host_id)
+{
+    const Drover__HostRecord *host = step_host(step, host_id);
+    return host != NULL && host->storage != NULL && host->storage->filled_percent != 0;
+}
+
 /* The copy that another one was made for goes, as soon as nobody needs it. */
 static void let_go(struct apply_step *step, Drover__DiskRecord *disk)
 {
@@ -321,6 +328,9 @@ static void let_go(struct apply_step *step, Drover__DiskRecord *disk)
                    vm->migration->target_host_id == host_id);
     if (copy == NULL) {
         disk->leaving_host_id = 0;
+    } else if (replica_move_is_unverified(disk) && disk_copy_usable(disk, host_id) &&
+               !step_disk_host_is_filled(step, host_id)) {
+        return; /* the new replica will be the only one */
     } else if (!in_use && step_disk_goes_on_without(disk, host_id)) {
         disk->leaving_host_id = 0;
         step_disk_copy_set(step, step_disk_copy_edit(disk, host_id), DROVER__COPY_STATE__COPY_STATE_REMOVING,
@@ -356,6 +366,14 @@ void step_disk_settle(struct apply_step *step, Drover__DiskRecord *disk)
         record_clear_string(&disk->made_from); /* further copies are filled */
     }
     let_go(step, disk);
+    unsigned kept = 0;
+    for (size_t i = 0; i < disk->n_copies; i++) {
+        kept += !step_disk_copy_is(disk->copies[i], DROVER__COPY_STATE__COPY_STATE_REMOVING);
+    }
+    if (disk->move != NULL && kept < DISK_COPIES_MAX) { /* nothing is left to compare with */
+        disk->verify_index = 0;
+        disk->differs_bytes = 0;
+    }
 }
 
 /* ---- answers ----------------------------------------------------------------------- */

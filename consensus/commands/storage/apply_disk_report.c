@@ -135,7 +135,13 @@ int apply_disk_report_gone(struct apply_step *step, const Drover__DiskGone *orde
     if (disk == NULL) {
         return -ENOMEM;
     }
-    step_disk_copy_drop(disk, order->host_id);
+    if (replica_move_transfers(disk->move) && disk->move->to_host_id == order->host_id) {
+        Drover__DiskCopy *next = step_disk_copy_edit(disk, order->host_id);
+        step_disk_copy_set(step, next, DROVER__COPY_STATE__COPY_STATE_REMOVING, "");
+        next->reserved = true;
+    } else {
+        step_disk_copy_drop(disk, order->host_id);
+    }
     step_disk_event(step, EVENT_REPLICA_REMOVED, disk, order->host_id, .disk = disk->name,
                     .host = step_host_name_of(step, order->host_id), .last = disk->removing && disk->n_copies == 0);
     return 0;

@@ -12,6 +12,7 @@
 #include "consensus/commands/storage/disk_check.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/replica_move.h"
 
 static unsigned current_copies(const Drover__DiskRecord *disk)
 {
@@ -65,7 +66,7 @@ int apply_disk_verify(struct apply_step *step, const Drover__DiskVerify *order)
     if (disk == NULL) {
         return -ENOMEM;
     }
-    disk->verify_index = disk->verify_index != 0 ? disk->verify_index : step->index;
+    disk->verify_index = disk->verify_index != 0 && !replica_move_verifies(disk) ? disk->verify_index : step->index;
     disk->verify_gently = order->gently;
     return 0;
 }
@@ -111,7 +112,19 @@ int apply_disk_verify_done(struct apply_step *step, const Drover__DiskVerified *
     } else if (order->differs_bytes != 0) {
         tell_difference(step, disk, order->host_id, again);
     }
+    if (disk->move != NULL) {
+        step_disk_settle(step, disk);
+    }
     return 0;
+}
+
+/* The source of a move whose new replica has never passed a verification; 0: none. */
+static uint64_t original_host_id(const Drover__DiskRecord *disk)
+{
+    const Drover__ReplicaMoveRecord *move = disk->move;
+    bool keeps_old = move != NULL && move->old_host_id != 0 &&
+                     (replica_move_retains(disk, move->old_host_id) || disk->leaving_host_id == move->old_host_id);
+    return keeps_old && disk_copy_usable(disk, move->source_host_id) ? move->source_host_id : 0;
 }
 
 /* The copy that its VM reads, or read last; one that no VM ever had is as good as the other. */
@@ -139,7 +152,14 @@ int apply_disk_verify_mend(struct apply_step *step, const Drover__DiskMend *orde
         return rv;
     }
     const Drover__VmRecord *vm = step_disk_user(step, before);
-    uint64_t kept_id = kept_host_id(step, before);
+    uint64_t original_id = original_host_id(before);
+    if (original_id != 0 && vm != NULL && vm->owner_host_id != original_id) {
+        return step_refuse(step, DROVER_EWRONGSTATE, "repair_not_possible",
+                           "VM '%s' runs on the new replica of disk '%s', which differs from its source: run 'drover vm "
+                           "migrate %s --to %s' first",
+                           vm->spec->name, before->name, vm->spec->name, step_host_name_of(step, original_id));
+    }
+    uint64_t kept_id = original_id != 0 ? original_id : kept_host_id(step, before);
     const Drover__DiskCopy *other = disk_copy_other(before, kept_id);
     step->result->result_id = order->disk_id;
     if (other == NULL || !step_disk_copy_is(other, DROVER__COPY_STATE__COPY_STATE_CURRENT)) {
@@ -160,6 +180,7 @@ int apply_disk_verify_mend(struct apply_step *step, const Drover__DiskMend *orde
         disk->verify_index = step->index; /* once both are current again */
         disk->verify_gently = false;
     }
+    disk->writer_host_id = original_id != 0 ? original_id : disk->writer_host_id;
     apply_disk_vm_left_behind(step, disk, other->host_id,
                               EVENT_ARGUMENTS(.cause = "differed", .peer = step_host_name_of(step, kept_id)));
     step_disk_settle(step, disk);

@@ -116,7 +116,7 @@ static bool needs_reservation(const Drover__DiskSnapshot *snapshot, const Drover
     return snapshot_is_on(snapshot, move->source_host_id) && snapshot_copy(snapshot, move->to_host_id) == NULL;
 }
 
-static int reserve_snapshot(Drover__DiskSnapshot *snapshot, uint64_t host_id)
+static int add_snapshot_copy(Drover__DiskSnapshot *snapshot, uint64_t host_id, Drover__SnapshotState state)
 {
     Drover__SnapshotCopy *copy = malloc(sizeof(*copy));
     Drover__SnapshotCopy **larger =
@@ -128,10 +128,24 @@ static int reserve_snapshot(Drover__DiskSnapshot *snapshot, uint64_t host_id)
     }
     drover__snapshot_copy__init(copy);
     copy->host_id = host_id;
-    copy->state = SNAPSHOT_STATE(REMOVING);
-    copy->reserved = true;
+    copy->state = state;
+    copy->reserved = state == SNAPSHOT_STATE(REMOVING);
     snapshot->copies[snapshot->n_copies++] = copy;
     return 0;
+}
+
+/* The VM's host holds back a snapshot that is requested during the switch, so that the new replica gets it too. */
+static int share_snapshots(const struct apply_step *step, Drover__DiskRecord *disk)
+{
+    const Drover__VmRecord *vm = step_disk_user(step, disk);
+    uint64_t host_id = disk->move->to_host_id;
+    int rv = 0;
+    for (size_t i = 0; rv == 0 && vm != NULL && i < disk->n_snapshots; i++) {
+        if (snapshot_is_taking(disk->snapshots[i]) && snapshot_copy(disk->snapshots[i], host_id) == NULL) {
+            rv = add_snapshot_copy(disk->snapshots[i], host_id, SNAPSHOT_STATE(TAKING));
+        }
+    }
+    return rv;
 }
 
 static int reserve_snapshots(struct apply_step *step, uint64_t disk_id)
@@ -141,7 +155,8 @@ static int reserve_snapshots(struct apply_step *step, uint64_t disk_id)
         const Drover__DiskRecord *before = step_disk(step, disk_id);
         if (needs_reservation(before->snapshots[i], before->move)) {
             Drover__DiskRecord *disk = step_disk_edit(step, disk_id);
-            rv = disk == NULL ? -ENOMEM : reserve_snapshot(disk->snapshots[i], disk->move->to_host_id);
+            rv = disk == NULL ? -ENOMEM
+                              : add_snapshot_copy(disk->snapshots[i], disk->move->to_host_id, SNAPSHOT_STATE(REMOVING));
         }
     }
     return rv;
@@ -186,6 +201,16 @@ static void note_snapshot(const struct group *group, const Drover__ReplicaMoveRe
 
 /* ---- beginning and end --------------------------------------------------------------- */
 
+static void release_replicas(struct apply_step *step, Drover__DiskRecord *disk)
+{
+    for (size_t i = 0; i < disk->n_copies; i++) {
+        if (replica_move_retains(disk, disk->copies[i]->host_id)) {
+            step_set_text(step, &disk->copies[i]->why, LEGACY_REPLICA_MOVED);
+        }
+        disk->copies[i]->reserved = false;
+    }
+}
+
 static int add_disk(struct apply_step *step, struct group *group, uint64_t disk_id,
                     const Drover__ReplicaMoveRecord *move)
 {
@@ -194,12 +219,17 @@ static int add_disk(struct apply_step *step, struct group *group, uint64_t disk_
     if (own == NULL) {
         return -ENOMEM;
     }
+    release_replicas(step, disk);
+    disk->verify_gently |= replica_move_verifies(disk); /* it goes on as an ordinary one */
     record_free(disk->move);
     disk->move = own;
     own->old_host_id = has_replica(disk, move->from_host_id) ? move->from_host_id : 0;
     own->size_bytes = disk->size_bytes;
     group->disks[group->count++] = disk;
 
+    if (disk_copy(disk, move->to_host_id) != NULL) {
+        return reserve_snapshots(step, disk_id); /* an earlier replica is removed first */
+    }
     uint64_t pair_index = disk->pair_index;
     if (step_disk_copy_add(step, disk, move->to_host_id, "") != 0) {
         return -ENOMEM;
@@ -252,8 +282,10 @@ static int end(struct apply_step *step, struct group *group, Drover__ReplicaMove
         if (done && replica_move_retains(disk, move->old_host_id)) {
             step_disk_leave_snapshots(step, disk, move->old_host_id, move->to_host_id);
         }
-        for (size_t k = 0; k < disk->n_copies; k++) {
-            disk->copies[k]->reserved = false;
+        if (!done) {
+            release_replicas(step, disk);
+        } else if (share_snapshots(step, disk) != 0) {
+            return -ENOMEM;
         }
         release_snapshots(disk, false);
         move->phase = phase;
@@ -336,6 +368,9 @@ static const char *cut_obstacle(const struct apply_step *step, const struct grou
         const Drover__DiskRecord *disk = group->disks[i];
         const Drover__VmRecord *vm = step_disk_user(step, disk);
         const Drover__HostRecord *peer = step_host(step, peer_id(disk));
+        if (!replica_move_fills(disk, disk->move->to_host_id)) {
+            return "waiting for an earlier replica to be removed";
+        }
         if (disk->task != NULL) {
             return "waiting for an import, export or restore to end";
         }
@@ -397,7 +432,7 @@ static void switch_disk(struct apply_step *step, Drover__DiskRecord *disk)
     if (old_id != 0) {
         Drover__DiskCopy *old = step_disk_copy_edit(disk, old_id);
         bool half_filled = old->half_filled;
-        step_disk_copy_set(step, old, COPY_STATE(REMOVING), LEGACY_REPLICA_MOVED);
+        step_disk_copy_set(step, old, COPY_STATE(REMOVING), "it is kept until the new replica is verified");
         old->reserved = true;
         old->half_filled = half_filled;
         disk->leaving_host_id = disk->leaving_host_id == old_id ? 0 : disk->leaving_host_id;
@@ -409,7 +444,9 @@ static void switch_disk(struct apply_step *step, Drover__DiskRecord *disk)
     step_disk_copy_set(step, step_disk_copy_edit(disk, move->to_host_id), COPY_STATE(FILLING), LEGACY_REPLICA_NEW);
     step_disk_new_pair(step, disk);
     release_snapshots(disk, true);
-    disk->differs_bytes = 0;
+    disk->differs_bytes = disk->mended_bytes = 0;
+    disk->verify_index = disk->bin_id == 0 ? move->cut_index : 0; /* begins once both replicas are in sync */
+    disk->verify_gently = false;
     move->phase = REPLICA_MOVE_PHASE(SWITCHED);
 }
 
@@ -469,7 +506,7 @@ static const char *find_fault(const struct apply_step *step, const Drover__DiskR
     const Drover__ReplicaMoveRecord *move = disk->move;
     const Drover__HostRecord *source = step_host(step, move->source_host_id);
     const Drover__VmRecord *vm = step_disk_user(step, disk);
-    if (!replica_move_fills(disk, move->to_host_id)) {
+    if (!copy_is(disk, move->to_host_id, COPY_STATE(REMOVING))) {
         return "the disk was rolled back, or the target host was removed";
     }
     if (!is_up(source) || source == step->gone) {
@@ -616,11 +653,54 @@ static int follow(struct apply_step *step, struct group *group)
     return rv == 0 && move_of(group)->phase == REPLICA_MOVE_PHASE(COPYING) ? follow_copying(step, group) : rv;
 }
 
+static bool has_sound_replica(const struct apply_step *step, const Drover__DiskRecord *disk)
+{
+    for (size_t i = 0; i < disk->n_copies; i++) {
+        const Drover__HostRecord *host = step_host(step, disk->copies[i]->host_id);
+        if (is_up(host) && disk_copy_usable(disk, host->host_id) &&
+            (host->storage == NULL || host->storage->problem[0] == '\0')) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The old replicas of a completed move stay together. A nearly full pool needs the space, or a host for a plain resync. */
+static bool keeps_old_replica(const struct apply_step *step, const Drover__DiskRecord *disk)
+{
+    const Drover__ReplicaMoveRecord *move = disk->move;
+    bool filled =
+        step_disk_host_is_filled(step, move->old_host_id) || step_disk_host_is_filled(step, move->source_host_id);
+    const Drover__DiskRecord *other;
+    for (size_t i = 0; !disk->removing && disk->bin_id == 0 && (other = disk_at(step, i)) != NULL; i++) {
+        if (replica_move_is_unverified(other) && other->move->run->index == move->run->index &&
+            (!filled || !has_sound_replica(step, other))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int follow_done(struct apply_step *step, uint64_t disk_id)
+{
+    const Drover__DiskRecord *before = step_disk(step, disk_id);
+    if (before->move == NULL || replica_move_of_disk(before) != NULL ||
+        !replica_move_retains(before, before->move->old_host_id) || keeps_old_replica(step, before)) {
+        return 0;
+    }
+    Drover__DiskRecord *disk = step_disk_edit(step, disk_id);
+    if (disk == NULL) {
+        return -ENOMEM;
+    }
+    release_replicas(step, disk);
+    return 0;
+}
+
 /* A disk that joins or leaves a VM may concern the move of that VM's other disks. */
 static bool may_concern_a_move(const struct apply_step *step, const Drover__DiskRecord *disk)
 {
     const Drover__DiskRecord *before = disk_find(step->record, disk->disk_id);
-    return before == NULL || before->vm_id != disk->vm_id || replica_move_of_disk(before) != NULL;
+    return before == NULL || before->vm_id != disk->vm_id || before->move != NULL;
 }
 
 int apply_replica_move_follow(struct apply_step *step)
@@ -640,6 +720,7 @@ int apply_replica_move_follow(struct apply_step *step)
             group.disks[0]->disk_id == step->record->disks[i]->disk_id) {
             rv = follow(step, &group);
         }
+        rv = rv == 0 && step->record->disks[i]->move != NULL ? follow_done(step, step->record->disks[i]->disk_id) : rv;
     }
     return rv != 0 ? rv : step->no_memory ? -ENOMEM : 0;
 }

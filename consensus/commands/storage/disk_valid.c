@@ -61,7 +61,7 @@ static bool copies_valid(const Drover__ClusterState *record,
         if (copy->given_up && !step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_CURRENT)) {
             return BROKEN("a replica of disk '%s' is abandoned, but no VM uses the disk", disk->name);
         }
-        if (copy->reserved && (!goes || replica_move_of_disk(disk) == NULL)) {
+        if (copy->reserved && (!goes || disk->move == NULL)) {
             return BROKEN("a replica of disk '%s' is reserved, but not by a move", disk->name);
         }
         if (record_host_position(record, copy->host_id) < 0 || disk_copy(disk, copy->host_id) != copy) {

@@ -2,6 +2,7 @@
 #include "consensus/state/storage/replica_move.h"
 
 #include "consensus/state/monitor/host_grade.h"
+#include "consensus/state/storage/disk.h"
 
 const Drover__ReplicaMoveRecord *replica_move_of_disk(const Drover__DiskRecord *disk)
 {
@@ -90,6 +91,21 @@ bool replica_move_fills(const Drover__DiskRecord *disk, uint64_t host_id)
 bool replica_move_retains(const Drover__DiskRecord *disk, uint64_t host_id)
 {
     return disk->move != NULL && disk->move->old_host_id == host_id && is_reserved(disk, host_id);
+}
+
+bool replica_move_verifies(const Drover__DiskRecord *disk)
+{
+    if (disk->move == NULL || disk->verify_index == 0 || disk->verify_index != disk->move->cut_index) {
+        return false;
+    }
+    const Drover__DiskCopy *source = disk_copy(disk, disk->move->source_host_id);
+    return source != NULL && source->state != DROVER__COPY_STATE__COPY_STATE_REMOVING;
+}
+
+bool replica_move_is_unverified(const Drover__DiskRecord *disk)
+{
+    return disk->move != NULL && !disk->removing && disk->bin_id == 0 &&
+           (disk->verify_index != 0 || disk->differs_bytes != 0);
 }
 
 bool replica_move_host_fails(const Drover__HostRecord *host)

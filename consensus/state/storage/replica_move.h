@@ -11,6 +11,9 @@
  *     old replica      in sync                 BEHIND, may not resync   REMOVING, reserved
  *     new replica      REMOVING, reserved      REMOVING, reserved       FILLING
  *
+ * The source then verifies the new replica, and the old one stays reserved until that has found no difference. A target
+ * that still has an earlier replica removes that first: its DiskGone reserves the new one.
+ *
  * consensus/placement/replica_move_check.h tells whether a move can begin.
  */
 #ifndef DROVER_CONSENSUS_STATE_STORAGE_REPLICA_MOVE_H
@@ -49,8 +52,12 @@ bool replica_move_is_cut(const Drover__DiskRecord *disk);
 bool replica_move_transfers(const Drover__ReplicaMoveRecord *move);
 /* The host's replica is being created by a transfer, though its state is REMOVING. */
 bool replica_move_fills(const Drover__DiskRecord *disk, uint64_t host_id);
-/* The host's replica was replaced, and is kept until the new one is in sync. */
+/* The host's replica was replaced, and is kept until the new one is verified. */
 bool replica_move_retains(const Drover__DiskRecord *disk, uint64_t host_id);
+/* The disk's verification is that of a move: by its source, and only of the space that is in use there. */
+bool replica_move_verifies(const Drover__DiskRecord *disk);
+/* A verification is due, or has found differences that are not repaired yet. */
+bool replica_move_is_unverified(const Drover__DiskRecord *disk);
 /* The host reports failing disks or memory. */
 bool replica_move_host_fails(const Drover__HostRecord *host);
 

@@ -36,6 +36,8 @@
 #define PROGRESS_MS   5000u
 #define GIVE_UP_MS    300000u /* of attempts in which nothing arrives */
 #define STEADY_MS     60000u  /* a process that still receives after this time works; no start within it is a failure */
+#define SILENT_MS     120000u /* without a line from the receiver, until users are told */
+#define HUNG_MS       900000u /* until the move fails: a backup may have the source's pool for minutes */
 #define TIDY_AGAIN_MS 60000u
 #define CLOSE_MS      2000u /* for a process to resume the devices that it has suspended */
 #define KEPT_MAX      1024u
@@ -55,6 +57,7 @@ struct transfer {
     uint64_t again_ms;
     uint64_t changed_ms; /* when a process last started or ended */
     /* Of the target: */
+    uint64_t heard_ms;                /* when its process started, or last said something */
     Drover__ReplicaMoveReport report; /* the next one */
     char reason[ERROR_TEXT_SIZE];
     bool due, reporting;
@@ -288,6 +291,7 @@ static void on_line(void *owner, const char *line)
     struct transfer *transfer = owner;
     Drover__ReplicaMoveReport *report = &transfer->report;
     uint64_t numbers[2];
+    transfer->heard_ms = clock_now_ms();
     if (says(line, SEED_SAYS_PROGRESS, numbers)) {
         if (transfer->earlier_bytes + numbers[0] > report->done_bytes) {
             transfer->failing_ms = clock_now_ms() >= transfer->changed_ms + STEADY_MS ? 0 : transfer->failing_ms;
@@ -354,7 +358,7 @@ static void start_process(struct transfer *transfer, int fd)
     }
     const struct child_run_order order = {.arguments = arguments, .extra_fd = fd};
     transfer->earlier_bytes = transfer->report.done_bytes;
-    transfer->changed_ms = clock_now_ms();
+    transfer->changed_ms = transfer->heard_ms = clock_now_ms();
     int rv = child_run_start(transfer->moves->context->loop, &order, &ops, transfer, &transfer->run);
     (void)close(fd); /* the process has its own */
     if (rv != 0) {
@@ -498,6 +502,31 @@ static void tidy(struct agent_replica_moves *moves)
 
 /* ---- each turn ----------------------------------------------------------------------- */
 
+/* An earlier replica on the target, which may take long to remove. */
+static bool removes_replica(const struct agent_replica_moves *moves, const struct replica_move_disks *disks)
+{
+    for (size_t i = 0; i < disks->count; i++) {
+        struct disk_seen seen;
+        if (!replica_move_fills(disks->at[i], moves->context->self.host_id) &&
+            disk_engine_seen(agent_disks_engine(moves->config.disks), disks->at[i]->uid, &seen) && seen.busy) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A process that waits for its own disk cannot time out by itself. */
+static void watch_process(struct transfer *transfer, uint64_t now_ms)
+{
+    static const char text[] = "the transfer makes no progress: check the storage of both hosts";
+    if (transfer->run == NULL || transfer->failed || now_ms < transfer->heard_ms + SILENT_MS) {
+        return;
+    }
+    transfer->due |= strcmp(transfer->reason, text) != 0;
+    (void)snprintf(transfer->reason, sizeof(transfer->reason), "%s", text);
+    transfer->failed = now_ms >= transfer->heard_ms + HUNG_MS;
+}
+
 static void steer(struct transfer *transfer, uint64_t now_ms)
 {
     struct agent_replica_moves *moves = transfer->moves;
@@ -507,11 +536,13 @@ static void steer(struct transfer *transfer, uint64_t now_ms)
         return;
     }
     transfer->finished_cut = transfer->finished_cut == move->cut_index ? transfer->finished_cut : 0;
-    if (transfer->run == NULL && transfer->finished_cut == 0 && now_ms >= transfer->changed_ms + STEADY_MS) {
+    if (transfer->run == NULL && transfer->finished_cut == 0 && now_ms >= transfer->changed_ms + STEADY_MS &&
+        !removes_replica(moves, &disks)) {
         transfer->changed_ms = now_ms;
         note_failure(transfer, "the transfer does not start: see 'drover disk show' for the state of both replicas",
                      false);
     }
+    watch_process(transfer, now_ms);
     send_report(transfer, move, now_ms);
     if (transfer->run == NULL && transfer->dial == NULL && transfer->finished_cut == 0 && !transfer->failed &&
         now_ms >= transfer->again_ms && all_disks(moves, &disks, disk_plan_can_receive)) {

@@ -14,6 +14,7 @@
  * snapshots of two hosts, whatever was late.
  */
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 #include "node-agent/agent/storage/agent_snapshots.h"
 
@@ -40,6 +41,8 @@
 #define ASK_AGAIN_MS   200u /* of one that is behind with the log */
 #define PAUSE_LEASES   3u      /* writes stand at most for a third of a lease */
 #define SERVED_MAX     LIMIT_HOSTS
+#define SWITCH_LEASES  2u
+#define SWITCH_LOOK_MS 100u
 
 enum phase {
     PHASE_IDLE,
@@ -72,6 +75,7 @@ struct served {
 
 struct agent_snapshots {
     const struct member_context *context;
+    uint64_t cut_index, cut_ms; /* the switch for which a snapshot waits, and since when */
     struct propose *propose;
     struct agent_peers *peers;
     struct agent_snapshots_config config;
@@ -394,6 +398,21 @@ static uint32_t wait_for_others(struct agent_snapshots *snapshots, uint64_t now_
     return next_ms > now_ms ? (uint32_t)(next_ms - now_ms) : UINT32_MAX;
 }
 
+/* During the switch of a replica move only this host would get the snapshot. A switch that hangs holds up no backup. */
+static bool waits_for_switch(struct agent_snapshots *snapshots, uint64_t now_ms)
+{
+    const struct member_context *context = snapshots->context;
+    const Drover__ReplicaMoveRecord *move = replica_move_of_vm(cluster_state_view(context->state), snapshots->task.vm_id);
+    if (snapshots->task.kind != SNAPSHOT_TASK_TAKE || move == NULL || move->phase == REPLICA_MOVE_PHASE(COPYING)) {
+        return false;
+    }
+    if (snapshots->cut_index != move->cut_index) {
+        snapshots->cut_index = move->cut_index;
+        snapshots->cut_ms = now_ms;
+    }
+    return now_ms < snapshots->cut_ms + SWITCH_LEASES * (uint64_t)context->timing.lease_ms;
+}
+
 uint32_t agent_snapshots_tick(struct agent_snapshots *snapshots, struct disk_engine *engine, bool settled)
 {
     const struct member_context *context = snapshots->context;
@@ -426,6 +445,11 @@ uint32_t agent_snapshots_tick(struct agent_snapshots *snapshots, struct disk_eng
     snapshots->looked_index = index;
     snapshot_plan_next(context->state, context->self.host_id, context->self.incarnation, snapshots->seen_to_id,
                        &snapshots->task);
+    if (waits_for_switch(snapshots, now_ms)) {
+        snapshots->changed = true;
+        snapshots->again_ms = now_ms + SWITCH_LOOK_MS;
+        return SWITCH_LOOK_MS;
+    }
     if (snapshots->task.kind != SNAPSHOT_TASK_NONE) {
         begin(snapshots, now_ms);
     }

@@ -209,6 +209,24 @@ static json_t *task_json(const struct api_call *call, const Drover__DiskRecord *
                      seen != NULL ? (int)seen->task_permille : 0, "error", fault_json(call, disk, LEGACY_REASON(disk->fault)));
 }
 
+/* A transfer needs snapshots on its source, which a nearly full pool refuses. */
+static bool is_filled(const struct cluster_state *state, uint64_t host_id)
+{
+    const Drover__HostRecord *host = cluster_state_host(state, host_id);
+    return host != NULL && host->storage != NULL && host->storage->filled_percent != 0;
+}
+
+static bool makes_before_break(const struct cluster_state *state, const Drover__DiskRecord *disk, const Drover__VmRecord *vm)
+{
+    bool can = cluster_state_view(state)->level >= REPLICA_MOVE_LEVEL;
+    for (size_t i = 0; can && i < disk->n_copies; i++) {
+        uint64_t host_id = disk->copies[i]->host_id;
+        bool sends = vm != NULL && vm->owner_host_id != 0 ? vm->owner_host_id == host_id : disk_copy_usable(disk, host_id);
+        can = !sends || !is_filled(state, host_id);
+    }
+    return can;
+}
+
 static json_t *disk_json(const struct api_call *call, const Drover__DiskRecord *disk)
 {
     const struct cluster_state *state = api_state(call);
@@ -221,12 +239,13 @@ static json_t *disk_json(const struct api_call *call, const Drover__DiskRecord *
     json_size_text(disk->size_bytes, size);
     json_t *compared = compared_json(call, disk);
     const char *text = disk_text(state, disk, why);
-    return json_pack("{s:s, s:I, s:s, s:s, s:o, s:s?, s:i, s:o, s:I, s:s, s:o, s:o, s:o}", "name", disk->name, "id",
+    return json_pack("{s:s, s:I, s:s, s:s, s:o, s:s?, s:i, s:o, s:I, s:s, s:o, s:o, s:o, s:b}", "name", disk->name, "id",
                      (json_int_t)disk->disk_id, "size", size, "state", text, "reason",
                      fault_json(call, disk, why), "vm", vm != NULL ? vm->spec->name : NULL, "copies_wanted",
                      (int)disk->copies_wanted, "copies", copies, "created_unix_ms",
                      (json_int_t)disk->created_unix_ms, "uid", disk->uid, "compared", compared, "task",
-                     task_json(call, disk), "replica_move", json_move(disk, state));
+                     task_json(call, disk), "replica_move", json_move(disk, state), "make_before_break",
+                     makes_before_break(state, disk, vm));
 }
 
 static int by_name(const void *left, const void *right)
@@ -503,7 +522,10 @@ static bool is_made_before_break(const struct api_call *call, const Drover__Disk
         return false;
     }
     const Drover__DiskCopy *other = disk_copy_other(disk, order->from_host_id);
-    return replica_move_check(view, order, &plan, &unused) == 0 || replica_move_of_disk(disk) != NULL ||
+    if (replica_move_check(view, order, &plan, &unused) == 0) {
+        return !is_filled(api_state(call), plan.source_host_id); /* a move must remain the way out of a full pool */
+    }
+    return replica_move_of_disk(disk) != NULL ||
            (disk_copy_usable(disk, order->from_host_id) && other != NULL && disk_copy_usable(disk, other->host_id));
 }
 

@@ -239,7 +239,7 @@ static bool plan_rebuild(const struct cluster_state *state, const Drover__DiskRe
         }
         bool failed = last != NULL && last->rebuild && last->phase == REPLICA_MOVE_PHASE(FAILED) &&
                       last->to_host_id == ret_order->to_host_id;
-        if (!failed && disk_copy(disk, ret_order->to_host_id) == NULL &&
+        if (!failed && replica_move_check_includes(disk, ret_order) &&
             replica_move_check(record, ret_order, &plan, &unused) == 0) {
             return true;
         }
@@ -261,6 +261,8 @@ static bool heal(struct controller *controller, const struct cluster_state *stat
     if (record->level >= REPLICA_MOVE_LEVEL && due && plan_rebuild(state, disk, &need, &move)) {
         command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE;
         command.replica_move = &move;
+    } else if (due && replica_move_of_vm(record, disk->vm_id) != NULL) {
+        return false; /* that move takes the disk along, or a rebuild follows it */
     } else {
         due = is_due(controller, state, record->heal_minutes, disk, now_ms, &need);
         place.disk_id = disk->disk_id;

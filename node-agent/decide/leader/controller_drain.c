@@ -109,7 +109,7 @@ static void drain_replicas(struct controller *controller, const struct cluster_s
     for (size_t i = 0, looks = 0; known != NULL && i < record->n_disks && looks < REPLICA_LOOKS; i++) {
         const Drover__DiskRecord *disk = record->disks[known->drain_position++ % record->n_disks];
         if (!placement_replicas_holds(disk, host->host_id) || replica_move_of_disk(disk) != NULL ||
-            rests(disk, host, controller_clock(controller, state, now_ms))) {
+            disk->leaving_host_id == host->host_id || rests(disk, host, controller_clock(controller, state, now_ms))) {
             continue;
         }
         looks++;

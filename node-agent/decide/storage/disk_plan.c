@@ -18,6 +18,8 @@
 #define FIRST_PATIENCE 10u
 /* After so many refusals, the source is assumed not to know this replica's generation any more. */
 #define REFUSALS_MAX 10u
+/* New replicas that one host verifies at a time. */
+#define VERIFIED_AT_ONCE 2u
 
 /* All that one look rests on. */
 struct look {
@@ -547,7 +549,26 @@ static bool grow(struct look *look)
 
 /* ---- are they alike? --------------------------------------------------------------- */
 
-/* One side does it, piece by piece: that on which the VM runs. */
+/* This host verifies enough new replicas of earlier moves. */
+static bool waits_for_turn(const struct look *look)
+{
+    const Drover__ClusterState *record = cluster_state_view(look->state);
+    unsigned count = 0;
+    for (size_t i = 0; i < record->n_disks; i++) {
+        const Drover__DiskRecord *disk = record->disks[i];
+        if (!replica_move_verifies(disk) || disk->move->source_host_id != look->own->host_id) {
+            continue;
+        }
+        const Drover__HostRecord *target = cluster_state_host(look->state, disk->move->to_host_id);
+        bool earlier = disk->verify_index != look->disk->verify_index ? disk->verify_index < look->disk->verify_index
+                                                                      : disk->disk_id < look->disk->disk_id;
+        count += earlier && target != NULL && target->state == DROVER__HOST_STATE__HOST_STATE_UP &&
+                 disk_copy_usable(disk, target->host_id) && disk_copy_usable(disk, look->own->host_id);
+    }
+    return count >= VERIFIED_AT_ONCE;
+}
+
+/* One side does it, piece by piece: that on which the VM runs. After a move its source does, which knows where data is. */
 static bool compare(struct look *look)
 {
     const struct disk_seen *seen = look->seen;
@@ -557,9 +578,11 @@ static bool compare(struct look *look)
         seen->own != DISK_DATA_WHOLE || seen->other != DISK_DATA_WHOLE) {
         return false;
     }
-    bool leads = look->owner_id != 0 ? look->owner_id == look->own->host_id
-                                     : look->own->host_id < look->other->host_id;
-    if (!leads || seen->comparing) {
+    bool moved = replica_move_verifies(disk);
+    bool leads = moved                 ? disk->move->source_host_id == look->own->host_id
+                 : look->owner_id != 0 ? look->owner_id == look->own->host_id
+                                       : look->own->host_id < look->other->host_id;
+    if (!leads || seen->comparing || (moved && waits_for_turn(look))) {
         return leads;
     }
     uint64_t from_bytes = seen->compare_index == disk->verify_index ? seen->compared_bytes : 0;
@@ -572,6 +595,7 @@ static bool compare(struct look *look)
     }
     look->plan->order.compare_index = disk->verify_index;
     look->plan->order.from_bytes = from_bytes;
+    look->plan->order.only_used = moved;
     return order(look, DISK_ORDER_COMPARE);
 }
 
@@ -640,7 +664,8 @@ bool disk_plan_lost(const Drover__DiskRecord *disk, const struct disk_seen *seen
 
 bool disk_plan_can_receive(const Drover__DiskRecord *disk, const struct disk_seen *seen)
 {
-    return seen->made && !seen->busy && seen->size_bytes >= disk->size_bytes;
+    return disk->move != NULL && replica_move_fills(disk, disk->move->to_host_id) && seen->made && !seen->busy &&
+           seen->size_bytes >= disk->size_bytes;
 }
 
 bool disk_plan_is_isolated(const Drover__DiskRecord *disk, const struct disk_seen *seen)

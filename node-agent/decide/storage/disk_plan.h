@@ -129,6 +129,7 @@ struct disk_order {
     bool half_filled; /* PROMOTE, alone: also if the data are incomplete */
     const char *made_from; /* MAKE: the snapshot's volume as which it begins; "": empty */
     uint64_t compare_index, from_bytes; /* COMPARE; the index tells one comparison from the next */
+    bool only_used; /* COMPARE: space that this replica has never written is skipped */
 };
 
 /* The cluster's word that one of these holds, or is over: at most one at a time. */

@@ -45,10 +45,21 @@ def describe(s: Scenario) -> str:
 def wait_settled(s: Scenario, guest: Guest, timeout: float) -> None:
     """Until each disk has two in-sync replicas, and no other."""
     end = time.monotonic() + timeout * settings.slack()
-    while any(list(states(disk).values()) != ["current", "current"] for disk in disks(s, guest)):
+    while True:
+        found = disks(s, guest)
+        s.check_safety(not any(disk["compared"]["differs_bytes"] for disk in found), f"a verification has failed: {found}")
+        if all(list(states(disk).values()) == ["current", "current"] for disk in found):
+            return
         if time.monotonic() > end:
-            s.check(False, f"the replicas do not settle: {[disk['copies'] for disk in disks(s, guest)]}\n{describe(s)}")
+            s.check(False, f"the replicas do not settle: {found}\n{describe(s)}")
         time.sleep(0.5)
+
+
+def old_and_new(s: Scenario, disk: dict[str, Any], source: Host) -> tuple[Host, Host]:
+    """The host of the disk's second replica, and the third host."""
+    pair = [name for name, state in states(disk).items() if state != "removing"]
+    return (s.lab.host(next(name for name in pair if name != source.name)),
+            next(host for host in s.lab.hosts if host.name not in pair))
 
 
 class Move:
@@ -57,8 +68,7 @@ class Move:
     def __init__(self, s: Scenario, guest: Guest) -> None:
         disk = own_disks.disk(s, guest)
         self.s, self.names, self.source = s, [one["name"] for one in disks(s, guest)], guest.host
-        self.old = s.lab.host(next(name for name in states(disk) if name != self.source.name))
-        self.new = next(host for host in s.lab.hosts if host.name not in states(disk))
+        self.old, self.new = old_and_new(s, disk, self.source)
         s.say(f"the replicas move from {self.old.name} to {self.new.name}")
         self.began = time.monotonic()
         s.cluster.ask("disk", "move", disk["name"], "--from", self.old.name, "--to", self.new.name, "--yes")

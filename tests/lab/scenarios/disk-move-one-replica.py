@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The replicas of a VM with a nearly empty 20 GiB disk, a second disk and a snapshot move back and forth under steady writes. Each
-time the VM has a single in-sync replica only for seconds, and the new one equals its source. DROVER_LAB_MOVES sets how often."""
+time the VM has a single in-sync replica only for seconds, and the new one equals its source. A move back does not wait for
+the verification of the previous one. DROVER_LAB_MOVES sets how often."""
 from __future__ import annotations
 
 import os
@@ -45,9 +46,9 @@ def move(s: Scenario, guest: Guest) -> tuple[float, float, Host]:
     done = time.monotonic()
     s.say(f"copied in {cut - one.began:.1f} s, last round {switched - cut:.1f} s, resync {done - switched:.1f} s")
     replica_moves.check_equal(s, guest)
-    replica_moves.wait_settled(s, guest, 120)
     for disk in replica_moves.disks(s, guest):
-        s.check(set(replica_moves.states(disk)) == {one.source.name, one.new.name}, f"a disk has not moved: {disk}")
+        s.check({name for name, state in replica_moves.states(disk).items() if state == "current"} == {one.source.name, one.new.name},
+                f"a disk has not moved: {disk}")
     return done - one.began, done - cut, one.new
 
 
@@ -65,6 +66,10 @@ def run(s: Scenario) -> None:
     s.check(source.run("sleep 1; systemctl is-active steady").out.strip() == "active", "nothing writes")
 
     times = [move(s, guest) for _ in range(MOVES)]
+    began = time.monotonic()
+    replica_moves.wait_settled(s, guest, 120)
+    s.figure("verified_and_removed_s", time.monotonic() - began)
+    s.check(all(disk["compared"]["unix_ms"] for disk in replica_moves.disks(s, guest)), "a new replica was not verified")
     source.run("systemctl stop steady")
     s.figure("move_s", [round(whole, 1) for whole, _, _ in times])
     s.figure("one_replica_s", [round(single, 1) for _, single, _ in times])

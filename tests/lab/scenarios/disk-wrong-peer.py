@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A dropped replica keeps dialling while its successor cannot be reached. The new pair has a new DRBD secret, so the
 dropped replica never connects, and the new one is recorded as in sync only when it has every record."""
-from lab import own_disks, scenario, wrong_peer
+from lab import own_disks, replica_moves, scenario, wrong_peer
 
 COVERS = ("node-agent/storage", "node-agent/decide", "consensus")
 DEFAULT_BUFFERS = 2048
@@ -14,7 +14,10 @@ def run(s: scenario.Scenario) -> None:
     s.check(connections > 0, "the kernel's log does not show connections")
     move.begin()
     move.redial()
+    replica_moves.fill(move.source, own_disks.disk(s, guest)["uid"])  # else the resync after a move is too short to be seen
+    s.cluster.ask("cluster", "set", "fill-limit", "1M")
     move.admit_new()
+    s.cluster.ask("cluster", "set", "fill-limit", "none")
     move.finish()
     s.check_safety(move.old_connections() == connections, "the dropped replica has connected")
     s.check(s.figures["resync_max_buffers"] > DEFAULT_BUFFERS, "the resync had DRBD's default buffers")

@@ -78,6 +78,9 @@ static void test_what_disks_lose_is_said(void **state)
     assert_string_equal(text, "");
     disk_protection_while_moved(json_array_get(disks, 0), text);
     assert_string_equal(text, "Disk web has one replica until 40G are resynced: about 7 min at 1 Gbit/s.");
+    assert_int_equal(json_object_set_new(json_array_get(disks, 0), "make_before_break", json_true()), 0);
+    disk_protection_while_moved(json_array_get(disks, 0), text);
+    assert_string_equal(text, "Disk web stays redundant while 40G are copied: about 7 min at 1 Gbit/s.");
     disk_protection_while_moved(json_array_get(disks, 1), text);
     assert_string_equal(text, "");
     for (int i = 0; i < 200; i++) {

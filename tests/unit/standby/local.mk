@@ -9,6 +9,11 @@ tests_unit_standby_test_standby_disks_SOURCES = tests/unit/standby/test_standby_
 	tests/unit/support/unit.h
 tests_unit_standby_test_standby_disks_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)
 
+check_PROGRAMS += tests/unit/standby/test_seed_batch
+tests_unit_standby_test_seed_batch_SOURCES = tests/unit/standby/test_seed_batch.c $(STANDBY_TEST_SOURCES) \
+	tests/unit/support/unit.h
+tests_unit_standby_test_seed_batch_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)
+
 check_PROGRAMS += tests/unit/standby/test_thin_map
 tests_unit_standby_test_thin_map_SOURCES = tests/unit/standby/test_thin_map.c $(THIN_TEST_SOURCES) \
 	tests/unit/support/unit.h

@@ -184,6 +184,27 @@ static void test_all_of_a_volume_is_found_without_its_full_leaves(void **state)
     assert_in_range(found.read_bytes, BLOCK, exact.read_bytes / 5);
 }
 
+static void test_the_parts_of_a_volume_cover_all_that_is_written_and_no_large_gap(void **state)
+{
+    CLEANUP(thin_ranges_done) struct thin_ranges exact = {0};
+    struct thin_trees trees = restore(3, CHUNKS, 7);
+    const uint64_t gap = 256 * CHUNK, most = 4096 * CHUNK, size = 2 * CHUNKS * CHUNK;
+    thin_trees_name(&trees, 3, thin_trees_put(&trees, thin_trees_snapshot(&trees, 3), 3, THIN_TREES_HOLE));
+    assert_int_equal(thin_map_compare(pool, 3, 1, &exact), 0);
+    size_t at = 0;
+    for (struct thin_range part = {0, 0}; part.end < size;) {
+        uint64_t from = part.end;
+        part = (struct thin_range){from, size};
+        assert_int_equal(thin_map_next(pool, 1, gap, most, &part), 0);
+        assert_int_equal(part.begin, at == exact.count ? size : exact.at[at].begin > from ? exact.at[at].begin : from);
+        assert_true(part.end > from && part.end - part.begin <= most);
+        for (; at < exact.count && exact.at[at].end <= part.end; at++) {
+            assert_true(exact.at[at].begin <= part.begin || exact.at[at].begin - exact.at[at - 1].end < gap);
+        }
+    }
+    assert_int_equal(at, exact.count);
+}
+
 static void test_the_copy_that_the_kernel_holds_is_read(void **state)
 {
     CLEANUP(thin_ranges_done) struct thin_ranges ranges = {0};
@@ -218,6 +239,7 @@ int main(void)
         cmocka_unit_test(test_nodes_that_are_shared_are_not_read),
         cmocka_unit_test(test_a_tree_that_has_become_deeper_still_shares),
         cmocka_unit_test(test_all_of_a_volume_is_found_without_its_full_leaves),
+        cmocka_unit_test(test_the_parts_of_a_volume_cover_all_that_is_written_and_no_large_gap),
         cmocka_unit_test(test_the_copy_that_the_kernel_holds_is_read),
         cmocka_unit_test(test_damaged_bookkeeping_is_refused),
     };

@@ -2,6 +2,8 @@
 /* Lines with their real tunnels on the loopback, and cells. */
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/in.h>
+#include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -176,6 +178,21 @@ static void test_a_message_that_is_too_long_is_not_read(void **state)
                      DROVER_ELIMIT);
 }
 
+/* UDP holds data that is sent with MSG_MORE until more comes, as kTLS does; plain TCP sends it after 200 ms. */
+static void test_an_empty_message_is_not_held_back(void **state)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t size = sizeof(address);
+    uint8_t head[8];
+    CLEANUP(cleanup_fd) int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(bind(fd, (struct sockaddr *)&address, size), 0);
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&address, &size), 0);
+    assert_int_equal(connect(fd, (struct sockaddr *)&address, size), 0);
+    assert_int_equal(wan_link_send_bytes(fd, "", 0), 0);
+    assert_int_equal(poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 60000), 1);
+    assert_int_equal(read(fd, head, sizeof(head)), 4);
+}
+
 /* The number of the first thing that it can do. */
 static int try_sandbox(void)
 {
@@ -208,6 +225,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_a_port_that_says_nothing_may_be_the_right_one),
         cmocka_unit_test(test_the_next_address_is_tried_and_no_error_stays),
         cmocka_unit_test(test_a_message_that_is_too_long_is_not_read),
+        cmocka_unit_test(test_an_empty_message_is_not_held_back),
         cmocka_unit_test(test_a_sandbox_has_its_descriptors_and_nothing_else),
     };
     standby_be_sandbox(argc, argv);

@@ -206,6 +206,20 @@ int disk_world_behind(struct world *world, uint64_t disk_id, uint64_t host_id,
     return world_apply(world, &command);
 }
 
+int disk_world_verified(struct world *world, uint64_t disk_id, uint64_t host_id, uint64_t differs_bytes)
+{
+    Drover__DiskVerified order = DROVER__DISK_VERIFIED__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    order.disk_id = disk_id;
+    order.host_id = host_id;
+    order.incarnation = cluster_state_host(world->state, host_id)->incarnation;
+    order.verify_index = disk_world_disk(world, disk_id)->verify_index;
+    order.differs_bytes = differs_bytes;
+    command.what_case = DROVER__COMMAND__WHAT_DISK_VERIFIED;
+    command.disk_verified = &order;
+    return world_apply(world, &command);
+}
+
 int disk_world_unreadable(struct world *world, uint64_t disk_id, uint64_t host_id, const char *device)
 {
     Drover__DiskUnreadable unreadable = DROVER__DISK_UNREADABLE__INIT;

@@ -34,6 +34,8 @@ int disk_world_current(struct world *world, uint64_t disk_id, uint64_t host_id,
                        uint64_t copy_host_id);
 int disk_world_behind(struct world *world, uint64_t disk_id, uint64_t host_id,
                       uint64_t copy_host_id);
+/* Ends the disk's verification. */
+int disk_world_verified(struct world *world, uint64_t disk_id, uint64_t host_id, uint64_t differs_bytes);
 
 /* Of a host's storage that its disks may have together. */
 int disk_world_unreadable(struct world *world, uint64_t disk_id, uint64_t host_id, const char *device);

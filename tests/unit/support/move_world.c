@@ -59,6 +59,10 @@ static void advance(struct world *world, const Drover__DiskRecord *disk, uint64_
         assert_done(disk_world_current(world, disk->disk_id, move->source_host_id, move->to_host_id));
         return;
     }
+    if (!replica_move_fills(disk, move->to_host_id)) {
+        assert_done(disk_world_gone(world, disk->disk_id, move->to_host_id));
+        return;
+    }
     uint64_t done_bytes = move->done_bytes + bytes_per_second * ms / 1000;
     order.done_bytes = done_bytes < disk->size_bytes ? done_bytes : disk->size_bytes;
     order.rate = bytes_per_second;
@@ -76,6 +80,12 @@ static bool is_up(const struct world *world, uint64_t host_id)
 /* One report at most. A replica that is behind is resynced. */
 static void tidy(struct world *world, const Drover__DiskRecord *disk)
 {
+    if (replica_move_verifies(disk) && is_up(world, disk->move->source_host_id) &&
+        disk_world_state(world, disk->disk_id, disk->move->source_host_id) == CURRENT &&
+        disk_world_state(world, disk->disk_id, disk->move->to_host_id) == CURRENT) {
+        assert_done(disk_world_verified(world, disk->disk_id, disk->move->source_host_id, 0));
+        return;
+    }
     for (size_t i = 0; i < disk->n_copies; i++) {
         const Drover__DiskCopy *copy = disk->copies[i];
         if (!is_up(world, copy->host_id) || copy->reserved || copy->state == CURRENT) {

@@ -23,16 +23,7 @@ static int verify(struct world *world, bool gently)
 
 static int verified(struct world *world, uint64_t host_id, uint64_t differs_bytes)
 {
-    Drover__DiskVerified order = DROVER__DISK_VERIFIED__INIT;
-    Drover__Command command = DROVER__COMMAND__INIT;
-    order.disk_id = WEB;
-    order.host_id = host_id;
-    order.incarnation = cluster_state_host(world->state, host_id)->incarnation;
-    order.verify_index = disk_world_disk(world, WEB)->verify_index;
-    order.differs_bytes = differs_bytes;
-    command.what_case = DROVER__COMMAND__WHAT_DISK_VERIFIED;
-    command.disk_verified = &order;
-    return world_apply(world, &command);
+    return disk_world_verified(world, WEB, host_id, differs_bytes);
 }
 
 static int mend(struct world *world)

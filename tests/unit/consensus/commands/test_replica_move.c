@@ -4,6 +4,8 @@
 
 #include "base/err.h"
 #include "consensus/state/storage/replica_move.h"
+#include "consensus/state/storage/snapshot.h"
+#include "node-agent/decide/storage/disk_plan.h"
 #include "tests/unit/support/disk_world.h"
 
 #define DISKS 2u
@@ -100,14 +102,154 @@ static void test_all_disks_of_a_vm_are_cut_and_switched_by_one_entry(void **stat
     assert_true(disk_world_disk(world, 1)->pair_index > pair_index);
 }
 
-static void test_the_old_replicas_stay_until_all_new_ones_are_in_sync(void **state)
+static void test_the_old_replicas_stay_until_all_new_ones_are_verified(void **state)
 {
     struct world *world = switched(state);
     assert_int_equal(disk_world_current(world, 1, 1, 3), 0);
     assert_int_equal(disk_world_gone(world, 1, 2), DROVER_ECONFLICT);
     assert_int_equal(disk_world_current(world, 2, 1, 3), 0);
     assert_all(world, REPLICA_MOVE_PHASE(DONE), REMOVING, CURRENT);
+    assert_int_equal(disk_world_verified(world, 1, 1, 0), 0);
+    assert_int_equal(disk_world_gone(world, 1, 2), DROVER_ECONFLICT);
+    assert_int_equal(disk_world_verified(world, 2, 1, 0), 0);
     assert_int_equal(disk_world_gone(world, 1, 2), 0);
+    assert_int_equal(disk_world_gone(world, 2, 2), 0);
+}
+
+static struct world *done(void **state)
+{
+    struct world *world = switched(state);
+    for (uint64_t id = 1; id <= DISKS; id++) {
+        assert_int_equal(disk_world_current(world, id, 1, 3), 0);
+    }
+    return world;
+}
+
+static void run_on(struct world *world, uint64_t host_id)
+{
+    assert_int_equal(world_wanted(world, 1, DROVER__VM_WANTED__VM_WANTED_RUNNING), 0);
+    assert_int_equal(world_assign(world, 1, host_id), 0);
+    assert_int_equal(world_started(world, 1, world_vm(world, 1)->epoch, host_id), 0);
+}
+
+static int repair(struct world *world)
+{
+    Drover__DiskMend order = DROVER__DISK_MEND__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    order.disk_id = 1;
+    command.what_case = DROVER__COMMAND__WHAT_DISK_MEND;
+    command.disk_mend = &order;
+    return world_apply(world, &command);
+}
+
+static struct disk_order order_of(const struct world *world, uint64_t host_id)
+{
+    const Drover__DiskRecord *disk = disk_world_disk(world, 1);
+    bool runs = world_vm(world, 1)->owner_host_id == host_id;
+    const struct disk_view view = {
+        .host_id = host_id, .incarnation = world_host(world, host_id)->incarnation, .settled = true, .now_ms = 1000};
+    const struct disk_seen seen = {.made = true,
+                                   .attached = true,
+                                   .primary = runs,
+                                   .leads = runs,
+                                   .flushes = 1,
+                                   .link = DISK_LINK_CONNECTED,
+                                   .pair_index = disk->pair_index,
+                                   .own = DISK_DATA_WHOLE,
+                                   .other = DISK_DATA_WHOLE,
+                                   .size_bytes = disk->size_bytes};
+    struct disk_plan plan;
+    disk_plan_make(world->state, disk, &seen, &view, &plan);
+    return plan.order;
+}
+
+static void test_the_source_verifies_its_used_space_wherever_the_vm_runs(void **state)
+{
+    struct world *world = done(state);
+    run_on(world, 3);
+    assert_int_equal(order_of(world, 3).kind, DISK_ORDER_NONE);
+    assert_int_equal(order_of(world, 1).kind, DISK_ORDER_COMPARE);
+    assert_true(order_of(world, 1).only_used);
+}
+
+static void test_a_new_replica_that_differs_is_repaired_from_its_source(void **state)
+{
+    struct world *world = done(state);
+    assert_int_equal(disk_world_verified(world, 1, 1, 4096), 0);
+    assert_int_equal(disk_world_verified(world, 2, 1, 0), 0);
+    assert_int_equal(repair(world), 0);
+    assert_int_equal(disk_world_ready(world, 1, 3), 0);
+    assert_int_equal(disk_world_current(world, 1, 1, 3), 0);
+    assert_int_equal(disk_world_gone(world, 1, 2), DROVER_ECONFLICT);
+    assert_int_equal(disk_world_verified(world, 1, 1, 0), 0);
+    assert_int_equal(disk_world_gone(world, 1, 2), 0);
+}
+
+static void test_a_new_replica_that_differs_never_overwrites_its_source(void **state)
+{
+    struct world *world = done(state);
+    run_on(world, 3);
+    assert_int_equal(disk_world_verified(world, 1, 1, 4096), 0);
+    assert_int_equal(repair(world), DROVER_EWRONGSTATE);
+}
+
+static void test_a_nearly_full_pool_does_not_keep_the_old_replicas(void **state)
+{
+    struct world *world = done(state);
+    assert_int_equal(disk_world_filled(world, 2, 85), 0);
+    assert_int_equal(disk_world_gone(world, 1, 2), 0);
+}
+
+static void test_a_move_back_begins_by_removing_the_old_replicas(void **state)
+{
+    struct world *world = done(state);
+    assert_int_equal(disk_world_storage(world, 2, 200 * GIB, ""), 0);
+    assert_int_equal(begin(world, 3, 2), 0);
+    assert_int_equal(disk_world_gone(world, 1, 2), 0);
+    assert_true(replica_move_fills(disk_world_disk(world, 1), 2));
+    assert_false(replica_move_fills(disk_world_disk(world, 2), 2));
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);
+    assert_all(world, REPLICA_MOVE_PHASE(COPYING), REMOVING, CURRENT);
+    assert_int_equal(disk_world_gone(world, 2, 2), 0);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);
+    assert_all(world, REPLICA_MOVE_PHASE(CUT), REMOVING, BEHIND);
+}
+
+static void test_a_sole_replica_stays_until_its_successor_is_verified(void **state)
+{
+    struct world *world = *state;
+    disk_world_hosts(world, 3);
+    assert_int_equal(disk_world_whole(world, "web"), 1);
+    assert_int_equal(disk_world_place(world, 1, 0, 2), 0);
+    assert_int_equal(begin(world, 1, 3), 0);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(FINISHED), move_of(world)->cut_index), 0);
+    assert_int_equal(disk_world_current(world, 1, 1, 3), 0);
+    assert_int_equal(disk_world_state(world, 1, 1), CURRENT);
+    assert_int_equal(disk_world_verified(world, 1, 1, 0), 0);
+    assert_int_equal(disk_world_state(world, 1, 1), REMOVING);
+}
+
+static void test_the_new_replicas_take_part_in_a_snapshot_that_was_requested_during_the_switch(void **state)
+{
+    static char name[] = "monday", uid[] = "00000000000000ab";
+    struct world *world = switched(state);
+    Drover__SnapshotTake order = DROVER__SNAPSHOT_TAKE__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    run_on(world, 1);
+    order.vm_id = 1;
+    order.name = name;
+    order.uid = uid;
+    command.what_case = DROVER__COMMAND__WHAT_SNAPSHOT_TAKE;
+    command.snapshot_take = &order;
+    assert_int_equal(world_apply(world, &command), 0);
+    for (uint64_t id = 1; id <= DISKS; id++) {
+        assert_int_equal(disk_world_current(world, id, 1, 3), 0);
+    }
+    for (uint64_t id = 1; id <= DISKS; id++) {
+        const Drover__SnapshotCopy *copy = snapshot_copy(disk_world_disk(world, id)->snapshots[0], 3);
+        assert_true(copy != NULL && copy->state == DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_TAKING);
+    }
 }
 
 static void test_a_retained_replica_can_be_chosen_and_an_unfinished_one_cannot(void **state)
@@ -190,7 +332,14 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WORLD_TEST(test_all_disks_of_a_vm_are_cut_and_switched_by_one_entry),
-        WORLD_TEST(test_the_old_replicas_stay_until_all_new_ones_are_in_sync),
+        WORLD_TEST(test_the_old_replicas_stay_until_all_new_ones_are_verified),
+        WORLD_TEST(test_the_source_verifies_its_used_space_wherever_the_vm_runs),
+        WORLD_TEST(test_a_new_replica_that_differs_is_repaired_from_its_source),
+        WORLD_TEST(test_a_new_replica_that_differs_never_overwrites_its_source),
+        WORLD_TEST(test_a_nearly_full_pool_does_not_keep_the_old_replicas),
+        WORLD_TEST(test_a_move_back_begins_by_removing_the_old_replicas),
+        WORLD_TEST(test_a_sole_replica_stays_until_its_successor_is_verified),
+        WORLD_TEST(test_the_new_replicas_take_part_in_a_snapshot_that_was_requested_during_the_switch),
         WORLD_TEST(test_a_retained_replica_can_be_chosen_and_an_unfinished_one_cannot),
         WORLD_TEST(test_the_last_round_of_an_undone_cut_is_void),
         WORLD_TEST(test_the_disks_of_a_vm_in_the_recycle_bin_move_together),

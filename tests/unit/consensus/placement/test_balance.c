@@ -89,9 +89,12 @@ static void finish_disk(struct world *world, uint64_t disk_id)
 static void finish_all(struct office *office)
 {
     for (size_t i = 0; i < record_of(office)->n_disks; i++) {
-        while (replica_move_of_disk(record_of(office)->disks[i]) != NULL) {
+        while (replica_move_of_disk(record_of(office)->disks[i]) != NULL ||
+               replica_move_verifies(record_of(office)->disks[i])) {
             move_world_step(office->world, MINUTE_MS, GIB);
         }
+    }
+    for (size_t i = 0; i < record_of(office)->n_disks; i++) {
         finish_disk(office->world, record_of(office)->disks[i]->disk_id);
     }
     for (size_t i = 0; i < record_of(office)->n_vms; i++) {

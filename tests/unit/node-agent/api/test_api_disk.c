@@ -341,6 +341,18 @@ static void test_a_disk_stays_redundant_while_a_replica_moves(void **state)
     assert_true(json_is_null(json_object_get(f->body, "replica_move")));
 }
 
+static void test_a_disk_moves_out_of_a_full_pool_by_a_plain_resync(void **state)
+{
+    struct fixture *f = *state;
+    (void)ask(f, "POST", "/disks", "{\"name\":\"web\",\"size\":\"40G\",\"hosts\":\"n1\",\"copies\":1}", 201);
+    make_whole(f, 1);
+    assert_true(json_is_true(json_object_get(ask(f, "GET", "/disks/web", NULL, 200), "make_before_break")));
+    cluster_state_host(f->backend.state, 1)->storage->filled_percent = 85;
+    (void)ask(f, "POST", "/disks/web/move", "{\"to\":\"n3\"}", 200);
+    assert_true(json_is_false(json_object_get(f->body, "make_before_break")));
+    assert_string_equal(text_of(json_array_get(json_object_get(f->body, "copies"), 1), "state"), "making");
+}
+
 static void test_at_level_2_copies_move_and_change_in_number(void **state)
 {
     struct fixture *f = *state;
@@ -539,6 +551,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_only_an_administrators_clone_gives_rights, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_the_clone_of_a_protected_vm_is_not_protected, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_disk_stays_redundant_while_a_replica_moves, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_a_disk_moves_out_of_a_full_pool_by_a_plain_resync, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_at_level_2_copies_move_and_change_in_number, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_cdrom_drive_does_not_shift_a_disk_of_a_size, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_vm_is_created_with_a_disk_of_a_size, setup_storage, teardown),

@@ -4,8 +4,8 @@
  * Each volume has a tree there, and two that began as one share all nodes below which neither was written to. These are not read, so
  * the work grows with what has changed; thin_delta reads both trees whole.
  */
-#ifndef DROVER_STANDBY_THIN_MAP_H
-#define DROVER_STANDBY_THIN_MAP_H
+#ifndef DROVER_NODE_AGENT_STORAGE_THIN_MAP_H
+#define DROVER_NODE_AGENT_STORAGE_THIN_MAP_H
 
 #include <stddef.h>
 #include <stdint.h>
@@ -31,5 +31,8 @@ void thin_ranges_done(struct thin_ranges *ranges);
  * Beside THIN_MAP_NONE as `other`, small gaps between what was written may count too.
  * DROVER_EMALFORMED, DROVER_ENOTFOUND, -errno */
 int thin_map_compare(int fd, uint64_t one, uint64_t other, struct thin_ranges *ret_ranges);
+/* The first written part of a volume within `*range`, up to a gap of `gap_bytes`, and of about `most_bytes` at most.
+ * It replaces `*range`, which is empty at its former end if there is none. Reads only the nodes of that part. */
+int thin_map_next(int fd, uint64_t one, uint64_t gap_bytes, uint64_t most_bytes, struct thin_range *range);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "standby/thin_map.h"
+#include "node-agent/storage/thin_map.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -210,33 +210,81 @@ static int compare(struct reader *reader, uint64_t chunk_bytes, struct thin_rang
     return rv;
 }
 
-static int compare_volumes(struct reader *reader, uint64_t one, uint64_t other, struct thin_ranges *ranges)
+static int find_next(struct reader *reader, uint64_t chunk_bytes, uint64_t gap_bytes, uint64_t most_bytes,
+                     struct thin_range *range)
+{
+    struct walk *walk = &reader->walks[0];
+    struct thin_range found = {range->end, range->end};
+    uint64_t first_key = range->begin / chunk_bytes, stop = range->end;
+    int rv = 0;
+    while (rv == 0 && walk->count > 0 && top(walk)->key < KEY_MAX && top(walk)->key * chunk_bytes < stop) {
+        const struct entry *entry = top(walk);
+        if (entry->node && (walk->count == 1 || entry[-1].key > first_key)) {
+            rv = open_node(reader, walk);
+            continue;
+        }
+        walk->count--;
+        if (!entry->node && entry->key >= first_key) {
+            uint64_t begin = entry->key * chunk_bytes, end = begin + chunk_bytes;
+            begin = begin > range->begin ? begin : range->begin;
+            found.begin = found.begin < begin ? found.begin : begin;
+            found.end = end < range->end ? end : range->end;
+            stop = end + gap_bytes < found.begin + most_bytes ? end + gap_bytes : found.begin + most_bytes;
+            stop = stop < range->end ? stop : range->end;
+        }
+    }
+    *range = found;
+    return rv;
+}
+
+/* Leaves the walks with the roots of the two volumes. */
+static int open_volumes(struct reader *reader, uint64_t one, uint64_t other, uint64_t *ret_chunk_bytes)
 {
     int rv = read_block(reader, 0, SUPER_XOR);
     uint64_t held = u64_at(reader, AT_HELD_ROOT);
     rv = rv != 0 || held == 0 ? rv : read_block(reader, held, SUPER_XOR);
     uint64_t root = u64_at(reader, AT_MAPPING_ROOT);
     uint32_t sectors = u32_at(reader, AT_CHUNK_SECTORS);
-    if (rv == 0 && (u64_at(reader, AT_MAGIC) != SUPER_MAGIC || sectors == 0 || sectors > SECTORS_MAX)) {
-        rv = DROVER_EMALFORMED;
+    if (rv != 0 || u64_at(reader, AT_MAGIC) != SUPER_MAGIC || sectors == 0 || sectors > SECTORS_MAX) {
+        return rv != 0 ? rv : DROVER_EMALFORMED;
     }
-    rv = rv != 0 ? rv : find_volume(reader, root, one, &reader->walks[0]);
-    rv = rv != 0 ? rv : find_volume(reader, root, other, &reader->walks[1]);
-    return rv != 0 ? rv : compare(reader, sectors * UINT64_C(512), ranges);
+    *ret_chunk_bytes = sectors * UINT64_C(512);
+    rv = find_volume(reader, root, one, &reader->walks[0]);
+    return rv != 0 ? rv : find_volume(reader, root, other, &reader->walks[1]);
+}
+
+static struct reader *reader_new(int fd)
+{
+    struct reader *reader = aligned_alloc(BLOCK, sizeof(*reader));
+    off_t size = lseek(fd, 0, SEEK_END);
+    if (reader != NULL) {
+        memset(reader, 0, sizeof(*reader));
+        reader->fd = fd;
+        reader->left = (size > 0 ? 2 * (uint64_t)size / BLOCK : 0) + 4 * DEPTH_MAX;
+    }
+    return reader;
 }
 
 int thin_map_compare(int fd, uint64_t one, uint64_t other, struct thin_ranges *ret_ranges)
 {
-    struct reader *reader = aligned_alloc(BLOCK, sizeof(*reader));
-    off_t size = lseek(fd, 0, SEEK_END);
+    struct reader *reader = reader_new(fd);
+    uint64_t chunk_bytes = 1;
     if (reader == NULL) {
         return -ENOMEM;
     }
-    memset(reader, 0, sizeof(*reader));
-    reader->fd = fd;
-    reader->left = (size > 0 ? 2 * (uint64_t)size / BLOCK : 0) + 4 * DEPTH_MAX;
-    int rv = compare_volumes(reader, one, other, ret_ranges);
+    int rv = open_volumes(reader, one, other, &chunk_bytes);
+    rv = rv != 0 ? rv : compare(reader, chunk_bytes, ret_ranges);
     ret_ranges->read_bytes = reader->read_bytes;
+    free(reader);
+    return rv;
+}
+
+int thin_map_next(int fd, uint64_t one, uint64_t gap_bytes, uint64_t most_bytes, struct thin_range *range)
+{
+    struct reader *reader = reader_new(fd);
+    uint64_t chunk_bytes = 1;
+    int rv = reader != NULL ? open_volumes(reader, one, THIN_MAP_NONE, &chunk_bytes) : -ENOMEM;
+    rv = rv != 0 ? rv : find_next(reader, chunk_bytes, gap_bytes, most_bytes, range);
     free(reader);
     return rv;
 }

@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The batches of a replica move, between two processes. */
+#include <errno.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "standby/seed_batch.h"
+#include "tests/unit/standby/standby_fixture.h"
+#include "tests/unit/support/unit.h"
+
+#define MIB  (UINT64_C(1) << 20)
+#define HEAD MIB
+#define SIZE (8 * MIB)
+
+struct progress {
+    uint64_t offset, bytes;
+    uint64_t fails_at; /* 0: never */
+};
+
+static int pace(void *owner, uint64_t sent_bytes, uint64_t *ret_most_bytes)
+{
+    (void)owner;
+    *ret_most_bytes = sent_bytes == MIB ? MIB / 8 : MIB; /* extents for both ways of writing */
+    return 0;
+}
+
+static int note(void *owner, uint64_t offset, uint64_t bytes)
+{
+    struct progress *progress = owner;
+    assert_true(offset > progress->offset);
+    progress->offset = offset;
+    progress->bytes += bytes;
+    return progress->fails_at != 0 && offset >= progress->fails_at ? -EINTR : 0;
+}
+
+static int transfer(const struct disk_sender_disk *disk, struct seed_batch_target *target)
+{
+    const struct progress *progress = target->owner;
+    struct error err = {0};
+    CLEANUP(wan_link_close) struct wan_link line = standby_fork_line();
+    if (line.pid == 0) {
+        _exit(seed_batch_send(&(struct seed_batch_source){.line = line.fd, .disk = disk, .pace = pace},
+                              progress->offset, &err) != 0);
+    }
+    target->line = line.fd;
+    return seed_batch_receive(target, progress->offset, &err);
+}
+
+/* `damaged`: a block of the target's base. */
+static int update(uint64_t fails_at, bool damaged)
+{
+    struct thin_range changed[] = {{0, HEAD + 3 * MIB}, {HEAD + 4 * MIB, HEAD + SIZE}};
+    const struct thin_ranges ranges = {.at = changed, .count = 2};
+    struct disk_sender_disk disk = {.base = standby_disk(HEAD, SIZE), .ranges = &ranges, .level = 1};
+    struct progress progress = {.fails_at = fails_at};
+    standby_disk_fill(&disk.base, 0, SIZE);
+    disk.now = standby_disk_copy(&disk.base, SIZE);
+    standby_disk_fill(&disk.now, 0, 3 * MIB);
+    standby_disk_fill(&disk.now, 5 * MIB + 100, 2 * MIB);
+    assert_int_equal(extents_zero(&disk.now, 4 * MIB, MIB / 2), 0);
+    struct seed_batch_target target = {
+        .disk = standby_disk_copy(&disk.base, SIZE), .verified = note, .owner = &progress};
+    target.direct_fd = target.disk.fd;
+    standby_disk_fill(&target.disk, SIZE - EXTENTS_BLOCK, damaged ? EXTENTS_BLOCK : 0);
+    int rv = transfer(&disk, &target);
+    if (fails_at != 0) {
+        assert_int_equal(rv, -EINTR);
+        progress.fails_at = 0;
+        rv = transfer(&disk, &target);
+    }
+    assert_int_equal(target.fatal, damaged);
+    assert_int_equal(progress.bytes == 7 * MIB, !damaged);
+    assert_int_equal(standby_disks_alike(&disk.now, &target.disk), !damaged);
+    assert_int_equal(close(disk.base.fd) | close(disk.now.fd) | close(target.disk.fd), 0);
+    return rv;
+}
+
+static void test_a_version_arrives_in_batches(void **state)
+{
+    assert_int_equal(update(0, false), 0);
+}
+
+static void test_a_transfer_resumes_behind_the_last_verified_batch(void **state)
+{
+    assert_int_equal(update(2 * MIB, false), 0);
+}
+
+static void test_a_difference_in_the_last_batch_fails_the_version(void **state)
+{
+    assert_int_equal(update(0, true), -EIO);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_version_arrives_in_batches),
+        cmocka_unit_test(test_a_transfer_resumes_behind_the_last_verified_batch),
+        cmocka_unit_test(test_a_difference_in_the_last_batch_fails_the_version),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
