@@ -16,8 +16,9 @@ from typing import Any
 from failover import agent_tests
 
 VMS = 10
-USED_MIB = 64
+USED_MIB = int(os.environ.get("DROVER_BENCH_MIB", "64"))
 LINK_MBITS = 100
+GOAL = 0.9
 BUDGET = LINK_MBITS * 125_000 * 3 / 4  # bytes per second
 
 
@@ -72,7 +73,8 @@ def run(runs: int, say: Callable[[str], None]) -> dict[str, Any]:
     drains = json.loads(done.stdout.splitlines()[-1])
     share = statistics.median(drain["share"] for drain in drains)
     say(f"drain of {VMS} VMs over a shaped link: share of the budget used {share:.2f}")
-    return {"runs": runs, "whole": True, "link_mbits": LINK_MBITS, "budget_share": share, "drains": drains}
+    missed = [f"budget_share: {share:.2f}, goal {GOAL}"] if share < GOAL else []
+    return {"runs": runs, "whole": not missed, "missed": missed, "link_mbits": LINK_MBITS, "budget_share": share, "drains": drains}
 
 
 if __name__ == "__main__":

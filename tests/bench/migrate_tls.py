@@ -5,6 +5,7 @@ how many KVM calls interrupt the vCPUs for each GiB.
 A small guest runs and checks its own pages. The rest of its memory is filled from outside with random bytes, and compared
 on the target. All use AES-128-GCM."""
 import contextlib
+import ctypes
 import functools
 import json
 import os
@@ -32,6 +33,7 @@ MIB = 1 << 20
 USED_MIB = int(os.environ.get("DROVER_BENCH_MIB", "8192"))
 GUEST_MIB = 64  # the guest's own, below the filled memory
 MEMORY_MIB = USED_MIB + 2 * GUEST_MIB
+CLONE_NEWNET = 0x40000000
 BLOCK = os.urandom(MIB)
 BARE_GOAL, QEMU_GOAL, CALLS_GOAL = 1.15, 0.5, 20
 INTERRUPTING = re.compile(r"KVM_GET_DIRTY_LOG|KVM_CLEAR_DIRTY_LOG|KVM_SET_USER_MEMORY_REGION")
@@ -75,6 +77,13 @@ def busy_s() -> float:
 
 def figures(total_ms: float, cpu_s: float) -> Figures:
     return {"total_ms": total_ms, "cpu_s_per_gib": cpu_s * 1024 / USED_MIB}
+
+
+def own_loopback() -> None:
+    """The agents use port 7400, which a droverd of this machine may have."""
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET) != 0:
+        raise OSError(ctypes.get_errno(), "cannot create a network namespace")
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
 
 
 class Agents:
@@ -176,6 +185,7 @@ def run(runs: int, say: Say) -> dict[str, Any]:
     if reason:
         say(f"skipped: {reason}")
         return {"skipped": reason}
+    own_loopback()
     with tempfile.TemporaryDirectory(prefix="drover-bench-") as folder, contextlib.ExitStack() as stack:
         agents = Agents(folder, stack)
         contenders: dict[str, Callable[[], Figures]] = {compare.DROVER: agents.migrate}
