@@ -107,6 +107,7 @@ cli_libcli_a_SOURCES = \
 	cli/vm/cmd_vm_why.c \
 	cli/vm/new_tpm.c cli/vm/new_tpm.h \
 	cli/vm/user_data.c cli/vm/user_data.h \
+	cli/vm/ip_options.c cli/vm/ip_options.h \
 	cli/vm/vm_file.c cli/vm/vm_file.h \
 	cli/vm/vm_options.c cli/vm/vm_options.h \
 	cli/vm/vm_sizes.c cli/vm/vm_sizes.h \

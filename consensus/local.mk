@@ -139,6 +139,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/spec/image_name.c consensus/spec/image_name.h \
 	consensus/spec/text.c consensus/spec/text.h \
 	consensus/spec/vm_cloud.c \
+	consensus/spec/vm_static_ip.c consensus/spec/vm_static_ip.h \
 	consensus/spec/vm_revision.c consensus/spec/vm_revision.h \
 	consensus/spec/vm_spec.c consensus/spec/vm_spec.h \
 	consensus/spec/vm_spec_affinity.c \
@@ -187,6 +188,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/vm/migration_rdma.c consensus/state/vm/migration_rdma.h \
 	consensus/state/vm/migration_tries.c consensus/state/vm/migration_tries.h \
 	consensus/state/vm/spec_conflicts.c consensus/state/vm/spec_conflicts.h \
+	consensus/state/vm/ip_conflicts.c consensus/state/vm/ip_conflicts.h \
 	consensus/state/vm/usb_identity.c consensus/state/vm/usb_identity.h \
 	consensus/state/vm/vm_answer_disc.c consensus/state/vm/vm_answer_disc.h
 consensus_libconsensus_a_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS) $(RAFT_CFLAGS) $(UV_CFLAGS)

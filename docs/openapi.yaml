@@ -2400,6 +2400,12 @@ paths:
                 memory: {$ref: "#/components/schemas/SizeInput"}
                 cpus: {type: integer, minimum: 0, maximum: 64}
                 start: {type: boolean, default: true}
+                ip: {type: string, description: "Static IPv4 address of the first NIC. If omitted, DHCP replaces the source's static address", example: 10.0.0.21/24}
+                gateway: {type: string, description: "If omitted, the source's gateway stays if it fits the new address"}
+                ip6: {type: string, description: Static IPv6 address of the first NIC, example: "2001:db8::21/64"}
+                gateway6: {type: string, description: "As `gateway`, for IPv6"}
+                dns: {type: string, description: "Comma-separated name servers; the source's if omitted"}
+                dns_search: {type: string, description: "Comma-separated search domains; the source's if omitted"}
       responses:
         "201": {$ref: "#/components/responses/Vm"}
         4XX: {$ref: "#/components/responses/Error"}
@@ -4523,6 +4529,8 @@ components:
           description: >-
             guest user for whom the SSH keys are installed. Left out: the image's default user
         user_data: {type: string, x-default: "", description: "cloud-init user data. At most 16 KiB"}
+        dns: {type: string, x-default: "", example: "10.0.0.1", description: "name servers of a guest with a static IP address"}
+        dns_search: {type: string, x-default: "", example: example.org, description: "search domains of a guest with a static IP address"}
         instance_id:
           type: string
           description: >-
@@ -4721,6 +4729,32 @@ components:
                 x-default: false
                 description: >-
                   let cluster traffic pass, for a VM that routes between the hosts. For administrators
+              ip:
+                type: string
+                x-default: ""
+                example: "10.0.0.20/24"
+                description: >-
+                  static IPv4 address with its prefix length, or dhcp; set by cloud-init. An address that another VM has
+                  on the same network is refused. Left out: DHCP on the first NIC, unless it has ip6
+              gateway:
+                type: string
+                x-default: ""
+                example: "10.0.0.1"
+                description: >-
+                  IPv4 default gateway. On one NIC only. It must be in the subnet of `ip`, unless that is a /32
+              ip6:
+                type: string
+                x-default: ""
+                example: "2001:db8::20/64"
+                description: >-
+                  static IPv6 address with its prefix length; set by cloud-init
+              gateway6:
+                type: string
+                x-default: ""
+                example: "fe80::1"
+                description: >-
+                  IPv6 default gateway. On one NIC only. It must be link-local or in the subnet of `ip6`, unless that is
+                  a /128
               # end of rows
         revision: {type: string, pattern: "^([0-9a-f]{16})?$", description: Revision of the specification that the client read. PUT is rejected if the specification has changed since}
         start: {type: boolean, x-default: true, description: "Start the VM; only in requests"}

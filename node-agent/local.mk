@@ -204,6 +204,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/api/vm/move_size.c node-agent/api/vm/move_size.h \
 	node-agent/api/vm/spec_match.c node-agent/api/vm/spec_match.h \
 	node-agent/api/vm/spec_nics.c node-agent/api/vm/spec_nics.h \
+	node-agent/api/vm/spec_copy_ip.c node-agent/api/vm/spec_copy_ip.h \
 	node-agent/api/vm/vm_handlers.h \
 	node-agent/check/check.c node-agent/check/check.h \
 	node-agent/check/check_disk.c \
@@ -434,6 +435,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/usb/usb_pipe.c node-agent/usb/usb_pipe.h \
 	node-agent/usb/usb_server.c node-agent/usb/usb_server.h \
 	node-agent/vmms/cloud_seed.c node-agent/vmms/cloud_seed.h \
+	node-agent/vmms/cloud_network.c node-agent/vmms/cloud_network.h \
 	node-agent/vmms/frame_link.c node-agent/vmms/frame_link.h \
 	node-agent/vmms/port_guard.c node-agent/vmms/port_guard.h \
 	node-agent/vmms/tap.c node-agent/vmms/tap.h \

@@ -91,6 +91,11 @@ static const struct spec_field nic_fields[] = {
     {"vlan", SPEC_NUMBER_32, AT(vlan), ADMIN, 1, "VLAN ID; its bridge is created on the host that runs the VM", "Frames are tagged on the uplinks of the bridge", .by_default = "none",
      .most = 4094, .word = "vlan", .value = "N"},
     {"cluster_ports", SPEC_FLAG, AT(cluster_ports), ADMIN, 2, "let cluster traffic pass, for a VM that routes between the hosts", .word = "cluster-ports"},
+    {"ip", SPEC_TEXT, AT(ip), OPERATOR, 0, "static IPv4 address with its prefix length, or dhcp; set by cloud-init", "An address that another VM has on the same network is refused",
+     .by_default = "DHCP on the first NIC, unless it has ip6", .word = "ip", .value = "CIDR", .example = "10.0.0.20/24"},
+    {"gateway", SPEC_TEXT, AT(gateway), OPERATOR, 0, "IPv4 default gateway", "On one NIC only. It must be in the subnet of `ip`, unless that is a /32", .word = "gateway", .value = "IP", .example = "10.0.0.1"},
+    {"ip6", SPEC_TEXT, AT(ip6), OPERATOR, 0, "static IPv6 address with its prefix length; set by cloud-init", .word = "ip6", .value = "CIDR", .example = "2001:db8::20/64"},
+    {"gateway6", SPEC_TEXT, AT(gateway6), OPERATOR, 0, "IPv6 default gateway", "On one NIC only. It must be link-local or in the subnet of `ip6`, unless that is a /128", .word = "gateway6", .value = "IP", .example = "fe80::1"},
 };
 #undef AT
 
@@ -184,6 +189,8 @@ static const struct spec_field vm_fields[] = {
      .joint = "\n", .word = "ssh-key", .value = "FILE", .from_file = true},
     {"user", SPEC_TEXT, AT(user), OPERATOR, 1, "guest user for whom the SSH keys are installed", .by_default = "the image's default user", .word = "user", .value = "NAME"},
     {"user_data", SPEC_TEXT, AT(user_data), OPERATOR, 1, "cloud-init user data", "At most 16 KiB", .word = "user-data", .value = "FILE", .from_file = true},
+    {"dns", SPEC_TEXT, AT(dns), OPERATOR, 0, "name servers of a guest with a static IP address", .joint = ",", .word = "dns", .value = "IP[,IP]...", .example = "10.0.0.1"},
+    {"dns_search", SPEC_TEXT, AT(dns_search), OPERATOR, 0, "search domains of a guest with a static IP address", .joint = ",", .word = "dns-search", .value = "DOMAIN[,DOMAIN]...", .example = "example.org"},
     {"instance_id", SPEC_TEXT, AT(instance_id), OPERATOR, 1, "ID by which cloud-init recognizes a guest that it has already configured", .by_default = "generated when the VM is created", .filled_in = true},
     {"ha", SPEC_FLAG, AT(ha), OPERATOR, 0, "high availability: restart the VM on another host if its host fails. The VM freezes while its host is cut off from quorum", .fallback = true, .word = "ha", .undo = "no-ha"},
 };

@@ -37,7 +37,7 @@ WEB_FILES = web/download.js web/monitor/audit.js web/monitor/csv.js web/update/p
 	web/standby/standby_vm.js web/storage/bin.js web/storage/disk_actions.js web/storage/snapshots.js \
 	web/storage/storage.js web/storage/unlock.js web/update/updates.js web/vendor/hooks.js web/vendor/htm.js \
 	web/vendor/lean-qr.js web/vendor/preact.js web/vendor/xterm-fit.js \
-	web/vendor/xterm.css web/vendor/xterm.js web/vm/actions.js web/vm/bulk_actions.js web/vm/clone.js web/vm/create.js \
+	web/vendor/xterm.css web/vendor/xterm.js web/vm/actions.js web/vm/bulk_actions.js web/vm/clone.js web/vm/static_ip.js web/vm/create.js \
 	web/vm/devices.js web/vm/rename.js web/vm/vm.js web/vm/vm_settings.js web/vm/vms.js $(WEB_NOVNC)
 MANUAL_DIRECTORIES = docs/tutorial docs/how-to docs/reference docs/internals
 nodist_node_agent_libagent_a_SOURCES = web/files.c
@@ -47,4 +47,4 @@ CLEANFILES += web/files.c
 EXTRA_DIST += $(WEB_FILES) web/pack web/manual.py web/vendor/README.md web/vendor/LICENSE.lean-qr web/vendor/LICENSE.preact web/vendor/LICENSE.xterm \
 	web/vendor/novnc/LICENSE.txt web/vendor/novnc/LICENSE.MPL-2.0 web/vendor/novnc/vendor/pako/LICENSE web/vendor/novnc/vendor/pako/README.md \
 	tests/web/run tests/web/page.py tests/web/cases_restore.py tests/web/emulated_reader.py tests/web/cases_company.py tests/web/cases_devices.py tests/web/cases_forms.py tests/web/cases_ova.py tests/web/cases_past.py tests/web/cases_hosts.py tests/web/cases_notices.py tests/web/cases_thousands.py \
-	tests/web/cases_all_pages.py tests/web/cases_audit_log.py tests/web/cases_everyday.py tests/web/cases_several.py tests/web/cases_slow.py tests/web/cases_sites.py tests/web/cases_tabs.py tests/web/cases_trial.py tests/web/cases_trouble.py tests/web/cases_keyboard.py tests/web/cases_words.py
+	tests/web/cases_all_pages.py tests/web/cases_audit_log.py tests/web/cases_everyday.py tests/web/cases_ip_forms.py tests/web/cases_several.py tests/web/cases_slow.py tests/web/cases_sites.py tests/web/cases_tabs.py tests/web/cases_trial.py tests/web/cases_trouble.py tests/web/cases_keyboard.py tests/web/cases_words.py

@@ -42,7 +42,7 @@ const CALLED = { migrate: 'vmotion live migration move', clone: 'template', star
 // What has no heading of its own in the manual.
 const TOPICS = [
     { title: 'Documentation', kind: 'help', more: 'help manual docs', place: 'manual/index.html' },
-    { title: 'Static IP address', kind: 'manual: Manage virtual machines', more: 'gateway dns dhcp', place: 'manual/vms.html#create-a-vm-with-cloud-init' },
+    { title: 'Static IP address', kind: 'manual: Manage virtual machines', more: 'gateway dns dhcp', place: 'manual/vms.html#set-a-static-ip-address' },
 ];
 
 function reveal(heading, until = Date.now() + REVEAL_MS) {

@@ -6,12 +6,14 @@
 #include "base/id.h"
 #include "base/limits.h"
 #include "cli/vm/cmd_vm.h"
+#include "cli/vm/ip_options.h"
 #include "cli/vm/new_tpm.h"
 #include "cli/storage/snapshots.h"
 #include "cli/vm/vm_wait.h"
 
 const char cli_vm_clone_help[] =
     "usage: drover vm clone VM NEW [--snapshot NAME] [--memory SIZE] [--cpus N] [--start|--no-start] [--no-wait]\n"
+    "                       [--ip ADDRESS/PREFIX] [--gateway ADDRESS] [--dns LIST] [--dns-search LIST]\n"
     "       drover vm create NEW --template VM [the same options]\n"
     "\n"
     "Creates a copy-on-write clone within seconds, on the hosts that store the source VM's disks. The\n"
@@ -23,6 +25,12 @@ const char cli_vm_clone_help[] =
     "  --snapshot NAME  Clone from this snapshot (default: the current state).\n"
     "  --memory SIZE    Set the memory size (default: same as the source).\n"
     "  --cpus N         Set the number of vCPUs (default: same as the source).\n"
+    "  --ip ADDRESS/PREFIX\n"
+    "                   Give the first NIC a static address; once each for IPv4 and IPv6. Where the source\n"
+    "                   has one from --ip, the default is DHCP.\n"
+    "  --gateway ADDRESS, --dns LIST, --dns-search LIST\n"
+    "                   Set the gateway, name servers and search domains (default: the source's; its\n"
+    "                   gateway only if it fits the new address).\n"
     "  --start          Start the clone even while the source runs.\n"
     "  --no-start       Create the clone without starting it.\n"
     "  --no-wait        Do not wait until the clone is running.\n";
@@ -34,6 +42,7 @@ enum {
     OPTION_START,
     OPTION_NO_START,
     OPTION_NO_WAIT,
+    OPTION_IP,
     OPTION_TEMPLATE
 };
 
@@ -42,6 +51,7 @@ struct clone_options {
     char *from, *name;
     const char *snapshot;
     json_t *body;
+    struct ip_options ip;
     bool start, start_beside, wait;
     bool same;   /* the system in it takes itself for the other one */
     bool beside; /* which runs */
@@ -75,11 +85,16 @@ static int parse(struct clone_options *options, int argc, char **argv)
         {"snapshot", required_argument, NULL, OPTION_SNAPSHOT}, {"memory", required_argument, NULL, OPTION_MEMORY},
         {"cpus", required_argument, NULL, OPTION_CPUS},         {"start", no_argument, NULL, OPTION_START},
         {"no-start", no_argument, NULL, OPTION_NO_START},       {"no-wait", no_argument, NULL, OPTION_NO_WAIT},
-        {"template", required_argument, NULL, OPTION_TEMPLATE}, {NULL, 0, NULL, 0}};
-    int option, status = CLI_OK;
-    while (status == CLI_OK && (option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
-        status = option == '?' || option == ':' ? cli_bad_option(options->verb, argv, option) : set_option(options, option);
+        {"template", required_argument, NULL, OPTION_TEMPLATE}, {"ip", required_argument, NULL, OPTION_IP},
+        {"gateway", required_argument, NULL, OPTION_IP},        {"dns", required_argument, NULL, OPTION_IP},
+        {"dns-search", required_argument, NULL, OPTION_IP},     {NULL, 0, NULL, 0}};
+    int option, index = 0, status = CLI_OK;
+    while (status == CLI_OK && (option = getopt_long(argc, argv, ":", known, &index)) != -1) {
+        status = option == '?' || option == ':' ? cli_bad_option(options->verb, argv, option)
+                 : option == OPTION_IP          ? ip_options_take(&options->ip, options->verb, known[index].name, optarg)
+                                                : set_option(options, option);
     }
+    status = status != CLI_OK ? status : ip_options_put(&options->ip, options->verb, options->body, options->body);
     if (status != CLI_OK) {
         return status;
     }
@@ -119,6 +134,9 @@ static int look_at_other(struct cli *cli, struct clone_options *options)
 
 static void tell_same(const struct clone_options *options)
 {
+    if (options->same && (options->ip.ip[0] != NULL || options->ip.ip[1] != NULL)) {
+        (void)printf("\n--ip takes effect only if the guest has cloud-init. If it does not:");
+    }
     if (options->same && options->beside && !options->start) {
         (void)printf("\n%s is running, so %s stays stopped: both have the same hostname, machine-id and static IP "
                      "addresses. Run `drover vm start %s`, then change them in the guest immediately (Windows: "

@@ -25,7 +25,7 @@ static const char usage[] =
     "                        --firmware bios|uefi|FILE [--vars FILE]) [OPTION]...\n"
     "       drover vm create NAME --template VM     (see drover vm clone --help)\n"
     "\n"
-    "With --ssh-key, --user or --user-data, the VM defaults to " CLOUD_MEMORY " of memory, BIOS and one NIC.\n"
+    "With --ssh-key, --user, --user-data or --ip, the VM defaults to " CLOUD_MEMORY " of memory, BIOS and one NIC.\n"
     "A path that starts with \"/\" must be the same file or device on every host that may run the VM.\n"
     "`drover vm set` takes the same options to change an existing VM. Below, \"the next start\" and\n"
     "\"default: unchanged\" apply only to `drover vm set`.\n"
@@ -57,6 +57,9 @@ static int print_help(void)
     spec_help_option(&help, "--cdrom IMAGE|FILE|URL|PATH[,boot=N]",
         "add a CD-ROM drive with this image; none adds an empty drive");
     spec_help_words(&help, "--net default|OPTION[,OPTION]...", "add a NIC on a host bridge. Options:", spec_nic());
+    spec_help_option(&help, "--ip ADDRESS/PREFIX|dhcp",
+                     "give the first NIC a static address, through cloud-init in the guest; once each for IPv4 and IPv6");
+    spec_help_option(&help, "--gateway ADDRESS", "default gateway of the first NIC; once each for IPv4 and IPv6");
     spec_help_vm(&help, "vars", NULL);
     spec_help_option(&help, "--no-start", "create the VM without starting it");
     spec_help_option(&help, "--no-wait", "do not wait until the VM is running");
@@ -87,8 +90,9 @@ static bool has_own_disk(const json_t *body)
 /* A cloud image needs no more than its disk and who may log in. */
 static int fill_in(json_t *body)
 {
-    bool cloud =
-        has_text(body, "ssh_keys") || has_text(body, "user") || has_text(body, "user_data");
+    const json_t *nic = json_array_get(json_object_get(body, "nics"), 0);
+    bool cloud = has_text(body, "ssh_keys") || has_text(body, "user") || has_text(body, "user_data") ||
+                 has_text(nic, "ip") || has_text(nic, "ip6");
     int failed = 0;
     if (cloud && !has_text(body, "memory")) {
         failed |= json_object_set_new(body, "memory", json_string(CLOUD_MEMORY));

@@ -44,6 +44,9 @@ static const char set_rest[] =
     "  --cdrom IMAGE        Insert a CD-ROM into an empty drive. Adding a drive requires a restart.\n"
     "  --net default|OPTION[,OPTION]...\n"
     "                       Add a NIC, or change the one selected by mac=MAC.\n"
+    "  --ip ADDRESS/PREFIX|dhcp, --gateway ADDRESS\n"
+    "                       Change the first NIC's address. When a VM gets its first one, or --ip '' removes\n"
+    "                       the last, cloud-init creates new SSH host keys and runs the user data again.\n"
     "  --no-net MAC         Remove a NIC.\n"
     "  --virtio             Switch all disks and NICs to virtio, once the guest has the drivers.\n";
 

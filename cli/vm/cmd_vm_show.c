@@ -69,6 +69,10 @@ static void print_nic(const json_t *nic)
     print_number(nic, ", boot order at next start ", "next_boot");
     print_text(nic, ", vhost ", "vhost");
     print_number(nic, ", VLAN ", "vlan");
+    print_text(nic, ", IP ", "ip");
+    print_text(nic, ", gateway ", "gateway");
+    print_text(nic, ", IPv6 ", "ip6");
+    print_text(nic, ", gateway ", "gateway6");
     (void)printf("\n");
 }
 
@@ -169,6 +173,8 @@ static void print_spec(const json_t *vm, const json_t *spec)
     if (strcmp(cli_text(spec, "instance_id"), "-") != 0) {
         (void)printf("cloud     instance %s", cli_text(spec, "instance_id"));
         print_text(spec, ", user ", "user");
+        print_text(spec, ", DNS ", "dns");
+        print_text(spec, ", search ", "dns_search");
         (void)printf("%s%s\n", strcmp(cli_text(spec, "ssh_keys"), "-") != 0 ? ", SSH key" : "",
                      strcmp(cli_text(spec, "user_data"), "-") != 0 ? ", user data" : "");
     }

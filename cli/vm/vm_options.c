@@ -16,6 +16,7 @@
 #include "cli/core/cli.h"
 #include "cli/core/file_text.h"
 #include "cli/image/image_described.h"
+#include "cli/vm/ip_options.h"
 #include "cli/vm/user_data.h"
 #include "cli/vm/vm_sizes.h"
 #include "cli/vm/vm_spec.h"
@@ -37,6 +38,7 @@ enum kind {
     KIND_NO_TAG,
     KIND_KEY_FILE,
     KIND_TEXT_FILE,
+    KIND_IP,
     /* Of the command, not of the VM. */
     KIND_WINDOWS,
     KIND_NO_START,
@@ -79,6 +81,8 @@ static const struct row others[] = {
     {"eject", "disks", KIND_EJECT, SET_ONLY, 0},
     {"net", "nics", KIND_NIC, ANYWHERE, 0},
     {"no-net", "nics", KIND_NO_NIC, SET_ONLY, 0},
+    {"ip", "nics", KIND_IP, ANYWHERE, 0},
+    {"gateway", "nics", KIND_IP, ANYWHERE, 0},
     {"add-tag", "tags", KIND_ADD_TAG, SET_ONLY, 0},
     {"no-tag", "tags", KIND_NO_TAG, SET_ONLY, 0},
     {"add-usb", "usb", KIND_ADD_TAG, SET_ONLY, 0},
@@ -98,6 +102,9 @@ static enum kind kind_of(const struct spec_field *field)
 {
     if (strcmp(field->name, "tags") == 0 || strcmp(field->name, "usb") == 0) {
         return KIND_TAGS;
+    }
+    if (strcmp(field->name, "dns") == 0 || strcmp(field->name, "dns_search") == 0) {
+        return KIND_IP;
     }
     switch (field->kind) {
     case SPEC_FLAG:
@@ -454,6 +461,7 @@ static int parse(struct vm_options *options, int argc, char **argv, bool describ
                 (int)i + FIRST_ROW};
         }
     }
+    struct ip_options ip = {0};
     int option, status = CLI_OK;
     optind = 0; /* from the beginning, also the second time */
     while (status == CLI_OK && (option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
@@ -461,8 +469,11 @@ static int parse(struct vm_options *options, int argc, char **argv, bool describ
             return cli_bad_option(options->verb, argv, option);
         }
         const struct row *row = &rows[option - FIRST_ROW];
-        status = describe || row->field == NULL ? take(options, row, optarg) : CLI_OK;
+        status = row->kind == KIND_IP             ? ip_options_take(&ip, options->verb, row->name, optarg)
+                 : describe || row->field == NULL ? take(options, row, optarg)
+                                                  : CLI_OK;
     }
+    status = status == CLI_OK && describe ? ip_options_put_spec(&ip, options->verb, options->body) : status;
     if (status != CLI_OK) {
         return status;
     }

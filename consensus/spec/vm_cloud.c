@@ -10,6 +10,7 @@
 #include "consensus/events/legacy_refusal.h"
 #include "consensus/spec/text.h"
 #include "consensus/spec/vm_spec.h"
+#include "consensus/spec/vm_static_ip.h"
 
 /* Text of several lines that a program of the guest reads. */
 static int check_text(const char *field, const char *text, struct error *err)
@@ -48,7 +49,7 @@ static int check_keys(const char *keys, struct error *err)
 
 bool vm_cloud_wanted(const Drover__VmSpec *spec)
 {
-    return spec->ssh_keys[0] != '\0' || spec->user[0] != '\0' || spec->user_data[0] != '\0';
+    return spec->ssh_keys[0] != '\0' || spec->user[0] != '\0' || spec->user_data[0] != '\0' || vm_static_ip_wanted(spec);
 }
 
 int vm_cloud_check(const Drover__VmSpec *spec, struct error *err)
@@ -66,5 +67,6 @@ int vm_cloud_check(const Drover__VmSpec *spec, struct error *err)
                             spec->name, spec->n_disks);
     }
     int rv = check_keys(spec->ssh_keys, err);
+    rv = rv != 0 ? rv : vm_static_ip_check(spec, err);
     return rv != 0 ? rv : check_text("user_data", spec->user_data, err);
 }

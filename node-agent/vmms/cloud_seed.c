@@ -11,6 +11,9 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "base/text.h"
+#include "consensus/spec/vm_spec.h"
+#include "consensus/spec/vm_static_ip.h"
+#include "node-agent/vmms/cloud_network.h"
 
 /*
  * Microsoft FAT specification: boot sector, two FATs of 12 bits an entry, the root directory,
@@ -31,7 +34,7 @@ static const char label[] = "cidata     ";
 
 bool cloud_seed_wanted(const Drover__VmSpec *spec)
 {
-    return spec->ssh_keys[0] != '\0' || spec->user[0] != '\0' || spec->user_data[0] != '\0';
+    return vm_cloud_wanted(spec);
 }
 
 /* ---- what it says ------------------------------------------------------------------------ */
@@ -74,7 +77,10 @@ static int add_field(struct buffer *out, const char *name, const char *text)
 
 static int write_meta_data(const Drover__VmSpec *spec, struct buffer *out)
 {
-    int rv = add_field(out, "instance-id", spec->instance_id);
+    /* cloud-init ignores the first network configuration of an instance that it already knows. */
+    char id[INSTANCE_ID_SIZE + sizeof("-net")];
+    (void)snprintf(id, sizeof(id), "%s%s", spec->instance_id, vm_static_ip_wanted(spec) ? "-net" : "");
+    int rv = add_field(out, "instance-id", id);
     rv = rv != 0 ? rv : add_field(out, "local-hostname", spec->name);
     rv = rv != 0 || spec->ssh_keys[0] == '\0' ? rv : buffer_printf(out, "public-keys:\n");
     for (const char *line = spec->ssh_keys; rv == 0 && *line != '\0';) {
@@ -99,6 +105,9 @@ static int write_user_data(const Drover__VmSpec *spec, struct buffer *out)
 static int write_vendor_data(const Drover__VmSpec *spec, struct buffer *out)
 {
     int rv = buffer_printf(out, "#cloud-config\n");
+    if (rv == 0 && vm_static_ip_wanted(spec)) { /* a later address then needs no new instance, with new SSH host keys */
+        rv = buffer_printf(out, "updates:\n  network:\n    when: [boot-new-instance, boot]\n");
+    }
     return rv != 0 || spec->user[0] == '\0' ? rv : add_field(out, "user", spec->user);
 }
 
@@ -170,17 +179,20 @@ static uint8_t *next_entry(struct volume *volume)
 static void write_long_name(struct volume *volume, const char *name, const uint8_t *short_name)
 {
     static const uint8_t places[LONG_NAME_MAX] = {1, 3, 5, 7, 9, 14, 16, 18, 20, 22, 24, 28, 30};
-    uint8_t *at = next_entry(volume);
     uint8_t sum = 0;
     for (unsigned i = 0; i < 11; i++) {
         sum = (uint8_t)((sum << 7 | sum >> 1) + short_name[i]);
     }
-    at[0] = 0x41; /* the first, and the last */
-    at[11] = ATTRIBUTE_LONG;
-    at[13] = sum;
-    size_t size = strlen(name);
-    for (size_t i = 0; i < LONG_NAME_MAX; i++) {
-        put16(at + places[i], i < size ? (unsigned char)name[i] : i == size ? 0 : 0xffff);
+    size_t size = strlen(name), parts = (size + LONG_NAME_MAX - 1) / LONG_NAME_MAX;
+    for (size_t part = parts; part > 0; part--) { /* the last part comes first, and is marked */
+        uint8_t *at = next_entry(volume);
+        at[0] = (uint8_t)(part == parts ? 0x40 | part : part);
+        at[11] = ATTRIBUTE_LONG;
+        at[13] = sum;
+        for (size_t k = 0; k < LONG_NAME_MAX; k++) {
+            size_t i = (part - 1) * LONG_NAME_MAX + k;
+            put16(at + places[k], i < size ? (unsigned char)name[i] : i == size ? 0 : 0xffff);
+        }
     }
 }
 
@@ -219,7 +231,9 @@ int cloud_seed_build(const Drover__VmSpec *spec, struct buffer *out)
         {"meta-data", "META-D~1   ", write_meta_data},
         {"user-data", "USER-D~1   ", write_user_data},
         {"vendor-data", "VENDOR~1   ", write_vendor_data},
+        {"network-config", "NETWOR~1   ", cloud_network_write}, /* the last one is optional */
     };
+    size_t count = sizeof(files) / sizeof(files[0]) - (vm_static_ip_wanted(spec) ? 0 : 1);
     int rv = buffer_reserve(out, SECTOR_COUNT * SECTOR_SIZE);
     if (rv != 0) {
         return rv;
@@ -230,7 +244,7 @@ int cloud_seed_build(const Drover__VmSpec *spec, struct buffer *out)
     uint8_t *entry = next_entry(&volume);
     memcpy(entry, label, 11);
     entry[11] = 0x08; /* the volume's name */
-    for (size_t i = 0; rv == 0 && i < sizeof(files) / sizeof(files[0]); i++) {
+    for (size_t i = 0; rv == 0 && i < count; i++) {
         CLEANUP(buffer_done) struct buffer content = {0};
         rv = files[i].write(spec, &content);
         rv = rv != 0 ? rv : write_file(&volume, files[i].name, files[i].short_name, &content);

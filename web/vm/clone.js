@@ -3,6 +3,7 @@
 import { ask, readVm } from '../api.js';
 import { NAME_PATTERN, capital, html, question, say, staying, tidyName } from '../components.js';
 import { take } from '../storage/snapshots.js';
+import { IpFields, ipFrom, ipOptions } from './static_ip.js';
 
 // Two systems with the same fixed addresses would be in one network; cloud-init gives a copy a name and keys of its own.
 export const isTwin = (vm) => !vm.spec.instance_id;
@@ -30,13 +31,14 @@ export function askClone(vm) {
     question({
         title: `Clone ${vm.name}`, does: 'Create clone',
         text: `${isTwin(vm) ? `The clone has the host name and static IP addresses of ${vm.name}. Change them in the guest immediately (on Windows, with Sysprep).` : 'The clone gets its own host name and SSH host keys.'} Any VM can also be a template under “Create VM”.`,
-        cmd: (form) => `drover vm clone ${vm.name} ${form.get('name') || 'NAME'}${startOption(vm, form.get('start'))}`,
+        cmd: (form) => `drover vm clone ${vm.name} ${form.get('name') || 'NAME'}${ipOptions(ipFrom((id) => form.get(id)))}${startOption(vm, form.get('start'))}`,
         fields: () => html`<div class="field"><label for="name">Clone name</label><input id="name" name="name" value=${`${vm.name}-2`} required pattern=${NAME_PATTERN} onInput=${tidyName} autocomplete="off" spellcheck="false"/></div>
+            ${vm.spec.nics.length > 0 && html`<${IpFields} cloned=${true}/>`}
             <label class="tick"><input type="checkbox" name="start" defaultChecked=${starts}/><span>Start after creation${!starts && html`<small>It has the same IP addresses as ${vm.name}, which is running.</small>`}</span></label>`,
         run: async (form) => {
             const name = form.get('name'), stays = staying();
             try {
-                await clone(vm, { name, start: Boolean(form.get('start')) });
+                await clone(vm, { name, start: Boolean(form.get('start')), ...ipFrom((id) => form.get(id)) });
             } catch (error) {
                 say(`${capital(error.message)}.`, error);
                 return false;

@@ -8,6 +8,7 @@ import { AddFile, Adding, useAdding, whenAdded } from '../image/images.js';
 import { Cmd, NAME_PATTERN, Note, bytes, capital, html, nameFrom, plain, quoted, say, size, useAnswer } from '../components.js';
 import { NoBridge } from '../host/no_bridge.js';
 import { SizeField, readSize } from '../sizes.js';
+import { IpFields, NO_IP, ipFrom, ipOptions } from './static_ip.js';
 
 const SOURCES = [['installer', 'Installer ISO'], ['image', 'Disk image'], ['disk', 'Existing disk'], ['vm', 'Template VM']];
 
@@ -20,6 +21,9 @@ const looksLikeWindows = (name) => /windows|^win|server_eval/i.test(name) && !DR
 // What a file will be whose content nobody has seen yet.
 const guessed = (name) => ({ name, format: /\.iso$/i.test(name) ? ISO : 'raw', comes: true });
 const fits = (image, from) => (from === 'installer' ? image.format === ISO : image.format !== ISO && !NO_DISKS.includes(image.format));
+
+// An installer asks for the address itself.
+const offersIp = (form) => form.net && form.from !== 'installer';
 
 // The API's description, and the same as options of `drover vm create`.
 function describe(typed, images) {
@@ -61,12 +65,17 @@ function describe(typed, images) {
     }
     const network = [form.bridge && `bridge=${form.bridge.trim()}`, form.vlan && `vlan=${form.vlan}`].filter(Boolean).join(',');
     if (form.net !== form.windows || (form.net && network)) options.push(form.net ? `--net ${network || 'default'}` : '--net none');
+    const given = offersIp(form) ? ipFrom((id) => form[id]) : {};
+    const { dns, ...addresses } = given;
+    Object.assign(card, addresses);
+    if (dns) spec.dns = dns;
+    if (ipOptions(given)) options.push(ipOptions(given).trim());
     if (!form.ha) options.push('--no-ha');
     return { spec, command: `drover vm create ${form.name || 'NAME'} \\\n  ${options.join(' \\\n  ')}` };
 }
 
 const NAME = 'Lowercase letters, digits and “-”';
-const EMPTY = { name: '', from: 'installer', image: '', disk: '', model: '', user: '', key: '', firmware: 'uefi', net: true, bridge: '', vlan: '', ha: true, windows: null, start: null };
+const EMPTY = { name: '', from: 'installer', image: '', disk: '', model: '', user: '', key: '', firmware: 'uefi', net: true, bridge: '', vlan: '', ha: true, windows: null, start: null, ...NO_IP };
 const SIZES = { cpus: '2', memory: '4', size: '20' };     // until somebody types others
 const SIZES_OF_WINDOWS = { cpus: '4', memory: '8', size: '80' };
 const draft = { of: '', form: EMPTY };             // stays while its writer looks at other pages
@@ -98,6 +107,8 @@ export function Create() {
     const set = (field) => (event) => setForm({ ...form, [field]: event.target.type === 'checkbox' ? event.target.checked : event.target.value });
     const field = (id, title, attributes = {}, hint = '') => html`<div class="field"><label for=${id}>${title}</label>
         <input id=${id} value=${chosen[id]} onInput=${set(id)} autocomplete="off" spellcheck="false" required ...${attributes}/>${hint && html`<small>${hint}</small>`}</div>`;
+    const ipFields = html`<${IpFields} cloned=${Boolean(model)} bind=${(id) => ({ value: form[id], onInput: set(id) })}/>`;
+    const cloneIp = model?.spec.nics.length > 0 ? ipFrom((id) => form[id]) : {};
     const sizeField = (id, title, hint) => html`<${SizeField} id=${id} title=${title} typed=${chosen[id]} hint=${hint} onType=${(text) => setForm({ ...form, [id]: text })}/>`;
     // Whatever the file is, the VM starts from it: from the moment that it was chosen.
     const fromOf = (image, now) => (image.format === ISO ? 'installer' : fits(image, 'image') ? 'image' : now.from);
@@ -127,7 +138,7 @@ export function Create() {
         try {
             const made = model ? { name: spec.name } : await whole();
             if (!made) return;
-            await (model ? clone(model, { name: made.name, start: starts }) : ask('POST', 'vms', made));
+            await (model ? clone(model, { name: made.name, start: starts, ...cloneIp }) : ask('POST', 'vms', made));
             await readVm(made.name).catch(() => {}); // it is made, whatever becomes of this
             setForm(EMPTY);
             draft.form = EMPTY;
@@ -156,6 +167,7 @@ export function Create() {
                     : html`${missing ? html`<p class="muted">${form.from === 'installer' ? 'Upload an ISO file from the operating system’s vendor.' : 'Upload a disk image with an installed system: qcow2, VMDK, VHD, VHDX, VDI or raw.'}</p>`
                         : html`<select aria-label="Image" value=${chosen.image} onChange=${set('image')}>${fitting.map((image) => html`<option value=${image.name}>${image.name}, ${image.comes ? 'uploading' : bytes(image.bytes)}</option>`)}</select>`}
                         <${Adding}/><div class="row"><${AddFile} added=${take} chosen=${choose}/>${!may('admin') && html`<small class="muted">To download from a URL: <code>drover image add URL</code></small>`}</div>`}</div>
+            ${model?.spec.nics.length > 0 && ipFields}
             ${model && html`<label class="tick"><input id="start" type="checkbox" checked=${starts} onChange=${set('start')}/><span>Start after creation${!startsUnasked(model) && html`<small>It has the same IP addresses as ${model.name}, which is running.</small>`}</span></label>`}
             ${form.from === 'image' && html`<div class="pair">${field('user', 'Initial user', { required: false }, 'Requires cloud-init in the image')}
                 ${field('key', 'SSH public key', { required: false, placeholder: 'ssh-ed25519 …' })}</div>`}
@@ -166,13 +178,14 @@ export function Create() {
             ${sizeField('memory', 'Memory', 'A unit is optional, for example 512 MiB')}${form.from !== 'disk' && sizeField('size', 'Disk', 'Thin provisioned')}</div>
             ${largest > 0 && sizeOf(spec.memory ?? '') > largest && html`<${Note} kind="warn">No host has ${size(spec.memory)} of memory: the largest has ${bytes(largest)}. The VM will not be able to start.<//>`}</fieldset>
         <fieldset><legend class="sr">Options</legend>
-            <label class="tick"><input type="checkbox" checked=${form.net} onChange=${set('net')}/><span>Connect to the network<small>Uses the host’s bridge and DHCP. For a static IP address, configure the guest instead.</small></span></label>
+            <label class="tick"><input type="checkbox" checked=${form.net} onChange=${set('net')}/><span>Connect to the network<small>Uses the host’s bridge.${form.from === 'installer' && ' For a static IP address, use the installer’s network settings.'}</small></span></label>
             ${form.net && !form.bridge && html`<${NoBridge}/>`}
             ${form.net && may('admin') && html`<div class="pair">${field('bridge', 'Bridge', { required: false }, 'Leave empty for the default bridge')}${field('vlan', 'VLAN', { required: false, inputmode: 'numeric', pattern: '[0-9]*', title: 'A VLAN ID, for example 20' }, 'VLAN ID. Leave empty for untagged')}</div>`}
+            ${offersIp(form) && ipFields}
             <label class="tick"><input type="checkbox" checked=${form.ha} onChange=${set('ha')}/><span>High availability</span></label>
             <div class="field"><label for="firmware">Firmware</label><select id="firmware" value=${form.firmware} onChange=${set('firmware')}><option value="uefi">UEFI</option><option value="bios">BIOS (legacy)</option></select></div></fieldset>`}
         ${trouble && html`<${Note} kind="bad">${capital(trouble)}<//>`}
         ${busy && spec.disks.some((disk) => whenAdded(disk.image ?? disk.path)) && html`<p class="muted" role="status">${spec.name} is created as soon as ${image} is uploaded. You can use other pages meanwhile.</p>`}
         <div class="row"><button class="btn primary" disabled=${busy || missing} aria-busy=${busy}>Create ${form.name || 'VM'}</button>${missing && html`<small class="muted">${form.from === 'vm' ? 'No template is available' : form.from === 'disk' ? 'No disk is available' : 'Upload an image first'}</small>`}<a class="btn quiet" href="#/vms" onClick=${() => setForm(EMPTY)}>Cancel</a></div>
-    </form><aside class="card beside"><header><h2>CLI command</h2></header><${Cmd} text=${model ? `drover vm create ${form.name || 'NAME'} --template ${model.name}${startOption(model, starts)}` : command}/></aside></div>`;
+    </form><aside class="card beside"><header><h2>CLI command</h2></header><${Cmd} text=${model ? `drover vm create ${form.name || 'NAME'} --template ${model.name}${ipOptions(cloneIp)}${startOption(model, starts)}` : command}/></aside></div>`;
 }

@@ -207,7 +207,7 @@ function Nics({ vm: { name, spec } }) {
     const action = (title, run) => may('operator') && html`<button class="btn quiet" onClick=${run}>${title}</button>`;
     return html`<section class="card"><header><h2>NICs</h2>${action('Add NIC…', () => askCard(name))}</header>${spec.nics.length === 0 ? html`<p class="muted">No NICs.</p>` : html`<div class="scroll"><table class="folds">
         <thead><tr><th>Network</th><th>MAC</th><th><span class="sr">Actions</span></th></tr></thead>
-        <tbody>${spec.nics.map((nic) => html`<tr key=${nic.mac}><td><b>${networkOf(nic)}</b></td><td class="muted"><code>${nic.mac}</code></td>
+        <tbody>${spec.nics.map((nic) => html`<tr key=${nic.mac}><td><b>${networkOf(nic)}</b>${[nic.ip, nic.ip6].filter(Boolean).map((ip) => html`<br/><code>${ip}</code>`)}</td><td class="muted"><code>${nic.mac}</code></td>
             <td class="same">${may('admin') && action('Network…', () => askNetwork(name, nic))}${action('Remove…', () => askNoCard(name, nic))}</td></tr>`)}</tbody></table></div>`}</section>`;
 }
 

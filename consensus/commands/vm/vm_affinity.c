@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/spec/vm_spec.h"
+#include "consensus/spec/vm_static_ip.h"
 #include "consensus/state/record.h"
 #include "proto/machine.h"
 #include "proto/spec_fields.h"
@@ -139,6 +140,7 @@ static bool join_disks(const Drover__VmRecord *vm, const Drover__VmSpec *wanted,
     return good;
 }
 
+/* A NIC with an IP address neither comes nor goes: cloud-init reads it at boot, from a disk that the VM may lack. */
 static bool join_nics(const Drover__VmRecord *vm, const Drover__VmSpec *wanted, struct joined *joined)
 {
     size_t next = 0;
@@ -148,13 +150,14 @@ static bool join_nics(const Drover__VmRecord *vm, const Drover__VmSpec *wanted, 
         if (next < wanted->n_nics && is_same_nic(nic, wanted->nics[next])) {
             good = add_nic(joined, nic, wanted->nics[next++]->leaves);
         } else if (!vm_affinity_is_awaited(vm, nic->since_epoch)) {
-            good = add_nic(joined, nic, true);
+            good = !vm_static_ip_on_nic(nic) && add_nic(joined, nic, true);
         }
     }
     for (; good && next < wanted->n_nics; next++) {
         for (size_t i = 0; good && i < joined->nic_count; i++) {
             good = wanted->nics[next]->mac[0] == '\0' || strcmp(joined->nics[i]->mac, wanted->nics[next]->mac) != 0;
         }
+        good = good && !vm_static_ip_on_nic(wanted->nics[next]);
         good = good && strcmp(wanted->nics[next]->model, "e1000e") != 0 && add_nic(joined, wanted->nics[next], false);
     }
     return good;

@@ -9,6 +9,7 @@
 #include "consensus/spec/vm_spec_usb.h"
 #include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
+#include "consensus/state/vm/ip_conflicts.h"
 
 static bool disk_agrees(const Drover__DiskSpec *disk, const Drover__VmSpec *other)
 {
@@ -93,6 +94,7 @@ int spec_conflicts_check(const Drover__ClusterState *record, const struct state_
     int rv = state_index_conflicts(index, spec, own < 0 ? NULL : record->vms[own])
                  ? find_conflict(record, index, own_id, spec, err)
                  : 0;
+    rv = rv != 0 ? rv : ip_conflicts_check(record, own < 0 ? NULL : record->vms[own], spec, err);
     rv = rv != 0 ? rv : vm_spec_affinity_check_hosts(record, spec, err);
     return rv != 0 ? rv : vm_spec_usb_check_use(record, own_id, spec->usb, err);
 }

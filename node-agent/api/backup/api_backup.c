@@ -32,6 +32,7 @@
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/storage/api_disk.h"
 #include "node-agent/api/vm/api_describe.h"
+#include "node-agent/api/vm/spec_copy_ip.h"
 #include "node-agent/api/vm/vm_handlers.h"
 
 #define SOME_PLACE "the backup target" /* for whoever sees some VMs only */
@@ -389,6 +390,7 @@ static int describe(const Drover__BackupRecord *backup, const char *name, Drover
     for (size_t i = 0; rv == 0 && other && i < spec->n_nics; i++) {
         rv = record_set_string(&spec->nics[i]->mac, "");
     }
+    rv = rv == 0 && other ? spec_copy_ip_apply(&(const struct spec_copy_ip){0}, spec, &(struct error){0}) : rv;
     spec->protected_ = spec->protected_ && !other;
     spec->vars_disk_id = 0;
     ret_new->count = 0;

@@ -22,6 +22,7 @@
 #include "node-agent/api/storage/api_disk.h"
 #include "node-agent/api/storage/storage_handlers.h"
 #include "node-agent/api/vm/api_describe.h"
+#include "node-agent/api/vm/spec_copy_ip.h"
 #include "node-agent/api/vm/vm_handlers.h"
 
 #define DISKS_MAX     (LIMIT_VM_DISKS + 1)
@@ -427,6 +428,7 @@ struct clone {
     uint64_t memory_bytes; /* 0: as the VM's; so `cpus` */
     uint32_t cpus;
     bool start;
+    struct spec_copy_ip ip;
 };
 
 Drover__VmSpec *api_spec_copy(const Drover__VmSpec *spec)
@@ -514,9 +516,12 @@ static void propose_clone(struct api_call *call, const struct subject *subject, 
 static void clone_vm(struct api_call *call, const struct subject *subject, uint64_t snapshot_id, const struct clone *clone)
 {
     Drover__VmSpec *spec = api_spec_copy(subject->vm->spec);
+    struct error err = {0};
     bool by_admin = call->who.role == DROVER__USER_ROLE__USER_ROLE_ADMIN;
     if (spec == NULL || record_set_string(&spec->name, clone->name) != 0 || (!by_admin && api_describe_keep_rights(call, "", spec) != 0)) {
         api_fail(call, -ENOMEM, "out of memory");
+    } else if (spec_copy_ip_apply(&clone->ip, spec, &err) != 0) {
+        api_fail_err(call, &err);
     } else {
         spec->memory_bytes = clone->memory_bytes != 0 ? clone->memory_bytes : spec->memory_bytes;
         spec->cpus = clone->cpus != 0 ? clone->cpus : spec->cpus;
@@ -557,6 +562,7 @@ void api_clone(struct api_call *call)
         clone.memory_bytes = json_reader_size(&reader, "memory", true);
         clone.cpus = (uint32_t)json_reader_number(&reader, "cpus", 0, LIMIT_VCPUS, 0);
         clone.start = json_reader_bool(&reader, "start", true);
+        spec_copy_ip_read(&reader, &clone.ip);
     }
     if (json_reader_end(&reader) != 0) {
         api_fail_err(call, &err);

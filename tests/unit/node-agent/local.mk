@@ -705,7 +705,7 @@ tests_unit_node_agent_vmms_fake_vmm_LDADD = proto/libproto.a base/libbase.a $(PR
 check_PROGRAMS += tests/unit/node-agent/vmms/test_cloud_seed
 tests_unit_node_agent_vmms_test_cloud_seed_SOURCES = tests/unit/node-agent/vmms/test_cloud_seed.c \
 	tests/unit/support/unit.h
-tests_unit_node_agent_vmms_test_cloud_seed_LDADD = node-agent/libagent.a proto/libproto.a base/libbase.a \
+tests_unit_node_agent_vmms_test_cloud_seed_LDADD = node-agent/libagent.a consensus/libconsensus.a proto/libproto.a base/libbase.a \
 	$(JANSSON_LIBS) $(UV_LIBS) $(PROTOBUF_C_LIBS) $(ZLIB_LIBS) $(UNIT_LIBS)
 
 check_PROGRAMS += tests/unit/node-agent/vmms/test_frame_link

@@ -106,12 +106,12 @@ static void test_a_disk_waits_for_the_data_that_are_sent_to_it(void **state)
     assert_true(cluster_state_view(f->backend.state)->disks[0]->removing);
 }
 
-static void run_web(struct fixture *f)
+static void run_vm(struct fixture *f, const char *spec)
 {
     Drover__Command command = DROVER__COMMAND__INIT;
     Drover__VmAssign assign = DROVER__VM_ASSIGN__INIT;
     Drover__VmStarted started = DROVER__VM_STARTED__INIT;
-    (void)ask(f, "POST", "/vms", "{\"name\":\"web\",\"memory\":\"1G\",\"kernel\":\"/k\",\"disks\":[{\"size\":\"1G\"}]}", 201);
+    (void)ask(f, "POST", "/vms", spec, 201);
     make_whole(f, 1);
     const Drover__VmRecord *vm = cluster_state_view(f->backend.state)->vms[0];
     assign.vm_id = started.vm_id = vm->vm_id;
@@ -125,6 +125,11 @@ static void run_web(struct fixture *f)
     command.what_case = DROVER__COMMAND__WHAT_VM_STARTED;
     command.vm_started = &started;
     apply(f, &command);
+}
+
+static void run_web(struct fixture *f)
+{
+    run_vm(f, "{\"name\":\"web\",\"memory\":\"1G\",\"kernel\":\"/k\",\"disks\":[{\"size\":\"1G\"}]}");
 }
 
 static void test_a_vm_migrates_to_a_host_without_a_replica(void **state)
@@ -325,6 +330,25 @@ static void test_the_clone_of_a_protected_vm_is_not_protected(void **state)
     (void)take_monday(f);
     (void)ask(f, "POST", "/vms/web/clone", "{\"name\":\"one\",\"snapshot\":\"monday\"}", 201);
     assert_false(json_is_true(json_object_get(json_object_get(f->body, "spec"), "protected")));
+}
+
+static const char *first_nic(const struct fixture *f, const char *field)
+{
+    return text_of(json_array_get(json_object_get(json_object_get(f->body, "spec"), "nics"), 0), field);
+}
+
+static void test_a_clone_gets_its_own_ip_address(void **state)
+{
+    struct fixture *f = *state;
+    run_vm(f, "{\"name\":\"web\",\"memory\":\"1G\",\"kernel\":\"/k\",\"disks\":[{\"size\":\"1G\"}],"
+              "\"nics\":[{\"ip\":\"10.7.0.20/24\",\"gateway\":\"10.7.0.1\"}]}");
+    (void)take_monday(f);
+    (void)ask(f, "POST", "/vms/web/clone", "{\"name\":\"one\",\"snapshot\":\"monday\",\"ip\":\"10.7.0.20/24\"}", 409);
+    (void)ask(f, "POST", "/vms/web/clone", "{\"name\":\"one\",\"snapshot\":\"monday\",\"ip\":\"10.7.0.21/24\"}", 201);
+    assert_string_equal(first_nic(f, "ip"), "10.7.0.21/24");
+    assert_string_equal(first_nic(f, "gateway"), "10.7.0.1");
+    (void)ask(f, "POST", "/vms/web/clone", "{\"name\":\"two\",\"snapshot\":\"monday\"}", 201);
+    assert_string_equal(first_nic(f, "ip"), "dhcp");
 }
 
 static void test_a_disk_stays_redundant_while_a_replica_moves(void **state)
@@ -550,6 +574,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_right_reaches_the_disks_of_its_vm_only, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_only_an_administrators_clone_gives_rights, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_the_clone_of_a_protected_vm_is_not_protected, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_a_clone_gets_its_own_ip_address, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_disk_stays_redundant_while_a_replica_moves, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_disk_moves_out_of_a_full_pool_by_a_plain_resync, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_at_level_2_copies_move_and_change_in_number, setup_storage, teardown),
