@@ -7,6 +7,7 @@ later, it does the same once more.
     FOLDER/fit/answer          what `fit` says in the end: from here on, the layers that it names get into the disks"""
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import re
@@ -17,8 +18,10 @@ from typing import Any
 
 from importer import fit_jail
 from importer.fault import Fault
+from importer.target import Target
 
 ROOM_BYTES = 2 << 30  # virt-v2v asks for half of that
+PIECE_BYTES = 4 << 20
 
 
 class Layers:
@@ -77,13 +80,42 @@ class Layers:
         found = self.settled()
         if found is None:
             raise Fault(f"{self.folder} was removed during the conversion", later=True)
-        for place, device in self.devices.items() if found["kind"] else ():
-            words = ["qemu-img", "commit", "-q", "-d", "-t", "none", "-f", "qcow2", f"{fit_jail.WORK}/{found['kind']}.{place}"]
-            if not fit_jail.run(fit_jail.command(self.folder, {place: device}, words), self.path("commit.log")):
-                raise Fault(f"cannot write {device}: {fault_line(self.path('commit.log'))}", later=True)
+        for place, (device, size) in self.disks.items() if found["kind"] else ():
+            name = f"{found['kind']}.{place}"
+            extents = self.extents(name)
+            try:
+                with contextlib.closing(Target(f"{place},{device},{size}")) as target:
+                    commit(self.path(name), extents, target)
+            except OSError as error:
+                raise Fault(f"cannot write {device}: {error.strerror}", later=True) from error
         answer: dict[str, Any] = found["answer"]
         shutil.rmtree(self.folder)
         return answer
+
+    def extents(self, name: str) -> list[dict[str, Any]]:
+        """What the layer itself has, as `qemu-img map` describes it."""
+        image = {"driver": "qcow2", "backing": None, "file": {"driver": "file", "filename": f"{fit_jail.WORK}/{name}"}}
+        words = fit_jail.command(self.folder, {}, ["qemu-img", "map", "--output=json", "json:" + json.dumps(image)])
+        ran = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", check=False)
+        if ran.returncode != 0:
+            raise Fault(f"cannot read the converted guest: {ran.stderr}", later=True)
+        return [extent for extent in json.loads(ran.stdout) if extent["present"]]
+
+
+def commit(path: str, extents: list[dict[str, Any]], target: Target) -> None:
+    """As `qemu-img commit`, which cannot write through to both replicas. The jail may have replaced the file at `path`."""
+    with open(os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK), "rb") as layer:
+        for extent in extents:
+            if extent["zero"]:
+                target.clear(extent["start"], extent["length"])
+                continue
+            if "offset" not in extent:
+                raise Fault(f"{path} is compressed or encrypted")
+            for done in range(0, extent["length"], PIECE_BYTES):
+                size = min(PIECE_BYTES, extent["length"] - done)
+                data = os.pread(layer.fileno(), size, extent["offset"] + done)
+                target.write(extent["start"] + done, data.ljust(size, b"\0"), blank=False)  # qcow2 reads zeros past the file's end
+    target.sync()
 
 
 def sync(path: str) -> None:

@@ -104,12 +104,25 @@ bool image_receive_busy(const struct image_receive *receive)
     return receive->done != NULL;
 }
 
+/* On another thread: destroying an AIO context waits for the kernel's RCU grace periods. */
+static void release(uv_work_t *request)
+{
+    struct image_receive *receive = request->data;
+    write_through_done(&receive->writer);
+}
+
+static void after_release(uv_work_t *request, int status)
+{
+    CHECK(status == 0); /* nobody cancels it */
+    free(request->data);
+}
+
 void image_receive_close(struct image_receive *receive)
 {
     if (receive != NULL) {
         CHECK(receive->done == NULL);
-        write_through_done(&receive->writer);
-        (void)close(receive->fd); /* what counts was flushed */
-        free(receive);
+        cleanup_fd(&receive->fd); /* what counts was flushed */
+        receive->work.data = receive;
+        CHECK(uv_queue_work(receive->loop, &receive->work, release, after_release) == 0);
     }
 }

@@ -23,7 +23,7 @@ int image_receive_write(struct image_receive *receive, uint64_t offset, const vo
 /* All that was written is on the device. */
 int image_receive_flush(struct image_receive *receive, image_receive_done done, void *owner);
 bool image_receive_busy(const struct image_receive *receive);
-/* Not while it is busy. NULL: nothing. */
+/* Closes the device at once, and frees the rest through the loop. Not while it is busy. NULL: nothing. */
 void image_receive_close(struct image_receive *receive);
 
 #endif

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "vmm/storage/image_tool.h"
 
+#include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +16,9 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "base/limits.h"
+#include "base/write_through.h"
 #include "vmm/jail/jail.h"
+#include "vmm/storage/image_sink.h"
 #include "vmm/storage/storage_chain.h"
 #include "vmm/storage/daemon/storage_jail.h"
 
@@ -25,18 +29,23 @@
 /* An image may ask for any memory, and for any time to read its tables. */
 #define MEMORY_BYTES_MAX (UINT64_C(4) << 30)
 #define LOOK_SECONDS_MAX 30
+#define SINK_OPTIONS     "driver=nbd,server.type=fd,server.str=3"
+
+static_assert(STORAGE_JAIL_TALK_FD == 3, "SINK_OPTIONS names it");
 
 static const char usage[] =
     "usage: drover-vmm image info|check FILE... ARGUMENT...\n"
-    "       drover-vmm image convert FILE... TO ARGUMENT...\n"
+    "       drover-vmm image convert|fill FILE... TO ARGUMENT...\n"
     "\n"
     "Run 'qemu-img info --output=json ARGUMENT... FILE', 'qemu-img check' likewise, or\n"
     "'qemu-img convert ARGUMENT... FILE TO' in a jail that contains only these files. Each FILE is read-only,\n"
-    "and all but the first are parts of the first. All paths must be absolute, and TO must exist.\n";
+    "and all but the first are parts of the first. All paths must be absolute, and TO must exist.\n"
+    "'fill' converts into a raw TO that reads as zeros, with writes that are durable on both replicas of a disk.\n";
 
 /* What is asked for, as words of the command line. */
 struct order {
     bool converts;
+    const char *filled; /* TO of `fill`, which stays outside the jail; NULL: another command */
     struct storage_chain files;
     char *arguments[ARGUMENTS_MAX];
     char vhd[2 * LIMIT_PATH_SIZE]; /* the first file, as qemu-img's options */
@@ -67,30 +76,44 @@ static bool name_vhd(struct order *order, const char *path)
     return *path == '\0';
 }
 
+/* Zeros are skipped in units of a thin pool's chunk. */
+static void add_sink(struct order *order, unsigned *count)
+{
+    static const char *const words[] = {"-n", "--target-is-zero", "-S", "64k", "--target-image-opts", SINK_OPTIONS};
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        add(order, count, words[i]);
+    }
+}
+
 /* FILE... [TO ARGUMENT...]: files begin with a "/", arguments don't. */
 static bool order_read(struct order *order, int argc, char **argv)
 {
     int paths = 0, count = argc - 2;
     char **words = argv + 2;
     unsigned used = 0;
-    if (argc < 3 || (strcmp(argv[1], "info") != 0 && strcmp(argv[1], "check") != 0 && strcmp(argv[1], "convert") != 0)) {
+    if (argc < 3) {
         return false;
     }
-    order->converts = strcmp(argv[1], "convert") == 0;
+    bool fills = strcmp(argv[1], "fill") == 0;
+    order->converts = fills || strcmp(argv[1], "convert") == 0;
+    if (!order->converts && strcmp(argv[1], "info") != 0 && strcmp(argv[1], "check") != 0) {
+        return false;
+    }
     while (paths < count && words[paths][0] == '/') {
         paths++;
     }
     int sources = order->converts ? paths - 1 : paths;
     if (sources < 1 || paths > STORAGE_CHAIN_MAX ||
-        count - paths > ARGUMENTS_MAX - 8) {
+        count - paths > ARGUMENTS_MAX - (fills ? 12 : 8)) {
         return false;
     }
     for (int i = 0; i < paths; i++) {
         order->files.files[i] = (struct storage_chain_file){words[i], i >= sources};
     }
-    order->files.count = (unsigned)paths;
+    order->files.count = (unsigned)(fills ? sources : paths);
+    order->filled = fills ? words[sources] : NULL;
     add(order, &used, PROGRAM);
-    add(order, &used, argv[1]);
+    add(order, &used, fills ? "convert" : argv[1]);
     if (!order->converts) {
         add(order, &used, "--output=json");
     }
@@ -108,7 +131,9 @@ static bool order_read(struct order *order, int argc, char **argv)
         }
     }
     add(order, &used, source);
-    if (order->converts) {
+    if (fills) {
+        add_sink(order, &used);
+    } else if (order->converts) {
         add(order, &used, words[sources]);
     }
     return true;
@@ -161,6 +186,32 @@ static int wait_end(pid_t pid)
     return WEXITSTATUS(status);
 }
 
+static int serve(const char *path, int socket)
+{
+    CLEANUP(cleanup_fd) int fd = open(path, O_RDWR | O_CLOEXEC);
+    CLEANUP(write_through_done) struct write_through target = {0};
+    off_t size = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
+    int error = size < 0 ? -errno : write_through_init(&target, fd);
+    return error != 0 ? error : image_sink_serve(socket, &target, (uint64_t)size);
+}
+
+/* If qemu-img went away, it has said why. Otherwise it is killed, so that it cannot blame its socket. */
+static int fill(const char *path, const struct storage_jailed *jailed)
+{
+    int error = serve(path, jailed->talk_fd);
+    if (error == 0 || error == DROVER_ECLOSED) {
+        int status = wait_end(jailed->pid);
+        if (error == 0 || status != EXIT_SUCCESS) {
+            return status;
+        }
+    } else {
+        (void)kill(jailed->pid, SIGKILL);    /* it has ended: as well */
+        (void)waitpid(jailed->pid, NULL, 0); /* its status says nothing */
+    }
+    (void)fprintf(stderr, "cannot write %s: %s\n", path, err_text(error));
+    return EXIT_FAILURE;
+}
+
 static int run(const struct order *order)
 {
     if (access(PROGRAM, X_OK) != 0) {
@@ -188,7 +239,7 @@ static int run(const struct order *order)
         return EXIT_FAILURE;
     }
     pass_signals(jailed.pid, &held);
-    int status = wait_end(jailed.pid);
+    int status = order->filled != NULL ? fill(order->filled, &jailed) : wait_end(jailed.pid);
     cleanup_fd(&jailed.talk_fd);
     cleanup_fd(&jailed.folder_fd);
     return status;

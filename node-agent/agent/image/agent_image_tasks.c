@@ -99,6 +99,9 @@ static void close_if_idle(struct agent_image_tasks *tasks)
             return; /* its end comes here, too */
         }
     }
+    for (struct work *work = tasks->works; work != NULL; work = work->next) {
+        image_receive_close(TAKE(work->receive));
+    }
     tasks->closed(tasks->closed_owner);
 }
 
@@ -152,8 +155,7 @@ static void fill(struct work *work, const Drover__DiskRecord *disk, const Drover
     (void)snprintf(device, sizeof(device), DISK_DEVICE_PREFIX "%.16s", disk->uid);
     const char *format = strcmp(image->format, "iso") == 0 ? "raw" : image->format;
     const char *vmm = tasks->images->member->config->vmm_path;
-    const char *const arguments[] = {vmm,  "image", "convert", source, device, "-p",  "-n", "--target-is-zero",
-                                     "-t", "none",  "-f",      format, "-O",   "raw", NULL};
+    const char *const arguments[] = {vmm, "image", "fill", source, device, "-p", "-f", format, NULL};
     if (child_task_start(tasks->images->member->loop, arguments, &run_ops, work, &work->run) != 0) {
         run_failed(work, "out of memory");
     }
@@ -506,7 +508,6 @@ void agent_image_tasks_free(struct agent_image_tasks *tasks)
     while (tasks != NULL && tasks->works != NULL) {
         struct work *work = tasks->works;
         tasks->works = work->next;
-        image_receive_close(work->receive);
         free(work);
     }
     while (tasks != NULL && tasks->exports != NULL) {

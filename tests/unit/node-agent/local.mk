@@ -497,6 +497,12 @@ tests_unit_node_agent_http_test_web_socket_SOURCES = tests/unit/node-agent/http/
 	tests/unit/support/unit.h
 tests_unit_node_agent_http_test_web_socket_LDADD = $(API_TEST_LIBS)
 
+check_PROGRAMS += tests/unit/node-agent/images/test_image_receive
+tests_unit_node_agent_images_test_image_receive_SOURCES = tests/unit/node-agent/images/test_image_receive.c \
+	tests/unit/support/unit.h
+tests_unit_node_agent_images_test_image_receive_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=write_through_done
+tests_unit_node_agent_images_test_image_receive_LDADD = node-agent/libagent.a base/libbase.a $(UV_LIBS) $(UNIT_LIBS)
+
 check_PROGRAMS += tests/unit/node-agent/images/test_web_fetch
 tests_unit_node_agent_images_test_web_fetch_SOURCES = tests/unit/node-agent/images/test_web_fetch.c \
 	tests/unit/support/unit.h

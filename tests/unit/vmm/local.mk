@@ -217,6 +217,10 @@ tests_unit_vmm_storage_test_disk_identity_SOURCES = tests/unit/vmm/storage/test_
 	tests/unit/support/unit.h
 tests_unit_vmm_storage_test_disk_identity_LDADD = $(VMM_TEST_LIBS) $(JANSSON_LIBS)
 
+check_PROGRAMS += tests/unit/vmm/storage/test_image_sink
+tests_unit_vmm_storage_test_image_sink_SOURCES = tests/unit/vmm/storage/test_image_sink.c tests/unit/support/unit.h
+tests_unit_vmm_storage_test_image_sink_LDADD = vmm/libvmm.a base/libbase.a $(UNIT_LIBS)
+
 check_PROGRAMS += tests/unit/vmm/storage/test_storage
 tests_unit_vmm_storage_test_storage_SOURCES = tests/unit/vmm/storage/test_storage.c tests/unit/support/unit.h
 tests_unit_vmm_storage_test_storage_CPPFLAGS = $(AM_CPPFLAGS) $(JANSSON_CFLAGS)
