@@ -157,6 +157,7 @@ struct virtio_block {
     const char *found_format; /* "": it was said */
     uint32_t sector; /* that the guest was promised; 0: none, the device's own */
     uint64_t known_bytes; /* the disk's size as an arriving guest knows it */
+    bool arrives_unflushed; /* its state is from a VMM that did not write through */
     uint8_t serial[BLOCK_ID_SIZE];
     bool hidden; /* its requests come by block_front.h: the next two */
     void (*front_done)(void *owner, bool good);

@@ -130,6 +130,7 @@ static int save(struct device *device, struct buffer *out)
     message.capacity_sectors = block->disk.size_bytes / BLOCK_SECTOR_SIZE;
     message.block_size = block->disk.offset_align;
     message.read_only = block->disk.read_only;
+    message.writes_durable = block->disk.ruled;
     message.serial.data = block->serial;
     message.serial.len = BLOCK_ID_SIZE;
     message.n_taken_heads = block_io_taken(block, heads);
@@ -210,6 +211,7 @@ static int message_load(struct virtio_device *virtio, const ProtobufCMessage *ba
         block->taken_heads[i] = message->taken_heads[i];
     }
     block->taken_count = (unsigned)message->n_taken_heads;
+    block->arrives_unflushed = !message->writes_durable;
     memset(block->serial, 0, BLOCK_ID_SIZE);
     if (message->serial.len > 0) {
         memcpy(block->serial, message->serial.data, message->serial.len);
@@ -234,6 +236,7 @@ static int hidden_save(struct device *device, struct buffer *out)
     message.capacity_sectors = block->disk.size_bytes / BLOCK_SECTOR_SIZE;
     message.block_size = block->disk.offset_align;
     message.read_only = block->disk.read_only;
+    message.writes_durable = block->disk.ruled;
     message.serial.data = block->serial;
     message.serial.len = BLOCK_ID_SIZE;
     return state_pack(&message.base, out);
@@ -253,6 +256,7 @@ static int hidden_message_load(struct virtio_device *virtio, const ProtobufCMess
     if (block->disk.size_bytes == 0) {
         block->disk.size_bytes = message->capacity_sectors * BLOCK_SECTOR_SIZE;
     }
+    block->arrives_unflushed = !message->writes_durable;
     memset(block->serial, 0, BLOCK_ID_SIZE);
     if (message->serial.len > 0) {
         memcpy(block->serial, message->serial.data, message->serial.len);
@@ -641,8 +645,23 @@ static int one_unlock(struct virtio_block *block, struct error *err)
                                 : block_disk_unlock(&block->disk, err);
 }
 
+/* The guest's flushes will not reach a replicated disk, so what an older release has left in its cache is flushed now. */
+static int arrived_flush(struct virtio_block *block, struct error *err)
+{
+    if (block->arrives_unflushed && block->disk.ruled && !block->disk.read_only && fdatasync(block->disk.fd) < 0) {
+        return error_set(err, -errno, "cannot flush disk %s: %s", block->disk.path, err_text(-errno));
+    }
+    block->arrives_unflushed = false;
+    return 0;
+}
+
 static int one_lock(struct virtio_block *block, struct error *err)
 {
+    int ret = arrived_flush(block, err);
+
+    if (ret < 0) {
+        return ret;
+    }
     return block->vhost != NULL ? block_vhost_claim(block, err)
                                 : block_disk_lock(&block->disk, err);
 }

@@ -289,6 +289,23 @@ static void test_replicated_disk_writes_through_without_a_ring(void **state)
     assert_writes_through(*state);
 }
 
+/* The first request uses up the budget of many minutes. */
+static void test_zeroes_for_a_replicated_disk_count_against_its_bandwidth(void **state)
+{
+    struct block_driver *f = *state;
+    uint16_t head;
+    uint32_t written;
+
+    block_driver_add_config(f, (struct virtio_block_config){.disk.bandwidth = 1024}, 1, BLOCK_DRIVER_F_FLUSH);
+    virtio_block_next(vm_devices(f->vm), NULL)->disk.ruled = true;
+    range_put(f, 0, 2048, 0);
+    block_driver_request_run(f, BLOCK_DRIVER_ZEROES, 0, BLOCK_DRIVER_PAYLOAD_GPA, 16, BLOCK_DRIVER_OK);
+    block_driver_request_add(f, BLOCK_DRIVER_ZEROES, 0, BLOCK_DRIVER_PAYLOAD_GPA, 16);
+    fake_vm_run_ms(f->vm, 50);
+    assert_false(driver_used(&f->driver, 0, &head, &written));
+    assert_non_null(virtio_block_next(vm_devices(f->vm), NULL)->pending.first);
+}
+
 static void test_disk_that_shrank_gives_an_error_once_in_the_log(void **state)
 {
     struct block_driver *f = *state;
@@ -479,6 +496,7 @@ int main(void)
         BLOCK_TEST(test_read_only_disk_refuses_writes),
         BLOCK_TEST(test_replicated_disk_gets_zeroes_as_data_and_no_flush),
         BLOCK_TEST(test_replicated_disk_writes_through_without_a_ring),
+        BLOCK_TEST(test_zeroes_for_a_replicated_disk_count_against_its_bandwidth),
         BLOCK_TEST(test_zeroes_are_written),
         BLOCK_TEST(test_zeroes_are_written_without_a_ring),
         BLOCK_TEST(test_a_disk_that_was_opened_outside_needs_no_ring),

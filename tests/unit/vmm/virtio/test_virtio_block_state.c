@@ -3,6 +3,8 @@
  * states are refused. */
 #include "tests/unit/support/unit.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -12,6 +14,7 @@
 #include "tests/unit/vmm/virtio/block_driver.h"
 #include "vmm/device.h"
 #include "vmm/memory/guest_ram.h"
+#include "vmm/virtio/block/block_io.h"
 #include "vmm/virtio/block/virtio_block.h"
 
 static void save(struct vm *vm, struct buffer *out)
@@ -176,6 +179,32 @@ static void test_state_of_another_disk_is_refused(void **state)
     buffer_done(&saved);
 }
 
+/* The device takes its own state as a replicated disk. Its descriptor fails each flush. */
+static int arrive(struct block_driver *f, bool from_new_vmm)
+{
+    struct virtio_block *block = virtio_block_next(vm_devices(f->vm), NULL);
+    struct device *device = vm_devices(f->vm);
+    struct buffer saved;
+    struct error err = {0};
+    int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+
+    assert_int_equal(dup2(null, block->disk.fd), block->disk.fd);
+    assert_int_equal(close(null), 0);
+    block->disk.ruled = from_new_vmm;
+    save(f->vm, &saved);
+    block->disk.ruled = true;
+    assert_int_equal(device->ops->load(device, device->ops->version, saved.data, saved.size, &err), 0);
+    buffer_done(&saved);
+    return virtio_block_lock(device, &err);
+}
+
+static void test_a_replicated_disk_is_flushed_only_after_an_older_vmm(void **state)
+{
+    block_driver_add(*state, false, false);
+    assert_int_equal(arrive(*state, true), 0);
+    assert_int_equal(arrive(*state, false), -EINVAL);
+}
+
 int main(void)
 {
 #define BLOCK_TEST(name)                                                                 \
@@ -185,6 +214,7 @@ int main(void)
         BLOCK_TEST(test_malformed_state_is_refused),
         BLOCK_TEST(test_a_disk_that_grew_is_the_same),
         BLOCK_TEST(test_state_of_another_disk_is_refused),
+        BLOCK_TEST(test_a_replicated_disk_is_flushed_only_after_an_older_vmm),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
