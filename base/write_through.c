@@ -194,6 +194,19 @@ int write_through_write(struct write_through *writer, const void *data, size_t s
     return write_all(writer, span.data, span.size, span.offset);
 }
 
+/* How much of `size` bytes at `offset` is in their first chunk. */
+static size_t chunk_part(size_t size, uint64_t offset)
+{
+    size_t part = CHUNK_BYTES - (size_t)(offset % CHUNK_BYTES);
+
+    return part < size ? part : size;
+}
+
+static bool is_zero(const uint8_t *data, size_t size)
+{
+    return data[0] == 0 && memcmp(data, data + 1, size - 1) == 0;
+}
+
 int write_through_sparse(struct write_through *writer, const void *data, size_t size, uint64_t offset)
 {
     const uint8_t *bytes = data;
@@ -201,16 +214,35 @@ int write_through_sparse(struct write_through *writer, const void *data, size_t 
     int error = 0;
 
     for (size_t at = 0; error == 0 && at < size;) {
-        size_t piece = CHUNK_BYTES - (size_t)((offset + at) % CHUNK_BYTES);
+        size_t piece = chunk_part(size - at, offset + at);
 
-        piece = piece < size - at ? piece : size - at;
-        if (bytes[at] == 0 && memcmp(bytes + at, bytes + at + 1, piece - 1) == 0) {
+        if (is_zero(bytes + at, piece)) {
             error = write_through_write(writer, bytes + first, at - first, offset + first);
             first = at + piece;
         }
         at += piece;
     }
     return error != 0 ? error : write_through_write(writer, bytes + first, size - first, offset + first);
+}
+
+int write_through_clear(struct write_through *writer, size_t size, uint64_t offset)
+{
+    CLEANUP(span_done) struct span span = {.data = aligned_alloc(MEMORY_ALIGN, round_up(size + 1, MEMORY_ALIGN))};
+    int error = span.data == NULL ? -ENOMEM : write_through_read(writer, span.data, size, offset);
+    size_t first = 0; /* of the run that is not written yet */
+
+    for (size_t at = 0; error == 0 && at < size;) {
+        size_t piece = chunk_part(size - at, offset + at);
+
+        if (is_zero(span.data + at, piece)) {
+            error = write_through_write(writer, span.data + first, at - first, offset + first);
+            first = at + piece;
+        } else {
+            memset(span.data + at, 0, piece);
+        }
+        at += piece;
+    }
+    return error != 0 ? error : write_through_write(writer, span.data + first, size - first, offset + first);
 }
 
 int write_through_read(const struct write_through *writer, void *data, size_t size, uint64_t offset)

@@ -38,6 +38,8 @@ int64_t write_through_vectors(struct write_through *writer, const struct iovec *
 int write_through_write(struct write_through *writer, const void *data, size_t size, uint64_t offset);
 /* The same, but skips each 64 KiB of the device that would get only zeros, so that a thin volume stays thin. */
 int write_through_sparse(struct write_through *writer, const void *data, size_t size, uint64_t offset);
+/* Makes a range read as zeros. Writes only each 64 KiB that has other data, so that a thin volume does not grow. */
+int write_through_clear(struct write_through *writer, size_t size, uint64_t offset);
 /* Any alignment. -ENODATA: the file ends earlier, and `data` has what there was. */
 int write_through_read(const struct write_through *writer, void *data, size_t size, uint64_t offset);
 /* Makes all completed writes durable, which those to a block device already are. */

@@ -110,15 +110,14 @@ int live_disk_read(struct live_disk *disk, uint8_t *data, size_t size, uint64_t 
 /* `data` NULL: zeros. A device gets them as data, because its write-zeroes is not durable without a flush. */
 static int piece_write(struct live_disk *disk, const uint8_t *data, const struct piece *piece)
 {
-    if (data == NULL && !write_through_is_device(&disk->device)) {
-        int mode = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE;
-        return fallocate(disk->order.fd, mode, (off_t)piece->at, (off_t)piece->size) == 0 ? 0 : -errno;
+    if (data != NULL) {
+        return write_through_write(&disk->device, data, (size_t)piece->size, piece->at);
     }
-    uint8_t *zeros = data == NULL ? calloc(1, (size_t)piece->size) : NULL;
-    data = data != NULL ? data : zeros;
-    int rv = data == NULL ? -ENOMEM : write_through_write(&disk->device, data, (size_t)piece->size, piece->at);
-    free(zeros);
-    return rv;
+    if (write_through_is_device(&disk->device)) {
+        return write_through_clear(&disk->device, (size_t)piece->size, piece->at);
+    }
+    int mode = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE;
+    return fallocate(disk->order.fd, mode, (off_t)piece->at, (off_t)piece->size) == 0 ? 0 : -errno;
 }
 
 /* `data` NULL: zeros. What is overwritten whole need not be fetched. */

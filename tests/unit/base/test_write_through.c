@@ -87,12 +87,28 @@ static void test_errors_are_returned(void **state)
     device_check_and_close(&writer, fd, expected);
 }
 
+static void test_clearing_allocates_no_chunk_that_reads_as_zeros(void **state)
+{
+    static uint8_t expected[SIZE];
+    struct write_through writer;
+    int fd = device_open(&writer, expected);
+
+    (void)state;
+    assert_int_equal(fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, CHUNK, CHUNK), 0);
+    assert_int_equal(write_through_clear(&writer, SIZE - 200, 100), 0);
+    assert_int_equal(lseek(fd, 0, SEEK_HOLE), CHUNK);
+    assert_int_equal(lseek(fd, CHUNK, SEEK_DATA), 2 * CHUNK);
+    memset(expected + 100, 0, SIZE - 200);
+    device_check_and_close(&writer, fd, expected);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_unaligned_writes_keep_their_neighbours),
         cmocka_unit_test(test_sparse_write_skips_only_chunks_of_zeros),
         cmocka_unit_test(test_errors_are_returned),
+        cmocka_unit_test(test_clearing_allocates_no_chunk_that_reads_as_zeros),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
