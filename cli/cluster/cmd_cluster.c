@@ -296,15 +296,15 @@ static void print_encryption(const json_t *encryption)
     size_t index;
     const json_t *name;
     const char *state = cli_text(encryption, "state");
-    if (strcmp(state, "on") == 0) {
-        (void)printf("replicas  replication is encrypted\n");
-    } else if (strcmp(state, "off") == 0) {
+    bool on = strcmp(state, "on") == 0;
+    if (strcmp(state, "off") == 0) {
         (void)printf("replicas  replication is not encrypted (`drover cluster set encrypt-replication on`)\n");
-    } else if (strcmp(state, "starting") == 0) {
-        (void)printf("replicas  replication is not encrypted yet");
+    } else if (on || strcmp(state, "starting") == 0) {
+        const char *lead = on ? ", except among offline hosts that have not switched: " : ": waiting for ";
+        (void)printf("replicas  replication is %s", on ? "encrypted" : "not encrypted yet");
         json_array_foreach(json_object_get(encryption, "waiting_for"), index, name)
         {
-            (void)printf("%s%s", index == 0 ? ": waiting for " : ", ", json_string_value(name));
+            (void)printf("%s%s", index == 0 ? lead : ", ", json_string_value(name));
         }
         (void)printf("\n");
     }

@@ -2,6 +2,7 @@
 #include "node-agent/storage/ipsec_xfrm.h"
 
 #include <arpa/inet.h>
+#include <assert.h>
 #include <errno.h>
 #include <linux/xfrm.h>
 #include <stdalign.h>
@@ -11,17 +12,20 @@
 
 #include "base/cleanup.h"
 #include "base/netlink.h"
+#include "consensus/state/storage/encryption.h"
 #include "node-agent/storage/disk_task.h"
 
 #define ANSWER_SIZE   32768u
 #define CIPHER        "rfc4106(gcm(aes))"
 #define TAG_BITS      128u
 #define REPLAY_WINDOW 4096u /* packets: the kernel's maximum, as several CPUs encrypt and send at once */
-#define PORT_END      (DISK_PORT_FIRST + LIMIT_DISKS)
+#define PORT_END      (ENCRYPTION_PORT_LAST + 1)
 #define SELECTORS_MAX 64u /* two for each aligned block of ports */
 /* IKE daemons count their request ids from 1. */
 #define REQUEST_ID_BASE 0x40000000u
 #define REQUEST_ID_MASK 0x3ffffffeu
+
+static_assert(ENCRYPTION_PORT_FIRST == DISK_PORT_FIRST, "the policies cover the ports of all disks");
 
 bool ipsec_ends_read(const char *own, const char *peer, struct ipsec_ends *ret_ends)
 {

@@ -12,6 +12,7 @@
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/spec/text.h"
+#include "consensus/state/storage/encryption.h"
 
 #define PEM_BYTES_MAX 16384u
 #define SHA256_SIZE   32u
@@ -232,6 +233,12 @@ static int check_host_new(struct apply_step *step, const Drover__HostAdd *order,
     int rv = check_host_identity(step, order->name, order->address, order->api_address);
     if (rv != 0) {
         return rv;
+    }
+    if (record->encrypt_replication && !order->witness && encryption_covers_address(order->address)) {
+        return step_refuse(step, DROVER_EBADINPUT, "cluster_port_reserved",
+                           "this cluster encrypts replication traffic, which reserves the ports %u to %u: choose another "
+                           "port for host '%s'",
+                           ENCRYPTION_PORT_FIRST, ENCRYPTION_PORT_LAST, order->name);
     }
     if (order->key_sha256.len != 0 && order->key_sha256.len != HOST_KEY_SHA256_SIZE) {
         return step_refuse(step, DROVER_EBADINPUT, "host_key_invalid",

@@ -16,6 +16,7 @@
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/import/import.h"
+#include "consensus/state/storage/encryption.h"
 #include "consensus/state/storage/snapshot.h"
 #include "consensus/state/vm/migration_defaults.h"
 
@@ -180,6 +181,22 @@ static int set_migration_postcopy(struct apply_step *step, const Drover__Cluster
     return 0;
 }
 
+static int check_encryption(struct apply_step *step, const Drover__ClusterSet *order)
+{
+    if (order->value > 1) {
+        return step_refuse(step, DROVER_EBADINPUT, "setting_value_invalid", "encrypt-replication must be on (1) or off (0)");
+    }
+    for (size_t i = 0; order->value != 0 && i < step->record->n_hosts; i++) {
+        if (encryption_covers_host(step->record->hosts[i])) {
+            return step_refuse(step, DROVER_EWRONGSTATE, "cluster_port_reserved",
+                               "the cluster port of host '%s' is a replication port (%u to %u), which would block the key "
+                               "exchange: choose another port in its droverd.conf",
+                               step->record->hosts[i]->name, ENCRYPTION_PORT_FIRST, ENCRYPTION_PORT_LAST);
+        }
+    }
+    return 0;
+}
+
 int apply_setting_set(struct apply_step *step, const Drover__ClusterSet *order)
 {
     const Drover__ClusterState *record = step->record;
@@ -206,8 +223,7 @@ int apply_setting_set(struct apply_step *step, const Drover__ClusterSet *order)
         message = EVENT_SETTING_TWO_FACTOR;
         break;
     case DROVER__CLUSTER_SETTING__CLUSTER_SETTING_ENCRYPT_REPLICATION:
-        rv = order->value > 1 ? step_refuse(step, DROVER_EBADINPUT, "setting_value_invalid",
-                                            "encrypt-replication must be on (1) or off (0)") : 0;
+        rv = check_encryption(step, order);
         before = record->encrypt_replication;
         message = EVENT_SETTING_ENCRYPT_REPLICATION;
         break;

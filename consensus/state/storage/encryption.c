@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "consensus/state/storage/encryption.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 const char *encryption_address(const Drover__HostRecord *host)
@@ -21,4 +22,23 @@ bool encryption_waits_for(const Drover__ClusterState *view, const Drover__HostRe
     const Drover__HostIpsec *report = encryption_report(view, host);
     return encryption_address(host) != NULL && host->state != DROVER__HOST_STATE__HOST_STATE_DEAD &&
            (report == NULL || !report->secured);
+}
+
+bool encryption_missed_by(const Drover__ClusterState *view, const Drover__HostRecord *host)
+{
+    const Drover__HostIpsec *report = host->ipsec; /* of any agent: the policies outlive it */
+    return encryption_address(host) != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_DEAD &&
+           (report == NULL || report->setting_index != view->encryption_index || !report->secured);
+}
+
+bool encryption_covers_address(const char *address)
+{
+    const char *colon = strrchr(address, ':');
+    unsigned long port = colon != NULL ? strtoul(colon + 1, NULL, 10) : 0;
+    return port >= ENCRYPTION_PORT_FIRST && port <= ENCRYPTION_PORT_LAST;
+}
+
+bool encryption_covers_host(const Drover__HostRecord *host)
+{
+    return !host->witness && (encryption_covers_address(host->address) || encryption_covers_address(host->listen));
 }

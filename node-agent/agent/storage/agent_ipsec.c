@@ -233,10 +233,17 @@ void agent_ipsec_received(struct agent_ipsec *ipsec, uint64_t host_id, const Dro
 
 /* ---- the report to the cluster ---- */
 
-static void describe_problem(const struct agent_ipsec *ipsec, char ret_text[ERROR_TEXT_SIZE])
+static void describe_problem(const struct agent_ipsec *ipsec, const Drover__HostRecord *self,
+                             char ret_text[ERROR_TEXT_SIZE])
 {
     char own[INET6_ADDRSTRLEN], peer[INET6_ADDRSTRLEN];
     int error = ipsec->error;
+    if (encryption_covers_host(self)) {
+        (void)snprintf(ret_text, ERROR_TEXT_SIZE,
+                       "its cluster port is a replication port (%u to %u), which blocks the key exchange after a "
+                       "reboot; choose another port in its droverd.conf",
+                       ENCRYPTION_PORT_FIRST, ENCRYPTION_PORT_LAST);
+    }
     for (unsigned i = 0; i < ipsec->path_count; i++) {
         const struct path *path = &ipsec->paths[i];
         const Drover__HostRecord *host = cluster_state_host(ipsec->context->state, path->host_id);
@@ -296,7 +303,7 @@ static void report(struct agent_ipsec *ipsec, const Drover__HostRecord *self)
     Drover__Command command = DROVER__COMMAND__INIT;
     bool is_news = has_reported_problem(self);
     if (state->encrypt_replication) {
-        describe_problem(ipsec, problem);
+        describe_problem(ipsec, self, problem);
         order.secured = is_secured(ipsec);
         is_news = known == NULL || known->secured != order.secured || strcmp(known->problem, problem) != 0 ||
                   is_switch_over(state);

@@ -9,8 +9,8 @@ json_t *json_encryption(const Drover__ClusterState *view)
 {
     json_t *waiting = json_array();
     bool starting = view->encrypt_replication && !view->encryption_enforced;
-    for (size_t i = 0; starting && i < view->n_hosts; i++) {
-        if (encryption_waits_for(view, view->hosts[i])) {
+    for (size_t i = 0; view->encrypt_replication && i < view->n_hosts; i++) {
+        if (starting ? encryption_waits_for(view, view->hosts[i]) : encryption_missed_by(view, view->hosts[i])) {
             (void)json_array_append_new(waiting, json_string(view->hosts[i]->name));
         }
     }

@@ -2,7 +2,10 @@
 /* The setting encrypt-replication and the hosts' reports, in the replicated state. */
 #include "tests/unit/support/unit.h"
 
+#include "base/err.h"
+#include "consensus/commands/command.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/storage/encryption.h"
 #include "tests/unit/support/small_cluster.h"
 
 static void init(struct small_cluster *cluster)
@@ -31,8 +34,7 @@ static void init(struct small_cluster *cluster)
     }
 }
 
-/* Returns the log index. */
-static uint64_t set(struct small_cluster *cluster, bool on)
+static int try_set(struct small_cluster *cluster, bool on)
 {
     Drover__ClusterSet order = DROVER__CLUSTER_SET__INIT;
     Drover__Command command = DROVER__COMMAND__INIT;
@@ -40,7 +42,13 @@ static uint64_t set(struct small_cluster *cluster, bool on)
     order.value = on;
     command.what_case = DROVER__COMMAND__WHAT_CLUSTER_SET;
     command.cluster_set = &order;
-    assert_int_equal(small_cluster_apply(cluster, &command), 0);
+    return small_cluster_apply(cluster, &command);
+}
+
+/* Returns the log index. */
+static uint64_t set(struct small_cluster *cluster, bool on)
+{
+    assert_int_equal(try_set(cluster, on), 0);
     return cluster_state_view(cluster->state)->encryption_index;
 }
 
@@ -89,11 +97,62 @@ static void test_reports_of_an_earlier_switch_or_agent_do_not_count(void **state
     small_cluster_done(&cluster);
 }
 
+static int join(struct small_cluster *cluster, const char *address)
+{
+    uint8_t hash[32] = {4};
+    char name[] = "h4";
+    Drover__TokenCreate token = DROVER__TOKEN_CREATE__INIT;
+    Drover__HostAdd add = DROVER__HOST_ADD__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    add.name = add.token_id = token.token_id = name;
+    add.secret_sha256 = token.secret_sha256 = (ProtobufCBinaryData){sizeof(hash), hash};
+    cluster->unix_ms = UINT64_C(2000000000000);
+    token.expires_unix_ms = cluster->unix_ms + 1000;
+    command.what_case = DROVER__COMMAND__WHAT_TOKEN_CREATE;
+    command.token_create = &token;
+    (void)small_cluster_apply(cluster, &command); /* a refused join has left it */
+    add.level = LEVEL_NEWEST;
+    add.address = (char *)(uintptr_t)address;
+    command.what_case = DROVER__COMMAND__WHAT_HOST_ADD;
+    command.host_add = &add;
+    return small_cluster_apply(cluster, &command);
+}
+
+static void test_a_cluster_port_among_the_replication_ports_is_refused(void **state)
+{
+    struct small_cluster cluster;
+    init(&cluster);
+    (void)set(&cluster, true);
+    assert_int_equal(join(&cluster, "10.0.0.4:17000"), DROVER_EBADINPUT);
+    (void)set(&cluster, false);
+    assert_int_equal(join(&cluster, "[fd00::4]:25191"), 0);
+    assert_int_equal(try_set(&cluster, true), DROVER_EWRONGSTATE);
+    assert_int_equal(try_set(&cluster, false), 0);
+    assert_false(encryption_covers_address("10.0.0.4:16999") || encryption_covers_address("10.0.0.4:25192"));
+    small_cluster_done(&cluster);
+}
+
+static void test_a_dead_host_counts_as_missed_unless_it_had_switched(void **state)
+{
+    struct small_cluster cluster;
+    init(&cluster);
+    (void)report_secured(&cluster, 1, set(&cluster, true));
+    const Drover__ClusterState *view = cluster_state_view(cluster.state);
+    Drover__HostRecord switched = *cluster_state_host(cluster.state, 1), missed = *cluster_state_host(cluster.state, 2);
+    assert_false(encryption_missed_by(view, &missed));
+    switched.state = missed.state = DROVER__HOST_STATE__HOST_STATE_DEAD;
+    assert_false(encryption_missed_by(view, &switched));
+    assert_true(encryption_missed_by(view, &missed));
+    small_cluster_done(&cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_last_host_to_switch_enforces_it_until_it_is_turned_off),
         cmocka_unit_test(test_reports_of_an_earlier_switch_or_agent_do_not_count),
+        cmocka_unit_test(test_a_cluster_port_among_the_replication_ports_is_refused),
+        cmocka_unit_test(test_a_dead_host_counts_as_missed_unless_it_had_switched),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
