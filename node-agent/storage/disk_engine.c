@@ -40,7 +40,7 @@ struct disk {
     char uid[DISK_UID_SIZE];
     bool made, failing;
     uint32_t minor; /* 0: not known yet */
-    bool link_wanted, two_writers, patient;
+    bool link_wanted, two_writers, patient, old_options;
     uint64_t pair_index; /* this and the next three as in disk_seen */
     char peer_address[INET6_ADDRSTRLEN], intruder[INET6_ADDRSTRLEN];
     bool peer_confirmed;
@@ -366,6 +366,7 @@ static void take_found(struct disk_engine *engine, const struct disk_work_result
             disk->link_wanted = found->linked;
             disk->two_writers = found->two_writers;
             disk->patient = found->patient;
+            disk->old_options = found->old_options;
             if (disk->ordered_address[0] == '\0') { /* else the look may be older than the order */
                 disk->pair_index = found->pair_index;
                 memcpy(disk->own_address, found->own_address, sizeof(disk->own_address));
@@ -691,6 +692,7 @@ static void after_success(struct disk *disk, const struct disk_work_result *resu
         disk->link_wanted = true;
         disk->two_writers = disk->order.two_writers;
         disk->patient = disk->order.patient;
+        disk->old_options = false;
         disk->pair_index = disk->order.pair_index;
         memcpy(disk->own_address, disk->ordered_own_address, sizeof(disk->own_address));
         memcpy(disk->peer_address, disk->ordered_address, sizeof(disk->peer_address));
@@ -887,7 +889,9 @@ bool disk_engine_seen(struct disk_engine *engine, const char *uid,
         .link = link_of(disk),
         .two_writers = disk->two_writers,
         .patient = disk->patient,
+        .old_options = disk->old_options,
         .pair_index = disk->pair_index,
+        .own_address = disk->own_address,
         .peer_address = disk->peer_address,
         .peer_unchecked = is_peer_unchecked(disk),
         .intruder = disk->intruder[0] != '\0' ? disk->intruder : NULL,

@@ -65,7 +65,7 @@ struct disk_found {
     uint64_t used_bytes;
     bool half_made;
     bool failing; /* its volume gives errors */
-    bool has_minor, linked, two_writers, patient;
+    bool has_minor, linked, two_writers, patient, old_options;
     uint32_t minor;
     uint64_t pair_index;                 /* as in disk_seen */
     char peer_address[INET6_ADDRSTRLEN]; /* the same */

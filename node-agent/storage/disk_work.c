@@ -677,6 +677,7 @@ static int connect_it(struct step *step)
                                                 .pair_index = order->pair_index,
                                                 .two_writers = order->two_writers,
                                                 .patient = order->patient,
+                                                .checksums = order->checksums || has_booted_since_resync(step),
                                                 .discard = order->discard};
     struct drbd_address own, peer;
     struct drbd_device device;
@@ -700,7 +701,7 @@ static int connect_it(struct step *step)
     }
     if (linked && same_address(&own, &device.own) && same_address(&peer, &device.peer) &&
         device.pair_index == order->pair_index && (live || (!order->discard && !new_generation))) {
-        error = device.two_writers == order->two_writers && device.patient == order->patient
+        error = device.two_writers == order->two_writers && device.patient == order->patient && !device.old_options
                     ? 0
                     : drbd_change_link(&step->control, &device, &settings);
         return error != 0 ? fail(step, error, "cannot reconfigure its replication link") : 0;
@@ -822,7 +823,7 @@ static int flush_own(struct step *step)
 
 /*
  * The peer flushes its disk before it takes a write that began after others had completed (receive_Barrier() in the
- * kernel). So a write to the spare tail shows that all earlier ones are durable there, whoever wrote them.
+ * kernel). So the second of two writes to the spare tail shows that all earlier ones are durable there, whoever wrote them.
  */
 static int flush(struct step *step)
 {
@@ -833,7 +834,9 @@ static int flush(struct step *step)
     CLEANUP(cleanup_fd) int fd = open(path, O_RDWR | O_CLOEXEC);
     CLEANUP(write_through_done) struct write_through writer = {0};
     int error = fd < 0 ? -errno : bytes <= SPARE_BYTES ? -EIO : write_through_init(&writer, fd);
-    error = error != 0 ? error : write_through_write(&writer, block, sizeof(block), bytes - sizeof(block));
+    for (unsigned i = 0; error == 0 && i < 2; i++) {
+        error = write_through_write(&writer, block, sizeof(block), bytes - sizeof(block));
+    }
     error = error != 0 ? error : flush_own(step);
     return error != 0 ? fail(step, error, "cannot flush it") : 0;
 }
@@ -907,7 +910,6 @@ static int resume(struct step *step)
     }
     disk_snapshot_mend(step->work->folder, step->order->uid); /* an order that was killed may have left it standing */
     error = drbd_resume(&step->control, step->names.minor);
-    /* What was under way may hang until the next flush. */
     return error != 0 ? fail(step, error, "cannot resume its writes") : flush(step);
 }
 
@@ -1268,6 +1270,7 @@ static bool note_device(void *owner, const struct drbd_device *device)
             disk->linked = device->own.size > 0;
             disk->two_writers = device->two_writers;
             disk->patient = device->patient;
+            disk->old_options = device->old_options;
             disk->pair_index = device->pair_index;
             drbd_address_text(&device->own, disk->own_address, sizeof(disk->own_address));
             drbd_address_text(&device->peer, disk->peer_address, sizeof(disk->peer_address));

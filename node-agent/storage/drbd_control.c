@@ -76,6 +76,7 @@ enum {
     NET_SECRET = 1,
     NET_SECRET_HASH = 2,
     NET_VERIFY_HASH = 4,
+    NET_RESYNC_HASH = 5,
     NET_PROTOCOL = 6,
     NET_CONNECT_S = 7,
     NET_TIMEOUT_DS = 8,
@@ -85,6 +86,7 @@ enum {
     NET_MAX_BUFFERS = 14,
     NET_TWO_PRIMARIES = 24,
     NET_DISCARD = 25,
+    NET_RESYNC_HASH_AFTER_CRASH_ONLY = 33,
 };
 #define METADATA_FLEXIBLE (-2)
 #define ON_ERROR_DETACH   2u
@@ -116,7 +118,7 @@ enum {
 
 /*
  * A write outside of the activity log's extents of 4 MiB first waits for a metadata write. This is the most that the
- * default metadata hold: 25 GiB, which is also the most that a crash adds to a resync.
+ * default metadata hold: 25 GiB, which is also the most that a crash adds to a resync (see put_resync_hash()).
  */
 #define LOG_EXTENTS 6433u
 
@@ -370,7 +372,8 @@ static void read_part(const struct nlattr *nest, struct drbd_device *device)
         } else if (part == PART_NET && type == NET_TWO_PRIMARIES && size > 0) {
             device->two_writers = value[0] != 0;
         } else if (part == PART_NET && type == NET_KO_COUNT && size == sizeof(uint32_t)) {
-            device->patient = mnl_attr_get_u32(field) != KO_COUNT; /* so an older release's value is replaced */
+            device->patient = mnl_attr_get_u32(field) == KO_COUNT_FILLING;
+            device->old_options = !device->patient && mnl_attr_get_u32(field) != KO_COUNT;
         } else if (part == PART_STATE && type == STATE_GENERATIONS && size >= 16) {
             uint64_t shared;
             memcpy(&shared, value + sizeof(shared), sizeof(shared));
@@ -552,6 +555,21 @@ static void put_secret(struct netlink_request *message, const struct drbd_link_s
     netlink_put_string(message, NET_SECRET_HASH, "sha256");
 }
 
+/*
+ * After a crash, most of the activity log is equal on both replicas, and rewriting it would unshare it from snapshots.
+ * So the target compares checksums first. Other resyncs would only be slowed by that.
+ *
+ * DRBD refuses a peer with another hash, and hosts that know a pair's secret all set this one. Only the target's flag
+ * counts. DRBD's own memory of a crash does not survive marking the replica as inconsistent.
+ */
+static void put_resync_hash(struct netlink_request *message, const struct drbd_link_settings *settings)
+{
+    if (settings->pair_index != 0) {
+        netlink_put_string(message, NET_RESYNC_HASH, "sha256");
+        netlink_put_u8(message, NET_RESYNC_HASH_AFTER_CRASH_ONLY, !settings->checksums);
+    }
+}
+
 int drbd_connect(struct drbd_control *control, const char *resource,
                  const struct drbd_address *own, const struct drbd_address *peer,
                  const struct drbd_link_settings *settings)
@@ -571,6 +589,7 @@ int drbd_connect(struct drbd_control *control, const char *resource,
     netlink_put_u32(&message, NET_PING_TIMEOUT_DS, PING_TIMEOUT_DS);
     put_link_options(&message, settings);
     netlink_put_u8(&message, NET_DISCARD, settings->discard);
+    put_resync_hash(&message, settings);
     netlink_nest_end(&message, part);
     return ask(control, &message);
 }

@@ -42,6 +42,7 @@ struct drbd_device {
     char resource[DRBD_NAME_SIZE];
     uint32_t minor;
     bool two_writers, patient;
+    bool old_options;   /* its link has the settings of an older release */
     bool written_alone; /* since it was last equal: it has a generation that the other can't know */
     uint64_t bitmap_uuid; /* the generation since which its bitmap counts; 0: none */
     struct drbd_address own, peer;
@@ -58,6 +59,7 @@ struct drbd_link_settings {
     uint64_t pair_index; /* unless 0, DRBD's secret is "SECRET-INDEX" */
     bool two_writers, discard;
     bool patient; /* a write may take the other host longer before its copy is left behind */
+    bool checksums; /* with `discard` and a pair's index: only blocks whose checksums differ are resynced */
 };
 
 struct mnl_socket;

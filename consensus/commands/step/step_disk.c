@@ -249,6 +249,8 @@ void step_disk_copy_set(struct apply_step *step, Drover__DiskCopy *copy,
     copy->changed_unix_ms = step->command->at_unix_ms;
     copy->made = false;
     copy->restarted = false;
+    copy->after_crash = copy->after_crash && (state == DROVER__COPY_STATE__COPY_STATE_BEHIND ||
+                                              state == DROVER__COPY_STATE__COPY_STATE_FILLING);
     copy->given_up = false;
     copy->reserved = false;
     step_set_text(step, &copy->why, why);

@@ -282,6 +282,9 @@ void apply_disk_vm_left_behind(struct apply_step *step, Drover__DiskRecord *disk
 {
     char text[ERROR_TEXT_SIZE];
     legacy_record_replica_behind(why, text);
+    for (size_t i = 0; step->record->level >= 3 && i < disk->n_copies; i++) {
+        step_disk_copy_edit(disk, host_id)->after_crash |= disk->copies[i]->restarted;
+    }
     step_disk_copy_set(step, step_disk_copy_edit(disk, host_id), DROVER__COPY_STATE__COPY_STATE_BEHIND, text);
     step_disk_event(step, EVENT_REPLICA_BEHIND, disk, host_id, .disk = disk->name,
                     .host = step_host_name_of(step, host_id), .reason = why->reason, .cause = why->cause,
@@ -299,6 +302,7 @@ void apply_disk_vm_give(struct apply_step *step, Drover__DiskRecord *disk, uint6
             (up && !copy->restarted && !own->restarted)) {
             continue;
         }
+        disk->copies[i]->after_crash = step->record->level >= 3;
         apply_disk_vm_left_behind(step, disk, copy->host_id,
                                   EVENT_ARGUMENTS(.cause = !up               ? "host_down"
                                                            : copy->restarted ? "host_reset"

@@ -68,7 +68,7 @@ struct entry {
     unsigned failures;
     uint64_t order_again_ms;
     bool ordered; /* and its end was not looked at yet */
-    uint64_t lonely_ms, made_ms, linked_ms; /* `linked_ms`: when that was ordered last */
+    uint64_t lonely_ms, barred_ms, made_ms, linked_ms; /* `linked_ms`: when that was ordered last */
     char text[ERROR_TEXT_SIZE]; /* of the last failure; "" */
     uint64_t behind_bytes, behind_ms, rate; /* how fast the copies come together */
     struct pool_disk space;
@@ -795,6 +795,18 @@ static bool is_apart(struct agent_disks *disks, const Drover__DiskRecord *disk, 
     return true;
 }
 
+static bool is_barred(struct agent_disks *disks, const Drover__DiskRecord *disk, uint64_t now_ms)
+{
+    const Drover__DiskCopy *other = disk_copy_other(disk, disks->context->self.host_id);
+    const Drover__HostRecord *peer = other != NULL ? cluster_state_host(disks->context->state, other->host_id) : NULL;
+    if (peer == NULL || peer->storage == NULL || disks->may_connect == NULL ||
+        disks->may_connect(disks->guard_owner, disks->address, peer->storage->address)) {
+        return false;
+    }
+    wake_at(disks, now_ms + GUARD_LOOK_MS);
+    return true;
+}
+
 /*
  * Both the disk and a device below the pool must stall. The replica is not given up as after an error: DRBD would release the
  * guest's memory to a read that may still complete.
@@ -837,6 +849,7 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
     }
     entry->space.used_bytes = seen.used_bytes;
     since(&entry->lonely_ms, seen.link == DISK_LINK_WAITS, now_ms);
+    since(&entry->barred_ms, seen.link != DISK_LINK_CONNECTED && is_barred(disks, disk, now_ms), now_ms);
     since(&entry->made_ms, seen.made, now_ms);
     if (entry->compare_ms != 0 && !seen.comparing) {
         entry->compare_again_ms = now_ms + REST_TIMES * (now_ms - entry->compare_ms);
@@ -869,6 +882,7 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
         .settled = settled,
         .now_ms = now_ms,
         .lonely_since_ms = entry->lonely_ms,
+        .barred_since_ms = entry->barred_ms,
         .made_since_ms = entry->made_ms,
         .compare_again_ms = entry->compare_again_ms,
         .refusals = entry->refusals,

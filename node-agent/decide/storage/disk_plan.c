@@ -408,7 +408,7 @@ static bool can_fill(const struct look *look)
 {
     return is_current(look->other) && look->other_host != NULL && look->other_host->storage != NULL &&
            look->other_host->state == DROVER__HOST_STATE__HOST_STATE_UP && look->other_host->storage->problem[0] == '\0' &&
-           !look->view->apart;
+           !look->view->apart && look->view->barred_since_ms == 0;
 }
 
 /* Rule: a copy that is behind reaches no other until nothing can write to it. */
@@ -432,6 +432,16 @@ static bool let_go(struct look *look)
     return false;
 }
 
+/* A live link only changes its options. With the log's newer addresses it would be ended, and a replica fall behind. */
+static void keep_addresses(struct look *look)
+{
+    const struct disk_seen *seen = look->seen;
+    if (seen->link == DISK_LINK_CONNECTED && seen->own_address != NULL && seen->own_address[0] != '\0') {
+        look->plan->order.own_address = seen->own_address;
+        look->plan->order.peer_address = seen->peer_address;
+    }
+}
+
 static bool join(struct look *look)
 {
     const struct disk_seen *seen = look->seen;
@@ -441,19 +451,22 @@ static bool join(struct look *look)
     bool filling = is(look->own, DROVER__COPY_STATE__COPY_STATE_FILLING) ||
                    is(look->other, DROVER__COPY_STATE__COPY_STATE_FILLING);
     bool fits = ((seen->link == DISK_LINK_WAITS && !look->view->relink) || seen->link == DISK_LINK_CONNECTED) &&
-                seen->two_writers == look->moves && (seen->patient == filling || seen->link != DISK_LINK_CONNECTED);
-    if (fits) {
+                seen->two_writers == look->moves &&
+                ((seen->patient == filling && !seen->old_options) || seen->link != DISK_LINK_CONNECTED);
+    if (fits || (look->view->barred_since_ms != 0 && seen->intruder == NULL)) {
         return false;
     }
     look->plan->order.two_writers = look->moves;
     look->plan->order.patient = filling;
     look->plan->order.discard = is(look->own, DROVER__COPY_STATE__COPY_STATE_FILLING);
+    look->plan->order.checksums = look->own->after_crash;
     look->plan->order.leads = is(look->other, DROVER__COPY_STATE__COPY_STATE_FILLING);
     /* Each resync of an intruder pushes an older generation out of the source's history, and so does each rebuild that is undone. */
     look->plan->order.forget =
         look->plan->order.discard && (look->disk->pair_index == 0 || look->disk->move != NULL) &&
         look->view->refusals >= REFUSALS_MAX;
     (void)order(look, DISK_ORDER_CONNECT);
+    keep_addresses(look);
     if (seen->intruder != NULL) {
         turn_away(look);
     }
@@ -504,14 +517,15 @@ static bool filled(struct look *look)
 static bool wait_for_other(struct look *look)
 {
     const struct disk_view *view = look->view;
-    uint64_t until_ms = view->lonely_since_ms + view->patience_ms;
+    uint64_t since_ms = view->lonely_since_ms != 0 ? view->lonely_since_ms : view->barred_since_ms;
+    uint64_t until_ms = since_ms + view->patience_ms;
     if (look->moves) {
         return true; /* it has the guest */
     }
-    if (view->lonely_since_ms != 0 && view->now_ms >= until_ms) {
+    if (since_ms != 0 && view->now_ms >= until_ms) {
         return say(look, DISK_WORD_BEHIND, look->other, "it did not respond when the VM started");
     }
-    look->plan->wake_ms = view->lonely_since_ms != 0 ? until_ms : 0;
+    look->plan->wake_ms = since_ms != 0 ? until_ms : 0;
     return true;
 }
 

@@ -84,8 +84,9 @@ struct disk_seen {
     enum disk_link link;
     bool two_writers; /* the link allows both sides to be primary */
     bool patient;     /* a write may take the other side long: a copy is being filled */
+    bool old_options; /* the link has the settings of an older release */
     uint64_t pair_index;      /* with which the link was set up */
-    const char *peer_address; /* the same; NULL or "": not known */
+    const char *own_address, *peer_address; /* the same; NULL or "": not known */
     bool peer_unchecked;      /* connected without a pair's secret, and the peer's address is not confirmed */
     const char *intruder;     /* another address has connected, and was not turned away yet; NULL: none */
     enum disk_data own, other;
@@ -123,6 +124,7 @@ struct disk_order {
     bool leads;   /* CONNECT: the reverse of `discard`, for the other side: the data get a new generation first,
                      unless they have one that it can't know */
     bool forget;  /* CONNECT, with `discard`: this side drops its generations, and gets a full resync */
+    bool checksums; /* CONNECT, with `discard`: blocks that are equal on both sides are not rewritten */
     bool full_resync; /* DISCONNECT: an intruder may have cleared the bitmap, so the next resync must not rely on it */
     bool alone;
     bool expendable;  /* what this host's storage has not written yet may be lost: the copy does not count */
@@ -149,7 +151,7 @@ struct disk_word {
 };
 
 struct disk_plan {
-    struct disk_order order; /* NONE: nothing to do now. Borrows from the state. */
+    struct disk_order order; /* NONE: nothing to do now. Borrows from the state, and from `seen`. */
     struct disk_word word;
     uint64_t wake_ms;        /* to look again then; 0: when something changes */
 };
@@ -163,6 +165,7 @@ struct disk_view {
     uint64_t now_ms;
     /* Kept by the caller, from what `seen` shows; 0: it does not. */
     uint64_t lonely_since_ms; /* the link waits */
+    uint64_t barred_since_ms; /* this host may not connect to the other one: the traffic would not be encrypted */
     uint64_t made_since_ms;   /* the volume is there */
     uint64_t compare_again_ms; /* a comparison that has time goes on then */
     bool relink;               /* the link waits for long: the record may have other addresses than it */

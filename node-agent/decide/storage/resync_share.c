@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/encryption.h"
 #include "consensus/state/storage/replica_move.h"
 
 /* DRBD requests whole 4 KiB blocks ten times a second, and stops below 40 KiB/s. */
@@ -29,7 +30,23 @@ static bool is_resynced(const Drover__DiskRecord *disk, uint64_t host_id)
                              other->state == DROVER__COPY_STATE__COPY_STATE_FILLING);
 }
 
-unsigned resync_share_count(const Drover__ClusterState *view, uint64_t host_id)
+static bool is_cut_off(const Drover__ClusterState *view, uint64_t host_id)
+{
+    for (size_t i = 0; i < view->n_hosts; i++) {
+        const Drover__HostRecord *host = view->hosts[i];
+        if (host->host_id == host_id) {
+            const Drover__HostIpsec *report = view->encryption_enforced ? encryption_report(view, host) : NULL;
+            return host->state != DROVER__HOST_STATE__HOST_STATE_UP || (report != NULL && report->problem[0] != '\0');
+        }
+    }
+    return false;
+}
+
+/*
+ * The resyncs and transfers in which the host takes part. Resyncs with a third host that is cut off take no share. Those
+ * with `peer_id` always do: they can run if the one in question can.
+ */
+static unsigned count_of(const Drover__ClusterState *view, uint64_t host_id, uint64_t peer_id)
 {
     unsigned count = 0;
     uint64_t counted_index = 0; /* a move sends one disk at a time, and a VM's disks are mostly neighbours here */
@@ -40,7 +57,10 @@ unsigned resync_share_count(const Drover__ClusterState *view, uint64_t host_id)
             counted_index = move->run->index;
             count++;
         }
-        count += is_resynced(view->disks[i], host_id);
+        if (is_resynced(view->disks[i], host_id)) {
+            uint64_t other_id = disk_copy_other(view->disks[i], host_id)->host_id;
+            count += other_id == peer_id || !is_cut_off(view, other_id);
+        }
     }
     return count;
 }
@@ -53,7 +73,7 @@ static uint64_t part_of(uint64_t rate, unsigned count)
 
 static unsigned busier_count(const Drover__ClusterState *view, uint64_t own_id, uint64_t peer_id)
 {
-    unsigned own_count = resync_share_count(view, own_id), peer_count = resync_share_count(view, peer_id);
+    unsigned own_count = count_of(view, own_id, peer_id), peer_count = count_of(view, peer_id, own_id);
     return own_count > peer_count ? own_count : peer_count;
 }
 

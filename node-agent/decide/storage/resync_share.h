@@ -11,8 +11,6 @@
 
 #include "proto/cluster.pb-c.h"
 
-/* The resyncs and transfers in which the host takes part, by the log. */
-unsigned resync_share_count(const Drover__ClusterState *view, uint64_t host_id);
 /*
  * The rate of one resync or transfer between two hosts: an equal part of the setting fill-limit on the busier one, so both
  * compute the same. `spare_rate` is what live migrations leave of their links, and is divided likewise.

@@ -515,6 +515,73 @@ static void test_an_older_pair_gets_its_own_secret_with_its_next_resync(void **s
 #define STATE_TEST(name)                                                                 \
     cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
 
+static void test_a_link_of_an_older_release_changes_only_its_options(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = writing();
+    world->level = 2;
+    run_web(world);
+    seen.old_options = true;
+    seen.own_address = "10.9.9.8";
+    seen.peer_address = "10.9.9.9";
+
+    struct disk_plan plan = plan_of(world, 1, &seen);
+    assert_int_equal(plan.order.kind, DISK_ORDER_CONNECT);
+    assert_string_equal(plan.order.own_address, "10.9.9.8");
+    assert_string_equal(plan.order.peer_address, "10.9.9.9");
+    seen.link = DISK_LINK_OFF;
+    assert_string_equal(plan_of(world, 1, &seen).order.peer_address, cluster_state_host(world->state, 2)->storage->address);
+}
+
+static void test_a_vm_starts_on_a_host_that_cannot_encrypt(void **state)
+{
+    const struct disk_view lately = {.barred_since_ms = 999900}, long_ago = {.barred_since_ms = 1};
+    struct disk_seen seen = writing();
+    run_web(*state);
+    seen.primary = seen.held = false;
+    seen.link = DISK_LINK_OFF;
+
+    struct disk_plan plan = plan_by(*state, 1, &seen, lately);
+    assert_int_equal(plan.order.kind, DISK_ORDER_NONE);
+    assert_int_equal(plan.word.kind, DISK_WORD_NONE);
+    assert_int_equal(plan.wake_ms, 1000900);
+    assert_int_equal(plan_by(*state, 1, &seen, long_ago).word.kind, DISK_WORD_BEHIND);
+    assert_done(disk_world_behind(*state, WEB, 1, 2));
+    assert_int_equal(plan_by(*state, 1, &seen, long_ago).order.kind, DISK_ORDER_PROMOTE);
+    assert_int_equal(plan_by(*state, 2, &seen, long_ago).word.kind, DISK_WORD_NONE);
+    assert_int_equal(plan_of(*state, 2, &seen).word.kind, DISK_WORD_READY);
+}
+
+/* Resyncs that host's replica from the other one. Returns whether it compared checksums. */
+static bool resync(struct world *world, uint64_t host_id)
+{
+    struct disk_seen seen = writing();
+    seen.primary = seen.held = false;
+    seen.link = DISK_LINK_OFF;
+    assert_done(disk_world_ready(world, WEB, host_id));
+    struct disk_plan plan = plan_of(world, host_id, &seen);
+    assert_true(plan.order.kind == DISK_ORDER_CONNECT && plan.order.discard);
+    assert_done(disk_world_current(world, WEB, 3 - host_id, host_id));
+    return plan.order.checksums;
+}
+
+static void test_only_a_resync_after_a_crash_compares_checksums(void **state)
+{
+    struct world *world = *state;
+    run_web(world);
+    assert_done(world_host_dead(world, 1, DROVER__PROOF_KIND__PROOF_OPERATOR));
+    assert_done(world_assign(world, 1, 2));
+    assert_done(world_host_up(world, 1, "boot2", "run2"));
+    assert_true(resync(world, 1));
+
+    assert_done(disk_world_behind(world, WEB, 2, 1));
+    assert_false(resync(world, 1));
+
+    assert_done(world_host_up(world, 2, "boot9", "run9")); /* the source is the one that has crashed */
+    assert_done(disk_world_behind(world, WEB, 2, 1));
+    assert_true(resync(world, 1));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -543,6 +610,9 @@ int main(void)
         STATE_TEST(test_a_replica_whose_place_an_intruder_took_is_out_of_date),
         STATE_TEST(test_a_replica_that_is_refused_again_and_again_starts_from_scratch),
         STATE_TEST(test_an_older_pair_gets_its_own_secret_with_its_next_resync),
+        STATE_TEST(test_a_link_of_an_older_release_changes_only_its_options),
+        STATE_TEST(test_a_vm_starts_on_a_host_that_cannot_encrypt),
+        STATE_TEST(test_only_a_resync_after_a_crash_compares_checksums),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

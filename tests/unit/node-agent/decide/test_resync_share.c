@@ -64,12 +64,35 @@ static void test_only_the_side_that_sees_the_guest_slows_down(void **state)
     assert_true(resync_share_pace(&f.view, &f.disks[0], 1, 0, true).min_kib > 0);
 }
 
+static void test_resyncs_with_a_host_that_is_cut_off_take_no_share(void **state)
+{
+    struct fixture f;
+    Drover__HostRecord host = DROVER__HOST_RECORD__INIT, *hosts[] = {&host};
+    Drover__HostIpsec report = DROVER__HOST_IPSEC__INIT;
+    char problem[] = "its ESP packets do not arrive";
+    fixture_init(&f, 90);
+    f.view.hosts = hosts;
+    f.view.n_hosts = 1;
+    host.host_id = 2;
+    host.state = DROVER__HOST_STATE__HOST_STATE_DEAD;
+    assert_int_equal(resync_share_rate(&f.view, 1, 3, 0), 90 * MIB);
+
+    host.state = DROVER__HOST_STATE__HOST_STATE_UP;
+    host.ipsec = &report;
+    report.problem = problem;
+    assert_int_equal(resync_share_rate(&f.view, 1, 3, 0), 30 * MIB);
+    f.view.encryption_enforced = true;
+    assert_int_equal(resync_share_rate(&f.view, 1, 3, 0), 90 * MIB);
+    assert_int_equal(resync_share_rate(&f.view, 1, 2, 0), 30 * MIB); /* its problem may be with another host */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_both_hosts_divide_the_limit_as_the_busier_one_must),
         cmocka_unit_test(test_migrations_lower_the_rate_but_never_stop_a_resync),
         cmocka_unit_test(test_only_the_side_that_sees_the_guest_slows_down),
+        cmocka_unit_test(test_resyncs_with_a_host_that_is_cut_off_take_no_share),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

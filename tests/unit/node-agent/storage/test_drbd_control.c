@@ -172,7 +172,8 @@ static void test_every_request_keeps_its_bytes(void **state)
                        &(struct drbd_link_settings){.secret = "secret", .two_writers = true});
     send_link_requests(
         &control, "2001:db8::1", "2001:db8::2",
-        &(struct drbd_link_settings){.secret = "secret", .pair_index = 4711, .discard = true, .patient = true});
+        &(struct drbd_link_settings){
+            .secret = "secret", .pair_index = 4711, .discard = true, .patient = true, .checksums = true});
     assert_int_equal(drbd_secondary(&control, 1003), 0);
     assert_int_equal(drbd_resume(&control, 1003), 0);
     assert_int_equal(drbd_outdate(&control, 1003), 0);
@@ -235,7 +236,7 @@ static struct netlink_request *add_device(uint32_t minor, const char *resource, 
     netlink_nest_end(reply, part);
     part = netlink_nest_start(reply, 5);
     netlink_put_string(reply, MANDATORY | 1, "secret-4711");
-    netlink_put_u32(reply, MANDATORY | 13, minor % 2 == 1 ? 22 : 11);
+    netlink_put_u32(reply, MANDATORY | 13, minor == 10 ? 10 : 11 * (1 + minor % 2));
     netlink_put_u8(reply, MANDATORY | 24, minor % 2);
     netlink_nest_end(reply, part);
     part = netlink_nest_start(reply, 8);
@@ -267,7 +268,21 @@ static void test_devices_are_read_from_a_dump(void **state)
         assert_int_equal(device->own.size, 0);
         assert_memory_equal(&device->peer, &peer, sizeof(peer));
         assert_int_equal(device->patient + device->two_writers + device->written_alone, i == 0 ? 3 : 0);
+        assert_false(device->old_options);
     }
+    drbd_control_close(&control);
+}
+
+/* Release 1c5d3d25 gave a resync the ko-count 10, and few buffers. */
+static void test_the_options_of_an_older_release_are_recognised(void **state)
+{
+    struct drbd_control control;
+    struct found found = {0};
+    open_control(&control);
+    (void)add_device(10, "old", &(struct drbd_address){0});
+    (void)add_reply(NLMSG_DONE, 2, &(int){0}, sizeof(int));
+    assert_int_equal(drbd_devices(&control, on_device, &found), 0);
+    assert_true(found.devices[0].old_options);
     drbd_control_close(&control);
 }
 
@@ -278,6 +293,7 @@ int main(void)
         cmocka_unit_test(test_results_and_errors_are_passed_on),
         cmocka_unit_test(test_an_oversized_request_is_not_sent),
         cmocka_unit_test(test_devices_are_read_from_a_dump),
+        cmocka_unit_test(test_the_options_of_an_older_release_are_recognised),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
