@@ -3,7 +3,8 @@
 
 A small guest in drover-vmm drives each. Both are 16 GiB thin volumes in the same pool, and have a snapshot. DRBD by hand has a large
 activity log, more buffers, and its flushes on. Figures: requests that reach the disks of both hosts for each of the guest's, which is the goal,
-and microseconds for a request. An emulated host is slow and noisy, so times come with their spread, and only their ratios mean something."""
+and microseconds for a request. Each round goes to new random places, so most writes copy or allocate a chunk.
+An emulated host is slow and noisy, so times come with their spread, and only their ratios mean something."""
 from __future__ import annotations
 
 import json
@@ -23,18 +24,18 @@ from lab.host import Host  # noqa: E402
 GOAL = 1.05
 SPAN_MIB, MILLISECONDS = 128, 1000
 SIZE = 2 * SPAN_MIB << 20
-LARGE_MIB = 16 << 10
+LARGE_MIB, FILLED_MIB = 16 << 10, 64
 GUEST = "/run/disks.elf"
 UID = "00000000000000be"
 TOOL, FOLDER, LOAD = "/run/disk_tool", "/var/lib/drover/disks", "/run/diskload"
 DROVER, HAND = "drover", "peer"
 DEVICES = {HAND: "/dev/drbd1", DROVER: f"/dev/mapper/drover-{UID}"}
 KINDS = {  # name -> the number of requests, and what else the guest is told
-    "read_4k_1": (300, f"random=1 span={SPAN_MIB}"),
-    "commit_4k": (200, f"write=1 flush=1 random=1 span={SPAN_MIB}"),
-    "write_4k_1": (100, f"write=1 random=1 span={SPAN_MIB}"),
-    "write_4k_32": (400, f"write=1 random=1 depth=32 span={LARGE_MIB - 1}"),
-    "write_256k": (100, f"write=1 bytes=262144 depth=4 span={SPAN_MIB}"),
+    "read_4k_1": (300, f"random=1 span={FILLED_MIB}"),
+    "commit_4k": (200, f"write=1 flush=1 random=1 span={FILLED_MIB}"),
+    "write_4k_1": (100, f"write=1 random=1 span={FILLED_MIB}"),
+    "write_4k_32": (200, f"write=1 random=1 depth=32 span={LARGE_MIB - 1}"),
+    "write_256k": (40, f"write=1 bytes=262144 depth=4 span={FILLED_MIB}"),
 }
 LVCREATE = "lvcreate -q --yes --config global/system_id_source=machineid"
 VOLUME = f"{LVCREATE} -V {SIZE}b --thin drover/pool --name"
@@ -53,7 +54,7 @@ drbdsetup connect hand ipv4:{own}:7801 ipv4:{peer}:7801 --protocol=C --max-buffe
 class Disks:
     """Both, on the first of two hosts."""
 
-    def __init__(self, hosts: list[Host], size: int = SIZE) -> None:
+    def __init__(self, hosts: list[Host], size: int = SIZE, filled_mib: int = SPAN_MIB) -> None:
         self.hosts, self.size = hosts, size
         for number, host in enumerate(hosts):
             host.put(os.path.join(paths.build_dir(), "tests", "lab", "disk_tool"), TOOL)
@@ -75,7 +76,7 @@ class Disks:
                   "until [ $(grep -c ds:UpToDate/UpToDate /proc/drbd) = 2 ]; do sleep 0.2; done; drbdsetup primary 1")
         self._order(first, "promote")
         for device in DEVICES.values():
-            first.run(f"dd if=/dev/zero of={device} bs=1M count={SPAN_MIB} oflag=direct", timeout=300)
+            first.run(f"dd if=/dev/zero of={device} bs=1M count={filled_mib} oflag=direct", timeout=300)
 
     def _order(self, host: Host, order: str, *options: str) -> None:
         host.run([TOOL, FOLDER, order, UID, "slot=3", f"size={self.size}", *options], timeout=120)
@@ -87,11 +88,11 @@ class Disks:
     def _requests_below(self) -> int:
         return sum(requests(host.run(f"cat /sys/block/{disk}/stat").out) for host, disk in zip(self.hosts, self.below))
 
-    def measure(self, name: str, kind: str) -> dict[str, float]:
+    def measure(self, name: str, kind: str, seed: int) -> dict[str, float]:
         count, words = KINDS[kind]
         first, before = self.hosts[0], self._requests_below()
-        vmm = first.spawn(["drover-vmm", "--name", "bench", "--memory", "64M", "--cpus", "1", "--kernel", GUEST, "--cmdline", f"count={count} {words}",
-                           "--disk", f"{DEVICES[name]},format=raw", "--control", "/run/bench.control"])
+        vmm = first.spawn(["drover-vmm", "--name", "bench", "--memory", "64M", "--cpus", "1", "--kernel", GUEST, "--cmdline",
+                           f"count={count} seed={seed} {words}", "--disk", f"{DEVICES[name]},format=raw", "--control", "/run/bench.control"])
         said, times = b"", dict[bytes, float]()
         for _, data in vmm.chunks(120):
             said += data
@@ -127,17 +128,15 @@ def body(runs: int, target: str) -> int:
     found: dict[str, dict[str, list[dict[str, float]]]] = {kind: {name: [] for name in DEVICES} for kind in KINDS}
     with cluster.Lab(hosts=2) as lab:
         lab.start()
-        disks = Disks(lab.hosts, LARGE_MIB << 20)
+        disks = Disks(lab.hosts, LARGE_MIB << 20, FILLED_MIB)
         disks.snapshot()
         lab.hosts[0].put(os.path.join(paths.build_dir(), "tests", "guests", "disks.elf"), GUEST)
-        for number in range(runs + 1):
-            for kind, results in found.items():
+        for number in range(runs):
+            for index, (kind, results) in enumerate(found.items()):
                 names = list(DEVICES)
                 for name in names[number % 2:] + names[:number % 2]:
-                    figures = disks.measure(name, kind)
-                    if number > 0:  # the first warms up
-                        results[name].append(figures)
-            paths.note(f"round {number} of {runs}")
+                    results[name].append(disks.measure(name, kind, number * len(KINDS) + index))
+                paths.note(f"round {number + 1}, {kind}: " + str({name: figures[-1] for name, figures in results.items()}))
     with open(target, "w", encoding="ascii") as f:
         json.dump({kind: summary(results) for kind, results in found.items()}, f)
     return 0

@@ -2,7 +2,7 @@
 """A new replica and a replica move, beside a plain copy of the same data, in three emulated hosts (tests/lab/).
 
 Each host sends at most LINK_MBITS, which emulated hosts can fill. A time runs from the first MiB on the target's cable until the cluster
-has the replica in sync; `total_s` includes creating the volume."""
+has the replica in sync; `total_s` includes creating the volume, and `wire_s` ends when the cable has carried as much as the data."""
 from __future__ import annotations
 
 import json
@@ -20,8 +20,8 @@ from lab import cluster, drover, paths  # noqa: E402
 from lab.host import Host  # noqa: E402
 
 GOAL = 1 / 0.8
-LINK_MBITS = 120
-DISKS = {"full": (256, 256), "mostly_empty": (1024, 32)}  # MiB in all, and written
+LINK_MBITS = 40
+DISKS = {"full": (96, 96), "mostly_empty": (512, 16)}  # MiB in all, and written
 LIMIT_S = 300
 COPY = "/var/lib/drover/plain-copy"
 
@@ -32,15 +32,19 @@ def received(hosts: list[Host]) -> int:
     return sum(int(words[9]) for words in devices if words[0] in {host.port.tap for host in hosts})
 
 
-def timed(targets: list[Host], is_done: Callable[[], bool]) -> dict[str, float]:
-    began, before, flowing, looked = time.monotonic(), received(targets), 0.0, 0.0
+def timed(targets: list[Host], data_mib: int, is_done: Callable[[], bool]) -> dict[str, float]:
+    began, before, flowing, carried, looked = time.monotonic(), received(targets), 0.0, 0.0, 0.0
     while (now := time.monotonic()) < began + LIMIT_S:
         if not flowing and received(targets) > before + (1 << 20):
             flowing = now
-        if flowing and now > looked + 0.3:
+        if not carried and received(targets) > before + (data_mib << 20):
+            carried = now
+        if carried and now > looked + 0.3:  # asking earlier would take CPU time from the hosts
             looked = now
             if is_done():
-                return {"s": time.monotonic() - flowing, "total_s": time.monotonic() - began}
+                figures = {"s": time.monotonic() - flowing, "total_s": time.monotonic() - began, "wire_s": carried - flowing}
+                paths.note(f"{data_mib} MiB: {figures}")
+                return figures
         time.sleep(0.05)
     raise paths.LabError(f"a copy has not ended after {LIMIT_S} s")
 
@@ -57,8 +61,7 @@ class Disk:
             time.sleep(0.5)
         device = f"/dev/mapper/drover-{api.read(f'/disks/{name}')['uid']}-data"
         self.read = f"dd if={device} bs=1M count={self.data_mib} iflag=direct status=none"
-        hosts[0].run(f"head -c 4M /dev/urandom > /run/piece; for i in $(seq {self.data_mib // 4}); do echo /run/piece; done | xargs cat | "
-                     f"dd of={device} bs=1M iflag=fullblock oflag=direct conv=fsync status=none", timeout=LIMIT_S)
+        hosts[0].run(f"dd if=/dev/urandom of={device} bs=1M count={self.data_mib} iflag=fullblock oflag=direct conv=fsync status=none", timeout=LIMIT_S)
 
     def in_sync(self) -> list[Host]:
         names = {copy["host"] for copy in self.api.read(f"/disks/{self.name}")["copies"] if copy["state"] == "current"}
@@ -68,14 +71,15 @@ class Disk:
         source, target = self.hosts[:2]
         sink = target.spawn(f"socat -u -b 262144 TCP-LISTEN:7999,reuseaddr - | dd of={COPY} bs=1M iflag=fullblock oflag=direct conv=fsync")
         source.spawn(f"{self.read} | socat -u -b 262144 - TCP:{target.address}:7999,retry=50,interval=0.2")
-        figures = timed([target], sink.ended.is_set)
+        figures = timed([target], self.data_mib, sink.ended.is_set)
         target.run(f"test $(stat -c %s {COPY}) = {self.data_mib << 20} && rm {COPY}")
         return figures
 
     def replicate(self, *words: str) -> dict[str, float]:
         before = self.in_sync()
         self.hosts[0].spawn(["drover", "disk", *words])
-        figures = timed([host for host in self.hosts if host not in before], lambda: any(host not in before for host in self.in_sync()))
+        targets = [host for host in self.hosts if host not in before]
+        figures = timed(targets, self.data_mib, lambda: any(host in targets for host in self.in_sync()))
         if len({host.run(f"{self.read} | cksum", timeout=LIMIT_S).out for host in self.in_sync()}) != 1:
             raise paths.LabError(f"the replicas of {self.name} differ")
         return figures
@@ -85,14 +89,20 @@ class Disk:
         old = self.in_sync()[1]
         new = next(host for host in self.hosts[1:] if host is not old)
         found["move"] = self.replicate("move", self.name, "--from", old.name, "--to", new.name, "--yes")
-        self.api.ask("disk", "delete", self.name)
         return found
+
+    def delete(self) -> None:
+        """Waits until the move has verified the new replica, which would disturb the next measurement."""
+        end = time.monotonic() + LIMIT_S
+        while len(self.api.read(f"/disks/{self.name}")["copies"]) > 2 and time.monotonic() < end:
+            time.sleep(1)
+        self.api.ask("disk", "delete", self.name)
 
 
 def summary(rounds: list[dict[str, dict[str, float]]], way: str) -> dict[str, Any]:
     own, plain = (statistics.median(found[name]["s"] for found in rounds) for name in (way, "plain"))
     return {"drover": round(own, 1), "peer": round(plain, 1), "ratio": round(own / plain, 2),
-            "total_s": round(statistics.median(found[way]["total_s"] for found in rounds), 1)}
+            **{name: round(statistics.median(found[way][name] for found in rounds), 1) for name in ("total_s", "wire_s")}}
 
 
 def body(runs: int, target: str) -> int:
@@ -102,12 +112,17 @@ def body(runs: int, target: str) -> int:
         api = drover.Cluster(lab)
         api.form()
         api.wait_nodes_up()
+        for host in lab.hosts[1:]:  # a host's first disk creates its pool
+            api.ask("disk", "create", f"first-{host.name}", "1M", "--copies", "1", "--on", host.name)
         for host in lab.hosts:
             host.run(f"tc qdisc replace dev eth0 root tbf rate {LINK_MBITS}mbit burst 512k latency 50ms")
+        disk = None
         for number in range(runs):
             for index, (kind, rounds) in enumerate(found.items()):
-                rounds.append(Disk(lab.hosts, api, f"disk{number}-{index}", kind).measure())
-                paths.note(f"{kind}: {rounds[-1]}")
+                if disk is not None:
+                    disk.delete()
+                disk = Disk(lab.hosts, api, f"disk{number}-{index}", kind)
+                rounds.append(disk.measure())
     with open(target, "w", encoding="ascii") as f:
         json.dump({f"{way}_{kind}": summary(rounds, way) for kind, rounds in found.items() for way in ("resync", "move")}, f)
     return 0

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Reads or writes the first virtio-blk disk for benchmarks: "count" requests of "bytes" each, "depth" of them at a time,
- * "write=1", "random=1" or one after the other, over the first "span" MiB;
+ * "write=1", "random=1" or one after the other, over the first "span" MiB; "seed" selects other random places;
  * "flush=1" makes every second request a flush. Says "begin" and "end". Sleeps until its interrupt
  * comes; asks for one per request that comes back, as drivers do. Runs on any PC: finds its device by the configuration
  * ports, and puts its BARs where it wants them.
@@ -282,6 +282,7 @@ void guest_main(struct guest_start_info *info)
         plan.bytes > BYTES_MAX || plan.span < plan.bytes) {
         fail("arguments make no sense");
     }
+    seed += argument_number(info, "seed", 0);
     interrupts_on();
     disk_set_up();
     struct plan warm = plan;
