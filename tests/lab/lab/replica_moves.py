@@ -11,7 +11,9 @@ if TYPE_CHECKING:
     from .host import Host
     from .scenario import Guest, Scenario
 
-FREE_MIB, FREE_SIZE_MIB = 32, 8  # a part of the disk that the records server leaves alone
+# A part of the disk that the records server leaves alone. After a reboot it finds its last record by bisection, and would continue
+# behind any data in the lower half of its first area.
+FREE_MIB, FREE_SIZE_MIB = 264, 8
 RECORDS_MIB = 2  # of each of its areas
 DMSETUP = "dmsetup --noudevsync"
 

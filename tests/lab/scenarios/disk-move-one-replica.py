@@ -18,15 +18,15 @@ COVERS = ("node-agent/storage", "node-agent/agent/storage", "standby", "consensu
 FRESH = SPOILS = True
 MOVES = int(os.environ.get("DROVER_LAB_MOVES", "2"))
 SINGLE_S, MOVE_S = 10, 60  # on real hosts
-BLOCK_KIB = 256
+BLOCK_KIB, HEAD_MIB = 256, 516
 
 
 def snapshot_sum(host: Host) -> str:
-    """Of the snapshot of the first disk, without the volume's head."""
+    """Of the random data in the snapshot of the first disk."""
     lvm = f"--config 'global{{system_id_source=machineid}} activation{{udev_sync=0 udev_rules=0}} devices{{use_devicesfile=0 {own_disks.LVM_FILTER}}}'"
     return str(host.run(f"set -e; name=$(lvs {lvm} --noheadings -o lv_name drover | grep -o 'snap-.*-1'); "
-                        f"lvchange {lvm} -ay -K drover/$name; dd if=/dev/mapper/drover-$(echo $name | sed 's/-/--/g') bs=1M skip=516 "
-                        f"count={replica_moves.FREE_MIB + replica_moves.FREE_SIZE_MIB} iflag=direct status=none > /run/snapshot; "
+                        f"lvchange {lvm} -ay -K drover/$name; dd if=/dev/mapper/drover-$(echo $name | sed 's/-/--/g') bs=1M "
+                        f"skip={HEAD_MIB + replica_moves.FREE_MIB} count={replica_moves.FREE_SIZE_MIB} iflag=direct status=none > /run/snapshot; "
                         f"lvchange {lvm} -an drover/$name; md5sum < /run/snapshot; rm /run/snapshot").out)
 
 
