@@ -136,6 +136,14 @@ struct versions {
     bool has_next;
 };
 
+/* What a plan rested on that found nothing to do. */
+struct idle_look {
+    bool valid, settled;
+    unsigned boot;
+    uint64_t applied;
+    struct disk_seen seen;
+};
+
 /* What one host's agent does for one disk. */
 struct replica {
     unsigned word_again, busy_until;
@@ -143,6 +151,7 @@ struct replica {
     char peer_address[16];   /* of `order`, which outlives the record that it was made from */
     struct disk_order order; /* under way */
     bool ordered;
+    struct idle_look idle;
     struct versions versions;
 };
 

@@ -214,7 +214,8 @@ void sim_propose(struct sim *sim, int host, Drover__Command *command)
     word->data = malloc(word->size);
     CHECK(word->data != NULL);
     (void)drover__command__pack(command, word->data);
-    word->at = sim->step + 1 + (unsigned)model_random(&sim->random, chance(sim, 8) ? 60 : 5);
+    bool late = host >= 0 && chance(sim, 8); /* the leader appends to its own log, so nothing later overtakes it */
+    word->at = sim->step + 1 + (unsigned)model_random(&sim->random, late ? 60 : 5);
 }
 
 void sim_words_arrive(struct sim *sim)

@@ -58,14 +58,15 @@ static const Drover__DiskRecord *find_moving(const struct sim *sim, const struct
     return NULL;
 }
 
-/* Bit i: the host with that id has a replica of some disk. */
+/* Bit i: the host with that id has a replica of some disk, which is to stay. */
 static unsigned replica_hosts(const struct sim *sim)
 {
     unsigned hosts = 0;
     for (unsigned d = 0; d < sim->disk_count; d++) {
         const Drover__DiskRecord *record = record_of(sim->truth, &sim->disks[d]);
         for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
-            bool kept = record->copies[i]->state != DROVER__COPY_STATE__COPY_STATE_REMOVING;
+            bool kept = record->copies[i]->state != DROVER__COPY_STATE__COPY_STATE_REMOVING &&
+                        record->copies[i]->host_id != record->leaving_host_id;
             hosts |= kept ? 1u << record->copies[i]->host_id : 0;
         }
     }
