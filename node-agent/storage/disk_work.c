@@ -1199,7 +1199,12 @@ int disk_work_seed_prepare(const struct disk_work_seed *seed, struct error *err)
     }
     error = drbd_new_generation(&step->control, step->names.minor, true);
     error = error != 0 ? error : drbd_remove(&step->control, step->names.resource);
-    return error != 0 ? fail(step, error, "cannot prepare its DRBD metadata") : 0;
+    if (error != 0) {
+        return fail(step, error, "cannot prepare its DRBD metadata");
+    }
+    struct device_map_info meta;
+    error = device_map_info(step->names.meta, &meta);
+    return error != 0 ? error : run_metadata(step, meta.minor, "apply-al", NULL); /* else the switch would wait for it */
 }
 
 /* A write that the old peer has confirmed sets no bit, and may still be on its way to this host's volume. */
