@@ -1,140 +1,124 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Random operations on a VM's disk, replica moves most often, each with a random fault while it runs. After each step the VM
-must take records again, and its two replicas must be equal and hold every acknowledged record. DROVER_LAB_SEED repeats a run's
-choices, and DROVER_LAB_SECONDS sets for how long new steps begin."""
+"""Random operations on a VM's disk (lab/chaos_operations.py), each with a random fault while it runs (lab/chaos_faults.py). After each
+step the VM must take records again, and its two replicas must be equal and hold every acknowledged record. A rollback or a restore
+must bring back the records of its moment.
+
+DROVER_LAB_SEED repeats a run's choices, and DROVER_LAB_SECONDS sets for how long new steps begin. DROVER_LAB_STEPS names the steps
+instead: `move+snapshot+power,rollback`. In a step with one operation and no fault, each command must succeed."""
 from __future__ import annotations
 
+import itertools
 import os
 import random
 import time
+from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
-from lab import own_disks, records, replica_moves, settings
+from lab import chaos_faults, own_disks, records, replica_moves, settings
+from lab.chaos_operations import Operations
+from lab.paths import LabError
 
 if TYPE_CHECKING:
-    from lab.host import Host
+    from collections.abc import Iterator
+
     from lab.scenario import Guest, Scenario
 
 COVERS = ("node-agent/storage", "node-agent/agent/storage", "node-agent/decide", "standby", "consensus")
-LONG = SPOILS = True
+FRESH = LONG = SPOILS = True
 SEED = int(os.environ.get("DROVER_LAB_SEED", "1"))
-SECONDS = float(os.environ.get("DROVER_LAB_SECONDS", "300"))
-DRBD_PORTS = "17000-18100"
-SNAPSHOTS_KEPT = 3
+SECONDS = float(os.environ.get("DROVER_LAB_SECONDS", "120"))
+STEPS = os.environ.get("DROVER_LAB_STEPS", "")
+FAULTS = {fault.__name__: fault for fault in chaos_faults.FAULTS}
 
 
-class Chaos:
-    def __init__(self, s: Scenario, guest: Guest) -> None:
-        self.s, self.guest, self.random = s, guest, random.Random(SEED)
-        self.size_mib, self.snapshots, self.steps = 640, list[str](), 0
+def draw_steps(dice: random.Random) -> Iterator[str]:
+    """Each operation of the deck has its turn before any has its next."""
+    while True:
+        for name in dice.sample(Operations.DECK, len(Operations.DECK)):
+            second = [dice.choice(["snapshot", "grow"])] if name in Operations.MOVING and dice.random() < 0.3 else []
+            yield "+".join([name, *second, dice.choice(chaos_faults.FAULTS).__name__])
 
-    def order(self, *words: str) -> bool:
-        """A refusal is no failure: the cluster may be busy with an earlier step."""
-        said = self.s.lab.hosts[self.steps % 3].run(["drover", *words], timeout=200, check=False)
-        self.s.say(f"drover {' '.join(words)}: {'done' if said.status == 0 else said.err.strip()}")
-        return bool(said.status == 0)
 
-    def pause(self, most_s: float) -> None:
-        time.sleep(self.random.choice([0, self.random.uniform(0, most_s / 4), self.random.uniform(0, most_s)]))
+def wait_phase(s: Scenario, guest: Guest, phase: str, operation: Future[None]) -> None:
+    """Until the operation's replica move has reached that phase, or is over."""
+    end, seen = time.monotonic() + 300 * settings.slack(), False
+    while True:
+        over = seen or operation.done()
+        move = s.cluster.vm(guest.name)["replica_move"]
+        if (move and phase in ("copying", move["phase"])) or (not move and over):
+            return
+        if time.monotonic() > end:
+            s.check(False, f"the move does not reach '{phase}': {move}\n{replica_moves.describe(s)}")
+        seen = seen or move is not None
+        time.sleep(0.5)
 
-    # ---- operations ----
 
-    def move(self) -> None:
-        """The fault then comes at a random step of the move, or after another operation."""
-        move, step = replica_moves.Move(self.s, self.guest), self.random.choice(["copying", "cut", "switched"])
-        if step == "copying":
-            self.random.choice([self.snapshot, self.grow, self.migrate, lambda: self.pause(15)])()
-        else:
-            move.wait((step, "done"), 240)
+def heal(s: Scenario, operations: Operations) -> None:
+    for host in s.lab.hosts:
+        host.heal()
+    for host in s.lab.hosts:
+        host.wait_ready()
+    s.cluster.wait_nodes_up(60 + 6 * s.lease_s)
+    operations.serve()
 
-    def migrate(self) -> None:
-        self.order("vm", "migrate", self.guest.name, "--timeout", "120", *settings.pause())
 
-    def snapshot(self) -> None:
-        if self.order("vm", "snapshot", self.guest.name, "--name", f"s{self.steps}"):
-            self.snapshots.append(f"s{self.steps}")
-        if len(self.snapshots) > SNAPSHOTS_KEPT:
-            self.order("vm", "snapshot", self.guest.name, "--delete", self.snapshots.pop(self.random.randrange(len(self.snapshots))))
+def act(s: Scenario, operations: Operations, words: list[str], dice: random.Random) -> None:
+    names, faults = [word for word in words if word not in FAULTS], [word for word in words if word in FAULTS]
+    for name in names:
+        operations.prepare(name, dice)
+    operations.begin_step()
+    failed_before = operations.not_done.total()
+    with ThreadPoolExecutor(len(words)) as pool:
+        running: list[Future[None]] = []
+        for name in names:
+            running.append(pool.submit(getattr(operations, name), random.Random(dice.random())))
+            if name in Operations.MOVING:
+                wait_phase(s, operations.guest, "copying", running[0])
+        if faults and names and names[0] in Operations.MOVING:
+            wait_phase(s, operations.guest, dice.choice(["copying", "switching", "switching", "done"]), running[0])
+            chaos_faults.pause(dice, 6)
+        elif faults:
+            time.sleep(dice.uniform(0, s.lease_s))
+        for name in faults:
+            FAULTS[name](s, dice)
+        heal(s, operations)
+        for operation in running:
+            try:
+                operation.result()
+            except (LabError, OSError) as error:
+                s.check(bool(faults), f"the operation has failed: {error}")
+    s.check(len(words) > 1 or operations.not_done.total() == failed_before, "a command has failed without a fault")
 
-    def grow(self) -> None:
-        self.size_mib += 32
-        self.order("disk", "grow", self.guest.name, f"{self.size_mib}M")
 
-    def drop_and_add(self) -> None:
-        self.order("disk", "replicas", self.guest.name, "1")
-        own_disks.wait_copies(self.s, self.guest, 120, ("current",))
-        self.order("disk", "replicas", self.guest.name, "2")
-        self.pause(20)
-
-    # ---- faults ----
-
-    def pick(self) -> Host:
-        host: Host = self.random.choice(self.s.lab.hosts)
-        return host
-
-    def power(self) -> None:
-        hosts = self.random.sample(self.s.lab.hosts, self.random.choice([1, 1, 1, 2, 3]))
-        for host in hosts:
-            self.s.say(f"power cut: {host.name}")
-            host.power_cut()
-            self.pause(2 * self.s.lease_s / len(hosts))
-        for host in self.random.sample(hosts, len(hosts)):
-            host.power_on()
-            self.pause(8)
-
-    def cable(self) -> None:
-        host, direction = self.pick(), self.random.choice(["both", "in", "out"])
-        self.s.say(f"cable cut: {host.name} ({direction})")
-        host.link_cut(direction)
-        time.sleep(self.random.uniform(1, self.random.choice([6, 3 * self.s.lease_s])))
-        host.link_restore()
-
-    def replication_link(self) -> None:
-        host = self.pick()
-        self.s.say(f"DRBD is cut off: {host.name}")
-        for verb in ("add", "del"):
-            host.run("; ".join(f"ip rule {verb} ipproto tcp {end} {DRBD_PORTS} unreachable" for end in ("sport", "dport")))
-            time.sleep(self.random.uniform(1, 20) if verb == "add" else 0)
-
-    def agent(self) -> None:
-        host = self.pick()
-        self.s.say(f"droverd is killed: {host.name}")
-        host.run("systemctl kill -s KILL --kill-whom=main droverd")
-
-    # ---- one step ----
-
-    def check(self) -> None:
-        s, guest = self.s, self.guest
-        for host in s.lab.hosts:
-            host.heal()
-        for host in s.lab.hosts:
-            host.wait_ready()
-        s.cluster.wait_nodes_up(60 + 6 * s.lease_s)
-        s.check(guest.writer.wait_count(10, 120 + 6 * s.lease_s), f"the VM takes no records: {s.cluster.vm(guest.name)}")
-        replica_moves.wait_settled(s, guest, 300)
-        acknowledged = dict(guest.writer.acknowledged)
-        replica_moves.check_equal(s, guest)
-        own_disks.read_copy(guest.host, own_disks.disk(s, guest)["uid"], guest.disk)
-        problems = records.check_disk(guest.disk, acknowledged)
-        s.check_safety(not problems, "; ".join(problems))
-
-    def step(self) -> None:
-        operation = self.random.choice([self.move] * 4 + [self.migrate, self.snapshot, self.grow, self.drop_and_add])
-        fault = self.random.choice([self.power, self.power, self.cable, self.replication_link, self.agent, self.agent])
-        self.steps += 1
-        self.s.say(f"seed {SEED} step {self.steps}: {operation.__name__}, {fault.__name__}")
-        operation()
-        fault()
-        self.check()
+def check(s: Scenario, operations: Operations, dice: random.Random) -> None:
+    guest, limit_s = operations.guest, 120 + 6 * s.lease_s
+    heal(s, operations)  # a watchdog may have reset a host since
+    operations.undo()
+    s.cluster.wait_vm(guest.name, lambda vm: vm["migration"] is None and vm["replica_move"] is None, 180 + limit_s)
+    operations.check_rollback()
+    s.check(guest.writer.wait_count(10, limit_s), f"the VM takes no records: {s.cluster.vm(guest.name)}")
+    replica_moves.wait_settled(s, guest, 300)
+    acknowledged = operations.acknowledged()
+    replica_moves.check_equal(s, guest)
+    own_disks.read_copy(guest.host, own_disks.disk(s, guest)["uid"], guest.disk)
+    problems = records.check_disk(guest.disk, acknowledged)
+    s.check_safety(not problems, "; ".join(problems))
+    operations.check_restore()
+    operations.prune_snapshots(dice)
 
 
 def run(s: Scenario) -> None:
     guest = own_disks.create_vm(s)
     replica_moves.calm(s, guest)
     replica_moves.fill(guest.host, own_disks.wait_copies(s, guest, 60)["uid"])
-    chaos, end = Chaos(s, guest), time.monotonic() + SECONDS
+    operations, end = Operations(s, guest), time.monotonic() + SECONDS
     s.figure("seed", SEED)
-    while time.monotonic() < end:
-        chaos.step()
-    s.figure("steps", chaos.steps)
+    s.figure("done", operations.done)
+    s.figure("not_done", operations.not_done)
+    for step in itertools.takewhile(lambda _: time.monotonic() < end, STEPS.split(",") if STEPS else draw_steps(random.Random(SEED))):
+        dice = random.Random(f"{SEED}/{operations.step}")
+        s.say(f"seed {SEED} step {operations.step + 1}: {step}")
+        act(s, operations, step.split("+"), dice)
+        check(s, operations, dice)
+        s.figure("steps", operations.step)
     own_disks.check_copies(s, guest)
