@@ -259,6 +259,20 @@ static uint64_t later_bytes(const struct sender *sender)
     return bytes;
 }
 
+/* The least that follows a snapshot of this disk: what has changed since. With the pool locked; 0 if that is not known. */
+static uint64_t changed_since(const struct source_disk *disk, const struct slot *slot)
+{
+    CLEANUP(thin_ranges_done) struct thin_ranges ranges = {0};
+    const struct volume origin = {.fd = -1, .thin_id = disk->origin_id};
+    struct error unused;
+    uint64_t bytes = 0;
+    int rv = volume_compare_locked(&origin, &slot->volume, disk->bytes - DISK_VOLUME_HEAD, &ranges, &unused);
+    for (size_t i = 0; rv == 0 && i < ranges.count; i++) {
+        bytes += ranges.at[i].end - ranges.at[i].begin;
+    }
+    return bytes;
+}
+
 static void unlock_pool(struct sender *sender)
 {
     cleanup_fd(&sender->pool_lock);
@@ -309,6 +323,7 @@ static int make_offer(struct sender *sender, const Drover__SeedAsk *ask, Drover_
     rv = rv != 0 ? rv
                  : volume_compare_locked(&slot->volume, base != NULL ? &base->volume : NULL, size, &disk->ranges,
                                          &sender->err);
+    offer->later_bytes = rv == 0 && ask->snapshot_id != 0 ? changed_since(disk, slot) : 0;
     if (ask->cut_index == 0 || last_disk) {
         unlock_pool(sender);
     }
@@ -318,7 +333,7 @@ static int make_offer(struct sender *sender, const Drover__SeedAsk *ask, Drover_
                                           .level = LEVEL};
     offer->version = slot->version;
     offer->changed_bytes = seed_batch_left(ret_disk, ask->offset);
-    offer->later_bytes = later_bytes(sender);
+    offer->later_bytes += later_bytes(sender);
     return rv;
 }
 
