@@ -164,6 +164,12 @@ int replica_move_check(const Drover__ClusterState *record, const Drover__Replica
     const Drover__HostRecord *source = find_host(record, plan.source_host_id);
     for (size_t i = 0; order->automatic && !order->rebuild && i < plan.disks.count; i++) {
         const Drover__DiskRecord *disk = plan.disks.at[i];
+        if (disk->differs_bytes != 0 && replica_move_keeps_old(disk)) {
+            return error_refuse(err, DROVER_EWRONGSTATE, "replicas_differ",
+                                "the replicas of disk '%s' have differed since its last move, and another move would "
+                                "remove the old one: run 'drover disk repair %s' first",
+                                disk->name, disk->name);
+        }
         if (source->host_id != order->from_host_id && disk_copy_usable(disk, order->from_host_id) &&
             replica_move_host_fails(source)) {
             return error_refuse(err, DROVER_EWRONGSTATE, "host_failing",

@@ -226,7 +226,13 @@ int apply_disk_report_current(struct apply_step *step, const Drover__DiskCurrent
             step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_CURRENT, "");
         }
     }
-    disk->differs_bytes = 0; /* it was filled from the other one */
+    if (!replica_move_keeps_old(disk)) {
+        disk->differs_bytes = 0; /* it was filled from the other one */
+    } else if (disk->differs_bytes != 0 && order->copy_host_id == disk->move->source_host_id &&
+               replica_move_retains(disk, disk->move->old_host_id)) {
+        step_set_text(step, &step_disk_copy_edit(disk, disk->move->old_host_id)->why,
+                      "it is kept because the new replica differed from its source, and a resync has overwritten the source");
+    }
     tell_current(step, disk, first, order->copy_host_id);
     step_disk_settle(step, disk);
     return 0;

@@ -101,15 +101,19 @@ int apply_disk_verify_done(struct apply_step *step, const Drover__DiskVerified *
     if (disk == NULL) {
         return -ENOMEM;
     }
+    uint64_t known_bytes = replica_move_keeps_old(disk) ? disk->differs_bytes : 0;
+    disk->differs_bytes = order->differs_bytes > known_bytes ? order->differs_bytes : known_bytes;
+    if (replica_move_keeps_old(disk) && known_bytes == 0 && order->differs_bytes != 0) {
+        return 0; /* the first difference is reported at once, and the verification goes on */
+    }
     disk->verify_index = 0;
     disk->verified_unix_ms = step->command->at_unix_ms;
-    disk->differs_bytes = order->differs_bytes;
     bool again = disk->mended_bytes != 0;
     disk->mended_bytes = 0;
     bool asked = !before->verify_gently || before->differs_bytes != 0 || again || step->record->level < 2;
-    if (order->differs_bytes == 0 && asked) {
+    if (disk->differs_bytes == 0 && asked) {
         step_disk_event(step, EVENT_REPLICAS_VERIFIED, disk, order->host_id, .disk = disk->name);
-    } else if (order->differs_bytes != 0) {
+    } else if (disk->differs_bytes != 0) {
         tell_difference(step, disk, order->host_id, again);
     }
     if (disk->move != NULL) {
@@ -121,10 +125,8 @@ int apply_disk_verify_done(struct apply_step *step, const Drover__DiskVerified *
 /* The source of a move whose new replica has never passed a verification; 0: none. */
 static uint64_t original_host_id(const Drover__DiskRecord *disk)
 {
-    const Drover__ReplicaMoveRecord *move = disk->move;
-    bool keeps_old = move != NULL && move->old_host_id != 0 &&
-                     (replica_move_retains(disk, move->old_host_id) || disk->leaving_host_id == move->old_host_id);
-    return keeps_old && disk_copy_usable(disk, move->source_host_id) ? move->source_host_id : 0;
+    uint64_t source_id = replica_move_keeps_old(disk) ? disk->move->source_host_id : 0;
+    return source_id != 0 && disk_copy_usable(disk, source_id) ? source_id : 0;
 }
 
 /* The copy that its VM reads, or read last; one that no VM ever had is as good as the other. */
@@ -179,6 +181,10 @@ int apply_disk_verify_mend(struct apply_step *step, const Drover__DiskMend *orde
         disk->mended_bytes = disk->differs_bytes;
         disk->verify_index = step->index; /* once both are current again */
         disk->verify_gently = false;
+    }
+    if (replica_move_keeps_old(disk)) { /* what an unfinished verification has not reached will not differ "again" */
+        disk->mended_bytes = before->verify_index != 0 ? 0 : disk->mended_bytes;
+        disk->differs_bytes = 0;
     }
     disk->writer_host_id = original_id != 0 ? original_id : disk->writer_host_id;
     apply_disk_vm_left_behind(step, disk, other->host_id,

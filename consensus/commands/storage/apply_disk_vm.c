@@ -524,17 +524,20 @@ int apply_disk_vm_host_rebooted(struct apply_step *step, uint64_t host_id)
         const Drover__DiskCopy *copy = disk_copy(before, host_id);
         /* Older releases, which apply the same log below level 2, leave it as it is. */
         bool filling = step->record->level >= 2 && copy != NULL && step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_FILLING);
+        bool interrupted = step->record->level >= 3 && copy != NULL && copy->half_filled &&
+                           (filling || step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_BEHIND));
         if (copy == NULL || copy->restarted ||
-            (!filling && !step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_CURRENT))) {
+            (!filling && !interrupted && !step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_CURRENT))) {
             continue;
         }
         Drover__DiskRecord *disk = step_disk_edit(step, before->disk_id);
         if (disk == NULL) {
             return -ENOMEM;
         }
+        step_disk_copy_edit(disk, host_id)->after_crash |= interrupted; /* its resync starts anew, over all data */
         if (filling) { /* a word on its way that it has everything is void: it may have lost some */
             step_disk_copy_set(step, step_disk_copy_edit(disk, host_id), DROVER__COPY_STATE__COPY_STATE_BEHIND, copy->why);
-        } else {
+        } else if (!interrupted) {
             step_disk_copy_edit(disk, host_id)->restarted = true;
         }
         step_disk_settle(step, disk);

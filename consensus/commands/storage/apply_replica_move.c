@@ -418,6 +418,7 @@ static int cut(struct apply_step *step, struct group *group)
             bool empty = old->state == COPY_STATE(MAKING);
             step_disk_copy_set(step, old, COPY_STATE(BEHIND), "it is being replaced");
             old->half_filled |= empty;
+            old->after_crash |= move->clears_bitmap; /* if the cut is undone, it gets a full resync over equal data */
         }
         step_disk_settle(step, disk);
     }

@@ -93,6 +93,12 @@ bool replica_move_retains(const Drover__DiskRecord *disk, uint64_t host_id)
     return disk->move != NULL && disk->move->old_host_id == host_id && is_reserved(disk, host_id);
 }
 
+bool replica_move_keeps_old(const Drover__DiskRecord *disk)
+{
+    uint64_t old_id = disk->move != NULL ? disk->move->old_host_id : 0;
+    return old_id != 0 && (replica_move_retains(disk, old_id) || disk->leaving_host_id == old_id);
+}
+
 bool replica_move_verifies(const Drover__DiskRecord *disk)
 {
     if (disk->move == NULL || disk->verify_index == 0 || disk->verify_index != disk->move->cut_index) {

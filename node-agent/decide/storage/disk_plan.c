@@ -587,9 +587,17 @@ static bool compare(struct look *look)
 {
     const struct disk_seen *seen = look->seen;
     const Drover__DiskRecord *disk = look->disk;
-    if (disk->verify_index == 0 || !look->view->settled || look->moves || !is_current(look->own) ||
+    if (disk->verify_index == 0 || !look->view->settled || !is_current(look->own) ||
         !is_current(look->other) || seen->link != DISK_LINK_CONNECTED ||
         seen->own != DISK_DATA_WHOLE || seen->other != DISK_DATA_WHOLE) {
+        return false;
+    }
+    /* DRBD keeps its findings only in the bitmap, which the next resync clears. */
+    if (replica_move_keeps_old(disk) && disk->differs_bytes == 0 && seen->behind_bytes != 0 &&
+        seen->compare_index == disk->verify_index) {
+        return say(look, DISK_WORD_COMPARED, look->other, "");
+    }
+    if (look->moves) {
         return false;
     }
     bool moved = replica_move_verifies(disk);

@@ -3,6 +3,7 @@
 #include "tests/unit/support/unit.h"
 
 #include "base/err.h"
+#include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 #include "node-agent/decide/storage/disk_plan.h"
@@ -142,7 +143,8 @@ static int repair(struct world *world)
     return world_apply(world, &command);
 }
 
-static struct disk_order order_of(const struct world *world, uint64_t host_id)
+/* While a part of the verification, which has found `differs_bytes` so far, runs or not. */
+static struct disk_plan plan_of(const struct world *world, uint64_t host_id, bool comparing, uint64_t differs_bytes)
 {
     const Drover__DiskRecord *disk = disk_world_disk(world, 1);
     bool runs = world_vm(world, 1)->owner_host_id == host_id;
@@ -157,10 +159,18 @@ static struct disk_order order_of(const struct world *world, uint64_t host_id)
                                    .pair_index = disk->pair_index,
                                    .own = DISK_DATA_WHOLE,
                                    .other = DISK_DATA_WHOLE,
+                                   .comparing = comparing,
+                                   .compare_index = disk->verify_index,
+                                   .behind_bytes = differs_bytes,
                                    .size_bytes = disk->size_bytes};
     struct disk_plan plan;
     disk_plan_make(world->state, disk, &seen, &view, &plan);
-    return plan.order;
+    return plan;
+}
+
+static struct disk_order order_of(const struct world *world, uint64_t host_id)
+{
+    return plan_of(world, host_id, false, 0).order;
 }
 
 static void test_the_source_verifies_its_used_space_wherever_the_vm_runs(void **state)
@@ -191,6 +201,77 @@ static void test_a_new_replica_that_differs_never_overwrites_its_source(void **s
     run_on(world, 3);
     assert_int_equal(disk_world_verified(world, 1, 1, 4096), 0);
     assert_int_equal(repair(world), DROVER_EWRONGSTATE);
+}
+
+static void test_a_difference_is_logged_at_once_and_the_verification_goes_on(void **state)
+{
+    struct world *world = done(state);
+    assert_int_equal(plan_of(world, 1, true, 0).word.kind, DISK_WORD_NONE);
+    assert_int_equal(plan_of(world, 1, true, 4096).word.kind, DISK_WORD_COMPARED);
+    assert_int_equal(disk_world_verified(world, 1, 1, 4096), 0);
+    assert_int_equal(disk_world_disk(world, 1)->differs_bytes, 4096);
+    assert_int_equal(plan_of(world, 1, true, 8192).word.kind, DISK_WORD_NONE);
+    assert_int_equal(plan_of(world, 1, false, 8192).order.kind, DISK_ORDER_COMPARE);
+    assert_int_equal(disk_world_verified(world, 1, 1, 8192), 0);
+    assert_int_equal(disk_world_disk(world, 1)->verify_index, 0);
+    assert_int_equal(disk_world_disk(world, 1)->differs_bytes, 8192);
+}
+
+static void resync(struct world *world, uint64_t source_id, uint64_t target_id)
+{
+    assert_int_equal(disk_world_behind(world, 1, source_id, target_id), 0);
+    assert_int_equal(disk_world_ready(world, 1, target_id), 0);
+    assert_int_equal(disk_world_current(world, 1, source_id, target_id), 0);
+}
+
+/* The resync makes the replicas equal, with the bad blocks on both. */
+static void test_the_old_replicas_stay_when_a_resync_spreads_a_difference(void **state)
+{
+    struct world *world = done(state);
+    assert_int_equal(disk_world_verified(world, 2, 1, 0), 0);
+    assert_int_equal(disk_world_verified(world, 1, 1, 4096), 0);
+    resync(world, 3, 1);
+    assert_int_equal(disk_world_gone(world, 1, 2), DROVER_ECONFLICT);
+    assert_int_equal(disk_world_verified(world, 1, 1, 0), 0);
+    resync(world, 1, 3);
+    assert_int_equal(disk_world_disk(world, 1)->differs_bytes, 4096);
+    assert_int_equal(disk_world_gone(world, 1, 2), DROVER_ECONFLICT);
+
+    assert_int_equal(repair(world), 0);
+    assert_int_equal(disk_world_ready(world, 1, 3), 0);
+    assert_int_equal(disk_world_current(world, 1, 1, 3), 0);
+    assert_int_equal(disk_world_verified(world, 1, 1, 0), 0);
+    assert_int_equal(disk_world_gone(world, 1, 2), 0);
+}
+
+static void test_no_automatic_move_discards_the_old_replica_of_one_that_differs(void **state)
+{
+    struct world *world = done(state);
+    Drover__ReplicaMove order = DROVER__REPLICA_MOVE__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    assert_int_equal(disk_world_storage(world, 2, 200 * GIB, ""), 0);
+    assert_int_equal(disk_world_verified(world, 1, 1, 4096), 0);
+    order.disk_id = 1;
+    order.from_host_id = 1;
+    order.to_host_id = 2;
+    order.automatic = true;
+    command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE;
+    command.replica_move = &order;
+    assert_int_equal(world_apply(world, &command), DROVER_EWRONGSTATE);
+    assert_int_equal(begin(world, 3, 2), 0);
+}
+
+static void test_the_full_resync_after_an_undone_cut_compares_checksums(void **state)
+{
+    struct world *world = copying(state);
+    assert_int_equal(disk_world_behind(world, 1, 1, 2), 0);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);
+    cancel(world, move_of(world)->cut_index);
+    for (uint64_t id = 1; id <= DISKS; id++) {
+        const Drover__DiskRecord *disk = disk_world_disk(world, id);
+        assert_int_equal(disk->move->clears_bitmap, id == 1);
+        assert_int_equal(disk_copy(disk, 2)->after_crash, id == 1);
+    }
 }
 
 static void test_a_nearly_full_pool_does_not_keep_the_old_replicas(void **state)
@@ -336,6 +417,10 @@ int main(void)
         WORLD_TEST(test_the_source_verifies_its_used_space_wherever_the_vm_runs),
         WORLD_TEST(test_a_new_replica_that_differs_is_repaired_from_its_source),
         WORLD_TEST(test_a_new_replica_that_differs_never_overwrites_its_source),
+        WORLD_TEST(test_a_difference_is_logged_at_once_and_the_verification_goes_on),
+        WORLD_TEST(test_the_old_replicas_stay_when_a_resync_spreads_a_difference),
+        WORLD_TEST(test_no_automatic_move_discards_the_old_replica_of_one_that_differs),
+        WORLD_TEST(test_the_full_resync_after_an_undone_cut_compares_checksums),
         WORLD_TEST(test_a_nearly_full_pool_does_not_keep_the_old_replicas),
         WORLD_TEST(test_a_move_back_begins_by_removing_the_old_replicas),
         WORLD_TEST(test_a_sole_replica_stays_until_its_successor_is_verified),

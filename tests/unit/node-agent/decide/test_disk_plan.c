@@ -580,6 +580,12 @@ static void test_only_a_resync_after_a_crash_compares_checksums(void **state)
     assert_done(world_host_up(world, 2, "boot9", "run9")); /* the source is the one that has crashed */
     assert_done(disk_world_behind(world, WEB, 2, 1));
     assert_true(resync(world, 1));
+
+    assert_done(disk_world_behind(world, WEB, 2, 1));
+    assert_done(disk_world_ready(world, WEB, 1));
+    assert_done(disk_world_behind(world, WEB, 2, 1));
+    assert_done(world_host_up(world, 1, "boot3", "run3")); /* during its resync, which starts anew in full */
+    assert_true(resync(world, 1));
 }
 
 int main(void)
