@@ -166,7 +166,10 @@ static void cancel_move(struct controller *controller, const Drover__DiskRecord 
     (void)controller_propose(controller, &command); /* refused or lost: the next look sees it */
 }
 
-/* A cut that has cost an in-sync replica is undone after one lease: the old replica then resyncs from the bitmap. */
+/*
+ * A cut that has cost an in-sync replica is undone after one lease: the old replica then resyncs from the bitmap. Each further
+ * cut has twice the time, as many disks or slow ones need more, and the last failure discards the whole copy.
+ */
 static uint32_t watch_cuts(struct controller *controller, const Drover__ClusterState *record, uint64_t now_ms)
 {
     const Drover__DiskRecord *oldest = NULL;
@@ -186,6 +189,8 @@ static uint32_t watch_cuts(struct controller *controller, const Drover__ClusterS
     }
     if (controller->cut_index == oldest->move->cut_index) {
         cancel_move(controller, oldest, controller->cut_index, "the last round took too long");
+    } else {
+        limit_ms <<= oldest->move->failed_cuts;
     }
     controller->cut_index = oldest->move->cut_index;
     controller->cut_ms = now_ms + limit_ms;

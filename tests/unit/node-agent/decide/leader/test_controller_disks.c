@@ -218,6 +218,66 @@ static void test_a_missing_replica_is_rebuilt_with_those_of_the_other_disks_when
     assert_true(replica_move_fills(cluster_state_view(f->cluster.state)->disks[0], 2));
 }
 
+static void catch_up(struct leader_fixture *f)
+{
+    Drover__Command command = DROVER__COMMAND__INIT;
+    Drover__ReplicaMoveReport report = DROVER__REPLICA_MOVE_REPORT__INIT;
+    report.move_index = disk_of(f)->move->run->index;
+    report.revision = disk_of(f)->move->revision;
+    report.host_id = 2;
+    report.incarnation = run;
+    report.news = REPLICA_MOVE_NEWS(CAUGHT_UP);
+    command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE_REPORT;
+    command.replica_move_report = &report;
+    apply(f, &command);
+}
+
+static void resync_old_replica(struct leader_fixture *f)
+{
+    Drover__Command command = DROVER__COMMAND__INIT;
+    Drover__DiskReady ready = DROVER__DISK_READY__INIT;
+    Drover__DiskCurrent current = DROVER__DISK_CURRENT__INIT;
+    ready.disk_id = current.disk_id = disk_of(f)->disk_id;
+    ready.host_id = current.copy_host_id = 3;
+    current.host_id = 1;
+    ready.incarnation = current.incarnation = run;
+    ready.changed_index = disk_copy(disk_of(f), 3)->changed_index;
+    command.what_case = DROVER__COMMAND__WHAT_DISK_READY;
+    command.disk_ready = &ready;
+    apply(f, &command);
+    current.changed_index = disk_copy(disk_of(f), 3)->changed_index;
+    command.what_case = DROVER__COMMAND__WHAT_DISK_CURRENT;
+    command.disk_current = &current;
+    apply(f, &command);
+}
+
+static void test_each_cut_has_twice_the_time_of_the_one_that_was_undone(void **state)
+{
+    struct leader_fixture *f = *state;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    Drover__ReplicaMove move = DROVER__REPLICA_MOVE__INIT;
+    leader_pass(f, MINUTE_MS, true, true);
+    for (uint64_t host_id = 1; host_id <= 3; host_id++) {
+        storage(f, host_id);
+    }
+    make_disk(f, 2);
+    move.disk_id = disk_of(f)->disk_id;
+    move.from_host_id = 3;
+    move.to_host_id = 2;
+    command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE;
+    command.replica_move = &move;
+    apply(f, &command);
+    for (uint64_t limit_ms = 5000; limit_ms <= 20000; limit_ms *= 2) {
+        catch_up(f);
+        leader_pass(f, limit_ms - 1000, true, true);
+        assert_true(replica_move_is_cut(disk_of(f)));
+        leader_pass(f, 2000, true, true);
+        assert_false(replica_move_is_cut(disk_of(f)));
+        resync_old_replica(f);
+    }
+    assert_int_equal(disk_of(f)->move->phase, REPLICA_MOVE_PHASE(FAILED));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -232,6 +292,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             test_a_missing_replica_is_rebuilt_with_those_of_the_other_disks_when_their_host_is_gone, leader_setup,
             leader_teardown),
+        cmocka_unit_test_setup_teardown(test_each_cut_has_twice_the_time_of_the_one_that_was_undone, leader_setup,
+                                        leader_teardown),
         cmocka_unit_test_setup_teardown(test_a_second_copy_is_made_once_there_is_a_host_for_it,
                                         leader_setup, leader_teardown),
     };
