@@ -1041,6 +1041,11 @@ static int compare(struct step *step)
     if (error != 0) {
         return error;
     }
+    /* DRBD refuses a resize during a verification, and the primary would hardly hit the gap between two parts. */
+    if (read_state(step) == 0 && step->state.peer_primary && drbd_bytes(step->names.minor) < order->size_bytes + SPARE_BYTES) {
+        return error_set(step->err, -EAGAIN, "the verification of disk %s continues once the disk has been resized",
+                         order->name != NULL ? order->name : order->uid);
+    }
     note_path(step, ".compared", note, sizeof(note));
     (void)snprintf(text, sizeof(text), "%" PRIu64 " %" PRIu64 "\n", order->compare_index,
                    order->from_bytes);
