@@ -5,12 +5,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <linux/fs.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -30,6 +32,8 @@
 #define LOCK_MS     60000u
 #define STREAM_S    60  /* for one batch to be read, or written */
 #define STALL_S     900 /* the other side may wait for LVM */
+#define SLOW_ROUNDS 10u
+#define SLOW_MS     3600000u
 
 /* Five big-endian words in one sector: the magic, and the members of struct seed_mark in their order. */
 int seed_mark_read(int fd, uint64_t at, struct seed_mark *ret_mark)
@@ -66,6 +70,33 @@ int seed_mark_write(int fd, uint64_t at, const struct seed_mark *mark)
     return rv != 0 ? rv : fdatasync(fd) != 0 ? -errno : 0;
 }
 
+enum seed_outlook seed_rounds_add(struct seed_rounds *rounds, uint64_t bytes, uint64_t now_ms)
+{
+    bool shrinks = rounds->count++ == 0 || bytes < rounds->least_bytes / 4 * 3;
+    rounds->least_bytes = shrinks ? bytes : rounds->least_bytes;
+    rounds->hopeful_ms = shrinks || rounds->count <= SLOW_ROUNDS ? now_ms : rounds->hopeful_ms;
+    if (rounds->count < SLOW_ROUNDS) {
+        return SEED_OUTLOOK_OPEN;
+    }
+    return now_ms < rounds->hopeful_ms + SLOW_MS ? SEED_OUTLOOK_SLOW : SEED_OUTLOOK_HOPELESS;
+}
+
+bool seed_round_is_urgent(const Drover__SeedView *view, uint64_t cut_index, uint64_t bytes)
+{
+    return cut_index != 0 && (!view->rebuild || bytes < SEED_LARGE_BYTES);
+}
+
+uint32_t seed_sector_bytes(int fd)
+{
+    int bytes = 0;
+    return ioctl(fd, BLKSSZGET, &bytes) == 0 ? (uint32_t)bytes : 0;
+}
+
+bool seed_sectors_fit(uint32_t guest_bytes, uint32_t source_bytes, uint32_t target_bytes)
+{
+    return source_bytes == 0 || target_bytes <= source_bytes || target_bytes <= guest_bytes;
+}
+
 void seed_process_expect(bool streams)
 {
     const struct timeval limit = {.tv_sec = streams ? STREAM_S : STALL_S};
@@ -79,8 +110,6 @@ void seed_process_start(void)
     (void)fcntl(SEED_LINE_FD, F_SETFL, 0);  /* a bad descriptor fails at its first use */
     (void)fcntl(SEED_LINE_FD, F_SETFD, FD_CLOEXEC);
     seed_process_expect(false);
-    /* A migration's limit is too short: it also ends a connection whose receiver waits for its disk. */
-    (void)setsockopt(SEED_LINE_FD, IPPROTO_TCP, TCP_USER_TIMEOUT, &(int){STREAM_S * 1000}, sizeof(int));
     (void)setsockopt(SEED_LINE_FD, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
     (void)setsockopt(SEED_LINE_FD, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)); /* a relay has its own */
     (void)setvbuf(stdout, NULL, _IOLBF, 0);

@@ -48,6 +48,26 @@ int seed_mark_write_cached(int fd, uint64_t at, const struct seed_mark *mark);
 /* Durably. -errno */
 int seed_mark_write(int fd, uint64_t at, const struct seed_mark *mark);
 
+/* Long rounds in a row. Zeroed: there was none. */
+struct seed_rounds {
+    unsigned count;
+    uint64_t least_bytes, hopeful_ms;
+};
+
+enum seed_outlook {
+    SEED_OUTLOOK_OPEN,
+    SEED_OUTLOOK_SLOW,     /* users are told, and have an hour to act */
+    SEED_OUTLOOK_HOPELESS, /* the rounds have not shrunk in that hour */
+};
+
+enum seed_outlook seed_rounds_add(struct seed_rounds *rounds, uint64_t bytes, uint64_t now_ms);
+/* A last round ignores fill-limit and the pools' space, as the VM has one replica meanwhile. A rebuild's may be of any size. */
+bool seed_round_is_urgent(const Drover__SeedView *view, uint64_t cut_index, uint64_t bytes);
+/* The logical sector size of a block device; 0: not known. */
+uint32_t seed_sector_bytes(int fd);
+/* Whether the target can take each write that the source takes from this guest. DRBD does not check that. 0: not known. */
+bool seed_sectors_fit(uint32_t guest_bytes, uint32_t source_bytes, uint32_t target_bytes);
+
 /* Prepares this process and its connection. It ends with droverd, by SIGTERM. */
 void seed_process_start(void);
 /* While data `streams`, a silent source counts as lost much sooner. */

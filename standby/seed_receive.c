@@ -18,11 +18,10 @@
 #include "standby/volume.h"
 #include "standby/wan_link.h"
 
-#define FULL_PERCENT      90u
+#define FULL_PERCENT      84u /* at 85 % the pool would refuse the snapshots and backups of all its VMs */
 #define SHORT_ROUND_MS    2000u
 #define SMALL_ROUND_BYTES (8u << 20) /* its time is overhead, which more rounds would not shorten */
 #define REBUILD_ROUNDS    2u
-#define SLOW_ROUNDS       10u
 #define CUT_WAIT_MS       3000u
 #define NOTED_WAIT_MS     5000u
 #define WIPE_BYTES        (256u << 20) /* between two signs of life */
@@ -44,7 +43,7 @@ struct receiver {
     struct target_disk disks[SEED_DISKS_MAX];
     uint64_t done_bytes, total_bytes;
     struct target_disk *written; /* by the version that arrives */
-    bool last_round;
+    bool last_round, urgent;
     bool fatal;
     struct error err;
 };
@@ -118,14 +117,15 @@ static int note_batch(void *owner, uint64_t offset, uint64_t bytes)
     receiver->done_bytes += bytes;
     say_progress(receiver);
     if (receiver->last_round) {
-        return 0;
+        return receiver->urgent ? 0 : check_room(receiver);
     }
     disk->mark.offset = offset;
     int rv = seed_mark_write_cached(disk->volume.fd, SEED_TARGET_MARK, &disk->mark);
     return rv != 0 ? rv : check_room(receiver);
 }
 
-static int take_batches(struct receiver *receiver, struct target_disk *disk, const Drover__SeedOffer *offer, bool last)
+static int take_batches(struct receiver *receiver, struct target_disk *disk, const Drover__SeedOffer *offer,
+                        uint64_t cut_index)
 {
     struct seed_batch_target target = {.line = SEED_LINE_FD,
                                        .disk = disk->data,
@@ -135,13 +135,14 @@ static int take_batches(struct receiver *receiver, struct target_disk *disk, con
     struct seed_mark mark = disk->mark;
     receiver->total_bytes = receiver->done_bytes + offer->changed_bytes + offer->later_bytes;
     receiver->written = disk;
-    receiver->last_round = last;
+    receiver->last_round = cut_index != 0;
+    receiver->urgent = seed_round_is_urgent(receiver->first, cut_index, offer->changed_bytes);
     say_progress(receiver);
     mark.next = offer->version;
-    int rv = last ? 0 : check_room(receiver);
+    int rv = receiver->urgent ? 0 : check_room(receiver);
     rv = rv == 0 && offer->changed_bytes > 0 ? write_mark(receiver, disk, mark)
                                              : rv; /* the volume stops being its base */
-    seed_process_yield(!last && offer->changed_bytes >= SEED_LARGE_BYTES);
+    seed_process_yield(!receiver->urgent && offer->changed_bytes >= SEED_LARGE_BYTES);
     seed_process_expect(true);
     rv = rv != 0 ? rv : seed_batch_receive(&target, mark.offset, &receiver->err);
     receiver->fatal |= target.fatal;
@@ -152,10 +153,22 @@ static int take_batches(struct receiver *receiver, struct target_disk *disk, con
                : write_mark(receiver, disk, (struct seed_mark){.move_index = mark.move_index, .version = mark.next});
 }
 
+static int read_offer(const struct receiver *receiver, Drover__SeedOffer **ret_offer)
+{
+    for (;;) {
+        CLEANUP(wan_link_free) Drover__SeedOffer *offer = NULL;
+        int rv = wan_link_read(SEED_LINE_FD, &drover__seed_offer__descriptor, WAN_LINK_SMALL_BYTES, &offer);
+        if (rv != 0 || !offer->comparing) {
+            *ret_offer = TAKE(offer);
+            return rv;
+        }
+        say_progress(receiver);
+    }
+}
+
 static int request(struct receiver *receiver, const Drover__SeedAsk *ask, Drover__SeedOffer **ret_offer)
 {
-    if (wan_link_send(SEED_LINE_FD, ask) != 0 ||
-        wan_link_read(SEED_LINE_FD, &drover__seed_offer__descriptor, WAN_LINK_SMALL_BYTES, ret_offer) != 0) {
+    if (wan_link_send(SEED_LINE_FD, ask) != 0 || read_offer(receiver, ret_offer) != 0) {
         (void)error_set(&receiver->err, DROVER_ECLOSED, "the connection was interrupted");
         return DROVER_ECLOSED;
     }
@@ -185,8 +198,16 @@ static int exchange(struct receiver *receiver, struct target_disk *disk, uint64_
     if (offer->version == 0 || (cut_index != 0 && offer->generation == 0)) {
         return error_set(&receiver->err, DROVER_EMALFORMED, "the sending host's offer is incomplete");
     }
+    uint32_t sector_bytes = seed_sector_bytes(disk->volume.fd);
+    if (!seed_sectors_fit(disk->spec->guest_sector_bytes, offer->sector_bytes, sector_bytes)) {
+        receiver->fatal = true;
+        return error_set(&receiver->err, DROVER_EWRONGSTATE,
+                         "its storage has %" PRIu32 "-byte sectors, and disk '%s' needs %" PRIu32
+                         "-byte sectors: choose another host",
+                         sector_bytes, disk->spec->name, offer->sector_bytes);
+    }
     disk->generation = offer->generation;
-    return take_batches(receiver, disk, offer, cut_index != 0);
+    return take_batches(receiver, disk, offer, cut_index);
 }
 
 static int take_version(struct receiver *receiver, struct target_disk *disk, uint64_t snapshot_id, uint64_t cut_index)
@@ -282,7 +303,7 @@ static uint64_t wait_for_cut(struct receiver *receiver, uint32_t wait_ms)
 static int receive(struct receiver *receiver)
 {
     uint64_t cut_index = wait_for_cut(receiver, 0);
-    for (unsigned long_rounds = 0; cut_index == 0;) {
+    for (struct seed_rounds long_rounds = {0}; cut_index == 0;) {
         uint64_t began_ms = clock_now_ms(), began_bytes = receiver->done_bytes;
         int rv = take_round(receiver, 0);
         if (rv != 0) {
@@ -290,18 +311,25 @@ static int receive(struct receiver *receiver)
         }
         uint64_t took_ms = clock_now_ms() - began_ms, bytes = receiver->done_bytes - began_bytes;
         bool is_short = took_ms < SHORT_ROUND_MS || bytes < SMALL_ROUND_BYTES;
-        bool must_end = receiver->first->rebuild && long_rounds + 1 >= REBUILD_ROUNDS;
+        bool must_end = receiver->first->rebuild && long_rounds.count + 1 >= REBUILD_ROUNDS;
         rv = is_short || must_end ? prepare_cut(receiver) : 0;
         if (rv != 0) {
             return rv;
         }
         is_short &= clock_now_ms() < began_ms + took_ms + SHORT_ROUND_MS; /* else the guest has written much since */
-        long_rounds = is_short ? 0 : long_rounds + 1;
+        enum seed_outlook outlook = seed_rounds_add(&long_rounds, bytes, clock_now_ms());
+        long_rounds = is_short ? (struct seed_rounds){0} : long_rounds;
         bool caught_up = is_short || must_end;
+        if (!caught_up && outlook == SEED_OUTLOOK_HOPELESS) {
+            receiver->fatal = true;
+            return error_set(&receiver->err, -ETIMEDOUT,
+                             "the copy cannot catch up with the guest's writes: raise fill-limit, limit the VM's disk "
+                             "throughput, or try again when the guest is less busy");
+        }
         (void)printf("%s %" PRIu64 " %" PRIu64 "\n",
-                     caught_up                    ? SEED_SAYS_CAUGHT_UP
-                     : long_rounds >= SLOW_ROUNDS ? SEED_SAYS_SLOW
-                                                  : SEED_SAYS_ROUND,
+                     caught_up                      ? SEED_SAYS_CAUGHT_UP
+                     : outlook == SEED_OUTLOOK_SLOW ? SEED_SAYS_SLOW
+                                                    : SEED_SAYS_ROUND,
                      bytes, took_ms);
         cut_index = wait_for_cut(receiver, caught_up ? CUT_WAIT_MS : 0);
     }

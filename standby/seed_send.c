@@ -32,6 +32,7 @@
 #define SECTOR           512u
 #define FULL_PERCENT     85u /* as for snapshots */
 #define CUT_WAIT_MS      20000u
+#define ALIVE_MS         20000u
 #define BATCHES_A_SECOND 4u
 #define PAUSE_MAX_MS     2000u        /* a batch that was sized for a higher limit must not look like a hang */
 #define LEVEL            (-3)         /* of zstd: the link is a LAN */
@@ -58,8 +59,9 @@ struct sender {
     Drover__SeedView *view;
     struct source_disk disks[SEED_DISKS_MAX]; /* in the order of the view */
     int pool_lock;                            /* -1, but from just before a cut until its last comparison */
-    bool last_round;                          /* of the version that is being sent */
+    bool urgent;                              /* of the version that is being sent */
     uint64_t paced_ms;                        /* when its last batch began */
+    uint64_t alive_ms;                        /* when the target last heard from this side, or asked */
     bool fatal;
     struct error err;
 };
@@ -246,6 +248,18 @@ static int check_room(struct sender *sender)
                      FULL_PERCENT);
 }
 
+/* Comparing a large disk's versions on hard disks can take longer than the target waits for an offer. */
+static void say_alive(void *owner)
+{
+    struct sender *sender = owner;
+    Drover__SeedOffer offer = DROVER__SEED_OFFER__INIT;
+    offer.comparing = true;
+    if (clock_now_ms() >= sender->alive_ms + ALIVE_MS) {
+        sender->alive_ms = clock_now_ms();
+        (void)wan_link_send(SEED_LINE_FD, &offer); /* else the offer fails too */
+    }
+}
+
 static uint64_t later_bytes(const struct sender *sender)
 {
     uint64_t bytes = 0;
@@ -262,7 +276,8 @@ static uint64_t later_bytes(const struct sender *sender)
 /* The least that follows a snapshot of this disk: what has changed since. With the pool locked; 0 if that is not known. */
 static uint64_t changed_since(const struct source_disk *disk, const struct slot *slot)
 {
-    CLEANUP(thin_ranges_done) struct thin_ranges ranges = {0};
+    CLEANUP(thin_ranges_done)
+    struct thin_ranges ranges = {.on_read = disk->ranges.on_read, .owner = disk->ranges.owner};
     const struct volume origin = {.fd = -1, .thin_id = disk->origin_id};
     struct error unused;
     uint64_t bytes = 0;
@@ -318,6 +333,7 @@ static int make_offer(struct sender *sender, const Drover__SeedAsk *ask, Drover_
     }
     rv = ask->resume != 0 ? 0 : take_version(sender, ask, disk, slot, offer);
     thin_ranges_done(&disk->ranges);
+    disk->ranges = (struct thin_ranges){.on_read = say_alive, .owner = sender};
     uint64_t size = disk->bytes - DISK_VOLUME_HEAD;
     rv = rv != 0 ? rv : lock_pool(sender);
     rv = rv != 0 ? rv
@@ -332,23 +348,23 @@ static int make_offer(struct sender *sender, const Drover__SeedAsk *ask, Drover_
                                           .ranges = &disk->ranges,
                                           .level = LEVEL};
     offer->version = slot->version;
+    offer->sector_bytes = seed_sector_bytes(slot->volume.fd);
     offer->changed_bytes = seed_batch_left(ret_disk, ask->offset);
     offer->later_bytes += later_bytes(sender);
     return rv;
 }
 
-/* The last round is neither limited nor polite: the VM has one replica meanwhile. */
 static int pace(void *owner, uint64_t sent_bytes, uint64_t *ret_most_bytes)
 {
     struct sender *sender = owner;
     seed_view_read(sender->view_path, &sender->view);
-    uint64_t rate = sender->last_round ? 0 : sender->view->rate, now_ms = clock_now_ms();
+    uint64_t rate = sender->urgent ? 0 : sender->view->rate, now_ms = clock_now_ms();
     uint64_t until_ms = rate != 0 ? sender->paced_ms + sent_bytes * 1000u / rate : 0;
     uint64_t wait_ms = until_ms > now_ms ? until_ms - now_ms : 0;
     (void)poll(NULL, 0, (int)(wait_ms < PAUSE_MAX_MS ? wait_ms : PAUSE_MAX_MS));
     sender->paced_ms = clock_now_ms();
     *ret_most_bytes = rate != 0 ? rate / BATCHES_A_SECOND : UINT64_MAX;
-    if (!sender->last_round && check_room(sender) != 0) {
+    if (!sender->urgent && check_room(sender) != 0) {
         (void)seed_batch_refuse(SEED_LINE_FD, sender->err.text, true); /* else the target sees the connection end */
         return DROVER_ENOSPACE;
     }
@@ -358,8 +374,12 @@ static int pace(void *owner, uint64_t sent_bytes, uint64_t *ret_most_bytes)
 static int send_version(struct sender *sender, const Drover__SeedAsk *ask, const struct disk_sender_disk *disk)
 {
     const struct seed_batch_source source = {.line = SEED_LINE_FD, .disk = disk, .pace = pace, .owner = sender};
-    sender->last_round = ask->cut_index != 0;
-    seed_process_yield(!sender->last_round && seed_batch_left(disk, ask->offset) >= SEED_LARGE_BYTES);
+    uint64_t bytes = seed_batch_left(disk, ask->offset);
+    sender->urgent = seed_round_is_urgent(sender->view, ask->cut_index, bytes);
+    if (!sender->urgent) {
+        unlock_pool(sender);
+    }
+    seed_process_yield(!sender->urgent && bytes >= SEED_LARGE_BYTES);
     int rv = seed_batch_send(&source, ask->offset, &sender->err);
     seed_process_yield(false);
     return rv;
@@ -373,6 +393,7 @@ static int answer(struct sender *sender, const Drover__SeedAsk *ask)
     if (ask->cut_index == 0) {
         unlock_pool(sender);
     }
+    sender->alive_ms = clock_now_ms();
     int rv = make_offer(sender, ask, &offer, &disk);
     if (rv != 0 && sender->err.text[0] == '\0') {
         (void)error_set(&sender->err, rv, "the sending host cannot open a snapshot: %s", err_text(rv));

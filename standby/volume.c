@@ -137,7 +137,7 @@ int volume_compare_locked(const struct volume *volume, const struct volume *base
                           struct thin_ranges *ret_ranges, struct error *err)
 {
     struct device_map_info info;
-    CLEANUP(thin_ranges_done) struct thin_ranges found = {0};
+    CLEANUP(thin_ranges_done) struct thin_ranges found = {.on_read = ret_ranges->on_read, .owner = ret_ranges->owner};
     CLEANUP(cleanup_fd) int fd = open_device(BOOKKEEPING, O_RDONLY | O_DIRECT, &info);
     int rv = fd < 0 ? fd : 0;
     if (rv == 0) {

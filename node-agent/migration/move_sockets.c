@@ -20,6 +20,9 @@
 #include "node-agent/peers/tls/ktls.h"
 #include "node-agent/peers/tls/tls_stream.h"
 
+/* A full receive window counts as no answer, and a replica move's receiver waits for its disk. */
+#define REPLICA_MOVE_ACK_MS 60000u
+
 struct relay {
     struct relay *next;
     struct move_relay *relay;
@@ -181,14 +184,14 @@ static void on_async(uv_async_t *async)
 }
 
 /* As migration/transport/transport_tcp.c does with sockets of its own; slower to notice without. */
-static void tune(int fd, uint32_t ack_ms)
+static void tune(int fd, uint32_t ack_ms, bool replica_move)
 {
     const int values[][3] = {
         {SOL_SOCKET, SO_KEEPALIVE, 1},
         {IPPROTO_TCP, TCP_KEEPIDLE, ack_ms < 2000 ? 1 : (int)(ack_ms / 2000)},
         {IPPROTO_TCP, TCP_KEEPINTVL, ack_ms < 2000 ? 1 : (int)(ack_ms / 2000)},
         {IPPROTO_TCP, TCP_KEEPCNT, 2},
-        {IPPROTO_TCP, TCP_USER_TIMEOUT, (int)ack_ms},
+        {IPPROTO_TCP, TCP_USER_TIMEOUT, (int)(replica_move ? REPLICA_MOVE_ACK_MS : ack_ms)},
     };
     for (unsigned i = 0; i < sizeof(values) / sizeof(values[0]); i++) {
         (void)setsockopt(fd, values[i][0], values[i][1], &values[i][2], sizeof(int));
@@ -209,7 +212,7 @@ int move_sockets_make(struct move_sockets *sockets, struct tls_stream *stream,
     }
     struct move_socket socket = {
         .fd = -1, .by_kernel = true, .cipher = SSL_get_cipher_name(taken.ssl)};
-    tune(taken.fd, sockets->config.ack_ms);
+    tune(taken.fd, sockets->config.ack_ms, wish->replica_move != 0);
     rv = by_kernel ? ktls_install(&taken) : -ENOTSUP;
     if (rv == 0) {
         socket.fd = taken.fd;

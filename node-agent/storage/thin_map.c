@@ -45,6 +45,8 @@ struct reader {
     int fd;
     uint64_t left; /* blocks that may still be read: a damaged tree may have circles */
     uint64_t read_bytes;
+    void (*on_read)(void *owner);
+    void *owner;
     struct walk walks[2];
 };
 
@@ -109,6 +111,9 @@ static int read_block(struct reader *reader, uint64_t number, uint32_t xor)
     }
     reader->left--;
     reader->read_bytes += BLOCK;
+    if (reader->on_read != NULL) {
+        reader->on_read(reader->owner);
+    }
     ssize_t got = pread(reader->fd, reader->block, BLOCK, (off_t)(number * BLOCK));
     if (got < 0) {
         return -errno;
@@ -272,6 +277,8 @@ int thin_map_compare(int fd, uint64_t one, uint64_t other, struct thin_ranges *r
     if (reader == NULL) {
         return -ENOMEM;
     }
+    reader->on_read = ret_ranges->on_read;
+    reader->owner = ret_ranges->owner;
     int rv = open_volumes(reader, one, other, &chunk_bytes);
     rv = rv != 0 ? rv : compare(reader, chunk_bytes, ret_ranges);
     ret_ranges->read_bytes = reader->read_bytes;

@@ -20,7 +20,9 @@ struct thin_range {
 struct thin_ranges {
     struct thin_range *at;
     size_t count, capacity;
-    uint64_t read_bytes; /* of the bookkeeping, to find them */
+    uint64_t read_bytes;          /* of the bookkeeping, to find them */
+    void (*on_read)(void *owner); /* optional: thin_map_compare() calls it for each block, as it may take minutes */
+    void *owner;
 };
 
 /* -ENOMEM. It may overlap the last one, but begins no earlier. */

@@ -45,12 +45,24 @@ static int read_changes(const char *text, size_t count, bool *ret_alone)
     return 0;
 }
 
+/* Waits out a short holder, such as the verification that begins when a replica move's versions are removed. */
+static bool lock_pool(int lock)
+{
+    for (unsigned tries = 0; lock >= 0 && tries <= LOCK_TRIES; tries++) {
+        if (flock(lock, LOCK_EX | LOCK_NB) == 0) {
+            return true;
+        }
+        (void)usleep(LOCK_US); /* woken early: tried early */
+    }
+    return false;
+}
+
 int thin_parts_compare(const struct thin_pair *pair, bool *ret_alone, struct error *err)
 {
     char one[16], other[16];
     CLEANUP(cleanup_free) char *text = malloc(TEXT_SIZE);
     CLEANUP(cleanup_fd) int lock = open(BACKUP_POOL_LOCK, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    if (text == NULL || lock < 0 || flock(lock, LOCK_EX | LOCK_NB) != 0) {
+    if (text == NULL || !lock_pool(lock)) {
         /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the linter does not know CLEANUP */
         return error_set(err, -EBUSY, "a comparison of the pool is already running");
     }
@@ -86,11 +98,8 @@ int thin_parts_next_used(const char *device, uint64_t most_bytes, struct thin_ra
     (void)snprintf(path, sizeof(path), "/dev/dm-%u", metadata.minor);
     CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
     CLEANUP(cleanup_fd) int lock = open(BACKUP_POOL_LOCK, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    for (unsigned tries = 0; fd < 0 || lock < 0 || flock(lock, LOCK_EX | LOCK_NB) != 0; tries++) {
-        if (tries == LOCK_TRIES) {
-            return -EBUSY;
-        }
-        (void)usleep(LOCK_US); /* woken early: tried early */
+    if (fd < 0 || !lock_pool(lock)) {
+        return -EBUSY;
     }
     (void)device_map_message(POOL, "release_metadata_snap"); /* of one that was killed; else there is none */
     rv = device_map_message(POOL, "reserve_metadata_snap");

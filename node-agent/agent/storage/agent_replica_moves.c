@@ -122,6 +122,17 @@ struct view_disk {
     char volumes[LIMIT_DISK_SNAPSHOTS][VOLUME_SIZE];
 };
 
+static uint32_t guest_sector_bytes(const struct agent_replica_moves *moves, const Drover__DiskRecord *disk)
+{
+    const Drover__VmRecord *vm = cluster_state_vm(moves->context->state, disk->vm_id);
+    for (size_t i = 0; vm != NULL && i < vm->spec->n_disks; i++) {
+        if (vm->spec->disks[i]->disk_id == disk->disk_id) {
+            return vm->spec->disks[i]->sector;
+        }
+    }
+    return 0;
+}
+
 static void describe_disk(const Drover__DiskRecord *record, struct view_disk *entry)
 {
     Drover__SeedDisk *disk = &entry->disk;
@@ -175,6 +186,7 @@ static int write_view(struct transfer *transfer, const Drover__ReplicaMoveRecord
     char path[PATH_SIZE];
     for (size_t i = 0; entries != NULL && i < disks->count; i++) {
         describe_disk(disks->at[i], &entries[i]);
+        entries[i].disk.guest_sector_bytes = guest_sector_bytes(moves, disks->at[i]);
         list[view.n_disks++] = &entries[i].disk;
     }
     view.disks = list;

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "standby/seed.h"
 #include "standby/seed_batch.h"
 #include "tests/unit/standby/standby_fixture.h"
 #include "tests/unit/support/unit.h"
@@ -90,9 +91,52 @@ static void test_a_difference_in_the_last_batch_fails_the_version(void **state)
     assert_int_equal(update(0, true), -EIO);
 }
 
+static void test_rounds_that_do_not_shrink_end_an_hour_after_the_warning(void **state)
+{
+    struct seed_rounds rounds = {0};
+    for (uint64_t minute = 1; minute <= 70; minute++) {
+        assert_int_equal(seed_rounds_add(&rounds, (1000 - minute) << 20, minute * 60000),
+                         minute < 10   ? SEED_OUTLOOK_OPEN
+                         : minute < 70 ? SEED_OUTLOOK_SLOW
+                                       : SEED_OUTLOOK_HOPELESS);
+    }
+}
+
+static void test_rounds_that_shrink_go_on_for_hours(void **state)
+{
+    struct seed_rounds rounds = {0};
+    for (uint64_t minute = 1, bytes = UINT64_C(1) << 36; minute <= 300; minute++, bytes -= bytes / 50) {
+        assert_int_not_equal(seed_rounds_add(&rounds, bytes, minute * 60000), SEED_OUTLOOK_HOPELESS);
+    }
+}
+
+static void test_the_large_last_round_of_a_rebuild_keeps_its_limits(void **state)
+{
+    Drover__SeedView view = DROVER__SEED_VIEW__INIT;
+    assert_false(seed_round_is_urgent(&view, 0, 0));
+    assert_true(seed_round_is_urgent(&view, 7, SEED_LARGE_BYTES));
+    view.rebuild = true;
+    assert_true(seed_round_is_urgent(&view, 7, SEED_LARGE_BYTES - 1));
+    assert_false(seed_round_is_urgent(&view, 7, SEED_LARGE_BYTES));
+}
+
+static void test_larger_sectors_on_the_target_need_a_guest_that_has_them(void **state)
+{
+    assert_false(seed_sectors_fit(512, 512, 4096));
+    assert_false(seed_sectors_fit(0, 512, 4096));
+    assert_true(seed_sectors_fit(4096, 512, 4096));
+    assert_true(seed_sectors_fit(512, 4096, 4096));
+    assert_true(seed_sectors_fit(512, 4096, 512));
+    assert_true(seed_sectors_fit(512, 0, 512));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_rounds_that_do_not_shrink_end_an_hour_after_the_warning),
+        cmocka_unit_test(test_rounds_that_shrink_go_on_for_hours),
+        cmocka_unit_test(test_the_large_last_round_of_a_rebuild_keeps_its_limits),
+        cmocka_unit_test(test_larger_sectors_on_the_target_need_a_guest_that_has_them),
         cmocka_unit_test(test_a_version_arrives_in_batches),
         cmocka_unit_test(test_a_transfer_resumes_behind_the_last_verified_batch),
         cmocka_unit_test(test_a_difference_in_the_last_batch_fails_the_version),

@@ -89,11 +89,17 @@ static uint64_t number_after(const char *line, const char *word)
     return strtoull(at + strlen(word), NULL, 10);
 }
 
+static void count_block(void *owner)
+{
+    *(uint64_t *)owner += BLOCK;
+}
+
 /* What was read for it. */
 static uint64_t assert_as_thin_delta(unsigned one, unsigned other)
 {
     CLEANUP(thin_ranges_done) struct thin_ranges theirs = {0};
-    CLEANUP(thin_ranges_done) struct thin_ranges ours = {0};
+    uint64_t told_bytes = 0;
+    CLEANUP(thin_ranges_done) struct thin_ranges ours = {.on_read = count_block, .owner = &told_bytes};
     char line[200];
     (void)snprintf(line, sizeof(line), "thin_delta --snap1 %u --snap2 %u \"$0\" >\"$1\"", one, other);
     run(line);
@@ -110,6 +116,7 @@ static uint64_t assert_as_thin_delta(unsigned one, unsigned other)
     assert_true(ours.count > 0);
     assert_int_equal(ours.count, theirs.count);
     assert_memory_equal(ours.at, theirs.at, ours.count * sizeof(*ours.at));
+    assert_int_equal(told_bytes, ours.read_bytes);
     return ours.read_bytes;
 }
 

@@ -196,7 +196,7 @@ void moves_fixture_run(struct moves_fixture *f, const unsigned *counter, unsigne
 struct move_dial *moves_fixture_dial(struct moves_host *from, const struct moves_host *to,
                                      uint64_t host_id)
 {
-    const struct move_wish wish = {.vm_id = 7, .epoch = 3, .stream = 1};
+    const struct move_wish wish = {.vm_id = 7, .epoch = 3, .stream = 1, .replica_move = from->replica_move};
     struct move_dial *made = NULL;
     struct error err = {0};
     assert_int_equal(

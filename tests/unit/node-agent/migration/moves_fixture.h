@@ -28,6 +28,7 @@ struct moves_host {
     int judgement;
     unsigned judged, arrived, opened, failed, refused;
     struct move_wish wish;
+    uint64_t replica_move; /* that it dials for */
     struct move_socket socket;
     int error;
     char text[256];

@@ -220,6 +220,23 @@ static void test_cut_relays_end_both_sides(void **state)
     f->count = 1;
 }
 
+static void test_relays_of_a_replica_move_outlast_a_stalled_disk(void **state)
+{
+    struct moves_fixture *f = *state;
+    struct moves_host *one = moves_fixture_host(f, 1, &f->pki), *two = moves_fixture_host(f, 2, &f->pki);
+    unsigned patient_count = 0;
+    one->replica_move = 5;
+    (void)moves_fixture_dial(one, two, 2);
+    moves_fixture_run(f, &one->opened, 1, MOVES_WAIT_MS);
+    moves_fixture_run(f, &two->arrived, 1, MOVES_WAIT_MS);
+    for (int fd = 0; fd < 1024; fd++) { /* the relays do not show their sockets */
+        int timeout_ms = 0;
+        socklen_t size = sizeof(timeout_ms);
+        patient_count += getsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, &size) == 0 && timeout_ms >= 60000;
+    }
+    assert_int_equal(patient_count, 2);
+}
+
 #define TEST(name)                                                                       \
     cmocka_unit_test_setup_teardown(name, moves_fixture_setup, moves_fixture_teardown)
 
@@ -231,6 +248,7 @@ int main(int argc, char **argv)
         TEST(test_half_an_end_is_passed_on_and_the_other_half_lives),
         TEST(test_idle_relay_costs_nothing),
         TEST(test_cut_relays_end_both_sides),
+        TEST(test_relays_of_a_replica_move_outlast_a_stalled_disk),
     };
     const struct CMUnitTest moves_by_kernel[] = {
         TEST(test_bytes_arrive_both_ways_through_the_kernel),
