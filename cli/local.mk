@@ -72,6 +72,7 @@ cli_libcli_a_SOURCES = \
 	cli/migration/cmd_vm_migrate.c \
 	cli/monitor/broken_paths.c cli/monitor/broken_paths.h \
 	cli/monitor/cmd_audit.c \
+	cli/monitor/cmd_check.c cli/monitor/cmd_check.h \
 	cli/monitor/incidents.c cli/monitor/incidents.h \
 	cli/monitor/cmd_cluster_links.c \
 	cli/monitor/cmd_events.c \
@@ -79,6 +80,7 @@ cli_libcli_a_SOURCES = \
 	cli/monitor/cmd_notify.c \
 	cli/monitor/cmd_report.c cli/monitor/cmd_report.h \
 	cli/monitor/cmd_task.c \
+	cli/monitor/plugin_output.c cli/monitor/plugin_output.h \
 	cli/standby/cmd_standby.c \
 	cli/standby/standby.h \
 	cli/standby/standby_list.c \

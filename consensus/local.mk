@@ -163,6 +163,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/image/image.c consensus/state/image/image.h \
 	consensus/state/import/import.c consensus/state/import/import.h \
 	consensus/state/import/import_devices.c consensus/state/import/import_devices.h \
+	consensus/state/monitor/certificate_events.c consensus/state/monitor/certificate_events.h \
 	consensus/state/monitor/clock_events.c consensus/state/monitor/clock_events.h \
 	consensus/state/monitor/health.c consensus/state/monitor/health.h \
 	consensus/state/monitor/host_grade.c consensus/state/monitor/host_grade.h \

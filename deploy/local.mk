@@ -9,7 +9,7 @@ networkd_DATA = deploy/systemd/00-drover.network
 udevrulesdir = $(prefix)/lib/udev/rules.d
 udevrules_DATA = deploy/udev/57-drover.rules
 endif
-dist_doc_DATA = README.md CHANGELOG.md deploy/droverd.conf.example deploy/prometheus-rules.yml
+dist_doc_DATA = README.md CHANGELOG.md deploy/droverd.conf.example deploy/prometheus-rules.yml deploy/zabbix-template.yaml
 # The manual keeps its directories, so that the links between its pages hold. Every page in them is installed.
 manualdir = $(docdir)/docs
 dist_manual_DATA = docs/openapi.yaml docs/page.png

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "cli/core/aliases.h"
+#include "cli/monitor/cmd_check.h"
 
 static const struct cli_noun *(*const groups[])(void) = {
     /* clang-format off */
@@ -51,6 +52,7 @@ static const struct cli_command ungrouped[] = {
     {"status", run_status, "Show cluster status",
      "usage: drover status [--json]\n\nShort for `drover cluster status`.\n"},
     {"events", cli_events, "Show the event log", cli_events_help},
+    {"check", cmd_check_run, "Run as a Nagios plugin", cmd_check_help},
     {"report", cli_report, "Create a support bundle", cli_report_help},
     {"version", run_version, "Show the CLI version",
      "usage: drover version\n\n`drover node show HOST` shows the version that a host runs.\n"},

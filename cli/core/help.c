@@ -15,6 +15,8 @@ static const char options_help[] = "usage: drover [OPTION]... GROUP COMMAND [ARG
                                    "                   or " CLI_SOCKET_PATH_DEFAULT ").\n"
                                    "  --url URL        Connect to a remote host: https://HOST:7443 with an API token\n"
                                    "                   in $DROVER_TOKEN, or https://HOST:7401 with --cert and --key.\n"
+                                   "  --token-file FILE\n"
+                                   "                   Read the API token from this file instead of $DROVER_TOKEN.\n"
                                    "  --ca FILE        Trust this CA certificate, usually the cluster's ca.pem.\n"
                                    "  --cert FILE      Authenticate with this host certificate.\n"
                                    "  --key FILE       Use this private key for --cert.\n"

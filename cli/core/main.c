@@ -7,10 +7,14 @@
 #include "base/err.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
+#include "cli/core/commands.h"
 #include "cli/core/dispatch.h"
 #include "cli/core/help.h"
+#include "cli/core/secret.h"
+#include "cli/monitor/cmd_check.h"
 
 #define REQUEST_TIMEOUT_S 90u
+#define TOKEN_SIZE        256u
 
 enum {
     OPTION_SOCKET = 1,
@@ -18,7 +22,21 @@ enum {
     OPTION_CA,
     OPTION_CERT,
     OPTION_KEY,
+    OPTION_TOKEN_FILE,
     OPTION_REQUEST
+};
+
+static const struct option options[] = {
+    {"socket", required_argument, NULL, OPTION_SOCKET},
+    {"url", required_argument, NULL, OPTION_URL},
+    {"ca", required_argument, NULL, OPTION_CA},
+    {"cert", required_argument, NULL, OPTION_CERT},
+    {"key", required_argument, NULL, OPTION_KEY},
+    {"token-file", required_argument, NULL, OPTION_TOKEN_FILE},
+    {"request-id", required_argument, NULL, OPTION_REQUEST},
+    {"help", no_argument, NULL, 'h'},
+    {"version", no_argument, NULL, 'v'},
+    {NULL, 0, NULL, 0},
 };
 
 /* --json and --quiet may stand anywhere: takes them out of argv. */
@@ -38,19 +56,18 @@ static int take_flags(struct cli *cli, int argc, char **argv)
     return kept;
 }
 
-static int parse_global(struct client_config *config, int argc, char **argv)
+static bool read_token(const char *path, char ret_token[TOKEN_SIZE])
 {
-    static const struct option options[] = {
-        {"socket", required_argument, NULL, OPTION_SOCKET},
-        {"url", required_argument, NULL, OPTION_URL},
-        {"ca", required_argument, NULL, OPTION_CA},
-        {"cert", required_argument, NULL, OPTION_CERT},
-        {"key", required_argument, NULL, OPTION_KEY},
-        {"request-id", required_argument, NULL, OPTION_REQUEST},
-        {"help", no_argument, NULL, 'h'},
-        {"version", no_argument, NULL, 'v'},
-        {NULL, 0, NULL, 0},
-    };
+    FILE *file = fopen(path, "re");
+    bool found = file != NULL && secret_read_line(file, ret_token, TOKEN_SIZE) && ret_token[0] != '\0';
+    if (file != NULL) {
+        (void)fclose(file); /* was only read */
+    }
+    return found;
+}
+
+static int parse_global(struct client_config *config, char token[TOKEN_SIZE], int argc, char **argv)
+{
     int option;
     while ((option = getopt_long(argc, argv, "+:h", options, NULL)) != -1) {
         switch (option) {
@@ -72,6 +89,12 @@ static int parse_global(struct client_config *config, int argc, char **argv)
             break;
         case OPTION_KEY:
             config->key_path = optarg;
+            break;
+        case OPTION_TOKEN_FILE:
+            if (!read_token(optarg, token)) { /* the argument is not repeated: it may be the token itself */
+                return cli_usage("", "--token-file: specify a readable file whose first line is an API token");
+            }
+            config->token = token;
             break;
         case OPTION_REQUEST:
             config->request_id = optarg;
@@ -99,8 +122,9 @@ static int parse_global(struct client_config *config, int argc, char **argv)
     return CLI_OK;
 }
 
-int main(int argc, char **argv)
+static int run(int argc, char **argv)
 {
+    char file_token[TOKEN_SIZE];
     struct cli cli = {0};
     argc = take_flags(&cli, argc, argv);
     const char *socket_path = getenv("DROVER_SOCKET");
@@ -110,7 +134,7 @@ int main(int argc, char **argv)
         .timeout_s = REQUEST_TIMEOUT_S,
         .token = token != NULL && token[0] != '\0' ? token : NULL,
     };
-    int status = parse_global(&config, argc, argv);
+    int status = parse_global(&config, file_token, argc, argv);
     if (status != CLI_OK) {
         return status;
     }
@@ -132,4 +156,30 @@ int main(int argc, char **argv)
         status = cli_fail("cannot write to stdout");
     }
     return status;
+}
+
+static bool takes_value(const char *word)
+{
+    for (const struct option *option = options; option->name != NULL; option++) {
+        if (strncmp(word, "--", 2) == 0 && strcmp(word + 2, option->name) == 0) {
+            return option->has_arg == required_argument;
+        }
+    }
+    return false;
+}
+
+/* Whether the command is `drover check`, even if the options before it are wrong. */
+static bool is_check(int argc, char **argv)
+{
+    for (int i = 1; i < argc; i += takes_value(argv[i]) ? 2 : 1) {
+        if (argv[i][0] != '-' && commands_select(argc - i, argv + i).group != NULL) {
+            return strcmp(argv[i], "check") == 0;
+        }
+    }
+    return false;
+}
+
+int main(int argc, char **argv)
+{
+    return is_check(argc, argv) ? cmd_check_wrap(run, argc, argv) : run(argc, argv);
 }

@@ -339,6 +339,8 @@ def table(setting: Setting, costs: Mapping[str, float], fixed: core_list.Core) -
         older = {**plain, "DROVER_TEST_RELEASE": OLDER_RELEASE}
         add("cluster with an older release", 0.5, partial(cases, setting, "cluster with an older release", 1800,
                                                           [agent_cluster, *without, *RELEASE_CASES], older), needs=["build"])
+        add("cluster with other products", 1, partial(cases, setting, "cluster with other products", 1800, [agent_cluster, "--slow"], plain),
+            needs=["build"])
     if not setting.quick:
         # The same cases as "cluster", which is there for the programs as they are installed: so this one follows changes. It is the longest
         # piece, and waits for the longest build.

@@ -8,6 +8,7 @@
 
 #include "cli/core/cli.h"
 #include "cli/core/commands.h"
+#include "cli/monitor/cmd_check.h"
 
 #define LIMIT_S 10u
 
@@ -51,6 +52,7 @@ int main(void)
         }
     }
     run(cli_events, "events");
+    run(cmd_check_run, "check");
     run(cli_report, "report");
     return EXIT_SUCCESS;
 }

@@ -13,6 +13,7 @@
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/backup/offsite.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/monitor/certificate_events.h"
 #include "consensus/state/monitor/clock_events.h"
 #include "consensus/state/monitor/health.h"
 #include "consensus/state/monitor/mtu_events.h"
@@ -206,6 +207,20 @@ static void add_clock(json_t *list, const Drover__ClusterState *view, const Drov
     }
 }
 
+static void add_certificate(json_t *list, const Drover__ClusterState *view, const Drover__HostRecord *host)
+{
+    char text[ERROR_TEXT_SIZE];
+    const Drover__Event *expiring = certificate_events_expiring(view, host->host_id);
+    const Drover__Event *failed = certificate_events_renewal_failed(view, host->host_id);
+    if (failed != NULL) {
+        json_alert_add(list, JSON_ALERT(.area = "host", .kind = "certificate_renewal_failed", .node = host->name), "%s",
+                       event_text(failed, text));
+    } else if (expiring != NULL) {
+        json_alert_add(list, JSON_ALERT(.area = "host", .kind = "certificate_expiring", .node = host->name), "%s",
+                       event_text(expiring, text));
+    }
+}
+
 static void add_health(json_t *list, const Drover__HostRecord *host)
 {
     char line[HEALTH_LINE_SIZE];
@@ -290,6 +305,7 @@ json_t *api_alerts(const struct cluster_state *state, uint64_t now_unix_ms)
         add_processor(list, view, view->hosts[i]);
         add_packets(list, view, view->hosts[i]);
         add_clock(list, view, view->hosts[i]);
+        add_certificate(list, view, view->hosts[i]);
         add_health(list, view->hosts[i]);
         add_sole_uplink(list, state, view->hosts[i]);
     }
