@@ -5,6 +5,7 @@ cli_libcli_a_SOURCES = \
 	cli/auth/cmd_right.c \
 	cli/auth/cmd_user.c cli/auth/cmd_user.h \
 	cli/auth/cmd_web.c cli/auth/cmd_web.h \
+	cli/auth/cmd_web_acme.c \
 	cli/backup/backup_last.c cli/backup/backup_last.h \
 	cli/backup/cmd_backup.c \
 	cli/backup/cmd_backup_copy.c cli/backup/cmd_backup_copy.h \

@@ -647,6 +647,73 @@ paths:
               schema: {$ref: "#/components/schemas/Web"}
         4XX: {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
+  /web/acme:
+    get:
+      operationId: getAcme
+      x-role: admin
+      summary: Get this host's ACME settings and status
+      responses:
+        "200":
+          description: The status
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Acme"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      operationId: setAcme
+      x-role: admin
+      summary: Request a certificate for this host's web UI by ACME, and renew it from then on
+      description: Poll until `busy` is false, then read `request_error`. The settings are stored only if the request succeeds.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [names, email, provider, accept_terms]
+              properties:
+                names: {type: string, description: "Up to 16 DNS names, separated by commas"}
+                email: {type: string, description: Contact address for the account at the CA}
+                provider: {type: string, description: "DNS provider, as listed by `lego dnshelp`"}
+                credentials: {type: string, description: "The provider's variables, in lines NAME=VALUE. They are never returned"}
+                accept_terms: {type: boolean, description: "Accept the CA's terms of service; must be true"}
+                server: {type: string, description: "URL of the CA's ACME directory. Left out: Let's Encrypt"}
+                resolver: {type: string, description: "DNS server that resolves the public zone, as IP or IP:PORT"}
+                propagation_check: {type: boolean, default: true, description: "Wait until the zone's name servers have the record"}
+      responses:
+        "202":
+          description: The request has started
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Acme"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteAcme
+      x-role: admin
+      summary: Stop renewing this host's certificate, and delete the credentials
+      responses:
+        "200":
+          description: The status
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Acme"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+  /web/acme/renew:
+    post:
+      operationId: renewAcme
+      x-role: admin
+      summary: Renew this host's certificate now
+      responses:
+        "202":
+          description: The request has started
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Acme"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
   /web/certificate:
     put:
       operationId: setWebCertificate
@@ -5355,6 +5422,18 @@ components:
         second_factor: {type: boolean}
         spare_codes: {type: array, items: {type: string}}
         applied_index: {type: integer, format: int64}
+    Acme:
+      type: object
+      properties:
+        enabled: {type: boolean}
+        busy: {type: boolean, description: A certificate is being requested}
+        names: {type: string}
+        email: {type: string}
+        provider: {type: string}
+        server: {type: string, description: "Empty for Let's Encrypt"}
+        renew_unix_ms: {type: integer, format: int64, description: "Time from which the certificate is renewed; 0 if ACME is off"}
+        request_error: {type: string, description: "Why the last request failed; empty if it succeeded"}
+        renewal_error: {type: string, description: "Why the last request with the stored settings failed; empty if it succeeded"}
     Web:
       type: object
       properties:

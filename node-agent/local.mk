@@ -15,6 +15,8 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/agent/auth/agent_seal.c node-agent/agent/auth/agent_seal.h \
 	node-agent/agent/auth/agent_secrets.c node-agent/agent/auth/agent_secrets.h \
 	node-agent/agent/auth/agent_session_key.c node-agent/agent/auth/agent_session_key.h \
+	node-agent/agent/auth/acme_lego.c node-agent/agent/auth/acme_lego.h \
+	node-agent/agent/auth/agent_acme.c node-agent/agent/auth/agent_acme.h \
 	node-agent/agent/auth/agent_web.c node-agent/agent/auth/agent_web.h \
 	node-agent/agent/backup/agent_backup_files.c node-agent/agent/backup/agent_backup_files.h \
 	node-agent/agent/backup/agent_backup_restore.c node-agent/agent/backup/agent_backup_restore.h \
@@ -106,6 +108,8 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/api/auth/api_session.c \
 	node-agent/api/auth/api_totp.c node-agent/api/auth/api_totp.h \
 	node-agent/api/auth/api_two_factor.c \
+	node-agent/api/auth/acme_settings.c node-agent/api/auth/acme_settings.h \
+	node-agent/api/auth/api_acme.c \
 	node-agent/api/auth/api_users.c node-agent/api/auth/api_users.h \
 	node-agent/api/auth/auth_handlers.h \
 	node-agent/api/backup/api_backup.c \
@@ -282,6 +286,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/leader/controller_selftest.c \
 	node-agent/decide/leader/controller_stall.c \
 	node-agent/decide/leader/controller_updates.c \
+	node-agent/decide/auth/acme_plan.c node-agent/decide/auth/acme_plan.h \
 	node-agent/decide/monitor/alerts.c node-agent/decide/monitor/alerts.h \
 	node-agent/decide/monitor/notify_plan.c node-agent/decide/monitor/notify_plan.h \
 	node-agent/decide/monitor/quorum_outage.c node-agent/decide/monitor/quorum_outage.h \

@@ -27,6 +27,7 @@ struct error;
 #define STATE_DIR_BACKUP      "backup-" /* so the names begin of what drover-backup is given: keys and passwords of places */
 #define STATE_DIR_IMPORT      "import-" /* the same of drover-import: logins while it runs, servers' keys, and folders with what it notes */
 #define STATE_DIR_WEB         "page.pem" /* one's own certificate for the page, and its key; stays when the host leaves its cluster */
+#define STATE_DIR_ACME        "acme.json" /* how that certificate is renewed, with DNS credentials; stays, too */
 
 struct state_dir {
     char path[LIMIT_PATH_SIZE];

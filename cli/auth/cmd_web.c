@@ -124,11 +124,12 @@ static const struct cli_command web_commands[] = {
      "\n"
      "FILE contains the certificate and any intermediates, and KEY its unencrypted private key. Both may\n"
      "be PEM or DER, and one file may hold everything, in any order. The certificate applies to new\n"
-     "connections on this host only, so repeat the command on each host.\n"
+     "connections on this host only, so repeat the command on each host. It turns ACME off.\n"
      "\n"
      "  --remove  Revert to the certificate issued by the cluster CA.\n"
      "\n"
      "example: drover web certificate /etc/ssl/n1.example.org.pem /etc/ssl/private/n1.example.org.key\n"},
+    {"acme", cmd_web_acme_run, "Obtain and renew a trusted certificate for this host", cmd_web_acme_help},
     {NULL, NULL, NULL, NULL},
 };
 

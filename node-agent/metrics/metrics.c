@@ -221,6 +221,7 @@ void metrics_told(struct metrics *figures, uint64_t host_id, const Drover__Figur
         take(host, host_id, told->host, told->at_ms, now_ms);
         host->latest.memory_total_bytes = told->memory_total_bytes;
         host->latest.certificate_unix_s = told->certificate_unix_s;
+        host->latest.certificate_renews = told->certificate_renews;
     }
     for (size_t i = 0; i < told->n_vms && i < LIMIT_VMS; i++) {
         struct subject *vm = get(figures, METRICS_OF_VM, told->vms[i]->id, now_ms);

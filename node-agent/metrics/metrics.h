@@ -56,6 +56,7 @@ struct metrics_latest {
     bool has_rates;       /* it was told twice */
     Drover__Figure total; /* as it was told */
     uint64_t memory_total_bytes, certificate_unix_s; /* of a host */
+    bool certificate_renews;
 };
 
 /* A figure in two bytes, which are right to 0.1 %. The code 0 is none, and comes back as a negative figure. Files have these. */

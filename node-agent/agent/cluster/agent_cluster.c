@@ -376,6 +376,7 @@ static int start(struct agent_cluster *cluster, bool bootstrap, struct error *er
         .identity = cluster->identity,
         .boot_id = cluster->config.boot_id,
         .watchdog = &cluster->watchdog,
+        .web = &cluster->web,
         .failed = on_failed,
         .outdated = on_outdated,
         .hindered = on_hindered,

@@ -29,6 +29,7 @@
 #include "node-agent/agent/core/agent_leader.h"
 #include "node-agent/agent/cluster/agent_leave.h"
 #include "node-agent/agent/auth/agent_access_audit.h"
+#include "node-agent/agent/auth/agent_acme.h"
 #include "node-agent/agent/auth/agent_audit.h"
 #include "node-agent/agent/monitor/agent_mtu.h"
 #include "node-agent/agent/import/agent_imports.h"
@@ -674,7 +675,25 @@ static void backend_web(void *owner, struct api_web *ret_web)
 static int backend_web_certificate(void *owner, const char *certificate, const char *key, struct error *err)
 {
     const struct agent_api *api = owner;
-    return agent_cluster_web_certificate(api->cluster, certificate, key, err);
+    const struct agent_member_parts *member = member_of(owner);
+    int rv = agent_cluster_web_certificate(api->cluster, certificate, key, err);
+    return rv != 0 || member == NULL ? rv : agent_acme_disable(member->acme, err); /* it would replace this one */
+}
+
+static json_t *backend_acme_show(void *owner)
+{
+    const struct agent_member_parts *member = member_of(owner);
+    return member != NULL ? agent_acme_show(member->acme) : NULL;
+}
+
+static int backend_acme_change(void *owner, enum api_acme_order order, const json_t *settings, struct error *err)
+{
+    const struct agent_member_parts *member = member_of(owner);
+    if (member == NULL) {
+        return error_set(err, DROVER_EWRONGSTATE, "this host is starting or stopping: try again in a moment");
+    }
+    return order == API_ACME_OFF ? agent_acme_disable(member->acme, err)
+                                 : agent_acme_request(member->acme, order == API_ACME_SET ? settings : NULL, err);
 }
 
 static void backend_asked(void *owner, const char *who, const char *method, const char *path, unsigned status, const char *from)
@@ -857,6 +876,8 @@ const struct api_backend *agent_api_backend(void)
         .state_save = backend_state_save,
         .web = backend_web,
         .web_certificate = backend_web_certificate,
+        .acme_show = backend_acme_show,
+        .acme_change = backend_acme_change,
         .looked = backend_looked,
         .asked = backend_asked,
         .guessed = backend_guessed,

@@ -43,6 +43,7 @@
 #include "node-agent/agent/standby/agent_standby.h"
 #include "node-agent/agent/monitor/agent_syslog.h"
 #include "node-agent/agent/cluster/agent_time.h"
+#include "node-agent/agent/auth/agent_acme.h"
 #include "node-agent/agent/monitor/agent_alerts.h"
 #include "node-agent/agent/core/agent_turn.h"
 #include "node-agent/agent/vm/agent_usb.h"
@@ -373,6 +374,16 @@ static int directory_create(void *owner)
     return agent_directory_create(&member->context, member->parts.propose, &member->parts.directory);
 }
 
+static int acme_create(void *owner)
+{
+    struct agent_member *member = owner;
+    const struct agent_acme_config config = {.context = &member->context,
+                                             .dir = member->config.dir,
+                                             .web = member->config.web,
+                                             .propose = member->parts.propose};
+    return agent_acme_create(&config, &member->parts.acme);
+}
+
 static int notify_create(void *owner)
 {
     struct agent_member *member = owner;
@@ -511,6 +522,7 @@ AGENT_PART_CLOSE(history_close, struct agent_member, parts.history, agent_histor
 AGENT_PART_CLOSE(audit_close, struct agent_member, parts.audit, agent_audit_close)
 AGENT_PART_CLOSE(syslog_close, struct agent_member, parts.syslog, agent_syslog_close)
 AGENT_PART_CLOSE(directory_close, struct agent_member, parts.directory, agent_directory_close)
+AGENT_PART_CLOSE(acme_close, struct agent_member, parts.acme, agent_acme_close)
 AGENT_PART_CLOSE(standby_close, struct agent_member, parts.standby, agent_standby_close)
 AGENT_PART_CLOSE(notify_close, struct agent_member, parts.notify, agent_notify_close)
 AGENT_PART_CLOSE(packets_close, struct agent_member, parts.packets, agent_mtu_close)
@@ -537,6 +549,7 @@ AGENT_PART_FREE(history_free, struct agent_member, parts.history, agent_history_
 AGENT_PART_FREE(audit_free, struct agent_member, parts.audit, agent_audit_free)
 AGENT_PART_FREE(syslog_free, struct agent_member, parts.syslog, agent_syslog_free)
 AGENT_PART_FREE(directory_free, struct agent_member, parts.directory, agent_directory_free)
+AGENT_PART_FREE(acme_free, struct agent_member, parts.acme, agent_acme_free)
 AGENT_PART_FREE(notify_free, struct agent_member, parts.notify, agent_notify_free)
 AGENT_PART_FREE(snapshot_times_free, struct agent_member, parts.snapshot_times, agent_snapshot_schedule_free)
 AGENT_PART_FREE(standby_free, struct agent_member, parts.standby, agent_standby_free)
@@ -569,6 +582,7 @@ static const struct agent_part all_parts[] = {
     {audit_create, NULL, audit_close, audit_free},
     {syslog_create, NULL, syslog_close, syslog_free},
     {directory_create, NULL, directory_close, directory_free},
+    {acme_create, NULL, acme_close, acme_free},
     {notify_create, NULL, notify_close, notify_free},
     {snapshot_times_create, NULL, NULL, snapshot_times_free},
     {balance_create, NULL, NULL, balance_free},
@@ -717,6 +731,7 @@ uint32_t agent_member_tick(struct agent_member *member)
     const struct agent_status_parts status = {parts->context, parts->leader, parts->voters, parts->peers};
     wait_ms = agent_turn_sooner(wait_ms, agent_notify_tick(parts->notify, &status, agent_raft_leader(parts->raft, NULL) != 0));
     wait_ms = agent_turn_sooner(wait_ms, agent_directory_tick(parts->directory, agent_leader_leads(parts->leader)));
+    wait_ms = agent_turn_sooner(wait_ms, agent_acme_tick(parts->acme));
     wait_ms = agent_turn_sooner(wait_ms, agent_syslog_tick(parts->syslog, agent_leader_leads(parts->leader)));
     wait_ms = agent_turn_sooner(
         wait_ms, agent_snapshot_schedule_tick(parts->snapshot_times, agent_leader_controller(parts->leader)));

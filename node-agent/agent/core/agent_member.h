@@ -12,6 +12,7 @@
 
 #include "proto/run.pb-c.h"
 
+struct agent_acme;
 struct agent_audit;
 struct agent_config;
 struct agent_metrics;
@@ -32,6 +33,7 @@ struct agent_raft;
 struct agent_reads;
 struct agent_turn;
 struct agent_watchdog;
+struct agent_web;
 struct api;
 struct error;
 struct log;
@@ -50,6 +52,7 @@ struct agent_member_config {
     const Drover__HostIdentity *identity;
     const char *boot_id;
     struct agent_watchdog *watchdog;
+    struct agent_web *web;
     /* It can't go on: to be stopped, but not from inside this call. */
     void (*failed)(void *owner, const char *text);
     void (*outdated)(void *owner, uint64_t generation); /* as member_context.h */
@@ -73,6 +76,7 @@ struct agent_member_parts {
     struct agent_notify *notify;
     struct agent_syslog *syslog;
     struct agent_directory *directory;
+    struct agent_acme *acme;
     struct agent_snapshot_schedule *snapshot_times;
     struct agent_balance *balance;
     struct agent_standby *standby;

@@ -76,6 +76,7 @@ uint32_t agent_alerts_tick(struct agent_alerts *trouble, const struct member_con
                                                         view->hosts[i]->host_id, now_ms);
         if (metrics_latest(figures, METRICS_OF_HOST, view->hosts[i]->host_id, now_ms, &latest)) {
             facts.certificate_unix_s[i] = latest.certificate_unix_s;
+            facts.certificate_renews[i] = latest.certificate_renews;
         }
     }
     if (alerts_next(&trouble->memory, context->state, &facts, &event)) {

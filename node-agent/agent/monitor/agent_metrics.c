@@ -3,8 +3,10 @@
 #include "node-agent/agent/monitor/agent_metrics.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/buffer.h"
 #include "base/cleanup.h"
@@ -40,6 +42,7 @@ struct agent_metrics {
     struct vcpu_times vcpus;
     uint64_t tell_at_ms;
     uint64_t certificate_unix_s, certificate_again_ms;
+    bool certificate_renews;
     Drover__Figure *vms; /* LIMIT_VMS, of this host, for the next message */
     Drover__Figure **pointers;
 };
@@ -204,6 +207,9 @@ static uint64_t certificate_until(struct agent_metrics *figures, uint64_t now_ms
     int rv = state_dir_read(figures->dir, STATE_DIR_WEB, 4 * OWN_CERTIFICATE_SIZE_MAX, &pem, &err);
     rv = rv == 0 ? 0 : state_dir_read(figures->dir, STATE_DIR_CERTIFICATE, PKI_PEM_SIZE_MAX, &pem, &err);
     figures->certificate_unix_s = rv == 0 ? own_certificate_until_ms(pem.data, pem.size) / MS_PER_S : 0;
+    char acme[LIMIT_PATH_SIZE + 16];
+    (void)snprintf(acme, sizeof(acme), "%s/" STATE_DIR_ACME, figures->dir->path);
+    figures->certificate_renews = access(acme, F_OK) == 0;
     figures->certificate_again_ms = now_ms + CERTIFICATE_LOOK_MS;
     if (pem.data != NULL) {
         explicit_bzero(pem.data, pem.size); /* its key is there, too */
@@ -250,6 +256,7 @@ static void look(struct agent_metrics *figures, uint64_t now_ms)
     told.smt = metrics_read_smt();
     told.memory_total_bytes = own.memory_total_bytes;
     told.certificate_unix_s = certificate_until(figures, now_ms);
+    told.certificate_renews = figures->certificate_renews;
     told.vms = figures->pointers;
     told.n_vms = vms_fill(figures, &cards);
     agent_links_tell(figures->links, &told);

@@ -42,6 +42,9 @@ void api_access_token_list(struct api_call *call);
 void api_access_token_add(struct api_call *call);
 void api_access_token_remove(struct api_call *call);
 void api_web_show(struct api_call *call);
+void api_acme_show(struct api_call *call);
+void api_acme_set(struct api_call *call);
+void api_acme_order(struct api_call *call);
 void api_web_certificate(struct api_call *call);
 
 #endif

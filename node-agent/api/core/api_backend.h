@@ -16,6 +16,7 @@ struct relief_advice;
 struct cluster_state;
 struct error;
 struct event_search;
+struct json_t;
 struct metrics;
 struct metrics_year;
 struct link_table;
@@ -148,6 +149,8 @@ struct api_web {
     bool own;               /* the certificate is one that somebody brought */
     uint64_t until_unix_ms; /* when it ends; 0: never */
 };
+
+enum api_acme_order { API_ACME_SET, API_ACME_RENEW, API_ACME_OFF };
 
 #define API_SIGNATURE_SIZE 64u /* Ed25519 */
 
@@ -354,6 +357,9 @@ struct api_backend {
     void (*web)(void *owner, struct api_web *ret_web);
     /* Takes a certificate for the page: own_certificate.h. NULL, NULL: back to this host's. */
     int (*web_certificate)(void *owner, const char *certificate, const char *key, struct error *err);
+    /* As agent_acme.h. NULL: this host has no ACME. */
+    struct json_t *(*acme_show)(void *owner);
+    int (*acme_change)(void *owner, enum api_acme_order order, const struct json_t *settings, struct error *err);
     /* Opens a secret of the state's (consensus/state/auth/secrets.h) into `out`, with a zero behind that does not count. NULL: none is sealed. */
     int (*secret_open)(void *owner, const char *use, const void *data, size_t size, struct buffer *out);
     /* The state for a backup, with all of them open. NULL: as it is. */

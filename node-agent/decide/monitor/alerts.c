@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node-agent/decide/monitor/alerts.h"
 #include "consensus/state/backup/backup.h"
+#include "consensus/state/monitor/certificate_events.h"
 #include "consensus/state/monitor/clock_events.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/backup/offsite.h"
@@ -65,12 +66,15 @@ static bool look_copies(const Drover__ClusterState *view, uint64_t now_unix_ms, 
     return true;
 }
 
-static bool look_certificate(const Drover__ClusterState *view, const Drover__HostRecord *host, uint64_t until_unix_s, uint64_t now_unix_ms,
+/* While ACME works, a short remaining lifetime is normal. */
+static bool look_certificate(const Drover__ClusterState *view, size_t position, const struct alerts_facts *facts,
                              struct alerts_event *ret_event)
 {
-    uint64_t now_unix_s = now_unix_ms / MS_PER_S;
-    bool ends = until_unix_s != 0 && until_unix_s < now_unix_s + CERTIFICATE_S;
-    bool told = last_told(view, "host.certificate_ends", "host.certificate_lasts", host->host_id) == TOLD_BEGIN;
+    const Drover__HostRecord *host = view->hosts[position];
+    uint64_t now_unix_s = facts->now_unix_ms / MS_PER_S, until_unix_s = facts->certificate_unix_s[position];
+    bool renews = facts->certificate_renews[position] && certificate_events_renewal_failed(view, host->host_id) == NULL;
+    bool ends = until_unix_s != 0 && until_unix_s < now_unix_s + (renews ? 0 : CERTIFICATE_S);
+    bool told = certificate_events_expiring(view, host->host_id) != NULL;
     if (ends == told || (!ends && until_unix_s == 0)) {
         return false; /* a host that is silent tells nothing */
     }
@@ -134,7 +138,7 @@ bool alerts_next(struct alerts_memory *memory, const struct cluster_state *state
     const Drover__ClusterState *view = cluster_state_view(state);
     *ret_event = (struct alerts_event){0};
     for (size_t i = 0; i < view->n_hosts && i < LIMIT_HOSTS; i++) {
-        if (look_certificate(view, view->hosts[i], facts->certificate_unix_s[i], facts->now_unix_ms, ret_event)) {
+        if (look_certificate(view, i, facts, ret_event)) {
             return true;
         }
         if (look_clock(view, view->hosts[i], facts->clock_off_ms[i], ret_event)) {

@@ -23,7 +23,8 @@ struct alerts_facts {
     const char *no_ha; /* why a host may not be lost; "": any one may */
     /* By the hosts' places in the state: until when the certificate is good that it serves the page with; 0: for ever, or not known. */
     uint64_t certificate_unix_s[LIMIT_HOSTS];
-    int64_t clock_off_ms[LIMIT_HOSTS]; /* how much their clocks are ahead of the one that counts; 0: not known */
+    bool certificate_renews[LIMIT_HOSTS]; /* by ACME */
+    int64_t clock_off_ms[LIMIT_HOSTS];    /* how much their clocks are ahead of the one that counts; 0: not known */
 };
 
 /* Since when it is as it was not told yet. Zeroed: nothing was seen. */

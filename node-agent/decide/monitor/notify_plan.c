@@ -33,6 +33,7 @@ static const struct trouble {
     {"host.storage_failed", {"host.storage"}, true},
     {"host.storage_locked", {"host.storage"}, true},
     {"host.certificate_ends", {"host.certificate_lasts"}, false},
+    {"host.acme_failed", {"host.acme_issued", "host.acme_off"}, false},
     {CLOCK_WRONG, {CLOCK_RIGHT}, false},
     {PACKETS_CUT, {PACKETS_WHOLE}, false},
     {HEALTH_SICK, {HEALTH_WELL}, false},

@@ -306,15 +306,25 @@ void own_certificate_names(const void *pem, size_t size, char *ret_text, size_t 
     }
 }
 
-uint64_t own_certificate_until_ms(const void *pem, size_t size)
+static uint64_t time_of(const void *pem, size_t size, const ASN1_TIME *(*field)(const X509 *certificate))
 {
     CLEANUP(done_bio) BIO *bio = size > INT_MAX ? NULL : BIO_new_mem_buf(pem, (int)size);
     X509 *certificate = bio == NULL ? NULL : PEM_read_bio_X509(bio, NULL, NULL, NULL);
     struct tm parts = {0};
-    time_t until = certificate != NULL && ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &parts) == 1 ? timegm(&parts) : 0;
+    time_t until = certificate != NULL && ASN1_TIME_to_tm(field(certificate), &parts) == 1 ? timegm(&parts) : 0;
     X509_free(certificate);
     ERR_clear_error();
     return until <= 0 || parts.tm_year + 1900 == 9999 ? 0 : (uint64_t)until * MS_PER_S;
+}
+
+uint64_t own_certificate_since_ms(const void *pem, size_t size)
+{
+    return time_of(pem, size, X509_get0_notBefore);
+}
+
+uint64_t own_certificate_until_ms(const void *pem, size_t size)
+{
+    return time_of(pem, size, X509_get0_notAfter);
 }
 
 int own_certificate_loads(const char *pem, struct error *err)

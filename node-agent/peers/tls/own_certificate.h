@@ -18,6 +18,8 @@ int own_certificate_judge(const char *certificate, const char *key, uint64_t now
                           struct error *err);
 /* When the first certificate of a PEM file ends; 0: there is none, or it never does. */
 uint64_t own_certificate_until_ms(const void *pem, size_t size);
+/* When it becomes valid; 0: there is none. */
+uint64_t own_certificate_since_ms(const void *pem, size_t size);
 
 /* Appends all certificates in `text`, which is as above, to `ret_pem`, and nothing else. DROVER_EBADINPUT with one line. */
 int own_certificate_authorities(const char *text, struct buffer *ret_pem, struct error *err);

@@ -8,6 +8,10 @@ check_PROGRAMS += tests/unit/node-agent/test_state_dir
 tests_unit_node_agent_test_state_dir_SOURCES = tests/unit/node-agent/test_state_dir.c tests/unit/support/unit.h
 tests_unit_node_agent_test_state_dir_LDADD = $(AGENT_UNIT_LIBS)
 
+check_PROGRAMS += tests/unit/node-agent/agent/test_acme
+tests_unit_node_agent_agent_test_acme_SOURCES = tests/unit/node-agent/agent/test_acme.c tests/unit/support/unit.h
+tests_unit_node_agent_agent_test_acme_LDADD = $(AGENT_UNIT_LIBS)
+
 check_PROGRAMS += tests/unit/node-agent/agent/test_agent_membership
 tests_unit_node_agent_agent_test_agent_membership_SOURCES = tests/unit/node-agent/agent/test_agent_membership.c \
 	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h tests/unit/support/unit.h

@@ -2,6 +2,7 @@
 /* What the leader tells although nothing has happened, once, and its end. */
 #include <string.h>
 
+#include "consensus/state/cluster_state.h"
 #include "node-agent/decide/monitor/alerts.h"
 #include "tests/unit/support/small_cluster.h"
 #include "tests/unit/support/unit.h"
@@ -73,6 +74,27 @@ static void test_a_certificate_that_ends_is_told_once(void **state)
     assert_told(f, "host.certificate_ends", "expired on");
 }
 
+static void add_acme(struct fixture *f, enum event_message message)
+{
+    f->event = (struct alerts_event){.message = message,
+                                     .host_id = cluster_state_view(f->cluster.state)->hosts[0]->host_id};
+    add(f);
+}
+
+static void test_a_short_lifetime_is_no_alert_while_acme_works(void **state)
+{
+    struct fixture *f = *state;
+    f->facts.certificate_unix_s[0] = NOW_S + 2 * DAY_S;
+    f->facts.certificate_renews[0] = true;
+    assert_false(look(f));
+    add_acme(f, EVENT_HOST_ACME_FAILED);
+    assert_told(f, "host.certificate_ends", "expires on");
+    add_acme(f, EVENT_HOST_ACME_ISSUED);
+    assert_told(f, "host.certificate_lasts", "is valid until");
+    f->facts.certificate_unix_s[0] = NOW_S - 1;
+    assert_told(f, "host.certificate_ends", "expired on");
+}
+
 static void test_only_a_cluster_that_could_lose_a_host_can_lose_that(void **state)
 {
     struct fixture *f = *state;
@@ -114,6 +136,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_certificate_that_ends_is_told_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_short_lifetime_is_no_alert_while_acme_works, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_wrong_clock_is_told_once, setup, teardown),
         cmocka_unit_test_setup_teardown(test_only_a_cluster_that_could_lose_a_host_can_lose_that, setup, teardown),
     };
