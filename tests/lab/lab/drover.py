@@ -1,13 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """The real commands, given in the hosts as their administrator would."""
+import itertools
 import json
+import re
 import shlex
 import time
 import uuid
+from typing import TYPE_CHECKING
 
 from . import settings
-from .host import API_SOCKET
+from .host import API_SOCKET, Host
 from .paths import LabError
+
+if TYPE_CHECKING:
+    from .scenario import Scenario
 
 KERNEL = "/opt/drover/guest/vmlinuz"
 INITRD = "/opt/drover/guest/initrd"
@@ -24,6 +30,18 @@ def command(host, *words, timeout=150, request_id=None):
     if words[0] == "events":  # one object a line
         return [json.loads(line) for line in result.out.splitlines()]
     return json.loads(result.out) if result.out.strip() else {}
+
+
+def on_terminal(s: "Scenario", host: Host, *words: str, timeout: float = 150) -> str:
+    """Runs `drover` where it shows its progress. Returns what the user saw, with a line for each state of a progress line.
+    That also goes to the log. The command must succeed."""
+    line = shlex.join(["drover", *words])
+    result = host.run(["script", "--quiet", "--return", "--command", line, "/dev/null"], timeout=timeout, check=False)
+    lines = re.split(r"[\r\n]+", re.sub(r"\x1b\[[0-9;]*[A-Za-z]", "", result.out + result.err).strip())
+    text = "\n".join(text for text, _ in itertools.groupby(lines))
+    s.say(f"{host.name}# {line}\n{text}")
+    s.check(result.status == 0, f"{line} has failed: {text[-500:]}")
+    return text
 
 
 def create_words(name, number, cpus=2, more=""):

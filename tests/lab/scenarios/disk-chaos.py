@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Random operations on a VM's disk (lab/chaos_operations.py), each with a random fault while it runs (lab/chaos_faults.py). After each
+"""Random operations on a VM's disk (chaos_operations.py), each with a random fault while it runs (chaos_faults.py). After each
 step the VM must take records again, and its two replicas must be equal and hold every acknowledged record. A rollback or a restore
 must bring back the records of its moment.
 
@@ -14,9 +14,10 @@ import time
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
-from lab import chaos_faults, own_disks, records, replica_moves, settings
-from lab.chaos_operations import Operations
+from lab import own_disks, records, replica_moves, settings
 from lab.paths import LabError
+from lab.replica_moves import chaos_faults
+from lab.replica_moves.chaos_operations import Operations
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

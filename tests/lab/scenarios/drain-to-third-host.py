@@ -3,7 +3,7 @@
 --replicas then moves the remaining replica off the VM's first host."""
 import time
 
-from lab import own_disks, replica_moves, scenario, terminal
+from lab import drover, own_disks, replica_moves, scenario
 
 COVERS = ("consensus/placement", "node-agent/decide", "node-agent/storage")
 SPOILS = True
@@ -17,7 +17,7 @@ def run(s: scenario.Scenario) -> None:
     second, third = (pair - {first}).pop(), next(host.name for host in s.lab.hosts if host.name not in pair)
     s.cluster.ask("node", "drain", second)
     began = time.monotonic()
-    said = terminal.run(s, s.lab.host(first), "node", "drain", first, "--timeout", "120", timeout=300)
+    said = drover.on_terminal(s, s.lab.host(first), "node", "drain", first, "--timeout", "120", timeout=300)
     node = s.cluster.read(f"/nodes/{first}")
     s.figure("drain_s", time.monotonic() - began)
     s.check(node["vms"] == [] and s.cluster.vm(guest.name)["host"] == third, f"{guest.name} is not on {third}: {node}")
@@ -28,7 +28,7 @@ def run(s: scenario.Scenario) -> None:
 
     s.cluster.ask("node", "undrain", second)
     began = time.monotonic()
-    said = terminal.run(s, s.lab.host(first), "node", "drain", first, "--replicas", "--timeout", "120", timeout=300)
+    said = drover.on_terminal(s, s.lab.host(first), "node", "drain", first, "--replicas", "--timeout", "120", timeout=300)
     node = s.cluster.read(f"/nodes/{first}")
     s.figure("replica_drain_s", time.monotonic() - began)
     s.check(node["remaining_replicas"] == [], f"replicas remain: {node}")

@@ -6,7 +6,7 @@ No record is lost, and the connection stays open."""
 import re
 import time
 
-from lab import own_disks, replica_moves, scenario, settings, terminal
+from lab import drover, own_disks, replica_moves, scenario, settings
 
 COVERS = ("consensus/placement", "node-agent/decide", "node-agent/storage")
 SPOILS = True
@@ -25,7 +25,7 @@ def predict(s: scenario.Scenario, guest: scenario.Guest, target: str, pair: set[
         s.check(time.monotonic() < end, f"the prediction is {move}")
         time.sleep(1)
     s.figure("predicted_mib", move["bytes"] >> 20)
-    said = terminal.run(s, guest.host, "vm", "migrate", guest.name, "--to", target, "--predict")
+    said = drover.on_terminal(s, guest.host, "vm", "migrate", guest.name, "--to", target, "--predict")
     s.check({guest.host.name, move["from"]} == pair and f"would move from {move['from']} to {target} first" in said, f"it predicts {move}")
     s.check(s.cluster.vm(guest.name)["replica_move"] is None, "the prediction has started a move")
 
@@ -62,7 +62,7 @@ def run(s: scenario.Scenario) -> None:
     own_disks.wait_pair(s, guest, pair)
 
     began = time.monotonic()
-    said = terminal.run(s, source, "vm", "migrate", guest.name, "--to", target, *settings.pause(), timeout=240)
+    said = drover.on_terminal(s, source, "vm", "migrate", guest.name, "--to", target, *settings.pause(), timeout=240)
     s.figure("move_and_migration_s", time.monotonic() - began)
     s.check(re.search(rf"to {target} first, about \d", said.splitlines()[0]), "the size is not told first")
     s.check(re.search(r"\d % of .*/s, \d+ s left", said), "no time left is shown")

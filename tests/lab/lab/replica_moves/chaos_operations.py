@@ -6,15 +6,15 @@ import collections
 import time
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from . import nas, own_disks, records, replica_moves, settings
+from .. import nas, own_disks, records, replica_moves, settings
+from ..paths import LabError
 from .chaos_faults import pause
-from .paths import LabError
 
 if TYPE_CHECKING:
     from random import Random
 
-    from .host import Host
-    from .scenario import Guest, Scenario
+    from ..host import Host
+    from ..scenario import Guest, Scenario
 
 SNAPSHOTS_KEPT = 2
 RESTORED = "restored"

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from random import Random
 
-    from .scenario import Scenario
+    from ..scenario import Scenario
 
 DRBD_PORTS = "17000-18100"
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING, Any
 
-from . import own_disks, records, settings
+from .. import own_disks, records, settings
 
 if TYPE_CHECKING:
-    from .host import Host
-    from .scenario import Guest, Scenario
+    from ..host import Host
+    from ..scenario import Guest, Scenario
 
 # A part of the disk that the records server leaves alone. After a reboot it finds its last record by bisection, and would continue
 # behind any data in the lower half of its first area.
