@@ -179,12 +179,12 @@ static int write_view(struct transfer *transfer, const Drover__ReplicaMoveRecord
                       const struct replica_move_disks *disks)
 {
     struct agent_replica_moves *moves = transfer->moves;
-    CLEANUP(cleanup_free) struct view_disk *entries = calloc(REPLICA_MOVE_DISKS, sizeof(*entries));
+    static struct view_disk entries[REPLICA_MOVE_DISKS]; /* large; loop thread */
     CLEANUP(buffer_done) struct buffer packed = {0};
     Drover__SeedDisk *list[REPLICA_MOVE_DISKS];
     Drover__SeedView view = DROVER__SEED_VIEW__INIT;
     char path[PATH_SIZE];
-    for (size_t i = 0; entries != NULL && i < disks->count; i++) {
+    for (size_t i = 0; i < disks->count; i++) {
         describe_disk(disks->at[i], &entries[i]);
         entries[i].disk.guest_sector_bytes = guest_sector_bytes(moves, disks->at[i]);
         list[view.n_disks++] = &entries[i].disk;
@@ -195,7 +195,7 @@ static int write_view(struct transfer *transfer, const Drover__ReplicaMoveRecord
     view.rebuild = move->rebuild;
     view.rate = resync_share_rate(record_of(moves), move->source_host_id, move->to_host_id, 0);
     view.cut_index = transfer->is_target || all_disks(moves, disks, disk_plan_is_isolated) ? move->cut_index : 0;
-    if (entries == NULL || buffer_reserve(&packed, drover__seed_view__get_packed_size(&view)) != 0) {
+    if (buffer_reserve(&packed, drover__seed_view__get_packed_size(&view)) != 0) {
         return -ENOMEM;
     }
     packed.size = drover__seed_view__pack(&view, packed.data);
