@@ -53,6 +53,8 @@ cli_libcli_a_SOURCES = \
 	cli/host/cmd_node_reboot.c \
 	cli/host/cmd_node_shutdown.c \
 	cli/host/cmd_usb.c \
+	cli/host/cmd_ups.c \
+	cli/host/nut_config.c cli/host/nut_config.h \
 	cli/host/removed_passwords.c cli/host/removed_passwords.h \
 	cli/host/shutdown_alone.c \
 	cli/host/shutdown_judge.c cli/host/shutdown_judge.h \

@@ -1529,6 +1529,72 @@ paths:
                   stale: {type: boolean}
         4XX: {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
+  /ups:
+    get:
+      operationId: getUpses
+      x-role: viewer
+      summary: List the UPSes
+      responses:
+        "200": {$ref: "#/components/responses/Upses"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      operationId: addUps
+      x-role: admin
+      summary: Add a UPS that a NUT server provides
+      description: Returns 409 `conflict` if the host that receives the request cannot read the UPS. With `localhost` in the address, only that host reads it.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [name, address]
+              properties:
+                name: {$ref: "#/components/schemas/Name"}
+                address: {type: string, description: "`UPS@HOST[:PORT]`", example: ups@10.0.0.5}
+                feeds: {type: string, description: "Comma-separated hosts that it powers; empty for all. Required to add a second UPS", example: "n1,n2"}
+                shutdown_runtime_s: {type: integer, minimum: 0, maximum: 86400, description: "On battery, act at this remaining runtime; 0 for never. 300 for a new UPS"}
+                shutdown_charge_percent: {type: integer, minimum: 0, maximum: 100, description: "On battery, act at this charge; 0 for never. 40 for a new UPS"}
+                shutdown_after_s: {type: integer, minimum: 0, maximum: 86400, description: "Act after this long on battery; 0 for never, as for a new UPS"}
+                resume_after_s: {type: integer, minimum: 0, maximum: 86400, description: "Time on mains power before VMs start again. 60 for a new UPS"}
+      responses:
+        "201": {$ref: "#/components/responses/Upses"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+  /ups/{name}:
+    parameters: [{$ref: "#/components/parameters/Name"}]
+    put:
+      operationId: setUps
+      x-role: admin
+      summary: Change the hosts or thresholds of a UPS
+      description: Omitted fields are unchanged.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                feeds: {type: string, description: "Comma-separated hosts that it powers; empty for all. Required to add a second UPS", example: "n1,n2"}
+                shutdown_runtime_s: {type: integer, minimum: 0, maximum: 86400, description: "On battery, act at this remaining runtime; 0 for never. 300 for a new UPS"}
+                shutdown_charge_percent: {type: integer, minimum: 0, maximum: 100, description: "On battery, act at this charge; 0 for never. 40 for a new UPS"}
+                shutdown_after_s: {type: integer, minimum: 0, maximum: 86400, description: "Act after this long on battery; 0 for never, as for a new UPS"}
+                resume_after_s: {type: integer, minimum: 0, maximum: 86400, description: "Time on mains power before VMs start again. 60 for a new UPS"}
+      responses:
+        "200": {$ref: "#/components/responses/Upses"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: removeUps
+      x-role: admin
+      summary: Remove a UPS
+      responses:
+        "200": {$ref: "#/components/responses/Upses"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
   /usb:
     get:
       operationId: getUsb
@@ -3929,6 +3995,15 @@ components:
       required: true
       content: {application/json: {schema: {$ref: "#/components/schemas/VmSpec"}}}
   responses:
+    Upses:
+      description: All UPSes
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              upses: {type: array, items: {$ref: "#/components/schemas/Ups"}}
+              stale: {type: boolean}
     Error: {description: "An error, with a one-line message that names the remedy", content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}}
     BackupCopies:
       description: All offsite targets
@@ -4187,7 +4262,7 @@ components:
                 enum: [affinity_broken, backup_late, backup_state_failed, bridge_missing, certificate_expiring, certificate_renewal_failed, clock_wrong, cpu_blocks_migration, cpu_unsupported, guest_hung, hardware_failing,
                        host_overloaded, host_stalled, import_stalled, migration_failing, mtu_mismatch, uplink_down, encryption_failed, notify_failed, offsite_late, ransomware_suspected, replicas_differ,
                        site_awaited, split_brain, standby_late, standby_not_running, standby_start_failed, standby_test_failed, storage_failed,
-                       storage_filling, storage_full, storage_locked, update_held, update_stopped]
+                       storage_filling, storage_full, storage_locked, update_held, update_stopped, ups_battery_worn, ups_unreachable]
               node: {type: string, nullable: true, description: The affected host}
               summary: {type: string, description: "`text` without the command-line advice"}
               text: {type: string}
@@ -4221,7 +4296,7 @@ components:
         kind:
           type: string
           description: Later releases may add kinds
-          enum: [quorum_lost, host_down, vms_unavailable, uplink_down, cluster_shutdown, host_failing, replicas_degraded, ha_inactive, backup_failed,
+          enum: [quorum_lost, power_failure, host_down, vms_unavailable, uplink_down, cluster_shutdown, host_failing, replicas_degraded, ha_inactive, backup_failed,
                  host_maintenance]
         severity: {type: string, enum: [critical, warning], description: "`critical`: service is affected. `warning`: it is at risk"}
         node: {type: string, nullable: true, description: The affected host}
@@ -4825,6 +4900,26 @@ components:
               # end of rows
         revision: {type: string, pattern: "^([0-9a-f]{16})?$", description: Revision of the specification that the client read. PUT is rejected if the specification has changed since}
         start: {type: boolean, x-default: true, description: "Start the VM; only in requests"}
+    Ups:
+      type: object
+      properties:
+        name: {type: string}
+        address: {type: string, description: "`UPS@HOST[:PORT]`"}
+        node: {type: string, nullable: true, description: The host to which it is attached; null for a networked UPS}
+        feeds: {type: string, description: "Comma-separated hosts that it powers; empty for all"}
+        shutdown_runtime_s: {type: integer, description: "On battery, Drover acts at this remaining runtime; 0 for never"}
+        shutdown_charge_percent: {type: integer, description: "The same for the charge"}
+        shutdown_after_s: {type: integer, description: "The same for the time on battery"}
+        resume_after_s: {type: integer, description: Time on mains power before VMs start again}
+        state: {type: string, enum: [online, on_battery, low, recovering, unknown], description: "`low`: VMs migrate or shut down. `recovering`: mains power is back, and VMs start soon"}
+        status: {type: string, description: "NUT's `ups.status`", example: OL CHRG}
+        model: {type: string}
+        charge_percent: {type: integer, nullable: true}
+        runtime_s: {type: integer, nullable: true}
+        load_percent: {type: integer, nullable: true}
+        replace_battery: {type: boolean}
+        problem: {type: string, description: Why no host can read it; empty if one can}
+        read_unix_ms: {type: integer, format: int64, description: "Time of the figures, which are recorded every minute, and every 10 s during an outage"}
     Usb:
       type: object
       properties:

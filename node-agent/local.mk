@@ -83,6 +83,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/agent/monitor/agent_status.c node-agent/agent/monitor/agent_status.h \
 	node-agent/agent/monitor/agent_syslog.c node-agent/agent/monitor/agent_syslog.h \
 	node-agent/agent/monitor/agent_uplinks.c node-agent/agent/monitor/agent_uplinks.h \
+	node-agent/agent/monitor/agent_ups.c node-agent/agent/monitor/agent_ups.h \
 	node-agent/agent/standby/agent_standby.c node-agent/agent/standby/agent_standby.h \
 	node-agent/agent/standby/standby_file.c node-agent/agent/standby/standby_file.h \
 	node-agent/agent/storage/agent_disks.c node-agent/agent/storage/agent_disks.h \
@@ -178,6 +179,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/api/monitor/api_links.c \
 	node-agent/api/monitor/api_metrics.c \
 	node-agent/api/monitor/api_notify.c \
+	node-agent/api/monitor/api_ups.c node-agent/api/monitor/api_ups.h \
 	node-agent/api/monitor/api_query_text.c node-agent/api/monitor/api_query_text.h \
 	node-agent/api/monitor/api_stats.c \
 	node-agent/api/monitor/api_tasks.c \
@@ -292,6 +294,8 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/monitor/quorum_outage.c node-agent/decide/monitor/quorum_outage.h \
 	node-agent/decide/monitor/syslog_plan.c node-agent/decide/monitor/syslog_plan.h \
 	node-agent/decide/monitor/uplink_watch.c node-agent/decide/monitor/uplink_watch.h \
+	node-agent/decide/monitor/ups_watch.c node-agent/decide/monitor/ups_watch.h \
+	node-agent/power/upsc.c node-agent/power/upsc.h \
 	node-agent/decide/standby/standby_jobs.c node-agent/decide/standby/standby_jobs.h \
 	node-agent/decide/standby/standby_plan.c node-agent/decide/standby/standby_plan.h \
 	node-agent/decide/standby/standby_retention.c node-agent/decide/standby/standby_retention.h \
@@ -409,6 +413,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/status/census.c node-agent/status/census.h \
 	node-agent/status/drain_obstacle.c node-agent/status/drain_obstacle.h \
 	node-agent/status/host_incidents.c node-agent/status/host_incidents.h \
+	node-agent/status/power_incident.c node-agent/status/power_incident.h \
 	node-agent/status/incident.c node-agent/status/incident.h \
 	node-agent/status/protection.c node-agent/status/protection.h \
 	node-agent/status/status.c node-agent/status/status.h \

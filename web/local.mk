@@ -29,7 +29,7 @@ WEB_FILES = web/download.js web/monitor/audit.js web/monitor/csv.js web/update/p
 	web/lazy.js web/main.js web/search.js web/sizes.js web/style.css web/auth/directory.js web/auth/login.js \
 	web/auth/role_bindings.js web/auth/two_factor.js web/auth/users.js web/backup/backups.js web/backup/files.js \
 	web/backup/offsite.js web/backup/vm_backups.js web/backup/zip.js web/cluster/balance.js web/cluster/overview.js \
-	web/cluster/printable_report.js web/cluster/selftest.js web/cluster/settings.js web/cluster/status.js web/host/hosts.js \
+	web/cluster/printable_report.js web/cluster/selftest.js web/cluster/settings.js web/cluster/status.js web/host/hosts.js web/host/ups.js \
 	web/host/fencing.js web/host/health.js web/host/host.js web/host/host_actions.js web/monitor/graphs.js web/storage/replicas.js web/vm/protection.js web/vm/summary.js \
 	web/host/networks.js web/host/no_bridge.js web/image/images.js web/import/imports.js web/import/ova.js \
 	web/import/reader.js web/monitor/events.js web/monitor/links.js web/monitor/metrics.js \
@@ -47,4 +47,4 @@ CLEANFILES += web/files.c
 EXTRA_DIST += $(WEB_FILES) web/pack web/manual.py web/vendor/README.md web/vendor/LICENSE.lean-qr web/vendor/LICENSE.preact web/vendor/LICENSE.xterm \
 	web/vendor/novnc/LICENSE.txt web/vendor/novnc/LICENSE.MPL-2.0 web/vendor/novnc/vendor/pako/LICENSE web/vendor/novnc/vendor/pako/README.md \
 	tests/web/run tests/web/page.py tests/web/cases_restore.py tests/web/emulated_reader.py tests/web/cases_company.py tests/web/cases_devices.py tests/web/cases_forms.py tests/web/cases_ova.py tests/web/cases_past.py tests/web/cases_hosts.py tests/web/cases_notices.py tests/web/cases_thousands.py \
-	tests/web/cases_all_pages.py tests/web/cases_audit_log.py tests/web/cases_everyday.py tests/web/cases_ip_forms.py tests/web/cases_several.py tests/web/cases_slow.py tests/web/cases_sites.py tests/web/cases_tabs.py tests/web/cases_trial.py tests/web/cases_trouble.py tests/web/cases_keyboard.py tests/web/cases_words.py
+	tests/web/cases_all_pages.py tests/web/cases_audit_log.py tests/web/cases_everyday.py tests/web/cases_ip_forms.py tests/web/cases_ups_card.py tests/web/cases_several.py tests/web/cases_slow.py tests/web/cases_sites.py tests/web/cases_tabs.py tests/web/cases_trial.py tests/web/cases_trouble.py tests/web/cases_keyboard.py tests/web/cases_words.py

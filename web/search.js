@@ -30,7 +30,7 @@ const PLACES = [
     ['Admission control', 'settings', 'ha failover reserve', 'admin'], ['Replica rebuild and resync', 'settings', 'delay bandwidth limit overcommit', 'admin'],
     ['Automatic snapshots', 'settings>Snapshots', 'schedule hourly nightly', 'admin'], ['Failing hosts (proactive HA)', 'settings>Failing hosts', 'evacuate', 'admin'],
     ['Notifications', 'settings>Notifications', 'email mail alerts notify smtp webhook syslog', 'admin'], ['LDAP / Active Directory', 'settings>LDAP', 'ad domain groups', 'admin'],
-    ['TLS certificate', 'settings>TLS', 'ssl https', 'admin'], ['Add host', 'hosts', 'join server node', 'admin'], ['Cluster shutdown', 'hosts>Cluster shutdown', 'shut down all vms power outage ups', 'admin'],
+    ['TLS certificate', 'settings>TLS', 'ssl https', 'admin'], ['Add host', 'hosts', 'join server node', 'admin'], ['Cluster shutdown', 'hosts>Cluster shutdown', 'shut down all vms power outage', 'admin'], ['UPS', 'hosts>UPS', 'battery nut power failure'],
     ['Replace a failed storage device', 'storage', 'broken disk ssd add', 'admin'], ['Recycle bin', 'storage>Recycle bin', 'trash undelete deleted'],
     ['Snapshots: choose a VM', 'vms', 'snapshot rollback roll back revert undo checkpoint', 'operator'], ['Clone: choose a VM', 'vms', 'duplicate copy', 'operator'],
     ['Live migration: choose VMs', 'vms', 'migrate move vmotion', 'operator'], ['Maintenance mode: choose a host', 'hosts', 'drain evacuate reboot', 'operator'],

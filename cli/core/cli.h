@@ -62,6 +62,7 @@ const struct cli_noun *cli_directory_noun(void);
 const struct cli_noun *cli_backup_noun(void);
 const struct cli_noun *cli_bin_noun(void);
 const struct cli_noun *cli_usb_noun(void);
+const struct cli_noun *cli_ups_noun(void);
 const struct cli_noun *cli_import_noun(void);
 const struct cli_noun *cli_standby_noun(void);
 const struct cli_noun *cli_task_noun(void);

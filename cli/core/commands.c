@@ -24,6 +24,7 @@ static const struct cli_noun *(*const groups[])(void) = {
     cli_standby_noun,
     cli_task_noun,
     cli_notify_noun,
+    cli_ups_noun,
     cli_user_noun,
     cli_token_noun,
     cli_right_noun,

@@ -24,6 +24,7 @@
 #include "consensus/state/cluster_state_private.h"
 #include "consensus/state/record.h"
 #include "consensus/state/vm/spec_conflicts.h"
+#include "consensus/state/monitor/ups.h"
 #include "consensus/state/state_index.h"
 
 #define BROKEN(...) (error_set(err, DROVER_EMALFORMED, __VA_ARGS__), false)
@@ -252,5 +253,5 @@ bool cluster_state_valid(const struct cluster_state *state, struct error *err)
     if (!state_index_matches(state->state_index, record)) {
         return BROKEN("the VM index is inconsistent (state_index.c)");
     }
-    return apply_users_valid(record, err) && apply_directory_valid(record, err) && apply_images_valid(record, err) && apply_backups_valid(record, err) && apply_offsite_valid(record, err) && apply_imports_valid(record, err) && apply_updates_valid(record, err) && apply_sites_valid(record, err) && disk_valid(record, err) && events_valid(record, err) && apply_requests_valid(record, state->state_index, err);
+    return ups_list_valid(record->ups, err) && apply_users_valid(record, err) && apply_directory_valid(record, err) && apply_images_valid(record, err) && apply_backups_valid(record, err) && apply_offsite_valid(record, err) && apply_imports_valid(record, err) && apply_updates_valid(record, err) && apply_sites_valid(record, err) && disk_valid(record, err) && events_valid(record, err) && apply_requests_valid(record, state->state_index, err);
 }

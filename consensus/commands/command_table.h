@@ -35,6 +35,9 @@ struct apply_step;
     ROW(HOST_HEALTH,           host_health,           HostHealth,          2, apply_health)               \
     ROW(HOST_REGRADE,          host_regrade,          HostRegrade,         3, apply_grade_regrade)        \
     ROW(HOST_UPLINKS,          host_uplinks,          HostUplinks,         3, apply_uplinks)              \
+    ROW(UPS_SET,               ups_set,               UpsSet,              3, apply_ups_set)              \
+    ROW(UPS_REMOVE,            ups_remove,            UpsRemove,           3, apply_ups_remove)           \
+    ROW(UPS_REPORT,            ups_report,            UpsReport,           3, apply_ups_report)           \
     ROW(HOST_IPSEC,            host_ipsec,            HostIpsec,           3, apply_encryption_report)    \
     ROW(SECRETS_SEAL,          secrets_seal,          SecretsSeal,         2, apply_secrets_seal)         \
     ROW(NOTIFY_SET,            notify_set,            NotifySet,           1, apply_notify_set)           \

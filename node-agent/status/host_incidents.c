@@ -453,7 +453,7 @@ bool host_incidents_maintenance(struct census *census, size_t position, struct i
     const Drover__HostRecord *host = record_of(census)->hosts[position];
     const struct incident_names *owned = &census->hosts[position].owned;
     bool off = cluster_state_host_left(host), online = is_online(census, position) && census->availability.view->leads;
-    if (!off && !cluster_state_host_empties(host)) {
+    if (host->ups_held || (!off && !cluster_state_host_empties(host))) {
         return false;
     }
     bool drains = online && owned->count > 0;

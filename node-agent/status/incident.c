@@ -12,6 +12,7 @@ const char *incident_kind_name(enum incident_kind kind)
 {
     static const char *const names[] = {
         [INCIDENT_QUORUM_LOST] = "quorum_lost",
+        [INCIDENT_POWER_FAILURE] = "power_failure",
         [INCIDENT_HOST_DOWN] = "host_down",
         [INCIDENT_VMS_UNAVAILABLE] = "vms_unavailable",
         [INCIDENT_UPLINK_DOWN] = "uplink_down",

@@ -21,6 +21,7 @@ struct buffer;
 /* Worst first. */
 enum incident_kind {
     INCIDENT_QUORUM_LOST,
+    INCIDENT_POWER_FAILURE,
     INCIDENT_HOST_DOWN,
     INCIDENT_VMS_UNAVAILABLE,
     INCIDENT_UPLINK_DOWN,

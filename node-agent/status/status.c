@@ -11,6 +11,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "node-agent/status/host_incidents.h"
+#include "node-agent/status/power_incident.h"
 #include "node-agent/status/status_view.h"
 
 /* Fills a zeroed incident, or returns false and leaves it untouched. `which` tells several of one kind apart. */
@@ -386,12 +387,16 @@ static int collect_all(struct status *status)
     bool leads = status->census.availability.view->leads;
     if (leads && is_shutting_down(record)) {
         status->census.unavailable_count = 0;
-        return collect(status, find_shutdown, 1);
+        int rv = collect(status, power_incident_find, 1);
+        return rv != 0 || (status->incident_count > 0 && status->incidents[0]->critical)
+                   ? rv
+                   : collect(status, find_shutdown, 1);
     }
     int rv = collect(status, host_incidents_maintenance, record->n_hosts);
     if (!leads) { /* the rest may be long out of date */
         return rv != 0 ? rv : collect(status, find_quorum_lost, 1);
     }
+    rv = rv != 0 ? rv : collect(status, power_incident_find, 1);
     rv = rv != 0 ? rv : collect(status, host_incidents_down, record->n_hosts);
     rv = rv != 0 ? rv : collect(status, find_unavailable, AVAILABILITY_FAULTS);
     rv = rv != 0 ? rv : collect(status, host_incidents_uplink, record->n_hosts);

@@ -4,6 +4,7 @@ import { may, state } from '../api.js';
 import { Card, Cmd, Head, Icon, Note, areAllLeaving, capital, count, html, order, question, useCluster } from '../components.js';
 import { HostTable, countRunning, silence, stillRun, useStorage } from '../cluster/overview.js';
 import { Later } from '../lazy.js';
+import { Upses } from './ups.js';
 
 // As docs/tutorial/first-cluster.md has it.
 const COPY = 'scp -r /srv/drover root@NEW:/srv/';
@@ -43,7 +44,7 @@ const askAllKilled = () => question({
 });
 
 export function AllOff() {
-    if (!areAllLeaving()) return null;
+    if (!areAllLeaving() || state.cluster.incidents?.some(({ kind }) => kind === 'power_failure')) return null;
     const running = countRunning();
     return html`<${Note} kind="warn"><b>${running === 0 ? 'All VMs have stopped: you can power off the hosts in any order.' : `All VMs are being shut down: ${stillRun(running)}. Do not power off the hosts yet.`}</b>
         ${' '}They start automatically when the hosts are powered on again. <button class="btn" data-cmd="drover cluster shutdown --undo" onClick=${() => allVms('keep', 'The VMs are starting.')}>Cancel cluster shutdown</button>${running > 0 && html`
@@ -61,7 +62,7 @@ export function Hosts() {
             <a class="btn" href="#/print">Cluster report</a>${may('admin') && html`<button class="btn primary" data-cmd="drover cluster token" onClick=${addHost}><${Icon} name="plus"/>Add host…</button>`}<//>
         ${nodes.filter(silence).map((node) => html`<${Note} key=${node.name} kind="bad"><a href=${`#/hosts/${node.name}`}>${node.name}</a>: ${silence(node)}<//>`)}<${AllOff}/>
         <div class="card"><${HostTable} nodes=${nodes} storage=${storage} technical=${true}/></div>
-        <div class="grid two"><div class="stack"><${Later} name="Links"/><${Later} name="PendingUpdates"/></div><div class="stack"><${Later} name="Balance"/><${Later} name="Selftest"/>
+        <div class="grid two"><div class="stack"><${Later} name="Links"/><${Later} name="PendingUpdates"/><${Upses}/></div><div class="stack"><${Later} name="Balance"/><${Later} name="Selftest"/>
             ${may('admin') && !isOff && running > 0 && html`<${Card} title="Cluster shutdown"><p class="muted">Shuts down all VMs before a planned power outage. They start automatically when the hosts are powered on again.</p>
                 <div class="row"><button class="btn risky" data-cmd="drover cluster shutdown" onClick=${() => askAllOff(running)}>Shut down all VMs…</button></div><//>`}</div></div>`;
 }

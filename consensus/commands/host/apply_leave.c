@@ -3,7 +3,7 @@
  * Hosts that are shut down on purpose. A host leaves step by step (HostLeaving); when
  * nothing of it runs any more it says so itself (HostLeft), which is a proof like others:
  * nobody has to wait until its lease and its watchdog are over. Its next boot, or a new
- * run of its agent after that word, ends its leave.
+ * run of its agent after that word, ends its leave, unless a UPS holds it.
  */
 #include "consensus/commands/host/apply_leave.h"
 
@@ -77,6 +77,32 @@ static int note_stays(struct apply_step *step, uint64_t host_id)
     return 0;
 }
 
+static int set_ups_held(struct apply_step *step, uint64_t host_id, bool held)
+{
+    if (!step_host(step, host_id)->ups_held == !held) {
+        return 0;
+    }
+    Drover__HostRecord *host = step_edit_host(step, host_id);
+    if (host == NULL) {
+        return -ENOMEM;
+    }
+    host->ups_held = held;
+    return 0;
+}
+
+int apply_leave_for_ups(struct apply_step *step, uint64_t host_id, Drover__HostLeaving leaving)
+{
+    const Drover__HostRecord *host = step_host(step, host_id);
+    bool ends = leaving == DROVER__HOST_LEAVING__HOST_LEAVING_NO;
+    if (!host->ups_held && (ends || host->witness || host->state != DROVER__HOST_STATE__HOST_STATE_UP)) {
+        return 0;
+    }
+    bool begins = host->leaving == DROVER__HOST_LEAVING__HOST_LEAVING_NO;
+    int rv = begins || ends ? set_ups_held(step, host_id, !ends) : 0;
+    rv = rv != 0 ? rv : set_leaving(step, host_id, leaving);
+    return rv == 0 && ends ? note_stays(step, host_id) : rv;
+}
+
 int apply_leave_host(struct apply_step *step, const Drover__HostLeave *order)
 {
     const Drover__HostRecord *host = step_host(step, order->host_id);
@@ -91,6 +117,7 @@ int apply_leave_host(struct apply_step *step, const Drover__HostLeave *order)
     }
     int rv = check_leaving(step, order->leaving);
     rv = rv != 0 ? rv : set_leaving(step, order->host_id, order->leaving);
+    rv = rv != 0 || order->since_index != 0 ? rv : set_ups_held(step, order->host_id, false); /* a user takes over */
     return rv != 0 || order->leaving != DROVER__HOST_LEAVING__HOST_LEAVING_NO
                ? rv
                : note_stays(step, order->host_id);
@@ -102,6 +129,7 @@ int apply_leave_all(struct apply_step *step, const Drover__ClusterShutdown *orde
     for (size_t i = 0; rv == 0 && i < step->record->n_hosts; i++) {
         uint64_t host_id = step->record->hosts[i]->host_id;
         rv = set_leaving(step, host_id, order->leaving);
+        rv = rv != 0 ? rv : set_ups_held(step, host_id, false);
         if (rv == 0 && order->leaving == DROVER__HOST_LEAVING__HOST_LEAVING_NO) {
             rv = note_stays(step, host_id);
         }
@@ -191,7 +219,7 @@ void apply_leave_over(const Drover__HostRecord *before, const Drover__HostUp *or
 {
     bool booted = strcmp(before->boot_id, order->boot_id) != 0;
     bool runs_anew = strcmp(before->incarnation, order->incarnation) != 0;
-    if (booted || (runs_anew && cluster_state_host_left(before))) {
+    if (!before->ups_held && (booted || (runs_anew && cluster_state_host_left(before)))) {
         host->leaving = DROVER__HOST_LEAVING__HOST_LEAVING_NO;
     }
 }

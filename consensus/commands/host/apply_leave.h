@@ -5,6 +5,10 @@
 
 #include "proto/cluster.pb-c.h"
 
+struct apply_step;
+
+/* A UPS begins or advances a host's shutdown. NO ends only one that a UPS began. */
+int apply_leave_for_ups(struct apply_step *step, uint64_t host_id, Drover__HostLeaving leaving);
 /* A host reports up: whether that ends its shutdown. */
 void apply_leave_over(const Drover__HostRecord *before, const Drover__HostUp *order, Drover__HostRecord *host);
 

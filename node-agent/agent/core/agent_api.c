@@ -36,6 +36,7 @@
 #include "node-agent/agent/core/agent_member.h"
 #include "node-agent/agent/auth/agent_directory.h"
 #include "node-agent/agent/monitor/agent_notify.h"
+#include "node-agent/agent/monitor/agent_ups.h"
 #include "node-agent/agent/monitor/agent_quorum.h"
 #include "node-agent/agent/auth/agent_password.h"
 #include "node-agent/agent/host/agent_reboot.h"
@@ -218,12 +219,30 @@ static void on_committed(void *owner, int error, const char *reason, const char 
     free(call);
 }
 
+static void on_relayed(void *owner, const struct propose_answer *answer)
+{
+    on_committed(owner, answer->error, answer->reason, answer->text, answer->index, answer->result_id);
+}
+
+/* A UPS is added by the host that has read it, which may not be the leader. */
+static int relay(const struct agent_api *api, const Drover__Command *command, struct backend_call *call)
+{
+    const struct agent_member_parts *member = agent_cluster_member(api->cluster);
+    if (member == NULL) {
+        return DROVER_ENOLEADER;
+    }
+    agent_turn_wake(member->context->turn);
+    return propose_command(member->propose, command, clock_now_ms(), 2 * member->context->timing.lease_ms, on_relayed,
+                           call);
+}
+
 static int backend_propose(void *owner, const Drover__Command *command, api_committed done,
                            void *request, struct error *err)
 {
     const struct agent_api *api = owner;
     struct backend_call *call = call_create(done, NULL, request);
     int rv = call == NULL ? -ENOMEM
+             : command->what_case == DROVER__COMMAND__WHAT_UPS_SET && command->ups_set->add ? relay(api, command, call)
              : agent_backup_target_is_new(api->cluster, command)
                  ? agent_backup_target_propose(api->cluster, command, on_committed, call)
                  : agent_cluster_propose(api->cluster, command, on_committed, call);
@@ -472,6 +491,13 @@ static int backend_notify_test(void *owner, api_done done, void *request, struct
     const struct agent_member_parts *member = member_of(owner);
     return member == NULL ? error_refuse(err, DROVER_EWRONGSTATE, "no_cluster", "this host is not in a cluster")
                           : agent_notify_test(member->notify, done, request, err);
+}
+
+static int backend_ups_probe(void *owner, const char *address, struct upsc_result *result, void (*done)(void *request),
+                             void *request)
+{
+    const struct agent_member_parts *member = member_of(owner);
+    return member == NULL ? DROVER_EWRONGSTATE : agent_ups_probe(member->ups, address, result, done, request);
 }
 
 static int backend_reboot(void *owner, bool off, api_done done, void *request, struct error *err)
@@ -851,6 +877,7 @@ const struct api_backend *agent_api_backend(void)
         .links = backend_links,
         .directory_ask = backend_directory_ask,
         .notify_test = backend_notify_test,
+        .ups_probe = backend_ups_probe,
         .reboot = backend_reboot,
         .leave_alone = backend_leave_alone,
         .storage = backend_storage,

@@ -20,6 +20,7 @@
 #include "node-agent/agent/monitor/agent_history.h"
 #include "node-agent/agent/monitor/agent_health.h"
 #include "node-agent/agent/monitor/agent_uplinks.h"
+#include "node-agent/agent/monitor/agent_ups.h"
 #include "node-agent/agent/host/agent_host.h"
 #include "node-agent/agent/core/agent_leader.h"
 #include "node-agent/agent/migration/agent_move.h"
@@ -465,6 +466,24 @@ static int health_start(void *owner, struct error *err)
     return 0;
 }
 
+static int ups_create(void *owner)
+{
+    struct agent_member *member = owner;
+    const struct agent_ups_config config = {.context = &member->context,
+                                            .raft = member->parts.raft,
+                                            .host = member->parts.host,
+                                            .propose = member->parts.propose};
+    return agent_ups_create(&config, &member->parts.ups);
+}
+
+static int ups_start(void *owner, struct error *err)
+{
+    const struct agent_member *member = owner;
+    (void)err;
+    agent_ups_start(member->parts.ups);
+    return 0;
+}
+
 static int uplinks_create(void *owner)
 {
     struct agent_member *member = owner;
@@ -531,6 +550,7 @@ AGENT_PART_CLOSE(usb_close, struct agent_member, usb, agent_usb_close)
 AGENT_PART_CLOSE(replica_moves_close, struct agent_member, replica_moves, agent_replica_moves_close)
 AGENT_PART_CLOSE(health_close, struct agent_member, health, agent_health_close)
 AGENT_PART_CLOSE(uplinks_close, struct agent_member, uplinks, agent_uplinks_close)
+AGENT_PART_CLOSE(ups_close, struct agent_member, parts.ups, agent_ups_close)
 AGENT_PART_CLOSE(ipsec_close, struct agent_member, ipsec, agent_ipsec_close)
 AGENT_PART_CLOSE(requests_close, struct agent_member, requests, agent_requests_close)
 
@@ -560,6 +580,7 @@ AGENT_PART_FREE(usb_free, struct agent_member, usb, agent_usb_free)
 AGENT_PART_FREE(replica_moves_free, struct agent_member, replica_moves, agent_replica_moves_free)
 AGENT_PART_FREE(health_free, struct agent_member, health, agent_health_free)
 AGENT_PART_FREE(uplinks_free, struct agent_member, uplinks, agent_uplinks_free)
+AGENT_PART_FREE(ups_free, struct agent_member, parts.ups, agent_ups_free)
 AGENT_PART_FREE(ipsec_free, struct agent_member, ipsec, agent_ipsec_free)
 AGENT_PART_FREE(requests_free, struct agent_member, requests, agent_requests_free)
 
@@ -593,6 +614,7 @@ static const struct agent_part all_parts[] = {
     {replica_moves_create, NULL, replica_moves_close, replica_moves_free},
     {health_create, health_start, health_close, health_free},
     {uplinks_create, uplinks_start, uplinks_close, uplinks_free},
+    {ups_create, ups_start, ups_close, ups_free},
     {ipsec_create, ipsec_start, ipsec_close, ipsec_free},
     {requests_create, NULL, requests_close, requests_free},
     {NULL, NULL, NULL, reads_free}, /* who still waits gets an answer, while all are there */

@@ -81,6 +81,7 @@ struct agent_member_parts {
     struct agent_balance *balance;
     struct agent_standby *standby;
     struct agent_mtu *packets;
+    struct agent_ups *ups;
     struct agent_reads *reads;
     struct propose *propose;
     const struct agent_quorum *quorum;

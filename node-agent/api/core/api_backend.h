@@ -20,6 +20,7 @@ struct json_t;
 struct metrics;
 struct metrics_year;
 struct link_table;
+struct upsc_result;
 
 /* This host, as the API shows it. */
 struct api_self {
@@ -321,6 +322,9 @@ struct api_backend {
     const struct link_table *(*links)(void *owner);
     /* Sends a test to who is told of what needs somebody: agent_notify_test(). */
     int (*notify_test)(void *owner, api_done done, void *request, struct error *err);
+    /* Reads a UPS from this host: agent_ups_probe(). NULL: it can't. */
+    int (*ups_probe)(void *owner, const char *address, struct upsc_result *result, void (*done)(void *request),
+                     void *request);
     /* This host reboots, or is switched off; `done` once that has begun. NULL: it can't. */
     int (*reboot)(void *owner, bool off, api_done done, void *request, struct error *err);
     void (*leave_alone)(void *owner, Drover__HostLeaving leaving);

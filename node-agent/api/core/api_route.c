@@ -17,6 +17,7 @@
 #include "node-agent/api/image/image_handlers.h"
 #include "node-agent/api/import/import_handlers.h"
 #include "node-agent/api/monitor/api_health.h"
+#include "node-agent/api/monitor/api_ups.h"
 #include "node-agent/api/monitor/monitor_handlers.h"
 #include "node-agent/api/standby/standby_handlers.h"
 #include "node-agent/api/storage/storage_handlers.h"
@@ -65,6 +66,10 @@ static const struct api_route routes[] = {
     {"GET", "notify", api_notify_show, .role = ADMIN},
     {"PUT", "notify", api_notify_set, .role = ADMIN, .audit = "notify.set"},
     {"POST", "notify/test", api_notify_test, .role = ADMIN, .audit = "notify.test"},
+    {"GET", "ups", api_ups_list, .role = VIEWER},
+    {"POST", "ups", api_ups_add, .role = ADMIN, .flags = API_ROUTE_LOCAL, .audit = "ups.add"},
+    {"PUT", "ups/@", api_ups_set, .role = ADMIN, .audit = "ups.set"},
+    {"DELETE", "ups/@", api_ups_remove, .role = ADMIN, .audit = "ups.remove"},
     {"GET", "directory", api_directory_show, .role = ADMIN},
     {"PUT", "directory", api_directory_set, .role = ADMIN, .audit = "directory.set"},
     {"DELETE", "directory", api_directory_remove, .role = ADMIN, .audit = "directory.remove"},

@@ -24,6 +24,7 @@
 #include "node-agent/api/json/json_alert.h"
 #include "node-agent/api/json/json_encryption.h"
 #include "node-agent/api/json/json_standby.h"
+#include "node-agent/api/monitor/api_ups.h"
 #include "proto/machine.h"
 #include "proto/old_texts.h"
 
@@ -309,6 +310,7 @@ json_t *api_alerts(const struct cluster_state *state, uint64_t now_unix_ms)
         add_health(list, view->hosts[i]);
         add_sole_uplink(list, state, view->hosts[i]);
     }
+    api_ups_add_alerts(list, view->ups);
     for (size_t i = 0; i < view->n_disks; i++) {
         if (view->disks[i]->differs_bytes != 0 && view->disks[i]->bin_id == 0) {
             json_alert_add(list, JSON_ALERT(.area = "storage", .kind = "replicas_differ"),

@@ -40,6 +40,10 @@ static const struct trouble {
     {"host.evacuating", {"host.evacuated"}, false},
     {"host.evacuation_stuck", {"host.evacuated", "host.healthy"}, false},
     {"host.uplink_down", {"host.uplink_up"}, false},
+    {"ups.on_battery", {"ups.on_mains"}, false},
+    {"ups.low", {"ups.on_mains"}, false},
+    {"ups.unreachable", {"ups.reachable"}, false},
+    {"ups.battery_worn", {"ups.battery_good"}, false},
     {"host.encryption_failed", {"host.encryption_works"}, false},
     {"host.overloaded", {NULL}, false},
     {"cluster.new_defaults", {NULL}, false},
@@ -161,6 +165,9 @@ static bool is_end(const Drover__ClusterState *record, size_t position, const st
     const Drover__Event *event = record->events[position];
     if (strcmp(event->kind, HEALTH_WELL) == 0) {
         return true; /* each ends a warning of its own, which a host may have several of, and for longer than events are kept */
+    }
+    if (strcmp(event->kind, "ups.on_mains") == 0) {
+        return true; /* the same for each UPS */
     }
     for (size_t t = 0; t < TROUBLES; t++) {
         if (!since->happened[t] || !ends(&troubles[t], event->kind)) {

@@ -11,6 +11,11 @@ tests_unit_consensus_commands_test_bin_SOURCES = tests/unit/consensus/commands/t
 	tests/unit/support/cluster_world.h
 tests_unit_consensus_commands_test_bin_LDADD = $(STATE_TEST_LIBS)
 
+check_PROGRAMS += tests/unit/consensus/commands/test_ups
+tests_unit_consensus_commands_test_ups_SOURCES = tests/unit/consensus/commands/test_ups.c \
+	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h
+tests_unit_consensus_commands_test_ups_LDADD = $(DECIDE_LIBS)
+
 check_PROGRAMS += tests/unit/consensus/commands/test_static_ip
 tests_unit_consensus_commands_test_static_ip_SOURCES = tests/unit/consensus/commands/test_static_ip.c \
 	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h

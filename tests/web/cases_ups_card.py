@@ -1,0 +1,37 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A UPS on the Hosts page, read from Debian's NUT."""
+import os
+
+from loopback import Cluster
+from nut_server import Nut
+
+from page import Page, need
+
+
+def case_ups_is_added_and_shown(c: Cluster) -> None:
+    one = c.hosts[0]
+    user = one.ok("user", "add", "anna", "--role", "admin")
+    with Nut(os.path.join(c.work, "nut"), "127.0.0.20") as nut, Page(one) as page:
+        nut.configure("ups")
+        nut.start("ups")
+        page.first_login(user)
+        page.open("hosts")
+        page.press("Add UPS…")
+        for field, text in (("name", "rack"), ("address", "ups@127.0.0.20"), ("feeds", "n1, n2"), ("shutdown_runtime_s", "600")):
+            page.fill(field, text)
+        page.shows("drover ups add rack --server ups@127.0.0.20 --feeds n1,n2 --runtime 600")
+        page.picture("ups-add")
+        page.driver.execute_script("document.querySelector('#address').form.requestSubmit()")
+        page.shows("100 % charged")
+        (ups,) = one.ok("ups", "list")["upses"]
+        need((ups["feeds"], ups["shutdown_runtime_s"]) == ("n1,n2", 600), f"{ups}")
+        nut.set("ups", "OB RB")
+        page.shows("On battery")
+        page.shows("The battery is worn")
+        page.picture("ups-on-battery")
+        page.open("")
+        page.shows("Power failure at UPS rack")
+        need(not page.complaints(), f"the browser complains: {page.complaints()}")
+
+
+CASES = [case_ups_is_added_and_shown]
