@@ -14,17 +14,25 @@ dist_doc_DATA = README.md CHANGELOG.md deploy/droverd.conf.example deploy/promet
 manualdir = $(docdir)/docs
 dist_manual_DATA = docs/openapi.yaml docs/page.png
 EXTRA_DIST += $(MANUAL_DIRECTORIES)
-install-data-local:
+install-data-local: install-ansible
 	for directory in $(MANUAL_DIRECTORIES); do \
 		$(MKDIR_P) "$(DESTDIR)$(docdir)/$$directory" && $(INSTALL_DATA) $(srcdir)/$$directory/*.md "$(DESTDIR)$(docdir)/$$directory" || exit; \
 	done
 uninstall-local:
 	for directory in $(MANUAL_DIRECTORIES); do rm -f "$(DESTDIR)$(docdir)/$$directory"/*.md; done
+	rm -rf "$(DESTDIR)$(ansibledir)"
+# With the prefix /usr, Ansible finds the collection by itself.
+ansibledir = $(datadir)/ansible/collections/ansible_collections/drover/cluster
+.PHONY: install-ansible
+install-ansible:
+	for file in $$(cd $(srcdir)/deploy/ansible && echo *.* meta/*.yml plugins/*/*.py); do \
+		$(INSTALL_DATA) -D $(srcdir)/deploy/ansible/$$file "$(DESTDIR)$(ansibledir)/$$file" || exit; \
+	done
 # Beside the page that names it.
 trialdir = $(docdir)
 dist_trial_SCRIPTS = deploy/windows-trial
 EXTRA_DIST += deploy/systemd deploy/udev deploy/check deploy/install-axe deploy/install-packages deploy/lib.sh deploy/lint \
 	deploy/quickstart deploy/quickstart.py deploy/packages deploy/checks deploy/get-firmware deploy/make-repo deploy/make-witness-image deploy/debian \
-	deploy/needrestart.conf deploy/grub deploy/unpack-cloud-init
+	deploy/needrestart.conf deploy/grub deploy/unpack-cloud-init deploy/ansible
 dist_check_SCRIPTS += tests/unit/deploy/test_check tests/unit/deploy/test_prometheus_rules tests/unit/deploy/test_terms
 EXTRA_DIST += tests/unit/deploy/test_check tests/unit/deploy/test_prometheus_rules

@@ -1,0 +1,5 @@
+# SPDX-License-Identifier: Apache-2.0
+---
+requires_ansible: ">=2.14.0"
+action_groups:
+  all: [disk, host_maintenance, image, snapshot, user, vm]
