@@ -131,6 +131,13 @@ int apply_disk_report_gone(struct apply_step *step, const Drover__DiskGone *orde
                            "the replica of disk '%s' on host %s is not marked for removal",
                            before->name, name);
     }
+    /* A repeated report must not drop the replica of a later move, whose volume would then stay for good. */
+    if (step->record->level >= REPLICA_MOVE_LEVEL && order->changed_index != 0) {
+        rv = check_state(step, before, order->host_id, DROVER__COPY_STATE__COPY_STATE_REMOVING, order->changed_index);
+    }
+    if (rv != 0) {
+        return rv;
+    }
     Drover__DiskRecord *disk = step_disk_edit(step, order->disk_id);
     if (disk == NULL) {
         return -ENOMEM;

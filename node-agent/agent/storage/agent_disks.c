@@ -277,6 +277,7 @@ static void say(struct agent_disks *disks, struct entry *entry, const struct dis
         SAY(disks, entry->disk_id, disk_ready, DISK_READY, &ready);
         break;
     case DISK_WORD_GONE:
+        gone.changed_index = cluster_state_view(disks->context->state)->level >= 3 ? word->changed_index : 0;
         SAY(disks, entry->disk_id, disk_gone, DISK_GONE, &gone);
         break;
     case DISK_WORD_CURRENT:

@@ -407,6 +407,26 @@ static void test_the_disks_of_a_vm_in_the_recycle_bin_move_together(void **state
     assert_all(world, REPLICA_MOVE_PHASE(COPYING), CURRENT, REMOVING);
 }
 
+static void test_a_repeated_report_of_a_removal_leaves_the_replica_of_a_later_move(void **state)
+{
+    struct world *world = copying(state);
+    Drover__DiskGone gone = DROVER__DISK_GONE__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    cancel(world, 0);
+    gone.disk_id = 1;
+    gone.host_id = 3;
+    gone.incarnation = cluster_state_host(world->state, 3)->incarnation;
+    gone.changed_index = disk_copy(disk_world_disk(world, 1), 3)->changed_index;
+    command.what_case = DROVER__COMMAND__WHAT_DISK_GONE;
+    command.disk_gone = &gone;
+    assert_int_equal(world_apply(world, &command), 0);
+    assert_int_equal(disk_world_gone(world, 2, 3), 0);
+    assert_int_equal(begin(world, 2, 3), 0);
+    cancel(world, 0);
+    assert_int_equal(world_apply(world, &command), DROVER_ECONFLICT);
+    assert_int_equal(disk_world_state(world, 1, 3), REMOVING);
+}
+
 #define WORLD_TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
 
 int main(void)
@@ -428,6 +448,7 @@ int main(void)
         WORLD_TEST(test_a_retained_replica_can_be_chosen_and_an_unfinished_one_cannot),
         WORLD_TEST(test_the_last_round_of_an_undone_cut_is_void),
         WORLD_TEST(test_the_disks_of_a_vm_in_the_recycle_bin_move_together),
+        WORLD_TEST(test_a_repeated_report_of_a_removal_leaves_the_replica_of_a_later_move),
         WORLD_TEST(test_a_grown_disk_undoes_the_cut_and_revises_the_move),
         WORLD_TEST(test_a_cancelled_move_leaves_the_old_replicas_in_sync),
         WORLD_TEST(test_a_target_that_reboots_during_its_resync_loses_all_its_replicas),
