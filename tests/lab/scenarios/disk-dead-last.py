@@ -19,6 +19,7 @@ FRESH = SPOILS = True
 def healed(s: Scenario, guest: Guest, victim: Host, third: Host) -> None:
     """Its copy comes to the third host; the VM notices nothing."""
     s.cluster.ask("cluster", "set", "heal-after", "1")
+    guest.writer.patience_s = 20  # writes wait for 10 s before a stalled peer is given up
     s.say(f"the disk of {victim.name} dies below the other copy")
     began = time.monotonic()
     dying_disk.die(victim)

@@ -7,6 +7,7 @@ from lab import own_disks, scenario
 from lab.paths import LabError
 
 COVERS = ("node-agent/storage", "node-agent/decide", "consensus")
+SPOILS = True  # end() wipes the device of a pool
 DEVICE, MOUNTED = "/dev/disk/by-id/virtio-shared5", "/dev/disk/by-id/virtio-data"
 
 
