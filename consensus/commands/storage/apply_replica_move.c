@@ -287,6 +287,9 @@ static int end(struct apply_step *step, struct group *group, Drover__ReplicaMove
         } else if (share_snapshots(step, disk) != 0) {
             return -ENOMEM;
         }
+        if (phase == REPLICA_MOVE_PHASE(FAILED) && move->old_host_id == 0) {
+            disk->copies_wanted = DISK_COPIES_MAX; /* the second replica is still wanted: the leader rebuilds it */
+        }
         release_snapshots(disk, false);
         move->phase = phase;
         move->rate = 0;

@@ -25,6 +25,13 @@
 
 /* ---- shown ------------------------------------------------------------------------- */
 
+/* Whether a requested second replica is being copied. The record counts it only from the switch. */
+static bool gains_replica(const Drover__DiskRecord *disk)
+{
+    const Drover__ReplicaMoveRecord *move = replica_move_of_disk(disk);
+    return move != NULL && move->old_host_id == 0 && disk->copies_wanted == 1;
+}
+
 static bool is(const Drover__DiskCopy *copy, Drover__CopyState state)
 {
     return copy->state == state;
@@ -242,7 +249,7 @@ static json_t *disk_json(const struct api_call *call, const Drover__DiskRecord *
     return json_pack("{s:s, s:I, s:s, s:s, s:o, s:s?, s:i, s:o, s:I, s:s, s:o, s:o, s:o, s:b}", "name", disk->name, "id",
                      (json_int_t)disk->disk_id, "size", size, "state", text, "reason",
                      fault_json(call, disk, why), "vm", vm != NULL ? vm->spec->name : NULL, "copies_wanted",
-                     (int)disk->copies_wanted, "copies", copies, "created_unix_ms",
+                     (int)(gains_replica(disk) ? DISK_COPIES_MAX : disk->copies_wanted), "copies", copies, "created_unix_ms",
                      (json_int_t)disk->created_unix_ms, "uid", disk->uid, "compared", compared, "task",
                      task_json(call, disk), "replica_move", json_move(disk, state), "make_before_break",
                      makes_before_break(state, disk, vm));
@@ -649,7 +656,15 @@ void api_disk_copies(struct api_call *call)
         count += !goes;
         has_id = goes ? has_id : disk->copies[i]->host_id;
     }
-    if (count == copies) {
+    if (gains_replica(disk) && copies == 1) {
+        Drover__Command command = DROVER__COMMAND__INIT;
+        Drover__ReplicaMoveCancel cancel = DROVER__REPLICA_MOVE_CANCEL__INIT;
+        cancel.disk_id = disk->disk_id;
+        cancel.move_index = disk->move->run->index;
+        command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE_CANCEL;
+        command.replica_move_cancel = &cancel;
+        api_propose(call, &command, api_disk_answer);
+    } else if (gains_replica(disk) || count == copies) {
         answer(call, 200);
     } else if (count > copies) {
         propose_place(call, disk, 0, spare_copy(call, disk));

@@ -365,6 +365,35 @@ static void test_a_disk_stays_redundant_while_a_replica_moves(void **state)
     assert_true(json_is_null(json_object_get(f->body, "replica_move")));
 }
 
+static json_int_t set_replicas(struct fixture *f, const char *body)
+{
+    return json_integer_value(json_object_get(ask(f, "POST", "/disks/web/copies", body, 200), "copies_wanted"));
+}
+
+static void test_a_request_for_a_second_replica_can_be_repeated_or_undone_and_outlasts_a_failure(void **state)
+{
+    struct fixture *f = *state;
+    (void)ask(f, "POST", "/disks", "{\"name\":\"web\",\"size\":\"40G\",\"hosts\":\"n1\",\"copies\":1}", 201);
+    make_whole(f, 1);
+    assert_int_equal(set_replicas(f, "{\"copies\":2}"), 2);
+    assert_int_equal(set_replicas(f, "{\"copies\":2}"), 2);
+    assert_int_equal(set_replicas(f, "{\"copies\":1}"), 1);
+    assert_true(json_is_null(json_object_get(f->body, "replica_move")));
+
+    assert_int_equal(set_replicas(f, "{\"copies\":2}"), 2);
+    Drover__Command command = DROVER__COMMAND__INIT;
+    Drover__ReplicaMoveCancel failure = DROVER__REPLICA_MOVE_CANCEL__INIT;
+    char reason[] = "the transfer makes no progress";
+    failure.disk_id = 1;
+    failure.reason = reason;
+    command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE_CANCEL;
+    command.replica_move_cancel = &failure;
+    apply(f, &command);
+    (void)ask(f, "GET", "/disks/web", NULL, 200);
+    assert_true(json_is_null(json_object_get(f->body, "replica_move")));
+    assert_int_equal(json_integer_value(json_object_get(f->body, "copies_wanted")), 2);
+}
+
 static void test_a_disk_moves_out_of_a_full_pool_by_a_plain_resync(void **state)
 {
     struct fixture *f = *state;
@@ -576,6 +605,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_the_clone_of_a_protected_vm_is_not_protected, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_clone_gets_its_own_ip_address, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_disk_stays_redundant_while_a_replica_moves, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_a_request_for_a_second_replica_can_be_repeated_or_undone_and_outlasts_a_failure, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_disk_moves_out_of_a_full_pool_by_a_plain_resync, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_at_level_2_copies_move_and_change_in_number, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_cdrom_drive_does_not_shift_a_disk_of_a_size, setup_storage, teardown),
