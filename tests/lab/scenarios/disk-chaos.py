@@ -4,7 +4,7 @@ step the VM must take records again, and its two replicas must be equal and hold
 must bring back the records of its moment.
 
 DROVER_LAB_SEED repeats a run's choices, and DROVER_LAB_SECONDS sets for how long new steps begin. DROVER_LAB_STEPS names the steps
-instead: `move+snapshot+power,rollback`. In a step with one operation and no fault, each command must succeed."""
+instead, which then all run: `move+snapshot+power,rollback`. In a step with one operation and no fault, each command must succeed."""
 from __future__ import annotations
 
 import itertools
@@ -14,7 +14,7 @@ import time
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
-from lab import own_disks, records, replica_moves, settings
+from lab import own_disks, replica_moves, settings
 from lab.paths import LabError
 from lab.replica_moves import chaos_faults
 from lab.replica_moves.chaos_operations import Operations
@@ -78,6 +78,8 @@ def act(s: Scenario, operations: Operations, words: list[str], dice: random.Rand
         if faults and names and names[0] in Operations.MOVING:
             wait_phase(s, operations.guest, dice.choice(["copying", "switching", "switching", "done"]), running[0])
             chaos_faults.pause(dice, 6)
+        elif faults and names == ["fill_pool"]:
+            running[0].result()  # the fault is to meet a full pool
         elif faults:
             time.sleep(dice.uniform(0, s.lease_s))
         for name in faults:
@@ -99,11 +101,10 @@ def check(s: Scenario, operations: Operations, dice: random.Random) -> None:
     operations.check_rollback()
     s.check(guest.writer.wait_count(10, limit_s), f"the VM takes no records: {s.cluster.vm(guest.name)}")
     replica_moves.wait_settled(s, guest, 300)
-    acknowledged = operations.acknowledged()
-    replica_moves.check_equal(s, guest)
-    own_disks.read_copy(guest.host, own_disks.disk(s, guest)["uid"], guest.disk)
-    problems = records.check_disk(guest.disk, acknowledged)
-    s.check_safety(not problems, "; ".join(problems))
+    own_disks.wait(s, operations.disk_name, "the verification does not end", lambda disk: not disk["compared"]["under_way"], 600)
+    replica_moves.wait_settled(s, guest, 60)  # also checks the verification's result
+    operations.wait_backups()
+    replica_moves.check_records(s, guest)
     operations.check_restore()
     operations.prune_snapshots(dice)
 
@@ -116,7 +117,8 @@ def run(s: Scenario) -> None:
     s.figure("seed", SEED)
     s.figure("done", operations.done)
     s.figure("not_done", operations.not_done)
-    for step in itertools.takewhile(lambda _: time.monotonic() < end, STEPS.split(",") if STEPS else draw_steps(random.Random(SEED))):
+    drawn = itertools.takewhile(lambda _: time.monotonic() < end, draw_steps(random.Random(SEED)))
+    for step in STEPS.split(",") if STEPS else drawn:
         dice = random.Random(f"{SEED}/{operations.step}")
         s.say(f"seed {SEED} step {operations.step + 1}: {step}")
         act(s, operations, step.split("+"), dice)

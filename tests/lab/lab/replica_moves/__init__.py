@@ -2,12 +2,15 @@
 """Moves a running VM's replicas to the third host, and compares the replicas while the VM runs."""
 from __future__ import annotations
 
+import contextlib
 import time
 from typing import TYPE_CHECKING, Any
 
 from .. import own_disks, records, settings
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from ..host import Host
     from ..scenario import Guest, Scenario
 
@@ -25,6 +28,10 @@ def disks(s: Scenario, guest: Guest) -> list[dict[str, Any]]:
 
 def states(disk: dict[str, Any]) -> dict[str, str]:
     return {copy["host"]: copy["state"] for copy in disk["copies"]}
+
+
+def in_sync(disk: dict[str, Any]) -> list[str]:
+    return [name for name, state in states(disk).items() if state == "current"]
 
 
 def calm(s: Scenario, guest: Guest) -> None:
@@ -105,16 +112,41 @@ def checksum(host: Host, device: str) -> str:
     return str(host.run(f"set -e; ({reads}) > /run/parts; md5sum < /run/parts; wc -c < /run/parts; rm /run/parts").out)
 
 
-def check_equal(s: Scenario, guest: Guest) -> None:
-    """Compares the replicas of the VM's first disk while its writes are suspended."""
+@contextlib.contextmanager
+def suspended(s: Scenario, guest: Guest) -> Iterator[dict[str, Any]]:
+    """Suspends the writes to the VM's first disk, which must have two in-sync replicas. Yields that disk."""
     disk, host = own_disks.disk(s, guest), guest.host
-    top, peers = f"drover-{disk['uid']}", [name for name, state in states(disk).items() if state == "current"]
-    s.check(len(peers) == 2, f"the disk is not redundant: {disk['copies']}")
+    top = f"drover-{disk['uid']}"
+    s.check(len(in_sync(disk)) == 2, f"the disk is not redundant: {disk['copies']}")
     lock = f"/var/lib/drover/disks/{top}.lock"  # else droverd would resume it
     host.run(["systemd-run", "--quiet", "--collect", "--unit=hold-disk", "flock", lock, "sleep", "600"])
     try:
         host.run(f"{DMSETUP} suspend --nolockfs {top}")
-        sums = [checksum(s.lab.host(name), f"/dev/mapper/{top}-data") for name in peers]
+        yield disk
     finally:
         host.run(f"{DMSETUP} resume {top}; systemctl stop hold-disk")
-    s.check_safety(sums[0] == sums[1], f"the replicas on {peers} differ: {sums}")
+
+
+def check_sums(s: Scenario, disk: dict[str, Any]) -> None:
+    sums = [checksum(s.lab.host(name), f"/dev/mapper/drover-{disk['uid']}-data") for name in in_sync(disk)]
+    s.check_safety(sums[0] == sums[1], f"the replicas on {in_sync(disk)} differ: {sums}")
+
+
+def check_equal(s: Scenario, guest: Guest) -> None:
+    """Compares the replicas of the VM's first disk while its writes are suspended."""
+    with suspended(s, guest) as disk:
+        check_sums(s, disk)
+
+
+def check_records(s: Scenario, guest: Guest) -> None:
+    """As check_equal(), and both replicas hold every acknowledged record. The two areas of the disk are read one after the other, so
+    a write in between would look like a lost one."""
+    acknowledged, entries = dict(guest.writer.acknowledged), []
+    with suspended(s, guest) as disk:
+        for name in in_sync(disk):
+            own_disks.read_copy(s.lab.host(name), disk["uid"], guest.disk)
+            problems = records.check_disk(guest.disk, acknowledged)
+            s.check_safety(not problems, f"on {name}: {'; '.join(problems)}")
+            entries.append([vars(entry) for kind in records.AREAS for entry in records.read_area(guest.disk, kind)])
+        s.check_safety(entries[0] == entries[1], f"the replicas on {in_sync(disk)} hold different records")
+        check_sums(s, disk)

@@ -102,7 +102,7 @@ class Operations:
 
     def grow(self, _dice: Random) -> None:
         self.size_mib += 16
-        self.order("disk", "grow", self.disk_name, f"{self.size_mib}M")
+        self.order("disk", "resize", self.disk_name, f"{self.size_mib}M")
 
     def fill_pool(self, dice: Random) -> None:
         """Another volume takes nearly all of a pool, until the end of the step."""
@@ -145,6 +145,7 @@ class Operations:
         """Provides what that operation needs, before any fault."""
         if name == "rollback" and not self.snapshots:
             self.snapshot(dice)
+            self.s.check(self.snapshots, "a snapshot has failed without a fault")
             self.s.check(self.guest.writer.wait_count(10, 60), "the VM takes no records after a snapshot")
         if name in ("backup", "restore") and not self.nas:
             host = self.nas = self.s.lab.hosts[-1]
@@ -153,6 +154,7 @@ class Operations:
         if name == "restore" and not (self.last_backup and self.last_backup[0] == self.last_backup_id()):
             self.last_backup = None
             self.backup(dice)
+            self.s.check(self.last_backup, "a backup has failed without a fault")
 
     def serve(self) -> None:
         """Again after each boot of the NAS."""
@@ -171,8 +173,24 @@ class Operations:
             names = self.ballast.run(f"lvremove -q -y {LVM} drover/ballast >&2; lvs {LVM} -o lv_name drover", timeout=120, check=False).out
             self.ballast = None if "pool" in names and "ballast" not in names else self.ballast
             self.s.check(not self.ballast or time.monotonic() < end, f"the ballast stays: {names}")
-        if self.s.cluster.read(f"/disks/{self.disk_name}")["copies_wanted"] != 2:
-            self.s.cluster.ask("disk", "replicas", self.disk_name, "2")
+        self.add_replica()
+
+    def add_replica(self) -> None:
+        """The disk wants two replicas only once the move that creates the second has switched. A fault may fail that move, and a
+        host that has just booted takes no replica yet."""
+        end = time.monotonic() + 300 * settings.slack()
+        while (disk := self.s.cluster.read(f"/disks/{self.disk_name}"))["copies_wanted"] != 2:
+            self.s.check(time.monotonic() < end, f"the disk gets no second replica: {disk}")
+            if disk["replica_move"] is None:
+                self.order("disk", "replicas", self.disk_name, "2")
+            time.sleep(2)
+
+    def wait_backups(self) -> None:
+        """A backup outlives its interrupted command, and no other can begin until it has ended."""
+        end = time.monotonic() + 400 * settings.slack()
+        while unfinished := [one for one in self.s.cluster.read("/backups")["backups"] if one["state"] in ("waiting", "running")]:
+            self.s.check(time.monotonic() < end, f"a backup does not end: {unfinished}")
+            time.sleep(2)
 
     def read_records(self, host: Host, disk: dict[str, Any]) -> dict[str, int]:
         own_disks.read_copy(host, disk["uid"], self.guest.disk)
@@ -195,7 +213,8 @@ class Operations:
         found = self.read_records(guest.host, own_disks.disk(s, guest))
         if succeeded or not kept.items() <= found.items():
             self.judge("the disk after its rollback", found, moment)
-            self.ever, kept = self.ever | kept.keys(), found
+            self.ever |= kept.keys()
+            kept = {text: number for text, number in found.items() if text in self.ever}  # the others were never acknowledged
         guest.writer = records.Writer(guest.address, f"w{self.step}", guest.writer.pause_s)
         guest.writer.acknowledged.update(kept)
 
@@ -211,9 +230,10 @@ class Operations:
             self.order("vm", "delete", RESTORED, "--disks")
 
     def prune_snapshots(self, dice: Random) -> None:
-        """Each one lengthens a replica move. Those that a rollback or an interrupted command has left go too."""
+        """Each one lengthens a replica move. Those that a rollback or an interrupted command has left go too. A backup's
+        stays, so that the next backup is incremental."""
         taken = {one["name"] for one in self.s.cluster.read(f"/vms/{self.guest.name}/snapshots")["snapshots"]
-                 if one["state"] == "taken" and not one["automatic"]}
+                 if one["state"] == "taken" and not one["automatic"] and not one["name"].startswith("backup-")}
         self.s.check(taken >= self.snapshots.keys(), f"of the snapshots {sorted(self.snapshots)}, only {sorted(taken)} are left")
         while len(self.snapshots) > SNAPSHOTS_KEPT:
             del self.snapshots[dice.choice(sorted(self.snapshots))]
