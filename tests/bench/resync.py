@@ -32,7 +32,15 @@ def received(hosts: list[Host]) -> int:
     return sum(int(words[9]) for words in devices if words[0] in {host.port.tap for host in hosts})
 
 
-def timed(targets: list[Host], data_mib: int, is_done: Callable[[], bool]) -> dict[str, float]:
+def wait(what: str, is_done: Callable[[], bool]) -> None:
+    end = time.monotonic() + LIMIT_S
+    while not is_done():
+        if time.monotonic() > end:
+            raise paths.LabError(f"{what} has not ended after {LIMIT_S} s")
+        time.sleep(0.5)
+
+
+def timed(what: str, targets: list[Host], data_mib: int, is_done: Callable[[], bool]) -> dict[str, float]:
     began, before, flowing, carried, looked = time.monotonic(), received(targets), 0.0, 0.0, 0.0
     while (now := time.monotonic()) < began + LIMIT_S:
         if not flowing and received(targets) > before + (1 << 20):
@@ -43,10 +51,10 @@ def timed(targets: list[Host], data_mib: int, is_done: Callable[[], bool]) -> di
             looked = now
             if is_done():
                 figures = {"s": time.monotonic() - flowing, "total_s": time.monotonic() - began, "wire_s": carried - flowing}
-                paths.note(f"{data_mib} MiB: {figures}")
+                paths.note(f"{what}, {data_mib} MiB: {figures}")
                 return figures
         time.sleep(0.05)
-    raise paths.LabError(f"a copy has not ended after {LIMIT_S} s")
+    raise paths.LabError(f"{what} has not ended after {LIMIT_S} s")
 
 
 class Disk:
@@ -56,9 +64,7 @@ class Disk:
         self.hosts, self.api, self.name = hosts, api, name
         size_mib, self.data_mib = DISKS[kind]
         api.ask("disk", "create", name, f"{size_mib}M", "--copies", "1", "--on", hosts[0].name)
-        end = time.monotonic() + LIMIT_S
-        while not self.in_sync() and time.monotonic() < end:
-            time.sleep(0.5)
+        wait(f"the creation of {name}", lambda: bool(self.in_sync()))
         device = f"/dev/mapper/drover-{api.read(f'/disks/{name}')['uid']}-data"
         self.read = f"dd if={device} bs=1M count={self.data_mib} iflag=direct status=none"
         hosts[0].run(f"dd if=/dev/urandom of={device} bs=1M count={self.data_mib} iflag=fullblock oflag=direct conv=fsync status=none", timeout=LIMIT_S)
@@ -67,19 +73,24 @@ class Disk:
         names = {copy["host"] for copy in self.api.read(f"/disks/{self.name}")["copies"] if copy["state"] == "current"}
         return [host for host in self.hosts if host.name in names]
 
+    def wait_verified(self) -> None:
+        """Each new replica is verified, which would disturb the next measurement."""
+        wait("the verification of a new replica", lambda: not self.api.read(f"/disks/{self.name}")["compared"]["under_way"])
+
     def plain_copy(self) -> dict[str, float]:
         source, target = self.hosts[:2]
         sink = target.spawn(f"socat -u -b 262144 TCP-LISTEN:7999,reuseaddr - | dd of={COPY} bs=1M iflag=fullblock oflag=direct conv=fsync")
         source.spawn(f"{self.read} | socat -u -b 262144 - TCP:{target.address}:7999,retry=50,interval=0.2")
-        figures = timed([target], self.data_mib, sink.ended.is_set)
+        figures = timed("the plain copy", [target], self.data_mib, sink.ended.is_set)
         target.run(f"test $(stat -c %s {COPY}) = {self.data_mib << 20} && rm {COPY}")
         return figures
 
     def replicate(self, *words: str) -> dict[str, float]:
+        self.wait_verified()
         before = self.in_sync()
-        self.hosts[0].spawn(["drover", "disk", *words])
+        self.api.ask("disk", *words)
         targets = [host for host in self.hosts if host not in before]
-        figures = timed(targets, self.data_mib, lambda: any(host in targets for host in self.in_sync()))
+        figures = timed(f"disk {words[0]}", targets, self.data_mib, lambda: any(host in targets for host in self.in_sync()))
         if len({host.run(f"{self.read} | cksum", timeout=LIMIT_S).out for host in self.in_sync()}) != 1:
             raise paths.LabError(f"the replicas of {self.name} differ")
         return figures
@@ -92,10 +103,7 @@ class Disk:
         return found
 
     def delete(self) -> None:
-        """Waits until the move has verified the new replica, which would disturb the next measurement."""
-        end = time.monotonic() + LIMIT_S
-        while len(self.api.read(f"/disks/{self.name}")["copies"]) > 2 and time.monotonic() < end:
-            time.sleep(1)
+        wait("the removal of the old replica", lambda: len(self.api.read(f"/disks/{self.name}")["copies"]) == 2)
         self.api.ask("disk", "delete", self.name)
 
 
@@ -112,6 +120,7 @@ def body(runs: int, target: str) -> int:
         api = drover.Cluster(lab)
         api.form()
         api.wait_nodes_up()
+        wait("the search for storage", lambda: all(host["size_bytes"] for host in api.read("/storage")["storage"]))
         for host in lab.hosts[1:]:  # a host's first disk creates its pool
             api.ask("disk", "create", f"first-{host.name}", "1M", "--copies", "1", "--on", host.name)
         for host in lab.hosts:
