@@ -23,7 +23,7 @@
 #include "tests/unit/support/free_address.h"
 #include "tests/unit/support/unit.h"
 
-#define ROWS_MAX 32u
+#define ROWS_MAX 48u
 #define TABLES   2u /* the member's, and its host's */
 
 /* ---- a fault in one row of one table ----------------------------------------------- */

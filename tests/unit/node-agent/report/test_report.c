@@ -38,6 +38,8 @@ static const char *const told[] = {
     "Selftest.problem",
     "SelftestCheck.kernel",
     "SelftestCheck.reason",
+    "UpsRecord.problem",
+    "UpsSettings.name",
     "VmFailure.reason",
     "VmRecord.addresses",
     "VmSpec.name",
