@@ -318,6 +318,6 @@ static const struct cli_command commands[] = {
 
 const struct cli_noun *cli_ups_noun(void)
 {
-    static const struct cli_noun noun = {"ups", "Uninterruptible power supplies", commands};
+    static const struct cli_noun noun = {"ups", "UPS monitoring", commands};
     return &noun;
 }
