@@ -12,6 +12,7 @@
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/step/step_task.h"
+#include "consensus/commands/storage/apply_snapshot.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/placement/replica_move_check.h"
 #include "consensus/state/record.h"
@@ -174,13 +175,18 @@ static void release_snapshots(Drover__DiskRecord *disk, bool switched)
     }
 }
 
-static bool lacks_snapshot(const Drover__DiskRecord *disk)
+/*
+ * A snapshot that no host can take is not waited for. If the VM's host has lost its replica of another disk, that snapshot
+ * waits for the VM to migrate, which may need this move.
+ */
+static bool lacks_snapshot(const struct apply_step *step, const Drover__DiskRecord *disk)
 {
     for (size_t i = 0; i < disk->n_snapshots; i++) {
         const Drover__DiskSnapshot *snapshot = disk->snapshots[i];
         const Drover__SnapshotCopy *copy = snapshot_copy(snapshot, disk->move->to_host_id);
         bool there = copy != NULL && (copy->copied || copy->state == SNAPSHOT_STATE(TAKEN));
-        if (snapshot_is_taking(snapshot) || (snapshot_is_on(snapshot, disk->move->source_host_id) && !there)) {
+        bool under_way = snapshot_is_taking(snapshot) && apply_snapshot_has_leader(step, snapshot->snapshot_id);
+        if (under_way || (snapshot_is_on(snapshot, disk->move->source_host_id) && !there)) {
             return true;
         }
     }
@@ -380,7 +386,7 @@ static const char *cut_obstacle(const struct apply_step *step, const struct grou
         if (vm != NULL && vm->migration != NULL) {
             return "waiting for the VM's migration to end";
         }
-        if (lacks_snapshot(disk)) {
+        if (lacks_snapshot(step, disk)) {
             return "waiting for a snapshot";
         }
         if (disk->move->failed_cuts > 0 && !disk->move->rebuild && is_up(peer) &&

@@ -373,6 +373,13 @@ static void find_taking(const struct apply_step *step, uint64_t snapshot_id, str
     }
 }
 
+bool apply_snapshot_has_leader(const struct apply_step *step, uint64_t snapshot_id)
+{
+    struct group group;
+    find_taking(step, snapshot_id, &group);
+    return snapshot_leader(step->record, group.vm, group.disks, group.count, snapshot_id) != 0;
+}
+
 static int check_taken(struct apply_step *step, const Drover__SnapshotTaken *order, const struct group *group)
 {
     uint64_t epoch_high = group->vm != NULL ? group->vm->epoch_high : 0;

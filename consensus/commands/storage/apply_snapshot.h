@@ -36,6 +36,8 @@ int apply_snapshot_renew(struct apply_step *step, Drover__VmSpec *spec, uint64_t
 void apply_snapshots_remove(Drover__DiskRecord *disk);
 /* Nobody takes those any more that were about to be taken. */
 void apply_snapshots_give_up(Drover__DiskRecord *disk);
+/* Whether some host can take that requested snapshot now, or report that it has failed. */
+bool apply_snapshot_has_leader(const struct apply_step *step, uint64_t snapshot_id);
 /* Somebody is about to write: no snapshot has its present any more. */
 void apply_snapshots_outdate(Drover__DiskRecord *disk);
 /* What a host is to take is void once it is lost: another one may take the snapshot meanwhile, and this one would say later that

@@ -64,7 +64,7 @@ static void assert_all(const struct world *world, Drover__ReplicaMovePhase phase
     }
 }
 
-static struct world *copying(void **state)
+static struct world *with_vm(void **state)
 {
     static const char *const names[DISKS] = {"web", "data"};
     static const uint64_t sizes[DISKS] = {0};
@@ -76,6 +76,12 @@ static struct world *copying(void **state)
     }
     assert_int_equal(disk_world_vm(world, "web", names, sizes, DISKS), 0);
     assert_int_equal(disk_world_storage(world, 3, 100 * GIB, ""), 0);
+    return world;
+}
+
+static struct world *copying(void **state)
+{
+    struct world *world = with_vm(state);
     assert_int_equal(begin(world, 2, 3), 0);
     return world;
 }
@@ -311,19 +317,24 @@ static void test_a_sole_replica_stays_until_its_successor_is_verified(void **sta
     assert_int_equal(disk_world_state(world, 1, 1), REMOVING);
 }
 
-static void test_the_new_replicas_take_part_in_a_snapshot_that_was_requested_during_the_switch(void **state)
+static void request_snapshot(struct world *world)
 {
     static char name[] = "monday", uid[] = "00000000000000ab";
-    struct world *world = switched(state);
     Drover__SnapshotTake order = DROVER__SNAPSHOT_TAKE__INIT;
     Drover__Command command = DROVER__COMMAND__INIT;
-    run_on(world, 1);
     order.vm_id = 1;
     order.name = name;
     order.uid = uid;
     command.what_case = DROVER__COMMAND__WHAT_SNAPSHOT_TAKE;
     command.snapshot_take = &order;
     assert_int_equal(world_apply(world, &command), 0);
+}
+
+static void test_the_new_replicas_take_part_in_a_snapshot_that_was_requested_during_the_switch(void **state)
+{
+    struct world *world = switched(state);
+    run_on(world, 1);
+    request_snapshot(world);
     for (uint64_t id = 1; id <= DISKS; id++) {
         assert_int_equal(disk_world_current(world, id, 1, 3), 0);
     }
@@ -331,6 +342,29 @@ static void test_the_new_replicas_take_part_in_a_snapshot_that_was_requested_dur
         const Drover__SnapshotCopy *copy = snapshot_copy(disk_world_disk(world, id)->snapshots[0], 3);
         assert_true(copy != NULL && copy->state == DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_TAKING);
     }
+}
+
+static void test_the_cut_does_not_wait_for_a_snapshot_that_no_host_can_take(void **state)
+{
+    struct world *world = with_vm(state);
+    assert_int_equal(disk_world_place(world, 1, 0, 2), 0);
+    assert_int_equal(disk_world_gone(world, 1, 2), 0);
+    run_on(world, 1);
+    assert_int_equal(begin(world, 0, 2), 0);
+    request_snapshot(world);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);
+    assert_int_equal(move_of(world)->phase, REPLICA_MOVE_PHASE(COPYING));
+    assert_string_equal(move_of(world)->reason, "waiting for a snapshot");
+
+    assert_int_equal(disk_world_behind(world, 2, 1, 1), 0); /* the VM's host loses its replica of the other disk */
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);
+    assert_int_equal(move_of(world)->phase, REPLICA_MOVE_PHASE(CUT));
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(FINISHED), move_of(world)->cut_index), 0);
+    assert_int_equal(disk_world_current(world, 1, 1, 2), 0);
+
+    const Drover__DiskRecord *disks[DISKS] = {disk_world_disk(world, 1), disk_world_disk(world, 2)};
+    assert_true(disk_copy_usable(disks[0], 2) && disk_copy_usable(disks[1], 2));
+    assert_true(snapshot_has_part(disks, DISKS, disks[0]->snapshots[0]->snapshot_id, 2));
 }
 
 static void test_a_retained_replica_can_be_chosen_and_an_unfinished_one_cannot(void **state)
@@ -445,6 +479,7 @@ int main(void)
         WORLD_TEST(test_a_move_back_begins_by_removing_the_old_replicas),
         WORLD_TEST(test_a_sole_replica_stays_until_its_successor_is_verified),
         WORLD_TEST(test_the_new_replicas_take_part_in_a_snapshot_that_was_requested_during_the_switch),
+        WORLD_TEST(test_the_cut_does_not_wait_for_a_snapshot_that_no_host_can_take),
         WORLD_TEST(test_a_retained_replica_can_be_chosen_and_an_unfinished_one_cannot),
         WORLD_TEST(test_the_last_round_of_an_undone_cut_is_void),
         WORLD_TEST(test_the_disks_of_a_vm_in_the_recycle_bin_move_together),
