@@ -55,6 +55,7 @@ static int find_disks(const Drover__ClusterState *record, const Drover__ReplicaM
         return error_refuse(err, DROVER_ENOTFOUND, order->vm_id != 0 ? "vm_not_found" : "disk_not_found",
                             "the %s no longer exists", order->vm_id != 0 ? "VM" : "disk");
     }
+    const Drover__DiskRecord *leaving = NULL;
     *ret_vm_id = named != NULL ? named->vm_id : order->vm_id;
     for (size_t i = 0; i < record->n_disks && plan->disks.count < REPLICA_MOVE_DISKS; i++) {
         const Drover__DiskRecord *disk = record->disks[i];
@@ -69,7 +70,15 @@ static int find_disks(const Drover__ClusterState *record, const Drover__ReplicaM
         if (replica_move_check_includes(disk, order)) {
             plan->disks.at[plan->disks.count++] = disk;
             plan->size_bytes += disk->size_bytes;
+        } else if (!disk->removing && order->to_host_id != 0 && disk->leaving_host_id == order->to_host_id) {
+            leaving = disk;
         }
+    }
+    if (leaving != NULL && plan->disks.count > 0) { /* the VM's disks would end up on different hosts */
+        return error_refuse(err, DROVER_EINUSE, "replica_move_in_progress",
+                            "the replica of disk '%s' is still being moved off the target host: wait until it is "
+                            "removed (see 'drover disk show %s')",
+                            leaving->name, leaving->name);
     }
     return plan->disks.count > 0 ? 0
                                  : error_refuse(err, DROVER_ENOTFOUND, "replica_not_found",

@@ -252,6 +252,17 @@ static bool plan_rebuild(const struct cluster_state *state, const Drover__DiskRe
     return false;
 }
 
+/* Whether a replica move is under way for a disk of the same VM, which may be in the recycle bin. */
+static bool sibling_moves(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
+{
+    for (size_t i = 0; disk->bin_id != 0 && i < record->n_disks; i++) {
+        if (record->disks[i]->bin_id == disk->bin_id && replica_move_of_disk(record->disks[i]) != NULL) {
+            return true;
+        }
+    }
+    return replica_move_of_vm(record, disk->vm_id) != NULL;
+}
+
 /* ---- each look ----------------------------------------------------------------------- */
 
 static bool heal(struct controller *controller, const struct cluster_state *state, uint32_t rebuild_minutes,
@@ -266,7 +277,7 @@ static bool heal(struct controller *controller, const struct cluster_state *stat
     if (record->level >= REPLICA_MOVE_LEVEL && due && plan_rebuild(state, disk, &need, &move)) {
         command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE;
         command.replica_move = &move;
-    } else if (due && replica_move_of_vm(record, disk->vm_id) != NULL) {
+    } else if (due && sibling_moves(record, disk)) {
         return false; /* that move takes the disk along, or a rebuild follows it */
     } else {
         due = is_due(controller, state, record->heal_minutes, disk, now_ms, &need);

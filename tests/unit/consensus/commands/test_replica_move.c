@@ -317,6 +317,18 @@ static void test_a_sole_replica_stays_until_its_successor_is_verified(void **sta
     assert_int_equal(disk_world_state(world, 1, 1), REMOVING);
 }
 
+static void test_no_move_goes_to_a_host_that_another_disk_of_the_vm_is_leaving(void **state)
+{
+    struct world *world = with_vm(state);
+    assert_int_equal(disk_world_place(world, 1, 0, 2), 0);
+    assert_int_equal(disk_world_gone(world, 1, 2), 0);
+    assert_int_equal(disk_world_place(world, 2, 0, 1), 0);
+    assert_int_equal(disk_world_place(world, 2, 3, 2), 0);
+    assert_int_equal(disk_world_disk(world, 2)->leaving_host_id, 2);
+    assert_int_equal(begin(world, 1, 2), DROVER_EINUSE);
+    assert_int_equal(begin(world, 1, 3), 0);
+}
+
 static void request_snapshot(struct world *world)
 {
     static char name[] = "monday", uid[] = "00000000000000ab";
@@ -478,6 +490,7 @@ int main(void)
         WORLD_TEST(test_a_nearly_full_pool_does_not_keep_the_old_replicas),
         WORLD_TEST(test_a_move_back_begins_by_removing_the_old_replicas),
         WORLD_TEST(test_a_sole_replica_stays_until_its_successor_is_verified),
+        WORLD_TEST(test_no_move_goes_to_a_host_that_another_disk_of_the_vm_is_leaving),
         WORLD_TEST(test_the_new_replicas_take_part_in_a_snapshot_that_was_requested_during_the_switch),
         WORLD_TEST(test_the_cut_does_not_wait_for_a_snapshot_that_no_host_can_take),
         WORLD_TEST(test_a_retained_replica_can_be_chosen_and_an_unfinished_one_cannot),

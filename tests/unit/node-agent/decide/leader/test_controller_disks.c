@@ -218,6 +218,28 @@ static void test_a_missing_replica_is_rebuilt_with_those_of_the_other_disks_when
     assert_true(replica_move_fills(cluster_state_view(f->cluster.state)->disks[0], 2));
 }
 
+static void test_a_disk_in_the_recycle_bin_waits_for_the_move_of_another_disk_of_its_vm(void **state)
+{
+    struct leader_fixture *f = with_a_disk_that_lacks_a_replica(state);
+    Drover__VmDelete delete = DROVER__VM_DELETE__INIT;
+    Drover__ReplicaMove move = DROVER__REPLICA_MOVE__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    delete.vm_id = disk_of(f)->vm_id;
+    delete.disks = true;
+    command.what_case = DROVER__COMMAND__WHAT_VM_DELETE;
+    command.vm_delete = &delete;
+    apply(f, &command);
+    move.disk_id = disk_of(f)->disk_id;
+    move.to_host_id = 2;
+    command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE;
+    command.replica_move = &move;
+    apply(f, &command);
+    leader_pass(f, 30 * MINUTE_MS, true, true);
+    assert_int_equal(f->places, 0);
+    assert_true(replica_move_fills(disk_of(f), 2));
+    assert_null(disk_copy(cluster_state_view(f->cluster.state)->disks[0], 2));
+}
+
 static void catch_up(struct leader_fixture *f)
 {
     Drover__Command command = DROVER__COMMAND__INIT;
@@ -292,6 +314,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             test_a_missing_replica_is_rebuilt_with_those_of_the_other_disks_when_their_host_is_gone, leader_setup,
             leader_teardown),
+        cmocka_unit_test_setup_teardown(test_a_disk_in_the_recycle_bin_waits_for_the_move_of_another_disk_of_its_vm,
+                                        leader_setup, leader_teardown),
         cmocka_unit_test_setup_teardown(test_each_cut_has_twice_the_time_of_the_one_that_was_undone, leader_setup,
                                         leader_teardown),
         cmocka_unit_test_setup_teardown(test_a_second_copy_is_made_once_there_is_a_host_for_it,
