@@ -663,7 +663,7 @@ paths:
     put:
       operationId: setAcme
       x-role: admin
-      summary: Request a certificate for this host's web UI by ACME, and renew it from then on
+      summary: Request a certificate for this host's web UI by ACME, and renew it from then on (only for root on the host, through the local socket)
       description: Poll until `busy` is false, then read `request_error`. The settings are stored only if the request succeeds.
       requestBody:
         content:
@@ -692,7 +692,7 @@ paths:
     delete:
       operationId: deleteAcme
       x-role: admin
-      summary: Stop renewing this host's certificate, and delete the credentials
+      summary: Stop renewing this host's certificate, and delete the credentials (only for root on the host, through the local socket)
       responses:
         "200":
           description: The status

@@ -23,6 +23,7 @@ const char cmd_web_acme_help[] =
     "Obtains a certificate for these DNS names with the DNS challenge, so the host need not be reachable\n"
     "from the Internet. The host renews it automatically. If the request fails, nothing changes. Install\n"
     "the package lego first, and repeat the command on each host. Without arguments, shows the status.\n"
+    "Changing the settings requires root on the host.\n"
     "\n"
     "  --email ADDRESS         Contact address for the account at the CA.\n"
     "  --provider CODE         DNS provider, as listed by `lego dnshelp`.\n"

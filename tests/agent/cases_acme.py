@@ -13,6 +13,7 @@ import subprocess
 import threading
 import urllib.request
 
+from cases_rights import api, heard
 from loopback import need, until
 from services import add_token, require, service
 
@@ -149,4 +150,19 @@ def case_acme_certificates_renew_themselves(c):
     need("acme.set" in str(shown[-4]) and "dns-secret" not in str(shown), "the audit log lacks the change, or the password is shown")
 
 
-CASES = [case_acme_certificates_renew_themselves]
+def case_acme_is_set_only_by_root(c):
+    """lego runs as root with these settings, so an administrator's token may only read them, and renew."""
+    one = c.hosts[0]
+    admin = {"Authorization": f"Bearer {add_token(c, 'admin')}"}
+    heard(c)
+    settings = {"names": NAME, "email": "anna@example.org", "provider": "httpreq", "server": "https://127.0.0.1:14000/dir", "accept_terms": True}
+    for method, body in (("PUT", settings), ("DELETE", None)):
+        status, text = api(one, admin, method, "/web/acme", body)
+        need(status == 403 and json.loads(text)["error"]["reason"] == "root_required", f"{method}: {status} {text}")
+    shown = json.loads(api(one, admin, "GET", "/web/acme")[1])
+    need(not (shown["enabled"] or shown["busy"] or shown["request_error"]), f"lego was started: {shown}")
+    need('"acme_off"' in api(one, admin, "POST", "/web/acme/renew", {})[1], "the token may not renew")
+    one.ok("web", "acme", "--off")
+
+
+CASES = [case_acme_certificates_renew_themselves, case_acme_is_set_only_by_root]

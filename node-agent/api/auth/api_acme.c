@@ -8,6 +8,7 @@
 #include "node-agent/api/auth/acme_settings.h"
 #include "node-agent/api/auth/auth_handlers.h"
 #include "node-agent/api/core/api_call.h"
+#include "node-agent/api/core/api_error.h"
 #include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_reader.h"
@@ -18,6 +19,16 @@ static bool is_available(struct api_call *call)
         api_refuse(call, DROVER_EWRONGSTATE, "acme_off", "this host cannot use ACME: use another host");
     }
     return call->core->backend->acme_show != NULL;
+}
+
+/* lego runs as root, and its variables can name any program to start and any file to send. */
+static bool may_change(struct api_call *call)
+{
+    if (call->who.name[0] != '\0') {
+        api_refuse(call, API_EROLE, "root_required",
+                   "changing the ACME settings requires root on the host: run `drover web acme` there");
+    }
+    return call->who.name[0] == '\0';
 }
 
 void api_acme_show(struct api_call *call)
@@ -44,6 +55,9 @@ static void change(struct api_call *call, int rv, enum api_acme_order order, str
 
 void api_acme_set(struct api_call *call)
 {
+    if (!may_change(call)) {
+        return;
+    }
     CLEANUP(acme_settings_done) struct acme_settings settings;
     struct json_reader reader;
     struct error err = {0};
@@ -61,6 +75,9 @@ void api_acme_order(struct api_call *call)
 {
     struct json_reader reader;
     struct error err = {0};
-    api_reader_init(&reader, call, &err);
-    change(call, json_reader_end(&reader), strcmp(call->method, "POST") == 0 ? API_ACME_RENEW : API_ACME_OFF, &err);
+    bool renews = strcmp(call->method, "POST") == 0;
+    if (renews || may_change(call)) {
+        api_reader_init(&reader, call, &err);
+        change(call, json_reader_end(&reader), renews ? API_ACME_RENEW : API_ACME_OFF, &err);
+    }
 }
