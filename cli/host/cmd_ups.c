@@ -251,6 +251,11 @@ static int run_add(struct cli *cli, int argc, char **argv)
     json_t *answer = NULL;
     int status = parse(&options, SKIP_FOR_ADD, argc, argv);
     status = status != CLI_OK ? status : add(cli, &options, &answer);
+    if (status == CLI_OK && cli->config->url == NULL && nut_config_has_monitor()) {
+        (void)fputs("warning: NUT's upsmon would power off this host, which then stays off if mains power returns: "
+                    "remove the MONITOR lines from /etc/nut/upsmon.conf\n",
+                    stderr);
+    }
     return finish(cli, status, answer, &options);
 }
 
@@ -301,6 +306,7 @@ static const struct cli_command commands[] = {
      "  --port PORT        Its port (default: auto): a serial device, or for snmp-ups the card's address.\n"
      "  --driver-options FILE\n"
      "                     Further lines for ups.conf, such as SNMP credentials. They stay on this host.\n"
+     "                     With snmp-ups, add `pollfreq = 5`, or a self-test can look like a long outage.\n"
      "  --server [UPS@]HOST[:PORT]\n"
      "                     The NUT server, and the name of the UPS there (default: NAME).\n" SETTINGS_HELP "\n"
      "examples:\n"

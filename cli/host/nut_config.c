@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <regex.h>
 #include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,7 +24,9 @@
 #define MARK_BEGIN     "\n# Begin of drover ups "
 #define MARK_END       "# End of drover ups "
 #define MODE_OFF       "\nMODE=none\n"
-#define MODE_ON        "\n# Set by drover ups add.\nMODE=standalone\n"
+#define MODE_MARK      "# Set by drover ups add."
+#define MODE_ON        "\n" MODE_MARK "\nMODE=standalone\n"
+#define MODE_LINE      "^[ \t]*MODE=[\"']?"
 
 struct config_file {
     char path[LIMIT_PATH_SIZE];
@@ -50,6 +53,25 @@ static int load(struct config_file *file, const char *name, struct error *err)
 static const char *text_of(const struct config_file *file)
 {
     return (const char *)file->text.data;
+}
+
+/* Whether a line of one of NUT's files matches the extended regular expression. */
+static bool has_line(const char *name, const char *pattern)
+{
+    CLEANUP(config_file_done) struct config_file file = {0};
+    regex_t expression;
+    if (load(&file, name, &(struct error){0}) != 0 ||
+        regcomp(&expression, pattern, REG_EXTENDED | REG_NEWLINE | REG_NOSUB) != 0) {
+        return false;
+    }
+    bool found = regexec(&expression, text_of(&file), 0, NULL, 0) == 0;
+    regfree(&expression);
+    return found;
+}
+
+bool nut_config_has_monitor(void)
+{
+    return has_line("upsmon.conf", "^[ \t]*MONITOR[ \t]") && !has_line("nut.conf", MODE_LINE "none|" MODE_MARK);
 }
 
 /* Writes the file with `middle` in place of the `size` bytes at `at`. It keeps its owner, as NUT reads it as user nut. */
@@ -109,6 +131,11 @@ static int check_device(const struct nut_config_device *device, struct error *er
     (void)snprintf(path, sizeof(path), "/lib/nut/%s", device->driver);
     if (access("/lib/nut/upsd", X_OK) != 0) {
         return error_set(err, DROVER_ENOTFOUND, "NUT is not installed: run `apt install nut-server`");
+    }
+    if (has_line("nut.conf", MODE_LINE "netclient")) {
+        return error_set(err, DROVER_EWRONGSTATE,
+                         "NUT serves no attached UPS with MODE=netclient: set MODE=none in /etc/nut/nut.conf, or add "
+                         "--server");
     }
     if (device->driver[0] == '\0' || strpbrk(device->driver, "/.") != NULL || access(path, X_OK) != 0) {
         return error_set(err, DROVER_EBADINPUT,

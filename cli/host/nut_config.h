@@ -16,5 +16,7 @@ struct nut_config_device {
 int nut_config_add(const struct nut_config_device *device, struct error *err);
 /* Undoes that. Without such a section it does nothing, and `*ret_found` is false. */
 int nut_config_remove(const char *name, bool *ret_found, struct error *err);
+/* Whether the administrator has set up NUT's upsmon, which powers off this host by its own rules. */
+bool nut_config_has_monitor(void);
 
 #endif

@@ -13,6 +13,8 @@ static void add_ups(const Drover__UpsRecord *ups, struct incident *incident)
     enum incident_mark mark = ups->state >= UPS_LOW ? INCIDENT_MARK_CRITICAL : INCIDENT_MARK_WARNING;
     if (ups->problem[0] != '\0' || reading == NULL) {
         incident_add_line(&incident->impact, mark, "UPS %s was on battery, and cannot be read.", name);
+    } else if (!ups_is_on_battery(reading) && ups_has_flag(reading, "FSD")) {
+        incident_add_line(&incident->impact, mark, "The NUT server of UPS %s has ordered a shutdown.", name);
     } else if (!ups_is_on_battery(reading)) {
         incident_add_line(&incident->impact, INCIDENT_MARK_WARNING, "UPS %s is on mains power again.", name);
     } else if (reading->runtime_s >= 0) {

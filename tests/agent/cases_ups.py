@@ -5,7 +5,7 @@ import subprocess
 
 from cases_reboot import FAKE, create, events, last_event, restart
 from loopback import Cluster, Host, need, until
-from nut_server import Nut
+from nut_server import PASSWORD, Nut
 
 QUICKLY = ("--after", "2", "--resume", "0")
 
@@ -28,12 +28,14 @@ def case_ups_mains_return_during_the_shutdown(c: Cluster) -> None:
         for options, says in ((("--server", "127.0.0.20"), "upsc -l"), (("--server", "ups@127.0.0.20:3494"), "check that the NUT server runs"),
                               (("--server", "ups@127.0.0.20", "--feeds", "n9"), "drover node list"), (("--server", "a b"), "UPS@HOST")):
             two.refused("ups", "add", "rack", *options, says=says)
+        nut.set("ups", "OL RB")  # a flag that appears later counts only after five minutes
+        until("NUT has the flag", lambda: nut.status("ups") == "OL RB")
         (added,) = two.ok("ups", "add", "rack", "--server", "ups@127.0.0.20", *QUICKLY)["upses"]
         need((added["state"], added["charge_percent"], added["runtime_s"], added["node"]) == ("online", 100, 1800, None), f"{added}")
         one.ok("vm", "create", "slow", "--memory", "32M", "--kernel", "/fake", "--cmdline", "stops=4000")
         one.ok("vm", "create", "local", "--memory", "32M", "--kernel", "/fake", "--no-ha")
         after = last_event(one)
-        nut.set("ups", "OB DISCHRG")
+        nut.set("ups", "OB DISCHRG RB")
         until("all hosts stop their VMs", lambda: all(node["leaving"] for node in one.ok("node", "list")["nodes"]))
         incidents = [incident["kind"] for incident in one.status()["incidents"]]
         nut.set("ups", "OL CHRG RB")
@@ -61,6 +63,10 @@ def case_ups_of_one_host_drains_it(c: Cluster) -> None:
         before = nut.read("ups.conf"), nut.read("nut.conf")
         wrong = subprocess.run([*drover, "add", "left", "--driver", "nonesuch"], env=environment, capture_output=True, text=True, check=False)
         need("specify a driver in /lib/nut" in wrong.stderr and before == (nut.read("ups.conf"), nut.read("nut.conf")), wrong.stderr)
+        nut.write("nut.conf", 'MODE="netclient"\n')
+        wrong = subprocess.run([*drover, "add", "left", "--driver", "dummy-ups"], env=environment, capture_output=True, text=True, check=False)
+        need("MODE=netclient" in wrong.stderr and before[0] == nut.read("ups.conf"), wrong.stderr)
+        nut.write("nut.conf", before[1])
         with subprocess.Popen([*drover, "add", "left", "--driver", "dummy-ups", "--port", "ups.dev", "--driver-options", f"{nut.directory}/secret",
                                "--feeds", fed.name, *QUICKLY], env=environment, stdout=subprocess.PIPE, text=True) as adding:
             until("the server is asked for", lambda: "restart nut-server.service" in nut.read("asked"))
@@ -91,7 +97,11 @@ def case_ups_without_quorum(c: Cluster) -> None:
     with Nut(os.path.join(c.work, "nut"), "127.0.0.1") as nut:
         nut.configure("ups")
         nut.start("ups")
-        one.ok("ups", "add", "ups", *QUICKLY)
+        nut.write("nut.conf", "MODE=standalone\n")
+        nut.write("upsmon.conf", f"MONITOR ups@localhost 1 test {PASSWORD} primary\n")
+        added = subprocess.run([os.path.join(one.build, "drover"), "--socket", one.socket, "ups", "add", "ups", *QUICKLY], env=nut.environment,
+                               capture_output=True, text=True, check=False)
+        need(added.returncode == 0 and "upsmon would power off this host" in added.stderr, added.stderr)
         create(c, "local", one, "--no-ha")
         for host in others:
             host.kill()

@@ -12,6 +12,12 @@
 #define ADDRESS_SIZE    200u
 #define WORD_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
+/*
+ * Some UPSes report an outage as "OL DISCHRG", and others report the same on mains power with a full battery (NUT issues
+ * 811 and 1970). Only the charge tells them apart.
+ */
+#define DRAINED_PERCENT 80
+
 size_t ups_count(const Drover__UpsList *list)
 {
     return list != NULL ? list->n_upses : 0;
@@ -196,5 +202,7 @@ bool ups_has_flag(const Drover__UpsReading *reading, const char *flag)
 
 bool ups_is_on_battery(const Drover__UpsReading *reading)
 {
-    return ups_has_flag(reading, "OB") && !ups_has_flag(reading, "CAL");
+    bool drains = ups_has_flag(reading, "DISCHRG") && !ups_has_flag(reading, "CHRG") && reading->charge_percent >= 0 &&
+                  reading->charge_percent <= DRAINED_PERCENT;
+    return (drains || ups_has_flag(reading, "OB")) && !ups_has_flag(reading, "CAL");
 }

@@ -150,6 +150,7 @@ static void on_polled(void *owner, const struct child_run_end *end)
     if (record != NULL && own_record(context) != NULL) {
         struct upsc_result result;
         (void)upsc_parse(end, &result); /* judge() looks at its problem */
+        ups_watch_filter(&slot->watch, record, clock_now_ms(), &result);
         judge(slot, record, &result);
     }
 }

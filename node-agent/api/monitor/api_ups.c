@@ -38,7 +38,8 @@ static const Drover__ClusterState *view_of(const struct api_call *call)
 static const char *state_name(const Drover__UpsRecord *ups)
 {
     if (ups->state >= UPS_LOW) {
-        return ups->problem[0] != '\0' || ups_is_on_battery(ups->reading) ? "low" : "recovering";
+        bool failing = ups_is_on_battery(ups->reading) || ups_has_flag(ups->reading, "FSD");
+        return ups->problem[0] != '\0' || failing ? "low" : "recovering";
     }
     return ups->state == UPS_BATTERY ? "on_battery" : ups->problem[0] != '\0' ? "unknown" : "online";
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node-agent/decide/monitor/ups_watch.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -14,11 +15,42 @@
 #define STOP_LEAST_MS    30000u
 #define KILL_RUNTIME_S   45 /* enough to end the VMMs and close their disks */
 #define KILL_MS          60000u
+#define FORCED_MS        300000u /* by then the power has been cut, or will not be */
+#define WORN_MS          300000u
+
+void ups_watch_filter(struct ups_watch *watch, const Drover__UpsRecord *record, uint64_t now_ms,
+                      struct upsc_result *result)
+{
+    bool worn = result->problem[0] == '\0' && ups_has_flag(&result->reading, "RB");
+    watch->worn_ms = !worn ? 0 : watch->worn_ms != 0 ? watch->worn_ms : now_ms;
+    if (!worn || ups_has_flag(record->reading, "RB") || now_ms - watch->worn_ms >= WORN_MS) {
+        return;
+    }
+    char padded[UPS_TEXT_SIZE + 2];
+    (void)snprintf(padded, sizeof(padded), " %s ", result->status);
+    char *flag = strstr(padded, " RB ");
+    if (flag != NULL && strlen(padded) > strlen(" RB ")) { /* an empty status is not valid */
+        memmove(flag, flag + strlen(" RB"), strlen(flag + strlen(" RB")) + 1);
+        (void)snprintf(result->status, sizeof(result->status), "%.*s", (int)strlen(padded) - 2, padded + 1);
+    }
+}
+
+/* FSD stays set until the NUT server restarts, and some UPSes always report it, so only its appearance counts. */
+static void note_fsd(struct ups_watch *watch, const Drover__UpsReading *reading, uint64_t now_ms)
+{
+    bool had_fsd = watch->has_fsd;
+    watch->has_fsd = ups_has_flag(reading, "FSD");
+    if (watch->has_fsd != had_fsd) {
+        watch->forced_ms = watch->has_fsd ? now_ms : 0;
+        watch->mains_ms = 0;
+    }
+}
 
 static void follow_record(struct ups_watch *watch, const Drover__UpsRecord *record, const struct ups_facts *facts)
 {
     bool first = watch->state_ms == 0;
     if (first || watch->read_index != record->read_index) {
+        note_fsd(watch, record->reading, first ? 0 : facts->now_ms);
         watch->heard = !first;
         watch->heard_ms = watch->recorded_ms = facts->now_ms;
         watch->read_index = record->read_index;
@@ -34,6 +66,7 @@ static void follow_record(struct ups_watch *watch, const Drover__UpsRecord *reco
 
 static void take_reading(struct ups_watch *watch, const struct ups_facts *facts)
 {
+    note_fsd(watch, facts->reading, facts->now_ms);
     watch->heard = true;
     watch->heard_ms = facts->now_ms;
     watch->on_battery = ups_is_on_battery(facts->reading);
@@ -110,6 +143,20 @@ static Drover__UpsState without_reading(const struct ups_watch *watch, const str
     return during_shutdown(watch, facts, gives_up);
 }
 
+/*
+ * The least state after FSD. The NUT server waits only for clients that have logged in, which upsc does not. It halts,
+ * and the UPS cuts the power 20 seconds later, even on mains power.
+ */
+static Drover__UpsState forced_state(const struct ups_watch *watch, const struct ups_facts *facts)
+{
+    uint64_t lasts_ms = facts->now_ms - watch->forced_ms;
+    uint64_t lead_ms = facts->reads ? 0 : READER_LEAD_MS;
+    if (watch->forced_ms == 0 || lasts_ms < lead_ms || lasts_ms >= FORCED_MS) {
+        return UPS_ONLINE;
+    }
+    return lasts_ms - lead_ms >= STOP_LEAST_MS ? UPS_KILL : watch->state > UPS_STOP ? watch->state : UPS_STOP;
+}
+
 bool ups_watch_step(struct ups_watch *watch, const Drover__UpsRecord *record, const struct ups_facts *facts,
                     Drover__UpsState *ret_state)
 {
@@ -133,6 +180,8 @@ bool ups_watch_step(struct ups_watch *watch, const Drover__UpsRecord *record, co
         state = without_reading(watch, facts, silent_ms);
         news = record->problem[0] == '\0' && facts->needed && silent_ms >= UPS_WATCH_SILENT_MS;
     }
+    Drover__UpsState least = forced_state(watch, facts);
+    state = state > least ? state : least;
     if (!facts->has_quorum && state != watch->state) {
         watch->state = state;
         watch->state_ms = facts->now_ms;

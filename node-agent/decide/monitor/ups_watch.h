@@ -3,6 +3,8 @@
  * Decides the state of one UPS from its readings. Every host keeps a watch, whether or not it can read the UPS, and
  * judges from the state in the record; the first report wins. Pure.
  *
+ *        +-----------+-----------------+            the NUT server forces a shutdown
+ *        |           |                 v
  *     ONLINE <--> BATTERY --> LOW --> STOP --> KILL
  *        ^                     |       |        |
  *        +---------------------+-------+--------+   mains power is stable, and the VMs have finished stopping
@@ -14,6 +16,8 @@
 #include <stdint.h>
 
 #include "proto/cluster.pb-c.h"
+
+struct upsc_result;
 
 /* Many UPSes report their self-test of about ten seconds as an outage, with a low battery if that is worn. */
 #define UPS_WATCH_SELF_TEST_MS 12000u
@@ -32,11 +36,14 @@ struct ups_watch {
     Drover__UpsState state; /* that of the record; without quorum, this host's own verdict */
     bool on_battery;        /* as far as is known */
     bool heard;             /* some host has read the UPS since this watch began */
+    bool has_fsd;           /* the last reading has the flag FSD */
     uint64_t state_index, read_index;
     uint64_t state_ms;             /* since when it has `state` */
     uint64_t heard_ms;             /* of the last reading by any host */
     uint64_t recorded_ms;          /* of the last one that the record got */
     uint64_t battery_ms, mains_ms; /* since when this host's readings have said so; 0: the last one did not */
+    uint64_t worn_ms;              /* the same for the flag RB */
+    uint64_t forced_ms;            /* when FSD appeared; 0: it is not set, or was before this watch began */
 };
 
 struct ups_facts {
@@ -49,6 +56,9 @@ struct ups_facts {
     bool needed;   /* a host that it feeds is up */
 };
 
+/* Removes the flag RB (replace battery) from a new reading until it has lasted: some UPSes raise it for seconds. */
+void ups_watch_filter(struct ups_watch *watch, const Drover__UpsRecord *record, uint64_t now_ms,
+                      struct upsc_result *result);
 /* Call it every few seconds. True: report `*ret_state` to the cluster, with the reading if there is one. */
 bool ups_watch_step(struct ups_watch *watch, const Drover__UpsRecord *record, const struct ups_facts *facts,
                     Drover__UpsState *ret_state);

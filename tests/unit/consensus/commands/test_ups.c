@@ -62,13 +62,14 @@ static void run(struct rig *rig, unsigned seconds, const char *status, int charg
     (void)snprintf(output, sizeof(output), "battery.charge: %d\nbattery.runtime: %d.0\nups.status: %s\n", charge,
                    runtime_s, status != NULL ? status : "");
     const struct child_run_end end = {.output = output, .errors = errors, .status = status == NULL};
-    assert_int_equal(upsc_parse(&end, &result), status != NULL);
     for (unsigned i = 0; i < seconds; i++) {
+        assert_int_equal(upsc_parse(&end, &result), status != NULL);
         const Drover__ClusterState *view = cluster_state_view(rig->world->state);
         const Drover__UpsRecord *record = ups_find(view->ups, rig->name);
         Drover__UpsReport report = DROVER__UPS_REPORT__INIT;
         Drover__Command command = DROVER__COMMAND__INIT;
         rig->now_ms += 1000;
+        ups_watch_filter(&rig->watch, record, rig->now_ms, &result);
         report.name = (char *)rig->name;
         report.state_index = record->state_index;
         report.read_index = record->read_index;
@@ -118,17 +119,68 @@ static void test_self_tests_and_short_outages_stop_nothing(void **state)
 {
     struct rig rig = add(*state, "rack", "");
     run(&rig, 1, "OB", 100, 1800);
-    run(&rig, 60, "OL DISCHRG LB", 5, 10);
+    run(&rig, 60, "OL DISCHRG LB", 100, 10);
+    run(&rig, 60, "OL DISCHRG", -1, -1);
+    run(&rig, 60, "OL CHRG DISCHRG LB", 5, 10);
+    run(&rig, 60, "CAL OL DISCHRG LB", 5, 10);
     run(&rig, 60, "CAL OB LB", 5, 10);
-    run(&rig, 60, "FSD OL", 100, 1800);
     assert_int_equal(world_event_count(*state, "ups.on_battery"), 0);
     run(&rig, 11, "OB LB RB", 100, 20);
     run(&rig, 5, "OL RB", 100, 1800);
     run(&rig, 100, "OB RB", 41, 301);
     assert_hosts(STAYS, STAYS, STAYS);
-    assert_int_equal(world_event_count(*state, "ups.battery_worn"), 1);
     assert_string_equal(world_event_text(*state, "ups.on_battery"),
                         "UPS 'rack' is on battery, charged to 41 %, with about 6 min left");
+}
+
+static void test_only_a_lasting_flag_means_a_worn_battery(void **state)
+{
+    struct rig rig = add(*state, "rack", "");
+    for (unsigned i = 0; i < 3; i++) {
+        run(&rig, 200, "OL RB LB", 100, 1800);
+        run(&rig, 1, "OL", 100, 1800);
+    }
+    assert_int_equal(world_event_count(*state, "ups.battery_worn"), 0);
+    run(&rig, 301, "RB OL", 100, 1800);
+    assert_int_equal(world_event_count(*state, "ups.battery_worn"), 1);
+    rig.watch = (struct ups_watch){0};
+    run(&rig, 100, "RB OL", 100, 1800);
+    assert_int_equal(world_event_count(*state, "ups.battery_good"), 0);
+    run(&rig, 1, "OL", 100, 1800);
+    assert_int_equal(world_event_count(*state, "ups.battery_good"), 1);
+}
+
+static void test_a_forced_shutdown_ends_vms_before_the_power_is_cut(void **state)
+{
+    static const char *const cases[][2] = {{"OL", "FSD OL"}, {"OB", "FSD OB"}};
+    struct rig rig = add(*state, "rack", "");
+    for (size_t i = 0; i < 4; i++) {
+        run(&rig, 5, cases[i % 2][0], 100, 1800);
+        run(&rig, 1, cases[i % 2][1], 100, 1800);
+        assert_hosts(STOPS, STOPS, STOPS);
+        const char *then = i < 2 ? cases[i][1] : NULL; /* the NUT server has halted */
+        run(&rig, 29, then, 100, 1800);
+        assert_hosts(STOPS, STOPS, STOPS);
+        run(&rig, 1, then, 100, 1800);
+        assert_hosts(KILLS, KILLS, KILLS);
+        run(&rig, 130, "OL", 100, 1800);
+        assert_hosts(STAYS, STAYS, STAYS);
+    }
+}
+
+static void test_a_forced_shutdown_that_stays_acts_once(void **state)
+{
+    struct rig rig = add(*state, "rack", "");
+    run(&rig, 1000, "OL", 100, 1800);
+    run(&rig, 1, "FSD OL", 100, 1800);
+    leave(*state, 1, 3);
+    run(&rig, 650, "FSD OL", 100, 1800);
+    assert_int_equal(world_event_count(*state, "ups.on_mains"), 0);
+    run(&rig, 100, "FSD OL", 100, 1800);
+    rig.watch = (struct ups_watch){0};
+    run(&rig, 100, "FSD OL", 100, 1800);
+    assert_hosts(STAYS, STAYS, STAYS);
+    assert_int_equal(world_event_count(*state, "ups.low"), 1);
 }
 
 static void test_each_threshold_drains_the_one_host(void **state)
@@ -136,7 +188,8 @@ static void test_each_threshold_drains_the_one_host(void **state)
     static const struct {
         const char *status;
         int charge, runtime_s;
-    } cases[] = {{"OB", 40, 1800}, {"OB", 90, 300}, {"OB LB", -1, -1}};
+    } cases[] = {
+        {"OB", 40, 1800}, {"OB", 90, 300}, {"OB LB", -1, -1}, {"OL DISCHRG", 40, 1800}, {"OL DISCHRG", 80, 300}};
     struct rig rig = add(*state, "left", world_host(*state, 2)->name);
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         run(&rig, 14, cases[i].status, cases[i].charge, cases[i].runtime_s);
@@ -283,6 +336,9 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, world_teardown)
     const struct CMUnitTest tests[] = {
         TEST(test_self_tests_and_short_outages_stop_nothing),
+        TEST(test_only_a_lasting_flag_means_a_worn_battery),
+        TEST(test_a_forced_shutdown_ends_vms_before_the_power_is_cut),
+        TEST(test_a_forced_shutdown_that_stays_acts_once),
         TEST(test_each_threshold_drains_the_one_host),
         TEST(test_vms_finish_stopping_before_their_hosts_return),
         TEST(test_a_host_that_never_finishes_keeps_nothing_off),
