@@ -23,7 +23,7 @@ enum { OPTION_AS = 1 };
 
 const char cli_vm_undelete_help[] =
     UNDELETE_HELP("vm", "VM") "\nThe VM is recovered in the stopped state, with its disks, snapshots, settings and "
-                              "backups.\n";
+                              "backups.\nIf its static IP address is in use by now, it gets DHCP instead.\n";
 const char cli_disk_undelete_help[] = UNDELETE_HELP("disk", "DISK");
 const char cli_image_undelete_help[] = UNDELETE_HELP("image", "IMAGE");
 

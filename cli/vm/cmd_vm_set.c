@@ -45,8 +45,9 @@ static const char set_rest[] =
     "  --net default|OPTION[,OPTION]...\n"
     "                       Add a NIC, or change the one selected by mac=MAC.\n"
     "  --ip ADDRESS/PREFIX|dhcp, --gateway ADDRESS\n"
-    "                       Change the first NIC's address. When a VM gets its first one, or --ip '' removes\n"
-    "                       the last, cloud-init creates new SSH host keys and runs the user data again.\n"
+    "                       Change the first NIC's address. When a VM gets its first one, cloud-init\n"
+    "                       creates new SSH host keys, locks the default user's password and runs the\n"
+    "                       user data again. Removing the last one with --ip '' selects DHCP.\n"
     "  --no-net MAC         Remove a NIC.\n"
     "  --virtio             Switch all disks and NICs to virtio, once the guest has the drivers.\n";
 

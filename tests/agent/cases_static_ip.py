@@ -100,8 +100,14 @@ def check_addresses(c: Cluster) -> None:
     need("IP 10.0.0.22/24, gateway 10.0.0.1, IPv6 2001:db8::20/64" in one.drover("vm", "show", "web").stdout, json.dumps(one.vm("web")["spec"]))
     second = read_seed(c, "web")
     need(lines_of(f"{first}/meta-data") == lines_of(f"{second}/meta-data"), "the guest would get new SSH host keys")
+    one.ok("vm", "create", "plain", *VM, "--ip", "10.0.0.30/24", "--gateway", "10.0.0.1")
+    static = read_seed(c, "plain")
+    one.ok("vm", "set", "plain", "--ip", "", "--restart")
+    dynamic = read_seed(c, "plain")
+    need(lines_of(f"{static}/meta-data") == lines_of(f"{dynamic}/meta-data"), "removing the address makes a new instance")
+    one.ok("vm", "set", "plain", "--ip", "")  # no change, so it needs no restart
 
-    render(first, second, routed)
+    render(first, second, routed, dynamic)
     generated = "netplan/run/systemd/network/10-netplan-"
     has(f"{first}/{generated}eth0.network", "PermanentMACAddress=52:54:00:12:34:56", "Address=10.0.0.20/24", "Address=2001:db8::20/64",
         "Gateway=10.0.0.1", "Gateway=fe80::1", "DNS=10.0.0.1", "DNS=2001:db8::53", "Domains=example.org")
@@ -114,6 +120,7 @@ def check_addresses(c: Cluster) -> None:
     has(f"{second}/{generated}eth0.network", "Address=10.0.0.22/24", "Gateway=10.0.0.1")
     has(f"{routed}/{generated}eth0.network", "Address=203.0.113.7/32", "Gateway=198.51.100.1", "GatewayOnLink=true", "DNS=198.51.100.53")
     has(f"{routed}/{generated}eth1.network", "DHCP=ipv4")
+    has(f"{dynamic}/{generated}eth0.network", "DHCP=ipv4")
 
 
 CASES = [case_static_ip_reaches_cloud_init]

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Restores a deleted VM, disk or image from the recycle bin. Only names may have been taken meanwhile. */
+/* Restores a deleted VM, disk or image from the recycle bin. Only names and addresses may have been taken meanwhile. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -16,11 +16,13 @@
 #include "consensus/commands/vm/apply_vm_rename.h"
 #include "consensus/spec/image_name.h"
 #include "consensus/spec/vm_spec.h"
+#include "consensus/spec/vm_static_ip.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
 #include "consensus/state/storage/bin.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/vm/ip_conflicts.h"
 #include "consensus/state/vm/spec_conflicts.h"
 
 /* ---- a disk -------------------------------------------------------------------------- */
@@ -228,6 +230,24 @@ static int renew_macs(struct apply_step *step, const Drover__VmRecord *vm)
     return apply_vm_defaults_macs(step, vm->vm_id, vm->spec);
 }
 
+/* DHCP replaces an address that is in use by now, and keeps the cloud-init disk that tells the guest so. */
+static int release_taken_ips(struct apply_step *step, const Drover__VmSpec *spec)
+{
+    for (size_t i = 0; i < spec->n_nics; i++) {
+        Drover__NicSpec *nic = spec->nics[i];
+        bool loses_ip6 = ip_conflicts_is_taken(step->record, nic, nic->ip6);
+        if (loses_ip6) {
+            record_clear_string(&nic->ip6);
+            record_clear_string(&nic->gateway6);
+        }
+        if (ip_conflicts_is_taken(step->record, nic, nic->ip) || (loses_ip6 && nic->ip[0] == '\0')) {
+            step_set_string(step, &nic->ip, VM_STATIC_IP_DHCP);
+            record_clear_string(&nic->gateway);
+        }
+    }
+    return step->no_memory ? -ENOMEM : 0;
+}
+
 static int back_vm(struct apply_step *step, const Drover__BinItem *item, const char *name)
 {
     Drover__VmRecord *vm = record_copy(item->vm);
@@ -238,6 +258,7 @@ static int back_vm(struct apply_step *step, const Drover__BinItem *item, const c
     settle(step, vm);
     int rv = apply_vm_rename_own(step, vm, name);
     rv = rv != 0 ? rv : renew_macs(step, vm);
+    rv = rv != 0 ? rv : release_taken_ips(step, vm->spec);
     rv = rv != 0 ? rv : check_vm(step, vm->spec, item->vm->spec->name);
     rv = rv != 0 ? rv : bring_disks(step, vm->spec);
     rv = rv != 0 ? rv : bring_images(step, vm->spec);

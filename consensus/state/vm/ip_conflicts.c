@@ -97,3 +97,9 @@ int ip_conflicts_check(const Drover__ClusterState *record, const Drover__VmRecor
     }
     return rv;
 }
+
+bool ip_conflicts_is_taken(const Drover__ClusterState *record, const Drover__NicSpec *nic, const char *address)
+{
+    struct claim claim = {.nic = nic, .text = address};
+    return vm_static_ip_parse(address, &claim.ip) && check_claim(record, NULL, &claim, &(struct error){0}) != 0;
+}

@@ -9,6 +9,7 @@
 #include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/spec/text.h"
+#include "consensus/spec/vm_static_ip.h"
 #include "consensus/state/auth/role_binding.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
@@ -175,6 +176,16 @@ static int settle_next(const struct api_call *call, Drover__VmSpec *wanted, stru
                : 0;
 }
 
+/* Without a network configuration, the guest would keep its removed address, or become a new cloud-init instance. */
+static int keep_network_configuration(const Drover__VmSpec *is, Drover__VmSpec *wanted, struct error *err)
+{
+    if (!vm_static_ip_wanted(is) || vm_static_ip_wanted(wanted) || wanted->n_nics == 0) {
+        return 0;
+    }
+    return record_set_string(&wanted->nics[0]->ip, VM_STATIC_IP_DHCP) == 0 ? 0
+                                                                           : error_set(err, -ENOMEM, "out of memory");
+}
+
 int api_describe_read(const struct api_call *call, const json_t *object, const char *name, Drover__VmSpec **ret_spec,
                       bool *ret_start, struct error *err)
 {
@@ -185,6 +196,7 @@ int api_describe_read(const struct api_call *call, const json_t *object, const c
         rv = error_set(err, -ENOMEM, "out of memory");
     }
     rv = rv != 0 ? rv : check(call, name, spec, err);
+    rv = rv != 0 || name == NULL || vm == NULL ? rv : keep_network_configuration(vm->spec, spec, err);
     rv = rv != 0 || name == NULL ? rv : settle_next(call, spec, err);
     if (rv == 0) {
         *ret_spec = TAKE(spec);

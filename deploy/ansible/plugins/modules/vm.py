@@ -35,6 +35,8 @@ options:
   nics:
     description:
       - All NICs, with the fields of C(VmSpec.nics), such as C(bridge), C(vlan), C(ip) and C(gateway). Generated MAC addresses are kept.
+      - A NIC without C(ip) loses its static address.
+      - When an existing VM gets its first address, cloud-init replaces the SSH host keys, locks the default user's password and reruns the user data.
     type: list
     elements: dict
   tags:

@@ -141,6 +141,38 @@ static void test_the_latest_address_of_a_running_guest_is_taken(void **state)
     assert_done(create(world, describe(&vm, "other", "10.7.0.30/24", "")));
 }
 
+static void test_an_undeleted_vm_gives_up_only_addresses_that_were_taken(void **state)
+{
+    static const struct {
+        const char *ip, *ip6, *taken, *new_ip, *new_ip6;
+    } cases[] = {
+        {"10.7.0.20/24", "2001:db8::20/64", "10.7.0.20/24", "dhcp", "2001:db8::20/64"},
+        {"10.7.0.21/24", "2001:db8::21/64", "2001:db8::21/64", "10.7.0.21/24", ""},
+        {"", "2001:db8::22/64", "2001:db8::22/64", "dhcp", ""},
+    };
+    struct world *world = *state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        char old_name[] = {'a', (char)('0' + i), '\0'}, new_name[] = {'b', (char)('0' + i), '\0'};
+        struct one_nic vm;
+        describe(&vm, old_name, cases[i].ip, cases[i].ip[0] != '\0' ? "10.7.0.1" : "");
+        vm.nic.ip6 = (char *)cases[i].ip6;
+        vm.nic.gateway6 = (char *)"fe80::1";
+        assert_done(create(world, &vm.spec));
+        uint64_t vm_id = world->result.result_id;
+        assert_done(world_wanted(world, vm_id, DROVER__VM_WANTED__VM_WANTED_STOPPED));
+        assert_done(world_vm_delete(world, vm_id));
+        assert_done(create(world, describe(&vm, new_name, cases[i].taken, "")));
+        Drover__BinBack order = DROVER__BIN_BACK__INIT;
+        Drover__Command command = DROVER__COMMAND__INIT;
+        order.bin_id = cluster_state_view(world->state)->bin[0]->bin_id;
+        command.what_case = DROVER__COMMAND__WHAT_BIN_BACK;
+        command.bin_back = &order;
+        assert_done(world_apply(world, &command));
+        assert_string_equal(world_vm(world, vm_id)->spec->nics[0]->ip, cases[i].new_ip);
+        assert_string_equal(world_vm(world, vm_id)->spec->nics[0]->ip6, cases[i].new_ip6);
+    }
+}
+
 static void test_a_copy_never_keeps_the_address(void **state)
 {
     static const struct {
@@ -173,6 +205,8 @@ int main(void)
         cmocka_unit_test(test_lists_and_second_nics_are_judged),
         cmocka_unit_test_setup_teardown(test_an_address_is_given_once_in_each_network, world_setup_vm, world_teardown),
         cmocka_unit_test_setup_teardown(test_the_latest_address_of_a_running_guest_is_taken, world_setup_vm,
+                                        world_teardown),
+        cmocka_unit_test_setup_teardown(test_an_undeleted_vm_gives_up_only_addresses_that_were_taken, world_setup_vm,
                                         world_teardown),
         cmocka_unit_test(test_a_copy_never_keeps_the_address),
     };
