@@ -15,6 +15,9 @@
 
 static const char *const state_names[] = {"OK", "WARNING", "CRITICAL", "UNKNOWN"};
 
+/* Of states. A failed request must not hide a problem that is known. */
+static const unsigned ranks[] = {[PLUGIN_OK] = 0, [PLUGIN_UNKNOWN] = 1, [PLUGIN_WARNING] = 2, [PLUGIN_CRITICAL] = 3};
+
 /* ---- ranges ---- */
 
 static bool read_bound(const char *text, size_t length, double *ret_bound)
@@ -90,7 +93,7 @@ void plugin_output_problem(struct plugin_output *output, enum plugin_state state
     make_inert(problem.text);
 
     size_t at = output->problem_count < PLUGIN_PROBLEMS_SHOWN ? output->problem_count : PLUGIN_PROBLEMS_SHOWN;
-    for (; at > 0 && output->worst[at - 1].state < state; at--) {
+    for (; at > 0 && ranks[output->worst[at - 1].state] < ranks[state]; at--) {
         if (at < PLUGIN_PROBLEMS_SHOWN) {
             output->worst[at] = output->worst[at - 1];
         }

@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """`drover check` as a monitoring system runs it. The Monitoring Plugins project's own library reads the performance data."""
+import http.server
 import json
 import os
+import socketserver
 import subprocess
+import threading
 
 from loopback import BUILD, Skipped, need, until
 from services import add_token, use_fake_vms
@@ -63,4 +66,31 @@ def case_check_is_a_nagios_plugin(c):
     expect(3, "DROVER UNKNOWN")
 
 
-CASES = [case_check_is_a_nagios_plugin]
+class OnlyStatus(http.server.BaseHTTPRequestHandler):
+    """An API that reports a critical incident, and refuses all other requests."""
+
+    def do_GET(self):
+        known = self.path == "/api/v1/cluster"
+        body = json.dumps({"formed": True, "incidents": [{"kind": "host_down", "severity": "critical", "title": "n2 is down"}]} if known else {})
+        self.send_response(200 if known else 404)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+    def log_message(self, *_):
+        pass
+
+
+def case_check_ranks_an_incident_above_its_own_failure(c):
+    """Many monitoring systems notify nobody of UNKNOWN."""
+    path = os.path.join(c.work, "status.sock")
+    with socketserver.UnixStreamServer(path, OnlyStatus) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            done = subprocess.run([os.path.join(BUILD, "drover"), "--socket", path, "check", "-t", "60"], capture_output=True, text=True, timeout=90, check=False)
+        finally:
+            server.shutdown()
+    need(done.returncode == 2 and done.stdout.startswith("DROVER CRITICAL - n2 is down") and "\n[UNKNOWN] " in done.stdout, f"{done}")
+
+
+CASES = [case_check_is_a_nagios_plugin, case_check_ranks_an_incident_above_its_own_failure]
