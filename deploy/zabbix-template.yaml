@@ -101,85 +101,89 @@ zabbix_export:
           delay: '0'
           preprocessing:
             - {type: JSONPATH, parameters: ['$.vms_unavailable']}
-        - uuid: 8c8d81b2fd404a25904d7e9a198a0251
-          name: 'Critical incidents'
-          key: 'drover.incidents.critical'
+        - uuid: c3de9864170f40af9ce88a2c88a83e42
+          name: 'Metrics with quorum'
+          key: drover.metrics.current
+          description: 'Without a leader, as during an election, all VMs have the state "unknown".'
+          type: DEPENDENT
+          master_item: {key: drover.metrics}
+          delay: '0'
+          value_type: TEXT
+          history: '0'
+          trends: '0'
+          preprocessing:
+            - {type: NOT_MATCHES_REGEX, parameters: ['(?m)^drover_cluster_has_leader 0$'], error_handler: DISCARD_VALUE}
+        - uuid: 69894cb4e4794130b54d5fa1839d777a
+          name: 'Incidents and alerts'
+          key: drover.problems
+          description: 'One entry for each kind and host, because a trigger that has fired notifies of nothing further.'
           type: DEPENDENT
           master_item: {key: drover.cluster}
           delay: '0'
           value_type: TEXT
+          history: '0'
           trends: '0'
           preprocessing:
             - type: JAVASCRIPT
               parameters:
                 - |
                   var ignored = '{$DROVER.IGNORE}'.split(/[ ,]+/);
-                  return JSON.parse(value).incidents.filter(function (entry) {
-                      return entry.severity === 'critical' && ignored.indexOf(entry.kind) < 0;
-                  }).map(function (entry) {
-                      return entry.title + ' (' + entry.kind + ')';
-                  }).join('; ') || 'none';
-            - {type: DISCARD_UNCHANGED_HEARTBEAT, parameters: ['1h']}
-          triggers:
-            - uuid: b8f32c2c4e56415899e49705e43f5cde
-              name: 'Drover: service is affected'
-              expression: 'last(/Drover by HTTP/drover.incidents.critical)<>"none"'
-              priority: HIGH
-              description: '''drover cluster status'' shows the details and the remedy.'
-              opdata: '{ITEM.LASTVALUE1}'
-        - uuid: ad106c2fb57a4d9d8ee4e66cdcd8c5c6
-          name: 'Other incidents'
-          key: 'drover.incidents.warning'
-          type: DEPENDENT
-          master_item: {key: drover.cluster}
-          delay: '0'
-          value_type: TEXT
-          trends: '0'
-          preprocessing:
-            - type: JAVASCRIPT
-              parameters:
-                - |
-                  var ignored = '{$DROVER.IGNORE}'.split(/[ ,]+/);
-                  return JSON.parse(value).incidents.filter(function (entry) {
-                      return entry.severity !== 'critical' && ignored.indexOf(entry.kind) < 0;
-                  }).map(function (entry) {
-                      return entry.title + ' (' + entry.kind + ')';
-                  }).join('; ') || 'none';
-            - {type: DISCARD_UNCHANGED_HEARTBEAT, parameters: ['1h']}
-          triggers:
-            - uuid: 8537076e4b2f43399069ca509365c12b
-              name: 'Drover: service is at risk'
-              expression: 'last(/Drover by HTTP/drover.incidents.warning)<>"none"'
-              priority: AVERAGE
-              description: '''drover cluster status'' shows the details and the remedy.'
-              opdata: '{ITEM.LASTVALUE1}'
-        - uuid: 5f570f3bd694401fabb7ca51a7d08cd8
-          name: 'Alerts'
-          key: 'drover.alerts'
-          type: DEPENDENT
-          master_item: {key: drover.cluster}
-          delay: '0'
-          value_type: TEXT
-          trends: '0'
-          preprocessing:
-            - type: JAVASCRIPT
-              parameters:
-                - |
-                  var ignored = '{$DROVER.IGNORE}'.split(/[ ,]+/);
-                  return JSON.parse(value).alerts.filter(function (entry) {
-                      return ignored.indexOf(entry.kind) < 0;
-                  }).map(function (entry) {
-                      return entry.summary + ' (' + entry.kind + ')';
-                  }).join('; ') || 'none';
-            - {type: DISCARD_UNCHANGED_HEARTBEAT, parameters: ['1h']}
-          triggers:
-            - uuid: da6ff881daac4dbcabfbd872e9a48e47
-              name: 'Drover: an alert is active'
-              expression: 'last(/Drover by HTTP/drover.alerts)<>"none"'
-              priority: WARNING
-              description: '''drover cluster status'' shows the details and the remedy.'
-              opdata: '{ITEM.LASTVALUE1}'
+                  var critical = ['ransomware_suspected', 'split_brain', 'storage_failed', 'storage_locked']; // as in 'drover check'
+                  var cluster = JSON.parse(value), entries = cluster.incidents.concat(cluster.alerts), texts = {};
+                  ['critical', 'warning', 'alert'].forEach(function (level) {
+                      entries.forEach(function (entry) {
+                          var id = entry.kind + (entry.node ? ' on ' + entry.node : '');
+                          var own = entry.severity || (critical.indexOf(entry.kind) < 0 ? 'alert' : 'critical');
+                          if (own === level && ignored.indexOf(entry.kind) < 0) {
+                              texts[id] = (texts[id] ? texts[id] + '; ' : level + ': ') + (entry.title || entry.summary);
+                          }
+                      });
+                  });
+                  return JSON.stringify(Object.keys(texts).map(function (id) {
+                      return {id: id, text: texts[id]};
+                  }));
       discovery_rules:
+        - uuid: ca3234fc7d7d4e9bb05e2a1c0fcf3ff2
+          name: Incidents and alerts
+          key: drover.problems.discovery
+          type: DEPENDENT
+          master_item: {key: drover.problems}
+          delay: '0'
+          lifetime: 7d
+          preprocessing:
+            - {type: DISCARD_UNCHANGED_HEARTBEAT, parameters: ['1h']}
+          lld_macro_paths: [{lld_macro: '{#PROBLEM}', path: $.id}]
+          item_prototypes:
+            - uuid: 470ef50f0fa6403d922ee93623b104ac
+              name: 'Problem: {#PROBLEM}'
+              key: 'drover.problem[{#PROBLEM}]'
+              type: DEPENDENT
+              master_item: {key: drover.problems}
+              delay: '0'
+              value_type: TEXT
+              trends: '0'
+              preprocessing:
+                - {type: JSONPATH, parameters: ['$[?(@.id == "{#PROBLEM}")].text.first()'], error_handler: CUSTOM_VALUE, error_handler_params: none}
+                - {type: DISCARD_UNCHANGED_HEARTBEAT, parameters: ['1h']}
+              trigger_prototypes:
+                - uuid: 0f0c74e103e346ebbc8019434b958ea9
+                  name: 'Drover: service is affected: {#PROBLEM}'
+                  expression: 'find(/Drover by HTTP/drover.problem[{#PROBLEM}],,"regexp","^critical:")=1'
+                  priority: HIGH
+                  description: '''drover cluster status'' shows the details and the remedy.'
+                  opdata: '{ITEM.LASTVALUE1}'
+                - uuid: 2dc2167515ba49deb05bd481f55f0aff
+                  name: 'Drover: service is at risk: {#PROBLEM}'
+                  expression: 'find(/Drover by HTTP/drover.problem[{#PROBLEM}],,"regexp","^warning:")=1'
+                  priority: AVERAGE
+                  description: '''drover cluster status'' shows the details and the remedy.'
+                  opdata: '{ITEM.LASTVALUE1}'
+                - uuid: 95a7145255ec4289a11e11fe1e8e7b0a
+                  name: 'Drover: alert: {#PROBLEM}'
+                  expression: 'find(/Drover by HTTP/drover.problem[{#PROBLEM}],,"regexp","^alert:")=1'
+                  priority: WARNING
+                  description: '''drover cluster status'' shows the details and the remedy.'
+                  opdata: '{ITEM.LASTVALUE1}'
         - uuid: 8e5dff6274a345c2a71583147c6f1ac8
           name: Hosts
           key: drover.hosts
@@ -299,12 +303,12 @@ zabbix_export:
               name: 'VM {#VM}: state'
               key: 'drover.vm.state[{#VM}]'
               type: DEPENDENT
-              master_item: {key: drover.metrics}
+              master_item: {key: drover.metrics.current}
               delay: '0'
               value_type: CHAR
               trends: '0'
               preprocessing:
-                - {type: PROMETHEUS_PATTERN, parameters: ['drover_vm_state{vm="{#VM}"}', 'label', 'state'], error_handler: DISCARD_VALUE}
+                - {type: PROMETHEUS_PATTERN, parameters: ['drover_vm_state{vm="{#VM}"}', 'label', 'state'], error_handler: CUSTOM_VALUE, error_handler_params: deleted}
                 - {type: DISCARD_UNCHANGED_HEARTBEAT, parameters: ['1h']}
               trigger_prototypes:
                 - uuid: a6b6f55720894b38b4d669f908c026e6

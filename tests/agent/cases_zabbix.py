@@ -9,6 +9,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 
 from loopback import TOP, Skipped, need, until
@@ -17,6 +18,7 @@ from services import add_token, require, service, use_fake_vms
 SQL = "/usr/share/zabbix-server-pgsql"
 # Of the initial data. The rest is Zabbix's own templates, which take long to load.
 TABLES = ("role", "users", "hstgrp", "usrgrp", "users_groups", "config", "role_rule", "config_autoreg_tls")
+WITHOUT_HISTORY = ("drover.cluster", "drover.metrics", "drover.metrics.current", "drover.problems")
 FRONTEND = """<?php
 $DB = ['TYPE' => 'POSTGRESQL', 'SERVER' => '127.0.0.1', 'PORT' => '5432', 'DATABASE' => 'postgres', 'USER' => 'postgres', 'PASSWORD' => '',
        'SCHEMA' => '', 'ENCRYPTION' => false, 'DOUBLE_IEEE754' => true];
@@ -119,6 +121,23 @@ def zabbix(c):
         yield Zabbix(), lambda: stack.enter_context(service(f"{c.work}/zabbix", "zabbix_server", "-f", "-c", f"{home}/zabbix_server.conf"))
 
 
+def check_later_alerts_are_not_hidden(c, api, templates):
+    """A file stands in for the cluster's status, because these alerts need real storage."""
+    os.makedirs(f"{c.work}/status/api/v1")
+
+    def set_alerts(*kinds):
+        write(f"{c.work}/status/next", json.dumps({"incidents": [], "alerts": [{"kind": kind, "node": None, "summary": "a text"} for kind in kinds]}))
+        os.replace(f"{c.work}/status/next", f"{c.work}/status/api/v1/cluster")
+    set_alerts("ups_battery_worn")
+    with service(f"{c.work}/status", sys.executable, "-m", "http.server", "--bind", "127.0.0.1", "8081"):
+        host = api.add_host("alerts", templates, URL="http://127.0.0.1:8081", TOKEN="unused", INTERVAL="3s", NODATA="1h")
+        api.wait_for_problems(host, "alert: ups_battery_worn")
+        set_alerts("ups_battery_worn", "backup_late", "backup_late", "ransomware_suspected")
+        api.wait_for_problems(host, "alert: ups_battery_worn", "alert: backup_late", "service is affected: ransomware_suspected")
+        set_alerts()
+        api.wait_for_problems(host)
+
+
 def case_zabbix_imports_the_template_and_fires_triggers(c):
     """Zabbix discovers hosts and VMs, gets a value for each item, and raises and clears problems as the cluster changes."""
     with zabbix(c) as (api, start_server):
@@ -127,6 +146,7 @@ def case_zabbix_imports_the_template_and_fires_triggers(c):
         token = add_token(c, "viewer")
         subprocess.run(["ip", "link", "add", "br-zabbix", "type", "bridge"], check=True)
         one.ok("vm", "create", "web", "--memory", "32M", "--kernel", "/fake", "--hosts", "n2", "--net", "bridge=br-zabbix")
+        one.ok("vm", "create", "db", "--memory", "32M", "--kernel", "/fake", "--hosts", "n1", "--net", "bridge=br-zabbix", "--no-ha")
         templates = api.import_template()
         need(api.import_template() == templates, "a second import made another template")
         host = api.add_host("cluster", templates, URL="https://127.0.0.1:7443", TOKEN=token, INTERVAL="3s", IGNORE="ha_inactive")  # no watchdogs here
@@ -136,26 +156,32 @@ def case_zabbix_imports_the_template_and_fires_triggers(c):
 
         def complete():
             items = api.items(host)
-            empty = [key for key, item in items.items() if item["error"] or item["lastclock"] == "0" and key not in ("drover.cluster", "drover.metrics")]
+            empty = [key for key, item in items.items() if item["error"] or item["lastclock"] == "0" and key not in WITHOUT_HISTORY]
             need(not empty and "drover.vm.state[web]" in items and "drover.host.online[n3]" in items, f"{[items[key] for key in empty] or list(items)}")
             return {key: item["lastvalue"] for key, item in items.items()}
         values = until("all items have values", complete, 120, step=2)
-        wanted = {"drover.quorum": "1", "drover.vms.running": "1", "drover.vm.state[web]": "running", "drover.alerts": "none",
+        wanted = {"drover.quorum": "1", "drover.vms.running": "2", "drover.vm.state[web]": "running",
                   "drover.host.memory.allocated[n2]": str(32 << 20)}
         need(wanted.items() <= values.items(), f"{values}")
         api.wait_for_problems(host)
+        check_later_alerts_are_not_hidden(c, api, templates)
+
+        one.ok("vm", "create", "old", "--memory", "32M", "--kernel", "/fake", "--no-start")
+        until("the new VM has a state", lambda: api.items(host).get("drover.vm.state[old]", {}).get("lastvalue") == "stopped", 120, step=2)
+        one.ok("vm", "delete", "old")
+        until("its last state has ended", lambda: api.items(host)["drover.vm.state[old]"]["lastvalue"] == "deleted", 120, step=2)
 
         one.ok("node", "maintenance", "n3")
-        api.wait_for_problems(host, "service is at risk")
+        api.wait_for_problems(host, "service is at risk: host_maintenance on n3")
         api.wait_for_problems(quiet)
         one.ok("node", "maintenance", "n3", "--off")
         api.wait_for_problems(host)
 
         two.kill()
-        api.wait_for_problems(host, "service is affected", "host n2 is offline", "VM web is unavailable")
-        need("(host_down)" in api.items(host)["drover.incidents.critical"]["lastvalue"], "the incident is not named")
+        api.wait_for_problems(host, "service is affected: host_down on n2", "host n2 is offline", "VM web is unavailable")
+        need("Host n2" in api.items(host)["drover.problem[host_down on n2]"]["lastvalue"], "the incident is not described")
         three.kill()
-        api.wait_for_problems(host, "service is affected", "host n2 is offline", "VM web is unavailable", "quorum is lost")
+        api.wait_for_problems(host, "service is affected: quorum_lost", "host n2 is offline", "VM web is unavailable", "quorum is lost")  # not db
         api.wait_for_problems(refused, "API does not respond")
         return f"{len(values)} items"
 
