@@ -32,6 +32,8 @@ const char cmd_web_acme_help[] =
     "  --server URL            ACME directory of the CA (default: Let's Encrypt).\n"
     "  --resolver IP[:PORT]    Look up the public zone at this DNS server. Needed with split DNS.\n"
     "  --no-propagation-check  Do not query the zone's name servers, for example behind a firewall.\n"
+    "                          lego then waits only one polling interval: add PROVIDER_POLLING_INTERVAL=120\n"
+    "                          and a larger PROVIDER_PROPAGATION_TIMEOUT to the credentials.\n"
     "  --renew                 Renew the certificate now.\n"
     "  --off                   Stop renewing and delete the credentials. The certificate stays in use.\n";
 

@@ -17,6 +17,7 @@ static const struct {
     const char *symptom, *remedy;
 } remedies[] = {
     {"unrecognized DNS provider", "this lego was built without it: see docs/how-to/web-ui.md"},
+    {"flag provided but not defined", "use lego 4, because lego 5 has other options: see /usr/local/bin/lego"},
     {"credentials information", "add them to the credentials file"},
     {"time limit exceeded", "with split DNS, specify a public DNS server with --resolver"},
     {"find zone", "with split DNS, specify a public DNS server with --resolver"},

@@ -108,6 +108,9 @@ static void test_an_error_is_one_line_without_credentials(void **state)
                         "DNS provider's credentials");
     acme_lego_explain(&f->settings, empty, line);
     assert_non_null(strstr(line, "without an error message; check"));
+    char usage[] = "Incorrect Usage: flag provided but not defined: -accept-tos\n";
+    acme_lego_explain(&f->settings, usage, line);
+    assert_non_null(strstr(line, "use lego 4"));
     for (int before = 180; before < 210; before++) { /* the cut must not leave the start of a secret */
         (void)snprintf(flood, sizeof(flood), "%0*d%s%03000d", before, 0, "anna-key", 0);
         acme_lego_explain(&f->settings, flood, line);
