@@ -219,6 +219,31 @@
 #define REFUSAL_HEARTBEAT_INVALID "heartbeat %u: specify %u to %u seconds, or 0 to disable it"
 #define REFUSAL_MACHINE_WITHOUT_WATCHDOG \
     "machine version %u has no watchdog or heartbeat: use version %u, or set watchdog off and heartbeat 0"
+#define REFUSAL_IP_INVALID \
+    "IP address '%.60s': specify an %s address with its prefix length, such as %s"
+#define REFUSAL_IP_RESERVED \
+    "IP address %s is a network, broadcast or reserved address: specify a host address"
+#define REFUSAL_GATEWAY_INVALID \
+    "gateway '%.60s': specify the router's address without a prefix length, such as %s"
+#define REFUSAL_GATEWAY_WITHOUT_IP \
+    "gateway %s needs a static %s address on the same NIC: add one, or omit the gateway"
+#define REFUSAL_GATEWAY_OUTSIDE_SUBNET \
+    "gateway %s is outside the subnet of %s: correct one of them, or use /%u for an address " \
+    "with an on-link gateway"
+#define REFUSAL_GATEWAY_RESERVED \
+    "gateway %s is the VM's own, the network or the broadcast address: specify the router's"
+#define REFUSAL_IP_DUPLICATE \
+    "two NICs have the same IP address: give each NIC its own"
+#define REFUSAL_GATEWAY_DUPLICATE \
+    "two NICs have a default gateway: keep only the one that leads to the other networks"
+#define REFUSAL_DNS_INVALID \
+    "dns '%.60s': specify IP addresses with commas between them, such as 10.0.0.1,10.0.0.2"
+#define REFUSAL_DNS_SEARCH_INVALID \
+    "dns_search '%.60s': specify domains with commas between them, such as example.org"
+#define REFUSAL_IP_USED_BY_VM \
+    "VM '%s' already has the IP address %s: choose another address, or change that VM's"
+#define REFUSAL_IP_USED_BY_HOST \
+    "host '%s' has the IP address %s: choose another address"
 /* clang-format on */
 
 #endif

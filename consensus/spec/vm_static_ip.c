@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "consensus/events/legacy_refusal.h"
 #include "consensus/spec/text.h"
 
 #define LIST_SIZE 256u /* of the name servers, and of the search domains */
@@ -108,13 +109,11 @@ static int check_address(const char *text, bool v6, struct error *err)
         return 0;
     }
     if (!vm_static_ip_parse(text, &ip) || ip.v6 != v6 || ip.prefix == 0) {
-        return error_refuse(err, DROVER_EBADINPUT, "ip_invalid",
-                            "IP address '%.60s': specify an %s address with its prefix length, such as %s", text,
+        return error_refuse(err, DROVER_EBADINPUT, "ip_invalid", ERROR_WORDING(err, IP_INVALID), text,
                             v6 ? "IPv6" : "IPv4", v6 ? "2001:db8::20/64" : "10.0.0.20/24, or dhcp");
     }
     if (!is_unicast(&ip) || is_link_local(&ip) || is_subnet_edge(&ip, ip.prefix)) {
-        return error_refuse(err, DROVER_EBADINPUT, "ip_invalid",
-                            "IP address %s is a network, broadcast or reserved address: specify a host address", text);
+        return error_refuse(err, DROVER_EBADINPUT, "ip_invalid", ERROR_WORDING(err, IP_RESERVED), text);
     }
     return 0;
 }
@@ -127,25 +126,19 @@ static int check_gateway(const char *cidr, const char *text, bool v6, struct err
         return 0;
     }
     if (!vm_static_ip_parse(text, &gateway) || gateway.v6 != v6 || gateway.prefix != 0 || !is_unicast(&gateway)) {
-        return error_refuse(err, DROVER_EBADINPUT, "gateway_invalid",
-                            "gateway '%.60s': specify the router's address without a prefix length, such as %s", text,
+        return error_refuse(err, DROVER_EBADINPUT, "gateway_invalid", ERROR_WORDING(err, GATEWAY_INVALID), text,
                             v6 ? "2001:db8::1" : "10.0.0.1");
     }
     if (!vm_static_ip_parse(cidr, &own)) {
-        return error_refuse(err, DROVER_EBADINPUT, "gateway_invalid",
-                            "gateway %s needs a static %s address on the same NIC: add one, or omit the gateway", text,
+        return error_refuse(err, DROVER_EBADINPUT, "gateway_invalid", ERROR_WORDING(err, GATEWAY_WITHOUT_IP), text,
                             v6 ? "IPv6" : "IPv4");
     }
     if (own.prefix != bits_of(&own) && !vm_static_ip_reaches(cidr, text)) {
-        return error_refuse(err, DROVER_EBADINPUT, "gateway_invalid",
-                            "gateway %s is outside the subnet of %s: correct one of them, or use /%u for an address "
-                            "with an on-link gateway",
-                            text, cidr, bits_of(&own));
+        return error_refuse(err, DROVER_EBADINPUT, "gateway_invalid", ERROR_WORDING(err, GATEWAY_OUTSIDE_SUBNET), text,
+                            cidr, bits_of(&own));
     }
     if (vm_static_ip_equal(&own, &gateway) || is_subnet_edge(&gateway, own.prefix)) {
-        return error_refuse(err, DROVER_EBADINPUT, "gateway_invalid",
-                            "gateway %s is the VM's own, the network or the broadcast address: specify the router's",
-                            text);
+        return error_refuse(err, DROVER_EBADINPUT, "gateway_invalid", ERROR_WORDING(err, GATEWAY_RESERVED), text);
     }
     return 0;
 }
@@ -160,13 +153,11 @@ static bool is_same_address(const char *one, const char *other)
 static int check_pair(const Drover__NicSpec *earlier, const Drover__NicSpec *nic, struct error *err)
 {
     if (is_same_address(earlier->ip, nic->ip) || is_same_address(earlier->ip6, nic->ip6)) {
-        return error_refuse(err, DROVER_EBADINPUT, "ip_invalid",
-                            "two NICs have the same IP address: give each NIC its own");
+        return error_refuse(err, DROVER_EBADINPUT, "ip_invalid", ERROR_WORDING(err, IP_DUPLICATE));
     }
     if ((earlier->gateway[0] != '\0' && nic->gateway[0] != '\0') ||
         (earlier->gateway6[0] != '\0' && nic->gateway6[0] != '\0')) {
-        return error_refuse(err, DROVER_EBADINPUT, "gateway_invalid",
-                            "two NICs have a default gateway: keep only the one that leads to the other networks");
+        return error_refuse(err, DROVER_EBADINPUT, "gateway_invalid", ERROR_WORDING(err, GATEWAY_DUPLICATE));
     }
     return 0;
 }
@@ -206,13 +197,10 @@ int vm_static_ip_check(const Drover__VmSpec *spec, struct error *err)
         }
     }
     if (rv == 0 && !is_list_of(spec->dns, is_server)) {
-        return error_refuse(err, DROVER_EBADINPUT, "dns_invalid",
-                            "dns '%.60s': specify IP addresses with commas between them, such as 10.0.0.1,10.0.0.2",
-                            spec->dns);
+        return error_refuse(err, DROVER_EBADINPUT, "dns_invalid", ERROR_WORDING(err, DNS_INVALID), spec->dns);
     }
     if (rv == 0 && !is_list_of(spec->dns_search, is_domain)) {
-        return error_refuse(err, DROVER_EBADINPUT, "dns_invalid",
-                            "dns_search '%.60s': specify domains with commas between them, such as example.org",
+        return error_refuse(err, DROVER_EBADINPUT, "dns_invalid", ERROR_WORDING(err, DNS_SEARCH_INVALID),
                             spec->dns_search);
     }
     return rv;

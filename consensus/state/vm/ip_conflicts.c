@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "consensus/state/vm/ip_conflicts.h"
 
+#include <netinet/in.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "consensus/events/legacy_refusal.h"
 #include "consensus/spec/vm_static_ip.h"
 
 /* An address that a NIC asks for. */
@@ -61,23 +64,22 @@ static bool is_seen(const Drover__VmRecord *vm, const struct claim *claim)
 static int check_claim(const Drover__ClusterState *record, const Drover__VmRecord *own, const struct claim *claim,
                        struct error *err)
 {
-    int size = (int)strcspn(claim->text, "/");
+    char address[INET6_ADDRSTRLEN];
+    (void)snprintf(address, sizeof(address), "%.*s", (int)strcspn(claim->text, "/"), claim->text);
     for (size_t i = 0; i < record->n_vms; i++) {
         const Drover__VmRecord *vm = record->vms[i];
         if (vm != own && (is_configured(vm->spec, claim) || is_seen(vm, claim) ||
                           (vm->next_start != NULL && is_configured(vm->next_start->spec, claim)))) {
-            return error_refuse(err, DROVER_EINUSE, "ip_in_use",
-                                "VM '%s' already has the IP address %.*s: choose another address, or change that VM's",
-                                vm->spec->name, size, claim->text);
+            return error_refuse(err, DROVER_EINUSE, "ip_in_use", ERROR_WORDING(err, IP_USED_BY_VM), vm->spec->name,
+                                address);
         }
     }
     for (size_t i = 0; i < record->n_hosts; i++) {
         const Drover__HostRecord *host = record->hosts[i];
         for (size_t k = 0; k < host->n_networks; k++) {
             if (is_claimed(claim, host->networks[k]->ip)) {
-                return error_refuse(err, DROVER_EINUSE, "ip_in_use",
-                                    "host '%s' has the IP address %.*s: choose another address", host->name, size,
-                                    claim->text);
+                return error_refuse(err, DROVER_EINUSE, "ip_in_use", ERROR_WORDING(err, IP_USED_BY_HOST), host->name,
+                                    address);
             }
         }
     }
