@@ -8,20 +8,28 @@
 
 #define DAY_MS (UINT64_C(24) * 3600 * 1000)
 
-/* The one that decides, and how many are newer; NULL: it has not begun. */
+/*
+ * The one that decides, and how many are newer; NULL: it has not begun. The order to end the wait outranks a later
+ * beginning, which the leader may have proposed at the same moment.
+ */
 static const Drover__Event *find_event(const Drover__ClusterState *record, size_t *ret_newer)
 {
+    const Drover__Event *begun = NULL;
     for (size_t i = record->n_events; i > 0; i--) {
         const Drover__Event *event = record->events[i - 1];
-        *ret_newer = record->n_events - i;
-        if (strcmp(event->kind, LEVEL_WAIT_ENDED) == 0 || strcmp(event->kind, LEVEL_WAIT_BEGUN) == 0) {
+        if (strcmp(event->kind, LEVEL_WAIT_ENDED) == 0) {
+            *ret_newer = record->n_events - i;
             return event;
         }
+        if (begun == NULL && strcmp(event->kind, LEVEL_WAIT_BEGUN) == 0) {
+            *ret_newer = record->n_events - i;
+            begun = event;
+        }
         if (strcmp(event->kind, LEVEL_WAIT_BROKEN) == 0 || strcmp(event->kind, "cluster.updated") == 0) {
-            return NULL;
+            break;
         }
     }
-    return NULL;
+    return begun;
 }
 
 enum level_wait level_wait(const Drover__ClusterState *record, uint64_t now_unix_ms)

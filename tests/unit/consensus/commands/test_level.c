@@ -137,6 +137,8 @@ static void test_for_a_day_the_older_release_can_come_back(void **state)
     assert_done(tell(world, LEVEL_WAIT_BEGUN));
     assert_done(tell(world, LEVEL_WAIT_ENDED));
     assert_int_equal(level_wait(record, begun_ms + hour_ms), LEVEL_WAIT_OVER);
+    assert_done(tell(world, LEVEL_WAIT_BEGUN)); /* proposed before the leader had applied the order */
+    assert_int_equal(level_wait(record, begun_ms + hour_ms), LEVEL_WAIT_OVER);
     assert_done(tell(world, "cluster.updated")); /* the next release is another matter */
     assert_int_equal(level_wait(record, begun_ms + 48 * hour_ms), LEVEL_WAIT_TELL);
 }
