@@ -100,7 +100,7 @@ function stays(judged, target) {
     return judged.flatMap(({ vm, places }) => {
         if (vm.host === target) return [[vm, 'already on that host']];
         const all = places.filter(({ node, whyNot }) => !whyNot && (!target || node.name === target));
-        const best = all.sort((one, other) => Boolean(one.move) - Boolean(other.move) || left(other) - left(one))[0];
+        const best = all.sort((one, other) => Number(Boolean(one.move)) - Number(Boolean(other.move)) || left(other) - left(one))[0];
         if (!best) return [[vm, target ? `${target} ${places.find(({ node }) => node.name === target)?.whyNot ?? 'accepts no VMs'}` : 'no other host can run it']];
         if (left(best) < sizeOf(vm.spec.memory)) return [[vm, 'not enough memory left after the other VMs']];
         taken.set(best.node.name, (taken.get(best.node.name) ?? 0) + sizeOf(vm.spec.memory));
