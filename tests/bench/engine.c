@@ -5,12 +5,13 @@
  * writes to it. So it runs where there is no /dev/kvm, and a profile of it shows the
  * engine alone. Prints one JSON object.
  *
- *     engine MIB [STREAMS [spin|wait]]
+ *     engine MIB [STREAMS [spin|wait|tls]]
  *
  * spin: a thread computes meanwhile, as a vCPU does. wait: says "ready", and moves when its
- * input ends, so that several can at once.
+ * input ends, so that several can at once. tls: each stream passes through droverd's relays.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -28,6 +29,8 @@
 #include "base/err.h"
 #include "migration/source.h"
 #include "migration/target.h"
+#include "node-agent/migration/move_relay.h"
+#include "tests/bench/tls_pair.h"
 #include "vmm/memory/guest_ram.h"
 
 #define MIB         (UINT64_C(1) << 20)
@@ -218,8 +221,28 @@ static uint64_t processor_us(void)
            (uint64_t)(used.ru_utime.tv_usec + used.ru_stime.tv_usec);
 }
 
+/* One side of the encrypted streams; none without encryption. */
+struct tls_links {
+    unsigned count;
+    struct tls_pair_end ends[MIGRATION_STREAMS_MAX];
+};
+
+static void relay_ended(void *owner)
+{
+}
+
+/* The socket that droverd would hand to its VMM. The relay lasts as long as the process. */
+static int relay_start(struct tls_pair_end end)
+{
+    struct tls_taken taken = {.fd = end.fd, .ssl = end.ssl};
+    struct move_relay *relay = NULL;
+    int fd = -1;
+    CHECK(fcntl(end.fd, F_SETFL, O_NONBLOCK) == 0 && move_relay_start(&taken, relay_ended, NULL, &relay, &fd) == 0);
+    return fd;
+}
+
 /* Tells where it listens, then what it took; exit status 0: all memory came. */
-static int target_run(int out_fd, uint64_t used_bytes)
+static int target_run(int out_fd, uint64_t used_bytes, const struct tls_links *links)
 {
     struct bench_guest guest;
     struct migration_target *target = NULL;
@@ -228,12 +251,15 @@ static int target_run(int out_fd, uint64_t used_bytes)
     char uri[TRANSPORT_URI_SIZE] = "";
     guest_make(&guest, used_bytes);
     const struct migration_target_config config = {.guest = &guest.guest,
-                                                   .uri = "tcp:127.0.0.1:0",
+                                                   .uri = links->count > 0 ? "handed:source" : "tcp:127.0.0.1:0",
                                                    .times = migration_times_from(0)};
     CHECK(migration_target_create(&config, &target, &err) == 0);
     migration_target_uri(target, uri);
     uint64_t before_us = processor_us();
     CHECK(migration_target_start(target) == 0);
+    for (unsigned i = 0; i < links->count; i++) {
+        CHECK(migration_target_give(target, relay_start(links->ends[i])) == 0);
+    }
     CHECK(write(out_fd, uri, sizeof(uri)) == sizeof(uri));
     do {
         (void)usleep(WAIT_US); /* a shorter sleep does no harm */
@@ -289,7 +315,8 @@ static void turn_wait(void)
     }
 }
 
-static int source_run(int in_fd, struct bench_guest *guest, unsigned streams, bool spins)
+static int source_run(int in_fd, struct bench_guest *guest, unsigned streams, bool spins,
+                      const struct tls_links *links)
 {
     char uri[TRANSPORT_URI_SIZE];
     struct migration_source *source = NULL;
@@ -299,11 +326,14 @@ static int source_run(int in_fd, struct bench_guest *guest, unsigned streams, bo
     uint64_t spun_us = 0;
     uint64_t target_us = 0;
     CHECK(read(in_fd, uri, sizeof(uri)) == sizeof(uri));
-    const struct migration_source_config config = {.guest = &guest->guest,
-                                                   .uri = uri,
-                                                   .streams = streams,
-                                                   .compress = COMPRESS_NEVER,
-                                                   .times = migration_times_from(0)};
+    struct migration_source_config config = {.guest = &guest->guest,
+                                             .uri = uri,
+                                             .streams = streams,
+                                             .compress = COMPRESS_NEVER,
+                                             .times = migration_times_from(0)};
+    for (; config.link_count < links->count; config.link_count++) {
+        config.link_fds[config.link_count] = relay_start(links->ends[config.link_count]);
+    }
     CHECK(migration_source_create(&config, &source, &err) == 0);
     CHECK(!spins || pthread_create(&spinner, NULL, spin, &spun_us) == 0);
     uint64_t before_kib = private_kib();
@@ -339,8 +369,8 @@ int main(int argc, char **argv)
     uint64_t used_bytes = argc > 1 ? strtoull(argv[1], NULL, 10) * MIB : 0;
     unsigned streams = argc > 2 ? (unsigned)atoi(argv[2]) : 2;
     int fds[2];
-    if (used_bytes == 0 || streams == 0) {
-        (void)fprintf(stderr, "usage: engine MIB [STREAMS [spin|wait]]\n");
+    if (used_bytes == 0 || streams == 0 || streams > MIGRATION_STREAMS_MAX) {
+        (void)fprintf(stderr, "usage: engine MIB [STREAMS [spin|wait|tls]]\n");
         return 2;
     }
     struct bench_guest guest;
@@ -350,17 +380,21 @@ int main(int argc, char **argv)
         words[i] = i * PATTERN + 1;
     }
     memory_warm(used_bytes + SPARE_BYTES);
+    const char *how = argc > 3 ? argv[3] : "";
+    struct tls_links clients = {0}, servers = {0};
+    while (strcmp(how, "tls") == 0 && clients.count < streams) {
+        tls_pair_connect(&clients.ends[clients.count++], &servers.ends[servers.count++]);
+    }
     CHECK(pipe(fds) == 0);
     pid_t child = fork();
     CHECK(child >= 0);
     if (child == 0) {
-        _exit(target_run(fds[1], used_bytes));
+        _exit(target_run(fds[1], used_bytes, &servers));
     }
-    const char *how = argc > 3 ? argv[3] : "";
     if (strcmp(how, "wait") == 0) {
         turn_wait();
     }
-    int result = source_run(fds[0], &guest, streams, strcmp(how, "spin") == 0);
+    int result = source_run(fds[0], &guest, streams, strcmp(how, "spin") == 0, &clients);
     int status = 0;
     CHECK(waitpid(child, &status, 0) == child);
     guest_ram_free(guest.ram);

@@ -3,7 +3,9 @@
 how many KVM calls interrupt the vCPUs for each GiB.
 
 A small guest runs and checks its own pages. The rest of its memory is filled from outside with random bytes, and compared
-on the target. All use AES-128-GCM."""
+on the target. All use AES-128-GCM.
+
+Without /dev/kvm, Drover is its migration engine with droverd's relays (engine.c), QEMU emulates its guest, and no calls are counted."""
 import contextlib
 import ctypes
 import functools
@@ -20,6 +22,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 import compare
+import engine
 import machine
 import migrate
 import qemu
@@ -123,6 +126,11 @@ class Agents:
             loopback.until("the VMMs are gone", lambda: not any(host.vmms() for host in hosts))
 
 
+def move_engine() -> Figures:
+    found = json.loads(subprocess.run([engine.PROGRAM, str(USED_MIB), "2", "tls"], check=True, capture_output=True).stdout)
+    return figures(found["total_ms"], (found["source_cpu_ms"] + found["target_cpu_ms"]) / 1000)
+
+
 def copy_bare(streams: int) -> Figures:
     with subprocess.Popen([TLS_COPY, str(USED_MIB), str(streams)], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as copy:
         assert copy.stdout is not None
@@ -132,7 +140,7 @@ def copy_bare(streams: int) -> Figures:
     return figures(found["total_ms"], found["cpu_ms"] / 1000)
 
 
-def move_qemu(program: str, channels: int) -> Figures:
+def move_qemu(program: str, channels: int, accel: str) -> Figures:
     with tempfile.TemporaryDirectory(prefix="drover-bench-") as folder, contextlib.ExitStack() as stack:
         with open(os.path.join(folder, "keys.psk"), "w", encoding="ascii") as keys:
             keys.write(f"qemu:{os.urandom(32).hex()}\n")
@@ -140,7 +148,7 @@ def move_qemu(program: str, channels: int) -> Figures:
         for name, endpoint in (("source", "client"), ("target", "server")):
             tls = f"tls-creds-psk,id=tls,dir={folder},endpoint={endpoint},priority=NORMAL:-CIPHER-ALL:+AES-128-GCM"
             sides.append(qemu.Qemu(program, folder, name, vmm.GUEST, idle_line(), f"{MEMORY_MIB}M",
-                                   incoming=name == "target", words=("-object", tls)))
+                                   incoming=name == "target", accel=accel, words=("-object", tls)))
             stack.callback(sides[-1].end)
         source, target = sides
         migrate.wait(lambda: len(migrate.beats(source.serial())) >= 2, 60, "running guest")
@@ -180,28 +188,32 @@ def calls_per_gib() -> float:
 
 
 def run(runs: int, say: Say) -> dict[str, Any]:
-    reason = compare.reason_to_skip() or (None if os.path.exists(TLS_COPY) else f"{TLS_COPY} is not built")
+    accel = "tcg" if vmm.reason_to_skip() else "kvm"
+    reason = next((f"{path} is not built" for path in (TLS_COPY, engine.PROGRAM, vmm.GUEST) if not os.path.exists(path)), None)
+    reason = reason or (None if qemu.programs() else "no qemu-system-x86_64 to compare with")
     reason = reason or (None if shutil.which("strace") and os.geteuid() == 0 else "it needs strace and root")
     if reason:
         say(f"skipped: {reason}")
         return {"skipped": reason}
     own_loopback()
     with tempfile.TemporaryDirectory(prefix="drover-bench-") as folder, contextlib.ExitStack() as stack:
-        agents = Agents(folder, stack)
-        contenders: dict[str, Callable[[], Figures]] = {compare.DROVER: agents.migrate}
+        agents = Agents(folder, stack) if accel == "kvm" else None
+        contenders: dict[str, Callable[[], Figures]] = {compare.DROVER: agents.migrate if agents else move_engine}
         contenders |= {f"bare, {count} streams": functools.partial(copy_bare, count) for count in (1, 2)}
         for name, program in qemu.programs().items():
-            contenders |= {f"{name} multifd {count}": functools.partial(move_qemu, program, count) for count in (0, 2, 4)}
+            contenders |= {f"{name} multifd {count}": functools.partial(move_qemu, program, count, accel) for count in (0, 2, 4)}
         found: dict[str, list[Figures]] = {name: [] for name in contenders}
         for _ in range(runs):
             for name, move in contenders.items():
                 found[name].append(move())
                 say(f"  {name:26} " + "  ".join(f"{key} {value:.4g}" for key, value in found[name][-1].items()))
     table = {name: compare.medians(all_runs) for name, all_runs in found.items()}
-    result: dict[str, Any] = {"runs": runs, "mib": USED_MIB, "encryption": agents.encryption}
+    result: dict[str, Any] = {"runs": runs, "mib": USED_MIB, "encryption": agents.encryption if agents else "relays, without KVM"}
     for peer in ("bare", "qemu"):
         ratios = compare.ratios({name: row for name, row in table.items() if name.startswith((compare.DROVER, peer))})
         result |= {f"{peer}_{key}": triple for key, triple in ratios.items()}
-    result["kvm_calls_per_gib"] = compare.triple(calls_per_gib(), CALLS_GOAL)
-    goals = {"bare_total_ms": BARE_GOAL, "qemu_total_ms": QEMU_GOAL, "kvm_calls_per_gib": 1}
+    goals = {"bare_total_ms": BARE_GOAL, "qemu_total_ms": QEMU_GOAL}
+    if agents:
+        result["kvm_calls_per_gib"] = compare.triple(calls_per_gib(), CALLS_GOAL)
+        goals["kvm_calls_per_gib"] = 1
     return dict(compare.judge(result, "qemu_total_ms", goals, say))

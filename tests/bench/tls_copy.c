@@ -4,9 +4,8 @@
  *
  * The least that an encrypted migration does: sends that much memory over TLS 1.3 on the loopback into fresh memory of
  * the kind that guests have. Prints a line when its memory is filled, begins at the end of its input, and prints the
- * figures as JSON. No certificate is verified, as both ends are this process.
+ * figures as JSON.
  */
-#include <arpa/inet.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -16,10 +15,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include <openssl/ssl.h>
-
 #include "base/check.h"
 #include "base/clock.h"
+#include "tests/bench/tls_pair.h"
 
 #define MIB          (UINT64_C(1) << 20)
 #define STREAMS_MAX  8u
@@ -42,51 +40,20 @@ static uint8_t *memory_make(uint64_t size_bytes)
     return memory;
 }
 
-static SSL_CTX *context_make(void)
+static SSL *buffered(struct tls_pair_end end)
 {
-    SSL_CTX *context = SSL_CTX_new(TLS_method());
-    EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
-    X509 *certificate = X509_new();
-    CHECK(context != NULL && key != NULL && certificate != NULL);
-    CHECK(X509_gmtime_adj(X509_getm_notBefore(certificate), 0) != NULL);
-    CHECK(X509_gmtime_adj(X509_getm_notAfter(certificate), 0) != NULL);
-    CHECK(X509_set_pubkey(certificate, key) == 1 && X509_sign(certificate, key, NULL) > 0);
-    CHECK(SSL_CTX_use_certificate(context, certificate) == 1 && SSL_CTX_use_PrivateKey(context, key) == 1);
-    CHECK(SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256") == 1 && SSL_CTX_set_num_tickets(context, 0) == 1);
-    X509_free(certificate);
-    EVP_PKEY_free(key);
-    return context;
-}
-
-static SSL *connection_make(SSL_CTX *context, int fd)
-{
-    SSL *ssl = SSL_new(context);
     BIO *buffer = BIO_new(BIO_f_buffer());
-    BIO *socket = BIO_new_socket(fd, BIO_CLOSE);
-    CHECK(fd >= 0 && ssl != NULL && buffer != NULL && socket != NULL && BIO_set_buffer_size(buffer, BUFFER_BYTES) == 1);
-    SSL_set_bio(ssl, BIO_push(buffer, socket), buffer);
-    return ssl;
-}
-
-static void pair_connect(SSL_CTX *context, struct end *sender, struct end *receiver)
-{
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t size = sizeof(address);
-    int listener = socket(AF_INET, SOCK_STREAM, 0);
-    int fd = socket(AF_INET, SOCK_STREAM, 0);
-    CHECK(listener >= 0 && fd >= 0 && bind(listener, (struct sockaddr *)&address, size) == 0);
-    CHECK(listen(listener, 1) == 0 && getsockname(listener, (struct sockaddr *)&address, &size) == 0);
-    CHECK(connect(fd, (struct sockaddr *)&address, size) == 0);
-    sender->ssl = connection_make(context, fd);
-    receiver->ssl = connection_make(context, accept(listener, NULL, NULL));
-    CHECK(close(listener) == 0);
+    BIO *socket = BIO_new_socket(end.fd, BIO_CLOSE);
+    CHECK(buffer != NULL && socket != NULL && BIO_set_buffer_size(buffer, BUFFER_BYTES) == 1);
+    SSL_set_bio(end.ssl, BIO_push(buffer, socket), buffer);
+    return end.ssl;
 }
 
 static void *send_main(void *owner)
 {
     struct end *end = owner;
     size_t sent = 0;
-    CHECK(SSL_connect(end->ssl) == 1 && SSL_write_ex(end->ssl, end->memory, end->size_bytes, &sent) == 1);
+    CHECK(SSL_write_ex(end->ssl, end->memory, end->size_bytes, &sent) == 1);
     CHECK(BIO_flush(SSL_get_wbio(end->ssl)) > 0);
     return NULL;
 }
@@ -94,7 +61,6 @@ static void *send_main(void *owner)
 static void *receive_main(void *owner)
 {
     struct end *end = owner;
-    CHECK(SSL_accept(end->ssl) == 1);
     for (size_t at = 0, got = 0; at < end->size_bytes; at += got) {
         CHECK(SSL_read_ex(end->ssl, end->memory + at, end->size_bytes - at, &got) == 1);
     }
@@ -112,12 +78,12 @@ int main(int argc, char **argv)
     struct end ends[2 * STREAMS_MAX];
     uint8_t *from = memory_make(size_bytes);
     uint8_t *to = memory_make(size_bytes);
-    SSL_CTX *context = context_make();
     memset(from, 'x', size_bytes);
     for (uint64_t i = 0, part = size_bytes / streams; i < streams; i++) {
-        ends[2 * i] = (struct end){.memory = from + i * part, .size_bytes = part};
-        ends[2 * i + 1] = (struct end){.memory = to + i * part, .size_bytes = part};
-        pair_connect(context, &ends[2 * i], &ends[2 * i + 1]);
+        struct tls_pair_end client, server;
+        tls_pair_connect(&client, &server);
+        ends[2 * i] = (struct end){.ssl = buffered(client), .memory = from + i * part, .size_bytes = part};
+        ends[2 * i + 1] = (struct end){.ssl = buffered(server), .memory = to + i * part, .size_bytes = part};
     }
     CHECK(puts("filled") >= 0 && fflush(stdout) == 0);
     while (getchar() != EOF) {
@@ -136,6 +102,5 @@ int main(int argc, char **argv)
     for (uint64_t i = 0; i < 2 * streams; i++) {
         SSL_free(ends[i].ssl);
     }
-    SSL_CTX_free(context);
     return 0;
 }
