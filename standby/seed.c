@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <linux/fs.h>
+#include <malloc.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <signal.h>
@@ -26,6 +27,7 @@
 #include "standby/sandbox.h"
 #include "standby/wan_link.h"
 
+#define HEAP_BYTES  (16 << 20) /* more than the buffers of one piece */
 #define POOL_DEVICE "drover-pool-tpool"
 #define MARK_MAGIC  UINT64_C(0x6472767365656431) /* "drvseed1" */
 #define MARK_WORDS  5u
@@ -113,6 +115,9 @@ void seed_process_start(void)
     (void)setsockopt(SEED_LINE_FD, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
     (void)setsockopt(SEED_LINE_FD, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)); /* a relay has its own */
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
+    /* Returning each piece's buffers to the kernel would double the target's CPU time. Both calls are hints. */
+    (void)mallopt(M_MMAP_THRESHOLD, HEAP_BYTES);
+    (void)mallopt(M_TRIM_THRESHOLD, HEAP_BYTES);
 }
 
 /* The I/O priority follows the nice value. */
