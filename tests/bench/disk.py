@@ -4,10 +4,12 @@
 A small guest in drover-vmm drives each. Both are 16 GiB thin volumes in the same pool, and have a snapshot. DRBD by hand has a large
 activity log, more buffers, and its flushes on. Figures: requests that reach the disks of both hosts for each of the guest's, which is the goal,
 and microseconds for a request. Each round goes to new random places, so most writes copy or allocate a chunk.
+All runs twice: on NVMe disks, which have FUA, and on virtio disks, where Linux replaces FUA by a flush.
 An emulated host is slow and noisy, so times come with their spread, and only their ratios mean something."""
 from __future__ import annotations
 
 import json
+import multiprocessing
 import os
 import statistics
 import sys
@@ -26,6 +28,7 @@ SPAN_MIB, MILLISECONDS = 128, 1000
 SIZE = 2 * SPAN_MIB << 20
 LARGE_MIB, FILLED_MIB = 16 << 10, 64
 GUEST = "/run/disks.elf"
+NVME, NVME_BYTES = "nvme0n1", 4 << 30
 UID = "00000000000000be"
 TOOL, FOLDER, LOAD = "/run/disk_tool", "/var/lib/drover/disks", "/run/diskload"
 DROVER, HAND = "drover", "peer"
@@ -54,10 +57,15 @@ drbdsetup connect hand ipv4:{own}:7801 ipv4:{peer}:7801 --protocol=C --max-buffe
 class Disks:
     """Both, on the first of two hosts."""
 
-    def __init__(self, hosts: list[Host], size: int = SIZE, filled_mib: int = SPAN_MIB) -> None:
+    def __init__(self, hosts: list[Host], size: int = SIZE, filled_mib: int = SPAN_MIB, nvme: bool = False) -> None:
         self.hosts, self.size = hosts, size
         for number, host in enumerate(hosts):
             host.put(os.path.join(paths.build_dir(), "tests", "lab", "disk_tool"), TOOL)
+            if nvme:
+                self.below = [NVME] * len(hosts)
+                host.run(f"modprobe nvme; until test -e /dev/{NVME}; do sleep 0.2; done; grep -qx 1 /sys/block/{NVME}/queue/fua")
+                host.run([TOOL, FOLDER, "pool-add", f"/dev/{NVME}"], timeout=120)
+                continue
             self.below = [os.path.basename(host.run(f"readlink /dev/disk/by-id/virtio-shared{n}").out.strip()) for n in range(2)]
             # LVM must not see the other host's pool.
             device = f"/sys/block/{self.below[1 - number]}/device"
@@ -114,21 +122,35 @@ def requests(stat: str) -> int:
 
 
 def summary(found: dict[str, list[dict[str, float]]]) -> dict[str, Any]:
-    """Of one kind: the medians, and how the ratios of all rounds spread."""
+    """Of one kind: the median times, the mean requests, and how the ratios of all rounds spread."""
     ratios = sorted(one["us"] / other["us"] for one, other in zip(found[DROVER], found[HAND]))
     result: dict[str, Any] = {name: round(statistics.median(run["us"] for run in runs), 1) for name, runs in found.items()}
     result["ratio"] = round(result[DROVER] / result[HAND], 3)
     result["ratios"] = [round(ratios[0], 3), round(ratios[-1], 3)]
-    result["below"] = {name: round(statistics.median(run["below"] for run in runs), 2) for name, runs in found.items()}
+    result["below"] = {name: round(statistics.mean(run["below"] for run in runs), 2) for name, runs in found.items()}
     result["below_ratio"] = round(result["below"][DROVER] / result["below"][HAND], 3)
     return result
 
 
-def body(runs: int, target: str) -> int:
+def plug_nvme(lab: cluster.Lab) -> None:
+    for host in lab.hosts:
+        path = os.path.join(lab.run.disks, f"{host.name}-nvme.raw")
+        with open(path, "wb") as disk:
+            disk.truncate(NVME_BYTES)
+        host.power_cut()
+        host.devices = ["-drive", f"file={path},format=raw,cache=unsafe,if=none,id=nvme", "-device", f"nvme,drive=nvme,serial={host.name}"]
+        host.power_on()
+    for host in lab.hosts:
+        host.wait_ready(400)
+
+
+def measure_all(runs: int, nvme: bool) -> dict[str, dict[str, Any]]:
     found: dict[str, dict[str, list[dict[str, float]]]] = {kind: {name: [] for name in DEVICES} for kind in KINDS}
     with cluster.Lab(hosts=2) as lab:
         lab.start()
-        disks = Disks(lab.hosts, LARGE_MIB << 20, FILLED_MIB)
+        if nvme:
+            plug_nvme(lab)
+        disks = Disks(lab.hosts, LARGE_MIB << 20, FILLED_MIB, nvme)
         disks.snapshot()
         lab.hosts[0].put(os.path.join(paths.build_dir(), "tests", "guests", "disks.elf"), GUEST)
         for number in range(runs):
@@ -137,20 +159,33 @@ def body(runs: int, target: str) -> int:
                 for name in names[number % 2:] + names[:number % 2]:
                     results[name].append(disks.measure(name, kind, number * len(KINDS) + index))
                 paths.note(f"round {number + 1}, {kind}: " + str({name: figures[-1] for name, figures in results.items()}))
+    return {f"{'nvme' if nvme else 'no_fua'}_{kind}": summary(results) for kind, results in found.items()}
+
+
+def body(runs: int, nvme: bool, target: str) -> int:
+    figures = measure_all(runs, nvme)
     with open(target, "w", encoding="ascii") as f:
-        json.dump({kind: summary(results) for kind, results in found.items()}, f)
+        json.dump(figures, f)
     return 0
 
 
-def run(runs: int, say: Callable[[str], None]) -> dict[str, Any]:
+def run_lab(runs: int, nvme: bool) -> dict[str, Any]:
+    """In a child, because a process can create only one lab."""
     with tempfile.NamedTemporaryFile() as target:
-        if cluster.run(lambda _detach: body(runs, target.name)) != 0:
-            return {"bench": "disk", "whole": False}
+        child = multiprocessing.get_context("fork").Process(target=lambda: sys.exit(cluster.run(lambda _detach: body(runs, nvme, target.name))))
+        child.start()
+        child.join()
+        if child.exitcode != 0:
+            raise paths.LabError("the measurement has failed")
         with open(target.name, encoding="ascii") as f:
-            kinds = json.load(f)
+            return dict(json.load(f))
+
+
+def run(runs: int, say: Callable[[str], None]) -> dict[str, Any]:
+    kinds = run_lab(runs, nvme=True) | run_lab(runs, nvme=False)
     missed = [kind for kind, figures in kinds.items() if figures["below_ratio"] > GOAL]
     for kind, figures in kinds.items():
-        say(f"{kind:12} drover {figures[DROVER]:.0f} us, DRBD by hand {figures[HAND]:.0f}; ratio "
+        say(f"{kind:19} drover {figures[DROVER]:.0f} us, DRBD by hand {figures[HAND]:.0f}; ratio "
             f"{figures['ratio']:.2f} ({figures['ratios'][0]:.2f} to {figures['ratios'][1]:.2f}); requests below: "
             + ", ".join(f"{figures['below'][name]:.2f}" for name in (DROVER, HAND)))
     for kind in missed:

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """A new replica and a replica move, beside a plain copy of the same data, in three emulated hosts (tests/lab/).
 
-Each host sends at most LINK_MBITS, which emulated hosts can fill. A time runs from the first MiB on the target's cable until the cluster
-has the replica in sync; `total_s` includes creating the volume, and `wire_s` ends when the cable has carried as much as the data."""
+Each host sends at most LINK_MBITS. The replica travels over TLS, which an emulated Xeon of 2 GHz encrypts at 30 Mbit/s; `busy`, the
+highest share of CPU time in use on a host, shows whether the link was the limit. A time runs from the first MiB on the target's cable
+until the cluster has the replica in sync; `total_s` includes creating the volume, and `wire_s` ends when the cable has carried as much as
+the data."""
 from __future__ import annotations
 
 import json
@@ -20,8 +22,8 @@ from lab import cluster, drover, paths  # noqa: E402
 from lab.host import Host  # noqa: E402
 
 GOAL = 1 / 0.8
-LINK_MBITS = 40
-DISKS = {"full": (96, 96), "mostly_empty": (512, 16)}  # MiB in all, and written
+LINK_MBITS = 16
+DISKS = {"full": (64, 64), "mostly_empty": (512, 16)}  # MiB in all, and written
 LIMIT_S = 300
 COPY = "/var/lib/drover/plain-copy"
 
@@ -40,8 +42,21 @@ def wait(what: str, is_done: Callable[[], bool]) -> None:
         time.sleep(0.5)
 
 
-def timed(what: str, targets: list[Host], data_mib: int, is_done: Callable[[], bool]) -> dict[str, float]:
+def cpu_ticks(host: Host) -> tuple[int, int]:
+    """Idle, and in all."""
+    ticks = [int(word) for word in host.run("head -n 1 /proc/stat").out.split()[1:9]]
+    return ticks[3] + ticks[4], sum(ticks)
+
+
+def busiest(before: dict[Host, tuple[int, int]]) -> float:
+    after = {host: cpu_ticks(host) for host in before}
+    return max(1 - (after[host][0] - idle) / (after[host][1] - total) for host, (idle, total) in before.items())
+
+
+def timed(what: str, targets: list[Host], data_mib: int, start: Callable[[], object], is_done: Callable[[], bool]) -> dict[str, float]:
+    ticks = {host: cpu_ticks(host) for host in targets[0].lab.hosts}
     began, before, flowing, carried, looked = time.monotonic(), received(targets), 0.0, 0.0, 0.0
+    start()
     while (now := time.monotonic()) < began + LIMIT_S:
         if not flowing and received(targets) > before + (1 << 20):
             flowing = now
@@ -51,6 +66,7 @@ def timed(what: str, targets: list[Host], data_mib: int, is_done: Callable[[], b
             looked = now
             if is_done():
                 figures = {"s": time.monotonic() - flowing, "total_s": time.monotonic() - began, "wire_s": carried - flowing}
+                figures["busy"] = busiest(ticks)
                 paths.note(f"{what}, {data_mib} MiB: {figures}")
                 return figures
         time.sleep(0.05)
@@ -80,17 +96,17 @@ class Disk:
     def plain_copy(self) -> dict[str, float]:
         source, target = self.hosts[:2]
         sink = target.spawn(f"socat -u -b 262144 TCP-LISTEN:7999,reuseaddr - | dd of={COPY} bs=1M iflag=fullblock oflag=direct conv=fsync")
-        source.spawn(f"{self.read} | socat -u -b 262144 - TCP:{target.address}:7999,retry=50,interval=0.2")
-        figures = timed("the plain copy", [target], self.data_mib, sink.ended.is_set)
+        send = f"{self.read} | socat -u -b 262144 - TCP:{target.address}:7999,retry=50,interval=0.2"
+        figures = timed("the plain copy", [target], self.data_mib, lambda: source.spawn(send), sink.ended.is_set)
         target.run(f"test $(stat -c %s {COPY}) = {self.data_mib << 20} && rm {COPY}")
         return figures
 
     def replicate(self, *words: str) -> dict[str, float]:
         self.wait_verified()
         before = self.in_sync()
-        self.api.ask("disk", *words)
         targets = [host for host in self.hosts if host not in before]
-        figures = timed(f"disk {words[0]}", targets, self.data_mib, lambda: any(host in targets for host in self.in_sync()))
+        figures = timed(f"disk {words[0]}", targets, self.data_mib, lambda: self.api.ask("disk", *words),
+                        lambda: any(host in targets for host in self.in_sync()))
         if len({host.run(f"{self.read} | cksum", timeout=LIMIT_S).out for host in self.in_sync()}) != 1:
             raise paths.LabError(f"the replicas of {self.name} differ")
         return figures
@@ -110,7 +126,7 @@ class Disk:
 def summary(rounds: list[dict[str, dict[str, float]]], way: str) -> dict[str, Any]:
     own, plain = (statistics.median(found[name]["s"] for found in rounds) for name in (way, "plain"))
     return {"drover": round(own, 1), "peer": round(plain, 1), "ratio": round(own / plain, 2),
-            **{name: round(statistics.median(found[way][name] for found in rounds), 1) for name in ("total_s", "wire_s")}}
+            **{name: round(statistics.median(found[way][name] for found in rounds), 2) for name in ("total_s", "wire_s", "busy")}}
 
 
 def body(runs: int, target: str) -> int:
@@ -145,7 +161,7 @@ def run(runs: int, say: Callable[[str], None]) -> dict[str, Any]:
             kinds = json.load(f)
     for kind, figures in kinds.items():
         say(f"{kind:20} drover {figures['drover']} s ({figures['total_s']} s in all), plain copy {figures['peer']} s; "
-            f"ratio {figures['ratio']}")
+            f"ratio {figures['ratio']}; the busiest host used {figures['busy']:.0%} of its CPU")
     missed = [kind for kind, figures in kinds.items() if kind.endswith("full") and figures["ratio"] > GOAL]
     for kind in missed:
         say(f"  missed: {kind}: ratio {kinds[kind]['ratio']}, goal {GOAL}")
