@@ -94,6 +94,26 @@ def case_a_drain_follows_the_migration_settings(c: Cluster) -> None:
         one.ok("vm", "kill", "mover")
 
 
+def case_a_drain_raises_the_downtime_limit(c: Cluster) -> None:
+    """Limits that cannot be met are no fault of the target. Only the fastest hosts meet the cluster's limit of 1 ms."""
+    c.hosts_have_kvm()
+    with Servers(c, 2) as servers:
+        for server in servers:
+            server.start("--address", server.ip)
+        together(servers)
+        one = servers[0]
+        one.ok("cluster", "set", "migration-downtime", "1")
+        start_mover(one)
+        source = owner(servers)
+        until("the guest counts", lambda: last_beat(source)[0])
+        source.shape("eth0", 20)
+        source.refused("vm", "migrate", "mover", "--deadline", "1", says="cannot be met")
+        need(one.vm("mover")["failures"] == [], f"the target is blamed: {one.vm('mover')['failures']}")
+        need(source.popen("node", "drain", source.name).wait(300) == 0, f"the drain failed: {one.drover('events').stdout}")
+        need(owner(servers) is not source, "the VM has not moved")
+        one.ok("vm", "kill", "mover")
+
+
 def case_a_fast_link_gets_eight_streams(c: Cluster) -> None:
     """Both ends of the connections for leases and Raft mark their packets, so that switches can prefer them to the streams."""
     c.hosts_have_kvm()

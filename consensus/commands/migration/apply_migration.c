@@ -401,7 +401,7 @@ int apply_migration_notice(struct apply_step *step, const Drover__MigrationNotic
         return rv;
     }
     if (before->source_host_id != order->host_id || order->text[0] == '\0' ||
-        !wants_rdma(before)) {
+        !(wants_rdma(before) || (step->record->level >= 3 && apply_postcopy_known(step)))) {
         return step_refuse(step, DROVER_EBADINPUT, "migration_notice_invalid",
                            "only the source host can report a migration notice");
     }

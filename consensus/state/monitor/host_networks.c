@@ -72,6 +72,7 @@ bool host_networks_share_nic(const struct host_network *one, const struct host_n
 struct host_network host_networks_rdma(const struct host_networks *networks)
 {
     const struct host_network *found = host_networks_by_kind(networks, DROVER__NETWORK_KIND__NETWORK_KIND_RDMA);
+    found = found != NULL ? found : host_networks_by_kind(networks, DROVER__NETWORK_KIND__NETWORK_KIND_MIGRATION);
     found = found != NULL ? found : host_networks_by_kind(networks, DROVER__NETWORK_KIND__NETWORK_KIND_CLUSTER);
     return found != NULL ? *found : (struct host_network){0};
 }

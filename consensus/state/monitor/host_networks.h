@@ -36,7 +36,7 @@ const struct host_network *host_networks_by_kind(const struct host_networks *net
 const struct host_network *host_networks_by_ip(const struct host_networks *networks, const char *ip);
 /* Whether two networks of one host compete for bandwidth. */
 bool host_networks_share_nic(const struct host_network *one, const struct host_network *other);
-/* The network of rdma-address, which is the cluster network unless it is set; zeroed: not known. */
+/* The network of rdma-address, by default the first migration network, or else the cluster network; zeroed: not known. */
 struct host_network host_networks_rdma(const struct host_networks *networks);
 /* "cluster", "migration", "storage", "second", "rdma" or "unknown". */
 const char *host_networks_kind_name(Drover__NetworkKind kind);

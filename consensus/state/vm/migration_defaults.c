@@ -22,9 +22,10 @@ void migration_defaults_fill(const Drover__ClusterState *record, const Drover__H
 {
     bool postcopy_asked = order->postcopy != DROVER__MIGRATION_POSTCOPY__MIGRATION_POSTCOPY_NEVER;
     bool first_try = order->placement == NULL || order->placement->tries <= 1;
-    /* RDMA rules out post-copy, and an explicit request outranks a default. A try may have failed because of RDMA. */
+    /* RDMA rules out post-copy and predictions, and an explicit request outranks a default. A try may have failed
+     * because of RDMA. */
     if (order->transport == DROVER__MIGRATION_TRANSPORT__MIGRATION_TRANSPORT_TCP && !order->transport_given &&
-        !postcopy_asked && first_try) {
+        !postcopy_asked && first_try && !order->predict_only) {
         order->transport = record->migration_transport;
     }
     if (!postcopy_asked && !order->postcopy_given && !source_may_vanish(source, order->placement)) {

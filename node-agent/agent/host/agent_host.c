@@ -596,7 +596,10 @@ static void on_rdma_named(void *owner, const struct own_ips *named)
 static int find_rdma_address(struct agent_host *host, const char *own, struct error *err)
 {
     const char *configured = host->context->config->rdma_address;
-    const char *address = configured[0] != '\0' ? configured : own;
+    const char *dedicated = host->context->config->migration_address;
+    char first[INET6_ADDRSTRLEN];
+    (void)snprintf(first, sizeof(first), "%.*s", (int)strcspn(dedicated, " "), dedicated);
+    const char *address = configured[0] != '\0' ? configured : first[0] != '\0' ? first : own;
     if (own_ips_is_ip(address)) {
         return take_rdma_address(host, address, err);
     }

@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "consensus/state/cluster_state.h"
 #include "consensus/state/vm/migration_rdma.h"
 #include "node-agent/decide/host/host_core_private.h"
 #include "proto/old_vmm.h"
@@ -104,6 +105,12 @@ static const char *failed_ip(const struct host_core *core, struct host_vm *vm, c
     return connected && vm->route.to.kind != DROVER__NETWORK_KIND__NETWORK_KIND_CLUSTER ? vm->route.to.ip : "";
 }
 
+/* Whether the source's VMM gave up on the downtime limit or the deadline. In all releases, it names the option to raise. */
+static bool missed_limits(const char *reason)
+{
+    return strstr(reason, "(--max-downtime ") != NULL || strstr(reason, "(--deadline ") != NULL;
+}
+
 /* `unable`: the target could not take the guest, so another host shall be tried first. */
 static void state_abort(struct host_core *core, struct host_vm *vm,
                         const Drover__VmRecord *record, Drover__MigrationAbortBy by,
@@ -114,7 +121,7 @@ static void state_abort(struct host_core *core, struct host_vm *vm,
     abort.next_epoch = migration->next_epoch;
     abort.by = by;
     abort.reason = (char *)(uintptr_t)host_reason(core, reason, migration->target_host_id);
-    abort.unable = unable && core->level >= 1 && !migration->predict_only;
+    abort.unable = unable && core->level >= 1 && !migration->predict_only && !missed_limits(reason);
     char rdma_ip[INET6_ADDRSTRLEN];
     abort.failed_ip = (char *)(uintptr_t)failed_ip(core, vm, record, reason, rdma_ip);
     HOST_STATE(core, vm, migration_abort, MIGRATION_ABORT, &abort, now_ms);
@@ -265,21 +272,38 @@ static const char *end_reason(const struct host_core *core, const struct host_vm
     return why != NULL ? why : otherwise;
 }
 
-/* What the VMM says that is not as it was asked for, such as RDMA that fell back to TCP. */
+/* Why the migration is not on the network that it should take; "": it is, or an event has told already. */
+static const char *detour(const struct host_core *core, const struct host_vm *vm, const Drover__Migration *migration,
+                          char ret_text[MIGRATION_ROUTE_TEXT_SIZE])
+{
+    struct host_networks target;
+    if (core->level < 3 || vm->route_epoch != migration->next_epoch || migration->failed_ip[0] != '\0' ||
+        migration->predict_only) {
+        return "";
+    }
+    host_networks_read(cluster_state_host(core->state, migration->target_host_id), &target);
+    return migration_route_detour(&core->networks, &target, &vm->route, ret_text);
+}
+
+/* What is not as it was asked for, such as RDMA that fell back to TCP, or a fallback to another network. */
 static void state_notice(struct host_core *core, struct host_vm *vm,
                          const struct host_vmm *vmm, const Drover__Migration *migration,
                          uint64_t now_ms)
 {
+    char buffer[MIGRATION_ROUTE_TEXT_SIZE];
     const Drover__VmMigrationStatus *report = report_of(vmm, migration);
     bool rdma = migration->transport ==
                 DROVER__MIGRATION_TRANSPORT__MIGRATION_TRANSPORT_RDMA;
-    if (!rdma || report == NULL || report->notice[0] == '\0' ||
-        migration->notice[0] != '\0' || has_failed(report)) {
+    if (report == NULL || migration->notice[0] != '\0' || has_failed(report)) {
+        return;
+    }
+    const char *text = rdma ? report->notice : detour(core, vm, migration, buffer);
+    if (text[0] == '\0') {
         return;
     }
     Drover__MigrationNotice notice = DROVER__MIGRATION_NOTICE__INIT;
     notice.next_epoch = migration->next_epoch;
-    notice.text = (char *)(uintptr_t)host_reason(core, report->notice, migration->target_host_id);
+    notice.text = (char *)(uintptr_t)host_reason(core, text, migration->target_host_id);
     HOST_STATE(core, vm, migration_notice, MIGRATION_NOTICE, &notice, now_ms);
 }
 

@@ -101,18 +101,47 @@ unsigned migration_route_rank(const struct migration_route_view *view,
     return taken;
 }
 
-struct migration_route migration_route_guess(const Drover__HostRecord *source, const Drover__HostRecord *target)
+static struct migration_route guess(const struct host_networks *source, const struct host_networks *target)
 {
-    struct migration_route_view view = {0};
+    struct migration_route_view view = {.source = *source, .target = *target};
     struct migration_route routes[MIGRATION_ROUTES_MAX];
-    host_networks_read(source, &view.source);
-    host_networks_read(target, &view.target);
     for (unsigned i = 0; i < view.target.count; i++) {
         const struct host_network *like = host_networks_by_kind(&view.source, view.target.at[i].kind);
         (void)snprintf(view.from_ip[i], sizeof(view.from_ip[i]), "%s", like != NULL ? like->ip : "");
     }
     (void)migration_route_rank(&view, routes); /* at least one */
     return routes[0];
+}
+
+struct migration_route migration_route_guess(const Drover__HostRecord *source, const Drover__HostRecord *target)
+{
+    struct host_networks from, to;
+    host_networks_read(source, &from);
+    host_networks_read(target, &to);
+    return guess(&from, &to);
+}
+
+const char *migration_route_detour(const struct host_networks *source, const struct host_networks *target,
+                                   const struct migration_route *taken, char ret_text[MIGRATION_ROUTE_TEXT_SIZE])
+{
+    const struct migration_route best = guess(source, target);
+    const char *kind = host_networks_kind_name(taken->to.kind);
+    ret_text[0] = '\0';
+    if (is_dedicated(target, taken->to.ip)) {
+        return ret_text;
+    }
+    if (host_networks_by_kind(target, DEDICATED) != NULL) {
+        (void)snprintf(ret_text, MIGRATION_ROUTE_TEXT_SIZE,
+                       "over the %s network: the target is unreachable on the migration network", kind);
+    } else if (host_networks_by_kind(source, DEDICATED) != NULL) {
+        (void)snprintf(ret_text, MIGRATION_ROUTE_TEXT_SIZE,
+                       "over the %s network: the target has no valid migration-address", kind);
+    } else if (best.to.kind != taken->to.kind && migration_route_mbits(&best) > migration_route_mbits(taken)) {
+        (void)snprintf(ret_text, MIGRATION_ROUTE_TEXT_SIZE,
+                       "over the %s network: the target is unreachable on the faster %s network", kind,
+                       host_networks_kind_name(best.to.kind));
+    }
+    return ret_text;
 }
 
 unsigned migration_route_streams(const struct migration_route *route, const struct migration_route_hosts *hosts)

@@ -11,6 +11,8 @@
 /* The cluster network and two others: the target waits two leases, and each one that is silent costs up to 0.6. */
 #define MIGRATION_ROUTES_MAX 3u
 
+#define MIGRATION_ROUTE_TEXT_SIZE 160
+
 struct migration_route {
     struct host_network from, to; /* `from` is zeroed if the source's NIC is none of its networks */
 };
@@ -30,6 +32,9 @@ unsigned migration_route_rank(const struct migration_route_view *view,
                               struct migration_route ret_routes[MIGRATION_ROUTES_MAX]);
 /* The first route between two hosts if each network reaches its like. For hosts that cannot ask the source's kernel. */
 struct migration_route migration_route_guess(const Drover__HostRecord *source, const Drover__HostRecord *target);
+/* For people: why `taken` is not the migration network, or not the fastest that both hosts have; "": it is. */
+const char *migration_route_detour(const struct host_networks *source, const struct host_networks *target,
+                                   const struct migration_route *taken, char ret_text[MIGRATION_ROUTE_TEXT_SIZE]);
 /* The speed of the slower end; 0 unless both are known. */
 uint32_t migration_route_mbits(const struct migration_route *route);
 

@@ -65,6 +65,7 @@ static void test_a_request_outranks_the_defaults_and_a_retry_does_not_lower_them
                      TRANSPORT(TCP));
     assert_int_equal(filled(world, source, (Drover__MigrationBegin){.postcopy = POSTCOPY(NOW)}).transport,
                      TRANSPORT(TCP));
+    assert_int_equal(filled(world, source, (Drover__MigrationBegin){.predict_only = true}).transport, TRANSPORT(TCP));
     assert_int_equal(filled(world, source, (Drover__MigrationBegin){.postcopy_given = true}).postcopy, POSTCOPY(NEVER));
     assert_int_equal(filled(world, source, (Drover__MigrationBegin){.max_downtime_ms = 50}).max_downtime_ms, 50);
     Drover__MigrationBegin order = {.max_downtime_ms = 600, .placement = &retry};

@@ -55,6 +55,14 @@ static void test_rdma_must_be_allowed_by_name(void **state)
     assert_refused(world_begin_over(world, 1, 2, RDMA), DROVER_EWRONGSTATE);
 }
 
+static void test_a_migration_over_tcp_may_have_a_notice(void **state)
+{
+    struct world *world = *state;
+    assert_done(world_begin(world, 1, 2));
+    assert_done(notice_say(world, 1, "over the cluster network"));
+    assert_int_equal(world_event_count(world, "migration.notice"), 1);
+}
+
 static void test_unknown_setting_is_refused(void **state)
 {
     struct world *world = *state;
@@ -162,6 +170,7 @@ int main(void)
 #define ON_WORLD(test) cmocka_unit_test_setup_teardown(test, world_setup_vm, world_teardown)
     const struct CMUnitTest tests[] = {
         ON_WORLD(test_rdma_must_be_allowed_by_name),
+        ON_WORLD(test_a_migration_over_tcp_may_have_a_notice),
         ON_WORLD(test_unknown_setting_is_refused),
         ON_WORLD(test_ready_tells_where_rdma_is_taken),
         ON_WORLD(test_fallback_is_told_once_and_kept_with_the_figures),

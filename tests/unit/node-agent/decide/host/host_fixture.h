@@ -39,7 +39,7 @@ struct host_fixture {
     size_t address_vms;       /* of so many VMs, the last time */
     bool tells_clock; /* in the last word about addresses, or that a VM has stopped */
     int64_t clock_s;
-    char notice[64];
+    char notice[128];
     bool unable;
     char failed_ip[64];
     char reason[80]; /* of a VmStopped or MigrationAbort */

@@ -182,6 +182,30 @@ static void test_source_blames_its_route_if_rdma_was_never_tried(void **state)
     assert_string_equal(f->failed_ip, "10.2.0.9");
 }
 
+/* The cluster raises the limit only for tries that no target was blamed for. */
+static void test_a_missed_downtime_limit_does_not_blame_the_target(void **state)
+{
+    struct host_fixture *f = *state;
+    uint64_t vm = source(f);
+    f->says_error = "the downtime would be 500 ms and the limit is 300 ms; raise it (--max-downtime 600)";
+    says_move(f, vm, 1, DROVER__VM_RUN_STATE__VM_RUN_RUNNING, DROVER__VM_MIGRATION_STATE__VM_MIGRATION_FAILED);
+    assert_int_equal(f->proposed, DROVER__COMMAND__WHAT_MIGRATION_ABORT);
+    assert_false(f->unable);
+}
+
+static void test_source_tells_of_a_fallback_to_another_network(void **state)
+{
+    struct host_fixture *f = *state;
+    const struct host_networks own = {
+        .count = 1, .at = {{.kind = DROVER__NETWORK_KIND__NETWORK_KIND_MIGRATION, .ip = "10.9.0.1"}}};
+    const struct migration_route route = {.to.kind = DROVER__NETWORK_KIND__NETWORK_KIND_CLUSTER};
+    uint64_t vm = source(f);
+    host_core_networks(f->core, &own);
+    host_core_move_routed(f->core, vm, 2, &route);
+    moves_on(f, vm);
+    assert_string_equal(f->notice, "over the cluster network: the target has no valid migration-address");
+}
+
 static void test_moves_share_the_bandwidth_of_their_host(void **state)
 {
     struct host_fixture *f = *state;
@@ -485,6 +509,8 @@ int main(void)
         HOST_TEST(test_source_blames_the_rdma_address_for_a_failure_over_rdma),
         HOST_TEST(test_source_blames_its_route_after_a_fallback_from_rdma),
         HOST_TEST(test_source_blames_its_route_if_rdma_was_never_tried),
+        HOST_TEST(test_a_missed_downtime_limit_does_not_blame_the_target),
+        HOST_TEST(test_source_tells_of_a_fallback_to_another_network),
         HOST_TEST(test_moves_share_the_bandwidth_of_their_host),
         HOST_TEST(test_source_that_handed_over_waits_for_the_target),
         HOST_TEST(test_source_reclaims_on_the_targets_word_only),

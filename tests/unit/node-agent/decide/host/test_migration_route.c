@@ -126,6 +126,31 @@ static void test_only_a_lost_connection_blames_the_route(void **state)
     assert_false(migration_route_blamed("no start command from the source: no answer in time"));
 }
 
+/* If the migration takes the networks at that position. */
+static const char *detour(const struct migration_route_view *view, unsigned index)
+{
+    static char text[MIGRATION_ROUTE_TEXT_SIZE];
+    const struct migration_route taken = {view->source.at[index], view->target.at[index]};
+    return migration_route_detour(&view->source, &view->target, &taken, text);
+}
+
+static void test_a_fallback_is_explained(void **state)
+{
+    struct migration_route_view view = {0};
+    add(&view, KIND(CLUSTER), 1, 1000, 1000);
+    add(&view, KIND(SECOND), 3, 1000, 1000);
+    assert_string_equal(detour(&view, 0), "");
+    assert_string_equal(detour(&view, 1), "");
+    add(&view, KIND(STORAGE), 2, 10000, 10000);
+    assert_string_equal(detour(&view, 0), "over the cluster network: the target is unreachable on the faster storage network");
+    assert_string_equal(detour(&view, 2), "");
+    add_end(&view.source, KIND(MIGRATION), 4, 1, 1000);
+    assert_string_equal(detour(&view, 2), "over the storage network: the target has no valid migration-address");
+    add_far(&view, KIND(MIGRATION), 4, 1000, 4);
+    assert_string_equal(detour(&view, 2), "over the storage network: the target is unreachable on the migration network");
+    assert_string_equal(detour(&view, 3), "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -136,6 +161,7 @@ int main(void)
         cmocka_unit_test(test_a_target_of_an_older_release_has_the_cluster_network),
         cmocka_unit_test(test_streams_follow_link_and_cpus),
         cmocka_unit_test(test_only_a_lost_connection_blames_the_route),
+        cmocka_unit_test(test_a_fallback_is_explained),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
