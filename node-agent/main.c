@@ -248,6 +248,9 @@ int main(int argc, char **argv)
         return EXIT_SUCCESS;
     case CONFIG_ACTION_PRINT_TIMING:
         return print_timing(&config);
+    case CONFIG_ACTION_VALIDATE:
+        (void)puts("the settings are valid");
+        return EXIT_SUCCESS;
     case CONFIG_ACTION_RUN:
         break;
     }

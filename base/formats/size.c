@@ -5,12 +5,15 @@
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
 #include "base/err.h"
 
 #define FRACTION_DIGITS 7u /* 10^7 << 40 has room in 64 bits; what follows counts for nothing */
+#define RATE_WHOLE_MAX  1000000u
+#define RATE_TEXT_SIZE  32
 
 struct number {
     uint64_t whole, fraction, scale; /* whole + fraction / scale */
@@ -159,4 +162,43 @@ int size_read(const char *text, char unit, uint64_t *ret_bytes, struct error *er
                          number.whole, number.whole / 1000, number.whole % 1000, number.mark);
     }
     return to_bytes(&number, shift, ret_bytes);
+}
+
+bool size_read_bit_rate(const char *text, uint64_t *ret_bytes)
+{
+    static const char prefixes[] = "KMG";
+    struct number number = {.scale = 1};
+    const char *at = skip_blanks(text);
+    if (!take_number(&at, true, &number) || number.whole >= RATE_WHOLE_MAX || number.mark == ',') {
+        return false;
+    }
+    at = skip_blanks(at);
+    const char *prefix = *at != '\0' ? strchr(prefixes, toupper((unsigned char)*at)) : NULL;
+    if (prefix == NULL) {
+        return false;
+    }
+    bool small_b = *at == *prefix && (strcmp(at + 1, "b") == 0 || strcmp(at + 1, "b/s") == 0); /* "mb" is bytes */
+    if (!small_b && strncasecmp(at + 1, "bit", 3) != 0 && strncmp(at + 1, "bps", 3) != 0) {
+        return false;
+    }
+    uint64_t bytes = 1000 / 8;
+    for (; prefix > prefixes; prefix--) {
+        bytes *= 1000;
+    }
+    *ret_bytes = number.whole * bytes + number.fraction * bytes / number.scale;
+    return *ret_bytes > 0;
+}
+
+int size_read_rate(const char *text, char unit, uint64_t *ret_bytes, struct error *err)
+{
+    char size[RATE_TEXT_SIZE];
+    size_t length = strlen(text);
+    if (size_read_bit_rate(text, ret_bytes)) {
+        return 0;
+    }
+    if (length < 3 || length >= sizeof(size) || strcmp(text + length - 3, "B/s") != 0) {
+        return size_read(text, unit, ret_bytes, err);
+    }
+    (void)snprintf(size, sizeof(size), "%.*s", (int)length - 2, text);
+    return size_read(size, unit, ret_bytes, err);
 }

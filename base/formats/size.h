@@ -6,6 +6,7 @@
 #ifndef DROVER_BASE_FORMATS_SIZE_H
 #define DROVER_BASE_FORMATS_SIZE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct error;
@@ -18,5 +19,9 @@ struct error;
  * whole MiB, below 16 MiB to KiB. DROVER_EBADINPUT when it is no size, or beyond 64 bits; `err` gets a line only where the text may mean two sizes.
  */
 int size_read(const char *text, char unit, uint64_t *ret_bytes, struct error *err);
+/* "20Mbit", "1 Gbps", "500Mb", "500Mb/s" as bytes per second; these prefixes are powers of 1000. False: it is no bit rate. */
+bool size_read_bit_rate(const char *text, uint64_t *ret_bytes);
+/* A bit rate, or as size_read() a size that "/s" may follow. */
+int size_read_rate(const char *text, char unit, uint64_t *ret_bytes, struct error *err);
 
 #endif

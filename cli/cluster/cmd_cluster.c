@@ -350,7 +350,7 @@ static int print_status(const json_t *answer)
     }
     if (json_is_true(json_object_get(json_object_get(answer, "settings"),
                                      "allow_unencrypted_rdma"))) {
-        (void)printf("RDMA      allowed for migrations that request it; these are not encrypted\n");
+        (void)printf("RDMA      allowed; migrations that use it are not encrypted\n");
     }
     if (json_is_true(json_object_get(json_object_get(answer, "settings"), "strict"))) {
         (void)printf("strict    on: a VM starts only if it could fail over\n");
@@ -434,17 +434,15 @@ static int set_heal_after(struct cli *cli, const char *text)
     return status;
 }
 
-/* "50M", "1 GB", "50MB/s", "none" */
+/* "50M", "1 GB", "50MB/s", "400Mbit", "none" */
 static int set_fill_limit(struct cli *cli, const char *text)
 {
     uint64_t bytes = 0, mib = 0;
     json_t *answer = NULL;
     if (strcmp(text, "none") != 0) {
-        char size[32];
-        size_t length = strlen(text);
-        length -= length > 3 && strcmp(text + length - 3, "B/s") == 0 ? 2 : 0; /* "b/s" would be bits */
-        (void)snprintf(size, sizeof(size), "%.*s", (int)length, text);
-        int rv = size_read(length < sizeof(size) ? size : text, SIZE_OF_API, &bytes, NULL);
+        bool in_bits = size_read_bit_rate(text, &bytes);
+        int rv = in_bits ? 0 : size_read_rate(text, SIZE_OF_API, &bytes, NULL);
+        bytes -= in_bits ? bytes % (1u << 20) : 0;
         mib = bytes >> 20;
         if (rv != 0 || bytes % (1u << 20) != 0 || mib < 1 || mib > 1024) {
             return cli_usage("cluster set", "fill-limit must be 1M to 1G per second, or none, not %s", text);
@@ -550,7 +548,7 @@ static int set_migration_downtime(struct cli *cli, const char *text)
 {
     uint64_t ms = 0;
     json_t *answer = NULL;
-    int status = cli_parse_number("cluster set", "migration-downtime", text, 1, 60000, &ms);
+    int status = cli_parse_ms("cluster set", "migration-downtime", text, 60000, &ms);
     status = status != CLI_OK ? status : set_number(cli, "migration_downtime_ms", ms, &answer);
     if (status == CLI_OK && !cli->json) {
         (void)printf("migration-downtime is %" PRIu64 " ms\n", cli_number(answer, "migration_downtime_ms"));
@@ -646,7 +644,8 @@ static int run_set(struct cli *cli, int argc, char **argv)
                                         "encrypt-replication, "
                                         "snapshots, heal-after, fill-limit, backup-time, backup-days, backup-weeks, "
                                         "migration-transport, migration-downtime, migration-post-copy, "
-                                        "backup-months, import-copies, balance, failing-hosts or disk-promise",
+                                        "backup-months, import-copies, balance, failing-hosts or disk-promise. "
+                                        "Each host's own settings are in /etc/drover/droverd.conf",
                          argv[1]);
     }
     if (!on && strcmp(argv[2], "off") != 0) {

@@ -258,6 +258,23 @@ const char *cli_size_field(const json_t *object, const char *key, char text[CLI_
     return size_field(object, key, &bytes) ? cli_size(bytes, text) : cli_text(object, key);
 }
 
+int cli_parse_ms(const char *verb, const char *option, const char *text, uint64_t most_ms, uint64_t *ret_ms)
+{
+    char *unit = NULL;
+    double number = strtod(text, &unit);
+    bool plain = (size_t)(unit - text) == strspn(text, "0123456789.");
+    unit += strspn(unit, " ");
+    bool seconds = strcmp(unit, "s") == 0;
+    bool whole_ms = (unit[0] == '\0' || strcmp(unit, "ms") == 0) && strchr(text, '.') == NULL;
+    double ms = seconds ? number * 1000 + 0.5 : number;
+    if (!plain || !(seconds || whole_ms) || ms < 1 || ms >= (double)most_ms + 1) {
+        return cli_usage(verb, "%s: specify 1 to %llu milliseconds, such as 500 or 0.5s, not \"%s\"", option,
+                         (unsigned long long)most_ms, text);
+    }
+    *ret_ms = (uint64_t)ms;
+    return CLI_OK;
+}
+
 int cli_parse_number(const char *verb, const char *option, const char *text,
                      uint64_t least, uint64_t most, uint64_t *ret_value)
 {

@@ -133,6 +133,8 @@ uint64_t cli_bytes_field(const json_t *object, const char *key); /* 0: there is 
 /* A whole number in [least, most]; CLI_USAGE with the reason otherwise. */
 int cli_parse_number(const char *verb, const char *option, const char *text,
                      uint64_t least, uint64_t most, uint64_t *ret_value);
+/* "500", "500ms" or "0.5s", from 1 to `most_ms`; CLI_USAGE with the reason otherwise. */
+int cli_parse_ms(const char *verb, const char *option, const char *text, uint64_t most_ms, uint64_t *ret_ms);
 /* From now on SIGINT does not end the program, but is told by cli_sleep_ms(). */
 void cli_catch_interrupt(void);
 /* Sleeps; true at once when an interrupt came that was to be caught. */

@@ -101,8 +101,8 @@ static int parse_goal(const char *verb, int option, const char *text, json_t *bo
 {
     bool deadline = option == OPTION_DEADLINE;
     uint64_t number = 0;
-    int status = cli_parse_number(verb, deadline ? "--deadline" : "--max-downtime", text,
-                                  1, UINT32_MAX, &number);
+    int status = deadline ? cli_parse_number(verb, "--deadline", text, 1, UINT32_MAX, &number)
+                          : cli_parse_ms(verb, "--max-downtime", text, UINT32_MAX, &number);
     if (status == CLI_OK &&
         json_object_set_new(body, deadline ? "deadline_s" : "max_downtime_ms",
                             json_integer((json_int_t)number)) != 0) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* drover standby token, from, set, end, save, load */
-#include <ctype.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <spawn.h>
 #include <stdio.h>
@@ -14,6 +14,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/formats/size.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
 #include "cli/core/file_text.h"
@@ -44,19 +45,12 @@ static void put(json_t *body, const char *key, const char *text)
 /* Lines are sold by their bits. */
 static void put_limit(json_t *body, const char *key, const char *text)
 {
-    static const char *const units[] = {"kbit", "kbps", "mbit", "mbps", "gbit", "gbps"};
-    char *unit = NULL, size[32];
-    double number = text != NULL ? strtod(text, &unit) : 0, bits = 1000;
-    for (size_t i = 0; text != NULL && number > 0 && number < 1e6 && i < sizeof(units) / sizeof(units[0]);
-         bits *= i % 2 == 1 ? 1000 : 1, i++) {
-        const char *typed = unit + strspn(unit, " ");
-        bool small_b =
-            typed[0] == toupper(units[i][0]) && (strcmp(typed + 1, "b") == 0 || strcmp(typed + 1, "b/s") == 0);
-        if (small_b || strncasecmp(typed, units[i], strlen(units[i])) == 0) {
-            (void)snprintf(size, sizeof(size), "%.0fK", number * bits / 8192 + 0.5);
-            put(body, key, size);
-            return;
-        }
+    char size[32];
+    uint64_t bytes = 0;
+    if (text != NULL && size_read_bit_rate(text, &bytes)) {
+        (void)snprintf(size, sizeof(size), "%" PRIu64 "K", (bytes + 1023) / 1024);
+        put(body, key, size);
+        return;
     }
     put(body, key, text != NULL && (strcasecmp(text, "none") == 0 || strcmp(text, "0") == 0) ? "" : text);
 }

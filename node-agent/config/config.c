@@ -36,6 +36,7 @@ enum setting_kind {
     SETTING_MS,
     SETTING_SECONDS,
     SETTING_BYTES,
+    SETTING_RATE,
     SETTING_BOOL,
     SETTING_NETWORKS, /* IP addresses, some with "/BITS", with blanks or commas between them */
     SETTING_IPS,      /* the same without "/BITS", and only a few */
@@ -85,10 +86,10 @@ static const struct setting settings[] = {
             "memory reserved for the host [2G + 2 %; 512M in a failover]"),
     SETTING("migration-address", SETTING_IPS, migration_address, "IP...",
             "addresses for incoming migrations [the fastest of address, disk-address and address2]"),
-    SETTING("migration-bandwidth", SETTING_BYTES, move_bandwidth, "SIZE",
+    SETTING("migration-bandwidth", SETTING_RATE, move_bandwidth, "SIZE",
             "limit for outgoing migrations in bytes per second, 0: none [3/4 of the NIC speed]"),
     SETTING("rdma-address", SETTING_TEXT, rdma_address, "IP",
-            "address for incoming migrations over RDMA [the host of address]"),
+            "address for incoming migrations over RDMA [the first migration-address, or the host of address]"),
     SETTING("shutdown-move", SETTING_SECONDS, shutdown_move_s, "SECONDS",
             "time allowed for migrating VMs away before a host shutdown [300]"),
     SETTING("shutdown-stop", SETTING_SECONDS, shutdown_stop_s, "SECONDS",
@@ -267,6 +268,12 @@ int config_set(struct agent_config *config, const char *key, const char *value,
         if (size_read(value, 'B', (uint64_t *)at, &doubt) != 0) {
             return error_set(err, DROVER_EBADINPUT, "%s: %s '%s': %s", where, key, value,
                              doubt.text[0] != '\0' ? doubt.text : "specify a size such as 512M or 2G");
+        }
+        return 0;
+    case SETTING_RATE:
+        if (size_read_rate(strcmp(value, "none") == 0 ? "0" : value, 'B', (uint64_t *)at, &doubt) != 0) {
+            return error_set(err, DROVER_EBADINPUT, "%s: %s '%s': %s", where, key, value,
+                             doubt.text[0] != '\0' ? doubt.text : "specify a rate such as 100M (bytes per second) or 800Mbit");
         }
         return 0;
     case SETTING_MS:
@@ -499,6 +506,9 @@ static enum config_action action_of(const char *option)
     if (strcmp(option, "--version") == 0) {
         return CONFIG_ACTION_VERSION;
     }
+    if (strcmp(option, "--validate") == 0) {
+        return CONFIG_ACTION_VALIDATE;
+    }
     return strcmp(option, "--print-timing") == 0 ? CONFIG_ACTION_PRINT_TIMING
                                                  : CONFIG_ACTION_RUN;
 }
@@ -526,7 +536,7 @@ int config_load(int argc, char **argv, struct agent_config *ret_config,
     }
     const char *path = NULL;
     int rv = 0;
-    if (action == CONFIG_ACTION_RUN || action == CONFIG_ACTION_PRINT_TIMING) {
+    if (action == CONFIG_ACTION_RUN || action == CONFIG_ACTION_PRINT_TIMING || action == CONFIG_ACTION_VALIDATE) {
         rv = find_file(argc, argv, &path, err);
         rv = rv != 0 ? rv
                      : load_file(&config, path != NULL ? path : CONFIG_PATH_DEFAULT,
@@ -555,7 +565,8 @@ int config_help(char *text, size_t size)
         snprintf(text, size,
                  "droverd runs on every host of a Drover cluster. It replicates the cluster state, runs the\nhost's "
                  "virtual machines and serves the API and the web UI.\n\nusage: droverd [--config FILE] [--SETTING "
-                 "VALUE]...\n       droverd --print-timing [--lease-ms MS]\n       droverd --version | "
+                 "VALUE]...\n       droverd --validate [--config FILE]\n       droverd --print-timing [--lease-ms MS]\n"
+                 "       droverd --version | "
                  "--help\n\nSettings are read from %s as KEY = VALUE. The command line overrides them:\n\n",
                  CONFIG_PATH_DEFAULT);
     for (size_t i = 0; i < SETTING_COUNT && used >= 0 && (size_t)used < size; i++) {

@@ -59,6 +59,7 @@ enum config_action {
     CONFIG_ACTION_HELP,
     CONFIG_ACTION_VERSION,
     CONFIG_ACTION_PRINT_TIMING,
+    CONFIG_ACTION_VALIDATE,
 };
 
 /* Defaults, then the file that --config names (or the default one, if it exists), then the rest of the command line. */

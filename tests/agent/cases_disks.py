@@ -26,10 +26,14 @@ def case_disks_without_storage(c):
 def case_limit_of_filling(c):
     """1G is 1024M; what is more, or no size, is refused."""
     one = c.hosts[0]
-    for typed, got in (("1G", 1024), ("1024M", 1024), ("0,5 GB", 512), ("50m", 50), ("40MB/s", 40), ("none", 0)):
+    for typed, got in (("1G", 1024), ("1024M", 1024), ("0,5 GB", 512), ("50m", 50), ("40MB/s", 40), ("50Mb/s", 5), ("500Mb", 59), ("none", 0)):
         need(one.ok("cluster", "set", "fill-limit", typed)["fill_mib_per_second"] == got, f"{typed} is not {got} MiB a second")
-    for typed in ("2G", "1025M", "0M", "M", "50", "1.5G", "50Mb/s"):
+    for typed in ("2G", "1025M", "0M", "M", "50", "1.5G", "5Mbit"):
         one.refused("cluster", "set", "fill-limit", typed, says="fill-limit")
+    for typed, got in (("500", 500), ("250 ms", 250), ("0.5s", 500), ("60s", 60000)):
+        need(one.ok("cluster", "set", "migration-downtime", typed)["migration_downtime_ms"] == got, f"{typed} is not {got} ms")
+    for typed in ("0.5", "0", "61s", "1e3", "s", "nan", "1.2.3s"):
+        one.refused("cluster", "set", "migration-downtime", typed, says="milliseconds")
 
 
 def case_what_disks_may_have_together(c):

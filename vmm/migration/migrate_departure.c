@@ -137,7 +137,7 @@ static void rdma_config(struct migrate_rdma *rdma, const Drover__ControlMigrate 
         return;
     }
     config->rdma_address = beside ? order->rdma_address : NULL;
-    config->notice = "over TCP: this VM was started without --rdma";
+    config->notice = "over TCP: this VM was started without --rdma; in a cluster, its next migration can use RDMA";
     if (rdma != NULL) {
         config->rdma = migrate_rdma_transport(rdma);
         config->notice = migrate_rdma_notice(rdma);

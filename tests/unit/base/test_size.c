@@ -91,6 +91,23 @@ static void test_a_number_without_a_unit_may_be_bytes(void **state)
     assert_int_equal(bytes, UINT64_C(16777215) << 40);
 }
 
+static void test_a_rate_is_in_bits_or_in_bytes(void **state)
+{
+    static const struct {
+        const char *text;
+        uint64_t bytes; /* NONE: refused */
+    } cases[] = {{"500Mbit", 62500000}, {"500 Mb", 62500000},    {"500Mb/s", 62500000},  {"2,5 Gbps", 312500000},
+                 {"20 mbit/s", 2500000}, {"800kbps", 100000},    {"100MB/s", 100 << 20}, {"100mb", 100 << 20},
+                 {"100M", 100 << 20},   {"0", 0},                {"0Mbit", NONE},        {"1,500Mbit", NONE},
+                 {"100MBps", NONE},     {"9999999Gbit", NONE},   {"B/s", NONE},          {"Mbit", NONE}};
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        uint64_t bytes = NONE;
+        int rv = size_read_rate(cases[i].text, 'B', &bytes, NULL);
+        assert_int_equal(rv == 0 ? bytes : NONE, cases[i].bytes);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -98,6 +115,7 @@ int main(void)
         cmocka_unit_test(test_what_may_be_two_sizes_is_refused_with_both),
         cmocka_unit_test(test_the_api_wants_a_unit_and_has_points_only_before_fractions),
         cmocka_unit_test(test_a_number_without_a_unit_may_be_bytes),
+        cmocka_unit_test(test_a_rate_is_in_bits_or_in_bytes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

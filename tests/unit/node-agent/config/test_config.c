@@ -87,6 +87,8 @@ static void test_sizes_are_read_as_people_type_them(void **state)
     assert_int_equal(load(fixture, "name = n1\nmemory-reserve = 4 GB # for the host\nmigration-bandwidth = 1,5G\n", NULL, NULL), 0);
     assert_true(fixture->config.memory_reserve_bytes == UINT64_C(4) << 30);
     assert_true(fixture->config.move_bandwidth == UINT64_C(1536) << 20);
+    assert_int_equal(load(fixture, "name = n1\nmigration-bandwidth = 800Mbit\n", NULL, NULL), 0);
+    assert_int_equal(fixture->config.move_bandwidth, 100000000);
 }
 
 static void test_a_remark_is_no_part_of_the_value(void **state)
