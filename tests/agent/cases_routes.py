@@ -141,4 +141,5 @@ def case_a_fast_link_gets_eight_streams(c: Cluster) -> None:
         source.ok("vm", "kill", "mover")
 
 
-CASES = [case_migration_takes_the_fastest_network, case_a_drain_follows_the_migration_settings, case_a_fast_link_gets_eight_streams]
+CASES = [case_migration_takes_the_fastest_network, case_a_drain_follows_the_migration_settings, case_a_drain_raises_the_downtime_limit,
+         case_a_fast_link_gets_eight_streams]
