@@ -96,10 +96,14 @@ static void test_a_rate_is_in_bits_or_in_bytes(void **state)
     static const struct {
         const char *text;
         uint64_t bytes; /* NONE: refused */
-    } cases[] = {{"500Mbit", 62500000}, {"500 Mb", 62500000},    {"500Mb/s", 62500000},  {"2,5 Gbps", 312500000},
-                 {"20 mbit/s", 2500000}, {"800kbps", 100000},    {"100MB/s", 100 << 20}, {"100mb", 100 << 20},
-                 {"100M", 100 << 20},   {"0", 0},                {"0Mbit", NONE},        {"1,500Mbit", NONE},
-                 {"100MBps", NONE},     {"9999999Gbit", NONE},   {"B/s", NONE},          {"Mbit", NONE}};
+    } cases[] = {{"500Mbit", 62500000},  {"500 Mb", 62500000},
+                 {"500Mb/s", 62500000},  {"2,5 Gbps", 312500000},
+                 {"20 mbit/s", 2500000}, {"800kbps", 100000},
+                 {"100MB/s", 100 << 20}, {"100mb", 100 << 20},
+                 {"100M", 100 << 20},    {"0", 0},
+                 {"0Mbit", NONE},        {"1,500Mbit", NONE},
+                 {"100MBps", NONE},      {"9999999Gbit", NONE},
+                 {"B/s", NONE},          {"Mbit", NONE}};
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         uint64_t bytes = NONE;

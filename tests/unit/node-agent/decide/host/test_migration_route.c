@@ -142,12 +142,14 @@ static void test_a_fallback_is_explained(void **state)
     assert_string_equal(detour(&view, 0), "");
     assert_string_equal(detour(&view, 1), "");
     add(&view, KIND(STORAGE), 2, 10000, 10000);
-    assert_string_equal(detour(&view, 0), "over the cluster network: the target is unreachable on the faster storage network");
+    assert_string_equal(detour(&view, 0),
+                        "over the cluster network: the target is unreachable on the faster storage network");
     assert_string_equal(detour(&view, 2), "");
     add_end(&view.source, KIND(MIGRATION), 4, 1, 1000);
     assert_string_equal(detour(&view, 2), "over the storage network: the target has no valid migration-address");
     add_far(&view, KIND(MIGRATION), 4, 1000, 4);
-    assert_string_equal(detour(&view, 2), "over the storage network: the target is unreachable on the migration network");
+    assert_string_equal(detour(&view, 2),
+                        "over the storage network: the target is unreachable on the migration network");
     assert_string_equal(detour(&view, 3), "");
 }
 
