@@ -107,7 +107,7 @@ def case_a_drain_raises_the_downtime_limit(c: Cluster) -> None:
         source = owner(servers)
         until("the guest counts", lambda: last_beat(source)[0])
         source.shape("eth0", 20)
-        source.refused("vm", "migrate", "mover", "--deadline", "1", says="cannot be met")
+        source.refused("vm", "migrate", "mover", "--deadline", "1", says="raise it")
         need(one.vm("mover")["failures"] == [], f"the target is blamed: {one.vm('mover')['failures']}")
         need(source.popen("node", "drain", source.name).wait(300) == 0, f"the drain failed: {one.drover('events').stdout}")
         need(owner(servers) is not source, "the VM has not moved")

@@ -108,7 +108,7 @@ static const char *failed_ip(const struct host_core *core, struct host_vm *vm, c
 /* Whether the source's VMM gave up on the downtime limit or the deadline. In all releases, it names the option to raise. */
 static bool missed_limits(const char *reason)
 {
-    return strstr(reason, "(--max-downtime ") != NULL || strstr(reason, "(--deadline ") != NULL;
+    return strstr(reason, "(--max-downtime") != NULL || strstr(reason, "(--deadline") != NULL;
 }
 
 /* `unable`: the target could not take the guest, so another host shall be tried first. */
