@@ -36,6 +36,7 @@ class Lab:
         self.media_dir = guest_disk.ensure() if media else None
         self.here, self.is_stock = here, is_stock
         self.saved = None  # the folder of the state that its hosts start from (saved.py)
+        self.installed_release = None  # the commit whose packages new stock hosts have, if not this tree's
         self.run = paths.RunDir(run_id)
         self.initrd = os.path.join(self.run.disks, "initrd")
         self.kit = os.path.join(self.run.disks, "kit.ext4")

@@ -3,23 +3,36 @@
 from __future__ import annotations
 
 import concurrent.futures
+import functools
 import os
 import subprocess
 from typing import TYPE_CHECKING
 
 from . import paths
+from .scenario import Skipped
 
 if TYPE_CHECKING:
     from .cluster import Lab
     from .host import Host
 
 OLD = "5823d9b"
+NOT_HERE = 77  # exit status of tests/lab/release: this checkout lacks the commit
 PROGRAMS = {"droverd": "/usr/sbin", "drover": "/usr/bin", "drover-vmm": "/usr/bin"}
 
 
 def folder() -> str:
     """Of its programs; built on first use, which needs this machine's network: call it in before()."""
     return subprocess.run([os.path.join(paths.LAB_DIR, "release"), OLD], check=True, capture_output=True, text=True).stdout.strip()
+
+
+@functools.cache
+def packages(commit: str) -> str:
+    """The repository of that commit's own Debian packages, as a tar file. Built on first use, as folder() is."""
+    made = subprocess.run([os.path.join(paths.LAB_DIR, "release"), "--packages", commit], check=False, capture_output=True, text=True)
+    if made.returncode != 0:
+        problem = made.stderr.strip().rpartition("error: ")[2]
+        raise Skipped(problem) if made.returncode == NOT_HERE else paths.LabError(problem)
+    return made.stdout.strip()
 
 
 def put_programs(host: Host, source: str) -> None:

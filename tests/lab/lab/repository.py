@@ -26,12 +26,17 @@ def _key(debian: str | None = None) -> str:
     return image.key_of([debian or image.release()], [*sorted(files), *kit.programs().values()])
 
 
-def _make(work: str, log: str, debian: str) -> None:
-    """For another release than this machine's from the sources, in a Debian of that release, which make-repo keeps for the next time."""
-    ready = [f"DROVER_REPO_CACHE={work}/cache", f"DROVER_REPO_BUILD={paths.build_dir()}"] if debian == image.release() else []
-    image.run(["env", f"DROVER_REPO_KEY={work}/key", *ready, os.path.join(paths.TOP_DIR, "deploy", "make-repo"), "--release", debian,
+def make(sources: str, work: str, log: str, debian: str, build: str = "") -> None:
+    """Writes repository.tar in `work`, with the make-repo of that source tree. It packs the programs in `build`, or else compiles them.
+    For another release than this machine's it always compiles, in a Debian of that release, which make-repo keeps for the next time."""
+    ready = [f"DROVER_REPO_CACHE={work}/cache", f"DROVER_REPO_BUILD={build}"] if debian == image.release() else []
+    image.run(["env", f"DROVER_REPO_KEY={work}/key", *ready, os.path.join(sources, "deploy", "make-repo"), "--release", debian,
                f"{work}/repository"], log)
     subprocess.run(["tar", "-C", f"{work}/repository", "-cf", f"{work}/repository.tar", "."], check=True)
+
+
+def _make(work: str, log: str, debian: str) -> None:
+    make(paths.TOP_DIR, work, log, debian, paths.build_dir())
 
 
 def ensure(debian: str | None = None) -> str:
@@ -64,9 +69,9 @@ def other_programs() -> dict[str, str]:
     return {path: files + path for path in ("/usr/sbin/droverd", "/usr/bin/drover", "/usr/bin/drover-vmm")}
 
 
-def offer(host: Host, debian: str | None = None) -> None:
-    """The repository in a host, which has no other: the two lines of docs/tutorial/first-cluster.md."""
-    host.put(ensure(debian), "/run/repository.tar")
+def offer(host: Host, debian: str | None = None, archive: str | None = None) -> None:
+    """The repository in a host, which has no other: the two lines of docs/tutorial/first-cluster.md. `archive`: another one than this tree's."""
+    host.put(archive or ensure(debian), "/run/repository.tar")
     host.run(f"mkdir -p {IN_HOST} && tar -C {IN_HOST} -xf /run/repository.tar && rm -f /run/repository.tar "
              "/etc/apt/sources.list /etc/apt/sources.list.d/*", timeout=120)
     host.run(f"echo 'deb [signed-by={IN_HOST}/drover.gpg] file:{IN_HOST} {debian or image.release()} main' "

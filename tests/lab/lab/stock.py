@@ -12,7 +12,7 @@ import threading
 import time
 from typing import TYPE_CHECKING
 
-from . import image, net, paths, qemu, repository, saved, stock_image
+from . import image, net, old_release, paths, qemu, repository, saved, stock_image
 from .host import DATA_DISK_BYTES, Host
 
 if TYPE_CHECKING:
@@ -136,9 +136,9 @@ def _finish(host: Host) -> None:
     host.run(f"{OWN_GRUB} && sync", timeout=BOOT_S)
 
 
-def _install(host: Host) -> None:
+def _install(host: Host, packages: str) -> None:
     host.run(f"date -s @{time.time():.3f}")
-    repository.offer(host, image.stock_release())
+    repository.offer(host, image.stock_release(), packages)
     repository.install(host)
     host.run(FORGET, timeout=BOOT_S)
 
@@ -158,14 +158,15 @@ def ensure_booted(lab: Lab, refresh: bool = False) -> str:
 def ensure(lab: Lab, refresh: bool = False) -> str:
     """The folder with disk and state that the lab's hosts start from; all are off. Made first if it isn't there."""
     host = lab.hosts[0]
+    packages = old_release.packages(lab.installed_release) if lab.installed_release else repository.ensure(image.stock_release())
 
     def install(folder: str) -> None:
         lab.saved = ensure_booted(lab, refresh)
         host.wipe()
         subprocess.run(["cp", "--sparse=always", os.path.join(lab.saved, saved.MEMORY), folder], check=True)
-        saved.save(host, folder, _install)
+        saved.save(host, folder, lambda host: _install(host, packages))
 
-    key = saved.key_of(host, [*qemu.command_line(host), stock_image.ensure(), repository.ensure(image.stock_release()), RECIPE])
+    key = saved.key_of(host, [*qemu.command_line(host), stock_image.ensure(), packages, RECIPE])
     folder = saved.take(lab, INSTALLED, "the saved state of a stock host with Drover", key, install, refresh)
     host.wipe()
     return folder
