@@ -15,7 +15,7 @@ DISK = "disk.raw"
 UUID = "5c0b1a6e-3d4f-4f0e-9a57-0d6f6a0c7b12"
 # Beside what Debian calls important: "SSH server" and "standard system" of the installer, as far as it changes how a host starts and ends.
 PACKAGES = ["linux-image-amd64", "initramfs-tools", "zstd", "grub-pc", "openssh-server", "dbus", "libpam-systemd", "apparmor", "bash-completion",
-            "ca-certificates", "curl", "lvm2", "socat"]
+            "ca-certificates", "curl", "lvm2", "socat", "sshfs"]
 FROM_DROVER = "libraft0"  # Drover's repository has it
 # "Only the drivers that this system needs", as the installer offers it.
 INITRD_MODULES = ["virtio_pci", "virtio_blk", "ext4", "crc32c_generic"]
