@@ -120,9 +120,9 @@ def suspended(s: Scenario, guest: Guest) -> Iterator[dict[str, Any]]:
     top = f"drover-{disk['uid']}"
     s.check(len(in_sync(disk)) == 2, f"the disk is not redundant: {disk['copies']}")
     lock = f"/var/lib/drover/disks/{top}.lock"  # else droverd would resume it
-    host.run(["systemd-run", "--quiet", "--collect", "--unit=hold-disk", "flock", lock, "sleep", "600"])
+    host.run(["systemd-run", "--quiet", "--collect", "--unit=hold-disk", "flock", lock, "sh", "-c", "touch /run/disk-held; exec sleep 600"])
     try:
-        host.run(f"{DMSETUP} suspend --nolockfs {top}")
+        host.run(f"until rm /run/disk-held 2> /dev/null; do sleep 0.2; done; {DMSETUP} suspend --nolockfs {top}")
         yield disk
     finally:
         host.run(f"{DMSETUP} resume {top}; systemctl stop hold-disk")
