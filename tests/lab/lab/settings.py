@@ -60,8 +60,9 @@ def patience() -> list[str]:
 
 
 def pause() -> list[str]:
-    """For moves: what they may stop the guest for. The default, but where the machine is so busy that hosts can't keep to it."""
-    return [] if slack() == 1.0 else ["--max-downtime", str(int(PAUSE_DEFAULT_MS * slack()))]
+    """For moves: what they may stop the guest for. The default is one for real hosts, so it scales as the lease does."""
+    factor = max(time_scale(), slack())
+    return [] if factor == 1.0 else ["--max-downtime", str(int(PAUSE_DEFAULT_MS * factor))]
 
 
 def droverd_conf():
