@@ -30,7 +30,7 @@
 #include "migration/source.h"
 #include "migration/target.h"
 #include "node-agent/migration/move_relay.h"
-#include "tests/bench/tls_pair.h"
+#include "tests/bench/tls/tls_pair.h"
 #include "vmm/memory/guest_ram.h"
 
 #define MIB         (UINT64_C(1) << 20)

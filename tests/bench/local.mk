@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # What benchmarks need beside small guests (tests/guests) and drover-vmm itself.
 noinst_PROGRAMS += tests/bench/engine
-tests_bench_engine_SOURCES = tests/bench/engine.c tests/bench/tls_pair.c tests/bench/tls_pair.h
+tests_bench_engine_SOURCES = tests/bench/engine.c tests/bench/tls/tls_pair.c tests/bench/tls/tls_pair.h
 tests_bench_engine_LDADD = node-agent/libagent.a consensus/libconsensus.a fencing/libfencing.a $(VMM_LIBS) $(OPENSSL_LIBS) $(UV_LIBS)
 EXTRA_DIST += tests/bench/engine.py
 noinst_PROGRAMS += tests/bench/standby
@@ -26,7 +26,7 @@ tests_bench_relief_LDADD = $(DECIDE_LIBS)
 EXTRA_DIST += tests/bench/relief.py
 EXTRA_DIST += tests/bench/resync.py
 noinst_PROGRAMS += tests/bench/tls_copy
-tests_bench_tls_copy_SOURCES = tests/bench/tls_copy.c tests/bench/tls_pair.c tests/bench/tls_pair.h
+tests_bench_tls_copy_SOURCES = tests/bench/tls/tls_copy.c tests/bench/tls/tls_pair.c tests/bench/tls/tls_pair.h
 tests_bench_tls_copy_LDADD = base/libbase.a $(OPENSSL_LIBS)
 EXTRA_DIST += tests/bench/migrate_pause.py tests/bench/migrate_tls.py
 noinst_PROGRAMS += tests/bench/pairs

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An encrypted migration through the agents, beside a bare TLS copy of as many bytes (tls_copy.c) and QEMU with TLS; and
+"""An encrypted migration through the agents, beside a bare TLS copy of as many bytes (tls/tls_copy.c) and QEMU with TLS; and
 how many KVM calls interrupt the vCPUs for each GiB.
 
 A small guest runs and checks its own pages. The rest of its memory is filled from outside with random bytes, and compared

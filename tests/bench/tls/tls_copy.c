@@ -17,7 +17,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "tests/bench/tls_pair.h"
+#include "tests/bench/tls/tls_pair.h"
 
 #define MIB          (UINT64_C(1) << 20)
 #define STREAMS_MAX  8u

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Both ends of a TLS 1.3 connection on the loopback. No certificate is verified, as both ends are this process. */
-#ifndef DROVER_TESTS_BENCH_TLS_PAIR_H
-#define DROVER_TESTS_BENCH_TLS_PAIR_H
+#ifndef DROVER_TESTS_BENCH_TLS_TLS_PAIR_H
+#define DROVER_TESTS_BENCH_TLS_TLS_PAIR_H
 
 #include <openssl/ssl.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/bench/tls_pair.h"
+#include "tests/bench/tls/tls_pair.h"
 
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
