@@ -60,7 +60,8 @@ def test_commands_get_input_output_status_and_a_terminal(directory, root):
         assert container.run("cat /data") == (0, data, b"")
         assert container.run("kill -9 $$")[0] == 137
         assert container.sh("echo $COLOR") == "deep blue"
-        assert container.run("stty size; echo $TERM; tty", terminal=True)[1].split()[:3] == [b"31", b"99", b"vt100"]
+        sized = 'until [ -n "$(stty size 2> /dev/null)" ]; do sleep 1; done'  # crun sets the size while the command starts
+        assert container.run(f"{sized}; stty size; echo $TERM; tty", terminal=True)[1].split()[:3] == [b"31", b"99", b"vt100"]
         with container.exec_start("no-such-program") as link:
             status, _, errors = harness.exec_result(link)
             assert status == 127 and b"no-such-program" in errors, errors
