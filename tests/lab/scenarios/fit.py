@@ -10,7 +10,7 @@ import tempfile
 import time
 from typing import TYPE_CHECKING
 
-from lab import foreign_disk, net, paths, records, scenario
+from lab import foreign_disk, guest_disk, net, paths, records, scenario
 
 if TYPE_CHECKING:
     from lab.scenario import Scenario
@@ -27,6 +27,7 @@ def before() -> None:
     """The check does not install these packages: they bring mdadm and its services."""
     if not all(map(os.path.exists, TOOLS)):
         raise scenario.Skipped("libguestfs is missing: sudo deploy/install-packages convert")
+    guest_disk.ensure()
 
 
 def fit(s: Scenario, disk: str, work: str) -> dict[str, object]:

@@ -8,7 +8,7 @@ import tempfile
 import time
 from typing import TYPE_CHECKING, Any
 
-from lab import foreign_disk, image, net, records, settings
+from lab import foreign_disk, guest_disk, image, net, records, settings
 
 if TYPE_CHECKING:
     from lab.scenario import Scenario
@@ -32,6 +32,10 @@ ethernet0.virtualDev = "e1000"
 ethernet0.addressType = "static"
 ethernet0.address = "{foreign_disk.MAC}"
 """
+
+
+def before() -> None:
+    guest_disk.ensure()
 
 
 def fill_folder(s: Scenario) -> None:

@@ -8,7 +8,7 @@ import tempfile
 import time
 from typing import TYPE_CHECKING
 
-from lab import alone, guest_modules, image, initrd, net, paths
+from lab import alone, guest_disk, guest_modules, image, initrd, net, paths
 
 if TYPE_CHECKING:
     from lab.host import Host
@@ -36,6 +36,10 @@ grep eth0 /proc/interrupts
 echo "guest: $(basename "$(readlink /sys/class/net/eth0/device/driver)") at $(cat /sys/class/net/eth0/speed), up"
 exec /bin/recordd /dev/sda
 """
+
+
+def before() -> None:
+    guest_disk.ensure()
 
 
 def make_guest(s: Scenario) -> None:

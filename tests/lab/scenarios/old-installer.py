@@ -25,6 +25,10 @@ ANSWERS = ("lowmem=+0 priority=critical locale=en_US.UTF-8 keymap=us hostname=ol
            "netcfg/confirm_static=true mirror/country=manual mirror/http/hostname=10.77.0.1 mirror/http/directory=/none mirror/http/proxy=")
 
 
+def before() -> None:
+    guest_disk.ensure()
+
+
 def unpack(s: Scenario, hosts: list[Host]) -> None:
     """The installer's kernel and its first file system, as they are on its CD-ROM."""
     with tempfile.TemporaryDirectory(dir=s.lab.run.disks) as work:
