@@ -2,6 +2,7 @@
 """A guest that writes faster than its move is allowed to be sent moves by post-copy. The link between the two hosts is cut in the
 middle and comes back: the guest goes on, and no page, no record and no connection is lost. Then its source's host loses its power in
 the middle: the VM comes back as if it had crashed, with all its records."""
+import json
 import time
 
 from lab import records, settings
@@ -12,6 +13,7 @@ PATIENCE_S = 180  # the guest stands as long as the link is cut, at most
 
 
 KHUGEPAGED = "/sys/kernel/mm/transparent_hugepage/khugepaged"
+USUAL_PACE = f"echo 4096 >{KHUGEPAGED}/pages_to_scan; echo 10000 >{KHUGEPAGED}/scan_sleep_millisecs"
 
 
 def hurry_khugepaged(s):
@@ -19,6 +21,21 @@ def hurry_khugepaged(s):
     that the guest waits for, with zeros."""
     for host in s.lab.hosts:
         host.run(f"echo 65536 >{KHUGEPAGED}/pages_to_scan; echo 500 >{KHUGEPAGED}/scan_sleep_millisecs")
+
+
+def huge_pages_return(s, host, vm):
+    """With khugepaged at its usual pace, so that it is the VMM's work."""
+    socket = f"/run/drover/vms/{vm['id']}.{vm['epoch']}/control.sock"
+    pid = json.loads(host.run(["drover-vmm", "control", socket, "status"]).out)["pid"]
+    began, share = time.monotonic(), 0
+    while share < 0.9 and time.monotonic() < began + 60:
+        kib = dict(line.split()[:2] for line in host.run(f"cat /proc/{pid}/smaps_rollup").out.splitlines())
+        share = int(kib["ShmemPmdMapped:"]) / int(kib["Pss_Shmem:"])
+        time.sleep(0.5)
+    s.figure("huge_pages_share", share)
+    s.figure("complete_to_huge_pages_s", time.monotonic() - began)
+    s.check(share >= 0.9, f"after a minute only {share:.0%} of the guest's memory is in huge pages")
+    hurry_khugepaged(s)
 
 
 def call(s, guest, line):
@@ -79,12 +96,14 @@ def link_is_cut(s, guest):
         s.figure("cut_noticed_s", time.monotonic() - cut)
         s.check(vm["host"] == target.name and vm["postcopy"]["source"] == source.name, f"{vm['host']}, {vm['postcopy']}")
         s.figure("left_megabytes", vm["postcopy"]["bytes_remaining"] / 1e6)
+        target.run(USUAL_PACE)
     finally:
         block(source, target, False)
     mended = time.monotonic()
     vm = s.cluster.wait_vm(guest.name, lambda vm: not vm["postcopy"], 240)
     s.figure("mended_to_complete_s", time.monotonic() - mended)
     s.check(vm["host"] == target.name, f"{vm['host']} has it")
+    huge_pages_return(s, target, vm)
     s.check("migration.complete" in kinds(s, after, guest.name), f"events: {kinds(s, after, guest.name)}")
     s.check(guest.writer.wait_count(20, 120), "no records are written after the cut")
     call(s, guest, "CHECK")
@@ -131,5 +150,5 @@ def run(s):
 
 def end(s):
     for one in s.lab.hosts:
-        one.run(f"echo 4096 >{KHUGEPAGED}/pages_to_scan; echo 10000 >{KHUGEPAGED}/scan_sleep_millisecs")
+        one.run(USUAL_PACE)
         one.run("ip route show type blackhole | while read -r _ where _; do ip route del blackhole $where; done; true", check=False)
