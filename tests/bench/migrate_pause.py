@@ -28,6 +28,7 @@ GOAL, SCALE_GOAL = 0.15, 3
 MANY_VCPUS = 16
 # name: vCPUs, memory
 SIZES = {"small": (1, "512M"), "memory": (1, "64G"), "vcpus": (MANY_VCPUS, "512M"), "large": (MANY_VCPUS, "64G")}
+SIZE_LIMIT_MS = 10000  # under the default limit, an emulated host refuses to migrate 16 vCPUs
 SIDES = ("source", "target")
 
 Figures = dict[str, float]
@@ -77,7 +78,7 @@ class Observer:
                 "observer_ms": (self.first["target"] - self.last["source"]) * 1000}
 
 
-def move_drover(cpus: int, memory: str) -> Figures:
+def move_drover(cpus: int, memory: str, limit_ms: int = 300) -> Figures:
     with tempfile.TemporaryDirectory(prefix="drover-bench-") as folder, contextlib.ExitStack() as stack:
         observer = Observer(folder, stack)
         program = cases_sizes.on_large_host(folder) if memory.endswith("G") else None
@@ -87,7 +88,7 @@ def move_drover(cpus: int, memory: str) -> Figures:
         target = start("target", "--incoming", "tcp:127.0.0.1:0")
         stack.callback(target.end)
         words = [vmm.PROGRAM, "control", source.control_path, "migrate", target.status()["incoming_uri"],
-                 "--compress", "never"]
+                 "--compress", "never", "--max-downtime", str(limit_ms)]
         figures = observer.handover(lambda: stack.enter_context(subprocess.Popen(words, stdout=subprocess.DEVNULL)))
         figures["vmm_ms"] = source.status()["migration"]["downtime_ms"]
     return figures
@@ -127,12 +128,17 @@ def beside_qemu(runs: int, say: Say) -> dict[str, Any]:
     for name, program in qemu.programs().items():
         contenders[name] = functools.partial(move_qemu, program, 0)
         contenders[f"{name} multifd"] = functools.partial(move_qemu, program, 2)
-    return dict(compare.ratios(spread(contenders, runs, say)))
+    table = spread(contenders, runs, say)
+    for name, row in table.items():
+        if name != compare.DROVER and row["guest_ms"] < row["vmm_ms"] / 2:
+            say(f"  {name} stops its guest's TSC during the pause, so the observer's figure stands in for the guest's")
+            row.update(guest_ms=row["observer_ms"], guest_p99_ms=row["observer_p99_ms"])
+    return dict(compare.ratios(table))
 
 
 def by_size(runs: int, say: Say) -> dict[str, Any]:
     """The peer is the small VM. With fewer processors than vCPUs, their states are saved in turn: that is told apart."""
-    table = spread({name: functools.partial(move_drover, *size) for name, size in SIZES.items()}, runs, say)
+    table = spread({name: functools.partial(move_drover, *size, SIZE_LIMIT_MS) for name, size in SIZES.items()}, runs, say)
     result: dict[str, Any] = {f"{name}_{key}": compare.triple(table[name][key], table["small"][key])
                               for name in ("large", "memory") for key in ("guest_ms", "observer_ms", "vmm_ms")}
     result["ms_per_vcpu"] = round((table["vcpus"]["vmm_ms"] - table["small"]["vmm_ms"]) / (MANY_VCPUS - 1), 4)

@@ -81,30 +81,31 @@ static uint32_t page_wrong(uint32_t page)
 
 struct progress {
     uint32_t beats, writes, checked, errors;
-    uint64_t longest, last_look;
 };
 
-static uint64_t look(struct progress *progress)
+static uint64_t longest_gap, last_look;
+
+/* Also runs after each printed character: where VM exits are slow, most pauses begin within a line. */
+static void look(void)
 {
     uint64_t now = tsc_read();
-    if (progress->last_look != 0 && now - progress->last_look > progress->longest) {
-        progress->longest = now - progress->last_look;
+    if (last_look != 0 && now - last_look > longest_gap) {
+        longest_gap = now - last_look;
     }
-    progress->last_look = now;
-    return now;
+    last_look = now;
 }
 
 static void beat(struct progress *progress, uint32_t khz, uint64_t late)
 {
+    uint64_t gap = longest_gap;
+    longest_gap = 0;
     print_field("beat ", ++progress->beats);
     print_field(" writes ", progress->writes);
     print_field(" checked ", progress->checked);
     print_field(" errors ", progress->errors);
-    print_field(" gap_us ", progress->longest * 1000 / khz);
+    print_field(" gap_us ", gap * 1000 / khz);
     print_field(" late_us ", late * 1000 / khz);
     print("\n");
-    progress->longest = 0;
-    progress->last_look = tsc_read(); /* the time for printing is no gap */
 }
 
 static void check(struct progress *progress, uint32_t page)
@@ -130,8 +131,10 @@ static void run(uint32_t used, uint32_t hot, uint32_t rate, uint32_t khz, bool r
     uint64_t next_write = tsc_read();
     uint64_t next_pulse = 0;
     uint32_t cold = 0, page = 0;
+    print_hook = look;
     for (;;) {
-        uint64_t now = look(&progress);
+        look();
+        uint64_t now = last_look;
         if (now >= next_beat) {
             beat(&progress, khz, now - next_beat);
             next_beat = now + per_beat;

@@ -61,10 +61,15 @@ __attribute__((weak)) void guest_ap(void)
 {
 }
 
+void (*print_hook)(void);
+
 void print(const char *text)
 {
     while (*text != '\0') {
         port_write8(PORT_SERIAL, (uint8_t)*text++);
+        if (print_hook != NULL) {
+            print_hook();
+        }
     }
 }
 

@@ -61,6 +61,8 @@ static inline uint64_t tsc_read(void)
     return (uint64_t)high << 32 | low;
 }
 
+/* Unless NULL, it is called after each printed character. */
+extern void (*print_hook)(void);
 void print(const char *text);
 void print_number(uint64_t number);
 /* "name=123" on the command line, or `otherwise`. */
