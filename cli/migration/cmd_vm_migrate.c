@@ -32,7 +32,7 @@ const char cli_vm_migrate_help[] =
     "says how much data that is; --predict says so without moving anything.\n"
     "\n"
     "  --to HOST           Same as the second argument. --target is a synonym.\n"
-    "  --max-downtime MS   Pause the guest for at most this long.\n"
+    "  --max-downtime MS   Pause the guest for at most this long, such as 50 or 2s.\n"
     "  --deadline SECONDS  Limit the duration of the migration (default: no limit).\n"
     "  --predict           Measure the guest and the network, and print an estimate without migrating.\n"
     "  --transport tcp     Use encrypted TCP.\n"
