@@ -20,19 +20,23 @@ NOT_HERE = 77  # exit status of tests/lab/release: this checkout lacks the commi
 PROGRAMS = {"droverd": "/usr/sbin", "drover": "/usr/bin", "drover-vmm": "/usr/bin"}
 
 
-def folder() -> str:
-    """Of its programs; built on first use, which needs this machine's network: call it in before()."""
-    return subprocess.run([os.path.join(paths.LAB_DIR, "release"), OLD], check=True, capture_output=True, text=True).stdout.strip()
-
-
 @functools.cache
-def packages(commit: str) -> str:
-    """The repository of that commit's own Debian packages, as a tar file. Built on first use, as folder() is."""
-    made = subprocess.run([os.path.join(paths.LAB_DIR, "release"), "--packages", commit], check=False, capture_output=True, text=True)
+def _build(*words: str) -> str:
+    made = subprocess.run([os.path.join(paths.LAB_DIR, "release"), *words], check=False, capture_output=True, text=True)
     if made.returncode != 0:
         problem = made.stderr.strip().rpartition("error: ")[2]
         raise Skipped(problem) if made.returncode == NOT_HERE else paths.LabError(problem)
     return made.stdout.strip()
+
+
+def folder(commit: str = OLD) -> str:
+    """Of its programs; built on first use, which needs this machine's network: call it in before()."""
+    return _build(commit)
+
+
+def packages(commit: str) -> str:
+    """The repository of that commit's own Debian packages, as a tar file. Built on first use, as folder() is."""
+    return _build("--packages", commit)
 
 
 def put_programs(host: Host, source: str) -> None:

@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Recovery points come from changed-block tracking, and from a thin snapshot whenever the tracked changes may be incomplete. After each
-such event, both sites have the same checksum. DROVER_LAB_FAULTS selects events, such as "crash,failover". DROVER_LAB_OLD_VMM names a
-drover-vmm without tracking, and adds that event."""
+such event, both sites have the same checksum. DROVER_LAB_FAULTS selects events, such as "crash,failover"."""
 from __future__ import annotations
 
 import os
 from typing import TYPE_CHECKING, Any
 
-from lab import nas, own_disks, replica_moves, settings, sites
+from lab import nas, old_release, own_disks, replica_moves, settings, sites
 
 if TYPE_CHECKING:
     from lab.host import Host
@@ -18,8 +17,12 @@ CLUSTER = False
 LONG = SPOILS = True
 HOSTS = 4
 NAME, SIZE_MIB = "writer", 64
-OLD_VMM = os.environ.get("DROVER_LAB_OLD_VMM", "")
-EVENTS = ["foreign_write", "migration", "crash", "repair", "rollback", "restore", "failover", *(["older_vmm"] if OLD_VMM else [])]
+OLD_RELEASE, OLD_MACHINE = "1c5d3d25", "3"  # the last one without tracking
+EVENTS = ["foreign_write", "migration", "crash", "repair", "rollback", "restore", "failover", "older_vmm"]
+
+
+def before() -> None:
+    old_release.folder(OLD_RELEASE)
 
 
 class Trial:
@@ -123,8 +126,9 @@ class Trial:
     def older_vmm(self) -> None:
         self.kill()
         for host in (host for host in self.two.first if host.is_on):
-            host.put(OLD_VMM, "/opt/old-vmm")
+            host.put(f"{old_release.folder(OLD_RELEASE)}/drover-vmm", "/opt/old-vmm")
             host.run("chmod +x /opt/old-vmm; mount --bind /opt/old-vmm /usr/bin/drover-vmm")
+        self.office.ask("vm", "set", NAME, "--machine", OLD_MACHINE)
         self.office.ask("vm", "start", NAME, timeout=300)
         self.sync(tracked=False)
 
