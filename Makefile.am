@@ -16,6 +16,10 @@ noinst_DATA =
 BUILT_SOURCES =
 CLEANFILES =
 EXTRA_DIST = autogen.sh LICENSE README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md
+# An archive has every tracked file, so that deploy/quickstart and deploy/check work from it.
+dist-hook:
+	@test -e $(srcdir)/.git || { echo "error: make dist needs a git checkout: run it in a clone" >&2; exit 1; }
+	bash -o pipefail -c "git -c safe.directory='*' -C $(srcdir) ls-files -z | tar -C $(srcdir) --null -T - -c | tar -C $(distdir) -x --skip-old-files"
 # What `make check` runs: unit tests and the simulation. Tests that need root, KVM or the lab
 # are run by deploy/check.
 TESTS = $(check_PROGRAMS) $(dist_check_SCRIPTS)

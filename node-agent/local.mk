@@ -3,8 +3,6 @@
 noinst_LIBRARIES += node-agent/libagent.a
 node_agent_libagent_a_CFLAGS = $(AM_CFLAGS) $(UV_CFLAGS) $(OPENSSL_CFLAGS) $(PROTOBUF_C_CFLAGS) $(JANSSON_CFLAGS) $(FYAML_CFLAGS)
 node_agent_libagent_a_SOURCES = \
-	+= \
-	node_agent_libagent_a_SOURCES \
 	node-agent/container.c node-agent/container.h \
 	node-agent/secret_ring.c node-agent/secret_ring.h \
 	node-agent/state_dir.c node-agent/state_dir.h \
