@@ -38,22 +38,37 @@ bool preflight_hosts(const struct cluster_state *state, const struct placement_v
     return true;
 }
 
-bool preflight_disks(const struct cluster_state *state, char *ret_why)
+/* `one_pool`: a disk with a single replica needs no second one. */
+static bool disks_in_sync(const Drover__ClusterState *record, bool one_pool, char *ret_why)
 {
-    const Drover__ClusterState *record = cluster_state_view(state);
     for (size_t i = 0; i < record->n_disks; i++) {
         const Drover__DiskRecord *disk = record->disks[i];
         unsigned usable = 0;
         for (size_t c = 0; c < disk->n_copies; c++) {
             usable += disk_copy_sound(record, disk, disk->copies[c]->host_id);
         }
-        if (usable < disk->copies_wanted && !disk->removing && disk->bin_id == 0) {
-            SAY(ret_why, "disk '%s' has %u of %u replicas in sync: see 'drover disk list'", disk->name, usable,
-                disk->copies_wanted);
+        unsigned wanted = one_pool && disk->n_copies == 1 ? 1 : disk->copies_wanted;
+        if (usable < wanted && !disk->removing && disk->bin_id == 0) {
+            SAY(ret_why, "disk '%s' has %u of %u replicas in sync: see 'drover disk list'", disk->name, usable, wanted);
             return false;
         }
     }
     return true;
+}
+
+bool preflight_disks(const struct cluster_state *state, char *ret_why)
+{
+    return disks_in_sync(cluster_state_view(state), false, ret_why);
+}
+
+bool preflight_possible_replicas(const struct cluster_state *state, char *ret_why)
+{
+    const Drover__ClusterState *record = cluster_state_view(state);
+    size_t pools = 0;
+    for (size_t i = 0; i < record->n_hosts; i++) {
+        pools += record->hosts[i]->storage != NULL && record->hosts[i]->storage->pool_bytes != 0;
+    }
+    return disks_in_sync(record, pools == 1, ret_why);
 }
 
 bool preflight_backups(const struct cluster_state *state, const struct daily_schedule_clock *clock, char *ret_why)

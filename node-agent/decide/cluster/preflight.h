@@ -21,6 +21,8 @@ bool preflight_hosts(const struct cluster_state *state, const struct placement_v
                      char *ret_why);
 /* Each disk has all of its copies: then its VM survives the loss of any one host. */
 bool preflight_disks(const struct cluster_state *state, char *ret_why);
+/* The same, but if only one host has storage, one replica is enough: a second one would never come. */
+bool preflight_possible_replicas(const struct cluster_state *state, char *ret_why);
 /* None is being made, or due. */
 bool preflight_backups(const struct cluster_state *state, const struct daily_schedule_clock *clock, char *ret_why);
 

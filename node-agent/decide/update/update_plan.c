@@ -195,7 +195,7 @@ static bool come_back(const struct update_view *view, const Drover__UpdateHost *
     if (!preflight_host(&hosts, cluster_state_host(view->state, host->host_id), text)) {
         return hold(view, AWAY_MS, text, NULL, turn);
     }
-    if (!preflight_disks(view->state, text)) {
+    if (!preflight_possible_replicas(view->state, text)) {
         return hold(view, DISK_MS, text, NULL, turn);
     }
     CLEANUP(placement_plan_done) struct placement_plan returns = {0};
@@ -419,7 +419,7 @@ bool update_plan_next(const struct update_view *view, struct update_decision *re
     if (moving_disk != NULL) {
         return hold_for_move(view, moving_disk, ret_turn);
     }
-    if (!preflight_disks(view->state, text)) {
+    if (!preflight_possible_replicas(view->state, text)) {
         return hold(view, DISK_MS, text, NULL, ret_turn);
     }
     if (!preflight_backups(view->state, view->clock, text)) {

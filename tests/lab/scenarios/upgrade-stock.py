@@ -204,6 +204,8 @@ def replicate_to_old_site(u: Upgrade) -> None:
     u.replicate("level_2_to_old")
     u.raise_level(u.two.office)
     u.check_recovery_point("mixed-point", u.replicate("level_3_to_old"))
+    # The old release would wait for a second replica of its disk before it updates the site's only host.
+    u.command(u.two.second, "vm", "delete", "mixed-point", "--disks")
 
 
 def use_old_cli(u: Upgrade) -> None:

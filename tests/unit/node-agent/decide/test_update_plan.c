@@ -435,6 +435,23 @@ static void test_a_disk_without_its_second_copy_holds_it_back(void **state)
     assert_int_equal(step_of(world, 1), INSTALLS);
 }
 
+static void test_the_only_host_with_storage_waits_for_no_second_replica(void **state)
+{
+    struct world *world = *state;
+    const struct leader leader = {.host_id = 1};
+
+    disk_world_hosts(world, 1);
+    const Drover__DiskRecord *disk = disk_world_disk(world, disk_world_whole(world, "web"));
+    assert_true(disk->n_copies == 1 && disk->copies_wanted == 2);
+    assert_done(begin(world, false, false, false));
+    all_look(world, "");
+    settle(world, &leader);
+    assert_int_equal(step_of(world, 1), INSTALLS);
+    assert_done(say(world, 1, "", ""));
+    settle(world, &leader);
+    assert_int_equal(step_of(world, 1), DONE);
+}
+
 /* The VM web runs on host 1, and has 8 GiB on hosts 1 and 2. */
 static void run_replicated(struct world *world)
 {
@@ -1190,6 +1207,7 @@ int main(void)
         STATE_TEST(test_a_host_that_hangs_while_it_installs_ends_it),
         STATE_TEST(test_what_a_host_can_not_install_ends_it_in_one_sentence),
         STATE_TEST(test_a_disk_without_its_second_copy_holds_it_back),
+        STATE_TEST(test_the_only_host_with_storage_waits_for_no_second_replica),
         STATE_TEST(test_no_host_begins_while_a_replica_moves),
         STATE_TEST(test_a_host_waits_for_a_replica_move_while_that_makes_progress),
         STATE_TEST(test_a_vm_that_can_not_leave_stops_only_if_that_was_agreed),
