@@ -18,6 +18,15 @@ LONG = SPOILS = True
 HOSTS = 4
 NAME, SIZE_MIB = "writer", 64
 OLD_RELEASE, OLD_MACHINE = "1c5d3d25", "3"  # the last one without tracking
+# Starts it as the agent of its own release did: without --cpu-limit.
+START_OLD_VMM = b"""#!/bin/sh
+for word; do
+    shift
+    [ "$word" = --cpu-limit ] || [ "$last" = --cpu-limit ] || set -- "$@" "$word"
+    last=$word
+done
+exec /opt/old-vmm "$@"
+"""
 EVENTS = ["foreign_write", "migration", "crash", "repair", "rollback", "restore", "failover", "older_vmm"]
 
 
@@ -127,7 +136,8 @@ class Trial:
         self.kill()
         for host in (host for host in self.two.first if host.is_on):
             host.put(f"{old_release.folder(OLD_RELEASE)}/drover-vmm", "/opt/old-vmm")
-            host.run("chmod +x /opt/old-vmm; mount --bind /opt/old-vmm /usr/bin/drover-vmm")
+            host.run("cat > /opt/start-old; chmod +x /opt/old-vmm /opt/start-old; mount --bind /opt/start-old /usr/bin/drover-vmm",
+                     stdin=START_OLD_VMM)
         self.office.ask("vm", "set", NAME, "--machine", OLD_MACHINE)
         self.office.ask("vm", "start", NAME, timeout=300)
         self.sync(tracked=False)
