@@ -19,7 +19,7 @@ int record_unpack(const ProtobufCMessageDescriptor *descriptor, const void *data
 void *record_copy(const void *message);
 void record_free(void *message);
 
-/* Sets a string field to a copy; -ENOMEM. */
+/* Sets a string field to a copy; -ENOMEM. An element of a repeated field must not become empty: protobuf-c would free the shared "". */
 int record_set_string(char **field, const char *value);
 /* Empties a string field. */
 void record_clear_string(char **field);

@@ -6,6 +6,7 @@
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/host/host_check.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/spec/text.h"
 #include "consensus/state/record.h"
 #include "consensus/state/update/update.h"
 
@@ -18,6 +19,13 @@ int apply_host_updates(struct apply_step *step, const Drover__HostUpdates *order
     if (order->n_packages > UPDATE_PENDING_NAMES_MAX) {
         return step_refuse(step, DROVER_EBADINPUT, "updates_report_invalid", "a host can list at most %u packages",
                            UPDATE_PENDING_NAMES_MAX);
+    }
+    for (size_t i = 0; i < order->n_packages; i++) {
+        char name[ERROR_TEXT_SIZE];
+        text_for_people(order->packages[i], name, sizeof(name));
+        if (name[0] == '\0') {
+            return step_refuse(step, DROVER_EBADINPUT, "updates_report_invalid", "a package has no name");
+        }
     }
     Drover__HostRecord *host = step_edit_host(step, order->host_id);
     Drover__HostUpdates *copy = host != NULL ? record_copy(order) : NULL;
