@@ -5421,7 +5421,7 @@ components:
         backup_days: {type: integer, minimum: 1, maximum: 366, description: "Retention: number of daily backups to keep for each VM; 7 by default"}
         backup_weeks: {type: integer, minimum: 1, maximum: 260, description: "Retention: number of weekly backups; 4 by default"}
         import_copies: {type: integer, minimum: 1, maximum: 16, description: "Maximum number of VMs that are imported concurrently; 2 by default"}
-        balance: {type: string, enum: [auto, suggest, "on", "off"], description: "The load balancing mode. Read-only: change it with `PUT /cluster/balance`"}
+        balance: {type: string, readOnly: true, enum: [auto, suggest, "on", "off"], description: "The load balancing mode. Read-only: change it with `PUT /cluster/balance`"}
         failing_hosts: {type: string, enum: [evacuate, avoid, warn], description: "How the cluster responds to [failing hosts](how-to/high-availability.md#evacuate-failing-hosts-proactive-ha); `evacuate` by default"}
         migration_downtime_ms: {type: integer, minimum: 1, maximum: 60000, description: "Default downtime limit of all migrations; 300 by default"}
         migration_transport: {type: string, enum: [tcp, auto], description: "Default transport of all migrations; `tcp` by default"}

@@ -96,7 +96,8 @@ def commands(build: str) -> Iterator[str]:
     for command in listing["commands"]:
         yield f"drover {command['name']}"
         yield from options(f"drover {command['name']}", said(build, f"drover {command['name']} --help")[1])
-    yield from (f"drover {alias.removesuffix(' *')}" for alias in listing["aliases"])
+    # Without a host, some aliases cannot be told from a VM's name, as in `drover vm snapshot list`.
+    yield from (line for alias in listing["aliases"] if accepted(build, line := f"drover {alias.removesuffix(' *')}"))
     yield from (f"drover {alias}{command['name'].removeprefix(group)}" for alias, group in listing["group_aliases"].items()
                 for command in listing["commands"] if group in (command["group"], command["name"]))
     yield from options("droverd --config /dev/null --print-timing", said(build, "droverd --help")[1])

@@ -243,6 +243,8 @@ static void test_settings_of_an_earlier_release_have_their_effect(void **state)
     assert_string_equal(config->trusted_proxies, "10.0.0.9 10.0.1.0/24");
     assert_int_equal(config->health_every_s, 120);
     assert_string_equal(config->health_ignore, "eno4, clock");
+    assert_settings_of(fixture, "0.2.0");
+    assert_string_equal(config->migration_address, "10.4.0.7 10.5.0.7");
 }
 
 int main(void)
