@@ -8,7 +8,8 @@ import os
 import subprocess
 from typing import TYPE_CHECKING
 
-from lab import bare_hosts, image, paths, scenario
+from lab import image, paths, scenario
+from lab.installation import bare_hosts
 
 if TYPE_CHECKING:
     from lab.cluster import Lab

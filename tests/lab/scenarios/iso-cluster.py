@@ -14,7 +14,8 @@ import threading
 import time
 from typing import TYPE_CHECKING
 
-from lab import image, net, newer, paths, repository
+from lab import image, net, paths, repository
+from lab.installation import newer
 from lab.iso.server import PASSWORD, Server, cdrom, create_disks, derive_disks, stick
 
 if TYPE_CHECKING:

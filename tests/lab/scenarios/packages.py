@@ -6,7 +6,8 @@ import concurrent.futures
 import time
 from typing import TYPE_CHECKING
 
-from lab import bare_hosts, records, repository
+from lab import records, repository
+from lab.installation import bare_hosts
 
 if TYPE_CHECKING:
     from lab.cluster import Lab

@@ -8,7 +8,8 @@ import tempfile
 import time
 from typing import TYPE_CHECKING, Any
 
-from lab import newer, own_disks, records, servers
+from lab import own_disks, records, servers
+from lab.installation import newer
 
 if TYPE_CHECKING:
     from lab.scenario import Scenario

@@ -9,7 +9,8 @@ import itertools
 import time
 from typing import TYPE_CHECKING, Any
 
-from lab import drover, image, net, newer, old_release, own_disks, records, repository, servers, settings, sites
+from lab import drover, image, net, old_release, own_disks, records, repository, servers, settings, sites
+from lab.installation import newer
 
 if TYPE_CHECKING:
     from lab.host import Host

@@ -9,11 +9,11 @@ import subprocess
 import tempfile
 from typing import TYPE_CHECKING
 
-from . import image, repository, servers
+from .. import image, repository, servers
 
 if TYPE_CHECKING:
-    from .host import Host
-    from .scenario import Scenario
+    from ..host import Host
+    from ..scenario import Scenario
 
 FOLDER = "/srv/newer"
 CONTROL = "Package: {name}\nVersion: {version}\nArchitecture: all\nMaintainer: lab <root@localhost>\nDescription: something to update\n"

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from . import drover, settings
+from .. import drover, settings
 
 if TYPE_CHECKING:
-    from .cluster import Lab
-    from .scenario import Guest, Scenario
+    from ..cluster import Lab
+    from ..scenario import Guest, Scenario
 
 REMOVE = """systemctl stop droverd
 rm -rf /usr/sbin/droverd /usr/bin/drover /usr/bin/drover-* /etc/drover /var/lib/drover/* /run/drover
