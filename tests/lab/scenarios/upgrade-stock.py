@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 COVERS = ("update", "deploy/debian", "consensus", "backup", "standby", "cli")
 INSTALLED_RELEASE = "1c5d3d25"
 STOCK = LONG = FRESH = SPOILS = True
+PATIENT = True  # two hosts have no quorum while an agent restarts, which takes an emulator up to 10 s
 CLUSTER = False
 HOSTS = 3
 OLD_CLI = "/usr/local/bin/drover-old"
