@@ -21,7 +21,7 @@ check_PROGRAMS += tests/unit/node-agent/agent/test_agent_parts
 tests_unit_node_agent_agent_test_agent_parts_SOURCES = tests/unit/node-agent/agent/test_agent_parts.c \
 	tests/unit/support/unit.h
 tests_unit_node_agent_agent_test_agent_parts_CPPFLAGS = $(AM_CPPFLAGS) $(UV_CFLAGS)
-tests_unit_node_agent_agent_test_agent_parts_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=agent_parts_create
+tests_unit_node_agent_agent_test_agent_parts_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=agent_parts_create,--wrap=ktls_probe
 tests_unit_node_agent_agent_test_agent_parts_LDADD = $(droverd_LDADD) $(UNIT_LIBS)
 
 check_PROGRAMS += tests/unit/node-agent/agent/test_agent_networks

@@ -100,13 +100,22 @@ static size_t open_files(void)
     return count;
 }
 
-/* A thread of a start that is over may still have some: it is not waited for when droverd ends. */
+/* droverd does not wait for the thread that probes kernel TLS, so that thread's sockets would be counted at random. */
+int __wrap_ktls_probe(void);
+int __wrap_ktls_probe(void)
+{
+    return -ENOTSUP;
+}
+
 static bool leaves_files(size_t before)
 {
-    for (unsigned i = 0; i < 5000 && open_files() > before; i++) {
-        (void)usleep(1000);
+    char command[32];
+    if (open_files() <= before) {
+        return false;
     }
-    return open_files() > before;
+    (void)snprintf(command, sizeof(command), "ls -l /proc/%d/fd", getpid());
+    assert_int_equal(system(command), 0);
+    return true;
 }
 
 static void begin(struct fixture *f)
