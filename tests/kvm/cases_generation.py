@@ -15,7 +15,8 @@ def told(vm, what):
     # Some nested KVMs deliver each level-triggered interrupt once more, also that of the power button. A line that stays up comes without end.
     time.sleep(0.2)
     text = vm.text()
-    assert text.count("stray") <= text.count("renewed") + text.count("slots"), text
+    interrupts = len(re.findall("renewed|slots", re.sub(r"id [0-9a-f]{32}\nslots", "", text)))
+    assert text.count("stray") <= interrupts, text
     return found[1]
 
 

@@ -146,16 +146,7 @@ class ClusterVm:
         return Console(host, self.name, ["drover", "vm", "console", self.name])
 
     def move(self, _source, target):
-        for tries in (1, 2, 3):
-            try:
-                self.s.cluster.ask("vm", "migrate", self.name, "--to", target.name, *settings.pause(), timeout=300)
-                break
-            except LabError as error:
-                # A host that gets no processor time answers late; then the VM stays where it is, and can be moved again.
-                if "no answer in time" not in str(error) or tries == 3:
-                    raise
-                self.s.say(f"once more: {error}")
-        self.s.figure("move_tries", tries)
+        self.s.cluster.ask("vm", "migrate", self.name, "--to", target.name, *settings.pause(), timeout=300)
         vm = self.s.cluster.wait_vm(self.name, lambda vm: vm["host"] == target.name, 60)
         for name in ("total_ms", "downtime_ms"):
             self.s.figure(name, float(vm["last_migration"][name]))

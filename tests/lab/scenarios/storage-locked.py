@@ -71,11 +71,8 @@ def boot_locked(s: Scenario, host: Host) -> None:
 
 
 def unlock(s: Scenario, host: Host, typed: bytes) -> None:
-    """A starved host that has only just booted may set its parts up once more, and ends its calls then."""
-    end = time.monotonic() + 60 * settings.slack()
-    while (result := host.run("drover storage unlock --key -", stdin=typed, timeout=150, check=False)).status != 0:
-        s.check("incorrect key" not in result.err and time.monotonic() < end, f"it is not unlocked: {result.err}")
-        time.sleep(1)
+    result = host.run("drover storage unlock --key -", stdin=typed, timeout=150, check=False)
+    s.check(result.status == 0, f"it is not unlocked: {result.err}")
 
 
 def check_known(s: Scenario, host: Host, written: str) -> None:
