@@ -93,6 +93,17 @@ def needed(chosen: Sequence[plan.Piece], done: set[str]) -> list[plan.Piece]:
     return [piece for piece in chosen if piece.name in left | needs]
 
 
+def named(names: str, known: set[str]) -> set[str]:
+    """The pieces of --only. A scenario needs no prefix."""
+    found = set()
+    for name in map(str.strip, names.split(",")):
+        piece = name if name in known else pieces.scenario_piece(name)
+        if piece not in known:
+            raise core_list.Invalid(f"--only: no piece '{name}'; 'deploy/check --all --plan' lists the pieces")
+        found.add(piece)
+    return found
+
+
 def main() -> int:
     parser = argparse.ArgumentParser()
     parser.add_argument("work", help="a folder of this run's own")
@@ -101,6 +112,7 @@ def main() -> int:
     which.add_argument("--all", action="store_true")
     which.add_argument("--quick", action="store_true")
     parser.add_argument("--shard", metavar="I/N")
+    parser.add_argument("--only", metavar="NAMES")
     parser.add_argument("--plan", action="store_true")
     parser.add_argument("--renew-costs", action="store_true")
     options = parser.parse_args()
@@ -111,6 +123,7 @@ def main() -> int:
     setting = pieces.Setting(TOP, options.work, kvm, options.quick, processes, options.all)
     try:
         entries = pieces.table(setting, costs.of(column), core_list.read())
+        wanted = named(options.only, {entry.piece.name for entry in entries}) if options.only else None
     except core_list.Invalid as error:
         print(f"error: {error}\n0 passed, 1 failed, 0 skipped")
         return 1
@@ -124,6 +137,8 @@ def main() -> int:
     if options.shard:
         number, shards = map(int, options.shard.split("/"))
         chosen = plan.shard(every, number, shards, PROCESSORS)
+    elif wanted:
+        chosen = plan.only(every, wanted, PROCESSORS)
 
     began = time.monotonic() - options.elapsed
     report = Report(began)
@@ -131,7 +146,7 @@ def main() -> int:
     report.say(f"{len(chosen.chosen)} of {len(every)} pieces, some {chosen.seconds / 60:.0f} minutes on {PROCESSORS} processors")
     if options.plan:
         for piece in every:
-            print(f"{'core ' if piece.always else 'drawn' if piece in chosen.chosen else 'waits'} {piece.cost_s:5.0f} s  {piece.name}")
+            print(f"{'waits' if piece not in chosen.chosen else 'core ' if piece.always else 'drawn'} {piece.cost_s:5.0f} s  {piece.name}")
         shutil.rmtree(options.work)
         return 0
 

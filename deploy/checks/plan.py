@@ -127,6 +127,11 @@ def shard(pieces: Sequence[Piece], number: int, count: int, processors: float) -
     parts: list[list[Piece]] = [[] for _ in range(count)]
     for piece in sorted((piece for piece in pieces if piece.name not in builds), key=lambda piece: (-piece.cost_s, piece.name)):
         min(parts, key=lambda part: sum(other.cost_s for other in part)).append(piece)
-    names = {name for piece in parts[number - 1] for name in (piece.name, *piece.needs)}
+    return only(pieces, {piece.name for piece in parts[number - 1]}, processors)
+
+
+def only(pieces: Sequence[Piece], wanted: Collection[str], processors: float) -> Plan:
+    """The wanted pieces, and the builds that they need."""
+    names = {name for piece in pieces if piece.name in wanted for name in (piece.name, *piece.needs)}
     chosen = [piece for piece in pieces if piece.name in names]
     return Plan(chosen, [piece for piece in pieces if piece.name not in names], duration_s(chosen, processors))
