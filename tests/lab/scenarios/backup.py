@@ -1,18 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
 """A VM is backed up twice while it writes, deleted, and comes back as it was at each of both moments: on its disks are the records
-that were acknowledged before, and none of later. The second backup reads only what was written since the first."""
+that were acknowledged before, and none of later. The second backup reads only what was written since the first.
+Then the cluster is lost, and its NAS is not: with only the target and the key, a new cluster restores the VM from its last backup."""
 from __future__ import annotations
 
 import time
 from typing import TYPE_CHECKING, Any
 
-from lab import nas, net, own_disks, records
+from lab import drover, nas, net, own_disks, records, settings
 
 if TYPE_CHECKING:
+    from lab.host import Host
     from lab.scenario import Guest, Scenario
 
 COVERS = ("backup", "node-agent/agent", "node-agent/decide", "consensus")
 FRESH = True  # the NAS of a scenario before is gone with all backups, which the cluster would miss
+SPOILS = True
 
 
 def back_up(s: Scenario, guest: Guest, name: str) -> dict[str, Any]:
@@ -38,10 +41,46 @@ def check_restored(s: Scenario, guest: Guest, name: str, backup: dict[str, Any])
         s.check_safety(count <= backup["after"] + 1, f"{name} has {count} records, and there were {backup['after']}")
 
 
-def delete(s: Scenario, name: str) -> None:
+def kill(s: Scenario, name: str) -> None:
     s.cluster.ask("vm", "kill", name)
     s.cluster.wait_vm(name, lambda vm: True, 60, state="stopped")
+
+
+def delete(s: Scenario, name: str) -> None:
+    kill(s, name)
     s.cluster.ask("vm", "delete", name, "--disks")
+
+
+def replace_cluster(s: Scenario) -> Host:
+    """Waits until the cluster's own state is in the target. Returns the only host of the new cluster."""
+    end_time = time.monotonic() + 120 * settings.slack()
+    while (said := s.cluster.read("/backups"))["state_behind"]:
+        s.check(time.monotonic() < end_time, f"the cluster's state is not saved: {said['state_reason']}")
+        time.sleep(1)
+    host: Host = s.lab.hosts[-1]
+    for other in s.lab.hosts[:-1]:
+        other.run("systemctl stop droverd", timeout=120)
+    host.run(["drover", "cluster", "leave", "--force"], timeout=120)
+    drover.command(host, "cluster", "init", "--address", host.address, "--name", host.name, "--lease-ms", str(settings.lease_ms()))
+    return host
+
+
+def restore_elsewhere(s: Scenario, guest: Guest, target: str, key: str, backup: dict[str, Any]) -> None:
+    host = replace_cluster(s)
+    wrong = host.run(["drover", "backup", "to", target, "--key", "wrong"], timeout=600, check=False)
+    s.check(wrong.status != 0 and "another key" in wrong.err, f"a wrong key: {wrong.out} {wrong.err}")
+    began = time.monotonic()
+    said = host.run(f"echo {key} | drover backup to {target} --key -", timeout=600).out
+    s.check("2 backups are in this target" in said, f"they are not found: {said}")
+    host.run(["drover", "vm", "restore", guest.name, "--no-start"], timeout=600)
+    s.figure("restore_elsewhere_s", time.monotonic() - began)
+    disk = host.api("/disks/" + host.api("/vms/" + guest.name)["spec"]["disks"][0]["disk"])
+    own_disks.read_copy(host, disk["uid"], guest.disk)
+    problems = records.check_disk(guest.disk, backup["before"])
+    s.check_safety(not problems, f"in the new cluster: {'; '.join(problems)}")
+    net.forget(guest.address)
+    host.run(["drover", "vm", "start", guest.name], timeout=120)
+    s.check(records.wait_answer(guest.address, 120) is not None, "the VM does not answer in the new cluster")
 
 
 def run(s: Scenario) -> None:
@@ -51,8 +90,10 @@ def run(s: Scenario) -> None:
     uid = own_disks.wait_copies(s, guest, 60)["uid"]
     # Between the server's records and its heartbeats: empty parts are not read.
     guest.host.run(f"dd if=/dev/urandom of=/dev/mapper/drover-{uid} bs=1M seek=32 count=24 oflag=direct status=none", timeout=120)
-    said = hosts[0].run(["drover", "backup", "to", f"nfs://{hosts[0].address}/"]).out
+    target = f"nfs://{hosts[0].address}/"
+    said = hosts[0].run(["drover", "backup", "to", target]).out
     s.check("key: " in said, f"no key is shown: {said}")
+    key = said.split("key: ")[1].split()[0]
     first = back_up(s, guest, "first")
     s.check(guest.writer.wait_count(20, 60), "writes don't go on after the backup")
     second = back_up(s, guest, "second")
@@ -70,10 +111,11 @@ def run(s: Scenario) -> None:
     s.cluster.ask("vm", "start", guest.name)
     s.check(records.wait_answer(guest.address, 120) is not None, "the restored VM does not answer")
     s.say(hosts[1].run(["drover", "backup", "status"]).out)
-    for name in (guest.name, "older"):
-        delete(s, name)
+    delete(s, "older")
+    kill(s, guest.name)
     s.guests.remove(guest)
     s.check_no_resets()
+    restore_elsewhere(s, guest, target, key, second)
 
 
 def end(s: Scenario) -> None:
