@@ -1,15 +1,35 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A host without a watchdog hangs: after its lease the cluster switches it off through its BMC, and its VM runs elsewhere. Then
-a host loses its power, and its BMC says so: the VM runs elsewhere without waiting for the lease."""
+"""A host loses its power, and its BMC says so: the VM runs elsewhere without waiting for the lease. Then the host hangs without a
+watchdog: after its lease the cluster switches it off through its BMC, and its VM runs elsewhere. Last, the BMC dies with the host: its
+silence proves nothing, and the VM runs elsewhere once lease and watchdog have run out."""
 from __future__ import annotations
 
 import time
 
 from lab import bmc
-from lab.scenario import Scenario
+from lab.host import Host
+from lab.scenario import Guest, Scenario
 
 COVERS = ("node-agent/power", "fencing", "node-agent/decide", "consensus")
 TAKES_VM = True
+
+
+def lose_with_bmc(s: Scenario, guest: Guest, lost: Host, power: bmc.Bmc) -> None:
+    """The host has just booted, so it has its watchdog again, and lacks the fence agent."""
+    bmc.install(lost)
+    s.cluster.ask("vm", "migrate", guest.name, "--to", lost.name)
+    s.say(f"power cut: {lost.name} and its BMC")
+    after, fault = s.cluster.last_event(), time.monotonic()
+    power.mute = True
+    lost.power_cut()
+    s.wait_moved(guest, fault, lost)
+    s.check_proof(after, lost, ("lease_watchdog",))
+    s.figure("dead_bmc_to_running_leases", s.figures["fault_to_running_leases"])
+    kinds = [event["kind"] for event in s.cluster.events(after)]
+    s.check("host.power_unknown" in kinds, "nobody was told that the BMC does not answer")
+    lost.power_on()
+    lost.wait_ready()
+    s.cluster.wait_nodes_up(60 + 4 * s.lease_s)
 
 
 def run(s: Scenario) -> None:
@@ -43,12 +63,15 @@ def run(s: Scenario) -> None:
         s.event_figures(fault_unix, after, guest.name)
         s.check_proof(after, lost, ("power_off",))
         s.check_safety(power.asked.count("off") > before, "the cluster has not switched it off")
+        s.figure("stall_to_running_leases", s.figures["fault_to_running_leases"])
         # Its last lease began up to a renewal before the stall, so the time since the fault tells nothing.
         proof = next(event["proof"] for event in s.cluster.events(after) if event["kind"] == "host.dead")
         s.check_safety(proof["silent_ms"] > proof["lease_ms"], f"it was switched off before its lease had ended: {proof}")
         lost.power_on()
         lost.wait_ready()
         s.cluster.wait_nodes_up(60 + 4 * s.lease_s)
+
+        lose_with_bmc(s, guest, lost, power)
         bmc.forget(s)
     s.check_records(guest)
     s.leave_vm(guest)
