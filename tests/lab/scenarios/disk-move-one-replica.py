@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The replicas of a VM with a nearly empty 20 GiB disk, a second disk and a snapshot move back and forth under steady writes. Each
 time the VM has a single in-sync replica only for seconds, and the new one equals its source. A move back does not wait for
-the verification of the previous one. DROVER_LAB_MOVES sets how often."""
+the verification of the previous one. DROVER_LAB_MOVES sets how often. In the end the VM's host is drained, and the VM runs on the
+replica that was moved."""
 from __future__ import annotations
 
 import os
@@ -9,16 +10,18 @@ import time
 from typing import TYPE_CHECKING
 
 from lab import own_disks, replica_moves, settings
+from lab.paths import LabError
 
 if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Guest, Scenario
 
-COVERS = ("node-agent/storage", "node-agent/agent/storage", "standby", "consensus")
+COVERS = ("node-agent/storage", "node-agent/agent/storage", "node-agent/decide", "standby", "consensus")
 FRESH = SPOILS = True
 MOVES = int(os.environ.get("DROVER_LAB_MOVES", "2"))
 SINGLE_S, MOVE_S = 10, 60  # on real hosts
 BLOCK_KIB, HEAD_MIB = 256, 516
+MOUNTED = "/dev/disk/by-id/virtio-data"
 
 
 def snapshot_sum(host: Host) -> str:
@@ -52,7 +55,25 @@ def move(s: Scenario, guest: Guest) -> tuple[float, float, Host]:
     return done - one.began, done - cut, one.new
 
 
+def check_mounted_refused(s: Scenario, host: Host) -> None:
+    try:
+        s.cluster.ask("storage", "add", host.name, MOUNTED)
+        s.check(False, "a device with a file system was taken")
+    except LabError as error:
+        s.say(f"refused as it should be: {error}")
+
+
+def drain_to_moved_replica(s: Scenario, guest: Guest, new: Host) -> None:
+    source = guest.host
+    own_disks.wait_pair(s, guest, {source.name, new.name})
+    s.check(guest.writer.wait_count(10, 30), "the VM takes no records")
+    s.cluster.ask("node", "drain", source.name)
+    s.cluster.wait_vm(guest.name, lambda vm: vm["host"] == new.name, 120)
+    s.cluster.ask("node", "undrain", source.name, "--no-return")
+
+
 def run(s: Scenario) -> None:
+    check_mounted_refused(s, s.lab.hosts[-1])
     for host in s.lab.hosts:
         device = host.run("modprobe loop; truncate -s 40G /var/lib/drover/pool; losetup -f --show --direct-io=on /var/lib/drover/pool").out
         s.cluster.ask("storage", "add", host.name, device.strip())
@@ -80,5 +101,6 @@ def run(s: Scenario) -> None:
     while left := source.run("(ls /var/lib/drover/disks; dmsetup ls) | grep -E 'versions-|seed' || true").out:
         s.check(time.monotonic() < end, f"the moves have left volumes on their source: {left}")
         time.sleep(1)
+    drain_to_moved_replica(s, guest, times[-1][2])
     own_disks.check_copies(s, guest)
     s.check_no_resets()
