@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A VM on a disk with two copies is snapshotted while it writes: both hosts have the same, with each record that was acknowledged
-before. Another VM is made of it within seconds, and the first one goes back to it: what it had until then is kept."""
+before. Another VM is made of it within seconds, and the first one goes back to it: what it had until then is kept.
+Then the VM is deleted with its disk, and comes back from the recycle bin with each acknowledged record. In between, neither host has the
+disk open. Once the recycle bin is emptied, the volumes are gone."""
 from __future__ import annotations
 
 import os
@@ -70,6 +72,33 @@ def clone(s: Scenario, guest: Guest) -> None:
     s.check(first["nics"][0]["mac"] != other["nics"][0]["mac"], "both have the same MAC address")
 
 
+def wait_hosts(s: Scenario, hosts: list[str], command: str, what: str) -> None:
+    """Until the command fails on all of them."""
+    end = time.monotonic() + 90
+    while any(s.lab.host(name).run(command, check=False).status == 0 for name in hosts):
+        s.check(time.monotonic() < end, what)
+        time.sleep(0.5)
+
+
+def delete_and_undelete(s: Scenario, guest: Guest, hosts: list[str], uid: str) -> None:
+    s.check(guest.writer.wait_count(5, 60), "no records are taken")
+    guest.writer.stop()
+    s.cluster.ask("vm", "stop", guest.name)
+    s.cluster.wait_vm(guest.name, lambda vm: True, 90, state="stopped")
+    s.cluster.ask("vm", "delete", guest.name, "--disks")
+    began = time.monotonic()
+    wait_hosts(s, hosts, f"test -e /dev/mapper/drover-{uid}-low", "a disk in the bin is open on a host")
+    s.figure("down_s", time.monotonic() - began)
+    items = s.cluster.read("/bin")["bin"]
+    s.check([item["name"] for item in items] == [guest.name], f"it is not in the bin: {items}")
+    began = time.monotonic()
+    s.cluster.ask("vm", "undelete", guest.name)
+    s.cluster.ask("vm", "start", guest.name)
+    net.forget(guest.address)
+    s.check(records.wait_answer(guest.address, 120) is not None, "the guest does not answer after it came back")
+    s.figure("undelete_s", time.monotonic() - began)
+
+
 def run(s: Scenario) -> None:
     guest = own_disks.create_vm(s)
     own_disks.wait_copies(s, guest, 60)
@@ -89,7 +118,14 @@ def run(s: Scenario) -> None:
     read_snapshot(s.lab.host(listed[1]["hosts"][0]), listed[1], guest.disk)
     problems = records.check_disk(guest.disk, guest.writer.acknowledged)
     s.check_safety(not problems, f"what it had before it went back: {'; '.join(problems)}")
-    guest.writer.acknowledged = before  # these it has again
-    own_disks.check_copies(s, guest)
+
+    guest.writer = records.Writer(guest.address, "after")
+    guest.writer.acknowledged.update(before)  # these it has again
+    found = own_disks.wait_copies(s, guest, 120)
+    hosts = [copy["host"] for copy in found["copies"]]
+    delete_and_undelete(s, guest, hosts, found["uid"])
+    own_disks.check_copies(s, guest)  # and deletes it
     s.cluster.ask("vm", "delete", CLONE, "--disks")
+    s.cluster.ask("bin", "empty")
+    wait_hosts(s, hosts, f"test -e /dev/mapper/drover-{found['uid']}-data", "a host keeps its volume")
     s.check_no_resets()
