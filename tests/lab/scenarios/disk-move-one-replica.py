@@ -5,11 +5,12 @@ the verification of the previous one. DROVER_LAB_MOVES sets how often. In the en
 replica that was moved."""
 from __future__ import annotations
 
+import itertools
 import os
 import time
 from typing import TYPE_CHECKING
 
-from lab import own_disks, replica_moves, settings
+from lab import own_disks, records, replica_moves, settings
 from lab.paths import LabError
 
 if TYPE_CHECKING:
@@ -40,8 +41,8 @@ def start_writes(host: Host, uid: str) -> None:
                f"seek=$(({first} + n)) oflag=direct status=none; sleep 1; done").replace("$", "$$")])
 
 
-def move(s: Scenario, guest: Guest) -> tuple[float, float, Host]:
-    """The seconds of the whole move, and those with one in-sync replica; and its target."""
+def move(s: Scenario, guest: Guest, comparisons: list[tuple[float, float]]) -> tuple[float, float, Host]:
+    """The seconds of the whole move, and those with one in-sync replica; and its target. Adds when it compared the replicas."""
     one = replica_moves.Move(s, guest)
     cut = one.wait(("cut", "switched", "done"), MOVE_S * settings.time_scale())
     switched = one.wait(("switched", "done"), 60)
@@ -49,10 +50,22 @@ def move(s: Scenario, guest: Guest) -> tuple[float, float, Host]:
     done = time.monotonic()
     s.say(f"copied in {cut - one.began:.1f} s, last round {switched - cut:.1f} s, resync {done - switched:.1f} s")
     replica_moves.check_equal(s, guest)
+    comparisons.append((done, time.monotonic()))
     for disk in replica_moves.disks(s, guest):
         s.check({name for name, state in replica_moves.states(disk).items() if state == "current"} == {one.source.name, one.new.name},
                 f"a disk has not moved: {disk}")
     return done - one.began, done - cut, one.new
+
+
+def check_writes(s: Scenario, guest: Guest, comparisons: list[tuple[float, float]]) -> None:
+    """A comparison suspends the disk, so its time does not count as Drover's."""
+    now = time.monotonic()
+    gap, at = max((later - earlier - sum(max(0, min(later, end) - max(earlier, start)) for start, end in comparisons), earlier)
+                  for earlier, later in itertools.pairwise([*guest.writer.answer_times, now]))
+    s.figure("longest_write_gap_s", gap)
+    s.figure("longest_comparison_s", max(end - start for start, end in comparisons))
+    s.check(gap < records.PATIENCE_S * settings.slack(), f"a write waited for {gap:.1f} s, {now - at:.0f} s ago")
+    s.check(guest.writer.connections == 1, "the VM's writer had to connect again")
 
 
 def check_mounted_refused(s: Scenario, host: Host) -> None:
@@ -79,6 +92,7 @@ def run(s: Scenario) -> None:
         s.cluster.ask("storage", "add", host.name, device.strip())
     guest = own_disks.create_vm(s, size="20G", options=("--disk", "8M"))
     replica_moves.calm(s, guest)
+    guest.writer.patience_s = 120  # check_writes() judges late answers
     replica_moves.wait_settled(s, guest, 60)
     source, uid = guest.host, own_disks.disk(s, guest)["uid"]
     replica_moves.fill(source, uid)
@@ -86,7 +100,8 @@ def run(s: Scenario) -> None:
     start_writes(source, uid)
     s.check(source.run("sleep 1; systemctl is-active steady").out.strip() == "active", "nothing writes")
 
-    times = [move(s, guest) for _ in range(MOVES)]
+    comparisons: list[tuple[float, float]] = []
+    times = [move(s, guest, comparisons) for _ in range(MOVES)]
     began = time.monotonic()
     replica_moves.wait_settled(s, guest, 120)
     s.figure("verified_and_removed_s", time.monotonic() - began)
@@ -96,7 +111,7 @@ def run(s: Scenario) -> None:
     s.figure("one_replica_s", [round(single, 1) for _, single, _ in times])
     s.check(max(single for _, single, _ in times) < SINGLE_S * settings.time_scale(), f"one replica for too long: {times}")
     s.check_safety(snapshot_sum(source) == snapshot_sum(times[-1][2]), "the snapshot differs on the target")
-    s.check(guest.writer.connections == 1, "the VM's writer had to connect again")
+    check_writes(s, guest, comparisons)
     end = time.monotonic() + 60 * settings.slack()
     while left := source.run("(ls /var/lib/drover/disks; dmsetup ls) | grep -E 'versions-|seed' || true").out:
         s.check(time.monotonic() < end, f"the moves have left volumes on their source: {left}")
