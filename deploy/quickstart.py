@@ -89,12 +89,15 @@ def move(lab, whole, address, writer):
     stream = records.Stream(address)
     source = whole.vm_host(VM)
     target = next(h for h in lab.hosts if h is not source and h.name in copies(whole))
-    connections = writer.connections
+    connections, patience_s = writer.connections, writer.patience_s
+    writer.patience_s = 120  # as the stream's: a late answer on a busy machine is no broken connection
     show(source, "vm", "migrate", VM, "--to", target.name, timeout=300)
     writer.wait_count(50, 60)
+    writer.patience_s = patience_s
+    writer.wait_count(2, 60)  # no record is still under way with the long timeout
     gap, wrong = stream.largest_gap_s * 1000, stream.stop()
     if wrong or writer.connections != connections:
-        raise LabError(f"the connection did not survive: {wrong}")
+        raise LabError(f"the connection did not survive: {wrong or 'the client had to reconnect'}")
     tell(f"   one TCP connection streamed throughout, {stream.lines} lines in order; its longest gap was {gap:.0f} ms")
 
 
