@@ -67,10 +67,26 @@ static bool lacks_host(struct availability *availability, const Drover__VmRecord
     return err.reason == NULL || strcmp(err.reason, "disk_not_ready") != 0;
 }
 
+/* The VM's owner, if a disk of the VM is in its locked storage pool; NULL otherwise. */
+static const Drover__HostRecord *locked_owner(const struct cluster_state *state, const Drover__VmRecord *vm)
+{
+    const Drover__HostRecord *owner = cluster_state_host(state, vm->owner_host_id);
+    bool locked = owner != NULL && owner->storage != NULL && owner->storage->locked;
+    for (size_t i = 0; locked && i < vm->spec->n_disks; i++) {
+        if (disk_find(cluster_state_view(state), vm->spec->disks[i]->disk_id) != NULL) {
+            return owner;
+        }
+    }
+    return NULL;
+}
+
 static enum availability_fault fault_before_start(struct availability *availability, const Drover__VmRecord *vm)
 {
     if (vm->owner_host_id == 0 && standby_bars(cluster_state_view(availability->state), vm->vm_id)) {
         return AVAILABILITY_SITE;
+    }
+    if (locked_owner(availability->state, vm) != NULL) {
+        return AVAILABILITY_LOCKED;
     }
     if (vm->last_error[0] != '\0') {
         return AVAILABILITY_START_FAILED;
@@ -153,6 +169,7 @@ void availability_explain(const struct availability *availability, const Drover_
     const struct placement_view hosts = {is_not_down, availability};
     const Drover__VmStatus *report = report_of(availability->view, vm);
     const Drover__HostRecord *full = full_host(cluster_state_view(availability->state), vm);
+    const Drover__HostRecord *locked = locked_owner(availability->state, vm);
     struct error err = {.text = "it is waiting for a host"};
     const char *cause = "its host is not running";
     switch (fault) {
@@ -180,6 +197,10 @@ void availability_explain(const struct availability *availability, const Drover_
         }
         cause = report->storage_trouble;
         break;
+    case AVAILABILITY_LOCKED:
+        (void)snprintf(ret_text, size, "%s: the storage of %s is locked after a reboot", vm->spec->name,
+                       locked != NULL ? locked->name : "its host");
+        return;
     case AVAILABILITY_GUEST:
         cause = vm->hung ? "the guest has stopped responding, and has reached its reset limit"
                          : "the guest kernel has crashed";

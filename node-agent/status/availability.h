@@ -22,7 +22,8 @@ enum availability_fault {
     AVAILABILITY_FROZEN,
     AVAILABILITY_SWITCHOVER, /* it was handed over to a migration target that has failed */
     AVAILABILITY_STORAGE,
-    AVAILABILITY_GUEST, /* its guest has crashed, or hangs */
+    AVAILABILITY_LOCKED, /* its owner's encrypted storage waits for its key */
+    AVAILABILITY_GUEST,  /* its guest has crashed, or hangs */
     AVAILABILITY_FAULTS,
 };
 

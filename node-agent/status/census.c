@@ -94,6 +94,7 @@ static void count_disk(struct census *census, const Drover__DiskRecord *disk)
     const struct cluster_state *state = census->availability.state;
     const Drover__ClusterState *record = cluster_state_view(state);
     struct census_host *away = NULL;
+    const Drover__HostRecord *locked = NULL;
     size_t available = 0, making = 0;
     bool resyncs = false;
     for (size_t i = 0; i < disk->n_copies; i++) {
@@ -103,6 +104,8 @@ static void count_disk(struct census *census, const Drover__DiskRecord *disk)
             away = host;
             continue;
         }
+        const Drover__HostRecord *holder = cluster_state_host(state, copy->host_id);
+        locked = holder->storage != NULL && holder->storage->locked ? holder : locked;
         available += disk_copy_sound(record, disk, copy->host_id);
         making += copy->state == DROVER__COPY_STATE__COPY_STATE_MAKING;
         resyncs |= copy->state == DROVER__COPY_STATE__COPY_STATE_FILLING;
@@ -117,6 +120,7 @@ static void count_disk(struct census *census, const Drover__DiskRecord *disk)
     }
     incident_names_add(&census->degraded, disk->name);
     census->lost_count += available == 0;
+    census->locked = census->locked != NULL ? census->locked : locked;
     if (away != NULL) {
         away->replica_count++;
     }

@@ -41,6 +41,7 @@ struct census {
     struct incident_names degraded; /* disks with fewer available in-sync replicas than wanted */
     size_t lost_count;              /* of these, with none */
     size_t resync_count;
+    const Drover__HostRecord *locked; /* a host that has a replica of one in its locked storage pool; NULL: none */
     uint64_t resync_ms; /* of the slowest resync; 0: not known */
 };
 

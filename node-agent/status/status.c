@@ -154,6 +154,8 @@ static bool find_unavailable(struct census *census, size_t fault, struct inciden
              "Bring the target back, or confirm that it is powered off if it cannot be fenced."},
         [AVAILABILITY_STORAGE] = {"Waiting for storage", "Resume when the storage works again",
                                   "Repair the storage, or free space on it."},
+        [AVAILABILITY_LOCKED] = {"Storage is locked: action required", "Start once the storage is unlocked",
+                                 "Enter the storage key ('drover storage unlock')."},
         [AVAILABILITY_GUEST] = {"Guest failure: action required", NULL,
                                 "Look at the console, then reset the VM ('drover vm reset')."},
     };
@@ -198,6 +200,14 @@ static bool find_degraded(struct census *census, size_t which, struct incident *
         incident->remaining_ms = census->resync_ms;
         incident_add_line(&incident->steps, INCIDENT_MARK_RUNNING, "Resync %s",
                           INCIDENT_COUNT(census->resync_count, "disk"));
+    }
+    if (census->locked != NULL) {
+        incident_add_line(&incident->steps, INCIDENT_MARK_WAITING,
+                          "Use the replicas on %s once its storage is unlocked", census->locked->name);
+        incident_set(incident->outlook, "Storage is locked: action required");
+        incident_set(incident->action, "Enter the storage key of %s.", census->locked->name);
+        incident_set(incident->command, "drover storage unlock %s", census->locked->name);
+        return true;
     }
     if (census->resync_count < count) {
         incident_add_line(&incident->steps, INCIDENT_MARK_WAITING,

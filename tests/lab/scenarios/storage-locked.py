@@ -85,6 +85,7 @@ def check_locked(s: Scenario, host: Host) -> None:
     for command in ("storage list", "cluster status"):
         said = host.run(f"drover {command}", check=False).out
         s.check("locked" in said and "drover storage unlock h1" in said and "missing" not in said, f"{command}: {said}")
+    s.check("VM own is unavailable" in said, f"the status does not name the VM that waits for the key: {said}")
     dying_disk.refused(s, "unlock", "storage", "remove", "h1", "missing")
     dying_disk.refused(s, "unlock", "storage", "add", "h1", DEVICE.format(SECOND))
     wrong = host.run("drover storage unlock --key -", stdin=b"another key than that\n", check=False)

@@ -266,6 +266,24 @@ static void test_a_degraded_replica_is_shown_with_its_resync(void **state)
     assert_says(f, 0, "in sync in about 10 min");
 }
 
+static void test_locked_storage_asks_for_its_key(void **state)
+{
+    struct fixture *f = *state;
+    (void)disk_world_whole(&f->world, "data");
+    assert_done(disk_world_vm(&f->world, "files", (const char *[]){"data"}, (uint64_t[]){0}, 1));
+    assert_done(world_assign(&f->world, f->world.result.result_id, 1));
+    assert_int_equal(judge(f)->incident_count, 0);
+    Drover__HostStorage *storage = world_host(&f->world, 1)->storage;
+    char *no_problem = storage->problem, problem[] = "it is locked";
+    storage->locked = true;
+    storage->problem = problem;
+    assert_says(f, 0, "VM files is unavailable. Storage is locked: action required");
+    assert_says(f, 0, "files: the storage of host1 is locked after a reboot.");
+    assert_says(f, 1, "Replicas degraded: 1 disk without redundancy. Storage is locked");
+    assert_says(f, 1, "drover storage unlock host1");
+    storage->problem = no_problem;
+}
+
 static void test_a_host_without_quorum_names_whom_it_misses(void **state)
 {
     struct fixture *f = *state;
@@ -384,6 +402,7 @@ int main(void)
         TEST(test_a_vm_without_ha_waits_for_an_administrator),
         TEST(test_a_local_file_makes_ha_inactive),
         TEST(test_a_degraded_replica_is_shown_with_its_resync),
+        TEST(test_locked_storage_asks_for_its_key),
         TEST(test_a_host_without_quorum_names_whom_it_misses),
         TEST(test_a_refused_connection_points_to_the_agent),
         TEST(test_a_host_in_maintenance_may_be_needed_for_quorum),
