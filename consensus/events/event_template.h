@@ -27,8 +27,8 @@
 
 /* Every word that a formatter can write. */
 #define EVENT_TEMPLATE_WORDS                                                                                           \
-    "MiB GiB TiB PiB UTC an unknown time drover cluster update --security --debian --try-days --stop-vms --no-drill "  \
-    "--two-hosts"
+    "KiB MiB GiB TiB PiB UTC an unknown time drover cluster update --security --debian --try-days --stop-vms "         \
+    "--no-drill --two-hosts"
 
 /*
  * The result is one line of valid UTF-8, cut to fit. `arguments` may be NULL. False: the template has named an unknown
