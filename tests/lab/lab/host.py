@@ -366,7 +366,8 @@ class Host:
                     out.write(f.read())
         with open(os.path.join(target, "history.txt"), "w", encoding="utf-8") as f:
             f.writelines(f"{when:.3f} {what}\n" for when, what in self.history)
-        commands = [("state.txt", "ps -eo pid,ppid,stat,etimes,args; ip -br addr; dmesg | tail -n 40"),
+        commands = [("state.txt", "ps -eo pid,ppid,stat,etimes,args; ip -br addr"),
+                    ("kernel.log", "dmesg"),
                     ("vms.txt", VM_STATE),
                     ("vmms.log", "tail -n +1 $(find /run/drover -name '*.log' | sort) /dev/null")]
         for name, command in [c for c in commands if closely or c[0] != "vms.txt"]:
