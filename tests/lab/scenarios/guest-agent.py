@@ -3,6 +3,7 @@
 power button). Its file systems, once frozen, are thawed by the VMM when the host's droverd has died meanwhile."""
 from __future__ import annotations
 
+import itertools
 import json
 import os
 import re
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 COVERS = ("node-agent/guests", "node-agent/vmms", "vmm/virtio")
 NUMBER, DISK = 14, 2
 FOLDER = "/var/lib/drover/agent-lab"
+SYNC_IDS = itertools.count(77)
 PASSWORD = "näch$te Öffnung"
 START = """#!/bin/sh
 /bin/busybox --install -s /bin
@@ -61,13 +63,18 @@ def initrd_make(s: Scenario) -> str:
 
 def ask(host: Host, command: str) -> Any:
     """By the VMM's socket, as droverd does."""
-    words = "\\377" + json.dumps({"execute": "guest-sync-delimited", "arguments": {"id": 77}}) + "\\n" + \
+    sync_id = next(SYNC_IDS)
+    words = "\\377" + json.dumps({"execute": "guest-sync-delimited", "arguments": {"id": sync_id}}) + "\\n" + \
         json.dumps({"execute": command}) + "\\n"
-    # The first answer is to the byte that ends whatever was said before.
-    said = host.run(f"(printf {shlex.quote(words)}; sleep 30) 2>/dev/null | socat - UNIX-CONNECT:$(ls /run/drover/vms/*/agent.sock) > /run/said & "
-                    "for n in $(seq 200); do [ $(grep -c '\"return\"' /run/said) -ge 2 ] && break; sleep 0.1; done; kill $!; cat /run/said").out
-    answers = [json.loads(line[line.index("{"):]) for line in said.split("\n") if "{" in line]
-    return answers[-1].get("return", answers[-1])
+    # The socket replays the replies to earlier clients. The command's reply is the line after the one with this ID.
+    reply = f"grep -a -A1 '\"return\": {sync_id}}}' /run/said | tail -n +2 | grep -a '}}$'"
+    said = host.run(f": > /run/said; (printf {shlex.quote(words)}; sleep 30) 2>/dev/null | "
+                    "socat - UNIX-CONNECT:$(ls /run/drover/vms/*/agent.sock) > /run/said & "
+                    f"for n in $(seq 200); do {reply} && break; sleep 0.1; done; kill $!").out
+    if not said:
+        return {"no reply": host.run("cat -v /run/said").out}
+    answer = json.loads(said)
+    return answer.get("return", answer)
 
 
 def type_and_wait(s: Scenario, console: alone.Console, text: str, answer: str, timeout: float = 60) -> None:
