@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from lab.scenario import Scenario
 
 COVERS = ("web", "node-agent/storage", "node-agent/api")
+FRESH = True  # the page must list no other disk
 SPOILS = True  # a host keeps its disks on a device that is taken away from it
 NAME, NUMBER, SPARE = "books", 8, 5
 
@@ -65,6 +66,7 @@ def live(s: Scenario) -> None:
     vm = s.vm = alone.ClusterVm(s, NAME, NUMBER, [
         "--kernel", drover.KERNEL, "--initrd", drover.INITRD, "--cmdline", "console=ttyS0 quiet lab.guest=shell", "--disk", "64M"],
         memory=drover.GUEST_MEMORY, cpus=1)
+    s.cluster.ask("cluster", "balance", "--mode", "suggest")  # a verification overloads an emulated host
     vm.start()
     user = s.cluster.ask("user", "add", "anna", "--role", "admin")
     with browser.Page(first) as page:
