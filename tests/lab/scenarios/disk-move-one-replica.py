@@ -10,7 +10,7 @@ import os
 import time
 from typing import TYPE_CHECKING
 
-from lab import own_disks, records, replica_moves, settings
+from lab import own_disks, replica_moves, settings
 from lab.paths import LabError
 
 if TYPE_CHECKING:
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 COVERS = ("node-agent/storage", "node-agent/agent/storage", "node-agent/decide", "standby", "consensus")
 FRESH = SPOILS = True
 MOVES = int(os.environ.get("DROVER_LAB_MOVES", "2"))
-SINGLE_S, MOVE_S = 10, 60  # on real hosts
+SINGLE_S, WRITE_S, MOVE_S = 10, 10, 60  # on real hosts
 BLOCK_KIB, HEAD_MIB = 256, 516
 MOUNTED = "/dev/disk/by-id/virtio-data"
 
@@ -58,13 +58,14 @@ def move(s: Scenario, guest: Guest, comparisons: list[tuple[float, float]]) -> t
 
 
 def check_writes(s: Scenario, guest: Guest, comparisons: list[tuple[float, float]]) -> None:
-    """A comparison suspends the disk, so its time does not count as Drover's."""
+    """A comparison suspends the disk, so its time does not count as Drover's. DRBD delays a write until it has verified the
+    surrounding 16 MiB, which takes an emulated host about ten seconds."""
     now = time.monotonic()
     gap, at = max((later - earlier - sum(max(0, min(later, end) - max(earlier, start)) for start, end in comparisons), earlier)
                   for earlier, later in itertools.pairwise([*guest.writer.answer_times, now]))
     s.figure("longest_write_gap_s", gap)
     s.figure("longest_comparison_s", max(end - start for start, end in comparisons))
-    s.check(gap < records.PATIENCE_S * settings.slack(), f"a write waited for {gap:.1f} s, {now - at:.0f} s ago")
+    s.check(gap < WRITE_S * settings.time_scale(), f"a write waited for {gap:.1f} s, {now - at:.0f} s ago")
     s.check(guest.writer.connections == 1, "the VM's writer had to connect again")
 
 

@@ -62,7 +62,7 @@ def run(s: Scenario) -> None:
     began = time.monotonic()
     source = s.vm.start()
     console = s.vm.console(source)
-    s.check(answers(s, other, 240), f"the installer has no network: {console.text[-1500:]!r}")
+    s.check(answers(s, other, 240 * settings.time_scale()), f"the installer has no network: {console.text[-1500:]!r}")
     s.figure("start_to_network_s", time.monotonic() - began)
     s.vm.move(source, next(host for host in s.lab.hosts[:2] if host is not source))
     s.check(answers(s, other, 60), "the installer has lost its network by the move")
