@@ -31,7 +31,6 @@ def restore(s: Scenario, *words: str) -> str:
 
 
 def run(s: Scenario) -> None:
-    s.cluster.ask("cluster", "balance", "--mode", "suggest")  # an emulated host is always overloaded
     for number in (1, 2):
         s.lab.wipe_shared_disk(number)
     for host in s.lab.hosts:

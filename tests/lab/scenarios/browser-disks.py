@@ -66,7 +66,6 @@ def live(s: Scenario) -> None:
     vm = s.vm = alone.ClusterVm(s, NAME, NUMBER, [
         "--kernel", drover.KERNEL, "--initrd", drover.INITRD, "--cmdline", "console=ttyS0 quiet lab.guest=shell", "--disk", "64M"],
         memory=drover.GUEST_MEMORY, cpus=1)
-    s.cluster.ask("cluster", "balance", "--mode", "suggest")  # a verification overloads an emulated host
     vm.start()
     user = s.cluster.ask("user", "add", "anna", "--role", "admin")
     with browser.Page(first) as page:

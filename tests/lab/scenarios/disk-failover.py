@@ -63,7 +63,6 @@ def site_power_cut(s: scenario.Scenario, guest: scenario.Guest) -> None:
 
 
 def run(s: scenario.Scenario) -> None:
-    s.cluster.ask("cluster", "balance", "--mode", "suggest")  # else load relief would migrate the guest between the faults
     guest = own_disks.create_vm(s)
     own_disks.wait_copies(s, guest, 60)
     for fault in (power_cut, partition):
@@ -73,4 +72,3 @@ def run(s: scenario.Scenario) -> None:
         s.check_no_resets()
     site_power_cut(s, guest)
     own_disks.check_copies(s, guest)
-    s.cluster.ask("cluster", "balance", "--mode", "auto")

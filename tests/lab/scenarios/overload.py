@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from lab.scenario import Scenario
 
 COVERS = ("node-agent/decide", "node-agent/metrics", "consensus/placement")
-SPOILS = LONG = True
+FRESH = SPOILS = BALANCES = LONG = True
 LIMIT_S = 300
 SHELL = "console=ttyS0 quiet panic=-1 cryptomgr.notests rdinit=/bin/busybox -- sh -c"
 LOOP = "while :; do :; done"
