@@ -42,7 +42,7 @@ struct census {
     size_t lost_count;              /* of these, with none */
     size_t resync_count;
     const Drover__HostRecord *locked; /* a host that has a replica of one in its locked storage pool; NULL: none */
-    uint64_t resync_ms; /* of the slowest resync; 0: not known */
+    uint64_t resync_ms;               /* of the slowest resync; 0: not known */
 };
 
 void census_take(const struct cluster_state *state, const struct status_view *view,
