@@ -447,11 +447,11 @@
     ROW(172, DISK_TASK_DONE, "disk.task", \
         "disk '{disk}' was {task=fill?populated}{task=restore?restored}{task=export?exported} on host '{host}'") \
     ROW(173, REPLICAS_DIFFER, "disk.differs", \
-        "the replicas of disk '{disk}' differ in {bytes:fine_size}. The cause is guest swap, which is harmless, or a " \
+        "the replicas of disk '{disk}' differ in {bytes:some_size}. The cause is guest swap, which is harmless, or a " \
         "faulty device. 'drover disk repair {disk}' resyncs the other replica from the one that its VM reads, and " \
         "verifies them again") \
     ROW(174, REPLICAS_DIFFER_AGAIN, "disk.differs", \
-        "the replicas of disk '{disk}' differ in {bytes:fine_size}, so a host's storage has corrupted data: check its " \
+        "the replicas of disk '{disk}' differ in {bytes:some_size}, so a host's storage has corrupted data: check its " \
         "devices (dmesg, smartctl). 'drover disk repair {disk}' resyncs the other replica from the one that its VM " \
         "reads") \
     ROW(175, REPLICAS_VERIFIED, "disk.verified", "both replicas of disk '{disk}' are identical") \

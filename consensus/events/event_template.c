@@ -113,10 +113,9 @@ static void put_formatted(struct output *out, const struct value *value, const c
         put_number(out, number / 1000);
         put_text(out, ".");
         put_number(out, number % 1000 / 100);
-    } else if (strcmp(formatter, "fine_size") == 0 && number < (1u << 20)) {
-        put_number(out, number >> 10);
-        put_text(out, " KiB");
-    } else if (strcmp(formatter, "size") == 0 || strcmp(formatter, "fine_size") == 0) {
+    } else if (strcmp(formatter, "some_size") == 0 && number < (1u << 20)) { /* old events store whole MiB */
+        put_text(out, "less than 1 MiB");
+    } else if (strcmp(formatter, "size") == 0 || strcmp(formatter, "some_size") == 0) {
         put_text(out, event_template_size(number, text));
     } else if (strcmp(formatter, "mib") == 0) {
         put_number(out, number >> 20);

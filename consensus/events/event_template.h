@@ -27,7 +27,7 @@
 
 /* Every word that a formatter can write. */
 #define EVENT_TEMPLATE_WORDS                                                                                           \
-    "KiB MiB GiB TiB PiB UTC an unknown time drover cluster update --security --debian --try-days --stop-vms "         \
+    "less than MiB GiB TiB PiB UTC an unknown time drover cluster update --security --debian --try-days --stop-vms "   \
     "--no-drill --two-hosts"
 
 /*

@@ -90,8 +90,8 @@ static void test_syntax_and_formatters_never_change(void **state)
     assert_renders("{bytes:size} {bytes:mib} {previous_bytes:size}",
                    EVENT_ARGUMENTS(.bytes = UINT64_C(123456) << 20, .previous_bytes = UINT64_C(1536) << 20),
                    "120 GiB 123456 1536 MiB");
-    assert_renders("{bytes:fine_size}, {previous_bytes:fine_size}",
-                   EVENT_ARGUMENTS(.bytes = 128u << 10, .previous_bytes = 1u << 20), "128 KiB, 1 MiB");
+    assert_renders("{bytes:some_size}, {previous_bytes:some_size}",
+                   EVENT_ARGUMENTS(.bytes = 128u << 10, .previous_bytes = 1u << 20), "less than 1 MiB, 1 MiB");
     assert_renders("{count:seconds} {count:seconds_rounded} {count:seconds_up} {count:minutes_up} {count:thousandths}",
                    EVENT_ARGUMENTS(.count = 60499), "60 60 61 2 60.4");
     assert_renders("{minute:clock} {unix_ms:time} {unix_ms:date}", EVENT_ARGUMENTS(.minute = 65, .unix_ms = 86461000),
