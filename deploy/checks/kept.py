@@ -28,6 +28,7 @@ class Kept:
             if os.path.exists(self._path(piece)):
                 os.remove(self._path(piece))
             return
+        os.makedirs(self._folder, exist_ok=True)  # a concurrent check of another tree may have removed it
         with open(self._path(piece) + ".new", "w", encoding="utf-8") as file:
             json.dump(outcome.to_json(), file)
         os.replace(self._path(piece) + ".new", self._path(piece))
