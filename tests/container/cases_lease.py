@@ -10,7 +10,7 @@ import time
 from cases_life import NIC
 from harness import Container, wait_until
 
-COUNTER = "sh -c 'i=0; while :; do i=$((i + 1)); echo $i > /shared/count; echo $i >> /log; sync /log; sleep 0.01; done'"
+COUNTER = "sh -c 'i=0; while :; do i=$((i + 1)); echo $i >> /shared/count; echo $i >> /log; sync /log; sleep 0.01; done'"
 
 
 @contextlib.contextmanager
@@ -26,7 +26,7 @@ def counting(directory, root, **options):
 
 def count(directory):
     with contextlib.suppress(FileNotFoundError), open(f"{directory}/shared/count", encoding="ascii") as file:
-        return int(file.read() or 0)
+        return int((file.read().split() or ["0"])[-1])  # appended: a kill could leave a rewritten file empty
     return 0
 
 
