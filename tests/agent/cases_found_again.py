@@ -49,7 +49,7 @@ def case_the_name_server_is_a_vm(c: Cluster) -> str:
             server.kill()
             server.names("127.0.0.1 localhost")
             server.asks(SILENT)
-        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as silent:  # each question costs ten seconds
+        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as silent:  # each query takes minutes
             run("ip", "address", "add", f"{SILENT}/16", "dev", SWITCH)
             silent.bind((SILENT, 53))
             began = time.monotonic()

@@ -67,7 +67,7 @@ class Server(Host):
     def asks(self, name_server: str) -> None:
         """/etc/resolv.conf, there."""
         with open(os.path.join(self.folder, "resolv.conf"), "w", encoding="ascii") as file:
-            file.write(f"nameserver {name_server}\n")
+            file.write(f"nameserver {name_server}\noptions timeout:30 attempts:5\n")  # longer than any wait of a case
 
     def moves_to(self, ip: str) -> None:
         """As when its router, or its administrator, gives it another address."""

@@ -131,6 +131,20 @@ static void on_dial_gone(void *owner)
     tls_stream_handle_gone(owner);
 }
 
+/* Takes over `addresses`. */
+static void dial_addresses(struct tls_stream *stream, struct addrinfo *addresses)
+{
+    static const struct dial_ops ops = {on_connected, on_dial_gone};
+    stream->state = STATE_CONNECTING;
+    int rv = dial_start(stream->tcp.loop, addresses, &ops, stream, &stream->dial);
+    if (rv == 0) {
+        stream->open_handles++;
+    } else {
+        uv_freeaddrinfo(addresses);
+        tls_stream_close(stream, rv, NULL);
+    }
+}
+
 static void on_resolved(uv_getaddrinfo_t *request, int status, struct addrinfo *found)
 {
     struct tls_stream *stream = request->data;
@@ -141,15 +155,8 @@ static void on_resolved(uv_getaddrinfo_t *request, int status, struct addrinfo *
                            stream->peer, uv_strerror(status));
             tls_stream_close(stream, DROVER_ENOTFOUND, text);
         } else {
-            static const struct dial_ops ops = {on_connected, on_dial_gone};
-            stream->state = STATE_CONNECTING;
-            int rv = dial_start(stream->tcp.loop, found, &ops, stream, &stream->dial);
-            if (rv == 0) {
-                found = NULL;
-                stream->open_handles++;
-            } else {
-                tls_stream_close(stream, rv, NULL);
-            }
+            dial_addresses(stream, found);
+            found = NULL;
         }
     }
     uv_freeaddrinfo(found);
@@ -172,6 +179,14 @@ int tls_stream_connect(const struct tls_stream_config *config, const char *addre
     }
     (void)snprintf(port_text, sizeof(port_text), "%u", port);
     (void)snprintf(stream->peer, sizeof(stream->peer), "%s", address);
+    *ret_stream = stream;
+    /* libuv runs two lookups at a time. An IP address must not wait behind those that a silent DNS server holds up. */
+    const struct addrinfo numeric = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV};
+    struct addrinfo *addresses = NULL;
+    if (getaddrinfo(host, port_text, &numeric, &addresses) == 0) {
+        dial_addresses(stream, addresses);
+        return 0;
+    }
     struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
     stream->resolve.data = stream;
     stream->state = STATE_RESOLVING;
@@ -183,7 +198,6 @@ int tls_stream_connect(const struct tls_stream_config *config, const char *addre
         stream->state = STATE_CONNECTING; /* there is no request to cancel */
         tls_stream_close(stream, rv, NULL);
     }
-    *ret_stream = stream;
     return 0;
 }
 
