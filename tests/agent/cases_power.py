@@ -94,10 +94,10 @@ class Bmc:
         os.chmod(os.path.join(self.at, name), mode)
 
     def boot(self):
-        if self.host.process.poll() is None:
-            return
-        self.write("boot_id", f"{uuid.uuid4()}\n")
-        self.host.start()
+        with self.host.power:
+            if self.host.process.poll() is not None:
+                self.write("boot_id", f"{uuid.uuid4()}\n")
+                self.host.start()
 
     def serve(self):
         on = os.path.join(self.at, "on")
@@ -181,6 +181,7 @@ def case_fence_agent_is_tested(c):
         leader.refused("node", "power", three.name, "--test", "--power-cycle", says="another machine")
         leader.ok("node", "undrain", three.name)
         need(not node(leader, three.name)["power"]["proven"], "it counts for another host")
+        until("the BMC has powered the wrong host on again", lambda: two.process.poll() is None)
         c.whole()
         leader.ok("node", "power", three.name, "--none")
         need(node(leader, three.name)["power"] is None, "it is still there")

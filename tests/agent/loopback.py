@@ -8,6 +8,7 @@ import signal
 import socket
 import subprocess
 import sys
+import threading
 import time
 import zlib
 
@@ -75,6 +76,7 @@ class Host:
         self.address = f"127.0.0.{number}:7400"
         self.build = BUILD  # or an earlier release's
         self.process = None
+        self.power = threading.Lock()  # a BMC's thread also starts a host that is off
         os.makedirs(self.folder, exist_ok=True)
 
     def start(self, *options, inside=()):
@@ -279,8 +281,9 @@ class Cluster:
 
     def whole(self, seconds=20):
         for host in self.hosts:
-            if host.process is None or host.process.poll() is not None:
-                host.start()
+            with host.power:
+                if host.process is None or host.process.poll() is not None:
+                    host.start()
         until("all voters are up", lambda: all(h.status()["voters_up"] == 3 for h in self.hosts), seconds)
         until("all nodes are up", lambda: all(n["state"] == "up" for n in self.hosts[0].ok("node", "list")["nodes"]))
 
