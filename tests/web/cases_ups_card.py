@@ -2,7 +2,7 @@
 """A UPS on the Hosts page, read from Debian's NUT."""
 import os
 
-from loopback import Cluster
+from loopback import Cluster, until
 from nut_server import Nut
 
 from page import Page, need
@@ -14,6 +14,8 @@ def case_ups_is_added_and_shown(c: Cluster) -> None:
     with Nut(os.path.join(c.work, "nut"), "127.0.0.20") as nut, Page(one) as page:
         nut.configure("ups")
         nut.start("ups")
+        nut.set("ups", "OL RB")  # a flag that appears later counts only after five minutes
+        until("NUT has the flag", lambda: nut.status("ups") == "OL RB")
         page.first_login(user)
         page.open("hosts")
         page.press("Add UPS…")
