@@ -72,7 +72,7 @@ static int place_read(const struct tpm_store *store, unsigned place, struct buff
     int rv = read_at(store, place * TPM_STORE_PLACE_SIZE, head, sizeof(head));
     *ret_used = rv == 0 && memcmp(head, MAGIC, 8) == 0 && is_own(store, head);
     size_t size = (size_t)get(head + 12, 4);
-    if (!*ret_used || get(head + 8, 4) != VERSION || size > DATA_MAX) {
+    if (!*ret_used || get(head + 8, 4) != VERSION || size == 0 || size > DATA_MAX) {
         return rv;
     }
     out->size = 0;

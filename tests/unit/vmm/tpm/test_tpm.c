@@ -188,6 +188,16 @@ static void test_a_cut_while_it_writes_leaves_what_was_before(void **state)
     place_remove(&place);
 }
 
+/* The VMM never writes an empty state. Accepting one would silently give the guest a new TPM. */
+static void test_an_empty_state_is_damage(void **state)
+{
+    struct place place = place_make();
+    char text[16];
+    write_text(&place, "");
+    assert_int_equal(read_text(&place, text, sizeof(text)), DROVER_EMALFORMED);
+    place_remove(&place);
+}
+
 static void test_a_clone_has_nothing_of_the_other_one(void **state)
 {
     struct place place = place_make();
@@ -417,6 +427,7 @@ int main(void)
         cmocka_unit_test(test_only_who_has_the_locality_gives_commands),
         cmocka_unit_test(test_nonsense_does_no_harm),
         cmocka_unit_test(test_a_cut_while_it_writes_leaves_what_was_before),
+        cmocka_unit_test(test_an_empty_state_is_damage),
         cmocka_unit_test(test_a_clone_has_nothing_of_the_other_one),
         cmocka_unit_test(test_an_image_of_a_device_has_it_behind_the_variables),
         cmocka_unit_test(test_what_it_was_told_to_keep_survives_a_power_cut),
