@@ -10,6 +10,7 @@ import shutil
 import socketserver
 import subprocess
 import sys
+import textwrap
 import threading
 
 import yaml
@@ -252,7 +253,7 @@ def case_ansible_lint_accepts_the_collection(c):
         with open(f"{source}/plugins/modules/{name}.py", encoding="utf-8") as file:
             taken = re.findall(r'^ {8}"(\w+)": ', file.read().partition("def main")[2], re.MULTILINE)
         need(set(module["doc"]["options"]) == {*taken, "url", "token", "ca_path", "socket", "timeout"}, f"{name} takes {taken}")
-        examples = "".join(f"    {line}\n" for line in module["examples"].strip().splitlines())
+        examples = textwrap.indent(module["examples"].strip() + "\n", "    ")
         write(f"{source}/playbooks", f"{name}.yml", f"---\n- name: Example\n  hosts: localhost\n  tasks:\n{examples}".encode())
     ansible.run("ansible-lint", "--offline", "--strict", "--profile", "production", cwd=source)
 
