@@ -121,6 +121,13 @@ static void start_next(struct dial *dial)
     }
 }
 
+struct addrinfo *dial_ip_address(const char *host, const char *port)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV};
+    struct addrinfo *addresses = NULL;
+    return getaddrinfo(host, port, &hints, &addresses) == 0 ? addresses : NULL;
+}
+
 int dial_start(uv_loop_t *loop, struct addrinfo *addresses, const struct dial_ops *ops, void *owner,
                struct dial **ret_dial)
 {

@@ -18,6 +18,11 @@ struct dial_ops {
     void (*gone)(void *owner);
 };
 
+/*
+ * The address for dial_start() if `host` is an IP address, else NULL. Try this before uv_getaddrinfo(): libuv runs two
+ * lookups at a time, so an IP address would wait behind the names that a silent DNS server holds up.
+ */
+struct addrinfo *dial_ip_address(const char *host, const char *port);
 /* Takes `addresses` (of uv_getaddrinfo()) if it succeeds; else -ENOMEM. */
 int dial_start(uv_loop_t *loop, struct addrinfo *addresses, const struct dial_ops *ops, void *owner,
                struct dial **ret_dial);

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Addresses and names change, and hosts find each other again."""
+import os
+import shutil
 import socket
 import time
 
@@ -66,6 +68,30 @@ def case_the_name_server_is_a_vm(c: Cluster) -> str:
             stopped = time.monotonic() - began
             need(stopped < 8, f"droverd waits for names while it stops: {stopped:.1f} s")
             return f"after {took:.1f} s; droverd stops in {stopped:.1f} s"
+
+
+def case_restore_finds_a_live_host_without_dns(c: Cluster) -> None:
+    """A restore is refused while a host responds at its IP address, even if the lookups of the other hosts' names hang."""
+    with Servers(c, 4) as servers:
+        restored, *named, live = servers
+        for server in servers:
+            server.names("127.0.0.1 localhost", *(f"{other.ip} {other.name}.test" for other in named))
+            server.start("--address", f"{server.name}.test" if server in named else server.ip)
+        together(servers[:3])
+        live.ok("cluster", "join", restored.ok("cluster", "token")["token"])
+        backup = os.path.join(c.work, "backup-without-dns")
+        restored.ok("cluster", "backup", backup)
+        for server in servers[:3]:
+            server.kill()
+        shutil.rmtree(restored.state)
+        restored.names("127.0.0.1 localhost")
+        restored.asks(SILENT, "timeout:8 attempts:1")  # longer than the restore waits for a host
+        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as silent:
+            run("ip", "address", "add", f"{SILENT}/16", "dev", SWITCH)
+            silent.bind((SILENT, 53))
+            restored.start("--address", restored.ip)
+            confirmed = [word for server in servers[1:] for word in ("--confirm-off", server.name)]
+            restored.refused("cluster", "restore", backup, *confirmed, says=f"'{live.name}' is responding")
 
 
 def case_one_comes_back_elsewhere(c: Cluster) -> None:
@@ -191,5 +217,6 @@ def case_a_firewall_is_told(c: Cluster) -> None:
         until("both vote", lambda: one.status()["voters_up"] == 2)
 
 
-CASES = [case_a_name_may_be_a_loopback_address, case_the_name_server_is_a_vm, case_one_comes_back_elsewhere, case_the_router_gives_another_address,
+CASES = [case_a_name_may_be_a_loopback_address, case_the_name_server_is_a_vm, case_restore_finds_a_live_host_without_dns,
+         case_one_comes_back_elsewhere, case_the_router_gives_another_address,
          case_the_office_moves, case_the_office_moves_and_names_stay_behind, case_an_operator_says_where_hosts_are, case_a_firewall_is_told]

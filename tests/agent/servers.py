@@ -64,10 +64,10 @@ class Server(Host):
         with open(os.path.join(self.folder, "hosts"), "w", encoding="ascii") as file:
             file.write("\n".join(lines) + "\n")
 
-    def asks(self, name_server: str) -> None:
-        """/etc/resolv.conf, there."""
+    def asks(self, name_server: str, options: str = "timeout:30 attempts:5") -> None:
+        """/etc/resolv.conf, there. The default timeout is longer than any wait of a case."""
         with open(os.path.join(self.folder, "resolv.conf"), "w", encoding="ascii") as file:
-            file.write(f"nameserver {name_server}\noptions timeout:30 attempts:5\n")  # longer than any wait of a case
+            file.write(f"nameserver {name_server}\noptions {options}\n")
 
     def moves_to(self, ip: str) -> None:
         """As when its router, or its administrator, gives it another address."""

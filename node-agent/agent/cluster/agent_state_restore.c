@@ -153,6 +153,11 @@ static int start_probe(struct agent_state_restore *restore, const Drover__HostRe
     struct probe *probe = &restore->probes[restore->probe_count++];
     *probe = (struct probe){.restore = restore, .host_id = host->host_id};
     probe->resolve.data = probe;
+    struct addrinfo *ip_address = dial_ip_address(name, port_text);
+    if (ip_address != NULL) {
+        on_resolved(&probe->resolve, 0, ip_address);
+        return 0;
+    }
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
     probe->resolving =
         uv_getaddrinfo(restore->config.loop, &probe->resolve, on_resolved, name, port_text, &hints) == 0;

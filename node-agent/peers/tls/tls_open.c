@@ -180,10 +180,8 @@ int tls_stream_connect(const struct tls_stream_config *config, const char *addre
     (void)snprintf(port_text, sizeof(port_text), "%u", port);
     (void)snprintf(stream->peer, sizeof(stream->peer), "%s", address);
     *ret_stream = stream;
-    /* libuv runs two lookups at a time. An IP address must not wait behind those that a silent DNS server holds up. */
-    const struct addrinfo numeric = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV};
-    struct addrinfo *addresses = NULL;
-    if (getaddrinfo(host, port_text, &numeric, &addresses) == 0) {
+    struct addrinfo *addresses = dial_ip_address(host, port_text);
+    if (addresses != NULL) {
         dial_addresses(stream, addresses);
         return 0;
     }
