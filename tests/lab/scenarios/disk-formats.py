@@ -16,8 +16,8 @@ if TYPE_CHECKING:
 COVERS = ("vmm/storage", "vmm/options", "vmm/firmware", "consensus")
 FOLDER = "/var/lib/drover/images"
 WORDS = b"this disk boots\r\n"
-# cld; ds = 0; writes what follows to the serial port, then stands still.
-CODE = b"\xfc\x31\xc0\x8e\xd8\xbe\x16\x7c\xba\xf8\x03\xac\x84\xc0\x74\x03\xee\xeb\xf8\xf4\xeb\xfd"
+# cli; cld; ds = 0; writes what follows to the serial port; sti; halts. SeaBIOS flushes its own serial output in the timer interrupt.
+CODE = b"\xfa\xfc\x31\xc0\x8e\xd8\xbe\x18\x7c\xba\xf8\x03\xac\x84\xc0\x74\x03\xee\xeb\xf8\xfb\xf4\xeb\xfd"
 
 MAKE = """set -e
 mkdir -p {folder}/base {folder}/links && cd {folder}
