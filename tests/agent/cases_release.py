@@ -96,6 +96,23 @@ def case_older_member(c):
             late.stop()
 
 
+def case_older_members_meet_without_the_founder(c):
+    """Two updated hosts form a quorum, although one of them joined before the other, and the founder is off."""
+    mixed = Updated(c.work)
+    for host in mixed.hosts:
+        host.build = mixed.old.build
+    with mixed:
+        for host in mixed.hosts:
+            host.stop()
+        updated = mixed.hosts[1:]
+        for host in updated:
+            host.build = BUILD
+            host.start()
+        until("both know a leader", lambda: all(host.status()["leader"] for host in updated))
+        updated[0].ok("vm", "create", "idle", "--memory", "64M", "--kernel", "/nonexistent", "--no-start", "--no-wait")
+        until("the other host has the VM", lambda: updated[1].vm("idle"))
+
+
 # What people ask for; {n} is another number each time.
 ORDERS = """
 vm create web{n} --memory 64M --kernel /fake --cmdline moves=50
@@ -305,4 +322,5 @@ def case_tasks_under_an_older_leader(c):
 
 
 CASES = [case_incidents_under_an_older_leader, case_tasks_under_an_older_leader, case_older_member, case_states_stay_equal,
-         case_host_is_shut_down_during_update, case_vm_moves_between_releases, case_large_vm_of_an_old_vmm_needs_a_restart]
+         case_host_is_shut_down_during_update, case_vm_moves_between_releases, case_large_vm_of_an_old_vmm_needs_a_restart,
+         case_older_members_meet_without_the_founder]

@@ -16,10 +16,16 @@ static bool newer(const struct agent_membership_seen *seen, uint64_t host_id)
     return cluster_state_host(seen->state, host_id) == NULL && cluster_state_admits(seen->state, host_id, NULL);
 }
 
-/* The host that founded a cluster noted nobody before release 95c0ca87. Until it has a state, the CA's signature is all that it has. */
-static bool knows_nobody(const struct agent_membership_seen *seen)
+/* Release 5823d9b noted neither keys, nor hosts that joined later, nor which log entries are committed. Until such a
+ * host has a state, the CA's signature is all that it has. */
+static bool knows_no_key(const struct agent_membership_seen *seen)
 {
-    return cluster_state_view(seen->state)->version == 0 && seen->identity->n_hosts == 0 &&
+    for (size_t i = 0; i < seen->identity->n_hosts; i++) {
+        if (seen->identity->hosts[i]->key_sha256.len > 0) {
+            return false;
+        }
+    }
+    return cluster_state_view(seen->state)->version == 0 &&
            (seen->known == NULL || cluster_state_view(seen->known)->version == 0);
 }
 
@@ -29,12 +35,11 @@ bool agent_membership_admits(const struct agent_membership *vouch, const struct 
     if (key_sha256 == NULL || !newer(seen, host_id) || cluster_state_admits(seen->state, host_id, key_sha256)) {
         return cluster_state_admits(seen->state, host_id, key_sha256);
     }
-    if (knows_nobody(seen)) {
+    if (knows_no_key(seen)) {
         return true;
     }
-    /* A cluster at level 0 has recorded no keys, so no member could vouch for one. */
-    const Drover__HostRecord *record = seen->known != NULL ? cluster_state_host(seen->known, host_id) : NULL;
-    if (record != NULL && cluster_state_admits(seen->known, host_id, key_sha256)) {
+    /* A cluster below level 2 has recorded no keys, so no member could vouch for one. */
+    if (seen->known != NULL && cluster_state_admits(seen->known, host_id, key_sha256)) {
         return true;
     }
     for (size_t i = 0; i < seen->identity->n_hosts; i++) {

@@ -122,6 +122,40 @@ static void test_restarted_host_admits_a_member_whose_key_was_never_recorded(voi
     cluster_state_free(empty);
 }
 
+static void test_host_that_noted_no_keys_admits_a_later_member_until_it_has_a_state(void **state)
+{
+    struct fixture *f = *state;
+    struct cluster_state *empty = NULL;
+    Drover__KnownHost host = DROVER__KNOWN_HOST__INIT, *hosts[] = {&host};
+    assert_int_equal(cluster_state_create(&empty), 0);
+    host.host_id = 1;
+    f->identity.n_hosts = 1;
+    f->identity.hosts = hosts;
+    f->seen.state = f->seen.known = empty;
+    assert_true(agent_membership_admits(&f->vouch, &f->seen, 4, key_of_4));
+    f->seen.state = f->world.state;
+    assert_false(agent_membership_admits(&f->vouch, &f->seen, 4, key_of_4));
+    cluster_state_free(empty);
+}
+
+static void test_restarted_host_below_level_2_admits_a_host_that_joined_meanwhile(void **state)
+{
+    struct fixture *f = *state;
+    struct cluster_state *empty = NULL;
+    struct world old;
+    world_init(&old);
+    old.level = 1;
+    world_hosts(&old, 3);
+    assert_int_equal(world_host_remove(&old, 3), 0);
+    assert_int_equal(cluster_state_create(&empty), 0);
+    f->seen.state = empty;
+    f->seen.known = old.state;
+    assert_true(agent_membership_admits(&f->vouch, &f->seen, 4, key_of_4));
+    assert_false(agent_membership_admits(&f->vouch, &f->seen, 3, key_of_4));
+    cluster_state_free(empty);
+    world_done(&old);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -131,6 +165,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_host_without_a_state_knows_whom_it_joined, setup, teardown),
         cmocka_unit_test_setup_teardown(test_founder_of_an_older_release_believes_the_ca_until_it_has_a_state, setup, teardown),
         cmocka_unit_test_setup_teardown(test_restarted_host_admits_a_member_whose_key_was_never_recorded, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_host_that_noted_no_keys_admits_a_later_member_until_it_has_a_state, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_restarted_host_below_level_2_admits_a_host_that_joined_meanwhile, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
