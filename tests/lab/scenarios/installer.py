@@ -23,7 +23,7 @@ def refuse_firmware(s, host):
         alone.check_refused(s, host, ["drover-vmm", *options, "--firmware", firmware], pattern)
     host.run("cp /opt/drover/guest/vmlinuz /run/no.vars")
     alone.check_refused(s, host, ["drover-vmm", *options, "--firmware", "uefi", "--vars",
-                                  "/run/no.vars"], "--vars /run/no.vars .*not a UEFI variable store")
+                                  "/run/no.vars"], "--vars /run/no.vars .*invalid for a UEFI variable store")
     alone.check_refused(s, host, ["drover-vmm", *options, "--firmware", "bios", "--vars", VARS],
                         "--vars")
     host.run("rm /run/no.vars")
