@@ -179,7 +179,8 @@ def run(s):
 
     over_tcp = move(s, one, two, "tcp", "tcp")
     over_rdma = move(s, two, one, "rdma", "rdma")
-    s.check(over_rdma["notice"] == "" and over_tcp["notice"] == "", f"a notice: {over_tcp} {over_rdma}")
+    s.check(over_rdma["notice"] == "over RDMA, which rules out post-copy" and over_tcp["notice"] == "",
+            f"unexpected notices: {over_tcp} {over_rdma}")
     s.check(over_rdma["bytes_placed"] > over_rdma["bytes_sent"] / 2, f"little was placed: {over_rdma}")
     s.figure("rdma_bytes_placed", over_rdma["bytes_placed"])
     check_writes(s, writer, "moves over TCP and RDMA")
