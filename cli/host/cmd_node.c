@@ -20,10 +20,21 @@ static const char *maintenance_note(const json_t *node)
     return drained && strcmp(cli_text(node, "state"), "up") != 0 ? ", Maintenance" : "";
 }
 
+static bool versions_differ(const json_t *nodes)
+{
+    for (size_t i = 1; i < json_array_size(nodes); i++) {
+        if (strcmp(cli_text(json_array_get(nodes, 0), "version"), cli_text(json_array_get(nodes, i), "version")) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int table_nodes(const json_t *answer)
 {
-    static const char *const titles[] = {"NAME",   "STATE", "LEADER",   "VMS",     "CPUS",
-                                         "MEMORY", "ALLOCATED",  "WATCHDOG", "ADDRESS", "UPDATES", "GRADE", NULL};
+    bool mixed = versions_differ(json_object_get(answer, "nodes"));
+    const char *const titles[] = {"NAME",     "STATE",   "LEADER",  "VMS",   "CPUS", "MEMORY", "ALLOCATED",
+                                  "WATCHDOG", "ADDRESS", "UPDATES", "GRADE", mixed ? "VERSION" : NULL, NULL};
     struct table *table = table_create(titles);
     if (table == NULL) {
         return cli_fail("out of memory");
@@ -50,6 +61,7 @@ static int table_nodes(const json_t *answer)
         failed |= table_cell(table, "%s", cli_text(node, "address"));
         failed |= table_cell(table, "%s", pending_updates_summary(node, (char[PENDING_UPDATES_TEXT_SIZE]){0}));
         failed |= table_cell(table, "%s", cli_node_grade_summary(node));
+        failed |= mixed ? table_cell(table, "%s", cli_text(node, "version")) : 0;
     }
     if (failed == 0) {
         table_print(table, stdout);

@@ -24,6 +24,22 @@
 #include "consensus/commands/vm/vm_container.h"
 #include "consensus/state/cluster_state_private.h"
 #include "consensus/state/record.h"
+#include "consensus/state/update/level_wait.h"
+
+static int check_level(struct apply_step *step, const Drover__Command *command)
+{
+    if (command->what_case == DROVER__COMMAND__WHAT_CLUSTER_INIT || command_level(command) <= step->record->level) {
+        return 0;
+    }
+    if (level_wait_end(step->record) != 0) {
+        return step_refuse(step, DROVER_EWRONGSTATE, "level_too_low",
+                           "this needs the new release's features, which are enabled one day after the upgrade: "
+                           "'drover cluster update --finish' enables them now, and rules out a downgrade");
+    }
+    return step_refuse(step, DROVER_EWRONGSTATE, "level_too_low",
+                       "a host runs an older release, or has not been online since the update: update all hosts "
+                       "first (see 'drover node list')");
+}
 
 static int judge(struct apply_step *step, Drover__Command *command)
 {
@@ -32,12 +48,11 @@ static int judge(struct apply_step *step, Drover__Command *command)
         return step_refuse(step, DROVER_EWRONGSTATE, "no_cluster",
                            "no cluster exists yet: create one with 'drover cluster init'");
     }
-    if (command_level(command) > step->record->level && !begins) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "level_too_low",
-                           "a host runs an older release, or has not been online since the update: update all hosts "
-                           "first (see 'drover node list')");
+    int rv = check_level(step, command);
+    if (rv != 0) {
+        return rv;
     }
-    int rv = apply_request_judge(step, command);
+    rv = apply_request_judge(step, command);
     if (rv != 0) {
         return rv < 0 ? rv : 0;
     }

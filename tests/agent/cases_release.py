@@ -113,6 +113,51 @@ def case_older_members_meet_without_the_founder(c):
         until("the other host has the VM", lambda: updated[1].vm("idle"))
 
 
+def runs(mixed, hosts, programs):
+    """Upgrades or downgrades these hosts at the same time."""
+    for host in hosts:
+        host.stop()
+    for host in hosts:
+        host.build = programs
+        host.start(*mixed.options)
+    mixed.whole()
+
+
+def case_refused_features_leave_older_hosts_working(c):
+    """A request that needs the new release is refused before it reaches the log: older hosts go on, and a downgrade works."""
+    if RELEASE == "5823d9b":
+        raise Skipped("a cluster of that release has no downgrade period")
+    with Updated(c.work) as mixed:
+        old, programs = mixed.old, mixed.old.build
+
+        def requests_are_refused(name, says):
+            asked = mixed.hosts[1]
+            asked.refused("cluster", "set", "failing-hosts", "warn", says=says)
+            asked.refused("vm", "create", "new", "--memory", "64M", "--kernel", "/nonexistent", "--machine", "4", "--no-start", says=says)
+            asked.ok("vm", "create", name, "--memory", "64M", "--kernel", "/nonexistent", "--no-start", "--no-wait")
+            until("all have the later VM", lambda: all(host.vm(name) for host in mixed.hosts), 10)
+
+        def days_begun():
+            events = mixed.hosts[1].drover("--json", "events", "--limit", "500").stdout
+            return events.count('"cluster.all_new"')
+
+        leads(mixed, mixed.hosts[1:])
+        requests_are_refused("first", "a host runs an older release")
+        need("different Drover releases" in mixed.hosts[1].drover("cluster", "status").stdout, "the status does not show the older host")
+        need("VERSION" in (listed := mixed.hosts[1].drover("node", "list").stdout) and " 0.1.0" in listed, listed)
+        runs(mixed, [old], BUILD)
+        until("the day has begun", lambda: days_begun() == 1)
+        requests_are_refused("second", "--finish")
+        need("you can downgrade until then" in old.drover("cluster", "status").stdout, "the status does not show the deadline")
+        runs(mixed, mixed.hosts, programs)
+        until("the older release has both VMs", lambda: all(host.vm("second") for host in mixed.hosts), 10)
+        leader, others = mixed.leader()
+        runs(mixed, others[:1], BUILD)
+        runs(mixed, others[1:], BUILD)
+        runs(mixed, [leader], BUILD)
+        until("the day has begun again", lambda: days_begun() == 2)
+
+
 # What people ask for; {n} is another number each time.
 ORDERS = """
 vm create web{n} --memory 64M --kernel /fake --cmdline moves=50
@@ -323,4 +368,4 @@ def case_tasks_under_an_older_leader(c):
 
 CASES = [case_incidents_under_an_older_leader, case_tasks_under_an_older_leader, case_older_member, case_states_stay_equal,
          case_host_is_shut_down_during_update, case_vm_moves_between_releases, case_large_vm_of_an_old_vmm_needs_a_restart,
-         case_older_members_meet_without_the_founder]
+         case_older_members_meet_without_the_founder, case_refused_features_leave_older_hosts_working]

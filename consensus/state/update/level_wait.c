@@ -47,6 +47,12 @@ enum level_wait level_wait(const Drover__ClusterState *record, uint64_t now_unix
                : LEVEL_WAIT_LONGER;
 }
 
+uint64_t level_wait_end(const Drover__ClusterState *record)
+{
+    size_t newer = 0;
+    return level_wait(record, 0) == LEVEL_WAIT_LONGER ? level_wait_since(find_event(record, &newer)) + DAY_MS : 0;
+}
+
 uint64_t level_wait_since(const Drover__Event *event)
 {
     struct legacy_event_storage storage;

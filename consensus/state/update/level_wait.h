@@ -24,6 +24,9 @@ enum level_wait {
 /* `now_unix_ms` 0: not known. */
 enum level_wait level_wait(const Drover__ClusterState *record, uint64_t now_unix_ms);
 
+/* When the day is over; 0: it has not begun, or somebody has ended it. */
+uint64_t level_wait_end(const Drover__ClusterState *record);
+
 /*
  * The event that level_wait() goes by, if newer ones will push it out of the state: it is to be told again, with level_wait_since() as its
  * argument `unix_ms`. NULL: there is none, or it has time.

@@ -113,6 +113,12 @@ static int refuse(struct agent_raft *raft, const struct apply_result *result, ag
     return 0;
 }
 
+bool agent_raft_exceeds_level(const struct agent_raft *raft, const Drover__Command *command)
+{
+    return command->what_case != DROVER__COMMAND__WHAT_CLUSTER_INIT &&
+           command_level(command) > cluster_state_view(raft->context->state)->level;
+}
+
 int agent_raft_propose(struct agent_raft *raft, const Drover__Command *command,
                        agent_committed done, void *owner)
 {
@@ -138,6 +144,11 @@ int agent_raft_propose(struct agent_raft *raft, const Drover__Command *command,
     drover__command__free_unpacked(sealed, NULL);
     if (rv != 0) {
         return rv;
+    }
+    /* Refused here, not when it is applied: a host of an older release halts at a log entry whose level it does not know. */
+    if (agent_raft_exceeds_level(raft, &stamped)) {
+        rv = cluster_state_apply_try(raft->context->state, data.data, data.size, &refusal);
+        return rv != 0 ? rv : refuse(raft, &refusal, done, owner);
     }
     struct commit *commit = malloc(sizeof(*commit));
     if (commit == NULL) {

@@ -47,6 +47,8 @@ void agent_raft_free(struct agent_raft *raft);
  * leads. `done` once, later. */
 int agent_raft_propose(struct agent_raft *raft, const Drover__Command *command,
                        agent_committed done, void *owner);
+/* The command needs a higher level than this host's state has. agent_raft_propose() then refuses it without a log entry. */
+bool agent_raft_exceeds_level(const struct agent_raft *raft, const Drover__Command *command);
 /* 0: none is known. `ret_address` may be NULL; valid until the next loop turn. */
 uint64_t agent_raft_leader(const struct agent_raft *raft, const char **ret_address);
 /* For those who look after leadership and voters. */

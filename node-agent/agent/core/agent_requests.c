@@ -123,6 +123,12 @@ static void serve_propose(const struct agent_requests *requests, uint64_t host_i
         answer_propose(requests, host_id, &reply);
         return;
     }
+    if (request->command != NULL && !agent_leader_leads(requests->to.leader) &&
+        agent_raft_exceeds_level(requests->to.raft, request->command)) {
+        reply.error = DROVER_ENOTLEADER; /* a new leader may not have applied the cluster's level yet */
+        answer_propose(requests, host_id, &reply);
+        return;
+    }
     struct served *served = served_create(requests, host_id, request->request_id);
     reply.error = served == NULL ? -ENOMEM
                   : request->command == NULL

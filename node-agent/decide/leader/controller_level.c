@@ -26,6 +26,17 @@ static uint32_t common_level(const struct controller *controller, const Drover__
     return level;
 }
 
+/* After a downgrade of all hosts, no leader of this release has heard an older one. Only the host records show it. */
+static bool any_other_release(const Drover__ClusterState *view)
+{
+    for (size_t i = 0; i < view->n_hosts; i++) {
+        if (view->hosts[i]->version[0] != '\0' && strcmp(view->hosts[i]->version, DROVER_VERSION) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* `first_unix_ms`: when a repeated event was first logged; else 0. */
 static void tell(struct controller *controller, enum event_message message, uint64_t first_unix_ms)
 {
@@ -58,7 +69,7 @@ uint32_t controller_raise_level(struct controller *controller, const struct clus
     enum level_wait wait =
         level == 0 ? LEVEL_WAIT_LONGER : level_wait(view, controller_clock(controller, state, now_ms));
     if (level <= view->level) {
-        if (level != 0 && level_wait(view, 0) == LEVEL_WAIT_LONGER) { /* also when its day is over */
+        if ((level != 0 || any_other_release(view)) && level_wait_end(view) != 0) { /* also when its day is over */
             controller->level_again_ms = now_ms + controller->timing.lease_ms;
             tell(controller, EVENT_LEVEL_WAIT_BROKEN, 0);
         }
