@@ -4271,7 +4271,7 @@ components:
             available: {type: boolean, description: False until all hosts run a release that has the self-test}
             unverified: {type: array, items: {type: string}, description: Hosts on which the self-test has not passed}
         updating: {type: boolean, description: A rolling update is in progress}
-        update: {type: string, nullable: true, description: "Progress of the update, or a note that the last update was cancelled. A failed update appears in `warnings`"}
+        update: {type: string, nullable: true, description: "Progress of the update or release upgrade, or a note that the last update was cancelled. A failed update appears in `warnings`"}
         update_times: {type: object, nullable: true, description: "The update schedule, as in `times` of `GET /updates`"}
         cut: {type: string, nullable: true, description: "Probable causes of failed links between hosts; see `GET /cluster/links`"}
         without_vote: {type: array, items: {type: string}, description: Hosts that were shut down and regain their vote when they return}
@@ -5188,7 +5188,7 @@ components:
           description: Schedule of automatic updates; absent if there is none
           properties:
             every: {type: string, example: saturday 02:00}
-            next_unix_ms: {type: integer, format: int64}
+            next_unix_ms: {type: integer, format: int64, description: "0 while an unfinished trial suspends the schedule"}
             next: {type: string, example: Sat 2027-01-02 02:00 CET, description: "The next run in the leader's time zone, in which the schedule is evaluated"}
             command: {type: string}
             security: {type: boolean}

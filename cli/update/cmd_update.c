@@ -276,8 +276,8 @@ static void print_steps(const json_t *answer)
 static void print_times(const char *before, const json_t *times)
 {
     if (json_is_object(times)) {
-        (void)printf("%severy %s, as '%s'; next on %s\n", before, cli_text(times, "every"), cli_text(times, "command"),
-                     cli_text(times, "next"));
+        (void)printf("%severy %s, as '%s'; next %s %s\n", before, cli_text(times, "every"), cli_text(times, "command"),
+                     cli_number(times, "next_unix_ms") != 0 ? "on" : "run:", cli_text(times, "next"));
     }
 }
 

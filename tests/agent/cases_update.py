@@ -387,7 +387,8 @@ def case_the_next_debian_on_one_host_first(c: Cluster) -> str:
         world = World(c, folder)
         leader, _ = c.leader()
         try:
-            world.write("look", "drover 0.3.0\npackage drover 0.3.0~deb13\n")
+            version = leader.ok("node", "show", leader.name)["version"] + "+fix"
+            world.write("look", f"drover {version}\npackage drover {version}~deb13\n")
             world.write("install", "")
             leader.refused("cluster", "update", "--debian", "14", says="Debian 13")
             leader.refused("cluster", "update", "--debian", "13", "--security", says="--security")
@@ -400,11 +401,20 @@ def case_the_next_debian_on_one_host_first(c: Cluster) -> str:
             chosen = world.chosen()
             need(chosen == ["install --next-debian"] + ["look --next-debian"] * 3, f"{chosen}")
             last = time.strftime("%Y-%m-%d", time.localtime(said["trial_end_unix_ms"] / 1000))
-            says(leader, "cluster status", "update    Drover 0.3.0 is on trial on host", last)
-            says(leader, "cluster update --dry-run", f"{leader.name}: drover 0.3.0~deb13", f"the trial ends at {last}")
+            says(leader, "cluster status", f"update    Drover {version} is on trial on host", last)
+            says(leader, "cluster update --dry-run", f"{leader.name}: drover {version}~deb13", f"the trial ends at {last}")
             leader.refused("cluster", "update", "--security", says="--cancel")
             says(leader, "cluster update --cancel", "to resume: drover cluster update --debian 13 --no-drill\n")
             says(leader, "cluster update --dry-run", "Repeat --debian", "plan: drover cluster update --no-drill\n")
+            world.write("look", "drover 99.0.0\npackage drover 99.0.0\n")  # the first host does not run it, as after a downgrade
+            leader.ok("cluster", "update", "--every", "saturday 02:00")
+            leader.ok("cluster", "update", "--try-days", "7")
+            until("the trial stops", lambda: state_of(leader) == "stopped", 90)
+            says(leader, "cluster status", "instead of 99.0.0, which was on trial", "next run: none, because a trial did not finish")
+            leader.ok("cluster", "update", "--every", "never")
+            world.write("look", "")
+            leader.ok("cluster", "update", "--anew")
+            until("nothing is left to resume", lambda: state(c)["state"] == "done", 90)
             return str(said["waits_for"])
         finally:
             end(c)

@@ -151,6 +151,33 @@ bool update_find_left(const Drover__ClusterState *record, struct update_left *re
 
 /* ---- by the clock -------------------------------------------------------------------------- */
 
+static bool ended_in_trial(const Drover__ClusterState *record)
+{
+    const Drover__UpdatePlan *plan = record->updates->plan;
+    if (!plan->look_only) {
+        bool installed = false;
+        for (size_t i = 0; i < plan->n_hosts; i++) {
+            installed |=
+                plan->hosts[i]->drover[0] != '\0' && plan->hosts[i]->step >= DROVER__UPDATE_STEP__UPDATE_STEP_INSTALLS;
+        }
+        return installed && plan->options->try_days > 0 && !plan->tried;
+    }
+    for (size_t i = record->n_events; i > 0 && strcmp(record->events[i - 1]->kind, "update.begun") != 0; i--) {
+        if (strcmp(record->events[i - 1]->kind, "update.first") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool update_schedule_is_suspended(const Drover__ClusterState *record)
+{
+    struct update_left left;
+    return update_find_left(record, &left) && record->updates->times != NULL &&
+           record->updates->times->set_unix_ms <= left.unix_ms && (left.by_hand || left.options.try_days > 0) &&
+           ended_in_trial(record);
+}
+
 /* Minutes count from midnight, also on a day of 23 or 25 hours, as they do for the leader. */
 uint64_t update_next_time(const Drover__UpdateTimes *times, uint64_t now_unix_ms)
 {

@@ -83,6 +83,11 @@ const char *update_command(const Drover__UpdateOptions *options, char ret_text[U
 /* False: the last update is done or goes on, or there was none. After a look, only its event remembers it. */
 bool update_find_left(const Drover__ClusterState *record, struct update_left *ret_left);
 
+/*
+ * The trial of a new release has failed or was cancelled, so a scheduled update would spread that release. It lasts until somebody starts
+ * an update, or sets the schedule again.
+ */
+bool update_schedule_is_suspended(const Drover__ClusterState *record);
 /* When these times order the next update, in the host's time zone: for people, never for what is applied. 0: that is not known. */
 uint64_t update_next_time(const Drover__UpdateTimes *times, uint64_t now_unix_ms);
 

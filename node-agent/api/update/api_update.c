@@ -23,6 +23,7 @@
 
 #define SHORT_DAY 3u /* letters: "sat" */
 #define WHEN_SIZE 64u
+#define SUSPENDED "none, because a trial did not finish: run an update, or set the schedule again"
 
 static const char *const days[] = {"sunday", "monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "day"};
 
@@ -107,11 +108,12 @@ static json_t *times_json(const struct api_call *call)
     if (times == NULL) {
         return json_null();
     }
-    uint64_t next_ms = update_next_time(times, api_now_ms(call->core));
+    bool suspended = update_schedule_is_suspended(cluster_state_view(api_state(call)));
+    uint64_t next_ms = suspended ? 0 : update_next_time(times, api_now_ms(call->core));
     (void)snprintf(text, sizeof(text), "%s %02u:%02u", days[times->day], (unsigned)times->minute / 60,
                    (unsigned)times->minute % 60);
     return options_into(json_pack("{s:s, s:I, s:s}", "every", text, "next_unix_ms", (json_int_t)next_ms, "next",
-                                  when_text(next_ms, when)),
+                                  suspended ? SUSPENDED : when_text(next_ms, when)),
                         times->options);
 }
 
@@ -220,6 +222,21 @@ static json_t *left_json(const struct cluster_state *state)
                         &left.options);
 }
 
+static json_t *upgrade_json(const Drover__ClusterState *record)
+{
+    char when[WHEN_SIZE];
+    for (size_t i = 1; i < record->n_hosts; i++) {
+        const char *first = record->hosts[0]->version, *other = record->hosts[i]->version;
+        if (first[0] != '\0' && other[0] != '\0' && strcmp(first, other) != 0) {
+            return json_string("the hosts run different Drover releases: see 'drover node list'");
+        }
+    }
+    return record->level < LEVEL_NEWEST && level_wait_end(record) != 0
+               ? json_sprintf("the new release's features will be enabled on %s: you can downgrade until then",
+                              when_text(level_wait_end(record), when))
+               : json_null();
+}
+
 /* One sentence on the update that goes on, or that somebody has ended. One that has failed is a warning. */
 static json_t *summary_json(const struct cluster_state *state)
 {
@@ -231,7 +248,7 @@ static json_t *summary_json(const struct cluster_state *state)
         return update_find_left(cluster_state_view(state), &left) && left.by_hand
                    ? json_sprintf("the last update was cancelled on %s: '%s' resumes it", when_text(left.unix_ms, when),
                                   update_command(&left.options, command))
-                   : json_null();
+                   : upgrade_json(cluster_state_view(state));
     }
     if (update_trial_end(plan) != 0) {
         const Drover__UpdateHost *first = update_first_host(plan);

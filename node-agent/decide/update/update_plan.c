@@ -335,6 +335,13 @@ static bool end_look(const struct update_view *view, const Drover__UpdatePlan *p
     return true;
 }
 
+/* A host reports only its release: "0.2.0" for the package "0.2.0+20261229.120000.1a2b3c4d". */
+static bool runs_release_of(const Drover__HostRecord *host, const char *package)
+{
+    size_t size = strcspn(package, "+");
+    return host->version[0] == '\0' || (strlen(host->version) == size && strncmp(host->version, package, size) == 0);
+}
+
 /* A new Drover runs on one host for days. False: the others don't wait for that. */
 static bool is_tried(const struct update_view *view, const Drover__UpdatePlan *plan, struct update_decision *turn,
                      bool *ret_due)
@@ -359,6 +366,9 @@ static bool is_tried(const struct update_view *view, const Drover__UpdatePlan *p
     if (record == NULL ||
         (record->proof_index > first->step_index && record->proof->kind != DROVER__PROOF_KIND__PROOF_HOST_LEFT)) {
         SAY(turn->problem, "host '%s' failed during the trial of Drover %s", name_of(view, first->host_id),
+            first->drover);
+    } else if (!runs_release_of(record, first->drover)) {
+        SAY(turn->problem, "host '%s' runs Drover %s instead of %s, which was on trial", record->name, record->version,
             first->drover);
     } else if (now_ms >= until_ms) {
         turn->tried = true;
@@ -442,7 +452,7 @@ static bool is_day(const Drover__UpdateTimes *times, uint64_t unix_ms, unsigned 
 enum update_due update_plan_due(const Drover__ClusterState *record, const struct daily_schedule_clock *clock)
 {
     const Drover__UpdateTimes *times = record->updates != NULL ? record->updates->times : NULL;
-    if (times == NULL || update_plan_open(record) != NULL) {
+    if (times == NULL || update_plan_open(record) != NULL || update_schedule_is_suspended(record)) {
         return UPDATE_DUE_NOTHING;
     }
     uint64_t last_ms = daily_schedule_last(clock, times->minute * MINUTE_MS);

@@ -1037,9 +1037,9 @@ static void test_a_new_drover_runs_on_one_host_for_a_week(void **state)
     struct leader leader = {.host_id = 1};
 
     world_hosts(world, 3);
-    try_for_a_week(world, &leader, "0.3.0");
+    try_for_a_week(world, &leader, "0.1.0+3");
     assert_non_null(strstr(world_event_text(world, "update.first"),
-                           "Drover 0.3.0 is on trial on host 'host2': the other hosts are updated in 7 days, from "));
+                           "Drover 0.1.0+3 is on trial on host 'host2': the other hosts are updated in 7 days, from "));
     assert_int_equal(update_trial_end(plan_of(world)), update_host(plan_of(world), 2)->step_unix_ms + 168 * HOUR_MS);
     for (unsigned hour = 1; hour < 7 * 24; hour++) {
         leader.silent[3] = hour % 24 == 0; /* other hosts come and go meanwhile */
@@ -1047,11 +1047,11 @@ static void test_a_new_drover_runs_on_one_host_for_a_week(void **state)
         assert_int_equal(step_of(world, 3), WAITS);
     }
     assert_string_equal(plan_of(world)->waits_for,
-                        "Drover 0.3.0 is on trial on host 'host2': the other hosts follow within 1 day");
+                        "Drover 0.1.0+3 is on trial on host 'host2': the other hosts follow within 1 day");
     pass(world, &leader, HOUR_MS);
     assert_int_equal(step_of(world, 3), LOOKS);
-    looks_at_drover(world, 1, "0.3.0");
-    looks_at_drover(world, 3, "0.3.0");
+    looks_at_drover(world, 1, "0.1.0+3");
+    looks_at_drover(world, 3, "0.1.0+3");
     settle(world, &leader);
     update_one(world, &leader, 3);
     update_one(world, &leader, 1);
@@ -1069,24 +1069,25 @@ static void test_only_what_was_tried_goes_to_the_others(void **state)
     assert_int_equal(step_of(world, 3), INSTALLS);
     give_up(world, &leader);
 
-    try_for_a_week(world, &leader, "0.3.0");
+    try_for_a_week(world, &leader, "0.1.0+3");
     pass(world, &leader, 8 * (24 * HOUR_MS));
-    looks_at_drover(world, 1, "0.3.0");
-    looks_at_drover(world, 3, "0.4.0");
+    looks_at_drover(world, 1, "0.1.0+3");
+    looks_at_drover(world, 3, "0.1.0+4");
     settle(world, &leader);
-    assert_non_null(strstr(plan_of(world)->problem, "host 'host3' would get Drover 0.4.0, but the trial was of 0.3.0"));
+    assert_non_null(
+        strstr(plan_of(world)->problem, "host 'host3' would get Drover 0.1.0+4, but the trial was of 0.1.0+3"));
     assert_left(world, "drover cluster update --try-days 7 --no-drill");
 
-    try_for_a_week(world, &leader, "0.4.0");
+    try_for_a_week(world, &leader, "0.1.0+4");
     world->now_unix_ms += HOUR_MS;
     assert_done(cancel(world)); /* that is how the wait is cut short */
     assert_left(world, "drover cluster update --no-drill");
 
-    try_for_a_week(world, &leader, "0.4.0");
+    try_for_a_week(world, &leader, "0.1.0+4");
     assert_done(world_host_dead(world, 2, DROVER__PROOF_KIND__PROOF_LEASE_WATCHDOG));
     reboot(world, 2);
     settle(world, &leader);
-    assert_string_equal(plan_of(world)->problem, "host 'host2' failed during the trial of Drover 0.4.0");
+    assert_string_equal(plan_of(world)->problem, "host 'host2' failed during the trial of Drover 0.1.0+4");
     assert_left(world, "drover cluster update --try-days 7 --no-drill");
 }
 
@@ -1170,6 +1171,44 @@ static void test_each_saturday_at_two_and_a_word_the_day_before(void **state)
     assert_int_equal(due_at(world, saturday_ms + 7 * 24 * HOUR_MS), UPDATE_DUE_BEGIN);
 }
 
+static bool is_due_tomorrow(const struct world *world)
+{
+    return due_at(world, update_next_time(record_of(world)->updates->times, world->now_unix_ms)) == UPDATE_DUE_BEGIN;
+}
+
+static void test_an_unfinished_trial_suspends_the_schedule(void **state)
+{
+    struct world *world = *state;
+    const struct leader leader = {.host_id = 1};
+
+    world_hosts(world, 3);
+    assert_done(set_times(world, UPDATE_EACH_DAY, 120));
+    try_for_a_week(world, &leader, ""); /* no new Drover: no trial */
+    give_up(world, &leader);
+    assert_true(is_due_tomorrow(world));
+
+    try_for_a_week(world, &leader, "0.1.0+3");
+    assert_done(world_host_dead(world, 2, DROVER__PROOF_KIND__PROOF_LEASE_WATCHDOG));
+    reboot(world, 2);
+    settle(world, &leader);
+    assert_false(is_due_tomorrow(world));
+    assert_done(begin(world, true, false, false)); /* a dry run replaces the plan */
+    all_look(world, "");
+    settle(world, &leader);
+    assert_false(is_due_tomorrow(world));
+    world->now_unix_ms += HOUR_MS;
+    assert_done(set_times(world, UPDATE_EACH_DAY, 120));
+    assert_true(is_due_tomorrow(world));
+
+    try_for_a_week(world, &leader, "0.1.0+3");
+    world->now_unix_ms += HOUR_MS;
+    assert_done(cancel(world));
+    assert_false(is_due_tomorrow(world));
+    assert_done(begin(world, false, false, false));
+    assert_done(say(world, 1, "", "apt cannot read the package lists"));
+    assert_true(is_due_tomorrow(world));
+}
+
 static void test_the_next_time_is_the_one_that_is_due(void **state)
 {
     struct world *world = *state;
@@ -1229,6 +1268,7 @@ int main(void)
         STATE_TEST(test_no_write_waits_for_the_copies_of_a_host_that_is_reset),
         STATE_TEST(test_a_new_drover_runs_on_one_host_for_a_week),
         STATE_TEST(test_only_what_was_tried_goes_to_the_others),
+        STATE_TEST(test_an_unfinished_trial_suspends_the_schedule),
         STATE_TEST(test_options_that_make_no_sense_are_refused),
         STATE_TEST(test_each_saturday_at_two_and_a_word_the_day_before),
         STATE_TEST(test_the_next_time_is_the_one_that_is_due),
