@@ -71,7 +71,7 @@ def case_the_name_server_is_a_vm(c: Cluster) -> str:
 
 
 def case_restore_finds_a_live_host_without_dns(c: Cluster) -> None:
-    """A restore is refused while a host responds at its IP address, even if the lookups of the other hosts' names hang."""
+    """A restore is refused while a host responds, whether the cluster knows it by its IP address or by a name whose lookup hangs."""
     with Servers(c, 4) as servers:
         restored, *named, live = servers
         for server in servers:
@@ -92,6 +92,9 @@ def case_restore_finds_a_live_host_without_dns(c: Cluster) -> None:
             restored.start("--address", restored.ip)
             confirmed = [word for server in servers[1:] for word in ("--confirm-off", server.name)]
             restored.refused("cluster", "restore", backup, *confirmed, says=f"'{live.name}' is responding")
+            live.kill()
+            named[0].start("--address", f"{named[0].name}.test")
+            restored.refused("cluster", "restore", backup, *confirmed, says=f"'{named[0].name}' is responding")
 
 
 def case_one_comes_back_elsewhere(c: Cluster) -> None:

@@ -31,11 +31,13 @@
 #define PROBE_MS   4000u /* for another host to answer */
 #define RESTORE_MS 60000u
 #define LOOK_MS    100u
+#define PORT_SIZE  8u
 
 /* Looks whether an agent answers where a host was. */
 struct probe {
     struct agent_state_restore *restore;
     uint64_t host_id;
+    char last_ip_address[LIMIT_ADDRESS_SIZE]; /* IP:PORT at which its name last led to it; may be empty */
     uv_getaddrinfo_t resolve;
     bool resolving;
     struct dial *dial;
@@ -131,27 +133,54 @@ static void on_gone(void *owner)
 
 static const struct dial_ops dial_ops = {.connected = on_connected, .gone = on_gone};
 
+static int split_address(const char *address, char name[LIMIT_ADDRESS_SIZE], char port_text[PORT_SIZE], struct error *err)
+{
+    unsigned port = 0;
+    int rv = config_split_address(address, CONFIG_PEER_PORT_DEFAULT, name, &port, err);
+    (void)snprintf(port_text, PORT_SIZE, "%u", port % 65536);
+    return rv;
+}
+
+static struct addrinfo *last_ip_address(const struct probe *probe)
+{
+    char name[LIMIT_ADDRESS_SIZE], port_text[PORT_SIZE];
+    struct error err = {0};
+    bool known = probe->last_ip_address[0] != '\0' && split_address(probe->last_ip_address, name, port_text, &err) == 0;
+    return known ? dial_ip_address(name, port_text) : NULL;
+}
+
+/* A failed lookup says nothing about the host. However long the lookup took, the host gets its full time to respond. */
 static void on_resolved(uv_getaddrinfo_t *request, int status, struct addrinfo *addresses)
 {
     struct probe *probe = request->data;
+    struct agent_state_restore *restore = probe->restore;
     probe->resolving = false;
-    if (status != 0 || probe->restore->closed ||
-        dial_start(probe->restore->config.loop, addresses, &dial_ops, probe, &probe->dial) != 0) {
-        uv_freeaddrinfo(addresses);
+    if (status != 0) {
+        addresses = last_ip_address(probe);
     }
+    if (addresses == NULL || restore->closed || restore->state == NULL ||
+        dial_start(restore->config.loop, addresses, &dial_ops, probe, &probe->dial) != 0) {
+        uv_freeaddrinfo(addresses);
+        return;
+    }
+    restore->probe_end_ms = clock_now_ms() + PROBE_MS;
 }
 
 static int start_probe(struct agent_state_restore *restore, const Drover__HostRecord *host, struct error *err)
 {
-    char name[LIMIT_ADDRESS_SIZE], port_text[8];
-    unsigned port = 0;
-    int rv = config_split_address(host->address, CONFIG_PEER_PORT_DEFAULT, name, &port, err);
+    char name[LIMIT_ADDRESS_SIZE], port_text[PORT_SIZE];
+    int rv = split_address(host->address, name, port_text, err);
     if (rv != 0) {
         return rv;
     }
-    (void)snprintf(port_text, sizeof(port_text), "%u", port % 65536);
     struct probe *probe = &restore->probes[restore->probe_count++];
     *probe = (struct probe){.restore = restore, .host_id = host->host_id};
+    const Drover__HostIdentity *identity = restore->host->identity;
+    for (size_t i = 0; i < identity->n_hosts; i++) {
+        if (identity->hosts[i]->host_id == host->host_id) {
+            (void)snprintf(probe->last_ip_address, sizeof(probe->last_ip_address), "%s", identity->hosts[i]->reached);
+        }
+    }
     probe->resolve.data = probe;
     struct addrinfo *ip_address = dial_ip_address(name, port_text);
     if (ip_address != NULL) {
