@@ -16,10 +16,12 @@ noinst_DATA =
 BUILT_SOURCES =
 CLEANFILES =
 EXTRA_DIST = autogen.sh LICENSE README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md
-# An archive has every tracked file, so that deploy/quickstart and deploy/check work from it.
+# An archive has every tracked file, so that deploy/quickstart and deploy/check work from it. REVISION gives its packages
+# the version of that commit.
 dist-hook:
 	@test -e $(srcdir)/.git || { echo "error: make dist needs a git checkout: run it in a clone" >&2; exit 1; }
 	bash -o pipefail -c "git -c safe.directory='*' -C $(srcdir) ls-files -z | tar -C $(srcdir) --null -T - -c | tar -C $(distdir) -x --skip-old-files"
+	bash -c '. $(srcdir)/deploy/lib.sh; source_revision || true' > $(distdir)/REVISION
 # What `make check` runs: unit tests and the simulation. Tests that need root, KVM or the lab
 # are run by deploy/check.
 TESTS = $(check_PROGRAMS) $(dist_check_SCRIPTS)

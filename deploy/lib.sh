@@ -49,7 +49,20 @@ copy_sources() {
                 if [ -e "$file" ] || [ -L "$file" ]; then printf '%s\0' "$file"; fi
             done) | tar -C "$top" --null -T - -c | tar -C "$1" -x
     else
-        tar -C "$top" --exclude='./build*' --exclude='*.o' --exclude='*.a' -c . | tar -C "$1" -x
+        tar -C "$top" --exclude='./build*' --exclude=./config.status --exclude='*.o' --exclude='*.a' -c . | tar -C "$1" -x
+        # The configure script of a source archive needs it.
+        [ ! -d "$top/build-aux" ] || cp -a "$top/build-aux" "$1"
+    fi
+}
+
+# source_revision: the time and hash of the commit that this checkout or source archive holds. Fails if a file has changed since.
+source_revision() {
+    local git=(git -c safe.directory="$top" -C "$top")
+    if [ -e "$top/.git" ]; then
+        [ -z "$("${git[@]}" status --porcelain)" ] && "${git[@]}" log -1 --abbrev=8 --format='%ct %h'
+    else
+        [ -s "$top/REVISION" ] && [ -z "$(find "$top" -name __pycache__ -prune -o -type f -newer "$top/REVISION" -print -quit)" ] &&
+            cat "$top/REVISION"
     fi
 }
 

@@ -8,17 +8,25 @@ networkddir = $(prefix)/lib/systemd/network
 networkd_DATA = deploy/systemd/00-drover.network
 udevrulesdir = $(prefix)/lib/udev/rules.d
 udevrules_DATA = deploy/udev/57-drover.rules
+# The fallback to the previous kernel.
+grubscriptdir = $(sysconfdir)/grub.d
+grubscript_SCRIPTS = deploy/grub/06_drover
+grubdefaultdir = $(sysconfdir)/default/grub.d
+grubdefault_DATA = deploy/grub/drover.cfg
 endif
+needrestart_conf = $(sysconfdir)/needrestart/conf.d/drover.conf
 dist_doc_DATA = README.md CHANGELOG.md deploy/droverd.conf.example deploy/prometheus-rules.yml deploy/zabbix-template.yaml
 # The manual keeps its directories, so that the links between its pages hold. Every page in them is installed.
 manualdir = $(docdir)/docs
 dist_manual_DATA = docs/openapi.yaml docs/page.png
 EXTRA_DIST += $(MANUAL_DIRECTORIES)
 install-data-local: install-ansible
+	$(INSTALL_DATA) -D $(srcdir)/deploy/needrestart.conf "$(DESTDIR)$(needrestart_conf)"
 	for directory in $(MANUAL_DIRECTORIES); do \
 		$(MKDIR_P) "$(DESTDIR)$(docdir)/$$directory" && $(INSTALL_DATA) $(srcdir)/$$directory/*.md "$(DESTDIR)$(docdir)/$$directory" || exit; \
 	done
 uninstall-local:
+	rm -f "$(DESTDIR)$(needrestart_conf)"
 	for directory in $(MANUAL_DIRECTORIES); do rm -f "$(DESTDIR)$(docdir)/$$directory"/*.md; done
 	rm -rf "$(DESTDIR)$(ansibledir)"
 # With the prefix /usr, Ansible finds the collection by itself.

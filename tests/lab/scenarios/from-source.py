@@ -32,11 +32,13 @@ git -c safe.directory='*' clone -q "file://$2" clone
 (cd clone && ./autogen.sh)
 build clone
 make -C clone dist
-mkdir archive
-tar -C archive --strip-components=1 -xf clone/drover-*.tar.gz
-git -C clone ls-files -z | xargs -0 -I FILE cmp clone/FILE archive/FILE
+mkdir unpacked
+tar -C unpacked --strip-components=1 -xf clone/drover-*.tar.gz
+git -C clone ls-files -z | xargs -0 -I FILE cmp clone/FILE unpacked/FILE
+[ "$(. unpacked/deploy/lib.sh && source_revision)" = "$(git -C clone log -1 --abbrev=8 --format='%ct %h')" ]
+(. unpacked/deploy/lib.sh && copy_sources archive)  # as deploy/quickstart does
 build archive
-rm -rf clone archive ./*-root
+rm -rf clone unpacked archive ./*-root
 """
 INSTALL = ("tar -C / --keep-directory-symlink --no-overwrite-dir -xf /run/drover.tar && rm /run/drover.tar && "
            "systemctl daemon-reload && systemctl enable --now droverd drover-guests")
