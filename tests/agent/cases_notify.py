@@ -245,6 +245,7 @@ class TLSLogs(Logs):
 def case_events_and_logins_go_to_a_syslog_server(c):
     """Each event once, and each login with its address; also after the server was away, and over TLS only to the right one."""
     one, leader = c.hosts[0], c.leader()[0]
+    Logs.lines.clear()  # the audit cases use it too
     server = Quiet(("127.0.0.1", 0), Logs)
     port = server.server_address[1]
     threading.Thread(target=server.serve_forever, daemon=True).start()
