@@ -31,6 +31,7 @@ bool quorum_outage_is_watched(const Drover__ClusterState *record, uint64_t host_
 const Drover__Event *quorum_outage_end(const Drover__ClusterState *record, const struct quorum_gap *gap)
 {
     const Drover__Event *election = NULL;
+    uint64_t restarted_ms = 0;
     if (record->n_events == 0 || record->events[0]->index > gap->index) {
         return NULL; /* the events that would tell are gone */
     }
@@ -42,10 +43,17 @@ const Drover__Event *quorum_outage_end(const Drover__ClusterState *record, const
         if (election == NULL ? records_absence(event, gap->host_id) : event->message == EVENT_QUORUM_RESTORED) {
             return NULL;
         }
+        /* An older release, which leaves no note of its last contact, may have run in between. */
+        if (election == NULL && event->host_id == gap->host_id && strcmp(event->kind, "host.agent_restarted") == 0) {
+            restarted_ms = event->unix_ms;
+        }
         /* The last leader's own election may be committed only by its successor. */
         if (election == NULL && strcmp(event->kind, "leader.elected") == 0 && event->unix_ms >= gap->unix_ms) {
             election = event;
         }
+    }
+    if (election != NULL && restarted_ms != 0 && election->unix_ms >= restarted_ms + record->lease_ms) {
+        return NULL;
     }
     return election != NULL && election->unix_ms >= gap->unix_ms + record->lease_ms ? election : NULL;
 }

@@ -63,6 +63,17 @@ static void test_an_election_from_before_the_gap_does_not_end_it(void **state)
     assert_int_equal(end_of(f)->host_id, 3);
 }
 
+static void test_a_restart_under_a_leader_is_no_outage(void **state)
+{
+    struct fixture *f = *state;
+    add(f, EVENT_HOST_AGENT_RESTARTED, 2, 2000);
+    add(f, EVENT_HOST_AGENT_RESTARTED, 3, 59990); /* the next leader recorded this one before its election */
+    add(f, EVENT_LEADER_ELECTED, 3, 60000);
+    assert_null(end_of(f));
+    f->gap.host_id = 3;
+    assert_non_null(end_of(f));
+}
+
 static void test_a_host_that_the_leader_has_missed_was_only_away(void **state)
 {
     struct fixture *f = *state;
@@ -123,6 +134,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_quick_election_is_no_outage, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_restart_under_a_leader_is_no_outage, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_host_that_the_leader_has_missed_was_only_away, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_host_that_was_reset_reports_only_what_it_knows_and_that_is_sent, setup,
                                         teardown),
