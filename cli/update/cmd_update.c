@@ -496,7 +496,8 @@ static void print_ended(const json_t *answer)
 static void print_finishing(const json_t *answer)
 {
     (void)answer;
-    (void)puts("The new release is enabled as soon as all hosts have it; see 'drover events'.");
+    (void)puts("The new release's features are enabled as soon as all hosts run it, which rules out a downgrade.\n"
+               "If the leader has not been upgraded yet, repeat this command afterwards. See 'drover events'.");
 }
 
 static void print_set_times(const json_t *answer)

@@ -141,6 +141,9 @@ def case_refused_features_leave_older_hosts_working(c):
             events = mixed.hosts[1].drover("--json", "events", "--limit", "500").stdout
             return events.count('"cluster.all_new"')
 
+        leads(mixed, [old])
+        for request in (("cluster", "set", "failing-hosts", "warn"), ("ups", "list")):
+            mixed.hosts[1].refused(*request, says="the leader runs Drover 0.1.0")
         leads(mixed, mixed.hosts[1:])
         requests_are_refused("first", "a host runs an older release")
         need("different Drover releases" in mixed.hosts[1].drover("cluster", "status").stdout, "the status does not show the older host")

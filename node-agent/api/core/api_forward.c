@@ -41,12 +41,31 @@ bool api_forward_fell_back(const struct api_call *call)
     return call->context_done == end_fallback;
 }
 
-/* Tasks follow from the replicated state, so this host knows all of them but their progress. */
-static bool leader_lacks_tasks(const struct api_call *call, unsigned status, const void *body, size_t size)
+static bool path_is_unknown(unsigned status, const void *body, size_t size)
 {
     static const char unknown[] = "no such path"; /* as releases up to 1c5d3d25 say it */
-    return status == 404 && strcmp(call->segments[0], "tasks") == 0 &&
-           memmem(body, size, unknown, strlen(unknown)) != NULL;
+    return status == 404 && memmem(body, size, unknown, strlen(unknown)) != NULL;
+}
+
+/* An older leader takes a newer path, field or value for a typing error. NULL: leave the answer as it is. */
+static char *name_other_release(const struct api_call *call, const char *body, size_t size)
+{
+    const Drover__HostRecord *leader = cluster_state_host(api_state(call), api_self_of(call).leader_host_id);
+    if (call->at_host_id != 0 || leader == NULL || leader->version[0] == '\0' ||
+        strcmp(leader->version, DROVER_VERSION) == 0) {
+        return NULL;
+    }
+    json_t *object = json_loadb(body, size, 0, NULL), *error = json_object_get(object, "error");
+    const char *message = json_string_value(json_object_get(error, "message"));
+    char *text = NULL;
+    if (message != NULL &&
+        json_object_set_new(error, "message",
+                            json_sprintf("%s (the leader runs Drover %s: for newer features, upgrade all hosts first)",
+                                         message, leader->version)) == 0) {
+        text = json_dumps(object, JSON_COMPACT | JSON_PRESERVE_ORDER);
+    }
+    json_decref(object);
+    return text;
 }
 
 static void on_forwarded(void *request, int error, const char *text, unsigned status,
@@ -86,18 +105,22 @@ static void on_forwarded(void *request, int error, const char *text, unsigned st
         api_fail(call, error == DROVER_ECLOSED ? DROVER_ENOTLEADER : error, text);
         return;
     }
-    if (leader_lacks_tasks(call, status, body, size)) {
+    /* Tasks follow from the replicated state, so this host knows all of them but their progress. */
+    if (path_is_unknown(status, body, size) && strcmp(call->segments[0], "tasks") == 0) {
         if (api_context(call, 1, end_fallback) != NULL) {
             api_handle_again(call);
         }
         return;
     }
+    char *changed = NULL;
     if (status == 200 && (call->route->flags & API_ROUTE_NAMES_HOST) != 0) {
-        char *named = name_this_host(call, body, size);
-        if (named != NULL) {
-            api_finish_text(call, status, named);
-            return;
-        }
+        changed = name_this_host(call, body, size);
+    } else if (status == 400 || path_is_unknown(status, body, size)) {
+        changed = name_other_release(call, body, size);
+    }
+    if (changed != NULL) {
+        api_finish_text(call, status, changed);
+        return;
     }
     api_finish_data(call, status, body, size);
 }
