@@ -21,9 +21,8 @@ PROGRAM = "/usr/sbin/mount.cifs"
 
 
 def before() -> None:
-    """The check does not install these packages: samba starts a server."""
     if not all(os.path.exists(program) for program in (samba.PROGRAM, PROGRAM)):
-        raise scenario.Skipped("install the packages samba and cifs-utils first")
+        raise scenario.Skipped("needs samba and cifs-utils: run deploy/install-packages integrations-all")
 
 
 def backup(host: Host, verb: str, place: str, *more: str) -> str:

@@ -24,7 +24,7 @@ EMULATED = {"LIBGUESTFS_BACKEND_SETTINGS": "force_tcg", "LIBGUESTFS_HV": os.path
 
 
 def before() -> None:
-    """The check does not install these packages: they bring mdadm and its services."""
+    """Only `deploy/check --all` installs these packages: they bring mdadm and its services."""
     if not all(map(os.path.exists, TOOLS)):
         raise scenario.Skipped("libguestfs is missing: sudo deploy/install-packages convert")
     guest_disk.ensure()
