@@ -45,7 +45,9 @@ def run(s: Scenario) -> None:
     join(s, three)
     old.wait_ready()
     said = join(s, old)
-    s.check("x86-64-v2" in said and guest.name in said, f"the join does not tell of its processor: {said}")
+    hidden = said.partition("Hidden: ")[2].partition(".")[0].split(", ")
+    s.check(sorted(hidden) == sorted(LACKS), f"the join does not list the hidden CPU features: {said}")
+    s.check(f"different processor: {guest.name}." in said, f"the join does not name the VM that cannot migrate: {said}")
     s.cluster.wait_nodes_up()
     status = one.run("drover cluster status").out
     s.check(f"cannot live-migrate to host '{old.name}'" in status and guest.name in status, f"{status}")
