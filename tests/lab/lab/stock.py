@@ -76,6 +76,10 @@ class StockHost(Host):
     def saved(self) -> str | None:
         return self.lab.saved if self._is_new and not self.lacks and not paths.accelerated() else None
 
+    def wait_ready(self, timeout: float = 400) -> None:
+        """Three emulated servers that boot together through GRUB need over two minutes on two CPUs."""
+        super().wait_ready(timeout)
+
     def wipe(self) -> None:
         """An empty spare disk, and a server that nobody has used. Only while the power is off."""
         self._is_new, self._is_named = True, False
