@@ -10,10 +10,10 @@ CACHE = "/var/cache/drover-check"
 
 
 class Kept:
-    """Results of one tree; those of others are removed."""
+    """Results of one tree; those of others are removed. Pieces run other cases with /dev/kvm than without, so each has its own results."""
 
-    def __init__(self, content: str, cache: str = CACHE) -> None:
-        self._folder = os.path.join(cache, content)
+    def __init__(self, content: str, cache: str = CACHE, kvm: bool = False) -> None:
+        self._folder = os.path.join(cache, content, "kvm" if kvm else "emulated")
         os.makedirs(self._folder, exist_ok=True)
         for other in os.listdir(cache):
             if other != content:

@@ -150,7 +150,7 @@ def main() -> int:
         shutil.rmtree(options.work)
         return 0
 
-    memory = kept.Kept(content)
+    memory = kept.Kept(content, kvm=kvm)
     before = {piece.name: memory.load(piece.name) for piece in chosen.chosen} if options.all else {}
     done = {name for name, outcome in before.items() if outcome}
     to_run = needed(chosen.chosen, done)
