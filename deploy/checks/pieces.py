@@ -21,6 +21,8 @@ UNITS_INSIDE = (
     "node-agent/vmms/test_vmm_real",
     "vmm/kvm/test_kvm_offer",
 )
+# Cases whose recorded guest needs CPU features that neither the lab's hosts nor most real CPUs have.
+PLAIN_CPU_CASES = ("test_guest_of_release_0_1_arrives_and_goes_on", "test_newer_state_is_refused_by_the_name_of_its_section")
 # Units that ThreadSanitizer can judge: threads run in them beside each other. Whole migrations are not among them: their
 # guests write too fast for a program that it slows down.
 THREADS = (
@@ -353,6 +355,8 @@ def table(setting: Setting, costs: Mapping[str, float], fixed: core_list.Core) -
             needs=["build"])
         add("lab selftest", 1, partial(cases, setting, "lab selftest", 900, [f"{tests}/lab/selftest"],
                                        {"DROVER_LAB_BUILD": setting.path("build")}), covers=["tests/lab/lab"], needs=["build", "image"])
+        add("kvm: release 0.1", 1, partial(inside, setting, "kvm: release 0.1", ["--plain-cpu", f"{tests}/kvm/test_vmm", *PLAIN_CPU_CASES]),
+            covers=["tests/golden", "migration"], needs=["build", "image"])
         add("fuzzers", 2, partial(fuzz, setting, "fuzzers", "10"), covers=["tests/fuzz"])
         add("fuzz coverage", 2, partial(fuzz, setting, "fuzz coverage", "--coverage"), covers=["tests/fuzz"])
         add("threads", 2, partial(threads, setting, "threads"))

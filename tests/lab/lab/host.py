@@ -72,6 +72,7 @@ class Host:
         self.saves_to = None  # the folder of the state that is made of it (saved.py)
         self._up = threading.Event()
         self.lacks = ()  # what its processor has not (flags of QEMU), from its next power-on
+        self.has_plain_cpu = False
         self.devices: list[str] = []  # more arguments of QEMU, from its next power-on
         self._other = None  # image and initramfs of another Debian
         self.address_words = ["--address", self.address]  # of `drover cluster init` and `join`
@@ -96,6 +97,13 @@ class Host:
         self.power_on()
         self.wait_ready(600)
 
+    def use_plain_cpu(self) -> None:
+        """Boots it again with the emulator's own CPU, which is slower than the lab's but has features that the lab's lacks."""
+        self.power_cut()
+        self.has_plain_cpu = True
+        self.power_on()
+        self.wait_ready(600)
+
     @property
     def image_dir(self) -> str:
         return self._other[0] if self._other else self.lab.image_dir
@@ -107,7 +115,7 @@ class Host:
     @property
     def saved(self) -> str | None:
         """The folder of the state that it starts from (saved.py)."""
-        return None if self._other or self.lacks or self.devices else self.lab.saved
+        return None if self._other or self.lacks or self.devices or self.has_plain_cpu else self.lab.saved
 
     def wipe(self):
         """An empty data disk, as on a new host. Only while the power is off."""

@@ -26,7 +26,8 @@ def _machine(host):
     # guest in an emulated host that is half of its time to boot.
     # A host with more processors than usual runs them in one thread: see settings.host_cpus().
     threads = "single" if host.cpus > settings.host_cpus() else "multi"
-    return ["-accel", f"tcg,thread={threads}", "-cpu", f"max,+svm,-erms,family=26,model=2,stepping=1{lacks}"]
+    tuning = "" if host.has_plain_cpu else ",-erms,family=26,model=2,stepping=1"
+    return ["-accel", f"tcg,thread={threads}", "-cpu", f"max,+svm{tuning}{lacks}"]
 
 
 def _kvm_module():
