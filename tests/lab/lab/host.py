@@ -302,7 +302,7 @@ class Host:
         if job.status is None:
             raise LabError(f"{self.name} went away during: {job.command}")
         if check and job.status != 0:
-            raise LabError(f"{self.name}: exit {job.status} of '{job.command}': {err.strip()}")
+            raise LabError(f"{self.name}: exit {job.status} of '{job.command}': {err.strip() or out.strip()[-600:]}")
         return Result(job.status, out, err)
 
     def connect(self, path: str) -> agent.Job:

@@ -16,7 +16,7 @@ UUID = "5c0b1a6e-3d4f-4f0e-9a57-0d6f6a0c7b12"
 # Beside what Debian calls important: "SSH server" and "standard system" of the installer, as far as it changes how a host starts and ends.
 PACKAGES = ["linux-image-amd64", "initramfs-tools", "zstd", "grub-pc", "openssh-server", "dbus", "libpam-systemd", "apparmor", "bash-completion",
             "ca-certificates", "curl", "lvm2", "socat", "sshfs"]
-FROM_DROVER = "libraft0"  # Drover's repository has it
+FROM_DROVER = {"bookworm": {"libraft0"}}  # what Drover's repository has in place of Debian's
 # "Only the drivers that this system needs", as the installer offers it.
 INITRD_MODULES = ["virtio_pci", "virtio_blk", "ext4", "crc32c_generic"]
 START_SECTOR = 2048
@@ -31,7 +31,7 @@ GRUB_MODULES = ["biosdisk", "part_msdos", "ext2", "search", "linux"]
 
 
 def _packages(debian: str) -> list[str]:
-    return sorted({*PACKAGES, *image.read_packages("host", debian)} - {FROM_DROVER})
+    return sorted({*PACKAGES, *image.read_packages("host", debian)} - FROM_DROVER.get(debian, set()))
 
 
 def _hook() -> str:
