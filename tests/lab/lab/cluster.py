@@ -85,6 +85,8 @@ class Lab:
             paths.note(f"{error}; the hosts' saved state is made anew")
             for host in self.hosts:
                 host.power_cut()
+                if self.is_stock:
+                    host.wipe()  # its system disk is an overlay of the old state's
             self._find_saved(refresh=True)
             return self._start()
 
