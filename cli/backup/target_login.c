@@ -56,7 +56,9 @@ static int read_ssh_key(struct target_login *login, const char *path)
         login->secret[size++] = '\n';
     }
     login->secret[size] = '\0';
-    explicit_bzero(text.data, text.size);
+    if (text.data != NULL) {
+        explicit_bzero(text.data, text.size);
+    }
     return strlen(login->secret) == size && strncmp(login->secret, KEY_BEGINS, strlen(KEY_BEGINS)) == 0 ? CLI_OK
            : strncmp(login->secret, PUTTY_BEGINS, strlen(PUTTY_BEGINS)) == 0
                ? cli_fail("%s is a PuTTY key; open it in PuTTYgen, and choose Conversions, Export OpenSSH key", path)
