@@ -89,7 +89,7 @@ static void judge(struct agent_mtu *packets, const char *said)
     char address[LIMIT_ADDRESS_SIZE] = "";
     unsigned size = 0, lines = 0;
     bool told = mtu_events_cut(view_of(packets), context->self.host_id) != NULL;
-    bool cut = sscanf(said, "%u %255s", &size, address) == 2;
+    bool cut = sscanf(said, "%u %127s", &size, address) == 2;
     for (const char *at = said; (at = strchr(at, '\n')) != NULL; at++) {
         lines++;
     }
