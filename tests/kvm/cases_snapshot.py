@@ -127,7 +127,7 @@ def test_guest_with_two_processors_and_timer_comes_back(folder):
 def block_snapshot(folder):
     """(disk, snapshot) of the guest that writes blocks, made while it wrote: with the disk of that moment."""
     disk, snapshot = disk_make(folder), os.path.join(folder, "snapshot")
-    with Vmm(folder, guest("block"), "--disk", disk) as vm:
+    with Vmm(folder, guest("block"), "--cmdline", "blocks=64", "--disk", disk) as vm:
         vm.wait_text("verified")
         vm.command("pause")  # or the disk would go on beyond the snapshot
         vm.command("snapshot", snapshot)
