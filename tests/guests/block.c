@@ -209,9 +209,7 @@ static void requests_wait(unsigned count)
 static void batch_write(uint64_t first, uint64_t block_count, bool flush)
 {
     for (unsigned i = 0; i < DEPTH; i++) {
-        for (unsigned word = 0; word < WORDS; word++) {
-            blocks[i][word] = first + i;
-        }
+        words_fill(blocks[i], WORDS, first + i);
         request_add(i, TYPE_WRITE, (first + i) % block_count);
     }
     requests_wait(DEPTH);
@@ -235,17 +233,16 @@ static void all_verify(uint64_t end, uint64_t block_count)
         requests_wait(DEPTH);
         for (unsigned i = 0; i < DEPTH; i++) {
             uint64_t age = (end - 1 - (block + i)) % block_count;
-            for (unsigned word = 0; word < WORDS; word++) {
-                if (blocks[i][word] != end - 1 - age) {
-                    print("WRONG block ");
-                    print_number(block + i);
-                    print(" holds ");
-                    print_number(blocks[i][word]);
-                    print(" not ");
-                    print_number(end - 1 - age);
-                    print("\n");
-                    fail("the disk lost a write");
-                }
+            uint64_t found = words_mismatch(blocks[i], WORDS, end - 1 - age);
+            if (found != end - 1 - age) {
+                print("WRONG block ");
+                print_number(block + i);
+                print(" holds ");
+                print_number(found);
+                print(" not ");
+                print_number(end - 1 - age);
+                print("\n");
+                fail("the disk lost a write");
             }
         }
     }

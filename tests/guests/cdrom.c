@@ -197,15 +197,14 @@ static void blocks_verify(uint32_t first, uint32_t count)
     command_run(0xa0, count * BLOCK_BYTES);
     for (uint32_t i = 0; i < count; i++) {
         const uint64_t *words = (const uint64_t *)(uintptr_t)&data[i * BLOCK_BYTES];
-        for (unsigned word = 0; word < BLOCK_BYTES / 8; word++) {
-            if (first + i >= FIRST_NUMBER && words[word] != first + i) {
-                print("WRONG block ");
-                print_number(first + i);
-                print(" holds ");
-                print_number(words[word]);
-                print("\n");
-                fail("the CD-ROM gave another block");
-            }
+        uint64_t found = words_mismatch(words, BLOCK_BYTES / 8, first + i);
+        if (first + i >= FIRST_NUMBER && found != first + i) {
+            print("WRONG block ");
+            print_number(first + i);
+            print(" holds ");
+            print_number(found);
+            print("\n");
+            fail("the CD-ROM gave another block");
         }
     }
 }

@@ -61,6 +61,19 @@ static inline uint64_t tsc_read(void)
     return (uint64_t)high << 32 | low;
 }
 
+/* These two use string instructions: where KVM emulates guest kernel code, a loop is several times slower. */
+static inline void words_fill(uint64_t *words, uint64_t count, uint64_t value)
+{
+    __asm__ volatile("rep stosq" : "+D"(words), "+c"(count) : "a"(value) : "memory");
+}
+
+/* Returns the first word that differs from `value`, or `value` if none does. `count` must not be 0. */
+static inline uint64_t words_mismatch(const uint64_t *words, uint64_t count, uint64_t value)
+{
+    __asm__ volatile("repe scasq" : "+D"(words), "+c"(count) : "a"(value) : "memory", "cc");
+    return words[-1];
+}
+
 /* Unless NULL, it is called after each printed character. */
 extern void (*print_hook)(void);
 void print(const char *text);

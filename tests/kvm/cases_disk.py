@@ -56,6 +56,17 @@ def test_disk_keeps_what_was_acknowledged(folder):
     blocks_run(folder, "")
 
 
+def test_block_guest_detects_one_corrupt_word(folder):
+    for word in (0, 200, 511):
+        path = disk_make(folder)
+        with open(path, "r+b") as file:
+            file.write(b"".join(struct.pack("<Q", block) * 512 for block in range(16)))
+            file.seek(7 * BLOCK + word * 8)
+            file.write(struct.pack("<Q", 99))
+        with Vmm(folder, guest("block"), "--disk", path, name=f"word{word}", cmdline="blocks=16 from=16") as vm:
+            wait_until(lambda: "WRONG block 7 holds 99 not 7" in vm.text(), 20, "the report of the corrupt word")
+
+
 def test_direct_disk_keeps_what_was_acknowledged(folder):
     blocks_run(folder, ",direct")
 

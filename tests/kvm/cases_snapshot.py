@@ -127,7 +127,7 @@ def test_guest_with_two_processors_and_timer_comes_back(folder):
 def block_snapshot(folder):
     """(disk, snapshot) of the guest that writes blocks, made while it wrote: with the disk of that moment."""
     disk, snapshot = disk_make(folder), os.path.join(folder, "snapshot")
-    with Vmm(folder, guest("block"), "--cmdline", "blocks=64", "--disk", disk) as vm:
+    with Vmm(folder, guest("block"), "--disk", disk, cmdline="blocks=64") as vm:
         vm.wait_text("verified")
         vm.command("pause")  # or the disk would go on beyond the snapshot
         vm.command("snapshot", snapshot)
@@ -157,10 +157,11 @@ def test_running_guest_whose_disk_goes_on_is_refused(folder):
     with Vmm(folder, guest("block"), "--disk", disk) as vm:
         vm.wait_text("verified")
         vm.command("snapshot", snapshot)
+        rounds = vm.text().count("verified")
         # While that one has the disk.
         status, said = block_restored(folder, disk, snapshot).ended()
         assert status == 1 and "in use by another VM" in said, said
-        vm.wait_text("ack")
+        wait_until(lambda: vm.text().count("verified") >= rounds + 2, 30, "a round of writes after the snapshot")
     status, said = block_restored(folder, disk, snapshot).ended()
     assert status == 1 and "was modified since the snapshot" in said, said
     os.truncate(disk, os.path.getsize(disk) + (1 << 20))
@@ -168,7 +169,7 @@ def test_running_guest_whose_disk_goes_on_is_refused(folder):
     assert status == 1 and "use the disk as it was then" in said, said
     # A guest with fewer disks than it had.
     status, said = Vmm(folder, guest("block"), "--incoming", "file:" + snapshot, name="two").ended()
-    assert status == 1 and "--disk" in said or "disks" in said, said
+    assert status == 1 and ("--disk" in said or "disks" in said), said
 
 
 def test_full_disk_leaves_the_guest_unharmed(folder):
