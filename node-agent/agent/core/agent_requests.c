@@ -385,6 +385,7 @@ void agent_requests_close(struct agent_requests *requests, void (*closed)(void *
 void agent_requests_free(struct agent_requests *requests)
 {
     if (requests != NULL) {
+        api_end_forwards(requests->to.api); /* the API outlives the member, and their answers refer to it */
         join_server_free(requests->joins);
         free(requests);
     }

@@ -945,6 +945,11 @@ int api_serve_forward(struct api *api, const Drover__ApiForward *message,
     return rv;
 }
 
+void api_end_forwards(struct api *api)
+{
+    api_core_end_calls(api->core, on_served);
+}
+
 void api_close(struct api *api, void (*closed)(void *owner), void *owner)
 {
     CHECK(api->closed == NULL && closed != NULL);

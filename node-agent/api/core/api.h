@@ -52,6 +52,8 @@ void api_state_changed(struct api *api);
  * `message`. */
 int api_serve_forward(struct api *api, const Drover__ApiForward *message,
                       api_forwarded answer, void *request);
+/* Answers all of those that are still open with status 503, now. */
+void api_end_forwards(struct api *api);
 
 /* Ends all requests; `closed` once, later. Free it after the loop has run out of handles, and
  * after the backend has called back for all that it was asked. */

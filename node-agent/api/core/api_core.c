@@ -745,15 +745,12 @@ static void on_closed(uv_handle_t *handle)
     core->closed(core->closed_owner);
 }
 
-void api_core_close(struct api_core *core, void (*closed)(void *owner), void *owner)
+void api_core_end_calls(struct api_core *core, api_answer only)
 {
-    CHECK(core->closed == NULL && closed != NULL);
-    core->closed = closed;
-    core->closed_owner = owner;
     static const char ends[] = "{\"error\":{\"code\":\"leader_lost\",\"reason\":\"agent_stopping\",\"message\":"
                                "\"droverd is stopping on this host: use another host\"}}";
     for (struct api_call *call = core->calls; call != NULL; call = call->next) {
-        if (call->answer != NULL) {
+        if (call->answer != NULL && (only == NULL || call->answer == only)) {
             api_answer answer = call->answer;
             call->answer = NULL;
             call->session = NULL;
@@ -761,6 +758,14 @@ void api_core_close(struct api_core *core, void (*closed)(void *owner), void *ow
             answer(call->request, 503, ends, strlen(ends));
         }
     }
+}
+
+void api_core_close(struct api_core *core, void (*closed)(void *owner), void *owner)
+{
+    CHECK(core->closed == NULL && closed != NULL);
+    core->closed = closed;
+    core->closed_owner = owner;
+    api_core_end_calls(core, NULL);
     uv_close((uv_handle_t *)&core->timer, on_closed);
 }
 

@@ -39,6 +39,8 @@ bool api_core_screen_elsewhere(struct api_core *core, const char *path, char *re
                                size_t size);
 /* The cluster's state has changed: wakes those who wait for events. */
 void api_core_changed(struct api_core *core);
+/* Answers each open call with status 503, now; unless `only` is NULL, just those with that callback. */
+void api_core_end_calls(struct api_core *core, api_answer only);
 /* Answers those who wait for events, lets go of the rest; `closed` once, later. */
 void api_core_close(struct api_core *core, void (*closed)(void *owner), void *owner);
 void api_core_free(struct api_core *core);
