@@ -279,6 +279,8 @@ int apply_update_begin(struct apply_step *step, const Drover__UpdateBegin *order
     if (plan == NULL) {
         return -ENOMEM;
     }
+    updates->suspended =
+        order->look_only && step->record->level >= UPDATE_SUSPENDED_LEVEL && update_schedule_is_suspended(step->record);
     record_free(updates->plan);
     updates->plan = plan;
     if (order->by_time && updates->times != NULL) {
@@ -359,6 +361,7 @@ int apply_update_times(struct apply_step *step, const Drover__UpdateTimesSet *or
     if (updates == NULL) {
         return -ENOMEM;
     }
+    updates->suspended = false;
     record_free(updates->times);
     updates->times = times != NULL ? record_copy(times) : NULL;
     if (times != NULL && updates->times == NULL) {

@@ -172,7 +172,11 @@ static bool ended_in_trial(const Drover__ClusterState *record)
 
 bool update_schedule_is_suspended(const Drover__ClusterState *record)
 {
+    const Drover__UpdatePlan *plan = record->updates != NULL ? record->updates->plan : NULL;
     struct update_left left;
+    if (plan != NULL && plan->look_only && record->level >= UPDATE_SUSPENDED_LEVEL) {
+        return record->updates->suspended;
+    }
     return update_find_left(record, &left) && record->updates->times != NULL &&
            record->updates->times->set_unix_ms <= left.unix_ms && (left.by_hand || left.options.try_days > 0) &&
            ended_in_trial(record);

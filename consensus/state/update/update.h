@@ -36,6 +36,7 @@
 #define UPDATE_DEBIAN        13u /* the release that hosts can be upgraded to */
 
 #define UPDATE_PENDING_LEVEL     3u
+#define UPDATE_SUSPENDED_LEVEL   3u /* from which the suspension of the schedule is stored across dry runs */
 #define UPDATE_PENDING_NAMES_MAX 20u /* in HostUpdates */
 
 #define UPDATE_DRILLS_MAX         64u

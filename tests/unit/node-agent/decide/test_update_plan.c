@@ -1176,6 +1176,13 @@ static bool is_due_tomorrow(const struct world *world)
     return due_at(world, update_next_time(record_of(world)->updates->times, world->now_unix_ms)) == UPDATE_DUE_BEGIN;
 }
 
+static void dry_run(struct world *world, const struct leader *leader)
+{
+    assert_done(begin(world, true, false, false));
+    all_look(world, "");
+    settle(world, leader);
+}
+
 static void test_an_unfinished_trial_suspends_the_schedule(void **state)
 {
     struct world *world = *state;
@@ -1192,9 +1199,7 @@ static void test_an_unfinished_trial_suspends_the_schedule(void **state)
     reboot(world, 2);
     settle(world, &leader);
     assert_false(is_due_tomorrow(world));
-    assert_done(begin(world, true, false, false)); /* a dry run replaces the plan */
-    all_look(world, "");
-    settle(world, &leader);
+    dry_run(world, &leader); /* it replaces the plan */
     assert_false(is_due_tomorrow(world));
     world->now_unix_ms += HOUR_MS;
     assert_done(set_times(world, UPDATE_EACH_DAY, 120));
@@ -1207,6 +1212,34 @@ static void test_an_unfinished_trial_suspends_the_schedule(void **state)
     assert_done(begin(world, false, false, false));
     assert_done(say(world, 1, "", "apt cannot read the package lists"));
     assert_true(is_due_tomorrow(world));
+}
+
+static void test_a_dry_run_does_not_change_the_suspension(void **state)
+{
+    struct world *world = *state;
+    const struct leader leader = {.host_id = 1};
+    Drover__UpdateOptions options = DROVER__UPDATE_OPTIONS__INIT;
+    options.try_days = 7;
+    options.no_drill = true;
+
+    world_hosts(world, 3);
+    assert_done(set_times(world, UPDATE_EACH_DAY, 120));
+    try_for_a_week(world, &leader, "0.1.0+3");
+    pass(world, &leader, 8 * (24 * HOUR_MS));
+    give_up(world, &leader); /* after the trial has passed */
+    dry_run(world, &leader);
+    assert_true(is_due_tomorrow(world));
+
+    assert_done(begin_with(world, false, options));
+    for (uint64_t id = 1; id <= 3; id++) {
+        looks_at_drover(world, id, "0.1.0+4");
+    }
+    settle(world, &leader);
+    assert_done(say(world, 2, "", "package drover-host cannot be configured")); /* before the trial begins */
+    for (int i = 0; i < 2; i++) {
+        dry_run(world, &leader);
+        assert_false(is_due_tomorrow(world));
+    }
 }
 
 static void test_the_next_time_is_the_one_that_is_due(void **state)
@@ -1269,6 +1302,7 @@ int main(void)
         STATE_TEST(test_a_new_drover_runs_on_one_host_for_a_week),
         STATE_TEST(test_only_what_was_tried_goes_to_the_others),
         STATE_TEST(test_an_unfinished_trial_suspends_the_schedule),
+        STATE_TEST(test_a_dry_run_does_not_change_the_suspension),
         STATE_TEST(test_options_that_make_no_sense_are_refused),
         STATE_TEST(test_each_saturday_at_two_and_a_word_the_day_before),
         STATE_TEST(test_the_next_time_is_the_one_that_is_due),
