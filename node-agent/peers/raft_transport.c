@@ -335,6 +335,11 @@ static int transport_connect(void *owner, uint64_t host_id, const char *address,
                              void **ret_request)
 {
     struct raft_transport *transport = owner;
+    const struct peer_self *self = transport->config.self;
+    /* libraft asks for a removed host at each heartbeat, forever. Its successor at that address would get a TLS handshake each time. */
+    if (self->admits != NULL && !self->admits(self->owner, host_id, NULL)) {
+        return DROVER_EPEER;
+    }
     struct request *request =
         transport->closed != NULL ? NULL : calloc(1, sizeof(*request));
     if (request == NULL) {
