@@ -36,8 +36,9 @@
 #define UPDATE_DEBIAN        13u /* the release that hosts can be upgraded to */
 
 #define UPDATE_PENDING_LEVEL     3u
-#define UPDATE_SUSPENDED_LEVEL   3u /* from which the suspension of the schedule is stored across dry runs */
 #define UPDATE_PENDING_NAMES_MAX 20u /* in HostUpdates */
+
+#define UPDATE_SUSPENDED_LEVEL 3u /* from which Updates.suspended is stored */
 
 #define UPDATE_DRILLS_MAX         64u
 #define UPDATE_DRILL_MEMORY_BYTES (UINT64_C(32) << 20)
