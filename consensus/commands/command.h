@@ -19,7 +19,7 @@
 struct apply_step;
 struct buffer;
 
-#define LEVEL_NEWEST      3u
+#define LEVEL_NEWEST      4u
 #define COMMAND_BYTES_MAX LIMIT_API_BODY_BYTES
 
 /*
