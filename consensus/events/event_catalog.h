@@ -499,6 +499,9 @@
         "{count=1?VM '{vm}' has had no backup since yesterday|{count} VMs have had no backup since yesterday, " \
         "including '{vm}'}: see 'drover backup status'") \
     ROW(197, BACKUPS_IN_TIME, "backup.in_time", "all VMs that are scheduled for backup have a recent backup again") \
+    ROW(982, BACKUPS_NEAR_LIMIT, "backup.near_limit", \
+        "the cluster has {count} backups, and all backups stop at {total}: shorten the retention, or delete backups") \
+    ROW(983, BACKUPS_BELOW_LIMIT, "backup.below_limit", "the number of backups is well below the limit again") \
     ROW(198, BACKUP_UNREADABLE, "backup.failed", "the verification of the backups of VM '{vm}' failed: {reason}") \
     ROW(199, RESTORE_TEST_FAILED, "backup.failed", "the restore test of VM '{vm}' failed: {reason}") \
     ROW(200, RESTORE_TEST_PASSED, "backup.proven", "the restore test of VM '{vm}' passed") \
