@@ -72,6 +72,7 @@ struct apply_step;
     ROW(VM_ANSWERED,           vm_answered,           VmAnswered,          2, apply_vm_answered)          \
     ROW(VM_USB,                vm_usb,                VmUsb,               2, apply_usb_vm)               \
     ROW(VM_DISKS,              vm_disks,              VmDisks,             1, apply_vm_disks)             \
+    ROW(VM_LATE_WRITES,        vm_late_writes,        VmLateWrites,        4, apply_vm_disks_late_writes) \
     ROW(VM_PANICKED,           vm_panicked,           VmPanicked,          0, apply_vm_panicked)          \
     ROW(VM_HANG,               vm_hang,               VmHang,              3, apply_vm_hang)              \
     ROW(VM_DEVICE_CAME,        vm_device_came,        VmDeviceCame,        1, apply_vm_device_came)       \

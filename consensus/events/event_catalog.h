@@ -158,6 +158,9 @@
     ROW(76, HOST_FENCED, "host.fenced", \
         "host '{host}' is being powered off by its fence agent: its lease has expired, it has no armed watchdog, " \
         "and VMs are waiting to fail over") \
+    ROW(921, HOST_FENCED_FOR_LATE_WRITES, "host.fenced", \
+        "host '{host}' is being powered off by its fence agent: it may still write to the storage of VMs that are " \
+        "waiting to fail over") \
     ROW(77, HOST_POWER_UNKNOWN, "host.power_unknown", \
         "the fence agent of the unresponsive host '{host}' does not report its power state: {reason}") \
     ROW(78, HOST_PATH_LOST, "host.path_lost", \
@@ -312,6 +315,8 @@
     /* Failover */ \
     ROW(130, VM_TAKEN, "vm.taken", "VM '{vm}' can fail over: it is no longer running on host '{host}'") \
     ROW(131, VM_LOST, "vm.lost", "VM '{vm}' is down with host '{host}': HA is disabled for it") \
+    ROW(920, VM_AWAITS_POWER_OFF, "vm.lost", \
+        "VM '{vm}' cannot fail over until host '{host}' is confirmed off: that host may still write to its storage") \
     ROW(132, MIGRATION_BOTH_HOSTS_LOST, "migration.aborted", \
         "the migration of VM '{vm}' was aborted: its source host failed, and it is not running on the target") \
     ROW(133, MIGRATION_SOURCE_DEAD, "migration.source_dead", \

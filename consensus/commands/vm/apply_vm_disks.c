@@ -22,16 +22,22 @@
 
 #define ONE_HOSTS "host:"
 
-static int check_owner(struct apply_step *step, const Drover__VmDisks *order)
+static int check_owner(struct apply_step *step, uint64_t vm_id, uint64_t epoch, uint64_t host_id,
+                       const char *incarnation)
 {
-    const Drover__VmRecord *vm = step_vm(step, order->vm_id);
-    int rv = host_check_speaker(step, order->host_id, order->incarnation);
-    if (rv == 0 && (vm == NULL || vm->owner_host_id != order->host_id ||
-                    vm->epoch != order->epoch)) {
+    const Drover__VmRecord *vm = step_vm(step, vm_id);
+    int rv = host_check_speaker(step, host_id, incarnation);
+    if (rv == 0 && (vm == NULL || vm->owner_host_id != host_id || vm->epoch != epoch)) {
         rv = step_refuse(step, DROVER_ESTALEEPOCH, "epoch_stale",
                          "this host does not own the VM with the ID %llu",
-                         (unsigned long long)order->vm_id);
+                         (unsigned long long)vm_id);
     }
+    return rv;
+}
+
+static int check_report(struct apply_step *step, const Drover__VmDisks *order)
+{
+    int rv = check_owner(step, order->vm_id, order->epoch, order->host_id, order->incarnation);
     for (size_t i = 0; rv == 0 && i < order->n_disks; i++) {
         if (order->disks[i]->identity[0] == '\0' ||
             !text_line_valid(order->disks[i]->identity) ||
@@ -155,7 +161,7 @@ static uint64_t reported_size(const Drover__VmSpec *spec, const Drover__VmDisks 
 
 int apply_vm_disks(struct apply_step *step, const Drover__VmDisks *order)
 {
-    int rv = check_owner(step, order);
+    int rv = check_report(step, order);
     rv = rv != 0 || !may_be_shared(step, order) ? rv : check_others(step, order);
     rv = rv != 0 ? rv : check_last_run(step, order);
     if (rv != 0) {
@@ -181,4 +187,35 @@ int apply_vm_disks(struct apply_step *step, const Drover__VmDisks *order)
     vm->disks_epoch = order->epoch;
     vm->disks_host_id = order->host_id;
     return vm->disks == NULL ? -ENOMEM : 0;
+}
+
+void apply_vm_disks_set_late_writes(struct apply_step *step, Drover__LateWrites **field,
+                                    const Drover__LateWrites *report, uint64_t epoch)
+{
+    record_free(*field);
+    *field = NULL;
+    if (report == NULL || report->cause == DROVER__LATE_CAUSE__LATE_NONE) {
+        return;
+    }
+    *field = record_copy(report);
+    if (*field == NULL) {
+        step->no_memory = true;
+        return;
+    }
+    (*field)->epoch = epoch;
+    step_set_text(step, &(*field)->path, report->path);
+}
+
+int apply_vm_disks_late_writes(struct apply_step *step, const Drover__VmLateWrites *order)
+{
+    int rv = check_owner(step, order->vm_id, order->epoch, order->host_id, order->incarnation);
+    if (rv != 0) {
+        return rv;
+    }
+    Drover__VmRecord *vm = step_edit_vm(step, order->vm_id);
+    if (vm == NULL) {
+        return -ENOMEM;
+    }
+    apply_vm_disks_set_late_writes(step, &vm->late_writes, order->late_writes, order->epoch);
+    return 0;
 }
