@@ -401,6 +401,9 @@
         "copying {vm?the disks of VM '{vm}'|disk '{disk}'} to host '{host}' was cancelled") \
     ROW(823, REPLICA_MOVE_FAILED, "disk.move_failed", \
         "cannot copy {vm?the disks of VM '{vm}'|disk '{disk}'} to host '{host}': {reason}") \
+    ROW(834, MOVE_SOURCE_SAVED, "disk.source_saved", \
+        "the new replica of disk '{disk}' was not verified before a resync overwrote parts of its source on host " \
+        "'{host}'. Snapshot '{snapshot}' has the source's data: check the guest's data, and then delete the snapshot") \
     ROW(824, REPLICA_MOVE_SLOW, "disk.move_slow", \
         "copying {vm?the disks of VM '{vm}'|disk '{disk}'} to host '{host}' cannot catch up with the guest's writes: " \
         "raise fill-limit, or limit the VM's disk throughput") \

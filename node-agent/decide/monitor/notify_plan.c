@@ -62,6 +62,7 @@ static const struct trouble {
     {"disk.differs", {"disk.verified"}, false},
     {"disk.move_failed", {NULL}, false},
     {"disk.move_slow", {NULL}, false},
+    {"disk.source_saved", {NULL}, false},
     {"disk.lost", {NULL}, false},
     {"disk.unreadable", {NULL}, false},
     {"backup.failed", {"backup.done"}, false},
