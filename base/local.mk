@@ -21,6 +21,7 @@ base_libbase_a_SOURCES = \
 	base/recent.c base/recent.h \
 	base/state_table.c base/state_table.h \
 	base/text.c base/text.h \
+	base/lost_sector.c base/lost_sector.h \
 	base/write_through.c base/write_through.h \
 	base/formats/disk_label.c base/formats/disk_label.h \
 	base/formats/encoding.c base/formats/encoding.h \

@@ -70,6 +70,8 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/storage/apply_disk_verify.c \
 	consensus/commands/storage/apply_disk_vm.c consensus/commands/storage/apply_disk_vm.h \
 	consensus/commands/storage/apply_encryption.c \
+	consensus/commands/storage/apply_lost_blocks.c \
+	consensus/commands/storage/lost_record.c consensus/commands/storage/lost_record.h \
 	consensus/commands/storage/apply_replica_move.c consensus/commands/storage/apply_replica_move.h \
 	consensus/commands/storage/apply_snapshot.c consensus/commands/storage/apply_snapshot.h \
 	consensus/commands/storage/disk_check.c consensus/commands/storage/disk_check.h \
@@ -187,6 +189,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/storage/bin.c consensus/state/storage/bin.h \
 	consensus/state/storage/encryption.c consensus/state/storage/encryption.h \
 	consensus/state/storage/disk.c consensus/state/storage/disk.h \
+	consensus/state/storage/lost_blocks.c consensus/state/storage/lost_blocks.h \
 	consensus/state/storage/move_progress.h \
 	consensus/state/storage/replica_move.c consensus/state/storage/replica_move.h \
 	consensus/state/storage/snapshot.c consensus/state/storage/snapshot.h \

@@ -20,6 +20,7 @@
 #include "consensus/commands/storage/apply_disk_task.h"
 #include "consensus/commands/storage/apply_disk_vm.h"
 #include "consensus/commands/storage/apply_replica_move.h"
+#include "consensus/commands/storage/lost_record.h"
 #include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/commands/vm/vm_container.h"
 #include "consensus/state/cluster_state_private.h"
@@ -71,6 +72,7 @@ static int judge(struct apply_step *step, Drover__Command *command)
     rv = rv != 0 ? rv : apply_disk_plug(step);
     rv = rv != 0 ? rv : apply_bin_evict(step);
     rv = rv != 0 ? rv : apply_replica_move_follow(step);
+    rv = rv != 0 ? rv : lost_record_follow(step);
     rv = rv != 0 ? rv : apply_drain_follow(step);
     rv = rv != 0 ? rv : apply_audit_follow(step);
     return rv != 0 ? rv : apply_request_remember(step, command);

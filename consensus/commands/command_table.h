@@ -108,6 +108,9 @@ struct apply_step;
     ROW(REPLICA_MOVE,          replica_move,          ReplicaMove,         3, apply_replica_move)         \
     ROW(REPLICA_MOVE_CANCEL,   replica_move_cancel,   ReplicaMoveCancel,   3, apply_replica_move_cancel)  \
     ROW(REPLICA_MOVE_REPORT,   replica_move_report,   ReplicaMoveReport,   3, apply_replica_move_report)  \
+    ROW(DISK_BLOCKS_REPORT,    disk_blocks_report,    DiskBlocksReport,    4, apply_lost_blocks_report)   \
+    ROW(DISK_BLOCKS_RECOVER,   disk_blocks_recover,   DiskBlocksRecover,   4, apply_lost_blocks_recover)  \
+    ROW(DISK_RELEASE,          disk_release,          DiskRelease,         4, apply_lost_blocks_release)  \
     ROW(SNAPSHOT_TAKE,         snapshot_take,         SnapshotTake,        1, apply_snapshot_take)        \
     ROW(SNAPSHOT_TAKEN,        snapshot_taken,        SnapshotTaken,       1, apply_snapshot_taken)       \
     ROW(SNAPSHOT_DELETE,       snapshot_delete,       SnapshotDelete,      1, apply_snapshot_delete)      \

@@ -18,7 +18,7 @@
     X(source_encryption) X(target_encryption)
 #define EVENT_NUMBER_ARGUMENTS(X) \
     X(epoch) X(count) X(bytes) X(duration_ms) X(unix_ms) X(source_id) X(index) X(total) X(more) X(previous_bytes) \
-    X(downtime_us) X(watchdog_ms) X(percent) X(days) X(weekday) X(minute) X(cpus) X(packages) X(reboots)
+    X(downtime_us) X(watchdog_ms) X(percent) X(days) X(weekday) X(minute) X(cpus) X(packages) X(reboots) X(offset)
 #define EVENT_FLAG_ARGUMENTS(X) \
     X(enabled) X(witness) X(rebooted) X(restarts) X(fence_agent_tested) X(ahead) X(webhook) X(with_disks) X(rdma) \
     X(postcopy) X(target_lost) X(degraded) X(last) X(recurring) X(metadata) X(bin_used) X(removable) X(from_files) \

@@ -415,6 +415,15 @@
     ROW(158, REPLICA_LOST, "disk.behind", \
         "the replica of disk '{disk}' on host '{host}' is lost: {reason}. VM '{vm}' now uses the replica on host " \
         "'{peer}', and migrates there") \
+    ROW(826, BLOCKS_LOST, "disk.blocks_lost", \
+        "{snapshot?snapshot '{snapshot}' of }disk '{disk}' has lost {bytes} bytes at offset {offset}: host '{host}' " \
+        "cannot read them, and no in-sync replica can supply them. {peer?The replica on host '{peer}' is kept. }See " \
+        "'drover disk show {disk}'") \
+    ROW(827, BLOCKS_RECOVERED, "disk.blocks_recovered", "disk '{disk}' no longer has lost blocks") \
+    ROW(828, BLOCKS_CHOSEN, "disk.blocks_chosen", \
+        "the lost blocks of disk '{disk}' are replaced with {host?the data of the kept replica on host '{host}'|zeros}") \
+    ROW(829, REPLICA_RELEASED, "disk.replica_released", \
+        "the replica of disk '{disk}' on host '{host}' is no longer kept") \
     ROW(159, REPLICA_UNREADABLE, "disk.unreadable", \
         "disk '{disk}' has an unreadable sector on host '{host}' ({device?{device}|see dmesg there}), which is " \
         "repaired from the replica on host '{peer}'. {recurring?This has happened before, so the device is about to " \

@@ -94,6 +94,15 @@ static int check_target(const Drover__ClusterState *record, const Drover__Replic
     if (host == NULL) {
         return error_refuse(err, DROVER_ENOTFOUND, "host_not_found", "the target host is not in this cluster");
     }
+    for (size_t i = 0; i < plan->disks.count; i++) {
+        const Drover__DiskCopy *copy = disk_copy(plan->disks.at[i], host->host_id);
+        if (copy != NULL && copy->kept) {
+            return error_refuse(err, DROVER_EINUSE, "replica_kept",
+                                "host '%s' has a kept replica of disk '%s': choose another host, or see 'drover disk "
+                                "show %s'",
+                                host->name, plan->disks.at[i]->name, plan->disks.at[i]->name);
+        }
+    }
     disk_capacity_init(&capacity, record);
     if (!disk_capacity_fits(&capacity, host->host_id, plan->size_bytes, why, sizeof(why))) {
         return error_refuse(err, DROVER_ENOCAPACITY, "host_unfit_for_disk",

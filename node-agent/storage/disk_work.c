@@ -563,7 +563,9 @@ static int attach(struct step *step)
     }
     if (error == 0 && was_given_up) {
         dead_device_suspect("drover-pool_tdata", step->unreadable, DISK_WORK_DEVICES);
-        (void)drbd_outdate(&step->control, step->names.minor); /* linked: they compare by themselves */
+        if (!step->order->alone) {
+            (void)drbd_outdate(&step->control, step->names.minor); /* linked: they compare by themselves */
+        }
     }
     error = error != 0 ? error : write_text(note, boot, 0600);
     return error != 0 ? fail(step, error, "cannot use its replica") : 0;

@@ -253,6 +253,8 @@ void step_disk_copy_set(struct apply_step *step, Drover__DiskCopy *copy,
                                               state == DROVER__COPY_STATE__COPY_STATE_FILLING);
     copy->given_up = false;
     copy->reserved = false;
+    copy->kept = copy->kept && (state == DROVER__COPY_STATE__COPY_STATE_BEHIND ||
+                                state == DROVER__COPY_STATE__COPY_STATE_REMOVING);
     step_set_text(step, &copy->why, why);
 }
 
@@ -298,11 +300,12 @@ void step_disk_copy_drop(Drover__DiskRecord *disk, uint64_t host_id)
 /* Backups and standby may be reading theirs, and remove them by themselves. */
 void step_disk_leave_snapshots(const struct apply_step *step, Drover__DiskRecord *disk, uint64_t old_id, uint64_t new_id)
 {
-    for (size_t i = 0; i < disk->n_snapshots; i++) {
+    const Drover__DiskCopy *old = disk_copy(disk, old_id);
+    for (size_t i = 0; (old == NULL || !old->kept) && i < disk->n_snapshots; i++) {
         Drover__DiskSnapshot *snapshot = disk->snapshots[i];
         const Drover__SnapshotCopy *moved = snapshot_copy(snapshot, new_id);
         if (moved == NULL || moved->state != DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_TAKEN || snapshot->standby ||
-            backup_find(step->record, snapshot->snapshot_id) != NULL) {
+            backup_find(step->record, snapshot->snapshot_id) != NULL || snapshot->lost != NULL) {
             continue;
         }
         for (size_t k = 0; k < snapshot->n_copies; k++) {
@@ -311,6 +314,17 @@ void step_disk_leave_snapshots(const struct apply_step *step, Drover__DiskRecord
             }
         }
     }
+}
+
+bool step_disk_was_unreadable(const struct apply_step *step, uint64_t host_id)
+{
+    for (size_t i = 0; i < step->record->n_events; i++) {
+        const Drover__Event *event = step->record->events[i];
+        if (event->host_id == host_id && strcmp(event->kind, "disk.unreadable") == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool step_disk_host_is_filled(const struct apply_step *step, uint64_t host_id)

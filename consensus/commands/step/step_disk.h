@@ -52,6 +52,8 @@ const Drover__VmRecord *step_disk_user(const struct apply_step *step,
 uint64_t step_disk_open_host(const struct apply_step *step, const Drover__DiskRecord *disk);
 /* Its storage pool is nearly full. */
 bool step_disk_host_is_filled(const struct apply_step *step, uint64_t host_id);
+/* A recent event names a bad sector of that host. */
+bool step_disk_was_unreadable(const struct apply_step *step, uint64_t host_id);
 Drover__DiskCopy *step_disk_copy_edit(Drover__DiskRecord *disk, uint64_t host_id);
 void step_disk_copy_set(struct apply_step *step, Drover__DiskCopy *copy,
                    Drover__CopyState state, const char *why);

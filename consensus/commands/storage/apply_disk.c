@@ -25,6 +25,7 @@
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/replica_move.h"
@@ -425,6 +426,16 @@ static void renew(struct apply_step *step, Drover__DiskRecord *disk)
     }
 }
 
+/* Nothing has shown yet that the source of its replacement can read every block. */
+static void drop_replica(struct apply_step *step, Drover__DiskCopy *copy, bool replaced)
+{
+    bool half_filled = copy->half_filled;
+    copy->kept |= replaced && step->record->level >= LOST_BLOCKS_LEVEL &&
+                  !step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_MAKING);
+    step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_REMOVING, LEGACY_REPLICA_DROPPED);
+    copy->half_filled = copy->kept && half_filled;
+}
+
 static int place(struct apply_step *step, Drover__DiskRecord *disk,
                  const Drover__DiskPlace *order)
 {
@@ -435,8 +446,7 @@ static int place(struct apply_step *step, Drover__DiskRecord *disk,
     if (waits) {
         disk->leaving_host_id = order->drop_host_id;
     } else if (order->drop_host_id != 0) {
-        step_disk_copy_set(step, step_disk_copy_edit(disk, order->drop_host_id),
-                           DROVER__COPY_STATE__COPY_STATE_REMOVING, LEGACY_REPLICA_DROPPED);
+        drop_replica(step, step_disk_copy_edit(disk, order->drop_host_id), order->add_host_id != 0);
     }
     if (order->add_host_id != 0 && step_disk_copy_add(step, disk, order->add_host_id, LEGACY_REPLICA_NEW) != 0) {
         return -ENOMEM;
@@ -492,6 +502,13 @@ int apply_disk_place(struct apply_step *step, const Drover__DiskPlace *order)
 
 /* ---- an operator's choice ---------------------------------------------------------- */
 
+/* It is no longer one of the pair, but still has its data. */
+static bool is_retired(const Drover__DiskRecord *disk, const Drover__DiskCopy *copy)
+{
+    return replica_move_retains(disk, copy->host_id) ||
+           (copy->kept && step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING));
+}
+
 static int check_use(struct apply_step *step, const Drover__DiskRecord *disk,
                      uint64_t host_id, bool half_filled)
 {
@@ -500,7 +517,7 @@ static int check_use(struct apply_step *step, const Drover__DiskRecord *disk,
     const Drover__VmRecord *vm = step_disk_user(step, disk);
     (void)step_host_name(step, host_id, name);
     if (copy == NULL ||
-        (step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING) && !replica_move_retains(disk, host_id)) ||
+        (step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING) && !is_retired(disk, copy)) ||
         step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_MAKING)) {
         return step_refuse(step, DROVER_ENOTFOUND, "replica_has_no_data",
                            "host %s has no data of disk '%s': see 'drover disk show %s'",
@@ -539,7 +556,7 @@ int apply_disk_use(struct apply_step *step, const Drover__DiskUse *order)
     if (disk == NULL) {
         return -ENOMEM;
     }
-    bool retained = replica_move_retains(disk, order->host_id);
+    bool retained = is_retired(disk, disk_copy(disk, order->host_id));
     if (retained) {
         step_disk_new_pair(step, disk);
     }

@@ -19,6 +19,7 @@
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/record.h"
 
@@ -95,6 +96,9 @@ int apply_disk_report_ready(struct apply_step *step, const Drover__DiskReady *or
     }
     rv = check_state(step, before, order->host_id, DROVER__COPY_STATE__COPY_STATE_BEHIND,
                      order->changed_index);
+    if (rv == 0 && lost_blocks_bar_resync(before, disk_copy(before, order->host_id))) {
+        rv = step_refuse(step, DROVER_ECONFLICT, "replica_kept", "this replica of disk '%s' is kept", before->name);
+    }
     if (rv == 0 && replica_move_is_cut(before)) { /* a resync would clear bits that the move's target needs */
         rv = step_refuse(step, DROVER_ECONFLICT, "replica_move_in_progress",
                          "a replica of disk '%s' is being replaced", before->name);
@@ -126,7 +130,7 @@ int apply_disk_report_gone(struct apply_step *step, const Drover__DiskGone *orde
     char name[STEP_NAME_SIZE];
     (void)step_host_name(step, order->host_id, name);
     const Drover__DiskCopy *copy = disk_copy(before, order->host_id);
-    if (!step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING) || copy->reserved) {
+    if (!step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING) || copy->reserved || copy->kept) {
         return step_refuse(step, DROVER_ECONFLICT, "replica_not_being_removed",
                            "the replica of disk '%s' on host %s is not marked for removal",
                            before->name, name);
@@ -364,17 +368,6 @@ int apply_disk_report_behind(struct apply_step *step, const Drover__DiskBehind *
 
 /* ---- a bad sector ------------------------------------------------------------------ */
 
-static bool was_unreadable(const struct apply_step *step, uint64_t host_id)
-{
-    for (size_t i = 0; i < step->record->n_events; i++) {
-        const Drover__Event *event = step->record->events[i];
-        if (event->host_id == host_id && strcmp(event->kind, "disk.unreadable") == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 int apply_disk_report_unreadable(struct apply_step *step, const Drover__DiskUnreadable *order)
 {
     int rv;
@@ -390,7 +383,8 @@ int apply_disk_report_unreadable(struct apply_step *step, const Drover__DiskUnre
     }
     step_disk_event(step, EVENT_REPLICA_UNREADABLE, disk, order->host_id, .disk = disk->name,
                     .host = step_host_name_of(step, order->host_id), .device = order->device,
-                    .peer = step_host_name_of(step, other->host_id), .recurring = was_unreadable(step, order->host_id));
+                    .peer = step_host_name_of(step, other->host_id),
+                    .recurring = step_disk_was_unreadable(step, order->host_id));
     return 0;
 }
 

@@ -9,6 +9,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/lost_blocks.h"
 #include "node-agent/decide/leader/controller_private.h"
 
 #define LOOK_MS      10000u
@@ -42,6 +43,14 @@ static bool is_gone(struct controller *controller, uint32_t minutes, uint64_t ho
     return host != NULL && host->away_ms != 0 && now_ms - host->away_ms >= gone_ms;
 }
 
+/* Its host is back, but only the administrator can let it resync. */
+static bool awaits_decision(const struct cluster_state *state, const Drover__DiskRecord *disk, const Drover__DiskCopy *copy)
+{
+    const Drover__HostRecord *host = copy->kept && disk->lost != NULL ? cluster_state_host(state, copy->host_id) : NULL;
+    return host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_UP &&
+           !lost_blocks_in_repair(cluster_state_view(state), disk);
+}
+
 /* Copies that count for the disk, and what its next one would replace. */
 struct need {
     unsigned kept, filling;
@@ -62,7 +71,7 @@ static struct need need_of(struct controller *controller, const struct cluster_s
             continue;
         }
         const Drover__HostRecord *host = cluster_state_host(state, copy->host_id);
-        bool gone = is_gone(controller, minutes, copy->host_id, now_ms);
+        bool gone = is_gone(controller, minutes, copy->host_id, now_ms) || awaits_decision(state, disk, copy);
         need.kept++;
         if (host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_UP && host->storage != NULL && host->storage->locked) {
             continue; /* it waits for its key: it is not given up, and nothing is copied from it */
@@ -256,6 +265,23 @@ static bool plan_rebuild(const struct cluster_state *state, const Drover__DiskRe
     return false;
 }
 
+/*
+ * A plain resync cannot pass a bad sector, and detaches its source at each try. Below the level that records such sectors, a
+ * failed rebuild may have met one, and the replica that the resync replaces would not be kept.
+ */
+static bool may_meet_bad_sector(const Drover__ClusterState *record, const Drover__DiskRecord *disk, const struct need *need)
+{
+    if (record->level < LOST_BLOCKS_LEVEL) {
+        return need->gone_host_id != 0 && disk->move != NULL && disk->move->rebuild &&
+               disk->move->phase == REPLICA_MOVE_PHASE(FAILED);
+    }
+    bool may = disk->lost != NULL && disk->lost->n_ranges >= LOST_BLOCKS_RANGES_MAX;
+    for (size_t i = 0; disk->lost != NULL && i < disk->lost->n_ranges; i++) {
+        may |= disk->lost->ranges[i]->unmarked_host_id != 0;
+    }
+    return may;
+}
+
 /* Whether a replica move is under way for a disk of the same VM, which may be in the recycle bin. */
 static bool sibling_moves(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
 {
@@ -286,7 +312,7 @@ static bool heal(struct controller *controller, const struct cluster_state *stat
     } else {
         due = is_due(controller, state, record->heal_minutes, disk, now_ms, &need);
         place.disk_id = disk->disk_id;
-        place.add_host_id = due ? choose(record, disk, &need) : 0;
+        place.add_host_id = due && !may_meet_bad_sector(record, disk, &need) ? choose(record, disk, &need) : 0;
         place.drop_host_id = need.gone_host_id;
         command.what_case = DROVER__COMMAND__WHAT_DISK_PLACE;
         command.disk_place = &place;

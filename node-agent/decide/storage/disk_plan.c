@@ -6,6 +6,7 @@
 #include "node-agent/decide/storage/disk_plan.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/update/update.h"
 
@@ -130,7 +131,7 @@ static bool remove_copy(struct look *look)
         return false;
     }
     if (!seen->made) {
-        return look->own->reserved || say(look, DISK_WORD_GONE, look->own, "");
+        return look->own->reserved || look->own->kept || say(look, DISK_WORD_GONE, look->own, "");
     }
     if (seen->held && !seen->suspended) {
         return true; /* its VM's program is on its way out */
@@ -147,7 +148,7 @@ static bool remove_copy(struct look *look)
         look->plan->order.alone = !seen->attached;
         return order(look, DISK_ORDER_DEMOTE);
     }
-    return look->own->reserved || order(look, seen->attached ? DISK_ORDER_DETACH : DISK_ORDER_REMOVE);
+    return look->own->reserved || look->own->kept || order(look, seen->attached ? DISK_ORDER_DETACH : DISK_ORDER_REMOVE);
 }
 
 /*
@@ -196,7 +197,7 @@ static bool make_copy(struct look *look)
     if (!look->seen->made) {
         /* Where it was there before, its storage is: making it anew would hide that, unless there is a new one and the
          * other copy has everything. */
-        bool anew = making || (look->view->has_pool && is(look->own, DROVER__COPY_STATE__COPY_STATE_BEHIND) &&
+        bool anew = making || (look->view->has_pool && !look->own->kept && is(look->own, DROVER__COPY_STATE__COPY_STATE_BEHIND) &&
                                is_current(look->other));
         if (look->view->has_pool && is_current(look->own) && is_current(look->other) && !look->other->restarted &&
             !look->own->restarted && !look->entitled && look->disk->task == NULL && look->view->settled &&
@@ -206,6 +207,10 @@ static bool make_copy(struct look *look)
         return anew ? order(look, DISK_ORDER_MAKE) : true;
     }
     if (!look->seen->attached) {
+        if (lost_blocks_bar_resync(look->disk, look->other) && look->seen->link != DISK_LINK_OFF) {
+            return order(look, DISK_ORDER_DISCONNECT); /* the bad sector would detach it again at once */
+        }
+        look->plan->order.alone = is_current(look->own) && !is_current(look->other);
         return order(look, DISK_ORDER_ATTACH);
     }
     if (making && !look->own->made) {
@@ -425,7 +430,7 @@ static bool let_go(struct look *look)
         CHECK(!seen->primary || look->entitled);
         const Drover__UpdateHost *drilled = update_drilled_host(cluster_state_view(look->state));
         bool waits = seen->primary || seen->failing || look->view->no_room || look->view->no_turn || !can_fill(look) ||
-                     replica_move_is_cut(look->disk) ||
+                     replica_move_is_cut(look->disk) || lost_blocks_bar_resync(look->disk, look->own) ||
                      (drilled != NULL && drilled->host_id == look->own->host_id); /* writes would wait for it at its reset */
         return waits || say(look, DISK_WORD_READY, look->own, "");
     }
@@ -597,7 +602,7 @@ static bool compare(struct look *look)
         seen->compare_index == disk->verify_index) {
         return say(look, DISK_WORD_COMPARED, look->other, "");
     }
-    if (look->moves) {
+    if (look->moves || lost_blocks_in_repair(cluster_state_view(look->state), disk)) {
         return false;
     }
     bool moved = replica_move_verifies(disk);

@@ -52,7 +52,7 @@ enum disk_data {
 enum disk_order_kind {
     DISK_ORDER_NONE,
     DISK_ORDER_MAKE,   /* volumes of `size_bytes`, and their bookkeeping */
-    DISK_ORDER_ATTACH, /* after a boot, too: replays what a crash has left */
+    DISK_ORDER_ATTACH, /* after a boot, too: replays what a crash has left. `alone`: no other replica can be newer */
     /* With `peer_address`; a live link gets the new `two_writers` and `patient`. Ends at once, linked or not. */
     DISK_ORDER_CONNECT,
     DISK_ORDER_DISCONNECT, /* at once, by force: nothing of the other side comes through any more */

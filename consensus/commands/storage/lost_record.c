@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "consensus/commands/storage/lost_record.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/cleanup.h"
+#include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_disk.h"
+#include "consensus/state/record.h"
+#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/lost_blocks.h"
+#include "consensus/state/storage/replica_move.h"
+#include "consensus/state/storage/snapshot.h"
+
+Drover__LostBlocks **lost_record_list(Drover__DiskRecord *disk, uint64_t snapshot_id)
+{
+    for (size_t i = 0; i < disk->n_snapshots; i++) {
+        if (disk->snapshots[i]->snapshot_id == snapshot_id) {
+            return &disk->snapshots[i]->lost;
+        }
+    }
+    return snapshot_id == 0 ? &disk->lost : NULL;
+}
+
+void lost_record_inherit(struct apply_step *step, Drover__LostBlocks **list, const Drover__LostBlocks *from)
+{
+    record_free(*list);
+    *list = from != NULL ? record_copy(from) : NULL;
+    step->no_memory |= from != NULL && *list == NULL;
+    for (size_t i = 0; *list != NULL && i < (*list)->n_ranges; i++) {
+        Drover__LostRange *range = (*list)->ranges[i];
+        range->index = step->index;
+        range->n_marked_host_ids = range->n_clear_host_ids = 0;
+    }
+}
+
+void lost_record_remove(Drover__LostBlocks *list, Drover__LostRange *range)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < list->n_ranges; i++) {
+        list->ranges[count] = list->ranges[i];
+        count += list->ranges[i] != range;
+    }
+    list->n_ranges = count;
+    record_free(range);
+}
+
+static size_t without(uint64_t *ids, size_t count, uint64_t id)
+{
+    size_t left = 0;
+    for (size_t i = 0; i < count; i++) {
+        ids[left] = ids[i];
+        left += ids[i] != id;
+    }
+    return left;
+}
+
+void lost_record_forget_host(Drover__LostRange *range, uint64_t host_id)
+{
+    range->n_marked_host_ids = without(range->marked_host_ids, range->n_marked_host_ids, host_id);
+    range->n_clear_host_ids = without(range->clear_host_ids, range->n_clear_host_ids, host_id);
+}
+
+void lost_record_release(struct apply_step *step, Drover__DiskRecord *disk, Drover__DiskCopy *copy)
+{
+    copy->kept = false;
+    if (step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING) && disk->move != NULL &&
+        disk->move->phase == REPLICA_MOVE_PHASE(DONE) && disk->move->old_host_id == copy->host_id) {
+        step_disk_leave_snapshots(step, disk, copy->host_id, disk->move->to_host_id);
+    }
+}
+
+/* ---- after each command -------------------------------------------------------------- */
+
+static const Drover__LostBlocks *lost_of_origin(const struct apply_step *step, const char *made_from)
+{
+    for (size_t i = 0; made_from[0] != '\0' && i < step->record->n_disks; i++) {
+        const Drover__DiskRecord *disk = step->record->disks[i];
+        for (size_t k = 0; k < disk->n_snapshots; k++) {
+            char name[SNAPSHOT_VOLUME_SIZE] = "";
+            if (disk->snapshots[k]->lost != NULL) {
+                snapshot_volume(disk->snapshots[k], name);
+            }
+            if (strcmp(name, made_from) == 0) {
+                return disk->snapshots[k]->lost;
+            }
+        }
+    }
+    return NULL;
+}
+
+/* Recovery points inherit nothing: once repaired, they would hide that repair from the next comparison. */
+static void inherit(struct apply_step *step, Drover__DiskRecord *disk, const Drover__DiskRecord *before)
+{
+    if (before != NULL ? strcmp(before->uid, disk->uid) != 0 : disk->made_from[0] != '\0') {
+        lost_record_inherit(step, &disk->lost, lost_of_origin(step, disk->made_from));
+    }
+    for (size_t i = 0; disk->lost != NULL && i < disk->n_snapshots; i++) {
+        Drover__DiskSnapshot *snapshot = disk->snapshots[i];
+        if (snapshot_is_taking(snapshot) && snapshot->lost == NULL && !snapshot->standby) {
+            lost_record_inherit(step, &snapshot->lost, disk->lost);
+        }
+    }
+}
+
+/* No replica of the volume has a marker there, or is about to get one from a move. */
+static bool is_resolved(const Drover__DiskRecord *disk, const Drover__DiskSnapshot *snapshot,
+                        const Drover__LostRange *range)
+{
+    bool resolved = snapshot != NULL || (range->n_clear_host_ids > 0 && !replica_move_is_cut(disk));
+    for (size_t i = 0; snapshot != NULL && i < snapshot->n_copies; i++) {
+        const Drover__SnapshotCopy *copy = snapshot->copies[i];
+        resolved &= lost_blocks_is_clear(range, copy->host_id) ||
+                    (copy->state == DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_REMOVING && !copy->reserved);
+    }
+    for (size_t i = 0; snapshot == NULL && i < disk->n_copies; i++) {
+        const Drover__DiskCopy *copy = disk->copies[i];
+        resolved &= lost_blocks_is_clear(range, copy->host_id) || copy->kept ||
+                    step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING);
+    }
+    return resolved || disk->removing;
+}
+
+static void drop_outdated(const struct apply_step *step, const Drover__DiskRecord *disk, uint64_t snapshot_id,
+                          Drover__LostRange *range)
+{
+    const Drover__DiskCopy *source = disk_copy(disk, range->source_host_id);
+    const Drover__DiskSnapshot *proof = snapshot_find(disk, range->source_snapshot_id);
+    range->source_host_id = source != NULL && source->kept ? range->source_host_id : 0;
+    range->source_snapshot_id = proof != NULL && snapshot_is_taken(proof) ? range->source_snapshot_id : 0;
+    if (!lost_blocks_host_has(disk, snapshot_id, range->unmarked_host_id)) {
+        range->unmarked_host_id = 0;
+    }
+    for (size_t i = 0; i < step->record->n_hosts; i++) {
+        if (!lost_blocks_host_has(disk, snapshot_id, step->record->hosts[i]->host_id)) {
+            lost_record_forget_host(range, step->record->hosts[i]->host_id);
+        }
+    }
+}
+
+static void follow_volume(const struct apply_step *step, Drover__DiskRecord *disk, Drover__DiskSnapshot *snapshot)
+{
+    Drover__LostBlocks **list = snapshot != NULL ? &snapshot->lost : &disk->lost;
+    for (size_t i = *list != NULL ? (*list)->n_ranges : 0; i-- > 0;) {
+        Drover__LostRange *range = (*list)->ranges[i];
+        drop_outdated(step, disk, snapshot != NULL ? snapshot->snapshot_id : 0, range);
+        if (is_resolved(disk, snapshot, range)) {
+            lost_record_remove(*list, range);
+        }
+    }
+    if (*list != NULL && (*list)->n_ranges == 0) {
+        record_free(TAKE(*list));
+    }
+}
+
+/* A new replica that is in sync proves that its source could read every block. */
+static void release_needless(struct apply_step *step, Drover__DiskRecord *disk)
+{
+    unsigned in_sync = 0;
+    for (size_t i = 0; i < disk->n_copies; i++) {
+        in_sync += disk_copy_usable(disk, disk->copies[i]->host_id);
+    }
+    for (size_t i = 0; i < disk->n_copies; i++) {
+        Drover__DiskCopy *copy = disk->copies[i];
+        if (copy->kept && (disk->removing || in_sync >= disk->copies_wanted ||
+                           !step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING))) {
+            lost_record_release(step, disk, copy);
+        }
+    }
+}
+
+int lost_record_follow(struct apply_step *step)
+{
+    for (size_t i = 0; step->record->level >= LOST_BLOCKS_LEVEL && i < step->disks.count; i++) {
+        Drover__DiskRecord *disk = step->disks.at[i];
+        const Drover__DiskRecord *before = disk_find(step->record, disk->disk_id);
+        inherit(step, disk, before);
+        for (size_t k = 0; k <= disk->n_snapshots; k++) {
+            follow_volume(step, disk, k < disk->n_snapshots ? disk->snapshots[k] : NULL);
+        }
+        if (lost_blocks_any(disk)) {
+            continue;
+        }
+        release_needless(step, disk);
+        if (before != NULL && lost_blocks_any(before)) {
+            step_disk_event(step, EVENT_BLOCKS_RECOVERED, before, 0, .disk = disk->name);
+        }
+    }
+    return step->no_memory ? -ENOMEM : 0;
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Keeps the records of lost blocks and kept replicas (lost_blocks.h) true while other commands change a disk. */
+#ifndef DROVER_CONSENSUS_COMMANDS_STORAGE_LOST_RECORD_H
+#define DROVER_CONSENSUS_COMMANDS_STORAGE_LOST_RECORD_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "proto/cluster.pb-c.h"
+
+struct apply_step;
+
+/* Where the ranges of a volume are stored; NULL: there is no such snapshot. */
+Drover__LostBlocks **lost_record_list(Drover__DiskRecord *disk, uint64_t snapshot_id);
+/* Replaces `*list` for a volume that begins with the data of one that has `from`. Either may be NULL. */
+void lost_record_inherit(struct apply_step *step, Drover__LostBlocks **list, const Drover__LostBlocks *from);
+/* The list stays, even if it is empty, until lost_record_follow(). */
+void lost_record_remove(Drover__LostBlocks *list, Drover__LostRange *range);
+/* Drops what the host has found in this range. */
+void lost_record_forget_host(Drover__LostRange *range, uint64_t host_id);
+void lost_record_release(struct apply_step *step, Drover__DiskRecord *disk, Drover__DiskCopy *copy);
+/* After each command. -ENOMEM */
+int lost_record_follow(struct apply_step *step);
+
+#endif
