@@ -503,6 +503,9 @@
     ROW(981, BACKUP_POLICY_REMOVED, "cluster.changed", \
         "the backup policy of {vm?VM '{vm}'|tag '{tag}'} was removed") \
     ROW(189, BACKUP_DONE, "backup.done", "VM '{vm}' was backed up to {location}") \
+    ROW(990, BACKUP_HAS_LOST_BLOCKS, "backup.lost_blocks", \
+        "the backup of VM '{vm}' lacks {bytes} bytes that its disks have lost, first at offset {offset}" \
+        "{disk? of disk '{disk}'}: see 'drover disk list'") \
     ROW(190, BACKUP_FAILED, "backup.failed", "the backup of VM '{vm}' failed: {reason}") \
     ROW(730, BACKUP_CANCEL_WANTED, "backup.cancel", "the backup of VM '{vm}' is being cancelled") \
     ROW(731, BACKUP_CANCELLED, "backup.cancelled", "the backup of VM '{vm}' was cancelled") \
