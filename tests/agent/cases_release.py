@@ -10,13 +10,14 @@ import time
 import promises
 from loopback import BUILD, TOP, Cluster, Failed, Host, Serial, Skipped, need, ticks, until
 
-RELEASE = os.environ.get("DROVER_TEST_RELEASE", "1c5d3d25")  # earlier ones: 95c0ca87, 5823d9b
+RELEASE = os.environ.get("DROVER_TEST_RELEASE", "2114098e")  # earlier ones: 1c5d3d25, 95c0ca87, 5823d9b
+LEVEL_2 = "1c5d3d25"  # the last release without tasks, incidents and machine 4, and whose VMM loses large guests
 FAKE = os.path.join(BUILD, "tests/agent/fake_vm")
 
 
-def older_programs():
+def older_programs(release):
     only = [] if os.path.exists("/dev/kvm") else ["--agents"]
-    made = subprocess.run([os.path.join(TOP, "tests/lab/release"), *only, RELEASE], capture_output=True, text=True, check=False)
+    made = subprocess.run([os.path.join(TOP, "tests/lab/release"), *only, release], capture_output=True, text=True, check=False)
     if made.returncode == 77:
         raise Skipped(made.stderr.strip())
     need(made.returncode == 0, made.stderr.strip())
@@ -26,12 +27,12 @@ def older_programs():
 class Updated(Cluster):
     """A cluster that an earlier release made, in the middle of its update: its first host waits for it."""
 
-    def __init__(self, work, *options):
+    def __init__(self, work, *options, release=RELEASE):
         super().__init__(work)
         self.options = options
         self.hosts = [Host(work, number) for number in (11, 12, 13)]
         self.old = self.hosts[0]
-        self.old.build = older_programs()
+        self.old.build = older_programs(release)
 
     def __enter__(self):
         for host in self.hosts:
@@ -125,9 +126,7 @@ def runs(mixed, hosts, programs):
 
 def case_refused_features_leave_older_hosts_working(c):
     """A request that needs the new release is refused before it reaches the log: older hosts go on, and a downgrade works."""
-    if RELEASE == "5823d9b":
-        raise Skipped("a cluster of that release has no downgrade period")
-    with Updated(c.work) as mixed:
+    with Updated(c.work, release=LEVEL_2) as mixed:
         old, programs = mixed.old, mixed.old.build
 
         def requests_are_refused(name, says):
@@ -277,7 +276,7 @@ def case_vm_moves_between_releases(c):
 def case_large_vm_of_an_old_vmm_needs_a_restart(c):
     """Whichever hosts are updated, nobody migrates a guest that its old VMM would lose. After a restart it migrates."""
     c.hosts_have_kvm()
-    with Updated(c.work) as mixed:
+    with Updated(c.work, release=LEVEL_2) as mixed:
         old, newer = mixed.hosts[:2]
         for host in mixed.hosts[1:]:
             old.ok("node", "drain", host.name)
@@ -329,7 +328,7 @@ def case_host_is_shut_down_during_update(c):
 
 def case_incidents_under_an_older_leader(c):
     """A newer host reports a VM that cannot start and a host that has failed, and says that the list is incomplete."""
-    with Updated(c.work, "--vmm-path", FAKE) as mixed:
+    with Updated(c.work, "--vmm-path", FAKE, release=LEVEL_2) as mixed:
         leads(mixed, [mixed.old])
         asked, lost = mixed.hosts[1:]
         asked.ok("vm", "create", "web", "--memory", "32M", "--kernel", "/fake", "--hosts", lost.name)
@@ -354,7 +353,7 @@ def case_incidents_under_an_older_leader(c):
 
 def case_tasks_under_an_older_leader(c):
     """A newer host lists and follows a migration, and says why it cannot cancel it."""
-    with Updated(c.work, "--vmm-path", FAKE) as mixed:
+    with Updated(c.work, "--vmm-path", FAKE, release=LEVEL_2) as mixed:
         leads(mixed, [mixed.old])
         asked = mixed.hosts[1]
         asked.ok("vm", "create", "slow", "--memory", "32M", "--kernel", "/fake", "--cmdline", "moves=4000")
