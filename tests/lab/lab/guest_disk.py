@@ -12,7 +12,6 @@ import subprocess
 from . import image, paths
 from .paths import LabError
 
-RECIPE = "3"  # grows whenever this file makes other images of the same inputs
 PACKAGES = ["systemd-sysv", "udev", "dbus", "kmod", "iproute2", "login", "passwd", "zstd",
             "initramfs-tools", "linux-image-amd64"]
 # "Only the drivers that this system needs", as the installer offers it: a third of the time to boot.
@@ -62,8 +61,8 @@ def _recordd():
 def _key():
     inputs = [path for path, _ in _files()]
     inputs += [os.path.join(paths.LAB_DIR, "image-installer"), _recordd()]
-    return image.key_of([RECIPE, image.release(), *PACKAGES, *image.sources(), str(PARTITIONS),
-                         str(GRUB_MODULES), str(INITRD_MODULES), INSTALLER_CFG], inputs)
+    return image.key_of([image.release(), *PACKAGES, *image.sources(), str(PARTITIONS),
+                         str(GRUB_MODULES), str(INITRD_MODULES), INSTALLER_CFG, *(name for _, name in _files())], inputs)
 
 
 def _bootstrap(root, log):

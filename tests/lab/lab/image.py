@@ -3,20 +3,23 @@
 
 An image is a folder: root.ext4, vmlinuz, the same unpacked as vmlinux, version, busybox and, for the initramfs of hosts and of
 their guests, host-modules/ and guest-modules/ with a list in loading order."""
+import contextlib
+import functools
 import glob
 import gzip
 import hashlib
+import inspect
 import lzma
 import os
 import shutil
 import struct
 import subprocess
+import time
 import zlib
 
 from . import paths
 from .paths import LabError
 
-RECIPE = "5"  # grows whenever this file makes a different image of the same packages
 # Only what the lab's hosts need beside deploy/packages/host.
 EXTRA_PACKAGES = ["systemd-sysv", "busybox-static", "nfs-kernel-server", "openssh-server", "procps", "python3", "socat", "sshfs",
                   "libwebsockets-evlib-uv"]  # of the release before
@@ -28,6 +31,7 @@ BOOT_MODULES = {"host": [*VIRTIO_MODULES, "crc32c_generic", "ext4", "overlay"],
                 # `button` and `evdev`: the power button, as a key.
                 "guest": [*VIRTIO_MODULES, "virtio_balloon", "button", "evdev"]}
 RELEASES = ("bookworm", "trixie")
+UNUSED_S = 14 * 86400  # after which an entry of the cache may be removed
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 
 
@@ -88,7 +92,7 @@ def key_of(texts, files):
         digest.update(part.encode() + b"\n")
     for path in files:
         with open(path, "rb") as f:
-            digest.update(f.read())
+            digest.update(f"{os.path.basename(path)} {os.access(path, os.X_OK)}\n".encode() + hashlib.sha256(f.read()).digest())
     return digest.hexdigest()[:16]
 
 
@@ -97,8 +101,14 @@ def _firmware(debian):
     return [] if debian == "bookworm" else [os.path.join(paths.TOP_DIR, "deploy", "get-firmware")]
 
 
+def _libraries() -> str:
+    """The versions that the programs under test are linked against here. The hosts' must not be older."""
+    names = ["libc6", *(name for name in read_packages("host", release()) if name.startswith("lib"))]
+    return subprocess.run(["dpkg-query", "--show", *names], capture_output=True, text=True, check=False).stdout
+
+
 def _key(debian):
-    return key_of([RECIPE, debian, *_host_packages(debian), *sources(debian), str(BOOT_MODULES)],
+    return key_of([debian, _libraries(), *_host_packages(debian), *sources(debian), str(BOOT_MODULES)],
                   [os.path.join(paths.LAB_DIR, "image-kernel"), *_firmware(debian)])
 
 
@@ -219,11 +229,26 @@ def _make(target, log, debian):
     shutil.rmtree(root)
 
 
+def _whole_key(key, make):
+    """Adds what every entry depends on: the code that makes it, the mirror, and Debian's point release."""
+    recipe = inspect.getfile(make.func if isinstance(make, functools.partial) else make)
+    return key_of([key, *sources()], [recipe, __file__, "/etc/debian_version"])
+
+
+def _remove_unused(kind):
+    for folder in glob.glob(os.path.join(paths.cache_dir(), kind + "-*")):
+        with contextlib.suppress(OSError):  # another run removes it too, or it is a lock or a log
+            if time.time() - os.path.getmtime(folder) > UNUSED_S:
+                shutil.rmtree(folder)
+
+
 def cached(kind, what, key, make, refresh=False):
     """The folder KIND-KEY of the cache; make(folder, log) fills it first if it isn't there. Safe beside other runs (one makes
     it, the rest wait) and when interrupted (it appears under its name when it is whole)."""
-    target = os.path.join(paths.cache_dir(), f"{kind}-{key}")
+    target = os.path.join(paths.cache_dir(), f"{kind}-{_whole_key(key, make)}")
     if os.path.isdir(target) and not refresh:
+        with contextlib.suppress(OSError):  # only root may
+            os.utime(target)
         return target
     if os.geteuid() != 0:
         raise LabError(f"making {what} needs root: run it with sudo")
@@ -232,6 +257,7 @@ def cached(kind, what, key, make, refresh=False):
         if os.path.isdir(target) and not refresh:
             return target
         paths.note(f"making {what} (once; kept in {paths.cache_dir()})")
+        _remove_unused(kind)
         work = os.path.join(paths.cache_dir(), f"tmp-{kind}")
         shutil.rmtree(work, ignore_errors=True)
         os.makedirs(work)
@@ -250,19 +276,19 @@ def ensure(refresh=False, debian=None):
     return cached("image", f"the hosts' image ({name})", _key(name), lambda work, log: _make(work, log, name), refresh)
 
 
+@functools.cache
 def compiled(source, *flags):
-    """A program made of one C file of this tree, kept by the file's hash: static, or what `flags` ask for."""
-    flags = flags or ("-static", "-pthread")
-    with open(source, "rb") as f:
-        key = hashlib.sha256(f.read()).hexdigest()[:16]
-    name = os.path.basename(source)[:-2]
-    target = os.path.join(paths.cache_dir(), f"{name}-{key}")
-    if not os.path.exists(target):
-        work = f"{target}.{os.getpid()}.{os.urandom(2).hex()}"
-        done = subprocess.run(["cc", "-std=gnu17", "-D_GNU_SOURCE", "-O2", "-Wall", "-Wextra",
-                               "-Werror", "-o", work, source, *flags],
-                              capture_output=True, text=True, check=False)
-        if done.returncode != 0:
-            raise LabError(f"cannot build {source}: {done.stderr.strip()}")
-        os.rename(work, target)
+    """A program made of one C file of this tree: static, or what `flags` ask for. Each run compiles it, because it also depends on
+    the compiler and the C library. It is named by its content."""
+    folder, file = os.path.split(source)
+    stem = os.path.join(paths.cache_dir(), file[:-2])
+    work = f"{stem}.{os.urandom(8).hex()}"
+    done = subprocess.run(["cc", "-std=gnu17", "-D_GNU_SOURCE", "-O2", "-Wall", "-Wextra",
+                           "-Werror", "-o", os.path.abspath(work), file, *(flags or ("-static", "-pthread"))],
+                          cwd=folder, capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        raise LabError(f"cannot build {source}: {done.stderr.strip()}")
+    with open(work, "rb") as f:
+        target = f"{stem}-{hashlib.sha256(f.read()).hexdigest()[:16]}"
+    os.rename(work, target)
     return target

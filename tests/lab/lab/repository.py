@@ -10,7 +10,7 @@ import subprocess
 import time
 from typing import TYPE_CHECKING
 
-from . import image, kit, paths
+from . import image, paths
 
 if TYPE_CHECKING:
     from .host import Host
@@ -21,9 +21,13 @@ UNUSED_S = 86400
 
 
 def _key(debian: str | None = None) -> str:
-    files = [os.path.join(folder, name) for folder, _, names in os.walk(os.path.join(paths.TOP_DIR, "deploy")) for name in names]
-    files.append(os.path.join(paths.TOP_DIR, "update/drover-update"))
-    return image.key_of([debian or image.release()], [*sorted(files), *kit.programs().values()])
+    """The packages hold the built programs, and also scripts, Python modules and the manual from the sources."""
+    files = glob.glob(os.path.join(paths.build_dir(), "drover*"))
+    for folder, folders, names in os.walk(paths.TOP_DIR):
+        left_out = (".", "autom4te", "build", "tests") if folder == paths.TOP_DIR else ("__pycache__",)
+        folders[:] = [name for name in folders if not name.startswith(left_out)]
+        files += [os.path.join(folder, name) for name in names]
+    return image.key_of([debian or image.release()], sorted(filter(os.path.isfile, files)))
 
 
 def make(sources: str, work: str, log: str, debian: str, build: str = "") -> None:
@@ -47,7 +51,6 @@ def ensure(debian: str | None = None) -> str:
 @functools.cache  # of the programs that the lab started with, also when others are built meanwhile
 def _ensure(name: str) -> str:
     folder = image.cached(KIND, f"the Debian packages ({name})", _key(name), lambda work, log: _make(work, log, name))
-    os.utime(folder)
     for old in glob.glob(os.path.join(paths.cache_dir(), KIND + "-*")):
         if os.path.isdir(old) and time.time() - os.path.getmtime(old) > UNUSED_S:
             shutil.rmtree(old, ignore_errors=True)

@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from .host import Host
 
 KIND = "booted"
-RECIPE = "1"  # grows whenever this file saves another state of the same host
 MEMORY, DEVICES = "memory", "devices"
 KEPT = 6  # states; those that were not used for the longest time are removed
 BOOT_S, SAVE_S = 900, 300  # on a machine that is busy with other things
@@ -67,7 +66,7 @@ def key_of(host: Host, command_line: list[str], *files: str) -> str:
     arguments = [word.replace(host.state_dir, "STATE").replace(host.lab.run.disks, "DISKS").replace(paths.cache_dir(), "CACHE")
                  for word in command_line]
     version = subprocess.run([arguments[0], "--version"], check=True, capture_output=True, text=True).stdout
-    return image.key_of([RECIPE, version, _processor(), *arguments], files)
+    return image.key_of([version, _processor(), *arguments], files)
 
 
 def wait_for_lab(host: Host) -> None:
@@ -102,7 +101,6 @@ def take(lab: Lab, kind: str, what: str, key: str, make: Callable[[str], None], 
     while True:
         folder = image.cached(kind, what, key, lambda work, _log: make(work), refresh)
         try:
-            os.utime(folder)
             shutil.copytree(folder, target, copy_function=os.link)
             break
         except (shutil.Error, FileNotFoundError):  # another run has just removed it

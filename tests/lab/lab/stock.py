@@ -22,7 +22,6 @@ if TYPE_CHECKING:
 MEMORY_MIB = 1024
 DISK = "root.raw"
 CARD = f"enp0s{qemu.CARD_SLOT}"
-RECIPE = "1"  # grows whenever this file saves another state of the same host
 BOOTED, INSTALLED = "stock-booted", "stock-installed"
 BOOT_S = 900  # on a machine that is busy with other things
 WAIT_BOOTED = "systemctl is-system-running --wait"
@@ -155,7 +154,7 @@ def ensure_booted(lab: Lab, refresh: bool = False) -> str:
         host.wipe()
         saved.save(host, folder, _finish)
 
-    key = saved.key_of(host, [*qemu.command_line(host), stock_image.ensure(), RECIPE])
+    key = saved.key_of(host, [*qemu.command_line(host), stock_image.ensure()], __file__)
     return saved.take(lab, BOOTED, "the saved state of a stock host", key, boot, refresh)
 
 
@@ -170,7 +169,7 @@ def ensure(lab: Lab, refresh: bool = False) -> str:
         subprocess.run(["cp", "--sparse=always", os.path.join(lab.saved, saved.MEMORY), folder], check=True)
         saved.save(host, folder, lambda host: _install(host, packages))
 
-    key = saved.key_of(host, [*qemu.command_line(host), stock_image.ensure(), packages, RECIPE])
+    key = saved.key_of(host, [*qemu.command_line(host), stock_image.ensure(), packages], __file__)
     folder = saved.take(lab, INSTALLED, "the saved state of a stock host with Drover", key, install, refresh)
     host.wipe()
     return folder

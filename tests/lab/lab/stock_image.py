@@ -9,7 +9,6 @@ import subprocess
 
 from . import guest_disk, image, paths
 
-RECIPE = "1"  # grows whenever this file makes another disk of the same inputs
 KIND = "stock"
 DISK = "disk.raw"
 UUID = "5c0b1a6e-3d4f-4f0e-9a57-0d6f6a0c7b12"
@@ -43,7 +42,7 @@ def _agent() -> str:
 
 
 def key(debian: str) -> str:
-    return image.key_of([RECIPE, debian, *_packages(debian), *image.sources(debian), *INITRD_MODULES, str(DISK_MIB), FIRST_CFG], [_hook(), _agent()])
+    return image.key_of([debian, *_packages(debian), *image.sources(debian), *INITRD_MODULES, str(DISK_MIB), FIRST_CFG], [_hook(), _agent()])
 
 
 def _bootstrap(root: str, log: str, debian: str) -> None:

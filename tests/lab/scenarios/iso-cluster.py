@@ -6,6 +6,7 @@ The installed disks are cached by the ISO's hash, beside a picture of each scree
 from __future__ import annotations
 
 import functools
+import glob
 import http.server
 import json
 import os
@@ -142,7 +143,7 @@ def update(s: Scenario, first: Server, second: Server) -> None:
 
 
 def run(s: Scenario) -> None:
-    key = image.key_of([], [iso()])
+    key = image.key_of([], [iso(), *sorted(glob.glob(f"{paths.LAB_DIR}/lab/iso/*.py"))])
     installed = image.cached("iso-first", "the first server", key, install_first)
     cluster = image.cached("iso-cluster", "its cluster", key, functools.partial(create_cluster, installed))
     one, two = f"{s.lab.run.disks}/one", f"{s.lab.run.disks}/two"
