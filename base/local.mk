@@ -22,6 +22,7 @@ base_libbase_a_SOURCES = \
 	base/state_table.c base/state_table.h \
 	base/text.c base/text.h \
 	base/lost_sector.c base/lost_sector.h \
+	base/replicated_device.c base/replicated_device.h \
 	base/write_through.c base/write_through.h \
 	base/formats/disk_label.c base/formats/disk_label.h \
 	base/formats/encoding.c base/formats/encoding.h \

@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/cleanup.h"
+#include "base/replicated_device.h"
 
 #define MEMORY_ALIGN 4096u
 #define CHUNK_BYTES  65536u /* the least that a thin pool allocates */
@@ -28,7 +29,7 @@ struct span {
 
 void write_through_init_known(struct write_through *writer, int fd, uint32_t sector_bytes)
 {
-    *writer = (struct write_through){.fd = fd, .sector_bytes = sector_bytes};
+    *writer = (struct write_through){.fd = fd, .sector_bytes = sector_bytes, .partial_lock = PTHREAD_MUTEX_INITIALIZER};
 }
 
 int write_through_init(struct write_through *writer, int fd)
@@ -40,7 +41,14 @@ int write_through_init(struct write_through *writer, int fd)
         (S_ISBLK(status.st_mode) && (ioctl(fd, BLKSSZGET, &sector_bytes) < 0 || fcntl(fd, F_SETFL, O_DIRECT) < 0))) {
         return -errno;
     }
-    write_through_init_known(writer, fd, (uint32_t)sector_bytes);
+    int replicated = S_ISBLK(status.st_mode)
+                         ? replicated_device_admit("/sys", status.st_rdev, REPLICATED_ACCESS_SERVICE, "", NULL)
+                         : 0;
+
+    if (replicated < 0) {
+        return replicated;
+    }
+    write_through_init_known(writer, fd, replicated > 0 ? REPLICATED_BLOCK_BYTES : (uint32_t)sector_bytes);
     return 0;
 }
 
@@ -172,11 +180,8 @@ static void span_done(struct span *span)
     free(span->data);
 }
 
-int write_through_write(struct write_through *writer, const void *data, size_t size, uint64_t offset)
+static int write_span(struct write_through *writer, const void *data, size_t size, uint64_t offset)
 {
-    if (is_aligned(writer, data, size, offset)) {
-        return write_all(writer, data, size, offset);
-    }
     CLEANUP(span_done) struct span span = {0};
     int error = span_init(&span, writer, size, offset);
     size_t last = span.size - writer->sector_bytes;
@@ -192,6 +197,21 @@ int write_through_write(struct write_through *writer, const void *data, size_t s
     }
     memcpy(span.data + span.head_bytes, data, size);
     return write_all(writer, span.data, span.size, span.offset);
+}
+
+int write_through_write(struct write_through *writer, const void *data, size_t size, uint64_t offset)
+{
+    if (is_aligned(writer, data, size, offset)) {
+        return write_all(writer, data, size, offset);
+    }
+    if ((size | offset) % writer->sector_bytes == 0) {
+        return write_span(writer, data, size, offset);
+    }
+    CHECK(pthread_mutex_lock(&writer->partial_lock) == 0);
+    int error = write_span(writer, data, size, offset);
+
+    CHECK(pthread_mutex_unlock(&writer->partial_lock) == 0);
+    return error;
 }
 
 /* How much of `size` bytes at `offset` is in their first chunk. */
@@ -243,6 +263,28 @@ int write_through_clear(struct write_through *writer, size_t size, uint64_t offs
         at += piece;
     }
     return error != 0 ? error : write_through_write(writer, span.data + first, size - first, offset + first);
+}
+
+/*
+ * A device gets the zeros first. Its discard has no FUA, so a power failure can undo it, and the peer may skip it.
+ * A discard that fails only leaves the space in use.
+ */
+int write_through_discard(struct write_through *writer, size_t size, uint64_t offset)
+{
+    if (!write_through_is_device(writer)) {
+        (void)fallocate(writer->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)offset, (off_t)size);
+        return write_through_clear(writer, size, offset);
+    }
+    /* DRBD would write zeros to a partial chunk, and so allocate it. */
+    uint64_t begin = round_up(offset, CHUNK_BYTES), end = (offset + size) / CHUNK_BYTES * CHUNK_BYTES;
+    int error = write_through_clear(writer, size, offset);
+
+    if (error == 0 && begin < end) {
+        const uint64_t range[] = {begin, end - begin};
+
+        (void)ioctl(writer->fd, BLKDISCARD, range);
+    }
+    return error;
 }
 
 int write_through_read(const struct write_through *writer, void *data, size_t size, uint64_t offset)

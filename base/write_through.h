@@ -9,6 +9,7 @@
 #ifndef DROVER_BASE_WRITE_THROUGH_H
 #define DROVER_BASE_WRITE_THROUGH_H
 
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,10 +23,14 @@ struct iovec;
 struct write_through {
     int fd;
     uint32_t sector_bytes;                     /* 0: a regular file */
+    pthread_mutex_t partial_lock;              /* held by a write to a part of a sector */
     atomic_ulong idle[WRITE_THROUGH_CONTEXTS]; /* AIO contexts, or 0 */
 };
 
-/* Borrows `fd`, which is open for reading and writing, and switches a block device to direct I/O. */
+/*
+ * Borrows `fd`, which is open for reading and writing, and switches a block device to direct I/O.
+ * -EPERM: base/replicated_device.h refuses the device.
+ */
 int write_through_init(struct write_through *writer, int fd);
 /* The same without system calls, for a block device with direct I/O, or a regular file (`sector_bytes` 0). */
 void write_through_init_known(struct write_through *writer, int fd, uint32_t sector_bytes);
@@ -34,12 +39,14 @@ void write_through_done(struct write_through *writer);
 
 /* As pwritev() with direct I/O, but returns the byte count or -errno. */
 int64_t write_through_vectors(struct write_through *writer, const struct iovec *vectors, int count, uint64_t offset);
-/* Any alignment. Two threads must not write to parts of the same sector at once. */
+/* Any alignment. Two threads must not write to the same bytes at once. */
 int write_through_write(struct write_through *writer, const void *data, size_t size, uint64_t offset);
 /* The same, but skips each 64 KiB of the device that would get only zeros, so that a thin volume stays thin. */
 int write_through_sparse(struct write_through *writer, const void *data, size_t size, uint64_t offset);
 /* Makes a range read as zeros. Writes only each 64 KiB that has other data, so that a thin volume does not grow. */
 int write_through_clear(struct write_through *writer, size_t size, uint64_t offset);
+/* The same, and frees the space of the range where that is possible. */
+int write_through_discard(struct write_through *writer, size_t size, uint64_t offset);
 /* Any alignment. -ENODATA: the file ends earlier, and `data` has what there was. */
 int write_through_read(const struct write_through *writer, void *data, size_t size, uint64_t offset);
 /* Makes all completed writes durable, which those to a block device already are. */

@@ -5,14 +5,13 @@ from __future__ import annotations
 import fcntl
 import os
 import stat
-import struct
 
 from importer.fault import Fault
 from importer.write_through import WriteThrough
 
 GRAIN = 64 << 10  # what stays unwritten where all of it is zero
 ZEROS = bytes(GRAIN)
-BLKSSZGET = 0x1268
+BLOCK = 4096  # a replicated disk takes only whole blocks (base/replicated_device.h)
 
 
 class Target:
@@ -87,7 +86,7 @@ def as_device(file: int) -> WriteThrough | None:
     if not stat.S_ISBLK(os.fstat(file).st_mode):
         return None
     fcntl.fcntl(file, fcntl.F_SETFL, os.O_DIRECT)
-    return WriteThrough(file, struct.unpack("i", fcntl.ioctl(file, BLKSSZGET, bytes(4)))[0])
+    return WriteThrough(file, BLOCK)
 
 
 def is_empty(data: bytes | bytearray) -> bool:

@@ -203,7 +203,7 @@ static int exchange(struct receiver *receiver, struct target_disk *disk, uint64_
         receiver->fatal = true;
         return error_set(&receiver->err, DROVER_EWRONGSTATE,
                          "its storage has %" PRIu32 "-byte sectors, and disk '%s' needs %" PRIu32
-                         "-byte sectors: choose another host",
+                         "-byte sectors: finish the upgrade and migrate or restart the VM, or choose another host",
                          sector_bytes, disk->spec->name, offer->sector_bytes);
     }
     disk->generation = offer->generation;

@@ -319,6 +319,7 @@ static int make_offer(struct sender *sender, const Drover__SeedAsk *ask, Drover_
         return error_set(&sender->err, DROVER_ENOTFOUND, "the disk is not part of the move");
     }
     struct source_disk *disk = &sender->disks[at];
+    uint32_t guest_bytes = sender->view->disks[at]->guest_sector_bytes;
     int rv = ask->cut_index == 0 ? check_room(sender) : 0;
     rv = rv != 0 || disk->disk_id != 0 ? rv : open_disk(sender, sender->view->disks[at], disk);
     const struct slot *base = rv == 0 ? find_slot(disk, ask->base_version) : NULL;
@@ -348,7 +349,8 @@ static int make_offer(struct sender *sender, const Drover__SeedAsk *ask, Drover_
                                           .ranges = &disk->ranges,
                                           .level = LEVEL};
     offer->version = slot->version;
-    offer->sector_bytes = seed_sector_bytes(slot->volume.fd);
+    uint32_t sector_bytes = seed_sector_bytes(slot->volume.fd);
+    offer->sector_bytes = guest_bytes > sector_bytes ? guest_bytes : sector_bytes; /* the smallest write */
     offer->changed_bytes = seed_batch_left(ret_disk, ask->offset);
     offer->later_bytes += later_bytes(sender);
     return rv;

@@ -5,13 +5,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fuse_lowlevel.h>
-#include <linux/fs.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
-#include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
@@ -20,12 +18,13 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/limits.h"
+#include "base/replicated_device.h"
 #include "base/write_through.h"
 #include "container/disk/mounts.h"
 #include "container/tool.h"
 
 #define BLOCK_BYTES     4096u
-#define CLEAR_BYTES     (1 << 20) /* at once, as it takes that much memory */
+#define CLEAR_BYTES     (4 << 20) /* at once, as it takes that much memory; a multiple of every pool's chunk */
 #define IDLE_THREADS    2u
 #define REQUESTS_QUEUED 64u
 
@@ -164,14 +163,12 @@ static void on_fallocate(fuse_req_t request, fuse_ino_t inode, int mode, off_t o
 {
     struct disk *disk = fuse_req_userdata(request);
     int rv = 0;
-    for (off_t at = 0; rv == 0 && at < size && (rv = request_begin(disk->gate, true)) == 0; at += CLEAR_BYTES) {
-        const uint64_t whole[] = {(uint64_t)offset, (uint64_t)size};
-        if (at == 0 && (mode & FALLOC_FL_PUNCH_HOLE) != 0) { /* a failure only leaves the space in use */
-            (void)(write_through_is_device(&disk->writer) ? ioctl(disk->fd, BLKDISCARD, whole)
-                                                          : fallocate(disk->fd, mode, offset, size));
-        }
-        rv = write_through_clear(&disk->writer, (size_t)(size - at < CLEAR_BYTES ? size - at : CLEAR_BYTES),
-                                 (uint64_t)(offset + at));
+    for (off_t at = offset, end = offset + size; rv == 0 && at < end && (rv = request_begin(disk->gate, true)) == 0;) {
+        off_t next = at - at % CLEAR_BYTES + CLEAR_BYTES;
+        size_t piece = (size_t)((next < end ? next : end) - at);
+        rv = (mode & FALLOC_FL_PUNCH_HOLE) != 0 ? write_through_discard(&disk->writer, piece, (uint64_t)at)
+                                                : write_through_clear(&disk->writer, piece, (uint64_t)at);
+        at = next;
         request_end(disk, true, 0, rv);
     }
     (void)fuse_reply_err(request, rv != 0 ? EIO : 0);
@@ -195,9 +192,14 @@ int gate_add(struct gate *gate, const char *path, bool readonly, int *ret_mount_
 {
     CHECK(gate->count < LIMIT_VM_DISKS);
     struct disk *disk = &gate->disks[gate->count];
-    *disk = (struct disk){.gate = gate, .index = gate->count++, .path = path, .readonly = readonly, .fuse_fd = -1};
+    *disk = (struct disk){
+        .gate = gate, .index = gate->count++, .path = path, .readonly = readonly, .fd = -1, .fuse_fd = -1};
+    int rv = replicated_device_admit_path(path, REPLICATED_ACCESS_GUEST, err);
+    if (rv < 0) {
+        return rv;
+    }
     disk->fd = open(path, (readonly ? O_RDONLY : O_RDWR) | O_CLOEXEC);
-    int rv = disk->fd < 0 ? -errno : write_through_init(&disk->writer, disk->fd);
+    rv = disk->fd < 0 ? -errno : write_through_init(&disk->writer, disk->fd);
     if (rv != 0) {
         return error_set(err, rv, "cannot open the disk %s: %s", path, err_text(rv));
     }

@@ -29,6 +29,7 @@
 #include "node-agent/decide/storage/pool_plan.h"
 #include "node-agent/storage/dead_device.h"
 #include "base/device_map.h"
+#include "base/replicated_device.h"
 #include "base/write_through.h"
 #include "node-agent/storage/discard_limit.h"
 #include "node-agent/storage/disk_pause.h"
@@ -61,6 +62,8 @@
 #define HELPER_PARAMETER "/sys/module/drbd/parameters/usermode_helper"
 #define HELPER_NAME      "drbd-helper"
 #define HELPER_MOST      79u /* of the parameter */
+
+_Static_assert(DISK_MINOR_FIRST == REPLICATED_MINOR_FIRST, "writers recognise DRBD's devices by their minors");
 
 struct names {
     char resource[40]; /* and the device that the VM opens */

@@ -73,6 +73,7 @@ static void disk_give_copy(struct vm *vm)
     struct virtio_block *block = (struct virtio_block *)vm_devices(vm);
 
     block->disk.ruled = true;
+    block->unit_bytes = block->disk.memory_align = BLOCK_DISK_ALIGN_MAX;
 }
 
 static void console_output(void *owner, const uint8_t *data, size_t size)

@@ -313,6 +313,7 @@ static int descriptors_open(struct control_request *request, struct error *err)
 struct vm_facts {
     pid_t pid;
     unsigned machine, cpus;
+    bool writes_whole_blocks;
 };
 
 static int facts_ask(struct client *client, struct vm_facts *ret_facts, struct error *err)
@@ -331,6 +332,7 @@ static int facts_ask(struct client *client, struct vm_facts *ret_facts, struct e
     if (message->what_case == DROVER__CONTROL_MESSAGE__WHAT_REPLY && message->reply->status != NULL) {
         const Drover__VmStatus *status = message->reply->status;
         ret_facts->pid = status->pid;
+        ret_facts->writes_whole_blocks = status->writes_whole_blocks;
         ret_facts->machine = status->machine != 0 ? status->machine : MACHINE_OLDEST;
         ret_facts->cpus = status->cpus != 0 ? status->cpus : 1;
     }
@@ -371,6 +373,12 @@ static int device_open(struct client *client, struct control_request *request, s
     if (is_disk) {
         options_disk_queues_default(&request->new_disk, facts.machine, facts.cpus);
         result = disk_handed_open(&request->add_disk, request->disk_identity, &request->files, err);
+        uint32_t sector = request->add_disk.disk->sector;
+        if (result == 0 && !facts.writes_whole_blocks && sector != 0 && sector < request->add_disk.offset_align) {
+            return error_set(err, DROVER_EBADINPUT,
+                             "cannot hot-plug disk %s: the VM's older drover-vmm cannot emulate its sector size; "
+                             "migrate or restart the VM", request->add_disk.disk->path);
+        }
         return result < 0 ? result : limit_raise(facts.pid, request, err);
     }
     options_net_queues_default(&request->new_nic, facts.machine, facts.cpus);

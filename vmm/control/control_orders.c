@@ -258,6 +258,7 @@ void control_status_fill(struct vm *vm, struct migrate *migrate,
     status->cpus = config->cpus;
     status->migrates_any_vcpus = true;
     status->weighs_vcpus = true;
+    status->writes_whole_blocks = true;
     status->machine = config->machine;
     status->reason = ret_status->reason;
     status->guest_powered_off = vm_guest_powered_off(vm);

@@ -247,7 +247,7 @@ int vars_store_open(const char *path, const uint8_t *initial, uint64_t size,
     if (result < 0) {
         return speak_of_vars(path, err);
     }
-    write_through_init_known(&store->writer, store->disk.fd, store->disk.is_device ? store->disk.offset_align : 0);
+    write_through_init_known(&store->writer, store->disk.fd, store->disk.is_device ? FLASH_SECTOR_SIZE : 0);
     result = extent_judge(store, &status, size, err);
     if (result == 0 && !unlocked) {
         result = vars_store_lock(store, err);

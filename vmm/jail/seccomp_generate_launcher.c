@@ -33,6 +33,7 @@ static const struct call launcher_calls[] = {
     {CALL(access), 0},
     {CALL(faccessat2), 0},
     {CALL(getcwd), 0},
+    {CALL(getdents64), 0}, /* the devices below an image's device */
     {CALL(unlink), 0},
     {CALL(unlinkat), 0},
     {CALL(fsync), 0},

@@ -11,7 +11,6 @@
 #include "proto/spec_fields.h"
 #include "vmm/machine.h"
 #include "vmm/options/options.h"
-#include "vmm/storage/block_disk.h"
 #include "vmm/storage/storage_settle.h"
 
 #define REQUEST_MIN 512 /* bytes */
@@ -198,16 +197,10 @@ int options_disk_settle(struct options_disk *disk, struct error *err)
         disk->auto_format = false;
         ret = ret < 0 ? ret : key_judge(disk, err);
     }
-    if (ret == 0 && disk->spec.sector == BLOCK_SECTOR_SIZE &&
-        !storage_needs_daemon(disk->spec.path, disk->format)) {
-        disk->coarse =
-            block_disk_is_coarse(disk->spec.path, disk->spec.readonly, disk->spec.direct);
-    }
     return ret;
 }
 
-/* One with larger sectors too: the daemon reads, changes and writes them, in the right order. */
 bool options_disk_needs_daemon(const struct options_disk *disk)
 {
-    return disk->coarse || storage_needs_daemon(disk->spec.path, disk->format);
+    return storage_needs_daemon(disk->spec.path, disk->format);
 }

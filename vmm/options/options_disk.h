@@ -17,7 +17,6 @@ struct options_disk {
     enum storage_format format;
     bool is_sata;     /* on the AHCI controller */
     bool auto_format; /* it is to be found out: options_disk_settle() */
-    bool coarse;      /* its device has larger sectors than the guest sees: the same finds out */
     char real_path[PATH_MAX]; /* of a file: without links; the same finds out */
     char words[LIMIT_PATH_SIZE + 1024];
 };

@@ -21,15 +21,13 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/replicated_device.h"
 #include "vmm/jail/broker.h"
-#include "vmm/storage/disk_identity.h"
 
 #define LOCK_DIRECTORY      "/run/lock"
 #define LOCK_DIRECTORY_ELSE "/run"
 #define LOCK_RETRY_MS       20
 #define LOCK_OPEN_TRIES     16
-/* Of the devices that droverd makes for disks of the cluster's. */
-#define RULED_IDENTITY "dm:DROVER-"
 
 /* Not in all of the distribution's headers. */
 #define MAGIC_CIFS  0xff534d42
@@ -136,14 +134,6 @@ static int size_judge(const struct block_disk *disk, struct error *err)
     return 0;
 }
 
-static bool is_ruled(const char *path)
-{
-    char identity[DISK_IDENTITY_SIZE];
-
-    return disk_identity_find(path, identity) == DISK_IDENTITY_SURE &&
-           strncmp(identity, RULED_IDENTITY, strlen(RULED_IDENTITY)) == 0;
-}
-
 static int measure(struct block_disk *disk, struct error *err)
 {
     struct stat st;
@@ -159,8 +149,11 @@ static int measure(struct block_disk *disk, struct error *err)
     }
     if (S_ISBLK(st.st_mode)) {
         disk->is_device = true;
-        disk->ruled = is_ruled(disk->path);
-        ret = block_device_measure(disk, err);
+        ret = replicated_device_admit("/sys", st.st_rdev,
+                                      disk->read_only ? REPLICATED_ACCESS_READ : REPLICATED_ACCESS_GUEST,
+                                      disk->path, err);
+        disk->ruled = ret > 0;
+        ret = ret < 0 ? ret : block_device_measure(disk, err);
         if (ret < 0) {
             return ret;
         }
@@ -276,19 +269,6 @@ int block_disk_open(struct block_disk *disk, const char *path, bool read_only,
         block_disk_close(disk);
     }
     return ret;
-}
-
-bool block_disk_is_coarse(const char *path, bool read_only, bool direct)
-{
-    struct block_disk disk;
-    bool coarse;
-
-    if (block_disk_open(&disk, path, read_only, direct, NULL) < 0) {
-        return false;
-    }
-    coarse = disk.direct && disk.offset_align > BLOCK_SECTOR_SIZE;
-    block_disk_close(&disk);
-    return coarse;
 }
 
 int block_disk_guard(struct block_disk *disk, const char *path, bool read_only,

@@ -54,9 +54,6 @@ int block_disk_guard(struct block_disk *disk, const char *path, bool read_only,
 /* Before a jail is closed: lock files are the broker's from here on. */
 int block_disk_broker_set(struct block_disk *disk, struct broker *broker,
                           struct error *err);
-/* True if reads and writes of it need larger pieces than a sector. False also if it can't be
- * opened. */
-bool block_disk_is_coarse(const char *path, bool read_only, bool direct);
 /* What its beginning looks like; RAW also when it can't be read. */
 enum storage_format block_disk_probe(const char *path);
 /* True for a file that other hosts reach too. */

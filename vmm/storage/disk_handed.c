@@ -32,11 +32,6 @@ static int opened_judge(const struct block_disk *disk, const Drover__DiskSpec *s
                          "disk %s is on a network file system: only local disks can be hot-plugged",
                          spec->path);
     }
-    if (spec->sector != 0 && disk->direct && disk->offset_align > spec->sector) {
-        return error_set(err, DROVER_EBADINPUT,
-                         "disk %s has sectors of %u bytes: it cannot be hot-plugged with a smaller sector size",
-                         spec->path, disk->offset_align);
-    }
     return 0;
 }
 

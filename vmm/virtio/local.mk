@@ -2,6 +2,7 @@
 # Adds to vmm_libvmm_a_SOURCES, which vmm/local.mk begins.
 vmm_libvmm_a_SOURCES += \
 	vmm/virtio/block/block_io.c vmm/virtio/block/block_io.h \
+	vmm/virtio/block/block_align.c \
 	vmm/virtio/block/block_request.c \
 	vmm/virtio/block/block_front.c vmm/virtio/block/block_front.h \
 	vmm/virtio/block/block_grown.c \

@@ -446,6 +446,7 @@ static int replica_moves_create(void *owner)
 {
     struct agent_member *member = owner;
     const struct agent_replica_moves_config config = {.context = &member->context,
+                                                      .host = member->parts.host,
                                                       .disks = agent_host_disks(member->parts.host),
                                                       .connections = member->move,
                                                       .propose = member->parts.propose};

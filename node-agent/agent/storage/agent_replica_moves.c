@@ -14,11 +14,13 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/replicated_device.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 #include "node-agent/agent/core/agent_turn.h"
 #include "node-agent/agent/core/member_context.h"
+#include "node-agent/agent/host/agent_host.h"
 #include "node-agent/agent/migration/agent_move.h"
 #include "node-agent/agent/storage/agent_disks.h"
 #include "node-agent/child/child_run.h"
@@ -122,9 +124,15 @@ struct view_disk {
     char volumes[LIMIT_DISK_SNAPSHOTS][VOLUME_SIZE];
 };
 
-static uint32_t guest_sector_bytes(const struct agent_replica_moves *moves, const Drover__DiskRecord *disk)
+/* The smallest write to the disk. From level 4 on, only a VMM from before the upgrade writes less than a block. */
+static uint32_t guest_sector_bytes(const struct transfer *transfer, const Drover__DiskRecord *disk)
 {
+    const struct agent_replica_moves *moves = transfer->moves;
     const Drover__VmRecord *vm = cluster_state_vm(moves->context->state, disk->vm_id);
+    const Drover__VmStatus *vmm = vm != NULL ? agent_host_vmm(moves->config.host, vm->vm_id, vm->epoch) : NULL;
+    if (!transfer->is_target && record_of(moves)->level >= 4 && (vmm == NULL || vmm->writes_whole_blocks)) {
+        return REPLICATED_BLOCK_BYTES;
+    }
     for (size_t i = 0; vm != NULL && i < vm->spec->n_disks; i++) {
         if (vm->spec->disks[i]->disk_id == disk->disk_id) {
             return vm->spec->disks[i]->sector;
@@ -186,7 +194,7 @@ static int write_view(struct transfer *transfer, const Drover__ReplicaMoveRecord
     char path[PATH_SIZE];
     for (size_t i = 0; i < disks->count; i++) {
         describe_disk(disks->at[i], &entries[i]);
-        entries[i].disk.guest_sector_bytes = guest_sector_bytes(moves, disks->at[i]);
+        entries[i].disk.guest_sector_bytes = guest_sector_bytes(transfer, disks->at[i]);
         list[view.n_disks++] = &entries[i].disk;
     }
     view.disks = list;

@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 struct agent_disks;
+struct agent_host;
 struct agent_move;
 struct agent_replica_moves;
 struct member_context;
@@ -16,6 +17,7 @@ struct propose;
 
 struct agent_replica_moves_config {
     const struct member_context *context;
+    const struct agent_host *host;
     struct agent_disks *disks;
     struct agent_move *connections;
     struct propose *propose;

@@ -102,7 +102,7 @@ def read_areas(host: Host, dd: str, path: str) -> None:
         for first in records.AREAS.values():
             data = b"R"
             while data[-records.SLOT:].strip(b"\0"):  # the last one is in use
-                host.run(f"{dd} bs=512 skip={first} count={SLOTS_READ} status=none > /run/area")
+                host.run(f"{dd} bs=4096 skip={first // 8} count={SLOTS_READ // 8} status=none > /run/area")
                 host.get("/run/area", path + ".area")
                 with open(path + ".area", "rb") as part:
                     data = part.read()

@@ -65,6 +65,11 @@ check_PROGRAMS += tests/unit/base/test_text
 tests_unit_base_test_text_SOURCES = tests/unit/base/test_text.c tests/unit/support/unit.h
 tests_unit_base_test_text_LDADD = base/libbase.a $(UNIT_LIBS)
 
+check_PROGRAMS += tests/unit/base/test_replicated_device
+tests_unit_base_test_replicated_device_SOURCES = tests/unit/base/test_replicated_device.c tests/unit/support/unit.h
+tests_unit_base_test_replicated_device_LDADD = base/libbase.a $(UNIT_LIBS)
+
 check_PROGRAMS += tests/unit/base/test_write_through
+tests_unit_base_test_write_through_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=ioctl
 tests_unit_base_test_write_through_SOURCES = tests/unit/base/test_write_through.c tests/unit/support/unit.h
 tests_unit_base_test_write_through_LDADD = base/libbase.a $(UNIT_LIBS)

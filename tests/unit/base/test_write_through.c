@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -102,6 +103,34 @@ static void test_clearing_allocates_no_chunk_that_reads_as_zeros(void **state)
     device_check_and_close(&writer, fd, expected);
 }
 
+int __wrap_ioctl(int fd, unsigned long request, const uint64_t *range);
+
+/* A power failure may undo a discard, which then exposes what the range holds at this point. */
+int __wrap_ioctl(int fd, unsigned long request, const uint64_t *range)
+{
+    static const uint8_t zeros[SIZE];
+    static uint8_t found[SIZE];
+
+    assert_int_equal(request, BLKDISCARD);
+    assert_int_equal(pread(fd, found, range[1], (off_t)range[0]), range[1]);
+    assert_memory_equal(found, zeros, range[1]);
+    return fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)range[0], (off_t)range[1]);
+}
+
+static void test_discard_writes_zeros_first_and_frees_whole_chunks(void **state)
+{
+    static uint8_t expected[SIZE];
+    struct write_through writer;
+    int fd = device_open(&writer, expected);
+
+    (void)state;
+    assert_int_equal(write_through_discard(&writer, SIZE - 2 * SECTOR, SECTOR), 0);
+    assert_int_equal(lseek(fd, 0, SEEK_HOLE), CHUNK);
+    assert_int_equal(lseek(fd, CHUNK, SEEK_DATA), SIZE - CHUNK);
+    memset(expected + SECTOR, 0, SIZE - 2 * SECTOR);
+    device_check_and_close(&writer, fd, expected);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -109,6 +138,7 @@ int main(void)
         cmocka_unit_test(test_sparse_write_skips_only_chunks_of_zeros),
         cmocka_unit_test(test_errors_are_returned),
         cmocka_unit_test(test_clearing_allocates_no_chunk_that_reads_as_zeros),
+        cmocka_unit_test(test_discard_writes_zeros_first_and_frees_whole_chunks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

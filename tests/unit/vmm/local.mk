@@ -251,6 +251,11 @@ tests_unit_vmm_tpm_test_tpm_SOURCES = tests/unit/vmm/tpm/test_tpm.c tests/unit/v
 	tests/unit/support/unit.h
 tests_unit_vmm_tpm_test_tpm_LDADD = $(VIRTIO_TEST_LIBS)
 
+check_PROGRAMS += tests/unit/vmm/virtio/test_block_align
+tests_unit_vmm_virtio_test_block_align_SOURCES = tests/unit/vmm/virtio/test_block_align.c \
+	tests/unit/vmm/virtio/block_driver.c tests/unit/vmm/virtio/block_driver.h $(VIRTIO_TEST_SOURCES)
+tests_unit_vmm_virtio_test_block_align_LDADD = $(VIRTIO_TEST_LIBS)
+
 check_PROGRAMS += tests/unit/vmm/virtio/test_block_cbw
 tests_unit_vmm_virtio_test_block_cbw_SOURCES = tests/unit/vmm/virtio/test_block_cbw.c \
 	tests/unit/vmm/virtio/block_driver.c tests/unit/vmm/virtio/block_driver.h $(VIRTIO_TEST_SOURCES)

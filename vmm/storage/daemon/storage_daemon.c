@@ -16,6 +16,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/replicated_device.h"
 #include "vmm/storage/block_disk.h"
 #include "vmm/storage/storage_chain.h"
 #include "vmm/storage/daemon/storage_folder.h"
@@ -149,6 +150,20 @@ static int paths_make(struct storage_daemon *daemon, struct error *err)
                : 0;
 }
 
+/* The daemon flushes, so it must not write to a replicated disk, also as an image's data file or extent. */
+static int devices_judge(const struct storage_daemon *daemon, struct error *err)
+{
+    const struct storage_disk *disk = &daemon->disk;
+    int ret = disk->read_only ? 0 : replicated_device_admit_path(disk->path, REPLICATED_ACCESS_EXTERNAL, err);
+
+    for (unsigned i = 0; ret == 0 && i < daemon->files.count; i++) {
+        const struct storage_chain_file *file = &daemon->files.files[i];
+
+        ret = file->writable ? replicated_device_admit_path(file->path, REPLICATED_ACCESS_EXTERNAL, err) : 0;
+    }
+    return ret;
+}
+
 int storage_daemon_create(const struct storage_disk *disk,
                           struct storage_daemon **ret_daemon, struct error *err)
 {
@@ -166,6 +181,7 @@ int storage_daemon_create(const struct storage_disk *disk,
     ret = ret < 0        ? ret
           : disk->jailed ? storage_chain_find(disk, &daemon->files, err)
                          : folder_make(daemon, err);
+    ret = ret < 0 ? ret : devices_judge(daemon, err);
     if (ret < 0) {
         storage_daemon_free(daemon);
         return ret;

@@ -23,7 +23,7 @@ static void look(void *owner)
     uint64_t size_bytes = 0;
 
     if (ioctl(block->disk.fd, BLKGETSIZE64, &size_bytes) == 0 &&
-        size_bytes > block->disk.size_bytes && size_bytes % block->disk.offset_align == 0) {
+        size_bytes > block->disk.size_bytes && size_bytes % block->unit_bytes == 0) {
         log_notice(vm_log(virtio->vm), "disk %s has grown to %" PRIu64 " bytes", block->disk.path,
                    size_bytes);
         pthread_mutex_lock(&virtio->lock);
@@ -38,7 +38,7 @@ int block_grown_attach(struct virtio_block *block)
 {
     int ret;
 
-    if (!block->disk.ruled || block->vhost != NULL) {
+    if (!block->disk.ruled) {
         return 0;
     }
     ret = event_loop_timer_create(vm_io_loop(block->virtio.vm), look, block, &block->grown_timer);

@@ -57,6 +57,10 @@ static void submit(struct virtio_block *block)
             block_request_end(block, request, BLOCK_STATUS_OK); /* every completed write is durable */
             continue;
         }
+        if (request->kind == BLOCK_DISCARD && !block_align_shrink(block, request)) {
+            block_request_end(block, request, BLOCK_STATUS_OK);
+            continue;
+        }
         if (block_cbw_takes(block, request)) {
             continue;
         }
@@ -98,12 +102,6 @@ static void transfer_complete(struct virtio_block *block, struct block_request *
         block_request_end(block, request, BLOCK_STATUS_IOERR);
         return;
     }
-    if (request->kind == BLOCK_READ && request->bounce != NULL) {
-        int written = virtqueue_chain_write(block_ring(block, request), &request->chain,
-                                            request->done, request->bounce, (size_t)ret);
-
-        CHECK(written == 0); /* inside the chain by construction */
-    }
     request->done += (uint64_t)ret;
     request->retries = 0;
     if (request->done < request->size) {
@@ -144,6 +142,10 @@ void block_io_returned(struct virtio_block *block, struct block_request *request
 
     CHECK(block->submitted_count > 0);
     block->submitted_count--;
+    if (block_align_edge_returned(request, &ret)) {
+        block_list_add(&block->pending, request);
+        return;
+    }
     block_changes_mark(block, request, ret);
     if (request->kind == BLOCK_READ) {
         /* What has come of it, also if it failed half way, was written behind our back.
@@ -156,7 +158,7 @@ void block_io_returned(struct virtio_block *block, struct block_request *request
     } else if (block_full_waits(block, request, ret)) {
         return;
     } else if (is_transfer) {
-        transfer_complete(block, request, ret);
+        transfer_complete(block, request, block_align_returned(block, request, ret));
     } else {
         range_complete(block, request, (int)ret);
     }

@@ -16,7 +16,7 @@
 #define BLOCK_QUEUE_SIZE 256
 #define BLOCK_SEGMENTS_MAX                                                               \
     253 /* data segments of one request: header, range and status take one each */
-#define BLOCK_BOUNCES     4
+#define BLOCK_BOUNCES     8
 #define BLOCK_THREADS_MAX 4 /* requests at once of a disk without a ring */
 #define BLOCK_BOUNCE_SIZE (256u * 1024u)
 #define BLOCK_ID_SIZE     20
@@ -51,12 +51,27 @@ enum block_kind {
     BLOCK_ZEROES,
 };
 
+/* The read or write that the host's kernel has of a request. */
+struct block_transfer {
+    const struct iovec *vectors;
+    int count;
+    uint64_t offset;
+    bool writes;
+    bool through; /* stable at once */
+};
+
+/* Private to block_align.c. */
+struct block_align {
+    bool claimed, awaited;
+    unsigned edges_read, edges_reading;
+};
+
 /*
  * The way of a request:
  *
  *   free -> pending -> submitted -> free (given back)
  *             ^  \        |
- *             |   `-> waiting for a bounce buffer
+ *             |   `-> waiting for a bounce buffer, or for a write to the same unit
  *             `-----------'  (short, or larger than one piece: the rest; or the storage
  *                             daemon has died, and another one gets it)
  */
@@ -76,9 +91,8 @@ struct block_request {
     uint8_t *bounce;     /* NULL: none */
     size_t submitted_bytes;
     int worked; /* what a thread has said */
-    int handed_count; /* of a read or write that a thread does, as the next two */
-    bool through;     /* stable at once */
-    const struct iovec *handed;
+    struct block_transfer transfer;
+    struct block_align align;
     struct block_keep *keep; /* while that keeps what this one overwrites; else NULL */
     struct iovec few[BLOCK_FEW]; /* instead of `vectors` where they do */
     struct virtqueue_chain chain;
@@ -123,6 +137,7 @@ struct block_uring {
     uint8_t *bounces[BLOCK_BOUNCES]; /* the free ones first */
     unsigned bounce_free_count;
     uint8_t *bounce_memory;
+    unsigned partial_count; /* claimed writes that cover a unit only in part */
 };
 
 /* Requests that wait on threads: block_threads.c. */
@@ -158,6 +173,7 @@ struct virtio_block {
     char *path;
     const char *found_format; /* "": it was said */
     uint32_t sector; /* that the guest was promised; 0: none, the device's own */
+    uint32_t unit_bytes; /* of transfers to the device; may exceed the guest's sector */
     uint64_t known_bytes; /* the disk's size as an arriving guest knows it */
     bool arrives_unflushed; /* its state is from a VMM that did not write through */
     uint8_t serial[BLOCK_ID_SIZE];
@@ -227,6 +243,18 @@ void block_threads_give(struct virtio_block *block, struct block_request *reques
 /* Takes back what the threads have done. I/O loop. */
 void block_threads_return(struct virtio_block *block);
 
+/* block_align.c. Shrinks a discard to whole units; false: none is left. */
+bool block_align_shrink(const struct virtio_block *block, struct block_request *request);
+/* False: the request must wait for another write to one of its units. */
+bool block_align_claim(struct virtio_block *block, struct block_request *request);
+/* Redirects `transfer` to a bounce buffer if necessary; false: it must wait for one. */
+bool block_align_transfer(struct virtio_block *block, struct block_request *request);
+/* True: the transfer has only read an edge, and the write is still to do. Turns a short read into an error. */
+bool block_align_edge_returned(struct block_request *request, int64_t *result);
+/* Turns the device's byte count into the guest's, and delivers what was read. */
+int64_t block_align_returned(struct virtio_block *block, struct block_request *request, int64_t result);
+void block_align_release(struct virtio_block *block, struct block_request *request);
+
 /* block_loop.c. Counts a request that was taken from a queue. I/O loop, lock held. */
 void block_loop_count(struct virtio_block *block);
 /* The loop that serves the disk, for a handler that runs on it. */
@@ -269,12 +297,13 @@ static inline struct virtqueue *block_ring(struct virtio_block *block,
 
 /*
  * True if the request moves bytes. A replicated disk gets every write with FUA and no flush (base/write_through.h).
- * The kernel's write-zeroes has no FUA, so there the zeroes are written.
+ * The kernel's write-zeroes has no FUA, so there the zeroes are written, as they are to parts of a unit.
  */
 static inline bool block_request_transfers(const struct virtio_block *block, const struct block_request *request)
 {
     return request->kind == BLOCK_READ || request->kind == BLOCK_WRITE ||
-           (request->kind == BLOCK_ZEROES && block->disk.ruled);
+           (request->kind == BLOCK_ZEROES &&
+            (block->disk.ruled || (request->offset | request->size) % block->unit_bytes != 0));
 }
 
 void block_list_add(struct block_list *list, struct block_request *request);

@@ -37,14 +37,17 @@ void block_threads_init(struct virtio_block *block)
     block->threads.ready = true;
 }
 
-static int64_t transfer(struct virtio_block *block, const struct block_request *request)
+static int64_t transfer_work(struct virtio_block *block, const struct block_transfer *transfer)
 {
-    off_t offset = (off_t)(request->offset + request->done);
+    off_t offset = (off_t)transfer->offset;
 
-    return request->kind == BLOCK_READ
-               ? preadv(block->disk.fd, request->handed, request->handed_count, offset)
-               : pwritev2(block->disk.fd, request->handed, request->handed_count, offset,
-                          request->through ? RWF_DSYNC : 0);
+    if (transfer->writes && block->disk.ruled) {
+        return write_through_vectors(&block->threads.writer, transfer->vectors, transfer->count, transfer->offset);
+    }
+    ssize_t size = transfer->writes ? pwritev2(block->disk.fd, transfer->vectors, transfer->count, offset,
+                                               transfer->through ? RWF_DSYNC : 0)
+                                    : preadv(block->disk.fd, transfer->vectors, transfer->count, offset);
+    return size < 0 ? -errno : size;
 }
 
 static int range_work(struct virtio_block *block, const struct block_request *request)
@@ -63,29 +66,14 @@ static int range_work(struct virtio_block *block, const struct block_request *re
 /* As io_uring has it: bytes, 0 or -errno. */
 static int work_one(struct virtio_block *block, const struct block_request *request)
 {
-    int64_t ret;
-
     if (request->keep != NULL) {
         block_cbw_work(block, request);
         return 0;
     }
-    if (block->disk.ruled && (request->kind == BLOCK_WRITE || request->kind == BLOCK_ZEROES)) {
-        return (int)write_through_vectors(&block->threads.writer, request->handed, request->handed_count,
-                                          request->offset + request->done);
+    if (block_request_transfers(block, request)) {
+        return (int)transfer_work(block, &request->transfer); /* BLOCK_SUBMIT_MAX at most */
     }
-    switch (request->kind) {
-    case BLOCK_READ:
-    case BLOCK_WRITE:
-        ret = transfer(block, request);
-        break;
-    case BLOCK_FLUSH:
-        ret = fdatasync(block->disk.fd);
-        break;
-    default:
-        ret = range_work(block, request);
-        break;
-    }
-    return ret < 0 ? -errno : (int)ret; /* BLOCK_SUBMIT_MAX at most */
+    return (request->kind == BLOCK_FLUSH ? fdatasync(block->disk.fd) : range_work(block, request)) < 0 ? -errno : 0;
 }
 
 static void *work(void *argument)

@@ -29,44 +29,6 @@ static_assert(BLOCK_SUBMIT_MAX / ZEROES_SIZE <= VIRTQUEUE_SEGMENTS_MAX, "a piece
 
 /* ---- preparing ------------------------------------------------------------ */
 
-static bool vectors_aligned(const struct block_disk *disk, const struct iovec *vectors,
-                            int count)
-{
-    uintptr_t bits = 0;
-
-    for (int i = 0; i < count; i++) {
-        bits |= (uintptr_t)vectors[i].iov_base & (disk->memory_align - 1);
-        bits |= vectors[i].iov_len & (disk->offset_align - 1);
-    }
-    return bits == 0;
-}
-
-/* Direct I/O wants aligned memory; a guest need not have it. False: no buffer is free,
- * wait for one. */
-static bool bounce_take(struct virtio_block *block, struct block_request *request)
-{
-    uint64_t left = request->size - request->done;
-
-    if (request->bounce == NULL) {
-        if (block->uring.bounce_free_count == 0) {
-            return false;
-        }
-        request->bounce = block->uring.bounces[--block->uring.bounce_free_count];
-    }
-    request->submitted_bytes =
-        left < BLOCK_BOUNCE_SIZE ? (size_t)left : BLOCK_BOUNCE_SIZE;
-    request->few[0] =
-        (struct iovec){.iov_base = request->bounce, .iov_len = request->submitted_bytes};
-    if (request->kind == BLOCK_WRITE) {
-        int ret = virtqueue_chain_read(block_ring(block, request), &request->chain,
-                                       BLOCK_HEADER_SIZE + request->done, request->bounce,
-                                       request->submitted_bytes);
-
-        CHECK(ret == 0); /* inside the chain by construction */
-    }
-    return true;
-}
-
 /* Returns the number of vectors. */
 static int zeroes_point(struct iovec *vectors, size_t size)
 {
@@ -84,12 +46,11 @@ static bool transfer_prepare(struct virtio_block *block, struct block_request *r
 {
     bool is_write = request->kind != BLOCK_READ;
     bool is_zeroes = request->kind == BLOCK_ZEROES;
-    uint64_t offset = request->offset + request->done;
+    struct block_transfer *transfer = &request->transfer;
     bool is_small = !is_zeroes &&
         request->chain.readable_count + request->chain.writable_count <= BLOCK_FEW;
     struct iovec *vectors = is_small ? request->few : request->vectors;
     struct io_uring_sqe *sqe;
-    bool through;
     int count;
 
     request->submitted_bytes = request->size - request->done;
@@ -101,29 +62,28 @@ static bool transfer_prepare(struct virtio_block *block, struct block_request *r
                                 (is_write ? BLOCK_HEADER_SIZE : 0) + request->done,
                                 request->submitted_bytes, vectors);
     CHECK(count > 0);
-    if (!is_zeroes && block->disk.direct && !vectors_aligned(&block->disk, vectors, count)) {
-        if (!bounce_take(block, request)) {
-            return false;
-        }
-        vectors = request->few;
-        count = 1;
+    *transfer = (struct block_transfer){
+        .vectors = vectors,
+        .count = count,
+        .offset = request->offset + request->done,
+        .writes = is_write,
+        /* Without flush there is no other time at which the guest could learn that it is stable. */
+        .through = block->disk.ruled || !virtio_feature(&block->virtio, BLOCK_FEATURE_FLUSH),
+    };
+    if (!block_align_transfer(block, request)) {
+        return false;
     }
-    /* Without flush there is no other time at which the guest could learn that it is stable. */
-    through = block->disk.ruled || !virtio_feature(&block->virtio, BLOCK_FEATURE_FLUSH);
     if (!block->uring.ring_ready) {
-        request->handed = vectors;
-        request->handed_count = count;
-        request->through = through;
         block_threads_give(block, request);
         return true;
     }
     sqe = io_uring_get_sqe(&block->uring.ring);
     CHECK(sqe != NULL); /* the ring is as long as the queue */
-    if (is_write) {
-        io_uring_prep_writev2(sqe, block->disk.fd, vectors, (unsigned)count, offset,
-                              through ? RWF_DSYNC : 0);
+    if (transfer->writes) {
+        io_uring_prep_writev2(sqe, block->disk.fd, transfer->vectors, (unsigned)transfer->count, transfer->offset,
+                              transfer->through ? RWF_DSYNC : 0);
     } else {
-        io_uring_prep_readv(sqe, block->disk.fd, vectors, (unsigned)count, offset);
+        io_uring_prep_readv(sqe, block->disk.fd, transfer->vectors, (unsigned)transfer->count, transfer->offset);
     }
     io_uring_sqe_set_data(sqe, request);
     return true;
@@ -133,6 +93,9 @@ static bool request_prepare(struct virtio_block *block, struct block_request *re
 {
     struct io_uring_sqe *sqe;
 
+    if (!block_align_claim(block, request)) {
+        return false;
+    }
     if (block_request_transfers(block, request)) {
         return transfer_prepare(block, request);
     }
@@ -209,22 +172,6 @@ static void completed(void *owner, uint32_t epoll_events)
     pthread_mutex_unlock(&block->virtio.lock);
 }
 
-static void release(struct virtio_block *block, struct block_request *request)
-{
-    struct block_request *waiting;
-
-    if (request->bounce == NULL) {
-        return;
-    }
-    CHECK(block->uring.bounce_free_count < BLOCK_BOUNCES);
-    block->uring.bounces[block->uring.bounce_free_count++] = request->bounce;
-    request->bounce = NULL;
-    waiting = block_list_take(&block->waiting);
-    if (waiting != NULL) {
-        block_list_add(&block->pending, waiting);
-    }
-}
-
 /* ---- making and releasing ------------------------------------------------- */
 
 static int attach(struct virtio_block *block)
@@ -271,7 +218,7 @@ static const struct block_engine threads_engine = {
     .submit = nothing_submit,
     .unsent = nothing_unsent,
     .ready = ready,
-    .release = release,
+    .release = block_align_release,
     .attach = attach,
     .idle = idle,
     .free = uring_free,
@@ -282,7 +229,7 @@ static const struct block_engine uring_engine = {
     .submit = ring_submit,
     .unsent = unsent,
     .ready = ready,
-    .release = release,
+    .release = block_align_release,
     .attach = attach,
     .idle = idle,
     .free = uring_free,

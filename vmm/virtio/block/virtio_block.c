@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/limits.h"
+#include "base/replicated_device.h"
 #include "vmm/host/event_loop.h"
 #include "vmm/virtio/block/block_front.h"
 #include "vmm/virtio/block/block_io.h"
@@ -452,6 +453,27 @@ static int daemon_start(struct virtio_block *block,
     return ret < 0 ? ret : block_vhost_init(block, &vhost, err);
 }
 
+static void sectors_set(struct virtio_block *block, uint32_t sector)
+{
+    block->unit_bytes = block->disk.offset_align;
+    if (block->disk.ruled) {
+        block->unit_bytes = block->disk.memory_align = REPLICATED_BLOCK_BYTES;
+    }
+    block->sector = sector;
+    if (sector != 0) {
+        block->disk.offset_align = sector;
+    }
+}
+
+/* Release 0.2.0 emulated small sectors in a storage daemon, so its guests have discards whatever the device can do. */
+static bool offers_discard(const struct virtio_block *block, const struct virtio_block_config *config)
+{
+    if (config->storage != NULL || (config->disk.sector != 0 && config->disk.sector < block->disk.offset_align)) {
+        return true;
+    }
+    return config->opened != NULL ? config->discards : block_disk_discards(&block->disk);
+}
+
 static int block_start(struct virtio_block *block, struct vm *vm,
                        const struct virtio_block_config *config, struct error *err)
 {
@@ -471,14 +493,10 @@ static int block_start(struct virtio_block *block, struct vm *vm,
                                   : BLOCK_FEATURE_DISCARD | BLOCK_FEATURE_WRITE_ZEROES;
     features |= config->disk.queues > 1 ? BLOCK_FEATURE_MQ : 0;
     features |= config->disk.sector != 0 ? BLOCK_FEATURE_TOPOLOGY : 0;
-    block->sector = config->disk.sector;
-    if (config->disk.sector > block->disk.offset_align) {
-        block->disk.offset_align = config->disk.sector;
-    }
-    if (config->opened != NULL ? !config->discards
-                               : config->storage == NULL && !block_disk_discards(&block->disk)) {
+    if (!offers_discard(block, config)) {
         features &= ~BLOCK_FEATURE_DISCARD;
     }
+    sectors_set(block, config->disk.sector);
     block->virtio.queue_count = config->disk.queues;
     rate_limit_init(&block->request_limit, config->disk.iops, clock_now_ns());
     rate_limit_init(&block->byte_limit, config->disk.bandwidth, clock_now_ns());
