@@ -86,6 +86,8 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/agent/standby/standby_file.c node-agent/agent/standby/standby_file.h \
 	node-agent/agent/storage/agent_disks.c node-agent/agent/storage/agent_disks.h \
 	node-agent/agent/storage/agent_ipsec.c node-agent/agent/storage/agent_ipsec.h \
+	node-agent/agent/storage/agent_repairs.c node-agent/agent/storage/agent_repairs.h \
+	node-agent/agent/storage/repair_process.c node-agent/agent/storage/repair_process.h \
 	node-agent/agent/storage/agent_replica_moves.c node-agent/agent/storage/agent_replica_moves.h \
 	node-agent/agent/storage/agent_snapshot_schedule.c node-agent/agent/storage/agent_snapshot_schedule.h \
 	node-agent/agent/storage/agent_snapshots.c node-agent/agent/storage/agent_snapshots.h \

@@ -79,10 +79,11 @@ static int compare_range(struct sending *sending, uint64_t begin, uint64_t end)
     for (uint64_t offset = begin; rv == 0 && offset < end; offset += READ_BYTES) {
         size_t size = end - offset < READ_BYTES ? (size_t)(end - offset) : READ_BYTES;
         rv = read_once(&sending->disk->now, offset, sending->now, size);
-        rv = rv != 0 ? rv : read_once(&sending->disk->base, offset, sending->base, size);
+        /* A bad sector in the base only costs the saving. */
+        bool has_base = rv == 0 && read_once(&sending->disk->base, offset, sending->base, size) == 0;
         for (size_t at = 0; rv == 0 && at < size; at += EXTENTS_BLOCK) {
             size_t part = size - at < EXTENTS_BLOCK ? size - at : EXTENTS_BLOCK;
-            rv = memcmp(sending->now + at, sending->base + at, part) != 0
+            rv = !has_base || memcmp(sending->now + at, sending->base + at, part) != 0
                      ? add_block(sending, offset + at, sending->now + at, part)
                      : 0;
         }

@@ -8,6 +8,10 @@ standby_libstandby_a_SOURCES = \
 	standby/maintenance.c standby/maintenance.h \
 	standby/offline_seed.c standby/offline_seed.h \
 	standby/receive.c standby/receive.h \
+	standby/repair/repair.c standby/repair/repair.h \
+	standby/repair/repair_chunk.c standby/repair/repair_chunk.h \
+	standby/repair/repair_device.c standby/repair/repair_device.h \
+	standby/repair/repair_search.c standby/repair/repair_search.h \
 	standby/sandbox.c standby/sandbox.h \
 	standby/seed.c standby/seed.h \
 	standby/seed_batch.c standby/seed_batch.h \

@@ -10,6 +10,7 @@
 #include "proto/standby_protocol.h"
 #include "standby/disk_receiver.h"
 #include "standby/offline_seed.h"
+#include "standby/repair/repair.h"
 #include "standby/sandbox.h"
 #include "standby/seed_receive.h"
 #include "standby/seed_send.h"
@@ -55,6 +56,12 @@ int main(int argc, char **argv)
     }
     if (argc >= 3 && strcmp(verb, "seed-tidy") == 0) {
         return seed_send_tidy(argv[2], argv + 3, (size_t)argc - 3);
+    }
+    if (argc == 2 && strcmp(verb, "repair") == 0) {
+        return repair_run();
+    }
+    if (argc == 2 && strcmp(verb, "repair-serve") == 0) {
+        return repair_serve();
     }
     /* Cells (sandbox.h), which may call nothing that an ordinary end needs. */
     if (argc == 2 && (strcmp(verb, "tls-dial") == 0 || strcmp(verb, "tls-accept") == 0)) {

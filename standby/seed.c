@@ -24,18 +24,20 @@
 #include "base/device_map.h"
 #include "base/limits.h"
 #include "node-agent/storage/disk_pause.h"
+#include "node-agent/storage/thin_map.h"
 #include "standby/sandbox.h"
 #include "standby/wan_link.h"
 
-#define HEAP_BYTES  (16 << 20) /* more than the buffers of one piece */
-#define POOL_DEVICE "drover-pool-tpool"
-#define MARK_MAGIC  UINT64_C(0x6472767365656431) /* "drvseed1" */
-#define MARK_WORDS  5u
-#define LOCK_MS     60000u
-#define STREAM_S    60  /* for one batch to be read, or written */
-#define STALL_S     900 /* the other side may wait for LVM */
-#define SLOW_ROUNDS 10u
-#define SLOW_MS     3600000u
+#define HEAP_BYTES    (16 << 20) /* more than the buffers of one piece */
+#define POOL_DEVICE   "drover-pool-tpool"
+#define MARK_MAGIC    UINT64_C(0x6472767365656431) /* "drvseed1" */
+#define MARK_WORDS    5u
+#define LOCK_MS       60000u
+#define DISCARD_BYTES (64u << 20)
+#define STREAM_S      60  /* for one batch to be read, or written */
+#define STALL_S       900 /* the other side may wait for LVM */
+#define SLOW_ROUNDS   10u
+#define SLOW_MS       3600000u
 
 /* Five big-endian words in one sector: the magic, and the members of struct seed_mark in their order. */
 int seed_mark_read(int fd, uint64_t at, struct seed_mark *ret_mark)
@@ -149,6 +151,21 @@ const Drover__SeedDisk *seed_view_disk(const Drover__SeedView *view, uint64_t di
         }
     }
     return NULL;
+}
+
+/* Each discard waits for a commit of the pool, so nearby ranges go in one, with the shared blocks between them. */
+void seed_discard(int fd, const struct thin_ranges *ranges)
+{
+    uint64_t end = 0;
+    for (size_t i = 0; i < ranges->count; i += end == ranges->at[i].end) {
+        uint64_t begin = end > ranges->at[i].begin ? end : ranges->at[i].begin, limit = begin + DISCARD_BYTES;
+        while (i + 1 < ranges->count && ranges->at[i + 1].begin < limit) {
+            i++;
+        }
+        end = ranges->at[i].end < limit ? ranges->at[i].end : limit;
+        (void)ioctl(fd, BLKDISCARD, (uint64_t[]){begin, end - begin}); /* else it goes with the volume */
+        ranges->on_read(ranges->owner);
+    }
 }
 
 int seed_lock(const char *directory, const char *prefix, const char *uid, bool wait)

@@ -19,7 +19,8 @@
 
 struct batch {
     const struct extents_disk *disk, *base;
-    uint64_t bounds[BOUNDS_MAX]; /* pairs of begin and end */
+    const struct seed_batch_source *source; /* NULL on the target */
+    uint64_t bounds[BOUNDS_MAX];            /* pairs of begin and end */
     size_t count;
     uint64_t bytes;
     uint32_t wanted_crc;
@@ -27,6 +28,7 @@ struct batch {
     uint32_t crc;
     int error;
     bool unwritten; /* the error is one of the flush */
+    bool patched;
     pthread_t thread;
     bool threaded;
 };
@@ -73,6 +75,11 @@ static void sum_ranges(struct batch *batch)
         for (uint64_t at = batch->bounds[i]; batch->error == 0 && at < batch->bounds[i + 1]; at += READ_BYTES) {
             size_t size = batch->bounds[i + 1] - at < READ_BYTES ? (size_t)(batch->bounds[i + 1] - at) : READ_BYTES;
             batch->error = extents_read(batch->disk, at, data, size);
+            if (batch->error != 0 && batch->source != NULL && batch->source->patch != NULL &&
+                batch->source->patch(batch->source->owner, at, size) == 0) {
+                batch->patched = true;
+                batch->error = extents_read(batch->disk, at, data, size);
+            }
             crc = crc32(crc, data, (uInt)size);
         }
     }
@@ -123,12 +130,14 @@ static void *read_batch(void *argument)
 }
 
 /* Starts reading the next ranges, up to `most_bytes` of them. */
-static void begin_batch(const struct disk_sender_disk *disk, uint64_t offset, uint64_t most_bytes, struct batch *batch)
+static void begin_batch(const struct seed_batch_source *source, uint64_t offset, uint64_t most_bytes,
+                        struct batch *batch)
 {
+    const struct disk_sender_disk *disk = source->disk;
     uint64_t most = most_bytes < SEED_BATCH_BYTES ? most_bytes : SEED_BATCH_BYTES;
     struct thin_range range;
     most = most < EXTENTS_SUMMED ? EXTENTS_SUMMED : most / EXTENTS_SUMMED * EXTENTS_SUMMED;
-    *batch = (struct batch){.disk = &disk->now, .base = &disk->base};
+    *batch = (struct batch){.disk = &disk->now, .base = &disk->base, .source = source};
     for (size_t i = disk_sender_range_at(disk, offset);
          i < disk->ranges->count && batch->count < BOUNDS_MAX && batch->bytes < most; i++) {
         if (clip(disk, i, offset, &range)) {
@@ -173,16 +182,23 @@ int seed_batch_send(const struct seed_batch_source *source, uint64_t offset, str
     if (rv != 0) {
         return rv;
     }
-    begin_batch(source->disk, offset, most_bytes, &batches[0]);
+    begin_batch(source, offset, most_bytes, &batches[0]);
     batch_wait(&batches[0]);
+    bool patched = false;
     for (unsigned at = 0; rv == 0; at ^= 1) {
         struct batch *batch = &batches[at], *next = &batches[at ^ 1];
+        patched |= batch->patched;
+        if (batch->count == 0 && patched) {
+            (void)error_set(err, -EAGAIN, "the sending host has unreadable sectors, which it must repair first");
+            (void)seed_batch_refuse(source->line, err->text, false); /* else the target sees the connection end */
+            return -EAGAIN;
+        }
         if (batch->count == 0) {
             return send_batch(source, batch, err);
         }
         rv = source->pace(source->owner, sent_bytes, &most_bytes);
         if (rv == 0) {
-            begin_batch(source->disk, end_of(batch), most_bytes, next);
+            begin_batch(source, end_of(batch), most_bytes, next);
             rv = send_batch(source, batch, err);
             batch_wait(next);
         }

@@ -20,6 +20,11 @@ struct seed_batch_source {
     const struct disk_sender_disk *disk;
     /* Before each batch is read: how large it may be. `sent_bytes` have gone since the last call. A failure ends all. */
     int (*pace)(void *owner, uint64_t sent_bytes, uint64_t *ret_most_bytes);
+    /*
+     * Optional, and called by the reading thread: puts placeholders where these bytes of the disk cannot be read. The rest is
+     * sent all the same, but the version then ends with a refusal, so that the target asks for another one.
+     */
+    int (*patch)(void *owner, uint64_t offset, size_t size);
     void *owner;
 };
 

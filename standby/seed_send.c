@@ -9,11 +9,9 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <inttypes.h>
-#include <linux/fs.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/random.h>
 
 #include "base/cleanup.h"
@@ -22,6 +20,7 @@
 #include "node-agent/storage/disk_pool.h"
 #include "node-agent/storage/disk_work.h"
 #include "proto/standby_protocol.h"
+#include "standby/repair/repair_chunk.h"
 #include "standby/seed.h"
 #include "standby/seed_batch.h"
 #include "standby/volume.h"
@@ -37,7 +36,7 @@
 #define PAUSE_MAX_MS     2000u        /* a batch that was sized for a higher limit must not look like a hang */
 #define LEVEL            (-3)         /* of zstd: the link is a LAN */
 #define GENTLE_BYTES     (1ull << 30) /* a version with more blocks of its own is not deleted at one go */
-#define DISCARD_BYTES    (64u << 20)
+#define PATCHES_MAX      4096u        /* with more bad chunks, the device has failed */
 #define NAME_SIZE        64
 
 struct slot {
@@ -62,6 +61,9 @@ struct sender {
     bool urgent;                              /* of the version that is being sent */
     uint64_t paced_ms;                        /* when its last batch began */
     uint64_t alive_ms;                        /* when the target last heard from this side, or asked */
+    const Drover__SeedAsk *ask;               /* that is being answered, */
+    const struct extents_disk *version;       /* with this */
+    unsigned patches;
     bool fatal;
     struct error err;
 };
@@ -170,11 +172,8 @@ static int empty_slot(const struct source_disk *disk, const struct slot *slot)
         return 0;
     }
     int rv = seed_mark_write(slot->volume.fd, SEED_SOURCE_MARK, &(struct seed_mark){0});
-    for (size_t i = 0; rv == 0 && i < ranges->count; i++) {
-        for (uint64_t at = ranges->at[i].begin; at < ranges->at[i].end; at += DISCARD_BYTES) {
-            uint64_t range[2] = {at, ranges->at[i].end - at < DISCARD_BYTES ? ranges->at[i].end - at : DISCARD_BYTES};
-            (void)ioctl(slot->volume.fd, BLKDISCARD, range); /* else it goes with the volume */
-        }
+    if (rv == 0) {
+        seed_discard(slot->volume.fd, ranges);
     }
     return rv;
 }
@@ -248,7 +247,7 @@ static int check_room(struct sender *sender)
                      FULL_PERCENT);
 }
 
-/* Comparing a large disk's versions on hard disks can take longer than the target waits for an offer. */
+/* Comparing or discarding a large disk's versions on hard disks can take longer than the target waits for an offer. */
 static void say_alive(void *owner)
 {
     struct sender *sender = owner;
@@ -373,9 +372,37 @@ static int pace(void *owner, uint64_t sent_bytes, uint64_t *ret_most_bytes)
     return 0;
 }
 
+/* The version no longer shares a patched chunk, so the next one sends it again. By then droverd has repaired the origin. */
+static int patch(void *owner, uint64_t offset, size_t size)
+{
+    static struct repair_chunk chunk; /* large; one batch is read at a time */
+    struct sender *sender = owner;
+    uint32_t bytes = disk_pool_chunk();
+    char path[NAME_SIZE];
+    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", sender->version->fd);
+    CLEANUP(cleanup_fd) int fd = open(path, O_RDWR | O_DIRECT | O_CLOEXEC);
+    for (uint64_t at = offset / bytes * bytes; fd >= 0 && at < offset + size; at += bytes) {
+        if (pread(fd, chunk.data, bytes, (off_t)(DISK_VOLUME_HEAD + at)) == (ssize_t)bytes) {
+            continue;
+        }
+        (void)printf(SEED_SAYS_BAD " %" PRIu64 " %" PRIu64 "\n", sender->ask->disk_id, at);
+        for (uint32_t i = 0; i < bytes; i += LOST_SECTOR_BYTES) {
+            lost_sector_mark(chunk.data + i, at + i);
+        }
+        if (++sender->patches > PATCHES_MAX ||
+            pwrite(fd, chunk.data, bytes, (off_t)(DISK_VOLUME_HEAD + at)) != (ssize_t)bytes) {
+            return -EIO;
+        }
+    }
+    return fd < 0 || fdatasync(fd) != 0 ? -errno : 0;
+}
+
 static int send_version(struct sender *sender, const Drover__SeedAsk *ask, const struct disk_sender_disk *disk)
 {
-    const struct seed_batch_source source = {.line = SEED_LINE_FD, .disk = disk, .pace = pace, .owner = sender};
+    const struct seed_batch_source source = {
+        .line = SEED_LINE_FD, .disk = disk, .pace = pace, .patch = patch, .owner = sender};
+    sender->ask = ask;
+    sender->version = &disk->now;
     uint64_t bytes = seed_batch_left(disk, ask->offset);
     sender->urgent = seed_round_is_urgent(sender->view, ask->cut_index, bytes);
     if (!sender->urgent) {

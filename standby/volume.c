@@ -34,6 +34,13 @@ static int open_device(const char *name, int flags, struct device_map_info *ret_
 
 int volume_open(const char *name, int flags, struct volume *ret_volume, struct error *err)
 {
+    *ret_volume = VOLUME_NONE;
+    int rv = disk_snapshot_volume_use(name, true, err);
+    return rv != 0 ? rv : volume_open_active(name, flags, ret_volume, err);
+}
+
+int volume_open_active(const char *name, int flags, struct volume *ret_volume, struct error *err)
+{
     char device[2 * VOLUME_NAME_SIZE + 8] = "drover-", table[128] = "";
     size_t used = strlen(device);
     *ret_volume = VOLUME_NONE;
@@ -41,11 +48,7 @@ int volume_open(const char *name, int flags, struct volume *ret_volume, struct e
     for (const char *at = ret_volume->name; *at != '\0'; at++) { /* as LVM writes hyphens */
         used += (size_t)snprintf(device + used, sizeof(device) - used, *at == '-' ? "-%c" : "%c", *at);
     }
-    int rv = disk_snapshot_volume_use(name, true, err);
-    if (rv != 0) {
-        return rv;
-    }
-    rv = device_map_parameters(device, table, sizeof(table));
+    int rv = device_map_parameters(device, table, sizeof(table));
     rv = rv != 0                                                    ? rv
          : sscanf(table, "%*s %" SCNu64, &ret_volume->thin_id) == 1 ? open_device(device, flags, &ret_volume->device)
                                                                     : -EINVAL;

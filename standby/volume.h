@@ -24,6 +24,8 @@ struct volume {
 const char *volume_name(const char *uid, uint32_t place, char ret_name[VOLUME_NAME_SIZE]);
 /* `flags` of open(2). */
 int volume_open(const char *name, int flags, struct volume *ret_volume, struct error *err);
+/* The same without LVM, for a volume that is active. */
+int volume_open_active(const char *name, int flags, struct volume *ret_volume, struct error *err);
 void volume_close(struct volume *volume);
 /* A new one for a disk of that size: as `from` is, for `from_size`; or (NULL) empty. What had its name goes. DROVER_ENOTFOUND: the pool is
  * well, and has no such volume as `from`. */

@@ -25,6 +25,7 @@ struct move_wish {
     uint64_t epoch; /* of the VMM that waits at the target */
     unsigned stream;
     uint64_t replica_move; /* no migration: the index of a replica move, whose revision is in `epoch`; 0: none */
+    uint64_t repair_disk_id; /* no migration: blocks of this disk are wanted, or of its snapshot `epoch`; 0: none */
     char usb[32]; /* no move: the guest wants the device at this USB port of the target's; "": a move */
     Drover__MoveEncryption encryption; /* at the source; moves_dial() fills it in */
     char network_ip[INET6_ADDRSTRLEN]; /* of the target, as the source has chosen it; "": on the cluster network */

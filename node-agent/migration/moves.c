@@ -114,7 +114,7 @@ static void fail(struct move_dial *dial, int error, const char *text)
     void *owner = dial->owner;
     /* A USB device that is gone is asked for until it is back: whoever asks tells of it. */
     if (ops == NULL && dial->moves->closed == NULL && !dial->dialled && dial->wish.usb[0] == '\0' &&
-        dial->wish.replica_move == 0) {
+        dial->wish.replica_move == 0 && dial->wish.repair_disk_id == 0) {
         char line[ERROR_TEXT_SIZE];
         (void)snprintf(line, sizeof(line), "refused a migration connection from host %" PRIu64 ": %.200s",
                        dial->host_id, text);
@@ -160,6 +160,7 @@ static int say_open(struct move_dial *dial)
     open.usb = dial->wish.usb;
     open.network_ip = dial->wish.network_ip;
     open.replica_move = dial->wish.replica_move;
+    open.repair_disk_id = dial->wish.repair_disk_id;
     dial->by_kernel = move_sockets_prepare(dial->moves->sockets, dial->stream);
     open.encryption = dial->by_kernel ? DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_KERNEL
                                       : DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_RELAY;
@@ -237,6 +238,7 @@ static void take_open(struct move_dial *dial, const Drover__PeerMessage *message
                                         .stream = open->stream,
                                         .encryption = open->encryption};
         dial->wish.replica_move = open->replica_move;
+        dial->wish.repair_disk_id = open->repair_disk_id;
         (void)snprintf(dial->wish.usb, sizeof(dial->wish.usb), "%s", open->usb); /* a longer one is no port */
         (void)snprintf(dial->wish.network_ip, sizeof(dial->wish.network_ip), "%s", open->network_ip);
         dial->by_kernel = move_sockets_prepare(dial->moves->sockets, dial->stream);

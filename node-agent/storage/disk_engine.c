@@ -32,6 +32,8 @@
 #define OPENED_MS     5000u  /* then people are told that the pool is being checked */
 #define RESUME_MS     5000u /* for writes to go on */
 #define EMPTIED_MS    5000u /* then nobody waits for a device to be emptied */
+#define ABORTED_MS    15000u /* for the repair of a bad sector that has ended a comparison; doubles each time */
+#define ABORTS_MOST   8u
 #define FOLDER_SIZE   512u
 #define DEVICES_MOST  64u
 
@@ -55,6 +57,8 @@ struct disk {
     uint32_t flushes;
     bool flush_late; /* the one under way began before the last writes */
     bool comparing; /* by our order */
+    unsigned compare_aborts;   /* in a row, by a replica that was detached */
+    uint64_t compare_again_ms; /* after the last one; 0: it is not waited for */
     uint64_t compare_index, compared_bytes, compare_end_bytes;
     bool gave_up;        /* it was not DRBD that let go of the device below */
     uint32_t unreadable; /* how often */
@@ -275,13 +279,24 @@ static bool read_open(struct disk *disk)
     return changed;
 }
 
-/* What was compared when the link broke is compared again. */
+/* What was compared when the link broke, or a bad sector detached a replica, is compared again. */
 static void end_comparison(struct disk *disk)
 {
-    if (disk->comparing && disk->job == NULL && !disk->state.verifying) {
-        disk->comparing = false;
-        disk->compared_bytes = disk->state.link == DRBD_LINK_CONNECTED ? disk->compare_end_bytes : disk->compared_bytes;
+    const struct drbd_state *state = &disk->state;
+    uint64_t now_ms = uv_now(disk->engine->loop);
+    if (!disk->comparing || disk->job != NULL || state->verifying || now_ms < disk->compare_again_ms) {
+        return;
     }
+    bool ended = disk->compare_again_ms == 0 && state->link == DRBD_LINK_CONNECTED;
+    if (ended && (state->disk != DRBD_DISK_UP_TO_DATE || state->peer_disk != DRBD_DISK_UP_TO_DATE)) {
+        disk->compare_again_ms = now_ms + ((uint64_t)ABORTED_MS << disk->compare_aborts);
+        disk->compare_aborts += disk->compare_aborts < ABORTS_MOST;
+        return;
+    }
+    disk->comparing = false;
+    disk->compare_again_ms = 0;
+    disk->compare_aborts = ended ? 0 : disk->compare_aborts;
+    disk->compared_bytes = ended ? disk->compare_end_bytes : disk->compared_bytes;
 }
 
 static void refresh(struct disk_engine *engine, bool always)
@@ -603,6 +618,13 @@ static void set_paces(struct disk_engine *engine)
             (void)disk_job_start(engine->jobs, &work, fill_paces, on_paced, engine, &engine->pace_job);
             return;
         }
+    }
+}
+
+void disk_engine_resume_disks(struct disk_engine *engine)
+{
+    if (engine->closed == NULL) {
+        look(engine);
     }
 }
 

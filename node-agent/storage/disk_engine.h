@@ -131,5 +131,7 @@ void disk_engine_free(struct disk_engine *engine);
 
 /* Versions of another site's VMs are in the pool, or are to be: it is made and watched also without any disk. */
 void disk_engine_use_pool(struct disk_engine *engine, bool used);
+/* Resumes the devices that a killed process has left suspended. */
+void disk_engine_resume_disks(struct disk_engine *engine);
 
 #endif

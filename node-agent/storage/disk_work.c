@@ -109,13 +109,12 @@ static uint64_t drbd_bytes(uint32_t minor)
 
 /* ---- the kernel's parts ---- */
 
-static int read_state(struct step *step)
+int disk_work_read_state(uint32_t minor, struct drbd_state *ret_state)
 {
     static char text[1u << 20]; /* this process does nothing else */
     const char *at = text;
     size_t used = 0;
     ssize_t got;
-    step->state = (struct drbd_state){0};
     CLEANUP(cleanup_fd) int fd = open("/proc/drbd", O_RDONLY | O_CLOEXEC);
     while (fd >= 0 && (got = read(fd, text + used, sizeof(text) - 1 - used)) > 0) {
         used += (size_t)got;
@@ -123,12 +122,18 @@ static int read_state(struct step *step)
     text[used] = '\0';
     struct drbd_state state;
     while (drbd_state_next(&at, &state)) {
-        if (state.minor == step->names.minor) {
-            step->state = state;
+        if (state.minor == minor) {
+            *ret_state = state;
             return 0;
         }
     }
     return -ENOENT;
+}
+
+static int read_state(struct step *step)
+{
+    step->state = (struct drbd_state){0};
+    return disk_work_read_state(step->names.minor, &step->state);
 }
 
 static int write_text(const char *path, const char *text, mode_t mode)

@@ -12,6 +12,9 @@
 void disk_work_run(const struct disk_work *work, struct disk_work_result *result);
 /* The size of the thin volume for a disk of this size. */
 uint64_t disk_work_volume_bytes(uint64_t size_bytes);
+struct drbd_state;
+/* From /proc/drbd. -ENOENT: the kernel has no such device. */
+int disk_work_read_state(uint32_t minor, struct drbd_state *ret_state);
 
 /* ---- DRBD's part in a replica move, for the processes of standby/seed.h ---- */
 

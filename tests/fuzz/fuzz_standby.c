@@ -18,6 +18,8 @@
 #include "base/cleanup.h"
 #include "node-agent/api/standby/site_token.h"
 #include "standby/offline_seed.h"
+#include "standby/repair/repair_chunk.h"
+#include "standby/repair/repair_search.h"
 #include "standby/seed_batch.h"
 #include "tests/unit/standby/standby_fixture.h"
 #include "tests/unit/standby/thin_trees.h"
@@ -166,6 +168,40 @@ static bool fuzz_batch(void)
     return rv == 0;
 }
 
+/* Whatever another host answers, a repair changes no sector that this host can read. */
+static bool fuzz_repair(void)
+{
+    static struct repair_chunk own, theirs;
+    static uint8_t data[BLOCK], packed[2 * BLOCK];
+    const Drover__RepairView view = {.size_bytes = SIZE, .source_equal = true};
+    Drover__BlockAnswer sent = DROVER__BLOCK_ANSWER__INIT;
+    memset(data + LOST_SECTOR_BYTES, 7, BLOCK - LOST_SECTOR_BYTES);
+    sent.data = (ProtobufCBinaryData){BLOCK - (standby_random(8) == 0), data};
+    sent.unreadable = (ProtobufCBinaryData){BLOCK / LOST_SECTOR_BYTES + (standby_random(8) == 0), data};
+    CLEANUP(wan_link_free)
+    Drover__BlockAnswer *answer =
+        drover__block_answer__unpack(NULL, spoil(packed, drover__block_answer__pack(&sent, packed)), packed);
+    repair_chunk_init(&own, 0, BLOCK);
+    repair_chunk_init(&theirs, 0, BLOCK);
+    own.unreadable[0] = 1;
+    bool repaired = answer != NULL && repair_chunk_decode(&theirs, answer) == 0 &&
+                    repair_chunk_fill(&own, &theirs, &view) == REPAIR_OUTCOME_REWRITE;
+    CHECK(extents_is_zero(own.data + LOST_SECTOR_BYTES, BLOCK - LOST_SECTOR_BYTES));
+    return repaired;
+}
+
+static bool fuzz_kernel_line(void)
+{
+    char lines[][64] = {"block drbd10000: read: error=7 s=99999999999999s",
+                        "block drbd10000: local READ IO error sector 8+8"};
+    char *line = lines[standby_random(2)];
+    uint64_t offset = 0;
+    line[spoil((uint8_t *)line, strlen(line))] = '\0';
+    bool found = repair_search_parse(line, 10000, &offset);
+    CHECK(offset <= INT64_MAX / 2 && (found || offset == 0));
+    return found;
+}
+
 static void spoil_node(const struct thin_trees *trees)
 {
     uint64_t block = standby_random(trees->free);
@@ -290,8 +326,10 @@ int main(int argc, char **argv)
         const char *name;
         bool (*run)(void);
         unsigned long times; /* in ten rounds */
-    } kinds[] = {{"pieces", fuzz_pieces, 30},  {"reads", fuzz_read, 30},           {"batches", fuzz_batch, 30},
-                 {"pools", fuzz_thin_map, 20}, {"carried files", fuzz_carried, 2}, {"tokens", fuzz_token, 200}};
+    } kinds[] = {{"pieces", fuzz_pieces, 30},        {"reads", fuzz_read, 30},
+                 {"batches", fuzz_batch, 30},        {"pools", fuzz_thin_map, 20},
+                 {"carried files", fuzz_carried, 2}, {"tokens", fuzz_token, 200},
+                 {"repairs", fuzz_repair, 50},       {"kernel lines", fuzz_kernel_line, 200}};
     unsigned long count = argc > 1 ? strtoul(argv[1], NULL, 10) : COUNT_DEFAULT;
     standby_seed(argc > 2 ? strtoull(argv[2], NULL, 10) : 1);
     begin();

@@ -13,7 +13,7 @@
  * as two BOOTs that take turns.
  *
  * Port 7000, a line each:  APPEND TEXT | LAST | LIST [FROM] | STATUS | STREAM | LOAD MIB
- * PAGES_PER_S | FILL MIB | CHECK | POWEROFF | REBOOT
+ * PAGES_PER_S | FILL MIB | CHECK | READ SLOT | POWEROFF | REBOOT
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -259,6 +259,17 @@ static int do_list(struct client *client, uint64_t from)
     return r < 0 ? r : say(client->fd, "END\n");
 }
 
+/* The first line of any slot of the disk. */
+static int do_read(struct client *client, uint64_t slot)
+{
+    char *data = slot_buffer();
+    int r = slot_read(client->server, slot, data);
+    data[SLOT_SIZE - 1] = '\0';
+    r = r < 0 ? say(client->fd, "OK unreadable\n") : say(client->fd, "OK %.*s\n", (int)strcspn(data, "\n"), data);
+    free(data);
+    return r;
+}
+
 static int do_status(struct client *client)
 {
     struct server *server = client->server;
@@ -410,6 +421,9 @@ static int handle_line(struct client *client, char *line)
     }
     if (strncmp(line, "FILL ", 5) == 0) {
         return do_fill(client, text);
+    }
+    if (strncmp(line, "READ ", 5) == 0) {
+        return do_read(client, strtoull(text, NULL, 10));
     }
     if (strcmp(line, "CHECK") == 0) {
         return do_check(client);

@@ -37,6 +37,7 @@
 #include "node-agent/agent/auth/agent_session_key.h"
 #include "node-agent/agent/auth/agent_secrets.h"
 #include "node-agent/agent/storage/agent_ipsec.h"
+#include "node-agent/agent/storage/agent_repairs.h"
 #include "node-agent/agent/storage/agent_replica_moves.h"
 #include "node-agent/agent/storage/agent_snapshot_schedule.h"
 #include "node-agent/agent/cluster/agent_balance.h"
@@ -65,6 +66,7 @@ struct agent_member {
     struct agent_member_parts parts;
     struct agent_move *move;
     struct agent_usb *usb;
+    struct agent_repairs *repairs;
     struct agent_replica_moves *replica_moves;
     struct agent_health *health;
     struct agent_uplinks *uplinks;
@@ -442,6 +444,13 @@ static int usb_start(void *owner, struct error *err)
     return rv == 0 ? 0 : error_set(err, rv, "cannot initialize droverd: %s", err_text(rv));
 }
 
+static int repairs_create(void *owner)
+{
+    struct agent_member *member = owner;
+    const struct agent_repairs_config config = {&member->context, member->parts.host, member->move, member->parts.propose};
+    return agent_repairs_create(&config, &member->repairs);
+}
+
 static int replica_moves_create(void *owner)
 {
     struct agent_member *member = owner;
@@ -449,7 +458,8 @@ static int replica_moves_create(void *owner)
                                                       .host = member->parts.host,
                                                       .disks = agent_host_disks(member->parts.host),
                                                       .connections = member->move,
-                                                      .propose = member->parts.propose};
+                                                      .propose = member->parts.propose,
+                                                      .repairs = member->repairs};
     return agent_replica_moves_create(&config, &member->replica_moves);
 }
 
@@ -548,6 +558,7 @@ AGENT_PART_CLOSE(notify_close, struct agent_member, parts.notify, agent_notify_c
 AGENT_PART_CLOSE(packets_close, struct agent_member, parts.packets, agent_mtu_close)
 AGENT_PART_CLOSE(move_close, struct agent_member, move, agent_move_close)
 AGENT_PART_CLOSE(usb_close, struct agent_member, usb, agent_usb_close)
+AGENT_PART_CLOSE(repairs_close, struct agent_member, repairs, agent_repairs_close)
 AGENT_PART_CLOSE(replica_moves_close, struct agent_member, replica_moves, agent_replica_moves_close)
 AGENT_PART_CLOSE(health_close, struct agent_member, health, agent_health_close)
 AGENT_PART_CLOSE(uplinks_close, struct agent_member, uplinks, agent_uplinks_close)
@@ -578,6 +589,7 @@ AGENT_PART_FREE(balance_free, struct agent_member, parts.balance, agent_balance_
 AGENT_PART_FREE(packets_free, struct agent_member, parts.packets, agent_mtu_free)
 AGENT_PART_FREE(move_free, struct agent_member, move, agent_move_free)
 AGENT_PART_FREE(usb_free, struct agent_member, usb, agent_usb_free)
+AGENT_PART_FREE(repairs_free, struct agent_member, repairs, agent_repairs_free)
 AGENT_PART_FREE(replica_moves_free, struct agent_member, replica_moves, agent_replica_moves_free)
 AGENT_PART_FREE(health_free, struct agent_member, health, agent_health_free)
 AGENT_PART_FREE(uplinks_free, struct agent_member, uplinks, agent_uplinks_free)
@@ -612,6 +624,7 @@ static const struct agent_part all_parts[] = {
     {packets_create, NULL, packets_close, packets_free},
     {move_create, NULL, move_close, move_free},
     {usb_create, usb_start, usb_close, usb_free},
+    {repairs_create, NULL, repairs_close, repairs_free},
     {replica_moves_create, NULL, replica_moves_close, replica_moves_free},
     {health_create, health_start, health_close, health_free},
     {uplinks_create, uplinks_start, uplinks_close, uplinks_free},
@@ -746,6 +759,7 @@ uint32_t agent_member_tick(struct agent_member *member)
                                    clock_now_ms()));
     wait_ms = agent_turn_sooner(wait_ms, agent_secrets_tick(member->secrets, agent_leader_leads(parts->leader)));
     wait_ms = agent_turn_sooner(wait_ms, agent_host_tick(parts->host));
+    wait_ms = agent_turn_sooner(wait_ms, agent_repairs_tick(member->repairs));
     wait_ms = agent_turn_sooner(wait_ms, agent_replica_moves_tick(member->replica_moves));
     wait_ms = agent_turn_sooner(wait_ms, agent_leader_decide(parts->leader));
     wait_ms = agent_turn_sooner(wait_ms, agent_metrics_tick(parts->figures));

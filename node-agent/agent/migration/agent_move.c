@@ -52,6 +52,8 @@ struct agent_move {
     unsigned failure_next;
     const struct agent_move_service *replicas;
     void *replicas_owner;
+    const struct agent_move_service *repairs;
+    void *repairs_owner;
 };
 
 /* An order to a VMM of this host, that goes to it with fresh connections to another host.
@@ -488,6 +490,10 @@ static int on_judge(void *owner, uint64_t host_id, const struct move_wish *wish,
                     struct error *err)
 {
     const struct agent_move *move = owner;
+    if (wish->repair_disk_id != 0) {
+        return move->repairs != NULL ? move->repairs->judge(move->repairs_owner, host_id, wish, err)
+                                     : error_set(err, -EAGAIN, "this host is not serving blocks yet");
+    }
     if (wish->replica_move != 0) {
         return move->replicas != NULL ? move->replicas->judge(move->replicas_owner, host_id, wish, err)
                                       : error_set(err, -EAGAIN, "this host is not ready for the replica move");
@@ -537,8 +543,10 @@ static void on_arrived(void *owner, uint64_t host_id, const struct move_wish *wi
         unix_files_done(&files);
         return;
     }
-    if (wish->replica_move != 0) {
-        if (move->replicas != NULL) {
+    if (wish->repair_disk_id != 0 || wish->replica_move != 0) {
+        if (wish->repair_disk_id != 0 && move->repairs != NULL) {
+            move->repairs->arrived(move->repairs_owner, wish, socket);
+        } else if (wish->repair_disk_id == 0 && move->replicas != NULL) {
             move->replicas->arrived(move->replicas_owner, wish, socket);
         } else {
             unix_files_done(&files);
@@ -591,6 +599,12 @@ void agent_move_serve_usb(struct agent_move *move, const struct agent_move_servi
 {
     move->usb = ops;
     move->usb_owner = owner;
+}
+
+void agent_move_serve_repairs(struct agent_move *move, const struct agent_move_service *ops, void *owner)
+{
+    move->repairs = ops;
+    move->repairs_owner = owner;
 }
 
 void agent_move_serve_replicas(struct agent_move *move, const struct agent_move_service *ops, void *owner)

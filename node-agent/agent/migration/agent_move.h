@@ -42,6 +42,7 @@ struct agent_move_service {
     void (*arrived)(void *owner, const struct move_wish *wish, const struct move_socket *socket);
 };
 void agent_move_serve_usb(struct agent_move *move, const struct agent_move_service *ops, void *owner);
+void agent_move_serve_repairs(struct agent_move *move, const struct agent_move_service *ops, void *owner);
 void agent_move_serve_replicas(struct agent_move *move, const struct agent_move_service *ops, void *owner);
 /* As moves_dial(). */
 int agent_move_dial_at(struct agent_move *move, uint64_t host_id, const char *address, const struct move_wish *wish,

@@ -56,6 +56,7 @@
 #define FILLED_AT_ONCE    8u
 #define FILLS_MS          10000u /* for a copy to be connected: one that nothing comes to holds up no other */
 #define RELINK_MS         60000u /* the other host may have another address by now */
+#define SCAN_AGAIN_MS     60000u
 #define DEVICES_SIZE      1024u
 #define HELD_MAX          1024u /* more than a host can have */
 
@@ -86,6 +87,8 @@ struct entry {
     uint64_t standing_ms; /* since when writes wait for the other copy; 0: they don't */
     uint32_t unreadable;  /* bad sectors that the cluster knows of, */
     uint32_t told;        /* and with the word that is on its way */
+    uint32_t searched;    /* and that a repair has been started for */
+    uint64_t scan_ms;     /* no scan for a bad sector is started before then */
 };
 
 /* Somebody who has changed the pool, and waits until the cluster knows what it has now. */
@@ -107,6 +110,8 @@ struct agent_disks {
     char address_problem[ERROR_TEXT_SIZE];
     bool (*may_connect)(void *owner, const char *own, const char *peer);
     void *guard_owner;
+    void (*on_error)(void *owner, uint64_t disk_id, bool scans);
+    void *error_owner;
     struct own_name *resolving; /* this host's name; NULL: `address` is known, or why not */
     struct entry *entries; /* in the order of their ids */
     size_t entry_count, entry_capacity;
@@ -314,6 +319,26 @@ static void say_unreadable(struct agent_disks *disks, struct entry *entry, const
     unreadable.device = (char *)(uintptr_t)seen->unreadable_device; /* only packed from */
     SAY(disks, entry->disk_id, disk_unreadable, DISK_UNREADABLE, &unreadable);
     entry->wording = sent;
+}
+
+/*
+ * A write to a shared chunk that has a bad sector fails in the pool, and waits in the lowest layer. DRBD never learns of it, so only
+ * a scan finds that sector.
+ */
+static void start_repair(struct agent_disks *disks, struct entry *entry, const Drover__DiskRecord *disk,
+                         const struct disk_seen *seen, uint64_t now_ms)
+{
+    const Drover__DiskCopy *other = disk_copy_other(disk, disks->context->self.host_id);
+    bool detached = seen->unreadable != entry->searched;
+    bool scans = entry->failing_ms != 0 && now_ms >= entry->failing_ms + FAILS_MS && now_ms >= entry->scan_ms;
+    if (other == NULL || !disk_copy_usable(disk, other->host_id)) {
+        entry->told = entry->unreadable = seen->unreadable; /* no event may call it repaired */
+    }
+    entry->searched = seen->unreadable;
+    entry->scan_ms = scans ? now_ms + SCAN_AGAIN_MS : entry->scan_ms;
+    if ((detached || scans) && disks->on_error != NULL) {
+        disks->on_error(disks->error_owner, disk->disk_id, scans);
+    }
 }
 
 /* How full the pool is, and which disks may grow no more. */
@@ -907,6 +932,7 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
     }
     since(&entry->fills_ms, entry->fills_ms != 0 || plan.word.kind == DISK_WORD_READY, now_ms);
     say(disks, entry, &plan.word, &seen, now_ms);
+    start_repair(disks, entry, disk, &seen, now_ms);
     say_unreadable(disks, entry, &seen, now_ms);
     give_order(disks, entry, &plan.order, now_ms);
     if (settled && plan.word.kind == DISK_WORD_NONE && plan.order.kind == DISK_ORDER_NONE) {
@@ -1149,6 +1175,12 @@ void agent_disks_guard_links(struct agent_disks *disks, bool (*may_connect)(void
 {
     disks->may_connect = may_connect;
     disks->guard_owner = owner;
+}
+
+void agent_disks_watch_errors(struct agent_disks *disks, void (*on_error)(void *owner, uint64_t disk_id, bool scans), void *owner)
+{
+    disks->on_error = on_error;
+    disks->error_owner = owner;
 }
 
 struct disk_engine *agent_disks_engine(struct agent_disks *disks)

@@ -61,6 +61,9 @@ void agent_disks_guard_links(struct agent_disks *disks,
                              bool (*may_connect)(void *owner, const char *own, const char *peer), void *owner);
 /* For who gives it devices; NULL: none was started. */
 struct disk_engine *agent_disks_engine(struct agent_disks *disks);
+/* `on_error`: a request to this host's replica has failed. `scans`: the kernel's log will not say where. */
+void agent_disks_watch_errors(struct agent_disks *disks, void (*on_error)(void *owner, uint64_t disk_id, bool scans),
+                              void *owner);
 /* The disks stay open. `closed` once, perhaps from inside the call; then free. */
 void agent_disks_close(struct agent_disks *disks, void (*closed)(void *owner), void *owner);
 void agent_disks_free(struct agent_disks *disks);

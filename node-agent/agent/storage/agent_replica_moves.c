@@ -23,6 +23,7 @@
 #include "node-agent/agent/host/agent_host.h"
 #include "node-agent/agent/migration/agent_move.h"
 #include "node-agent/agent/storage/agent_disks.h"
+#include "node-agent/agent/storage/agent_repairs.h"
 #include "node-agent/child/child_run.h"
 #include "node-agent/config/config.h"
 #include "node-agent/decide/storage/resync_share.h"
@@ -332,6 +333,8 @@ static void on_line(void *owner, const char *line)
         note_news(transfer, REPLICA_MOVE_NEWS(SLOW));
     } else if (says(line, SEED_SAYS_FINISHED, numbers)) {
         transfer->finished_cut = numbers[0];
+    } else if (says(line, SEED_SAYS_BAD, numbers)) {
+        agent_repairs_suspect(transfer->moves->config.repairs, numbers[0], numbers[1]);
     }
     wake(transfer->moves);
 }

@@ -11,6 +11,7 @@
 struct agent_disks;
 struct agent_host;
 struct agent_move;
+struct agent_repairs;
 struct agent_replica_moves;
 struct member_context;
 struct propose;
@@ -21,6 +22,7 @@ struct agent_replica_moves_config {
     struct agent_disks *disks;
     struct agent_move *connections;
     struct propose *propose;
+    struct agent_repairs *repairs;
 };
 
 int agent_replica_moves_create(const struct agent_replica_moves_config *config, struct agent_replica_moves **ret_moves);

@@ -38,11 +38,11 @@ cat /run/map
 """
 
 
-def find_sector(host: Host, uid: str) -> int:
-    """Of the device, for the disk's byte at PLACE_MIB."""
+def find_sector(host: Host, uid: str, place_mib: int = PLACE_MIB) -> int:
+    """Of the device, for the disk's byte at `place_mib`."""
     said = host.run(FIND.format(uid=uid)).out
     start = int(said.split("\n", 1)[0].split()[-1])
-    block = (HEAD_MIB + PLACE_MIB) * 1048576 // CHUNK
+    block = (HEAD_MIB + place_mib) * 1048576 // CHUNK
     for line in said.splitlines():
         numbers = {name: int(value) for name, value in re.findall(r'(\w+)="(\d+)"', line)}
         first, length = numbers.get("origin_begin", numbers.get("origin_block")), numbers.get("length", 1)

@@ -9,6 +9,10 @@ tests_unit_standby_test_standby_disks_SOURCES = tests/unit/standby/test_standby_
 	tests/unit/support/unit.h
 tests_unit_standby_test_standby_disks_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)
 
+check_PROGRAMS += tests/unit/standby/test_repair_chunk
+tests_unit_standby_test_repair_chunk_SOURCES = tests/unit/standby/test_repair_chunk.c tests/unit/support/unit.h
+tests_unit_standby_test_repair_chunk_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)
+
 check_PROGRAMS += tests/unit/standby/test_seed_batch
 tests_unit_standby_test_seed_batch_SOURCES = tests/unit/standby/test_seed_batch.c $(STANDBY_TEST_SOURCES) \
 	tests/unit/support/unit.h

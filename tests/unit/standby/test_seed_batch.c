@@ -34,14 +34,22 @@ static int note(void *owner, uint64_t offset, uint64_t bytes)
     return progress->fails_at != 0 && offset >= progress->fails_at ? -EINTR : 0;
 }
 
+/* A file cannot be read behind its end. */
+static int patch(void *owner, uint64_t offset, size_t size)
+{
+    return ftruncate(*(int *)owner, (off_t)(HEAD + offset + size));
+}
+
 static int transfer(const struct disk_sender_disk *disk, struct seed_batch_target *target)
 {
     const struct progress *progress = target->owner;
     struct error err = {0};
     CLEANUP(wan_link_close) struct wan_link line = standby_fork_line();
     if (line.pid == 0) {
-        _exit(seed_batch_send(&(struct seed_batch_source){.line = line.fd, .disk = disk, .pace = pace},
-                              progress->offset, &err) != 0);
+        _exit(seed_batch_send(
+                  &(struct seed_batch_source){
+                      .line = line.fd, .disk = disk, .pace = pace, .patch = patch, .owner = &(int){disk->now.fd}},
+                  progress->offset, &err) != 0);
     }
     target->line = line.fd;
     return seed_batch_receive(target, progress->offset, &err);
@@ -89,6 +97,51 @@ static void test_a_transfer_resumes_behind_the_last_verified_batch(void **state)
 static void test_a_difference_in_the_last_batch_fails_the_version(void **state)
 {
     assert_int_equal(update(0, true), -EIO);
+}
+
+static int transfer_unreadable(bool in_base)
+{
+    struct thin_range all = {0, HEAD + SIZE};
+    const struct thin_ranges ranges = {.at = &all, .count = 1};
+    struct disk_sender_disk disk = {
+        .now = standby_disk(HEAD, SIZE), .base = standby_disk(HEAD, SIZE), .ranges = &ranges};
+    struct progress progress = {0};
+    standby_disk_fill(&disk.base, 0, SIZE);
+    struct seed_batch_target target = {
+        .disk = standby_disk_copy(&disk.base, SIZE), .direct_fd = -1, .verified = note, .owner = &progress};
+    assert_int_equal(ftruncate(in_base ? disk.base.fd : disk.now.fd, HEAD + SIZE / 2), 0);
+    int rv = transfer(&disk, &target);
+    assert_false(target.fatal);
+    assert_true(standby_disks_alike(&disk.now, &target.disk));
+    assert_int_equal(close(disk.base.fd) | close(disk.now.fd) | close(target.disk.fd), 0);
+    return rv;
+}
+
+static void test_a_patched_version_is_sent_whole_but_does_not_count(void **state)
+{
+    assert_int_equal(transfer_unreadable(false), DROVER_EPEER);
+}
+
+static void test_an_unreadable_base_is_no_obstacle(void **state)
+{
+    assert_int_equal(transfer_unreadable(true), 0);
+}
+
+static void count_call(void *owner)
+{
+    ++*(unsigned *)owner;
+}
+
+static void test_nearby_ranges_share_a_discard_and_each_gives_a_sign_of_life(void **state)
+{
+    unsigned calls = 0;
+    CLEANUP(thin_ranges_done) struct thin_ranges ranges = {.on_read = count_call, .owner = &calls};
+    for (uint64_t i = 0; i < 640; i++) {
+        assert_int_equal(thin_ranges_add(&ranges, i * MIB, i * MIB + 65536), 0);
+    }
+    assert_int_equal(thin_ranges_add(&ranges, 1000 * MIB, 1130 * MIB), 0);
+    seed_discard(-1, &ranges);
+    assert_int_equal(calls, 10 + 3);
 }
 
 static void test_rounds_that_do_not_shrink_end_an_hour_after_the_warning(void **state)
@@ -140,6 +193,9 @@ int main(void)
         cmocka_unit_test(test_a_version_arrives_in_batches),
         cmocka_unit_test(test_a_transfer_resumes_behind_the_last_verified_batch),
         cmocka_unit_test(test_a_difference_in_the_last_batch_fails_the_version),
+        cmocka_unit_test(test_a_patched_version_is_sent_whole_but_does_not_count),
+        cmocka_unit_test(test_an_unreadable_base_is_no_obstacle),
+        cmocka_unit_test(test_nearby_ranges_share_a_discard_and_each_gives_a_sign_of_life),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

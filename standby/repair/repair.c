@@ -1,0 +1,355 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "standby/repair/repair.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "base/cleanup.h"
+#include "node-agent/storage/dead_device.h"
+#include "node-agent/storage/disk_pause.h"
+#include "node-agent/storage/disk_pool.h"
+#include "node-agent/storage/thin_map.h"
+#include "standby/extents.h"
+#include "standby/repair/repair_device.h"
+#include "standby/repair/repair_search.h"
+#include "standby/seed.h"
+#include "standby/wan_link.h"
+
+#define SECTOR        ((size_t)LOST_SECTOR_BYTES)
+#define VIEW_BYTES    (256u << 10)
+#define FINDINGS_MAX  2048u
+#define REQUEST_BYTES (1u << 20) /* DRBD's largest */
+#define WRITE_TRIES   4u
+#define FETCH_S       120
+#define HELD_FETCH_S  5 /* a peer gives this replica up after ten seconds */
+#define POOL_LOCK_MS  20000u
+
+#define FINDING(name) DROVER__BLOCK_FINDING_KIND__BLOCK_FINDING_KIND_##name
+
+struct job {
+    struct repair_chunk own, theirs;
+    Drover__RepairView *view;
+    struct repair_device device;
+    bool fetched; /* `theirs` is that of `own` */
+    Drover__BlockFinding findings[FINDINGS_MAX], *list[FINDINGS_MAX];
+    size_t count;
+    struct error err; /* the last failure, after which the other chunks are still tried */
+};
+
+static int start(struct job *job)
+{
+    static uint8_t input[VIEW_BYTES];
+    job->view = drover__repair_view__unpack(NULL, fread(input, 1, sizeof(input), stdin), input);
+    job->device.volume = VOLUME_NONE;
+    if (job->view == NULL) {
+        return error_set(&job->err, DROVER_EMALFORMED, "invalid input");
+    }
+    seed_process_start();
+    return repair_device_open(&job->device, job->view, &job->err);
+}
+
+static int end(struct job *job)
+{
+    repair_device_close(&job->device);
+    if (job->err.code != 0) {
+        (void)fprintf(stderr, "%s\n", job->err.text);
+    }
+    return job->err.code != 0;
+}
+
+/* ---- the source ---------------------------------------------------------------------- */
+
+/* The hold waits for writes that the asking host has completed, and this one has not. */
+static int answer(struct job *job, const Drover__BlockAsk *ask)
+{
+    Drover__BlockAnswer message = DROVER__BLOCK_ANSWER__INIT;
+    if ((job->device.live && strcmp(ask->uid, job->view->uid) != 0) || ask->bytes > REPAIR_CHUNK_BYTES_MAX ||
+        (ask->offset | ask->bytes) % EXTENTS_BLOCK != 0 || ask->offset > INT64_MAX) {
+        return DROVER_EMALFORMED;
+    }
+    int rv = repair_device_hold(&job->device, false);
+    repair_device_release(&job->device);
+    repair_chunk_init(&job->own, ask->offset, ask->bytes);
+    rv = rv != 0 ? rv : repair_chunk_read(&job->own, &job->device.reader, REPAIR_KNOWN_RETRY);
+    for (size_t at = 0; at < ask->bytes; at += SECTOR) { /* the disk may have grown since this replica was in sync */
+        job->own.unreadable[at / SECTOR] |= DISK_VOLUME_HEAD + ask->offset + at >= job->device.volume.bytes;
+    }
+    message.data = (ProtobufCBinaryData){.len = ask->bytes, .data = job->own.data};
+    message.unreadable = (ProtobufCBinaryData){.len = ask->bytes / SECTOR, .data = job->own.unreadable};
+    return rv != 0 ? rv : wan_link_send(SEED_LINE_FD, &message);
+}
+
+int repair_serve(void)
+{
+    static struct job job;
+    for (int rv = start(&job); rv == 0;) {
+        CLEANUP(wan_link_free) Drover__BlockAsk *ask = NULL;
+        if (wan_link_read(SEED_LINE_FD, &drover__block_ask__descriptor, WAN_LINK_SMALL_BYTES, &ask) != 0) {
+            break;
+        }
+        rv = answer(&job, ask);
+        if (rv != 0) {
+            (void)error_set(&job.err, rv, "cannot serve the block at %" PRIu64 ": %s", ask->offset, err_text(rv));
+        }
+    }
+    return end(&job);
+}
+
+static bool follows_peer(const struct job *job)
+{
+    return job->view->connected && job->view->source_equal && job->device.live;
+}
+
+/* After a failure the job goes on without a source: a late answer would be taken for that of the next chunk. */
+static void fetch(struct job *job, long limit_s)
+{
+    Drover__BlockAsk ask = DROVER__BLOCK_ASK__INIT;
+    CLEANUP(wan_link_free) Drover__BlockAnswer *message = NULL;
+    const struct timeval limit = {.tv_sec = limit_s};
+    job->fetched = false;
+    if (!job->view->connected) {
+        return;
+    }
+    ask.uid = job->view->uid;
+    ask.offset = job->own.offset;
+    ask.bytes = job->own.bytes;
+    repair_chunk_init(&job->theirs, ask.offset, ask.bytes);
+    (void)setsockopt(SEED_LINE_FD, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
+    bool in_sync = !follows_peer(job) || repair_device_peer_in_sync(&job->device);
+    int rv = wan_link_send(SEED_LINE_FD, &ask);
+    rv = rv != 0 ? rv : wan_link_read(SEED_LINE_FD, &drover__block_answer__descriptor, EXTENTS_PIECE_BYTES, &message);
+    rv = rv != 0 ? rv : repair_chunk_decode(&job->theirs, message);
+    in_sync = in_sync && (!follows_peer(job) || repair_device_peer_in_sync(&job->device));
+    job->fetched = rv == 0 && in_sync;
+    job->view->connected = job->fetched;
+    if (!job->fetched) {
+        (void)error_set(&job->err, DROVER_EPEER, "cannot read the other replica: %s",
+                        rv != 0 ? err_text(rv) : "it is not connected and in sync");
+    }
+}
+
+/* ---- one chunk ----------------------------------------------------------------------- */
+
+/* Those beyond the limit are found again by the next job. */
+static Drover__BlockFinding *add_finding(struct job *job, Drover__BlockFindingKind kind, uint64_t offset, uint64_t end)
+{
+    end = end < job->view->size_bytes ? end : job->view->size_bytes;
+    if (job->count == FINDINGS_MAX || offset >= end) {
+        return NULL;
+    }
+    Drover__BlockFinding *finding = &job->findings[job->count];
+    drover__block_finding__init(finding);
+    finding->kind = kind;
+    finding->offset = offset;
+    finding->bytes = end - offset;
+    job->list[job->count++] = finding;
+    return finding;
+}
+
+static void add_unreadable(struct job *job)
+{
+    const struct repair_chunk *own = &job->own;
+    for (size_t begin = 0, end = 0; begin < own->bytes; begin = end + SECTOR) {
+        bool empty = job->fetched;
+        for (end = begin; end < own->bytes && own->unreadable[end / SECTOR]; end += SECTOR) {
+            empty = empty && !job->theirs.unreadable[end / SECTOR] && extents_is_zero(job->theirs.data + end, SECTOR);
+        }
+        Drover__BlockFinding *finding = add_finding(job, FINDING(UNREADABLE), own->offset + begin, own->offset + end);
+        if (finding != NULL) {
+            finding->source_empty = empty;
+        }
+    }
+}
+
+static enum repair_outcome fill(struct job *job)
+{
+    return repair_chunk_fill(&job->own, job->fetched ? &job->theirs : NULL, job->view);
+}
+
+/* The guest may have written since the chunk was read. What it wrote to a bad sector is on an in-sync peer too. */
+static int rewrite(struct job *job)
+{
+    struct repair_device *device = &job->device;
+    int rv = repair_device_hold(device, follows_peer(job));
+    if (rv != 0) {
+        return rv;
+    }
+    if (follows_peer(job)) {
+        fetch(job, HELD_FETCH_S);
+    }
+    bool skips = device->drained && job->fetched && !repair_chunk_has_unreadable(&job->theirs);
+    rv = repair_chunk_read(&job->own, &device->reader, skips ? REPAIR_KNOWN_SKIP : REPAIR_KNOWN_RETRY);
+    rv = rv != 0 ? rv : fill(job) == REPAIR_OUTCOME_REWRITE ? repair_device_write(device, &job->own) : -EAGAIN;
+    repair_device_release(device);
+    return rv;
+}
+
+static bool needs_source(const struct repair_chunk *chunk)
+{
+    bool needs = repair_chunk_has_unreadable(chunk);
+    for (size_t i = 0; !needs && i < chunk->bytes / SECTOR; i++) {
+        needs = repair_chunk_has_marker(chunk, i);
+    }
+    return needs;
+}
+
+/* Most drives replace a bad sector when it is written. For the others, the chunk is relocated. */
+static int repair_one(struct job *job, uint64_t offset)
+{
+    bool was_bad = false, written = false;
+    repair_chunk_init(&job->own, offset, job->device.chunk_bytes);
+    for (unsigned tries = 0; tries < WRITE_TRIES; tries++) {
+        int rv = repair_chunk_read(&job->own, &job->device.reader, REPAIR_KNOWN_RETRY);
+        bool bad = repair_chunk_has_unreadable(&job->own);
+        if (rv == 0 && was_bad && !bad && job->view->source_equal) {
+            (void)add_finding(job, FINDING(REPAIRED), offset, offset + job->own.bytes);
+        }
+        if (rv != 0 || !needs_source(&job->own)) {
+            return rv;
+        }
+        was_bad = bad;
+        fetch(job, FETCH_S);
+        enum repair_outcome outcome = fill(job);
+        if (outcome == REPAIR_OUTCOME_UNREADABLE && (job->fetched || !job->view->source_equal)) {
+            add_unreadable(job);
+        }
+        if (outcome != REPAIR_OUTCOME_REWRITE) {
+            return 0;
+        }
+        rv = written && bad ? repair_device_relocate(&job->device, &job->err) : 0;
+        rv = rv != 0 ? rv : rewrite(job);
+        written = rv == 0 || rv == -ENODATA || rv == -EIO;
+        if (!written && rv != -EAGAIN) {
+            return rv;
+        }
+    }
+    return -EIO;
+}
+
+/* Afterwards `job->own` is what the volume has. */
+static bool visit(struct job *job, uint64_t offset)
+{
+    int rv = repair_one(job, offset);
+    if (rv != 0) {
+        (void)error_set(&job->err, rv, "cannot repair the block at %" PRIu64 ": %s", offset, err_text(rv));
+    }
+    return rv == 0;
+}
+
+/* ---- the volume ---------------------------------------------------------------------- */
+
+static void check_range(struct job *job, const Drover__RepairRange *range)
+{
+    uint64_t size = job->device.chunk_bytes, end = range->offset + range->bytes;
+    bool marked = false, readable = true;
+    for (uint64_t chunk = range->offset / size * size; chunk < end; chunk += size) {
+        readable &= visit(job, chunk) && !repair_chunk_has_unreadable(&job->own);
+        for (uint64_t at = chunk > range->offset ? chunk : range->offset; at < end && at < chunk + size; at += SECTOR) {
+            marked |= repair_chunk_has_marker(&job->own, (at - chunk) / SECTOR);
+        }
+    }
+    bool asked = range->action == DROVER__REPAIR_ACTION__REPAIR_ACTION_FETCH && job->view->connected;
+    if (readable) {
+        (void)add_finding(job,
+                          !marked ? FINDING(CLEAR)
+                          : asked ? FINDING(NO_SOURCE)
+                                  : FINDING(MARKED),
+                          range->offset, end);
+    }
+}
+
+static int compare_offsets(const void *one, const void *other)
+{
+    return (*(const uint64_t *)one > *(const uint64_t *)other) - (*(const uint64_t *)one < *(const uint64_t *)other);
+}
+
+static void check_suspects(struct job *job, uint64_t *offsets, size_t count)
+{
+    uint64_t size = job->device.chunk_bytes, chunk = 0;
+    if (count > 0) {
+        qsort(offsets, count, sizeof(*offsets), compare_offsets);
+    }
+    for (size_t i = 0; i < count; i++) {
+        chunk = chunk > offsets[i] ? chunk : offsets[i] / size * size;
+        for (; chunk < offsets[i] + REQUEST_BYTES && DISK_VOLUME_HEAD + chunk < job->device.volume.bytes;
+             chunk += size) {
+            (void)visit(job, chunk);
+        }
+    }
+}
+
+static void search(struct job *job)
+{
+    uint64_t offsets[REPAIR_SEARCH_MAX];
+    size_t count = repair_search_log(DISK_MINOR_FIRST + job->view->slot, offsets), before = job->count;
+    check_suspects(job, offsets, count);
+    if (job->view->scans && job->count == before && repair_search_scan(&job->device, offsets, &job->err) > 0) {
+        check_suspects(job, offsets, 1);
+    }
+}
+
+/* A chunk that the volume still shares with a snapshot has not been written since. Without that proof, a loss is recorded all the same. */
+static void prove_unchanged(struct job *job)
+{
+    const Drover__SeedSnapshot *proof = job->view->proof;
+    CLEANUP(thin_ranges_done) struct thin_ranges changed = {0};
+    struct error unused;
+    uint32_t thin_id = 0;
+    bool needed = false;
+    for (size_t i = 0; i < job->count; i++) {
+        needed |= job->findings[i].kind == FINDING(UNREADABLE);
+    }
+    if (!needed || proof == NULL || disk_volume_thin_id(proof->volume, &thin_id, &unused) != 0) {
+        return;
+    }
+    disk_pause_limit(POOL_LOCK_MS);
+    CLEANUP(cleanup_fd) int lock = volume_lock_pool();
+    disk_pause_unlimit();
+    const struct volume snapshot = {.fd = -1, .thin_id = thin_id};
+    if (lock < 0 || volume_compare_locked(&job->device.volume, &snapshot, 0, &changed, &unused) != 0) {
+        return;
+    }
+    for (size_t i = 0; i < job->count; i++) {
+        Drover__BlockFinding *finding = &job->findings[i];
+        uint64_t begin = DISK_VOLUME_HEAD + finding->offset;
+        bool same = finding->kind == FINDING(UNREADABLE) && finding->offset + finding->bytes <= proof->size_bytes;
+        for (size_t k = 0; same && k < changed.count && changed.at[k].begin < begin + finding->bytes; k++) {
+            same = changed.at[k].end <= begin;
+        }
+        finding->same_snapshot_id = same ? proof->snapshot_id : 0;
+    }
+}
+
+static void print_report(struct job *job)
+{
+    static uint8_t packed[FINDINGS_MAX * sizeof(Drover__BlockFinding) + 2 * DISK_WORK_DEVICES];
+    char device[DISK_WORK_DEVICES];
+    Drover__DiskBlocksReport report = DROVER__DISK_BLOCKS_REPORT__INIT;
+    dead_device_suspect("drover-pool_tdata", device, sizeof(device));
+    report.device = device;
+    report.findings = job->list;
+    report.n_findings = job->count;
+    (void)fwrite(packed, 1, drover__disk_blocks_report__pack(&report, packed), stdout); /* else they are found again */
+}
+
+int repair_run(void)
+{
+    static struct job job;
+    if (start(&job) != 0 || job.view == NULL) {
+        return end(&job);
+    }
+    for (size_t i = 0; i < job.view->n_ranges; i++) {
+        check_range(&job, job.view->ranges[i]);
+    }
+    check_suspects(&job, job.view->suspects, job.view->n_suspects);
+    if (job.view->searches || job.view->scans) {
+        search(&job);
+    }
+    prove_unchanged(&job);
+    print_report(&job);
+    return end(&job);
+}
