@@ -750,7 +750,10 @@ uint32_t agent_host_tick(struct agent_host *host)
     wait_ms = agent_turn_sooner(
         wait_ms, host_core_tick(host->core, host->context->state, clock_now_ms()));
     bool settled = host_core_settled(host->core, clock_now_ms());
-    wait_ms = agent_turn_sooner(wait_ms, agent_disks_tick(host->disks, settled));
+    wait_ms = agent_turn_sooner(wait_ms, agent_disks_tick(host->disks, settled, agent_host_lease_deadline_ms(host)));
+    if (agent_disks_want_lease(host->disks)) {
+        agent_host_renew(host);
+    }
     wait_ms = agent_turn_sooner(
         wait_ms, agent_snapshots_tick(host->snapshots, agent_disks_engine(host->disks), settled));
     wait_ms = agent_turn_sooner(wait_ms, agent_images_tick(host->images));

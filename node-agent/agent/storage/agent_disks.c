@@ -118,6 +118,8 @@ struct agent_disks {
     bool changed;           /* the engine has something new */
     uint64_t looked_index;  /* the log as of the last look */
     bool looked_settled;
+    uint64_t lease_deadline_ms, lease_again_ms;
+    bool awaits_lease, wants_lease; /* a disk is `unanswered`; a request is due */
     uint64_t wake_ms;
     bool has_pool;
     struct pool_memory space;
@@ -888,6 +890,8 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
     since(&entry->stalled_ms, entry->stalled && disk_plan_fails(context->state, disk, &as_failing, context->self.host_id), now_ms);
     since(&entry->lost_ms, disk_plan_lost(disk, &as_failing, context->self.host_id), now_ms);
     since(&entry->standing_ms, seen.suspended, now_ms);
+    bool unanswered = seen.suspended && disks->lease_deadline_ms < entry->standing_ms + context->timing.holder_ms;
+    disks->awaits_lease |= unanswered;
     if (seen.suspended && now_ms < entry->standing_ms + STANDING_MS) {
         wake_at(disks, entry->standing_ms + STANDING_MS);
     }
@@ -914,6 +918,7 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
         .compare_again_ms = entry->compare_again_ms,
         .refusals = entry->refusals,
         .apart = is_apart(disks, disk, now_ms),
+        .unanswered = unanswered,
         .no_room = disks->space.tight,
         .no_turn =
             own->state == DROVER__COPY_STATE__COPY_STATE_BEHIND && entry->fills_ms == 0 && !has_turn(disks, now_ms),
@@ -974,9 +979,17 @@ static uint32_t wait_for_storage(struct agent_disks *disks, uint64_t now_ms)
     return disks->wake_ms > now_ms ? (uint32_t)(disks->wake_ms - now_ms) : 0;
 }
 
-uint32_t agent_disks_tick(struct agent_disks *disks, bool settled)
+bool agent_disks_want_lease(const struct agent_disks *disks)
+{
+    return disks->wants_lease;
+}
+
+uint32_t agent_disks_tick(struct agent_disks *disks, bool settled, uint64_t lease_deadline_ms)
 {
     uint64_t now_ms = clock_now_ms();
+    disks->changed |= disks->awaits_lease && lease_deadline_ms != disks->lease_deadline_ms;
+    disks->lease_deadline_ms = lease_deadline_ms;
+    disks->wants_lease = false;
     if (!disks->context->active || disks->context->identity->witness) {
         return UINT32_MAX;
     }
@@ -989,6 +1002,7 @@ uint32_t agent_disks_tick(struct agent_disks *disks, bool settled)
             disk_engine_use_pool(disks->engine, standby_host_keeps(view, disks->context->self.host_id));
         }
         disks->changed = false;
+        disks->awaits_lease = false;
         disks->looked_settled = settled;
         disks->looked_index = cluster_state_applied_index(disks->context->state);
         disks->wake_ms = now_ms + POOL_LOOK_MS;
@@ -1013,6 +1027,13 @@ uint32_t agent_disks_tick(struct agent_disks *disks, bool settled)
                 entry->met = true;
                 look(disks, entry, disk, settled, now_ms);
             }
+        }
+        if (disks->awaits_lease && settled) { /* repeatedly, because the lost peer may have been the leader */
+            if (now_ms >= disks->lease_again_ms) {
+                disks->wants_lease = true;
+                disks->lease_again_ms = now_ms + disks->context->timing.confirm_retry_ms;
+            }
+            wake_at(disks, disks->lease_again_ms);
         }
         drop_unmet(disks);
         end_pool_change(disks, say_storage(disks, now_ms), now_ms);

@@ -23,7 +23,9 @@ int agent_disks_create(const struct member_context *context, struct agent_peers 
                        struct agent_disks **ret_disks);
 int agent_disks_start(struct agent_disks *disks, struct error *err);
 /* `settled`: as in disk_view. ms until it wants to be called again. */
-uint32_t agent_disks_tick(struct agent_disks *disks, bool settled);
+uint32_t agent_disks_tick(struct agent_disks *disks, bool settled, uint64_t lease_deadline_ms);
+/* After a tick: writes wait for a new lease, which should be requested at once. */
+bool agent_disks_want_lease(const struct agent_disks *disks);
 /* The VMs here that have waited long for this host's storage, and would not on another host; one id for each such disk. Fills at
  * most `size`, and returns how many. */
 size_t agent_disks_stranded(const struct agent_disks *disks, uint64_t now_ms, uint64_t *ret_vm_ids, size_t size);

@@ -285,6 +285,10 @@ static bool release_writes(struct look *look)
     if (!recorded && look->own->given_up) {
         return false; /* they need the other copy, and wait for its host */
     }
+    if (is_current(look->other) && look->view->unanswered) {
+        /* A host that only sends is about to be fenced. Its report would arrive, and bar the failover to the peer. */
+        return true;
+    }
     if (!recorded) {
         /* What is not whole here may lack what the other copy has. */
         bool good = look->seen->own == DISK_DATA_WHOLE && !look->seen->failing;

@@ -6,6 +6,7 @@
  *
  * Rules, each with a named test:
  *  - a copy is recorded as behind before a write is acknowledged without it;
+ *  - a host that has lost its peer reports that only after the leader has answered it since;
  *  - it is recorded as current only once it has everything, and each write waits for it;
  *  - nothing is done before the log shows this run of the agent: a host that has booted may have
  *    lost what the log calls current;
@@ -171,6 +172,7 @@ struct disk_view {
     bool relink;               /* the link waits for long: the record may have other addresses than it */
     unsigned refusals;         /* of the link, in a row, while this copy is to be filled */
     bool apart;                /* no connection with the host of the other copy */
+    bool unanswered;           /* writes wait, and no lease that was requested since then has been granted */
     bool no_room;              /* a copy can't be filled in this host's pool now */
     bool no_turn;              /* as many are filled here as may be at once */
     bool fails;                /* the VM here is kept waiting by this host's storage, and not only for a moment */

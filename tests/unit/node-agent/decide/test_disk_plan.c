@@ -72,6 +72,19 @@ static void test_nothing_is_done_while_all_is_well(void **state)
     assert_int_equal(plan.word.kind, DISK_WORD_NONE);
 }
 
+static void test_a_host_that_receives_nothing_leaves_its_peer_in_sync(void **state)
+{
+    struct disk_seen seen = writing();
+
+    run_web(*state);
+    seen.suspended = true;
+    seen.link = DISK_LINK_WAITS;
+    struct disk_plan plan = plan_by(*state, 1, &seen, (struct disk_view){.unanswered = true});
+    assert_int_equal(plan.word.kind, DISK_WORD_NONE);
+    assert_int_equal(plan.order.kind, DISK_ORDER_NONE);
+    assert_int_equal(plan_of(*state, 1, &seen).word.kind, DISK_WORD_BEHIND);
+}
+
 static void test_writes_go_on_only_once_the_other_copy_is_recorded_as_behind(void **state)
 {
     struct disk_seen seen = writing();
@@ -592,6 +605,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STATE_TEST(test_nothing_is_done_while_all_is_well),
+        STATE_TEST(test_a_host_that_receives_nothing_leaves_its_peer_in_sync),
         STATE_TEST(test_writes_go_on_only_once_the_other_copy_is_recorded_as_behind),
         STATE_TEST(test_a_host_without_good_data_calls_no_other_copy_behind),
         STATE_TEST(test_a_vm_whose_storage_fails_here_would_go_on_elsewhere),
