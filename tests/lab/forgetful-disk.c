@@ -6,7 +6,9 @@
  * killed, which is how a host of the lab loses its power. When only QEMU ends, as at a
  * machine's reset, all of it reaches the file.
  *
- * While FILE.hold exists, flushes wait, and other requests are served. */
+ * While FILE.hold exists, flushes wait, and other requests are served.
+ * While FILE.bad is a symbolic link to a number, the block at that offset cannot be read.
+ * Overwriting the whole block removes the link, as a drive remaps a sector. */
 #include <endian.h>
 #include <err.h>
 #include <errno.h>
@@ -70,7 +72,7 @@ struct disk {
     uint64_t size;
     uint32_t *slot_of; /* block -> its slot in the cache + 1, or 0 */
     uint32_t used;
-    char hold_path[PATH_MAX];
+    char hold_path[PATH_MAX], bad_path[PATH_MAX];
     unsigned held_count;
     struct reply held[HELD_MAX]; /* to flushes */
     uint64_t block_of[CACHED_BLOCKS];
@@ -277,6 +279,19 @@ static bool finish_flushes(struct disk *disk)
     return send_all(disk, disk->held, count * sizeof(disk->held[0]));
 }
 
+/* How many bytes of the range are in the bad block. */
+static uint64_t bad_bytes(const struct disk *disk, uint64_t offset, uint64_t bytes)
+{
+    char text[32] = "";
+    if (readlink(disk->bad_path, text, sizeof(text) - 1) < 0) {
+        return 0;
+    }
+    uint64_t bad = strtoull(text, NULL, 10);
+    uint64_t begin = offset > bad ? offset : bad;
+    uint64_t end = offset + bytes < bad + BLOCK ? offset + bytes : bad + BLOCK;
+    return end > begin ? end - begin : 0;
+}
+
 /* False when the peer has gone. */
 static bool serve_one(struct disk *disk, uint8_t *data)
 {
@@ -295,6 +310,8 @@ static bool serve_one(struct disk *disk, uint8_t *data)
     struct reply reply = {htobe32(REPLY_MAGIC), 0, request.cookie};
     if (offset > disk->size || bytes > disk->size - offset) {
         reply.error = htobe32(EINVAL);
+    } else if (type == READ && bad_bytes(disk, offset, bytes) > 0) {
+        reply.error = htobe32(EIO);
     } else if (type == READ) {
         read_range(disk, data, offset, bytes);
     } else if (type == WRITE) {
@@ -306,6 +323,9 @@ static bool serve_one(struct disk *disk, uint8_t *data)
         clear_range(disk, offset, bytes);
     } else {
         reply.error = htobe32(EINVAL);
+    }
+    if (type != READ && reply.error == 0 && bad_bytes(disk, offset, bytes) == BLOCK) {
+        (void)unlink(disk->bad_path); /* the lab may have removed it just now */
     }
     return send_all(disk, &reply, sizeof(reply)) &&
            (type != READ || reply.error || send_all(disk, data, bytes));
@@ -321,6 +341,7 @@ int main(int argc, char **argv)
         err(2, "usage: forgetful-disk FILE-OF-WHOLE-BLOCKS");
     }
     (void)snprintf(disk.hold_path, sizeof(disk.hold_path), "%s.hold", argv[1]); /* it was opened, so it fits */
+    (void)snprintf(disk.bad_path, sizeof(disk.bad_path), "%s.bad", argv[1]);
     disk.size = (uint64_t)about.st_size;
     disk.slot_of = calloc(disk.size / BLOCK, sizeof(*disk.slot_of));
     disk.peer = accept(STDIN_FILENO, NULL, NULL);

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Random operations on a VM's disk (chaos_operations.py), each with a random fault while it runs (chaos_faults.py). After each
-step the VM must take records again, and its two replicas must be equal and hold every acknowledged record. A rollback or a restore
-must bring back the records of its moment.
+"""Random operations on the disk of one of three VMs (chaos_operations.py), each with a random fault while it runs (chaos_faults.py), and
+often with a bad sector below one replica (chaos_sector.py). One host's pool has 4096-byte sectors. After each step every VM must take
+records again, and its two replicas must be equal and hold every acknowledged record. A rollback or a restore must bring back the
+records of its moment.
 
 DROVER_LAB_SEED repeats a run's choices, and DROVER_LAB_SECONDS sets for how long new steps begin. DROVER_LAB_STEPS names the steps
-instead, which then all run: `move+snapshot+power,rollback`. In a step with one operation and no fault, each command must succeed."""
+instead, which then all run: `move+snapshot+power,rollback,rebuild+bad_own`. In a step with one operation and no fault, each command
+must succeed."""
 from __future__ import annotations
 
 import itertools
@@ -17,7 +19,8 @@ from typing import TYPE_CHECKING
 from lab import own_disks, replica_moves, settings
 from lab.paths import LabError
 from lab.replica_moves import chaos_faults
-from lab.replica_moves.chaos_operations import Operations
+from lab.replica_moves.chaos_operations import Operations, Shared
+from lab.replica_moves.chaos_sector import BadSector
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -26,10 +29,18 @@ if TYPE_CHECKING:
 
 COVERS = ("node-agent/storage", "node-agent/agent/storage", "node-agent/decide", "standby", "consensus")
 FRESH = LONG = SPOILS = True
+MEMORY_MIB = 1792  # all VMs fit on one host
 SEED = int(os.environ.get("DROVER_LAB_SEED", "1"))
 SECONDS = float(os.environ.get("DROVER_LAB_SECONDS", "120"))
 STEPS = os.environ.get("DROVER_LAB_STEPS", "")
 FAULTS = {fault.__name__: fault for fault in chaos_faults.FAULTS}
+BAD = ("bad_own", "bad_own", "bad_read", "bad_peer")  # on the VM's host; there, and the guest reads it; on the other host
+# On the host's own disk, which loses unflushed writes and has the bad sectors. The offset hides the loop device from LVM.
+DEVICE_4KN = b"""modprobe -a loop dm_mod
+truncate -s 2049M /var/lib/drover/device
+losetup --direct-io=on --sector-size 4096 /dev/loop7 /var/lib/drover/device
+DM_DISABLE_UDEV=1 dmsetup create below --table "0 4194304 linear /dev/loop7 2048"
+"""
 
 
 def draw_steps(dice: random.Random) -> Iterator[str]:
@@ -37,7 +48,9 @@ def draw_steps(dice: random.Random) -> Iterator[str]:
     while True:
         for name in dice.sample(Operations.DECK, len(Operations.DECK)):
             second = [dice.choice(["snapshot", "grow"])] if name in Operations.MOVING and dice.random() < 0.3 else []
-            yield "+".join([name, *second, dice.choice(chaos_faults.FAULTS).__name__])
+            bad = [dice.choice(BAD)] if name != "rollback" and dice.random() < 0.5 else []  # a rollback replaces the block
+            fault = [] if name == "rebuild" or bad and dice.random() < 0.3 else [dice.choice(chaos_faults.FAULTS).__name__]
+            yield "+".join([name, *second, *bad, *fault])
 
 
 def wait_phase(s: Scenario, guest: Guest, phase: str, operation: Future[None]) -> None:
@@ -63,12 +76,24 @@ def heal(s: Scenario, operations: Operations) -> None:
     operations.serve()
 
 
-def act(s: Scenario, operations: Operations, words: list[str], dice: random.Random) -> None:
-    names, faults = [word for word in words if word not in FAULTS], [word for word in words if word in FAULTS]
-    for name in names:
-        operations.prepare(name, dice)
+def prepare(s: Scenario, operations: Operations, words: list[str], dice: random.Random) -> BadSector | None:
+    for word in words:
+        operations.prepare(word, dice)
     operations.begin_step()
-    failed_before = operations.not_done.total()
+    if not set(words) & set(BAD):
+        return None
+    sector = BadSector(s, operations.guest, operations.peer if "bad_peer" in words else operations.own)
+    operations.shared.done["bad sector"] += 1
+    if "bad_read" in words:
+        sector.read_as_guest()
+    if "rebuild" in words:
+        sector.wait_settled()  # else the VM would have no replica left
+    return sector
+
+
+def act(s: Scenario, operations: Operations, words: list[str], dice: random.Random) -> None:
+    names, faults = [word for word in words if word not in (*FAULTS, *BAD)], [word for word in words if word in FAULTS]
+    failed_before = operations.shared.not_done.total()
     with ThreadPoolExecutor(len(words)) as pool:
         running: list[Future[None]] = []
         for name in names:
@@ -84,45 +109,78 @@ def act(s: Scenario, operations: Operations, words: list[str], dice: random.Rand
             time.sleep(dice.uniform(0, s.lease_s))
         for name in faults:
             FAULTS[name](s, dice)
-        heal(s, operations)
+        if faults:
+            heal(s, operations)
         for operation in running:
             try:
                 operation.result()
             except (LabError, OSError) as error:
                 s.check(bool(faults), f"the operation has failed: {error}")
-    s.check(len(words) > 1 or operations.not_done.total() == failed_before, "a command has failed without a fault")
+    s.check(len(words) > 1 or operations.shared.not_done.total() == failed_before, "a command has failed without a fault")
 
 
-def check(s: Scenario, operations: Operations, dice: random.Random) -> None:
+def wait_writing(s: Scenario, operations: Operations) -> None:
     guest, limit_s = operations.guest, 120 + 6 * s.lease_s
-    heal(s, operations)  # a watchdog may have reset a host since
-    operations.undo()
     s.cluster.wait_vm(guest.name, lambda vm: vm["migration"] is None and vm["replica_move"] is None, 180 + limit_s)
     operations.check_rollback()
-    s.check(guest.writer.wait_count(10, limit_s), f"the VM takes no records: {s.cluster.vm(guest.name)}")
+    s.check(guest.writer.wait_count(4, limit_s), f"the VM takes no records: {s.cluster.vm(guest.name)}")
+
+
+def check_disk(s: Scenario, operations: Operations) -> None:
+    guest = operations.guest
     replica_moves.wait_settled(s, guest, 300)
     own_disks.wait(s, operations.disk_name, "the verification does not end", lambda disk: not disk["compared"]["under_way"], 600)
     replica_moves.wait_settled(s, guest, 60)  # also checks the verification's result
     operations.wait_backups()
     replica_moves.check_records(s, guest)
-    operations.check_restore()
-    operations.prune_snapshots(dice)
+
+
+def take_step(s: Scenario, vms: list[Operations], words: list[str], dice: random.Random) -> None:
+    chosen = dice.choice(vms)
+    s.say(f"seed {SEED} step {chosen.shared.step + 1}: {'+'.join(words)} on {chosen.guest.name}")
+    sector = prepare(s, chosen, words, dice)
+    act(s, chosen, words, dice)
+    heal(s, chosen)  # a watchdog may have reset a host since
+    chosen.undo()
+    for operations in vms:
+        wait_writing(s, operations)
+    degrades = bool(set(words) & {*FAULTS, "rebuild", "drop_and_add", "fill_pool"})
+    if sector and sector.end(may_be_lost=degrades, is_dropped="drop_and_add" in words):
+        chosen.shared.done["lost block"] += 1
+        chosen.delete_snapshots()
+    for operations in vms:
+        check_disk(s, operations)
+    if sector:
+        sector.check_replicas()
+    chosen.check_restore()
+    chosen.prune_snapshots(dice)
+
+
+def create_vm(s: Scenario, number: int) -> Guest:
+    """Each pair of hosts starts with one disk."""
+    name, hosts = f"vm{number}", s.lab.hosts
+    s.cluster.ask("disk", "create", name, own_disks.SIZE, "--on", hosts[number - 1].name, "--on", hosts[number % len(hosts)].name)
+    guest = own_disks.create_vm(s, name, number, size=name, more=replica_moves.FEW_HEARTBEATS)
+    guest.writer.pause_s = 0.75  # all three may run on one emulated CPU
+    replica_moves.fill(guest.host, own_disks.wait_copies(s, guest, 60)["uid"])
+    return guest
 
 
 def run(s: Scenario) -> None:
     s.cluster.poll_s = 1.5
-    guest = own_disks.create_vm(s, more=replica_moves.FEW_HEARTBEATS)
-    replica_moves.calm(s, guest)
-    replica_moves.fill(guest.host, own_disks.wait_copies(s, guest, 60)["uid"])
-    operations, end = Operations(s, guest), time.monotonic() + SECONDS
+    coarse = s.lab.hosts[1]
+    coarse.run("cd /var/lib/drover && cat > lab-devices && sh -e lab-devices && sync", stdin=DEVICE_4KN)
+    s.cluster.ask("storage", "add", coarse.name, "/dev/mapper/below")
+    shared = Shared()
+    vms = [Operations(s, create_vm(s, number), shared) for number in (1, 2, 3)]
+    s.check(coarse.run("blockdev --getss /dev/mapper/drover-pool_tdata").out.strip() == "4096", f"the pool of {coarse.name} is not 4Kn")
     s.figure("seed", SEED)
-    s.figure("done", operations.done)
-    s.figure("not_done", operations.not_done)
+    s.figure("done", shared.done)
+    s.figure("not_done", shared.not_done)
+    end = time.monotonic() + SECONDS
     drawn = itertools.takewhile(lambda _: time.monotonic() < end, draw_steps(random.Random(SEED)))
     for step in STEPS.split(",") if STEPS else drawn:
-        dice = random.Random(f"{SEED}/{operations.step}")
-        s.say(f"seed {SEED} step {operations.step + 1}: {step}")
-        act(s, operations, step.split("+"), dice)
-        check(s, operations, dice)
-        s.figure("steps", operations.step)
-    own_disks.check_copies(s, guest)
+        take_step(s, vms, step.split("+"), random.Random(f"{SEED}/{shared.step}"))
+        s.figure("steps", shared.step)
+    for operations in vms:
+        own_disks.check_copies(s, operations.guest)

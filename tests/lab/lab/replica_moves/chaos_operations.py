@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import time
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from .. import nas, own_disks, records, replica_moves, settings
@@ -31,28 +32,35 @@ class Moment(NamedTuple):
     after: dict[str, int]
 
 
+@dataclass
+class Shared:
+    """What the operations of all VMs have in common."""
+    step: int = 0
+    done: collections.Counter[str] = field(default_factory=collections.Counter)
+    not_done: collections.Counter[str] = field(default_factory=collections.Counter)
+    nas: Host | None = None
+
+
 class Operations:
     """Each method of DECK is an operation. It begins when the cluster has settled, and a fault may interrupt it."""
 
     DECK = ("move", "move", "move", "migrate_far", "migrate_far", "migrate_far", "drain_far", "drain_replicas", "drain", "migrate",
-            "snapshot", "rollback", "rollback", "grow", "drop_and_add", "verify", "backup", "restore", "fill_pool")
+            "snapshot", "rollback", "rollback", "grow", "drop_and_add", "verify", "backup", "restore", "fill_pool", "rebuild", "rebuild")
     MOVING = ("move", "migrate_far", "drain_far", "drain_replicas")
 
-    def __init__(self, s: Scenario, guest: Guest) -> None:
+    def __init__(self, s: Scenario, guest: Guest, shared: Shared) -> None:
         self.s, self.guest, self.disk_name = s, guest, own_disks.disk(s, guest)["name"]
-        self.step, self.size_mib = 0, 640
+        self.shared, self.size_mib = shared, 640
         self.own, self.peer, self.third = s.lab.hosts  # as of the beginning of the step
-        self.done, self.not_done = collections.Counter[str](), collections.Counter[str]()
         self.ever = set[str]()  # records that were acknowledged before a rollback
         self.snapshots = dict[str, Moment]()
         self.rolled_back: tuple[Moment, bool] | None = None  # in this step, and whether the command succeeded
         self.last_backup: tuple[int, Moment] | None = None
         self.restored: Moment | None = None
-        self.nas: Host | None = None
         self.ballast: Host | None = None
 
     def begin_step(self) -> None:
-        self.step, self.own = self.step + 1, self.guest.host
+        self.shared.step, self.own = self.shared.step + 1, self.guest.host
         self.peer = own_disks.peer_of(self.s, own_disks.disk(self.s, self.guest), self.own)
         self.third = next(host for host in self.s.lab.hosts if host not in (self.own, self.peer))
 
@@ -60,12 +68,12 @@ class Operations:
         """Runs `drover` on a host that is on. A fault may make that fail."""
         hosts = [host for host in self.s.lab.hosts if host.is_on and not host.is_cut] or self.s.lab.hosts
         try:
-            said = hosts[self.step % len(hosts)].run(["drover", *words], timeout=400, check=False)
+            said = hosts[self.shared.step % len(hosts)].run(["drover", *words], timeout=400, check=False)
             good, text = said.status == 0, said.err.strip()[-300:]
         except (LabError, OSError) as error:
             good, text = False, str(error)
         self.s.say(f"drover {' '.join(words)}: {'done' if good else text}")
-        (self.done if good else self.not_done)[" ".join(words[:2])] += 1
+        (self.shared.done if good else self.shared.not_done)[" ".join(words[:2])] += 1
         return bool(good)
 
     def acknowledged(self) -> dict[str, int]:
@@ -97,6 +105,16 @@ class Operations:
         pause(dice, 15)
         self.order("disk", "replicas", self.disk_name, "2")
 
+    def rebuild(self, _dice: Random) -> None:
+        """The peer is off until the third host has taken its place. That is its own fault: another one would end the quorum."""
+        self.s.cluster.ask("cluster", "set", "heal-after", "1")
+        self.s.say(f"power cut: {self.peer.name}")
+        self.peer.power_cut()
+        time.sleep(60)
+        own_disks.wait(self.s, self.disk_name, "the replica is not rebuilt", lambda disk: self.third.name in replica_moves.in_sync(disk), 480)
+        self.s.cluster.ask("cluster", "set", "heal-after", "5")
+        self.shared.done["rebuild"] += 1
+
     def verify(self, _dice: Random) -> None:
         self.order("disk", "verify", self.disk_name)
 
@@ -112,13 +130,13 @@ class Operations:
         self.s.say(f"{size_mib} MiB of ballast go into the pool of {host.name}")
         host.run(f"lvcreate -q -y {LVM} -V 8G -n ballast --thin drover/pool && "
                  f"dd if=/dev/zero of=/dev/mapper/drover-ballast bs=1M oflag=direct status=none count={size_mib}", timeout=300)
-        self.done["fill pool"] += 1
+        self.shared.done["fill pool"] += 1
         time.sleep(dice.uniform(5, 15))
 
     # ---- snapshots and backups ----
 
     def snapshot(self, dice: Random) -> None:
-        name, before = f"s{self.step}-{dice.randrange(1000)}", self.acknowledged()
+        name, before = f"s{self.shared.step}-{dice.randrange(1000)}", self.acknowledged()
         if self.order("snapshot", "create", self.guest.name, name):
             self.snapshots[name] = Moment(before, self.acknowledged())
 
@@ -129,7 +147,8 @@ class Operations:
             self.rolled_back = self.snapshots[name], self.order("snapshot", "rollback", self.guest.name, name, "--restart")
 
     def last_backup_id(self) -> int:
-        return max((backup["id"] for backup in self.s.cluster.read("/backups?state=done")["backups"]), default=0)
+        return max((backup["id"] for backup in self.s.cluster.read("/backups?state=done")["backups"]
+                    if backup["vm"] == self.guest.name), default=0)
 
     def backup(self, _dice: Random) -> None:
         before = self.acknowledged()
@@ -147,8 +166,8 @@ class Operations:
             self.snapshot(dice)
             self.s.check(self.snapshots, "a snapshot has failed without a fault")
             self.s.check(self.guest.writer.wait_count(10, 60), "the VM takes no records after a snapshot")
-        if name in ("backup", "restore") and not self.nas:
-            host = self.nas = self.s.lab.hosts[-1]
+        if name in ("backup", "restore") and not self.shared.nas:
+            host = self.shared.nas = self.s.lab.hosts[-1]
             self.serve()
             self.s.cluster.ask("backup", "target", f"nfs://{host.address}/", timeout=200)
         if name == "restore" and not (self.last_backup and self.last_backup[0] == self.last_backup_id()):
@@ -158,8 +177,8 @@ class Operations:
 
     def serve(self) -> None:
         """Again after each boot of the NAS."""
-        if self.nas:
-            self.nas.run(SERVE, timeout=120)
+        if self.shared.nas:
+            self.shared.nas.run(SERVE, timeout=120)
 
     # ---- after each step ----
 
@@ -215,7 +234,7 @@ class Operations:
             self.judge("the disk after its rollback", found, moment)
             self.ever |= kept.keys()
             kept = {text: number for text, number in found.items() if text in self.ever}  # the others were never acknowledged
-        guest.writer = records.Writer(guest.address, f"w{self.step}", guest.writer.pause_s)
+        guest.writer = records.Writer(guest.address, f"w{self.shared.step}", guest.writer.pause_s)
         guest.writer.acknowledged.update(kept)
 
     def check_restore(self) -> None:
@@ -228,6 +247,12 @@ class Operations:
             self.restored = None
         if any(vm["name"] == RESTORED for vm in self.s.cluster.read("/vms")["vms"]):
             self.order("vm", "delete", RESTORED, "--disks")
+
+    def delete_snapshots(self) -> None:
+        """After a block was lost: a snapshot that lacks it too would keep the old replica."""
+        self.snapshots, self.last_backup = {}, None
+        for one in self.s.cluster.read(f"/vms/{self.guest.name}/snapshots")["snapshots"]:
+            self.order("snapshot", "delete", self.guest.name, one["name"])
 
     def prune_snapshots(self, dice: Random) -> None:
         """Each one lengthens a replica move. Those that a rollback or an interrupted command has left go too. A backup's
