@@ -1,12 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
 """What passed in earlier runs on the same tree, so that `deploy/check --all` goes on where it stopped."""
+import hashlib
 import json
 import os
 import shutil
+import subprocess
 
 import count
 
 CACHE = "/var/cache/drover-check"
+
+
+def key(content: str) -> str:
+    """A result depends on the tree's content, the installed packages, the running kernel and the tests' settings."""
+    packages = subprocess.run(["dpkg-query", "--show"], stdout=subprocess.PIPE, text=True, check=True).stdout
+    settings = sorted(f"{name}={value}" for name, value in os.environ.items() if name.startswith("DROVER_"))
+    return hashlib.sha256("\n".join([content, packages, os.uname().release, *settings]).encode()).hexdigest()
 
 
 class Kept:

@@ -10,6 +10,7 @@ import time
 from collections.abc import Sequence
 
 sys.dont_write_bytecode = True
+import changed  # noqa: E402
 import core_list  # noqa: E402
 import costs  # noqa: E402
 import count  # noqa: E402
@@ -21,7 +22,7 @@ import tree  # noqa: E402
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PROCESSORS = 2  # that the plan counts on; more of them make the same pieces end earlier
-CORE_S, LIMIT_S = 30 * 60, 35 * 60  # by the recorded costs: the fixed core, and the core with the drawn pieces
+CORE_S, LIMIT_S = 33 * 60, 40 * 60  # by the recorded costs: the fixed core, and the core with the drawn pieces
 LEAST = 19  # of all priorities
 LAST_RESORT_S = 80 * 60  # a check that is not done after 90 minutes is ended from outside, and says nothing
 
@@ -82,7 +83,9 @@ def copy_sources(target: str) -> None:
 def remove_builds(work: str) -> None:
     """They are large; what they said is in the logs."""
     for name in os.listdir(work):
-        if name != "logs":
+        if os.path.islink(os.path.join(work, name)):  # to the developer's own build
+            os.unlink(os.path.join(work, name))
+        elif name != "logs":
             shutil.rmtree(os.path.join(work, name), ignore_errors=True)
 
 
@@ -94,14 +97,24 @@ def needed(chosen: Sequence[plan.Piece], done: set[str]) -> list[plan.Piece]:
 
 
 def named(names: str, known: set[str]) -> set[str]:
-    """The pieces of --only. A scenario needs no prefix."""
-    found = set()
+    """The pieces of --only. A scenario needs no prefix, and the name of a suite stands for all its parts."""
+    found = set[str]()
     for name in map(str.strip, names.split(",")):
-        piece = name if name in known else pieces.scenario_piece(name)
-        if piece not in known:
+        meant = {piece for piece in known if name in (piece, pieces.suite_of(piece))} or known & {pieces.scenario_piece(name)}
+        if not meant:
             raise core_list.Invalid(f"--only: no piece '{name}'; 'deploy/check --all --plan' lists the pieces")
-        found.add(piece)
+        found |= meant
     return found
+
+
+def renew_costs(column: str, every: Sequence[plan.Piece], report: Report) -> None:
+    """A suite costs the sum of its parts, if all have passed."""
+    parts: dict[str, set[str]] = {}
+    for piece in every:
+        if piece.processors and not piece.name.startswith("core of "):
+            parts.setdefault(pieces.suite_of(piece.name), set()).add(piece.name)
+    costs.renew(column, {suite: sum(report.seconds[name] for name in names) for suite, names in parts.items() if names <= report.passed},
+                set(parts))
 
 
 def main() -> int:
@@ -111,6 +124,7 @@ def main() -> int:
     which = parser.add_mutually_exclusive_group()
     which.add_argument("--all", action="store_true")
     which.add_argument("--quick", action="store_true")
+    which.add_argument("--changed", action="store_true")
     parser.add_argument("--shard", metavar="I/N")
     parser.add_argument("--only", metavar="NAMES")
     parser.add_argument("--plan", action="store_true")
@@ -120,19 +134,21 @@ def main() -> int:
 
     kvm, column = virtualization()
     processes = run.Processes()
-    setting = pieces.Setting(TOP, options.work, kvm, options.quick, processes, options.all)
+    setting = pieces.Setting(TOP, options.work, kvm, options.quick or options.changed, processes, options.all)
     try:
-        entries = pieces.table(setting, costs.of(column), core_list.read())
+        entries = (changed.table(setting, tree.unpushed(TOP), core_list.read()) if options.changed
+                   else pieces.table(setting, costs.of(column), core_list.read()))
         wanted = named(options.only, {entry.piece.name for entry in entries}) if options.only else None
-    except core_list.Invalid as error:
+    except (core_list.Invalid, changed.Impossible) as error:
         print(f"error: {error}\n0 passed, 1 failed, 0 skipped")
         return 1
     if options.renew_costs:  # the costs are those of a machine with empty compiler and lint caches
         os.environ.update(XDG_CACHE_HOME=setting.path("cache"), CCACHE_DIR=setting.path("cache/ccache"))
     every = [entry.piece for entry in entries]
-    copy_sources(setting.path("src"))
+    if not options.changed:
+        copy_sources(setting.path("src"))
     content = tree.content(setting.path("src"))
-    limit_s = float("inf") if options.all or options.quick else LIMIT_S
+    limit_s = float("inf") if options.all or options.quick else changed.LIMIT_S if options.changed else LIMIT_S
     chosen = plan.choose(every, tree.changes(TOP), tree.day(TOP) or content, limit_s, PROCESSORS)
     if options.shard:
         number, shards = map(int, options.shard.split("/"))
@@ -150,8 +166,8 @@ def main() -> int:
         shutil.rmtree(options.work)
         return 0
 
-    memory = kept.Kept(content, kvm=kvm)
-    before = {piece.name: memory.load(piece.name) for piece in chosen.chosen} if options.all else {}
+    memory = None if setting.quick else kept.Kept(kept.key(content), kvm=kvm)  # quick units have no sanitizers
+    before = {piece.name: memory.load(piece.name) for piece in chosen.chosen} if memory and options.all else {}
     done = {name for name, outcome in before.items() if outcome}
     to_run = needed(chosen.chosen, done)
     for name, outcome in before.items():
@@ -159,7 +175,7 @@ def main() -> int:
             report.before(name, outcome)
 
     def ended(name: str, outcome: count.Outcome) -> None:
-        if not options.quick:  # its units have no sanitizers
+        if memory:
             memory.save(name, outcome)
         report.ended(name, outcome)
 
@@ -178,8 +194,7 @@ def main() -> int:
     report.say(f"logs: {setting.path('logs')}")
     remove_builds(options.work)
     if options.renew_costs:
-        planned = {piece.name for piece in every if piece.processors and not piece.name.startswith("core of ")}
-        costs.renew(column, {name: report.seconds[name] for name in planned & report.passed}, planned)
+        renew_costs(column, every, report)
     return report.finish([piece.name for piece in chosen.left_out])
 
 

@@ -2,6 +2,7 @@
 """The table of all that the check can run: what each piece is called, what it covers, what it needs, and how it is run."""
 import glob
 import json
+import math
 import os
 import re
 import shutil
@@ -21,8 +22,11 @@ UNITS_INSIDE = (
     "node-agent/vmms/test_vmm_real",
     "vmm/kvm/test_kvm_offer",
 )
-# Cases whose recorded guest needs CPU features that neither the lab's hosts nor most real CPUs have.
-PLAIN_CPU_CASES = ("test_guest_of_release_0_1_arrives_and_goes_on", "test_newer_state_is_refused_by_the_name_of_its_section")
+# Cases of test_vmm that need the emulator's CPU on every machine: the guests of releases were recorded on it, and a poisoned
+# page is lost until its host reboots.
+EMULATED_PIECE = "kvm: on an emulated CPU"
+EMULATED_CASE = re.compile(r"_of_\w+_(arrives_and_goes_on|goes_on_with_its_disk|loads_whole)$"
+                           r"|^test_newer_state_is_refused_by_the_name_of_its_section$|^test_poisoned_page_ends_the_vm$")
 # Units that ThreadSanitizer can judge: threads run in them beside each other. Whole migrations are not among them: their
 # guests write too fast for a program that it slows down.
 THREADS = (
@@ -41,9 +45,10 @@ THREADS = (
     "vmm/test_vm_reset",
 )
 UNITS_OF_SCENARIOS = ("node-agent/migration/test_moves", "node-agent/vmms/test_vlan")
-OLDER_RELEASE = "5823d9b"  # tests/agent/cases_release.py takes the last one
+OLDER_RELEASES = ("5823d9b", "1c5d3d25")  # tests/agent/cases_release.py takes the last one
 RELEASE_CASES = ("older_member", "states_stay_equal", "vm_moves_between_releases", "host_is_shut_down_during_update")
 UNKNOWN_COST_S = 300.0  # of a piece that the table of costs does not have
+PART_S = 200.0  # a longer suite is split into parts, which fit into the time of the draw
 LANE_COUNT = 2  # loopback clusters that run at once: they wait for half of their time
 LANES = f"--lanes={LANE_COUNT}"
 EMULATED_SLOWER = 3  # a case takes about this much longer in an emulated host
@@ -168,6 +173,46 @@ def inside(setting: Setting, name: str, command: Sequence[str], required: Collec
     second = once(setting.log(name + " again"))
     second.add(count.Outcome(retries={name: 1}, complaints=[f"note: {name}: retried after an {fault}"]))
     return second
+
+
+def case_names(command: Sequence[str]) -> list[str]:
+    """Of a suite; none if it cannot run here."""
+    said = subprocess.run([*command, "--list"], capture_output=True, text=True, check=False, timeout=600).stdout
+    return [name for line in said.splitlines() if (found := count.ANNOUNCED.search(line)) for name in found[1].split()]
+
+
+def native_cases(command: Sequence[str]) -> list[str]:
+    return [name for name in case_names(command) if not EMULATED_CASE.search(name)]
+
+
+def part_names(suite: str, cost_s: float) -> list[str]:
+    parts = math.ceil(cost_s / PART_S)
+    return [f"{suite} {number}/{parts}" for number in range(1, parts + 1)] if parts > 1 else [suite]
+
+
+def suite_of(piece: str) -> str:
+    """The name under which the costs have a piece, together with the other parts of its suite."""
+    return re.sub(r" \d+/\d+$", "", piece)
+
+
+def part(setting: Setting, name: str, command: Sequence[str], environment: Mapping[str, str], share: slice) -> count.Outcome:
+    """A suite that lists no cases runs without names, and reports the reason."""
+    chosen = native_cases(command)[share]
+    return cases(setting, name, 1800, [*command, *chosen], environment, chosen)
+
+
+def native_inside(setting: Setting, name: str, test: str) -> count.Outcome:
+    return inside(setting, name, [test, *native_cases([test])])
+
+
+def on_emulated_cpu(setting: Setting) -> count.Outcome:
+    """The emulator's CPU is the same everywhere, so a skipped case is a failure."""
+    test = f"{setting.top}/tests/kvm/test_vmm"
+    chosen = [name for name in case_names([test]) if EMULATED_CASE.search(name)]
+    outcome = inside(setting, EMULATED_PIECE, ["--plain-cpu", test, *chosen], chosen)
+    if outcome.skipped:
+        outcome.add(count.failure(f"{EMULATED_PIECE}: no case may be skipped"))
+    return outcome
 
 
 def scenario_outcome(name: str, said: Mapping[str, Any], log: str) -> count.Outcome:
@@ -306,6 +351,15 @@ def table(setting: Setting, costs: Mapping[str, float], fixed: core_list.Core) -
         piece = plan.Piece(name, cost_s, processors, always or name in fixed.pieces, tuple(covers), tuple(needs))
         entries.append(Entry(piece, single(name, outcome)))
 
+    def add_parts(suite: str, command: Sequence[str], environment: Mapping[str, str], covers: Sequence[str] = (), need: str = "build") -> None:
+        """Each part takes every n-th case, because neighbours are about equally long."""
+        cost_s = costs.get(suite, UNKNOWN_COST_S)
+        names = part_names(suite, cost_s)
+        for index, name in enumerate(names):
+            piece = plan.Piece(name, cost_s / len(names), 1, setting.quick or name in fixed.pieces, tuple(covers), (need,))
+            entries.append(Entry(piece, single(name, partial(part, setting, name, command, environment, slice(index, None, len(names))))))
+
+    commands = suites(setting.top)
     tests, agent_cluster = os.path.join(setting.top, "tests"), os.path.join(setting.top, "tests/agent/cluster")
     plain, sanitize = {"DROVER_BUILD": setting.path("build")}, {"DROVER_BUILD": setting.path("build-sanitize")}
     add("build", 2, lambda: build(setting, "build", "build", ["--enable-werror"],
@@ -330,33 +384,30 @@ def table(setting: Setting, costs: Mapping[str, float], fixed: core_list.Core) -
     small_guests = sorted(glob.glob(f"{tests}/kvm/test_*"))
     if setting.kvm or setting.quick:
         for test in small_guests:
-            name = f"kvm: {os.path.basename(test)}"
-            add(name, 1, partial(cases, setting, name, 900, [test], plain), always=setting.quick, covers=["tests/kvm"], needs=["build"])
+            add_parts(f"kvm: {os.path.basename(test)}", [test], plain, ["tests/kvm"])
     else:
         for test in [*small_guests, *(setting.path("build/tests/unit", program) for program in UNITS_INSIDE)]:
             name = f"kvm: {os.path.basename(test)}"
-            add(name, 1, partial(inside, setting, name, [test]), covers=["tests/kvm"], needs=["build", "image"])
+            outcome = partial(native_inside, setting, name, test) if test in small_guests else partial(inside, setting, name, [test])
+            add(name, 1, outcome, covers=["tests/kvm"], needs=["build", "image"])
         add("cluster with VMs", 1, partial(inside, setting, "cluster with VMs", [agent_cluster, "--vms", "--not-in-lab"]),
             covers=["tests/agent"], needs=["build", "image"])
     without = [] if setting.kvm or setting.quick else ["--no-vms"]
-    add("cluster", 1, partial(cases, setting, "cluster", 3000, [agent_cluster, LANES, *without], plain), always=setting.quick, needs=["build"])
+    add_parts("cluster", [*commands["cluster"], *without], plain)
     if setting.all:
-        older = {**plain, "DROVER_TEST_RELEASE": OLDER_RELEASE}
-        add("cluster with an older release", 0.5, partial(cases, setting, "cluster with an older release", 1800,
-                                                          [agent_cluster, *without, *RELEASE_CASES], older), needs=["build"])
+        for release in OLDER_RELEASES:
+            name = f"cluster with release {release}"
+            add(name, 0.5, partial(cases, setting, name, 1800, [agent_cluster, *without, *RELEASE_CASES],
+                                   {**plain, "DROVER_TEST_RELEASE": release}), needs=["build"])
         add("cluster with other products", 1, partial(cases, setting, "cluster with other products", 1800, [agent_cluster, "--slow"], plain),
             needs=["build"])
     if not setting.quick:
-        # The same cases as "cluster", which is there for the programs as they are installed: so this one follows changes. It is the longest
-        # piece, and waits for the longest build.
-        add("cluster with sanitizers", 1, partial(cases, setting, "cluster with sanitizers", 3600, [agent_cluster, LANES, *without], sanitize),
-            covers=["tests/agent"], needs=["build with sanitizers"])
-        add("page", 1, partial(cases, setting, "page", 3600, [f"{tests}/web/run"], plain), covers=["web", "node-agent/api", "tests/web"],
-            needs=["build"])
+        # The same cases as "cluster", which is there for the programs as they are installed: so this one follows changes.
+        add_parts("cluster with sanitizers", [*commands["cluster"], *without], sanitize, ["tests/agent"], "build with sanitizers")
+        add_parts("page", commands["page"], plain, ["web", "node-agent/api", "tests/web"])
         add("lab selftest", 1, partial(cases, setting, "lab selftest", 900, [f"{tests}/lab/selftest"],
                                        {"DROVER_LAB_BUILD": setting.path("build")}), covers=["tests/lab/lab"], needs=["build", "image"])
-        add("kvm: release 0.1", 1, partial(inside, setting, "kvm: release 0.1", ["--plain-cpu", f"{tests}/kvm/test_vmm", *PLAIN_CPU_CASES]),
-            covers=["tests/golden", "migration"], needs=["build", "image"])
+        add(EMULATED_PIECE, 1, partial(on_emulated_cpu, setting), needs=["build", "image"])
         add("fuzzers", 2, partial(fuzz, setting, "fuzzers", "10"), covers=["tests/fuzz"])
         add("fuzz coverage", 2, partial(fuzz, setting, "fuzz coverage", "--coverage"), covers=["tests/fuzz"])
         add("threads", 2, partial(threads, setting, "threads"))

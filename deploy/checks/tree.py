@@ -58,3 +58,15 @@ def changes(top: str) -> set[str]:
         if name not in ends:
             found.update(path for path in paths if path)
     return found
+
+
+def unpushed(top: str) -> set[str]:
+    """The files that differ from the upstream branch, committed or not. If there are none, those of the last commit."""
+    def listed(*words: str) -> set[str]:
+        return set((git(top, *words) or "").splitlines())
+
+    if day(top) is None:
+        return set()
+    base = (git(top, "merge-base", "HEAD", "@{upstream}") or git(top, "merge-base", "HEAD", "origin/HEAD") or "HEAD").strip()
+    diff = ("diff", "--name-only", "--no-renames")
+    return listed(*diff, base) | listed("ls-files", "--others", "--exclude-standard") or listed(*diff, "HEAD~")

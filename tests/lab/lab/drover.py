@@ -127,11 +127,16 @@ class Cluster:
         self._seen = max(self._seen, vm.get("applied_index", 0))
         return vm
 
-    def remove_vm(self, name: str) -> None:
+    def remove_vm(self, name: str, *options: str) -> None:
         """As its administrator would: the guest shuts down, then it is deleted."""
         self.ask("vm", "stop", name)
         self.wait_vm(name, lambda vm: True, 90, state="stopped")
-        self.ask("vm", "delete", name)
+        self.ask("vm", "delete", name, *options)
+
+    def remove_left_vm(self) -> None:
+        left, self.left_vm = self.left_vm, None
+        if left:
+            self.remove_vm(left.name, *["--disks"] * left.is_replicated)
 
     def vm_host(self, name):
         return self.lab.host(self.vm(name)["host"])

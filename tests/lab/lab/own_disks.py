@@ -17,15 +17,15 @@ if TYPE_CHECKING:
     from .scenario import Scenario
 
 SIZE = "640M"  # the records server wants more than 512 MiB
-SLOTS_READ = 8192  # at once: a VM of half an hour has more
+SLOTS_READ = 2048  # in one request; the areas begin at multiples of it
 # Of LVM's devices, for its commands in a host: it would read a disk whose writes stand, and hang with all that waits for it.
 LVM_FILTER = 'global_filter=["r|^/dev/drbd|","r|^/dev/mapper/drover-|","r|^/dev/drover-container/|"]'
 
 
 def create_vm(s: Scenario, name: str = "own", number: int = 9, size: str = SIZE, more: str = "",
-              options: tuple[str, ...] = ()) -> Guest:
+              options: tuple[str, ...] = (), cpus: int = 1) -> Guest:
     """As Scenario.create_vm(), on hosts that share nothing. `more`: of the kernel's command line."""
-    words, address = drover.create_words(name, number, 1, f"{drover.QUICKER} nokaslr mitigations=off{more}")
+    words, address = drover.create_words(name, number, cpus, f"{drover.QUICKER} nokaslr mitigations=off{more}")
     words[words.index("--disk") + 1] = size
     net.forget(address)
     began = time.monotonic()
@@ -33,9 +33,16 @@ def create_vm(s: Scenario, name: str = "own", number: int = 9, size: str = SIZE,
     s.cluster.ask(*words, *options)
     s.figure("create_to_running_s", time.monotonic() - began)
     s.check(records.wait_answer(address, 120) is not None, f"the server in {name} does not answer")
-    guest = Guest(s, name, address, os.path.join(s.lab.run.disks, f"{name}.read"))
+    guest = Guest(s, name, address, os.path.join(s.lab.run.disks, f"{name}.read"), is_replicated=True)
     s.guests.append(guest)
     s.check(guest.writer.wait_count(20, 60), "20 records are not written")
+    return guest
+
+
+def take_vm(s: Scenario) -> Guest:
+    """As Scenario.take_vm(), on a disk with default settings. Both replicas are in sync."""
+    guest = s.take_left_vm(is_replicated=True) or create_vm(s, "replicated", cpus=2)
+    wait_copies(s, guest, 60)
     return guest
 
 
@@ -102,7 +109,7 @@ def read_areas(host: Host, dd: str, path: str) -> None:
         for first in records.AREAS.values():
             data = b"R"
             while data[-records.SLOT:].strip(b"\0"):  # the last one is in use
-                host.run(f"{dd} bs=4096 skip={first // 8} count={SLOTS_READ // 8} status=none > /run/area")
+                host.run(f"{dd} bs={SLOTS_READ * records.SLOT} skip={first // SLOTS_READ} count=1 status=none > /run/area")
                 host.get("/run/area", path + ".area")
                 with open(path + ".area", "rb") as part:
                     data = part.read()
@@ -112,7 +119,13 @@ def read_areas(host: Host, dd: str, path: str) -> None:
     os.unlink(path + ".area")
 
 
-def check_copies(s: Scenario, guest: Guest) -> None:
+def check_out_of_date(s: Scenario, guest: Guest, lost: Host) -> None:
+    """After a failover, and before the lost host returns."""
+    states = {copy["host"]: copy["state"] for copy in disk(s, guest)["copies"]}
+    s.check_safety(states[lost.name] == "behind", f"the replica of the lost host is not recorded as out of date: {states}")
+
+
+def stop_and_compare(s: Scenario, guest: Guest) -> None:
     """Stops the VM: both copies have all records, and are alike."""
     guest.writer.stop()
     found = wait_copies(s, guest, 120)
@@ -127,5 +140,10 @@ def check_copies(s: Scenario, guest: Guest) -> None:
             seen.append(f.read())
     s.check_safety(seen[0] == seen[-1], "the copies differ")
     s.figure("records_acknowledged", len(guest.writer.acknowledged))
+
+
+def check_copies(s: Scenario, guest: Guest) -> None:
+    """As stop_and_compare(), and deletes the VM."""
+    stop_and_compare(s, guest)
     s.guests.remove(guest)
     s.cluster.ask("vm", "delete", guest.name, "--disks")

@@ -21,8 +21,8 @@ class Skipped(Exception):
 class Guest:
     """A VM with the records server, the writer that fills it, and where its disk is outside."""
 
-    def __init__(self, scenario, name, address, disk, writer="w"):
-        self.name, self.address, self.disk = name, address, disk
+    def __init__(self, scenario, name, address, disk, writer="w", is_replicated=False):
+        self.name, self.address, self.disk, self.is_replicated = name, address, disk, is_replicated
         self.writer = records.Writer(address, writer)
         self._scenario = scenario
 
@@ -68,12 +68,18 @@ class Scenario:
     def take_vm(self) -> Guest:
         """The VM that the scenario before has left, or as create_vm(): a guest's boot takes an emulated host long.
         Only with TAKES_VM = True."""
-        left, self.cluster.left_vm = self.cluster.left_vm, None
-        if left is None:
-            return self.create_vm()
+        return self.take_left_vm(is_replicated=False) or self.create_vm()
+
+    def take_left_vm(self, is_replicated: bool) -> Guest | None:
+        """Removes a VM that was left on the other kind of disk."""
+        left = self.cluster.left_vm
+        if left is None or left.is_replicated != is_replicated:
+            self.cluster.remove_left_vm()
+            return None
+        self.cluster.left_vm = None
         self.say(f"{left.name} is there already")
         # Its records are told apart from those that are on the disk.
-        guest = Guest(self, left.name, left.address, left.disk, f"{self.name}-{time.monotonic():.0f}")
+        guest = Guest(self, left.name, left.address, left.disk, f"{self.name}-{time.monotonic():.0f}", is_replicated)
         self.guests.append(guest)
         self.check(guest.writer.wait_count(20, 60), "20 records are not written within 60 s")
         return guest

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from lab.scenario import Guest, Scenario
 
 COVERS = ("backup", "node-agent/agent")
+LONG = True
 FRESH = True  # the NAS of a scenario before is gone with all backups, which the cluster would miss
 GONE_S = 400  # after five minutes it is given up
 SIZE = 9_000_000  # two parts and a piece

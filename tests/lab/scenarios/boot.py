@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A VM with a stock Debian kernel boots, sees its processors, disk and network, answers, and shuts
+"""A VM with a stock Debian kernel boots, sees its processors, replicated disk and network, answers, and shuts
 down cleanly when asked."""
-from lab import drover, records
+from lab import drover, own_disks, records
 
 COVERS = ("node-agent/vmms", "node-agent/api", "cli", "proto", "vmm/boot", "node-agent")
 
@@ -17,14 +17,11 @@ def check_commands(s, name: str) -> None:
 
 
 def run(s):
-    guest = s.create_vm(cpus=2)
+    guest = own_disks.take_vm(s)
     check_commands(s, guest.name)
     status = records.status(guest.address)
-    s.check(status["disks"] == 1 and status["nics"] == 1, f"the guest sees {status}")
-    guest.writer.stop()
-    s.cluster.ask("vm", "stop", guest.name)
-    s.cluster.wait_vm(guest.name, lambda vm: True, 90, state="stopped")
-    s.check_records(guest)
+    s.check(status["cpus"] == 2 and status["disks"] == 1 and status["nics"] == 1, f"the guest sees {status}")
+    own_disks.stop_and_compare(s, guest)
     s.cluster.ask("vm", "start", guest.name)
     s.cluster.wait_vm(guest.name, lambda vm: True, 60)
     again = records.wait_answer(guest.address, 90)

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from lab.scenario import Scenario
 
 COVERS = ("container", "fencing")
+LONG = True
 SPOILS = True
 NAME, ADDRESS, TRACE = "own", "10.77.0.123", "/run/trace"
 # The trace shows on each host when the container ran there, also without its disk and its network.

@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from lab.scenario import Scenario
 
 COVERS = ("container", "node-agent/vmms")
+LONG = True
 FRESH, SPOILS, MEMORY_MIB = True, True, 2048
 ADDRESS = "10.77.0.121"
 STATE = "systemctl is-system-running --wait || systemctl --failed --no-legend"

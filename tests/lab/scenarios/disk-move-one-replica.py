@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from lab.scenario import Guest, Scenario
 
 COVERS = ("node-agent/storage", "node-agent/agent/storage", "node-agent/decide", "standby", "consensus")
+LONG = True
 FRESH = SPOILS = True
 MOVES = int(os.environ.get("DROVER_LAB_MOVES", "2"))
 SINGLE_S, WRITE_S, MOVE_S = 10, 10, 60  # on real hosts

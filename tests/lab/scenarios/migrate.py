@@ -1,23 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A running VM moves to each other host while one TCP connection streams and records are written:
+"""A VM on a replicated disk migrates to another host and back while one TCP connection streams and records are written:
 the connection survives, no record is lost or doubled."""
 import statistics
 
-from lab import records, settings
+from lab import own_disks, records, settings
 
 COVERS = ("migration", "node-agent/migration", "vmm/migration")
 TAKES_VM = True
 
 
-def run(s):
-    guest = s.take_vm()
+def migrate(s, guest, hosts):
     boot = records.status(guest.address)["boot"]
     records.Client(guest.address, 10).call("LOAD 32 2000")
     stream = records.Stream(guest.address)
     downtimes, totals, gaps = [], [], []
     for _ in range(2):
         source = guest.host
-        target = next(h for h in s.lab.hosts if h is not source)
+        target = next(h for h in hosts if h is not source)
         stream.reset_gap()
         s.say(f"drover vm migrate {guest.name} --to {target.name}")
         s.cluster.ask("vm", "migrate", guest.name, "--to", target.name, *settings.pause(), timeout=300)
@@ -34,5 +33,10 @@ def run(s):
     s.figure("total_ms", statistics.median(totals))
     s.figure("stream_gap_ms", statistics.median(gaps))
     s.figure("stream_lines", stream.lines)
-    s.check_records(guest)
+
+
+def run(s):
+    guest = own_disks.take_vm(s)
+    migrate(s, guest, [s.lab.host(copy["host"]) for copy in own_disks.disk(s, guest)["copies"]])
+    own_disks.check_copies(s, guest)
     s.check_no_resets()

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from lab.scenario import Scenario
 
 COVERS = ("vmm/display", "vmm/input", "node-agent/api", "cli")
+LONG = True
 PATIENT = True
 MEMORY_MIB = 2048  # else its kernel looks for huge pages for so long that the emulated host stands
 ISO_DISK, VARS_DISK = 3, 2

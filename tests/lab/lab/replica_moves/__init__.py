@@ -151,3 +151,10 @@ def check_records(s: Scenario, guest: Guest) -> None:
             entries.append([vars(entry) for kind in records.AREAS for entry in records.read_area(guest.disk, kind)])
         s.check_safety(entries[0] == entries[1], f"the replicas on {in_sync(disk)} hold different records")
         check_sums(s, disk)
+
+
+def check_resynced(s: Scenario, guest: Guest) -> None:
+    """As check_records(), once both replicas are in sync. Call it after each fault: the next resync could hide a difference."""
+    wait_settled(s, guest, 120)
+    check_records(s, guest)
+    s.figure("records_acknowledged", len(guest.writer.acknowledged))
