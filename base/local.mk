@@ -21,6 +21,7 @@ base_libbase_a_SOURCES = \
 	base/recent.c base/recent.h \
 	base/state_table.c base/state_table.h \
 	base/text.c base/text.h \
+	base/lost_scan.c base/lost_scan.h \
 	base/lost_sector.c base/lost_sector.h \
 	base/replicated_device.c base/replicated_device.h \
 	base/write_through.c base/write_through.h \

@@ -35,6 +35,7 @@ cli_libcli_a_SOURCES = \
 	cli/core/aliases.c cli/core/aliases.h \
 	cli/core/cli.c cli/core/cli.h \
 	cli/core/client.c cli/core/client.h \
+	cli/core/confirm.c cli/core/confirm.h \
 	cli/core/commands.c cli/core/commands.h \
 	cli/core/csv.c cli/core/csv.h \
 	cli/core/dispatch.c cli/core/dispatch.h \
@@ -103,6 +104,7 @@ cli_libcli_a_SOURCES = \
 	cli/storage/cmd_storage.c \
 	cli/storage/cmd_vm_snapshot.c \
 	cli/storage/disk_protection.c cli/storage/disk_protection.h \
+	cli/storage/lost_text.c cli/storage/lost_text.h \
 	cli/storage/move_text.c cli/storage/move_text.h \
 	cli/storage/snapshots.h \
 	cli/storage/storage_key.c cli/storage/storage_key.h \

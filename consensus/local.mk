@@ -12,6 +12,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/auth/apply_secrets.c consensus/commands/auth/apply_secrets.h \
 	consensus/commands/auth/apply_users.c consensus/commands/auth/apply_users.h \
 	consensus/commands/backup/apply_backup.c consensus/commands/backup/apply_backup.h \
+	consensus/commands/backup/apply_backup_lost.c consensus/commands/backup/apply_backup_lost.h \
 	consensus/commands/backup/apply_backup_policy.c consensus/commands/backup/apply_backup_policy.h \
 	consensus/commands/backup/apply_backup_search.c consensus/commands/backup/apply_backup_search.h \
 	consensus/commands/backup/apply_backup_verify.c \
@@ -166,6 +167,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/backup/backup.c consensus/state/backup/backup.h \
 	consensus/state/backup/backup_events.c consensus/state/backup/backup_events.h \
 	consensus/state/backup/backup_excluded.c consensus/state/backup/backup_excluded.h \
+	consensus/state/backup/backup_lost.c consensus/state/backup/backup_lost.h \
 	consensus/state/backup/backup_policy.c consensus/state/backup/backup_policy.h \
 	consensus/state/backup/offsite.c consensus/state/backup/offsite.h \
 	consensus/state/cluster/selftest.c consensus/state/cluster/selftest.h \

@@ -58,6 +58,10 @@ groups:
         for: 1h
         annotations:
           summary: "At this rate the storage of host {{ $labels.host }} will be full within four days"
+      - alert: DroverDiskLostBlocks
+        expr: max without (instance) (drover_disk_lost_bytes) > 0
+        annotations:
+          summary: "Disk {{ $labels.disk }} has lost blocks"
       - alert: DroverBackupOld
         expr: time() - max without (instance) (drover_backup_last_success_timestamp_seconds) > 26 * 3600
         for: 5m

@@ -2334,6 +2334,50 @@ paths:
         "200": {$ref: "#/components/responses/Disk"}
         4XX: {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
+  /disks/{name}/recover-blocks:
+    parameters: [{$ref: "#/components/parameters/Name"}]
+    post:
+      operationId: recoverDiskBlocks
+      x-role: admin
+      summary: Replace the lost blocks of a disk and its snapshots
+      description: Specify either `host` or `zeros`. The data of the host's kept replica may be older than the lost data.
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                host: {$ref: "#/components/schemas/Name"}
+                zeros: {type: boolean, default: false}
+      responses:
+        "200": {$ref: "#/components/responses/Disk"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+  /disks/{name}/release-replica:
+    parameters: [{$ref: "#/components/parameters/Name"}]
+    post:
+      operationId: releaseDiskReplica
+      x-role: admin
+      summary: Allow a kept replica to be resynced or removed
+      description: Lost blocks can then no longer be recovered from it.
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [host]
+              properties:
+                host: {$ref: "#/components/schemas/Name"}
+      responses:
+        "200": {$ref: "#/components/responses/Disk"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
   /disks/{name}/snapshots:
     parameters: [{$ref: "#/components/parameters/Name"}]
     get:
@@ -3059,6 +3103,8 @@ paths:
                         data_bytes: {type: integer, format: int64, description: Upper bound of the data to restore}
                         excluded_disks: {type: array, items: {$ref: "#/components/schemas/ExcludedDisk"}}
                         excluded_since: {type: array, items: {type: string}, description: "Disks that were excluded after the backup, which a restore in place also leaves unchanged"}
+                        lost_bytes: {type: integer, format: int64, description: Bytes that the disks had lost when they were backed up}
+                        lost_blocks: {type: array, items: {$ref: "#/components/schemas/BackupLostRange"}, description: The first 100 lost ranges}
                         start_order: {type: integer}
                         start: {type: boolean, description: "The VM was running at that time, or is running now"}
                         runs: {type: boolean, description: The VM is running and will be shut down first}
@@ -4357,7 +4403,7 @@ components:
         kind:
           type: string
           description: Later releases may add kinds
-          enum: [quorum_lost, power_failure, host_down, vms_unavailable, uplink_down, cluster_shutdown, host_failing, replicas_degraded, ha_inactive, backup_failed,
+          enum: [quorum_lost, power_failure, host_down, vms_unavailable, blocks_lost, uplink_down, cluster_shutdown, host_failing, replicas_degraded, ha_inactive, backup_failed,
                  host_maintenance]
         severity: {type: string, enum: [critical, warning], description: "`critical`: service is affected. `warning`: it is at risk"}
         node: {type: string, nullable: true, description: The affected host}
@@ -5088,8 +5134,9 @@ components:
             type: object
             properties:
               host: {type: string}
-              state: {type: string, enum: [making, copying, current, restarted, behind, filling, removing], description: "See [replica states](reference/states.md#replica-states)"}
+              state: {type: string, enum: [making, copying, current, restarted, behind, filling, kept, removing], description: "See [replica states](reference/states.md#replica-states)"}
               half_filled: {type: boolean, description: "A resync is incomplete, so the replica holds a mix of old and new data"}
+              kept: {type: boolean, description: "The replica may hold the only good version of a block, and is not removed"}
               why: {type: string}
               since_unix_ms: {type: integer, format: int64}
               seen: {type: boolean, description: "The host has reported the replica to the leader, so the following fields are valid"}
@@ -5097,6 +5144,19 @@ components:
               bytes_per_second: {type: integer, format: int64}
               used_bytes: {type: integer, format: int64}
               text: {type: string}
+        lost_range_count: {type: integer, description: Number of lost ranges in the disk and its snapshots}
+        lost_blocks:
+          type: array
+          description: The first 100 lost ranges
+          items:
+            type: object
+            properties:
+              offset: {type: integer, format: int64}
+              bytes: {type: integer, format: int64}
+              snapshot: {type: string, nullable: true, description: Null for the disk itself}
+              since_unix_ms: {type: integer, format: int64}
+              state: {type: string, enum: [marking, repairing, waiting, lost], description: "See [lost block states](reference/states.md#lost-block-states)"}
+              advice: {type: string, description: "What happens next, or the remedy"}
         compared:
           type: object
           description: Comparison of the two replicas
@@ -5298,6 +5358,12 @@ components:
         weeks: {type: integer, minimum: 1, maximum: 260, description: Weekly backups to keep}
         months: {type: integer, minimum: 1, maximum: 240, description: Monthly backups to keep}
         vm_count: {type: integer, description: "Number of VMs that it covers; ignored in a request"}
+    BackupLostRange:
+      type: object
+      properties:
+        disk: {type: integer, description: "Position among the VM's disks, from 1; 0 for the UEFI variables"}
+        offset: {type: integer, format: int64}
+        bytes: {type: integer, format: int64}
     ExcludedDisk:
       type: object
       description: A disk of the VM that the backup does not contain
@@ -5327,6 +5393,8 @@ components:
         added_bytes: {type: integer, format: int64, description: Bytes added to the repository}
         excluded_disks: {type: array, items: {$ref: "#/components/schemas/ExcludedDisk"}}
         excluded_since: {type: array, items: {type: string}, description: "Disks that were excluded after the backup, which a restore in place also leaves unchanged"}
+        lost_bytes: {type: integer, format: int64, description: Bytes that the disks had lost when they were backed up}
+        lost_blocks: {type: array, items: {$ref: "#/components/schemas/BackupLostRange"}, description: The first 100 lost ranges}
         proof:
           type: object
           nullable: true

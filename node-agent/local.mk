@@ -171,6 +171,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/api/json/json_audit.c node-agent/api/json/json_audit.h \
 	node-agent/api/json/json_event.c node-agent/api/json/json_event.h \
 	node-agent/api/json/json_view.c node-agent/api/json/json_view.h \
+	node-agent/api/json/json_lost.c node-agent/api/json/json_lost.h \
 	node-agent/api/json/json_move.c node-agent/api/json/json_move.h \
 	node-agent/api/json/json_vm.c node-agent/api/json/json_vm.h \
 	node-agent/api/json/json_vm_changes.c \
@@ -421,6 +422,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/status/host_incidents.c node-agent/status/host_incidents.h \
 	node-agent/status/power_incident.c node-agent/status/power_incident.h \
 	node-agent/status/incident.c node-agent/status/incident.h \
+	node-agent/status/lost_status.c node-agent/status/lost_status.h \
 	node-agent/status/protection.c node-agent/status/protection.h \
 	node-agent/status/status.c node-agent/status/status.h \
 	node-agent/status/status_view.c node-agent/status/status_view.h \

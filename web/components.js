@@ -133,7 +133,7 @@ export function Is({ vm, badge }) {
     return html`<${Status} kind=${kind} icon=${icon} badge=${badge}>${name}${vm.migration && vm.state === 'migrating' && ` ${vm.migration.progress_percent}%`}<//>`;
 }
 
-export const statusOfReplica = (copy) => ({ current: 'in sync', filling: 'resyncing', behind: 'out of date', restarted: 'unverified', making: 'creating' }[copy.state] ?? copy.state);
+export const statusOfReplica = (copy) => (copy.kept ? 'kept' : { current: 'in sync', filling: 'resyncing', behind: 'out of date', restarted: 'unverified', making: 'creating' }[copy.state] ?? copy.state);
 
 // Before a planned power cut: the VMs start again after the hosts have been off.
 export function areAllLeaving() {

@@ -34,7 +34,7 @@ WEB_FILES = web/download.js web/monitor/audit.js web/monitor/csv.js web/update/p
 	web/host/networks.js web/host/no_bridge.js web/image/images.js web/import/imports.js web/import/ova.js \
 	web/import/reader.js web/monitor/events.js web/monitor/links.js web/monitor/metrics.js \
 	web/monitor/notify.js web/monitor/tasks.js web/standby/standby.js web/standby/standby_site.js web/standby/standby_status.js \
-	web/standby/standby_vm.js web/storage/bin.js web/storage/disk_actions.js web/storage/snapshots.js \
+	web/standby/standby_vm.js web/storage/bin.js web/storage/disk_actions.js web/storage/lost_blocks.js web/storage/snapshots.js \
 	web/storage/storage.js web/storage/unlock.js web/update/updates.js web/vendor/hooks.js web/vendor/htm.js \
 	web/vendor/lean-qr.js web/vendor/preact.js web/vendor/xterm-fit.js \
 	web/vendor/xterm.css web/vendor/xterm.js web/vm/actions.js web/vm/bulk_actions.js web/vm/clone.js web/vm/static_ip.js web/vm/create.js \

@@ -249,6 +249,7 @@ int file_reader_run(const struct file_reader_order *order, struct error *err)
     rv = rv != 0 ? rv : overlay_open(SANDBOX_DISKS, order->disks, order->count, parts, order->scratch, &layer, err);
     rv = rv != 0 ? rv : output_disk_open(OUT, &output_disk, &data, err);
     rv = rv != 0 ? rv : talk_with(order, data, err);
+    rv = overlay_explain(layer, rv, err);
     if (rv != 0 && layer != NULL && overlay_failure(layer) != 0) {
         restic_mark(&run);
         rv = error_set(err, overlay_failure(layer), "cannot read the backup: %s", strerror(-overlay_failure(layer)));

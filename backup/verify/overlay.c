@@ -19,6 +19,7 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "base/limits.h"
+#include "base/lost_scan.h"
 
 #define BLOCK        UINT64_C(65536)
 #define THREADS_IDLE 4u
@@ -27,6 +28,7 @@ struct disk {
     const struct chunks *chunks;
     int fd;           /* the layer's own file */
     uint8_t *written; /* a bit for each block */
+    uint64_t lost_at; /* atomic: the lost sector that was read last */
     pthread_mutex_t lock;
 };
 
@@ -160,6 +162,11 @@ static int on_read(const char *path, char *data, size_t size, off_t offset, stru
         done += (size_t)got;
     }
     (void)pthread_mutex_unlock(&disk->lock);
+    uint64_t lost_at = lost_scan(data, done, at);
+    if (lost_at != LOST_SCAN_NONE) {
+        __atomic_store_n(&disk->lost_at, lost_at, __ATOMIC_RELAXED);
+        return -EIO;
+    }
     return got < 0 ? (int)got : (int)done;
 }
 
@@ -217,6 +224,7 @@ static int add_disk(struct overlay *layer, const struct chunks *chunks, const ch
 {
     struct disk *disk = &layer->disks[layer->count++];
     disk->chunks = chunks;
+    disk->lost_at = LOST_SCAN_NONE;
     disk->fd = open(scratch, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
     int error = errno;
     disk->written = calloc(1, (size_t)(chunks->size_bytes / BLOCK / 8 + 1));
@@ -271,6 +279,21 @@ int overlay_open(const char *folder, const struct chunks *disks, size_t count, c
 int overlay_failure(const struct overlay *layer)
 {
     return __atomic_load_n(&layer->failure, __ATOMIC_RELAXED);
+}
+
+int overlay_explain(const struct overlay *layer, int result, struct error *err)
+{
+    for (size_t i = 0; result != 0 && layer != NULL && i < layer->count; i++) {
+        uint64_t lost_at = __atomic_load_n(&layer->disks[i].lost_at, __ATOMIC_RELAXED);
+        if (lost_at != LOST_SCAN_NONE) {
+            const struct error cause = *err;
+            return error_set(err, -EIO,
+                             "disk %" PRIu32 " of the backup has a lost block at offset %" PRIu64
+                             ": use an older backup (%.160s)",
+                             layer->disks[i].chunks->place, lost_at, cause.text);
+        }
+    }
+    return result;
 }
 
 void overlay_close(struct overlay *layer)

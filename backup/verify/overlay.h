@@ -20,6 +20,8 @@ int overlay_open(const char *folder, const struct chunks *disks, size_t count, c
                  struct overlay **ret_layer, struct error *err);
 /* A part could not be read: 0, or -errno of the first failure. */
 int overlay_failure(const struct overlay *layer);
+/* Reads of lost sectors fail. If one did, adds it to the failure in `result` and `err`. `layer` may be NULL. */
+int overlay_explain(const struct overlay *layer, int result, struct error *err);
 void overlay_close(struct overlay *layer);
 
 #endif

@@ -147,6 +147,7 @@ int restore_test_start(const struct restore_test_order *order, struct error *err
             restic_mark(&run);
         }
     }
+    rv = overlay_explain(layer, rv, err);
     overlay_close(layer);
     sandbox_unmount_backup(&run);
     return rv;

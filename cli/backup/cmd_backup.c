@@ -16,6 +16,7 @@
 #include "cli/backup/cmd_backup_copy.h"
 #include "cli/backup/cmd_backup_delete.h"
 #include "cli/backup/cmd_backup_schedule.h"
+#include "cli/storage/lost_text.h"
 #include "cli/vm/cmd_vm.h"
 #include "cli/vm/new_tpm.h"
 #include "cli/backup/target_login.h"
@@ -240,6 +241,7 @@ static int back_up(struct cli *cli, const char *name)
     } else if (status == CLI_OK) {
         (void)printf("backed up %s to %s: %s read, %s added\n", name, cli_text(backup, "folder"),
                      cli_size(cli_number(backup, "read_bytes"), size), cli_size(cli_number(backup, "added_bytes"), added));
+        lost_text_warn_backup(backup);
     }
     json_decref(backup);
     return status;
@@ -343,6 +345,8 @@ static int add_line(struct table *table, const json_t *answer, const char *vm, c
         (void)snprintf(now, sizeof(now), "stalled: %s", cli_text(last, "reason"));
     } else if (last != NULL && !is_over(last)) {
         (void)snprintf(now, sizeof(now), "in progress: %" PRIu64 " %%", cli_number(last, "percent"));
+    } else if (cli_number(done, "lost_bytes") != 0) {
+        (void)snprintf(now, sizeof(now), "last backup has lost blocks: %" PRIu64 " bytes", cli_number(done, "lost_bytes"));
     } else if (is_excluded(there)) {
         (void)snprintf(now, sizeof(now), "excluded from backups");
     } else if (there == NULL) {
@@ -805,6 +809,7 @@ int cli_vm_restore(struct cli *cli, int argc, char **argv)
     if (status == CLI_OK && !cli->json) {
         (void)printf("restoring %s from the backup of %s\n", options.as, time_text_seconds(cli_number(backup, "unix_ms"), when));
         excluded_disks_print(backup, strcmp(options.as, options.vm) == 0, options.skip_excluded);
+        lost_text_warn_backup(backup);
         (void)fputs(strcmp(options.as, options.vm) != 0 ? new_tpm_text(vm, options.vm, text) : "", stdout);
         (void)fflush(stdout);
     }

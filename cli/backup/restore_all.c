@@ -11,8 +11,10 @@
 #include "base/limits.h"
 #include "cli/backup/excluded_disks.h"
 #include "cli/core/cli.h"
+#include "cli/core/confirm.h"
 #include "cli/core/table.h"
 #include "cli/core/time_text.h"
+#include "cli/storage/lost_text.h"
 
 #define POLL_MS   1000u
 #define STILL_S   600u /* nothing is restored, and nothing starts any more */
@@ -103,6 +105,7 @@ static int print_coming(const json_t *plan)
     json_array_foreach(json_object_get(plan, "vms"), index, vm)
     {
         excluded_disks_print(is(vm, "what", "comes") ? vm : NULL, true, false);
+        lost_text_warn_backup(vm);
     }
     table_free(table);
     return rv == 0 ? CLI_OK : cli_fail("out of memory");
@@ -191,21 +194,6 @@ static int print_plan(const json_t *plan)
                ? status
                : cli_fail("not enough free space; add storage (`drover storage add`), delete unattached disks "
                           "(`drover disk list`), or restore the VMs one at a time");
-}
-
-static int ask(void)
-{
-    char line[16] = "";
-    if (isatty(STDIN_FILENO) != 1) {
-        return cli_usage("vm restore", "cannot ask for confirmation without a terminal; add --yes to restore all "
-                                       "these VMs");
-    }
-    (void)fputs("Continue? Type yes: ", stderr);
-    if (fgets(line, sizeof(line), stdin) == NULL) {
-        (void)fputc('\n', stderr);
-    }
-    line[strcspn(line, "\r\n")] = '\0';
-    return strcmp(line, "yes") == 0 ? CLI_OK : cli_fail("not confirmed: nothing was done");
 }
 
 /* ---- done -------------------------------------------------------------------------- */
@@ -397,7 +385,7 @@ int restore_all_run(struct cli *cli, const struct restore_all_order *order)
     } else if (!any && status == CLI_OK) {
         status = tell_nothing(cli, plan, order->at);
     }
-    status = !any || status != CLI_OK || order->yes ? status : ask();
+    status = !any || status != CLI_OK || order->yes ? status : confirm_ask("vm restore", "restore all these VMs");
     int begun = any && status == CLI_OK ? begin(cli, plan) : CLI_OK;
     if (any && status == CLI_OK && begun == CLI_OK && !cli->json) {
         (void)printf("The restore continues even if this command is interrupted. Run the command again to see its "

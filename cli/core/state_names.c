@@ -36,6 +36,12 @@ const char *state_name(enum state_subject subject, const json_t *object)
             return empty ? "Maintenance" : "Draining";
         }
     }
+    if (subject == STATE_OF_DISK && strcmp(value, "degraded") == 0 && cli_number(object, "lost_range_count") > 0) {
+        return "lost blocks";
+    }
+    if (subject == STATE_OF_REPLICA && json_is_true(json_object_get(object, "kept"))) {
+        return "kept";
+    }
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         if (names[i].subject == subject && strcmp(names[i].value, value) == 0) {
             return names[i].name;

@@ -93,7 +93,8 @@ bool shutdown_awaits(const char *name, const json_t *disk, const json_t *nodes)
         here |= self && current;
         elsewhere |= !self && current;
         bool behind = strcmp(state, "filling") == 0 || strcmp(state, "behind") == 0 || strcmp(state, "restarted") == 0;
-        comes |= !self && behind && is_up(nodes, cli_text(copy, "host"));
+        bool kept = json_is_true(json_object_get(copy, "kept")); /* its resync may await the administrator */
+        comes |= !self && behind && !kept && is_up(nodes, cli_text(copy, "host"));
     }
     return here && !elsewhere && comes;
 }

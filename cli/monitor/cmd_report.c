@@ -74,7 +74,8 @@ static const struct cli_report_part parts[] = {
      "disks.copies.state disks.copies.half_filled disks.copies.why disks.copies.since_unix_ms "
      "disks.copies.behind_bytes "
      "disks.copies.bytes_per_second disks.copies.used_bytes disks.copies.text disks.compared.unix_ms "
-     "disks.compared.differs_bytes "
+     "disks.compared.differs_bytes disks.copies.kept disks.lost_range_count disks.lost_blocks.offset "
+     "disks.lost_blocks.bytes disks.lost_blocks.state "
      "disks.task.kind disks.task.host disks.task.permille disks.task.error"},
     {"storage", "/storage",
      "stale storage.node storage.address storage.devices storage.size_bytes storage.given_bytes storage.used_bytes "

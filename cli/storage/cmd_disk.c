@@ -7,7 +7,9 @@
 #include "base/formats/size.h"
 #include "base/id.h"
 #include "cli/core/cli.h"
+#include "cli/core/confirm.h"
 #include "cli/storage/cmd_bin.h"
+#include "cli/storage/lost_text.h"
 #include "cli/storage/snapshots.h"
 #include "cli/storage/cmd_disk_import.h"
 #include "cli/storage/disk_protection.h"
@@ -16,7 +18,7 @@
 #include "cli/core/time_text.h"
 #include "cli/storage/move_text.h"
 
-enum { OPTION_COPIES = 1, OPTION_ON, OPTION_TO, OPTION_FROM, OPTION_COPY_OF, OPTION_HALF_FILLED, OPTION_CONTAINER, OPTION_YES };
+enum { OPTION_COPIES = 1, OPTION_ON, OPTION_TO, OPTION_FROM, OPTION_COPY_OF, OPTION_HALF_FILLED, OPTION_CONTAINER, OPTION_ZEROS, OPTION_YES };
 
 #define HOSTS_SIZE 200
 
@@ -144,6 +146,7 @@ static int show(struct cli *cli, json_t *disk)
     {
         print_copy(copy);
     }
+    lost_text_print_disk(disk);
     print_compared(json_object_get(disk, "compared"));
     json_decref(disk);
     return CLI_OK;
@@ -367,6 +370,48 @@ static int run_mend(struct cli *cli, int argc, char **argv)
                : cli_usage("disk repair", "specify one disk (see `drover disk list`)");
 }
 
+static int run_recover_blocks(struct cli *cli, int argc, char **argv)
+{
+    static const char verb[] = "disk recover-blocks";
+    static const struct option known[] = {{"from", required_argument, NULL, OPTION_FROM},
+                                          {"zeros", no_argument, NULL, OPTION_ZEROS},
+                                          {"yes", no_argument, NULL, OPTION_YES},
+                                          {NULL, 0, NULL, 0}};
+    static const char *const fields[] = {[OPTION_FROM] = "host", [OPTION_ZEROS] = "zeros"};
+    json_t *body = json_object();
+    bool yes = false;
+    int status = read_options(verb, argc, argv, known, fields, body, &yes);
+    if (status == CLI_OK && (argc - optind != 1 || !id_name_typed(argv[optind]) || json_object_size(body) != 1)) {
+        status = cli_usage(verb, "specify a disk, and either --from HOST or --zeros");
+    }
+    if (status == CLI_OK && !yes) {
+        (void)fprintf(stderr, "The lost blocks of %s and its snapshots are replaced with %s. The guest then reads them without an error.\n",
+                      argv[optind], json_object_get(body, "zeros") != NULL ? "zeros" : "the kept replica's data, which may be older");
+        status = confirm_ask(verb, "replace the lost blocks");
+    }
+    status = status != CLI_OK ? status : call(cli, argv[optind], "/recover-blocks", json_incref(body));
+    json_decref(body);
+    return status;
+}
+
+static int run_release_replica(struct cli *cli, int argc, char **argv)
+{
+    static const char verb[] = "disk release-replica";
+    static const struct option known[] = {{"yes", no_argument, NULL, OPTION_YES}, {NULL, 0, NULL, 0}};
+    static const char *const fields[OPTION_YES] = {NULL};
+    bool yes = false;
+    int status = read_options(verb, argc, argv, known, fields, NULL, &yes);
+    if (status == CLI_OK && (argc - optind != 2 || !id_name_typed(argv[optind]) || !id_name_typed(argv[optind + 1]))) {
+        status = cli_usage(verb, "specify a disk and the host of its kept replica (see `drover disk show DISK`)");
+    }
+    if (status == CLI_OK && !yes) {
+        (void)fprintf(stderr, "The replica of %s on %s is overwritten or removed, although it may hold the only good version of a block.\n",
+                      argv[optind], argv[optind + 1]);
+        status = confirm_ask(verb, "release the replica");
+    }
+    return status != CLI_OK ? status : call(cli, argv[optind], "/release-replica", json_pack("{s:s}", "host", argv[optind + 1]));
+}
+
 static const struct cli_command commands[] = {
     {"create", run_create, "Create a replicated disk",
      "usage: drover disk create NAME SIZE [--copies 1|2] [--on HOST]... [--container]\n"
@@ -422,6 +467,23 @@ static const struct cli_command commands[] = {
      "\n"
      "Overwrites the blocks that `drover disk verify` found to differ. The data is copied from the replica\n"
      "that the VM reads. After a replica move that was never verified, it is copied from the move's source.\n"},
+    {"recover-blocks", run_recover_blocks, "Replace the lost blocks of a disk with older data or zeros",
+     "usage: drover disk recover-blocks DISK --from HOST [--yes]\n"
+     "       drover disk recover-blocks DISK --zeros [--yes]\n"
+     "\n"
+     "Replaces the lost blocks that `drover disk show` lists, also in snapshots, while the VM runs. They\n"
+     "then read without an error, so check the guest's file systems and applications afterwards.\n"
+     "\n"
+     "  --from HOST  Use the kept replica on this host. Its data may be older than the lost data.\n"
+     "  --zeros      Use zeros.\n"
+     "  --yes        Do not ask for confirmation.\n"},
+    {"release-replica", run_release_replica, "Allow a kept replica to be resynced or removed",
+     "usage: drover disk release-replica DISK HOST [--yes]\n"
+     "\n"
+     "A replica is kept while it may hold the only good version of a block. After its release, lost blocks\n"
+     "can no longer be recovered from it.\n"
+     "\n"
+     "  --yes  Do not ask for confirmation.\n"},
     {"snapshot", run_snapshot, "Take or delete a snapshot of a disk",
      "usage: drover disk snapshot DISK [NAME]\n"
      "       drover disk snapshot DISK --delete NAME\n"

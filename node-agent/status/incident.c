@@ -15,6 +15,7 @@ const char *incident_kind_name(enum incident_kind kind)
         [INCIDENT_POWER_FAILURE] = "power_failure",
         [INCIDENT_HOST_DOWN] = "host_down",
         [INCIDENT_VMS_UNAVAILABLE] = "vms_unavailable",
+        [INCIDENT_BLOCKS_LOST] = "blocks_lost",
         [INCIDENT_UPLINK_DOWN] = "uplink_down",
         [INCIDENT_CLUSTER_SHUTDOWN] = "cluster_shutdown",
         [INCIDENT_HOST_FAILING] = "host_failing",

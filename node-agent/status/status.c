@@ -11,6 +11,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "node-agent/status/host_incidents.h"
+#include "node-agent/status/lost_status.h"
 #include "node-agent/status/power_incident.h"
 #include "node-agent/status/status_view.h"
 
@@ -411,6 +412,7 @@ static int collect_all(struct status *status)
     rv = rv != 0 ? rv : collect(status, find_unavailable, AVAILABILITY_FAULTS);
     rv = rv != 0 ? rv : collect(status, host_incidents_uplink, record->n_hosts);
     rv = rv != 0 ? rv : collect(status, host_incidents_failing, record->n_hosts);
+    rv = rv != 0 ? rv : collect(status, lost_status_incident, 1);
     rv = rv != 0 ? rv : collect(status, find_degraded, 1);
     rv = rv != 0 ? rv : collect(status, find_ha_inactive, 1);
     return rv != 0 ? rv : collect(status, find_backup_failed, 1);

@@ -15,7 +15,7 @@
 struct status_view;
 
 /* Three for a host, one for each fault of VMs, and those of the whole cluster. */
-#define STATUS_INCIDENTS_MAX (3 * LIMIT_HOSTS + AVAILABILITY_FAULTS + 5)
+#define STATUS_INCIDENTS_MAX (3 * LIMIT_HOSTS + AVAILABILITY_FAULTS + 6)
 
 enum status_ha {
     STATUS_HA_ACTIVE,

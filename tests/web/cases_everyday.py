@@ -237,6 +237,27 @@ def case_a_device_has_died(c):
         sent(page, "POST disks/web/verify")
 
 
+def case_lost_blocks_are_replaced(c):
+    """The disk stands out with its remedy, and both decisions reach the API."""
+    user = c.hosts[0].ok("user", "add", "anna", "--role", "admin")
+    lost = {"offset": 8192, "bytes": 512, "snapshot": None, "state": "lost", "advice": "no replica is known to have this data"}
+    disk = {"name": "web", "state": "degraded", "size": "20G", "copies_wanted": 2, "lost_blocks": [lost], "lost_range_count": 1,
+            "copies": [{"host": "n1", "state": "current"}, {"host": "n2", "state": "behind", "kept": True}]}
+    with Page(c.hosts[0]) as page:
+        page.first_login(user)
+        page.driver.execute_script(STAND_IN, {"GET disks": {"disks": [disk]}, "POST disks/web/recover-blocks": {}, "POST disks/web/release-replica": {}})
+        go(page, "storage")
+        for text in ("Lost blocks", "512 bytes at offset 8192. No replica is known", "n2: kept"):
+            page.shows(text)
+        for item, button, verb, result in (("Recover lost blocks…", "Replace blocks", "recover-blocks", "are being replaced"),
+                                           ("Release kept replica…", "Release replica", "release-replica", "was released")):
+            page.until("the menu opens", lambda: page.driver.find_element(By.CSS_SELECTOR, "[aria-label='More for web']").click() or True)
+            page.press(item)
+            page.press(button)
+            need(sent(page, f"POST disks/web/{verb}") == {"host": "n2"}, f"{verb} names another source")
+            page.shows(result)
+
+
 def case_storage_is_unlocked(c):
     """A host has booted, and waits for its key."""
     one = c.hosts[0]
@@ -258,4 +279,4 @@ def case_storage_is_unlocked(c):
 
 
 CASES = [case_boot_order_and_drives, case_all_vms_off_and_on_again, case_snapshots_and_copies, case_files_out_of_a_backup, case_a_device_has_died,
-         case_storage_is_unlocked]
+         case_lost_blocks_are_replaced, case_storage_is_unlocked]

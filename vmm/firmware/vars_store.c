@@ -18,6 +18,7 @@
 #include "base/err.h"
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/lost_scan.h"
 #include "base/write_through.h"
 #include "vmm/firmware/flash.h"
 #include "vmm/storage/block_disk.h"
@@ -36,6 +37,7 @@ static const uint8_t variables_guid[16] = {0x8d, 0x2b, 0xf1, 0xff, 0x96, 0x76,
 struct vars_store {
     struct block_disk disk;
     struct write_through writer;
+    bool incoming; /* the guest brings its variables along, so a lost block must not stop its migration */
 };
 
 static int content_judge(const char *path, const char *option, const uint8_t *data,
@@ -212,7 +214,14 @@ int vars_store_read(struct vars_store *store, uint64_t size, uint8_t **ret_data,
         return error_set(err, result, "cannot read --vars %s: %s", store->disk.path,
                          err_text(result));
     }
-    result = content_judge(store->disk.path, "--vars", data, err);
+    uint64_t lost_at = lost_scan(data, size, 0);
+    if (lost_at != LOST_SCAN_NONE && !store->incoming) {
+        return error_set(err, -EIO,
+                         "the UEFI variables in %s have a lost block at offset %" PRIu64 ": restore a backup, or see "
+                         "'drover disk recover-blocks'",
+                         store->disk.path, lost_at);
+    }
+    result = lost_at == 0 ? 0 : content_judge(store->disk.path, "--vars", data, err);
     if (result == 0) {
         *ret_data = TAKE(data);
     }
@@ -243,6 +252,7 @@ int vars_store_open(const char *path, const uint8_t *initial, uint64_t size,
         return size_judge(path, "--vars", &status, err);
     }
     store->disk.fd = store->disk.lock_fd = -1;
+    store->incoming = unlocked;
     result = block_disk_open(&store->disk, path, false, false, err);
     if (result < 0) {
         return speak_of_vars(path, err);

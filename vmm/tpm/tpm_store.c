@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,6 +16,8 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "base/limits.h"
+#include "base/lost_scan.h"
+#include "base/lost_sector.h"
 #include "base/write_through.h"
 #include "proto/machine.h"
 #include "vmm/storage/vars_device.h"
@@ -33,7 +36,8 @@ struct tpm_store {
     int fd;
     struct write_through writer;
     uint64_t offset;
-    uint64_t written; /* how often; 0: not looked yet */
+    uint64_t written;               /* how often; 0: not looked yet */
+    uint64_t lost_at, lost_written; /* a lost sector, and the newest state that it may belong to; 0: none */
 };
 
 static uint64_t get(const uint8_t *at, unsigned bytes)
@@ -63,24 +67,37 @@ static bool is_own(const struct tpm_store *store, const uint8_t *head)
            strncmp((const char *)head + ID_AT, store->id, TPM_ID_SIZE) == 0;
 }
 
+static void note_lost(struct tpm_store *store, const uint8_t *data, size_t size, uint64_t offset, uint64_t written)
+{
+    uint64_t at = lost_scan(data, size, store->offset + offset);
+    if (at != LOST_SCAN_NONE && written > store->lost_written) {
+        store->lost_at = at;
+        store->lost_written = written;
+    }
+}
+
 /* `*ret_written` is 0 if the place holds nothing whole; `*ret_used`: it holds something. */
-static int place_read(const struct tpm_store *store, unsigned place, struct buffer *out, uint64_t *ret_written,
+static int place_read(struct tpm_store *store, unsigned place, struct buffer *out, uint64_t *ret_written,
                       bool *ret_used)
 {
     uint8_t head[HEAD_SIZE];
     *ret_written = 0;
     int rv = read_at(store, place * TPM_STORE_PLACE_SIZE, head, sizeof(head));
+    note_lost(store, head, LOST_SECTOR_BYTES, place * TPM_STORE_PLACE_SIZE, UINT64_MAX); /* the rest is padding */
     *ret_used = rv == 0 && memcmp(head, MAGIC, 8) == 0 && is_own(store, head);
     size_t size = (size_t)get(head + 12, 4);
     if (!*ret_used || get(head + 8, 4) != VERSION || size == 0 || size > DATA_MAX) {
         return rv;
     }
     out->size = 0;
-    rv = buffer_reserve(out, size);
-    rv = rv == 0 ? read_at(store, place * TPM_STORE_PLACE_SIZE + HEAD_SIZE, out->data, size) : rv;
+    size_t whole = (size + LOST_SECTOR_BYTES - 1) / LOST_SECTOR_BYTES * LOST_SECTOR_BYTES;
+    rv = buffer_reserve(out, whole);
+    rv = rv == 0 ? read_at(store, place * TPM_STORE_PLACE_SIZE + HEAD_SIZE, out->data, whole) : rv;
     if (rv == 0 && crc_of(head, out->data, size) == get(head + CRC_AT, 4)) {
         out->size = size;
         *ret_written = get(head + 16, 8);
+    } else if (rv == 0) {
+        note_lost(store, out->data, whole, place * TPM_STORE_PLACE_SIZE + HEAD_SIZE, get(head + 16, 8));
     }
     return rv;
 }
@@ -88,7 +105,7 @@ static int place_read(const struct tpm_store *store, unsigned place, struct buff
 static int find_last(struct tpm_store *store, struct buffer *ret_last, bool *ret_used)
 {
     *ret_used = false;
-    store->written = 0;
+    store->written = store->lost_written = 0;
     for (unsigned place = 0; place < PLACES; place++) {
         CLEANUP(buffer_done) struct buffer data = {0};
         uint64_t written = 0;
@@ -113,6 +130,12 @@ int tpm_store_read(struct tpm_store *store, struct buffer *out, struct error *er
     CLEANUP(buffer_done) struct buffer last = {0};
     bool used = false;
     int rv = find_last(store, &last, &used);
+    if (rv == 0 && store->lost_written > store->written) { /* unlike a torn write, that state was acknowledged */
+        return error_set(err, -EIO,
+                         "the TPM state in %s has a lost block at offset %" PRIu64 ": restore a backup, or see "
+                         "'drover disk recover-blocks'",
+                         store->path, store->lost_at);
+    }
     if (rv == 0 && used && store->written == 0) {
         return error_set(err, DROVER_EMALFORMED,
                          "the TPM state in %s is damaged: roll back to a snapshot or restore a backup. Another "

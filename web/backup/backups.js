@@ -53,7 +53,7 @@ export const askRestore = (name, backups, exists, read, chosen = backups[0]) => 
     title: `Restore ${name} from a backup`, does: 'Restore', cmd: (form) => `drover vm restore ${name} --at '${time(backups.find(({ id }) => String(id) === form.get('backup')).unix_ms)}' --as ${form.get('as') || 'NAME'} --no-start`,
     text: `The VM is created in the stopped state, then its disks are restored.${backups.some((backup) => excludedOf(backup) || backup.excluded_since?.length) ? ' An excluded disk stays unchanged if you replace a VM that has it. Otherwise it is created empty.' : ''}`,
     fields: () => html`<div class="field"><label for="backup">Backup</label><select id="backup" name="backup">${backups.map((backup) => html`
-            <option value=${backup.id} selected=${backup === chosen}>${exact(backup.unix_ms)}, ${bytes(backup.bytes)}${excludedOf(backup) && `, without ${excludedOf(backup)}`}</option>`)}</select></div>
+            <option value=${backup.id} selected=${backup === chosen}>${exact(backup.unix_ms)}, ${bytes(backup.bytes)}${backup.lost_bytes > 0 && ', with lost blocks'}${excludedOf(backup) && `, without ${excludedOf(backup)}`}</option>`)}</select></div>
         <div class="field"><label for="as">Restore as</label><input id="as" name="as" value=${exists ? `${name}-restored` : name} required pattern=${NAME_PATTERN} onInput=${tidyName}
             autocomplete="off" spellcheck="false"/><small>${exists ? `${name} is not changed. To replace it, shut it down and enter its name` : 'Lowercase letters, digits and “-”'}</small></div>`,
     run: async (form) => {
@@ -69,6 +69,7 @@ export const BackupState = ({ backup }) => {
     if (backup.state === 'running' && backup.reason) return html`<${Status} kind="warn">Stalled<//><small>${capital(backup.reason)}</small>`;
     if (backup.state === 'failed') return html`<${Status} kind="crit">Failed<//><small>${capital(backup.reason ?? '')}</small>`;
     if (backup.state !== 'done') return backup.state === 'waiting' ? html`<${Status} kind="off" icon="wait">Queued<//>` : html`<${Status} kind="busy">Running<//> <${Use} percent=${backup.percent} label=${`Backup of ${backup.vm}`}/>`;
+    if (backup.lost_bytes > 0) return html`<${Status} kind="warn">Lost blocks<//><small>Completed, but ${backup.lost_bytes} bytes stay unreadable after a restore</small>`;
     return now() - backup.unix_ms > LATE_MS ? html`<${Status} kind="warn">Overdue<//>` : html`<${Status} kind="ok">Completed<//>`;
 };
 

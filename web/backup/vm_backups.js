@@ -33,7 +33,7 @@ export function VmBackups({ vm, backups, readBackups: read }) {
     return html`<${Card} title="Backups" note=${good.length > 0 && `${good.length} retained`} actions=${actions}>${all.length === 0 ? html`<p class="muted">${none}</p>` : html`<div class="scroll"><table class="folds">
         <thead><tr><th>Recovery point</th><th>Status</th><th class="num">Size</th><th class="wide">Restore test</th><th><span class="sr">Actions</span></th></tr></thead>
         <tbody>${all.map((backup) => html`<tr key=${backup.id}><td><b>${backup.unix_ms > 0 && exact(backup.unix_ms)}</b></td>
-            <td class="wraps">${backup.state === 'done' ? html`<${Status} kind="ok">Completed<//>${excludedOf(backup) && html`<small>Without ${excludedOf(backup)}</small>`}` : html`<${BackupState} backup=${backup}/>`}</td>
+            <td class="wraps">${backup.state === 'done' && !backup.lost_bytes ? html`<${Status} kind="ok">Completed<//>${excludedOf(backup) && html`<small>Without ${excludedOf(backup)}</small>`}` : html`<${BackupState} backup=${backup}/>`}</td>
             <td class="num">${backup.state === 'done' && bytes(backup.bytes)}</td><td class="wide wraps">${backup.state === 'done' && html`<${RestoreTest} proof=${backup.proof}/>`}</td>
             <td class="same">${backup.state === 'done' && may('admin') && html`<button class="btn quiet" data-cmd=${`drover vm restore ${name}`} onClick=${() => askRestore(name, good, true, read, backup)}>Restore…</button>`}</td></tr>`)}</tbody></table></div>`}<//>`;
 }

@@ -93,7 +93,7 @@ export function Strip({ sites }) {
 
 // ---- incidents ----
 
-const PLACES = { replicas_degraded: ['#/storage', 'Storage'], backup_failed: ['#/backups', 'Backups'], vms_unavailable: ['#/vms', 'VMs'] };
+const PLACES = { blocks_lost: ['#/storage', 'Storage'], replicas_degraded: ['#/storage', 'Storage'], backup_failed: ['#/backups', 'Backups'], vms_unavailable: ['#/vms', 'VMs'] };
 // The page on which an incident is dealt with: [href, name].
 export function placeOf({ kind, node, vms }) {
     if (node) return [`#/hosts/${node}`, node];

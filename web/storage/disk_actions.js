@@ -2,6 +2,7 @@
 // What is seldom done with a disk of the cluster's, and its copies.
 import { may, state } from '../api.js';
 import { Menu, html, order, question, statusOfReplica } from '../components.js';
+import { askRecoverBlocks, askRelease, keptHosts } from './lost_blocks.js';
 
 const others = (disk) => state.nodes.filter((node) => !node.witness && node.state === 'up' && !disk.copies.some((copy) => copy.host === node.name));
 
@@ -36,6 +37,8 @@ const ACTIONS = [
     { title: 'Move replica…', verb: 'move', fits: (disk) => others(disk).length > 0 && disk.state !== 'lost', run: askMoveCopy },
     { title: 'Change replica count…', verb: 'replicas', fits: (disk) => disk.state !== 'lost', run: askCopies },
     { title: 'Choose replica…', verb: 'choose-replica', fits: (disk) => may('admin') && ['failed', 'lost'].includes(disk.state), run: askUse },
+    { title: 'Recover lost blocks…', verb: 'recover-blocks', fits: (disk) => may('admin') && disk.lost_range_count > 0, run: askRecoverBlocks },
+    { title: 'Release kept replica…', verb: 'release-replica', fits: (disk) => may('admin') && keptHosts(disk).length > 0, run: askRelease },
 ];
 
 export function DiskMenu({ disk, read }) {

@@ -5,11 +5,12 @@ import { Status, Use, capital, duration, html, statusOfHost, statusOfReplica } f
 import { sizeOf } from '../monitor/metrics.js';
 
 const DISK_STATES = {              // worst first
-    lost: ['crit', 'Lost'], failed: ['crit', 'Failed'], degraded: ['warn', 'Degraded'], importing: ['busy', 'Importing'], restoring: ['busy', 'Restoring'],
+    lost: ['crit', 'Lost'], failed: ['crit', 'Failed'], lostBlocks: ['crit', 'Lost blocks'], degraded: ['warn', 'Degraded'], importing: ['busy', 'Importing'], restoring: ['busy', 'Restoring'],
     making: ['busy', 'Creating'], removing: ['busy', 'Removing'], ready: ['ok', 'Ready'],
 };
-export const rankOfDisk = (disk) => Object.keys(DISK_STATES).indexOf(disk.state);
-const statusOfDisk = (disk) => DISK_STATES[disk.state] ?? ['warn', disk.state];
+const stateOf = (disk) => (disk.state === 'degraded' && disk.lost_range_count > 0 ? 'lostBlocks' : disk.state);
+export const rankOfDisk = (disk) => Object.keys(DISK_STATES).indexOf(stateOf(disk));
+const statusOfDisk = (disk) => DISK_STATES[stateOf(disk)] ?? ['warn', disk.state];
 const isResyncing = (copy) => copy.state === 'filling' && copy.behind_bytes > 0;
 const percentOf = (disk, copy) => Math.max(0, 100 * (1 - copy.behind_bytes / sizeOf(disk.size)));
 
@@ -17,7 +18,7 @@ const percentOf = (disk, copy) => Math.max(0, 100 * (1 - copy.behind_bytes / siz
 const downHostOf = (copy) => state.nodes.find((node) => node.name === copy.host && ['suspect', 'dead', 'off'].includes(node.state));
 
 // Its state changes without an event.
-export const isChanging = (disk) => Boolean(disk.task || disk.replica_move || disk.compared?.under_way || disk.copies.some((copy) => copy.state === 'filling'));
+export const isChanging = (disk) => Boolean(disk.task || disk.lost_blocks?.some((range) => range.state !== 'lost') || disk.replica_move || disk.compared?.under_way || disk.copies.some((copy) => copy.state === 'filling'));
 
 export function IsDisk({ disk }) {
     const [kind, name] = statusOfDisk(disk);
@@ -48,7 +49,7 @@ export const Replicas = ({ disk }) => html`<div class="row">${disk.copies.map((c
 export function statusOfDisks(disks) {
     const inSync = (disk) => disk.copies.filter((copy) => copy.state === 'current' && !downHostOf(copy)).length;
     const [disk] = [...disks].sort((a, b) => rankOfDisk(a) - rankOfDisk(b) || inSync(a) - inSync(b)), copy = disk.copies.find(isResyncing);
-    if (!['ready', 'degraded'].includes(disk.state)) return statusOfDisk(disk);
+    if (!['ready', 'degraded'].includes(stateOf(disk))) return statusOfDisk(disk);
     if (copy) return ['warn', `Resyncing ${Math.floor(percentOf(disk, copy))}%`];
     if (disk.state === 'ready' && inSync(disk) < disk.copies_wanted) return ['warn', `${inSync(disk)}/${disk.copies_wanted} available`];
     if (disk.state === 'ready' && disk.copies_wanted === 1) return ['off', '1 replica'];

@@ -4,6 +4,7 @@ import { useEffect, useState } from '../vendor/hooks.js';
 import { ask, may, state } from '../api.js';
 import { Bin } from './bin.js';
 import { DiskMenu } from './disk_actions.js';
+import { LostBlocks } from './lost_blocks.js';
 import { AddFile, Adding } from '../image/images.js';
 import { DiskProgress, IsDisk, Replicas, isChanging, rankOfDisk } from './replicas.js';
 import { Head, IsHost, Note, Reading, Status, Use, bytes, capital, count, day, html, order, plain, question, say, size, useAnswer, useCluster, useFilter, useRead } from '../components.js';
@@ -60,7 +61,7 @@ function Disks({ disks, read }) {
     const { shown, field, rest } = useFilter([...disks].sort((a, b) => rankOfDisk(a) - rankOfDisk(b) || Number(differs(b)) - Number(differs(a))), (disk) => `${disk.name} ${disk.vm ?? ''} ${disk.state}`, 'Disk, VM, state');
     return html`<section class="card"><header><h2>Disks</h2></header>${disks.length === 0 ? html`<p class="muted">No disks. Disks are created with their VM.</p>` : html`${field}<div class="scroll"><table class="folds">
         <thead><tr><th>Disk</th><th>Status</th><th class="num">Size</th><th>VM</th><th class="wide">Replicas</th><th><span class="sr">Actions</span></th></tr></thead><tbody>${shown.map((disk) => html`<tr key=${disk.name}>
-            <td><b>${disk.name}</b></td><td class="wraps"><${IsDisk} disk=${disk}/>${disk.reason && html`<small>${capital(disk.reason)}</small>`}<${DiskProgress} disk=${disk}/>
+            <td><b>${disk.name}</b></td><td class="wraps"><${IsDisk} disk=${disk}/>${disk.reason && html`<small>${capital(disk.reason)}</small>`}<${LostBlocks} disk=${disk}/><${DiskProgress} disk=${disk}/>
                 ${differs(disk) && html`<div><${Status} kind="warn">Replicas differ<//></div>`}${disk.compared?.under_way && html`
                 <div><${Use} percent=${disk.compared.percent} label=${`Verification of ${disk.name}`}/><small>Verifying replicas</small></div>`}</td>
             <td class="num">${size(disk.size)}</td><td>${disk.vm && html`<a href=${'#/vms/' + disk.vm}>${disk.vm}</a>`}</td><td class="wide"><${Replicas} disk=${disk}/></td>

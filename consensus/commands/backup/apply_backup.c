@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/formats/share.h"
+#include "consensus/commands/backup/apply_backup_lost.h"
 #include "consensus/commands/backup/apply_backup_policy.h"
 #include "consensus/commands/backup/apply_backup_search.h"
 #include "consensus/commands/auth/apply_secrets.h"
@@ -437,6 +438,7 @@ static int end_done(struct apply_step *step, Drover__BackupRecord *backup, const
         step_event(step, EVENT_BACKUP_DONE, STEP_SUBJECT(.host_id = backup->host_id, .vm_id = backup->vm_id),
                    .vm = backup->spec->name, .location = backup->folder);
     }
+    apply_backup_lost_report(step, backup);
     return rv;
 }
 
@@ -575,6 +577,7 @@ int apply_backup_word(struct apply_step *step, const Drover__BackupWord *order)
     backup->permille = order->permille <= PERMILLE_MAX ? order->permille : PERMILLE_MAX;
     step_set_string(step, &backup->incarnation, order->incarnation);
     take_progress(step, backup, before);
+    apply_backup_lost_collect(step, backup);
     if (order->state == DROVER__BACKUP_STATE__BACKUP_STATE_RUNNING) {
         backup->unix_ms = moment_of(step, backup);
         return step->no_memory ? -ENOMEM : 0;

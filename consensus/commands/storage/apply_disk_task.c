@@ -6,6 +6,7 @@
 #include "consensus/commands/storage/apply_disk_task.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "consensus/commands/backup/apply_backup.h"
+#include "consensus/commands/backup/apply_backup_lost.h"
 #include "consensus/commands/host/host_check.h"
 #include "consensus/commands/step/step_task.h"
 #include "consensus/commands/storage/apply_disk.h"
@@ -105,6 +107,12 @@ static int check_begin(struct apply_step *step, const Drover__DiskRecord *disk,
                            fills ? "disk '%s' has no source image"
                                  : "disk '%s' has not been created from its image yet: wait until it is ready",
                            disk->name);
+    }
+    if (rv == 0 && order->kind == DROVER__DISK_TASK_KIND__DISK_TASK_KIND_EXPORT && disk->lost != NULL) {
+        return step_refuse(step, DROVER_EWRONGSTATE, "disk_has_lost_blocks",
+                           "cannot export disk '%s': it has a lost block at offset %" PRIu64 "; replace it first "
+                           "('drover disk recover-blocks')",
+                           disk->name, disk->lost->ranges[0]->offset);
     }
     if (rv == 0 && choose(step, disk, 0) == 0) {
         rv = step_refuse(step, DROVER_EWRONGSTATE, "no_current_replica",
@@ -250,6 +258,7 @@ static int end_task(struct apply_step *step, uint64_t disk_id, const char *error
     }
     disk->image_id = 0;
     disk->receiving = false;
+    apply_backup_lost_restore(step, disk);
     record_free(disk->backup);
     disk->backup = NULL;
     return apply_image_release(step, image_id, disk_id);

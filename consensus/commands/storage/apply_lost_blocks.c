@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/lost_sector.h"
+#include "consensus/commands/backup/apply_backup_lost.h"
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/host/host_check.h"
 #include "consensus/commands/step/step.h"
@@ -64,8 +65,8 @@ static int check_report(struct apply_step *step, const Drover__DiskRecord *disk,
     bool decides = (open_id == 0 || open_id == order->host_id) && (vm == NULL || vm->migration == NULL);
     return snapshot != NULL || decides || !has_finding(order, FINDING(UNREADABLE))
                ? 0
-               : step_refuse(step, DROVER_ECONFLICT, "replica_not_authoritative",
-                             "disk '%s' is in use on another host", disk->name);
+               : step_refuse(step, DROVER_ECONFLICT, "replica_not_authoritative", "disk '%s' is in use on another host",
+                             disk->name);
 }
 
 /* A replica that a resync has not filled that far has nothing to lose, and goes on. */
@@ -113,37 +114,6 @@ static bool is_known(const Drover__DiskRecord *disk, const Drover__BlockFinding 
     return known;
 }
 
-static int add_range(Drover__LostBlocks **list, const Drover__LostRange *range)
-{
-    static const Drover__LostBlocks none = DROVER__LOST_BLOCKS__INIT;
-    *list = *list != NULL ? *list : record_copy(&none);
-    Drover__LostRange **larger =
-        *list != NULL ? realloc((*list)->ranges, ((*list)->n_ranges + 1) * sizeof(Drover__LostRange *)) : NULL;
-    if (larger == NULL) {
-        return -ENOMEM;
-    }
-    (*list)->ranges = larger;
-    larger[(*list)->n_ranges] = record_copy(range);
-    if (larger[(*list)->n_ranges] == NULL) {
-        return -ENOMEM;
-    }
-    (*list)->n_ranges++;
-    return 0;
-}
-
-/* Ranges that were lost at different times have no common source. */
-static void absorb_overlaps(Drover__LostBlocks *list, Drover__LostRange *range)
-{
-    for (Drover__LostRange *old; (old = lost_blocks_find(list, range->offset, range->bytes)) != NULL;) {
-        uint64_t end = range->offset + range->bytes, old_end = old->offset + old->bytes;
-        range->offset = old->offset < range->offset ? old->offset : range->offset;
-        range->bytes = (old_end > end ? old_end : end) - range->offset;
-        range->source_snapshot_id = old->source_snapshot_id == range->source_snapshot_id ? old->source_snapshot_id : 0;
-        range->source_host_id = 0;
-        lost_record_remove(list, old);
-    }
-}
-
 /* Beyond the limit a block stays unreadable, and the other replicas are kept all the same. */
 static int record_loss(struct report *report, const Drover__BlockFinding *finding)
 {
@@ -169,8 +139,7 @@ static int record_loss(struct report *report, const Drover__BlockFinding *findin
     range.unmarked_host_id = report->order->host_id;
     range.source_snapshot_id = finding->same_snapshot_id;
     range.source_host_id = report->in_sync_id;
-    absorb_overlaps(*report->list, &range);
-    return add_range(report->list, &range);
+    return lost_record_add(report->list, &range);
 }
 
 static int add_host(uint64_t **ids, size_t *count, uint64_t host_id)
@@ -237,7 +206,8 @@ int apply_lost_blocks_report(struct apply_step *step, const Drover__DiskBlocksRe
     }
     int rv = host_check_speaker(step, order->host_id, order->incarnation);
     rv = rv != 0 ? rv : check_report(step, before, order);
-    struct report report = {.step = step, .order = order, .disk = rv == 0 ? step_disk_edit(step, order->disk_id) : NULL};
+    struct report report = {
+        .step = step, .order = order, .disk = rv == 0 ? step_disk_edit(step, order->disk_id) : NULL};
     if (report.disk == NULL) {
         return rv != 0 ? rv : -ENOMEM;
     }
@@ -251,6 +221,7 @@ int apply_lost_blocks_report(struct apply_step *step, const Drover__DiskBlocksRe
         }
     }
     tell(&report);
+    apply_backup_lost_follow(step, report.disk);
     step_disk_settle(step, report.disk);
     return rv;
 }
@@ -261,10 +232,11 @@ static int check_kept(struct apply_step *step, const Drover__DiskRecord *disk, u
 {
     char name[STEP_NAME_SIZE];
     const Drover__DiskCopy *copy = disk_copy(disk, host_id);
-    return copy != NULL && copy->kept ? 0
-                                      : step_refuse(step, DROVER_ENOTFOUND, "replica_not_kept",
-                                                    "host %s has no kept replica of disk '%s': see 'drover disk show %s'",
-                                                    step_host_name(step, host_id, name), disk->name, disk->name);
+    return copy != NULL && copy->kept
+               ? 0
+               : step_refuse(step, DROVER_ENOTFOUND, "replica_not_kept",
+                             "host %s has no kept replica of disk '%s': see 'drover disk show %s'",
+                             step_host_name(step, host_id, name), disk->name, disk->name);
 }
 
 int apply_lost_blocks_recover(struct apply_step *step, const Drover__DiskBlocksRecover *order)

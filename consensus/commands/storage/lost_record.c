@@ -2,6 +2,7 @@
 #include "consensus/commands/storage/lost_record.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/cleanup.h"
@@ -44,6 +45,38 @@ void lost_record_remove(Drover__LostBlocks *list, Drover__LostRange *range)
     }
     list->n_ranges = count;
     record_free(range);
+}
+
+/* Ranges that were lost at different times have no common source. */
+static void absorb_overlaps(Drover__LostBlocks *list, Drover__LostRange *range)
+{
+    for (Drover__LostRange *old; (old = lost_blocks_find(list, range->offset, range->bytes)) != NULL;) {
+        uint64_t end = range->offset + range->bytes, old_end = old->offset + old->bytes;
+        range->offset = old->offset < range->offset ? old->offset : range->offset;
+        range->bytes = (old_end > end ? old_end : end) - range->offset;
+        range->source_snapshot_id = old->source_snapshot_id == range->source_snapshot_id ? old->source_snapshot_id : 0;
+        range->source_host_id = 0;
+        lost_record_remove(list, old);
+    }
+}
+
+int lost_record_add(Drover__LostBlocks **list, Drover__LostRange *range)
+{
+    static const Drover__LostBlocks none = DROVER__LOST_BLOCKS__INIT;
+    absorb_overlaps(*list, range);
+    *list = *list != NULL ? *list : record_copy(&none);
+    Drover__LostRange **larger =
+        *list != NULL ? realloc((*list)->ranges, ((*list)->n_ranges + 1) * sizeof(Drover__LostRange *)) : NULL;
+    if (larger == NULL) {
+        return -ENOMEM;
+    }
+    (*list)->ranges = larger;
+    larger[(*list)->n_ranges] = record_copy(range);
+    if (larger[(*list)->n_ranges] == NULL) {
+        return -ENOMEM;
+    }
+    (*list)->n_ranges++;
+    return 0;
 }
 
 static size_t without(uint64_t *ids, size_t count, uint64_t id)

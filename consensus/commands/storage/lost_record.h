@@ -14,6 +14,8 @@ struct apply_step;
 Drover__LostBlocks **lost_record_list(Drover__DiskRecord *disk, uint64_t snapshot_id);
 /* Replaces `*list` for a volume that begins with the data of one that has `from`. Either may be NULL. */
 void lost_record_inherit(struct apply_step *step, Drover__LostBlocks **list, const Drover__LostBlocks *from);
+/* Widens `range` by those that it overlaps, and replaces them with a copy of it. -ENOMEM */
+int lost_record_add(Drover__LostBlocks **list, Drover__LostRange *range);
 /* The list stays, even if it is empty, until lost_record_follow(). */
 void lost_record_remove(Drover__LostBlocks *list, Drover__LostRange *range);
 /* Drops what the host has found in this range. */

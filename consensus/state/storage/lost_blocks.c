@@ -20,6 +20,15 @@ bool lost_blocks_any(const Drover__DiskRecord *disk)
     return any;
 }
 
+uint64_t lost_blocks_bytes(const Drover__LostBlocks *lost)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; lost != NULL && i < lost->n_ranges; i++) {
+        bytes += lost->ranges[i]->bytes;
+    }
+    return bytes;
+}
+
 Drover__LostRange *lost_blocks_find(const Drover__LostBlocks *lost, uint64_t offset, uint64_t bytes)
 {
     for (size_t i = 0; lost != NULL && i < lost->n_ranges; i++) {

@@ -32,6 +32,8 @@ struct lost_source {
 const Drover__LostBlocks *lost_blocks_of(const Drover__DiskRecord *disk, uint64_t snapshot_id);
 /* In the disk or in any of its snapshots. */
 bool lost_blocks_any(const Drover__DiskRecord *disk);
+/* `lost` may be NULL. */
+uint64_t lost_blocks_bytes(const Drover__LostBlocks *lost);
 /* The first range that overlaps these bytes; NULL: none. `lost` may be NULL. */
 Drover__LostRange *lost_blocks_find(const Drover__LostBlocks *lost, uint64_t offset, uint64_t bytes);
 bool lost_blocks_is_marked(const Drover__LostRange *range, uint64_t host_id);

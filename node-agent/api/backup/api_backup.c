@@ -32,6 +32,7 @@
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_secret.h"
 #include "node-agent/api/core/api_shared.h"
+#include "node-agent/api/json/json_lost.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/storage/api_disk.h"
 #include "node-agent/api/vm/api_describe.h"
@@ -87,12 +88,13 @@ static json_t *backup_json(const struct api_call *call, const Drover__BackupReco
     bool stalled = backup_is_held(cluster_state_view(api_state(call)), backup) &&
                    api_status_host_is_down(call, cluster_state_host(api_state(call), backup->host_id));
     const char *reason = stalled ? "its host is not responding" : backup->cancel_wanted ? backup->problem : api_permissions_backup_text(call, backup->problem);
-    return json_pack("{s:I, s:s, s:I, s:b, s:I, s:s, s:b, s:o, s:I, s:I, s:s?, s:s, s:i, s:I, s:I, s:I, s:o?, s:o, s:o}", "id", (json_int_t)backup->backup_id,
+    json_t *object = json_pack("{s:I, s:s, s:I, s:b, s:I, s:s, s:b, s:o, s:I, s:I, s:s?, s:s, s:i, s:I, s:I, s:I, s:o?, s:o, s:o}", "id", (json_int_t)backup->backup_id,
                      "vm", backup->spec->name, "vm_id", (json_int_t)backup->vm_id, "vm_deleted", deleted, "removed_unix_ms", (json_int_t)backup->removed_unix_ms, "state", state_text(backup), "cancelled", cancelled, "reason", json_text(reason), "unix_ms",
                      (json_int_t)backup->unix_ms, "ended_unix_ms", (json_int_t)backup->ended_unix_ms, "host", host, "folder",
                      api_permissions_limited(call) ? SOME_PLACE : backup->folder, "percent", (int)(backup->permille / 10), "bytes", (json_int_t)size_bytes, "read_bytes",
                      (json_int_t)backup->read_bytes, "added_bytes", (json_int_t)backup->added_bytes, "proof", proof_json(call, backup),
                      "excluded_disks", api_excluded_disks_json(backup, vm), "excluded_since", api_excluded_disks_since_json(backup, vm));
+    return json_lost_add_backup(object, backup);
 }
 
 /* NULL: none. */

@@ -8,6 +8,7 @@
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_shared.h"
+#include "node-agent/api/json/json_lost.h"
 
 static const char *what_text(enum restore_plan_what what)
 {
@@ -29,16 +30,18 @@ static json_t *vm_json(const struct restore_plan_vm *entry)
 {
     const Drover__BackupRecord *backup = entry->backup;
     bool taken = backup != NULL && entry->what != RESTORE_PLAN_STAYS;
-    return json_pack("{s:s, s:s, s:o, s:o, s:I, s:i, s:b, s:b, s:b, s:o, s:o, s:o}", "vm",
-                     backup != NULL ? backup->spec->name : entry->vm->spec->name, "what", what_text(entry->what),
-                     "backup", taken ? json_integer((json_int_t)backup->backup_id) : json_null(), "unix_ms",
-                     taken ? json_integer((json_int_t)backup->unix_ms) : json_null(), "data_bytes",
-                     (json_int_t)(taken ? restore_plan_data(backup) : 0), "start_order",
-                     (int)(taken ? backup->spec->start_order : 0), "start", starts(entry), "runs",
-                     entry->vm != NULL && entry->vm->owner_host_id != 0, "fits",
-                     entry->what != RESTORE_PLAN_COMES || entry->fits, "reason", json_text(entry->why),
-                     "excluded_disks", taken ? api_excluded_disks_json(backup, entry->vm) : json_array(),
-                     "excluded_since", taken ? api_excluded_disks_since_json(backup, entry->vm) : json_array());
+    json_t *object =
+        json_pack("{s:s, s:s, s:o, s:o, s:I, s:i, s:b, s:b, s:b, s:o, s:o, s:o}", "vm",
+                  backup != NULL ? backup->spec->name : entry->vm->spec->name, "what", what_text(entry->what), "backup",
+                  taken ? json_integer((json_int_t)backup->backup_id) : json_null(), "unix_ms",
+                  taken ? json_integer((json_int_t)backup->unix_ms) : json_null(), "data_bytes",
+                  (json_int_t)(taken ? restore_plan_data(backup) : 0), "start_order",
+                  (int)(taken ? backup->spec->start_order : 0), "start", starts(entry), "runs",
+                  entry->vm != NULL && entry->vm->owner_host_id != 0, "fits",
+                  entry->what != RESTORE_PLAN_COMES || entry->fits, "reason", json_text(entry->why), "excluded_disks",
+                  taken ? api_excluded_disks_json(backup, entry->vm) : json_array(), "excluded_since",
+                  taken ? api_excluded_disks_since_json(backup, entry->vm) : json_array());
+    return json_lost_add_backup(object, taken ? backup : NULL);
 }
 
 /* What a host's disks really take, which the leader sees. */

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/storage/lost_blocks.h"
 #include "node-agent/api/auth/api_permissions.h"
 #include "node-agent/api/cluster/cluster_handlers.h"
 #include "node-agent/api/core/api_call.h"
@@ -209,6 +210,22 @@ static void add_told(struct buffer *out, const struct api_call *call)
 
 /* ---- storage and backups ---- */
 
+static void add_lost_blocks(struct buffer *out, const struct api_call *call)
+{
+    const Drover__ClusterState *view = cluster_state_view(api_state(call));
+    describe(out, "drover_disk_lost_bytes", "Size of the lost blocks of a disk and its snapshots; absent if there are none.");
+    for (size_t i = 0; i < view->n_disks; i++) {
+        const Drover__DiskRecord *disk = view->disks[i];
+        uint64_t bytes = lost_blocks_bytes(disk->lost);
+        for (size_t k = 0; k < disk->n_snapshots; k++) {
+            bytes += lost_blocks_bytes(disk->snapshots[k]->lost);
+        }
+        if (bytes != 0 && disk->bin_id == 0 && api_permissions_sees(call, disk->vm_id)) {
+            (void)buffer_printf(out, "drover_disk_lost_bytes{disk=\"%s\"} %" PRIu64 "\n", disk->name, bytes);
+        }
+    }
+}
+
 static void add_storage(struct buffer *out, const struct api_call *call)
 {
     const struct api_core *core = call->core;
@@ -287,6 +304,7 @@ void api_metrics_show(struct api_call *call)
     }
     add_vms(&out, call);
     add_told(&out, call);
+    add_lost_blocks(&out, call);
     add_backups(&out, call);
     api_finish_data(call, 200, out.data, out.size);
 }

@@ -11,6 +11,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "node-agent/api/auth/api_permissions.h"
 #include "node-agent/api/core/api_call.h"
@@ -18,6 +19,7 @@
 #include "node-agent/api/core/api_list.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_shared.h"
+#include "node-agent/api/json/json_lost.h"
 #include "node-agent/api/json/json_move.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/storage/api_disk.h"
@@ -52,7 +54,7 @@ static const char *copy_text(const Drover__DiskRecord *disk, const Drover__DiskC
     case DROVER__COPY_STATE__COPY_STATE_FILLING:
         return "filling";
     default:
-        return "removing";
+        return copy->kept ? "kept" : "removing";
     }
 }
 
@@ -135,6 +137,11 @@ static const char *disk_text(const struct cluster_state *state, const Drover__Di
                        disk->name);
         return "lost";
     }
+    if (lost_blocks_any(disk)) {
+        (void)snprintf(ret_why, ERROR_TEXT_SIZE, "%s has lost blocks, which cannot be read",
+                       disk->lost != NULL ? "the disk" : "a snapshot of the disk");
+        return "degraded";
+    }
     const Drover__HostRecord *unsound = disk_unsound_host(cluster_state_view(state), disk);
     if (unsound != NULL) {
         (void)snprintf(ret_why, ERROR_TEXT_SIZE,
@@ -167,12 +174,12 @@ static json_t *copy_json(const struct api_call *call, const Drover__DiskRecord *
             ? core->backend->disk_observed(core->owner, disk->disk_id, copy->host_id)
             : NULL;
     const Drover__DiskStatus *shown = seen != NULL ? seen : &nothing;
-    return json_pack("{s:s?, s:s, s:b, s:o, s:I, s:b, s:I, s:I, s:I, s:o}", "host",
+    return json_pack("{s:s?, s:s, s:b, s:o, s:I, s:b, s:I, s:I, s:I, s:o, s:b}", "host",
                      json_host_name(api_state(call), copy->host_id), "state", copy_text(disk, copy), "half_filled", copy->half_filled, "why",
                      json_text(LEGACY_REASON(copy->why)), "since_unix_ms", (json_int_t)copy->changed_unix_ms,
                      "seen", seen != NULL, "behind_bytes", (json_int_t)shown->behind_bytes,
                      "bytes_per_second", (json_int_t)shown->rate, "used_bytes",
-                     (json_int_t)shown->used_bytes, "text", json_text(shown->text));
+                     (json_int_t)shown->used_bytes, "text", json_text(shown->text), "kept", copy->kept);
 }
 
 /* Both copies, with each other. */
@@ -246,13 +253,14 @@ static json_t *disk_json(const struct api_call *call, const Drover__DiskRecord *
     json_size_text(disk->size_bytes, size);
     json_t *compared = compared_json(call, disk);
     const char *text = disk_text(state, disk, why);
-    return json_pack("{s:s, s:I, s:s, s:s, s:o, s:s?, s:i, s:o, s:I, s:s, s:o, s:o, s:o, s:b, s:b}", "name", disk->name, "id",
+    json_t *object = json_pack("{s:s, s:I, s:s, s:s, s:o, s:s?, s:i, s:o, s:I, s:s, s:o, s:o, s:o, s:b, s:b}", "name", disk->name, "id",
                      (json_int_t)disk->disk_id, "size", size, "state", text, "reason",
                      fault_json(call, disk, why), "vm", vm != NULL ? vm->spec->name : NULL, "copies_wanted",
                      (int)(gains_replica(disk) ? DISK_COPIES_MAX : disk->copies_wanted), "copies", copies, "created_unix_ms",
                      (json_int_t)disk->created_unix_ms, "uid", disk->uid, "compared", compared, "task",
                      task_json(call, disk), "replica_move", json_move(disk, state), "make_before_break",
                      makes_before_break(state, disk, vm), "container", disk->container);
+    return json_lost_add_disk(object, cluster_state_view(state), disk);
 }
 
 static int by_name(const void *left, const void *right)
@@ -733,5 +741,61 @@ void api_disk_mend(struct api_call *call)
     order.disk_id = disk->disk_id;
     command.what_case = DROVER__COMMAND__WHAT_DISK_MEND;
     command.disk_mend = &order;
+    api_propose(call, &command, api_disk_answer);
+}
+
+/* ---- lost blocks ------------------------------------------------------------------- */
+
+/* Ends the reader, and finds the disk and the host (NULL: none). False: the call has been answered. */
+static bool find_replica(struct api_call *call, struct json_reader *reader, const char *name, uint64_t *ret_host_id,
+                         struct error *err)
+{
+    int rv = json_reader_end(reader);
+    const Drover__HostRecord *host = rv == 0 && name != NULL ? find_host(call, "host", name, err) : NULL;
+    if (rv != 0 || (name != NULL && host == NULL)) {
+        api_fail_err(call, err);
+        return false;
+    }
+    *ret_host_id = host != NULL ? host->host_id : 0;
+    return named(call) != NULL;
+}
+
+void api_disk_recover_blocks(struct api_call *call)
+{
+    struct error err = {0};
+    struct json_reader reader;
+    Drover__DiskBlocksRecover order = DROVER__DISK_BLOCKS_RECOVER__INIT;
+    api_reader_init(&reader, call, &err);
+    const char *name = json_reader_text(&reader, "host", "");
+    order.zeros = json_reader_bool(&reader, "zeros", false);
+    if (!find_replica(call, &reader, name[0] != '\0' ? name : NULL, &order.host_id, &err)) {
+        return;
+    }
+    if (order.zeros == (order.host_id != 0)) {
+        api_refuse(call, DROVER_EBADINPUT, "block_source_invalid",
+                   "specify either 'host', which has a kept replica, or 'zeros'");
+        return;
+    }
+    Drover__Command command = DROVER__COMMAND__INIT;
+    order.disk_id = call->subject_id;
+    command.what_case = DROVER__COMMAND__WHAT_DISK_BLOCKS_RECOVER;
+    command.disk_blocks_recover = &order;
+    api_propose(call, &command, api_disk_answer);
+}
+
+void api_disk_release_replica(struct api_call *call)
+{
+    struct error err = {0};
+    struct json_reader reader;
+    Drover__DiskRelease order = DROVER__DISK_RELEASE__INIT;
+    api_reader_init(&reader, call, &err);
+    json_reader_require(&reader, "host");
+    if (!find_replica(call, &reader, json_reader_text(&reader, "host", ""), &order.host_id, &err)) {
+        return;
+    }
+    Drover__Command command = DROVER__COMMAND__INIT;
+    order.disk_id = call->subject_id;
+    command.what_case = DROVER__COMMAND__WHAT_DISK_RELEASE;
+    command.disk_release = &order;
     api_propose(call, &command, api_disk_answer);
 }

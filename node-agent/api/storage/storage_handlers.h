@@ -25,6 +25,8 @@ void api_disk_grow(struct api_call *call);
 void api_disk_move(struct api_call *call);
 void api_disk_copies(struct api_call *call);
 void api_disk_use(struct api_call *call);
+void api_disk_recover_blocks(struct api_call *call);
+void api_disk_release_replica(struct api_call *call);
 void api_disk_verify(struct api_call *call);
 void api_disk_mend(struct api_call *call);
 void api_disk_answer(struct api_call *call, uint64_t result_id);

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "consensus/state/backup/backup_lost.h"
 #include "node-agent/decide/backup/backup_schedule.h"
 #include "node-agent/decide/backup/repository_check.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
@@ -80,7 +81,8 @@ static void fill_then(const Drover__ClusterState *record, const Drover__BackupRe
     for (size_t i = 0; i < all.count; i++) {
         for (size_t k = 0; k < task->now.count; k++) {
             if (all.volumes[i].place == task->now.volumes[k].place &&
-                strcmp(all.volumes[i].disk_uid, task->now.volumes[k].disk_uid) == 0) {
+                strcmp(all.volumes[i].disk_uid, task->now.volumes[k].disk_uid) == 0 &&
+                backup_lost_may_reuse(backup->disks[k], last->disks[i])) {
                 task->then.volumes[task->then.count++] = all.volumes[i];
             }
         }

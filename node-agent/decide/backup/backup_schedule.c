@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "base/cleanup.h"
+#include "consensus/state/backup/backup_lost.h"
 #include "consensus/state/backup/backup_policy.h"
 
 #define MINUTE_MS     (UINT64_C(60) * 1000)
@@ -246,7 +247,7 @@ size_t backup_schedule_gone(const Drover__ClusterState *record, const Drover__Ba
         kept |= retains(&days, other->unix_ms, current.days, recorded.days, age);
         kept |= retains(&weeks, other->unix_ms, current.weeks, recorded.weeks, age / WEEK_DAYS);
         kept |= retains(&months, other->unix_ms, current.months, recorded.months, age / MONTH_DAYS);
-        if (!kept) {
+        if (!kept && !backup_lost_is_last_intact(record, other)) {
             put_first(ret_ids, &count, other->backup_id);
         }
     }
@@ -343,7 +344,7 @@ static bool is_over(const Drover__ClusterState *record, size_t position, const s
     bool months = age / MONTH_DAYS >= rules.months ||
                   (age_ms >= rules.months * YEAR_MS / 12 && has_passed(&since->months, rules.months, unix_ms));
     return (days || !is_last(record, position, day_of)) && (weeks || !is_last(record, position, week_of)) &&
-           (months || !is_last(record, position, month_of));
+           (months || !is_last(record, position, month_of)) && !backup_lost_is_last_intact(record, backup);
 }
 
 static void count_night(struct since *since, const Drover__BackupRecord *backup)

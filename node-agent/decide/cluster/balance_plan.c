@@ -98,7 +98,11 @@ static bool is_calm(const struct cluster_state *state, const struct placement_vi
         return false;
     }
     for (size_t i = 0; i < record->n_disks; i++) {
-        if (record->disks[i]->n_copies > record->disks[i]->copies_wanted && !record->disks[i]->removing) {
+        size_t count = 0;
+        for (size_t k = 0; k < record->disks[i]->n_copies; k++) {
+            count += !record->disks[i]->copies[k]->kept; /* a kept replica may stay for good */
+        }
+        if (count > record->disks[i]->copies_wanted && !record->disks[i]->removing) {
             SAY(ret_why, "an old replica of disk '%s' is being removed", record->disks[i]->name);
             return false;
         }

@@ -17,6 +17,9 @@
 #define ENDS_MAX    3
 #define SUBJECT_MAX 100u
 
+#define BLOCKS_LOST      "disk.blocks_lost"
+#define BLOCKS_RECOVERED "disk.blocks_recovered"
+
 /* What somebody must see to, or would ask about the next day, and what ends it. docs/reference/events.md has all kinds. */
 static const struct trouble {
     const char *kind;
@@ -64,6 +67,7 @@ static const struct trouble {
     {"disk.move_slow", {NULL}, false},
     {"disk.source_saved", {NULL}, false},
     {"disk.lost", {NULL}, false},
+    {BLOCKS_LOST, {BLOCKS_RECOVERED}, false},
     {"disk.unreadable", {NULL}, false},
     {"backup.failed", {"backup.done"}, false},
     {"backup.removed", {"backup.kept"}, false},
@@ -168,8 +172,8 @@ static bool is_end(const Drover__ClusterState *record, size_t position, const st
     if (strcmp(event->kind, HEALTH_WELL) == 0) {
         return true; /* each ends a warning of its own, which a host may have several of, and for longer than events are kept */
     }
-    if (strcmp(event->kind, "ups.on_mains") == 0) {
-        return true; /* the same for each UPS */
+    if (strcmp(event->kind, "ups.on_mains") == 0 || strcmp(event->kind, BLOCKS_RECOVERED) == 0) {
+        return true; /* the same for each UPS, and for each disk */
     }
     for (size_t t = 0; t < TROUBLES; t++) {
         if (!since->happened[t] || !ends(&troubles[t], event->kind)) {

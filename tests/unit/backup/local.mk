@@ -28,6 +28,10 @@ tests_unit_backup_test_file_reply_SOURCES = tests/unit/backup/test_file_reply.c 
 tests_unit_backup_test_file_reply_CPPFLAGS = $(AM_CPPFLAGS) $(JANSSON_CFLAGS)
 tests_unit_backup_test_file_reply_LDADD = backup/libbackup.a base/libbase.a $(JANSSON_LIBS) $(UNIT_LIBS)
 
+check_PROGRAMS += tests/unit/backup/test_overlay
+tests_unit_backup_test_overlay_SOURCES = tests/unit/backup/test_overlay.c tests/unit/support/unit.h
+tests_unit_backup_test_overlay_LDADD = $(tests_unit_backup_test_live_disk_LDADD)
+
 check_PROGRAMS += tests/unit/backup/test_live_disk
 tests_unit_backup_test_live_disk_SOURCES = tests/unit/backup/test_live_disk.c tests/unit/support/unit.h
 tests_unit_backup_test_live_disk_LDADD = backup/libbackup.a proto/libproto.a base/libbase.a $(JANSSON_LIBS) \

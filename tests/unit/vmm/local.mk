@@ -246,6 +246,10 @@ tests_unit_vmm_storage_test_storage_root_SOURCES = tests/unit/vmm/storage/test_s
 	tests/unit/support/unit.h
 tests_unit_vmm_storage_test_storage_root_LDADD = $(VMM_TEST_LIBS) $(JANSSON_LIBS)
 
+check_PROGRAMS += tests/unit/vmm/storage/test_lost_stores
+tests_unit_vmm_storage_test_lost_stores_SOURCES = tests/unit/vmm/storage/test_lost_stores.c tests/unit/support/unit.h
+tests_unit_vmm_storage_test_lost_stores_LDADD = $(VIRTIO_TEST_LIBS)
+
 check_PROGRAMS += tests/unit/vmm/tpm/test_tpm
 tests_unit_vmm_tpm_test_tpm_SOURCES = tests/unit/vmm/tpm/test_tpm.c tests/unit/vmm/fake_vm.c tests/unit/vmm/fake_vm.h \
 	tests/unit/support/unit.h

@@ -2,6 +2,7 @@
 /* Backups in the log: who saves one, what its end changes, and disks that begin as one. */
 #include "consensus/commands/step/step.h"
 #include "consensus/state/backup/backup.h"
+#include "consensus/state/backup/backup_lost.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/record.h"
@@ -987,6 +988,76 @@ static void test_only_what_goes_wrong_is_told(void **state)
     assert_int_equal(world_event_count(world, "backup.done"), 1); /* it works again */
 }
 
+#define FINDING(name) DROVER__BLOCK_FINDING_KIND__BLOCK_FINDING_KIND_##name
+
+static void report_block(struct world *world, uint64_t host_id, uint64_t snapshot_id, Drover__BlockFindingKind kind)
+{
+    Drover__BlockFinding sector = DROVER__BLOCK_FINDING__INIT;
+    Drover__DiskBlocksReport order = DROVER__DISK_BLOCKS_REPORT__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    sector.offset = sector.bytes = 4096;
+    sector.kind = kind;
+    order.disk_id = WEB;
+    order.snapshot_id = snapshot_id;
+    order.host_id = host_id;
+    order.incarnation = text_of(run_of(world, host_id));
+    order.seen_index = world->index;
+    order.findings = (Drover__BlockFinding *[]){&sector};
+    order.n_findings = 1;
+    command.what_case = DROVER__COMMAND__WHAT_DISK_BLOCKS_REPORT;
+    command.disk_blocks_report = &order;
+    assert_done(world_apply(world, &command));
+}
+
+static void test_incremental_backups_and_restored_disks_have_the_lost_blocks(void **state)
+{
+    struct world *world = *state;
+    uint64_t vm_id = running_web(world), backup_id = 0;
+    assert_done(set(world, "/srv/backup", "abc"));
+    report_block(world, 1, 0, FINDING(UNREADABLE));
+    report_block(world, 1, 0, FINDING(MARKED));
+    for (size_t earlier = 0; earlier < 2; earlier++) {
+        backup_id = begun(world, vm_id);
+        assert_done(word(world, backup_id, 1, RUNNING, ""));
+        assert_int_equal(next_of(world, 1).then.count, earlier);
+        assert_done(word(world, backup_id, 1, DONE, ""));
+        assert_int_equal(backup_lost_bytes(backup_find(view(world), backup_id)), 4096);
+    }
+    assert_non_null(strstr(world_event_text(world, "backup.lost_blocks"), "offset 4096 of disk 'web'"));
+
+    assert_done(restore(world, backup_id, 40 * GIB));
+    uint64_t disk_id = world->result.result_id;
+    for (size_t i = 0; i < 2; i++) {
+        assert_done(disk_world_made(world, disk_id, disk_world_disk(world, disk_id)->copies[i]->host_id));
+    }
+    assert_done(disk_world_current(world, disk_id, disk_world_disk(world, disk_id)->copies[0]->host_id, 0));
+    assert_done(task(world, disk_id, DROVER__DISK_TASK_KIND__DISK_TASK_KIND_RESTORE));
+    assert_done(task_end(world, disk_id));
+    const Drover__LostBlocks *lost = disk_world_disk(world, disk_id)->lost;
+    assert_true(lost != NULL && lost->ranges[0]->offset == 4096 && lost->ranges[0]->source_host_id == 0);
+}
+
+static void test_a_repair_during_a_backup_hides_no_marker(void **state)
+{
+    struct world *world = *state;
+    uint64_t vm_id = running_web(world);
+    assert_done(set(world, "/srv/backup", "abc"));
+    uint64_t first_id = begun(world, vm_id);
+    assert_done(word(world, first_id, 2, RUNNING, ""));
+    report_block(world, 2, first_id, FINDING(UNREADABLE));
+    report_block(world, 1, first_id, FINDING(CLEAR));
+    report_block(world, 2, first_id, FINDING(CLEAR));
+    assert_null(snapshot_of(world, first_id)->lost);
+    assert_done(word(world, first_id, 2, DONE, ""));
+    assert_int_equal(backup_lost_bytes(backup_find(view(world), first_id)), 4096);
+
+    uint64_t second_id = begun(world, vm_id);
+    assert_done(word(world, second_id, 2, RUNNING, ""));
+    assert_int_equal(next_of(world, 2).now.count, 1);
+    assert_int_equal(next_of(world, 2).then.count, 0); /* no chunk is reused */
+    assert_int_equal(backup_lost_bytes(backup_find(view(world), second_id)), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1017,6 +1088,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_shared_target_is_stored_as_a_field, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_shared_target_has_no_field_below_level_3, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_only_what_goes_wrong_is_told, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_incremental_backups_and_restored_disks_have_the_lost_blocks, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_a_repair_during_a_backup_hides_no_marker, world_setup, world_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -611,6 +611,78 @@ static void test_a_hosts_storage_is_changed_there(void **state)
     (void)ask(f, "POST", "/nodes/n9/storage", "{\"devices\":\"/dev/sdb\"}", 404);
 }
 
+/* Host n1 reports on the sector at 8192. Returns the disk's first lost range. */
+static json_t *report_block(struct fixture *f, Drover__BlockFindingKind kind, uint64_t source_id)
+{
+    Drover__Command command = DROVER__COMMAND__INIT;
+    Drover__DiskBlocksReport report = DROVER__DISK_BLOCKS_REPORT__INIT;
+    Drover__BlockFinding finding = DROVER__BLOCK_FINDING__INIT, *findings[] = {&finding};
+    finding.kind = kind;
+    finding.offset = 8192;
+    finding.bytes = 512;
+    report.disk_id = report.host_id = report.n_findings = 1;
+    report.findings = findings;
+    report.incarnation = run_of(f, 1);
+    report.source_host_id = source_id;
+    report.seen_index = cluster_state_applied_index(f->backend.state);
+    command.what_case = DROVER__COMMAND__WHAT_DISK_BLOCKS_REPORT;
+    command.disk_blocks_report = &report;
+    apply(f, &command);
+    return json_array_get(json_object_get(ask(f, "GET", "/disks/web", NULL, 200), "lost_blocks"), 0);
+}
+
+static json_t *lose_block(struct fixture *f)
+{
+    (void)ask(f, "POST", "/disks", "{\"name\":\"web\",\"size\":\"40G\",\"hosts\":\"n1,n2\"}", 201);
+    make_whole(f, 1);
+    (void)ask(f, "POST", "/disks/web/recover-blocks", "{\"zeros\":true}", 409);
+    (void)report_block(f, DROVER__BLOCK_FINDING_KIND__BLOCK_FINDING_KIND_UNREADABLE, 0);
+    return report_block(f, DROVER__BLOCK_FINDING_KIND__BLOCK_FINDING_KIND_NO_SOURCE, 2);
+}
+
+static void test_a_lost_block_is_shown_until_it_is_replaced(void **state)
+{
+    struct fixture *f = *state;
+    const json_t *range = lose_block(f);
+    assert_string_equal(text_of(f->body, "state"), "degraded");
+    assert_int_equal(json_integer_value(json_object_get(range, "offset")), 8192);
+    assert_string_equal(text_of(range, "state"), "lost");
+    assert_non_null(strstr(text_of(range, "advice"), "drover disk recover-blocks web --from n2"));
+    const json_t *incident = json_array_get(json_object_get(ask(f, "GET", "/cluster", NULL, 200), "incidents"), 0);
+    assert_string_equal(text_of(incident, "kind"), "blocks_lost");
+    (void)ask(f, "POST", "/disks/web/export", "{}", 409);
+    assert_error(f, "conflict", "offset 8192");
+
+    (void)ask(f, "POST", "/disks/web/recover-blocks", "{}", 400);
+    (void)ask(f, "POST", "/disks/web/recover-blocks", "{\"host\":\"n2\",\"zeros\":true}", 400);
+    (void)ask(f, "POST", "/disks/web/recover-blocks", "{\"host\":\"n3\"}", 404);
+    (void)ask(f, "POST", "/disks/web/recover-blocks", "{\"host\":\"n2\"}", 200);
+    assert_string_equal(text_of(json_array_get(json_object_get(f->body, "lost_blocks"), 0), "state"), "repairing");
+    assert_null(report_block(f, DROVER__BLOCK_FINDING_KIND__BLOCK_FINDING_KIND_CLEAR, 2));
+    (void)ask(f, "POST", "/disks/web/export", "{}", 202);
+}
+
+static void test_a_replaced_replica_is_kept_until_it_is_released(void **state)
+{
+    struct fixture *f = *state;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    Drover__DiskPlace place = DROVER__DISK_PLACE__INIT;
+    (void)lose_block(f);
+    place.disk_id = 1;
+    place.drop_host_id = 2;
+    place.add_host_id = 3;
+    command.what_case = DROVER__COMMAND__WHAT_DISK_PLACE;
+    command.disk_place = &place;
+    apply(f, &command);
+    const json_t *copy = json_array_get(json_object_get(ask(f, "GET", "/disks/web", NULL, 200), "copies"), 1);
+    assert_string_equal(text_of(copy, "state"), "kept");
+    assert_true(json_is_true(json_object_get(copy, "kept")));
+    (void)ask(f, "POST", "/disks/web/release-replica", "{}", 400);
+    (void)ask(f, "POST", "/disks/web/release-replica", "{\"host\":\"n1\"}", 404);
+    (void)ask(f, "POST", "/disks/web/release-replica", "{\"host\":\"n2\"}", 200);
+    assert_string_equal(text_of(json_array_get(json_object_get(f->body, "copies"), 1), "state"), "removing");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -640,6 +712,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_what_was_deleted_is_listed_and_comes_back, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_disks_outlive_their_vm_unless_it_is_said, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_uefi_has_its_variables_on_a_disk_of_its_own, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_a_lost_block_is_shown_until_it_is_replaced, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_a_replaced_replica_is_kept_until_it_is_released, setup_storage, teardown),
     };
     return cmocka_run_group_tests_name("api_disk", tests, NULL, NULL);
 }

@@ -597,6 +597,24 @@ static void test_a_deleted_backup_goes_after_a_week(void **state)
     assert_int_equal(backup_schedule_over(record, 0, MIDNIGHT, ids), 1);
 }
 
+static void test_the_last_backup_without_lost_blocks_stays(void **state)
+{
+    struct shelf *shelf = shelf_create();
+    Drover__LostRange range = {.bytes = 512}, *ranges[] = {&range};
+    Drover__LostBlocks lost = {.n_ranges = 1, .ranges = ranges};
+    Drover__BackupDisk disk = {.lost = &lost}, *disks[] = {&disk};
+    for (unsigned i = 0; i < NIGHTS; i++) {
+        Drover__BackupRecord *backup = add(shelf, i, MIDNIGHT + i * DAY_MS);
+        backup->disks = disks;
+        backup->n_disks = i >= 2;
+        (void)clean(shelf, backup);
+    }
+    assert_int_equal(shelf->list[0]->backup_id, 2);
+    (void)clean(shelf, add(shelf, NIGHTS, MIDNIGHT + NIGHTS * DAY_MS));
+    assert_null(backup_find(&shelf->record, 2));
+    free(shelf);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -618,6 +636,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_the_vm_whose_turn_was_longest_ago_is_proven, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_each_part_of_each_repository_is_read_in_a_month, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_deleted_backup_goes_after_a_week, world_setup, world_teardown),
+        cmocka_unit_test(test_the_last_backup_without_lost_blocks_stays),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -299,6 +299,19 @@ static void test_refused_addresses_are_named(void **state)
     assert_refused("", "2223", "");
 }
 
+static void test_lost_blocks_alert_and_end_for_each_disk(void **state)
+{
+    struct fixture *f = *state;
+    struct notify_news news;
+    for (unsigned i = 0; i < 4; i++) {
+        happens(f, 101 + i, i < 2 ? "disk.blocks_lost" : "disk.blocks_recovered", NOW_MS, 0);
+        f->events[i].host_id = i < 2;
+    }
+    happens(f, 105, "backup.lost_blocks", NOW_MS, 0);
+    assert_true(notify_plan(&f->record, NOTIFY_MAIL, NOW_MS, &news));
+    assert_int_equal(news.count, 4);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -316,6 +329,7 @@ int main(void)
         cmocka_unit_test(test_refused_addresses_are_named),
         cmocka_unit_test_setup(test_a_password_may_have_any_sign, setup),
         cmocka_unit_test_setup(test_the_port_says_when_tls_begins, setup),
+        cmocka_unit_test_setup(test_lost_blocks_alert_and_end_for_each_disk, setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
