@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <fuse_lowlevel.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +19,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/limits.h"
+#include "base/lost_scan.h"
 #include "base/replicated_device.h"
 #include "base/write_through.h"
 #include "container/disk/mounts.h"
@@ -33,6 +35,7 @@ struct disk {
     unsigned index;
     const char *path;
     bool readonly;
+    atomic_bool has_lost; /* a read has met a lost sector */
     int fd, fuse_fd;
     struct write_through writer;
     struct fuse_session *session;
@@ -45,6 +48,7 @@ struct gate {
     bool failed;
     struct gate_status status;
     int event_fd;
+    atomic_bool guards_lost;
     unsigned count;
     struct disk disks[LIMIT_VM_DISKS];
 };
@@ -131,13 +135,30 @@ static void on_read(fuse_req_t request, fuse_ino_t inode, size_t size, off_t off
         rv = write_through_read(&disk->writer, data, size, (uint64_t)offset);
         request_end(disk, false, size, rv);
     }
+    if (rv == 0 && lost_scan(data, size, (uint64_t)offset) != LOST_SCAN_NONE) {
+        disk->has_lost = true;
+        rv = -EIO; /* of this request only: the disk works */
+    }
     (void)(rv != 0 ? fuse_reply_err(request, EIO) : fuse_reply_buf(request, data, size));
+}
+
+/* Comes before the lease is checked, as the read may take long. */
+static void guard_lost(struct disk *disk, size_t size, uint64_t offset)
+{
+    if (!disk->has_lost || !disk->gate->guards_lost) {
+        return;
+    }
+    CLEANUP(cleanup_free) void *data = NULL;
+    int rv = -posix_memalign(&data, BLOCK_BYTES, size);
+    rv = rv != 0 ? rv : write_through_read(&disk->writer, data, size, offset);
+    request_end(disk, false, 0, rv == 0 && lost_scan(data, size, offset) != LOST_SCAN_NONE ? GATE_ERROR_LOST : rv);
 }
 
 static void on_write(fuse_req_t request, fuse_ino_t inode, const char *data, size_t size, off_t offset,
                      struct fuse_file_info *file)
 {
     struct disk *disk = fuse_req_userdata(request);
+    guard_lost(disk, size, (uint64_t)offset);
     int rv = request_begin(disk->gate, true);
     if (rv == 0) {
         rv = write_through_write(&disk->writer, data, size, (uint64_t)offset);
@@ -286,6 +307,11 @@ void gate_open_until(struct gate *gate, uint64_t deadline_ns)
     gate->deadline_ns = deadline_ns;
     CHECK(pthread_cond_broadcast(&gate->changed) == 0);
     unlock(gate);
+}
+
+void gate_guard_lost(struct gate *gate, bool guards)
+{
+    gate->guards_lost = guards;
 }
 
 void gate_fail(struct gate *gate)

@@ -13,12 +13,15 @@
 #ifndef DROVER_CONTAINER_DISK_GATE_H
 #define DROVER_CONTAINER_DISK_GATE_H
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 struct error;
 struct gate;
+
+#define GATE_ERROR_LOST (-ENOTRECOVERABLE)
 
 struct gate_status {
     unsigned writes_in_flight;
@@ -40,6 +43,11 @@ int gate_start(struct gate *gate, struct error *err);
 int gate_lock(struct gate *gate, bool lock, struct error *err);
 /* Writes pass before this time (CLOCK_BOOTTIME), and wait afterwards. */
 void gate_open_until(struct gate *gate, uint64_t deadline_ns);
+/*
+ * Reads of lost sectors (base/lost_sector.h) fail, and e2fsck then overwrites them, which would make the loss final. While
+ * the guard is set, such a write fails the gate with GATE_ERROR_LOST.
+ */
+void gate_guard_lost(struct gate *gate, bool guards);
 /* All waiting and later requests fail. This cannot be undone, and also follows the first error of a disk. */
 void gate_fail(struct gate *gate);
 void gate_status(struct gate *gate, struct gate_status *ret_status);

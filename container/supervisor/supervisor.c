@@ -70,6 +70,7 @@ static void boot(struct supervisor *supervisor, uint64_t now_ns)
     }
     supervisor->guest.life = GUEST_BOOTING;
     supervisor->boot_ns = now_ns;
+    gate_guard_lost(supervisor->gate, true);
     runner_tell(supervisor, RUNNER_BOOT);
 }
 
@@ -129,6 +130,7 @@ static void started(struct supervisor *supervisor, const struct runner_message *
 {
     supervisor->guest.life = GUEST_UP;
     supervisor->guest.booted = true;
+    gate_guard_lost(supervisor->gate, false);
     console_attach(&supervisor->console, console_fd);
     memcpy(supervisor->notice, message->text, sizeof(supervisor->notice));
     /* An application may exit for want of its network or its secrets, which a restore test does not give it. */
@@ -203,7 +205,9 @@ static void on_gate_event(void *owner, uint32_t events)
         const Drover__DiskSpec *disk = supervisor->config.launch->spec->disks[disks.error_disk];
         char reason[ERROR_TEXT_SIZE];
         (void)snprintf(reason, sizeof(reason), "the container was killed, because its disk %.100s failed: %s",
-                       disk->disk[0] != '\0' ? disk->disk : disk->path, err_text(disks.error));
+                       disk->disk[0] != '\0' ? disk->disk : disk->path,
+                       disks.error == GATE_ERROR_LOST ? "its file system needs a lost block; see 'drover disk show'"
+                                                      : err_text(disks.error));
         supervisor_end(supervisor, true, reason);
     }
     on_change(supervisor);

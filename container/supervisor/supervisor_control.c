@@ -67,6 +67,7 @@ Drover__VmStatus *supervisor_control_status(void *owner)
     status->disk_read_bytes = disks.read_bytes;
     status->disk_written_bytes = disks.written_bytes;
     status->migrates_any_vcpus = status->weighs_vcpus = status->writes_whole_blocks = true;
+    status->fails_lost_sectors = true;
     status->addresses = supervisor->address_list;
     while (status->n_addresses < RUNNER_ADDRESSES_MAX &&
            supervisor->addresses.addresses[status->n_addresses][0] != '\0') {

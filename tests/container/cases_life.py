@@ -220,6 +220,33 @@ def test_a_damaged_file_system_ends_it_and_is_repaired(directory, root):
         assert container.sh("cat /note; touch /new") == "kept" and b"has repaired it" in container.order("status")[161]
 
 
+def lose_first_sector(disk: str, path: str) -> bytes:
+    """Writes and returns the marker of base/lost_sector.h."""
+    offset = 4096 * int(subprocess.run(["debugfs", "-R", f"bmap {path} 0", disk], capture_output=True, check=True).stdout)
+    marker = (b"\x9d\x4c\xe1\x07DROVER LOST SECTOR\n\0" + offset.to_bytes(8, "big")) * 16
+    with open(disk, "r+b") as file:
+        file.seek(offset)
+        file.write(marker)
+    return marker
+
+
+def test_a_lost_block_fails_only_its_reads(directory: str, root: str) -> None:
+    harness.make_disk(root, harness.busybox_archive(f"{directory}/lost.tar", {"note": "text"}))
+    lose_first_sector(root, "/note")
+    with started(directory, [root]) as container:
+        assert b"Input/output error" in container.run("cat /note")[2]
+        container.sh("busybox dd if=/dev/zero of=/note bs=4096 count=1 conv=notrunc,fsync && busybox dd if=/note of=/dev/null bs=4096 iflag=direct")
+
+
+def test_e2fsck_does_not_overwrite_a_lost_block(directory: str, root: str) -> None:
+    subprocess.run(["debugfs", "-w", "-R", "ssv state 2", root], capture_output=True, check=True)
+    marker = lose_first_sector(root, "/etc")
+    with Container(f"{directory}/a", [root]) as container:
+        assert "needs a lost block" in container.wait_gone()
+    with open(root, "rb") as file:
+        assert marker in file.read()
+
+
 def test_a_snapshot_finds_all_data_on_the_disk_and_a_password_is_set(directory, root):
     with started(directory, [root]) as container:
         container.sh("echo cached > /note")

@@ -67,6 +67,29 @@ def test_block_guest_detects_one_corrupt_word(folder):
             wait_until(lambda: "WRONG block 7 holds 99 not 7" in vm.text(), 20, "the report of the corrupt word")
 
 
+def test_guest_gets_an_error_for_a_lost_sector(folder: str) -> None:
+    """A loop device stands in for a replicated disk: the VMM's own view of sysfs gives it the UUID of one."""
+    if os.geteuid() != 0:
+        return
+    path, program = disk_make(folder), os.path.join(folder, "vmm")
+    with open(path, "r+b") as file:
+        file.write(b"".join(struct.pack("<Q", block) * 512 for block in range(16)))
+        file.seek(7 * BLOCK)
+        file.write((b"\x9d\x4c\xe1\x07DROVER LOST SECTOR\n\0" + struct.pack(">Q", 7 * BLOCK)) * 16)
+    device = subprocess.check_output(["losetup", "--find", "--show", "--sector-size", "4096", path], text=True).strip()
+    try:
+        with open(os.open(program, os.O_WRONLY | os.O_CREAT, 0o700), "w", encoding="utf-8") as script:
+            script.write(f"#!/usr/bin/env -S unshare --mount sh -e\nat=/sys/block/{os.path.basename(device)}\n"
+                         f'mount -t tmpfs none $at\nmkdir $at/dm\necho DROVER-ab > $at/dm/uuid\nexec "{VMM}" "$@"\n')
+        for name, cmdline, expected in (("reads", "from=16", "a request was not served"), ("overwrites", "rounds=1", "verified 15")):
+            vm = Vmm(folder, guest("block"), "--disk", f"{device},sector=512", name=name, cmdline=f"blocks=16 {cmdline}", program=program)
+            status, said = vm.ended(60)
+            assert status == 0 and expected in vm.text(), said + vm.text()[-300:]
+            assert ("lost block" in said) == (name == "reads"), said
+    finally:
+        subprocess.run(["losetup", "--detach", device], check=True)
+
+
 def test_direct_disk_keeps_what_was_acknowledged(folder):
     blocks_run(folder, ",direct")
 

@@ -259,6 +259,7 @@ void control_status_fill(struct vm *vm, struct migrate *migrate,
     status->migrates_any_vcpus = true;
     status->weighs_vcpus = true;
     status->writes_whole_blocks = true;
+    status->fails_lost_sectors = true;
     status->machine = config->machine;
     status->reason = ret_status->reason;
     status->guest_powered_off = vm_guest_powered_off(vm);

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/lost_scan.h"
 #include "vmm/host/event_loop.h"
 #include "vmm/vm.h"
 
@@ -90,8 +91,19 @@ static void log_once(struct virtio_block *block, const struct block_request *req
                   "disk %s: %s of %" PRIu64 " bytes at %" PRIu64 " failed: %s (reported to the guest; further errors "
                   "of this disk are not logged)",
                   block->disk.path, names[request->kind], request->size, request->offset,
-                  ret == 0 ? "the file was truncated" : err_text(ret));
+                  ret == 0                  ? "the file was truncated"
+                  : ret == -ENOTRECOVERABLE ? "it includes a lost block; see 'drover disk show'"
+                                            : err_text(ret));
     }
+}
+
+/* Only the guest's own sectors count, not the rest of a bounce buffer. Direct I/O splits no sector between vectors. */
+static bool has_lost_sector(const struct block_request *request, size_t size)
+{
+    uint64_t offset = request->offset + request->done;
+
+    return (request->bounce != NULL ? lost_scan(request->bounce + (offset - request->transfer.offset), size, offset)
+                                    : lost_scan_vectors(request->transfer.vectors, size, offset)) != LOST_SCAN_NONE;
 }
 
 static void transfer_complete(struct virtio_block *block, struct block_request *request,
@@ -99,6 +111,11 @@ static void transfer_complete(struct virtio_block *block, struct block_request *
 {
     if (ret > (int64_t)request->submitted_bytes || ret < 0 || ret == 0) {
         log_once(block, request, ret < 0 ? (int)ret : 0);
+        block_request_end(block, request, BLOCK_STATUS_IOERR);
+        return;
+    }
+    if (request->kind == BLOCK_READ && block->disk.ruled && has_lost_sector(request, (size_t)ret)) {
+        log_once(block, request, -ENOTRECOVERABLE);
         block_request_end(block, request, BLOCK_STATUS_IOERR);
         return;
     }

@@ -11,6 +11,7 @@
 
 #include "base/buffer.h"
 #include "base/err.h"
+#include "base/lost_sector.h"
 #include "tests/unit/vmm/devices/ahci_driver.h"
 #include "vmm/bus/bus.h"
 #include "vmm/bus/pci.h"
@@ -19,6 +20,7 @@
 #include "vmm/layout.h"
 #include "vmm/memory/guest_ram.h"
 #include "vmm/virtio/block/block_front.h"
+#include "vmm/virtio/block/block_io.h"
 #include "vmm/virtio/block/virtio_block.h"
 
 #define SECTOR     512u
@@ -321,6 +323,20 @@ static void test_a_guest_without_msi_has_an_interrupt_line(void **state)
     assert_int_equal(fixture->vm->irq_lines, 0);
 }
 
+static void test_a_lost_sector_fails_its_read(void **state)
+{
+    struct fixture *fixture = *state;
+    uint8_t marker[SECTOR];
+    lost_sector_mark(marker, 20 * SECTOR);
+    assert_int_equal(pwrite(fixture->fd, marker, SECTOR, 20 * SECTOR), SECTOR);
+    virtio_block_next(vm_devices(fixture->vm), NULL)->disk.ruled = true;
+    assert_false(run(fixture, READ_EXT, 8, 16, 16 * SECTOR, 2));
+    restart(fixture);
+    assert_true(run(fixture, READ_EXT, 8, 12, 12 * SECTOR, 2));
+    assert_true(run(fixture, WRITE_EXT, 20, 1, SECTOR, 1));
+    assert_true(run(fixture, READ_EXT, 8, 16, 16 * SECTOR, 2));
+}
+
 int main(void)
 {
 #define CASE(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
@@ -334,6 +350,7 @@ int main(void)
         CASE(test_a_command_goes_on_where_the_guest_arrives),
         CASE(test_a_reset_machine_forgets_what_was_under_way),
         CASE(test_a_guest_without_msi_has_an_interrupt_line),
+        cmocka_unit_test_setup_teardown(test_a_lost_sector_fails_its_read, setup, teardown),
     };
     return cmocka_run_group_tests_name("ahci_disk", tests, NULL, NULL);
 }

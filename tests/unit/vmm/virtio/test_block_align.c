@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/lost_sector.h"
 #include "tests/unit/vmm/virtio/block_driver.h"
 #include "vmm/virtio/block/block_changes.h"
 #include "vmm/virtio/block/block_io.h"
@@ -221,6 +222,26 @@ static void test_read_is_right_if_only_its_first_piece_is_misaligned(void **stat
     assert_memory_equal(found, data + BLOCK_BOUNCE_SIZE, UNIT);
 }
 
+static void test_lost_sector_fails_its_reads_until_it_is_overwritten(void **state)
+{
+    struct block_driver *f = *state;
+    const uint64_t gpa = BLOCK_DRIVER_PAYLOAD_GPA, lost = BLOCK_BOUNCE_SIZE / SECTOR + 3;
+    uint8_t marker[SECTOR];
+
+    lost_sector_mark(marker, lost * SECTOR);
+    assert_int_equal(pwrite(f->fd, marker, SECTOR, (off_t)(lost * SECTOR)), SECTOR);
+    assert_int_equal(pwrite(f->fd, marker, SECTOR, 0), SECTOR); /* elsewhere it is ordinary data */
+    CLEANUP(cleanup_fd) int loop = loop_attach(f);
+    replicated_add(f);
+    block_driver_write_and_read(f, gpa, SECTOR, lost - 1);
+    block_driver_write_and_read(f, gpa, SECTOR, lost + 1);
+    block_driver_request_run(f, BLOCK_DRIVER_IN, lost, gpa, SECTOR, BLOCK_DRIVER_IOERR);
+    block_driver_request_run(f, BLOCK_DRIVER_IN, 0, gpa, 2 * BLOCK_BOUNCE_SIZE, BLOCK_DRIVER_IOERR);
+    block_driver_request_run(f, BLOCK_DRIVER_IN, 1, gpa, 2 * BLOCK_BOUNCE_SIZE, BLOCK_DRIVER_IOERR);
+    block_driver_write_and_read(f, gpa, SECTOR, lost);
+    block_driver_request_run(f, BLOCK_DRIVER_IN, 0, gpa, 2 * BLOCK_BOUNCE_SIZE, BLOCK_DRIVER_OK);
+}
+
 #define BLOCK_TEST(name) cmocka_unit_test_setup_teardown(name, block_driver_setup, block_driver_teardown)
 
 int main(void)
@@ -233,6 +254,7 @@ int main(void)
         BLOCK_TEST(test_replicated_disk_gets_whole_blocks_and_tracks_them),
         BLOCK_TEST(test_failed_read_of_an_edge_writes_nothing_and_frees_the_unit),
         BLOCK_TEST(test_read_is_right_if_only_its_first_piece_is_misaligned),
+        BLOCK_TEST(test_lost_sector_fails_its_reads_until_it_is_overwritten),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
