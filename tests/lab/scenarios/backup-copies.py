@@ -6,7 +6,8 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from lab import drover, nas, settings, sftp
+from lab import drover, nas, settings
+from lab.nas import sftp
 
 if TYPE_CHECKING:
     from lab.host import Host

@@ -7,7 +7,8 @@ import os
 import time
 from typing import TYPE_CHECKING
 
-from lab import samba, scenario
+from lab import scenario
+from lab.nas import samba
 
 if TYPE_CHECKING:
     from lab.host import Host

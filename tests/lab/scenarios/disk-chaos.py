@@ -16,7 +16,7 @@ import time
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
-from lab import own_disks, replica_moves, settings
+from lab import own_disks, replica_moves, settings, write_rules
 from lab.paths import LabError
 from lab.replica_moves import chaos_faults
 from lab.replica_moves.chaos_operations import Operations, Shared
@@ -35,12 +35,6 @@ SECONDS = float(os.environ.get("DROVER_LAB_SECONDS", "120"))
 STEPS = os.environ.get("DROVER_LAB_STEPS", "")
 FAULTS = {fault.__name__: fault for fault in chaos_faults.FAULTS}
 BAD = ("bad_own", "bad_own", "bad_read", "bad_peer")  # on the VM's host; there, and the guest reads it; on the other host
-# On the host's own disk, which loses unflushed writes and has the bad sectors. The offset hides the loop device from LVM.
-DEVICE_4KN = b"""modprobe -a loop dm_mod
-truncate -s 2049M /var/lib/drover/device
-losetup --direct-io=on --sector-size 4096 /dev/loop7 /var/lib/drover/device
-DM_DISABLE_UDEV=1 dmsetup create below --table "0 4194304 linear /dev/loop7 2048"
-"""
 
 
 def draw_steps(dice: random.Random) -> Iterator[str]:
@@ -169,8 +163,8 @@ def create_vm(s: Scenario, number: int) -> Guest:
 def run(s: Scenario) -> None:
     s.cluster.poll_s = 1.5
     coarse = s.lab.hosts[1]
-    coarse.run("cd /var/lib/drover && cat > lab-devices && sh -e lab-devices && sync", stdin=DEVICE_4KN)
-    s.cluster.ask("storage", "add", coarse.name, "/dev/mapper/below")
+    write_rules.add_4kn_pool(s, coarse)
+    coarse.run("cat > /var/lib/drover/lab-devices && sync", stdin=write_rules.DEVICE_4KN.encode())
     shared = Shared()
     vms = [Operations(s, create_vm(s, number), shared) for number in (1, 2, 3)]
     s.check(coarse.run("blockdev --getss /dev/mapper/drover-pool_tdata").out.strip() == "4096", f"the pool of {coarse.name} is not 4Kn")

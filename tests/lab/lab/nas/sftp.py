@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from .host import Host
+    from ..host import Host
 
 USER = "rented"
 STORE = "/srv/copies"

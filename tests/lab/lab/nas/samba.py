@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 import time
 
-from .paths import LabError
+from ..paths import LabError
 
 ADDRESS = "10.77.0.1"
 PROGRAM = "/usr/sbin/smbd"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from .host import Host
+    from ..host import Host
 
 STORE = "/var/lib/nas"
 # Without a NFS server of version 3 nothing needs rpcbind.
