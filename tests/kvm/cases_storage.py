@@ -127,6 +127,13 @@ def test_nbd_keeps_what_was_acknowledged(folder):
     assert "Connection refused" in refused(folder, "--disk", f"nbd+unix:///one?socket={socket}")
 
 
+def test_late_writes(_folder: str) -> None:
+    if os.geteuid() != 0:
+        return
+    done = subprocess.run([os.path.join(os.path.dirname(__file__), "late-writes")], capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
 def test_moves_of_a_qcow2_lose_nothing(folder):
     path = image_make(folder)
     machines = [Vmm(folder, guest("block"), "--disk", f"{path},format=qcow2", name="hop0")]

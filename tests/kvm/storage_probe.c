@@ -480,6 +480,10 @@ static void try(unsigned number, const char *folder, const struct storage_chain 
     (void)waitpid(jailed.pid, &status, 0);
     (void)close(jailed.talk_fd);
     (void)close(jailed.folder_fd);
+    /* The next start needs a process with one thread: that of storage_sockets.h ends now. */
+    for (struct stat tasks; stat("/proc/self/task", &tasks) == 0 && tasks.st_nlink > 3;) {
+        (void)usleep(1000);
+    }
     if (got == (ssize_t)sizeof(why)) {
         (void)printf("%s %s%s%s\n", why == 0 ? "REACHED" : "refused",
                      attempts[number].name, why == 0 ? "" : " ",

@@ -37,6 +37,8 @@ static const struct {
     [SECCOMP_ROLE_STORAGE_NETWORK] = {seccomp_filter_storage_network,
                                       sizeof(seccomp_filter_storage_network) /
                                           sizeof(struct sock_filter)},
+    [SECCOMP_ROLE_STORAGE_SOCKETS] = {seccomp_filter_storage_sockets,
+                                      sizeof(seccomp_filter_storage_sockets) / sizeof(struct sock_filter)},
     [SECCOMP_ROLE_MOVE_RDMA] = {seccomp_filter_move_rdma,
                                 sizeof(seccomp_filter_move_rdma) /
                                     sizeof(struct sock_filter)},

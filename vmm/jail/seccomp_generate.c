@@ -63,6 +63,7 @@ int main(void)
     print("move_rdma", SET_MOVE | SET_RDMA);
     print_filter("storage", seccomp_generate_storage(false));
     print_filter("storage_network", seccomp_generate_storage(true));
+    print_filter("storage_sockets", seccomp_generate_storage_sockets());
     print_filter("launcher", seccomp_generate_launcher());
     return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

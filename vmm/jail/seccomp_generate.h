@@ -32,6 +32,8 @@ void seccomp_generate_allow_if(scmp_filter_ctx filter, int number,
 scmp_filter_ctx seccomp_generate_vmm(unsigned set);
 /* seccomp_generate_storage.c: a program that knows nothing of its filter. */
 scmp_filter_ctx seccomp_generate_storage(bool network);
+/* Only leaves its TCP sockets to a listener. */
+scmp_filter_ctx seccomp_generate_storage_sockets(void);
 /* What neither that program nor the launcher ever does kills it. */
 void seccomp_generate_deadly(scmp_filter_ctx filter);
 /* seccomp_generate_launcher.c */

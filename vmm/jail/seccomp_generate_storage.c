@@ -141,6 +141,18 @@ static void sockets_deny(scmp_filter_ctx filter, bool network)
     deny_if(filter, SCMP_SYS(socket), EAFNOSUPPORT, &above, 1);
 }
 
+/* See storage_sockets.h. */
+static void tcp_sockets_notify(scmp_filter_ctx filter)
+{
+    static const unsigned families[] = {AF_INET, AF_INET6};
+    for (unsigned i = 0; i < sizeof(families) / sizeof(families[0]); i++) {
+        const struct scmp_arg_cmp tcp[] = {
+            SCMP_A0_32(SCMP_CMP_EQ, families[i]),
+            SCMP_A1_32(SCMP_CMP_MASKED_EQ, ~(unsigned)(SOCK_CLOEXEC | SOCK_NONBLOCK), SOCK_STREAM)};
+        seccomp_generate_check(seccomp_rule_add_array(filter, SCMP_ACT_NOTIFY, SCMP_SYS(socket), 2, tcp), "socket");
+    }
+}
+
 static void storage_rules(scmp_filter_ctx filter, bool network)
 {
     const struct scmp_arg_cmp process = SCMP_A0_64(SCMP_CMP_MASKED_EQ, CLONE_THREAD, 0);
@@ -154,14 +166,17 @@ static void storage_rules(scmp_filter_ctx filter, bool network)
     deny_if(filter, SCMP_SYS(ioctl), EPERM, &type, 1);
     deny_if(filter, SCMP_SYS(ioctl), EPERM, &paste, 1);
     sockets_deny(filter, network);
-    /* Whoever started it lets it become its program, and then answers no more. */
+    if (network) {
+        tcp_sockets_notify(filter);
+    }
+    /* Whoever started it lets it become its program, and no other. */
     seccomp_generate_check(
         seccomp_rule_add_array(filter, SCMP_ACT_NOTIFY, SCMP_SYS(execve), 0, NULL),
         "execve");
     deny_if(filter, SCMP_SYS(execveat), EPERM, NULL, 0);
 }
 
-scmp_filter_ctx seccomp_generate_storage(bool network)
+static scmp_filter_ctx filter_create(void)
 {
     /* Whatever the kernel of the machine that builds can do. */
     (void)seccomp_api_set(5);
@@ -172,6 +187,19 @@ scmp_filter_ctx seccomp_generate_storage(bool network)
         "bad architectures");
     seccomp_generate_check(seccomp_attr_set(filter, SCMP_FLTATR_CTL_OPTIMIZE, 2),
                            "binary tree");
+    return filter;
+}
+
+scmp_filter_ctx seccomp_generate_storage_sockets(void)
+{
+    scmp_filter_ctx filter = filter_create();
+    tcp_sockets_notify(filter);
+    return filter;
+}
+
+scmp_filter_ctx seccomp_generate_storage(bool network)
+{
+    scmp_filter_ctx filter = filter_create();
     storage_rules(filter, network);
     return filter;
 }

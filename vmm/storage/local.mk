@@ -23,4 +23,5 @@ vmm_libvmm_a_SOURCES += \
 	vmm/storage/daemon/storage_qmp.c vmm/storage/daemon/storage_qmp.h \
 	vmm/storage/daemon/storage_root.c vmm/storage/daemon/storage_root.h \
 	vmm/storage/storage_settle.c vmm/storage/storage_settle.h \
+	vmm/storage/daemon/storage_sockets.c vmm/storage/daemon/storage_sockets.h \
 	vmm/storage/daemon/storage_starter.c vmm/storage/daemon/storage_starter.h

@@ -23,6 +23,7 @@
 #include "vmm/jail/broker_wire.h"
 #include "vmm/jail/rights.h"
 #include "vmm/storage/daemon/storage_root.h"
+#include "vmm/storage/daemon/storage_sockets.h"
 
 #define FREE_FD   5 /* in the program, nothing of ours is open from here on */
 #define FILES_MAX 1024
@@ -110,6 +111,15 @@ static void signals_reset(void)
     }
 }
 
+static int filter_enter(const struct storage_jail *jail, int *ret_listener)
+{
+    if (jail->network && jail->seccomp == SECCOMP_OFF) {
+        return seccomp_enter_notified(SECCOMP_KILL, SECCOMP_ROLE_STORAGE_SOCKETS, ret_listener);
+    }
+    return seccomp_enter_notified(jail->seccomp, jail->network ? SECCOMP_ROLE_STORAGE_NETWORK : SECCOMP_ROLE_STORAGE,
+                                  ret_listener);
+}
+
 static _Noreturn void child_main(const struct storage_jail *jail, int talk_fd)
 {
     static char path[] = "PATH=/usr/bin";
@@ -131,11 +141,7 @@ static _Noreturn void child_main(const struct storage_jail *jail, int talk_fd)
         child_fail(STEP_RIGHTS, ret);
     }
     fds[0] = open(STORAGE_JAIL_FOLDER, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    ret = fds[0] < 0 ? -errno
-                     : seccomp_enter_notified(jail->seccomp,
-                                              jail->network ? SECCOMP_ROLE_STORAGE_NETWORK
-                                                            : SECCOMP_ROLE_STORAGE,
-                                              &fds[1]);
+    ret = fds[0] < 0 ? -errno : filter_enter(jail, &fds[1]);
     ret =
         ret < 0 ? ret : broker_packet_send(STORAGE_JAIL_TALK_FD, word, sizeof(word), fds);
     if (ret < 0) {
@@ -149,8 +155,7 @@ static _Noreturn void child_main(const struct storage_jail *jail, int talk_fd)
 
 /* ---- who starts it -------------------------------------------------------- */
 
-/* The one program that the filter ever lets it become: after that nobody listens, and
- * the kernel refuses. */
+/* The one program that the filter ever lets it become: any other is refused. */
 static int program_pass(int listener)
 {
     struct pollfd asked = {.fd = listener, .events = POLLIN};
@@ -171,8 +176,9 @@ static int program_pass(int listener)
     return ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &answer) < 0 ? -errno : 0;
 }
 
-/* Takes the child's word. `*ret_folder` is the caller's. */
-static int child_await(int talk_fd, int *ret_folder, enum step *ret_step)
+/* Takes the child's word. `*ret_folder` and `*ret_listener` are the caller's. */
+static int child_await(const struct storage_jail *jail, int talk_fd, int *ret_folder, int *ret_listener,
+                       enum step *ret_step)
 {
     uint8_t word[WORD_SIZE];
     size_t size = 0;
@@ -192,8 +198,11 @@ static int child_await(int talk_fd, int *ret_folder, enum step *ret_step)
         *ret_step = (enum step)broker_get32(word);
         ret = -(int)broker_get32(word + 4);
     }
-    if (ret == 0 && fds[1] >= 0) {
+    if (ret == 0 && jail->seccomp != SECCOMP_OFF) {
         ret = program_pass(fds[1]);
+    }
+    if (ret == 0 && jail->network) {
+        *ret_listener = take_fd(&fds[1]);
     }
     cleanup_fd(&fds[1]);
     if (ret < 0) {
@@ -218,7 +227,7 @@ int storage_jail_start(const struct storage_jail *jail, bool sibling,
 {
     int pair[2];
     enum step step = STEP_DESCRIPTORS;
-    int folder = -1;
+    int folder = -1, listener = -1;
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0) {
         return error_set(err, -errno, "cannot create a socket for the storage daemon: %s",
                          err_text(-errno));
@@ -229,8 +238,12 @@ int storage_jail_start(const struct storage_jail *jail, bool sibling,
     }
     int ret = pid < 0 ? -errno : 0;
     (void)close(pair[1]); /* only the child's */
-    ret = ret < 0 ? ret : child_await(pair[0], &folder, &step);
+    ret = ret < 0 ? ret : child_await(jail, pair[0], &folder, &listener, &step);
+    if (listener >= 0 && !sibling) {
+        ret = storage_sockets_serve(take_fd(&listener));
+    }
     if (ret < 0) {
+        cleanup_fd(&folder);
         (void)close(pair[0]); /* nobody is heard any more */
         if (pid > 0) {
             (void)kill(pid, SIGKILL);
@@ -238,7 +251,7 @@ int storage_jail_start(const struct storage_jail *jail, bool sibling,
         while (pid > 0 && !sibling && waitpid(pid, NULL, 0) < 0 && errno == EINTR) {
         }
         *ret_jailed = (struct storage_jailed){
-            .pid = pid > 0 && sibling ? pid : 0, .talk_fd = -1, .folder_fd = -1};
+            .pid = pid > 0 && sibling ? pid : 0, .talk_fd = -1, .folder_fd = -1, .listener_fd = -1};
         return error_set(
             err, ret,
             "the storage daemon cannot enter its jail: %s: %s; use --no-jail if namespaces are unavailable",
@@ -246,6 +259,6 @@ int storage_jail_start(const struct storage_jail *jail, bool sibling,
             err_text(ret));
     }
     *ret_jailed =
-        (struct storage_jailed){.pid = pid, .talk_fd = pair[0], .folder_fd = folder};
+        (struct storage_jailed){.pid = pid, .talk_fd = pair[0], .folder_fd = folder, .listener_fd = listener};
     return 0;
 }

@@ -35,6 +35,7 @@ struct storage_jailed {
     pid_t pid;     /* a child of who called, or of its parent: `sibling` */
     int talk_fd;   /* a socket; the program has the other end */
     int folder_fd; /* STORAGE_JAIL_FOLDER */
+    int listener_fd; /* of a sibling with a network, for storage_sockets_answer(); else -1 */
 };
 
 /*

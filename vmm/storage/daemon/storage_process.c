@@ -10,12 +10,15 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/err.h"
+#include "vmm/jail/broker_wire.h"
 #include "vmm/storage/storage.h"
 #include "vmm/storage/storage_chain.h"
 #include "vmm/storage/daemon/storage_jail.h"
+#include "vmm/storage/daemon/storage_sockets.h"
 #include "vmm/storage/daemon/storage_starter.h"
 
 /* In the program. */
@@ -53,6 +56,30 @@ static void rights_drop(const struct storage_disk *disk)
     (void)prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
 }
 
+/* The listener of storage_sockets.h goes to the parent in one byte, before QMP begins. */
+static bool listener_send(void)
+{
+    const uint8_t byte = 0;
+    int fds[BROKER_FDS_MAX] = {-1, -1};
+    return seccomp_enter_notified(SECCOMP_KILL, SECCOMP_ROLE_STORAGE_SOCKETS, &fds[0]) == 0 &&
+           broker_packet_send(QMP_FD, &byte, 1, fds) == 0;
+}
+
+static int listener_serve(int qmp_fd, pid_t pid)
+{
+    uint8_t byte = 0;
+    size_t size = 0;
+    int fds[BROKER_FDS_MAX] = {-1, -1};
+    int ret = broker_packet_recv(qmp_fd, &byte, 1, &size, fds);
+
+    ret = ret < 0 ? ret : fds[0] < 0 ? -EMFILE : storage_sockets_serve(fds[0]);
+    if (ret < 0) {
+        (void)kill(pid, SIGKILL);
+        (void)TEMP_FAILURE_RETRY(waitpid(pid, NULL, 0));
+    }
+    return ret;
+}
+
 /* In the child of a process with threads: nothing but system calls. */
 static _Noreturn void program_become(const struct storage_disk *disk, int qmp_fd,
                                      pid_t parent)
@@ -75,6 +102,9 @@ static _Noreturn void program_become(const struct storage_disk *disk, int qmp_fd
     }
     (void)close_range(FREE_FD, ~0u, 0);
     rights_drop(disk);
+    if (on_network(disk) && !listener_send()) {
+        _exit(126);
+    }
     (void)execve(STORAGE_PROGRAM, (char *const *)arguments,
                  (char *const *)environment); /* it only reads them */
     _exit(127);
@@ -96,6 +126,7 @@ static int start_free(const struct storage_disk *disk,
     }
     int ret = pid < 0 ? -errno : 0;
     (void)close(sockets[1]); /* the daemon's */
+    ret = ret < 0 || !on_network(disk) ? ret : listener_serve(sockets[0], pid);
     if (ret < 0) {
         (void)close(sockets[0]); /* nobody's */
         return error_set(err, ret, "cannot start a process: %s", err_text(ret));

@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -20,8 +21,10 @@
 
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/limits.h"
 #include "vmm/jail/broker_wire.h"
 #include "vmm/storage/daemon/storage_jail.h"
+#include "vmm/storage/daemon/storage_sockets.h"
 
 #define ORDER_HEAD  12
 #define ORDER_MAX   65536
@@ -29,6 +32,8 @@
 #define ANSWER_SIZE (ANSWER_HEAD + ERROR_TEXT_SIZE)
 /* In the starter; the lock keeps its number. */
 #define STARTER_FD (STORAGE_JAIL_LOCK_FD + 1)
+/* The launcher's socket, then the listeners of daemons. Those of dead daemons are closed before the next order. */
+#define POLLED_MAX (1 + LIMIT_VM_DISKS)
 
 struct storage_starter {
     pid_t pid;
@@ -67,10 +72,10 @@ static bool order_read(char *order, size_t size, struct storage_jail *jail,
     return true;
 }
 
-static void order_serve(const struct storage_jail *jail)
+static void order_serve(const struct storage_jail *jail, struct pollfd polled[POLLED_MAX])
 {
     uint8_t answer[ANSWER_SIZE] = {0};
-    struct storage_jailed jailed = {.talk_fd = -1, .folder_fd = -1};
+    struct storage_jailed jailed = {.talk_fd = -1, .folder_fd = -1, .listener_fd = -1};
     struct error err = {0};
     int result = storage_jail_start(jail, true, &jailed, &err);
     size_t size = strnlen(err.text, sizeof(answer) - ANSWER_HEAD);
@@ -82,6 +87,28 @@ static void order_serve(const struct storage_jail *jail)
     (void)broker_packet_send(STARTER_FD, answer, ANSWER_HEAD + size, fds);
     cleanup_fd(&jailed.talk_fd);
     cleanup_fd(&jailed.folder_fd);
+    for (unsigned i = 1; i < POLLED_MAX; i++) {
+        if (polled[i].fd < 0) {
+            polled[i].fd = take_fd(&jailed.listener_fd);
+        }
+    }
+    cleanup_fd(&jailed.listener_fd);
+}
+
+/* Gives the daemons their sockets until the launcher has sent something, or is gone. */
+static bool order_await(struct pollfd polled[POLLED_MAX])
+{
+    do {
+        if (TEMP_FAILURE_RETRY(poll(polled, POLLED_MAX, -1)) < 0) {
+            return false;
+        }
+        for (unsigned i = 1; i < POLLED_MAX; i++) {
+            if (!storage_sockets_answer(&polled[i])) {
+                (void)close(take_fd(&polled[i].fd)); /* nothing was written */
+            }
+        }
+    } while (polled[0].revents == 0);
+    return true;
 }
 
 static void descriptors_close(int lock_fd)
@@ -104,14 +131,17 @@ static _Noreturn void starter_main(const struct storage_jail *common, int fd)
         _exit(EXIT_FAILURE);
     }
     descriptors_close(common->lock_fd);
-    while (broker_packet_recv(STARTER_FD, (uint8_t *)order, sizeof(order), &size, NULL) ==
-           0) {
+    struct pollfd polled[POLLED_MAX];
+    for (unsigned i = 0; i < POLLED_MAX; i++) {
+        polled[i] = (struct pollfd){.fd = i == 0 ? STARTER_FD : -1, .events = POLLIN};
+    }
+    while (order_await(polled) && broker_packet_recv(STARTER_FD, (uint8_t *)order, sizeof(order), &size, NULL) == 0) {
         struct storage_jail jail = *common;
         jail.files = &files;
         if (!order_read(order, size, &jail, &files)) {
             break;
         }
-        order_serve(&jail);
+        order_serve(&jail, polled);
     }
     _exit(EXIT_SUCCESS);
 }
@@ -211,6 +241,6 @@ int storage_starter_start(struct storage_starter *starter,
                          (const char *)answer + ANSWER_HEAD);
     }
     *ret_jailed =
-        (struct storage_jailed){.pid = pid, .talk_fd = fds[0], .folder_fd = fds[1]};
+        (struct storage_jailed){.pid = pid, .talk_fd = fds[0], .folder_fd = fds[1], .listener_fd = -1};
     return 0;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A process of the launcher's that keeps the rights to start storage daemons, which the
- * launcher gives up (seccomp.h): to clone, mount, change users, run a program. It hears
- * the launcher only, and is told nothing but which files a daemon is to see.
+ * launcher gives up (seccomp.h): to clone, mount, change users, run a program. The
+ * launcher tells it nothing but which files a daemon is to see. It also creates the daemons' TCP sockets.
  */
 #ifndef DROVER_VMM_STORAGE_DAEMON_STORAGE_STARTER_H
 #define DROVER_VMM_STORAGE_DAEMON_STORAGE_STARTER_H
