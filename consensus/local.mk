@@ -203,6 +203,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/vm/migration_tries.c consensus/state/vm/migration_tries.h \
 	consensus/state/vm/spec_conflicts.c consensus/state/vm/spec_conflicts.h \
 	consensus/state/vm/ip_conflicts.c consensus/state/vm/ip_conflicts.h \
+	consensus/state/vm/late_writes.c consensus/state/vm/late_writes.h \
 	consensus/state/vm/usb_identity.c consensus/state/vm/usb_identity.h \
 	consensus/state/vm/vm_answer_disc.c consensus/state/vm/vm_answer_disc.h
 consensus_libconsensus_a_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS) $(RAFT_CFLAGS) $(UV_CFLAGS)

@@ -4,6 +4,7 @@ container_libcontainer_a_SOURCES = \
 	container/boot_test.c container/boot_test.h \
 	container/disk/gate.c container/disk/gate.h \
 	container/disk/mounts.c container/disk/mounts.h \
+	container/disk/shares.c container/disk/shares.h \
 	container/disk/volume.c container/disk/volume.h \
 	container/group.c container/group.h \
 	container/image_config.h \

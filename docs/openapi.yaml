@@ -5692,8 +5692,8 @@ components:
           description: "HA as it is in effect; `spec.ha` is the setting"
           properties:
             state: {type: string, enum: ["off", enabled, active, inactive], description: "`enabled`: the VM is stopped, or has no host"}
-            reason: {type: string, description: Why HA is inactive}
-            reason_kind: {type: string, enum: ["", quorum, fencing, local_disk, replica, placement]}
+            reason: {type: string, description: "Why HA is inactive, or what a failover has to wait for"}
+            reason_kind: {type: string, enum: ["", quorum, fencing, local_disk, replica, placement, late_writes]}
         needs_restart_to_migrate: {type: boolean, description: The VM has more than 8 vCPUs and runs an older drover-vmm that would crash during a migration}
         agent_answers: {type: boolean, description: "qemu-guest-agent in the guest has responded"}
         guest_system: {type: string, description: "Operating system that the guest agent reports; empty if unknown"}

@@ -23,8 +23,9 @@ static bool may_switch_off(const struct timing *timing, const struct death_case 
                            uint64_t now_ms)
 {
     uint64_t base_ms = later(known->granted_ms, known->lead_ms);
-    return !death_watchdog_armed(timing, known->host) && !known->pending &&
-           now_ms >= base_ms + timing_power_off_ms(timing) &&
+    bool fenced = known->host->state == DROVER__HOST_STATE__HOST_STATE_DEAD;
+    return (fenced || !death_watchdog_armed(timing, known->host)) && !known->pending &&
+           now_ms >= base_ms + (fenced ? timing_late_writes_ms(timing) : timing_power_off_ms(timing)) &&
            known->confirmed_ms + timing->confirm_retry_ms >= now_ms;
 }
 
@@ -35,8 +36,10 @@ enum power_verdict power_judge(const struct timing *timing,
     const Drover__HostRecord *host = known->host;
     uint64_t suspect_ms = later(heard_ms, known->lead_ms) + timing->suspect_ms;
     *ret_wait_ms = timing->renew_ms;
+    bool only_frozen = host->state == DROVER__HOST_STATE__HOST_STATE_DEAD &&
+                       host->proof->kind == DROVER__PROOF_KIND__PROOF_LEASE_WATCHDOG;
     if (!power_proven(host) || host->witness ||
-        host->state != DROVER__HOST_STATE__HOST_STATE_UP) {
+        (host->state != DROVER__HOST_STATE__HOST_STATE_UP && !(needed && only_frozen))) {
         return POWER_VERDICT_WAIT;
     }
     if (now_ms < suspect_ms) {

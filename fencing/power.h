@@ -47,7 +47,7 @@ struct power_question {
 /* The fence agent was shown to switch this very host. */
 bool power_proven(const Drover__HostRecord *host);
 /* `heard_ms`: the host's last request; 0: none in this term. `needed`: a VM that is set
- * for HA waits for the host's death. */
+ * for HA waits for the host's death or, if the host is fenced by its watchdog, for its power-off. */
 enum power_verdict power_judge(const struct timing *timing,
                                const struct death_case *known, uint64_t heard_ms,
                                bool needed, uint64_t now_ms, uint32_t *ret_wait_ms);

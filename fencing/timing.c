@@ -83,6 +83,11 @@ uint32_t timing_power_off_ms(const struct timing *timing)
     return timing->grantor_ms + timing->margin_ms;
 }
 
+uint32_t timing_late_writes_ms(const struct timing *timing)
+{
+    return 12 * timing->lease_ms;
+}
+
 uint32_t timing_watchdog_max_ms(const struct timing *timing)
 {
     return 10 * timing->watchdog_ms;

@@ -57,6 +57,9 @@ uint32_t timing_proof_ms(const struct timing *timing, uint32_t watchdog_ms);
 /* Silence (counted alike) after which a host's lease has run out, with margin: its VMs set
  * for HA are frozen, and switching it off harms none that still runs. */
 uint32_t timing_power_off_ms(const struct timing *timing);
+/* How long a host that has frozen its VMs may stay away before it is powered off because of late writes. Until then, a
+ * partition ends without a reset. */
+uint32_t timing_late_writes_ms(const struct timing *timing);
 /* The longest time-out that is accepted of a device which can't do watchdog_ms; with a
  * longer one the host counts as without. */
 uint32_t timing_watchdog_max_ms(const struct timing *timing);

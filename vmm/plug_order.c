@@ -137,6 +137,7 @@ static int disk_add(struct plug_job *job, struct vm *vm, struct migrate *migrate
         .identity = add->identity,
         .writable = !add->disk->readonly,
         .markable = add->markable,
+        .late_cause = add->late_cause,
         .followers = add->followers,
     };
     struct block_disk disk = {.fd = -1, .lock_fd = -1};

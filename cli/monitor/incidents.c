@@ -91,5 +91,5 @@ const char *incidents_vm_ha(const json_t *vm)
 const char *incidents_vm_ha_reason(const json_t *vm)
 {
     const json_t *ha = json_object_get(vm, "ha");
-    return is(ha, "state", "inactive") ? cli_text(ha, "reason") : "";
+    return is(ha, "state", "inactive") || is(ha, "reason_kind", "late_writes") ? cli_text(ha, "reason") : "";
 }

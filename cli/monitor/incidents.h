@@ -16,7 +16,7 @@ void incidents_warn(struct cli *cli);
 const char *incidents_vm_state(const json_t *vm);
 /* "Active", "Inactive", "Off", or "Enabled" if the VM is stopped or its host does not say more. */
 const char *incidents_vm_ha(const json_t *vm);
-/* Why HA is inactive; "": it is not. */
+/* Why HA is inactive, or what a failover has to wait for; "": neither. */
 const char *incidents_vm_ha_reason(const json_t *vm);
 
 #endif

@@ -22,7 +22,7 @@ enum { OPTION_NO_WAIT = 1, OPTION_TIMEOUT, OPTION_ANYWAY, OPTION_TAG };
 static int cell_reasons(struct table *table, const json_t *vm)
 {
     const char *reason = strcmp(cli_text(vm, "reason"), "-") != 0 ? cli_text(vm, "reason") : "";
-    const char *ha = incidents_vm_ha_reason(vm), *vmm = "";
+    const char *ha = strcmp(incidents_vm_ha(vm), "Inactive") == 0 ? incidents_vm_ha_reason(vm) : "", *vmm = "";
     if (json_is_true(json_object_get(vm, "needs_restart_to_migrate"))) {
         vmm = "old drover-vmm: restart the VM before migrating it";
     } else if (json_is_true(json_object_get(vm, "vmm_outdated"))) {

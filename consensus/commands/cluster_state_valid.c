@@ -161,7 +161,9 @@ static bool vm_right_valid(const Drover__ClusterState *record, const Drover__VmR
     bool owner_dead = owner->state == DROVER__HOST_STATE__HOST_STATE_DEAD;
     bool target_decides =
         migration != NULL && migration->source_dead && !migration->target_dead;
-    if (owner_dead && vm->spec->ha && !target_decides) {
+    bool awaits_power_off = vm->late_writes != NULL && owner->proof != NULL &&
+                            owner->proof->kind == DROVER__PROOF_KIND__PROOF_LEASE_WATCHDOG;
+    if (owner_dead && vm->spec->ha && !target_decides && !awaits_power_off) {
         return BROKEN("the HA VM '%s' is still assigned to a fenced host", name);
     }
     return migration == NULL || migration_valid(record, vm, err);

@@ -8,6 +8,7 @@
 #include "consensus/placement/placement_loss.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/vm/late_writes.h"
 
 #define LOCAL_IDENTITY "host:" /* FoundDisk in proto/cluster.proto */
 #define WORK_MAX 500000u /* VMs that are placed to play losses through, about: some 50 ms */
@@ -110,6 +111,20 @@ static bool tell_local(const Drover__ClusterState *record, char ret_why[HA_WHY_S
     return false;
 }
 
+/* False: no VM with HA needs a fence agent that its host lacks. */
+static bool tell_late_writes(const struct cluster_state *state, char ret_why[HA_WHY_SIZE])
+{
+    const Drover__ClusterState *record = cluster_state_view(state);
+    for (size_t i = 0; i < record->n_vms; i++) {
+        if (late_writes_block_failover(record, record->vms[i])) {
+            (void)snprintf(ret_why, HA_WHY_SIZE, "the storage of VM '%.63s' requires a fence agent for host %.63s",
+                           record->vms[i]->spec->name, host_name(state, record->vms[i]->owner_host_id));
+            return true;
+        }
+    }
+    return false;
+}
+
 const Drover__DiskRecord *ha_single_disk(const Drover__ClusterState *record, const Drover__VmRecord *vm)
 {
     for (size_t i = 0; i <= vm->spec->n_disks; i++) {
@@ -150,7 +165,8 @@ void ha_judge(const struct cluster_state *state, const struct placement_view *vi
         (void)snprintf(ret_verdict->why, HA_WHY_SIZE, "%s", no_majority);
         return;
     }
-    if (!tell_unsound(state, ret_verdict->limit) && !tell_local(record, ret_verdict->limit) &&
+    bool late = tell_late_writes(state, ret_verdict->limit);
+    if (!late && !tell_unsound(state, ret_verdict->limit) && !tell_local(record, ret_verdict->limit) &&
         placement_loss(state, view, losses_to_play(record, spare), &loss) == 0) {
         tell_loss(state, &loss, ret_verdict->limit);
     }
@@ -159,7 +175,7 @@ void ha_judge(const struct cluster_state *state, const struct placement_view *vi
         ret_verdict->why_kind = "fencing";
         (void)snprintf(ret_verdict->why, HA_WHY_SIZE, "host %s: " HA_UNPROVABLE, host->name);
     } else if (loss.count == 0) {
-        ret_verdict->why_kind = ret_verdict->limit[0] != '\0' ? "placement" : "";
+        ret_verdict->why_kind = late ? "fencing" : ret_verdict->limit[0] != '\0' ? "placement" : "";
         (void)snprintf(ret_verdict->why, HA_WHY_SIZE, "%s", ret_verdict->limit);
     }
 }

@@ -18,25 +18,13 @@
 #include "base/err.h"
 #include "base/file.h"
 #include "container/disk/mounts.h"
+#include "container/disk/shares.h"
 #include "container/group.h"
 #include "container/runner/dhcp.h"
 #include "container/runner/network.h"
 #include "container/runner/provision.h"
 #include "container/runner/runtime.h"
 #include "proto/container_spec.h"
-
-static int host_paths_check(const Drover__VmSpec *spec, struct error *err)
-{
-    struct container_host_path path;
-    struct stat status;
-    for (const char *at = spec->host_paths; container_spec_next_host_path(&at, &path) > 0;) {
-        if (stat(path.host, &status) != 0 || !S_ISDIR(status.st_mode)) {
-            return error_set(err, DROVER_ENOTFOUND,
-                             "%s is not a directory on this host: create it, or change --host-path", path.host);
-        }
-    }
-    return 0;
-}
 
 /* The container gets device files of its own, because those of the host belong to nobody in its namespace. */
 static int devices_create(const struct instance *instance, struct error *err)
@@ -67,7 +55,9 @@ int instance_prepare(struct instance *instance, struct error *err)
         chdir(INSTANCE_WORK) != 0) {
         return error_set(err, -errno, "cannot create the container's mount namespace: %s", strerror(errno));
     }
-    int rv = host_paths_check(instance->launch->spec, err);
+    char path[LIMIT_PATH_SIZE];
+    instance->late_cause = shares_find(instance->launch->spec, path);
+    int rv = shares_check(instance->launch, err);
     rv = rv != 0 ? rv : userns_claim(&instance->userns, err);
     return rv != 0 ? rv : devices_create(instance, err);
 }
@@ -142,6 +132,9 @@ static int host_path_mount(struct instance *instance, const struct container_hos
 static int host_paths_mount(struct instance *instance, struct error *err)
 {
     struct container_host_path path;
+    if (shares_find(instance->launch->spec, path.host) != instance->late_cause) {
+        return error_set(err, DROVER_ECONFLICT, "the share of a host path was mounted or unmounted since the start");
+    }
     for (const char *at = instance->launch->spec->host_paths; container_spec_next_host_path(&at, &path) > 0;) {
         int rv = host_path_mount(instance, &path);
         if (rv != 0) {
@@ -206,8 +199,8 @@ void instance_kill_all(void)
 
 int instance_end(struct instance *instance, struct error *err)
 {
-    int rv = 0;
     instance_kill_all();
+    int rv = shares_sync(instance->launch->spec);
     instance->pid = 0;
     cleanup_fd(&instance->root_group_fd);
     instance->root_group_fd = -1;

@@ -25,7 +25,8 @@ struct instance {
     bool has_links;          /* the NICs are in the network namespace of `userns` */
     int root_group_fd;
     struct init_process init;
-    pid_t pid; /* of that process; 0: none */
+    Drover__LateCause late_cause; /* as the cluster knows it: each boot must find the same */
+    pid_t pid;                    /* of that process; 0: none */
 };
 
 /* Once: sets up the runner's mount namespace, and checks what can be checked without the disks. */

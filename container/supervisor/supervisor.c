@@ -16,6 +16,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "container/disk/gate.h"
+#include "container/disk/shares.h"
 #include "container/supervisor/control_socket.h"
 #include "container/supervisor/supervisor_internal.h"
 #include "proto/vmm_end.h"
@@ -320,6 +321,9 @@ static int start(struct supervisor *supervisor, struct error *err)
     rv = rv != 0 ? rv : fence_init(&supervisor->fence, supervisor->config.launch, supervisor->group.fd, err);
     rv = rv != 0 ? rv : events_watch(supervisor, &signals, err);
     rv = rv != 0 ? rv : runner_await(supervisor, err);
+    drover__late_writes__init(&supervisor->late_writes);
+    supervisor->late_writes.cause = shares_find(supervisor->config.launch->spec, supervisor->late_path);
+    supervisor->late_writes.path = supervisor->late_path;
     (void)setpriority(PRIO_PROCESS, 0, PRIORITY); /* of this thread only; the fence holds without it too */
     return rv != 0 ? rv : sockets_open(supervisor, err);
 }

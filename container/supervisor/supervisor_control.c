@@ -56,6 +56,7 @@ Drover__VmStatus *supervisor_control_status(void *owner)
                             : NULL;
     status->reason = guest->place == GUEST_REFUSED ? supervisor->handover.error : supervisor->reason;
     status->notice = supervisor->notice;
+    status->late_writes = &supervisor->late_writes;
     status->room_lacks = supervisor->pool_full;
     status->guest_powered_off = supervisor->powered_off;
     status->paused_wanted = guest->paused;

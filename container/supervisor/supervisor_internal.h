@@ -34,6 +34,8 @@ struct supervisor {
     struct runner_message addresses;
 
     Drover__VmStatus status;
+    Drover__LateWrites late_writes;
+    char late_path[LIMIT_PATH_SIZE];
     char *address_list[RUNNER_ADDRESSES_MAX];
 };
 

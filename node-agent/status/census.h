@@ -13,10 +13,11 @@
 struct census_host {
     bool down;
     struct incident_names owned;       /* VMs that should run on it */
-    struct incident_names unavailable; /* because it has failed; each is in one of the next three */
+    struct incident_names unavailable; /* because it has failed; each is in one of the next four */
     struct incident_names restarting;  /* they restart on other hosts once it is fenced */
     struct incident_names stranded;    /* they have HA, but cannot start on another host */
     struct incident_names without_ha;
+    struct incident_names held; /* until it is confirmed off, because of late writes */
     const Drover__VmRecord *first_stranded;
     struct incident_names restarted; /* they have failed over, and run again */
     size_t unprotected_count;        /* of `owned`: HA is off or inactive */

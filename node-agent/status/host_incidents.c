@@ -9,6 +9,7 @@
 #include "consensus/placement/placement_plan.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/host_grade.h"
+#include "fencing/power.h"
 #include "node-agent/status/census.h"
 #include "node-agent/status/drain_obstacle.h"
 #include "node-agent/status/status_view.h"
@@ -109,6 +110,13 @@ static bool is_blocked(const struct outage *outage)
     return outage->fencing == FENCING_IMPOSSIBLE || outage->fencing == FENCING_FAILED;
 }
 
+/* Some VMs wait for a power-off, which the host's fence agent is expected to confirm. */
+static bool awaits_fence_agent(const struct outage *outage)
+{
+    return outage->counted->held.count > 0 && power_proven(outage->host) &&
+           event_of_outage(outage, "host.power_unknown") == NULL;
+}
+
 static void add_stranded(const struct outage *outage, struct incident *incident)
 {
     const Drover__VmRecord *vm = outage->counted->first_stranded;
@@ -199,6 +207,11 @@ static void add_steps(const struct outage *outage, struct incident *incident)
     if (counted->stranded.count > 0) {
         add_stranded(outage, incident);
     }
+    if (counted->held.count > 0) {
+        incident_add_line(&incident->steps, awaits_fence_agent(outage) ? INCIDENT_MARK_WAITING : INCIDENT_MARK_CRITICAL,
+                          "Restart %s once %s is confirmed off: it may still write to shared storage",
+                          INCIDENT_NAMES(&counted->held), outage->host->name);
+    }
     if (counted->without_ha.count > 0) {
         incident_add_line(&incident->steps, INCIDENT_MARK_CRITICAL, "Cannot restart %s: HA is off for %s",
                           INCIDENT_NAMES(&counted->without_ha),
@@ -215,7 +228,7 @@ static void set_outlook(const struct outage *outage, struct incident *incident)
     const struct census_host *counted = outage->counted;
     size_t restarting = incident->restarting_count;
     char when[INCIDENT_TEXT_SIZE] = "now";
-    if (outage->fencing == FENCING_RUNNING && outage->host->watchdog_ms == 0) {
+    if ((outage->fencing == FENCING_RUNNING && outage->host->watchdog_ms == 0) || awaits_fence_agent(outage)) {
         incident_set(when, "once the fence agent has powered it off");
     } else if (incident->remaining_ms > 0) {
         incident_set(when, "in about %s", INCIDENT_DURATION(incident->remaining_ms));
@@ -236,7 +249,8 @@ static void set_outlook(const struct outage *outage, struct incident *incident)
 /* Some VM restarts elsewhere only after an administrator has confirmed that the host is off. */
 static bool needs_confirmation(const struct outage *outage)
 {
-    return outage->counted->without_ha.count > 0 || (is_blocked(outage) && outage->counted->restarting.count > 0);
+    return outage->counted->without_ha.count > 0 || (is_blocked(outage) && outage->counted->restarting.count > 0) ||
+           (outage->counted->held.count > 0 && !awaits_fence_agent(outage));
 }
 
 static void set_action(const struct outage *outage, struct incident *incident)
@@ -290,6 +304,7 @@ bool host_incidents_down(struct census *census, size_t position, struct incident
     incident->vms = outage.counted->unavailable;
     incident->critical = incident->vms.count > 0;
     incident->restarting_count = is_blocked(&outage) ? 0 : outage.counted->restarting.count;
+    incident->restarting_count += awaits_fence_agent(&outage) ? outage.counted->held.count : 0;
     incident->since_unix_ms = began_unix_ms(&outage);
     const char *condition = is_stalled(&outage) ? "has stalled" : "is not responding";
     incident_set(incident->title, "%s %s %s%s%s%s", host->witness ? "Witness" : "Host", host->name,

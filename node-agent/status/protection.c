@@ -9,6 +9,7 @@
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_loss.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/vm/late_writes.h"
 #include "fencing/death.h"
 #include "fencing/power.h"
 #include "fencing/timing.h"
@@ -99,6 +100,8 @@ void protection_of_vm(const struct cluster_state *state, const struct status_vie
         set_inactive(ret_protection, "quorum", "%s", quorum);
     } else if (host->state == DROVER__HOST_STATE__HOST_STATE_UP && !placement_loss_provable(host)) {
         set_inactive(ret_protection, "fencing", "no fencing on %s", host->name);
+    } else if (late_writes_block_failover(cluster_state_view(state), vm)) {
+        ret_protection->state = PROTECTION_INACTIVE;
     } else if (ha_local_disk(vm) != NULL) {
         set_inactive(ret_protection, "local_disk", "a disk is a local file on %s", host->name);
     } else if (single != NULL) {
@@ -107,6 +110,10 @@ void protection_of_vm(const struct cluster_state *state, const struct status_vie
         set_inactive(ret_protection, "placement", "no other host has the capacity or is allowed to run it");
     } else {
         ret_protection->state = PROTECTION_ACTIVE;
+    }
+    if (vm->late_writes != NULL && ret_protection->reason_kind[0] == '\0') {
+        ret_protection->reason_kind = "late_writes";
+        late_writes_explain(cluster_state_view(state), vm, ret_protection->reason, sizeof(ret_protection->reason));
     }
 }
 

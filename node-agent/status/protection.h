@@ -14,7 +14,7 @@
 struct cluster_state;
 struct status_view;
 
-#define PROTECTION_REASON_SIZE 200
+#define PROTECTION_REASON_SIZE 320
 
 /* The costly part, which a caller may keep for a moment: the loss of each host is simulated. */
 struct protection_forecast {
@@ -33,7 +33,7 @@ enum protection_state {
 
 struct protection {
     enum protection_state state;
-    const char *reason_kind; /* of PROTECTION_INACTIVE, else "": part of the API */
+    const char *reason_kind; /* why HA is inactive, or active with a condition, else "": part of the API */
     char reason[PROTECTION_REASON_SIZE];
 };
 

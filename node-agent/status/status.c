@@ -323,6 +323,9 @@ static bool find_ha_inactive(struct census *census, size_t which, struct inciden
         incident_set(incident->action, "Enable a watchdog on %s, or configure and test a fence agent.",
                      INCIDENT_NAMES(&unfenced));
         incident_set(incident->command, "drover node check");
+    } else if (strcmp(census->first_inactive.reason_kind, "late_writes") == 0) {
+        incident_set(incident->action, "%s %s.", census->inactive.first[0], census->first_inactive.reason);
+        incident_set(incident->command, "drover vm show %s", census->inactive.first[0]);
     } else {
         incident_add_line(&incident->impact, INCIDENT_MARK_WARNING, "%s: %s.", census->inactive.first[0],
                           census->first_inactive.reason);

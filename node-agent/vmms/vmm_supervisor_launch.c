@@ -183,7 +183,15 @@ static int run_container(struct vmm *vmm, const Drover__VmRecord *vm, bool incom
     launch.spec = vm->spec;
     launch.vm_id = vmm->vm_id;
     launch.epoch = vmm->epoch;
-    launch.paused = !incoming && vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED;
+    /* It waits until the cluster knows whether it writes to a share. */
+    bool waits = vm->spec->host_paths[0] != '\0';
+    for (size_t i = 0; i < vm->spec->n_disks; i++) {
+        waits = waits || vm->spec->disks[i]->disk_id == 0;
+    }
+    launch.paused = !incoming && (waits || vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED);
+    if (vm->late_writes != NULL && vm->late_writes->cause == DROVER__LATE_CAUSE__LATE_HOST_PATH) {
+        launch.shared_path = vm->late_writes->path;
+    }
     launch.incoming = incoming ? supervisor->incoming : launch.incoming;
     launch.patience_ms = supervisor->migration_patience_ms;
     char *const argv[] = {supervisor->container_program, verb, folder, NULL};

@@ -56,6 +56,8 @@ struct fake {
 static void fill(const struct fake *fake, Drover__VmStatus *status,
                  Drover__VmMigrationStatus *move)
 {
+    static Drover__LateWrites none = DROVER__LATE_WRITES__INIT;
+    status->late_writes = &none;
     status->name = (char *)(uintptr_t)fake->name;
     status->vm_id = fake->vm_id;
     status->epoch = fake->epoch;

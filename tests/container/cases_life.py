@@ -124,6 +124,20 @@ def test_further_disks_host_paths_and_devices(directory, root):
         assert "absent is not a directory on this host" in container.read("log")
 
 
+def test_a_share_must_be_mounted_and_is_reported(directory, root):
+    share, late_writes, host_path = f"{directory}/share", 3200, 6
+    os.mkdir(share)
+    subprocess.run(["sh", "-ec", 'echo "nas:/ $1 nfs nofail" > "$1.tab"; mount --bind "$1.tab" /etc/fstab', "sh", share], check=True)
+    with Container(f"{directory}/unmounted", [root], host_paths=f"{share}:/x") as container:
+        container.wait_gone()
+        assert f"the share for {share} is not mounted" in container.read("log")
+    subprocess.run(["mount", "-t", "bpf", "none", share], check=True)  # an unknown type counts as shared
+    for suffix, report in (("", {1: host_path, 2: share.encode()}), (":ro", {})):
+        with Container(f"{directory}/m{len(suffix)}", [root], host_paths=f"{share}:/x{suffix}") as container:
+            assert harness.unpack(container.wait_state("running").order("status")[late_writes]) == report
+    subprocess.run(["umount", share, "/etc/fstab"], check=True)
+
+
 def test_a_disk_in_use_or_without_a_file_system_is_refused(directory, root):
     with started(directory, [root]), Container(f"{directory}/b", [root]) as second:
         assert "in use" in second.wait_gone()

@@ -10,6 +10,7 @@ tests_sim_sim_cluster_SOURCES = tests/sim/sim.h \
 	tests/sim/sim_core.c \
 	tests/sim/sim_disk.c \
 	tests/sim/sim_keeper.c \
+	tests/sim/sim_late.c \
 	tests/sim/sim_move.c \
 	tests/sim/sim_operator.c \
 	tests/sim/sim_place.c \
@@ -23,8 +24,8 @@ tests_sim_sim_cluster_SOURCES = tests/sim/sim.h \
 tests_sim_sim_cluster_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS) $(RAFT_CFLAGS)
 tests_sim_sim_cluster_LDADD = node-agent/libagent.a consensus/libconsensus.a fencing/libfencing.a \
 	proto/libproto.a base/libbase.a $(RAFT_LIBS) $(PROTOBUF_C_LIBS) $(ZLIB_LIBS)
-dist_check_SCRIPTS += tests/sim/test_replay tests/sim/test_disk_rules tests/sim/test_stall_rules
-EXTRA_DIST += tests/sim/test_replay tests/sim/test_disk_rules tests/sim/test_stall_rules docs/internals/testing.md
+dist_check_SCRIPTS += tests/sim/test_replay tests/sim/test_disk_rules tests/sim/test_stall_rules tests/sim/test_late_rules
+EXTRA_DIST += tests/sim/test_replay tests/sim/test_disk_rules tests/sim/test_stall_rules tests/sim/test_late_rules docs/internals/testing.md
 check_PROGRAMS += tests/sim/sim_disks
 tests_sim_sim_disks_SOURCES = tests/sim/sim_disks.c tests/sim/sim_disks.h tests/sim/sim_disks_log.c \
 	tests/sim/sim_disks_moves.c tests/sim/disk_model.c tests/sim/disk_model.h

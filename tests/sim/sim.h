@@ -16,6 +16,7 @@
  *   hear and answer their agent up to two seconds late
  * - VMs with and without HA, whose kernels sometimes crash
  * - hosts that can't start some of the VMs
+ * - in some clusters mounts that deliver writes after a freeze (sim_late.c)
  * - migrations that break at each step, also in post-copy, where they can be resumed
  * - in half of the clusters BMCs that answer late or not at all, die with their host, or belong to another one, and
  *   hosts without a watchdog
@@ -132,6 +133,7 @@ struct sim_vmm {
     uint64_t
         mem_parent; /* it came by migration out of this one and did not run yet; 0: no */
     bool powered_off, quitting;
+    bool wrote_late, fenced;         /* see sim_late.c */
     uint64_t dirty_bytes_per_second; /* 0: not measured */
     uint64_t panicked_unix_ms;       /* 0: never */
     uint64_t told_ms;                /* its last word reaches its agent then */
@@ -181,6 +183,7 @@ struct sim_host {
     bool no_watchdog;
     unsigned moves;  /* how often its state folder was started on another machine */
     uint64_t off_ms; /* global: when it last lost its power; 0: never */
+    uint64_t fenced_ms; /* global: when it was last declared dead; 0: never */
     uint64_t base_ms;
     int ppm, watchdog_ppm;
     bool powered, agent_alive, soft_watchdog;
@@ -278,6 +281,8 @@ enum sim_mutation {
     SIM_MUTATION_SAME_TERM,
     SIM_MUTATION_ALL_VOTERS,
     SIM_MUTATION_UNTOLD_STALL,
+    SIM_MUTATION_UNTOLD_LATE,
+    SIM_MUTATION_UNTOLD_LATE_TARGET,
     SIM_MUTATION_COUNT,
 };
 
@@ -407,6 +412,15 @@ void sim_keeper_start(struct sim *sim, unsigned host);
 void sim_keeper_lease(struct sim *sim, unsigned host, uint64_t deadline_ns);
 /* Keeper and watchdog of this host's machine go on as those of SIM_FIRST. */
 void sim_keeper_cloned(struct sim *sim, unsigned host);
+
+/* sim_late.c */
+
+/* On this host, the VM's writes can outlast its freeze. */
+bool sim_late_mount(const struct sim *sim, unsigned host, uint64_t vm_id);
+void sim_late_fenced(struct sim *sim, unsigned host);
+void sim_late_check(struct sim *sim, struct sim_vmm *running);
+/* Such a VM has waited long enough for the host to be powered off in spite of its watchdog. */
+bool sim_late_justifies_off(const struct sim *sim, unsigned host);
 
 /* sim_power.c */
 void sim_power_ask(struct sim *sim, unsigned host, uint64_t question_id,

@@ -47,7 +47,7 @@ static void answer_later(struct sim *sim, const struct sim_event *question, bool
  * nothing else would end what hangs there. */
 static void check_off(struct sim *sim, unsigned index)
 {
-    if (!sim->hosts[index].no_watchdog) {
+    if (!sim->hosts[index].no_watchdog && !sim_late_justifies_off(sim, index)) {
         sim_fail(sim, "invariant 4: h%u has a watchdog, and is switched off", index);
     }
     for (unsigned i = 0; i < SIM_VMMS_MAX; i++) {

@@ -293,6 +293,8 @@ void control_status_fill(struct vm *vm, struct migrate *migrate,
         status->n_formats = virtio_block_formats(vm_devices(vm), ret_status->formats, ret_status->disk_sizes);
         status->n_disk_sizes = status->n_formats;
     }
+    migrate_late_writes(migrate, &ret_status->late_writes);
+    status->late_writes = &ret_status->late_writes;
     status->addresses = ret_status->addresses;
     status->n_addresses =
         virtio_net_addresses(vm_devices(vm), ret_status->addresses, CONTROL_ADDRESSES_MAX);

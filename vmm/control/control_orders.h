@@ -29,6 +29,7 @@ struct control_status {
     Drover__VmBalloonStatus balloon;
     Drover__VmSnapshotStatus snapshot;
     Drover__GuestClock clock;
+    Drover__LateWrites late_writes;
     Drover__VmWatchdogStatus watchdog;
     Drover__HangReset resets[MACHINE_HANG_RESETS], *reset_pointers[MACHINE_HANG_RESETS];
     char reason[256];

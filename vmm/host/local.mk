@@ -6,4 +6,5 @@ vmm_libvmm_a_SOURCES += \
 	vmm/host/net_guard.c vmm/host/net_guard.h \
 	vmm/host/ring.c vmm/host/ring.h \
 	vmm/host/serial_host.c vmm/host/serial_host.h \
-	vmm/host/unix_socket.c vmm/host/unix_socket.h
+	vmm/host/unix_socket.c vmm/host/unix_socket.h \
+	vmm/host/write_route.c vmm/host/write_route.h

@@ -472,6 +472,11 @@ Drover__FoundDisk **migrate_disks_found(struct migrate *migrate, size_t *ret_cou
     return disk_challenge_found(migrate->guest.proof, ret_count);
 }
 
+void migrate_late_writes(const struct migrate *migrate, Drover__LateWrites *ret_late)
+{
+    disk_challenge_late_writes(migrate->guest.proof, ret_late);
+}
+
 /* The source of a guest that runs here already is gone for good. */
 static int arrival_lost(struct migrate *migrate, struct error *err)
 {

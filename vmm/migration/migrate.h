@@ -118,6 +118,8 @@ int migrate_disc_change(struct migrate *migrate, unsigned drive, const char *pat
 int migrate_vars_prove(struct migrate *migrate, const char *path);
 /* disk_challenge_found() */
 Drover__FoundDisk **migrate_disks_found(struct migrate *migrate, size_t *ret_count);
+/* disk_challenge_late_writes() */
+void migrate_late_writes(const struct migrate *migrate, Drover__LateWrites *ret_late);
 int migrate_reclaim(struct migrate *migrate, struct error *err);
 /*
  * Begins to measure how fast the guest writes; some tenth of a second later the status has

@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "migration/wire/crc32c.h"
+#include "vmm/host/write_route.h"
 #include "vmm/storage/disk_identity.h"
 #include "vmm/storage/storage.h"
 #include "vmm/storage/storage_chain.h"
@@ -40,6 +41,7 @@ struct file {
     bool first;    /* of a disk of the VM */
     unsigned disc; /* in CD-ROM drive number disc - 1; 0: it is no disc */
     uint64_t mark; /* the byte that is locked; 0: none */
+    Drover__LateCause late_cause;
     uint32_t samples[SAMPLE_COUNT];
     Drover__MachineDisk message;
     Drover__FoundDisk found;
@@ -112,6 +114,18 @@ static int file_add(struct disk_challenge *proof, const char *path, bool writabl
     return 0;
 }
 
+static Drover__LateCause late_cause_of(const struct file *file, enum write_route_writer writer)
+{
+    if (!file->writable) {
+        return DROVER__LATE_CAUSE__LATE_NONE;
+    }
+    if (!storage_is_remote(file->path)) {
+        return write_route_judge("", file->path, writer);
+    }
+    /* The connection to a server is aborted, but a server on this host, which has no identity, may be a proxy. */
+    return file->identity[0] == '\0' ? DROVER__LATE_CAUSE__LATE_LOCAL_NBD : DROVER__LATE_CAUSE__LATE_NONE;
+}
+
 static int disk_add(struct disk_challenge *proof, const struct storage_disk *disk)
 {
     CLEANUP(storage_chain_done) struct storage_chain chain = {0};
@@ -137,6 +151,11 @@ int disk_challenge_add(struct disk_challenge *proof, const struct storage_disk *
 
     if (proof->count > index) {
         proof->files[index].first = true;
+    }
+    for (; index < proof->count; index++) {
+        bool daemon = storage_needs_daemon(disk->path, disk->format);
+        proof->files[index].late_cause =
+            late_cause_of(&proof->files[index], daemon ? WRITE_ROUTE_DAEMON : WRITE_ROUTE_DIRECT);
     }
     return ret;
 }
@@ -177,6 +196,7 @@ int disk_challenge_insert(struct disk_challenge *proof, const struct disk_challe
     }
     memmove(&proof->files[at + 1], &proof->files[at], (proof->count - at) * sizeof(file));
     file.fd = take_fd(&own);
+    file.late_cause = disk->writable ? disk->late_cause : DROVER__LATE_CAUSE__LATE_NONE;
     proof->files[at] = file;
     proof->count++;
     found_renew(proof);
@@ -249,6 +269,7 @@ void disk_challenge_forget_leaving(struct disk_challenge *proof)
         if (proof->files[i].leaves) {
             cleanup_fd(&proof->files[i].fd);
             proof->files[i].fd = -1;
+            proof->files[i].late_cause = DROVER__LATE_CAUSE__LATE_NONE;
         }
     }
 }
@@ -260,6 +281,7 @@ int disk_challenge_add_carried(struct disk_challenge *proof, const char *path)
 
     if (ret == 0 && proof->count > index) {
         proof->files[index].carried = true;
+        proof->files[index].late_cause = late_cause_of(&proof->files[index], WRITE_ROUTE_DIRECT);
     }
     return ret;
 }
@@ -313,6 +335,18 @@ Drover__FoundDisk **disk_challenge_found(struct disk_challenge *proof, size_t *r
 {
     *ret_count = proof->found_count;
     return proof->found;
+}
+
+void disk_challenge_late_writes(const struct disk_challenge *proof, Drover__LateWrites *ret_late)
+{
+    drover__late_writes__init(ret_late);
+    for (unsigned i = 0; i < proof->count; i++) {
+        if (proof->files[i].late_cause != DROVER__LATE_CAUSE__LATE_NONE) {
+            ret_late->cause = proof->files[i].late_cause;
+            ret_late->path = proof->files[i].path;
+            return;
+        }
+    }
 }
 
 /* ---- samples -------------------------------------------------------------- */

@@ -36,6 +36,7 @@ struct disk_challenge_file {
     bool writable;
     bool markable;      /* other hosts may have this very file */
     unsigned followers; /* of the VM's disks: how many come behind it */
+    Drover__LateCause late_cause;
 };
 /* Takes `fd`, open to read. 0 or -ENOMEM. */
 int disk_challenge_insert(struct disk_challenge *proof, const struct disk_challenge_file *disk, int fd);
@@ -55,6 +56,8 @@ int disk_challenge_change_disc(struct disk_challenge *proof, unsigned drive, con
 /* Those whose identity is known, as the cluster hears of them: it keeps one disk from two
  * VMs. Any thread, once all are added. */
 Drover__FoundDisk **disk_challenge_found(struct disk_challenge *proof, size_t *ret_count);
+/* The first file that this host may still write to after a freeze. The path is borrowed. Main thread. */
+void disk_challenge_late_writes(const struct disk_challenge *proof, Drover__LateWrites *ret_late);
 /* The source's word: fills `machine`, which borrows it until the next call. */
 void disk_challenge_say(struct disk_challenge *proof, Drover__MachineConfig *machine);
 /* The source's locked bytes are free again. */

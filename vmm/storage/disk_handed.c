@@ -9,6 +9,7 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "proto/unix_files.h"
+#include "vmm/host/write_route.h"
 #include "vmm/storage/block_disk.h"
 
 static int raw_judge(const Drover__DiskSpec *spec, struct error *err)
@@ -58,6 +59,7 @@ int disk_handed_open(Drover__ControlAddDisk *message, char identity[DISK_IDENTIT
     enum disk_identity_kind kind = disk_identity_find(spec->path, identity);
     message->identity = kind != DISK_IDENTITY_UNKNOWN ? identity : (char *)(uintptr_t) "";
     message->markable = !disk.is_device && kind != DISK_IDENTITY_HOST;
+    message->late_cause = write_route_judge("", spec->path, WRITE_ROUTE_DIRECT);
     message->size_bytes = disk.size_bytes;
     message->offset_align = disk.offset_align;
     message->memory_align = disk.memory_align;

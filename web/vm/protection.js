@@ -12,7 +12,7 @@ export const hasClusterDisk = (vm) => vm.spec.disks.some((disk) => disk.disk);
 export function statusOfHa({ spec, ha }) {
     if (!spec.ha) return ['off', 'none', 'Off'];
     if (ha?.state === 'inactive') return ['warn', 'warn', 'Inactive', plain(ha.reason)];
-    return ha?.state === 'active' ? ['ok', 'shield', 'Active'] : ['off', 'shield', 'Enabled'];
+    return ha?.state === 'active' ? ['ok', 'shield', 'Active', ha.reason && plain(ha.reason)] : ['off', 'shield', 'Enabled'];
 }
 
 // `disks`: those of the VM, or undefined while they are not known.

@@ -463,6 +463,11 @@ static int check_removal_for_vm(struct apply_step *step, const Drover__HostRecor
     if (vm->owner_host_id != host->host_id || (is_dead(host) && host_check_proof_is_strong(host->proof))) {
         return 0;
     }
+    if (is_dead(host) && vm->spec->ha) {
+        return step_refuse(step, DROVER_EINUSE, "vm_may_still_run",
+                           "host '%s' may still write to the storage of VM '%s': if it is powered off, " FENCE_IT,
+                           host->name, vm->spec->name, host->name);
+    }
     if (is_dead(host)) {
         return step_refuse(
             step, DROVER_EINUSE, "vm_may_still_run",

@@ -55,6 +55,11 @@ void apply_loss_take(struct apply_step *step, Drover__VmRecord *vm,
 {
     CHECK(host->state == DROVER__HOST_STATE__HOST_STATE_DEAD);
     CHECK(vm->owner_host_id == host->host_id && vm->migration == NULL);
+    if (vm->spec->ha && vm->late_writes != NULL && !host_check_proof_is_strong(host->proof)) {
+        step_event(step, EVENT_VM_AWAITS_POWER_OFF, subject_of(vm, host->host_id, vm->epoch), .vm = vm->spec->name,
+                   .host = host->name);
+        return;
+    }
     if (death_takes(step, host, vm)) {
         CHECK(host->proof_index != 0 && host_check_proof_covers(host->proof, vm));
         vm->owner_host_id = 0;
@@ -126,6 +131,11 @@ int apply_loss_by_death(struct apply_step *step, size_t position, uint64_t host_
     if (migration != NULL) {
         bool concerned =
             migration->source_host_id == host_id || migration->target_host_id == host_id;
+        /* The source would restart the guest while the target may still write. */
+        if (migration->target_host_id == host_id && migration->late_writes != NULL &&
+            !host_check_proof_is_strong(proof)) {
+            return 0;
+        }
         /* Without a proof that covers this VM, it may run on that host: wait. */
         return concerned && host_check_proof_covers(proof, vm) ? lose_side(step, position, host_id, "dead") : 0;
     }

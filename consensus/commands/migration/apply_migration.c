@@ -18,6 +18,7 @@
 #include "consensus/commands/vm/apply_vm.h"
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/vm/apply_vm_disks.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/host_networks.h"
@@ -378,6 +379,7 @@ int apply_migration_ready(struct apply_step *step, const Drover__MigrationReady 
     }
     vm->migration->phase = DROVER__MIGRATION_PHASE__MIGRATION_PHASE_READY;
     step_set_string(step, &vm->migration->uri, order->uri);
+    apply_vm_disks_set_late_writes(step, &vm->migration->late_writes, order->late_writes, order->next_epoch);
     if (wants_rdma(vm->migration)) {
         step_set_string(step, &vm->migration->rdma_address, order->rdma_address);
     }

@@ -12,6 +12,7 @@
 #include "consensus/commands/host/apply_loss.h"
 #include "consensus/commands/migration/apply_migration.h"
 #include "consensus/commands/migration/apply_postcopy.h"
+#include "consensus/commands/vm/apply_vm_disks.h"
 #include "consensus/commands/vm/apply_vm_failure.h"
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
@@ -105,6 +106,7 @@ int apply_migration_end_done(struct apply_step *step, const Drover__MigrationDon
         vm->disks_epoch = order->next_epoch; /* the target has shown that it has the same */
         vm->disks_host_id = order->host_id;
     }
+    apply_vm_disks_set_late_writes(step, &vm->late_writes, vm->migration->late_writes, order->next_epoch);
     vm->owner_host_id = order->host_id;
     apply_home_arrive(vm);
     vm->epoch = order->next_epoch;

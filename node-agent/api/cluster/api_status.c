@@ -10,6 +10,7 @@
 #include "consensus/placement/placement_loss.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
+#include "consensus/state/vm/late_writes.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/host/host_handlers.h"
@@ -241,6 +242,10 @@ static json_t *exceptions_json(const Drover__ClusterState *record)
                                        disk->name, disk->name));
         } else if (ha_local_disk(vm) != NULL) {
             add_exception(list, "vm", vm->spec->name, json_string("one of its disks is a local file on its host"));
+        } else if (late_writes_block_failover(record, vm)) {
+            char why[LATE_WRITES_TEXT_SIZE];
+            late_writes_explain(record, vm, why, sizeof(why));
+            add_exception(list, "vm", vm->spec->name, json_text(why));
         }
     }
     return list;

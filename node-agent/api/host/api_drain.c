@@ -85,7 +85,8 @@ static bool explain_silent(struct api_call *call, const Drover__HostRecord *host
     if (!seen.leads || !seen.owner_silent) {
         return false;
     }
-    *ret_stuck = (!vm->spec->ha || host->watchdog_ms == 0) && !usable_soon(call->core, host->host_id);
+    *ret_stuck = (!vm->spec->ha || host->watchdog_ms == 0 || vm->late_writes != NULL) &&
+                 !usable_soon(call->core, host->host_id);
     (void)snprintf(ret_why, size,
                    *ret_stuck ? "host %s is not responding and cannot be fenced: if it is powered off, confirm it "
                                 "('drover node fence %s --confirm-off')"

@@ -206,7 +206,7 @@ static void tell_silence(const Drover__VmRecord *vm, const Drover__HostRecord *h
                        (unsigned long long)(seen->owner_silent_ms % MS_PER_S / 100));
     }
     int used = snprintf(ret_reason, size, "its host %s %s", host->name, since);
-    bool waits = !vm->spec->ha || host->watchdog_ms == 0;
+    bool waits = !vm->spec->ha || host->watchdog_ms == 0 || vm->late_writes != NULL;
     if (waits && used > 0 && (size_t)used < size) {
         (void)snprintf(ret_reason + used, size - (size_t)used,
                        ": if it is powered off, confirm it ('drover node fence %s --confirm-off')",

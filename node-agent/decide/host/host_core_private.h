@@ -202,6 +202,12 @@ void host_state(struct host_core *core, struct host_vm *vm,
         host_state(core, vm, &command_, now_ms);                                         \
     } while (0)
 
+/* host_late_writes.c */
+
+/* False while the guest must not run yet, because the cluster would fail it over on an expired lease alone. */
+bool host_late_writes_settled(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
+                              const Drover__VmRecord *record, uint64_t now_ms);
+
 /* host_shutdown.c */
 
 /* It has told the cluster that it has left, and nobody has taken that back. */

@@ -442,6 +442,7 @@ static void state_ready(struct host_core *core, struct host_vm *vm, struct host_
     ready.next_epoch = migration->next_epoch;
     ready.uri = vmm->status->incoming_uri;
     ready.rdma_address = vmm->status->incoming_rdma;
+    ready.late_writes = core->level >= 4 ? vmm->status->late_writes : NULL;
     if (vmm->status->migration != NULL) {
         ready.notice = vmm->status->migration->notice;
     }

@@ -434,7 +434,8 @@ static void steer(struct host_core *core, struct host_vm *vm, struct host_vmm *v
     bool paused = record->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED;
     bool runs = host_vmm_state(vmm) == DROVER__VM_RUN_STATE__VM_RUN_RUNNING ||
                 (paused && host_vmm_state(vmm) == DROVER__VM_RUN_STATE__VM_RUN_PAUSED);
-    if (!host_disks_settled(core, vm, vmm, record, now_ms)) {
+    if (!host_disks_settled(core, vm, vmm, record, now_ms) ||
+        !host_late_writes_settled(core, vm, vmm, record, now_ms)) {
         return;
     }
     if (runs &&

@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/vm/late_writes.h"
 #include "fencing/death.h"
 #include "fencing/power.h"
 #include "node-agent/decide/leader/controller_private.h"
@@ -64,8 +65,8 @@ static void put_off(struct controller *controller, struct controller_power *powe
 /* ---- watching ------------------------------------------------------------------------
  */
 
-/* A VM that could run elsewhere if this host were proven dead. */
-static bool is_needed(const struct cluster_state *state, uint64_t host_id)
+/* A VM that could run elsewhere if this host were proven dead or, once it is fenced, proven off. */
+static bool is_needed(const struct cluster_state *state, uint64_t host_id, bool fenced)
 {
     const struct cluster_vms *vms = cluster_state_host_vms(state, host_id);
     for (size_t i = 0; i < vms->count; i++) {
@@ -73,6 +74,7 @@ static bool is_needed(const struct cluster_state *state, uint64_t host_id)
         const Drover__Migration *move = vm->migration;
         bool here = vm->owner_host_id == host_id ||
                     (move != NULL && move->target_host_id == host_id);
+        here = fenced ? late_writes_from(vm, host_id) : here;
         if (here && vm->spec->ha && vm->wanted != DROVER__VM_WANTED__VM_WANTED_STOPPED &&
             vm->wanted != DROVER__VM_WANTED__VM_WANTED_KILLED) {
             return true;
@@ -83,8 +85,9 @@ static bool is_needed(const struct cluster_state *state, uint64_t host_id)
 
 static void tell_off(struct controller *controller, const Drover__HostRecord *record)
 {
-    controller_event(controller, EVENT_HOST_FENCED, (struct controller_subject){.host_id = record->host_id},
-                     EVENT_ARGUMENTS(.host = record->name));
+    bool fenced = record->state == DROVER__HOST_STATE__HOST_STATE_DEAD;
+    controller_event(controller, fenced ? EVENT_HOST_FENCED_FOR_LATE_WRITES : EVENT_HOST_FENCED,
+                     (struct controller_subject){.host_id = record->host_id}, EVENT_ARGUMENTS(.host = record->name));
 }
 
 static uint32_t watch(struct controller *controller, const struct cluster_state *state,
@@ -96,9 +99,10 @@ static uint32_t watch(struct controller *controller, const struct cluster_state 
     uint32_t wait_ms;
     /* A stalled host still asks for leases. That does not spare it, but no "off" counts while it is heard. */
     bool stalled = controller_stall_withholds(controller, host) && !death_watchdog_armed(&controller->timing, record);
+    bool fenced = record->state == DROVER__HOST_STATE__HOST_STATE_DEAD;
     enum power_verdict verdict =
-        power_judge(&controller->timing, &known, stalled ? known.granted_ms : heard_ms(controller, host),
-                    is_needed(state, record->host_id), now_ms, &wait_ms);
+        power_judge(&controller->timing, &known, stalled || fenced ? known.granted_ms : heard_ms(controller, host),
+                    is_needed(state, record->host_id, fenced), now_ms, &wait_ms);
     if (verdict == POWER_VERDICT_WAIT) {
         power->next_ms = power->failures = power->offs = 0;
         power->check_next = power->trouble_told = false;

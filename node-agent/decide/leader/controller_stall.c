@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "consensus/placement/placement.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/vm/late_writes.h"
 #include "fencing/death.h"
 #include "fencing/power.h"
 #include "node-agent/decide/leader/controller_private.h"
@@ -114,7 +115,8 @@ static enum controller_stall_verdict judge(const struct moment *at, const Drover
     for (size_t i = 0; i < vms->count && !movable; i++) {
         if (is_affected(stall, vms->at[i])) {
             affected = true;
-            movable = can_start_elsewhere(at, vms->at[i], record->host_id);
+            movable = (power_proven(record) || !late_writes_from(vms->at[i], record->host_id)) &&
+                      can_start_elsewhere(at, vms->at[i], record->host_id);
         }
     }
     if (!affected) {

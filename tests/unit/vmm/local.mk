@@ -166,6 +166,10 @@ check_PROGRAMS += tests/unit/vmm/host/test_large_host
 tests_unit_vmm_host_test_large_host_SOURCES = tests/unit/vmm/host/test_large_host.c tests/unit/support/unit.h
 tests_unit_vmm_host_test_large_host_LDADD = $(VIRTIO_TEST_LIBS)
 
+check_PROGRAMS += tests/unit/vmm/host/test_write_route
+tests_unit_vmm_host_test_write_route_SOURCES = tests/unit/vmm/host/test_write_route.c tests/unit/support/unit.h
+tests_unit_vmm_host_test_write_route_LDADD = $(VMM_TEST_LIBS)
+
 check_PROGRAMS += tests/unit/vmm/host/test_net_guard
 tests_unit_vmm_host_test_net_guard_SOURCES = tests/unit/vmm/host/test_net_guard.c tests/unit/vmm/virtio/net_fixture.h \
 	$(VIRTIO_TEST_SOURCES)

@@ -7,6 +7,7 @@
 #include "node-agent/status/status.h"
 #include "node-agent/status/status_view.h"
 #include "tests/unit/support/disk_world.h"
+#include "tests/unit/support/late_report.h"
 #include "tests/unit/support/unit.h"
 
 struct fixture {
@@ -222,6 +223,35 @@ static void test_a_vm_without_ha_waits_for_an_administrator(void **state)
     assert_says(f, 0, "Cannot restart plain: HA is off");
 }
 
+static void test_late_writes_hold_a_vm_until_its_host_is_off(void **state)
+{
+    struct fixture *f = *state;
+    assert_done(world_apply(&f->world, late_report(f->world.state, f->db_id, DROVER__LATE_CAUSE__LATE_SOFT_NFS)));
+    assert_protection(f, f->db_id, PROTECTION_INACTIVE, "late_writes");
+    assert_protection(f, f->db_id + 1, PROTECTION_ACTIVE, "");
+    assert_string_equal(f->forecast.verdict.why_kind, "fencing");
+    assert_says(f, 0, "mount it with 'hard', or configure a fence agent");
+    fall_silent(f, 3, 9000);
+    assert_done(world_host_dead(&f->world, 3, DROVER__PROOF_KIND__PROOF_LEASE_WATCHDOG));
+    assert_int_equal(world_vm(&f->world, f->db_id)->owner_host_id, 3);
+    assert_int_equal(world_vm(&f->world, f->db_id + 1)->owner_host_id, 0);
+    assert_says(f, 0, "--confirm-off");
+    assert_int_equal(world_host_remove(&f->world, 3), DROVER_EINUSE);
+    assert_done(world_host_dead(&f->world, 3, DROVER__PROOF_KIND__PROOF_POWER_OFF));
+    assert_int_equal(world_vm(&f->world, f->db_id)->owner_host_id, 0);
+}
+
+static void test_a_migration_to_a_hard_mount_makes_ha_active(void **state)
+{
+    struct fixture *f = *state;
+    assert_done(world_apply(&f->world, late_report(f->world.state, f->db_id, DROVER__LATE_CAUSE__LATE_SOFT_NFS)));
+    assert_done(world_begin(&f->world, f->db_id, 2));
+    assert_done(world_ready(&f->world, f->db_id));
+    assert_protection(f, f->db_id, PROTECTION_INACTIVE, "late_writes");
+    assert_done(world_migrated(&f->world, f->db_id));
+    assert_protection(f, f->db_id, PROTECTION_ACTIVE, "");
+}
+
 static void test_a_local_file_makes_ha_inactive(void **state)
 {
     struct fixture *f = *state;
@@ -400,6 +430,8 @@ int main(void)
         TEST(test_without_fencing_ha_is_inactive_and_nothing_restarts),
         TEST(test_vms_without_capacity_are_named_before_and_after_the_failure),
         TEST(test_a_vm_without_ha_waits_for_an_administrator),
+        TEST(test_late_writes_hold_a_vm_until_its_host_is_off),
+        TEST(test_a_migration_to_a_hard_mount_makes_ha_active),
         TEST(test_a_local_file_makes_ha_inactive),
         TEST(test_a_degraded_replica_is_shown_with_its_resync),
         TEST(test_locked_storage_asks_for_its_key),

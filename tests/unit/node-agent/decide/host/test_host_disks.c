@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "consensus/state/cluster_state.h"
 #include "tests/unit/node-agent/decide/host/host_fixture.h"
+#include "tests/unit/support/late_report.h"
 
 #define RESUME DROVER__CONTROL_REQUEST__ORDER_RESUME
 #define QUIT   DROVER__CONTROL_REQUEST__ORDER_QUIT
@@ -107,6 +108,55 @@ static void test_a_stop_does_not_let_the_guest_run_before(void **state)
     assert_orders(f, QUIT, 1);
 }
 
+/* A paused VMM whose VM has these host paths. `late` is NULL in older releases. */
+static uint64_t says_late(struct host_fixture *f, const char *host_paths, Drover__LateWrites *late)
+{
+    Drover__VmStatus status = DROVER__VM_STATUS__INIT;
+    status.vm_id = small_cluster_vm(&f->cluster);
+    status.epoch = 1;
+    status.run_state = DROVER__VM_RUN_STATE__VM_RUN_PAUSED;
+    status.paused_wanted = true;
+    status.late_writes = late;
+    small_cluster_assign(&f->cluster, status.vm_id, HOST_SELF);
+    settle(f);
+    Drover__VmSpec *spec = cluster_state_vm(f->cluster.state, status.vm_id)->spec;
+    char *none = spec->host_paths;
+    spec->host_paths = (char *)(uintptr_t)host_paths;
+    host_core_vmm_status(f->core, &status, f->now_ms);
+    tick(f);
+    spec->host_paths = none;
+    return status.vm_id;
+}
+
+static void test_the_guest_runs_once_its_late_writes_are_known(void **state)
+{
+    struct host_fixture *f = *state;
+    Drover__LateWrites late = DROVER__LATE_WRITES__INIT;
+    late.cause = DROVER__LATE_CAUSE__LATE_SOFT_NFS;
+    uint64_t vm = says_late(f, "", &late);
+    assert_int_equal(f->proposed, DROVER__COMMAND__WHAT_VM_LATE_WRITES);
+    assert_orders(f, RESUME, 0);
+    assert_int_equal(small_cluster_apply(&f->cluster, late_report(f->cluster.state, vm, late.cause)), 0);
+    tick(f);
+    assert_orders(f, RESUME, 1);
+}
+
+static void test_an_older_vmm_is_not_trusted_with_a_writable_host_path(void **state)
+{
+    struct host_fixture *f = *state;
+    (void)says_late(f, "/a:/a:ro,/b:/b", NULL);
+    assert_int_equal(f->proposed, DROVER__COMMAND__WHAT_VM_LATE_WRITES);
+}
+
+static void test_late_writes_stop_no_guest_below_level_4(void **state)
+{
+    struct host_fixture *f = *state;
+    ((Drover__ClusterState *)(uintptr_t)cluster_state_view(f->cluster.state))->level = 3;
+    (void)says_late(f, "/b:/b", NULL);
+    assert_int_not_equal(f->proposed, DROVER__COMMAND__WHAT_VM_LATE_WRITES);
+    assert_orders(f, RESUME, 1);
+}
+
 static void test_an_older_cluster_is_not_told(void **state)
 {
     struct host_fixture *f = *state;
@@ -129,6 +179,9 @@ int main(void)
         HOST_TEST(test_the_guest_runs_once_its_disks_are_known),
         HOST_TEST(test_a_vm_whose_disk_is_in_use_ends_and_says_why),
         HOST_TEST(test_a_stop_does_not_let_the_guest_run_before),
+        HOST_TEST(test_the_guest_runs_once_its_late_writes_are_known),
+        HOST_TEST(test_an_older_vmm_is_not_trusted_with_a_writable_host_path),
+        HOST_TEST(test_late_writes_stop_no_guest_below_level_4),
         HOST_TEST(test_an_older_cluster_is_not_told),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,6 +9,7 @@
 #include "consensus/state/cluster_state.h"
 #include "fencing/power.h"
 #include "tests/unit/node-agent/decide/leader/leader_fixture.h"
+#include "tests/unit/support/late_report.h"
 #include "tests/unit/support/unit.h"
 
 #define GUID "4c4c4544-0051-3010-8052-b4c04f4e3258"
@@ -112,6 +113,55 @@ static void test_leader_that_stood_still_switches_nobody_off(void **state)
     assert_int_equal(f->questions[POWER_ACTION_STATUS], 1);
     answer(f, true, false, "");
     until_asked(f, POWER_ACTION_OFF, 3000); /* it leads still */
+}
+
+static void fence_by_watchdog(struct leader_fixture *f)
+{
+    Drover__Proof proof = DROVER__PROOF__INIT;
+    Drover__HostDead dead = DROVER__HOST_DEAD__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    proof.kind = DROVER__PROOF_KIND__PROOF_LEASE_WATCHDOG;
+    proof.leader_host_id = proof.term = 1;
+    proof.lease_ms = proof.watchdog_ms = f->timing.lease_ms;
+    proof.silent_ms = 2 * proof.lease_ms;
+    dead.host_id = 3;
+    dead.boot_id = (char[]){"boot"};
+    dead.incarnation = (char[]){"run1"};
+    dead.proof = &proof;
+    command.what_case = DROVER__COMMAND__WHAT_HOST_DEAD;
+    command.host_dead = &dead;
+    assert_int_equal(small_cluster_apply(&f->cluster, &command), 0);
+}
+
+static void test_late_writes_power_a_host_off_after_a_minute(void **state)
+{
+    struct leader_fixture *f = *state;
+    prepare(f, 2000);
+    assert_int_equal(
+        small_cluster_apply(&f->cluster, late_report(f->cluster.state, 1, DROVER__LATE_CAUSE__LATE_HOST_PATH)), 0);
+    fence_by_watchdog(f);
+    uint64_t fenced_ms = f->now_ms;
+    while (f->questions[POWER_ACTION_OFF] == 0 && f->now_ms < fenced_ms + 100000) {
+        if (f->question_id != 0) {
+            answer(f, true, false, "");
+        }
+        leader_pass(f, 100, true, false);
+    }
+    assert_in_range(f->now_ms - fenced_ms, 60000, 62000);
+    answer(f, true, false, "");
+    assert_int_equal(f->deaths + f->assigns, 0);
+    until_asked(f, POWER_ACTION_STATUS, 1000);
+    answer(f, true, true, "");
+    assert_int_equal(f->dead_by, DROVER__PROOF_KIND__PROOF_POWER_OFF);
+}
+
+static void test_a_fenced_host_without_late_writes_stays_on(void **state)
+{
+    struct leader_fixture *f = *state;
+    prepare(f, 2000);
+    fence_by_watchdog(f);
+    leader_pass(f, 100000, true, false);
+    assert_int_equal(f->question_id, 0);
 }
 
 static void test_untested_agent_is_not_asked(void **state)
@@ -585,6 +635,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_silent_host_that_is_off_is_dead_at_once),
         TEST(test_leader_that_stood_still_switches_nobody_off),
+        TEST(test_late_writes_power_a_host_off_after_a_minute),
+        TEST(test_a_fenced_host_without_late_writes_stays_on),
         TEST(test_untested_agent_is_not_asked),
         TEST(test_off_is_no_proof_for_a_host_that_was_heard_since),
         TEST(test_off_is_no_proof_for_a_host_that_has_booted_since),
