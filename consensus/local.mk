@@ -78,6 +78,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/storage/disk_check.c consensus/commands/storage/disk_check.h \
 	consensus/commands/storage/disk_container.c consensus/commands/storage/disk_container.h \
 	consensus/commands/storage/disk_valid.c consensus/commands/storage/disk_valid.h \
+	consensus/commands/storage/move_source.c consensus/commands/storage/move_source.h \
 	consensus/commands/update/apply_drill.c consensus/commands/update/apply_drill.h \
 	consensus/commands/update/apply_host_updates.c \
 	consensus/commands/update/apply_update.c consensus/commands/update/apply_update.h \
@@ -115,6 +116,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/placement/memory_budget.c consensus/placement/memory_budget.h \
 	consensus/placement/relief.c consensus/placement/relief.h \
 	consensus/placement/replica_move_check.c consensus/placement/replica_move_check.h \
+	consensus/placement/replica_space.c consensus/placement/replica_space.h \
 	consensus/placement/disk_capacity.c consensus/placement/disk_capacity.h \
 	consensus/placement/ha.c consensus/placement/ha.h \
 	consensus/placement/placement.c consensus/placement/placement.h \

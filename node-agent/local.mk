@@ -313,6 +313,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/storage/snapshot_plan.c node-agent/decide/storage/snapshot_plan.h \
 	node-agent/decide/storage/tracking_plan.c node-agent/decide/storage/tracking_plan.h \
 	node-agent/decide/storage/snapshot_schedule.c node-agent/decide/storage/snapshot_schedule.h \
+	node-agent/decide/storage/space_report.c node-agent/decide/storage/space_report.h \
 	node-agent/decide/storage/target_needs.c node-agent/decide/storage/target_needs.h \
 	node-agent/decide/update/drill_plan.c node-agent/decide/update/drill_plan.h \
 	node-agent/decide/update/update_decision.h \

@@ -190,7 +190,10 @@ static int begin_last_round(struct sender *sender, const Drover__SeedAsk *ask, u
     }
     const Drover__SeedDisk *spec = seed_view_disk(sender->view, ask->disk_id);
     const struct disk_work_seed seed = {sender->view->directory, spec->uid, spec->name, spec->slot};
-    return disk_work_seed_cut(&seed, spec->clears_bitmap, ret_generation, &sender->err);
+    enum disk_work_bitmap bitmap = !spec->clears_bitmap  ? DISK_WORK_BITMAP_CONTINUE
+                                   : spec->may_keep_bits ? DISK_WORK_BITMAP_RENEW
+                                                         : DISK_WORK_BITMAP_CLEAR;
+    return disk_work_seed_cut(&seed, bitmap, ret_generation, &sender->err);
 }
 
 static int find_snapshot(struct sender *sender, const Drover__SeedAsk *ask, uint32_t *ret_thin_id)

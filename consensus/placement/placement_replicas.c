@@ -17,6 +17,7 @@ void placement_replicas_init(struct placement_replicas *replicas, const struct c
 {
     replicas->state = state;
     disk_capacity_init(&replicas->room, cluster_state_view(state));
+    replica_space_init(&replicas->space, cluster_state_view(state));
 }
 
 /* The VM's next cluster disk from place `*at` on, which it advances; NULL: there is none. */
@@ -190,6 +191,18 @@ static bool is_sound_target(const Drover__HostRecord *host)
     return host->storage != NULL && host->storage->filled_percent == 0 && !replica_move_host_fails(host);
 }
 
+/* For all disks of the VM, or without one for `disk`. */
+static bool has_space(const struct placement_replicas *replicas, const Drover__VmRecord *vm,
+                      const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    const Drover__ClusterState *record = cluster_state_view(replicas->state);
+    uint64_t bytes = vm == NULL ? replica_space_needed(record, disk, host_id, REPLICA_SPACE_MOVE) : 0;
+    for (size_t at = 0; vm != NULL && (disk = next_disk(record, vm, &at)) != NULL;) {
+        bytes += replica_space_needed(record, disk, host_id, REPLICA_SPACE_MOVE);
+    }
+    return replica_space_check(&replicas->space, host_id, bytes, REPLICA_SPACE_MOVE, NULL) == 0;
+}
+
 uint32_t placement_replicas_targets(const struct placement_replicas *replicas, const Drover__VmRecord *vm)
 {
     const Drover__ClusterState *record = cluster_state_view(replicas->state);
@@ -209,6 +222,7 @@ uint32_t placement_replicas_targets(const struct placement_replicas *replicas, c
         char why[2];
         hosts |= (uint32_t)(is_sound_target(host) && placement_replicas_are_missing(record, vm, host->host_id) &&
                             check_networks(record, vm, host->host_id, NULL) == 0 &&
+                            has_space(replicas, vm, NULL, host->host_id) &&
                             disk_capacity_fits(&replicas->room, host->host_id, size_bytes, why, sizeof(why)))
                  << i;
     }
@@ -291,7 +305,7 @@ uint64_t placement_replicas_drain_to(const struct placement_replicas *replicas, 
         order.to_host_id = chosen[0];
         if (is_sound_target(cluster_state_host(replicas->state, chosen[0])) &&
             (vm == NULL || check_networks(record, vm, chosen[0], NULL) == 0) &&
-            could_run(replicas, view, disk, &order)) {
+            has_space(replicas, vm, disk, chosen[0]) && could_run(replicas, view, disk, &order)) {
             return replica_move_check(record, &order, &plan, err) == 0 ? chosen[0] : 0;
         }
         disk_capacity_leave_out(&room, chosen[0]);

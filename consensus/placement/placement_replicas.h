@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "consensus/placement/disk_capacity.h"
+#include "consensus/placement/replica_space.h"
 #include "proto/cluster.pb-c.h"
 
 struct cluster_state;
@@ -20,6 +21,7 @@ struct placement_view;
 struct placement_replicas {
     const struct cluster_state *state;
     struct disk_capacity room;
+    struct replica_space space;
 };
 
 void placement_replicas_init(struct placement_replicas *replicas, const struct cluster_state *state);

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "consensus/placement/disk_capacity.h"
+#include "consensus/placement/replica_space.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 
@@ -116,6 +117,22 @@ static int check_target(const Drover__ClusterState *record, const Drover__Replic
                : 0;
 }
 
+/* A nearly full source cannot send a transfer. Users then get a plain resync, which must stay the way out of that pool. */
+static int check_space(const Drover__ClusterState *record, const Drover__ReplicaMove *order,
+                       const struct replica_move_plan *plan, struct error *err)
+{
+    const Drover__HostStorage *source = find_host(record, plan->source_host_id)->storage;
+    enum replica_space_way way =
+        source != NULL && source->filled_percent != 0 ? REPLICA_SPACE_RESYNC : REPLICA_SPACE_MOVE;
+    struct replica_space space;
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < plan->disks.count; i++) {
+        bytes += replica_space_needed(record, plan->disks.at[i], order->to_host_id, way);
+    }
+    replica_space_init(&space, record);
+    return replica_space_check(&space, order->to_host_id, bytes, way, err);
+}
+
 /* The first disk that the host cannot send; NULL: none. A replica that is replaced can be sent only if it is the only one. */
 static const Drover__DiskRecord *find_unsendable(const Drover__ClusterState *record, const Drover__ReplicaMove *order,
                                                  const struct replica_move_plan *plan, const Drover__HostRecord *host)
@@ -176,6 +193,7 @@ int replica_move_check(const Drover__ClusterState *record, const Drover__Replica
     long at = vm_id != 0 ? record_vm_position(record, vm_id) : -1;
     rv = choose_source(record, order, at >= 0 ? record->vms[at] : NULL, &plan, err);
     rv = rv != 0 ? rv : check_target(record, order, &plan, err);
+    rv = rv != 0 ? rv : check_space(record, order, &plan, err);
     if (rv != 0) {
         return rv;
     }

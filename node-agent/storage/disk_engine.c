@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -111,6 +112,7 @@ struct disk_engine {
     uv_timer_t timer;
     uv_poll_t events;
     int events_fd; /* -1: none yet */
+    int mapper_fd; /* readable after an event of any device-mapper device; -1: none yet */
     unsigned handles;
     char *states; /* the kernel's text */
     void (*closed)(void *owner);
@@ -662,6 +664,13 @@ static bool is_working(const struct disk_engine *engine)
     return works;
 }
 
+/* The first I/O error below a replica is such an event: it fails the path of the lowest layer. */
+static bool has_mapper_event(const struct disk_engine *engine)
+{
+    struct pollfd watched = {.fd = engine->mapper_fd, .events = POLLIN};
+    return poll(&watched, 1, 0) > 0;
+}
+
 static void on_tick(uv_timer_t *timer)
 {
     struct disk_engine *engine = timer->data;
@@ -685,7 +694,7 @@ static void on_tick(uv_timer_t *timer)
         refresh(engine, false);
         set_paces(engine);
     }
-    uint64_t pause_ms = engine->fills ? SPACE_SOON_MS : SPACE_MS;
+    uint64_t pause_ms = engine->fills || has_mapper_event(engine) ? SPACE_SOON_MS : SPACE_MS;
     if (engine->emptying[0] != '\0' && engine->pool_done != NULL &&
         now >= engine->pool_ms + EMPTIED_MS) {
         disk_engine_done done = engine->pool_done;
@@ -695,6 +704,8 @@ static void on_tick(uv_timer_t *timer)
     if (engine->space_job == NULL && now >= engine->space_ms + pause_ms) {
         const struct disk_work work = work_of(engine, DISK_WORK_SPACE);
         engine->space_ms = now;
+        cleanup_fd(&engine->mapper_fd);
+        engine->mapper_fd = open("/dev/mapper/control", O_RDONLY | O_CLOEXEC); /* events count from here on */
         (void)disk_job_start(engine->jobs, &work, fill_uids, on_space, engine,
                              &engine->space_job);
     }
@@ -1164,6 +1175,7 @@ int disk_engine_create(uv_loop_t *loop, const struct disk_engine_config *config,
     engine->file_pool_bytes = config->file_pool_bytes;
     engine->states = states;
     engine->events_fd = -1;
+    engine->mapper_fd = -1;
     (void)snprintf(engine->folder, sizeof(engine->folder), "%s", config->folder);
     engine->timer.data = engine;
     engine->handles = 1;
@@ -1224,6 +1236,7 @@ void disk_engine_free(struct disk_engine *engine)
     for (size_t i = 0; i < engine->disk_count; i++) {
         free(engine->disks[i]);
     }
+    cleanup_fd(&engine->mapper_fd);
     if (engine->events_fd >= 0) {
         (void)close(engine->events_fd); /* only read */
     }

@@ -56,6 +56,7 @@
 #define QUIET_MS      10000u /* for what is under way to end, before a link is ended all the same */
 #define QUIET_TRY_MS  2000u  /* as long as DRBD takes to miss a host */
 #define QUIET_LOOK_US 50000u
+#define KEPT_BITS_PART 4u
 #define RESYNC_NOTE   ".resync"
 #define BLIND_BYTES   (64u << 20) /* compared at a time while the pool does not tell what is used */
 
@@ -1237,7 +1238,17 @@ static int drain(struct step *step)
     return error;
 }
 
-int disk_work_seed_cut(const struct disk_work_seed *seed, bool clears, uint64_t *ret_generation, struct error *err)
+/*
+ * DRBD suspends all I/O while it writes a cleared bitmap, 32 MiB for each TiB (drbd_adm_new_c_uuid() in the kernel). Older bits
+ * only lengthen the resync, which is the greater harm once they cover much of the disk.
+ */
+static bool keeps_bits(const struct step *step)
+{
+    return step->state.primary && step->state.differs_bytes <= drbd_bytes(step->names.minor) / KEPT_BITS_PART;
+}
+
+int disk_work_seed_cut(const struct disk_work_seed *seed, enum disk_work_bitmap bitmap, uint64_t *ret_generation,
+                       struct error *err)
 {
     CLEANUP(seed_step_done) struct seed_step own = {.lock = -1};
     struct step *step = &own.step;
@@ -1253,8 +1264,9 @@ int disk_work_seed_cut(const struct disk_work_seed *seed, bool clears, uint64_t 
     if (error == 0 && device.bitmap_uuid == 0) {
         error = drbd_new_generation(&step->control, step->names.minor, false);
     }
-    if (error == 0 && clears) { /* this one moves the old peer's generation into the history */
-        error = drbd_new_generation(&step->control, step->names.minor, true);
+    if (error == 0 && bitmap != DISK_WORK_BITMAP_CONTINUE) { /* this one moves the old peer's generation into the history */
+        bool clears = bitmap == DISK_WORK_BITMAP_CLEAR || !keeps_bits(step);
+        error = drbd_new_generation(&step->control, step->names.minor, clears);
     }
     error = error != 0 ? error : find_device(step, &device);
     if (error != 0) {

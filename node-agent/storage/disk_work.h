@@ -25,13 +25,20 @@ struct disk_work_seed {
     uint32_t slot;
 };
 
+enum disk_work_bitmap {
+    DISK_WORK_BITMAP_CONTINUE, /* the former peer can still resync from it */
+    DISK_WORK_BITMAP_CLEAR,    /* it forgets earlier writes, and a former peer would get a full resync */
+    DISK_WORK_BITMAP_RENEW,    /* the same, but it may keep earlier writes if that spares a guest the pause */
+};
+
 /* On the target: the replica's bitmap becomes empty, and DRBD is detached from it. */
 int disk_work_seed_prepare(const struct disk_work_seed *seed, struct error *err);
 /*
  * On the source, which must be disconnected: on return the bitmap gets each write that is not on the volume yet, and counts
- * since `ret_generation`. With `clears` it forgets earlier writes, so that a former peer would get a full resync.
+ * since `ret_generation`.
  */
-int disk_work_seed_cut(const struct disk_work_seed *seed, bool clears, uint64_t *ret_generation, struct error *err);
+int disk_work_seed_cut(const struct disk_work_seed *seed, enum disk_work_bitmap bitmap, uint64_t *ret_generation,
+                       struct error *err);
 /* On the prepared target: DRBD takes it for an inconsistent replica of that generation, and resyncs only the source's bitmap. */
 int disk_work_seed_adopt(const struct disk_work_seed *seed, uint64_t generation, struct error *err);
 

@@ -8,6 +8,8 @@
  *  - each replica that the log has as in sync has every acknowledged write, durably;
  *  - two connected replicas that the log has as in sync are equal, but for the writes under way;
  *  - at the switch the target has the generation of the source's bitmap, and that has each block in which they differ;
+ *  - until the new replica is verified, its source is resynced only after a snapshot, or three attempts at one;
+ *  - the new replica takes part in each snapshot that is still pending when the move ends;
  *  - all disks of the VM are on the same two hosts.
  */
 #include <inttypes.h>
@@ -15,6 +17,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "consensus/commands/storage/move_source.h"
 #include "consensus/placement/replica_move_check.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
@@ -37,6 +40,13 @@ enum strike {
     STRIKE_COUNT,
 };
 
+/* The source of an unverified replica, until its first resync. */
+struct unverified {
+    uint64_t host_id; /* 0: none */
+    uint64_t snapshot_id;
+    unsigned attempts;
+};
+
 struct sim_moves {
     struct controller *leader;
     unsigned rarity;    /* of strikes, among the moments that are worth one */
@@ -44,6 +54,7 @@ struct sim_moves {
     uint64_t move_index, cut_index;
     Drover__ReplicaMovePhase phase; /* as last seen */
     bool resyncs[SIM_DISKS];
+    struct unverified unverified[SIM_DISKS];
 };
 
 /* The VM's move under way, which may be about one disk only; NULL: none. */
@@ -302,6 +313,44 @@ static void check_switch(struct sim *sim, const struct disk *disk, const Drover_
     }
 }
 
+static void check_source(struct sim *sim, unsigned d, const Drover__DiskRecord *record)
+{
+    struct unverified *source = &sim->moves->unverified[d];
+    const Drover__DiskCopy *copy =
+        record != NULL && record->verify_index != 0 ? disk_copy(record, source->host_id) : NULL;
+    if (copy == NULL || sim->disks[d].model.sides[source->host_id - 1].data == DISK_DATA_EMPTY) {
+        source->host_id = 0;
+        return;
+    }
+    for (size_t i = 0; i < record->n_snapshots; i++) {
+        if (record->snapshots[i]->before_resync && record->snapshots[i]->snapshot_id > source->snapshot_id) {
+            source->snapshot_id = record->snapshots[i]->snapshot_id;
+            source->attempts++;
+        }
+    }
+    if (copy->state != DROVER__COPY_STATE__COPY_STATE_FILLING) {
+        return;
+    }
+    const Drover__DiskSnapshot *snapshot = snapshot_find(record, source->snapshot_id);
+    if ((snapshot == NULL || !snapshot_is_taken(snapshot)) && source->attempts < MOVE_SOURCE_ATTEMPTS) {
+        sim_fail(sim, "the unverified replica of disk %" PRIu64 " overwrites its source, which has no snapshot",
+                 record->disk_id);
+    }
+    source->host_id = 0;
+}
+
+static void check_shared(struct sim *sim, const Drover__DiskRecord *record)
+{
+    for (size_t i = 0; i < record->n_snapshots; i++) {
+        const Drover__DiskSnapshot *snapshot = record->snapshots[i];
+        if (snapshot_is_taking(snapshot) && !snapshot->before_resync &&
+            snapshot_copy(snapshot, record->move->to_host_id) == NULL) {
+            sim_fail(sim, "the new replica of disk %" PRIu64 " has no part in snapshot %" PRIu64, record->disk_id,
+                     snapshot->snapshot_id);
+        }
+    }
+}
+
 static void follow_phase(struct sim *sim, const Drover__ReplicaMoveRecord *move, Drover__ReplicaMovePhase before)
 {
     unsigned disk_count = 0;
@@ -311,6 +360,10 @@ static void follow_phase(struct sim *sim, const Drover__ReplicaMoveRecord *move,
             disk_count++;
             if (move->phase == REPLICA_MOVE_PHASE(SWITCHED)) {
                 check_switch(sim, &sim->disks[d], record->move);
+                sim->moves->unverified[d] = (struct unverified){.host_id = move->source_host_id,
+                                                                .snapshot_id = cluster_state_applied_index(sim->truth)};
+            } else if (move->phase == REPLICA_MOVE_PHASE(DONE)) {
+                check_shared(sim, record);
             }
         }
     }
@@ -344,6 +397,7 @@ void sim_moves_follow(struct sim *sim)
     }
     for (unsigned d = 0; d < sim->disk_count; d++) {
         const Drover__DiskRecord *record = record_of(sim->truth, &sim->disks[d]);
+        check_source(sim, d, record);
         if (record != NULL && record->move != NULL && (last == NULL || record->move->run->index > last->run->index)) {
             last = record->move;
         }
@@ -502,8 +556,13 @@ static void end_round(const struct turn *turn)
 static void cut_source(const struct turn *turn)
 {
     unsigned d = turn->receiver->disk;
+    struct model_side *source = &turn->sim->disks[d].model.sides[turn->source];
+    const struct model_side before = *source;
     turn->receiver->generations[d] =
         model_seed_cut(&turn->sim->disks[d].model, (int)turn->source, moved_record(turn, d)->move->clears_bitmap);
+    if (d == 1 && source->primary) { /* the second disk stands for a large one: see DISK_WORK_BITMAP_RENEW */
+        memcpy(source->behind, before.behind, sizeof(source->behind));
+    }
 }
 
 static void end_version(const struct turn *turn, struct disk *disk)

@@ -327,6 +327,13 @@ bool step_disk_was_unreadable(const struct apply_step *step, uint64_t host_id)
     return false;
 }
 
+bool step_disk_host_has_rebooted(const struct apply_step *step, uint64_t host_id)
+{
+    long at = record_host_position(step->record, host_id);
+    const Drover__HostRecord *host = step_host(step, host_id);
+    return at >= 0 && host != NULL && strcmp(step->record->hosts[at]->boot_id, host->boot_id) != 0;
+}
+
 bool step_disk_host_is_filled(const struct apply_step *step, uint64_t host_id)
 {
     const Drover__HostRecord *host = step_host(step, host_id);

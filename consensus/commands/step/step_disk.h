@@ -50,6 +50,8 @@ const Drover__VmRecord *step_disk_user(const struct apply_step *step,
 
 /* The host on which it is open, by a VM or for a task; 0: none. */
 uint64_t step_disk_open_host(const struct apply_step *step, const Drover__DiskRecord *disk);
+/* This step records a new boot of the host. */
+bool step_disk_host_has_rebooted(const struct apply_step *step, uint64_t host_id);
 /* Its storage pool is nearly full. */
 bool step_disk_host_is_filled(const struct apply_step *step, uint64_t host_id);
 /* A recent event names a bad sector of that host. */

@@ -23,6 +23,7 @@
 #include "consensus/commands/storage/disk_container.h"
 #include "consensus/commands/vm/vm_hardware.h"
 #include "consensus/placement/disk_capacity.h"
+#include "consensus/placement/replica_space.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/lost_blocks.h"
@@ -412,7 +413,8 @@ static int check_add(struct apply_step *step, const Drover__DiskRecord *disk,
             "cannot place disk '%s' (%s) on host %s, which %s: choose another host",
             disk->name, disk_capacity_size_text(disk->size_bytes, size), name, why);
     }
-    return 0;
+    struct error err = {0};
+    return replica_space_check_resync(step->record, disk, host_id, &err) != 0 ? step_refuse_error(step, &err) : 0;
 }
 
 /* While nothing was written, all copies are made together: they are told apart from those

@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "consensus/commands/host/host_check.h"
 #include "consensus/commands/storage/apply_disk_vm.h"
+#include "consensus/commands/storage/move_source.h"
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
@@ -109,6 +110,9 @@ int apply_disk_report_ready(struct apply_step *step, const Drover__DiskReady *or
     Drover__DiskRecord *disk = step_disk_edit(step, order->disk_id);
     if (disk == NULL) {
         return -ENOMEM;
+    }
+    if (move_source_holds_resync(step, disk, order)) {
+        return 0;
     }
     Drover__DiskCopy *copy = step_disk_copy_edit(disk, order->host_id);
     step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_FILLING,
@@ -310,7 +314,8 @@ static int give_up(struct apply_step *step, const Drover__DiskRecord *before, co
 {
     int rv = check_given_up(step, before, order);
     const Drover__DiskCopy *own = disk_copy(before, order->host_id);
-    if (rv != 0 || own->given_up || !step_disk_copy_is(own, DROVER__COPY_STATE__COPY_STATE_CURRENT)) {
+    bool resyncs = step->record->level >= 4 && step_disk_copy_is(own, DROVER__COPY_STATE__COPY_STATE_FILLING);
+    if (rv != 0 || own->given_up || (!resyncs && !step_disk_copy_is(own, DROVER__COPY_STATE__COPY_STATE_CURRENT))) {
         return rv;
     }
     Drover__DiskRecord *disk = step_disk_edit(step, order->disk_id);
@@ -465,7 +470,7 @@ int apply_disk_report_storage(struct apply_step *step, const Drover__HostStorage
                  (address_valid(storage->address) ||
                   (storage->address[0] == '\0' && storage->pool_bytes == 0)) &&
                  storage->n_devices <= LIMIT_POOL_DEVICES && storage->filled_percent <= 100 &&
-                 storage->n_held_disk_ids <= LIMIT_DISKS;
+                 storage->n_held_disk_ids <= LIMIT_DISKS && storage->n_replicas <= LIMIT_DISKS;
     for (size_t i = 0; valid && i < storage->n_devices; i++) {
         valid = text_path_valid(storage->devices[i]);
     }

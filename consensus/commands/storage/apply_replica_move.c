@@ -13,6 +13,7 @@
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/step/step_task.h"
 #include "consensus/commands/storage/apply_snapshot.h"
+#include "consensus/commands/storage/move_source.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/placement/replica_move_check.h"
 #include "consensus/state/record.h"
@@ -135,14 +136,15 @@ static int add_snapshot_copy(Drover__DiskSnapshot *snapshot, uint64_t host_id, D
     return 0;
 }
 
-/* The VM's host holds back a snapshot that is requested during the switch, so that the new replica gets it too. */
+/* The source holds back a snapshot that is requested during the switch, so that the new replica gets it too. */
 static int share_snapshots(const struct apply_step *step, Drover__DiskRecord *disk)
 {
-    const Drover__VmRecord *vm = step_disk_user(step, disk);
+    bool shares = step->record->level >= REPLICA_MOVE_GUARD_LEVEL || step_disk_user(step, disk) != NULL;
     uint64_t host_id = disk->move->to_host_id;
     int rv = 0;
-    for (size_t i = 0; rv == 0 && vm != NULL && i < disk->n_snapshots; i++) {
-        if (snapshot_is_taking(disk->snapshots[i]) && snapshot_copy(disk->snapshots[i], host_id) == NULL) {
+    for (size_t i = 0; rv == 0 && shares && i < disk->n_snapshots; i++) {
+        if (snapshot_is_taking(disk->snapshots[i]) && !disk->snapshots[i]->before_resync &&
+            snapshot_copy(disk->snapshots[i], host_id) == NULL) {
             rv = add_snapshot_copy(disk->snapshots[i], host_id, SNAPSHOT_STATE(TAKING));
         }
     }
@@ -185,7 +187,8 @@ static bool lacks_snapshot(const struct apply_step *step, const Drover__DiskReco
         const Drover__DiskSnapshot *snapshot = disk->snapshots[i];
         const Drover__SnapshotCopy *copy = snapshot_copy(snapshot, disk->move->to_host_id);
         bool there = copy != NULL && (copy->copied || copy->state == SNAPSHOT_STATE(TAKEN));
-        bool under_way = snapshot_is_taking(snapshot) && apply_snapshot_has_leader(step, snapshot->snapshot_id);
+        bool under_way = snapshot_is_taking(snapshot) && !snapshot->before_resync &&
+                         apply_snapshot_has_leader(step, snapshot->snapshot_id);
         if (under_way || (snapshot_is_on(snapshot, disk->move->source_host_id) && !there)) {
             return true;
         }
@@ -452,12 +455,15 @@ static void switch_disk(struct apply_step *step, Drover__DiskRecord *disk)
         disk->copies_wanted = DISK_COPIES_MAX;
     }
     step_disk_copy_set(step, step_disk_copy_edit(disk, move->to_host_id), COPY_STATE(FILLING), LEGACY_REPLICA_NEW);
+    /* The bitmap may have kept older bits. Checksums leave those blocks shared with the snapshots. */
+    step_disk_copy_edit(disk, move->to_host_id)->after_crash = replica_move_may_keep_bits(step->record, disk);
     step_disk_new_pair(step, disk);
     release_snapshots(disk, true);
     disk->differs_bytes = disk->mended_bytes = 0;
     disk->verify_index = disk->bin_id == 0 ? move->cut_index : 0; /* begins once both replicas are in sync */
     disk->verify_gently = false;
     move->phase = REPLICA_MOVE_PHASE(SWITCHED);
+    move_source_begin(step, disk);
 }
 
 static int check_report(struct apply_step *step, const Drover__ReplicaMoveReport *order, struct group *ret_group)
@@ -541,13 +547,6 @@ static const char *find_fault(const struct apply_step *step, const Drover__DiskR
     return NULL;
 }
 
-static bool has_rebooted(const struct apply_step *step, uint64_t host_id)
-{
-    long at = record_host_position(step->record, host_id);
-    const Drover__HostRecord *host = step_host(step, host_id);
-    return at >= 0 && host != NULL && strcmp(step->record->hosts[at]->boot_id, host->boot_id) != 0;
-}
-
 static bool has_grown(const struct group *group)
 {
     for (size_t i = 0; i < group->count; i++) {
@@ -614,7 +613,7 @@ static int drop_new_replicas(struct apply_step *step, struct group *group)
 /* The old replicas are released together, and not while one of them may be all that is left of its disk. */
 static int follow_switched(struct apply_step *step, struct group *group)
 {
-    if (has_rebooted(step, move_of(group)->to_host_id) && drop_new_replicas(step, group) != 0) {
+    if (step_disk_host_has_rebooted(step, move_of(group)->to_host_id) && drop_new_replicas(step, group) != 0) {
         return -ENOMEM;
     }
     bool done = true, source_up = is_up(step_host(step, move_of(group)->source_host_id));
@@ -653,7 +652,8 @@ static int follow(struct apply_step *step, struct group *group)
     }
     int rv = 0;
     if (move->phase == REPLICA_MOVE_PHASE(CUT)) {
-        bool rebooted = has_rebooted(step, move->source_host_id) || has_rebooted(step, move->to_host_id);
+        bool rebooted = step_disk_host_has_rebooted(step, move->source_host_id) ||
+                        step_disk_host_has_rebooted(step, move->to_host_id);
         if (rebooted || !is_up(step_host(step, move->to_host_id))) {
             rv = undo_cut(step, group, "a host failed during the switch");
         } else if (has_grown(group) || find_newcomer(step, group) != NULL) {
@@ -731,6 +731,8 @@ int apply_replica_move_follow(struct apply_step *step)
             rv = follow(step, &group);
         }
         rv = rv == 0 && step->record->disks[i]->move != NULL ? follow_done(step, step->record->disks[i]->disk_id) : rv;
+        rv = rv == 0 && step->record->disks[i]->move != NULL ? move_source_follow(step, step->record->disks[i]->disk_id)
+                                                             : rv;
     }
     return rv != 0 ? rv : step->no_memory ? -ENOMEM : 0;
 }

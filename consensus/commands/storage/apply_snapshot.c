@@ -2,6 +2,7 @@
 #include "consensus/commands/storage/apply_snapshot.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -63,6 +64,13 @@ static void remove_all(Drover__DiskSnapshot *snapshot)
         snapshot->copies[i]->state = DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_REMOVING;
         snapshot->copies[i]->reserved = snapshot->copies[i]->copied = false;
     }
+}
+
+void apply_snapshot_remove(Drover__DiskRecord *disk, uint64_t snapshot_id)
+{
+    Drover__DiskSnapshot *snapshot = edit(disk, snapshot_id);
+    CHECK(snapshot != NULL);
+    remove_all(snapshot);
 }
 
 void apply_snapshots_remove(Drover__DiskRecord *disk)
@@ -169,7 +177,7 @@ static int check_disk(struct apply_step *step, const Drover__DiskRecord *disk, c
     }
     for (size_t i = 0; i < disk->n_snapshots; i++) {
         const Drover__DiskSnapshot *snapshot = disk->snapshots[i];
-        if (snapshot_is_taking(snapshot) && !makes_way(order, snapshot)) {
+        if (snapshot_is_taking(snapshot) && !snapshot->before_resync && !makes_way(order, snapshot)) {
             return step_refuse(step, DROVER_EWRONGSTATE, "snapshot_in_progress",
                                STEP_WORDING(step, SNAPSHOT_IN_PROGRESS), snapshot->name, disk->name);
         }
@@ -230,8 +238,9 @@ static int add_copy(Drover__DiskSnapshot *snapshot, uint64_t host_id)
     return 0;
 }
 
-/* On each host whose copy has everything. */
-static int add(struct apply_step *step, Drover__DiskRecord *disk, const Drover__SnapshotTake *order, uint32_t place)
+/* On the out-of-date replica of host `stale_id`; 0: on each host whose copy has everything. */
+static int add(struct apply_step *step, Drover__DiskRecord *disk, const Drover__SnapshotTake *order, uint32_t place,
+               uint64_t stale_id)
 {
     Drover__DiskSnapshot **larger = realloc(disk->snapshots, (disk->n_snapshots + 1) * sizeof(Drover__DiskSnapshot *));
     disk->snapshots = larger != NULL ? larger : disk->snapshots;
@@ -248,6 +257,7 @@ static int add(struct apply_step *step, Drover__DiskRecord *disk, const Drover__
     snapshot->automatic = order->automatic != NULL;
     snapshot->standby = order->standby;
     snapshot->quick = order->quick;
+    snapshot->before_resync = stale_id != 0;
     if (order->automatic != NULL) {
         record_free(disk->automatic);
         disk->automatic = record_copy(order->automatic);
@@ -261,9 +271,20 @@ static int add(struct apply_step *step, Drover__DiskRecord *disk, const Drover__
     int rv = snapshot->copies == NULL ? -ENOMEM : 0;
     for (size_t i = 0; rv == 0 && i < disk->n_copies; i++) {
         uint64_t host_id = disk->copies[i]->host_id;
-        rv = disk_copy_usable(disk, host_id) ? add_copy(snapshot, host_id) : 0;
+        rv = (stale_id != 0 ? host_id == stale_id : disk_copy_usable(disk, host_id)) ? add_copy(snapshot, host_id) : 0;
     }
     return rv;
+}
+
+int apply_snapshot_before_resync(struct apply_step *step, Drover__DiskRecord *disk, uint64_t host_id)
+{
+    Drover__SnapshotTake order = DROVER__SNAPSHOT_TAKE__INIT;
+    char name[LIMIT_NAME_SIZE], uid[UID_CHARACTERS + 1];
+    (void)snprintf(name, sizeof(name), "before-resync-%" PRIu64, step->index);
+    (void)snprintf(uid, sizeof(uid), "%.8s%08" PRIx32, disk->uid, ~(uint32_t)step->index); /* a step has no randomness */
+    order.name = name;
+    order.uid = uid;
+    return add(step, disk, &order, 1, host_id);
 }
 
 int apply_snapshot_take(struct apply_step *step, const Drover__SnapshotTake *order)
@@ -276,7 +297,7 @@ int apply_snapshot_take(struct apply_step *step, const Drover__SnapshotTake *ord
     }
     for (size_t i = 0; rv == 0 && i < group.count; i++) {
         Drover__DiskRecord *disk = step_disk_edit(step, group.disks[i]->disk_id);
-        rv = disk == NULL ? -ENOMEM : add(step, disk, order, (uint32_t)i + 1);
+        rv = disk == NULL ? -ENOMEM : add(step, disk, order, (uint32_t)i + 1, 0);
     }
     step->result->result_id = step->index;
     return rv;
@@ -312,7 +333,7 @@ static void take(struct apply_step *step, Drover__DiskSnapshot *snapshot, const 
         }
     }
     snapshot->taken_unix_ms = good ? step->command->at_unix_ms : 0;
-    snapshot->still_epoch = good && order->still ? order->epoch_high + 1 : 0;
+    snapshot->still_epoch = good && order->still && !snapshot->before_resync ? order->epoch_high + 1 : 0;
     snapshot->frozen = good && order->frozen;
     snapshot->tracked = good && order->tracked;
     step_set_text(step, &snapshot->why, order->problem);

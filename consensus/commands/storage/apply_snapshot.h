@@ -46,5 +46,9 @@ int apply_snapshots_follow_hosts(struct apply_step *step, uint64_t disk_id);
 /* A host has left the cluster. `next_id`: it joins anew by that id, with what it had; 0: it does not. 0 or -ENOMEM. */
 int apply_snapshots_leave_host(struct apply_step *step, uint64_t host_id, uint64_t next_id);
 bool apply_snapshots_valid(const Drover__ClusterState *record, const Drover__DiskRecord *disk, struct error *err);
+/* Requests a snapshot of the host's out-of-date replica, with this step's index as its ID. -ENOMEM */
+int apply_snapshot_before_resync(struct apply_step *step, Drover__DiskRecord *disk, uint64_t host_id);
+/* The disk must have that snapshot. */
+void apply_snapshot_remove(Drover__DiskRecord *disk, uint64_t snapshot_id);
 
 #endif

@@ -3,6 +3,9 @@
 
 #include "consensus/state/monitor/host_grade.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/snapshot.h"
+
+#define SMALL_DISK_BYTES (UINT64_C(64) << 30) /* with a bitmap of 2 MiB */
 
 const Drover__ReplicaMoveRecord *replica_move_of_disk(const Drover__DiskRecord *disk)
 {
@@ -112,6 +115,19 @@ bool replica_move_is_unverified(const Drover__DiskRecord *disk)
 {
     return disk->move != NULL && !disk->removing && disk->bin_id == 0 &&
            (disk->verify_index != 0 || disk->differs_bytes != 0);
+}
+
+bool replica_move_saves_source(const Drover__DiskRecord *disk)
+{
+    const Drover__DiskSnapshot *snapshot =
+        disk->move_source != NULL ? snapshot_find(disk, disk->move_source->snapshot_id) : NULL;
+    return snapshot != NULL && snapshot_is_taking(snapshot);
+}
+
+bool replica_move_may_keep_bits(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
+{
+    return record->level >= REPLICA_MOVE_GUARD_LEVEL && disk->move->clears_bitmap && disk->lost == NULL &&
+           disk->size_bytes > SMALL_DISK_BYTES;
 }
 
 bool replica_move_host_fails(const Drover__HostRecord *host)

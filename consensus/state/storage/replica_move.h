@@ -27,6 +27,7 @@
 #include "proto/cluster.pb-c.h"
 
 #define REPLICA_MOVE_LEVEL       3u
+#define REPLICA_MOVE_GUARD_LEVEL 4u /* from which moves count real space, and protect their source */
 #define REPLICA_MOVE_DISKS       (2u * (LIMIT_VM_DISKS + 1u)) /* of a VM now, and at its next start */
 #define REPLICA_MOVE_PHASE(name) DROVER__REPLICA_MOVE_PHASE__REPLICA_MOVE_PHASE_##name
 #define REPLICA_MOVE_NEWS(name)  DROVER__REPLICA_MOVE_NEWS__REPLICA_MOVE_NEWS_##name
@@ -63,6 +64,10 @@ bool replica_move_keeps_old(const Drover__DiskRecord *disk);
 bool replica_move_verifies(const Drover__DiskRecord *disk);
 /* A verification is due, or has found differences that are not repaired yet. */
 bool replica_move_is_unverified(const Drover__DiskRecord *disk);
+/* The source of an unverified replica is taking the snapshot that precedes its resync. */
+bool replica_move_saves_source(const Drover__DiskRecord *disk);
+/* Of a disk with a move: its bitmap starts a new generation, but is so large that a guest should not wait for it to be cleared. */
+bool replica_move_may_keep_bits(const Drover__ClusterState *record, const Drover__DiskRecord *disk);
 /* The host reports failing disks or memory. */
 bool replica_move_host_fails(const Drover__HostRecord *host);
 

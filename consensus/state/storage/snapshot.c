@@ -34,6 +34,16 @@ const Drover__SnapshotCopy *snapshot_copy(const Drover__DiskSnapshot *snapshot, 
     return NULL;
 }
 
+unsigned snapshot_count_on(const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    unsigned count = 0;
+    for (size_t i = 0; i < disk->n_snapshots; i++) {
+        const Drover__SnapshotCopy *copy = snapshot_copy(disk->snapshots[i], host_id);
+        count += copy != NULL && (copy->copied || copy->state == DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_TAKEN);
+    }
+    return count;
+}
+
 static bool any(const Drover__DiskSnapshot *snapshot, Drover__SnapshotState state)
 {
     for (size_t i = 0; i < snapshot->n_copies; i++) {
@@ -94,6 +104,10 @@ static bool may_lead(const Drover__VmRecord *vm, const Drover__DiskRecord *const
 uint64_t snapshot_leader(const Drover__ClusterState *record, const Drover__VmRecord *vm,
                          const Drover__DiskRecord *const *disks, size_t count, uint64_t snapshot_id)
 {
+    const Drover__DiskSnapshot *snapshot = count > 0 ? snapshot_find(disks[0], snapshot_id) : NULL;
+    if (snapshot != NULL && snapshot->before_resync) {
+        return snapshot->copies[0]->host_id;
+    }
     uint64_t other_id = 0; /* it can only give it up */
     bool any_host = snapshot_id == 0 || record->level < 2; /* older releases ask for no part, and apply the same log */
     for (size_t i = 0; i < record->n_hosts && (vm == NULL || vm->migration == NULL); i++) {

@@ -28,5 +28,7 @@ bool snapshot_has_part(const Drover__DiskRecord *const *disks, size_t count, uin
  * be NULL). Of several it is one with a part in the snapshot (`snapshot_id` 0: that is not ordered yet). 0: there is none. */
 uint64_t snapshot_leader(const Drover__ClusterState *record, const Drover__VmRecord *vm,
                          const Drover__DiskRecord *const *disks, size_t count, uint64_t snapshot_id);
+/* How many snapshots of the disk take space on the host. */
+unsigned snapshot_count_on(const Drover__DiskRecord *disk, uint64_t host_id);
 
 #endif

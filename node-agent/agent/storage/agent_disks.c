@@ -31,6 +31,7 @@
 #include "node-agent/decide/storage/disk_loss.h"
 #include "node-agent/decide/storage/disk_plan.h"
 #include "node-agent/decide/storage/pool_plan.h"
+#include "node-agent/decide/storage/space_report.h"
 #include "node-agent/peers/propose.h"
 #include "node-agent/storage/disk_engine.h"
 #include "node-agent/storage/disk_task.h"
@@ -74,6 +75,7 @@ struct entry {
     char text[ERROR_TEXT_SIZE]; /* of the last failure; "" */
     uint64_t behind_bytes, behind_ms, rate; /* how fast the copies come together */
     struct pool_disk space;
+    Drover__ReplicaSpace reported;
     uint64_t compare_ms, compare_again_ms; /* since when copies are compared; 0: they are not */
     /* Since when this host's storage does not answer, a VM here waits for it, or another host would be better off; 0: it is well */
     uint64_t failing_ms, stranded_ms, lost_ms, fails_ms; /* `fails_ms`: as stranded, also while the VM is migrated */
@@ -282,6 +284,7 @@ static void say(struct agent_disks *disks, struct entry *entry, const struct dis
         break;
     case DISK_WORD_READY:
         ready.changed_index = word->changed_index;
+        ready.inconsistent = word->inconsistent;
         SAY(disks, entry->disk_id, disk_ready, DISK_READY, &ready);
         break;
     case DISK_WORD_GONE:
@@ -369,6 +372,25 @@ static size_t look_at_space(struct agent_disks *disks, const struct disk_pool *p
     return count;
 }
 
+/* `storage` has room for HELD_MAX replicas. */
+static void describe_space(struct agent_disks *disks, const struct disk_pool *pool, Drover__HostStorage *storage)
+{
+    const Drover__ClusterState *record = cluster_state_view(disks->context->state);
+    uint64_t host_id = disks->context->self.host_id;
+    if (record->level < REPLICA_MOVE_GUARD_LEVEL || (disks->entry_count == 0 && !standby_host_keeps(record, host_id))) {
+        return; /* nobody looks at a pool without disks, so its figure may be old */
+    }
+    for (size_t i = 0; i < disks->entry_count && i < HELD_MAX; i++) {
+        struct entry *entry = &disks->entries[i];
+        drover__replica_space__init(&entry->reported);
+        entry->reported.disk_id = entry->disk_id;
+        entry->reported.data_bytes = entry->space.used_bytes;
+        storage->replicas[storage->n_replicas++] = &entry->reported;
+    }
+    storage->used_bytes = pool->used_bytes;
+    space_report_estimate(record, host_id, storage);
+}
+
 /* "/dev/sdb /dev/sdc", cut in place. */
 static size_t devices_cut(char *text, char *ret_devices[LIMIT_POOL_DEVICES])
 {
@@ -392,7 +414,7 @@ static bool devices_same(const Drover__HostStorage *one, const Drover__HostStora
 
 static bool is_told(const Drover__HostStorage *known, const Drover__HostStorage *storage)
 {
-    return known != NULL && known->pool_bytes == storage->pool_bytes &&
+    return known != NULL && known->pool_bytes == storage->pool_bytes && !space_report_is_due(known, storage) &&
            strcmp(known->address, storage->address) == 0 &&
            strcmp(known->problem, storage->problem) == 0 &&
            devices_same(known, storage) && known->encrypted == storage->encrypted && known->locked == storage->locked &&
@@ -529,6 +551,9 @@ static bool say_storage(struct agent_disks *disks, uint64_t now_ms)
     uint64_t held_ids[HELD_MAX];
     storage.n_held_disk_ids = look_at_space(disks, &pool, now_ms, held_ids);
     storage.held_disk_ids = held_ids;
+    Drover__ReplicaSpace *replicas[HELD_MAX];
+    storage.replicas = replicas;
+    describe_space(disks, &pool, &storage);
     storage.filled_percent = disks->space.filled_percent;
     storage.filled_metadata = disks->space.filled_metadata;
     storage.full_in_days = cluster_state_view(context->state)->level >= 2 ? pool_plan_soon(pool.full_in_days) : 0;
@@ -546,6 +571,9 @@ static bool say_storage(struct agent_disks *disks, uint64_t now_ms)
         storage.full_in_days = known->full_in_days;
         storage.n_held_disk_ids = known->n_held_disk_ids;
         storage.held_disk_ids = known->held_disk_ids;
+        storage.used_bytes = known->used_bytes;
+        storage.n_replicas = known->n_replicas;
+        storage.replicas = known->replicas;
     }
     if (host == NULL || cluster_state_view(context->state)->level < 1 || disks->storage_wording || disks->resolving != NULL ||
         now_ms < disks->storage_again_ms ||

@@ -196,6 +196,7 @@ static int write_view(struct transfer *transfer, const Drover__ReplicaMoveRecord
     for (size_t i = 0; i < disks->count; i++) {
         describe_disk(disks->at[i], &entries[i]);
         entries[i].disk.guest_sector_bytes = guest_sector_bytes(transfer, disks->at[i]);
+        entries[i].disk.may_keep_bits = replica_move_may_keep_bits(record_of(moves), disks->at[i]);
         list[view.n_disks++] = &entries[i].disk;
     }
     view.disks = list;

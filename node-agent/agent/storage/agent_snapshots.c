@@ -16,7 +16,6 @@
  * A recovery point first tries TRACK, which leaves it on this host only. If that fails, it begins again as above.
  */
 #include "consensus/state/cluster_state.h"
-#include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 #include "node-agent/agent/storage/agent_snapshots.h"
 
@@ -45,6 +44,7 @@
 #define PAUSE_LEASES   3u      /* writes stand at most for a third of a lease */
 #define SERVED_MAX     LIMIT_HOSTS
 #define SWITCH_LEASES  2u
+#define SWITCH_STOPPED_MS 120000u /* a stopped VM's disks do not change meanwhile */
 #define SWITCH_LOOK_MS 100u
 
 enum phase {
@@ -467,15 +467,15 @@ static uint32_t wait_for_others(struct agent_snapshots *snapshots, uint64_t now_
 static bool waits_for_switch(struct agent_snapshots *snapshots, uint64_t now_ms)
 {
     const struct member_context *context = snapshots->context;
-    const Drover__ReplicaMoveRecord *move = replica_move_of_vm(cluster_state_view(context->state), snapshots->task.vm_id);
-    if (snapshots->task.kind != SNAPSHOT_TASK_TAKE || move == NULL || move->phase == REPLICA_MOVE_PHASE(COPYING)) {
+    const struct snapshot_task *task = &snapshots->task;
+    if (task->cut_index == 0) {
         return false;
     }
-    if (snapshots->cut_index != move->cut_index) {
-        snapshots->cut_index = move->cut_index;
+    if (snapshots->cut_index != task->cut_index) {
+        snapshots->cut_index = task->cut_index;
         snapshots->cut_ms = now_ms;
     }
-    return now_ms < snapshots->cut_ms + SWITCH_LEASES * (uint64_t)context->timing.lease_ms;
+    return now_ms < snapshots->cut_ms + (task->vm_id != 0 ? SWITCH_LEASES * (uint64_t)context->timing.lease_ms : SWITCH_STOPPED_MS);
 }
 
 uint32_t agent_snapshots_tick(struct agent_snapshots *snapshots, struct disk_engine *engine, bool settled)

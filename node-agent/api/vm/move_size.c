@@ -31,16 +31,6 @@ static uint64_t pool_use(const struct api_call *call, uint64_t host_id)
     return pool != NULL ? pool->used_bytes : 0;
 }
 
-static unsigned count_snapshots(const Drover__DiskRecord *disk, uint64_t host_id)
-{
-    unsigned count = 0;
-    for (size_t i = 0; i < disk->n_snapshots; i++) {
-        const Drover__SnapshotCopy *copy = snapshot_copy(disk->snapshots[i], host_id);
-        count += copy != NULL && copy->state == DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_TAKEN;
-    }
-    return count;
-}
-
 struct move_size move_size_estimate(const struct api_call *call, const Drover__VmRecord *vm)
 {
     const Drover__ClusterState *record = cluster_state_view(api_state(call));
@@ -49,7 +39,7 @@ struct move_size move_size_estimate(const struct api_call *call, const Drover__V
     for (size_t i = 0; i < record->n_disks; i++) {
         const Drover__DiskRecord *disk = record->disks[i];
         uint64_t used = disk_copy(disk, vm->owner_host_id) != NULL ? used_by(call, disk, vm->owner_host_id) : 0;
-        unsigned count = count_snapshots(disk, vm->owner_host_id);
+        unsigned count = snapshot_count_on(disk, vm->owner_host_id);
         rest -= used < rest ? used : rest;
         all_weight += (double)used * count;
         if (disk->vm_id == vm->vm_id && !disk->removing) {

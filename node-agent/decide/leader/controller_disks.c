@@ -6,6 +6,7 @@
  */
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/placement/replica_move_check.h"
+#include "consensus/placement/replica_space.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
@@ -132,7 +133,9 @@ static bool is_due(struct controller *controller, const struct cluster_state *st
         return is_gone(controller, minutes, host_id, now_ms);
     }
     disk_capacity_init(&room, record);
-    ret_need->target_id = disk_capacity_fits(&room, host_id, disk->size_bytes, why, sizeof(why)) ? host_id : 0;
+    bool fits = disk_capacity_fits(&room, host_id, disk->size_bytes, why, sizeof(why)) &&
+                replica_space_check_resync(record, disk, host_id, NULL) == 0;
+    ret_need->target_id = fits ? host_id : 0;
     return true;
 }
 
@@ -147,7 +150,7 @@ static uint64_t choose(const Drover__ClusterState *record, const Drover__DiskRec
     unsigned count =
         disk_capacity_choose_hosts(record, disk->size_bytes, DISK_COPIES_MAX, need->usable_id, host_ids);
     for (unsigned h = 0; h < count; h++) {
-        if (disk_copy(disk, host_ids[h]) != NULL) {
+        if (disk_copy(disk, host_ids[h]) != NULL || replica_space_check_resync(record, disk, host_ids[h], NULL) != 0) {
             continue;
         }
         chosen = chosen == 0 ? host_ids[h] : chosen;

@@ -19,6 +19,8 @@
 #define FIRST_PATIENCE 10u
 /* After so many refusals, the source is assumed not to know this replica's generation any more. */
 #define REFUSALS_MAX 10u
+/* With a pair's secret and no move, the likelier cause is a source that has yet to learn the secret. */
+#define REFUSALS_PAIRED_MAX 30u
 /* New replicas that one host verifies at a time. */
 #define VERIFIED_AT_ONCE 2u
 
@@ -104,6 +106,7 @@ static bool say(struct look *look, enum disk_word_kind kind, const Drover__DiskC
     look->plan->word = (struct disk_word){.kind = kind,
                                           .copy_host_id = copy->host_id,
                                           .changed_index = copy->changed_index,
+                                          .inconsistent = look->disk->move_source != NULL && look->seen->own == DISK_DATA_EMPTY,
                                           .why = why};
     return true;
 }
@@ -168,6 +171,22 @@ static bool give_up(struct look *look)
                   seen->other == DISK_DATA_WHOLE;
     return look->view->fails && others &&
            say(look, DISK_WORD_BEHIND, look->own, "its host's storage returns errors or is not responding");
+}
+
+/*
+ * The peer's guest waits for this host's failed storage, and DRBD would take 10 s to time out. Once the log has this replica as
+ * out of date, its waiting writes may fail (disk_order.expendable).
+ */
+static bool step_aside(struct look *look)
+{
+    const struct disk_seen *seen = look->seen;
+    bool awaited = is_current(look->own) || is(look->own, DROVER__COPY_STATE__COPY_STATE_FILLING);
+    bool peer_is_sound = look->other != NULL && look->owner_id == look->other->host_id && !look->other->restarted &&
+                         disk_copy_usable(look->disk, look->owner_id) && seen->link == DISK_LINK_CONNECTED &&
+                         seen->other == DISK_DATA_WHOLE;
+    return seen->failing && seen->attached && awaited && peer_is_sound && !look->moves && look->disk->task == NULL &&
+           look->view->settled && cluster_state_view(look->state)->level >= 4 &&
+           say(look, DISK_WORD_BEHIND, look->own, "its host's storage returns errors");
 }
 
 /* The VM has left a device that went on without data of this host's. Before it gets any, nothing connects it or writes to it. */
@@ -435,6 +454,7 @@ static bool let_go(struct look *look)
         const Drover__UpdateHost *drilled = update_drilled_host(cluster_state_view(look->state));
         bool waits = seen->primary || seen->failing || look->view->no_room || look->view->no_turn || !can_fill(look) ||
                      replica_move_is_cut(look->disk) || lost_blocks_bar_resync(look->disk, look->own) ||
+                     replica_move_saves_source(look->disk) ||
                      (drilled != NULL && drilled->host_id == look->own->host_id); /* writes would wait for it at its reset */
         return waits || say(look, DISK_WORD_READY, look->own, "");
     }
@@ -471,9 +491,8 @@ static bool join(struct look *look)
     look->plan->order.checksums = look->own->after_crash;
     look->plan->order.leads = is(look->other, DROVER__COPY_STATE__COPY_STATE_FILLING);
     /* Each resync of an intruder pushes an older generation out of the source's history, and so does each rebuild that is undone. */
-    look->plan->order.forget =
-        look->plan->order.discard && (look->disk->pair_index == 0 || look->disk->move != NULL) &&
-        look->view->refusals >= REFUSALS_MAX;
+    unsigned refusals_max = look->disk->pair_index == 0 || look->disk->move != NULL ? REFUSALS_MAX : REFUSALS_PAIRED_MAX;
+    look->plan->order.forget = look->plan->order.discard && look->view->refusals >= refusals_max;
     (void)order(look, DISK_ORDER_CONNECT);
     keep_addresses(look);
     if (seen->intruder != NULL) {
@@ -662,7 +681,7 @@ void disk_plan_make(const struct cluster_state *state, const Drover__DiskRecord 
                          receives(vm->migration, look.other->host_id);
     }
     (void)(make_target(&look) || remove_copy(&look) || rest(&look) || give_up(&look) || leave_given_up(&look) || make_copy(&look) ||
-           release_writes(&look) || drop_wrong_peer(&look) || notice_loss(&look) || settle_restart(&look) ||
+           release_writes(&look) || drop_wrong_peer(&look) || notice_loss(&look) || step_aside(&look) || settle_restart(&look) ||
            let_go(&look) || join(&look) || first_data(&look) || filled(&look) || open_device(&look) || grow(&look) || compare(&look));
 }
 

@@ -148,6 +148,7 @@ struct disk_word {
     } kind;
     uint64_t copy_host_id;
     uint64_t changed_index;
+    bool inconsistent; /* READY: as in DiskReady */
     const char *why;
 };
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 #include "node-agent/decide/storage/snapshot_plan.h"
 
@@ -75,7 +76,7 @@ static void fill_take(const struct group *group, const Drover__DiskSnapshot *fir
     *task = (struct snapshot_task){.kind = SNAPSHOT_TASK_TAKE,
                                    .snapshot_id = first->snapshot_id,
                                    .epoch_high = group->vm != NULL ? group->vm->epoch_high : 0,
-                                   .order.writes = group->vm != NULL && group->vm->owner_host_id != 0};
+                                   .order.writes = group->vm != NULL && group->vm->owner_host_id != 0 && !first->before_resync};
     (void)snprintf(task->order.uid, sizeof(task->order.uid), "%s", first->uid);
     if (group->vm != NULL && group->vm->owner_host_id == host_id) {
         task->vm_id = group->vm->vm_id;
@@ -93,6 +94,18 @@ static void fill_take(const struct group *group, const Drover__DiskSnapshot *fir
             }
         }
     }
+}
+
+/* Below level 4, the new replica takes part only in the snapshots of a running VM. */
+static uint64_t find_switch(const Drover__ClusterState *record, const struct group *group, const struct snapshot_task *task)
+{
+    for (size_t i = 0; (task->vm_id != 0 || record->level >= REPLICA_MOVE_GUARD_LEVEL) && i < group->count; i++) {
+        const Drover__ReplicaMoveRecord *move = replica_move_of_disk(group->disks[i]);
+        if (move != NULL) {
+            return move->cut_index;
+        }
+    }
+    return 0;
 }
 
 /* A new disk still begins as this one here. */
@@ -161,7 +174,8 @@ void snapshot_plan_next(const struct cluster_state *state, uint64_t host_id, con
 {
     const Drover__ClusterState *record = cluster_state_view(state);
     const Drover__HostRecord *host = cluster_state_host(state, host_id);
-    *ret_task = (struct snapshot_task){0};
+    struct snapshot_task waiting = {0};
+    *ret_task = waiting;
     if (host == NULL || strcmp(host->incarnation, incarnation) != 0) {
         return; /* the log here may be an old one */
     }
@@ -185,10 +199,15 @@ void snapshot_plan_next(const struct cluster_state *state, uint64_t host_id, con
                 if (takes && snapshot->standby && ret_task->vm_id != 0) {
                     tracking_plan_fill(record, group.vm, group.disks, snapshot, &ret_task->order);
                 }
-                return;
+                ret_task->cut_index = takes && !snapshot->before_resync ? find_switch(record, &group, ret_task) : 0;
+                if (ret_task->cut_index == 0) {
+                    return;
+                }
+                waiting = waiting.cut_index == 0 || ret_task->cut_index < waiting.cut_index ? *ret_task : waiting;
             }
         }
     }
+    *ret_task = waiting;
 }
 
 /* That host's part of it is still to be taken, of one disk at least. */

@@ -32,6 +32,8 @@ struct snapshot_task {
     uint64_t epoch_high; /* of the VM: what is taken is void once it has another */
     uint64_t host_ids[LIMIT_HOSTS]; /* the others that may have it alike */
     size_t host_count;
+    /* Of a replica move whose switch it should wait for, as only this host would get it; 0: none. Other tasks go first. */
+    uint64_t cut_index;
 };
 
 /* The next one. `seen_to_id` (0: none): that was taken by this host already, whatever the log shows here; taking it again

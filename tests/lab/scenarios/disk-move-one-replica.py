@@ -22,17 +22,8 @@ LONG = True
 FRESH = SPOILS = True
 MOVES = int(os.environ.get("DROVER_LAB_MOVES", "2"))
 SINGLE_S, WRITE_S, MOVE_S = 10, 10, 60  # on real hosts
-BLOCK_KIB, HEAD_MIB = 256, 516
+BLOCK_KIB = 256
 MOUNTED = "/dev/disk/by-id/virtio-data"
-
-
-def snapshot_sum(host: Host) -> str:
-    """Of the random data in the snapshot of the first disk."""
-    lvm = f"--config 'global{{system_id_source=machineid}} activation{{udev_sync=0 udev_rules=0}} devices{{use_devicesfile=0 {own_disks.LVM_FILTER}}}'"
-    return str(host.run(f"set -e; name=$(lvs {lvm} --noheadings -o lv_name drover | grep -o 'snap-.*-1'); "
-                        f"lvchange {lvm} -ay -K drover/$name; dd if=/dev/mapper/drover-$(echo $name | sed 's/-/--/g') bs=1M "
-                        f"skip={HEAD_MIB + replica_moves.FREE_MIB} count={replica_moves.FREE_SIZE_MIB} iflag=direct status=none > /run/snapshot; "
-                        f"lvchange {lvm} -an drover/$name; md5sum < /run/snapshot; rm /run/snapshot").out)
 
 
 def start_writes(host: Host, uid: str) -> None:
@@ -112,7 +103,7 @@ def run(s: Scenario) -> None:
     s.figure("move_s", [round(whole, 1) for whole, _, _ in times])
     s.figure("one_replica_s", [round(single, 1) for _, single, _ in times])
     s.check(max(single for _, single, _ in times) < SINGLE_S * settings.time_scale(), f"one replica for too long: {times}")
-    s.check_safety(snapshot_sum(source) == snapshot_sum(times[-1][2]), "the snapshot differs on the target")
+    s.check_safety(replica_moves.snapshot_sum(source) == replica_moves.snapshot_sum(times[-1][2]), "the snapshot differs on the target")
     check_writes(s, guest, comparisons)
     end = time.monotonic() + 60 * settings.slack()
     while left := source.run("(ls /var/lib/drover/disks; dmsetup ls) | grep -E 'versions-|seed' || true").out:

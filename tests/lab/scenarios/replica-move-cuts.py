@@ -16,7 +16,6 @@ if TYPE_CHECKING:
 COVERS = ("node-agent/storage", "node-agent/agent/storage", "standby", "consensus")
 LONG = SPOILS = True
 MOVES = ("cut-old", "copying-old+switched-old", "cut-new+switched-new", "copying-new+switched-source", "cut-source", "copying-source")
-DRBD_PORTS = "17000-25191"
 # The target's last act in a cut is `drbdmeta set-gi`.
 HOLDING_DRBDMETA = """#!/bin/sh
 case "$*" in *set-gi*) while [ -e /run/hold ]; do : > /run/held; sleep 0.6; done ;; esac
@@ -31,11 +30,6 @@ def limit(s: Scenario, rate: str) -> None:
 def hold_cut(new: Host) -> None:
     new.run(["sh", "-c", 'path=$(command -v drbdmeta); [ -e /usr/sbin/drbdmeta.real ] || cp $path /usr/sbin/drbdmeta.real; '
              'printf %s "$0" > $path; rm -f /run/held; : > /run/hold', HOLDING_DRBDMETA])
-
-
-def route_resync(source: Host, new: Host, verb: str) -> None:
-    """Adds or deletes the rules that keep DRBD from reaching the target."""
-    source.run("; ".join(f"ip rule {verb} to {new.address} ipproto tcp {end} {DRBD_PORTS} unreachable" for end in ("sport", "dport")))
 
 
 def wait_on(s: Scenario, host: Host, condition: str) -> None:
@@ -54,7 +48,7 @@ def reach(s: Scenario, move: replica_moves.Move, uid: str, step: str) -> None:
         move.wait(("switched",), 180)
         replica_moves.fill(move.source, uid)
         limit(s, "1M")
-        route_resync(move.source, move.new, "del")
+        replica_moves.route_resync(move.source, move.new, "del")
         wait_on(s, move.new, "grep -q SyncTarget /proc/drbd")
 
 
@@ -99,7 +93,7 @@ def run_move(s: Scenario, guest: Guest, cases: list[str]) -> None:
     if "cut" in steps:
         hold_cut(new)
     if "switched" in steps:
-        route_resync(guest.host, new, "add")
+        replica_moves.route_resync(guest.host, new, "add")
     move = replica_moves.Move(s, guest)
     for case, step in zip(cases, steps):
         reach(s, move, disk["uid"], step)

@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 FREE_MIB, FREE_SIZE_MIB = 264, 8
 RECORDS_MIB = 2  # of each of its areas
 FEW_HEARTBEATS = " HEARTBEAT_MS=1000"  # ten a second leave an emulated host no time for a move
+HEAD_MIB = 516  # of a volume, before the disk's data
+DRBD_PORTS = "17000-25191"
 DMSETUP = "dmsetup --noudevsync"
 
 
@@ -44,6 +46,20 @@ def calm(s: Scenario, guest: Guest) -> None:
 def fill(host: Host, uid: str, size_mib: int = FREE_SIZE_MIB) -> None:
     host.run(f"dd if=/dev/urandom of=/dev/mapper/drover-{uid} bs=1M seek={FREE_MIB} count={size_mib} "
              "oflag=direct status=none")
+
+
+def snapshot_sum(host: Host) -> str:
+    """Of the random data in the snapshot of the first disk."""
+    lvm = f"--config 'global{{system_id_source=machineid}} activation{{udev_sync=0 udev_rules=0}} devices{{use_devicesfile=0 {own_disks.LVM_FILTER}}}'"
+    return str(host.run(f"set -e; name=$(lvs {lvm} --noheadings -o lv_name drover | grep -o 'snap-.*-1'); "
+                        f"lvchange {lvm} -ay -K drover/$name; dd if=/dev/mapper/drover-$(echo $name | sed 's/-/--/g') bs=1M "
+                        f"skip={HEAD_MIB + FREE_MIB} count={FREE_SIZE_MIB} iflag=direct status=none > /run/snapshot; "
+                        f"lvchange {lvm} -an drover/$name; md5sum < /run/snapshot; rm /run/snapshot").out)
+
+
+def route_resync(source: Host, new: Host, verb: str) -> None:
+    """Adds or deletes the rules that keep DRBD from reaching the target."""
+    source.run("; ".join(f"ip rule {verb} to {new.address} ipproto tcp {end} {DRBD_PORTS} unreachable" for end in ("sport", "dport")))
 
 
 def describe(s: Scenario) -> str:

@@ -3,10 +3,14 @@
 #include "tests/unit/support/unit.h"
 
 #include "base/err.h"
+#include "consensus/commands/storage/move_source.h"
+#include "consensus/placement/placement_replicas.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 #include "node-agent/decide/storage/disk_plan.h"
+#include "node-agent/decide/storage/snapshot_plan.h"
+#include "node-agent/decide/storage/space_report.h"
 #include "tests/unit/support/disk_world.h"
 
 #define DISKS 2u
@@ -223,10 +227,40 @@ static void test_a_difference_is_logged_at_once_and_the_verification_goes_on(voi
     assert_int_equal(disk_world_disk(world, 1)->differs_bytes, 8192);
 }
 
+static struct snapshot_task snapshot_task_of(const struct world *world, uint64_t host_id)
+{
+    struct snapshot_task task;
+    snapshot_plan_next(world->state, host_id, world_host(world, host_id)->incarnation, 0, &task);
+    return task;
+}
+
+static void take_snapshot(struct world *world, uint64_t host_id, const char *problem)
+{
+    struct snapshot_task task = snapshot_task_of(world, host_id);
+    Drover__SnapshotTaken order = DROVER__SNAPSHOT_TAKEN__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    assert_int_equal(task.kind, SNAPSHOT_TASK_TAKE);
+    order.snapshot_id = task.snapshot_id;
+    order.host_id = host_id;
+    order.incarnation = world_host(world, host_id)->incarnation;
+    order.still = !task.order.writes;
+    order.epoch_high = task.epoch_high;
+    order.host_ids = &host_id;
+    order.n_host_ids = 1;
+    order.problem = (char *)(uintptr_t)problem;
+    command.what_case = DROVER__COMMAND__WHAT_SNAPSHOT_TAKEN;
+    command.snapshot_taken = &order;
+    assert_int_equal(world_apply(world, &command), 0);
+}
+
 static void resync(struct world *world, uint64_t source_id, uint64_t target_id)
 {
     assert_int_equal(disk_world_behind(world, 1, source_id, target_id), 0);
     assert_int_equal(disk_world_ready(world, 1, target_id), 0);
+    if (replica_move_saves_source(disk_world_disk(world, 1))) {
+        take_snapshot(world, target_id, "");
+        assert_int_equal(disk_world_ready(world, 1, target_id), 0);
+    }
     assert_int_equal(disk_world_current(world, 1, source_id, target_id), 0);
 }
 
@@ -473,6 +507,196 @@ static void test_a_repeated_report_of_a_removal_leaves_the_replica_of_a_later_mo
     assert_int_equal(disk_world_state(world, 1, 3), REMOVING);
 }
 
+/* ---- the source, before the verification ---- */
+
+static struct world *source_crashed(void **state)
+{
+    struct world *world = done(state);
+    assert_int_equal(world_host_up(world, 1, "boot9", "run9"), 0);
+    run_on(world, 3);
+    assert_int_equal(disk_world_ready(world, 1, 1), 0);
+    return world;
+}
+
+static void test_a_crashed_source_keeps_its_data_in_a_snapshot(void **state)
+{
+    struct world *world = source_crashed(state);
+    assert_int_equal(disk_world_ready(world, 1, 1), 0);
+    assert_int_equal(disk_world_state(world, 1, 1), BEHIND);
+    assert_int_equal(snapshot_task_of(world, 3).kind, SNAPSHOT_TASK_NONE);
+    take_snapshot(world, 1, "");
+    resync(world, 3, 1);
+    resync(world, 3, 1);
+    assert_int_equal(disk_world_verified(world, 1, 1, 0), 0);
+
+    const Drover__DiskRecord *disk = disk_world_disk(world, 1);
+    assert_int_equal(disk->n_snapshots, 1);
+    assert_true(snapshot_is_taken(disk->snapshots[0]));
+    assert_int_equal(disk->snapshots[0]->still_epoch, 0); /* no rollback may take it for the present data */
+    assert_int_equal(world_event_count(world, "disk.source_saved"), 1);
+}
+
+static void test_level_3_resyncs_a_crashed_source_at_once(void **state)
+{
+    ((struct world *)*state)->level = 3;
+    assert_int_equal(disk_world_state(source_crashed(state), 1, 1), FILLING);
+}
+
+static void test_a_source_that_returns_during_a_rebuild_takes_its_snapshot_too(void **state)
+{
+    struct world *world = done(state);
+    assert_int_equal(disk_world_storage(world, 2, 200 * GIB, ""), 0);
+    assert_int_equal(disk_world_behind(world, 1, 3, 1), 0);
+    assert_int_equal(begin(world, 1, 2), 0);
+    resync(world, 3, 1);
+    assert_int_equal(snapshot_count_on(disk_world_disk(world, 1), 1), 1);
+}
+
+static void test_a_source_that_cannot_take_its_snapshot_is_resynced_in_the_end(void **state)
+{
+    struct world *world = source_crashed(state);
+    Drover__SnapshotGone gone = DROVER__SNAPSHOT_GONE__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    command.what_case = DROVER__COMMAND__WHAT_SNAPSHOT_GONE;
+    command.snapshot_gone = &gone;
+    for (unsigned i = 0; i < MOVE_SOURCE_ATTEMPTS; i++) {
+        assert_int_equal(disk_world_state(world, 1, 1), BEHIND);
+        take_snapshot(world, 1, "the pool is full");
+        gone.snapshot_id = snapshot_task_of(world, 1).snapshot_id;
+        gone.host_id = 1;
+        gone.incarnation = world_host(world, 1)->incarnation;
+        assert_int_equal(world_apply(world, &command), 0);
+        assert_int_equal(disk_world_ready(world, 1, 1), 0);
+    }
+    assert_int_equal(disk_world_state(world, 1, 1), FILLING);
+}
+
+static void test_a_planned_shutdown_of_the_source_leaves_no_snapshot(void **state)
+{
+    struct world *world = done(state);
+    Drover__HostLeave leave = DROVER__HOST_LEAVE__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    run_on(world, 3);
+    leave.host_id = 1;
+    leave.leaving = DROVER__HOST_LEAVING__HOST_LEAVING_MOVE;
+    command.what_case = DROVER__COMMAND__WHAT_HOST_LEAVE;
+    command.host_leave = &leave;
+    assert_int_equal(world_apply(world, &command), 0);
+    assert_int_equal(disk_world_behind(world, 1, 3, 1), 0);
+    assert_int_equal(world_host_up(world, 1, "boot9", "run9"), 0);
+    resync(world, 3, 1);
+    assert_int_equal(disk_world_verified(world, 1, 1, 0), 0);
+    assert_true(snapshot_is_removed(disk_world_disk(world, 1)->snapshots[0]));
+    assert_int_equal(world_event_count(world, "disk.source_saved"), 0);
+}
+
+static void test_the_source_of_a_verified_replica_takes_no_snapshot(void **state)
+{
+    struct world *world = done(state);
+    assert_int_equal(disk_world_verified(world, 1, 1, 0), 0);
+    resync(world, 3, 1);
+    assert_int_equal(disk_world_disk(world, 1)->n_snapshots, 0);
+}
+
+/* ---- the switch ---- */
+
+static void test_a_stopped_vms_snapshot_waits_for_the_switch_and_reaches_the_new_replicas(void **state)
+{
+    struct world *world = switched(state);
+    request_snapshot(world);
+    for (uint64_t id = 1; id <= DISKS; id++) {
+        assert_int_equal(snapshot_task_of(world, 1).cut_index, move_of(world)->cut_index);
+        assert_int_equal(disk_world_current(world, id, 1, 3), 0);
+    }
+    struct snapshot_task task = snapshot_task_of(world, 1);
+    assert_int_equal(task.cut_index, 0);
+    assert_int_equal(task.host_count, 1);
+    assert_int_equal(task.host_ids[0], 3);
+}
+
+static void test_a_large_disks_rebuild_keeps_its_bits_and_compares_checksums(void **state)
+{
+    struct world *world = with_vm(state);
+    assert_int_equal(disk_world_promise(world, 200), 0);
+    assert_int_equal(disk_world_grow(world, 1, 100 * GIB), 0);
+    for (uint64_t id = 1; id <= DISKS; id++) {
+        assert_int_equal(disk_world_behind(world, id, 1, 2), 0);
+    }
+    assert_int_equal(begin(world, 2, 3), 0);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(FINISHED), move_of(world)->cut_index), 0);
+    for (uint64_t id = 1; id <= DISKS; id++) {
+        const Drover__DiskRecord *disk = disk_world_disk(world, id);
+        assert_int_equal(replica_move_may_keep_bits(cluster_state_view(world->state), disk), id == 1);
+        assert_int_equal(disk_copy(disk, 3)->after_crash, id == 1);
+    }
+}
+
+/* ---- space ---- */
+
+/* Each of the host's two replicas has `data_bytes`. Returns whether its agent would have sent this report. */
+static bool report_space(struct world *world, uint64_t host_id, uint64_t used_bytes, uint64_t data_bytes)
+{
+    const Drover__HostRecord *host = world_host(world, host_id);
+    Drover__ReplicaSpace replicas[DISKS], *list[DISKS];
+    Drover__HostStorage storage = *host->storage;
+    Drover__HostStorageSet set = DROVER__HOST_STORAGE_SET__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    for (size_t i = 0; i < DISKS; i++) {
+        drover__replica_space__init(&replicas[i]);
+        replicas[i].disk_id = i + 1;
+        replicas[i].data_bytes = data_bytes;
+        list[i] = &replicas[i];
+    }
+    storage.used_bytes = used_bytes;
+    storage.replicas = list;
+    storage.n_replicas = DISKS;
+    space_report_estimate(cluster_state_view(world->state), host_id, &storage);
+    bool due = space_report_is_due(host->storage, &storage);
+    set.host_id = host_id;
+    set.incarnation = host->incarnation;
+    set.storage = &storage;
+    command.what_case = DROVER__COMMAND__WHAT_HOST_STORAGE_SET;
+    command.host_storage_set = &set;
+    assert_int_equal(world_apply(world, &command), 0);
+    return due;
+}
+
+static uint32_t migration_targets(const struct world *world)
+{
+    struct placement_replicas replicas;
+    placement_replicas_init(&replicas, world->state);
+    return placement_replicas_targets(&replicas, world_vm(world, 1));
+}
+
+static void test_a_move_needs_free_space_for_data_and_snapshots(void **state)
+{
+    struct world *world = with_vm(state);
+    run_on(world, 1);
+    request_snapshot(world);
+    take_snapshot(world, 1, "");
+    assert_true(report_space(world, 3, 40 * GIB, 0));
+    assert_true(report_space(world, 1, 50 * GIB, 20 * GIB));
+    assert_int_equal(migration_targets(world), 0);
+    assert_int_equal(begin(world, 2, 3), DROVER_ENOCAPACITY);
+
+    assert_true(report_space(world, 1, 43 * GIB, 20 * GIB));
+    assert_false(report_space(world, 1, 43 * GIB + GIB / 4, 20 * GIB));
+    assert_int_equal(migration_targets(world), 1u << 2);
+    assert_int_equal(begin(world, 2, 3), 0);
+}
+
+static void test_a_resync_needs_free_space_beside_the_data_that_is_on_its_way(void **state)
+{
+    struct world *world = with_vm(state);
+    assert_true(report_space(world, 1, 60 * GIB, 30 * GIB));
+    assert_true(report_space(world, 3, 40 * GIB, 0));
+    assert_int_equal(disk_world_place(world, 1, 3, 2), 0);
+    assert_int_equal(disk_world_place(world, 2, 3, 2), DROVER_ENOCAPACITY);
+    assert_true(report_space(world, 3, 30 * GIB, 0));
+    assert_int_equal(disk_world_place(world, 2, 3, 2), 0);
+}
+
 #define WORLD_TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
 
 int main(void)
@@ -500,6 +724,16 @@ int main(void)
         WORLD_TEST(test_a_grown_disk_undoes_the_cut_and_revises_the_move),
         WORLD_TEST(test_a_cancelled_move_leaves_the_old_replicas_in_sync),
         WORLD_TEST(test_a_target_that_reboots_during_its_resync_loses_all_its_replicas),
+        WORLD_TEST(test_a_crashed_source_keeps_its_data_in_a_snapshot),
+        WORLD_TEST(test_level_3_resyncs_a_crashed_source_at_once),
+        WORLD_TEST(test_a_source_that_returns_during_a_rebuild_takes_its_snapshot_too),
+        WORLD_TEST(test_a_source_that_cannot_take_its_snapshot_is_resynced_in_the_end),
+        WORLD_TEST(test_a_planned_shutdown_of_the_source_leaves_no_snapshot),
+        WORLD_TEST(test_the_source_of_a_verified_replica_takes_no_snapshot),
+        WORLD_TEST(test_a_stopped_vms_snapshot_waits_for_the_switch_and_reaches_the_new_replicas),
+        WORLD_TEST(test_a_large_disks_rebuild_keeps_its_bits_and_compares_checksums),
+        WORLD_TEST(test_a_move_needs_free_space_for_data_and_snapshots),
+        WORLD_TEST(test_a_resync_needs_free_space_beside_the_data_that_is_on_its_way),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -504,6 +504,44 @@ static void test_a_replica_that_is_refused_again_and_again_starts_from_scratch(v
     assert_false(plan_by(world, 1, &seen, (struct disk_view){.refusals = 10}).order.forget);
 }
 
+/* The resync that follows an intruder gives an older pair its secret, but not its lost generations. */
+static void test_a_replica_with_a_pairs_secret_starts_from_scratch_too(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = {.made = true, .attached = true, .link = DISK_LINK_REFUSED, .size_bytes = 40 * GIB};
+    run_web(world);
+    assert_done(disk_world_behind(world, WEB, 1, 2));
+    assert_done(disk_world_ready(world, WEB, 2));
+
+    assert_false(plan_by(world, 2, &seen, (struct disk_view){.refusals = 10}).order.forget);
+    assert_true(plan_by(world, 2, &seen, (struct disk_view){.refusals = 30}).order.forget);
+    assert_false(plan_by(world, 1, &seen, (struct disk_view){.refusals = 30}).order.forget);
+}
+
+static void test_a_peer_with_disk_errors_reports_itself_before_its_writes_fail(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = writing();
+    run_web(world);
+    seen.primary = seen.held = false;
+    seen.failing = true;
+    seen.other = DISK_DATA_UNKNOWN; /* the guest has only this replica */
+    assert_int_equal(plan_of(world, 2, &seen).word.kind, DISK_WORD_NONE);
+
+    seen.other = DISK_DATA_WHOLE;
+    for (unsigned i = 0; i < 2; i++) { /* in sync, and then as a resync target */
+        struct disk_plan plan = plan_of(world, 2, &seen);
+        assert_int_equal(plan.order.kind, DISK_ORDER_NONE);
+        assert_int_equal(plan.word.kind, DISK_WORD_BEHIND);
+        assert_int_equal(plan.word.copy_host_id, 2);
+        assert_done(disk_world_behind(world, WEB, 2, 2));
+        plan = plan_of(world, 2, &seen);
+        assert_int_equal(plan.order.kind, DISK_ORDER_DISCONNECT);
+        assert_true(plan.order.expendable);
+        assert_done(disk_world_ready(world, WEB, 2));
+    }
+}
+
 static void test_an_older_pair_gets_its_own_secret_with_its_next_resync(void **state)
 {
     struct world *world = *state;
@@ -629,6 +667,8 @@ int main(void)
         STATE_TEST(test_an_intruder_is_disconnected_and_called_with_a_wrong_secret),
         STATE_TEST(test_a_replica_whose_place_an_intruder_took_is_out_of_date),
         STATE_TEST(test_a_replica_that_is_refused_again_and_again_starts_from_scratch),
+        STATE_TEST(test_a_replica_with_a_pairs_secret_starts_from_scratch_too),
+        STATE_TEST(test_a_peer_with_disk_errors_reports_itself_before_its_writes_fail),
         STATE_TEST(test_an_older_pair_gets_its_own_secret_with_its_next_resync),
         STATE_TEST(test_a_link_of_an_older_release_changes_only_its_options),
         STATE_TEST(test_a_vm_starts_on_a_host_that_cannot_encrypt),

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "consensus/commands/storage/move_source.h"
+
+#include <errno.h>
+
+#include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_disk.h"
+#include "consensus/commands/storage/apply_snapshot.h"
+#include "consensus/state/record.h"
+#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/replica_move.h"
+#include "consensus/state/storage/snapshot.h"
+
+static void end(struct apply_step *step, Drover__DiskRecord *disk)
+{
+    const Drover__MoveSource *source = disk->move_source;
+    const Drover__DiskSnapshot *snapshot = snapshot_find(disk, source->snapshot_id);
+    if (snapshot != NULL && source->in_doubt && snapshot_is_taken(snapshot)) {
+        step_disk_event(step, EVENT_MOVE_SOURCE_SAVED, disk, source->host_id, .disk = disk->name,
+                        .host = step_host_name_of(step, source->host_id), .snapshot = snapshot->name);
+    } else if (snapshot != NULL) {
+        apply_snapshot_remove(disk, source->snapshot_id);
+    }
+    record_free(disk->move_source);
+    disk->move_source = NULL;
+}
+
+void move_source_begin(struct apply_step *step, Drover__DiskRecord *disk)
+{
+    Drover__MoveSource source = DROVER__MOVE_SOURCE__INIT;
+    if (step->record->level < REPLICA_MOVE_GUARD_LEVEL) {
+        return;
+    }
+    if (disk->move_source != NULL) {
+        end(step, disk);
+    }
+    source.host_id = disk->move->source_host_id;
+    source.attempts_left = MOVE_SOURCE_ATTEMPTS;
+    source.in_doubt = disk->move->old_host_id == 0; /* such a move logs differences only when its verification ends */
+    disk->move_source = record_copy(&source);
+    step->no_memory |= disk->move_source == NULL;
+}
+
+bool move_source_holds_resync(struct apply_step *step, Drover__DiskRecord *disk, const Drover__DiskReady *order)
+{
+    Drover__MoveSource *source = disk->move_source;
+    if (source == NULL || source->host_id != order->host_id) {
+        return false;
+    }
+    const Drover__DiskSnapshot *snapshot = snapshot_find(disk, source->snapshot_id);
+    if (snapshot != NULL && snapshot_is_taking(snapshot)) {
+        return true;
+    }
+    if ((snapshot != NULL && snapshot_is_taken(snapshot)) || order->inconsistent || source->attempts_left == 0 ||
+        disk->n_snapshots == LIMIT_DISK_SNAPSHOTS) {
+        source->attempts_left = 0;
+        return false;
+    }
+    source->attempts_left--;
+    source->snapshot_id = step->index;
+    step->no_memory |= apply_snapshot_before_resync(step, disk, source->host_id) != 0;
+    return true;
+}
+
+/* Only after a planned shutdown of the source is DRBD's bitmap certain to hold nothing but the guest's writes. */
+static bool raises_doubt(const struct apply_step *step, const Drover__DiskRecord *disk)
+{
+    uint64_t host_id = disk->move_source->host_id;
+    const Drover__DiskCopy *own = disk_copy(disk, host_id), *other = disk_copy_other(disk, host_id);
+    const Drover__HostRecord *host = step_host(step, host_id);
+    if (own == NULL || host == NULL) {
+        return true;
+    }
+    bool drops_out =
+        disk_copy_usable(disk_find(step->record, disk->disk_id), host_id) && !disk_copy_usable(disk, host_id);
+    return (drops_out && host->leaving == DROVER__HOST_LEAVING__HOST_LEAVING_NO) || own->after_crash || own->given_up ||
+           disk->differs_bytes != 0 || (other != NULL && step_disk_host_has_rebooted(step, other->host_id));
+}
+
+int move_source_follow(struct apply_step *step, uint64_t disk_id)
+{
+    const Drover__DiskRecord *before = step_disk(step, disk_id);
+    if (before->move_source == NULL) {
+        return 0;
+    }
+    bool doubts = !before->move_source->in_doubt && raises_doubt(step, before);
+    bool ends = before->removing || (before->verify_index == 0 && before->differs_bytes == 0);
+    if (!doubts && !ends) {
+        return 0;
+    }
+    Drover__DiskRecord *disk = step_disk_edit(step, disk_id);
+    if (disk == NULL) {
+        return -ENOMEM;
+    }
+    disk->move_source->in_doubt |= doubts;
+    if (ends) {
+        end(step, disk);
+    }
+    return 0;
+}

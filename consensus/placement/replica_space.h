@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Whether a pool has the real free space for new replicas, by the hosts' storage reports. disk_capacity.h counts only the
+ * disks' sizes, which may be overcommitted. Hosts report their space from cluster level 4 on; until then all fits. Pure.
+ */
+#ifndef DROVER_CONSENSUS_PLACEMENT_REPLICA_SPACE_H
+#define DROVER_CONSENSUS_PLACEMENT_REPLICA_SPACE_H
+
+#include <stdint.h>
+
+#include "base/limits.h"
+#include "proto/cluster.pb-c.h"
+
+struct error;
+
+enum replica_space_way {
+    REPLICA_SPACE_MOVE,   /* copies snapshots too, and stops before the pool would refuse new ones */
+    REPLICA_SPACE_RESYNC, /* copies only the disk, and must end before the pool would pause VMs */
+};
+
+struct replica_space {
+    const Drover__ClusterState *record;
+    uint64_t incoming_bytes[LIMIT_HOSTS]; /* that moves and resyncs will still bring, by the host's position */
+};
+
+void replica_space_init(struct replica_space *space, const Drover__ClusterState *record);
+/* NULL: the report does not list that disk. */
+const Drover__ReplicaSpace *replica_space_find(const Drover__HostStorage *storage, uint64_t disk_id);
+/* What a replica of the disk would add to the host's pool, beyond what an earlier or unfinished one holds there. */
+uint64_t replica_space_needed(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t host_id,
+                              enum replica_space_way way);
+/* 0, or the refusal with its remedy. `err` may be NULL. */
+int replica_space_check(const struct replica_space *space, uint64_t host_id, uint64_t needed_bytes,
+                        enum replica_space_way way, struct error *err);
+/* The same for a plain resync of one disk. */
+int replica_space_check_resync(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t host_id,
+                               struct error *err);
+
+#endif
