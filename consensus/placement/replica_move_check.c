@@ -97,7 +97,7 @@ static int check_target(const Drover__ClusterState *record, const Drover__Replic
     }
     for (size_t i = 0; i < plan->disks.count; i++) {
         const Drover__DiskCopy *copy = disk_copy(plan->disks.at[i], host->host_id);
-        if (copy != NULL && copy->kept) {
+        if (copy != NULL && (copy->kept || (copy->disputed && order->automatic && order->rebuild))) {
             return error_refuse(err, DROVER_EINUSE, "replica_kept",
                                 "host '%s' has a kept replica of disk '%s': choose another host, or see 'drover disk "
                                 "show %s'",

@@ -244,6 +244,8 @@ void step_disk_copy_set(struct apply_step *step, Drover__DiskCopy *copy,
                       state == DROVER__COPY_STATE__COPY_STATE_CURRENT &&
                           step->command->what_case == DROVER__COMMAND__WHAT_DISK_CURRENT);
     }
+    copy->disputed &= state != DROVER__COPY_STATE__COPY_STATE_FILLING &&
+                      (state == copy->state || copy->state != DROVER__COPY_STATE__COPY_STATE_REMOVING);
     copy->state = state;
     copy->changed_index = step->index;
     copy->changed_unix_ms = step->command->at_unix_ms;

@@ -10,6 +10,7 @@
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/disk_check.h"
+#include "consensus/commands/storage/move_source.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/replica_move.h"
@@ -103,6 +104,9 @@ int apply_disk_verify_done(struct apply_step *step, const Drover__DiskVerified *
     }
     uint64_t known_bytes = replica_move_keeps_old(disk) ? disk->differs_bytes : 0;
     disk->differs_bytes = order->differs_bytes > known_bytes ? order->differs_bytes : known_bytes;
+    if (before->differs_bytes == 0 && disk->differs_bytes != 0) {
+        move_source_dispute(disk, true);
+    }
     if (replica_move_keeps_old(disk) && known_bytes == 0 && order->differs_bytes != 0) {
         return 0; /* the first difference is reported at once, and the verification goes on */
     }
@@ -186,6 +190,7 @@ int apply_disk_verify_mend(struct apply_step *step, const Drover__DiskMend *orde
         disk->mended_bytes = before->verify_index != 0 ? 0 : disk->mended_bytes;
         disk->differs_bytes = 0;
     }
+    move_source_dispute(disk, false);
     disk->writer_host_id = original_id != 0 ? original_id : disk->writer_host_id;
     apply_disk_vm_left_behind(step, disk, other->host_id,
                               EVENT_ARGUMENTS(.cause = "differed", .peer = step_host_name_of(step, kept_id)));

@@ -228,6 +228,9 @@ static int add_disk(struct apply_step *step, struct group *group, uint64_t disk_
     if (own == NULL) {
         return -ENOMEM;
     }
+    if (!move->automatic) {
+        move_source_dispute(disk, false);
+    }
     release_replicas(step, disk);
     disk->verify_gently |= replica_move_verifies(disk); /* it goes on as an ordinary one */
     record_free(disk->move);

@@ -8,6 +8,7 @@
 #include "base/cleanup.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
+#include "consensus/commands/storage/move_source.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/lost_blocks.h"
@@ -97,7 +98,7 @@ void lost_record_forget_host(Drover__LostRange *range, uint64_t host_id)
 
 void lost_record_release(struct apply_step *step, Drover__DiskRecord *disk, Drover__DiskCopy *copy)
 {
-    copy->kept = false;
+    copy->kept = copy->disputed = false;
     if (step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING) && disk->move != NULL &&
         disk->move->phase == REPLICA_MOVE_PHASE(DONE) && disk->move->old_host_id == copy->host_id) {
         step_disk_leave_snapshots(step, disk, copy->host_id, disk->move->to_host_id);
@@ -196,8 +197,10 @@ static void release_needless(struct apply_step *step, Drover__DiskRecord *disk)
     }
     for (size_t i = 0; i < disk->n_copies; i++) {
         Drover__DiskCopy *copy = disk->copies[i];
-        if (copy->kept && (disk->removing || in_sync >= disk->copies_wanted ||
-                           !step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING))) {
+        bool disputed = copy->disputed && step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING);
+        if (copy->kept && !disputed &&
+            (disk->removing || in_sync >= disk->copies_wanted ||
+             !step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING))) {
             lost_record_release(step, disk, copy);
         }
     }
@@ -209,6 +212,7 @@ int lost_record_follow(struct apply_step *step)
         Drover__DiskRecord *disk = step->disks.at[i];
         const Drover__DiskRecord *before = disk_find(step->record, disk->disk_id);
         inherit(step, disk, before);
+        move_source_keep_disputed(disk);
         for (size_t k = 0; k <= disk->n_snapshots; k++) {
             follow_volume(step, disk, k < disk->n_snapshots ? disk->snapshots[k] : NULL);
         }

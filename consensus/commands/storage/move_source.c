@@ -41,6 +41,27 @@ void move_source_begin(struct apply_step *step, Drover__DiskRecord *disk)
     step->no_memory |= disk->move_source == NULL;
 }
 
+void move_source_dispute(Drover__DiskRecord *disk, bool disputed)
+{
+    for (size_t i = 0; disk->move_source != NULL && i < disk->n_copies; i++) {
+        Drover__DiskCopy *copy = disk->copies[i];
+        if (copy->host_id == disk->move_source->host_id || replica_move_retains(disk, copy->host_id)) {
+            copy->disputed = disputed;
+        }
+    }
+}
+
+void move_source_keep_disputed(Drover__DiskRecord *disk)
+{
+    bool has_source = disk->move_source != NULL && disk_copy_usable(disk, disk->move_source->host_id);
+    for (size_t i = 0; i < disk->n_copies; i++) {
+        Drover__DiskCopy *copy = disk->copies[i];
+        copy->disputed &= !disk->removing;
+        copy->kept |= copy->disputed && step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING) &&
+                      !(copy->reserved && has_source);
+    }
+}
+
 bool move_source_holds_resync(struct apply_step *step, Drover__DiskRecord *disk, const Drover__DiskReady *order)
 {
     Drover__MoveSource *source = disk->move_source;

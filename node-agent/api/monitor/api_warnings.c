@@ -297,6 +297,19 @@ static void add_placement(json_t *list, const struct cluster_state *state)
     }
 }
 
+static void add_disputed(json_t *list, const struct cluster_state *state, const Drover__DiskRecord *disk)
+{
+    for (size_t i = 0; disk->bin_id == 0 && i < disk->n_copies; i++) {
+        const Drover__HostRecord *host = cluster_state_host(state, disk->copies[i]->host_id);
+        if (host != NULL && disk->copies[i]->kept && disk->copies[i]->disputed) {
+            json_alert_add(list, JSON_ALERT(.area = "storage", .kind = "replicas_differ"),
+                           "host '%s' keeps an old replica of disk '%s', because a new one differed from its source",
+                           host->name, disk->name);
+            json_alert_advise(list, ": check the guest's data, and then release it (see 'drover disk show %s')", disk->name);
+        }
+    }
+}
+
 json_t *api_alerts(const struct cluster_state *state, uint64_t now_unix_ms)
 {
     const Drover__ClusterState *view = cluster_state_view(state);
@@ -312,6 +325,7 @@ json_t *api_alerts(const struct cluster_state *state, uint64_t now_unix_ms)
     }
     api_ups_add_alerts(list, view->ups);
     for (size_t i = 0; i < view->n_disks; i++) {
+        add_disputed(list, state, view->disks[i]);
         if (view->disks[i]->differs_bytes != 0 && view->disks[i]->bin_id == 0) {
             json_alert_add(list, JSON_ALERT(.area = "storage", .kind = "replicas_differ"),
                            "the replicas of disk '%s' differ", view->disks[i]->name);

@@ -598,6 +598,76 @@ static void test_the_source_of_a_verified_replica_takes_no_snapshot(void **state
     assert_int_equal(disk_world_disk(world, 1)->n_snapshots, 0);
 }
 
+static int rebuild(struct world *world, uint64_t from_id, uint64_t to_id)
+{
+    Drover__ReplicaMove order =
+        placement_replicas_order(cluster_state_view(world->state), world_vm(world, 1), from_id, to_id);
+    Drover__Command command = DROVER__COMMAND__INIT;
+    order.automatic = order.rebuild = true;
+    command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE;
+    command.replica_move = &order;
+    return world_apply(world, &command);
+}
+
+static int release(struct world *world, uint64_t host_id)
+{
+    Drover__DiskRelease order = DROVER__DISK_RELEASE__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    order.disk_id = 1;
+    order.host_id = host_id;
+    command.what_case = DROVER__COMMAND__WHAT_DISK_RELEASE;
+    command.disk_release = &order;
+    return world_apply(world, &command);
+}
+
+static struct world *source_lost_after_a_difference(void **state)
+{
+    struct world *world = done(state);
+    assert_int_equal(disk_world_storage(world, 2, 200 * GIB, ""), 0);
+    assert_int_equal(disk_world_verified(world, 1, 1, 4096), 0);
+    assert_int_equal(disk_world_behind(world, 1, 3, 1), 0);
+    return world;
+}
+
+static void test_no_rebuild_overwrites_the_old_replica_after_a_difference(void **state)
+{
+    struct world *world = source_lost_after_a_difference(state);
+    assert_int_equal(rebuild(world, 1, 2), DROVER_EINUSE);
+    assert_int_equal(release(world, 2), 0);
+    assert_int_equal(rebuild(world, 1, 2), 0);
+    assert_int_equal(disk_world_gone(world, 1, 2), 0);
+}
+
+static void test_a_rebuild_after_a_difference_keeps_the_source_and_the_old_replica(void **state)
+{
+    struct world *world = source_lost_after_a_difference(state);
+    assert_int_equal(world_token(world, "t4", world->now_unix_ms + 1000), 0);
+    assert_int_equal(world_host_add(world, "t4", "host4", "10.0.0.4:7000"), 0);
+    assert_int_equal(world_host_up(world, 4, "boot4", "run4"), 0);
+    assert_int_equal(disk_world_storage(world, 4, 100 * GIB, ""), 0);
+    assert_int_equal(rebuild(world, 1, 4), 0);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(FINISHED), move_of(world)->cut_index), 0);
+    for (uint64_t id = 1; id <= DISKS; id++) {
+        assert_int_equal(disk_world_current(world, id, 3, 4), 0);
+        assert_int_equal(disk_world_verified(world, id, 3, 0), 0);
+    }
+    for (uint64_t host_id = 1; host_id <= 2; host_id++) {
+        assert_int_equal(disk_world_gone(world, 1, host_id), DROVER_ECONFLICT);
+        assert_int_equal(release(world, host_id), 0);
+        assert_int_equal(disk_world_gone(world, 1, host_id), 0);
+    }
+}
+
+static void test_a_nearly_full_pool_keeps_the_old_replica_after_a_difference(void **state)
+{
+    struct world *world = done(state);
+    assert_int_equal(disk_world_verified(world, 1, 1, 4096), 0);
+    assert_int_equal(disk_world_filled(world, 2, 85), 0);
+    assert_int_equal(disk_world_gone(world, 1, 2), DROVER_ECONFLICT);
+    assert_int_equal(disk_world_gone(world, 2, 2), 0);
+}
+
 /* ---- the switch ---- */
 
 static void test_a_stopped_vms_snapshot_waits_for_the_switch_and_reaches_the_new_replicas(void **state)
@@ -734,6 +804,9 @@ int main(void)
         WORLD_TEST(test_a_large_disks_rebuild_keeps_its_bits_and_compares_checksums),
         WORLD_TEST(test_a_move_needs_free_space_for_data_and_snapshots),
         WORLD_TEST(test_a_resync_needs_free_space_beside_the_data_that_is_on_its_way),
+        WORLD_TEST(test_no_rebuild_overwrites_the_old_replica_after_a_difference),
+        WORLD_TEST(test_a_rebuild_after_a_difference_keeps_the_source_and_the_old_replica),
+        WORLD_TEST(test_a_nearly_full_pool_keeps_the_old_replica_after_a_difference),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
