@@ -306,7 +306,7 @@ static void test_a_removed_replica_without_its_own_data_is_closed_while_suspende
     struct disk_seen seen = {.made = true, .primary = true, .held = true, .suspended = true};
 
     run_web(*state);
-    assert_done(disk_world_place(*state, WEB, 3, 2));
+    assert_done(disk_world_place(*state, WEB, 0, 2));
     assert_int_equal(plan_of(*state, 2, &seen).order.kind, DISK_ORDER_RESUME);
     seen.held = false;
     struct disk_plan plan = plan_of(*state, 2, &seen);
