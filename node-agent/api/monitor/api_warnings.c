@@ -305,7 +305,8 @@ static void add_disputed(json_t *list, const struct cluster_state *state, const 
             json_alert_add(list, JSON_ALERT(.area = "storage", .kind = "replicas_differ"),
                            "host '%s' keeps an old replica of disk '%s', because a new one differed from its source",
                            host->name, disk->name);
-            json_alert_advise(list, ": check the guest's data, and then release it (see 'drover disk show %s')", disk->name);
+            json_alert_advise(list, ": check the guest's data, and then run 'drover disk release-replica %s %s'",
+                              disk->name, host->name);
         }
     }
 }
