@@ -106,6 +106,17 @@ static void close_if_idle(struct agent_image_tasks *tasks)
     tasks->closed(tasks->closed_owner);
 }
 
+/* A block that was lost after the export began may have been read as a marker. */
+static void check_lost_blocks(struct work *work)
+{
+    const Drover__DiskRecord *disk = disk_find(cluster_state_view(work->tasks->images->member->state), work->disk_id);
+    if (disk != NULL && disk->lost != NULL) {
+        (void)snprintf(work->error, sizeof(work->error),
+                       "it has a lost block at offset %" PRIu64 "; replace it first ('drover disk recover-blocks')",
+                       disk->lost->ranges[0]->offset);
+    }
+}
+
 static void on_run_done(void *owner, int error, const char *text)
 {
     struct work *work = owner;
@@ -122,6 +133,7 @@ static void on_run_done(void *owner, int error, const char *text)
         char path[IMAGE_PATH_SIZE];
         struct stat status = {0};
         export_path(work->tasks, work->index, path, sizeof(path));
+        check_lost_blocks(work);
         export->ready = work->error[0] == '\0' && stat(path, &status) == 0;
         if (!export->ready) {
             (void)snprintf(path, sizeof(path), "export-%" PRIu64, work->index);
