@@ -403,8 +403,6 @@ static const struct {
     [SIM_MUTATION_UNTOLD_STALL] = {"untold-stall", "a host that cannot use its lease asks for it like any other",
         "a VM is down for long while a host could run it"},
     [SIM_MUTATION_UNTOLD_LATE] = {"untold-late", "VMMs do not report that their writes can outlast a freeze", "13"},
-    [SIM_MUTATION_UNTOLD_LATE_TARGET] = {"untold-late-target",
-        "a migration target reports that only after the guest has arrived", "13, in few runs"},
 };
 
 struct options {

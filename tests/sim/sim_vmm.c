@@ -160,9 +160,7 @@ void sim_vmm_send_status(struct sim *sim, struct sim_vmm *vmm)
     status.disks = disks;
     status.n_disks = vmm->mem == 0 && sim->mutation != SIM_MUTATION_UNTOLD_DISKS;
     Drover__LateWrites late = DROVER__LATE_WRITES__INIT;
-    bool untold = sim->mutation == SIM_MUTATION_UNTOLD_LATE ||
-                  (sim->mutation == SIM_MUTATION_UNTOLD_LATE_TARGET && vmm->state == SIM_VMM_INCOMING);
-    if (sim_late_mount(sim, vmm->host, vmm->vm_id) && !untold) {
+    if (sim_late_mount(sim, vmm->host, vmm->vm_id) && sim->mutation != SIM_MUTATION_UNTOLD_LATE) {
         late.cause = DROVER__LATE_CAUSE__LATE_SOFT_NFS;
         late.path = path;
     }

@@ -78,6 +78,7 @@ def run(s: Scenario) -> None:
 
     s.say(f"power cut: {lost.name}")
     lost.power_cut()
+    s.cluster.wait_vm("box", lambda _: s.cluster.nodes()[lost.name]["state"] == "dead", 60 + 4 * s.lease_s, state="unknown")
     s.cluster.ask("node", "fence", lost.name, "--confirm-off", "--yes", timeout=60 + 4 * s.lease_s)
     for name in HELD:
         s.cluster.wait_vm(name, lambda vm: vm["host"] == other.name, 120)

@@ -241,6 +241,29 @@ static void test_late_writes_hold_a_vm_until_its_host_is_off(void **state)
     assert_int_equal(world_vm(&f->world, f->db_id)->owner_host_id, 0);
 }
 
+static void test_a_target_with_late_writes_must_be_off(void **state)
+{
+    struct fixture *f = *state;
+    Drover__LateWrites late = DROVER__LATE_WRITES__INIT;
+    Drover__MigrationReady ready = DROVER__MIGRATION_READY__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    Drover__MigrationAbortBy restart = DROVER__MIGRATION_ABORT_BY__MIGRATION_ABORT_BY_SOURCE_AFTER_TARGET_DIED;
+    assert_done(world_begin(&f->world, f->db_id, 2));
+    late.cause = DROVER__LATE_CAUSE__LATE_SOFT_NFS;
+    ready.vm_id = f->db_id;
+    ready.next_epoch = ready.host_id = 2;
+    ready.incarnation = world_host(&f->world, 2)->incarnation;
+    ready.uri = (char[]){"tcp:10.0.0.2:4444"};
+    ready.late_writes = &late;
+    command.what_case = DROVER__COMMAND__WHAT_MIGRATION_READY;
+    command.migration_ready = &ready;
+    assert_done(world_apply(&f->world, &command));
+    assert_done(world_host_dead(&f->world, 2, DROVER__PROOF_KIND__PROOF_LEASE_WATCHDOG));
+    assert_int_equal(world_abort(&f->world, f->db_id, restart), DROVER_EWRONGSTATE);
+    assert_done(world_host_dead(&f->world, 2, DROVER__PROOF_KIND__PROOF_POWER_OFF));
+    assert_done(world_abort(&f->world, f->db_id, restart));
+}
+
 static void test_a_migration_to_a_hard_mount_makes_ha_active(void **state)
 {
     struct fixture *f = *state;
@@ -431,6 +454,7 @@ int main(void)
         TEST(test_vms_without_capacity_are_named_before_and_after_the_failure),
         TEST(test_a_vm_without_ha_waits_for_an_administrator),
         TEST(test_late_writes_hold_a_vm_until_its_host_is_off),
+        TEST(test_a_target_with_late_writes_must_be_off),
         TEST(test_a_migration_to_a_hard_mount_makes_ha_active),
         TEST(test_a_local_file_makes_ha_inactive),
         TEST(test_a_degraded_replica_is_shown_with_its_resync),
