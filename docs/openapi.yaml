@@ -1777,6 +1777,17 @@ paths:
         "200": {$ref: "#/components/responses/Storage"}
         4XX: {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
+  /nodes/{name}/storage/recreate:
+    parameters: [{$ref: "#/components/parameters/Name"}]
+    post:
+      operationId: recreateNodeStorage
+      x-role: admin
+      summary: Recreate an empty storage pool to reset its snapshot counter
+      description: Returns 409 if the pool holds replicas, snapshots or recovery points.
+      responses:
+        "200": {$ref: "#/components/responses/Storage"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
   /nodes/{name}/storage/remove:
     parameters: [{$ref: "#/components/parameters/Name"}]
     post:
@@ -4495,7 +4506,7 @@ components:
               items:
                 type: object
                 properties:
-                  kind: {type: string, enum: [disk, wear, heat, cable, silence, array, memory, link, clock, filesystem, temperature, fan, power, pressure, deaths]}
+                  kind: {type: string, enum: [disk, wear, heat, cable, silence, array, memory, link, clock, filesystem, temperature, fan, power, pressure, deaths, kernel, pool]}
                   part: {type: string, description: "Name, serial number and slot of the component"}
                   text: {type: string, description: The fault}
                   advice: {type: string, description: The recommended action}

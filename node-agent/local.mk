@@ -331,6 +331,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/health/health_disks.c node-agent/health/health_disks.h \
 	node-agent/health/health_files.c node-agent/health/health_files.h \
 	node-agent/health/health_judge.c node-agent/health/health_judge.h \
+	node-agent/health/health_kernel.c node-agent/health/health_kernel.h \
 	node-agent/health/health_parts.c node-agent/health/health_parts.h \
 	node-agent/health/health_probe.c node-agent/health/health_probe.h \
 	node-agent/health/health_redfish.c node-agent/health/health_redfish.h \
@@ -452,6 +453,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/storage/thin_loss.c node-agent/storage/thin_loss.h \
 	node-agent/storage/thin_map.c node-agent/storage/thin_map.h \
 	node-agent/storage/thin_parts.c node-agent/storage/thin_parts.h \
+	node-agent/storage/thin_snapshot.c node-agent/storage/thin_snapshot.h \
 	node-agent/storage/tool_run.c node-agent/storage/tool_run.h \
 	node-agent/usb/usb_list.c node-agent/usb/usb_list.h \
 	node-agent/usb/usb_pipe.c node-agent/usb/usb_pipe.h \

@@ -4,7 +4,6 @@
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <linux/fs.h>
 #include <malloc.h>
 #include <netinet/in.h>
@@ -21,15 +20,14 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/device_map.h"
 #include "base/limits.h"
 #include "node-agent/storage/disk_pause.h"
 #include "node-agent/storage/thin_map.h"
+#include "node-agent/storage/thin_snapshot.h"
 #include "standby/sandbox.h"
 #include "standby/wan_link.h"
 
-#define HEAP_BYTES    (16 << 20) /* more than the buffers of one piece */
-#define POOL_DEVICE   "drover-pool-tpool"
+#define HEAP_BYTES    (16 << 20)                   /* more than the buffers of one piece */
 #define MARK_MAGIC    UINT64_C(0x6472767365656431) /* "drvseed1" */
 #define MARK_WORDS    5u
 #define LOCK_MS       60000u
@@ -184,27 +182,22 @@ int seed_lock(const char *directory, const char *prefix, const char *uid, bool w
     }
 }
 
-/* As node-agent/storage/disk_snapshot.c does. SIGTERM waits: it would leave the origin suspended. */
+/* SIGTERM waits: it would leave the origin suspended. */
 int seed_snapshot(uint32_t thin_id, uint32_t origin_id, const char *directory, const char *uid, struct error *err)
 {
-    char text[64], device[64];
     sigset_t ends, before;
-    (void)snprintf(text, sizeof(text), "delete %" PRIu32, thin_id);
-    int rv = device_map_message(POOL_DEVICE, text);
-    rv = rv == -ENODATA ? 0 : rv;
-    (void)snprintf(text, sizeof(text), "create_snap %" PRIu32 " %" PRIu32, thin_id, origin_id);
-    (void)snprintf(device, sizeof(device), "drover-drover--%.16s", uid != NULL ? uid : "");
+    int rv = thin_snapshot_prepare(thin_id, THIN_SNAPSHOT_RECOVERY, err);
+    if (rv != 0) {
+        return rv;
+    }
     CLEANUP(cleanup_fd) int lock = uid != NULL ? disk_pause_lock(directory, uid, disk_pause_now_ms() + LOCK_MS) : -1;
-    rv = rv == 0 && uid != NULL && lock < 0 ? lock : rv;
+    if (uid != NULL && lock < 0) {
+        return error_set(err, lock, "cannot lock the disk for a snapshot: %s", strerror(-lock));
+    }
     (void)sigemptyset(&ends);
     (void)sigaddset(&ends, SIGTERM);
     (void)sigprocmask(SIG_BLOCK, &ends, &before);
-    rv = rv != 0 || uid == NULL ? rv : device_map_suspend(device);
-    if (rv == 0) {
-        rv = device_map_message(POOL_DEVICE, text);
-        int resumed = uid != NULL ? device_map_resume(device) : 0;
-        rv = rv != 0 ? rv : resumed;
-    }
+    rv = thin_snapshot_take(thin_id, origin_id, uid, err);
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
-    return rv != 0 ? error_set(err, rv, "the storage pool failed to take a snapshot: %s", strerror(-rv)) : 0;
+    return rv;
 }

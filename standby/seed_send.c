@@ -431,7 +431,7 @@ static int answer(struct sender *sender, const Drover__SeedAsk *ask)
         (void)error_set(&sender->err, rv, "the sending host cannot open a snapshot: %s", err_text(rv));
     }
     offer.problem = rv != 0 ? sender->err.text : offer.problem;
-    offer.fatal = sender->fatal;
+    offer.fatal = sender->fatal || rv == DROVER_ELIMIT;
     int sent = wan_link_send(SEED_LINE_FD, &offer);
     rv = rv != 0 ? rv : sent;
     return rv != 0 || offer.no_base || ask->prepares ? rv : send_version(sender, ask, &disk);

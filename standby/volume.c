@@ -11,11 +11,11 @@
 #include "base/cleanup.h"
 #include "node-agent/storage/disk_pool.h"
 #include "node-agent/storage/thin_map.h"
+#include "node-agent/storage/thin_parts.h"
 #include "proto/backup_protocol.h"
 #include "standby/extents.h"
 
-#define POOL        "drover-pool-tpool"
-#define BOOKKEEPING "drover-pool_tmeta"
+#define POOL "drover-pool-tpool"
 
 const char *volume_name(const char *uid, uint32_t place, char ret_name[VOLUME_NAME_SIZE])
 {
@@ -139,9 +139,8 @@ int volume_compare(const struct volume *volume, const struct volume *base, uint6
 int volume_compare_locked(const struct volume *volume, const struct volume *base, uint64_t base_size,
                           struct thin_ranges *ret_ranges, struct error *err)
 {
-    struct device_map_info info;
     CLEANUP(thin_ranges_done) struct thin_ranges found = {.on_read = ret_ranges->on_read, .owner = ret_ranges->owner};
-    CLEANUP(cleanup_fd) int fd = open_device(BOOKKEEPING, O_RDONLY | O_DIRECT, &info);
+    CLEANUP(cleanup_fd) int fd = thin_parts_open_metadata();
     int rv = fd < 0 ? fd : 0;
     if (rv == 0) {
         (void)device_map_message(POOL, "release_metadata_snap"); /* of one that was killed; else there is none */

@@ -178,6 +178,16 @@ static int run_remove(struct cli *cli, int argc, char **argv)
                : cli_usage("storage remove", "specify a host and one of its devices");
 }
 
+static int run_recreate(struct cli *cli, int argc, char **argv)
+{
+    if (argc != 2 || !id_name_typed(argv[1])) {
+        return cli_usage("storage recreate", "specify one host (see `drover node list`)");
+    }
+    json_t *storage = NULL;
+    int status = cli_call(cli, "POST", json_object(), &storage, "/nodes/%s/storage/recreate", argv[1]);
+    return status != CLI_OK ? status : show(cli, storage);
+}
+
 static const struct cli_command commands[] = {
     {"list", run_list, "List the storage capacity and usage of each host",
      "usage: drover storage list [--json]\n"
@@ -205,6 +215,12 @@ static const struct cli_command commands[] = {
      "Specify `missing` for a device that no longer exists. All replicas on the host are then discarded,\n"
      "and rebuilt from the replicas on other hosts. If the host has no device left, it stores the rebuilt\n"
      "replicas in a file.\n"},
+    {"recreate", run_recreate, "Recreate an empty storage pool to reset its snapshot counter",
+     "usage: drover storage recreate HOST\n"
+     "\n"
+     "A pool can take about 16 million snapshots in its lifetime. This command replaces it with a new pool\n"
+     "on the same devices. It deletes no data: a pool that holds replicas, snapshots or recovery points is\n"
+     "refused. Move the replicas away first, with `drover disk move DISK --from HOST --to OTHER`.\n"},
     {"encrypt", storage_key_encrypt, "Encrypt the hosts' storage",
      "usage: drover storage encrypt [HOST] [--key FILE|- | --ask]\n"
      "\n"

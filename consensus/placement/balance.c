@@ -171,7 +171,8 @@ bool balance_is_sick(const Drover__HostRecord *host)
 {
     bool sick = host->storage != NULL && host->storage->filled_percent != 0;
     for (size_t i = 0; host->health != NULL && i < host->health->n_ailments; i++) {
-        sick = sick || strcmp(host->health->ailments[i]->kind, "clock") != 0;
+        const char *kind = host->health->ailments[i]->kind;
+        sick = sick || (strcmp(kind, "clock") != 0 && strcmp(kind, "kernel") != 0);
     }
     return sick;
 }

@@ -170,6 +170,7 @@ static int check_all(struct check *check, const struct order *order)
         check_device(check, order->devices[i]);
     }
     check_modules(check);
+    check_kernel(check);
     check_encryption(check);
     check_watchdog(check);
     check_clock(check);

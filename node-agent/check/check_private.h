@@ -41,6 +41,7 @@ void check_watchdog(struct check *check);
 void check_bmc(struct check *check);
 void check_clock(struct check *check);
 void check_modules(struct check *check);
+void check_kernel(struct check *check);
 void check_encryption(struct check *check);
 
 /* check_disk.c */

@@ -10,6 +10,7 @@
 
 #include "base/cleanup.h"
 #include "node-agent/check/check_private.h"
+#include "node-agent/health/health_kernel.h"
 #include "node-agent/health/health_parts.h"
 #include "node-agent/metrics/metrics_read.h"
 #include "node-agent/storage/pool_crypt.h"
@@ -149,6 +150,15 @@ void check_modules(struct check *check)
                   "missing modules xfrm_user or esp4, which encrypt-replication needs: use Debian's kernel");
     } else {
         check_add(check, "kernel", CHECK_GOOD, "all modules for VM disks and networking are available");
+    }
+}
+
+/* Never bad, which would keep the host from joining the cluster that can update it. */
+void check_kernel(struct check *check)
+{
+    struct health_kernel kernel;
+    if (!check->config.witness && !check->config.no_disks && health_kernel_is_faulty(check->root, &kernel)) {
+        check_add(check, "kernel", CHECK_WEAK, "%s " HEALTH_KERNEL_FAULT ": %s", kernel.name, kernel.advice);
     }
 }
 

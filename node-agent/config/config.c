@@ -35,6 +35,7 @@ enum setting_kind {
     SETTING_TEXT,
     SETTING_MS,
     SETTING_SECONDS,
+    SETTING_STALL, /* seconds: 0, or at least CONFIG_STORAGE_STALL_S */
     SETTING_BYTES,
     SETTING_RATE,
     SETTING_BOOL,
@@ -96,6 +97,8 @@ static const struct setting settings[] = {
             "time allowed for the remaining VMs to shut down [600]"),
     SETTING("start-pause", SETTING_SECONDS, start_pause_s, "SECONDS",
             "delay between two VM starts [1]"),
+    SETTING("storage-timeout", SETTING_STALL, storage_timeout_s, "SECONDS",
+            "time for which the storage pool may hang before its VMs fail over, 0: no limit [120]"),
     SETTING("health-every", SETTING_SECONDS, health_every_s, "SECONDS",
             "interval of the hardware health check, 0: never [300]"),
     SETTING("health-ignore", SETTING_TEXT, health_ignore, "WORD,...",
@@ -290,6 +293,14 @@ int config_set(struct agent_config *config, const char *key, const char *value,
             return error_set(err, DROVER_EBADINPUT,
                              "%s: %s '%s': specify 0 to %u seconds", where, key, value,
                              CONFIG_SECONDS_MAX);
+        }
+        *(uint32_t *)at = (uint32_t)number;
+        return 0;
+    case SETTING_STALL:
+        if (size_read(value, 'B', &number, NULL) != 0 || number > CONFIG_SECONDS_MAX ||
+            (number != 0 && number < CONFIG_STORAGE_STALL_S)) {
+            return error_set(err, DROVER_EBADINPUT, "%s: %s '%s': specify %u to %u seconds, or 0 for no limit", where,
+                             key, value, CONFIG_STORAGE_STALL_S, CONFIG_SECONDS_MAX);
         }
         *(uint32_t *)at = (uint32_t)number;
         return 0;
@@ -526,6 +537,7 @@ int config_load(int argc, char **argv, struct agent_config *ret_config,
         .shutdown_move_s = 300,
         .shutdown_stop_s = LIMIT_STOP_S,
         .start_pause_s = 1,
+        .storage_timeout_s = 120, /* the kernel resets an NVMe controller after 60 s, and a MegaRAID after 90 s */
         .health_every_s = 300,
     };
     enum config_action action = CONFIG_ACTION_RUN;

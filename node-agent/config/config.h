@@ -18,6 +18,9 @@ struct error;
 #define CONFIG_PEER_PORT_DEFAULT 7400u
 #define CONFIG_API_PORT_DEFAULT  7401u
 
+/* A pool that completes no request for this long is reported as hanging: the timeout of a SCSI or NVMe command. */
+#define CONFIG_STORAGE_STALL_S 30u
+
 /* Not set: by the network card's speed. */
 #define CONFIG_MEMORY_RESERVE_AUTO  UINT64_MAX
 #define CONFIG_MEMORY_RESERVE_LEAST (UINT64_C(512) << 20) /* the part of the automatic reserve that no VM ever gets */
@@ -44,6 +47,7 @@ struct agent_config {
     uint32_t shutdown_move_s;              /* so long VMs may move away from a host that is shut down */
     uint32_t shutdown_stop_s;              /* and so long the others may take to shut down */
     uint32_t start_pause_s;                /* between two VMs that start by themselves */
+    uint32_t storage_timeout_s;            /* so long the pool may hang before its VMs fail over; 0: for ever */
     uint32_t health_every_s;               /* between two looks at the host's parts; 0: never */
     char health_ignore[LIMIT_PATH_SIZE];   /* kinds of ailments, and words of parts, that nobody is told of */
     char disk_address[LIMIT_NAME_SIZE];    /* IP, to which other hosts copy disks; empty: the address's host */

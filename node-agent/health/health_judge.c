@@ -10,6 +10,8 @@
 #include "consensus/spec/text.h"
 #include "consensus/state/monitor/health.h"
 #include "consensus/state/monitor/host_grade.h"
+#include "node-agent/health/health_kernel.h"
+#include "node-agent/storage/thin_snapshot.h"
 
 #define HOUR_S INT64_C(3600)
 #define DAY_S  (24 * HOUR_S)
@@ -32,6 +34,7 @@
 #define THROTTLE_S     (HOUR_S / 4)
 #define THROTTLED_MS   60000 /* within THROTTLE_S, as the next */
 #define CRAWLING_MS    300000
+#define AGED_PERCENT   80 /* of a pool's lifetime snapshot limit; urgent from WORN_PERCENT on */
 
 #define REPLACE        "replace it, but only after moving its data ('drover storage remove', or mdadm)"
 #define REPLACE_HIDDEN "replace it, after checking with the controller's tool or the BMC that its array is healthy"
@@ -586,6 +589,40 @@ static void judge_pressure(struct judging *judging, json_t *memory, const json_t
     }
 }
 
+/* For a fact that cannot flap. */
+static void end_at_once(struct judging *judging, struct finding finding)
+{
+    char key[HEALTH_TEXT_SIZE];
+    key_of(finding.kind, finding.name, key);
+    (void)json_object_del(judging->ailments, key);
+}
+
+/* It does not count for the grade: all hosts tend to run the same kernel, and the update needs them as targets. */
+static void judge_kernel(struct judging *judging, const json_t *faulty)
+{
+    const struct finding finding = {"kernel", "running", faulty, text_of(faulty, "advice"), false, 0};
+    if (faulty != NULL) {
+        find(judging, finding, HEALTH_KERNEL_FAULT);
+    } else {
+        end_at_once(judging, finding);
+    }
+}
+
+static void judge_pool(struct judging *judging, const json_t *pool)
+{
+    static const char advice[] = "move its replicas to other hosts, then run 'drover storage recreate'";
+    int64_t percent = number_of(pool, "percent");
+    const struct finding finding = {"pool", "snapshots", pool, advice, percent >= WORN_PERCENT, 0};
+    if (percent >= THIN_SNAPSHOT_ROUTINE_PERCENT) {
+        find(judging, finding, "has reached its lifetime snapshot limit, and refuses snapshots and backups");
+    } else if (percent >= AGED_PERCENT) {
+        find(judging, finding, "has used %d %% of its lifetime snapshot limit, and refuses snapshots at %d %%",
+             (int)percent, THIN_SNAPSHOT_ROUTINE_PERCENT);
+    } else if (pool != NULL) {
+        end_at_once(judging, finding);
+    }
+}
+
 /* After a repair. Warnings that rest on past errors end; a fault that persists is found again. */
 static void forget_faults(struct judging *judging)
 {
@@ -695,6 +732,8 @@ void health_judge(json_t *memory, const json_t *facts, int64_t now_unix_s)
     }
     judge_throttling(&judging, json_object_get(facts, "load"));
     judge_pressure(&judging, memory, json_object_get(facts, "load"));
+    judge_kernel(&judging, json_object_get(facts, "faulty_kernel"));
+    judge_pool(&judging, json_object_get(facts, "pool"));
     if (is(facts, "dies_often")) {
         static_assert(HOST_GRADE_DEATHS == 3, "the text has the number");
         find_in_host(&judging,

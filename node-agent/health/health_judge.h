@@ -15,6 +15,8 @@
  *   sensors      `kind` "temperature", "fan", "power" or "memory"; `name`, `good`, `reading`; `critical`: a CPU is at its limit;
  *                `present`, `absent`: its part is known to be installed, or not; `bmc_cpu`: the BMC's view of a CPU
  *
+ * Two things stand alone: `faulty_kernel` with its `advice`, and `pool` with the `percent` of its lifetime snapshot limit.
+ *
  * A thing with `bmc` is from the BMC, and its warning stays while `bmc_unread` is set. A `quick` look takes no sample of sensors.
  *
  * `load` has `stalled_percent`; the counters `throttled_ms`, `oom_kills` and `limit_hits` of cgroups; and of the CPUs `full_speed`,

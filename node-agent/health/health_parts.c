@@ -14,7 +14,9 @@
 #include "node-agent/config/link_speed.h"
 #include "node-agent/health/health_disks.h"
 #include "node-agent/health/health_files.h"
+#include "node-agent/health/health_kernel.h"
 #include "node-agent/health/health_sensors.h"
+#include "node-agent/storage/thin_snapshot.h"
 #include "node-agent/storage/tool_run.h"
 
 #define LINE        HEALTH_FILES_LINE_SIZE
@@ -298,6 +300,21 @@ static void add_filesystems(const struct health_parts *parts, json_t *systems)
     }
 }
 
+static void add_storage(const char *root, json_t *facts)
+{
+    char line[LINE];
+    struct health_kernel kernel;
+    if (health_kernel_is_faulty(root, &kernel)) {
+        (void)json_object_set_new(facts, "faulty_kernel",
+                                  json_pack("{s:s, s:s}", "part", kernel.name, "advice", kernel.advice));
+    }
+    if (health_files_line(root, THIN_SNAPSHOT_PERCENT_FILE, line)[0] != '\0') {
+        (void)json_object_set_new(facts, "pool",
+                                  json_pack("{s:s, s:I}", "part", "the storage pool", "percent",
+                                            health_files_number(root, THIN_SNAPSHOT_PERCENT_FILE)));
+    }
+}
+
 bool health_parts_clock_is_set(void)
 {
     struct timex clock = {0};
@@ -316,6 +333,9 @@ json_t *health_parts_look(const struct health_parts *parts)
     }
     globfree(&found);
     add_filesystems(parts, list_in(facts, "filesystems"));
+    if (parts->storage) {
+        add_storage(parts->root, facts);
+    }
     health_sensors_read(parts->root, facts);
     return facts;
 }

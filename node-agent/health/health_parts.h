@@ -10,6 +10,7 @@ struct health_parts {
     const char *root; /* "" outside of tests: where /sys, /dev and /var are */
     const char *state_dir;
     bool witness;  /* any speed is enough for it */
+    bool storage;  /* it may store cluster disks */
     bool thorough; /* also what takes another program */
 };
 

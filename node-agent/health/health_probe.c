@@ -108,6 +108,7 @@ int health_probe_main(int argc, char **argv)
     const struct health_parts parts = {.root = "",
                                        .state_dir = argv[2],
                                        .witness = has_word(argc, argv, "witness"),
+                                       .storage = has_word(argc, argv, "storage"),
                                        .thorough = has_word(argc, argv, "disks")};
     json_t *memory = load(run_path, state_path), *before = json_deep_copy(memory), *facts = health_parts_look(&parts);
     if (parts.thorough) {

@@ -2,7 +2,7 @@
 /*
  * Probes this host's hardware once, in a separate process, because a failing disk blocks whoever queries it.
  *
- *   droverd --look-health STATE_DIR RUN_DIR IGNORED [disks] [witness] [deaths] [cleared=INDEX] [poisoned=VMS] [bmc | quick]
+ *   droverd --look-health STATE_DIR RUN_DIR IGNORED [disks] [witness | storage] [deaths] [cleared=INDEX] [poisoned=VMS] [bmc | quick]
  *
  * With `bmc`, its standard input is the host's HostPower with the secrets opened.
  *

@@ -1028,7 +1028,8 @@ static int change_pool(struct disk_engine *engine, enum disk_work_kind kind, con
     if ((!unlocks && !disk_engine_ready(engine)) || engine->closed != NULL || engine->pool_busy) {
         return -EBUSY;
     }
-    if (by_key ? change->key == NULL : change->count == 0 || change->count > DEVICES_MOST) {
+    if (kind != DISK_WORK_POOL_RECREATE &&
+        (by_key ? change->key == NULL : change->count == 0 || change->count > DEVICES_MOST)) {
         return DROVER_EBADINPUT;
     }
     work.devices = change->devices;
@@ -1061,6 +1062,12 @@ int disk_engine_pool_remove(struct disk_engine *engine, const struct disk_engine
                             void *owner)
 {
     return change_pool(engine, DISK_WORK_POOL_REMOVE, change, done, owner);
+}
+
+int disk_engine_pool_recreate(struct disk_engine *engine, const struct disk_engine_change *change,
+                              disk_engine_done done, void *owner)
+{
+    return change_pool(engine, DISK_WORK_POOL_RECREATE, change, done, owner);
 }
 
 int disk_engine_pool_encrypt(struct disk_engine *engine, const struct disk_engine_change *change, disk_engine_done done,

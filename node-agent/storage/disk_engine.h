@@ -102,6 +102,9 @@ int disk_engine_pool_encrypt(struct disk_engine *engine, const struct disk_engin
 /* Also while the engine is not ready. `done` when the pool is open, or LVM takes long to check it. Unlocked already: the key is tried. */
 int disk_engine_pool_unlock(struct disk_engine *engine, const struct disk_engine_change *change, disk_engine_done done,
                             void *owner);
+/* See disk_pool_recreate(). */
+int disk_engine_pool_recreate(struct disk_engine *engine, const struct disk_engine_change *change,
+                              disk_engine_done done, void *owner);
 
 struct disk_snapshot_result {
     int error;

@@ -58,6 +58,7 @@ static uint32_t limit_ms(const struct disk_work *work)
         return LOOK_MS;
     case DISK_WORK_POOL_ADD:
     case DISK_WORK_POOL_REMOVE:
+    case DISK_WORK_POOL_RECREATE:
     case DISK_WORK_POOL_ENCRYPT:
         return POOL_MS;
     case DISK_WORK_ORDER:

@@ -27,6 +27,7 @@
 #include "node-agent/storage/storage_text.h"
 #include "node-agent/storage/thin_loss.h"
 #include "node-agent/storage/thin_parts.h"
+#include "node-agent/storage/thin_snapshot.h"
 #include "node-agent/storage/tool_run.h"
 
 #define GROUP      "drover"
@@ -813,6 +814,7 @@ int disk_pool_look(const struct disk_work *work, struct disk_work_result *result
     }
     choose_discards(work);
     disk_pool_free_lost(work);
+    thin_snapshot_publish();
     disk_pool_space(&result->pool);
     result->pool.used_bytes += disk_pool_lacking(work);
     name_file(devices, device, path, result->pool.devices);
@@ -909,10 +911,37 @@ static bool is_empty(void)
            text[strspn(text, " \n")] == '\0' && !lacks_device();
 }
 
-/*
- * On the same devices, or in a new file where it had none. A power cut leaves a host with a key, and with the old pool or none. Never
- * "--yes": without it LVM removes no pool that has got a volume meanwhile.
- */
+/* Never "--yes": without it LVM removes no pool that has got a volume meanwhile. */
+static int remove_pool(struct error *err)
+{
+    int error = has_pool() ? LVM(err, "lvchange", "-q", "--activate", "n", POOL) : 0;
+    return error != 0 ? error : LVM(err, "lvremove", "-q", "--select", "lv_name=pool", GROUP);
+}
+
+/* A power cut may leave the group without a pool, which a second run makes. */
+int disk_pool_recreate(const struct disk_work *work, struct error *err)
+{
+    char devices[DISK_WORK_DEVICES];
+    CLEANUP(cleanup_fd) int lock = -1;
+    if (work->here_count > 0) {
+        return error_set(err, DROVER_EINUSE,
+                         "cannot recreate the pool: it holds a replica of disk '%s'%s; move all replicas to other "
+                         "hosts (drover disk move), and empty the recycle bin",
+                         work->here[0].name, work->here_count > 1 ? " and of others" : "");
+    }
+    int error = disk_pool_lock(work, &lock, err);
+    error = error != 0 ? error : find_group(devices, sizeof(devices), err);
+    if (error == 0 && !is_empty()) {
+        return error_set(err, DROVER_EINUSE, "cannot recreate the pool: %s",
+                         lacks_device() ? torn
+                                        : "it still holds volumes (lvs --foreign " GROUP "); delete the host's "
+                                          "snapshots and recovery points, or wait until they are removed");
+    }
+    error = error != 0 ? error : remove_pool(err);
+    return error != 0 ? error : make_pool(err);
+}
+
+/* On the same devices, or in a new file where it had none. A power cut leaves a host with a key, and with the old pool or none. */
 static int make_anew(const struct disk_work *work, char *devices, const char *loop, struct disk_work_result *result)
 {
     char path[512], *next;
@@ -922,8 +951,7 @@ static int make_anew(const struct disk_work *work, char *devices, const char *lo
     anew.devices = names;
     anew.device_count = 0;
     file_path(work, path, sizeof(path));
-    int error = has_pool() ? LVM(err, "lvchange", "-q", "--activate", "n", POOL) : 0;
-    error = error != 0 ? error : LVM(err, "lvremove", "-q", "--select", "lv_name=pool", GROUP);
+    int error = remove_pool(err);
     error = error != 0 ? error : LVM(err, "vgremove", "-q", GROUP);
     result->pool_removed = error == 0;
     for (const char *device = strtok_r(devices, " ", &next); error == 0 && device != NULL; device = strtok_r(NULL, " ", &next)) {
@@ -1205,13 +1233,21 @@ int disk_volume_make(const char *uid, uint64_t size_bytes, struct error *err)
                "--thin", POOL);
 }
 
+/* The only snapshots that LVM takes. `skip`: "y" for a volume that is activated only on request. */
+static int clone_volume(const char *name, const char *origin, const char *skip, enum thin_snapshot_use use,
+                        struct error *err)
+{
+    int error = thin_snapshot_admit(use, err);
+    return error != 0 ? error
+                      : LVM(err, "lvcreate", "-q", "--yes", "--snapshot", "--setactivationskip", skip, "--name", name, origin);
+}
+
 int disk_volume_clone(const char *uid, const char *from, struct error *err)
 {
     char name[64], origin[64];
     (void)snprintf(name, sizeof(name), "drover-%s", uid);
     (void)snprintf(origin, sizeof(origin), GROUP "/snap-%s", from);
-    return LVM(err, "lvcreate", "-q", "--yes", "--snapshot", "--setactivationskip", "n", "--name",
-               name, origin);
+    return clone_volume(name, origin, "n", THIN_SNAPSHOT_RECOVERY, err);
 }
 
 int disk_volume_activate(const char *uid, struct error *err)
@@ -1253,12 +1289,12 @@ static void device_name(const char *volume, char *name, size_t size)
 /* Which parts of a volume it does not share with `near`; NULL: not known. */
 static bool *find_alone(const char *volume, const char *near, size_t count)
 {
-    struct thin_pair pair = {.count = count};
+    struct thin_pair pair = {.count = count, .part_bytes = (uint64_t)THIN_PARTS_CHUNKS * disk_pool_chunk()};
     struct error unused;
     CLEANUP(cleanup_free) bool *alone = near[0] != '\0' ? calloc(count, sizeof(*alone)) : NULL;
     return alone != NULL && disk_volume_thin_id(volume, &pair.id, &unused) == 0 &&
                    disk_volume_thin_id(near, &pair.other_id, &unused) == 0 &&
-                   thin_parts_compare(&pair, alone, &unused) == 0
+                   thin_parts_compare(&pair, alone) == 0
                ? TAKE(alone)
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the linter does not know CLEANUP */
                : NULL;
@@ -1334,7 +1370,7 @@ int disk_snapshot_volume_clone(const char *name, const char *from, struct error 
 {
     char origin[96];
     (void)snprintf(origin, sizeof(origin), GROUP "/%s", from);
-    return LVM(err, "lvcreate", "-q", "--yes", "--snapshot", "--setactivationskip", "y", "--name", name, origin);
+    return clone_volume(name, origin, "y", THIN_SNAPSHOT_ROUTINE, err);
 }
 
 int disk_snapshot_volume_grow(const char *name, uint64_t size_bytes, struct error *err)

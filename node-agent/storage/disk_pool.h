@@ -28,6 +28,8 @@ uint32_t disk_pool_chunk(void);
 int disk_pool_add(const struct disk_work *work, struct error *err);
 /* The host has the key from now on (pool_crypt.h), and a pool with nothing in it is made anew. DROVER_EINUSE: it holds something. */
 int disk_pool_encrypt(const struct disk_work *work, struct disk_work_result *result);
+/* Replaces the pool by one with fresh counters (thin_snapshot.h). DROVER_EINUSE: it holds something. */
+int disk_pool_recreate(const struct disk_work *work, struct error *err);
 /* To all that its devices have. */
 int disk_pool_extend(struct error *err);
 /* One process at a time opens or changes the pool: until the lock is closed. */

@@ -30,6 +30,7 @@ enum disk_work_kind {
     DISK_WORK_POOL_ADD,
     DISK_WORK_POOL_EXTEND,
     DISK_WORK_POOL_REMOVE,
+    DISK_WORK_POOL_RECREATE,
     DISK_WORK_POOL_ENCRYPT,
     DISK_WORK_POOL_UNLOCK,
     DISK_WORK_SNAPSHOT,
@@ -50,7 +51,7 @@ struct disk_work {
     struct disk_order order;
     const char *const *devices;
     size_t device_count;
-    const struct disk_here *here; /* POOL_ADD, POOL_REMOVE, POOL_ENCRYPT */
+    const struct disk_here *here; /* POOL_ADD, POOL_REMOVE, POOL_RECREATE, POOL_ENCRYPT */
     size_t here_count;
     const char *key; /* POOL_ENCRYPT, POOL_UNLOCK */
     bool makes_pool; /* LOOK: if there is none yet */

@@ -1631,6 +1631,8 @@ static int run(const struct disk_work *work, struct disk_work_result *result)
     case DISK_WORK_POOL_ADD:
     case DISK_WORK_POOL_REMOVE:
         return change_pool(work, result);
+    case DISK_WORK_POOL_RECREATE:
+        return disk_pool_recreate(work, &result->error);
     case DISK_WORK_POOL_ENCRYPT:
         return disk_pool_encrypt(work, result);
     case DISK_WORK_POOL_UNLOCK:

@@ -18,6 +18,7 @@
 #define ENTRIES_MAX ((BLOCK - NODE_HEAD) / 16u)
 #define INTERNAL    1u
 #define LEAF        2u
+#define DETAIL_SIZE 24u /* of a value in the tree that lists the volumes */
 #define DEPTH_MAX   8u
 #define TIME_BITS   24u /* of a leaf's value: the others have the place of the data */
 #define KEY_MAX     (UINT64_C(1) << 33)
@@ -25,7 +26,15 @@
 #define DENSE_KEYS  512u /* a node that spans no more is mostly written: nodes are a third full, or more */
 
 /* Of the superblock. */
-enum { AT_BLOCK = 8, AT_MAGIC = 32, AT_HELD_ROOT = 56, AT_MAPPING_ROOT = 320, AT_CHUNK_SECTORS = 336 };
+enum {
+    AT_BLOCK = 8,
+    AT_MAGIC = 32,
+    AT_TIME = 44,
+    AT_HELD_ROOT = 56,
+    AT_MAPPING_ROOT = 320,
+    AT_DETAILS_ROOT = 328,
+    AT_CHUNK_SECTORS = 336
+};
 /* Of a node. */
 enum { AT_FLAGS = 4, AT_COUNT = 16, AT_MOST = 20, AT_VALUE_SIZE = 24 };
 
@@ -43,6 +52,7 @@ struct walk {
 struct reader {
     _Alignas(BLOCK) uint8_t block[BLOCK];
     int fd;
+    bool live;     /* a held copy is ignored */
     uint64_t left; /* blocks that may still be read: a damaged tree may have circles */
     uint64_t read_bytes;
     void (*on_read)(void *owner);
@@ -53,7 +63,7 @@ struct reader {
 int thin_ranges_add(struct thin_ranges *ranges, uint64_t begin, uint64_t end)
 {
     struct thin_range *last = ranges->count > 0 ? &ranges->at[ranges->count - 1] : NULL;
-    if (last != NULL && begin <= last->end) {
+    if (last != NULL && begin <= last->end + ranges->gap_bytes) {
         last->end = end > last->end ? end : last->end;
         return 0;
     }
@@ -246,7 +256,7 @@ static int find_next(struct reader *reader, uint64_t chunk_bytes, uint64_t gap_b
 static int open_volumes(struct reader *reader, uint64_t one, uint64_t other, uint64_t *ret_chunk_bytes)
 {
     int rv = read_block(reader, 0, SUPER_XOR);
-    uint64_t held = u64_at(reader, AT_HELD_ROOT);
+    uint64_t held = reader->live ? 0 : u64_at(reader, AT_HELD_ROOT);
     rv = rv != 0 || held == 0 ? rv : read_block(reader, held, SUPER_XOR);
     uint64_t root = u64_at(reader, AT_MAPPING_ROOT);
     uint32_t sectors = u32_at(reader, AT_CHUNK_SECTORS);
@@ -270,13 +280,14 @@ static struct reader *reader_new(int fd)
     return reader;
 }
 
-int thin_map_compare(int fd, uint64_t one, uint64_t other, struct thin_ranges *ret_ranges)
+static int compare_volumes(int fd, bool live, uint64_t one, uint64_t other, struct thin_ranges *ret_ranges)
 {
     struct reader *reader = reader_new(fd);
     uint64_t chunk_bytes = 1;
     if (reader == NULL) {
         return -ENOMEM;
     }
+    reader->live = live;
     reader->on_read = ret_ranges->on_read;
     reader->owner = ret_ranges->owner;
     int rv = open_volumes(reader, one, other, &chunk_bytes);
@@ -286,6 +297,16 @@ int thin_map_compare(int fd, uint64_t one, uint64_t other, struct thin_ranges *r
     return rv;
 }
 
+int thin_map_compare(int fd, uint64_t one, uint64_t other, struct thin_ranges *ret_ranges)
+{
+    return compare_volumes(fd, false, one, other, ret_ranges);
+}
+
+int thin_map_compare_live(int fd, uint64_t one, uint64_t other, struct thin_ranges *ret_ranges)
+{
+    return compare_volumes(fd, true, one, other, ret_ranges);
+}
+
 int thin_map_next(int fd, uint64_t one, uint64_t gap_bytes, uint64_t most_bytes, struct thin_range *range)
 {
     struct reader *reader = reader_new(fd);
@@ -293,5 +314,43 @@ int thin_map_next(int fd, uint64_t one, uint64_t gap_bytes, uint64_t most_bytes,
     int rv = reader != NULL ? open_volumes(reader, one, THIN_MAP_NONE, &chunk_bytes) : -ENOMEM;
     rv = rv != 0 ? rv : find_next(reader, chunk_bytes, gap_bytes, most_bytes, range);
     free(reader);
+    return rv;
+}
+
+/* No other tree has values of DETAIL_SIZE, so a block that was reused meanwhile cannot pass off another key as an ID. */
+static int find_highest_id(struct reader *reader, uint64_t block, uint64_t *ret_id)
+{
+    for (unsigned depth = 0; depth < DEPTH_MAX; depth++) {
+        int rv = read_block(reader, block, NODE_XOR);
+        uint32_t flags = u32_at(reader, AT_FLAGS), count = u32_at(reader, AT_COUNT), most = u32_at(reader, AT_MOST);
+        if (rv != 0 || most > ENTRIES_MAX || count > most) {
+            return rv != 0 ? rv : DROVER_EMALFORMED;
+        }
+        if (flags == LEAF && u32_at(reader, AT_VALUE_SIZE) == DETAIL_SIZE) {
+            *ret_id = count > 0 ? u64_at(reader, NODE_HEAD + (count - 1) * sizeof(uint64_t)) : 0;
+            return 0;
+        }
+        if (flags != INTERNAL || count == 0) {
+            break;
+        }
+        block = u64_at(reader, NODE_HEAD + (most + count - 1) * sizeof(uint64_t));
+    }
+    return DROVER_EMALFORMED;
+}
+
+int thin_map_counters(int fd, struct thin_counters *ret_counters)
+{
+    struct reader *reader = reader_new(fd);
+    if (reader == NULL) {
+        return -ENOMEM;
+    }
+    int rv = read_block(reader, 0, SUPER_XOR);
+    struct thin_counters counters = {.time = u32_at(reader, AT_TIME)};
+    rv = rv != 0 || u64_at(reader, AT_MAGIC) == SUPER_MAGIC ? rv : DROVER_EMALFORMED;
+    rv = rv != 0 ? rv : find_highest_id(reader, u64_at(reader, AT_DETAILS_ROOT), &counters.highest_id);
+    free(reader);
+    if (rv == 0) {
+        *ret_counters = counters;
+    }
     return rv;
 }

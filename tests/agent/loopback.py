@@ -23,7 +23,7 @@ BUILD = os.environ.get("DROVER_BUILD", os.path.join(TOP, "build"))
 GUESTS = os.path.join(BUILD, "tests/guests")
 LEASE_MS = int(os.environ.get("DROVER_TEST_LEASE_MS", "3000"))
 KEPT = "/var/tmp/drover-loopback-logs-"
-GRADED_KINDS = "memory,temperature,fan,power,pressure,disk,filesystem,link,deaths"
+GRADED_KINDS = "memory,temperature,fan,power,pressure,disk,filesystem,link,deaths,kernel,pool"
 BROKEN = ("AddressSanitizer", "runtime error:", "LeakSanitizer", "check failed", "CHECK(")
 
 

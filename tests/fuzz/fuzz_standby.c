@@ -231,9 +231,13 @@ static bool fuzz_thin_map(void)
         written[chunk] = true;
     }
     thin_trees_name(&trees, 2, root);
+    thin_trees_age(&trees, (uint32_t)count, 2);
     for (uint64_t i = sound ? 0 : 1 + standby_random(8); i > 0; i--) {
         spoil_node(&trees);
     }
+    struct thin_counters counters = {0};
+    int counted = thin_map_counters(fd, &counters);
+    CHECK(sound ? counters.time == count && counters.highest_id == 2 : counted == 0 || counted == DROVER_EMALFORMED);
     uint64_t one = 1 + standby_random(2);
     int rv = thin_map_compare(fd, one, sound || standby_random(3) != 0 ? 3 - one : THIN_MAP_NONE, &ranges);
     for (size_t i = 0; rv == 0 && i < ranges.count; i++) {

@@ -548,7 +548,8 @@ static int backend_storage(void *owner, const struct api_storage_order *order, a
     }
     *storage = (struct plain_request){done, request};
     const struct agent_disks_change change = {
-        .devices = order->devices, .count = order->count, .remove = order->remove, .key = order->key, .unlock = order->unlock};
+        .devices = order->devices, .count = order->count, .remove = order->remove, .key = order->key, .unlock = order->unlock,
+        .recreate = order->recreate};
     int rv = agent_disks_change_pool(agent_host_storage(member->host), &change, plain_done, storage, err);
     if (rv != 0) {
         free(storage);

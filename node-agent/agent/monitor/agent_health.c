@@ -205,6 +205,7 @@ static bool start_look(struct agent_health *health, const Drover__HostRecord *ho
                                      config->health_ignore,
                                      look == LOOK_DISKS ? "disks" : "",
                                      config->witness ? "witness" : "",
+                                     config->witness || config->no_disks ? "" : "storage",
                                      health->dies_often ? "deaths" : "",
                                      bmc ? "bmc" : "",
                                      look == LOOK_QUICK ? "quick" : "",

@@ -50,7 +50,7 @@
 #define LOST_MS           20000u /* then storage that does not answer counts as lost */
 #define FAILS_MS          10000u /* then a VM here goes on by the other copy */
 #define YIELD_MS          60000u /* then it has not: all VMs of this host start elsewhere */
-#define STALL_MS          30000u /* without a completion: as long as the kernel waits for a SCSI or NVMe command */
+#define STALL_MS          (CONFIG_STORAGE_STALL_S * 1000u)
 #define STANDING_MS       1000u  /* then a migration is given up, if writes still wait for the other copy */
 /* Each keeps up to 4 MiB under way at first, on the network that guests' writes use, and one of these that waits for two seconds throws
  * its copy off. */
@@ -450,11 +450,12 @@ size_t agent_disks_stranded(const struct agent_disks *disks, uint64_t now_ms, ui
 {
     const Drover__ClusterState *view = cluster_state_view(disks->context->state);
     uint32_t patience_ms = view->level >= 2 ? YIELD_MS : LOST_MS;
+    uint32_t timeout_ms = view->level >= 3 ? disks->context->config->storage_timeout_s * 1000u : 0;
     size_t count = 0;
     for (size_t i = 0; i < disks->entry_count && count < size; i++) {
         const struct entry *entry = &disks->entries[i];
         bool stranded = is_since(entry->stranded_ms, now_ms, patience_ms) || is_long(entry->stuck_ms, now_ms) ||
-                        (view->level >= 3 && is_since(entry->stalled_ms, now_ms, YIELD_MS - STALL_MS));
+                        (timeout_ms != 0 && is_since(entry->stalled_ms, now_ms, timeout_ms - STALL_MS));
         const Drover__DiskRecord *disk = stranded ? disk_find(view, entry->disk_id) : NULL;
         if (disk != NULL) {
             ret_vm_ids[count++] = disk->vm_id;
@@ -669,8 +670,12 @@ int agent_disks_change_pool(struct agent_disks *disks, const struct agent_disks_
         return error_set(err, DROVER_EWRONGSTATE,
                          "storage encryption requires this release on all hosts: complete the cluster update first");
     }
+    if (change->recreate && cluster_state_view(disks->context->state)->level < 4) {
+        return error_set(err, DROVER_EWRONGSTATE,
+                         "recreating a pool requires this release on all hosts: complete the cluster update first");
+    }
     disk_engine_pool(disks->engine, &pool);
-    if (change->key == NULL && !pool.locked && may_give_up(disks, change->remove ? change->devices[0] : "", err) != 0) {
+    if (change->count > 0 && !pool.locked && may_give_up(disks, change->remove ? change->devices[0] : "", err) != 0) {
         return err->code;
     }
     if (!change->unlock && !disk_engine_ready(disks->engine) && pool.problem[0] != '\0') {
@@ -683,6 +688,7 @@ int agent_disks_change_pool(struct agent_disks *disks, const struct agent_disks_
              : disks->change.done != NULL ? -EBUSY
              : change->unlock             ? disk_engine_pool_unlock(disks->engine, &order, on_pool_changed, disks)
              : change->key != NULL        ? disk_engine_pool_encrypt(disks->engine, &order, on_pool_changed, disks)
+             : change->recreate           ? disk_engine_pool_recreate(disks->engine, &order, on_pool_changed, disks)
              : change->remove             ? disk_engine_pool_remove(disks->engine, &order, on_pool_changed, disks)
                                           : disk_engine_pool_add(disks->engine, &order, on_pool_changed, disks);
     free(here);

@@ -41,6 +41,7 @@ struct agent_disks_change {
     bool remove;
     const char *key; /* in place of devices: the storage is encrypted with it, */
     bool unlock;     /* or unlocked */
+    bool recreate;   /* in place of devices: an empty pool is replaced by a new one */
 };
 int agent_disks_change_pool(struct agent_disks *disks, const struct agent_disks_change *change,
                             void (*done)(void *owner, int error, const char *text), void *owner, struct error *err);

@@ -52,6 +52,7 @@ struct api_storage_order {
     bool remove;
     const char *key; /* to encrypt it with, */
     bool unlock;     /* or to unlock it */
+    bool recreate;   /* its empty pool */
 };
 
 /* An image in pieces: agent_images.h. */

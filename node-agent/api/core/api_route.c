@@ -148,6 +148,8 @@ static const struct api_route routes[] = {
     {"POST", "nodes/@/storage", api_storage_change, .role = ADMIN, .flags = API_ROUTE_AT_HOST, .audit = "storage.add"},
     {"POST", "nodes/@/storage/remove", api_storage_change, .role = ADMIN, .flags = API_ROUTE_AT_HOST,
      .audit = "storage.remove"},
+    {"POST", "nodes/@/storage/recreate", api_storage_recreate, .role = ADMIN, .flags = API_ROUTE_AT_HOST,
+     .audit = "storage.recreate"},
     {"GET", "nodes/@/storage/key", api_storage_key_show, .role = ADMIN, .flags = API_ROUTE_AT_HOST},
     {"POST", "nodes/@/storage/encrypt", api_storage_key_give, .role = ADMIN, .flags = API_ROUTE_AT_HOST,
      .audit = "storage.encrypt"},

@@ -200,6 +200,19 @@ void api_storage_change(struct api_call *call)
     (void)give_order(call, &order);
 }
 
+/* As api_storage_change(). */
+void api_storage_recreate(struct api_call *call)
+{
+    struct error err = {0};
+    struct json_reader reader;
+    api_reader_init(&reader, call, &err);
+    if (json_reader_end(&reader) != 0) {
+        api_fail_err(call, &err);
+        return;
+    }
+    (void)give_order(call, &(struct api_storage_order){.recreate = true});
+}
+
 /* On the host that the path names. The cluster's state has only whether all of its storage is encrypted. */
 void api_storage_key_show(struct api_call *call)
 {

@@ -52,6 +52,7 @@ void api_clone(struct api_call *call);
 void api_storage_list(struct api_call *call);
 void api_storage_show(struct api_call *call);
 void api_storage_change(struct api_call *call);
+void api_storage_recreate(struct api_call *call);
 void api_storage_key_show(struct api_call *call);
 void api_storage_key_give(struct api_call *call);
 void api_spare_devices(struct api_call *call);

@@ -71,5 +71,6 @@ def droverd_conf():
             "bridge = drover0\n"
             "memory-reserve = 320M\n"
             # Scenarios kill hosts, pull cables and fill the small disks again and again: that must not grade the hosts.
-            "health-ignore = deaths, link, pressure, filesystem\n"
+            # A cached image may have any kernel.
+            "health-ignore = deaths, link, pressure, filesystem, kernel\n"
             f"lease-ms = {lease_ms()}\n")

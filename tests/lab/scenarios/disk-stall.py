@@ -9,10 +9,16 @@ from typing import TYPE_CHECKING
 from lab import dying_disk, own_disks, records
 
 if TYPE_CHECKING:
+    from lab.cluster import Lab
     from lab.scenario import Scenario
 
 COVERS = ("node-agent/storage", "node-agent/decide")
 FRESH = SPOILS = LONG = True
+
+
+def change_hosts(lab: Lab) -> None:
+    for host in lab.hosts[:2]:
+        host.run("echo 'storage-timeout = 45' >> /etc/drover/droverd.conf; systemctl restart droverd")
 
 
 def run(s: Scenario) -> None:

@@ -44,7 +44,7 @@ def change_hosts(lab: Lab) -> None:
     host.power_on()
     host.wait_ready(400)
     host.put(SMARTCTL, SMARTCTL)
-    host.run("modprobe nvme; printf 'health-every = 2\\nhealth-ignore = clock\\n' >> /etc/drover/droverd.conf; systemctl restart droverd")
+    host.run("modprobe nvme; printf 'health-every = 2\\nhealth-ignore = clock, kernel\\n' >> /etc/drover/droverd.conf; systemctl restart droverd")
 
 
 def wait_parts(s: Scenario, kinds: list[str]) -> dict:

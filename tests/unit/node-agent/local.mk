@@ -680,7 +680,8 @@ tests_unit_node_agent_report_test_report_LDADD = cli/libcli.a $(API_TEST_LIBS) $
 
 check_PROGRAMS += tests/unit/node-agent/storage/test_disk_pool
 tests_unit_node_agent_storage_test_disk_pool_SOURCES = tests/unit/node-agent/storage/test_disk_pool.c \
-	tests/unit/node-agent/storage/lvm_model.c tests/unit/node-agent/storage/lvm_model.h tests/unit/support/unit.h
+	tests/unit/node-agent/storage/lvm_model.c tests/unit/node-agent/storage/lvm_model.h tests/unit/support/unit.h \
+	tests/unit/standby/thin_trees.c tests/unit/standby/thin_trees.h
 tests_unit_node_agent_storage_test_disk_pool_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=open,--wrap=ioctl
 tests_unit_node_agent_storage_test_disk_pool_LDADD = node-agent/libagent.a consensus/libconsensus.a proto/libproto.a \
 	base/libbase.a $(PROTOBUF_C_LIBS) $(ZLIB_LIBS) $(UV_LIBS) $(UNIT_LIBS)

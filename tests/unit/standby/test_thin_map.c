@@ -238,6 +238,18 @@ static void test_damaged_bookkeeping_is_refused(void **state)
     assert_int_equal(thin_map_compare(pool, 1, 2, &ranges), DROVER_EMALFORMED);
 }
 
+static void test_the_counters_are_those_that_thin_restore_has_written(void **state)
+{
+    static const unsigned volumes[] = {0, 3, 700}; /* the last need several nodes */
+    for (size_t i = 0; i < sizeof(volumes) / sizeof(volumes[0]); i++) {
+        struct thin_counters counters = {0};
+        (void)restore(volumes[i], 100, 5);
+        assert_int_equal(thin_map_counters(pool, &counters), 0);
+        assert_int_equal(counters.time, 9);
+        assert_int_equal(counters.highest_id, volumes[i]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -249,6 +261,7 @@ int main(void)
         cmocka_unit_test(test_the_parts_of_a_volume_cover_all_that_is_written_and_no_large_gap),
         cmocka_unit_test(test_the_copy_that_the_kernel_holds_is_read),
         cmocka_unit_test(test_damaged_bookkeeping_is_refused),
+        cmocka_unit_test(test_the_counters_are_those_that_thin_restore_has_written),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

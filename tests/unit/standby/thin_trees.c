@@ -17,7 +17,7 @@
 #define DEPTH_MAX 16u
 
 /* Words of the superblock. */
-enum { WORD_MAGIC = 4, WORD_HELD = 7, WORD_ROOT = 40, WORD_SECTORS = 42 };
+enum { WORD_MAGIC = 4, WORD_TIME = 5, WORD_HELD = 7, WORD_ROOT = 40, WORD_DETAILS = 41, WORD_SECTORS = 42 };
 
 /* Little endian, as all processors that Drover runs on. */
 union block {
@@ -200,6 +200,16 @@ void thin_trees_name(struct thin_trees *trees, uint64_t volume, uint64_t root)
     set_in_leaf(&volumes, volume, root);
     super.words[WORD_ROOT] = store(trees, trees->free++, &volumes);
     (void)store(trees, 0, &super);
+}
+
+void thin_trees_age(struct thin_trees *trees, uint32_t time, uint64_t volume)
+{
+    union block block = {.flags = LEAF, .count = 1, .most = THIN_TREES_ENTRIES / 2, .value_size = 24, .keys = {volume}};
+    uint64_t details = store(trees, trees->free++, &block);
+    load(trees, 0, &block);
+    block.words[WORD_TIME] = (uint64_t)time << 32;
+    block.words[WORD_DETAILS] = details;
+    (void)store(trees, 0, &block);
 }
 
 void thin_trees_hold(struct thin_trees *trees)

@@ -28,6 +28,8 @@ uint64_t thin_trees_put(struct thin_trees *trees, uint64_t root, uint64_t chunk,
 /* The root of that volume, which is shared from now on. For pools whose volumes fit in one node, as the next. */
 uint64_t thin_trees_snapshot(struct thin_trees *trees, uint64_t volume);
 void thin_trees_name(struct thin_trees *trees, uint64_t volume, uint64_t root);
+/* Sets the count of snapshots, and lists one volume with this ID. */
+void thin_trees_age(struct thin_trees *trees, uint32_t time, uint64_t volume);
 /* As reserve_metadata_snap. */
 void thin_trees_hold(struct thin_trees *trees);
 /* Makes the checksum of that block right again. */

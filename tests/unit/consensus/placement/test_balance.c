@@ -318,13 +318,13 @@ static void test_a_host_has_not_got_its_share_while_sick_ones_hold_that_up(void 
     assert_int_equal(vms_on(&office, 4), 3);
 }
 
-static void test_clocks_that_nothing_sets_hold_nothing_up(void **state)
+static void test_unset_clocks_and_faulty_kernels_hold_nothing_up(void **state)
 {
-    char clock[] = "clock";
+    char clock[] = "clock", kernel[] = "kernel";
     struct office office = office_of(state, 12);
     join(&office);
     for (uint64_t host_id = 1; host_id <= 4; host_id++) {
-        tell_health(&office, host_id, clock);
+        tell_health(&office, host_id, host_id % 2 == 0 ? clock : kernel);
     }
     pass(&office, DAY_MS);
     assert_int_equal(vms_on(&office, 4), 3);
@@ -552,7 +552,8 @@ int main(void)
                                         world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_host_has_not_got_its_share_while_sick_ones_hold_that_up, world_setup,
                                         world_teardown),
-        cmocka_unit_test_setup_teardown(test_clocks_that_nothing_sets_hold_nothing_up, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_unset_clocks_and_faulty_kernels_hold_nothing_up, world_setup,
+                                        world_teardown),
         cmocka_unit_test_setup_teardown(test_a_new_host_gets_no_more_than_it_could_hold_if_all_disks_were_full,
                                         world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_now_does_not_wait_for_the_night_and_ends_by_itself, world_setup,

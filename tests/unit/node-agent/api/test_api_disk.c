@@ -600,6 +600,8 @@ static void test_a_hosts_storage_is_changed_there(void **state)
     assert_error(f, "conflict", "cannot store disks");
     assert_true(json_is_array(json_object_get(ask(f, "GET", "/nodes/n1/devices", NULL, 200), "devices")));
     (void)ask(f, "POST", "/nodes/n1/storage/remove", "{\"devices\":\"/dev/sdb,/dev/sdc\"}", 400);
+    (void)ask(f, "POST", "/nodes/n1/storage/recreate", "{\"force\":true}", 400);
+    (void)ask(f, "POST", "/nodes/n1/storage/recreate", NULL, 409);
     (void)ask(f, "POST", "/nodes/n1/storage/encrypt", "{\"key\":\"short\"}", 400);
     (void)ask(f, "POST", "/nodes/n1/storage/unlock", "{}", 400);
     (void)ask(f, "POST", "/nodes/n1/storage/unlock", "{\"key\":\"short\"}", 409);

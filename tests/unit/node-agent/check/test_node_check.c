@@ -187,6 +187,42 @@ static void a_firewall_that_keeps_vms_from_the_network_is_seen(void **state)
     }
 }
 
+static void a_kernel_that_corrupts_disks_is_weak(void **state)
+{
+    static const struct {
+        const char *release, *version, *said;
+    } kernels[] = {
+        {"6.1.0-47-amd64", "#1 SMP PREEMPT_DYNAMIC Debian 6.1.174-1 (2026-05-26)", "Linux 6.1.175 fixes"},
+        {"6.1.0-9-amd64", "#1 SMP PREEMPT_DYNAMIC Debian 6.1.27-1 (2023-05-08)", "Linux 6.1.27 has a known bug"},
+        {"6.1.0-50-amd64", "#1 SMP PREEMPT_DYNAMIC Debian 6.1.175-1", NULL},
+        {"6.5.0-0.deb12.4-amd64", "#1 SMP Debian 6.5.10-1~bpo12+1", "Linux 6.12.120 fixes"},
+        {"6.10.11+bpo-amd64", "#1 SMP Debian 6.10.11-1~bpo12+1", "Linux 6.12.120 fixes"},
+        {"6.12.95+deb12-amd64", "#1 SMP Debian 6.12.95-1~bpo12+1", "Linux 6.12.120 fixes"},
+        {"6.12.117+deb13-amd64", "#1 SMP Debian 6.12.117-1", "Linux 6.12.120 fixes"},
+        {"6.12.120+deb13-amd64", "#1 SMP Debian 6.12.120-1", NULL},
+        {"6.18.66", "#2 SMP Debian build", NULL},
+        {"7.0.9+deb13-amd64", "#1 SMP Debian 7.0.9-1~bpo13+1", "Linux 7.3.7 fixes"},
+        {"7.3.0-custom", "#1 SMP", "Linux 7.3.7 fixes"},
+        {"7.3.10+deb13-amd64", "#1 SMP Debian 7.3.10-1~bpo13+1", NULL},
+        {"7.4-amd64", "#1 SMP Debian 7.4~rc5-1~exp1", NULL},
+        {"10.0.1", "", NULL},
+        {"", "", NULL},
+    };
+    struct check *check = *state;
+    for (size_t i = 0; i < sizeof(kernels) / sizeof(kernels[0]); i++) {
+        put("/proc/sys/kernel/osrelease", kernels[i].release);
+        put("/proc/sys/kernel/version", kernels[i].version);
+        check->config.no_disks = false;
+        check_kernel(check);
+        if (kernels[i].said != NULL) {
+            assert_found(check, "weak", kernels[i].said);
+        }
+        check->config.no_disks = true;
+        check_kernel(check);
+        assert_int_equal(json_array_size(check->found), 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -200,6 +236,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(flushes_leave_nothing_behind, setup, teardown),
         cmocka_unit_test_setup_teardown(what_is_no_disk_is_no_device, setup, teardown),
         cmocka_unit_test(a_firewall_that_keeps_vms_from_the_network_is_seen),
+        cmocka_unit_test_setup_teardown(a_kernel_that_corrupts_disks_is_weak, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -247,6 +247,16 @@ static void test_settings_of_an_earlier_release_have_their_effect(void **state)
     assert_string_equal(config->migration_address, "10.4.0.7 10.5.0.7");
 }
 
+static void test_storage_may_hang_for_longer_than_a_controller_reset(void **state)
+{
+    struct fixture *fixture = *state;
+    assert_int_equal(load(fixture, "name = n1\n", NULL, NULL), 0);
+    assert_int_equal(fixture->config.storage_timeout_s, 120);
+    assert_int_equal(load(fixture, "name = n1\nstorage-timeout = 0\n", NULL, NULL), 0);
+    assert_int_equal(fixture->config.storage_timeout_s, 0);
+    assert_refused(fixture, "storage-timeout = 29\n", "specify 30 to 86400 seconds, or 0");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -266,6 +276,7 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(
             test_settings_of_an_earlier_release_have_their_effect, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_storage_may_hang_for_longer_than_a_controller_reset, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

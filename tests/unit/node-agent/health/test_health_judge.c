@@ -305,6 +305,29 @@ static void test_clearing_forgets_past_errors_but_not_new_ones(void **state)
     assert_string_not_equal(look(f, 2, "{'cleared':7,'modules':[{'name':'m','uncorrected':2}]}"), "");
 }
 
+static void test_a_faulty_kernel_lowers_no_grade_and_ends_with_the_reboot(void **state)
+{
+    struct fixture *f = *state;
+    assert_string_equal(look(f, 1, "{'faulty_kernel':{'part':'Linux 6.1.1','advice':'update'}}"),
+                        "has a known bug that can corrupt cluster disks.");
+    json_t *verdict = health_judge_verdict(f->memory, "");
+    const json_t *ailment = json_array_get(json_object_get(verdict, "ailments"), 0);
+    assert_int_equal(json_integer_value(json_object_get(ailment, "fault")), 0);
+    json_decref(verdict);
+    assert_string_equal(look(f, 1, "{}"), "");
+}
+
+static void test_a_pool_warns_twice_before_it_refuses_snapshots(void **state)
+{
+    struct fixture *f = *state;
+    assert_string_equal(look(f, 1, "{'pool':{'percent':79}}"), "");
+    assert_non_null(strstr(look(f, 1, "{'pool':{'percent':80}}"), "refuses snapshots at 95 %."));
+    assert_non_null(strstr(look(f, 1, "{'pool':{'percent':90}}"), "refuses snapshots at 95 %!"));
+    assert_non_null(strstr(look(f, 1, "{'pool':{'percent':95}}"), "has reached"));
+    assert_non_null(strstr(look(f, 1, "{}"), "has reached")); /* not open yet after a boot */
+    assert_string_equal(look(f, 1, "{'pool':{'percent':0}}"), "");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -329,6 +352,8 @@ int main(void)
         TEST(test_urgent_ones_have_room_first),
         TEST(test_urgent_does_not_mean_evacuate),
         TEST(test_clearing_forgets_past_errors_but_not_new_ones),
+        cmocka_unit_test_setup_teardown(test_a_faulty_kernel_lowers_no_grade_and_ends_with_the_reboot, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_pool_warns_twice_before_it_refuses_snapshots, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -36,8 +36,9 @@ static const char script[] =
     "    echo 0 > devices/drover-pool; echo 1 > devices/drover-pool-tpool\n"
     "}\n"
     "case \"$tool $*\" in\n"
-    "thin_delta*) cat delta ;;\n"
     "wipefs*) [ ! -e signs ] || cat signs ;;\n"
+    "lvs*lv_name!=pool*) [ ! -e volumes ] || cat volumes ;;\n"
+    "lvs*thin_id*snap-b*) echo \"  9\" ;;\n"
     "lvs*thin_id*) echo \"  7\" ;;\n"
     "losetup*) echo \"$PWD/loop\" ;;\n"
     "pvs*) [ ! -e group ] || echo \"  drover|drover-pool|$(cat group)\" ;;\n"
@@ -60,6 +61,7 @@ static const char script[] =
     "more then "
     "<15.88 TiB of thin pool data space.\"\n"
     "    echo $chunk > pool; open_pool ;;\n"
+    "lvremove*lv_name=pool*) rm -f pool devices/drover-pool* ;;\n"
     "vgchange*--activate*) [ ! -e pool ] || [ -e devices/drover-pool-tpool ] || open_pool ;;\n"
     "esac\n";
 
@@ -108,10 +110,9 @@ bool lvm_model_ran(const char *words)
 
 void lvm_model_create(void)
 {
-    static const char *const tools[] = {"losetup",  "pvs",      "vgs",        "lvs",      "vgcreate",
-                                        "vgremove", "vgextend", "vgreduce",   "vgrename", "vgchange",
-                                        "lvcreate", "lvchange", "thin_delta", "lvremove", "lvextend",
-                                        "pvremove", "pvmove",   "modprobe",   "wipefs"};
+    static const char *const tools[] = {"losetup",  "pvs",      "vgs",      "lvs",      "vgcreate", "vgremove",
+                                        "vgextend", "vgreduce", "vgrename", "vgchange", "lvcreate", "lvchange",
+                                        "lvremove", "lvextend", "pvremove", "pvmove",   "modprobe", "wipefs"};
     char path[LVM_MODEL_PATH_SIZE], tool[32], search[2 * LVM_MODEL_PATH_SIZE];
     (void)snprintf(folder, sizeof(folder), "/tmp/lvm_model.XXXXXX");
     assert_non_null(mkdtemp(folder));

@@ -16,7 +16,7 @@
 void lvm_model_create(void);
 void lvm_model_free(void);
 /* A path in its folder: "disks", "log" (one line a command), "group", "pool" (there: the group has one), "free" (bytes),
- * "devices/NAME" (there: the device is; its text is how often it is open), "thin_check" (a script that LVM runs), "delta" (what thin_delta says), "signs" (what wipefs says), "twin" (the UUID of another group of the same name; "renamed": it was). */
+ * "devices/NAME" (there: the device is; its text is how often it is open), "thin_check" (a script that LVM runs), "volumes" (those in the pool), "signs" (what wipefs says), "twin" (the UUID of another group of the same name; "renamed": it was). */
 /* So many questions for a device's status find none, as while LVM makes it anew. */
 extern unsigned lvm_model_absent;
 

@@ -9,16 +9,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <uv.h>
 
+#include "base/cleanup.h"
 #include "node-agent/storage/disk_engine.h"
 #include "node-agent/storage/disk_pool.h"
 #include "node-agent/storage/pool_exchange.h"
-#include "node-agent/storage/thin_parts.h"
+#include "node-agent/storage/thin_snapshot.h"
+#include "proto/backup_protocol.h"
 #include "tests/unit/node-agent/storage/lvm_model.h"
+#include "tests/unit/standby/thin_trees.h"
 
 /* ---- a volume's own device: what is given back of it ---- */
 
@@ -35,6 +39,13 @@ int __wrap_open(const char *path, int flags, ...)
     va_start(more, flags);
     unsigned mode = (flags & O_CREAT) != 0 ? va_arg(more, unsigned) : 0;
     va_end(more);
+    char own[LVM_MODEL_PATH_SIZE];
+    if (strncmp(path, "/run/drover-", 12) == 0) {
+        return __real_open(lvm_model_path(path + 5, own), flags, mode);
+    }
+    if (strncmp(path, "/dev/dm-", 8) == 0 && (flags & O_DIRECT) != 0 && lvm_model_has("metadata")) {
+        return __real_open(lvm_model_path("metadata", own), flags & ~O_DIRECT);
+    }
     return __real_open(strncmp(path, "/dev/dm-", 8) == 0 ? "/dev/null" : path, flags, mode);
 }
 
@@ -334,38 +345,49 @@ static void test_a_pool_on_devices_passes_discards_on(void **state)
     assert_false(lvm_model_ran("lvchange -q --discards"));
 }
 
-/* Chunks 0 to 255 are listed together, and so on. */
-static void test_only_what_a_snapshot_does_not_share_is_given_back(void **state)
+static int make_pool_metadata(void)
 {
-    static const bool expected[] = {false, true, true, false, true};
-    const struct thin_pair pair = {.id = 7, .other_id = 9, .count = 5};
-    bool alone[5] = {true};
-    struct error err;
-    (void)state;
-    if (access("/run", W_OK) != 0) {
-        skip(); /* its lock is there */
-    }
+    char path[LVM_MODEL_PATH_SIZE];
     make_pool();
     lvm_model_write("devices/drover-pool-tpool", "0");
-    lvm_model_write(
-        "delta",
-        "<superblock data_block_size=\"128\">\n<diff left=\"7\" right=\"9\">\n<same begin=\"0\" length=\"300\"/>\n"
-        "<different begin=\"500\" length=\"20\"/>\n<right_only begin=\"1200\" "
-        "length=\"900\"/>\n</diff>\n</superblock>\n");
-    assert_int_equal(thin_parts_compare(&pair, alone, &err), 0);
-    assert_memory_equal(alone, expected, sizeof(expected));
-    assert_true(lvm_model_ran("thin_delta --metadata-snap --snap1 7 --snap2 9 /dev/mapper/drover-pool_tmeta"));
-    /* The model's volumes have 1 GiB: 64 parts of 16 MiB. */
+    lvm_model_write("devices/drover-pool_tmeta", "0");
+    return open(lvm_model_path("metadata", path), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+}
+
+/* The model's volumes have 1 GiB: 64 parts of 256 chunks. A backup holds the lock, and a copy that lacks both volumes. */
+static void test_only_what_a_snapshot_does_not_share_is_given_back(void **state)
+{
+    static const uint64_t expected[][2] = {{16u << 20, 32u << 20}, {64u << 20, 16u << 20}};
+    struct error err;
+    (void)state;
+    CLEANUP(cleanup_fd) int fd = make_pool_metadata();
+    CLEANUP(cleanup_fd) int lock = open(BACKUP_POOL_LOCK, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    struct thin_trees trees = thin_trees_format(fd);
+    assert_int_equal(flock(lock, LOCK_EX), 0);
+    thin_trees_hold(&trees);
+    thin_trees_name(&trees, 7, thin_trees_build(&trees, 16384, 126));
+    uint64_t root = thin_trees_put(&trees, thin_trees_snapshot(&trees, 7), 511, 20000);
+    root = thin_trees_put(&trees, root, 767, 20001);
+    thin_trees_name(&trees, 9, thin_trees_put(&trees, root, 1024, THIN_TREES_HOLE));
     lvm_model_write("devices/drover-snap--a--1", "0");
+
+    assert_int_equal(disk_snapshot_volume_remove("snap-a-1", "snap-b-1", &err), 0);
+
+    assert_int_equal(discarded.count, 2);
+    assert_memory_equal(discarded.ranges, expected, sizeof(expected));
+    assert_true(lvm_model_ran("lvremove -q --yes drover/snap-a-1"));
+    assert_false(lvm_model_ran("metadata_snap"));
+
+    /* A held copy serves if the live tree cannot be read. */
+    assert_int_equal(flock(lock, LOCK_UN), 0);
+    thin_trees_hold(&trees);
+    thin_trees_name(&trees, 9, trees.free + 100);
+    discarded.count = 0;
     assert_int_equal(disk_snapshot_volume_remove("snap-a-1", "snap-b-1", &err), 0);
     assert_int_equal(discarded.count, 2);
-    assert_int_equal(discarded.ranges[0][0], 16u << 20);
-    assert_int_equal(discarded.ranges[0][1], 32u << 20);
-    assert_int_equal(discarded.ranges[1][0], 64u << 20);
-    assert_true(lvm_model_ran("lvremove -q --yes drover/snap-a-1"));
+    assert_true(lvm_model_ran("reserve_metadata_snap"));
 
-    lvm_model_write("delta", "<superblock data_block_size=\"128\">\n<diff left=\"7\" right=\"9\">\n"); /* cut */
-    assert_int_equal(thin_parts_compare(&pair, alone, &err), DROVER_EMALFORMED);
+    assert_int_equal(ftruncate(fd, 0), 0);
     discarded.count = 0;
     assert_int_equal(disk_snapshot_volume_remove("snap-a-1", "snap-b-1", &err), 0);
     assert_int_equal(discarded.count, 1);
@@ -474,6 +496,57 @@ static void test_a_new_device_takes_the_missing_ones_place(void **state)
     assert_null(pool_exchange_text(GROUP_TEXT(OLD, "[]", ""), NEW, &loss, &sectors)); /* none is missing */
 }
 
+static void assert_snapshots(int routine, int recovery)
+{
+    struct error err;
+    lvm_model_write("log", "");
+    assert_int_equal(disk_snapshot_volume_clone("snap-b-1", "snap-a-1", &err), routine);
+    assert_int_equal(thin_snapshot_prepare(9, THIN_SNAPSHOT_ROUTINE, &err), routine);
+    assert_int_equal(lvm_model_ran("--snapshot") || lvm_model_ran("delete 9"), routine == 0);
+    assert_int_equal(disk_volume_clone("0123456789abcdef", "a-1", &err), recovery);
+    assert_int_equal(thin_snapshot_prepare(9, THIN_SNAPSHOT_RECOVERY, &err), recovery);
+    assert_int_equal(lvm_model_ran("--snapshot") || lvm_model_ran("delete 9"), recovery == 0);
+}
+
+static void test_snapshots_end_before_a_counter_overflows(void **state)
+{
+    const uint32_t refused_from = 15938356;
+    (void)state;
+    CLEANUP(cleanup_fd) int fd = make_pool_metadata();
+    assert_snapshots(DROVER_EMALFORMED, DROVER_EMALFORMED);
+    struct thin_trees trees = thin_trees_format(fd);
+    thin_trees_age(&trees, refused_from - 1, refused_from - 1);
+    assert_snapshots(0, 0);
+    thin_trees_age(&trees, refused_from, 1);
+    assert_snapshots(DROVER_ELIMIT, 0);
+    thin_trees_age(&trees, 1, refused_from);
+    assert_snapshots(DROVER_ELIMIT, 0);
+    thin_trees_age(&trees, THIN_SNAPSHOT_COUNTER_END - 1000, 1);
+    assert_snapshots(DROVER_ELIMIT, DROVER_ELIMIT);
+    thin_trees_age(&trees, UINT32_MAX, 1);
+    assert_snapshots(DROVER_ELIMIT, DROVER_ELIMIT);
+}
+
+static void test_only_an_empty_pool_is_recreated(void **state)
+{
+    char folder[LVM_MODEL_PATH_SIZE];
+    struct error err;
+    const struct disk_here web = {.name = "web"};
+    struct disk_work work = {.folder = lvm_model_path("disks", folder), .here = &web, .here_count = 1};
+    (void)state;
+    make_pool();
+    lvm_model_write("log", "");
+    assert_int_equal(disk_pool_recreate(&work, &err), DROVER_EINUSE);
+    work.here_count = 0;
+    lvm_model_write("volumes", "snap-a-1");
+    assert_int_equal(disk_pool_recreate(&work, &err), DROVER_EINUSE);
+    assert_false(lvm_model_ran("lvremove"));
+    lvm_model_remove("volumes");
+    assert_int_equal(disk_pool_recreate(&work, &err), 0);
+    assert_true(lvm_model_ran("lvremove -q --select lv_name=pool"));
+    assert_true(lvm_model_has("pool"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -493,6 +566,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_disk_that_is_in_use_is_not_given_up, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_pool_forgets_lost_volumes_that_lvm_does_not_know, setup, teardown),
         cmocka_unit_test(test_a_new_device_takes_the_missing_ones_place),
+        cmocka_unit_test_setup_teardown(test_snapshots_end_before_a_counter_overflows, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_only_an_empty_pool_is_recreated, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,116 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A thin pool corrupts data after 2^24 snapshots, and its thin IDs end at the same number. One host's pool is about to reach 95% of the
+first limit, and another's of the second. Both warn, and then refuse snapshots. A replica still moves from one to a third host, and the
+emptied pool is recreated and takes snapshots again. The third host pretends to run a faulty kernel, which only raises an alert."""
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING
+
+from lab import drover, dying_disk, old_pool, own_disks, settings
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from lab.cluster import Lab
+    from lab.host import Host
+    from lab.scenario import Scenario
+
+COVERS = ("node-agent/storage", "node-agent/health")
+FRESH = SPOILS = LONG = True
+REFUSED_FROM = 2**24 * 95 // 100 + 1
+LIMIT = "has reached its lifetime snapshot limit"
+SETTINGS = "sed -i 's/, kernel$//' /etc/drover/droverd.conf; echo 'health-every = 5' >> /etc/drover/droverd.conf; systemctl restart droverd"
+OLD_KERNEL = "echo '#1 SMP PREEMPT_DYNAMIC Debian 6.1.170-3' > /run/version; mount --bind /run/version /proc/sys/kernel/version"
+PATTERN = "seq 200000 | head -c 1048576"
+
+
+def change_hosts(lab: Lab) -> None:
+    old_pool.make_aged(lab.hosts[0], dying_disk.NEW[0], REFUSED_FROM - 1, 1)
+    old_pool.make_aged(lab.hosts[1], dying_disk.NEW[1], 1, REFUSED_FROM - 3)  # the disk and one snapshot fit
+    lab.hosts[2].run(OLD_KERNEL)
+    for host in lab.hosts:
+        host.run(SETTINGS)
+
+
+def wait(s: Scenario, what: str, holds: Callable[[], bool]) -> None:
+    s.say(what)
+    end = time.monotonic() + 90 * settings.slack()
+    while not holds():
+        s.check(time.monotonic() < end, f"timed out: {what}")
+        time.sleep(1)
+
+
+def pool_time(host: Host) -> int:
+    return int(host.run("dd if=/dev/mapper/drover-pool_tmeta bs=4k count=1 iflag=direct status=none | od -An -tu4 -j44 -N4").out)
+
+
+def snapshot(s: Scenario, name: str) -> list[str]:
+    """The hosts that have taken it."""
+    s.cluster.ask("snapshot", "create", "web", name)
+    return sorted(s.cluster.read(f"/vms/web/snapshots/{name}")["hosts"])
+
+
+def create_vm(s: Scenario) -> str:
+    """A stopped VM with PATTERN on both replicas. Returns the device of a replica."""
+    s.cluster.ask("disk", "create", "data", "16M", "--on", "h1", "--on", "h2")
+    s.cluster.ask("vm", "create", "web", "--memory", drover.GUEST_MEMORY, "--kernel", drover.KERNEL, "--disk", "data", "--no-start")
+    found = own_disks.wait(s, "data", "it is not made", lambda disk: [copy["state"] for copy in disk["copies"]] == ["current"] * 2)
+    device = f"/dev/mapper/drover-{found['uid']}-data"
+    for host in s.lab.hosts[:2]:
+        host.run(f"{PATTERN} | dd of={device} bs=1M iflag=fullblock oflag=direct conv=fsync status=none")
+    return device
+
+
+def check_refusal(s: Scenario) -> None:
+    s.say("both pools warn, and take a last snapshot")
+    for name in ("h1", "h2"):
+        dying_disk.wait_warning(s, f"'{name}': the storage pool has used 94 % of its lifetime snapshot limit")
+    s.check(snapshot(s, "last") == ["h1", "h2"], "the last snapshot is not on both hosts")
+    s.say("the next one is refused")
+    dying_disk.refused(s, LIMIT, "snapshot", "create", "web", "refused")
+    for name in ("h1", "h2"):
+        dying_disk.wait_warning(s, f"'{name}': the storage pool {LIMIT}")
+    times = [pool_time(host) for host in s.lab.hosts[:2]]
+    s.figure("refused_at", times[0])
+    s.check_safety(times == [REFUSED_FROM, 2], f"the pools have taken {times} snapshots")
+
+
+def check_way_out(s: Scenario, device: str) -> None:
+    source, emptied, target = s.lab.hosts
+    dying_disk.refused(s, "a replica of disk 'data'", "storage", "recreate", "h2")
+    s.cluster.ask("disk", "move", "data", "--from", "h2", "--to", "h3")
+    wait(s, "the replica leaves h2", lambda: sorted(copy["host"] for copy in s.cluster.read("/disks/data")["copies"]) == ["h1", "h3"])
+    s.figure("snapshots_of_move", pool_time(source) - REFUSED_FROM)
+    s.check(pool_time(source) > REFUSED_FROM, "the move has not used the reserve")
+    for host in (source, target):
+        sums = host.run(f"{PATTERN} | md5sum; dd if={device} bs=1M count=1 iflag=direct status=none | md5sum").out.splitlines()
+        s.check_safety(sums[0] == sums[1], f"the replica on {host.name} has other data")
+    emptied.run(f"lvremove -q -y {old_pool.OURS} {old_pool.FIRST}")
+    wait(s, "its pool is recreated", lambda: emptied.run("drover storage recreate h2", check=False, timeout=120).status == 0)
+    s.check(pool_time(emptied) == 0, "the counter is not reset")
+    wait(s, "its warning ends", lambda: "'h2': the storage pool" not in " ".join(s.cluster.read("/cluster")["warnings"]))
+    s.cluster.ask("disk", "move", "data", "--from", "h1", "--to", "h2")
+    wait(s, "the replica leaves h1", lambda: sorted(copy["host"] for copy in s.cluster.read("/disks/data")["copies"]) == ["h2", "h3"])
+    s.check(snapshot(s, "again") == ["h2", "h3"], "the new pool takes no snapshot")
+
+
+def check_removal(s: Scenario) -> None:
+    """A snapshot goes while a backup reads the pool."""
+    host = s.lab.hosts[1]
+    uid = s.cluster.read("/vms/web/snapshots/again")["uid"]
+    host.run("systemd-run flock /run/drover-backup.lock sleep infinity")
+    s.cluster.ask("snapshot", "delete", "web", "again")
+    wait(s, "a snapshot is removed beside a backup", lambda: uid not in host.run(f"lvs {old_pool.OURS} drover").out)
+
+
+def run(s: Scenario) -> None:
+    try:
+        device = create_vm(s)
+        dying_disk.wait_warning(s, "'h3': Linux 6.1.170 has a known bug")
+        check_refusal(s)
+        check_way_out(s, device)
+        check_removal(s)
+        s.check_no_resets()
+    finally:
+        dying_disk.wipe(s.lab)
