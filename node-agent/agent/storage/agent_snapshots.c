@@ -478,6 +478,17 @@ static bool waits_for_switch(struct agent_snapshots *snapshots, uint64_t now_ms)
     return now_ms < snapshots->cut_ms + (task->vm_id != 0 ? SWITCH_LEASES * (uint64_t)context->timing.lease_ms : SWITCH_STOPPED_MS);
 }
 
+/* Another host may refuse a snapshot while this one still creates its volumes, which an earlier removal would leave behind. */
+static bool waits_for_served(const struct agent_snapshots *snapshots)
+{
+    for (size_t i = 0; snapshots->task.kind == SNAPSHOT_TASK_REMOVE && i < SERVED_MAX; i++) {
+        if (snapshots->served[i].busy && strcmp(snapshots->served[i].order.uid, snapshots->task.order.uid) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 uint32_t agent_snapshots_tick(struct agent_snapshots *snapshots, struct disk_engine *engine, bool settled)
 {
     const struct member_context *context = snapshots->context;
@@ -510,7 +521,7 @@ uint32_t agent_snapshots_tick(struct agent_snapshots *snapshots, struct disk_eng
     snapshots->looked_index = index;
     snapshot_plan_next(context->state, context->self.host_id, context->self.incarnation, snapshots->seen_to_id,
                        &snapshots->task);
-    if (waits_for_switch(snapshots, now_ms)) {
+    if (waits_for_switch(snapshots, now_ms) || waits_for_served(snapshots)) {
         snapshots->changed = true;
         snapshots->again_ms = now_ms + SWITCH_LOOK_MS;
         return SWITCH_LOOK_MS;
