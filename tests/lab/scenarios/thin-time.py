@@ -51,13 +51,13 @@ def snapshot(s: Scenario, name: str) -> list[str]:
     return sorted(s.cluster.read(f"/vms/web/snapshots/{name}")["hosts"])
 
 
-def create_vm(s: Scenario) -> str:
-    """A stopped VM with PATTERN on both replicas. Returns the device of a replica."""
-    s.cluster.ask("disk", "create", "data", "16M", "--on", "h1", "--on", "h2")
-    s.cluster.ask("vm", "create", "web", "--memory", drover.GUEST_MEMORY, "--kernel", drover.KERNEL, "--disk", "data", "--no-start")
-    found = own_disks.wait(s, "data", "it is not made", lambda disk: [copy["state"] for copy in disk["copies"]] == ["current"] * 2)
+def create_vm(s: Scenario, name: str, hosts: list[Host]) -> str:
+    """A stopped VM whose disk has the same name, and PATTERN on each replica. Returns the device of a replica."""
+    s.cluster.ask("disk", "create", name, "16M", "--copies", str(len(hosts)), *(word for host in hosts for word in ("--on", host.name)))
+    s.cluster.ask("vm", "create", name, "--memory", drover.GUEST_MEMORY, "--kernel", drover.KERNEL, "--disk", name, "--no-start")
+    found = own_disks.wait(s, name, "it is not made", lambda disk: {copy["state"] for copy in disk["copies"]} == {"current"})
     device = f"/dev/mapper/drover-{found['uid']}-data"
-    for host in s.lab.hosts[:2]:
+    for host in hosts:
         host.run(f"{PATTERN} | dd of={device} bs=1M iflag=fullblock oflag=direct conv=fsync status=none")
     return device
 
@@ -67,10 +67,13 @@ def check_refusal(s: Scenario) -> None:
     for name in ("h1", "h2"):
         dying_disk.wait_warning(s, f"'{name}': the storage pool has used 94 % of its lifetime snapshot limit")
     s.check(snapshot(s, "last") == ["h1", "h2"], "the last snapshot is not on both hosts")
-    s.say("the next one is refused")
-    dying_disk.refused(s, LIMIT, "snapshot", "create", "web", "refused")
-    for name in ("h1", "h2"):
-        dying_disk.wait_warning(s, f"'{name}': the storage pool {LIMIT}")
+    for host in s.lab.hosts[:2]:
+        s.say(f"{host.name} refuses the next one")
+        create_vm(s, f"on-{host.name}", [host])
+        dying_disk.refused(s, LIMIT, "snapshot", "create", f"on-{host.name}")
+        dying_disk.wait_warning(s, f"'{host.name}': the storage pool {LIMIT}")
+    s.cluster.ask("vm", "delete", "on-h2", "--disks")
+    s.cluster.ask("recycle-bin", "empty")
     times = [pool_time(host) for host in s.lab.hosts[:2]]
     s.figure("refused_at", times[0])
     s.check_safety(times == [REFUSED_FROM, 2], f"the pools have taken {times} snapshots")
@@ -78,9 +81,9 @@ def check_refusal(s: Scenario) -> None:
 
 def check_way_out(s: Scenario, device: str) -> None:
     source, emptied, target = s.lab.hosts
-    dying_disk.refused(s, "a replica of disk 'data'", "storage", "recreate", "h2")
-    s.cluster.ask("disk", "move", "data", "--from", "h2", "--to", "h3")
-    wait(s, "the replica leaves h2", lambda: sorted(copy["host"] for copy in s.cluster.read("/disks/data")["copies"]) == ["h1", "h3"])
+    dying_disk.refused(s, "a replica of disk 'web'", "storage", "recreate", "h2")
+    s.cluster.ask("disk", "move", "web", "--from", "h2", "--to", "h3")
+    wait(s, "the replica leaves h2", lambda: sorted(copy["host"] for copy in s.cluster.read("/disks/web")["copies"]) == ["h1", "h3"])
     s.figure("snapshots_of_move", pool_time(source) - REFUSED_FROM)
     s.check(pool_time(source) > REFUSED_FROM, "the move has not used the reserve")
     for host in (source, target):
@@ -90,8 +93,8 @@ def check_way_out(s: Scenario, device: str) -> None:
     wait(s, "its pool is recreated", lambda: emptied.run("drover storage recreate h2", check=False, timeout=120).status == 0)
     s.check(pool_time(emptied) == 0, "the counter is not reset")
     wait(s, "its warning ends", lambda: "'h2': the storage pool" not in " ".join(s.cluster.read("/cluster")["warnings"]))
-    s.cluster.ask("disk", "move", "data", "--from", "h1", "--to", "h2")
-    wait(s, "the replica leaves h1", lambda: sorted(copy["host"] for copy in s.cluster.read("/disks/data")["copies"]) == ["h2", "h3"])
+    s.cluster.ask("disk", "move", "web", "--from", "h1", "--to", "h2")
+    wait(s, "the replica leaves h1", lambda: sorted(copy["host"] for copy in s.cluster.read("/disks/web")["copies"]) == ["h2", "h3"])
     s.check(snapshot(s, "again") == ["h2", "h3"], "the new pool takes no snapshot")
 
 
@@ -106,7 +109,8 @@ def check_removal(s: Scenario) -> None:
 
 def run(s: Scenario) -> None:
     try:
-        device = create_vm(s)
+        s.cluster.ask("cluster", "set", "snapshots", "off")
+        device = create_vm(s, "web", s.lab.hosts[:2])
         dying_disk.wait_warning(s, "'h3': Linux 6.1.170 has a known bug")
         check_refusal(s)
         check_way_out(s, device)
