@@ -218,9 +218,16 @@ static const struct cli_command commands[] = {
     {"recreate", run_recreate, "Recreate an empty storage pool to reset its snapshot counter",
      "usage: drover storage recreate HOST\n"
      "\n"
-     "A pool can take about 16 million snapshots in its lifetime. This command replaces it with a new pool\n"
-     "on the same devices. It deletes no data: a pool that holds replicas, snapshots or recovery points is\n"
-     "refused. Move the replicas away first, with `drover disk move DISK --from HOST --to OTHER`.\n"},
+     "A pool can take 16.7 million snapshots in its lifetime, and each backup and recovery point takes one\n"
+     "per disk. The last 5% are reserved for replica moves, rebuilds, DR failovers and clones of existing\n"
+     "snapshots. This command creates a new pool on the same devices. It refuses a pool that holds data.\n"
+     "\n"
+     "To empty the pool, migrate the VMs away, and run `drover disk move DISK --from HOST --to OTHER` for\n"
+     "each. Then empty the recycle bin, and delete the snapshots that only this host has.\n"
+     "\n"
+     "With two hosts, run `drover disk replicas DISK 1` before the move, and set 2 again at the end. A\n"
+     "single host needs a temporary second host. At a DR site, `drover standby disconnect` empties the\n"
+     "pool, and all data is transferred again when you reconnect.\n"},
     {"encrypt", storage_key_encrypt, "Encrypt the hosts' storage",
      "usage: drover storage encrypt [HOST] [--key FILE|- | --ask]\n"
      "\n"

@@ -1304,6 +1304,9 @@ static bool *find_alone(const char *volume, const char *near, size_t count)
  * The pool deletes a volume at one go, and no disk on it can be read or written meanwhile: minutes for a large one on hard disks. So all
  * that is in it is given back before, piece by piece. What it shares with another volume is left out: to delete that takes no time, and to
  * give it back takes as long as if it were alone.
+ *
+ * This does not disturb a resync, which sends zeros as discards. dm-thin skips a discard only if a request to the same volume has
+ * locked its blocks (build_key() in the kernel), and DRBD waits for its pending writes before it discards.
  */
 static void empty_volume(const char *volume, const char *near)
 {

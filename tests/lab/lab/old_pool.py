@@ -60,32 +60,37 @@ def _bookkeeping(blocks: int, count: int) -> str:
     return "\n".join([*lines, "</superblock>", ""])
 
 
+def only(device: str) -> str:
+    """LVM's options to see only this device: the other shared disks may hold other hosts' pools."""
+    return OURS.replace(own_disks.LVM_FILTER, f'''global_filter=["a|^'$(realpath {device})'$|","r|.*|"]''')
+
+
 def _make_new(host: Host, device: str) -> tuple[str, int]:
     """LVM's text of a closed pool with one volume, and the number of its blocks."""
-    host.run(MAKE.format(ours=OURS, device=device, mib=METADATA_MIB, first=_name(0)), timeout=120)
+    host.run(MAKE.format(ours=only(device), device=device, mib=METADATA_MIB, first=_name(0)), timeout=120)
     text = host.run("cat /run/group").out
     extents = int(re.findall(r"extent_count = (\d+)", text[text.index("\t\tpool {"):])[0])
     return text, extents * 64
 
 
-def _fill(host: Host, group: str, bookkeeping: str) -> None:
+def _fill(host: Host, device: str, group: str, bookkeeping: str) -> None:
     for name, content in (("old", group), ("old.xml", bookkeeping)):
         path = os.path.join(host.lab.run.disks, name)
         with open(path, "w", encoding="ascii") as f:
             f.write(content)
         host.put(path, f"/run/{name}")
         os.unlink(path)
-    host.run(FILL.format(ours=OURS), timeout=300)
+    host.run(FILL.format(ours=only(device)), timeout=300)
 
 
 def make(host: Host, device: str, count: int) -> None:
     """The host's pool for disks, on this device, before droverd looks for one."""
     text, blocks = _make_new(host, device)
-    _fill(host, _group(text, count), _bookkeeping(blocks, count))
+    _fill(host, device, _group(text, count), _bookkeeping(blocks, count))
 
 
 def make_aged(host: Host, device: str, taken: int, thin_id: int) -> None:
     """The same, but it has taken so many snapshots in its life, and only the volume FIRST is left, with this ID."""
     text, blocks = _make_new(host, device)
-    _fill(host, text.replace("device_id = 1\n", f"device_id = {thin_id}\n"),
+    _fill(host, device, text.replace("device_id = 1\n", f"device_id = {thin_id}\n"),
           _bookkeeping(blocks, 1).replace(' time="1"', f' time="{taken}"').replace('dev_id="1"', f'dev_id="{thin_id}"'))

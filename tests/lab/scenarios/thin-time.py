@@ -89,7 +89,7 @@ def check_way_out(s: Scenario, device: str) -> None:
     for host in (source, target):
         sums = host.run(f"{PATTERN} | md5sum; dd if={device} bs=1M count=1 iflag=direct status=none | md5sum").out.splitlines()
         s.check_safety(sums[0] == sums[1], f"the replica on {host.name} has other data")
-    emptied.run(f"lvremove -q -y {old_pool.OURS} {old_pool.FIRST}")
+    emptied.run(f"lvremove -q -y {old_pool.only(dying_disk.NEW[1])} {old_pool.FIRST}")
     wait(s, "its pool is recreated", lambda: emptied.run("drover storage recreate h2", check=False, timeout=120).status == 0)
     s.check(pool_time(emptied) == 0, "the counter is not reset")
     wait(s, "its warning ends", lambda: "'h2': the storage pool" not in " ".join(s.cluster.read("/cluster")["warnings"]))
@@ -104,7 +104,7 @@ def check_removal(s: Scenario) -> None:
     uid = s.cluster.read("/vms/web/snapshots/again")["uid"]
     host.run("systemd-run flock /run/drover-backup.lock sleep infinity")
     s.cluster.ask("snapshot", "delete", "web", "again")
-    wait(s, "a snapshot is removed beside a backup", lambda: uid not in host.run(f"lvs {old_pool.OURS} drover").out)
+    wait(s, "a snapshot is removed beside a backup", lambda: uid not in host.run(f"lvs {old_pool.only(dying_disk.NEW[1])} drover").out)
 
 
 def run(s: Scenario) -> None:
