@@ -5,6 +5,7 @@ emptied pool is recreated and takes snapshots again. The third host pretends to 
 from __future__ import annotations
 
 import time
+from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
 from lab import drover, dying_disk, old_pool, own_disks, settings
@@ -20,17 +21,23 @@ COVERS = ("node-agent/storage", "node-agent/health")
 FRESH = SPOILS = LONG = True
 REFUSED_FROM = 2**24 * 95 // 100 + 1
 LIMIT = "has reached its lifetime snapshot limit"
-SETTINGS = "sed -i 's/, kernel$//' /etc/drover/droverd.conf; echo 'health-every = 5' >> /etc/drover/droverd.conf; systemctl restart droverd"
+SETTINGS = "sed -i 's/, kernel$//' /etc/drover/droverd.conf; echo 'health-every = 15' >> /etc/drover/droverd.conf; systemctl restart droverd"
 OLD_KERNEL = "echo '#1 SMP PREEMPT_DYNAMIC Debian 6.1.170-3' > /run/version; mount --bind /run/version /proc/sys/kernel/version"
 PATTERN = "seq 200000 | head -c 1048576"
 
 
 def change_hosts(lab: Lab) -> None:
-    old_pool.make_aged(lab.hosts[0], dying_disk.NEW[0], REFUSED_FROM - 1, 1)
-    old_pool.make_aged(lab.hosts[1], dying_disk.NEW[1], 1, REFUSED_FROM - 3)  # the disk and one snapshot fit
-    lab.hosts[2].run(OLD_KERNEL)
-    for host in lab.hosts:
+    def change(host: Host) -> None:
+        if host.name == "h1":
+            old_pool.make_aged(host, dying_disk.NEW[0], REFUSED_FROM - 1, 1)
+        elif host.name == "h2":
+            old_pool.make_aged(host, dying_disk.NEW[1], 1, REFUSED_FROM - 3)  # the disk and one snapshot fit
+        else:
+            host.run(OLD_KERNEL)
         host.run(SETTINGS)
+
+    with ThreadPoolExecutor() as threads:
+        list(threads.map(change, lab.hosts))
 
 
 def wait(s: Scenario, what: str, holds: Callable[[], bool]) -> None:
@@ -41,14 +48,20 @@ def wait(s: Scenario, what: str, holds: Callable[[], bool]) -> None:
         time.sleep(1)
 
 
+def refused(s: Scenario, why: str, command: str) -> None:
+    said = s.lab.hosts[2].run(f"drover {command}", check=False, timeout=150)
+    s.say(said.err.strip())
+    s.check(said.status != 0 and why in said.err, f"'{command}' is not refused with '{why}'")
+
+
 def pool_time(host: Host) -> int:
     return int(host.run("dd if=/dev/mapper/drover-pool_tmeta bs=4k count=1 iflag=direct status=none | od -An -tu4 -j44 -N4").out)
 
 
-def snapshot(s: Scenario, name: str) -> list[str]:
+def snapshot(s: Scenario, vm: str, name: str) -> list[str]:
     """The hosts that have taken it."""
-    s.cluster.ask("snapshot", "create", "web", name)
-    return sorted(s.cluster.read(f"/vms/web/snapshots/{name}")["hosts"])
+    s.cluster.ask("snapshot", "create", vm, name)
+    return sorted(s.cluster.read(f"/vms/{vm}/snapshots/{name}")["hosts"])
 
 
 def create_vm(s: Scenario, name: str, hosts: list[Host]) -> str:
@@ -66,11 +79,12 @@ def check_refusal(s: Scenario) -> None:
     s.say("both pools warn, and take a last snapshot")
     for name in ("h1", "h2"):
         dying_disk.wait_warning(s, f"'{name}': the storage pool has used 94 % of its lifetime snapshot limit")
-    s.check(snapshot(s, "last") == ["h1", "h2"], "the last snapshot is not on both hosts")
+    s.check(snapshot(s, "web", "last") == ["h1", "h2"], "the last snapshot is not on both hosts")
     for host in s.lab.hosts[:2]:
         s.say(f"{host.name} refuses the next one")
         create_vm(s, f"on-{host.name}", [host])
-        dying_disk.refused(s, LIMIT, "snapshot", "create", f"on-{host.name}")
+        refused(s, LIMIT, f"snapshot create on-{host.name}")
+    for host in s.lab.hosts[:2]:
         dying_disk.wait_warning(s, f"'{host.name}': the storage pool {LIMIT}")
     s.cluster.ask("vm", "delete", "on-h2", "--disks")
     s.cluster.ask("recycle-bin", "empty")
@@ -81,9 +95,10 @@ def check_refusal(s: Scenario) -> None:
 
 def check_way_out(s: Scenario, device: str) -> None:
     source, emptied, target = s.lab.hosts
-    dying_disk.refused(s, "a replica of disk 'web'", "storage", "recreate", "h2")
+    refused(s, "a replica of disk 'web'", "storage recreate h2")
     s.cluster.ask("disk", "move", "web", "--from", "h2", "--to", "h3")
-    wait(s, "the replica leaves h2", lambda: sorted(copy["host"] for copy in s.cluster.read("/disks/web")["copies"]) == ["h1", "h3"])
+    s.say("the replica leaves h2")
+    own_disks.wait(s, "web", "it has not moved", lambda disk: sorted(copy["host"] for copy in disk["copies"]) == ["h1", "h3"], 180)
     s.figure("snapshots_of_move", pool_time(source) - REFUSED_FROM)
     s.check(pool_time(source) > REFUSED_FROM, "the move has not used the reserve")
     for host in (source, target):
@@ -93,17 +108,16 @@ def check_way_out(s: Scenario, device: str) -> None:
     wait(s, "its pool is recreated", lambda: emptied.run("drover storage recreate h2", check=False, timeout=120).status == 0)
     s.check(pool_time(emptied) == 0, "the counter is not reset")
     wait(s, "its warning ends", lambda: "'h2': the storage pool" not in " ".join(s.cluster.read("/cluster")["warnings"]))
-    s.cluster.ask("disk", "move", "web", "--from", "h1", "--to", "h2")
-    wait(s, "the replica leaves h1", lambda: sorted(copy["host"] for copy in s.cluster.read("/disks/web")["copies"]) == ["h2", "h3"])
-    s.check(snapshot(s, "again") == ["h2", "h3"], "the new pool takes no snapshot")
+    create_vm(s, "new", [emptied])
+    s.check(snapshot(s, "new", "again") == ["h2"], "the new pool takes no snapshot")
 
 
 def check_removal(s: Scenario) -> None:
     """A snapshot goes while a backup reads the pool."""
     host = s.lab.hosts[1]
-    uid = s.cluster.read("/vms/web/snapshots/again")["uid"]
+    uid = s.cluster.read("/vms/new/snapshots/again")["uid"]
     host.run("systemd-run flock /run/drover-backup.lock sleep infinity")
-    s.cluster.ask("snapshot", "delete", "web", "again")
+    s.cluster.ask("snapshot", "delete", "new", "again")
     wait(s, "a snapshot is removed beside a backup", lambda: uid not in host.run(f"lvs {old_pool.only(dying_disk.NEW[1])} drover").out)
 
 
