@@ -138,6 +138,24 @@ def test_a_share_must_be_mounted_and_is_reported(directory, root):
     subprocess.run(["umount", share, "/etc/fstab"], check=True)
 
 
+def test_a_discard_on_a_4kn_device_zeroes_its_range_and_frees_space(directory: str, root: str) -> None:
+    first, size = (3 << 20) + 4096, 6 << 20
+    backing = harness.make_disk(f"{directory}/data")
+    device = subprocess.check_output(["losetup", "--find", "--show", "--sector-size", "4096", backing], text=True).strip()
+    try:
+        with started(directory, [root, {"path": device, "mount": "/srv"}]) as container:
+            number = int(container.sh("stat -c %d /srv"))
+            loop = "/dev/" + os.path.basename(os.readlink(f"/sys/dev/block/{os.major(number)}:{os.minor(number)}"))
+            with open(backing, "r+b", buffering=0) as file:
+                unused, data = 48 << 20, b"x" * (12 << 20)
+                os.pwrite(file.fileno(), data, unused)
+                subprocess.run(["blkdiscard", "--force", "--offset", str(unused + first), "--length", str(size), loop], check=True)
+                assert os.pread(file.fileno(), len(data), unused) == data[:first] + bytes(size) + data[first + size:]
+                assert file.seek(unused, os.SEEK_HOLE) < unused + first + size
+    finally:
+        subprocess.run(["losetup", "--detach", device], check=True)
+
+
 def test_a_disk_in_use_or_without_a_file_system_is_refused(directory, root):
     with started(directory, [root]), Container(f"{directory}/b", [root]) as second:
         assert "in use" in second.wait_gone()

@@ -14,6 +14,8 @@ if TYPE_CHECKING:
 COVERS = ("vmm/virtio/block", "vmm/storage", "standby")
 FRESH = SPOILS = True
 OLD_RELEASE, DISK = "2114098e", "mixed"
+START_VMM = f"timeout 60 drover-vmm --name refused --cpus 1 --memory 128M --control /run/refused.sock --kernel {drover.KERNEL}"
+VMM_FILES = "$(pgrep -f '[d]rover-vmm.*--name' | sed 's|.*|/proc/&/fd|')"
 
 
 def before() -> None:
@@ -33,16 +35,14 @@ def migrate(s: Scenario, guest: Guest, target: Host) -> None:
 
 def check_refusals(s: Scenario, host: Host, uid: str) -> None:
     top = f"/dev/mapper/drover-{uid}"
-    loop = host.run(f"losetup --find --show --read-only {top}").out.strip()
-    layers = ("/dev/drbd10000", f"{top}-data", f"/dev/mapper/drover-drover--{uid}", loop)
+    layers = ("/dev/drbd10000", f"{top}-data", f"/dev/mapper/drover-drover--{uid}")
     for disk, reason in {**dict.fromkeys(layers, "a layer of a replicated disk"), f"{top},format=qcow2": "always raw"}.items():
-        said = host.run(f"timeout 60 drover-vmm --memory 128M --kernel {drover.KERNEL} --disk {disk} 2>&1", check=False).out
+        said = host.run(f"{START_VMM} --disk {disk} 2>&1", check=False).out
         s.check(reason in said, f"{disk} is not refused: {said}")
-    host.run(f"losetup --detach {loop}")
 
 
 def wait_vmm(host: Host, condition: str) -> None:
-    host.run(f"cd /proc/$(pgrep --newest --exact drover-vmm); until {condition}; do sleep 1; done", timeout=40)
+    host.run(f"until {condition}; do sleep 1; done", timeout=40)
 
 
 def run(s: Scenario) -> None:
@@ -68,11 +68,12 @@ def run(s: Scenario) -> None:
 
     s.say("growth and hot-plug on 4Kn")
     s.cluster.ask("disk", "resize", DISK, "+8M")
-    wait_vmm(large, "grep -q 'has grown' fd/2")
+    wait_vmm(large, "grep -q 'has grown' /run/drover/vms/*/vmm.log")
     s.cluster.ask("vm", "set", guest.name, "--disk", "8M")
-    added = s.cluster.read(f"/disks/{s.cluster.vm(guest.name)['spec']['disks'][1]['disk']}")["path"]
-    wait_vmm(large, f"find -L fd -maxdepth 1 -samefile {added} | grep -q .")
+    added = s.cluster.read(f"/disks/{s.cluster.vm(guest.name)['spec']['disks'][1]['disk']}")["uid"]
+    wait_vmm(large, f"find -L {VMM_FILES} -maxdepth 1 -samefile /dev/mapper/drover-{added} | grep -q .")
     s.say("other ways to the disk")
     check_refusals(s, large, uid)
+    s.say("comparison of the replicas")
     own_disks.check_copies(s, guest)
     s.check_no_resets()

@@ -150,11 +150,10 @@ static int paths_make(struct storage_daemon *daemon, struct error *err)
                : 0;
 }
 
-/* The daemon flushes, so it must not write to a replicated disk, also as an image's data file or extent. */
-static int devices_judge(const struct storage_daemon *daemon, struct error *err)
+/* An image's data file or extent could be a replicated disk too. */
+static int chain_judge(const struct storage_daemon *daemon, struct error *err)
 {
-    const struct storage_disk *disk = &daemon->disk;
-    int ret = disk->read_only ? 0 : replicated_device_admit_path(disk->path, REPLICATED_ACCESS_EXTERNAL, err);
+    int ret = 0;
 
     for (unsigned i = 0; ret == 0 && i < daemon->files.count; i++) {
         const struct storage_chain_file *file = &daemon->files.files[i];
@@ -175,13 +174,14 @@ int storage_daemon_create(const struct storage_disk *disk,
     }
     daemon->disk = *disk;
     daemon->qmp.fd = daemon->guard.fd = daemon->guard.lock_fd = daemon->folder_fd = -1;
-    ret = key_judge(disk, err);
+    ret = disk->read_only ? 0 : replicated_device_admit_path(disk->path, REPLICATED_ACCESS_EXTERNAL, err);
+    ret = ret < 0 ? ret : key_judge(disk, err);
     ret = ret < 0 ? ret : place_judge(daemon, err);
     ret = ret < 0 ? ret : paths_make(daemon, err);
     ret = ret < 0        ? ret
           : disk->jailed ? storage_chain_find(disk, &daemon->files, err)
                          : folder_make(daemon, err);
-    ret = ret < 0 ? ret : devices_judge(daemon, err);
+    ret = ret < 0 ? ret : chain_judge(daemon, err);
     if (ret < 0) {
         storage_daemon_free(daemon);
         return ret;
