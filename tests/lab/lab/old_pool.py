@@ -75,7 +75,7 @@ def _make_new(host: Host, device: str) -> tuple[str, int]:
 
 def _fill(host: Host, device: str, group: str, bookkeeping: str) -> None:
     for name, content in (("old", group), ("old.xml", bookkeeping)):
-        path = os.path.join(host.lab.run.disks, name)
+        path = os.path.join(host.lab.run.disks, f"{host.name}-{name}")
         with open(path, "w", encoding="ascii") as f:
             f.write(content)
         host.put(path, f"/run/{name}")
