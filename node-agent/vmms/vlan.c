@@ -62,7 +62,7 @@ static int set_up(int control, const char *name)
 static int make_bridge(int control, const char *name, struct error *err)
 {
     if (if_nametoindex(name) == 0) {
-        if (ioctl(control, SIOCBRADDBR, name) != 0) {
+        if (ioctl(control, SIOCBRADDBR, name) != 0 && errno != EEXIST) {
             return error_set(err, -errno, "cannot create the bridge %s: %s", name, strerror(errno));
         }
         leave_host_out(name);

@@ -27,7 +27,7 @@
 #define LAST_WORDS_BYTES   4096
 
 static const char *const folder_files[] = {"control.sock", "serial.sock", "record",
-                                           "record.new", "lock", "seed.img",
+                                           "record.new", "lock", "unleased", "seed.img",
                                            VMM_FOLDER_SCREEN, VMM_FOLDER_AGENT,
                                            CONTAINER_LAUNCH_FILE, CONTAINER_EXEC_SOCKET};
 
@@ -96,10 +96,10 @@ int vmm_folder_lock(const char *run_directory, uint64_t vm_id, uint64_t epoch,
     return take_fd(&fd);
 }
 
-int vmm_folder_held(const char *run_directory, uint64_t vm_id, uint64_t epoch)
+static int file_held(const char *run_directory, uint64_t vm_id, uint64_t epoch, const char *file)
 {
     char path[VMM_FOLDER_PATH_SIZE];
-    int rv = vmm_folder_path(run_directory, vm_id, epoch, "lock", path, sizeof(path));
+    int rv = vmm_folder_path(run_directory, vm_id, epoch, file, path, sizeof(path));
     if (rv != 0) {
         return rv;
     }
@@ -113,6 +113,29 @@ int vmm_folder_held(const char *run_directory, uint64_t vm_id, uint64_t epoch)
         return -errno;
     }
     return lock.l_type != F_UNLCK;
+}
+
+int vmm_folder_held(const char *run_directory, uint64_t vm_id, uint64_t epoch)
+{
+    return file_held(run_directory, vm_id, epoch, "lock");
+}
+
+int vmm_folder_promise_unleased(const char *run_directory, uint64_t vm_id, uint64_t epoch)
+{
+    char path[VMM_FOLDER_PATH_SIZE];
+    int rv = vmm_folder_path(run_directory, vm_id, epoch, "unleased", path, sizeof(path));
+    if (rv != 0) {
+        return rv;
+    }
+    CLEANUP(cleanup_fd) int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    /* A forked child would keep an OFD lock alive. */
+    return fd < 0 || fcntl(fd, F_SETLK, &lock) != 0 ? -errno : take_fd(&fd);
+}
+
+bool vmm_folder_is_unleased(const char *run_directory, uint64_t vm_id, uint64_t epoch)
+{
+    return file_held(run_directory, vm_id, epoch, "unleased") == 1;
 }
 
 int64_t vmm_folder_progress(const char *run_directory, uint64_t vm_id, uint64_t epoch)

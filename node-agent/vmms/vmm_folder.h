@@ -37,6 +37,14 @@ int64_t vmm_folder_progress(const char *run_directory, uint64_t vm_id, uint64_t 
  * Takes nothing. */
 int vmm_folder_held(const char *run_directory, uint64_t vm_id, uint64_t epoch);
 
+/*
+ * Promises the watchdog daemon that a new VMM gets no lease while the returned descriptor is open. The promise also ends
+ * with this process, and children do not inherit it. Negative: an error.
+ */
+int vmm_folder_promise_unleased(const char *run_directory, uint64_t vm_id, uint64_t epoch);
+/* Whether another process holds that promise. */
+bool vmm_folder_is_unleased(const char *run_directory, uint64_t vm_id, uint64_t epoch);
+
 /* Whether any VMM lives, or may live, on this host. */
 bool vmm_folder_any(const char *run_directory);
 

@@ -301,6 +301,9 @@ void vmm_supervisor_order_with(struct vmm_supervisor *supervisor, uint64_t vm_id
     if (request->order_case == DROVER__CONTROL_REQUEST__ORDER_POWER_BUTTON) {
         vmm_guest_shutdown(vmm);
     }
+    if (request->order_case == DROVER__CONTROL_REQUEST__ORDER_LEASE) {
+        vmm_expect_lease(vmm);
+    }
     vmm_client_order(vmm->client, request, files);
 }
 

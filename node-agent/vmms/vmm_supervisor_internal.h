@@ -40,10 +40,12 @@ struct vmm {
         repeat; /* somebody asked to start it again: its status is to be told once more */
     int pid;
     int pidfd; /* -1: not known */
+    int unleased_fd; /* of vmm_folder_promise_unleased(); negative: none */
+    bool launching;  /* its launch is queued or running */
     bool polling;
     uv_poll_t poll; /* of pidfd */
     uv_timer_t timer;
-    unsigned handles; /* open: poll, timer, client */
+    unsigned handles; /* open: poll, timer, client, launch */
     struct vmm_client *client;
     uint64_t kill_at_ms; /* of a start that says nothing, or a quit that does not end; 0:
                             none */
@@ -92,6 +94,7 @@ struct vmm_supervisor {
     int ports_fd;            /* their program; negative: why there is none */
     int lock_fd; /* one droverd per run directory */
     struct vmm *vmms;
+    struct vmm_launch *launches; /* the first one runs in a worker thread, and the others wait */
     uv_timer_t timer; /* for what must be told later */
     struct vmm_lost_order *lost_orders;
     bool scanning;
@@ -119,6 +122,10 @@ int vmm_save_record(struct vmm *vmm, const Drover__VmRecord *vm);
 int vmm_make_tap(struct vmm *vmm, unsigned index, const Drover__NicSpec *nic, struct error *err);
 /* One that was found in its folder; alive or not. */
 void vmm_adopt(struct vmm *vmm, bool alive);
+/* One of its handles is closed. */
+void vmm_unref(struct vmm *vmm);
+/* Withdraws the promise that it has no lease. */
+void vmm_expect_lease(struct vmm *vmm);
 void vmm_kill_in(struct vmm *vmm, unsigned wait_ms, const char *why);
 /* Sets the timer for whatever is next. */
 void vmm_arm(struct vmm *vmm);

@@ -10,8 +10,9 @@
 /* Its folder is the epoch's: the order reaches no other VMM. */
 static int control_path(const struct vmm *vmm, char *ret_path, size_t size)
 {
-    return vmm == NULL ? DROVER_ENOTFOUND
-                       : vmm_folder_path(vmm->supervisor->run_directory, vmm->vm_id, vmm->epoch, "control.sock", ret_path, size);
+    return vmm == NULL || vmm->launching
+               ? DROVER_ENOTFOUND
+               : vmm_folder_path(vmm->supervisor->run_directory, vmm->vm_id, vmm->epoch, "control.sock", ret_path, size);
 }
 
 int vmm_supervisor_disk_command(const struct vmm_supervisor *supervisor, uint64_t vm_id, uint64_t epoch,

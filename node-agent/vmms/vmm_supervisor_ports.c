@@ -49,7 +49,7 @@ bool vmm_supervisor_guard_ports(struct vmm_supervisor *supervisor, const struct 
     }
     unsigned done = 0;
     for (struct vmm *vmm = supervisor->vmms; vmm != NULL; vmm = vmm->next) {
-        if (vmm->ports_round == supervisor->ports_round) {
+        if (vmm->launching || vmm->ports_round == supervisor->ports_round) {
             continue;
         }
         if (done++ == VMS_PER_TURN) {

@@ -42,6 +42,7 @@ struct vmm *vmm_new(struct vmm_supervisor *supervisor, uint64_t vm_id, uint64_t 
     vmm->vm_id = vm_id;
     vmm->epoch = epoch;
     vmm->pidfd = -1;
+    vmm->unleased_fd = -1;
     int rv = uv_timer_init(supervisor->loop, &vmm->timer);
     CHECK(rv == 0); /* libuv: always */
     vmm->timer.data = vmm;
@@ -52,10 +53,16 @@ struct vmm *vmm_new(struct vmm_supervisor *supervisor, uint64_t vm_id, uint64_t 
     return vmm;
 }
 
+void vmm_expect_lease(struct vmm *vmm)
+{
+    cleanup_fd(&vmm->unleased_fd);
+    vmm->unleased_fd = -1;
+}
+
 /* ---- the end
  * ------------------------------------------------------------------------------ */
 
-static void vmm_unref(struct vmm *vmm)
+void vmm_unref(struct vmm *vmm)
 {
     CHECK(vmm->handles > 0);
     if (--vmm->handles > 0) {
@@ -66,6 +73,7 @@ static void vmm_unref(struct vmm *vmm)
         (void)close(vmm->pidfd);
     }
     drover__vm_status__free_unpacked(vmm->status, NULL);
+    cleanup_fd(&vmm->unleased_fd);
     free(vmm);
     vmm_supervisor_unref(supervisor);
 }
@@ -229,6 +237,7 @@ static void on_status(void *owner, const Drover__VmStatus *status)
     }
     if (vmm->state == VMM_STATE_STARTING) {
         state_table_move(&vmm_states, &vmm->state, VMM_STATE_RUNNING);
+        vmm_expect_lease(vmm);
         vmm->kill_at_ms = 0;
         vmm_arm(vmm);
     }

@@ -112,6 +112,9 @@ static void ask(struct round *round, uint64_t vm_id, uint64_t epoch)
     if (is_gone(round, vm_id, epoch) || !bound_to_lease(round, vm_id, epoch)) {
         return;
     }
+    if (vmm_folder_is_unleased(round->run_directory, vm_id, epoch)) {
+        return; /* it cannot respond while it starts, and its guest is frozen until the first lease */
+    }
     int fd = -1;
     if (make_room(round) && vmm_folder_path(round->run_directory, vm_id, epoch,
                                             "control.sock", path, sizeof(path)) == 0) {

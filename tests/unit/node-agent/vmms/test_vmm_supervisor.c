@@ -3,6 +3,7 @@
  * locks. */
 #include "tests/unit/support/unit.h"
 
+#include <fcntl.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -492,10 +493,47 @@ static void test_folder_names_are_read_strictly(void **state)
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+/* Opening the VMM's log stalls until the FIFO has a reader. */
+static void test_stalled_launch_does_not_block_the_loop(void **state)
+{
+    struct fixture *f = *state;
+    char path[128];
+    (void)snprintf(path, sizeof(path), "%s/vms/7.3", f->run);
+    assert_int_equal(mkdir(path, 0700), 0);
+    (void)snprintf(path, sizeof(path), "%s/vms/7.3/vmm.log", f->run);
+    assert_int_equal(mkfifo(path, 0600), 0);
+    (void)alarm(UNIT_WAIT_MS / 1000);
+    start(f, "web", false);
+    order(f, DROVER__CONTROL_REQUEST__ORDER_PAUSE);
+    run_until(f, &f->seen.failed_count, 1);
+    (void)alarm(0);
+    assert_int_equal(f->seen.status_count + f->seen.gone_count, 0);
+    int reader = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    run_until(f, &f->seen.status_count, 1);
+    assert_int_equal(unlink(path), 0);
+    order(f, DROVER__CONTROL_REQUEST__ORDER_QUIT);
+    run_until(f, &f->seen.gone_count, 1);
+    assert_int_equal(close(reader), 0);
+}
+
+static void test_launch_is_completed_when_droverd_ends(void **state)
+{
+    struct fixture *f = *state;
+    start(f, "web", false);
+    let_go(f);
+    supervise_with(f, program());
+    run_until(f, &f->seen.status_count, 1);
+    order(f, DROVER__CONTROL_REQUEST__ORDER_QUIT);
+    run_until(f, &f->seen.gone_count, 1);
+    assert_folder(f, false);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         CASE(test_started_vmm_reports_and_takes_orders),
+        CASE(test_launch_is_completed_when_droverd_ends),
+        CASE(test_stalled_launch_does_not_block_the_loop),
         CASE(test_guest_that_powers_off_is_told_as_such),
         CASE(test_unseen_end_is_read_from_the_record_or_an_old_log),
         CASE(test_vmm_that_dies_at_start_is_gone_with_its_last_line),

@@ -299,7 +299,7 @@ static int teardown(void **state)
     return 0;
 }
 
-static void start_vm(struct fixture *f, const char *name, bool ha)
+static void launch_vm(struct fixture *f, const char *name, bool ha)
 {
     Drover__VmRecord record = DROVER__VM_RECORD__INIT;
     Drover__VmSpec spec = DROVER__VM_SPEC__INIT;
@@ -310,6 +310,11 @@ static void start_vm(struct fixture *f, const char *name, bool ha)
     record.vm_id = 7;
     record.spec = &spec;
     vmm_supervisor_start(f->supervisor, &record, 3, false);
+}
+
+static void start_vm(struct fixture *f, const char *name, bool ha)
+{
+    launch_vm(f, name, ha);
     run_until(f, &f->status_count, 1);
 }
 
@@ -534,10 +539,38 @@ static void test_a_vm_keeps_another_device_until_the_cluster_knows(void **state)
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+static int recorded_pid(const struct fixture *f)
+{
+    Drover__VmmRecord *record = NULL;
+    assert_int_equal(vmm_folder_record_load(f->run, 7, 3, &record), 0);
+    int pid = record->pid;
+    drover__vmm_record__free_unpacked(record, NULL);
+    return pid;
+}
+
+/* A VMM does not respond while it allocates memory and opens disks. */
+static void test_a_starting_vm_matters_only_from_its_first_lease(void **state)
+{
+    struct fixture *f = *state;
+    Drover__ControlRequest request = DROVER__CONTROL_REQUEST__INIT;
+    Drover__ControlLease lease = DROVER__CONTROL_LEASE__INIT;
+    launch_vm(f, "mute", true);
+    assert_soon(recorded_pid(f) != 0, run_for(f, 10));
+    assert_feeds(f);
+    assert_int_equal(f->gone_count, 0);
+    request.order_case = DROVER__CONTROL_REQUEST__ORDER_LEASE;
+    request.lease = &lease;
+    vmm_supervisor_order(f->supervisor, 7, 3, &request);
+    assert_feeds_no_more(f);
+    assert_int_equal(kill(recorded_pid(f), SIGKILL), 0);
+    run_until(f, &f->gone_count, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         CASE(test_without_vms_it_feeds_without_a_lease),
+        CASE(test_a_starting_vm_matters_only_from_its_first_lease),
         CASE(test_a_running_vm_without_a_lease_stops_the_feeding),
         CASE(test_a_frozen_vm_lets_it_feed_on),
         CASE(test_a_vm_that_is_not_for_ha_does_not_matter),
