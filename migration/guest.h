@@ -175,6 +175,8 @@ struct migration_guest_ops {
      * a page that is there is left alone. Any thread. */
     int (*missing_place)(struct migration_guest *guest, unsigned region,
                          uint64_t first_page, uint64_t page_count, const uint8_t *data);
+    /* An absent page will never come. Whoever touches it, or waits for it, must fail. May be NULL. */
+    int (*missing_lose)(struct migration_guest *guest, unsigned region, uint64_t page);
     /* All is there, or the guest will never run: nobody waits any more. Also when it has
      * not begun. */
     void (*missing_end)(struct migration_guest *guest);

@@ -266,6 +266,9 @@ int source_rounds(struct migration_source *source)
     }
     source->fetched_ns = clock_now_ns();
     rv = rv != 0 ? rv : pages_mark_populated(&source->pages, source_tick, source);
+    if (rv == -EHWPOISON) {
+        return source_link_error(source, rv, "reading memory");
+    }
     if (rv != 0) {
         return source->err.code != 0 ? rv : error_set(&source->err, rv, "starting the dirty log: %s", err_text(rv));
     }

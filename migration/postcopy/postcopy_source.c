@@ -75,6 +75,7 @@ int postcopy_source_ask(struct migration_source *source, struct error *ret_why)
         (void)error_set(ret_why, answer.code, "%s", answer.reason);
         return 0;
     }
+    source->postcopy.takes_lost = strcmp(answer.reason, WIRE_ANSWER_TAKES_LOST) == 0;
     rv = told_make(source);
     rv = rv != 0 ? rv : postcopy_source_missing(source);
     postcopy_window_init(&source->postcopy.window, source->bytes_per_second,

@@ -21,6 +21,7 @@ struct migration_source;
 
 struct postcopy_source {
     bool agreed;  /* the target can, and pages were made absent there */
+    bool takes_lost; /* the target can run the guest without pages that are unreadable here */
     bool entered; /* the go was sent, or may have been */
     uint64_t session;
     /* private */

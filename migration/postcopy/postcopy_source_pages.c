@@ -11,6 +11,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/read_guard.h"
 #include "migration/wire/wire_postcopy.h"
 
 #define WORD_PAGES 64u
@@ -19,6 +20,32 @@
 #define DEBT_MS 20u
 /* Nor longer than this, however low the limit. */
 #define LIMIT_WAIT_MS 500u
+
+struct page_scan {
+    const struct postcopy_source *postcopy;
+    const uint8_t *data;
+    bool zero;
+    uint32_t crc;
+};
+
+static void page_scan(void *owner)
+{
+    struct page_scan *scan = owner;
+    scan->zero = scan->postcopy->is_zero(scan->data);
+    if (!scan->zero) {
+        scan->crc = scan->postcopy->crc32c(scan->crc, scan->data, MIGRATION_PAGE_SIZE);
+    }
+}
+
+/* 0 or -EHWPOISON. An older target would wait for a lost page for ever, so there the page ends this VMM, and the VM restarts. */
+static int page_read(struct page_scan *scan)
+{
+    if (scan->postcopy->entered && !scan->postcopy->takes_lost) {
+        page_scan(scan);
+        return 0;
+    }
+    return read_guard_run(page_scan, scan);
+}
 
 /* Sends the pages of `mask`, a part of what is pending in one word. */
 static int pages_answer(struct migration_source *source, unsigned index,
@@ -35,12 +62,18 @@ static int pages_answer(struct migration_source *source, unsigned index,
     for (uint64_t bits = mask; rv == 0 && bits != 0; bits &= bits - 1) {
         unsigned page = (unsigned)__builtin_ctzll(bits);
         uint8_t *data = host + (size_t)page * MIGRATION_PAGE_SIZE;
-        if ((there >> page & 1) == 0 || postcopy->is_zero(data)) {
+        struct page_scan scan = {.postcopy = postcopy, .data = data, .zero = true, .crc = message.crc};
+        if ((there >> page & 1) != 0 && page_read(&scan) != 0) {
+            message.lost |= UINT64_C(1) << page;
+            rv = postcopy->entered ? 0 : -EHWPOISON; /* before the handover, only the migration fails */
+            continue;
+        }
+        if (scan.zero) {
             message.zero |= UINT64_C(1) << page;
             continue;
         }
         message.data |= UINT64_C(1) << page;
-        message.crc = postcopy->crc32c(message.crc, data, MIGRATION_PAGE_SIZE);
+        message.crc = scan.crc;
         iov[count++] = (struct iovec){.iov_base = data, .iov_len = MIGRATION_PAGE_SIZE};
     }
     CLEANUP(buffer_done) struct buffer frame = {0};

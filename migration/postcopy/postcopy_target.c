@@ -67,6 +67,9 @@ static int ask_answer(struct postcopy_target *postcopy)
     struct error why = {0};
     struct wire_answer answer = {.code = begin(postcopy, &why)};
     memcpy(answer.reason, why.text, WIRE_REASON_BYTES_MAX);
+    if (answer.code == 0 && postcopy->config.guest->ops->missing_lose != NULL) {
+        memcpy(answer.reason, WIRE_ANSWER_TAKES_LOST, sizeof(WIRE_ANSWER_TAKES_LOST));
+    }
     CLEANUP(buffer_done) struct buffer frame = {0};
     int rv = wire_answer_encode(&frame, &answer);
     rv = rv != 0 ? rv : stream_out_frames(postcopy->config.out, &frame, NULL);

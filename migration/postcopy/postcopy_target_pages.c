@@ -175,6 +175,16 @@ static int mask_place(struct postcopy_target *postcopy, const struct wire_pages 
     return rv;
 }
 
+static int mask_lose(struct postcopy_target *postcopy, const struct wire_pages *pages, uint64_t mask)
+{
+    struct migration_guest *guest = postcopy->config.guest;
+    int rv = pages->lost != 0 && guest->ops->missing_lose == NULL ? DROVER_EMALFORMED : 0;
+    for (; rv == 0 && mask != 0; mask &= mask - 1) {
+        rv = guest->ops->missing_lose(guest, pages->region, pages->first_page + (unsigned)__builtin_ctzll(mask));
+    }
+    return rv;
+}
+
 int postcopy_placed_tell(struct postcopy_target *postcopy, bool now)
 {
     if (postcopy->placed == postcopy->placed_told) {
@@ -220,7 +230,7 @@ int postcopy_pages_take(struct postcopy_target *postcopy, const uint8_t *payload
         return DROVER_EMALFORMED;
     }
     uint64_t page_count = postcopy->regions[pages.region].page_count;
-    uint64_t all = pages.data | pages.zero;
+    uint64_t all = pages.data | pages.zero | pages.lost;
     unsigned last = 63 - (unsigned)__builtin_clzll(all);
     if (pages.first_page >= page_count || last >= page_count - pages.first_page) {
         return DROVER_EMALFORMED;
@@ -242,6 +252,7 @@ int postcopy_pages_take(struct postcopy_target *postcopy, const uint8_t *payload
                               postcopy->staging);
     rv = rv != 0 ? rv
                  : mask_place(postcopy, &pages, pages.zero, pages.zero & missing, NULL);
+    rv = rv != 0 ? rv : mask_lose(postcopy, &pages, pages.lost & missing);
     if (rv != 0) {
         return rv;
     }

@@ -346,7 +346,9 @@ static int run(struct save *save, struct buffer *state)
     }
     rv = guest->ops->dirty_start(guest);
     rv = rv != 0 ? rv : pages_mark_populated(&save->pages, NULL, NULL);
-    if (rv != 0) {
+    if (rv == -EHWPOISON) {
+        (void)error_set(save->err, rv, VMM_END_UNREADABLE ": restart the VM");
+    } else if (rv != 0) {
         (void)error_set(save->err, rv, "reading the dirty log: %s", err_text(rv));
     } else {
         rv = rounds_run(save);

@@ -170,8 +170,8 @@ int wire_pages_encode(struct buffer *out, const struct wire_pages *pages)
     (void)buffer_append_u16(&payload, WIRE_PAGES);
     (void)buffer_append_u16(&payload, pages->region);
     (void)buffer_append_u64(&payload, pages->first_page);
-    (void)buffer_append_u64(&payload, pages->data);
-    (void)buffer_append_u64(&payload, pages->zero);
+    (void)buffer_append_u64(&payload, pages->data | pages->lost);
+    (void)buffer_append_u64(&payload, pages->zero | pages->lost);
     (void)buffer_append_u32(&payload, pages->crc);
     CHECK(payload.data == memory && payload.size == sizeof(memory));
     return frame_close(&payload, 0, out);
@@ -187,10 +187,12 @@ int wire_pages_decode(const uint8_t *payload, size_t size, struct wire_pages *re
                                .data = integer_at(payload + 12, 8),
                                .zero = integer_at(payload + 20, 8),
                                .crc = (uint32_t)integer_at(payload + 28, 4)};
-    if (pages.first_page % 64 != 0 || (pages.data & pages.zero) != 0 ||
-        (pages.data | pages.zero) == 0) {
+    if (pages.first_page % 64 != 0 || (pages.data | pages.zero) == 0) {
         return DROVER_EMALFORMED;
     }
+    pages.lost = pages.data & pages.zero;
+    pages.data &= ~pages.lost;
+    pages.zero &= ~pages.lost;
     *ret_pages = pages;
     return 0;
 }

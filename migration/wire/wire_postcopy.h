@@ -35,6 +35,9 @@
 #define WIRE_MISSING_WORDS_MAX 4096u
 #define WIRE_PAGES_MAX         64u
 
+/* The reason in a positive answer of a target that accepts `wire_pages.lost`. Older sources ignore it. */
+#define WIRE_ANSWER_TAKES_LOST "lost-pages"
+
 /* 0: the target can. Else why not. */
 struct wire_answer {
     int32_t code;
@@ -61,6 +64,7 @@ struct wire_pages {
     uint64_t first_page; /* a multiple of 64 */
     uint64_t data;
     uint64_t zero; /* these are zero */
+    uint64_t lost; /* the source cannot read these; on the wire they are in both other masks */
     uint32_t crc;  /* CRC-32C of the data */
 };
 

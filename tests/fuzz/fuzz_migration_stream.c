@@ -131,6 +131,11 @@ static int missing_place(struct migration_guest *guest, unsigned index,
     return 0;
 }
 
+static int missing_lose(struct migration_guest *guest, unsigned index, uint64_t page)
+{
+    return missing_place(guest, index, page, 1, NULL);
+}
+
 static void missing_end(struct migration_guest *guest)
 {
 }
@@ -149,6 +154,7 @@ static const struct migration_guest_ops guest_ops = {
     .missing_add = missing_add,
     .missing_wait = missing_wait,
     .missing_place = missing_place,
+    .missing_lose = missing_lose,
     .missing_end = missing_end,
 };
 
@@ -424,6 +430,7 @@ static void add_pages(struct recording *recording, uint64_t *seed)
                                .first_page = random_next(seed) % 10 * 64};
     pages.data = random_next(seed) & random_next(seed) & random_next(seed);
     pages.zero = (random_next(seed) & ~pages.data) | (pages.data == 0 ? 1 : 0);
+    pages.lost = pages.data << 1 & ~(pages.data | pages.zero);
     size_t size = (size_t)__builtin_popcountll(pages.data) * MIGRATION_PAGE_SIZE;
     memset(data, (int)random_next(seed), size);
     pages.crc = crc32c_pick()(0, data, size);

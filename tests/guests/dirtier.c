@@ -4,13 +4,14 @@
  * Arguments: "mib" of memory in use (default 16), "rate" pages a second (0: as fast as it
  * goes), "fill" MiB more that are filled once with a pattern and checked from time to
  * time. Prints "pass N" after each, and "LOST page P" if one does not hold what was
- * written last: then it stops.
+ * written last: then it stops. With "hold=1" it waits while the host keeps the word at HOLD nonzero.
  */
 #include "guest.h"
 
 #define MIB        (UINT64_C(1) << 20)
 #define PAGE       UINT64_C(4096)
 #define AREA       (UINT64_C(16) * MIB)
+#define HOLD       ((volatile uint64_t *)(uintptr_t)(AREA - PAGE))
 #define BATCH      64
 #define FILL_CHECK 16 /* passes */
 
@@ -77,6 +78,7 @@ void guest_main(struct guest_start_info *info)
     uint64_t pages = argument_number(info, "mib", 16) * MIB / PAGE;
     uint64_t rate = argument_number(info, "rate", 0);
     uint64_t filled = argument_number(info, "fill", 0) * MIB / PAGE;
+    uint64_t holds = argument_number(info, "hold", 0);
     if (AREA + (pages + filled) * PAGE > memory_end(info)) {
         print("does not fit\n");
         power_off();
@@ -88,11 +90,17 @@ void guest_main(struct guest_start_info *info)
     for (uint64_t i = pages; i < pages + filled; i++) {
         *page_at(i) = pattern(i);
     }
+    if (holds) {
+        HOLD[1] = 1; /* a migration would skip a page of zeros */
+    }
     print("ready\n");
     uint64_t done = 0;
     uint32_t since = timer_ticks();
     for (uint64_t pass = 1;; pass++) {
         for (uint64_t i = 0; i < pages; i++) {
+            while (holds && *HOLD != 0) {
+                __asm__ volatile("pause");
+            }
             page_write(i, pass);
             if (++done % BATCH == 0) {
                 rate_keep(rate, &done, &since);

@@ -24,7 +24,7 @@ EXTRA_DIST += tests/kvm/cases_cpu.py tests/kvm/cases_watchdog.py tests/kvm/late-
 noinst_PROGRAMS += tests/kvm/state
 tests_kvm_state_SOURCES = tests/kvm/state.c
 tests_kvm_state_LDADD = $(VMM_LIBS)
-EXTRA_DIST += tests/kvm/cases_sizes.py tests/kvm/cases_memory_failure.py tests/kvm/poison.py tests/kvm/cases_state.py tests/kvm/cases_snapshot.py
+EXTRA_DIST += tests/kvm/cases_sizes.py tests/kvm/cases_memory_failure.py tests/kvm/poison.py tests/kvm/cases_postcopy_poison.py tests/kvm/cases_state.py tests/kvm/cases_snapshot.py
 EXTRA_DIST += tests/kvm/cases_disk_thread.py
 
 # The two that need nothing of start.S.

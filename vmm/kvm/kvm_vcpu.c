@@ -20,6 +20,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "proto/old_texts.h"
+#include "proto/vmm_end.h"
 #include "vmm/bus/bus.h"
 #include "vmm/kvm/affinity.h"
 #include "vmm/kvm/kvm.h"
@@ -28,6 +29,8 @@
 #include "vmm/kvm/kvm_offer.h"
 #include "vmm/kvm/kvm_throttle.h"
 #include "vmm/kvm/vcpu.h"
+#include "vmm/memory/guest_ram.h"
+#include "vmm/memory/memory_failure.h"
 #include "vmm/options/options_cpu.h"
 #include "vmm/vm.h"
 #include "vmm/vm_end.h"
@@ -99,6 +102,11 @@ static enum vcpu_next exit_io(struct vcpu *vcpu)
 static enum vcpu_next exit_mmio(struct vcpu *vcpu)
 {
     struct kvm_run *run = vcpu->run;
+    /* KVM's instruction emulator takes RAM that it cannot access for a device. */
+    if (memory_failure_has_lost() && guest_ram_pointer(vm_ram(vcpu->vm), run->mmio.phys_addr, 1) != NULL) {
+        vm_end(vcpu->vm, true, VMM_END_UNREADABLE);
+        return VCPU_LEAVE;
+    }
     if (run->mmio.is_write) {
         bus_write(vm_memory_bus(vcpu->vm), run->mmio.phys_addr, run->mmio.data,
                   run->mmio.len);
@@ -231,6 +239,9 @@ static void run_until_stopped(struct vcpu *vcpu)
         first_entry_note(vm);
         if (ioctl(vcpu->fd, KVM_RUN, 0) == 0) {
             next = exit_dispatch(vcpu);
+        } else if (errno == EFAULT && memory_failure_has_lost()) {
+            vm_end(vm, true, VMM_END_UNREADABLE);
+            return;
         } else if (errno != EINTR && errno != EAGAIN) {
             internal_failure(vcpu, "KVM_RUN failed", (uint64_t)errno);
             return;

@@ -18,6 +18,7 @@
 #include "base/err.h"
 #include "vmm/layout.h"
 #include "vmm/memory/guest_ram_internal.h"
+#include "vmm/memory/memory_failure.h"
 #include "vmm/memory/numa_plan.h"
 #include "vmm/memory/ram_collapse.h"
 
@@ -284,6 +285,9 @@ int guest_ram_populated(struct guest_ram *ram, unsigned region_index, uint64_t f
         return 0;
     }
     filled_wait(ram);
+    if (memory_failure_has_lost()) {
+        return -EHWPOISON;
+    }
     int result = ram_backing_populated(&ram->backing, first + from, first + until, &start, &end);
     if (result > 0) {
         *ret_start = start - first;

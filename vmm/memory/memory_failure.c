@@ -7,10 +7,12 @@
  */
 #include "vmm/memory/memory_failure.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -18,7 +20,7 @@
 #include "proto/vmm_end.h"
 
 /* A signal handler has no owner to keep it in. */
-static atomic_bool poisoned;
+static atomic_bool poisoned, lost;
 
 static void on_bus_error(int number, siginfo_t *info, void *context)
 {
@@ -51,5 +53,17 @@ void memory_failure_watch(void)
 
 bool memory_failure_seen(void)
 {
-    return atomic_load(&poisoned);
+    return atomic_load(&poisoned) || atomic_load(&lost);
+}
+
+/* UFFDIO_POISON would need Linux 6.6. */
+int memory_failure_lose(void *host, size_t size)
+{
+    atomic_store(&lost, true);
+    return mprotect(host, size, PROT_NONE) == 0 ? 0 : -errno;
+}
+
+bool memory_failure_has_lost(void)
+{
+    return atomic_load(&lost);
 }

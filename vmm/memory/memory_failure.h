@@ -4,10 +4,15 @@
 #define DROVER_VMM_MEMORY_MEMORY_FAILURE_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 /* Call it before the first thread starts. */
 void memory_failure_watch(void);
-/* Whether a migration or a snapshot has failed for a poisoned page. Any thread. */
+/* Whether a migration or a snapshot has failed for a poisoned page, or a page is lost. Any thread. */
 bool memory_failure_seen(void);
+/* Makes every access fail to guest memory whose content another host has lost. Any thread. */
+int memory_failure_lose(void *host, size_t size);
+/* Whether that has happened. The memory's file then has zeros there, which nothing may copy or share. Any thread. */
+bool memory_failure_has_lost(void);
 
 #endif

@@ -440,6 +440,7 @@ static const struct migration_guest_ops ops = {
     .missing_add = migrate_missing_add,
     .missing_wait = migrate_missing_wait,
     .missing_place = migrate_missing_place,
+    .missing_lose = migrate_missing_lose,
     .missing_end = migrate_missing_end,
 };
 

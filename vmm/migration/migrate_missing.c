@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "vmm/memory/guest_ram.h"
+#include "vmm/memory/memory_failure.h"
 #include "vmm/migration/migrate_guest.h"
 #include "vmm/vm.h"
 
@@ -179,6 +180,16 @@ int migrate_missing_place(struct migration_guest *guest, unsigned region,
         }
     }
     return 0;
+}
+
+int migrate_missing_lose(struct migration_guest *guest, unsigned region, uint64_t page)
+{
+    struct vm *vm = self_of(guest)->vm;
+    uint8_t *host = host_of(guest, region, page);
+    log_error(vm_log(vm), "the source host has lost a page of the guest's memory vm=%s", vm_config(vm)->name);
+    int rv = memory_failure_lose(host, GUEST_PAGE_SIZE);
+    wake(guest, host);
+    return rv;
 }
 
 void migrate_missing_end(struct migration_guest *guest)

@@ -17,6 +17,7 @@ int migrate_missing_wait(struct migration_guest *guest, int stop_fd, unsigned *r
                          uint64_t *ret_page);
 int migrate_missing_place(struct migration_guest *guest, unsigned region,
                           uint64_t first_page, uint64_t page_count, const uint8_t *data);
+int migrate_missing_lose(struct migration_guest *guest, unsigned region, uint64_t page);
 void migrate_missing_end(struct migration_guest *guest);
 
 #endif

@@ -6,7 +6,9 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "proto/vmm_end.h"
 #include "vmm/host/event_loop.h"
+#include "vmm/memory/memory_failure.h"
 #include "vmm/virtio/block/block_vhost.h"
 #include "vmm/vm.h"
 
@@ -140,6 +142,9 @@ int block_vhost_init(struct virtio_block *block, const struct block_vhost_config
     CHECK(pthread_cond_init(&vhost->job_changed, NULL) == 0);
     block->vhost = vhost;
     block->engine = block_vhost_engine();
+    if (memory_failure_has_lost()) {
+        return error_set(err, DROVER_EWRONGSTATE, VMM_END_UNREADABLE ": restart the VM before adding this disk");
+    }
     if (guest_ram_fd(vm_ram(block->virtio.vm)) < 0) {
         return error_set(err, DROVER_EBADINPUT,
                          "disk %s needs a storage daemon, which cannot access --mergeable memory: omit that "
