@@ -159,6 +159,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/cluster_state.c consensus/state/cluster_state.h \
 	consensus/state/cluster_state_private.h \
 	consensus/state/record.c consensus/state/record.h \
+	consensus/state/record_level.c consensus/state/record_level.h \
 	consensus/state/request.c consensus/state/request.h \
 	consensus/state/state_index.c consensus/state/state_index.h \
 	consensus/state/auth/access_audit.c consensus/state/auth/access_audit.h \

@@ -32,6 +32,10 @@ static int check_level(struct apply_step *step, const Drover__Command *command)
     if (command->what_case == DROVER__COMMAND__WHAT_CLUSTER_INIT || command_level(command) <= step->record->level) {
         return 0;
     }
+    /* An older leader has passed on another site's fields without knowing them. Its release drops them, as this one does. */
+    if (command->what_case == DROVER__COMMAND__WHAT_SITE_HEARD && command->level <= step->record->level) {
+        return 0;
+    }
     if (level_wait_end(step->record) != 0) {
         return step_refuse(step, DROVER_EWRONGSTATE, "level_too_low",
                            "this needs the new release's features, which are enabled one day after the upgrade: "

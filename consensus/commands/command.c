@@ -11,11 +11,11 @@
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/state/image/image.h"
+#include "consensus/state/record_level.h"
 #include "proto/machine.h"
 #include "proto/spec_fields.h"
 
 #define COUNT(table)      (sizeof(table) / sizeof((table)[0]))
-#define NUMBERS_OF_A_LEVEL 1000u
 #define DEPTH_MAX          16 /* of messages in messages; protobuf's own schema has fewer */
 
 struct command_row {
@@ -48,11 +48,6 @@ static const struct command_row *row_of(const Drover__Command *command)
 }
 
 /* ---- levels ------------------------------------------------------------------------ */
-
-static uint32_t level_of_number(uint32_t number)
-{
-    return number < NUMBERS_OF_A_LEVEL ? 0 : number / NUMBERS_OF_A_LEVEL + 1;
-}
 
 static bool is_set(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
 {
@@ -110,7 +105,7 @@ static uint32_t message_level(const ProtobufCMessage *message, unsigned depth)
         const char *at = (const char *)message + field->offset;
         bool repeated = field->label == PROTOBUF_C_LABEL_REPEATED;
         size_t count = repeated ? *(const size_t *)((const char *)message + field->quantifier_offset) : 1;
-        uint32_t needed = level_of_number(field->id);
+        uint32_t needed = record_level_of_number(field->id);
         level = needed > level ? needed : level;
         for (size_t j = 0; field->type == PROTOBUF_C_TYPE_MESSAGE && j < count; j++) {
             const ProtobufCMessage *const *inner = repeated ? *(const ProtobufCMessage *const *const *)at + j : (const void *)at;
@@ -118,7 +113,7 @@ static uint32_t message_level(const ProtobufCMessage *message, unsigned depth)
             level = needed > level ? needed : level;
         }
         if (field->type == PROTOBUF_C_TYPE_ENUM && !repeated) {
-            needed = level_of_number(*(const uint32_t *)at);
+            needed = record_level_of_number(*(const uint32_t *)at);
             level = needed > level ? needed : level;
         }
     }

@@ -141,7 +141,7 @@ static void tell(struct site *site)
 }
 
 /* As droverd does it. */
-static void hear(struct site *site, const Drover__SiteNews *news)
+static void hear(struct site *site, Drover__SiteNews *news)
 {
     const Drover__Site *known = standby_world_site(&site->world);
     CLEANUP(arena_done) struct arena arena = {0};

@@ -14,6 +14,7 @@
 #include "consensus/commands/step/step.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/record.h"
+#include "consensus/state/record_level.h"
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/standby/standby_spec.h"
 #include "consensus/state/standby/standby_status.h"
@@ -159,27 +160,6 @@ static int clean_offer(struct apply_step *step, Drover__Standby *standby, Drover
     return rv == -ENOMEM ? rv : 0;
 }
 
-/* Nobody has judged them, they take room, and a later release would obey them. */
-static void drop_unknown(ProtobufCMessage *message)
-{
-    while (message->n_unknown_fields > 0) {
-        free(message->unknown_fields[--message->n_unknown_fields].data);
-    }
-    for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
-        const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
-        if (field->type != PROTOBUF_C_TYPE_MESSAGE || (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0) {
-            continue;
-        }
-        bool repeated = field->label == PROTOBUF_C_LABEL_REPEATED;
-        void *at = (char *)message + field->offset;
-        ProtobufCMessage **inner = repeated ? *(ProtobufCMessage ***)at : at;
-        size_t count = repeated ? *(size_t *)((char *)message + field->quantifier_offset) : *inner != NULL;
-        for (size_t k = 0; k < count; k++) {
-            drop_unknown(inner[k]);
-        }
-    }
-}
-
 static void keep_bases(Drover__StandbyNews *news)
 {
     size_t kept = 0;
@@ -208,7 +188,7 @@ static int keep_news(struct apply_step *step, Drover__Standby *standby, const Dr
     step_set_string(step, &news->has, standby_id_valid(told->has) ? told->has : "");
     step_set_string(step, &news->gets, standby_id_valid(told->gets) ? told->gets : "");
     keep_bases(news);
-    drop_unknown(&news->base);
+    record_level_trim(&news->base, step->record->level); /* after the digest, which older releases take of all bytes */
     if (news->offer != NULL &&
         (!news->ours || !step_fits(step, drover__standby_news__get_packed_size(news), OFFERS_STATE_BYTES))) {
         record_free(TAKE(news->offer));

@@ -6,7 +6,9 @@
 #include "base/arena.h"
 #include "base/err.h"
 #include "base/id.h"
+#include "consensus/state/record_level.h"
 #include "consensus/state/standby/standby.h"
+#include "proto/machine.h"
 
 #define OFFERS_BYTES  (2u << 20)   /* others wait until these are received */
 #define NEWS_BYTES    (128u << 10) /* of one VM: no description is that long */
@@ -142,10 +144,27 @@ static Drover__StandbyNews *find_news(const Drover__SiteNews *news, const char *
     return NULL;
 }
 
-void standby_status_heard(const Drover__ClusterState *record, const Drover__Site *site, const Drover__SiteNews *news,
+/* One field of a newer site would have the whole command refused, and with it the status of all other VMs. */
+static void fit_to_level(Drover__StandbyNews *news, uint32_t level)
+{
+    Drover__StandbyMachine *machine = news->offer != NULL ? news->offer->machine : NULL;
+    Drover__VmSpec *spec = machine != NULL ? machine->spec : NULL;
+    bool container = spec != NULL && spec->container;
+    record_level_trim(&news->base, level);
+    /* These guests could not run here. Every release refuses such an offer, and asks for an update. */
+    if (spec != NULL && (spec->container != container || spec->machine > machine_newest_at(level))) {
+        spec->machine = 0;
+        machine->machine = UINT32_MAX;
+    }
+}
+
+void standby_status_heard(const Drover__ClusterState *record, const Drover__Site *site, Drover__SiteNews *news,
                           struct arena *arena, Drover__SiteHeard *ret_heard)
 {
     size_t bytes = 0;
+    for (size_t i = 0; i < news->n_vms && i < STANDBYS_MAX; i++) {
+        fit_to_level(news->vms[i], record->level);
+    }
     drover__site_heard__init(ret_heard);
     ret_heard->site_id = site->site_id;
     ret_heard->their_unix_ms = news->unix_ms;

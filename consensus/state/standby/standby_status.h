@@ -13,8 +13,8 @@ struct arena;
 /* Both borrow from their arguments, and take the rest from the pile, which says if memory was short. */
 void standby_status_own(const Drover__ClusterState *record, const Drover__Site *site, struct arena *arena,
                         Drover__SiteNews *ret_news);
-/* As much as fits into one command. */
-void standby_status_heard(const Drover__ClusterState *record, const Drover__Site *site, const Drover__SiteNews *news,
+/* As much as fits into one command. Trims `news`, which must be unpacked or copied, to the cluster's level. */
+void standby_status_heard(const Drover__ClusterState *record, const Drover__Site *site, Drover__SiteNews *news,
                           struct arena *arena, Drover__SiteHeard *ret_heard);
 uint64_t standby_status_digest(const Drover__StandbyNews *news);
 /* Whether this site makes a record for a VM that it hears of for the first time. */

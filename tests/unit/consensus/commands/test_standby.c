@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The same VMs at a second site: what tests/sim/sim_standby does not pin down. */
+#include "consensus/commands/command.h"
+#include "consensus/state/cluster_state_private.h"
+#include "consensus/state/record_level.h"
 #include "tests/unit/support/standby_world.h"
 #include "tests/unit/support/unit.h"
 
@@ -989,10 +992,121 @@ static void test_a_containers_recovery_point_does_not_become_a_vm(void **state)
 
 #define PAIR_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+/* The cellar is at level 2, and the office offers a VM with a field of level 3. */
+static Drover__SiteNews *newer_news(struct pair *pair)
+{
+    Drover__VmSpec like = DROVER__VM_SPEC__INIT;
+    like.ha_priority = 5;
+    begin(pair, 1, &like);
+    pair->cut = true;
+    settle(pair, STANDBY_MINUTES * MINUTE_MS);
+    assert_true(hear(&pair->office, standby_world_news(&pair->cellar))); /* it asks for a recovery point */
+    settle(pair, 0);
+    pair->cellar.state->record->level = 2;
+    Drover__SiteNews *news = standby_world_news(&pair->office);
+    assert_non_null(news->vms[0]->offer);
+    news->vms[0]->offer->machine->machine = 3;
+    assert_int_equal(news->vms[0]->offer->machine->spec->ha_priority, 5);
+    return news;
+}
+
+/* The leader's release passes unknown fields on, and its hosts accept the entry without them. */
+static void test_newer_fields_in_an_older_leaders_entry_are_dropped(void **state)
+{
+    struct pair *pair = *state;
+    struct world *cellar = &pair->cellar;
+    Drover__SiteNews *news = newer_news(pair);
+    Drover__SiteHeard heard = DROVER__SITE_HEARD__INIT;
+    uint8_t entry[4096];
+    heard.site_id = standby_world_site(cellar)->site_id;
+    heard.news = news->vms;
+    heard.n_news = 1;
+    COMMAND(site_heard, SITE_HEARD, &heard);
+    assert_int_equal(world_apply(cellar, &command), DROVER_EWRONGSTATE); /* this release knows its level */
+    command.level = 2;
+    assert_true(drover__command__get_packed_size(&command) <= sizeof(entry));
+    size_t size = drover__command__pack(&command, entry);
+    assert_done(cluster_state_apply(cellar->state, ++cellar->index, entry, size, &cellar->result));
+    assert_done(cellar->result.error);
+    assert_int_equal(web(cellar)->heard->offer->machine->spec->ha_priority, 0);
+    assert_int_equal(web(cellar)->heard_digest, standby_status_digest(news->vms[0]));
+    record_free(news);
+}
+
+static void test_newer_fields_do_not_stop_replication(void **state)
+{
+    struct pair *pair = *state;
+    Drover__SiteNews *news = newer_news(pair);
+    assert_true(hear(&pair->cellar, record_copy(news)));
+    assert_int_equal(web(&pair->cellar)->heard->offer->machine->spec->ha_priority, 0);
+    assert_false(hear(&pair->cellar, record_copy(news)));
+
+    Drover__SiteNews *container = record_copy(news);
+    container->vms[0]->offer->machine->spec->container = true;
+    assert_true(hear(&pair->cellar, container));
+    assert_null(web(&pair->cellar)->heard->offer);
+    assert_non_null(strstr(web(&pair->cellar)->problem, "update this site"));
+
+    pair->cellar.state->record->level = LEVEL_NEWEST;
+    assert_true(hear(&pair->cellar, news));
+    assert_int_equal(web(&pair->cellar)->heard->offer->machine->spec->ha_priority, 5);
+}
+
+static void append_varint(struct buffer *out, uint64_t value)
+{
+    do {
+        uint8_t byte = (uint8_t)((value & 0x7f) | (value > 0x7f ? 0x80 : 0));
+        assert_done(buffer_append(out, &byte, 1));
+    } while ((value >>= 7) != 0);
+}
+
+/* Encodes a message that has every field with a number below `end`. */
+static void append_fields(struct buffer *out, const ProtobufCMessageDescriptor *type, uint32_t end)
+{
+    for (unsigned i = 0; i < type->n_fields && type->fields[i].id < end; i++) {
+        const ProtobufCFieldDescriptor *field = &type->fields[i];
+        CLEANUP(buffer_done) struct buffer value = {0};
+        bool sized = field->type >= PROTOBUF_C_TYPE_STRING || field->label == PROTOBUF_C_LABEL_REPEATED;
+        if (field->type == PROTOBUF_C_TYPE_MESSAGE) {
+            append_fields(&value, field->descriptor, end);
+        } else {
+            append_varint(&value, 1);
+        }
+        append_varint(out, field->id << 3 | (sized ? PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED : 0));
+        if (sized) {
+            append_varint(out, value.size);
+        }
+        assert_done(buffer_append(out, value.data, value.size));
+    }
+}
+
+static Drover__StandbyNews *full_news(uint32_t level)
+{
+    CLEANUP(buffer_done) struct buffer packed = {0};
+    Drover__StandbyNews *news = NULL;
+    append_fields(&packed, &drover__standby_news__descriptor, level * 1000);
+    assert_done(record_unpack(&drover__standby_news__descriptor, packed.data, packed.size, &news));
+    return news;
+}
+
+static void test_every_field_of_a_status_is_trimmed_to_every_level(void **state)
+{
+    for (uint32_t level = 1; level <= LEVEL_NEWEST; level++) {
+        Drover__StandbyNews *trimmed = full_news(LEVEL_NEWEST), *expected = full_news(level);
+        record_level_trim(&trimmed->base, level);
+        assert_int_equal(standby_status_digest(trimmed), standby_status_digest(expected));
+        record_free(trimmed);
+        record_free(expected);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         PAIR_TEST(test_versions_stay_of_an_hour_of_a_day_and_of_two_weeks),
+        PAIR_TEST(test_every_field_of_a_status_is_trimmed_to_every_level),
+        PAIR_TEST(test_newer_fields_do_not_stop_replication),
+        PAIR_TEST(test_newer_fields_in_an_older_leaders_entry_are_dropped),
         PAIR_TEST(test_neither_a_flood_nor_a_clock_that_jumps_takes_old_versions),
         PAIR_TEST(test_a_version_that_is_held_stays_beyond_its_time),
         PAIR_TEST(test_much_that_does_not_compress_holds_the_versions_before_it),
