@@ -16,6 +16,7 @@
 
 #define OLD_VMM_VCPUS_PREPARED 5u
 #define OLD_VMM_VCPUS_MAX      8u /* also in the text below */
+#define OLD_VMM_MACHINE_MAX    3u /* the newest machine version of those releases */
 
 #define OLD_VMM_REFUSAL                                                                                                \
     "the VM runs an older drover-vmm, which crashes when it migrates more than 8 vCPUs: restart the VM once its host " \

@@ -12,6 +12,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/encryption.h"
 
 #define PERCENT(count) ((count) * (BALANCE_WHOLE / 100))
 #define BUSY           PERCENT(60) /* no VM leaves a host below this, but for a new one */
@@ -189,6 +190,7 @@ static bool can_copy(const struct scales *scales, const struct pair *pair, size_
     }
     const Drover__HostRecord *stays = record->hosts[__builtin_ctz(weight->copies & ~(UINT32_C(1) << from))];
     return (scales->view->as_if_well || !balance_is_sick(stays)) &&
+           !encryption_separates(record, stays, record->hosts[pair->to]) &&
            share_with(scales, pair->to, pair, 1).room <= ROOM_MOST &&
            placement_rules_host_allowed(pair->vm->spec, stays->name) &&
            disk_capacity_fits(&scales->room, record->hosts[pair->to]->host_id, weight->disk_bytes, why, sizeof(why));

@@ -10,6 +10,7 @@
 #include "consensus/state/monitor/host_grade.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/encryption.h"
 
 #define WHY_SIZE        120
 #define PROMISE_PERCENT 150u
@@ -179,9 +180,32 @@ static uint64_t failover_load(const struct disk_capacity *room, size_t at, long 
     return roomy ? bytes / (host->memory_bytes / 1000000 + 1) : UINT64_MAX;
 }
 
-/* For a new replica: the better grade, then the lower load after a failover from `first`, then more free space. */
+/* Whether blocked ESP keeps the host from replicating with `first`, or, if that is -1, with every host that has room. */
+static bool is_cut_off(const struct disk_capacity *room, size_t at, long first, uint64_t size_bytes)
+{
+    const Drover__ClusterState *record = room->record;
+    if (first >= 0) {
+        return encryption_separates(record, record->hosts[at], record->hosts[first]);
+    }
+    bool separated = false;
+    for (size_t i = 0; record->encryption_enforced && i < record->n_hosts; i++) {
+        char why[WHY_SIZE];
+        if (encryption_separates(record, record->hosts[at], record->hosts[i])) {
+            separated = true;
+        } else if (i != at && disk_capacity_fits(room, record->hosts[i]->host_id, size_bytes, why, sizeof(why))) {
+            return false;
+        }
+    }
+    return separated;
+}
+
+/* For a new replica, in this order: a working link, the grade, the load after a failover from `first`, free space. */
 static bool is_better(const struct disk_capacity *room, size_t at, size_t other, long first, uint64_t size_bytes)
 {
+    bool cut_off = is_cut_off(room, at, first, size_bytes);
+    if (cut_off != is_cut_off(room, other, first, size_bytes)) {
+        return !cut_off;
+    }
     Drover__HostGrade grade = host_grade_in_force(room->record, room->record->hosts[at]);
     Drover__HostGrade other_grade = host_grade_in_force(room->record, room->record->hosts[other]);
     if (grade != other_grade) {
@@ -240,5 +264,9 @@ unsigned disk_capacity_choose_hosts(const Drover__ClusterState *record, uint64_t
     struct disk_capacity room;
     disk_capacity_init(&room, record);
     disk_capacity_leave_out(&room, except_host_id);
+    long partner = record_host_position(record, except_host_id);
+    for (size_t i = 0; partner >= 0 && i < record->n_hosts; i++) {
+        room.left_out[i] |= is_cut_off(&room, i, partner, size_bytes);
+    }
     return disk_capacity_choose(&room, size_bytes, copies, ret_host_ids);
 }

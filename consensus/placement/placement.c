@@ -16,6 +16,7 @@
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/record.h"
 #include "proto/machine.h"
+#include "proto/old_vmm.h"
 
 uint64_t placement_place(const Drover__VmRecord *vm)
 {
@@ -142,6 +143,12 @@ bool placement_map_overrides(const Drover__VmRecord *vm)
 static uint32_t newest_of(const Drover__HostRecord *host)
 {
     return host->machine_newest == 0 ? MACHINE_OLDEST : host->machine_newest;
+}
+
+bool placement_map_traps(const Drover__VmRecord *vm, const Drover__HostRecord *host)
+{
+    return vm->owner_host_id != 0 && vm->owner_host_id != host->host_id && vm->spec->cpus > OLD_VMM_VCPUS_MAX &&
+           newest_of(host) <= OLD_VMM_MACHINE_MAX;
 }
 
 uint32_t placement_machine(const struct cluster_state *state, const Drover__VmRecord *vm)
@@ -274,7 +281,8 @@ static void judge(const struct placement_map *map, const Drover__VmRecord *vm, u
             .failures = placement_failures(vm, host->host_id),
             .crowded = !placement_rules_processors_there(vm->spec, host) ||
                        (host->cpus != 0 && vm->spec->cpus > host->cpus),
-            .unlike = placement_processor_judge(record, vm, host) == PLACEMENT_PROCESSOR_RESTART,
+            .unlike = placement_processor_judge(record, vm, host) == PLACEMENT_PROCESSOR_RESTART ||
+                      placement_map_traps(vm, host),
             .tight = host->memory_budget_bytes != 0 && spare < vm->spec->memory_bytes,
             .in_pool = !vm->spec->huge_pages && of_kind < vm->spec->memory_bytes,
             .grade = placement_health_grade(record, host, owner, vm->spec),
@@ -498,6 +506,12 @@ static int tell_refused(const struct cluster_state *state, const Drover__VmRecor
     char reason[CPU_TRAITS_REASON_SIZE];
     switch (verdict->refusal) {
     case DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_NONE:
+        if (placement_map_traps(vm, host)) {
+            return error_refuse(err, DROVER_EWRONGSTATE, "host_release_too_old",
+                                "cannot migrate %s to %s, whose release cannot migrate a VM with more than %u vCPUs "
+                                "away again: update that host first, or choose another",
+                                spec->name, host->name, OLD_VMM_VCPUS_MAX);
+        }
         if (host->host_id != vm->owner_host_id && placement_processor_refuses(vm, host, reason)) {
             return error_refuse(
                 err, DROVER_EWRONGSTATE, "host_cpu_unsuitable",

@@ -63,5 +63,7 @@ bool placement_rules_processors_there(const Drover__VmSpec *spec, const Drover__
 /* Fills `unmet` and `unmet_vm_id`; the verdicts are in the order of the state's hosts. */
 void placement_rules_company(const struct placement_map *map, const Drover__VmRecord *vm,
                        struct placement_choice *choice);
+/* Whether the running VM could migrate to the host, but not away from it again (proto/old_vmm.h). */
+bool placement_map_traps(const Drover__VmRecord *vm, const Drover__HostRecord *host);
 
 #endif

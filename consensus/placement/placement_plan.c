@@ -182,7 +182,7 @@ static uint32_t host_cost(const Drover__VmRecord *vm, const struct placement_req
         return away + (placement_rules_host_allowed(vm->spec, host->name) ? 0 : PLANNER_RULE_COST);
     }
     if (verdict->refusal != DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_NONE ||
-        (verdict->unlike && placement_processor_refuses(vm, host, reason))) {
+        (verdict->unlike && (placement_map_traps(vm, host) || placement_processor_refuses(vm, host, reason)))) {
         return PLANNER_NEVER;
     }
     bool crowded = verdict->crowded && host->host_id != home;

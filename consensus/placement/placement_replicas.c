@@ -11,6 +11,7 @@
 #include "consensus/state/monitor/uplinks.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/encryption.h"
 #include "consensus/state/storage/replica_move.h"
 
 void placement_replicas_init(struct placement_replicas *replicas, const struct cluster_state *state)
@@ -216,11 +217,13 @@ uint32_t placement_replicas_targets(const struct placement_replicas *replicas, c
         long at = record_host_position(record, move->to_host_id);
         return at >= 0 ? UINT32_C(1) << at : 0;
     }
+    const Drover__HostRecord *owner = cluster_state_host(replicas->state, vm->owner_host_id);
     uint32_t hosts = 0;
     for (size_t i = 0; i < record->n_hosts; i++) {
         const Drover__HostRecord *host = record->hosts[i];
         char why[2];
         hosts |= (uint32_t)(is_sound_target(host) && placement_replicas_are_missing(record, vm, host->host_id) &&
+                            !encryption_separates(record, owner, host) &&
                             check_networks(record, vm, host->host_id, NULL) == 0 &&
                             has_space(replicas, vm, NULL, host->host_id) &&
                             disk_capacity_fits(&replicas->room, host->host_id, size_bytes, why, sizeof(why)))

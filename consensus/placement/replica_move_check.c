@@ -7,6 +7,7 @@
 #include "consensus/placement/replica_space.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/encryption.h"
 
 #define WHY_SIZE 240
 
@@ -103,6 +104,13 @@ static int check_target(const Drover__ClusterState *record, const Drover__Replic
                                 "show %s'",
                                 host->name, plan->disks.at[i]->name, plan->disks.at[i]->name);
         }
+    }
+    const Drover__HostRecord *source = find_host(record, plan->source_host_id);
+    if (source != NULL && encryption_separates(record, source, host)) {
+        return error_refuse(err, DROVER_EWRONGSTATE, "host_unfit_for_disk",
+                            "cannot replicate from host '%s' to '%s', because ESP does not pass between them: allow IP "
+                            "protocol 50, or choose another host",
+                            source->name, host->name);
     }
     disk_capacity_init(&capacity, record);
     if (!disk_capacity_fits(&capacity, host->host_id, plan->size_bytes, why, sizeof(why))) {

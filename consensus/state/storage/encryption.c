@@ -31,6 +31,24 @@ bool encryption_missed_by(const Drover__ClusterState *view, const Drover__HostRe
            (report == NULL || report->setting_index != view->encryption_index || !report->secured);
 }
 
+static bool reports_blocked(const Drover__ClusterState *view, const Drover__HostRecord *host, uint64_t peer_id)
+{
+    const Drover__HostIpsec *report = encryption_report(view, host);
+    for (size_t i = 0; report != NULL && i < report->n_blocked_host_ids; i++) {
+        if (report->blocked_host_ids[i] == peer_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool encryption_separates(const Drover__ClusterState *view, const Drover__HostRecord *host,
+                          const Drover__HostRecord *other)
+{
+    return view->encryption_enforced &&
+           (reports_blocked(view, host, other->host_id) || reports_blocked(view, other, host->host_id));
+}
+
 bool encryption_covers_address(const char *address)
 {
     const char *colon = strrchr(address, ':');

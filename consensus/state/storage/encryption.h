@@ -20,6 +20,9 @@ const Drover__HostIpsec *encryption_report(const Drover__ClusterState *view, con
 bool encryption_waits_for(const Drover__ClusterState *view, const Drover__HostRecord *host);
 /* Whether a dead host has never switched, and so may still replicate in plaintext with another such host. */
 bool encryption_missed_by(const Drover__ClusterState *view, const Drover__HostRecord *host);
+/* Whether two hosts cannot replicate, because ESP is required and does not pass. Never below cluster level 4. */
+bool encryption_separates(const Drover__ClusterState *view, const Drover__HostRecord *host,
+                          const Drover__HostRecord *other);
 /* Whether the port of "HOST:PORT" is a replication port. */
 bool encryption_covers_address(const char *address);
 /* The same for the host's cluster addresses. A witness has no IPsec policies. */

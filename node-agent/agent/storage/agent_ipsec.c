@@ -262,6 +262,33 @@ static void describe_problem(const struct agent_ipsec *ipsec, const Drover__Host
     }
 }
 
+/* Returns how many hosts this one's ESP packets do not reach. */
+static size_t list_blocked(const struct agent_ipsec *ipsec, uint64_t ret_host_ids[LIMIT_HOSTS])
+{
+    const Drover__ClusterState *state = cluster_state_view(ipsec->context->state);
+    size_t count = 0;
+    for (size_t at = 0; state->level >= 4 && at < state->n_hosts; at++) {
+        uint64_t host_id = state->hosts[at]->host_id;
+        bool blocked = ipsec->error != 0 && host_id != ipsec->context->self.host_id;
+        for (unsigned i = 0; i < ipsec->path_count; i++) {
+            const struct path *path = &ipsec->paths[i];
+            blocked |= path->host_id == host_id && !path->view.peer_dead &&
+                       (path->error != 0 || ipsec_plan_blocked(&path->plan));
+        }
+        if (blocked) {
+            ret_host_ids[count++] = host_id;
+        }
+    }
+    return count;
+}
+
+static bool is_same_blocked(const Drover__HostIpsec *one, const Drover__HostIpsec *other)
+{
+    size_t count = one->n_blocked_host_ids;
+    return count == other->n_blocked_host_ids &&
+           (count == 0 || memcmp(one->blocked_host_ids, other->blocked_host_ids, count * sizeof(uint64_t)) == 0);
+}
+
 static bool is_secured(const struct agent_ipsec *ipsec)
 {
     bool secured = ipsec->error == 0 && ipsec->links_known;
@@ -299,14 +326,17 @@ static void report(struct agent_ipsec *ipsec, const Drover__HostRecord *self)
     const Drover__ClusterState *state = cluster_state_view(context->state);
     const Drover__HostIpsec *known = encryption_report(state, self);
     char problem[ERROR_TEXT_SIZE] = "";
+    uint64_t blocked_ids[LIMIT_HOSTS];
     Drover__HostIpsec order = DROVER__HOST_IPSEC__INIT;
     Drover__Command command = DROVER__COMMAND__INIT;
     bool is_news = has_reported_problem(self);
     if (state->encrypt_replication) {
         describe_problem(ipsec, self, problem);
         order.secured = is_secured(ipsec);
+        order.blocked_host_ids = blocked_ids;
+        order.n_blocked_host_ids = list_blocked(ipsec, blocked_ids);
         is_news = known == NULL || known->secured != order.secured || strcmp(known->problem, problem) != 0 ||
-                  is_switch_over(state);
+                  !is_same_blocked(known, &order) || is_switch_over(state);
     }
     if (!is_news || state->encryption_index != ipsec->round_index || clock_now_ms() < ipsec->report_again_ms) {
         return;

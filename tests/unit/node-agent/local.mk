@@ -268,6 +268,7 @@ tests_unit_node_agent_decide_test_disk_plan_LDADD = $(DECIDE_LIBS)
 
 check_PROGRAMS += tests/unit/node-agent/decide/test_encryption
 tests_unit_node_agent_decide_test_encryption_SOURCES = tests/unit/node-agent/decide/test_encryption.c \
+	tests/unit/support/disk_world.c tests/unit/support/cluster_world.c \
 	tests/unit/support/small_cluster.c tests/unit/support/small_cluster.h
 tests_unit_node_agent_decide_test_encryption_LDADD = $(DECIDE_LIBS)
 

@@ -239,11 +239,33 @@ static void test_witness_runs_no_vm(void **state)
     assert_refused(world_assign(world, 4, 4), DROVER_EWRONGSTATE);
 }
 
+static void test_large_guest_does_not_migrate_to_a_vmm_that_would_trap_it(void **state)
+{
+    struct world *world = *state;
+    struct leases leases = {0};
+    struct placement_view view = {.usable = usable, .owner = &leases};
+    struct error err = {0};
+    Drover__VmRecord vm = *vm_of(128 * MIB);
+    host_offers(world, 1, 4);
+    host_offers(world, 2, 3);
+    host_offers(world, 3, 4);
+    vm.owner_host_id = 1;
+    vm.spec->cpus = 8;
+    assert_int_equal(placement_choose(world->state, &view, &vm, 1, &err), 2);
+    vm.spec->cpus = 9;
+    assert_int_equal(placement_choose(world->state, &view, &vm, 1, &err), 3);
+    assert_int_equal(placement_check(world->state, &view, &vm, 2, &err), DROVER_EWRONGSTATE);
+    assert_non_null(strstr(err.text, "more than 8 vCPUs"));
+    vm.owner_host_id = 0; /* a failover may use that host */
+    assert_done(placement_check(world->state, &view, &vm, 2, &err));
+}
+
 int main(void)
 {
 #define ON_WORLD(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
     const struct CMUnitTest tests[] = {
         ON_WORLD(test_machine_is_one_that_all_hosts_offer),
+        ON_WORLD(test_large_guest_does_not_migrate_to_a_vmm_that_would_trap_it),
         ON_WORLD(test_host_with_most_memory_left_is_chosen),
         ON_WORLD(test_arriving_vm_counts_on_its_target_too),
         ON_WORLD(test_unfit_hosts_are_passed_over),

@@ -4,8 +4,11 @@
 
 #include "base/err.h"
 #include "consensus/commands/command.h"
+#include "consensus/placement/disk_capacity.h"
+#include "consensus/placement/replica_move_check.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/encryption.h"
+#include "tests/unit/support/disk_world.h"
 #include "tests/unit/support/small_cluster.h"
 
 static void init(struct small_cluster *cluster)
@@ -146,10 +149,62 @@ static void test_a_dead_host_counts_as_missed_unless_it_had_switched(void **stat
     small_cluster_done(&cluster);
 }
 
+static void report_blocked(struct world *world, uint64_t host_id, uint64_t peer_id)
+{
+    Drover__HostIpsec order = DROVER__HOST_IPSEC__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    order.host_id = host_id;
+    order.incarnation = world_host(world, host_id)->incarnation;
+    order.setting_index = cluster_state_view(world->state)->encryption_index;
+    order.secured = true;
+    order.blocked_host_ids = &peer_id;
+    order.n_blocked_host_ids = peer_id != 0;
+    command.what_case = DROVER__COMMAND__WHAT_HOST_IPSEC;
+    command.host_ipsec = &order;
+    assert_done(world_apply(world, &command));
+}
+
+/* Host 3 has the most free space, and its firewall drops incoming ESP. Only the other hosts notice that. */
+static void test_replicas_avoid_a_host_that_drops_esp(void **state)
+{
+    struct world world;
+    Drover__ClusterSet setting = DROVER__CLUSTER_SET__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    Drover__ReplicaMove move = DROVER__REPLICA_MOVE__INIT;
+    struct replica_move_plan plan;
+    struct error err = {0};
+    uint64_t chosen[DISK_COPIES_MAX];
+    world_init(&world);
+    disk_world_hosts(&world, 3);
+    move.disk_id = disk_world_whole(&world, "web");
+    move.from_host_id = 2;
+    move.to_host_id = 3;
+    setting.setting = DROVER__CLUSTER_SETTING__CLUSTER_SETTING_ENCRYPT_REPLICATION;
+    setting.value = 1;
+    command.what_case = DROVER__COMMAND__WHAT_CLUSTER_SET;
+    command.cluster_set = &setting;
+    assert_done(world_apply(&world, &command));
+    report_blocked(&world, 1, 3);
+    report_blocked(&world, 2, 3);
+    report_blocked(&world, 3, 0);
+
+    const Drover__ClusterState *record = cluster_state_view(world.state);
+    assert_done(disk_world_create(&world, "new", GIB, 2));
+    assert_int_equal(disk_world_state(&world, world.result.result_id, 3), NO_COPY);
+    assert_int_equal(disk_capacity_choose_hosts(record, GIB, DISK_COPIES_MAX, 1, chosen), 1);
+    assert_int_equal(chosen[0], 2);
+    assert_int_equal(replica_move_check(record, &move, &plan, &err), DROVER_EWRONGSTATE);
+
+    report_blocked(&world, 1, 0);
+    assert_done(replica_move_check(record, &move, &plan, &err));
+    world_done(&world);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_last_host_to_switch_enforces_it_until_it_is_turned_off),
+        cmocka_unit_test(test_replicas_avoid_a_host_that_drops_esp),
         cmocka_unit_test(test_reports_of_an_earlier_switch_or_agent_do_not_count),
         cmocka_unit_test(test_a_cluster_port_among_the_replication_ports_is_refused),
         cmocka_unit_test(test_a_dead_host_counts_as_missed_unless_it_had_switched),
