@@ -427,7 +427,9 @@ int apply_host_drain(struct apply_step *step, const Drover__HostDrain *order)
         return -ENOMEM;
     }
     bool replicas = order->draining && order->replicas;
-    if (!!before->draining == !!order->draining && (!replicas || before->drains_replicas)) {
+    /* A rolling update would end its own drain by itself. */
+    bool adopts = step->record->level >= 4 && order->draining && before->drain == NULL;
+    if (!adopts && !!before->draining == !!order->draining && (!replicas || before->drains_replicas)) {
         return 0;
     }
     Drover__HostRecord *host = step_edit_host(step, order->host_id);

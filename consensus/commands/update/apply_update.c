@@ -92,6 +92,9 @@ static int keep_empty(struct apply_step *step, uint64_t host_id, bool empty)
     if (before == NULL || !!before->draining == empty) {
         return 0;
     }
+    if (step->record->level >= 4 && before->drain != NULL) {
+        return 0; /* an administrator has asked for maintenance mode, and may power the host off */
+    }
     Drover__HostRecord *host = step_edit_host(step, host_id);
     if (host == NULL) {
         return -ENOMEM;

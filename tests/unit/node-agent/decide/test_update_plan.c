@@ -1266,10 +1266,31 @@ static void test_the_next_time_is_the_one_that_is_due(void **state)
 
 #define STATE_TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
 
+static void test_an_update_keeps_a_maintenance_mode_requested_meanwhile(void **state)
+{
+    struct world *world = *state;
+    const struct leader leader = {.host_id = 1};
+
+    world_hosts(world, 3);
+    assert_done(begin(world, false, false, false));
+    all_look(world, "");
+    settle(world, &leader);
+    assert_int_equal(step_of(world, 2), INSTALLS);
+    assert_done(world_host_drain(world, 2, true));
+    assert_done(say(world, 2, "", ""));
+    settle(world, &leader);
+    assert_true(world_host(world, 2)->draining);
+    assert_non_null(strstr(plan_of(world)->waits_for, "drover node undrain"));
+    assert_done(world_host_drain(world, 2, false));
+    settle(world, &leader);
+    assert_int_equal(step_of(world, 2), DROVER__UPDATE_STEP__UPDATE_STEP_DONE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         STATE_TEST(test_an_update_does_not_wait_for_a_look),
+        STATE_TEST(test_an_update_keeps_a_maintenance_mode_requested_meanwhile),
         STATE_TEST(test_one_host_after_the_other_and_the_leader_last),
         STATE_TEST(test_a_host_with_nothing_to_install_is_left_alone),
         STATE_TEST(test_its_vms_leave_first_and_are_waited_for),
