@@ -4377,7 +4377,7 @@ components:
               area: {type: string, enum: [backup, clock, cpu, health, host, import, network, notify, placement, standby, storage, update, vm]}
               kind:
                 type: string
-                enum: [affinity_broken, backup_late, backup_state_failed, bridge_missing, certificate_expiring, certificate_renewal_failed, clock_wrong, cpu_blocks_migration, cpu_unsupported, guest_hung, hardware_failing,
+                enum: [affinity_broken, backup_late, backup_limit, backup_state_failed, bridge_missing, certificate_expiring, certificate_renewal_failed, clock_wrong, cpu_blocks_migration, cpu_unsupported, guest_hung, hardware_failing,
                        host_overloaded, host_stalled, import_stalled, migration_failing, mtu_mismatch, uplink_down, encryption_failed, notify_failed, offsite_late, ransomware_suspected, replicas_differ,
                        site_awaited, split_brain, standby_late, standby_not_running, standby_start_failed, standby_test_failed, storage_failed,
                        storage_filling, storage_full, storage_locked, update_held, update_stopped, ups_battery_worn, ups_fault, ups_unreachable]

@@ -21,6 +21,10 @@ struct backup_rules {
 #define BACKUP_WEEKS_MAX   260u
 #define BACKUP_MONTHS_MAX  240u
 
+/* The warning about LIMIT_BACKUPS begins and ends at different counts, because the count varies each night. */
+#define BACKUP_COUNT_HIGH (LIMIT_BACKUPS * 4 / 5)
+#define BACKUP_COUNT_LOW  (LIMIT_BACKUPS * 3 / 4)
+
 struct backup_rules backup_rules(const Drover__ClusterState *record);
 /* NULL: none. */
 const Drover__BackupRecord *backup_find(const Drover__ClusterState *record, uint64_t backup_id);

@@ -79,6 +79,7 @@ struct agent_backups {
     uint64_t gone_ids[BACKUP_GONE_MAX];
     size_t gone_count;
     bool ordering; /* a backup of the night */
+    uint64_t ordered_id, refused_id; /* VMs; the next look continues after the refused one */
     uint64_t night_ms; /* next look whether one is due */
     char problem[ERROR_TEXT_SIZE]; /* "": none */
     void (*closed)(void *owner);
@@ -504,6 +505,12 @@ static void on_ordered(void *owner, const struct propose_answer *answer)
     backups->ordering = false;
     if (answer->error != 0) {
         log_notice(backups->context->log, "a nightly backup was rejected: %s", answer->text);
+        backups->refused_id = backups->ordered_id;
+        /* At the cluster's limit, all other VMs would be refused as well. */
+        if (answer->error != DROVER_ECANCELLED && view(backups)->n_backups < LIMIT_BACKUPS) {
+            backups->night_ms = 0;
+            agent_turn_wake(backups->context->turn);
+        }
     }
 }
 
@@ -517,7 +524,10 @@ static void order_next(struct agent_backups *backups, uint64_t now_ms)
         return;
     }
     backups->night_ms = now_ms + NIGHT_LOOK_MS;
-    order.vm_id = backup_schedule_next(backups->context->state, backups->context->self.host_id, &clock);
+    order.vm_id = backup_schedule_next_after(backups->context->state, backups->context->self.host_id,
+                                             backups->refused_id, &clock);
+    backups->ordered_id = order.vm_id;
+    backups->refused_id = 0;
     if (order.vm_id == 0 || id_random_text(random) != 0) {
         return;
     }

@@ -78,6 +78,11 @@ static void add_backups(json_t *list, const Drover__ClusterState *view, uint64_t
                        target->state_problem);
         json_alert_advise(list, "%s", shared ? "" : ": choose another target with 'drover backup target'");
     }
+    if (view->n_backups >= BACKUP_COUNT_HIGH) {
+        json_alert_add(list, JSON_ALERT(.area = "backup", .kind = "backup_limit"),
+                       "the cluster has %zu backups, and all backups stop at %d", view->n_backups, LIMIT_BACKUPS);
+        json_alert_advise(list, ": %sdelete backups", view->n_backups < LIMIT_BACKUPS ? "shorten the retention, or " : "");
+    }
     if (late == 1) {
         json_alert_add(list, JSON_ALERT(.area = "backup", .kind = "backup_late"),
                        "VM '%s' has had no backup since yesterday", first);

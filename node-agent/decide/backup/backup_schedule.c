@@ -90,6 +90,12 @@ static bool begins(const Drover__ClusterState *record, const Drover__VmRecord *v
 
 uint64_t backup_schedule_next(const struct cluster_state *state, uint64_t host_id, const struct daily_schedule_clock *clock)
 {
+    return backup_schedule_next_after(state, host_id, 0, clock);
+}
+
+uint64_t backup_schedule_next_after(const struct cluster_state *state, uint64_t host_id, uint64_t after_id,
+                                    const struct daily_schedule_clock *clock)
+{
     const Drover__ClusterState *record = cluster_state_view(state);
     unsigned open = 0;
     bool reading = false; /* path disks, in full: backups that queued behind that would take the slots of other hosts */
@@ -103,9 +109,10 @@ uint64_t backup_schedule_next(const struct cluster_state *state, uint64_t host_i
         return 0;
     }
     for (size_t i = 0; i < record->n_vms; i++) {
-        if (begins(record, record->vms[i], host_id) && !(reading && backup_reads_disks(record->vms[i]->spec)) &&
-            is_due(record, record->vms[i], clock)) {
-            return record->vms[i]->vm_id;
+        const Drover__VmRecord *vm = record->vms[i];
+        if (vm->vm_id > after_id && begins(record, vm, host_id) && !(reading && backup_reads_disks(vm->spec)) &&
+            is_due(record, vm, clock)) {
+            return vm->vm_id;
         }
     }
     return 0;

@@ -17,6 +17,9 @@ struct daily_schedule_clock;
  * policies, and what was missed is made up for as soon as there is a host. */
 uint64_t backup_schedule_next(const struct cluster_state *state, uint64_t host_id,
                               const struct daily_schedule_clock *clock);
+/* The same among the VMs with a higher ID. A VM whose backup was refused stays due, and must not block the others. */
+uint64_t backup_schedule_next_after(const struct cluster_state *state, uint64_t host_id, uint64_t after_id,
+                                    const struct daily_schedule_clock *clock);
 
 /*
  * Those that go once `backup` is done: all but those of the last two days, the last one of each of some days, weeks and months (backup_policy.h), and

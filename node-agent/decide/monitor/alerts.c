@@ -51,6 +51,18 @@ static bool look_backups(const Drover__ClusterState *view, uint64_t now_unix_ms,
     return true;
 }
 
+static bool look_backup_limit(const Drover__ClusterState *view, struct alerts_event *ret_event)
+{
+    bool told = last_told(view, "backup.near_limit", "backup.below_limit", 0) == TOLD_BEGIN;
+    bool near = view->n_backups >= (told ? BACKUP_COUNT_LOW : BACKUP_COUNT_HIGH);
+    if (view->level < 4 || near == told) {
+        return false;
+    }
+    ret_event->message = near ? EVENT_BACKUPS_NEAR_LIMIT : EVENT_BACKUPS_BELOW_LIMIT;
+    ret_event->arguments = (struct event_arguments){.count = view->n_backups, .total = LIMIT_BACKUPS};
+    return true;
+}
+
 static bool look_copies(const Drover__ClusterState *view, uint64_t now_unix_ms, struct alerts_event *ret_event)
 {
     const Drover__BackupCopyPlace *late = offsite_first_late(view, now_unix_ms);
@@ -146,5 +158,5 @@ bool alerts_next(struct alerts_memory *memory, const struct cluster_state *state
         }
     }
     return look_ha(memory, view, facts, ret_event) || look_backups(view, facts->now_unix_ms, ret_event) ||
-           look_copies(view, facts->now_unix_ms, ret_event);
+           look_copies(view, facts->now_unix_ms, ret_event) || look_backup_limit(view, ret_event);
 }

@@ -72,6 +72,7 @@ static const struct trouble {
     {"backup.failed", {"backup.done"}, false},
     {"backup.removed", {"backup.kept"}, false},
     {"backup.late", {"backup.in_time"}, false},
+    {"backup.near_limit", {"backup.below_limit"}, false},
     {"copy.late", {"copy.in_time"}, false},
     {"import.failed", {"import.finish", "import.undo"}, false},
     {"standby.late", {"standby.in_time"}, false},

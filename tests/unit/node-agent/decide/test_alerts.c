@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/cluster_state_private.h"
 #include "node-agent/decide/monitor/alerts.h"
 #include "tests/unit/support/small_cluster.h"
 #include "tests/unit/support/unit.h"
@@ -132,10 +133,40 @@ static void test_a_wrong_clock_is_told_once(void **state)
     assert_told(f, "host.clock_wrong", "5 hours slow");
 }
 
+static bool look_with_backups(struct fixture *f, size_t count, uint32_t level)
+{
+    static Drover__BackupRecord backup = DROVER__BACKUP_RECORD__INIT, *backups[LIMIT_BACKUPS];
+    Drover__ClusterState *record = f->cluster.state->record, before = *record;
+    for (size_t i = 0; i < count; i++) {
+        backups[i] = &backup;
+    }
+    record->backups = backups;
+    record->n_backups = count;
+    record->level = level;
+    bool found = look(f);
+    *record = before;
+    return found;
+}
+
+static void test_the_backup_limit_is_announced(void **state)
+{
+    struct fixture *f = *state;
+    assert_false(look_with_backups(f, 13000, 4));
+    assert_false(look_with_backups(f, 13200, 3)); /* older hosts do not know the event */
+    assert_true(look_with_backups(f, 13200, 4));
+    assert_int_equal(f->event.message, EVENT_BACKUPS_NEAR_LIMIT);
+    add(f);
+    assert_false(look_with_backups(f, 13200, 4));
+    assert_false(look_with_backups(f, 13000, 4));
+    assert_true(look_with_backups(f, 12000, 4));
+    assert_int_equal(f->event.message, EVENT_BACKUPS_BELOW_LIMIT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_certificate_that_ends_is_told_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_the_backup_limit_is_announced, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_short_lifetime_is_no_alert_while_acme_works, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_wrong_clock_is_told_once, setup, teardown),
         cmocka_unit_test_setup_teardown(test_only_a_cluster_that_could_lose_a_host_can_lose_that, setup, teardown),

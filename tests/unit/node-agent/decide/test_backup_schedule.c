@@ -615,6 +615,21 @@ static void test_the_last_backup_without_lost_blocks_stays(void **state)
     free(shelf);
 }
 
+static void test_a_refused_vm_does_not_block_the_next(void **state)
+{
+    struct world *world = *state;
+    const struct daily_schedule_clock clock = {MIDNIGHT + 2 * DAY_MS, MIDNIGHT + 2 * DAY_MS, MIDNIGHT + DAY_MS};
+    world->now_unix_ms = MIDNIGHT;
+    uint64_t first_id = running_web(world);
+    (void)disk_world_whole(world, "db");
+    assert_done(disk_world_vm(world, "db", (const char *const[]){"db"}, (const uint64_t[]){0}, 1));
+    uint64_t second_id = world->result.result_id;
+    set(world);
+    assert_int_equal(backup_schedule_next(world->state, 1, &clock), first_id);
+    assert_int_equal(backup_schedule_next_after(world->state, 1, first_id, &clock), second_id);
+    assert_int_equal(backup_schedule_next_after(world->state, 1, second_id, &clock), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -627,6 +642,7 @@ int main(void)
         cmocka_unit_test(test_two_clocks_take_no_more_than_two_places),
         cmocka_unit_test(test_a_clock_that_jumps_ends_no_two_days),
         cmocka_unit_test_setup_teardown(test_each_vm_has_its_moment_of_the_night, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_a_refused_vm_does_not_block_the_next, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_what_a_wrong_clock_dated_ahead_does_not_count, world_setup,
                                         world_teardown),
         cmocka_unit_test_setup_teardown(test_what_was_dated_for_today_a_year_ago_does_not_count, world_setup,
