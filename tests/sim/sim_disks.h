@@ -51,6 +51,13 @@ enum mutation {
     MUTATION_CUT_ONE_DISK,
     MUTATION_SOURCE_UNSAVED,
     MUTATION_RESYNC_CACHED,
+    MUTATION_FALLBACK_DROPS, /* from here on, also with bad sectors */
+    MUTATION_KEPT_REMOVED,
+    MUTATION_KEPT_RESYNCS,
+    MUTATION_RESYNC_GOES_ON,
+    MUTATION_ANY_PROOF,
+    MUTATION_MARK_EARLY,
+    MUTATION_MARKER_READS,
     MUTATION_COUNT,
 };
 
@@ -174,13 +181,14 @@ struct counts {
     unsigned starts, migrations, cuts, fills, torn_resyncs, shots, backs, deaths, given_up;
     unsigned replica_moves, refused_callers, intrusions;
     unsigned done, done_of_two, rebuilt, failed, cancelled, undone, verified; /* make-before-break moves */
+    unsigned sectors_repaired, blocks_lost, blocks_proven, blocks_chosen;
 };
 
 struct sim {
     uint64_t seed, random;
     unsigned kind; /* of run */
     enum mutation mutation;
-    bool trace, failed, seeding;
+    bool trace, failed, seeding, spoils;
     unsigned step;
     unsigned rarity; /* of faults */
     struct disk disks[SIM_DISKS];
@@ -192,6 +200,7 @@ struct sim {
     struct word words[WORDS_MAX];
     size_t word_count;
     struct sim_moves *moves;      /* NULL unless `seeding` */
+    struct sim_sectors *sectors;  /* NULL unless `spoils` */
     uint64_t version;             /* last that a guest has written */
     unsigned cut_at[MODEL_HOSTS]; /* step of the last power cut */
     uint64_t vm_id;
@@ -217,6 +226,11 @@ static inline uint64_t id_of(unsigned host)
 static inline bool online(const struct host *host)
 {
     return host->powered && !host->cut;
+}
+
+static inline bool settled(const struct sim *sim, const struct host *host)
+{
+    return host->powered && sim->step < host->lease_until && host->applied >= host->required;
 }
 
 static inline bool device_is_dead(const struct sim *sim, unsigned host)
@@ -258,5 +272,16 @@ void sim_moves_done(struct sim *sim);
 void sim_moves_follow(struct sim *sim);
 void sim_moves_receive(struct sim *sim, unsigned index);
 void sim_moves_step(struct sim *sim, bool calm);
+
+/* ---- sim_disks_sectors.c: these do nothing unless `spoils` ---- */
+
+void sim_sectors_init(struct sim *sim);
+void sim_sectors_done(struct sim *sim);
+/* After each entry that the log has accepted. */
+void sim_sectors_follow(struct sim *sim);
+void sim_sectors_take(struct sim *sim, unsigned d, unsigned index, uint64_t snapshot_id);
+/* The move's source sends a snapshot of disk `d`, or (0) its next version. False: it cannot read a block. */
+bool sim_sectors_send(struct sim *sim, unsigned d, const Drover__ReplicaMoveRecord *move, uint64_t snapshot_id);
+void sim_sectors_step(struct sim *sim, bool calm);
 
 #endif

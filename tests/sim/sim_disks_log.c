@@ -148,7 +148,7 @@ void sim_log_done(struct sim *sim)
     free(sim->log);
 }
 
-/* Each replica as its host and the initial of its state; "r" is reserved, "!" restarted, "x" given up. */
+/* Each replica as its host and the initial of its state; "r" is reserved, "!" restarted, "x" given up, "k" kept. */
 static void trace_entry(const struct sim *sim, const struct apply_result *result)
 {
     const Drover__ClusterState *record = sim->truth->record;
@@ -160,8 +160,9 @@ static void trace_entry(const struct sim *sim, const struct apply_result *result
             const Drover__DiskCopy *copy = disk->copies[i];
             const char *name =
                 protobuf_c_enum_descriptor_get_value(&drover__copy_state__descriptor, (int)copy->state)->name;
-            (void)printf(" %d%c%s%s%s", (int)copy->host_id - 1, name[strlen("COPY_STATE_")], copy->reserved ? "r" : "",
-                         copy->restarted ? "!" : "", copy->given_up ? "x" : "");
+            (void)printf(" %d%c%s%s%s%s", (int)copy->host_id - 1, name[strlen("COPY_STATE_")],
+                         copy->reserved ? "r" : "", copy->restarted ? "!" : "", copy->given_up ? "x" : "",
+                         copy->kept ? "k" : "");
         }
     }
     if (result->error == 0 && record->n_vms > 0) {
@@ -191,6 +192,7 @@ static int commit(struct sim *sim, const uint8_t *data, size_t size)
     }
     if (result.error == 0) {
         sim_moves_follow(sim);
+        sim_sectors_follow(sim);
     }
     return result.error;
 }

@@ -264,7 +264,7 @@ static void check_durable(struct sim *sim, const struct disk *disk, unsigned ind
     for (unsigned i = 0; i < MODEL_BLOCKS; i++) {
         uint64_t kept =
             sim->mutation == MUTATION_NO_FUA ? side->value[i] : side->stable[i]; /* that takes a power cut */
-        if (kept < disk->acknowledged[i]) {
+        if (model_version(kept) < disk->acknowledged[i]) {
             sim_fail(sim,
                      "disk %" PRIu64 " is in sync on host %u, where block %u has version %" PRIu64 ", and %" PRIu64
                      " was acknowledged",
@@ -287,7 +287,7 @@ static void check_replicas(struct sim *sim, const struct disk *disk)
     }
     for (unsigned i = 0; connected == 2 && i < MODEL_BLOCKS; i++) {
         const struct model_side *a = &model->sides[model->a], *b = &model->sides[model->b];
-        if (a->value[i] != b->value[i] && !a->writes[i].waits && !b->writes[i].waits) {
+        if (model_differ(a->value[i], b->value[i]) && !a->writes[i].waits && !b->writes[i].waits) {
             sim_fail(sim,
                      "disk %" PRIu64 " is in sync, and block %u is %" PRIu64 " on host %d and %" PRIu64 " on host %d",
                      disk->id, i, a->value[i], model->a, b->value[i], model->b);
@@ -304,7 +304,7 @@ static void check_switch(struct sim *sim, const struct disk *disk, const Drover_
                  disk->id);
     }
     for (unsigned i = 0; i < MODEL_BLOCKS; i++) {
-        if (!source->behind[i] && source->value[i] != target->stable[i]) {
+        if (!source->behind[i] && model_differ(source->value[i], target->stable[i])) {
             sim_fail(sim,
                      "at the switch, block %u of disk %" PRIu64 " is %" PRIu64 " on the source and %" PRIu64
                      " on the target, and in no bitmap",
@@ -476,7 +476,8 @@ static void report_round(const struct turn *turn)
         const Drover__DiskRecord *record = moved_record(turn, d);
         for (size_t i = 0; record != NULL && i < record->n_snapshots; i++) {
             const Drover__SnapshotCopy *copy = snapshot_copy(record->snapshots[i], id_of(turn->target));
-            if (copy != NULL && copy->reserved && !copy->copied && sim->word_count < WORDS_MAX / 4) {
+            if (copy != NULL && copy->reserved && !copy->copied && sim->word_count < WORDS_MAX / 4 &&
+                sim_sectors_send(sim, d, turn->move, record->snapshots[i]->snapshot_id)) {
                 report(turn, REPLICA_MOVE_NEWS(SNAPSHOT), record->disk_id, record->snapshots[i]->snapshot_id);
             }
         }
@@ -610,7 +611,8 @@ static void step_version(const struct turn *turn, struct disk *disk)
     const struct model_side *source = &disk->model.sides[turn->source];
     if (receiver->phase == RECEIVER_ASKS) {
         ask(turn, versions);
-    } else if (!source->made || (receiver->phase == RECEIVER_DRAINS && (source->wants_link || source->suspended))) {
+    } else if (!source->made || (receiver->phase == RECEIVER_DRAINS && (source->wants_link || source->suspended)) ||
+               (receiver->phase == RECEIVER_TAKES && !sim_sectors_send(sim, receiver->disk, turn->move, 0))) {
         receiver->phase = RECEIVER_IDLE;
     } else if (receiver->phase == RECEIVER_DRAINS) {
         sim->hosts[turn->source].drains_until = sim->step + 2;

@@ -15,6 +15,7 @@
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 #include "consensus/state/record.h"
@@ -357,6 +358,7 @@ static void let_go(struct apply_step *step, Drover__DiskRecord *disk)
                !step_disk_host_is_filled(step, host_id)) {
         return; /* the new replica will be the only one */
     } else if (!in_use && step_disk_goes_on_without(disk, host_id)) {
+        step_disk_copy_edit(disk, host_id)->kept |= step->record->level >= LOST_BLOCKS_LEVEL && replica_move_is_unverified(disk);
         disk->leaving_host_id = 0;
         step_disk_copy_set(step, step_disk_copy_edit(disk, host_id), DROVER__COPY_STATE__COPY_STATE_REMOVING,
                            LEGACY_REPLICA_MOVED);

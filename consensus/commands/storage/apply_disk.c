@@ -387,6 +387,11 @@ static int check_add(struct apply_step *step, const Drover__DiskRecord *disk,
     char name[STEP_NAME_SIZE], why[WHY_SIZE], size[DISK_SIZE_TEXT_SIZE];
     const Drover__DiskCopy *copy = disk_copy(disk, host_id);
     (void)step_host_name(step, host_id, name);
+    if (copy != NULL && copy->kept) {
+        return step_refuse(step, DROVER_EEXISTS, "replica_kept",
+                           "host %s has a kept replica of disk '%s': choose another host, or see 'drover disk show %s'",
+                           name, disk->name, disk->name);
+    }
     if (copy != NULL) {
         bool goes = step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING);
         return step_refuse(step, DROVER_EEXISTS, "replica_exists", "host %s %s disk '%s'%s", name,

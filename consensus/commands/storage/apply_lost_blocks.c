@@ -2,7 +2,6 @@
 /* The hosts' reports of unreadable blocks, and the administrator's decisions about them (lost_blocks.h). */
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/err.h"
 #include "base/lost_sector.h"
@@ -13,7 +12,6 @@
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/apply_disk_vm.h"
 #include "consensus/commands/storage/lost_record.h"
-#include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
@@ -158,7 +156,8 @@ static void drop_source(const Drover__DiskBlocksReport *order, Drover__LostRange
     if (order->source_snapshot_id == order->snapshot_id && lost_blocks_is_clear(range, order->source_host_id)) {
         lost_record_forget_host(range, order->source_host_id);
     } else if (order->source_snapshot_id != 0) {
-        range->source_snapshot_id = 0;
+        range->source_snapshot_id =
+            range->source_snapshot_id != order->source_snapshot_id ? range->source_snapshot_id : 0;
     } else if (range->source_host_id == order->source_host_id) {
         range->source_host_id = 0;
     }
@@ -168,7 +167,8 @@ static int record_check(const struct report *report, const Drover__BlockFinding 
 {
     uint64_t host_id = report->order->host_id;
     Drover__LostRange *range = lost_blocks_find(*report->list, finding->offset, finding->bytes);
-    if (range == NULL || range->index > report->order->seen_index) {
+    if (range == NULL || range->index > report->order->seen_index || finding->offset > range->offset ||
+        finding->offset + finding->bytes < range->offset + range->bytes) {
         return 0;
     }
     lost_record_forget_host(range, host_id);
@@ -259,7 +259,7 @@ int apply_lost_blocks_recover(struct apply_step *step, const Drover__DiskBlocksR
         const Drover__LostBlocks *lost = i < disk->n_snapshots ? disk->snapshots[i]->lost : disk->lost;
         for (size_t k = 0; lost != NULL && k < lost->n_ranges; k++) {
             Drover__LostRange *range = lost->ranges[k];
-            if (range->zeros && !order->zeros) { /* one host may have written them already */
+            if (range->zeros || range->n_clear_host_ids > 0) { /* one host may have its new data already */
                 continue;
             }
             range->source_host_id = host_id;

@@ -18,6 +18,7 @@
 #include "consensus/placement/replica_move_check.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 
@@ -396,7 +397,7 @@ static const char *cut_obstacle(const struct apply_step *step, const struct grou
             return "waiting for a snapshot";
         }
         if (disk->move->failed_cuts > 0 && !disk->move->rebuild && is_up(peer) &&
-            !disk_copy_usable(disk, peer->host_id)) {
+            !disk_copy_usable(disk, peer->host_id) && !lost_blocks_bar_resync(disk, disk_copy(disk, peer->host_id))) {
             return "waiting for the old replica to resync";
         }
     }

@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "consensus/commands/host/host_check.h"
 #include "consensus/commands/storage/disk_check.h"
+#include "consensus/commands/storage/lost_record.h"
 #include "consensus/commands/vm/apply_vm_rollback.h"
 #include "consensus/commands/vm/apply_vm_clock.h"
 #include "consensus/commands/vm/apply_vm_disks.h"
@@ -738,6 +739,7 @@ int apply_snapshot_check_back(struct apply_step *step, const Drover__VmBack *ord
                                STEP_WORDING(step, ROLLBACK_WOULD_LOSE_DATA), vm->spec->name);
         }
         int rv = disk_check_no_task(step, disk);
+        rv = rv != 0 ? rv : lost_record_check_rollback(step, disk);
         if (rv != 0) {
             return rv;
         }

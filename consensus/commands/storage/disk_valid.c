@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/limits.h"
+#include "base/lost_sector.h"
 #include "consensus/commands/storage/apply_snapshot.h"
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/disk_container.h"
@@ -16,6 +17,7 @@
 #include "consensus/state/image/image.h"
 #include "consensus/state/storage/bin.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/record.h"
 
@@ -67,6 +69,9 @@ static bool copies_valid(const Drover__ClusterState *record,
         if (copy->reserved && (!goes || disk->move == NULL)) {
             return BROKEN("a replica of disk '%s' is reserved, but not by a move", disk->name);
         }
+        if (copy->kept && (disk->removing || !(goes || step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_BEHIND)))) {
+            return BROKEN("a replica of disk '%s' is kept, but is in use or deleted", disk->name);
+        }
         if (record_host_position(record, copy->host_id) < 0 || disk_copy(disk, copy->host_id) != copy) {
             return BROKEN("the replicas of disk '%s' are not on different hosts", disk->name);
         }
@@ -81,6 +86,31 @@ static bool copies_valid(const Drover__ClusterState *record,
                ? true
                : BROKEN("disk '%s' has one in-sync replica, and waits for another",
                         disk->name);
+}
+
+static bool ranges_valid(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
+                         const Drover__LostBlocks *lost, uint64_t size_bytes)
+{
+    bool valid = lost == NULL || (lost->n_ranges > 0 && lost->n_ranges <= LOST_BLOCKS_RANGES_MAX);
+    for (size_t i = 0; valid && lost != NULL && i < lost->n_ranges; i++) {
+        const Drover__LostRange *range = lost->ranges[i];
+        const Drover__DiskCopy *source = disk_copy(disk, range->source_host_id);
+        valid = range->bytes != 0 && range->offset < size_bytes && range->bytes <= size_bytes - range->offset &&
+                (range->offset | range->bytes) % LOST_SECTOR_BYTES == 0 && range->index <= record->applied_index &&
+                lost_blocks_find(lost, range->offset, range->bytes) == range &&
+                (range->source_host_id == 0 || (source != NULL && source->kept)) &&
+                range->n_marked_host_ids + range->n_clear_host_ids <= record->n_hosts;
+    }
+    return valid;
+}
+
+static bool lost_valid(const Drover__ClusterState *record, const Drover__DiskRecord *disk, struct error *err)
+{
+    bool valid = ranges_valid(record, disk, disk->lost, disk->size_bytes);
+    for (size_t i = 0; valid && i < disk->n_snapshots; i++) {
+        valid = ranges_valid(record, disk, disk->snapshots[i]->lost, disk->snapshots[i]->size_bytes);
+    }
+    return valid ? true : BROKEN("the lost blocks of disk '%s' have an invalid range or source", disk->name);
 }
 
 /* Whether a task would write data to the disk that a user or a VM has made. */
@@ -125,7 +155,7 @@ static bool one_valid(const Drover__ClusterState *record, size_t at, struct seen
         (open == NULL || !step_disk_copy_is(open, DROVER__COPY_STATE__COPY_STATE_CURRENT))) {
         return BROKEN("the task of disk '%s' has no in-sync replica", disk->name);
     }
-    return copies_valid(record, disk, err) && apply_snapshots_valid(record, disk, err);
+    return copies_valid(record, disk, err) && apply_snapshots_valid(record, disk, err) && lost_valid(record, disk, err);
 }
 
 /* `runs`: by this description. */

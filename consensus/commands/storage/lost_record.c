@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "base/err.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/move_source.h"
@@ -57,6 +58,7 @@ static void absorb_overlaps(Drover__LostBlocks *list, Drover__LostRange *range)
         range->bytes = (old_end > end ? old_end : end) - range->offset;
         range->source_snapshot_id = old->source_snapshot_id == range->source_snapshot_id ? old->source_snapshot_id : 0;
         range->source_host_id = 0;
+        range->unix_ms = old->unix_ms < range->unix_ms ? old->unix_ms : range->unix_ms;
         lost_record_remove(list, old);
     }
 }
@@ -105,6 +107,16 @@ void lost_record_release(struct apply_step *step, Drover__DiskRecord *disk, Drov
     }
 }
 
+int lost_record_check_rollback(struct apply_step *step, const Drover__DiskRecord *disk)
+{
+    const Drover__DiskCopy *kept = lost_blocks_any(disk) ? lost_blocks_kept_replica(disk) : NULL;
+    return kept == NULL ? 0
+                        : step_refuse(step, DROVER_EINUSE, "replica_kept",
+                                      "cannot roll back disk '%s': the kept replica on host '%s' may hold its lost "
+                                      "blocks; recover them or release it first (see 'drover disk show %s')",
+                                      disk->name, step_host_name_of(step, kept->host_id), disk->name);
+}
+
 /* ---- after each command -------------------------------------------------------------- */
 
 static const Drover__LostBlocks *lost_of_origin(const struct apply_step *step, const char *made_from)
@@ -124,6 +136,22 @@ static const Drover__LostBlocks *lost_of_origin(const struct apply_step *step, c
     return NULL;
 }
 
+/* The snapshot may have been taken before the loss, so only a marker in it stands for the same data. */
+static void inherit_new(struct apply_step *step, Drover__DiskSnapshot *snapshot, const Drover__LostBlocks *from)
+{
+    Drover__LostBlocks **list = &snapshot->lost;
+    for (size_t i = 0; i < from->n_ranges; i++) {
+        Drover__LostRange range = *from->ranges[i];
+        range.unmarked_host_id = 0;
+        if (range.index == step->index && range.offset < snapshot->size_bytes &&
+            (*list == NULL || (*list)->n_ranges < LOST_BLOCKS_RANGES_MAX)) {
+            uint64_t left_bytes = snapshot->size_bytes - range.offset; /* the disk may have grown since */
+            range.bytes = range.bytes < left_bytes ? range.bytes : left_bytes;
+            step->no_memory |= lost_record_add(list, &range) != 0;
+        }
+    }
+}
+
 /* Recovery points inherit nothing: once repaired, they would hide that repair from the next comparison. */
 static void inherit(struct apply_step *step, Drover__DiskRecord *disk, const Drover__DiskRecord *before)
 {
@@ -132,10 +160,55 @@ static void inherit(struct apply_step *step, Drover__DiskRecord *disk, const Dro
     }
     for (size_t i = 0; disk->lost != NULL && i < disk->n_snapshots; i++) {
         Drover__DiskSnapshot *snapshot = disk->snapshots[i];
-        if (snapshot_is_taking(snapshot) && snapshot->lost == NULL && !snapshot->standby) {
+        if (!snapshot_is_taking(snapshot) || snapshot->standby) {
+            continue;
+        }
+        if (snapshot->snapshot_id == step->index) {
             lost_record_inherit(step, &snapshot->lost, disk->lost);
+        } else {
+            inherit_new(step, snapshot, disk->lost);
         }
     }
+}
+
+static bool is_current(const Drover__DiskCopy *copy)
+{
+    return copy != NULL && step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_CURRENT);
+}
+
+/* A replica that drops out before its peer has copied a lost block from it may have the only good version. */
+static void keep_dropout(Drover__DiskRecord *disk, const Drover__DiskRecord *before, Drover__DiskCopy *copy)
+{
+    for (size_t i = 0; i < disk->lost->n_ranges; i++) {
+        Drover__LostRange *range = disk->lost->ranges[i];
+        bool elsewhere = range->n_clear_host_ids > (lost_blocks_is_clear(range, copy->host_id) ? 1u : 0u);
+        if (range->zeros || elsewhere || lost_blocks_is_marked(range, copy->host_id)) {
+            continue;
+        }
+        copy->kept = true;
+        if (range->source_host_id == 0 && disk_copy_usable(before, copy->host_id)) {
+            range->source_host_id = copy->host_id;
+        }
+    }
+}
+
+static void keep_dropouts(const struct apply_step *step, Drover__DiskRecord *disk, const Drover__DiskRecord *before)
+{
+    bool rejected = step->command->what_case == DROVER__COMMAND__WHAT_DISK_USE ||
+                    step->command->what_case == DROVER__COMMAND__WHAT_DISK_MEND;
+    for (size_t i = 0; disk->lost != NULL && before != NULL && !rejected && i < disk->n_copies; i++) {
+        Drover__DiskCopy *copy = disk->copies[i];
+        if (is_current(disk_copy(before, copy->host_id)) && !is_current(copy) && strcmp(before->uid, disk->uid) == 0) {
+            keep_dropout(disk, before, copy);
+        }
+    }
+}
+
+/* It has been disconnected since the loss, so it has no marker, and DRBD's bitmap has each later change. */
+static bool is_unaffected(const Drover__DiskCopy *copy, const Drover__LostRange *range)
+{
+    return copy->kept && copy->changed_index <= range->index && copy->changed_unix_ms <= range->unix_ms &&
+           !lost_blocks_diverges(range, copy->host_id);
 }
 
 /* No replica of the volume has a marker there, or is about to get one from a move. */
@@ -150,10 +223,21 @@ static bool is_resolved(const Drover__DiskRecord *disk, const Drover__DiskSnapsh
     }
     for (size_t i = 0; snapshot == NULL && i < disk->n_copies; i++) {
         const Drover__DiskCopy *copy = disk->copies[i];
-        resolved &= lost_blocks_is_clear(range, copy->host_id) || copy->kept ||
+        resolved &= lost_blocks_is_clear(range, copy->host_id) || is_unaffected(copy, range) ||
                     step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING);
     }
     return resolved || disk->removing;
+}
+
+/* The host has the volume, or is creating it from one that it has. */
+static bool is_holder(const Drover__DiskRecord *disk, uint64_t snapshot_id, uint64_t host_id)
+{
+    const Drover__DiskCopy *copy = disk_copy(disk, host_id);
+    if (snapshot_id == 0) {
+        return is_current(copy) || (copy != NULL && disk->made_from[0] != '\0');
+    }
+    const Drover__SnapshotCopy *part = snapshot_copy(snapshot_find(disk, snapshot_id), host_id);
+    return part != NULL && part->state != DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_REMOVING;
 }
 
 static void drop_outdated(const struct apply_step *step, const Drover__DiskRecord *disk, uint64_t snapshot_id,
@@ -161,16 +245,20 @@ static void drop_outdated(const struct apply_step *step, const Drover__DiskRecor
 {
     const Drover__DiskCopy *source = disk_copy(disk, range->source_host_id);
     const Drover__DiskSnapshot *proof = snapshot_find(disk, range->source_snapshot_id);
-    range->source_host_id = source != NULL && source->kept ? range->source_host_id : 0;
     range->source_snapshot_id = proof != NULL && snapshot_is_taken(proof) ? range->source_snapshot_id : 0;
-    if (!lost_blocks_host_has(disk, snapshot_id, range->unmarked_host_id)) {
+    if (!is_holder(disk, snapshot_id, range->unmarked_host_id)) {
         range->unmarked_host_id = 0;
     }
+    bool has_taker = snapshot_id == 0; /* a host does not fetch from itself */
     for (size_t i = 0; i < step->record->n_hosts; i++) {
-        if (!lost_blocks_host_has(disk, snapshot_id, step->record->hosts[i]->host_id)) {
-            lost_record_forget_host(range, step->record->hosts[i]->host_id);
+        uint64_t host_id = step->record->hosts[i]->host_id;
+        if (is_holder(disk, snapshot_id, host_id)) {
+            has_taker |= host_id != range->source_host_id;
+        } else {
+            lost_record_forget_host(range, host_id);
         }
     }
+    range->source_host_id = source != NULL && source->kept && has_taker ? range->source_host_id : 0;
 }
 
 static void follow_volume(const struct apply_step *step, Drover__DiskRecord *disk, Drover__DiskSnapshot *snapshot)
@@ -213,6 +301,7 @@ int lost_record_follow(struct apply_step *step)
         const Drover__DiskRecord *before = disk_find(step->record, disk->disk_id);
         inherit(step, disk, before);
         move_source_keep_disputed(disk);
+        keep_dropouts(step, disk, before);
         for (size_t k = 0; k <= disk->n_snapshots; k++) {
             follow_volume(step, disk, k < disk->n_snapshots ? disk->snapshots[k] : NULL);
         }

@@ -7,8 +7,8 @@
  *          v
  *       recorded --> marked (base/lost_sector.h) --> overwritten, or repaired by each host from a source --> forgotten
  *
- * A kept replica is not removed, and does not reconnect while the disk itself has lost blocks. It is released when the disk has
- * none and has all its replicas again, or by the administrator.
+ * A kept replica is not removed, and does not reconnect while a resync could overwrite such a block. It is released when the
+ * disk has no lost blocks and has all its replicas again, or by the administrator.
  */
 #ifndef DROVER_CONSENSUS_STATE_STORAGE_LOST_BLOCKS_H
 #define DROVER_CONSENSUS_STATE_STORAGE_LOST_BLOCKS_H
@@ -43,11 +43,25 @@ bool lost_blocks_host_has(const Drover__DiskRecord *disk, uint64_t snapshot_id, 
 /* An online host, other than `host_id`, that has the volume, and data at `range` (NULL: anywhere); 0: none. */
 uint64_t lost_blocks_peer(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t snapshot_id,
                           const Drover__LostRange *range, uint64_t host_id);
+/*
+ * Whether the host may now replace the markers with zeros, or from a kept replica. One host does so, after all replicas were
+ * found to have markers, and the others copy its result: replicas must not end up with different data.
+ */
+bool lost_blocks_host_decides(const Drover__DiskRecord *disk, uint64_t snapshot_id, const Drover__LostRange *range,
+                              uint64_t host_id);
 /* From where `host_id` may repair this range of the volume now. */
 struct lost_source lost_blocks_source(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
                                       uint64_t snapshot_id, const Drover__LostRange *range, uint64_t host_id);
 /* A resync could overwrite the only good version of a block in this replica (which may be NULL). */
 bool lost_blocks_bar_resync(const Drover__DiskRecord *disk, const Drover__DiskCopy *copy);
+/* The range gets data that may differ from this host's out-of-date replica. DRBD's bitmap does not record that. */
+bool lost_blocks_diverges(const Drover__LostRange *range, uint64_t host_id);
+/* The same for any range of the disk. */
+bool lost_blocks_need_full_resync(const Drover__DiskRecord *disk, uint64_t host_id);
+/* A lost block of some disk waits for its repair from this snapshot. */
+bool lost_blocks_need_snapshot(const Drover__ClusterState *record, uint64_t snapshot_id);
+/* One of the disk's kept replicas; NULL: none. */
+const Drover__DiskCopy *lost_blocks_kept_replica(const Drover__DiskRecord *disk);
 /* Hosts are checking or repairing the disk's lost blocks, so its replicas may differ for a moment. */
 bool lost_blocks_in_repair(const Drover__ClusterState *record, const Drover__DiskRecord *disk);
 

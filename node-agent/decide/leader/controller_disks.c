@@ -47,7 +47,7 @@ static bool is_gone(struct controller *controller, uint32_t minutes, uint64_t ho
 /* Its host is back, but only the administrator can let it resync. */
 static bool awaits_decision(const struct cluster_state *state, const Drover__DiskRecord *disk, const Drover__DiskCopy *copy)
 {
-    const Drover__HostRecord *host = copy->kept && disk->lost != NULL ? cluster_state_host(state, copy->host_id) : NULL;
+    const Drover__HostRecord *host = lost_blocks_bar_resync(disk, copy) ? cluster_state_host(state, copy->host_id) : NULL;
     return host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_UP &&
            !lost_blocks_in_repair(cluster_state_view(state), disk);
 }
@@ -139,6 +139,20 @@ static bool is_due(struct controller *controller, const struct cluster_state *st
     return true;
 }
 
+/* Whether another disk of the same VM has a replica on the host that is `kept`, or else one that is in its pair. */
+static bool has_sibling_on(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t host_id, bool kept)
+{
+    for (size_t i = 0; (disk->vm_id != 0 || disk->bin_id != 0) && i < record->n_disks; i++) {
+        const Drover__DiskRecord *other = record->disks[i];
+        bool sibling = other != disk && other->vm_id == disk->vm_id && other->bin_id == disk->bin_id;
+        const Drover__DiskCopy *copy = sibling ? disk_copy(other, host_id) : NULL;
+        if (copy != NULL && (kept ? copy->kept : copy->state != DROVER__COPY_STATE__COPY_STATE_REMOVING)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* One without a copy of it, even an old one; best where the VM's other disks are, for it can run only where all are. */
 static uint64_t choose(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
                        const struct need *need)
@@ -152,6 +166,9 @@ static uint64_t choose(const Drover__ClusterState *record, const Drover__DiskRec
     for (unsigned h = 0; h < count; h++) {
         if (disk_copy(disk, host_ids[h]) != NULL || replica_space_check_resync(record, disk, host_ids[h], NULL) != 0) {
             continue;
+        }
+        if (has_sibling_on(record, disk, host_ids[h], true)) {
+            continue; /* that disk could not follow */
         }
         chosen = chosen == 0 ? host_ids[h] : chosen;
         for (size_t i = 0; disk->vm_id != 0 && i < record->n_disks; i++) {
@@ -269,14 +286,13 @@ static bool plan_rebuild(const struct cluster_state *state, const Drover__DiskRe
 }
 
 /*
- * A plain resync cannot pass a bad sector, and detaches its source at each try. Below the level that records such sectors, a
- * failed rebuild may have met one, and the replica that the resync replaces would not be kept.
+ * A plain resync cannot pass a bad sector, and detaches its source at each try. Below the level that records such sectors,
+ * the replica that it replaces would not be kept, so a cluster that has rebuilds uses only those.
  */
 static bool may_meet_bad_sector(const Drover__ClusterState *record, const Drover__DiskRecord *disk, const struct need *need)
 {
     if (record->level < LOST_BLOCKS_LEVEL) {
-        return need->gone_host_id != 0 && disk->move != NULL && disk->move->rebuild &&
-               disk->move->phase == REPLICA_MOVE_PHASE(FAILED);
+        return record->level >= REPLICA_MOVE_LEVEL && need->gone_host_id != 0;
     }
     bool may = disk->lost != NULL && disk->lost->n_ranges >= LOST_BLOCKS_RANGES_MAX;
     for (size_t i = 0; disk->lost != NULL && i < disk->lost->n_ranges; i++) {
@@ -315,6 +331,9 @@ static bool heal(struct controller *controller, const struct cluster_state *stat
     } else {
         due = is_due(controller, state, record->heal_minutes, disk, now_ms, &need);
         place.disk_id = disk->disk_id;
+        /* A replica that awaits a decision leaves its host only together with those of the VM's other disks. */
+        due = due && (need.gone_host_id == 0 || is_gone(controller, record->heal_minutes, need.gone_host_id, now_ms) ||
+                      !has_sibling_on(record, disk, need.gone_host_id, false));
         place.add_host_id = due && !may_meet_bad_sector(record, disk, &need) ? choose(record, disk, &need) : 0;
         place.drop_host_id = need.gone_host_id;
         command.what_case = DROVER__COMMAND__WHAT_DISK_PLACE;

@@ -216,8 +216,8 @@ static bool make_copy(struct look *look)
     if (!look->seen->made) {
         /* Where it was there before, its storage is: making it anew would hide that, unless there is a new one and the
          * other copy has everything. */
-        bool anew = making || (look->view->has_pool && !look->own->kept && is(look->own, DROVER__COPY_STATE__COPY_STATE_BEHIND) &&
-                               is_current(look->other));
+        bool anew = making || (look->view->has_pool && is(look->own, DROVER__COPY_STATE__COPY_STATE_BEHIND) &&
+                               is_current(look->other) && !lost_blocks_bar_resync(look->disk, look->own));
         if (look->view->has_pool && is_current(look->own) && is_current(look->other) && !look->other->restarted &&
             !look->own->restarted && !look->entitled && look->disk->task == NULL && look->view->settled &&
             cluster_state_view(look->state)->level >= 2) {
@@ -485,6 +485,10 @@ static bool join(struct look *look)
     if (fits || (look->view->barred_since_ms != 0 && seen->intruder == NULL)) {
         return false;
     }
+    if (is(look->own, DROVER__COPY_STATE__COPY_STATE_FILLING) && seen->own == DISK_DATA_WHOLE &&
+        seen->link == DISK_LINK_REFUSED && !look->view->settled) {
+        return false; /* the log may have it as the only in-sync replica by now, which must not be marked inconsistent */
+    }
     look->plan->order.two_writers = look->moves;
     look->plan->order.patient = filling;
     look->plan->order.discard = is(look->own, DROVER__COPY_STATE__COPY_STATE_FILLING);
@@ -494,6 +498,9 @@ static bool join(struct look *look)
     unsigned refusals_max = look->disk->pair_index == 0 || look->disk->move != NULL ? REFUSALS_MAX : REFUSALS_PAIRED_MAX;
     look->plan->order.forget = look->plan->order.discard && look->view->refusals >= refusals_max;
     (void)order(look, DISK_ORDER_CONNECT);
+    if (look->plan->order.discard && lost_blocks_need_full_resync(look->disk, look->own->host_id)) {
+        look->plan->order.forget = look->plan->order.checksums = true;
+    }
     keep_addresses(look);
     if (seen->intruder != NULL) {
         turn_away(look);

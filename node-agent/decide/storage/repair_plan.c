@@ -56,10 +56,23 @@ static const Drover__DiskSnapshot *find_proof(const struct repair_volume *volume
     return NULL;
 }
 
+/* No link that exists, or that an order under way sets up, can carry a marker to a kept replica. */
+static bool spares_kept_replicas(const struct repair_volume *volume, const struct disk_seen *seen)
+{
+    const Drover__DiskCopy *other = disk_copy_other(volume->disk, volume->host_id);
+    bool with_peer = other != NULL && !other->kept && seen->pair_index == volume->disk->pair_index;
+    return lost_blocks_kept_replica(volume->disk) == NULL || (seen->link == DISK_LINK_OFF ? !seen->busy : with_peer);
+}
+
+static bool takes_zeros(const struct repair_volume *volume, const Drover__LostRange *range)
+{
+    return range->zeros && lost_blocks_host_decides(volume->disk, volume->snapshot_id, range, volume->host_id);
+}
+
 struct repair_plan repair_plan_make(const struct repair_volume *volume, const struct disk_seen *seen, bool suspect)
 {
     const Drover__DiskRecord *disk = volume->disk;
-    const Drover__DiskCopy *own = disk_copy(disk, volume->host_id), *other = disk_copy_other(disk, volume->host_id);
+    const Drover__DiskCopy *own = disk_copy(disk, volume->host_id);
     bool live = volume->snapshot_id == 0, has = lost_blocks_host_has(disk, volume->snapshot_id, volume->host_id);
     bool resyncs = live && own != NULL && own->state == DROVER__COPY_STATE__COPY_STATE_FILLING;
     if (volume->record->level < LOST_BLOCKS_LEVEL || (!has && !resyncs) || (live && !seen->made)) {
@@ -67,7 +80,7 @@ struct repair_plan repair_plan_make(const struct repair_volume *volume, const st
     }
     struct repair_plan plan = {
         .due = suspect,
-        .may_mark = has && (!live || !lost_blocks_bar_resync(disk, other) || seen->link == DISK_LINK_OFF),
+        .may_mark = has && (!live || spares_kept_replicas(volume, seen)),
         .may_replace = has && (live ? !seen->comparing : !is_recovery_point(volume)),
         .proof = find_proof(volume),
     };
@@ -80,7 +93,7 @@ struct repair_plan repair_plan_make(const struct repair_volume *volume, const st
         plan.source = plan.source.host_id == 0 && plan.may_replace ? source_of(volume, range) : plan.source;
         /* A guest may overwrite a lost block at any time. */
         plan.due |= live || !lost_blocks_is_marked(range, volume->host_id) || plan.source.host_id != 0 ||
-                    (range->zeros && plan.may_replace);
+                    (takes_zeros(volume, range) && plan.may_replace);
     }
     const struct lost_source first = suspect ? source_for_suspects(volume) : (struct lost_source){0};
     plan.source = first.host_id != 0 ? first : plan.source;
@@ -95,8 +108,9 @@ Drover__RepairAction repair_plan_action(const struct repair_volume *volume, cons
         source.snapshot_id == plan->source.snapshot_id) {
         return DROVER__REPAIR_ACTION__REPAIR_ACTION_FETCH;
     }
-    return plan->may_replace && range->zeros && source.host_id == 0 ? DROVER__REPAIR_ACTION__REPAIR_ACTION_ZERO
-                                                                    : DROVER__REPAIR_ACTION__REPAIR_ACTION_CHECK;
+    return plan->may_replace && takes_zeros(volume, range) && source.host_id == 0
+               ? DROVER__REPAIR_ACTION__REPAIR_ACTION_ZERO
+               : DROVER__REPAIR_ACTION__REPAIR_ACTION_CHECK;
 }
 
 /* A cut that fails is undone, and the old replica is then in sync again. */

@@ -3,6 +3,7 @@
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/snapshot.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
 
@@ -302,7 +303,8 @@ static bool drop(const struct look *look, struct snapshot_chore *chore)
             const Drover__DiskSnapshot *snapshot = disk->snapshots[k];
             if (snapshot_is_taken(snapshot) && (found == NULL || snapshot->snapshot_id < found->snapshot_id) &&
                 (snapshot->automatic ? is_over(look, disk, snapshot) || lacks_room(look, snapshot)
-                                     : is_left(look, disk, snapshot))) {
+                                     : is_left(look, disk, snapshot)) &&
+                (lacks_room(look, snapshot) || !lost_blocks_need_snapshot(look->record, snapshot->snapshot_id))) {
                 found = snapshot;
             }
         }

@@ -60,7 +60,7 @@ tests_unit_consensus_commands_test_cluster_state_many_LDADD = $(STATE_TEST_LIBS)
 check_PROGRAMS += tests/unit/consensus/commands/test_cluster_state_memory
 tests_unit_consensus_commands_test_cluster_state_memory_SOURCES = \
 	tests/unit/consensus/commands/test_cluster_state_memory.c tests/unit/support/cluster_scribe.c \
-	tests/unit/support/cluster_scribe.h
+	tests/unit/support/cluster_scribe.h tests/unit/support/scarce_memory.c tests/unit/support/scarce_memory.h
 tests_unit_consensus_commands_test_cluster_state_memory_LDADD = $(STATE_TEST_LIBS)
 tests_unit_consensus_commands_test_cluster_state_memory_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=malloc,--wrap=calloc \
 	-Wl,--wrap=realloc,--wrap=strdup
@@ -155,6 +155,12 @@ tests_unit_consensus_commands_test_disk_snapshots_SOURCES = tests/unit/consensus
 	tests/unit/support/cluster_world.h
 tests_unit_consensus_commands_test_disk_snapshots_LDADD = $(DECIDE_LIBS)
 
+check_PROGRAMS += tests/unit/consensus/commands/test_lost_blocks
+tests_unit_consensus_commands_test_lost_blocks_SOURCES = tests/unit/consensus/commands/test_lost_blocks.c \
+	tests/unit/support/disk_world.c tests/unit/support/disk_world.h tests/unit/support/cluster_world.c \
+	tests/unit/support/cluster_world.h tests/unit/support/scarce_memory.c tests/unit/support/scarce_memory.h
+tests_unit_consensus_commands_test_lost_blocks_LDADD = $(DECIDE_LIBS)
+tests_unit_consensus_commands_test_lost_blocks_LDFLAGS = $(tests_unit_consensus_commands_test_cluster_state_memory_LDFLAGS)
 check_PROGRAMS += tests/unit/consensus/commands/test_replica_move
 tests_unit_consensus_commands_test_replica_move_SOURCES = tests/unit/consensus/commands/test_replica_move.c \
 	tests/unit/support/disk_world.c tests/unit/support/disk_world.h tests/unit/support/cluster_world.c \

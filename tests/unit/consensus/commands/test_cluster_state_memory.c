@@ -14,85 +14,18 @@
 #include "consensus/commands/command.h"
 #include "consensus/state/cluster_state.h"
 #include "tests/unit/support/cluster_scribe.h"
+#include "tests/unit/support/scarce_memory.h"
 #include "tests/unit/support/unit.h"
 
 #include "base/buffer.h"
 #include "base/cleanup.h"
 
 #define COMMAND_COUNT 1500u
-#define NEVER         (-1)
-
-static long allocations_left = NEVER;
-
-static bool fails(void)
-{
-    if (allocations_left == NEVER) {
-        return false;
-    }
-    if (allocations_left == 0) {
-        return true;
-    }
-    allocations_left--;
-    return false;
-}
-
-void *__real_malloc(size_t size);
-void *__real_calloc(size_t count, size_t size);
-void *__real_realloc(void *pointer, size_t size);
-char *__real_strdup(const char *text);
-void *__wrap_malloc(size_t size);
-void *__wrap_calloc(size_t count, size_t size);
-void *__wrap_realloc(void *pointer, size_t size);
-char *__wrap_strdup(const char *text);
-
-void *__wrap_malloc(size_t size)
-{
-    return fails() ? NULL : __real_malloc(size);
-}
-
-void *__wrap_calloc(size_t count, size_t size)
-{
-    return fails() ? NULL : __real_calloc(count, size);
-}
-
-void *__wrap_realloc(void *pointer, size_t size)
-{
-    return fails() ? NULL : __real_realloc(pointer, size);
-}
-
-char *__wrap_strdup(const char *text)
-{
-    return fails() ? NULL : __real_strdup(text);
-}
 
 static void save(const struct cluster_state *state, struct buffer *out)
 {
     out->size = 0;
     assert_int_equal(cluster_state_save(state, out), 0);
-}
-
-/* Returns how many allocations had to fail. */
-static unsigned apply_with_failures(struct cluster_state *state, uint64_t index,
-                                    const struct buffer *command)
-{
-    CLEANUP(buffer_done) struct buffer before = {0};
-    CLEANUP(buffer_done) struct buffer after = {0};
-    save(state, &before);
-    for (unsigned failing = 0;; failing++) {
-        struct apply_result result;
-        allocations_left = (long)failing;
-        int rv = cluster_state_apply(state, index, command->data, command->size, &result);
-        bool went_through = allocations_left != 0 || rv == 0;
-        allocations_left = NEVER;
-        if (went_through) {
-            assert_int_equal(rv, 0);
-            return failing;
-        }
-        assert_int_equal(rv, -ENOMEM);
-        save(state, &after);
-        assert_int_equal(before.size, after.size);
-        assert_memory_equal(before.data, after.data, before.size);
-    }
 }
 
 static void begin(struct cluster_state *state)
@@ -113,7 +46,7 @@ static void begin(struct cluster_state *state)
     command.cluster_init = &init;
     CLEANUP(buffer_done) struct buffer encoded = {0};
     assert_int_equal(command_encode(&command, &encoded), 0);
-    assert_true(apply_with_failures(state, 1, &encoded) > 5);
+    assert_true(scarce_memory_apply(state, 1, &encoded) > 5);
     assert_int_equal(cluster_state_view(state)->version, 1);
 }
 
@@ -148,10 +81,10 @@ static void test_command_without_memory_changes_nothing(void **state_)
         scribe_write(scribe, cluster_state_view(state), 1000 + index * 10);
         encoded.size = 0;
         assert_int_equal(command_encode(&scribe->command, &encoded), 0);
-        failures += apply_with_failures(state, index, &encoded);
+        failures += scarce_memory_apply(state, index, &encoded);
         if (cluster_state_view(state)->n_bin > 0 && index % 2 == 0) {
             encode_bin(cluster_state_view(state), index, &encoded);
-            failures += apply_with_failures(state, ++index, &encoded);
+            failures += scarce_memory_apply(state, ++index, &encoded);
             visits++;
         }
     }
@@ -175,9 +108,9 @@ static void test_snapshot_without_memory_changes_nothing(void **state_)
     int rv = -ENOMEM;
     for (; rv == -ENOMEM; failing++) {
         struct error err = {0};
-        allocations_left = (long)failing;
+        scarce_memory_allow((long)failing);
         rv = cluster_state_load(state, saved.data, saved.size, &err);
-        allocations_left = NEVER;
+        scarce_memory_allow(SCARCE_MEMORY_UNLIMITED);
         save(state, &again);
         assert_int_equal(saved.size, again.size);
         assert_memory_equal(saved.data, again.data, saved.size);

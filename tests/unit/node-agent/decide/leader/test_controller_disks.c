@@ -300,6 +300,43 @@ static void test_each_cut_has_twice_the_time_of_the_one_that_was_undone(void **s
     assert_int_equal(disk_of(f)->move->phase, REPLICA_MOVE_PHASE(FAILED));
 }
 
+/* Host 3 is gone, and the rebuild on host 2 fails. */
+static void fail_rebuild(struct leader_fixture *f)
+{
+    static char reason[] = "a sector is unreadable";
+    Drover__Command command = DROVER__COMMAND__INIT;
+    Drover__ReplicaMoveCancel cancel = DROVER__REPLICA_MOVE_CANCEL__INIT;
+    test_a_lost_copy_is_rebuilt_after_five_minutes((void *[]){f});
+    cancel.disk_id = disk_of(f)->disk_id;
+    cancel.reason = reason;
+    command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE_CANCEL;
+    command.replica_move_cancel = &cancel;
+    apply(f, &command);
+    Drover__DiskGone gone = DROVER__DISK_GONE__INIT;
+    gone.disk_id = cancel.disk_id;
+    gone.host_id = 2;
+    gone.incarnation = run;
+    command.what_case = DROVER__COMMAND__WHAT_DISK_GONE;
+    command.disk_gone = &gone;
+    apply(f, &command);
+    leader_pass(f, 26 * MINUTE_MS, true, false);
+}
+
+static void test_the_resync_after_a_failed_rebuild_keeps_the_absent_replica(void **state)
+{
+    fail_rebuild(*state);
+    assert_int_equal(disk_copy(disk_of(*state), 2)->state, DROVER__COPY_STATE__COPY_STATE_MAKING);
+    assert_true(disk_copy(disk_of(*state), 3)->kept);
+}
+
+static void test_at_level_3_no_resync_replaces_the_absent_replica(void **state)
+{
+    struct leader_fixture *f = *state;
+    ((Drover__ClusterState *)(uintptr_t)cluster_state_view(f->cluster.state))->level = 3;
+    fail_rebuild(f);
+    assert_int_equal(disk_copy(disk_of(f), 3)->state, DROVER__COPY_STATE__COPY_STATE_CURRENT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -308,6 +345,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_at_level_2_a_lost_copy_is_dropped_and_resynced_after_half_an_hour,
                                         leader_setup, leader_teardown),
         cmocka_unit_test_setup_teardown(test_a_copy_on_a_dead_device_is_rebuilt_unless_the_device_returns, leader_setup, leader_teardown),
+        cmocka_unit_test_setup_teardown(test_the_resync_after_a_failed_rebuild_keeps_the_absent_replica, leader_setup,
+                                        leader_teardown),
+        cmocka_unit_test_setup_teardown(test_at_level_3_no_resync_replaces_the_absent_replica, leader_setup,
+                                        leader_teardown),
         cmocka_unit_test_setup_teardown(test_a_locked_copy_is_not_given_up, leader_setup, leader_teardown),
         cmocka_unit_test_setup_teardown(test_a_missing_replica_joins_those_of_the_other_disks_when_their_host_returns,
                                         leader_setup, leader_teardown),
