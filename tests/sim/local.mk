@@ -27,8 +27,9 @@ tests_sim_sim_cluster_LDADD = node-agent/libagent.a consensus/libconsensus.a fen
 dist_check_SCRIPTS += tests/sim/test_replay tests/sim/test_disk_rules tests/sim/test_stall_rules tests/sim/test_late_rules
 EXTRA_DIST += tests/sim/test_replay tests/sim/test_disk_rules tests/sim/test_stall_rules tests/sim/test_late_rules docs/internals/testing.md
 check_PROGRAMS += tests/sim/sim_disks
-tests_sim_sim_disks_SOURCES = tests/sim/sim_disks.c tests/sim/sim_disks.h tests/sim/sim_disks_log.c \
-	tests/sim/sim_disks_moves.c tests/sim/sim_disks_sectors.c tests/sim/disk_model.c tests/sim/disk_model.h
+tests_sim_sim_disks_SOURCES = tests/sim/disks/sim_disks.c tests/sim/disks/sim_disks.h tests/sim/disks/sim_disks_log.c \
+	tests/sim/disks/sim_disks_moves.c tests/sim/disks/sim_disks_sectors.c \
+	tests/sim/disks/disk_model.c tests/sim/disks/disk_model.h
 tests_sim_sim_disks_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS)
 tests_sim_sim_disks_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=record_free
 tests_sim_sim_disks_LDADD = node-agent/libagent.a consensus/libconsensus.a fencing/libfencing.a \

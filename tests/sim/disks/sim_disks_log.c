@@ -14,7 +14,7 @@
 #include "consensus/commands/cluster_state_apply.h"
 #include "consensus/commands/cluster_state_valid.h"
 #include "consensus/state/cluster_state_private.h"
-#include "tests/sim/sim_disks.h"
+#include "tests/sim/disks/sim_disks.h"
 
 #define WITNESS_EVERY 37u /* runs */
 #define SIZE_EVERY    64u /* entries: checking the state's size walks all of it */

@@ -18,7 +18,7 @@
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 #include "node-agent/decide/storage/repair_plan.h"
-#include "tests/sim/sim_disks.h"
+#include "tests/sim/disks/sim_disks.h"
 
 #define BLOCK_BYTES      UINT64_C(4096)
 #define SHOTS_MAX        (LIMIT_DISK_SNAPSHOTS + 1u)

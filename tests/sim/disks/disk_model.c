@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/sim/disk_model.h"
+#include "tests/sim/disks/disk_model.h"
 
 #include <errno.h>
 #include <string.h>

@@ -22,7 +22,7 @@
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 #include "node-agent/decide/leader/controller_private.h"
-#include "tests/sim/sim_disks.h"
+#include "tests/sim/disks/sim_disks.h"
 
 #define LEADER_STEP_MS 1000u /* so a lease is LEASE steps, and a rebuild begins after 300 */
 

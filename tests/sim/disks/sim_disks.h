@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the files of sim_disks share. */
-#ifndef DROVER_TESTS_SIM_SIM_DISKS_H
-#define DROVER_TESTS_SIM_SIM_DISKS_H
+#ifndef DROVER_TESTS_SIM_DISKS_SIM_DISKS_H
+#define DROVER_TESTS_SIM_DISKS_SIM_DISKS_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -10,7 +10,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
 #include "node-agent/decide/storage/snapshot_plan.h"
-#include "tests/sim/disk_model.h"
+#include "tests/sim/disks/disk_model.h"
 
 #define SIM_DISKS 2u  /* of the VM, at most */
 #define LEASE     60u /* in steps */

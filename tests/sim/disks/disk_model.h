@@ -3,8 +3,8 @@
  * A model of what the kernel does for one disk on two hosts (DRBD 8.4, protocol C, fencing
  * resource-and-stonith), with caches that a power cut empties. Blocks hold version numbers.
  */
-#ifndef DROVER_TESTS_SIM_DISK_MODEL_H
-#define DROVER_TESTS_SIM_DISK_MODEL_H
+#ifndef DROVER_TESTS_SIM_DISKS_DISK_MODEL_H
+#define DROVER_TESTS_SIM_DISKS_DISK_MODEL_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -13,7 +13,7 @@
  *   sim_disks --mutate list                         those rules
  */
 /* clang-format on */
-#include "tests/sim/sim_disks.h"
+#include "tests/sim/disks/sim_disks.h"
 
 #include <getopt.h>
 #include <inttypes.h>
