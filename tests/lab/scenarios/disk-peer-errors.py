@@ -26,6 +26,7 @@ def run(s: Scenario) -> None:
         s.say(f"the disk of {peer.name} dies")
         began = time.monotonic()
         dying_disk.die(peer)
+        replica_moves.fill(guest.host, own_disks.disk(s, guest)["uid"], 1)  # only an allocation is certain to reach the first device
         disk = own_disks.wait_copies(s, guest, 60, ("behind", "current"))
         s.check(guest.writer.wait_count(10, 60), "the VM takes no records")
         times = [began, *(at for at in guest.writer.answer_times if at > began)]
