@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A replica move and a verification meet bad sectors, and take them from the in-sync replica. Then a resync meets one whose data no
+"""A replica move and a verification meet bad sectors, and take them from the in-sync replica. A resync meets one whose data no
 other replica has: the out-of-date replica is kept until the administrator releases it, and a write ends the loss."""
 from __future__ import annotations
 
@@ -21,11 +21,6 @@ def repair_from_peer(s: scenario.Scenario, bad: bad_drive.BadDrive) -> None:
     bad.check_replica_has(bad.third, MOVED)
     bad.check_replica_has(bad.host, MOVED)
     s.check(len(bad.events("disk.unreadable")) == 1, f"the repair is not reported once: {bad.events('disk.unreadable')}")
-    bad.spoil(VERIFIED)
-    count = len(bad.events("disk.verified"))
-    s.cluster.ask("disk", "verify", bad_drive.NAME)
-    bad.wait("the replicas are verified", lambda _: len(bad.events("disk.verified")) > count)
-    bad.check_replica_has(bad.host, VERIFIED)
     s.check_safety(not bad.events("disk.blocks_lost"), "a block was lost that the peer had")
 
 
@@ -51,9 +46,23 @@ def lose_in_resync(s: scenario.Scenario, bad: bad_drive.BadDrive) -> None:
     bad.wait_lost()
 
 
+def repair_in_verification(s: scenario.Scenario, bad: bad_drive.BadDrive) -> None:
+    """The bad drive is the peer's now. The whole disk would take an emulated host minutes, so the end is not awaited."""
+    bad.spoil(VERIFIED)
+    count = len(bad.events("disk.verified"))
+    bad.host.run("dmesg -c")
+    s.cluster.ask("disk", "verify", bad_drive.NAME)
+    bad.host.run(f"until dd if={bad.device}-data of=/dev/null bs=1M skip={VERIFIED} count=1 iflag=direct; do sleep 3; done", timeout=120)
+    bad.check_replica_has(bad.host, VERIFIED)
+    bad.host.run("until [ $(dmesg | grep -c 'Verify start sector: 0') -ge 2 ]; do sleep 2; done", timeout=120)
+    s.check_safety(len(bad.events("disk.verified")) == count, "the verification counts although a bad sector has ended it")
+    s.check_safety(len(bad.events("disk.blocks_lost")) == 1, "a block was lost that the peer had")
+
+
 def run(s: scenario.Scenario) -> None:
     bad = bad_drive.BadDrive(s)
     repair_from_peer(s, bad)
     lose_in_resync(s, bad)
+    repair_in_verification(s, bad)
     own_disks.check_copies(s, bad.guest)
     s.check_no_resets(but=(bad.third,))
