@@ -21,9 +21,9 @@ base_libbase_a_SOURCES = \
 	base/recent.c base/recent.h \
 	base/state_table.c base/state_table.h \
 	base/text.c base/text.h \
-	base/lost_scan.c base/lost_scan.h \
-	base/lost_sector.c base/lost_sector.h \
-	base/replicated_device.c base/replicated_device.h \
+	base/replica/lost_scan.c base/replica/lost_scan.h \
+	base/replica/lost_sector.c base/replica/lost_sector.h \
+	base/replica/replicated_device.c base/replica/replicated_device.h \
 	base/write_through.c base/write_through.h \
 	base/formats/disk_label.c base/formats/disk_label.h \
 	base/formats/encoding.c base/formats/encoding.h \

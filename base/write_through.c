@@ -15,7 +15,7 @@
 
 #include "base/check.h"
 #include "base/cleanup.h"
-#include "base/replicated_device.h"
+#include "base/replica/replicated_device.h"
 
 #define MEMORY_ALIGN 4096u
 #define CHUNK_BYTES  65536u /* the least that a thin pool allocates */

@@ -29,7 +29,7 @@ struct write_through {
 
 /*
  * Borrows `fd`, which is open for reading and writing, and switches a block device to direct I/O.
- * -EPERM: base/replicated_device.h refuses the device.
+ * -EPERM: base/replica/replicated_device.h refuses the device.
  */
 int write_through_init(struct write_through *writer, int fd);
 /* The same without system calls, for a block device with direct I/O, or a regular file (`sector_bytes` 0). */

@@ -11,7 +11,7 @@ from importer.write_through import WriteThrough
 
 GRAIN = 64 << 10  # what stays unwritten where all of it is zero
 ZEROS = bytes(GRAIN)
-BLOCK = 4096  # a replicated disk takes only whole blocks (base/replicated_device.h)
+BLOCK = 4096  # a replicated disk takes only whole blocks (base/replica/replicated_device.h)
 
 
 class Target:

@@ -19,7 +19,7 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "base/limits.h"
-#include "base/lost_scan.h"
+#include "base/replica/lost_scan.h"
 
 #define BLOCK        UINT64_C(65536)
 #define THREADS_IDLE 4u

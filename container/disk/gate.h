@@ -44,7 +44,7 @@ int gate_lock(struct gate *gate, bool lock, struct error *err);
 /* Writes pass before this time (CLOCK_BOOTTIME), and wait afterwards. */
 void gate_open_until(struct gate *gate, uint64_t deadline_ns);
 /*
- * Reads of lost sectors (base/lost_sector.h) fail, and e2fsck then overwrites them, which would make the loss final. While
+ * Reads of lost sectors (base/replica/lost_sector.h) fail, and e2fsck then overwrites them, which would make the loss final. While
  * the guard is set, such a write fails the gate with GATE_ERROR_LOST.
  */
 void gate_guard_lost(struct gate *gate, bool guards);

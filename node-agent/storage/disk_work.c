@@ -29,7 +29,7 @@
 #include "node-agent/decide/storage/pool_plan.h"
 #include "node-agent/storage/dead_device.h"
 #include "base/device_map.h"
-#include "base/replicated_device.h"
+#include "base/replica/replicated_device.h"
 #include "base/write_through.h"
 #include "node-agent/storage/discard_limit.h"
 #include "node-agent/storage/disk_pause.h"

@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/lost_sector.h"
+#include "base/replica/lost_sector.h"
 #include "proto/standby.pb-c.h"
 
 #define REPAIR_CHUNK_BYTES_MAX (1u << 20)

@@ -253,7 +253,7 @@ def test_a_damaged_file_system_ends_it_and_is_repaired(directory, root):
 
 
 def lose_first_sector(disk: str, path: str) -> bytes:
-    """Writes and returns the marker of base/lost_sector.h."""
+    """Writes and returns the marker of base/replica/lost_sector.h."""
     offset = 4096 * int(subprocess.run(["debugfs", "-R", f"bmap {path} 0", disk], capture_output=True, check=True).stdout)
     marker = (b"\x9d\x4c\xe1\x07DROVER LOST SECTOR\n\0" + offset.to_bytes(8, "big")) * 16
     with open(disk, "r+b") as file:

@@ -18,7 +18,7 @@
 #include "base/err.h"
 #include "base/file.h"
 #include "base/limits.h"
-#include "base/lost_scan.h"
+#include "base/replica/lost_scan.h"
 #include "base/write_through.h"
 #include "vmm/firmware/flash.h"
 #include "vmm/storage/block_disk.h"

@@ -21,7 +21,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/replicated_device.h"
+#include "base/replica/replicated_device.h"
 #include "vmm/jail/broker.h"
 
 #define LOCK_DIRECTORY      "/run/lock"

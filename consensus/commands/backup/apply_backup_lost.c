@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "consensus/commands/backup/apply_backup_lost.h"
 
-#include "base/lost_sector.h"
+#include "base/replica/lost_sector.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/lost_record.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "base/lost_sector.h"
+#include "base/replica/lost_sector.h"
 #include "consensus/commands/backup/apply_backup_lost.h"
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/host/host_check.h"

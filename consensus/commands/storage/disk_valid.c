@@ -8,7 +8,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/limits.h"
-#include "base/lost_sector.h"
+#include "base/replica/lost_sector.h"
 #include "consensus/commands/storage/apply_snapshot.h"
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/disk_container.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Backups of disks that had lost blocks (base/lost_sector.h). Pure. */
+/* Backups of disks that had lost blocks (base/replica/lost_sector.h). Pure. */
 #ifndef DROVER_CONSENSUS_STATE_BACKUP_BACKUP_LOST_H
 #define DROVER_CONSENSUS_STATE_BACKUP_BACKUP_LOST_H
 

@@ -5,7 +5,7 @@
  *     unreadable, and no in-sync replica has it
  *          |  DiskBlocksReport: the other replicas are kept from here on
  *          v
- *       recorded --> marked (base/lost_sector.h) --> overwritten, or repaired by each host from a source --> forgotten
+ *       recorded --> marked (base/replica/lost_sector.h) --> overwritten, or repaired by each host from a source --> forgotten
  *
  * A kept replica is not removed, and does not reconnect while a resync could overwrite such a block. It is released when the
  * disk has no lost blocks and has all its replicas again, or by the administrator.

@@ -14,7 +14,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
-#include "base/replicated_device.h"
+#include "base/replica/replicated_device.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks of the rules for writers of replicated disks (base/replicated_device.h), and pools with 4096-byte sectors."""
+"""Checks of the rules for writers of replicated disks (base/replica/replicated_device.h), and pools with 4096-byte sectors."""
 from __future__ import annotations
 
 import re

@@ -13,7 +13,7 @@
 #include "backup/chunks.h"
 #include "backup/verify/overlay.h"
 #include "base/err.h"
-#include "base/lost_sector.h"
+#include "base/replica/lost_sector.h"
 
 #define PAGE 4096
 

@@ -9,7 +9,7 @@
 #include <sys/sysmacros.h>
 
 #include "base/err.h"
-#include "base/replicated_device.h"
+#include "base/replica/replicated_device.h"
 
 #define NO (-EPERM)
 

@@ -16,7 +16,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/replicated_device.h"
+#include "base/replica/replicated_device.h"
 #include "vmm/storage/block_disk.h"
 #include "vmm/storage/storage_chain.h"
 #include "vmm/storage/daemon/storage_folder.h"

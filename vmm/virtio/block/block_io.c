@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "base/lost_scan.h"
+#include "base/replica/lost_scan.h"
 #include "vmm/host/event_loop.h"
 #include "vmm/vm.h"
 

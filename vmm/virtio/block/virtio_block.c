@@ -16,7 +16,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/limits.h"
-#include "base/replicated_device.h"
+#include "base/replica/replicated_device.h"
 #include "vmm/host/event_loop.h"
 #include "vmm/virtio/block/block_front.h"
 #include "vmm/virtio/block/block_io.h"

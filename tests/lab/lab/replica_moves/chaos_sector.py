@@ -34,7 +34,7 @@ def find_block(path: str, data: bytes) -> int | None:
 
 
 def is_marker(sector: bytes, offset: int) -> bool:
-    """See base/lost_sector.h."""
+    """See base/replica/lost_sector.h."""
     return sector == (sector[:24] + offset.to_bytes(8, "big")) * 16
 
 

@@ -11,7 +11,7 @@
 
 #include "base/buffer.h"
 #include "base/err.h"
-#include "base/lost_sector.h"
+#include "base/replica/lost_sector.h"
 #include "tests/unit/vmm/devices/ahci_driver.h"
 #include "vmm/bus/bus.h"
 #include "vmm/bus/pci.h"

@@ -10,7 +10,7 @@
 #include "base/buffer.h"
 #include "base/cleanup.h"
 #include "base/err.h"
-#include "base/lost_sector.h"
+#include "base/replica/lost_sector.h"
 #include "vmm/firmware/vars_store.h"
 #include "vmm/tpm/tpm_store.h"
 

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/lost_sector.h"
+#include "base/replica/lost_sector.h"
 #include "tests/unit/vmm/virtio/block_driver.h"
 #include "vmm/virtio/block/block_changes.h"
 #include "vmm/virtio/block/block_io.h"

@@ -10,8 +10,8 @@
  *
  * The offset is the sector's own on its disk, so a guest's file that contains a marker stays readable.
  */
-#ifndef DROVER_BASE_LOST_SECTOR_H
-#define DROVER_BASE_LOST_SECTOR_H
+#ifndef DROVER_BASE_REPLICA_LOST_SECTOR_H
+#define DROVER_BASE_REPLICA_LOST_SECTOR_H
 
 #include <stdbool.h>
 #include <stdint.h>

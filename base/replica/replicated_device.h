@@ -8,8 +8,8 @@
  *
  * A device is recognised by its number, so its path does not matter.
  */
-#ifndef DROVER_BASE_REPLICATED_DEVICE_H
-#define DROVER_BASE_REPLICATED_DEVICE_H
+#ifndef DROVER_BASE_REPLICA_REPLICATED_DEVICE_H
+#define DROVER_BASE_REPLICA_REPLICATED_DEVICE_H
 
 #include <sys/types.h>
 

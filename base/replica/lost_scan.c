@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "base/lost_scan.h"
+#include "base/replica/lost_scan.h"
 
 #include <sys/uio.h>
 
-#include "base/lost_sector.h"
+#include "base/replica/lost_sector.h"
 
 uint64_t lost_scan(const void *data, size_t size, uint64_t offset)
 {

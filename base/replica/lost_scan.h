@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the markers of lost sectors (base/lost_sector.h) in data that was read from a disk. */
-#ifndef DROVER_BASE_LOST_SCAN_H
-#define DROVER_BASE_LOST_SCAN_H
+/* Finds the markers of lost sectors (base/replica/lost_sector.h) in data that was read from a disk. */
+#ifndef DROVER_BASE_REPLICA_LOST_SCAN_H
+#define DROVER_BASE_REPLICA_LOST_SCAN_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "base/replicated_device.h"
+#include "base/replica/replicated_device.h"
 
 #include <dirent.h>
 #include <errno.h>

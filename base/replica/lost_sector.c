@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "base/lost_sector.h"
+#include "base/replica/lost_sector.h"
 
 #include <endian.h>
 #include <string.h>
