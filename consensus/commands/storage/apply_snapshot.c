@@ -13,7 +13,6 @@
 #include "base/limits.h"
 #include "consensus/commands/host/host_check.h"
 #include "consensus/commands/storage/disk_check.h"
-#include "consensus/commands/storage/lost_record.h"
 #include "consensus/commands/vm/apply_vm_rollback.h"
 #include "consensus/commands/vm/apply_vm_clock.h"
 #include "consensus/commands/vm/apply_vm_disks.h"
@@ -23,6 +22,7 @@
 #include "consensus/commands/vm/vm_hardware.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/snapshot.h"
 
@@ -720,6 +720,17 @@ int apply_snapshot_renew(struct apply_step *step, Drover__VmSpec *spec, uint64_t
     return rv;
 }
 
+/* A rollback removes all replicas, so it is refused while one is kept for a lost block. */
+static int check_none_kept(struct apply_step *step, const Drover__DiskRecord *disk)
+{
+    const Drover__DiskCopy *kept = lost_blocks_any(disk) ? lost_blocks_kept_replica(disk) : NULL;
+    return kept == NULL ? 0
+                        : step_refuse(step, DROVER_EINUSE, "replica_kept",
+                                      "cannot roll back disk '%s': the kept replica on host '%s' may hold its lost "
+                                      "blocks; recover them or release it first (see 'drover disk show %s')",
+                                      disk->name, step_host_name_of(step, kept->host_id), disk->name);
+}
+
 /* Nothing of it is changed before all of it can be. */
 int apply_snapshot_check_back(struct apply_step *step, const Drover__VmBack *order, const Drover__VmRecord *vm,
                               bool kept)
@@ -739,7 +750,7 @@ int apply_snapshot_check_back(struct apply_step *step, const Drover__VmBack *ord
                                STEP_WORDING(step, ROLLBACK_WOULD_LOSE_DATA), vm->spec->name);
         }
         int rv = disk_check_no_task(step, disk);
-        rv = rv != 0 ? rv : lost_record_check_rollback(step, disk);
+        rv = rv != 0 ? rv : check_none_kept(step, disk);
         if (rv != 0) {
             return rv;
         }

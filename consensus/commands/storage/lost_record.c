@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "base/err.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/move_source.h"
@@ -105,16 +104,6 @@ void lost_record_release(struct apply_step *step, Drover__DiskRecord *disk, Drov
         disk->move->phase == REPLICA_MOVE_PHASE(DONE) && disk->move->old_host_id == copy->host_id) {
         step_disk_leave_snapshots(step, disk, copy->host_id, disk->move->to_host_id);
     }
-}
-
-int lost_record_check_rollback(struct apply_step *step, const Drover__DiskRecord *disk)
-{
-    const Drover__DiskCopy *kept = lost_blocks_any(disk) ? lost_blocks_kept_replica(disk) : NULL;
-    return kept == NULL ? 0
-                        : step_refuse(step, DROVER_EINUSE, "replica_kept",
-                                      "cannot roll back disk '%s': the kept replica on host '%s' may hold its lost "
-                                      "blocks; recover them or release it first (see 'drover disk show %s')",
-                                      disk->name, step_host_name_of(step, kept->host_id), disk->name);
 }
 
 /* ---- after each command -------------------------------------------------------------- */

@@ -21,8 +21,6 @@ void lost_record_remove(Drover__LostBlocks *list, Drover__LostRange *range);
 /* Drops what the host has found in this range. */
 void lost_record_forget_host(Drover__LostRange *range, uint64_t host_id);
 void lost_record_release(struct apply_step *step, Drover__DiskRecord *disk, Drover__DiskCopy *copy);
-/* A rollback removes all replicas, so it is refused while one is kept for a lost block. */
-int lost_record_check_rollback(struct apply_step *step, const Drover__DiskRecord *disk);
 /* After each command. -ENOMEM */
 int lost_record_follow(struct apply_step *step);
 
