@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* When the watchdog's keeper may feed: docs/internals/timing.md, "Why a host that is called dead
- * does not run its VMs". */
+/*
+ * When the watchdog's keeper may feed: docs/internals/timing.md, "Why a fenced host
+ * cannot run VMs".
+ *
+ * A new lease triggers a feed immediately. A lease that would expire within feed_lead_ms + feed_ms is discarded. If
+ * the daemon stalls before that feed while VMMs thaw, the worst case in docs/internals/timing.md applies.
+ */
 #include "fencing/keeper_policy.h"
 
 #include "base/check.h"

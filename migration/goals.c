@@ -1,5 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The source's measurements, and what follows from the plan but for rounds. */
+/*
+ * The source's measurements, and what follows from the plan but for rounds.
+ *
+ * Before it sends memory, the source measures the following for 15 ms, or for 120 ms if the user gave limits. It uses
+ * the typical value of each (base/recent.h).
+ * - Dirty rate: a working-set curve (dirty_rate.h), to which each round adds a point.
+ * - Stop and save: each vCPU is stopped and saved in turn, for well under 1 ms.
+ * - Link speed: a probe of 0.5 MiB; up to 16 MiB and 0.6 s with explicit limits or before a refusal. It is
+ *   unavailable with RDMA or older targets.
+ * - Load time: the target receives a state-sized message and loads its initial state, six times.
+ *
+ * A rehearsal repeats the measurement of stopping and saving. If the round trip is at most 1 ms and nothing is
+ * throttled, a final rehearsal yields predicted_downtime_ms. If fixed costs exceed half the limit, the source
+ * rehearses after each round and keeps the lower result.
+ */
 #include "migration/goals.h"
 
 #include <inttypes.h>

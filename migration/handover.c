@@ -3,6 +3,9 @@
  * The source's handover: the guest stands from here to the target's first entry, so
  * nothing here may take longer than it must. Up to the go everything can be undone; from
  * right before it, nothing.
+ *
+ * downtime_ms sums durations local to each host, and takes GO's latency as half the shorter of the last two round
+ * trips.
  */
 #include <errno.h>
 

@@ -1,4 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A migration target can also add devices (since_epoch), which it announces after loading the state. A removed device
+ * is hidden from the bus, but answers until its driver releases it, because Linux waits forever for an unresponsive
+ * device.
+ */
 #include "vmm/plug.h"
 
 #include <errno.h>

@@ -1,5 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One VM from its making to its end; what devices may ask of it. */
+/*
+ * One VM from its making to its end; what devices may ask of it.
+ *
+ * vm->lock protects holds and vCPU counts, and is never held across a device call. The bus reference-counts ranges,
+ * so a BAR can move while other vCPUs run.
+ *
+ * Each device has a lock, which can be held indefinitely during a post-copy page fault. The main and migration
+ * threads therefore never touch guest memory or wait for a device lock while the guest runs or stops. They use
+ * separate locks (vhost_lock, input_lock, balloon_numbers.c), the I/O loop, or trylock.
+ */
 #include "vmm/vm.h"
 
 #include <errno.h>

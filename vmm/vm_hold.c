@@ -3,6 +3,9 @@
  * Holds: why the guest stands still. Any thread sets and clears them; what follows is
  * main's (vm_phase.c). vCPUs need nobody to stop: they look at holds and deadline before
  * each entry, and their own timers put them out of the guest.
+ *
+ * vm_hold_set() kicks the vCPUs from any thread. The main thread calls each device's io_stop(), and moves from
+ * STOPPING to STOPPED once all vCPUs are parked and all I/O has drained.
  */
 #include <errno.h>
 

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The lease's deadline: until then the guest may run, and its devices may write. */
+/*
+ * The lease's deadline: until then the guest may run, and its devices may write.
+ *
+ * The state is FREEZING from the deadline, and FROZEN once the VM has stopped. A later deadline thaws the VM, and an
+ * earlier one is ignored. The deadline 0 freezes the VM immediately.
+ */
 #include "vmm/vm_lease.h"
 
 #include "base/clock.h"

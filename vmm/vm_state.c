@@ -3,6 +3,12 @@
  * Save and load of the whole state but memory, as VmDeviceState: a section for the clock,
  * each vCPU, the interrupt controllers, the PIT, the PCI host, and each device in the
  * order of its creation.
+ *
+ * In a migration, the vCPU threads save and load their states in parallel (vm_vcpu_job.h). The TSC of vCPU 0 is loaded
+ * first, because KVM aligns the others with it.
+ *
+ * State is encoded field by field, except for the XSAVE area, APIC page and PCI configuration space. It includes
+ * KVM's listed MSRs, the MTRRs, and the boot-time CPUID and feature MSRs, which survive resets.
  */
 #include <errno.h>
 #include <inttypes.h>

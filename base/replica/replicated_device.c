@@ -1,4 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Who may write to which layer of a replicated disk:
+ * - VM disks on any bus, UEFI variables and containers: the top device.
+ * - TPM state, image copies, restores and droverd: also DRBD's device.
+ * - qemu-storage-daemon: none. qemu-img writes through an NBD server (image_sink.h).
+ *
+ * All other layers are refused, as are devices stacked on them. The importer follows the same rules in Python, on the
+ * top device. Replica moves and DR sites write to volumes that DRBD does not use yet.
+ */
 #include "base/replica/replicated_device.h"
 
 #include <dirent.h>

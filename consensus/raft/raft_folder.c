@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The log must reach the entry count, term and vote in the file "mark". That file is written asynchronously, and can
+ * be 30 s old after a power failure.
+ */
 #include "consensus/raft/raft_folder.h"
 
 #include <dirent.h>

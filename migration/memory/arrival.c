@@ -1,5 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Memory that arrives. */
+/*
+ * Memory that arrives.
+ *
+ * - The target overwrites pages that became zero, and discards only whole huge pages.
+ * - Each page has a CRC-32C. A running guest can change a page after its checksum, so a mismatch only marks the page
+ *   as suspect until a good copy arrives. The migration fails if a page is still suspect at STATE, or if a mismatch
+ *   occurs while the guest is paused.
+ * - The target verifies 256 KiB at a time while the data is in cache, and allocates in batches. Huge pages for whole
+ *   extents are slower on nested hosts.
+ */
 #include "migration/memory/arrival.h"
 
 #include <errno.h>

@@ -1,5 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which pages must still be sent, and the sending of them. */
+/*
+ * Which pages must still be sent, and the sending of them.
+ *
+ * - Zero pages are neither sent nor allocated, and untouched or ballooned memory is not read. The source queries
+ *   which pages are resident at the start, and again after the guest returns memory.
+ * - Dirty bits are cleared shortly before their pages are read, for 8 to 128 MiB at once, because each call
+ *   interrupts all vCPUs.
+ * - A long first round polls the dirty log at doubling intervals, and defers pages that were rewritten.
+ */
 #include "migration/memory/pages.h"
 
 #include <assert.h>

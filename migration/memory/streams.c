@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The source's data streams. */
+/*
+ * The source's data streams.
+ *
+ * In a round, each stream takes the extents that no other stream has claimed.
+ *
+ * A round ends only when all streams have finished it, so an old copy of a page never overtakes a new one.
+ */
 #include "migration/memory/streams.h"
 
 #include <errno.h>

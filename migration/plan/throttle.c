@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who writes most, and the throttle of those. */
+/*
+ * Who writes most, and the throttle of those.
+ *
+ * Each vCPU runs alone for 4 ms. Fault counters would see nothing under Intel's page-modification logging.
+ */
 #include "migration/plan/throttle.h"
 
 #include <unistd.h>

@@ -2,6 +2,8 @@
 /*
  * The source's link in post-copy when it was lost: a new one by itself or by order, over
  * which the target says what it lacks; and the order to end.
+ *
+ * The target's reply to RESUME also replaces a lost DONE, and rules out a reclaim of the guest.
  */
 #include "migration/postcopy/postcopy_source_internal.h"
 

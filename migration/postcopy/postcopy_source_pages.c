@@ -2,6 +2,10 @@
 /*
  * What the source of a post-copy still has to send: what the target asks for with what
  * lies beside it, and the rest block by block.
+ *
+ * All pages use the control stream. The source first sends a requested page with its neighbours: 64 KiB, or what the
+ * link carries in 1 ms. It then sends the pages that follow, and then the rest. Data in flight is limited to a round
+ * trip plus 20 ms, at most 1 MiB (64 pages for older targets).
  */
 #include "migration/postcopy/postcopy_source_internal.h"
 

@@ -8,6 +8,18 @@
  * opened it. A VMM in its jail has another network and other credentials. So identifiers
  * are made before, and moved to channels that are opened after the change of user, as the
  * devices are.
+ *
+ * Each stream is an rdma_cm queue pair that carries the same protocol in credit-limited messages of up to 32 KiB. The
+ * libraries are loaded only with --rdma.
+ *
+ * - Extents go by RDMA WRITE between guest memories, followed by their frame (flag placed) for verification. A write
+ *   with immediate data ends a round.
+ * - The control stream is an additional connection. It pins memory on both hosts ahead of the data streams, up to 64
+ *   MiB per registration. While memory is pinned, the balloon waits.
+ * - Sparse extents, and all pages sent during the downtime, are copied over the streams.
+ * - Some devices cannot revoke write access. The target therefore destroys the data streams' queue pairs before
+ *   READY, and gives the control stream its own protection domain.
+ * - Memory is unpinned in the background, so a failed handover resumes the guest immediately.
  */
 #include "migration/transport/transport_rdma.h"
 

@@ -2,6 +2,10 @@
 /*
  * TCP as a transport. Sockets never block: every wait is a poll() on the socket and the
  * cancel descriptor. The kernel's keepalive and user timeout notice a peer without power.
+ *
+ * On the loopback, the send buffer is 128 KiB. Data then stays in cache, which saves a third of the CPU time. A
+ * buffer of 32 KiB would stall on delayed ACKs. Threads never busy-poll, because yielding on a busy host costs a time
+ * slice.
  */
 #include <errno.h>
 #include <linux/tcp.h> /* its tcp_info is longer than the one in netinet/tcp.h */

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The two directions of a link. */
+/*
+ * The two directions of a link.
+ *
+ * The pages of a 2 MiB extent follow their frame, and are copied directly from and into guest memory.
+ */
 #include "migration/wire/stream.h"
 
 #include <assert.h>

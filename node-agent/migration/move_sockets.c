@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* See move_sockets.h. */
+/*
+ * See move_sockets.h.
+ *
+ * One side can use kTLS while the other uses a relay. droverd probes for kTLS at startup, and uses relays until the
+ * probe ends. There is no TLS close_notify, because the protocol detects truncation.
+ */
 #include "node-agent/migration/move_sockets.h"
 
 #include <errno.h>

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Encrypted connections for moves: the opening words. Who encrypts then: move_sockets.c. */
+/*
+ * Encrypted connections for moves: the opening words. Who encrypts then: move_sockets.c.
+ *
+ * The target agent checks membership first, then the VM, epoch and stream in MoveOpen. One time limit covers this
+ * whole setup, and only a few connections can be in it at once.
+ */
 #include "node-agent/migration/moves.h"
 
 #include <errno.h>

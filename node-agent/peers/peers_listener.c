@@ -1,5 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The listener of the peer port: which connections are accepted, and how many in one iteration of the loop. */
+/*
+ * The listener of the peer port: which connections are accepted, and how many in one iteration of the loop.
+ *
+ * The limits on unauthenticated traffic at the cluster port:
+ * - Accept: 16 connections per loop iteration.
+ * - Connection slots: 16 per member address (recorded or last seen). Other sources share 32 slots evenly; an IPv6 /64
+ *   is one source.
+ * - TLS handshake: one thread serves members. A second serves all other sources, with at most a quarter of a CPU.
+ * - First message: 4 KiB, within peer_idle_ms.
+ * - Join: the 256-bit token is checked locally before anything is parsed, signed or logged. Every host gives the same
+ *   refusal.
+ * - UDP path probes (two addresses): 64 messages of 72 bytes per address and heartbeat; replies must echo a nonce.
+ * - UDP discovery: open only while a host is missing; 16 messages per second, used only as address hints.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,4 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * If a wrong host has connected, this host logs its address, disconnects it, and records the real peer as out of
+ * date. It then connects to the wrong host with a wrong secret, which ends that host's attempts, and fully resyncs
+ * the real peer.
+ */
 #include "node-agent/storage/drbd_peer.h"
 
 #include <arpa/inet.h>

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The DSDT: host bridge, COM1, clock, generation ID, the motherboard's own resources, S5. */
+/*
+ * The DSDT: host bridge, COM1, clock, generation ID, the motherboard's own resources, S5.
+ *
+ * _EJ0 hides a device immediately. It exists only with --hyperv, because Windows needs it but Linux would rename its
+ * NICs.
+ */
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>

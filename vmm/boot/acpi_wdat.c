@@ -6,6 +6,9 @@
  *   header:  36 length (4) | 40 PCI segment (2), bus, device, function | 48 period, ms (4) | 52 most counts (4) |
  *            56 least counts (4) | 60 flags | 64 number of entries (4)
  *   entry:    0 action | 1 instruction | 4 register (12) | 16 value (4) | 20 mask (4)
+ *
+ * The watchdog uses WDAT, which Windows and all Debian 6.1 and 6.12 kernels support. Windows and some cloud kernels
+ * lack i6300esb and iTCO_wdt.
  */
 #include "base/buffer.h"
 #include "base/clock.h"

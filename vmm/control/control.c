@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Clients, frames, replies and events of the control socket. */
+/*
+ * Clients, frames, replies and events of the control socket.
+ *
+ * - Subscribers get an event per change, and every 500 ms during a migration, unless they stop reading.
+ * - The process lingers 200 ms after the VM ends. A failed cluster VM lingers until quit.
+ */
 #include "vmm/control/control.h"
 
 #include <errno.h>

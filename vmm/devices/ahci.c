@@ -1,6 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The AHCI controller: its making, its global registers, its interrupt (AHCI 1.3.1
- * section 3.1). */
+/*
+ * The AHCI controller: its making, its global registers, its interrupt (AHCI 1.3.1
+ * section 3.1).
+ *
+ * vCPUs touch only registers, and the I/O loop serves commands. A command in flight at a save stays in PxCI and
+ * restarts after the load.
+ *
+ * See ahci_disk.c for SATA disks, ahci_io.c for CD-ROM reads, and ahci_disc.c for disc changes.
+ */
 #include "vmm/devices/ahci.h"
 
 #include <errno.h>

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The display as a PCI function: ports, BARs, the framebuffer's place, saved state. */
+/*
+ * The display as a PCI function: ports, BARs, the framebuffer's place, saved state.
+ *
+ * The framebuffer's BAR aliases guest RAM in a separate KVM slot, whose dirty log is merged with that of the RAM.
+ */
 #include "vmm/display/display.h"
 
 #include <errno.h>

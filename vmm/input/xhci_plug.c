@@ -6,6 +6,9 @@
  *
  *     connect -> hello -> device on its port -> transfers -> disconnect, or the stream ends: the port is empty
  *     VM stops -> PAUSE ... PAUSED -> saved -> RESUME, over this stream or, where the guest arrives, over another
+ *
+ * A migration first pauses the device. Pending replies migrate with the guest, and later data waits until the target
+ * presents the token of that pause.
  */
 #include <errno.h>
 #include <stdio.h>

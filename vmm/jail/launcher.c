@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The root process beside a jailed VMM. */
+/*
+ * The root process beside a jailed VMM.
+ *
+ * The VMM is PID 1 of its namespace, and cannot kill itself with a signal. To abort, it exits with status 134, and
+ * the launcher raises SIGABRT.
+ */
 #include "vmm/jail/launcher.h"
 
 #include <errno.h>

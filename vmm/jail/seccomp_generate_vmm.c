@@ -1,5 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Filters of the VMM's threads: nothing but what is listed. docs/internals/jail.md explains the restricted calls. */
+/*
+ * Filters of the VMM's threads: nothing but what is listed. See also docs/internals/jail.md.
+ *
+ * Besides I/O on existing descriptors, waiting and listed ioctls, the filters allow mainly these calls, to the roles
+ * in parentheses:
+ * - mmap, mprotect, munmap, mremap, madvise, brk (all): never with PROT_EXEC.
+ * - tgkill (all): only within the process.
+ * - accept4, recvmsg, sendto, sendmsg, setsockopt, shutdown (main, io, move): on passed sockets, without
+ *   MSG_FASTOPEN.
+ * - io_uring_enter (main, io): on existing rings, which are restricted to read, write, sync and allocate.
+ * - io_setup, io_submit, io_getevents, io_destroy (all): for write-through without a ring.
+ * - clone (main, move): only for threads; clone3 returns ENOSYS.
+ * - mbind (main, move): for a NUMA preference, without moving pages.
+ *
+ * open, stat, access, readlink and unlink return ENOENT, because libraries try them.
+ */
 #include "vmm/jail/seccomp_generate.h"
 
 #include <errno.h>

@@ -3,6 +3,8 @@
  * vCPU threads. The loop only dispatches, by a table of exit reasons. Before each entry
  * it asks vm_may_enter(); a signal (a kick, or the vCPU's own deadline timer) sets
  * immediate_exit, so that no entry is missed.
+ *
+ * Each vCPU thread starts with an empty KVM_RUN, which keeps KVM's first-run setup out of the migration downtime.
  */
 #include <errno.h>
 #include <linux/kvm.h>

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Memory of the host: memfd, huge pages, anonymous. */
+/*
+ * Memory of the host: memfd, huge pages, anonymous.
+ *
+ * Anonymous memory instead of a memfd doubles a migration's CPU time on nested hosts. shmem_enabled is "advise",
+ * because "always" slows startup.
+ */
 #include "vmm/memory/ram_backing.h"
 
 #include <errno.h>

@@ -3,6 +3,10 @@
  * Memory that is not there yet. The userfaultfd also serves the kernel's own accesses
  * (KVM, vhost, io_uring), which is why it is opened before the jail; other processes' it
  * can't: who has shared the memory rules post-copy out.
+ *
+ * Before Linux 6.4, khugepaged fills a memfd's holes with zeros. Post-copy and on-demand snapshot restores therefore
+ * disable huge pages first, and count a page as absent only if the file has a hole there. Afterwards, background
+ * threads restore the huge pages (ram_collapse.h).
  */
 #include "vmm/migration/migrate_missing.h"
 

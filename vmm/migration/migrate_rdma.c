@@ -1,5 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* RDMA of a VM, or why it has none. */
+/*
+ * RDMA of a VM, or why it has none.
+ *
+ * With --rdma, a VMM enters the jail in these steps (transport_rdma.c explains why):
+ * - As root, it creates 64 connection identifiers in the host's network.
+ * - It enters the jail's network and becomes the VM's user, briefly still seeing the host's files.
+ * - It opens /dev/infiniband/rdma_cm and the uverbs devices, and moves the identifiers to the new descriptor.
+ * - A child process that is still root empties the VMM's root directory.
+ */
 #include "vmm/migration/migrate_rdma.h"
 
 #include <errno.h>

@@ -1,5 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The folder of a snapshot: names, and the order in which they come and go. */
+/*
+ * The folder of a snapshot: names, and the order in which they come and go.
+ *
+ * - manifest: version, machine, checksums and disks.
+ * - memory: sparse guest memory.
+ * - pages: a CRC-32C per page, 0 for a hole.
+ * - state: the device state.
+ * - INCOMPLETE: exists until all other files are durable.
+ */
 #include "vmm/migration/snapshot_folder.h"
 
 #include <errno.h>

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Disk files and block devices of the host. */
+/*
+ * Disk files and block devices of the host.
+ *
+ * If a migration's handover fails, the source locks the disk again. Source and target can be on one host.
+ */
 #include "vmm/storage/block_disk.h"
 
 #include <errno.h>

@@ -1,5 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Life of a virtio device: status, features, notifications, stopping and going on. */
+/*
+ * Life of a virtio device: status, features, notifications, stopping and going on.
+ *
+ * An ioeventfd wakes the I/O loop, which handles a bounded batch per device without allocating, and signals
+ * completion by MSI-X or, from machine version 3, INTx.
+ *
+ * Rings are copied once, then checked for loops, chains over 1024, index jumps, out-of-range buffers, misordered
+ * descriptors and nested indirect tables. A violation sets NEEDS_RESET, is logged (eight times at most), and stops
+ * the device. A reset completes only after pending requests, which may still write guest memory. Disabling bus
+ * mastering also resets the device, which kexec relies on.
+ *
+ * io_stop takes effect immediately, and io_drained reports when the kernel has no requests left. After the lease
+ * deadline, a device submits nothing and rechecks every 10 ms. Submissions are at most 4 MiB, so draining is short.
+ * Unsubmitted and rate-limited requests are part of the saved state, and restart after it is loaded. A saved state is
+ * validated in full before use, and refused if it has I/O in flight.
+ */
 #include "vmm/virtio/virtio.h"
 
 #include <assert.h>

@@ -5,6 +5,10 @@
  * again at any time, without asking, and finds zeros. So nothing needs to be known of
  * single pages, and nothing of them is saved: a page that was given back is a hole in the
  * guest's memory, which a move does not send.
+ *
+ * The device accepts reports on queue 4, which the specification names, and on queue 3, which drivers use.
+ *
+ * Ballooned pages count as dirty zero pages.
  */
 #include "vmm/virtio/virtio_balloon.h"
 

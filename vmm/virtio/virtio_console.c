@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The virtio-console device (virtio 1.2, 5.3). Each port has a queue to the guest and one from it: 0 and 1 the
- * console's, 4 and 5 the agent's; 2 and 3 are for what is said of the ports. */
+/*
+ * The virtio-console device (virtio 1.2, 5.3). Each port has a queue to the guest and one from it: 0 and 1 the
+ * console's, 4 and 5 the agent's; 2 and 3 are for what is said of the ports.
+ *
+ * Contrary to virtio 1.2, the device responds before DRIVER_OK, because FreeBSD would hang.
+ */
 #include "vmm/virtio/virtio_console.h"
 
 #include <errno.h>

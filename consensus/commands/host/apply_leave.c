@@ -4,6 +4,10 @@
  * nothing of it runs any more it says so itself (HostLeft), which is a proof like others:
  * nobody has to wait until its lease and its watchdog are over. Its next boot, or a new
  * run of its agent after that word, ends its leave, unless a UPS holds it.
+ *
+ * A host sends HostLeft after its last VMM has exited and its disks are closed. An open disk would wait forever for
+ * peers that disconnect. HostLeft is refused if the host owns an HA VM, takes part in a migration, or has cancelled
+ * its shutdown. The host gets no lease until it reports up again.
  */
 #include "consensus/commands/host/apply_leave.h"
 

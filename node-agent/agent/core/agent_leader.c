@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A witness that is elected transfers leadership. The previous leader may have stepped down on purpose, so the
+ * witness chooses it only after it has requested a lease again.
+ */
 #include "consensus/commands/cluster_state_apply.h"
 #include "consensus/raft/raft_node.h"
 #include "consensus/raft/raft_private.h"

@@ -1,4 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A host gives up its vote in these steps:
+ * - It commits HostLeft, so its own log shows that other hosts may have newer entries. If it is the leader, it
+ *   transfers leadership.
+ * - The leader demotes it to a non-voting follower, and tells it once the demotion is committed.
+ * - "drover node shutdown" returns, and the host powers off.
+ * - When it is back and has caught up, the leader promotes it. Only then does it count as up.
+ */
 #include "node-agent/decide/cluster/votes.h"
 
 #include <stddef.h>

@@ -2,6 +2,8 @@
 /*
  * Disks and network cards that a VM's description has got while the VM runs: its guest gets them at once where that can be, else with
  * its next migration. Those that the description has lost, the guest loses.
+ *
+ * A replicated disk is attached only after its record names this VM (given_epoch).
  */
 #include <string.h>
 

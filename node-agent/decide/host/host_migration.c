@@ -13,6 +13,15 @@
  * target: the VMM has the guest, or had it: MigrationDone.
  *         The VMM is gone, and said that it never got it (or nobody could send): BY_TARGET.
  *         The VMM is gone, and nobody knows: BY_TARGET_UNSURE; the source decides.
+ *
+ * - The source sends its VMM the migrate command once. If the command is lost, the target aborts after two lease
+ *   durations (10 s).
+ * - An agent run that did not see the migration begin never sends that command. It aborts the migration once the VMM
+ *   has answered two cancel commands and reports no migration.
+ * - A waiting target VMM is stopped with ControlQuit.unless_arrived, because the guest may have arrived since the
+ *   VMM's last report.
+ * - A guest that fails at its first entry after GO counts as having run.
+ * - Commands and reports carry the target's epoch, because two migrations can use the same address.
  */
 #include <string.h>
 

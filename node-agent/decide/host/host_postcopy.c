@@ -11,6 +11,8 @@
  *                                                       -> MigrationComplete
  *            gives the guest up once its memory is lost for good: the VM then starts as
  *            one that crashed
+ *
+ * The owner ends such a VMM as STOPPED, because FAILED could let the source run the guest.
  */
 #include <string.h>
 

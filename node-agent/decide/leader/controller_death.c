@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The leader's judgement of silent hosts: suspect, unprovable, dead. */
+/*
+ * The leader's judgement of silent hosts: suspect, unprovable, dead.
+ *
+ * A host gets no lease while its HostDead is in flight. That ends when Raft answers, or when the state shows the host
+ * as dead or with a new agent run.
+ */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * DRBD's bitmap is not used as proof that a replica has a lost block's data, because a read error sets its bit and a
+ * rebuild clears it. A released replica that resyncs keeps the blocks that the bitmap shows as unchanged, and these
+ * repair its peer.
+ */
 #include "node-agent/decide/storage/repair_plan.h"
 
 #include "consensus/state/record.h"

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* From root to a jailed program, in the order in which the rights for each step go. */
+/*
+ * From root to a jailed program, in the order in which the rights for each step go.
+ *
+ * The daemon needs CAP_DAC_OVERRIDE to open and reopen images by path, because it cannot receive descriptors: it has
+ * neither add-fd nor getfd (QEMU 7.2, 10.0). Drover also does not change file owners.
+ */
 #include "vmm/storage/daemon/storage_jail.h"
 
 #include <errno.h>

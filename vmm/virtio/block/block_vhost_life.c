@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Begin and end of a disk behind a storage daemon, and its way through a move. */
+/*
+ * Begin and end of a disk behind a storage daemon, and its way through a move.
+ *
+ * In a migration, the source closes the image, and the target opens it and checks its size before READY. On failure
+ * the source reopens it.
+ */
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
