@@ -1,9 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * A rebuild has no in-sync peer, so its cut starts a new bitmap generation. DRBD pauses the guest while it clears a
- * bitmap. A disk above 64 GiB that is in use therefore keeps its older bits, unless they cover over a quarter of it.
- * The resync compares those blocks by checksum.
- */
 #include "node-agent/storage/drbd_control.h"
 
 #include <arpa/inet.h>
