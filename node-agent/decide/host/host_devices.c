@@ -53,10 +53,14 @@ static struct awaited find_awaited(const Drover__VmRecord *record, uint64_t turn
 }
 
 /* A disk of the cluster's is written only where the record says that it is: elsewhere nobody would know which copy counts. */
-static bool may_give(const struct host_core *core, const Drover__VmRecord *record, const Drover__DiskSpec *spec)
+static bool may_give(const struct host_core *core, const struct host_vmm *vmm, const Drover__VmRecord *record,
+                     const Drover__DiskSpec *spec)
 {
     const Drover__DiskRecord *disk =
         spec->disk_id != 0 && core->state != NULL ? disk_find(cluster_state_view(core->state), spec->disk_id) : NULL;
+    if (disk != NULL && disk->lost != NULL && !vmm->status->fails_lost_sectors) {
+        return false; /* an older VMM would pass the markers to its guest */
+    }
     return (spec->disk_id == 0 || (disk != NULL && disk->given_epoch == record->epoch)) && host_disks_open(core, record);
 }
 
@@ -153,7 +157,7 @@ static void give(struct host_core *core, struct host_vm *vm, struct host_vmm *vm
         add.place = place;
         vmm->added_slots |= slot_bit(place);
         HOST_ORDER(core, vm, vmm, add_nic, ADD_NIC, &add, now_ms);
-    } else if (may_give(core, record, device->disk)) {
+    } else if (may_give(core, vmm, record, device->disk)) {
         Drover__ControlAddDisk add = DROVER__CONTROL_ADD_DISK__INIT;
         add.disk = device->disk;
         vmm->added_slots |= slot_bit(place);

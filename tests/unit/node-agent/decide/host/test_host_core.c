@@ -6,10 +6,13 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "consensus/state/cluster_state_private.h"
+#include "consensus/state/record.h"
 #include "proto/machine.h"
 #include "tests/unit/node-agent/decide/host/host_fixture.h"
 #include "tests/unit/support/unit.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 /* ---- nothing before the cluster knows, a lease is held and applied, and the scan is
@@ -643,9 +646,9 @@ static void test_a_vm_whose_disks_are_lost_here_is_left_to_another_host(void **s
     assert_non_null(strstr(f->reason, "storage"));
 }
 
-static void test_a_new_disk_is_ordered_until_the_vmm_has_it_and_told_then(void **state)
+/* A VM that has just started, and whose guest lacks its disk. */
+static uint64_t awaits_disk(struct host_fixture *f)
 {
-    struct host_fixture *f = *state;
     uint64_t vm = small_cluster_vm(&f->cluster);
     Drover__DiskSpec disk = DROVER__DISK_SPEC__INIT;
     Drover__DiskSpec *disks[] = {&disk};
@@ -667,6 +670,13 @@ static void test_a_new_disk_is_ordered_until_the_vmm_has_it_and_told_then(void *
     says_place(f, vm, "00:01.0");
     assert_orders(f, DROVER__CONTROL_REQUEST__ORDER_ADD_DISK, 0); /* it has not run yet */
     small_cluster_started(&f->cluster, vm);
+    return vm;
+}
+
+static void test_a_new_disk_is_ordered_until_the_vmm_has_it_and_told_then(void **state)
+{
+    struct host_fixture *f = *state;
+    uint64_t vm = awaits_disk(f);
     proposal_ends(f, 0);
     says_place(f, vm, "00:01.0");
     assert_orders(f, DROVER__CONTROL_REQUEST__ORDER_ADD_DISK, 1);
@@ -782,6 +792,29 @@ static void test_lease_is_renewed_early_when_asked(void **state)
     assert_int_equal(f->lease_ns, f->deadline_ns); /* its VMM knows */
 }
 
+static void test_an_older_vmm_gets_no_disk_with_lost_blocks(void **state)
+{
+    struct host_fixture *f = *state;
+    Drover__VmStatus status = DROVER__VM_STATUS__INIT;
+    Drover__LostBlocks lost = DROVER__LOST_BLOCKS__INIT;
+    Drover__DiskRecord disk = DROVER__DISK_RECORD__INIT;
+    status.vm_id = disk.vm_id = awaits_disk(f);
+    status.epoch = disk.given_epoch = 1;
+    status.run_state = DROVER__VM_RUN_STATE__VM_RUN_RUNNING;
+    Drover__ClusterState *record = f->cluster.state->record;
+    disk.disk_id = record->vms[0]->spec->disks[0]->disk_id = 1;
+    disk.lost = &lost;
+    record->disks = realloc(record->disks, sizeof(Drover__DiskRecord *));
+    record->disks[record->n_disks++] = record_copy(&disk);
+    proposal_ends(f, 0);
+    for (unsigned current = 0; current < 2; current++) {
+        status.fails_lost_sectors = current != 0;
+        host_core_vmm_status(f->core, &status, f->now_ms);
+        tick(f);
+        assert_orders(f, DROVER__CONTROL_REQUEST__ORDER_ADD_DISK, current);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -819,6 +852,7 @@ int main(void)
         HOST_TEST(test_guests_are_measured_once_when_their_host_begins_to_drain),
         HOST_TEST(test_draining_host_gives_up_what_it_can_not_start),
         HOST_TEST(test_guest_that_powers_off_by_itself_stays_off),
+        HOST_TEST(test_an_older_vmm_gets_no_disk_with_lost_blocks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
