@@ -101,7 +101,7 @@ void disk_protection_while_moved(const json_t *disk, char ret_text[DISK_PROTECTI
         (void)snprintf(ret_text, DISK_PROTECTION_TEXT_SIZE,
                        json_is_true(json_object_get(disk, "make_before_break"))
                            ? "Disk %s stays redundant while %s are copied: about %" PRIu64 " min at 1 Gbit/s."
-                           : "Disk %s has one replica until %s are resynced: about %" PRIu64 " min at 1 Gbit/s.",
+                           : "Disk %s is not redundant until %s are resynced: about %" PRIu64 " min at 1 Gbit/s.",
                        cli_text(disk, "name"), cli_size(bytes, size), bytes / LINK_BYTES_PER_S / 60 + 1);
     }
 }

@@ -7,7 +7,8 @@ import { askRecoverBlocks, askRelease, keptHosts } from './lost_blocks.js';
 const others = (disk) => state.nodes.filter((node) => !node.witness && node.state === 'up' && !disk.copies.some((copy) => copy.host === node.name));
 
 const askMoveCopy = (disk, read) => question({
-    title: `Move a replica of ${disk.name}`, does: 'Move replica', text: 'The new replica is synchronized first. The VM keeps running.',
+    title: `Move a replica of ${disk.name}`, does: 'Move replica',
+    text: `${disk.make_before_break ? 'The new replica is synchronized first.' : 'The disk is not redundant until the new replica is in sync.'} The VM keeps running.`,
     cmd: (form) => `drover disk move ${disk.name} --from ${form.get('from')} --to ${form.get('to')}`,
     fields: () => html`<div class="pair"><div class="field"><label for="from">From</label><select id="from" name="from">${disk.copies.map((copy) => html`<option>${copy.host}</option>`)}</select></div>
         <div class="field"><label for="to">To</label><select id="to" name="to">${others(disk).map((node) => html`<option>${node.name}</option>`)}</select></div></div>`,

@@ -77,7 +77,7 @@ static void test_what_disks_lose_is_said(void **state)
     disk_protection_without_host(disks, "n3", text);
     assert_string_equal(text, "");
     disk_protection_while_moved(json_array_get(disks, 0), text);
-    assert_string_equal(text, "Disk web has one replica until 40G are resynced: about 7 min at 1 Gbit/s.");
+    assert_string_equal(text, "Disk web is not redundant until 40G are resynced: about 7 min at 1 Gbit/s.");
     assert_int_equal(json_object_set_new(json_array_get(disks, 0), "make_before_break", json_true()), 0);
     disk_protection_while_moved(json_array_get(disks, 0), text);
     assert_string_equal(text, "Disk web stays redundant while 40G are copied: about 7 min at 1 Gbit/s.");
