@@ -26,6 +26,7 @@
 #include "consensus/state/storage/bin.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/lost_blocks.h"
 
 #define DEVICE_SIZE (sizeof(DISK_DEVICE_PREFIX) + 64)
 #define FORMAT_RAW  "raw"
@@ -589,6 +590,15 @@ static bool joins_anew(const struct apply_step *step, const Drover__HostRecord *
 int apply_disk_vm_check_removal(struct apply_step *step, const Drover__HostRecord *host)
 {
     bool dead = host->state == DROVER__HOST_STATE__HOST_STATE_DEAD;
+    for (size_t i = 0; i < step->record->n_disks && !may_lose(step, host); i++) {
+        const Drover__DiskRecord *disk = step->record->disks[i];
+        if (lost_blocks_need_host(disk, host->host_id)) {
+            return step_refuse(step, DROVER_EEXISTS, "replica_kept",
+                               "the replica on host '%s' may hold lost blocks of disk '%s': recover them first, or "
+                               "run 'drover disk release-replica %s %s'",
+                               host->name, disk->name, disk->name, host->name);
+        }
+    }
     if (joins_anew(step, host)) {
         return 0;
     }

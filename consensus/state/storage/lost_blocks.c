@@ -191,6 +191,12 @@ bool lost_blocks_need_snapshot(const Drover__ClusterState *record, uint64_t snap
     return false;
 }
 
+bool lost_blocks_need_host(const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    const Drover__DiskCopy *copy = disk_copy(disk, host_id);
+    return copy != NULL && copy->kept && lost_blocks_any(disk);
+}
+
 const Drover__DiskCopy *lost_blocks_kept_replica(const Drover__DiskRecord *disk)
 {
     for (size_t i = 0; i < disk->n_copies; i++) {

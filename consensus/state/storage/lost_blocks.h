@@ -60,6 +60,8 @@ bool lost_blocks_diverges(const Drover__LostRange *range, uint64_t host_id);
 bool lost_blocks_need_full_resync(const Drover__DiskRecord *disk, uint64_t host_id);
 /* A lost block of some disk waits for its repair from this snapshot. */
 bool lost_blocks_need_snapshot(const Drover__ClusterState *record, uint64_t snapshot_id);
+/* The disk has lost blocks, and this host's replica is kept. */
+bool lost_blocks_need_host(const Drover__DiskRecord *disk, uint64_t host_id);
 /* One of the disk's kept replicas; NULL: none. */
 const Drover__DiskCopy *lost_blocks_kept_replica(const Drover__DiskRecord *disk);
 /* Hosts are checking or repairing the disk's lost blocks, so its replicas may differ for a moment. */

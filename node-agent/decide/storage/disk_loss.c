@@ -2,6 +2,7 @@
 #include "node-agent/decide/storage/disk_loss.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/lost_blocks.h"
 
 #include "base/err.h"
 
@@ -28,6 +29,12 @@ int disk_loss_check(const struct cluster_state *state, const Drover__DiskRecord 
                     struct error *err)
 {
     const Drover__DiskCopy *other = disk_copy_other(disk, host_id);
+    if (lost_blocks_need_host(disk, host_id)) {
+        return error_set(err, DROVER_EWRONGSTATE,
+                         "the replica there may hold lost blocks of disk '%s': reconnect the device, or run 'drover "
+                         "disk release-replica %s %s'",
+                         disk->name, disk->name, cluster_state_host(state, host_id)->name);
+    }
     if (!disk_copy_usable(disk, host_id) || (other != NULL && disk_copy_usable(disk, other->host_id))) {
         return 0;
     }

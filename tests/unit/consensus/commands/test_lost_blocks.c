@@ -16,6 +16,7 @@
 #include "consensus/commands/command.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/lost_blocks.h"
+#include "node-agent/decide/storage/disk_loss.h"
 #include "node-agent/decide/storage/disk_plan.h"
 #include "node-agent/decide/storage/repair_plan.h"
 #include "tests/unit/support/disk_world.h"
@@ -488,6 +489,41 @@ static void test_a_rollback_spares_a_kept_replica_and_gets_the_losses_of_its_sna
 
 #define WORLD_TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
 
+static void test_a_kept_replicas_host_and_device_stay_until_its_release(void **state)
+{
+    struct world *world = lose(with_hosts(state, 3));
+    struct error err = {0};
+    assert_refused(world_host_remove(world, 2), DROVER_EEXISTS);
+    assert_non_null(strstr(world->result.text, "drover disk release-replica web"));
+    assert_int_equal(disk_loss_allowed(world->state, 2, &err), DROVER_EWRONGSTATE);
+    assert_non_null(strstr(err.text, "drover disk release-replica web"));
+    assert_done(release(world, 2));
+    assert_done(disk_loss_allowed(world->state, 2, &err));
+    assert_done(world_host_remove(world, 2));
+}
+
+static void test_lose_disks_discards_a_kept_replica(void **state)
+{
+    struct world *world = lose(with_hosts(state, 3));
+    Drover__HostRemove order = DROVER__HOST_REMOVE__INIT;
+    order.host_id = 2;
+    assert_done(world_host_dead(world, 2, DROVER__PROOF_KIND__PROOF_OPERATOR));
+    assert_refused(world_host_remove(world, 2), DROVER_EEXISTS);
+    order.lose_disks = true;
+    assert_done(APPLY(world, HOST_REMOVE, &order));
+    assert_non_null(range_of(world, 0));
+}
+
+static void test_without_lost_blocks_a_kept_replica_delays_no_replacement(void **state)
+{
+    struct world *world = with_hosts(state, 3);
+    struct error err = {0};
+    assert_done(disk_world_place(world, WEB, 3, 2));
+    assert_true(is_kept(world, 2));
+    assert_done(disk_loss_allowed(world->state, 2, &err));
+    assert_done(world_host_remove(world, 2));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -509,6 +545,9 @@ int main(void)
         WORLD_TEST(test_a_snapshot_inherits_each_loss_until_it_is_taken),
         WORLD_TEST(test_a_clone_inherits_the_losses_of_its_snapshot),
         WORLD_TEST(test_a_rollback_spares_a_kept_replica_and_gets_the_losses_of_its_snapshot),
+        WORLD_TEST(test_a_kept_replicas_host_and_device_stay_until_its_release),
+        WORLD_TEST(test_lose_disks_discards_a_kept_replica),
+        WORLD_TEST(test_without_lost_blocks_a_kept_replica_delays_no_replacement),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
