@@ -50,6 +50,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/standby/apply_standby_report.c \
 	consensus/commands/standby/apply_standby_start.c consensus/commands/standby/apply_standby_start.h \
 	consensus/commands/standby/recovery_point.c consensus/commands/standby/recovery_point.h \
+	consensus/commands/standby/recovery_point_lost.c consensus/commands/standby/recovery_point_lost.h \
 	consensus/commands/step/step.c consensus/commands/step/step.h \
 	consensus/commands/step/step_backup.c consensus/commands/step/step_backup.h \
 	consensus/commands/step/step_bin.c consensus/commands/step/step_bin.h \

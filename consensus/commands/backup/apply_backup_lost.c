@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "consensus/commands/backup/apply_backup_lost.h"
 
-#include "base/replica/lost_sector.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/lost_record.h"
@@ -9,24 +8,6 @@
 #include "consensus/state/backup/backup_lost.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/lost_blocks.h"
-
-/* Each new range begins as `blank`, without the sources and findings of its origin. */
-static void merge(struct apply_step *step, Drover__LostBlocks **list, const Drover__LostBlocks *from,
-                  const Drover__LostRange *blank, uint64_t size_bytes)
-{
-    for (size_t i = 0; from != NULL && i < from->n_ranges; i++) {
-        Drover__LostRange range = *blank;
-        range.offset = from->ranges[i]->offset;
-        range.bytes = from->ranges[i]->bytes;
-        if (range.bytes == 0 || range.offset >= size_bytes || (range.offset | range.bytes) % LOST_SECTOR_BYTES != 0) {
-            continue; /* a backup's record may come from its target */
-        }
-        range.bytes = range.bytes < size_bytes - range.offset ? range.bytes : size_bytes - range.offset;
-        if (*list == NULL || ((*list)->n_ranges < LOST_BLOCKS_RANGES_MAX && !backup_lost_covers(*list, &range))) {
-            step->no_memory |= lost_record_add(list, &range) != 0;
-        }
-    }
-}
 
 /* NULL: it is a path, or was deleted. */
 static const Drover__DiskRecord *origin_of(const struct apply_step *step, const Drover__BackupRecord *backup,
@@ -39,12 +20,12 @@ static const Drover__DiskRecord *origin_of(const struct apply_step *step, const 
 
 void apply_backup_lost_collect(struct apply_step *step, Drover__BackupRecord *backup)
 {
-    static const Drover__LostRange blank = DROVER__LOST_RANGE__INIT;
+    static const struct lost_merge merge = {.size_bytes = UINT64_MAX, .ranges_max = LOST_BLOCKS_RANGES_MAX};
     uint64_t snapshot_id = backup_reads_disks(backup->spec) ? 0 : backup->backup_id;
     for (size_t i = 0; i < backup->n_disks; i++) {
         const Drover__DiskRecord *disk = origin_of(step, backup, backup->disks[i]);
-        merge(step, &backup->disks[i]->lost, disk != NULL ? lost_blocks_of(disk, snapshot_id) : NULL, &blank,
-              UINT64_MAX);
+        lost_record_merge(step, &backup->disks[i]->lost, disk != NULL ? lost_blocks_of(disk, snapshot_id) : NULL,
+                          &merge);
     }
 }
 
@@ -84,9 +65,7 @@ void apply_backup_lost_restore(struct apply_step *step, Drover__DiskRecord *disk
         disk->backup != NULL ? backup_find(step->record, disk->backup->backup_id) : NULL;
     const Drover__BackupDisk *saved = backup != NULL ? backup_disk(backup, disk->backup->place) : NULL;
     if (saved != NULL && step->record->level >= LOST_BLOCKS_LEVEL) {
-        Drover__LostRange blank = DROVER__LOST_RANGE__INIT;
-        blank.index = step->index;
-        blank.unix_ms = backup->unix_ms;
-        merge(step, &disk->lost, saved->lost, &blank, disk->size_bytes);
+        const struct lost_merge merge = {disk->size_bytes, LOST_BLOCKS_RANGES_MAX, step->index, backup->unix_ms};
+        lost_record_merge(step, &disk->lost, saved->lost, &merge);
     }
 }

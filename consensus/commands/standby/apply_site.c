@@ -11,6 +11,7 @@
 #include "consensus/commands/auth/apply_secrets.h"
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/migration/apply_postcopy.h"
+#include "consensus/commands/standby/recovery_point_lost.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/record.h"
@@ -153,7 +154,9 @@ static int clean_offer(struct apply_step *step, Drover__Standby *standby, Drover
     if (rv == 0 && strcmp(offer->id, news->has) != 0) {
         rv = error_refuse(&err, DROVER_EBADINPUT, "recovery_point_not_newest", LEGACY_STANDBY_OFFER_NOT_NEWEST);
     }
-    if (rv != 0 && rv != -ENOMEM) {
+    if (rv == 0) {
+        recovery_point_lost_accept(step, standby, offer);
+    } else if (rv != -ENOMEM) {
         record_free(TAKE(news->offer));
         step_set_text(step, &standby->problem, err.text);
     }

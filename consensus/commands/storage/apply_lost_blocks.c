@@ -163,6 +163,16 @@ static void drop_source(const Drover__DiskBlocksReport *order, Drover__LostRange
     }
 }
 
+/* A stopped VM would otherwise get no recovery point that has the repair. */
+static void outdate_recovery_points(Drover__DiskRecord *disk)
+{
+    for (size_t i = 0; i < disk->n_snapshots; i++) {
+        if (disk->snapshots[i]->standby) {
+            disk->snapshots[i]->still_epoch = 0;
+        }
+    }
+}
+
 static int record_check(const struct report *report, const Drover__BlockFinding *finding)
 {
     uint64_t host_id = report->order->host_id;
@@ -170,6 +180,9 @@ static int record_check(const struct report *report, const Drover__BlockFinding 
     if (range == NULL || range->index > report->order->seen_index || finding->offset > range->offset ||
         finding->offset + finding->bytes < range->offset + range->bytes) {
         return 0;
+    }
+    if (finding->kind == FINDING(CLEAR) && report->order->snapshot_id == 0 && !lost_blocks_is_clear(range, host_id)) {
+        outdate_recovery_points(report->disk);
     }
     lost_record_forget_host(range, host_id);
     range->unmarked_host_id = range->unmarked_host_id == host_id ? 0 : range->unmarked_host_id;

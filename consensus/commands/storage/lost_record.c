@@ -6,9 +6,12 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "base/replica/lost_sector.h"
+#include "consensus/commands/standby/recovery_point_lost.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/move_source.h"
+#include "consensus/state/backup/backup_lost.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/lost_blocks.h"
@@ -81,6 +84,44 @@ int lost_record_add(Drover__LostBlocks **list, Drover__LostRange *range)
     return 0;
 }
 
+static void extend_to_nearest(const Drover__LostBlocks *list, Drover__LostRange *range)
+{
+    uint64_t offset = range->offset, end = offset + range->bytes, least_growth = UINT64_MAX;
+    for (size_t i = 0; i < list->n_ranges; i++) {
+        const Drover__LostRange *old = list->ranges[i];
+        uint64_t first = old->offset < offset ? old->offset : offset;
+        uint64_t bytes = (old->offset + old->bytes > end ? old->offset + old->bytes : end) - first;
+        if (bytes - old->bytes < least_growth) {
+            least_growth = bytes - old->bytes;
+            range->offset = first;
+            range->bytes = bytes;
+        }
+    }
+}
+
+void lost_record_merge(struct apply_step *step, Drover__LostBlocks **list, const Drover__LostBlocks *from,
+                       const struct lost_merge *merge)
+{
+    uint64_t size_bytes = merge->size_bytes - merge->size_bytes % LOST_SECTOR_BYTES;
+    for (size_t i = 0; from != NULL && i < from->n_ranges; i++) {
+        Drover__LostRange range = DROVER__LOST_RANGE__INIT;
+        range.offset = from->ranges[i]->offset;
+        range.bytes = from->ranges[i]->bytes;
+        range.index = merge->index;
+        range.unix_ms = merge->unix_ms;
+        if (range.bytes == 0 || range.offset >= size_bytes || (range.offset | range.bytes) % LOST_SECTOR_BYTES != 0) {
+            continue;
+        }
+        range.bytes = range.bytes < size_bytes - range.offset ? range.bytes : size_bytes - range.offset;
+        if (*list != NULL && (*list)->n_ranges >= merge->ranges_max) {
+            extend_to_nearest(*list, &range);
+        }
+        if (!backup_lost_covers(*list, &range)) {
+            step->no_memory |= lost_record_add(list, &range) != 0;
+        }
+    }
+}
+
 static size_t without(uint64_t *ids, size_t count, uint64_t id)
 {
     size_t left = 0;
@@ -141,12 +182,14 @@ static void inherit_new(struct apply_step *step, Drover__DiskSnapshot *snapshot,
     }
 }
 
-/* Recovery points inherit nothing: once repaired, they would hide that repair from the next comparison. */
+/* A recovery point's snapshot inherits nothing: once repaired, it would hide that repair from the next comparison. */
 static void inherit(struct apply_step *step, Drover__DiskRecord *disk, const Drover__DiskRecord *before)
 {
     if (before != NULL ? strcmp(before->uid, disk->uid) != 0 : disk->made_from[0] != '\0') {
         lost_record_inherit(step, &disk->lost, lost_of_origin(step, disk->made_from));
+        recovery_point_lost_restore(step, disk);
     }
+    recovery_point_lost_collect(step, disk);
     for (size_t i = 0; disk->lost != NULL && i < disk->n_snapshots; i++) {
         Drover__DiskSnapshot *snapshot = disk->snapshots[i];
         if (!snapshot_is_taking(snapshot) || snapshot->standby) {

@@ -10,12 +10,21 @@
 
 struct apply_step;
 
+struct lost_merge {
+    uint64_t size_bytes;     /* of the volume */
+    size_t ranges_max;       /* beyond these, the nearest range is widened */
+    uint64_t index, unix_ms; /* of each new range */
+};
+
 /* Where the ranges of a volume are stored; NULL: there is no such snapshot. */
 Drover__LostBlocks **lost_record_list(Drover__DiskRecord *disk, uint64_t snapshot_id);
 /* Replaces `*list` for a volume that begins with the data of one that has `from`. Either may be NULL. */
 void lost_record_inherit(struct apply_step *step, Drover__LostBlocks **list, const Drover__LostBlocks *from);
 /* Widens `range` by those that it overlaps, and replaces them with a copy of it. -ENOMEM */
 int lost_record_add(Drover__LostBlocks **list, Drover__LostRange *range);
+/* Makes `*list` cover the valid ranges of `from`, which may be NULL or untrusted. Copies no sources or findings. */
+void lost_record_merge(struct apply_step *step, Drover__LostBlocks **list, const Drover__LostBlocks *from,
+                       const struct lost_merge *merge);
 /* The list stays, even if it is empty, until lost_record_follow(). */
 void lost_record_remove(Drover__LostBlocks *list, Drover__LostRange *range);
 /* Drops what the host has found in this range. */

@@ -62,6 +62,11 @@ static void choose_base(const Drover__ClusterState *record, const Drover__VmReco
         !anchor_lasts(anchor->unix_ms, interval_ms, now_unix_ms)) {
         return;
     }
+    for (size_t i = 0; i < base->n_disks; i++) {
+        if (base->disks[i]->lost != NULL) {
+            return; /* its clone would keep the markers, because the VMM does not see their repair */
+        }
+    }
     for (size_t i = 0; i < order->count; i++) {
         const Drover__DiskSnapshot *before = snapshot_find(disks[i], base->snapshot_id);
         if (!is_on(before, vm->owner_host_id) || before->size_bytes != order->volumes[i].size_bytes ||

@@ -15,9 +15,12 @@
 #include "base/cleanup.h"
 #include "base/id.h"
 #include "consensus/commands/cluster_state_load.h"
+#include "consensus/commands/standby/recovery_point_lost.h"
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby_spec.h"
 #include "consensus/state/standby/standby_status.h"
+#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/lost_blocks.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
 #include "node-agent/decide/standby/standby_plan.h"
 #include "node-agent/decide/standby/standby_retention.h"
@@ -992,16 +995,22 @@ static void test_a_containers_recovery_point_does_not_become_a_vm(void **state)
 
 #define PAIR_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+/* The office has a new recovery point, of which the cellar has not heard. */
+static void take_unsent(struct pair *pair)
+{
+    pair->cut = true;
+    settle(pair, STANDBY_MINUTES * MINUTE_MS);
+    assert_true(hear(&pair->office, standby_world_news(&pair->cellar)));
+    settle(pair, 0);
+}
+
 /* The cellar is at level 2, and the office offers a VM with a field of level 3. */
 static Drover__SiteNews *newer_news(struct pair *pair)
 {
     Drover__VmSpec like = DROVER__VM_SPEC__INIT;
     like.ha_priority = 5;
     begin(pair, 1, &like);
-    pair->cut = true;
-    settle(pair, STANDBY_MINUTES * MINUTE_MS);
-    assert_true(hear(&pair->office, standby_world_news(&pair->cellar))); /* it asks for a recovery point */
-    settle(pair, 0);
+    take_unsent(pair);
     pair->cellar.state->record->level = 2;
     Drover__SiteNews *news = standby_world_news(&pair->office);
     assert_non_null(news->vms[0]->offer);
@@ -1100,6 +1109,127 @@ static void test_every_field_of_a_status_is_trimmed_to_every_level(void **state)
     }
 }
 
+/* ---- lost blocks ----------------------------------------------------------------------- */
+
+#define FINDING(name) DROVER__BLOCK_FINDING_KIND__BLOCK_FINDING_KIND_##name
+
+static const Drover__DiskRecord *second_disk(const struct world *world, const char *vm)
+{
+    return disk_world_disk(world, cluster_state_vm_by_name(world->state, vm)->spec->disks[1]->disk_id);
+}
+
+static void report_block(struct world *world, uint64_t snapshot_id, Drover__BlockFindingKind kind, uint64_t offset)
+{
+    Drover__BlockFinding finding = DROVER__BLOCK_FINDING__INIT, *list[] = {&finding};
+    Drover__DiskBlocksReport order = DROVER__DISK_BLOCKS_REPORT__INIT;
+    finding.kind = kind;
+    finding.offset = offset;
+    finding.bytes = 4096;
+    order.disk_id = second_disk(world, "web")->disk_id;
+    order.host_id = 1;
+    order.incarnation = world_host(world, 1)->incarnation;
+    order.snapshot_id = snapshot_id;
+    order.seen_index = world->index;
+    order.findings = list;
+    order.n_findings = 1;
+    COMMAND(disk_blocks_report, DISK_BLOCKS_REPORT, &order);
+    assert_done(world_apply(world, &command));
+}
+
+static const Drover__StandbyVersion *latest_point(const struct world *world)
+{
+    return standby_latest(standby_world_record(world), web(world));
+}
+
+static void test_lost_blocks_follow_a_vm_to_the_other_site_and_back(void **state)
+{
+    struct pair *pair = *state;
+    struct world *office = &pair->office, *cellar = &pair->cellar;
+    begin(pair, 2, NULL);
+    report_block(office, 0, FINDING(UNREADABLE), MIB);
+    assert_null(latest_point(office)->disks[1]->lost);
+    settle(pair, STANDBY_MINUTES * MINUTE_MS);
+    assert_null(latest_point(cellar)->disks[0]->lost);
+    assert_done(start(cellar, STANDBY_WHY(TRY), "trial"));
+    assert_int_equal(lost_blocks_bytes(second_disk(cellar, "trial")->lost), 4096);
+    move(pair, office);
+    assert_non_null(lost_blocks_find(second_disk(cellar, "web")->lost, MIB, 1));
+    report_block(cellar, 0, FINDING(CLEAR), MIB);
+    report_block(cellar, 0, FINDING(UNREADABLE), GIB);
+    move(pair, cellar);
+    assert_int_equal(lost_blocks_bytes(second_disk(office, "web")->lost), 4096);
+    assert_non_null(lost_blocks_find(second_disk(office, "web")->lost, GIB, 1));
+}
+
+static void test_a_loss_during_a_transfer_reaches_the_other_site(void **state)
+{
+    struct pair *pair = *state;
+    begin(pair, 2, NULL);
+    take_unsent(pair);
+    assert_true(hear(&pair->cellar, standby_world_news(&pair->office)));
+    while (web(&pair->cellar)->incoming == NULL) {
+        assert_true(plan(&pair->cellar));
+    }
+    report_block(&pair->office, latest_point(&pair->office)->snapshot_id, FINDING(UNREADABLE), MIB);
+    assert_true(hear(&pair->cellar, standby_world_news(&pair->office)));
+    settle(pair, 0);
+    assert_done(start(&pair->cellar, STANDBY_WHY(ANYWAY), ""));
+    assert_int_equal(lost_blocks_bytes(second_disk(&pair->cellar, "web")->lost), 4096);
+}
+
+static void test_a_repair_reaches_the_next_recovery_point(void **state)
+{
+    struct pair *pair = *state;
+    struct world *office = &pair->office;
+    pair->tracks = true;
+    begin(pair, 2, NULL);
+    report_block(office, 0, FINDING(UNREADABLE), MIB);
+    for (unsigned i = 0; i < 2; i++) {
+        settle(pair, STANDBY_MINUTES * MINUTE_MS);
+        const Drover__StandbyVersion *point = latest_point(office);
+        assert_int_equal(standby_version_anchor(standby_world_record(office), web(office), point) == point, i == 1);
+    }
+    assert_done(world_wanted(office, web_vm(office)->vm_id, WANTED(STOPPED)));
+    settle(pair, STANDBY_MINUTES * MINUTE_MS);
+    assert_non_null(latest_point(&pair->cellar)->disks[1]->lost);
+    report_block(office, 0, FINDING(CLEAR), MIB);
+    settle(pair, STANDBY_MINUTES * MINUTE_MS);
+    assert_null(latest_point(&pair->cellar)->disks[1]->lost);
+}
+
+static void test_offered_lost_ranges_are_sanitized_and_bounded(void **state)
+{
+    struct pair *pair = *state;
+    static Drover__LostRange ranges[1100], *list[1100];
+    Drover__LostBlocks offered = DROVER__LOST_BLOCKS__INIT;
+    for (size_t i = 0; i < 1100; i++) {
+        drover__lost_range__init(list[offered.n_ranges++] = &ranges[i]);
+        ranges[i].offset = i * MIB;
+        ranges[i].bytes = 4096;
+        ranges[i].zeros = true;
+        ranges[i].source_host_id = ranges[i].index = UINT64_MAX;
+    }
+    ranges[0].bytes = 0;
+    ranges[1].bytes = 7;
+    ranges[2].offset = 2 * GIB;
+    ranges[3].offset = 2 * GIB - 4096;
+    ranges[3].bytes = UINT64_MAX - 4095;
+    offered.ranges = list;
+    begin(pair, 2, NULL);
+    take_unsent(pair);
+    Drover__SiteNews *news = standby_world_news(&pair->office);
+    news->vms[0]->offer->disks[1]->lost = record_copy(&offered);
+    assert_true(hear(&pair->cellar, news));
+    settle(pair, 0);
+    assert_done(start(&pair->cellar, STANDBY_WHY(ANYWAY), ""));
+    const Drover__LostBlocks *lost = second_disk(&pair->cellar, "web")->lost;
+    assert_int_equal(lost->n_ranges, RECOVERY_POINT_LOST_RANGES_MAX);
+    for (size_t i = 0; i < offered.n_ranges; i++) {
+        const Drover__LostRange *found = lost_blocks_find(lost, ranges[i].offset, 1);
+        assert_true(i < 3 ? found == NULL : found != NULL && !found->zeros && found->source_host_id == 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1138,6 +1268,10 @@ int main(void)
         PAIR_TEST(test_changed_blocks_of_a_container_are_not_tracked),
         PAIR_TEST(test_a_vms_recovery_point_does_not_become_a_container),
         PAIR_TEST(test_a_containers_recovery_point_does_not_become_a_vm),
+        PAIR_TEST(test_lost_blocks_follow_a_vm_to_the_other_site_and_back),
+        PAIR_TEST(test_a_loss_during_a_transfer_reaches_the_other_site),
+        PAIR_TEST(test_a_repair_reaches_the_next_recovery_point),
+        PAIR_TEST(test_offered_lost_ranges_are_sanitized_and_bounded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
