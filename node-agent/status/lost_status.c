@@ -5,6 +5,7 @@
 
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "node-agent/status/census.h"
 
@@ -55,7 +56,10 @@ struct lost_status lost_status_of(const Drover__ClusterState *record, const Drov
         status.state = "lost";
         incident_set(status.advice, "a recovery point is not repaired; a later one replaces it");
     } else if (source_id != 0) {
-        incident_set(status.advice, "the data is being copied from host '%s'", host_name(record, source_id));
+        incident_set(status.advice,
+                     "the data is being copied from host '%s'; if it no longer has the data, see 'drover disk "
+                     "recover-blocks --help'",
+                     host_name(record, source_id));
     } else if (range->zeros) {
         incident_set(status.advice, "the data is being replaced with zeros");
     } else if (range->unmarked_host_id != 0) {
@@ -69,7 +73,7 @@ struct lost_status lost_status_of(const Drover__ClusterState *record, const Drov
         status.state = "waiting";
         incident_set(status.advice, "host '%s' has the data; the repair ends when all replicas are online and in sync",
                      host_name(record, range->clear_host_ids[0]));
-    } else if (range->source_host_id != 0) {
+    } else if (disk_copy(disk, range->source_host_id) != NULL) {
         status.state = "waiting";
         incident_set(status.advice, "the repair needs the kept replica: bring host '%s' and its storage online",
                      host_name(record, range->source_host_id));

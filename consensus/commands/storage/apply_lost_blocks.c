@@ -151,15 +151,16 @@ static int add_host(uint64_t **ids, size_t *count, uint64_t host_id)
     return 0;
 }
 
-static void drop_source(const Drover__DiskBlocksReport *order, Drover__LostRange *range)
+static void drop_source(const struct report *report, Drover__LostRange *range)
 {
+    const Drover__DiskBlocksReport *order = report->order;
     if (order->source_snapshot_id == order->snapshot_id && lost_blocks_is_clear(range, order->source_host_id)) {
         lost_record_forget_host(range, order->source_host_id);
     } else if (order->source_snapshot_id != 0) {
         range->source_snapshot_id =
             range->source_snapshot_id != order->source_snapshot_id ? range->source_snapshot_id : 0;
     } else if (range->source_host_id == order->source_host_id) {
-        range->source_host_id = 0;
+        lost_record_drop_source(report->disk, range, order->source_host_id);
     }
 }
 
@@ -171,6 +172,15 @@ static void outdate_recovery_points(Drover__DiskRecord *disk)
             disk->snapshots[i]->still_epoch = 0;
         }
     }
+}
+
+/* The administrator has chosen another source while the job was reading a replaced replica. */
+static bool used_former_source(const struct report *report, const Drover__LostRange *range)
+{
+    const Drover__DiskBlocksReport *order = report->order;
+    const Drover__DiskCopy *used = disk_copy(report->disk, order->source_host_id);
+    return order->source_host_id != 0 && order->source_snapshot_id == 0 && range->source_host_id != 0 &&
+           range->source_host_id != order->source_host_id && (used == NULL || used->state == COPY_STATE(REMOVING));
 }
 
 static int record_check(const struct report *report, const Drover__BlockFinding *finding)
@@ -187,7 +197,9 @@ static int record_check(const struct report *report, const Drover__BlockFinding 
     lost_record_forget_host(range, host_id);
     range->unmarked_host_id = range->unmarked_host_id == host_id ? 0 : range->unmarked_host_id;
     if (finding->kind == FINDING(NO_SOURCE)) {
-        drop_source(report->order, range);
+        drop_source(report, range);
+    } else if (finding->kind == FINDING(CLEAR) && used_former_source(report, range)) {
+        lost_record_drop_source(report->disk, range, report->order->source_host_id);
     }
     return finding->kind == FINDING(CLEAR) ? add_host(&range->clear_host_ids, &range->n_clear_host_ids, host_id)
                                            : add_host(&range->marked_host_ids, &range->n_marked_host_ids, host_id);

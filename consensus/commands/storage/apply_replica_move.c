@@ -25,6 +25,9 @@
 #define FAILED_CUTS_MAX 3u
 #define WHY_SIZE        240
 
+/* Stored, and tells such a replica from those that are kept for other reasons. */
+#define WHY_FALLBACK "its move failed after the switch"
+
 #define COPY_STATE(name)     DROVER__COPY_STATE__COPY_STATE_##name
 #define SNAPSHOT_STATE(name) DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_##name
 
@@ -283,6 +286,18 @@ int apply_replica_move(struct apply_step *step, const Drover__ReplicaMove *order
     return rv;
 }
 
+/* Nothing else is left if the source fails before the disk has its second replica again. */
+static void keep_fallback(struct apply_step *step, Drover__DiskRecord *disk)
+{
+    uint64_t host_id = disk->move->old_host_id;
+    Drover__DiskCopy *old = replica_move_retains(disk, host_id) ? step_disk_copy_edit(disk, host_id) : NULL;
+    if (old != NULL && step->record->level >= LOST_BLOCKS_LEVEL && !disk->removing) {
+        old->kept = true;
+        old->reserved = false;
+        step_set_text(step, &old->why, WHY_FALLBACK);
+    }
+}
+
 static int end(struct apply_step *step, struct group *group, Drover__ReplicaMovePhase phase, const char *reason)
 {
     if (group_edit(step, group) != 0) {
@@ -296,6 +311,7 @@ static int end(struct apply_step *step, struct group *group, Drover__ReplicaMove
             step_disk_leave_snapshots(step, disk, move->old_host_id, move->to_host_id);
         }
         if (!done) {
+            keep_fallback(step, disk);
             release_replicas(step, disk);
         } else if (share_snapshots(step, disk) != 0) {
             return -ENOMEM;
@@ -710,6 +726,60 @@ static int follow_done(struct apply_step *step, uint64_t disk_id)
     return 0;
 }
 
+/* Whether a host other than those with an in-sync or a kept replica can hold the second one, once this step is applied. */
+static bool has_rebuild_target(const struct apply_step *step, const Drover__DiskRecord *disk)
+{
+    Drover__HostRecord *hosts[LIMIT_HOSTS];
+    Drover__ClusterState next = *step->record;
+    struct disk_capacity capacity;
+    char why[WHY_SIZE];
+    for (size_t i = 0; i < next.n_hosts; i++) {
+        const Drover__HostRecord *host = step_host(step, next.hosts[i]->host_id);
+        hosts[i] = host != NULL ? (Drover__HostRecord *)(uintptr_t)host : next.hosts[i]; /* only read */
+    }
+    next.hosts = hosts;
+    step_disk_room(step, &capacity);
+    capacity.record = &next;
+    for (size_t i = 0; i < next.n_hosts; i++) {
+        const Drover__DiskCopy *copy = disk_copy(disk, hosts[i]->host_id);
+        if ((copy == NULL || (!copy->kept && !disk_copy_usable(disk, copy->host_id))) &&
+            disk_capacity_fits(&capacity, hosts[i]->host_id, copy != NULL ? 0 : disk->size_bytes, why, sizeof(why))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool blocks_rebuild(const struct apply_step *step, const Drover__DiskRecord *disk, const Drover__DiskCopy *copy)
+{
+    return copy->kept && !copy->disputed && strcmp(copy->why, WHY_FALLBACK) == 0 &&
+           replica_move_of_disk(disk) == NULL && !lost_blocks_any(disk) && is_up(step_host(step, copy->host_id)) &&
+           has_sound_replica(step, disk) && !has_rebuild_target(step, disk);
+}
+
+static int follow_fallback(struct apply_step *step, uint64_t disk_id)
+{
+    const Drover__DiskRecord *before = step_disk(step, disk_id);
+    for (size_t i = 0; i < before->n_copies; i++) {
+        if (blocks_rebuild(step, before, before->copies[i])) {
+            Drover__DiskRecord *disk = step_disk_edit(step, disk_id);
+            if (disk == NULL) {
+                return -ENOMEM;
+            }
+            disk->copies[i]->kept = false;
+            break;
+        }
+    }
+    return 0;
+}
+
+static int follow_disk(struct apply_step *step, uint64_t disk_id)
+{
+    int rv = follow_done(step, disk_id);
+    rv = rv != 0 ? rv : follow_fallback(step, disk_id);
+    return rv != 0 ? rv : move_source_follow(step, disk_id);
+}
+
 /* A disk that joins or leaves a VM may concern the move of that VM's other disks. */
 static bool may_concern_a_move(const struct apply_step *step, const Drover__DiskRecord *disk)
 {
@@ -734,9 +804,9 @@ int apply_replica_move_follow(struct apply_step *step)
             group.disks[0]->disk_id == step->record->disks[i]->disk_id) {
             rv = follow(step, &group);
         }
-        rv = rv == 0 && step->record->disks[i]->move != NULL ? follow_done(step, step->record->disks[i]->disk_id) : rv;
-        rv = rv == 0 && step->record->disks[i]->move != NULL ? move_source_follow(step, step->record->disks[i]->disk_id)
-                                                             : rv;
+        if (rv == 0 && step->record->disks[i]->move != NULL) {
+            rv = follow_disk(step, step->record->disks[i]->disk_id);
+        }
     }
     return rv != 0 ? rv : step->no_memory ? -ENOMEM : 0;
 }

@@ -12,6 +12,7 @@
 #include "consensus/commands/storage/apply_snapshot.h"
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/disk_container.h"
+#include "consensus/commands/storage/lost_record.h"
 #include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/image/image.h"
@@ -98,7 +99,8 @@ static bool ranges_valid(const Drover__ClusterState *record, const Drover__DiskR
         valid = range->bytes != 0 && range->offset < size_bytes && range->bytes <= size_bytes - range->offset &&
                 (range->offset | range->bytes) % LOST_SECTOR_BYTES == 0 && range->index <= record->applied_index &&
                 lost_blocks_find(lost, range->offset, range->bytes) == range &&
-                (range->source_host_id == 0 || (source != NULL && source->kept)) &&
+                (range->source_host_id == 0 || range->source_host_id == LOST_RECORD_FORMER_SOURCE ||
+                 (source != NULL && source->kept)) &&
                 range->n_marked_host_ids + range->n_clear_host_ids <= record->n_hosts;
     }
     return valid;

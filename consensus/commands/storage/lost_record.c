@@ -138,6 +138,18 @@ void lost_record_forget_host(Drover__LostRange *range, uint64_t host_id)
     range->n_clear_host_ids = without(range->clear_host_ids, range->n_clear_host_ids, host_id);
 }
 
+void lost_record_drop_source(const Drover__DiskRecord *disk, Drover__LostRange *range, uint64_t host_id)
+{
+    range->source_host_id = 0;
+    for (size_t i = 0; host_id != 0 && i < disk->n_copies; i++) {
+        const Drover__DiskCopy *copy = disk->copies[i];
+        if (copy->host_id != host_id && (step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_BEHIND) ||
+                                         step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_FILLING))) {
+            range->source_host_id = LOST_RECORD_FORMER_SOURCE;
+        }
+    }
+}
+
 void lost_record_release(struct apply_step *step, Drover__DiskRecord *disk, Drover__DiskCopy *copy)
 {
     copy->kept = copy->disputed = false;
@@ -209,7 +221,7 @@ static bool is_current(const Drover__DiskCopy *copy)
 }
 
 /* A replica that drops out before its peer has copied a lost block from it may have the only good version. */
-static void keep_dropout(Drover__DiskRecord *disk, const Drover__DiskRecord *before, Drover__DiskCopy *copy)
+static void keep_dropout(Drover__DiskRecord *disk, const Drover__DiskRecord *before, Drover__DiskCopy *copy, bool open)
 {
     for (size_t i = 0; i < disk->lost->n_ranges; i++) {
         Drover__LostRange *range = disk->lost->ranges[i];
@@ -218,7 +230,8 @@ static void keep_dropout(Drover__DiskRecord *disk, const Drover__DiskRecord *bef
             continue;
         }
         copy->kept = true;
-        if (range->source_host_id == 0 && disk_copy_usable(before, copy->host_id)) {
+        bool guest_may_overwrite = range->unmarked_host_id != 0 && range->unmarked_host_id != copy->host_id && open;
+        if (range->source_host_id == 0 && !guest_may_overwrite && disk_copy_usable(before, copy->host_id)) {
             range->source_host_id = copy->host_id;
         }
     }
@@ -231,7 +244,7 @@ static void keep_dropouts(const struct apply_step *step, Drover__DiskRecord *dis
     for (size_t i = 0; disk->lost != NULL && before != NULL && !rejected && i < disk->n_copies; i++) {
         Drover__DiskCopy *copy = disk->copies[i];
         if (is_current(disk_copy(before, copy->host_id)) && !is_current(copy) && strcmp(before->uid, disk->uid) == 0) {
-            keep_dropout(disk, before, copy);
+            keep_dropout(disk, before, copy, step_disk_open_host(step, disk) != 0);
         }
     }
 }
@@ -290,7 +303,25 @@ static void drop_outdated(const struct apply_step *step, const Drover__DiskRecor
             lost_record_forget_host(range, host_id);
         }
     }
-    range->source_host_id = source != NULL && source->kept && has_taker ? range->source_host_id : 0;
+    if (source == NULL || !source->kept || !has_taker) {
+        lost_record_drop_source(disk, range, snapshot_id == 0 ? range->source_host_id : 0);
+    }
+}
+
+/* Without a marker, a sector that was overwritten and has failed again looks like one that has not changed. */
+static void distrust_unmarked(const struct apply_step *step, Drover__DiskRecord *disk, const Drover__DiskRecord *before)
+{
+    if (disk->lost == NULL || before == NULL || step_disk_open_host(step, disk) == 0) {
+        return;
+    }
+    long at = record_vm_position(step->record, before->vm_id);
+    bool was_open = before->task != NULL || (at >= 0 && step->record->vms[at]->owner_host_id != 0);
+    for (size_t i = 0; i < disk->lost->n_ranges; i++) {
+        Drover__LostRange *range = disk->lost->ranges[i];
+        if (range->unmarked_host_id != 0 && (!was_open || range->index == step->index)) {
+            lost_record_drop_source(disk, range, range->source_host_id);
+        }
+    }
 }
 
 static void follow_volume(const struct apply_step *step, Drover__DiskRecord *disk, Drover__DiskSnapshot *snapshot)
@@ -331,6 +362,7 @@ int lost_record_follow(struct apply_step *step)
     for (size_t i = 0; step->record->level >= LOST_BLOCKS_LEVEL && i < step->disks.count; i++) {
         Drover__DiskRecord *disk = step->disks.at[i];
         const Drover__DiskRecord *before = disk_find(step->record, disk->disk_id);
+        distrust_unmarked(step, disk, before);
         inherit(step, disk, before);
         move_source_keep_disputed(disk);
         keep_dropouts(step, disk, before);

@@ -8,6 +8,9 @@
 
 #include "proto/cluster.pb-c.h"
 
+/* As a range's `source_host_id`: there is no source, but a former one may have supplied data (lost_blocks_diverges()). */
+#define LOST_RECORD_FORMER_SOURCE UINT64_MAX
+
 struct apply_step;
 
 struct lost_merge {
@@ -29,6 +32,8 @@ void lost_record_merge(struct apply_step *step, Drover__LostBlocks **list, const
 void lost_record_remove(Drover__LostBlocks *list, Drover__LostRange *range);
 /* Drops what the host has found in this range. */
 void lost_record_forget_host(Drover__LostRange *range, uint64_t host_id);
+/* The kept replica on this host (0: none) no longer repairs the range. */
+void lost_record_drop_source(const Drover__DiskRecord *disk, Drover__LostRange *range, uint64_t host_id);
 void lost_record_release(struct apply_step *step, Drover__DiskRecord *disk, Drover__DiskCopy *copy);
 /* After each command. -ENOMEM */
 int lost_record_follow(struct apply_step *step);

@@ -471,6 +471,14 @@ static void keep_addresses(struct look *look)
     }
 }
 
+/* The link was set up for this replica's resync, and has been lost since that completed. */
+static bool has_resynced(const struct look *look)
+{
+    const struct disk_seen *seen = look->seen;
+    return (seen->link == DISK_LINK_WAITS || seen->link == DISK_LINK_REFUSED) && seen->patient &&
+           seen->pair_index == look->disk->pair_index && (seen->own == DISK_DATA_WHOLE || seen->own == DISK_DATA_OLD);
+}
+
 static bool join(struct look *look)
 {
     const struct disk_seen *seen = look->seen;
@@ -485,10 +493,6 @@ static bool join(struct look *look)
     if (fits || (look->view->barred_since_ms != 0 && seen->intruder == NULL)) {
         return false;
     }
-    if (is(look->own, DROVER__COPY_STATE__COPY_STATE_FILLING) && seen->own == DISK_DATA_WHOLE &&
-        seen->link == DISK_LINK_REFUSED && !look->view->settled) {
-        return false; /* the log may have it as the only in-sync replica by now, which must not be marked inconsistent */
-    }
     look->plan->order.two_writers = look->moves;
     look->plan->order.patient = filling;
     look->plan->order.discard = is(look->own, DROVER__COPY_STATE__COPY_STATE_FILLING);
@@ -496,6 +500,9 @@ static bool join(struct look *look)
     look->plan->order.leads = is(look->other, DROVER__COPY_STATE__COPY_STATE_FILLING);
     /* Each resync of an intruder pushes an older generation out of the source's history, and so does each rebuild that is undone. */
     unsigned refusals_max = look->disk->pair_index == 0 || look->disk->move != NULL ? REFUSALS_MAX : REFUSALS_PAIRED_MAX;
+    if (has_resynced(look) && (look->view->refusals < refusals_max || !look->view->settled)) {
+        look->plan->order.discard = false; /* the log may have it as the only in-sync replica by now */
+    }
     look->plan->order.forget = look->plan->order.discard && look->view->refusals >= refusals_max;
     (void)order(look, DISK_ORDER_CONNECT);
     if (look->plan->order.discard && lost_blocks_need_full_resync(look->disk, look->own->host_id)) {

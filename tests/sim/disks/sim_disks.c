@@ -896,9 +896,20 @@ static void order_hourly(struct sim *sim)
     }
 }
 
+/* That of this snapshot, or else the oldest. */
+static struct shot *shot_of(struct host *host, uint64_t id)
+{
+    struct shot *shot = host->shots;
+    for (unsigned i = 1; i < SIM_SHOTS && shot->id != id; i++) {
+        shot = host->shots[i].id == id || host->shots[i].id < shot->id ? &host->shots[i] : shot;
+    }
+    return shot;
+}
+
 static void take_shot(struct sim *sim, unsigned index, uint64_t id)
 {
-    struct shot *shot = &sim->hosts[index].shot;
+    struct shot *shot = shot_of(&sim->hosts[index], id);
+    sim_trace(sim, "host %u takes snapshot %" PRIu64, index, id);
     shot->id = id;
     for (unsigned d = 0; d < sim->disk_count; d++) {
         const Drover__DiskSnapshot *snapshot = snapshot_find(record_of(sim->truth, &sim->disks[d]), id);
@@ -939,10 +950,10 @@ static void check_shots(struct sim *sim, unsigned d, unsigned leader, uint64_t i
 {
     const Drover__DiskRecord *disk = record_of(sim->truth, &sim->disks[d]);
     const Drover__DiskSnapshot *snapshot = snapshot_find(disk, id);
-    const struct shot *own = &sim->hosts[leader].shot;
+    const struct shot *own = shot_of(&sim->hosts[leader], id);
     for (size_t i = 0; snapshot != NULL && i < snapshot->n_copies; i++) {
         unsigned index = (unsigned)snapshot->copies[i]->host_id - 1;
-        const struct shot *shot = &sim->hosts[index].shot;
+        const struct shot *shot = shot_of(&sim->hosts[index], id);
         if (snapshot->copies[i]->state == DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_TAKEN &&
             (shot->id != id || blocks_differ(shot->value[d], own->value[d]))) {
             sim_fail(sim, "snapshot %" PRIu64 " on host %u is another one than on host %u", id, index, leader);

@@ -12,6 +12,7 @@
 #include "node-agent/decide/storage/snapshot_plan.h"
 #include "tests/sim/disks/disk_model.h"
 
+#define SIM_SHOTS 4u  /* a host may take its own snapshot between those that others ask for */
 #define SIM_DISKS 2u  /* of the VM, at most */
 #define LEASE     60u /* in steps */
 #define WORDS_MAX 64u
@@ -127,7 +128,7 @@ struct host {
     struct vmm vmm;
     struct filler filler;
     uint64_t image[MODEL_BLOCKS]; /* what it has filled the disk with */
-    struct shot shot;
+    struct shot shots[SIM_SHOTS];
     struct taker taker;
     struct receiver receiver;
     unsigned drains_until;  /* its guest's writes wait for the last snapshot of a move */

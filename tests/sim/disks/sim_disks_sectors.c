@@ -125,6 +125,7 @@ static void connect_source(struct job *job, const struct disk_seen *seen)
     bool linked = model_peer(&sim->disks[job->d].model, (int)job->index) == (int)peer && seen->other == DISK_DATA_WHOLE;
     job->connected = online(&sim->hosts[peer]) && !device_is_dead(sim, peer) && there.disk != NULL &&
                      repair_plan_serves(&there) && (!source->equal || source->snapshot_id != 0 || linked);
+    job->connected &= source->snapshot_id != 0 || sim->disks[job->d].model.sides[peer].made;
     job->source = job->connected ? volume_of(sim, job->d, peer, source->snapshot_id) : (struct volume){0};
 }
 
@@ -372,14 +373,16 @@ static void resync_elsewhere(struct sim *sim, const Drover__DiskRecord *record)
     }
 }
 
-static bool lacks_source(const Drover__DiskRecord *record)
+static bool lacks_source(const struct disk_model *model, const Drover__DiskRecord *record)
 {
     for (size_t i = 0; i <= record->n_snapshots; i++) {
         const Drover__LostBlocks *lost = lost_blocks_of(record, volume_id(record, i));
         for (size_t k = 0; lost != NULL && k < lost->n_ranges; k++) {
             const Drover__LostRange *range = lost->ranges[k];
-            if (range->source_host_id == 0 && range->source_snapshot_id == 0 && !range->zeros &&
-                range->n_clear_host_ids == 0 && range->n_marked_host_ids > 0) {
+            bool served =
+                disk_copy(record, range->source_host_id) != NULL && model->sides[range->source_host_id - 1].made;
+            if (!served && range->source_snapshot_id == 0 && !range->zeros && range->n_clear_host_ids == 0 &&
+                range->n_marked_host_ids > 0) {
                 return true;
             }
         }
@@ -417,10 +420,11 @@ static void decide(struct sim *sim, unsigned d, const Drover__DiskRecord *record
     const Drover__DiskCopy *kept = lost_blocks_kept_replica(record);
     Drover__DiskBlocksRecover order = DROVER__DISK_BLOCKS_RECOVER__INIT;
     Drover__Command command = DROVER__COMMAND__INIT;
-    if (kept != NULL && (lacks_source(record) ? chance(sim, 3) : lacks_target(sim))) {
+    bool lacks = lacks_source(&sim->disks[d].model, record);
+    if (kept != NULL && (lacks || holders[kept->host_id - 1].chosen ? chance(sim, 3) : lacks_target(sim))) {
         holders[kept->host_id - 1].released = true;
         release(sim, record->disk_id, kept->host_id);
-    } else if (lacks_source(record)) {
+    } else if (lacks) {
         order.disk_id = record->disk_id;
         order.zeros = kept == NULL || chance(sim, 2);
         order.host_id = order.zeros ? 0 : kept->host_id;

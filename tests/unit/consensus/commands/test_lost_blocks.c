@@ -403,6 +403,113 @@ static void test_the_marker_of_a_kept_replica_stays_recorded(void **state)
     assert_non_null(range_of(world, 0));
 }
 
+/* Host 2 has a replaced replica, which is chosen, and host 3 one that has fallen behind during its resync. */
+static struct world *with_two_kept(void **state)
+{
+    struct world *world = with_hosts(state, 3);
+    assert_done(disk_world_place(world, WEB, 3, 2));
+    assert_done(disk_world_made(world, WEB, 3));
+    assert_done(REPORT(world, 1, UNREADABLE));
+    assert_done(REPORT(world, 1, MARKED));
+    assert_done(recover(world, 2));
+    return world;
+}
+
+static void assert_full_resync_after_fetch(struct world *world)
+{
+    assert_done(REPORT(world, 1, CLEAR, .source_id = 2));
+    assert_done(disk_world_ready(world, WEB, 3));
+    assert_true(disk_plan_of(world, 3).order.forget);
+    assert_done(disk_world_current(world, WEB, 1, 3));
+    assert_done(REPORT(world, 3, CLEAR));
+    assert_null(web(world)->lost);
+}
+
+static void test_data_of_a_released_source_reaches_a_stale_replica(void **state)
+{
+    struct world *world = with_two_kept(state);
+    assert_done(release(world, 2));
+    assert_int_equal(action_of(world, 1, 0), ACTION(CHECK));
+    assert_true(lost_blocks_need_full_resync(web(world), 3));
+    assert_full_resync_after_fetch(world);
+}
+
+static void test_data_of_an_earlier_choice_reaches_a_stale_replica(void **state)
+{
+    struct world *world = with_two_kept(state);
+    assert_done(recover(world, 3));
+    assert_full_resync_after_fetch(world);
+}
+
+/* Its host cannot serve the block, so the repair keeps finding a marker. */
+static struct world *with_silent_source(void **state)
+{
+    struct world *world = lose(with_hosts(state, 2));
+    assert_done(recover(world, 2));
+    assert_done(REPORT(world, 1, MARKED, .source_id = 2));
+    assert_int_equal(action_of(world, 1, 0), ACTION(FETCH));
+    return world;
+}
+
+static void test_zeros_replace_a_source_that_has_lost_its_volume(void **state)
+{
+    struct world *world = with_silent_source(state);
+    assert_done(recover(world, 0));
+    assert_int_equal(action_of(world, 1, 0), ACTION(ZERO));
+    assert_done(REPORT(world, 1, CLEAR));
+    resync(world);
+}
+
+static void test_a_source_that_has_lost_its_volume_can_be_released(void **state)
+{
+    struct world *world = with_silent_source(state);
+    assert_done(release(world, 2));
+    assert_int_equal(action_of(world, 1, 0), ACTION(CHECK));
+    resync(world);
+}
+
+static void test_a_replica_proves_nothing_if_a_guest_could_write_before_the_marker(void **state)
+{
+    struct world *world = with_hosts(state, 3);
+    assert_done(world_assign(world, 1, 1));
+    assert_done(REPORT(world, 1, UNREADABLE));
+    assert_int_equal(action_of(world, 1, 0), ACTION(CHECK));
+    assert_done(recover(world, 2));
+    assert_int_equal(action_of(world, 1, 0), ACTION(FETCH));
+}
+
+static void test_a_start_voids_the_source_of_unmarked_blocks_only(void **state)
+{
+    struct world *world = with_hosts(state, 3);
+    assert_done(REPORT(world, 1, UNREADABLE, .more = 1));
+    assert_done(REPORT(world, 1, MARKED, .shift = 2 * BLOCK));
+    assert_done(world_assign(world, 1, 1));
+    assert_int_equal(action_of(world, 1, 0), ACTION(CHECK));
+    assert_int_equal(lost_blocks_find(web(world)->lost, AT + 2 * BLOCK, BLOCK)->source_host_id, 2);
+}
+
+/* The host has its lease, but has yet to apply the entries that make its replica the only one in sync. */
+static void test_a_resynced_replica_reconnects_without_being_marked_inconsistent(void **state)
+{
+    struct world *world = with_hosts(state, 2);
+    struct disk_seen seen = unlinked;
+    struct disk_plan plan;
+    assert_done(disk_world_behind(world, WEB, 1, 2));
+    assert_done(disk_world_ready(world, WEB, 2));
+    assert_true(disk_plan_of(world, 2).order.discard);
+    const struct disk_view view = {
+        .host_id = 2, .incarnation = world_host(world, 2)->incarnation, .settled = true, .relink = true};
+    seen.patient = true;
+    seen.pair_index = web(world)->pair_index;
+    for (unsigned i = 0; i < 4; i++) {
+        seen.link = i < 2 ? DISK_LINK_REFUSED : DISK_LINK_WAITS;
+        seen.own = i % 2 == 0 ? DISK_DATA_WHOLE : DISK_DATA_OLD;
+        disk_plan_make(world->state, web(world), &seen, &view, &plan);
+        assert_int_equal(plan.order.kind, DISK_ORDER_CONNECT);
+        assert_false(plan.order.discard);
+    }
+}
+
 static void test_a_plain_resync_keeps_the_replica_that_it_replaces(void **state)
 {
     struct world *world = with_hosts(state, 3);
@@ -539,6 +646,13 @@ int main(void)
         WORLD_TEST(test_one_host_writes_zeros_once_all_have_found_markers),
         WORLD_TEST(test_a_replica_that_drops_out_with_the_only_good_version_is_kept),
         WORLD_TEST(test_the_marker_of_a_kept_replica_stays_recorded),
+        WORLD_TEST(test_data_of_a_released_source_reaches_a_stale_replica),
+        WORLD_TEST(test_data_of_an_earlier_choice_reaches_a_stale_replica),
+        WORLD_TEST(test_zeros_replace_a_source_that_has_lost_its_volume),
+        WORLD_TEST(test_a_source_that_has_lost_its_volume_can_be_released),
+        WORLD_TEST(test_a_replica_proves_nothing_if_a_guest_could_write_before_the_marker),
+        WORLD_TEST(test_a_start_voids_the_source_of_unmarked_blocks_only),
+        WORLD_TEST(test_a_resynced_replica_reconnects_without_being_marked_inconsistent),
         WORLD_TEST(test_a_plain_resync_keeps_the_replica_that_it_replaces),
         WORLD_TEST(test_a_shared_snapshot_proves_that_a_block_has_not_changed),
         WORLD_TEST(test_a_stale_replica_is_not_resynced_while_a_snapshot_needs_its_block),

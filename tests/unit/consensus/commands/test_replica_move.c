@@ -461,6 +461,29 @@ static void test_a_cancelled_move_leaves_the_old_replicas_in_sync(void **state)
     assert_int_equal(disk_world_gone(world, 1, 3), 0);
 }
 
+static void test_a_failed_switch_keeps_the_old_replica_until_the_rebuild_is_in_sync(void **state)
+{
+    struct world *world = switched(state);
+    assert_int_equal(world_host_up(world, 3, "boot9", "run9"), 0);
+    assert_int_equal(disk_world_gone(world, 1, 3), 0);
+    assert_int_equal(disk_world_place(world, 1, 3, 0), 0);
+    assert_int_equal(disk_world_made(world, 1, 3), 0);
+    assert_int_equal(disk_world_gone(world, 1, 2), DROVER_ECONFLICT);
+    assert_int_equal(disk_world_current(world, 1, 1, 3), 0);
+    assert_int_equal(disk_world_gone(world, 1, 2), 0);
+}
+
+static void test_the_old_replica_of_a_failed_switch_yields_the_last_host_to_the_rebuild(void **state)
+{
+    struct world *world = switched(state);
+    assert_int_equal(world_host_up(world, 3, "boot9", "run9"), 0);
+    assert_int_equal(disk_world_storage(world, 1, 0, "it has no device"), 0);
+    assert_int_equal(disk_world_storage(world, 3, 0, "it has no device"), 0);
+    assert_int_equal(disk_world_gone(world, 1, 2), DROVER_ECONFLICT);
+    assert_int_equal(disk_world_storage(world, 1, 100 * GIB, ""), 0);
+    assert_int_equal(disk_world_gone(world, 1, 2), 0);
+}
+
 static void test_a_target_that_reboots_during_its_resync_loses_all_its_replicas(void **state)
 {
     struct world *world = switched(state);
@@ -793,6 +816,8 @@ int main(void)
         WORLD_TEST(test_a_repeated_report_of_a_removal_leaves_the_replica_of_a_later_move),
         WORLD_TEST(test_a_grown_disk_undoes_the_cut_and_revises_the_move),
         WORLD_TEST(test_a_cancelled_move_leaves_the_old_replicas_in_sync),
+        WORLD_TEST(test_a_failed_switch_keeps_the_old_replica_until_the_rebuild_is_in_sync),
+        WORLD_TEST(test_the_old_replica_of_a_failed_switch_yields_the_last_host_to_the_rebuild),
         WORLD_TEST(test_a_target_that_reboots_during_its_resync_loses_all_its_replicas),
         WORLD_TEST(test_a_crashed_source_keeps_its_data_in_a_snapshot),
         WORLD_TEST(test_level_3_resyncs_a_crashed_source_at_once),
