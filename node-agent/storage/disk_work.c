@@ -58,6 +58,7 @@
 #define QUIET_LOOK_US 50000u
 #define KEPT_BITS_PART 4u
 #define RESYNC_NOTE   ".resync"
+#define PEER_OUTDATED ":::::::::1" /* for `drbdmeta set-gi`: only this flag changes */
 #define BLIND_BYTES   (64u << 20) /* compared at a time while the pool does not tell what is used */
 
 #define HELPER_PARAMETER "/sys/module/drbd/parameters/usermode_helper"
@@ -527,6 +528,16 @@ static int read_volume(const struct device_map_info *volume)
     return error;
 }
 
+/* DRBD resumes by itself once it has data again. An order to resume could meet the next detach, and make all requests fail. */
+static void await_resumption(struct step *step)
+{
+    uint64_t until_ms = disk_pause_now_ms() + QUIET_TRY_MS;
+    while (read_state(step) == 0 && step->state.suspended && step->state.disk > DRBD_DISK_FAILED &&
+           disk_pause_now_ms() < until_ms) {
+        (void)usleep(QUIET_LOOK_US); /* woken early: looked early */
+    }
+}
+
 /*
  * DRBD gives up a disk that fails, and calls it consistent when it comes back, though it
  * has missed what was written since. The note has the boot in which it was attached last:
@@ -554,6 +565,14 @@ static int attach(struct step *step)
     const struct drbd_disk_settings settings = {.pace = step->work->pace, .chunk_bytes = disk_pool_chunk()};
     bool was_given_up = read_state(step) == 0 && step->state.disk <= DRBD_DISK_FAILED &&
                         file_is(note, boot);
+    bool resumes = was_given_up && step->order->alone && step->state.primary;
+    if (resumes) { /* else DRBD doubts the only replica, and fails every request of the guest */
+        error = run_metadata(step, meta.minor, "apply-al", NULL);
+        error = error != 0 ? error : run_metadata(step, meta.minor, "set-gi", PEER_OUTDATED);
+        if (error != 0) {
+            return error;
+        }
+    }
     error = drbd_make(&step->control, step->names.resource, step->names.minor);
     if (error == 0) {
         error = drbd_attach(&step->control, step->names.resource, step->names.minor,
@@ -569,6 +588,9 @@ static int attach(struct step *step)
     }
     if (error == DRBD_HAS_DISK) {
         return 0;
+    }
+    if (error == 0 && resumes) {
+        await_resumption(step);
     }
     if (error == 0 && was_given_up) {
         dead_device_suspect("drover-pool_tdata", step->unreadable, DISK_WORK_DEVICES);
@@ -920,6 +942,9 @@ static int resume(struct step *step)
         return error;
     }
     disk_snapshot_mend(step->work->folder, step->order->uid); /* an order that was killed may have left it standing */
+    if (step->order->alone && read_state(step) == 0 && step->state.disk <= DRBD_DISK_FAILED) {
+        return fail(step, -EAGAIN, "its only replica must be attached again");
+    }
     error = drbd_resume(&step->control, step->names.minor);
     return error != 0 ? fail(step, error, "cannot resume its writes") : flush(step);
 }

@@ -313,6 +313,7 @@ static bool release_writes(struct look *look)
         bool good = look->seen->own == DISK_DATA_WHOLE && !look->seen->failing;
         return !good || say(look, DISK_WORD_BEHIND, look->other, "it was unreachable");
     }
+    look->plan->order.alone = look->seen->link == DISK_LINK_OFF && !look->own->given_up;
     return order(look, look->seen->link != DISK_LINK_OFF ? DISK_ORDER_DISCONNECT
                                                          : DISK_ORDER_RESUME);
 }
