@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/device_map.h"
 
 #define LOOK_US  500u
 #define AGAIN_MS 50u /* a signal may come just before a call that it is to end */
@@ -55,4 +56,44 @@ int disk_pause_lock(const char *folder, const char *disk_uid, uint64_t until_ms)
         (void)usleep(LOOK_US); /* woken early: tried early */
     }
     return fd < 0 ? -errno : take_fd(&fd);
+}
+
+struct low {
+    char name[48], note[512];
+};
+
+static struct low low_of(const char *folder, const char *disk_uid)
+{
+    struct low low;
+    (void)snprintf(low.name, sizeof(low.name), "drover-%.16s-low", disk_uid);
+    (void)snprintf(low.note, sizeof(low.note), "%s/drover-%.16s.held", folder, disk_uid);
+    return low;
+}
+
+int disk_pause_hold(const char *folder, const char *disk_uid)
+{
+    const struct low low = low_of(folder, disk_uid);
+    CLEANUP(cleanup_fd) int note = open(low.note, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    int error = note < 0 ? -errno : device_map_hold(low.name);
+    return error == -ENXIO ? 0 : error;
+}
+
+/* dm-multipath stops queueing failed requests when a suspend begins, and starts again only after one that has completed. */
+void disk_pause_release(const char *folder, const char *disk_uid)
+{
+    const struct low low = low_of(folder, disk_uid);
+    struct device_map_info info;
+    if (device_map_info(low.name, &info) != 0 ||
+        (info.suspended ? device_map_resume(low.name) : device_map_message(low.name, "queue_if_no_path")) == 0) {
+        (void)unlink(low.note); /* else it is released once more */
+    }
+}
+
+void disk_pause_recover(const char *folder, const char *disk_uid)
+{
+    const struct low low = low_of(folder, disk_uid);
+    CLEANUP(cleanup_fd) int lock = access(low.note, F_OK) == 0 ? disk_pause_lock(folder, disk_uid, 0) : -1;
+    if (lock >= 0) {
+        disk_pause_release(folder, disk_uid);
+    }
 }

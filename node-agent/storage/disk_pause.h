@@ -12,5 +12,10 @@ uint64_t disk_pause_now_ms(void);
 /* After that time each call that waits for a device is interrupted, until disk_pause_unlimit(). */
 void disk_pause_limit(uint32_t limit_ms);
 void disk_pause_unlimit(void);
+/* With the lock, and without a limit: DRBD's requests to this host's volume wait. Release it also after a failure. */
+int disk_pause_hold(const char *folder, const char *disk_uid);
+void disk_pause_release(const char *folder, const char *disk_uid);
+/* Ends the hold of a process that was killed. */
+void disk_pause_recover(const char *folder, const char *disk_uid);
 
 #endif

@@ -233,7 +233,7 @@ static int repair_one(struct job *job, uint64_t offset)
         }
         rv = written && bad ? repair_device_relocate(&job->device, &job->err) : 0;
         rv = rv != 0 ? rv : rewrite(job);
-        written = rv == 0 || rv == -ENODATA || rv == -EIO;
+        written = rv == 0 || repair_chunk_is_sector_error(rv);
         if (!written && rv != -EAGAIN) {
             return rv;
         }
@@ -293,13 +293,21 @@ static void check_suspects(struct job *job, uint64_t *offsets, size_t count)
     }
 }
 
+static bool check_found(void *owner, uint64_t offset)
+{
+    struct job *job = owner;
+    size_t before = job->count;
+    check_suspects(job, &offset, 1);
+    return job->count > before;
+}
+
 static void search(struct job *job)
 {
     uint64_t offsets[REPAIR_SEARCH_MAX];
     size_t count = repair_search_log(DISK_MINOR_FIRST + job->view->slot, offsets), before = job->count;
     check_suspects(job, offsets, count);
-    if (job->view->scans && job->count == before && repair_search_scan(&job->device, offsets, &job->err) > 0) {
-        check_suspects(job, offsets, 1);
+    if ((job->view->scans || count == 0) && job->count == before) {
+        repair_search_scan(&job->device, job->view->scans, check_found, job, &job->err);
     }
 }
 
@@ -351,6 +359,11 @@ int repair_run(void)
 {
     static struct job job;
     if (start(&job) != 0 || job.view == NULL) {
+        return end(&job);
+    }
+    bool suspect = job.view->n_suspects > 0 || job.view->searches || job.view->scans;
+    if (suspect && !job.device.reader.is_alive(job.device.reader.owner)) {
+        (void)error_set(&job.err, -EIO, "a whole storage device fails, and not just sectors");
         return end(&job);
     }
     for (size_t i = 0; i < job.view->n_ranges; i++) {

@@ -10,6 +10,11 @@
 #define SECTOR       ((size_t)LOST_SECTOR_BYTES)
 #define ACTION(name) DROVER__REPAIR_ACTION__REPAIR_ACTION_##name
 
+bool repair_chunk_is_sector_error(int error)
+{
+    return error == -ENODATA || error == -EILSEQ || error == -EIO || error == -EREMOTEIO;
+}
+
 void repair_chunk_init(struct repair_chunk *chunk, uint64_t offset, uint32_t bytes)
 {
     CHECK(bytes <= REPAIR_CHUNK_BYTES_MAX && bytes % SECTOR == 0);
@@ -42,7 +47,7 @@ static int read_sectors(struct repair_chunk *chunk, const struct repair_reader *
 {
     for (size_t at = begin; at < end; at += reader->sector_bytes) {
         int rv = read_part(chunk, reader, at, reader->sector_bytes);
-        if (rv != 0 && rv != -ENODATA && rv != -EILSEQ && rv != -EIO && rv != -EREMOTEIO) {
+        if (rv != 0 && !repair_chunk_is_sector_error(rv)) {
             return rv;
         }
         *doubtful |= rv == -EIO || rv == -EREMOTEIO;
@@ -67,7 +72,7 @@ static int read_runs(struct repair_chunk *chunk, const struct repair_reader *rea
     return rv;
 }
 
-/* RAID layers report a bad sector as any other error. It counts if it repeats, while its neighbours can be read. */
+/* RAID layers report a bad sector as any other error. It counts if it repeats, while other sectors can be read. */
 int repair_chunk_read(struct repair_chunk *chunk, const struct repair_reader *reader, enum repair_known known)
 {
     uint8_t first[sizeof(chunk->unreadable)];
@@ -77,9 +82,12 @@ int repair_chunk_read(struct repair_chunk *chunk, const struct repair_reader *re
         return rv;
     }
     memcpy(first, chunk->unreadable, sizeof(first));
+    bool partly = memchr(first, 0, chunk->bytes / SECTOR) != NULL;
+    if (!partly && !reader->is_alive(reader->owner)) {
+        return -EIO;
+    }
     rv = read_runs(chunk, reader, REPAIR_KNOWN_RETRY, &doubtful);
-    bool steady =
-        memcmp(first, chunk->unreadable, sizeof(first)) == 0 && memchr(first, 0, chunk->bytes / SECTOR) != NULL;
+    bool steady = memcmp(first, chunk->unreadable, sizeof(first)) == 0 && (partly || reader->is_alive(reader->owner));
     return rv != 0 || steady || !repair_chunk_has_unreadable(chunk) ? rv : -EIO;
 }
 

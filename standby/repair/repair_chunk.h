@@ -25,7 +25,8 @@ struct repair_chunk {
 struct repair_reader {
     int (*read)(void *owner, uint64_t offset, uint8_t *ret_data, size_t size); /* -errno */
     void *owner;
-    uint32_t sector_bytes; /* the unit in which reads fail */
+    uint32_t sector_bytes;         /* the unit in which reads fail */
+    bool (*is_alive)(void *owner); /* every drive below answers other reads */
 };
 
 /* A drive can take many seconds for each read of a bad sector. */
@@ -40,6 +41,8 @@ enum repair_outcome {
     REPAIR_OUTCOME_UNREADABLE, /* a bad sector has no replacement, and is not recorded */
 };
 
+/* Whether a bad sector can cause this -errno. */
+bool repair_chunk_is_sector_error(int error);
 void repair_chunk_init(struct repair_chunk *chunk, uint64_t offset, uint32_t bytes);
 /* Flags its bad sectors; `known` is about those that are flagged already. -errno: the device fails, and not just sectors. */
 int repair_chunk_read(struct repair_chunk *chunk, const struct repair_reader *reader, enum repair_known known);

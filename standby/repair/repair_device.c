@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "node-agent/storage/dead_device.h"
 #include "node-agent/storage/disk_pause.h"
 #include "node-agent/storage/disk_pool.h"
 #include "node-agent/storage/disk_work.h"
@@ -19,7 +20,7 @@
 
 #define POOL_DEVICE "drover-pool-tpool"
 #define LOCK_MS     4000u
-#define HOLD_MS     2000u
+#define DRAIN_MS    2000u
 #define NAME_SIZE   64
 
 static int read_volume(void *owner, uint64_t offset, uint8_t *ret_data, size_t size)
@@ -27,6 +28,16 @@ static int read_volume(void *owner, uint64_t offset, uint8_t *ret_data, size_t s
     const struct volume *volume = owner;
     const struct extents_disk disk = {volume->fd, DISK_VOLUME_HEAD, volume->bytes - DISK_VOLUME_HEAD};
     return extents_read(&disk, offset, ret_data, size);
+}
+
+static bool drives_answer(void *owner)
+{
+    char dead[DISK_WORK_DEVICES];
+    struct disk_pool_found pool;
+    (void)owner;
+    dead_device_find("drover-pool_tdata", dead, sizeof(dead));
+    disk_pool_space(&pool);
+    return dead[0] == '\0' && pool.ready;
 }
 
 int repair_device_open(struct repair_device *device, const Drover__RepairView *view, struct error *err)
@@ -41,7 +52,8 @@ int repair_device_open(struct repair_device *device, const Drover__RepairView *v
         return rv;
     }
     bool small = ioctl(device->volume.fd, BLKPBSZGET, &sector_bytes) == 0 && sector_bytes == LOST_SECTOR_BYTES;
-    device->reader = (struct repair_reader){read_volume, &device->volume, small ? LOST_SECTOR_BYTES : EXTENTS_BLOCK};
+    device->reader =
+        (struct repair_reader){read_volume, &device->volume, small ? LOST_SECTOR_BYTES : EXTENTS_BLOCK, drives_answer};
     device->chunk_bytes = disk_pool_chunk();
     return 0;
 }
@@ -62,13 +74,13 @@ static const char *layer(const struct repair_device *device, const char *suffix,
 }
 
 /* Nobody writes through a layer that does not exist. */
-static int suspend_layer(const struct repair_device *device, const char *suffix, int (*suspend)(const char *name))
+static bool drain_guest(const struct repair_device *device)
 {
     char name[NAME_SIZE];
-    disk_pause_limit(HOLD_MS);
-    int rv = suspend(layer(device, suffix, name));
+    disk_pause_limit(DRAIN_MS);
+    int rv = device_map_suspend(layer(device, "", name));
     disk_pause_unlimit();
-    return rv == -ENXIO ? 0 : rv;
+    return rv == 0 || rv == -ENXIO;
 }
 
 static void defer_end(sigset_t *ret_before)
@@ -91,8 +103,8 @@ int repair_device_hold(struct repair_device *device, bool drains)
     }
     device->lock = lock;
     defer_end(&device->signals);
-    device->drained = drains && suspend_layer(device, "", device_map_suspend) == 0;
-    int rv = suspend_layer(device, "-low", device_map_hold);
+    device->drained = drains && drain_guest(device);
+    int rv = disk_pause_hold(device->view->directory, device->view->uid);
     if (rv != 0) {
         repair_device_release(device);
     }
@@ -106,7 +118,7 @@ void repair_device_release(struct repair_device *device)
     if (device->lock < 0) {
         return;
     }
-    (void)device_map_resume(layer(device, "-low", name));
+    disk_pause_release(device->view->directory, device->view->uid);
     if (device->drained) {
         (void)device_map_resume(layer(device, "", name));
     }

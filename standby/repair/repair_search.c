@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "standby/repair/repair_search.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -14,9 +15,18 @@
 #include "node-agent/storage/thin_map.h"
 #include "standby/repair/repair_device.h"
 
-#define RECORD_SIZE 8192
-#define RECORDS_MAX 1000000u
-#define SECTORS_MAX (UINT64_C(1) << 48)
+#define RECORD_SIZE  8192
+#define RECORDS_MAX  1000000u
+#define SECTORS_MAX  (UINT64_C(1) << 48)
+#define FAILURES_MAX 64u /* that could not be repaired, in one scan */
+
+/* struct al_transaction_on_disk in the kernel's drbd_actlog.c: a header, the updated extents, and then a part of all. */
+#define LOG_OFFSET       4096
+#define LOG_BLOCKS       8u
+#define LOG_WORDS        1024u
+#define LOG_MAGIC        0x69cb65a2u
+#define LOG_FIRST_EXTENT 41u
+#define LOG_EXTENT_BYTES (UINT64_C(4) << 20)
 
 /* See drbd_report_io_error() for a guest's request, and drbd_peer_request_endio() for all others. */
 bool repair_search_parse(const char *line, uint32_t minor, uint64_t *ret_offset)
@@ -58,20 +68,58 @@ size_t repair_search_log(uint32_t minor, uint64_t ret_offsets[REPAIR_SEARCH_MAX]
     return count < REPAIR_SEARCH_MAX ? count : REPAIR_SEARCH_MAX;
 }
 
-int repair_search_scan(const struct repair_device *device, uint64_t *ret_offset, struct error *err)
+struct scan {
+    const struct repair_device *device;
+    bool (*found)(void *owner, uint64_t offset);
+    void *owner;
+    unsigned failures;
+    bool ended;
+};
+
+static void scan_range(struct scan *scan, uint64_t begin, uint64_t end)
 {
     static struct repair_chunk buffer; /* large; one thread */
-    CLEANUP(thin_ranges_done) struct thin_ranges used = {0};
-    int rv = volume_compare(&device->volume, NULL, 0, &used, err);
-    uint64_t at = DISK_VOLUME_HEAD;
-    for (size_t i = 0; rv == 0 && i < used.count; i++) {
-        for (at = at > used.at[i].begin ? at : used.at[i].begin; at < used.at[i].end; at += sizeof(buffer.data)) {
-            if (device->reader.read(device->reader.owner, at - DISK_VOLUME_HEAD, buffer.data, sizeof(buffer.data)) !=
-                0) {
-                *ret_offset = at - DISK_VOLUME_HEAD;
-                return 1;
+    const struct repair_reader *reader = &scan->device->reader;
+    for (uint64_t at = begin; !scan->ended && at < end; at += sizeof(buffer.data)) {
+        if (reader->read(reader->owner, at, buffer.data,
+                         end - at < sizeof(buffer.data) ? end - at : sizeof(buffer.data)) != 0) {
+            scan->ended = scan->found(scan->owner, at) || ++scan->failures == FAILURES_MAX;
+        }
+    }
+}
+
+/* A write that waits has its extent in DRBD's activity log, most likely among the latest updates. These are only hints. */
+static void scan_active(struct scan *scan)
+{
+    static _Alignas(4096) uint32_t log[LOG_BLOCKS][LOG_WORDS];
+    const struct volume *volume = &scan->device->volume;
+    if (pread(volume->fd, log, sizeof(log), LOG_OFFSET) != (ssize_t)sizeof(log)) {
+        return;
+    }
+    for (size_t word = LOG_FIRST_EXTENT; word < LOG_WORDS; word++) {
+        for (size_t block = 0; block < LOG_BLOCKS; block++) {
+            uint64_t offset = be32toh(log[block][word]) * LOG_EXTENT_BYTES;
+            if (be32toh(log[block][0]) == LOG_MAGIC && offset != 0 && offset < volume->bytes) {
+                scan_range(scan, offset, offset + LOG_EXTENT_BYTES);
             }
         }
     }
-    return rv;
+    scan_range(scan, 0, LOG_EXTENT_BYTES); /* only once: a new log is full of zeros */
+}
+
+void repair_search_scan(const struct repair_device *device, bool all, bool (*found)(void *owner, uint64_t offset),
+                        void *owner, struct error *err)
+{
+    CLEANUP(thin_ranges_done) struct thin_ranges used = {0};
+    struct scan scan = {.device = device, .found = found, .owner = owner};
+    scan_active(&scan);
+    if (scan.ended || !all || volume_compare(&device->volume, NULL, 0, &used, err) != 0) {
+        return;
+    }
+    for (size_t i = 0; i < used.count; i++) {
+        if (used.at[i].end > DISK_VOLUME_HEAD) {
+            scan_range(&scan, used.at[i].begin > DISK_VOLUME_HEAD ? used.at[i].begin - DISK_VOLUME_HEAD : 0,
+                       used.at[i].end - DISK_VOLUME_HEAD);
+        }
+    }
 }

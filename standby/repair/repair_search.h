@@ -16,7 +16,11 @@ struct repair_device;
 bool repair_search_parse(const char *line, uint32_t minor, uint64_t *ret_offset);
 /* The latest distinct offsets in the kernel's log. Returns their number. */
 size_t repair_search_log(uint32_t minor, uint64_t ret_offsets[REPAIR_SEARCH_MAX]);
-/* Reads the space in use, up to the first failure. Returns 1 with its offset, 0 if there is none, or an error. */
-int repair_search_scan(const struct repair_device *device, uint64_t *ret_offset, struct error *err);
+/*
+ * Reads what was written lately, and then (`all`) the other space in use. Calls `found` with each offset that fails, until it returns
+ * true.
+ */
+void repair_search_scan(const struct repair_device *device, bool all, bool (*found)(void *owner, uint64_t offset),
+                        void *owner, struct error *err);
 
 #endif

@@ -58,6 +58,7 @@
 #define FILLS_MS          10000u /* for a copy to be connected: one that nothing comes to holds up no other */
 #define RELINK_MS         60000u /* the other host may have another address by now */
 #define SCAN_AGAIN_MS     60000u
+#define REATTACH_MS       1000u /* DRBD repeats a failed read at each attach, until the sector is repaired */
 #define DEVICES_SIZE      1024u
 #define HELD_MAX          1024u /* more than a host can have */
 
@@ -338,6 +339,10 @@ static void start_repair(struct agent_disks *disks, struct entry *entry, const D
     bool scans = entry->failing_ms != 0 && now_ms >= entry->failing_ms + FAILS_MS && now_ms >= entry->scan_ms;
     if (other == NULL || !disk_copy_usable(disk, other->host_id)) {
         entry->told = entry->unreadable = seen->unreadable; /* no event may call it repaired */
+    }
+    if (detached) {
+        entry->failed = DISK_ORDER_ATTACH;
+        entry->order_again_ms = now_ms + REATTACH_MS;
     }
     entry->searched = seen->unreadable;
     entry->scan_ms = scans ? now_ms + SCAN_AGAIN_MS : entry->scan_ms;

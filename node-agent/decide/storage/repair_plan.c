@@ -66,7 +66,8 @@ static bool spares_kept_replicas(const struct repair_volume *volume, const struc
 {
     const Drover__DiskCopy *other = disk_copy_other(volume->disk, volume->host_id);
     bool with_peer = other != NULL && !other->kept && seen->pair_index == volume->disk->pair_index;
-    return lost_blocks_kept_replica(volume->disk) == NULL || (seen->link == DISK_LINK_OFF ? !seen->busy : with_peer);
+    return lost_blocks_kept_replica(volume->disk) == NULL ||
+           (seen->link == DISK_LINK_OFF ? !seen->busy || seen->attaches : with_peer);
 }
 
 static bool takes_zeros(const struct repair_volume *volume, const Drover__LostRange *range)

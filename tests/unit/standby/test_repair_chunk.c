@@ -32,6 +32,12 @@ static int read_drive(void *owner, uint64_t offset, uint8_t *ret_data, size_t si
     return 0;
 }
 
+static bool is_alive(void *owner)
+{
+    uint8_t sector[SECTOR];
+    return read_drive(owner, 0, sector, sizeof(sector)) == 0;
+}
+
 static struct drive scratched(int error)
 {
     return (struct drive){OFFSET + BAD * SECTOR, OFFSET + (BAD + 1) * SECTOR, .error = error};
@@ -42,7 +48,8 @@ static int read_own(struct drive drive, uint32_t sector_bytes)
     repair_chunk_init(&own, OFFSET, BYTES);
     repair_chunk_init(&theirs, OFFSET, BYTES);
     memset(theirs.data, 't', BYTES);
-    return repair_chunk_read(&own, &(struct repair_reader){read_drive, &drive, sector_bytes}, REPAIR_KNOWN_RETRY);
+    return repair_chunk_read(&own, &(struct repair_reader){read_drive, &drive, sector_bytes, is_alive},
+                             REPAIR_KNOWN_RETRY);
 }
 
 static void assert_unreadable(size_t first, size_t count)
@@ -58,6 +65,8 @@ static void test_only_the_bad_sector_is_flagged(void **state)
     assert_unreadable(BAD, 1);
     assert_int_equal(read_own(scratched(-EIO), 4096), 0);
     assert_unreadable(8, 8);
+    assert_int_equal(read_own((struct drive){OFFSET, OFFSET + BYTES, .error = -EIO}, 512), 0);
+    assert_unreadable(0, BYTES / SECTOR);
 }
 
 static void test_an_outage_of_any_length_is_no_bad_sector(void **state)
@@ -73,7 +82,8 @@ static void test_a_known_bad_sector_need_not_be_read_again(void **state)
 {
     struct drive drive = scratched(-ENODATA);
     assert_int_equal(read_own(drive, 512), 0);
-    assert_int_equal(repair_chunk_read(&own, &(struct repair_reader){read_drive, &drive, 512}, REPAIR_KNOWN_SKIP), 0);
+    assert_int_equal(
+        repair_chunk_read(&own, &(struct repair_reader){read_drive, &drive, 512, is_alive}, REPAIR_KNOWN_SKIP), 0);
     assert_int_equal(drive.failures, 0);
     assert_unreadable(BAD, 1);
 }
