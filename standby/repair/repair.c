@@ -4,11 +4,11 @@
  * - A move or rebuild: the transfer names it, sends the rest, and repeats that version after the repair.
  * - A guest's read, a resync or a verification: DRBD detaches the replica, and the kernel's log has the offset. A
  *   verification repeats that part.
- * - A write beside it, in a chunk that a snapshot shares: the write waits, and after 10 s the host scans the space in
- *   use.
+ * - A write beside it, in a chunk that a snapshot shares: the write waits, and after 10 s the host scans DRBD's active
+ *   extents, then the rest.
  *
  * The repair rewrites the whole chunk. If the sector is still unreadable, the chunk is relocated in the pool. An
- * error other than a medium error counts only if it repeats while the rest of the chunk is readable.
+ * error other than a medium error counts only if it repeats while the drives answer other reads.
  */
 #include "standby/repair/repair.h"
 

@@ -372,6 +372,11 @@ static void note_failure(struct repair *repair, bool is_new)
     if (is_new || (urgent && !repair->suspects.urgent)) {
         repair->suspects.urgent |= urgent;
         repair->restarts = true;
+        if (repair->dial != NULL &&
+            repair->process.snapshot_id != 0) { /* a guest must not wait for a host that is gone */
+            moves_dial_cancel(TAKE(repair->dial));
+            end_pass(repair);
+        }
         repair->again_ms = repair->pause_ms = 0;
         wake(repair->repairs);
     }

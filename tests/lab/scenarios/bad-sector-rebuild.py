@@ -24,6 +24,8 @@ def lose_under_guest(s: scenario.Scenario, bad: bad_drive.BadDrive) -> None:
     began = time.monotonic()
     bad.write(WRITTEN, "beside", first_block=1, blocks=1)  # the pool must copy the chunk, which the snapshot shares
     s.figure("write_beside_s", time.monotonic() - began)
+    bad.wait("the snapshot has its marker too",
+             lambda disk: any(block["snapshot"] and block["state"] != "marking" for block in disk["lost_blocks"]))
     bad.wait_lost(READ, WRITTEN)
 
 
@@ -37,6 +39,7 @@ def run(s: scenario.Scenario) -> None:
     s.cluster.ask("cluster", "set", "heal-after", "60")
     absent.power_cut()
     bad.wait_states({bad.host: "current", absent: "behind"})
+    bad.wait("the peer is fenced", lambda _: bool(bad.events("host.dead")))
     lose_under_guest(s, bad)
 
     bad.spoil(COPIED)

@@ -211,6 +211,11 @@ int device_map_suspend(const char *name)
     return device_map_info(name, &info);
 }
 
+int device_map_hold(const char *name)
+{
+    return device_map_suspend(name);
+}
+
 int device_map_resume(const char *name)
 {
     struct device_map_info info;
