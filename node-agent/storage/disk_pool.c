@@ -318,7 +318,7 @@ static int give_back_group(const char *folder, int error)
 {
     char text[DISK_WORK_DEVICES], *next;
     struct error unused;
-    if (error != 0 && find_group(text, sizeof(text), &unused) == 0 && LVM(&unused, "vgremove", "-q", "--yes", GROUP) == 0) {
+    if (error != 0 && find_group(text, sizeof(text), &unused) == 0 && LVM(&unused, "vgremove", "-q", GROUP) == 0) {
         for (const char *device = strtok_r(text, " ", &next); device != NULL; device = strtok_r(NULL, " ", &next)) {
             (void)give_back_device(folder, device, &unused); /* what is left is an empty device with a label */
         }

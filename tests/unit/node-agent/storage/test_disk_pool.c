@@ -318,6 +318,17 @@ static void test_a_group_that_was_there_is_never_given_back(void **state)
     assert_false(lvm_model_ran("vgremove"));
 }
 
+static void test_a_group_that_appears_late_keeps_its_volumes(void **state)
+{
+    struct error err;
+    (void)state;
+    lvm_model_write("late", "/dev/sdb");
+    lvm_model_write("pool", "64");
+    assert_int_not_equal(ensure(&err), 0);
+    assert_true(lvm_model_ran("vgremove"));
+    assert_true(lvm_model_has("group") && lvm_model_has("pool"));
+}
+
 /* Its loop device gives back what disks discard, and somebody else could take it. */
 static void test_a_pool_in_a_file_keeps_its_room(void **state)
 {
@@ -565,6 +576,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_dead_device_with_the_only_good_copy_is_not_given_up, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_disk_that_is_in_use_is_not_given_up, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_pool_forgets_lost_volumes_that_lvm_does_not_know, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_group_that_appears_late_keeps_its_volumes, setup, teardown),
         cmocka_unit_test(test_a_new_device_takes_the_missing_ones_place),
         cmocka_unit_test_setup_teardown(test_snapshots_end_before_a_counter_overflows, setup, teardown),
         cmocka_unit_test_setup_teardown(test_only_an_empty_pool_is_recreated, setup, teardown),
