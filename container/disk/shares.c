@@ -56,17 +56,18 @@ int shares_check(const Drover__ContainerLaunch *launch, struct error *err)
     struct container_host_path path;
     struct stat status;
     for (const char *at = launch->spec->host_paths; container_spec_next_host_path(&at, &path) > 0;) {
-        if (stat(path.host, &status) != 0 || !S_ISDIR(status.st_mode)) {
+        bool missing = stat(path.host, &status) != 0 || !S_ISDIR(status.st_mode);
+        if ((missing || !path.readonly) && write_route_lacks_share("", path.host)) {
+            return error_set(err, DROVER_ENOTFOUND,
+                             "the share for %s is not mounted on this host: mount it, or remove it from /etc/fstab",
+                             path.host);
+        }
+        if (missing) {
             return error_set(err, DROVER_ENOTFOUND,
                              "%s is not a directory on this host: create it, or change --host-path", path.host);
         }
         if (path.readonly) {
             continue;
-        }
-        if (write_route_lacks_share("", path.host)) {
-            return error_set(err, DROVER_ENOTFOUND,
-                             "the share for %s is not mounted on this host: mount it, or remove it from /etc/fstab",
-                             path.host);
         }
         if (strcmp(path.host, launch->shared_path) == 0 && !is_writable_share(&path) && is_empty(path.host)) {
             return error_set(err, DROVER_ENOTFOUND,

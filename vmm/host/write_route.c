@@ -15,6 +15,7 @@
 
 #define LATE(cause) DROVER__LATE_CAUSE__LATE_##cause
 #define LAYERS_MAX  8 /* of stacked block devices */
+#define BINDS_MAX   3 /* in a chain of bind mounts */
 
 /* ---- file systems ---- */
 
@@ -122,22 +123,38 @@ static bool is_mounted(const char *root, const char *directory)
     return found;
 }
 
-bool write_route_lacks_share(const char *root, const char *path)
+static bool mounts_at_boot(const struct mntent *mount)
+{
+    return hasmntopt(mount, "noauto") == NULL && hasmntopt(mount, "x-systemd.automount") == NULL;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): BINDS_MAX bounds it. */
+static bool lacks_share(const char *root, const char *path, unsigned binds)
 {
     CLEANUP(table_close) struct mount_table table = {0};
-    char real[PATH_MAX], directory[PATH_MAX];
+    char resolved[PATH_MAX], directory[PATH_MAX];
+    const char *real = resolve(path, resolved) ? resolved : path;
     bool lacks = false;
-    if (!resolve(path, real)) {
-        return false;
-    }
     table_open(&table, root, "/etc/fstab");
     while (!lacks && table_next(&table)) {
-        /* Only mount points on the way are resolved, because another share may hang. */
-        const char *listed = table.entry.mnt_dir;
-        lacks = !is_local(&table.entry) && (is_within(real, listed) || is_within(path, listed)) &&
-                resolve(listed, directory) && !is_mounted(root, directory);
+        const struct mntent *mount = &table.entry;
+        const char *listed = mount->mnt_dir;
+        bool below = binds == 0 && is_within(listed, real) && mounts_at_boot(mount);
+        if (!below && !is_within(real, listed) && !is_within(path, listed)) {
+            continue; /* resolving an unrelated share may hang */
+        }
+        lacks =
+            !is_local(mount) && !is_mounted(root, listed) && resolve(listed, directory) && !is_mounted(root, directory);
+        if (!lacks && binds < BINDS_MAX && (hasmntopt(mount, "bind") != NULL || hasmntopt(mount, "rbind") != NULL)) {
+            lacks = lacks_share(root, mount->mnt_fsname, binds + 1);
+        }
     }
     return lacks;
+}
+
+bool write_route_lacks_share(const char *root, const char *path)
+{
+    return lacks_share(root, path, 0);
 }
 
 /* ---- block devices ---- */

@@ -22,7 +22,7 @@ enum write_route_writer {
 /* For a file, a block device, or a directory with all mounts below it. A missing path has no late writes. */
 Drover__LateCause write_route_judge(const char *root, const char *path, enum write_route_writer writer);
 Drover__LateCause write_route_judge_device(const char *root, dev_t device);
-/* Whether /etc/fstab lists a shared file system at or above the path, and it is not mounted. */
+/* Whether /etc/fstab lists an unmounted share at, above, below or bound to the path, which need not exist. */
 bool write_route_lacks_share(const char *root, const char *path);
 
 #endif

@@ -69,9 +69,24 @@ static void test_a_share_of_fstab_must_be_mounted(void **state)
     put("proc/self/mounts", LOCAL_ROOT "systemd /usr autofs rw 0 0\n");
     assert_true(write_route_lacks_share(".", "/usr"));
     assert_true(write_route_lacks_share(".", "/usr/bin"));
+    assert_true(write_route_lacks_share(".", "/usr/only-on-the-share"));
     assert_false(write_route_lacks_share(".", "/etc"));
     put("proc/self/mounts", LOCAL_ROOT "nas:/ /usr nfs4 rw 0 0\n");
     assert_false(write_route_lacks_share(".", "/usr/bin"));
+}
+
+static void test_a_share_below_the_path_or_bound_to_it_must_be_mounted(void **state)
+{
+    put("proc/self/mounts", LOCAL_ROOT "/dev/sda1 /etc ext4 rw 0 0\n");
+    put("etc/fstab", "nas:/ /usr/bin nfs noauto\nnas:/ /usr/lib nfs x-systemd.automount\n/etc /etc none bind\n");
+    assert_false(write_route_lacks_share(".", "/usr"));
+    assert_false(write_route_lacks_share(".", "/etc"));
+    put("etc/fstab", "nas:/ /usr/bin nfs nofail\n/usr/bin /etc none bind\n");
+    assert_true(write_route_lacks_share(".", "/usr"));
+    assert_true(write_route_lacks_share(".", "/etc"));
+    put("proc/self/mounts", LOCAL_ROOT "nas:/ /usr/bin nfs rw 0 0\nnas:/ /etc nfs rw 0 0\n");
+    assert_false(write_route_lacks_share(".", "/usr"));
+    assert_false(write_route_lacks_share(".", "/etc"));
 }
 
 static int remove_entry(const char *path, const struct stat *status, int type, struct FTW *place)
@@ -86,6 +101,7 @@ int main(void)
         cmocka_unit_test(test_mounts_are_judged_by_type_options_and_writer),
         cmocka_unit_test(test_a_device_is_judged_by_all_its_layers),
         cmocka_unit_test(test_a_share_of_fstab_must_be_mounted),
+        cmocka_unit_test(test_a_share_below_the_path_or_bound_to_it_must_be_mounted),
     };
     if (mkdtemp(root) == NULL || chdir(root) != 0) {
         return 1;
