@@ -95,3 +95,22 @@ int replica_space_check_resync(const Drover__ClusterState *record, const Drover_
     return replica_space_check(&space, host_id, replica_space_needed(record, disk, host_id, REPLICA_SPACE_RESYNC),
                                REPLICA_SPACE_RESYNC, err);
 }
+
+unsigned replica_space_choose_hosts(const Drover__ClusterState *record, const Drover__DiskRecord *disk, unsigned count,
+                                    uint64_t source_id, uint64_t *ret_host_ids)
+{
+    Drover__HostRecord *hosts[LIMIT_HOSTS];
+    Drover__ClusterState roomy = *record;
+    struct replica_space space;
+    replica_space_init(&space, record);
+    roomy.hosts = hosts;
+    roomy.n_hosts = 0;
+    for (size_t i = 0; i < record->n_hosts; i++) {
+        uint64_t host_id = record->hosts[i]->host_id;
+        uint64_t bytes = replica_space_needed(record, disk, host_id, REPLICA_SPACE_RESYNC);
+        if (host_id == source_id || replica_space_check(&space, host_id, bytes, REPLICA_SPACE_RESYNC, NULL) == 0) {
+            hosts[roomy.n_hosts++] = record->hosts[i];
+        }
+    }
+    return disk_capacity_choose_hosts(&roomy, disk->size_bytes, count, source_id, ret_host_ids);
+}

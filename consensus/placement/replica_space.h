@@ -35,5 +35,8 @@ int replica_space_check(const struct replica_space *space, uint64_t host_id, uin
 /* The same for a plain resync of one disk. */
 int replica_space_check_resync(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t host_id,
                                struct error *err);
+/* As disk_capacity_choose_hosts(), among the hosts that have the space for that resync. */
+unsigned replica_space_choose_hosts(const Drover__ClusterState *record, const Drover__DiskRecord *disk, unsigned count,
+                                    uint64_t source_id, uint64_t *ret_host_ids);
 
 #endif

@@ -16,8 +16,10 @@
 #include "consensus/commands/storage/move_source.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/placement/replica_move_check.h"
+#include "consensus/placement/replica_space.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/encryption.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
@@ -26,7 +28,7 @@
 #define WHY_SIZE        240
 
 /* Stored, and tells such a replica from those that are kept for other reasons. */
-#define WHY_FALLBACK "its move failed after the switch"
+#define WHY_FALLBACK "its move ended without a verification"
 
 #define COPY_STATE(name)     DROVER__COPY_STATE__COPY_STATE_##name
 #define SNAPSHOT_STATE(name) DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_##name
@@ -224,6 +226,18 @@ static void release_replicas(struct apply_step *step, Drover__DiskRecord *disk)
     }
 }
 
+/* Nothing else is left if the source fails before the disk has its second replica again. */
+static void keep_fallback(struct apply_step *step, Drover__DiskRecord *disk)
+{
+    uint64_t host_id = disk->move->old_host_id;
+    Drover__DiskCopy *old = replica_move_retains(disk, host_id) ? step_disk_copy_edit(disk, host_id) : NULL;
+    if (old != NULL && step->record->level >= LOST_BLOCKS_LEVEL && !disk->removing) {
+        old->kept = true;
+        old->reserved = false;
+        step_set_text(step, &old->why, WHY_FALLBACK);
+    }
+}
+
 static int add_disk(struct apply_step *step, struct group *group, uint64_t disk_id,
                     const Drover__ReplicaMoveRecord *move)
 {
@@ -234,6 +248,9 @@ static int add_disk(struct apply_step *step, struct group *group, uint64_t disk_
     }
     if (!move->automatic) {
         move_source_dispute(disk, false);
+    }
+    if (move->rebuild && disk->move != NULL && disk->move->old_host_id != move->to_host_id) {
+        keep_fallback(step, disk);
     }
     release_replicas(step, disk);
     disk->verify_gently |= replica_move_verifies(disk); /* it goes on as an ordinary one */
@@ -284,18 +301,6 @@ int apply_replica_move(struct apply_step *step, const Drover__ReplicaMove *order
         step->result->result_id = step->index;
     }
     return rv;
-}
-
-/* Nothing else is left if the source fails before the disk has its second replica again. */
-static void keep_fallback(struct apply_step *step, Drover__DiskRecord *disk)
-{
-    uint64_t host_id = disk->move->old_host_id;
-    Drover__DiskCopy *old = replica_move_retains(disk, host_id) ? step_disk_copy_edit(disk, host_id) : NULL;
-    if (old != NULL && step->record->level >= LOST_BLOCKS_LEVEL && !disk->removing) {
-        old->kept = true;
-        old->reserved = false;
-        step_set_text(step, &old->why, WHY_FALLBACK);
-    }
 }
 
 static int end(struct apply_step *step, struct group *group, Drover__ReplicaMovePhase phase, const char *reason)
@@ -726,6 +731,18 @@ static int follow_done(struct apply_step *step, uint64_t disk_id)
     return 0;
 }
 
+static bool can_resync_to(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
+                          const Drover__HostRecord *target)
+{
+    for (size_t i = 0; i < record->n_hosts; i++) {
+        if (disk_copy_usable(disk, record->hosts[i]->host_id) &&
+            encryption_separates(record, record->hosts[i], target)) {
+            return false;
+        }
+    }
+    return replica_space_check_resync(record, disk, target->host_id, NULL) == 0;
+}
+
 /* Whether a host other than those with an in-sync or a kept replica can hold the second one, once this step is applied. */
 static bool has_rebuild_target(const struct apply_step *step, const Drover__DiskRecord *disk)
 {
@@ -743,7 +760,8 @@ static bool has_rebuild_target(const struct apply_step *step, const Drover__Disk
     for (size_t i = 0; i < next.n_hosts; i++) {
         const Drover__DiskCopy *copy = disk_copy(disk, hosts[i]->host_id);
         if ((copy == NULL || (!copy->kept && !disk_copy_usable(disk, copy->host_id))) &&
-            disk_capacity_fits(&capacity, hosts[i]->host_id, copy != NULL ? 0 : disk->size_bytes, why, sizeof(why))) {
+            disk_capacity_fits(&capacity, hosts[i]->host_id, copy != NULL ? 0 : disk->size_bytes, why, sizeof(why)) &&
+            can_resync_to(&next, disk, hosts[i])) {
             return true;
         }
     }

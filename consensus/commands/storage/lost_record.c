@@ -342,9 +342,11 @@ static void follow_volume(const struct apply_step *step, Drover__DiskRecord *dis
 /* A new replica that is in sync proves that its source could read every block. */
 static void release_needless(struct apply_step *step, Drover__DiskRecord *disk)
 {
+    const Drover__ReplicaMoveRecord *move = replica_move_of_disk(disk);
+    uint64_t lost_id = move != NULL && move->rebuild ? move->old_host_id : 0; /* still in sync if nothing has written */
     unsigned in_sync = 0;
     for (size_t i = 0; i < disk->n_copies; i++) {
-        in_sync += disk_copy_usable(disk, disk->copies[i]->host_id);
+        in_sync += disk->copies[i]->host_id != lost_id && disk_copy_usable(disk, disk->copies[i]->host_id);
     }
     for (size_t i = 0; i < disk->n_copies; i++) {
         Drover__DiskCopy *copy = disk->copies[i];

@@ -8,6 +8,7 @@
 #include "consensus/events/legacy_reason.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/placement/replica_move_check.h"
+#include "consensus/placement/replica_space.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/storage/disk.h"
@@ -677,8 +678,7 @@ void api_disk_copies(struct api_call *call)
         answer(call, 200);
     } else if (count > copies) {
         propose_place(call, disk, 0, spare_copy(call, disk));
-    } else if (disk_capacity_choose_hosts(cluster_state_view(api_state(call)), disk->size_bytes, 1, has_id,
-                                 host_ids) == 0) {
+    } else if (replica_space_choose_hosts(cluster_state_view(api_state(call)), disk, 1, has_id, host_ids) == 0) {
         api_refuse(call, DROVER_ENOCAPACITY, "storage_insufficient",
                    "no other host has enough free space for a replica: see 'drover storage list'");
     } else {

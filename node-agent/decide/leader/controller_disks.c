@@ -161,10 +161,9 @@ static uint64_t choose(const Drover__ClusterState *record, const Drover__DiskRec
         return disk_copy(disk, need->target_id) == NULL ? need->target_id : 0;
     }
     uint64_t host_ids[DISK_COPIES_MAX] = {0}, chosen = 0;
-    unsigned count =
-        disk_capacity_choose_hosts(record, disk->size_bytes, DISK_COPIES_MAX, need->usable_id, host_ids);
+    unsigned count = replica_space_choose_hosts(record, disk, DISK_COPIES_MAX, need->usable_id, host_ids);
     for (unsigned h = 0; h < count; h++) {
-        if (disk_copy(disk, host_ids[h]) != NULL || replica_space_check_resync(record, disk, host_ids[h], NULL) != 0) {
+        if (disk_copy(disk, host_ids[h]) != NULL) {
             continue;
         }
         if (has_sibling_on(record, disk, host_ids[h], true)) {

@@ -43,6 +43,7 @@ struct disk_snapshot_volume {
 struct disk_snapshot_order {
     enum disk_snapshot_step step;
     char uid[DISK_UID_SIZE];
+    bool recovery;     /* PREPARE: it saves data from a resync, so a worn pool takes it too */
     bool writes;       /* PAUSE: a VM may have the disks open here */
     uint32_t limit_ms; /* PAUSE, TRACK */
     struct disk_snapshot_tracking {

@@ -76,6 +76,7 @@ static void fill_take(const struct group *group, const Drover__DiskSnapshot *fir
     *task = (struct snapshot_task){.kind = SNAPSHOT_TASK_TAKE,
                                    .snapshot_id = first->snapshot_id,
                                    .epoch_high = group->vm != NULL ? group->vm->epoch_high : 0,
+                                   .order.recovery = first->before_resync,
                                    .order.writes = group->vm != NULL && group->vm->owner_host_id != 0 && !first->before_resync};
     (void)snprintf(task->order.uid, sizeof(task->order.uid), "%s", first->uid);
     if (group->vm != NULL && group->vm->owner_host_id == host_id) {

@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "consensus/commands/storage/move_source.h"
 #include "consensus/placement/placement_replicas.h"
+#include "consensus/placement/replica_space.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
@@ -363,12 +364,13 @@ static void test_no_move_goes_to_a_host_that_another_disk_of_the_vm_is_leaving(v
     assert_int_equal(begin(world, 1, 3), 0);
 }
 
-static void request_snapshot(struct world *world)
+static void request_snapshot(struct world *world, uint64_t vm_id)
 {
-    static char name[] = "monday", uid[] = "00000000000000ab";
+    char name[] = "monday", uid[] = "00000000000000ab";
+    uid[0] = (char)('0' + vm_id);
     Drover__SnapshotTake order = DROVER__SNAPSHOT_TAKE__INIT;
     Drover__Command command = DROVER__COMMAND__INIT;
-    order.vm_id = 1;
+    order.vm_id = vm_id;
     order.name = name;
     order.uid = uid;
     command.what_case = DROVER__COMMAND__WHAT_SNAPSHOT_TAKE;
@@ -380,7 +382,7 @@ static void test_the_new_replicas_take_part_in_a_snapshot_that_was_requested_dur
 {
     struct world *world = switched(state);
     run_on(world, 1);
-    request_snapshot(world);
+    request_snapshot(world, 1);
     for (uint64_t id = 1; id <= DISKS; id++) {
         assert_int_equal(disk_world_current(world, id, 1, 3), 0);
     }
@@ -397,7 +399,7 @@ static void test_the_cut_does_not_wait_for_a_snapshot_that_no_host_can_take(void
     assert_int_equal(disk_world_gone(world, 1, 2), 0);
     run_on(world, 1);
     assert_int_equal(begin(world, 0, 2), 0);
-    request_snapshot(world);
+    request_snapshot(world, 1);
     assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);
     assert_int_equal(move_of(world)->phase, REPLICA_MOVE_PHASE(COPYING));
     assert_string_equal(move_of(world)->reason, "waiting for a snapshot");
@@ -546,6 +548,7 @@ static void test_a_crashed_source_keeps_its_data_in_a_snapshot(void **state)
     struct world *world = source_crashed(state);
     assert_int_equal(disk_world_ready(world, 1, 1), 0);
     assert_int_equal(disk_world_state(world, 1, 1), BEHIND);
+    assert_true(snapshot_task_of(world, 1).order.recovery);
     assert_int_equal(snapshot_task_of(world, 3).kind, SNAPSHOT_TASK_NONE);
     take_snapshot(world, 1, "");
     resync(world, 3, 1);
@@ -621,6 +624,14 @@ static void test_the_source_of_a_verified_replica_takes_no_snapshot(void **state
     assert_int_equal(disk_world_disk(world, 1)->n_snapshots, 0);
 }
 
+static void add_fourth_host(struct world *world)
+{
+    assert_int_equal(world_token(world, "t4", world->now_unix_ms + 1000), 0);
+    assert_int_equal(world_host_add(world, "t4", "host4", "10.0.0.4:7000"), 0);
+    assert_int_equal(world_host_up(world, 4, "boot4", "run4"), 0);
+    assert_int_equal(disk_world_storage(world, 4, 100 * GIB, ""), 0);
+}
+
 static int rebuild(struct world *world, uint64_t from_id, uint64_t to_id)
 {
     Drover__ReplicaMove order =
@@ -664,10 +675,7 @@ static void test_no_rebuild_overwrites_the_old_replica_after_a_difference(void *
 static void test_a_rebuild_after_a_difference_keeps_the_source_and_the_old_replica(void **state)
 {
     struct world *world = source_lost_after_a_difference(state);
-    assert_int_equal(world_token(world, "t4", world->now_unix_ms + 1000), 0);
-    assert_int_equal(world_host_add(world, "t4", "host4", "10.0.0.4:7000"), 0);
-    assert_int_equal(world_host_up(world, 4, "boot4", "run4"), 0);
-    assert_int_equal(disk_world_storage(world, 4, 100 * GIB, ""), 0);
+    add_fourth_host(world);
     assert_int_equal(rebuild(world, 1, 4), 0);
     assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);
     assert_int_equal(report(world, REPLICA_MOVE_NEWS(FINISHED), move_of(world)->cut_index), 0);
@@ -696,7 +704,7 @@ static void test_a_nearly_full_pool_keeps_the_old_replica_after_a_difference(voi
 static void test_a_stopped_vms_snapshot_waits_for_the_switch_and_reaches_the_new_replicas(void **state)
 {
     struct world *world = switched(state);
-    request_snapshot(world);
+    request_snapshot(world, 1);
     for (uint64_t id = 1; id <= DISKS; id++) {
         assert_int_equal(snapshot_task_of(world, 1).cut_index, move_of(world)->cut_index);
         assert_int_equal(disk_world_current(world, id, 1, 3), 0);
@@ -766,7 +774,7 @@ static void test_a_move_needs_free_space_for_data_and_snapshots(void **state)
 {
     struct world *world = with_vm(state);
     run_on(world, 1);
-    request_snapshot(world);
+    request_snapshot(world, 1);
     take_snapshot(world, 1, "");
     assert_true(report_space(world, 3, 40 * GIB, 0));
     assert_true(report_space(world, 1, 50 * GIB, 20 * GIB));
@@ -788,6 +796,73 @@ static void test_a_resync_needs_free_space_beside_the_data_that_is_on_its_way(vo
     assert_int_equal(disk_world_place(world, 2, 3, 2), DROVER_ENOCAPACITY);
     assert_true(report_space(world, 3, 30 * GIB, 0));
     assert_int_equal(disk_world_place(world, 2, 3, 2), 0);
+}
+
+static void test_a_rebuild_keeps_the_old_replica_of_an_unverified_move(void **state)
+{
+    struct world *world = done(state);
+    add_fourth_host(world);
+    assert_int_equal(disk_world_behind(world, 1, 3, 1), 0); /* the other disk is idle */
+    assert_int_equal(rebuild(world, 1, 4), 0);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(FINISHED), move_of(world)->cut_index), 0);
+    for (uint64_t id = 1; id <= DISKS; id++) {
+        assert_int_equal(disk_world_gone(world, id, 2), DROVER_ECONFLICT);
+        assert_int_equal(disk_world_current(world, id, 3, 4), 0);
+        assert_int_equal(disk_world_gone(world, id, 2), 0);
+    }
+}
+
+static void test_three_hosts_rebuild_onto_the_old_replica_of_an_unverified_move(void **state)
+{
+    struct world *world = done(state);
+    assert_int_equal(disk_world_storage(world, 2, 200 * GIB, ""), 0);
+    assert_int_equal(rebuild(world, 1, 2), 0);
+    assert_int_equal(disk_world_gone(world, 1, 2), 0);
+}
+
+static void test_the_old_replica_of_a_failed_switch_yields_if_the_other_pools_are_full(void **state)
+{
+    struct world *world = switched(state);
+    assert_int_equal(world_host_up(world, 3, "boot9", "run9"), 0);
+    assert_true(report_space(world, 1, 60 * GIB, 30 * GIB));
+    assert_int_equal(disk_world_gone(world, 1, 2), DROVER_ECONFLICT);
+    assert_true(report_space(world, 3, 80 * GIB, 0));
+    assert_int_equal(disk_world_gone(world, 1, 2), 0);
+}
+
+static void test_snapshots_that_may_belong_to_another_vm_refuse_no_manual_move(void **state)
+{
+    static const char *const names[] = {"busy"};
+    static const uint64_t sizes[] = {0};
+    struct world *world = with_vm(state);
+    assert_int_equal(disk_world_storage(world, 3, 0, "it has no device"), 0);
+    assert_int_equal(disk_world_promise(world, 200), 0);
+    assert_int_equal(disk_world_whole(world, "busy"), DISKS + 1);
+    assert_int_equal(disk_world_vm(world, "busy", names, sizes, 1), 0);
+    assert_int_equal(disk_world_storage(world, 3, 100 * GIB, ""), 0);
+    for (uint64_t vm_id = 1; vm_id <= 2; vm_id++) {
+        request_snapshot(world, vm_id);
+        take_snapshot(world, 1, "");
+    }
+    assert_true(report_space(world, 1, 80 * GIB, 20 * GIB));
+    assert_true(report_space(world, 3, 50 * GIB, 0));
+    assert_int_equal(begin(world, 2, 3), DROVER_ENOCAPACITY);
+    assert_true(report_space(world, 3, 40 * GIB, 0));
+    assert_int_equal(rebuild(world, 2, 3), DROVER_ENOCAPACITY);
+    assert_int_equal(begin(world, 2, 3), 0);
+}
+
+static void test_a_full_pool_is_not_chosen_for_a_replica(void **state)
+{
+    struct world *world = with_vm(state);
+    uint64_t chosen[DISK_COPIES_MAX];
+    add_fourth_host(world);
+    assert_true(report_space(world, 1, 60 * GIB, 30 * GIB));
+    assert_true(report_space(world, 3, 80 * GIB, 0));
+    assert_int_equal(
+        replica_space_choose_hosts(cluster_state_view(world->state), disk_world_disk(world, 1), 1, 1, chosen), 1);
+    assert_int_equal(chosen[0], 4);
 }
 
 #define WORLD_TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
@@ -829,6 +904,11 @@ int main(void)
         WORLD_TEST(test_a_large_disks_rebuild_keeps_its_bits_and_compares_checksums),
         WORLD_TEST(test_a_move_needs_free_space_for_data_and_snapshots),
         WORLD_TEST(test_a_resync_needs_free_space_beside_the_data_that_is_on_its_way),
+        WORLD_TEST(test_a_rebuild_keeps_the_old_replica_of_an_unverified_move),
+        WORLD_TEST(test_three_hosts_rebuild_onto_the_old_replica_of_an_unverified_move),
+        WORLD_TEST(test_the_old_replica_of_a_failed_switch_yields_if_the_other_pools_are_full),
+        WORLD_TEST(test_snapshots_that_may_belong_to_another_vm_refuse_no_manual_move),
+        WORLD_TEST(test_a_full_pool_is_not_chosen_for_a_replica),
         WORLD_TEST(test_no_rebuild_overwrites_the_old_replica_after_a_difference),
         WORLD_TEST(test_a_rebuild_after_a_difference_keeps_the_source_and_the_old_replica),
         WORLD_TEST(test_a_nearly_full_pool_keeps_the_old_replica_after_a_difference),
