@@ -151,5 +151,6 @@ bool repair_device_peer_in_sync(const struct repair_device *device)
 {
     struct drbd_state state;
     return disk_work_read_state(DISK_MINOR_FIRST + device->view->slot, &state) == 0 &&
-           state.link == DRBD_LINK_CONNECTED && state.peer_disk == DRBD_DISK_UP_TO_DATE;
+           (state.link == DRBD_LINK_CONNECTED ? state.peer_disk == DRBD_DISK_UP_TO_DATE
+                                              : state.disk == DRBD_DISK_INCONSISTENT && !state.primary);
 }

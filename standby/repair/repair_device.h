@@ -32,7 +32,7 @@ void repair_device_release(struct repair_device *device);
 int repair_device_write(const struct repair_device *device, const struct repair_chunk *chunk);
 /* Makes the next write to a chunk go to another place in the pool. */
 int repair_device_relocate(const struct repair_device *device, struct error *err);
-/* DRBD is connected to a peer that has every write. */
+/* DRBD is connected to a peer that has every write, or waits for a resync, which will bring all later ones. */
 bool repair_device_peer_in_sync(const struct repair_device *device);
 
 #endif

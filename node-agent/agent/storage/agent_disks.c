@@ -59,6 +59,7 @@
 #define RELINK_MS         60000u /* the other host may have another address by now */
 #define SCAN_AGAIN_MS     60000u
 #define REATTACH_MS       1000u /* DRBD repeats a failed read at each attach, until the sector is repaired */
+#define RESYNC_AGAIN_MS   15000u /* for a bad sector of its target to be repaired */
 #define DEVICES_SIZE      1024u
 #define HELD_MAX          1024u /* more than a host can have */
 
@@ -92,6 +93,8 @@ struct entry {
     uint32_t told;        /* and with the word that is on its way */
     uint32_t searched;    /* and that a repair has been started for */
     uint64_t scan_ms;     /* no scan for a bad sector is started before then */
+    bool resync_fails;    /* on this host's storage; it is not tried again */
+    uint64_t resync_ms;   /* before then */
 };
 
 /* Somebody who has changed the pool, and waits until the cluster knows what it has now. */
@@ -336,6 +339,8 @@ static void start_repair(struct agent_disks *disks, struct entry *entry, const D
 {
     const Drover__DiskCopy *other = disk_copy_other(disk, disks->context->self.host_id);
     bool detached = seen->unreadable != entry->searched;
+    bool resync_fails = seen->failing && disk_copy(disk, disks->context->self.host_id)->half_filled;
+    bool aborted = entry->resync_fails && !resync_fails;
     bool scans = entry->failing_ms != 0 && now_ms >= entry->failing_ms + FAILS_MS && now_ms >= entry->scan_ms;
     if (other == NULL || !disk_copy_usable(disk, other->host_id)) {
         entry->told = entry->unreadable = seen->unreadable; /* no event may call it repaired */
@@ -344,9 +349,12 @@ static void start_repair(struct agent_disks *disks, struct entry *entry, const D
         entry->failed = DISK_ORDER_ATTACH;
         entry->order_again_ms = now_ms + REATTACH_MS;
     }
+    entry->resync_fails = resync_fails;
+    entry->resync_ms = aborted ? now_ms + RESYNC_AGAIN_MS : entry->resync_ms;
+    wake_at(disks, now_ms < entry->resync_ms ? entry->resync_ms : 0);
     entry->searched = seen->unreadable;
     entry->scan_ms = scans ? now_ms + SCAN_AGAIN_MS : entry->scan_ms;
-    if ((detached || scans) && disks->on_error != NULL) {
+    if ((detached || aborted || scans) && disks->on_error != NULL) {
         disks->on_error(disks->error_owner, disk->disk_id, scans);
     }
 }
@@ -946,6 +954,7 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
     since(&entry->fills_ms, filling || (entry->fills_ms != 0 && entry->wording), now_ms);
     entry->is_filled = filling && seen.link == DISK_LINK_CONNECTED;
     entry->refusals = filling && !entry->is_filled ? entry->refusals : 0;
+    start_repair(disks, entry, disk, &seen, now_ms);
     const struct disk_view view = {
         .host_id = context->self.host_id,
         .incarnation = context->self.incarnation,
@@ -960,7 +969,8 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
         .unanswered = unanswered,
         .no_room = disks->space.tight,
         .no_turn =
-            own->state == DROVER__COPY_STATE__COPY_STATE_BEHIND && entry->fills_ms == 0 && !has_turn(disks, now_ms),
+            own->state == DROVER__COPY_STATE__COPY_STATE_BEHIND &&
+            (now_ms < entry->resync_ms || (entry->fills_ms == 0 && !has_turn(disks, now_ms))),
         .fails = is_since(entry->fails_ms, now_ms, FAILS_MS),
         .has_pool = disks->has_pool,
         .relink = entry->lonely_ms != 0 && now_ms >= entry->lonely_ms + RELINK_MS &&
@@ -976,7 +986,6 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
     }
     since(&entry->fills_ms, entry->fills_ms != 0 || plan.word.kind == DISK_WORD_READY, now_ms);
     say(disks, entry, &plan.word, &seen, now_ms);
-    start_repair(disks, entry, disk, &seen, now_ms);
     say_unreadable(disks, entry, &seen, now_ms);
     give_order(disks, entry, &plan.order, now_ms);
     if (settled && plan.word.kind == DISK_WORD_NONE && plan.order.kind == DISK_ORDER_NONE) {

@@ -395,7 +395,8 @@ static void on_disk_error(void *owner, uint64_t disk_id, bool scans)
 {
     struct repair *repair = get_repair(owner, disk_id);
     if (repair != NULL && !(scans && repair->suspects.scans)) {
-        repair->suspects.searches = repair->suspects.announced = true;
+        repair->suspects.searches |= !scans;
+        repair->suspects.announced |= !scans;
         repair->suspects.scans |= scans;
         note_failure(repair, true);
     }

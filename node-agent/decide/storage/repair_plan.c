@@ -80,7 +80,7 @@ struct repair_plan repair_plan_make(const struct repair_volume *volume, const st
     const Drover__DiskRecord *disk = volume->disk;
     const Drover__DiskCopy *own = disk_copy(disk, volume->host_id);
     bool live = volume->snapshot_id == 0, has = lost_blocks_host_has(disk, volume->snapshot_id, volume->host_id);
-    bool resyncs = live && own != NULL && own->state == DROVER__COPY_STATE__COPY_STATE_FILLING;
+    bool resyncs = live && own != NULL && own->half_filled && !own->kept && repair_plan_serves(volume);
     if (volume->record->level < LOST_BLOCKS_LEVEL || (!has && !resyncs) || (live && !seen->made)) {
         return (struct repair_plan){0};
     }
