@@ -28,6 +28,19 @@ static uint64_t online_source(const Drover__ClusterState *record, const Drover__
     return source_id;
 }
 
+/* A host has this snapshot, and has not yet reported on the range. */
+static bool has_unchecked_holder(const Drover__DiskRecord *disk, const Drover__DiskSnapshot *snapshot,
+                                 const Drover__LostRange *range)
+{
+    for (size_t i = 0; snapshot != NULL && snapshot->taken_unix_ms <= range->unix_ms && i < snapshot->n_copies; i++) {
+        uint64_t host_id = snapshot->copies[i]->host_id;
+        if (lost_blocks_host_has(disk, snapshot->snapshot_id, host_id) && !lost_blocks_is_marked(range, host_id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static struct lost_status without_source(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
                                          const Drover__DiskSnapshot *snapshot)
 {
@@ -77,9 +90,10 @@ struct lost_status lost_status_of(const Drover__ClusterState *record, const Drov
         status.state = "waiting";
         incident_set(status.advice, "the repair needs the kept replica: bring host '%s' and its storage online",
                      host_name(record, range->source_host_id));
-    } else if (range->source_snapshot_id != 0) {
+    } else if (range->source_snapshot_id != 0 || has_unchecked_holder(disk, snapshot, range)) {
         status.state = "waiting";
-        incident_set(status.advice, "a snapshot on another host has the data: bring that host and its storage online");
+        incident_set(status.advice,
+                     "a snapshot on another host should have the data: bring that host and its storage online");
     } else {
         return without_source(record, disk, snapshot);
     }
