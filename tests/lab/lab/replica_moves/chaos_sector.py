@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from ..scenario import Guest, Scenario
 
 BLOCK, SECTOR = 4096, 512
+VOLUME_HEAD = 516 << 20
 OFFSET = replica_moves.FREE_MIB + replica_moves.FREE_SIZE_MIB << 20
 
 
@@ -45,6 +46,7 @@ class BadSector:
         disk = own_disks.disk(s, guest)
         self.s, self.guest, self.good_host = s, guest, own_disks.peer_of(s, disk, host)
         self.device, self.link = f"/dev/mapper/drover-{disk['uid']}", f"{host.data_disk}.bad"
+        self.volume = f"/dev/mapper/drover-drover--{disk['uid']}"  # a read through the layers would make the host give the replica up
         self.after, self.data = s.cluster.vm(guest.name)["applied_index"], os.urandom(BLOCK)
         self.write()
         host.run("sync")
@@ -52,14 +54,15 @@ class BadSector:
         s.check(place is not None and place % BLOCK == 0, f"the block is not on the drive of {host.name}: {place}")
         os.symlink(str(place), self.link)
         s.say(f"bad sector: {guest.name} on {host.name}")
-        s.check(self.read(host, f"{self.device}-data") is None, "the bad sector is readable")
+        s.check(self.read(host, self.volume) is None, "the bad sector is readable")
 
     def write(self) -> None:
         self.guest.host.run(f"dd of={self.device} bs={BLOCK} seek={OFFSET // BLOCK} count=1 iflag=fullblock oflag=direct,dsync", stdin=self.data)
 
     def read(self, host: Host, device: str) -> bytes | None:
         """None: an I/O error."""
-        said = host.run(f"dd if={device} bs={BLOCK} skip={OFFSET // BLOCK} count=1 iflag=direct of=/run/block && od -An -v -tx1 /run/block",
+        offset = OFFSET + (VOLUME_HEAD if device == self.volume else 0)
+        said = host.run(f"dd if={device} bs={BLOCK} skip={offset // BLOCK} count=1 iflag=direct of=/run/block && od -An -v -tx1 /run/block",
                         check=False)
         self.s.check(said.status == 0 or "Input/output error" in said.err, f"{host.name} cannot read {device}: {said.err}")
         return bytes.fromhex(said.out) if said.status == 0 else None
@@ -79,7 +82,7 @@ class BadSector:
     def check_loss(self, is_dropped: bool) -> None:
         """Unless it is repaired by now, the block is an error, and the replica that has it is still there."""
         s, states = self.s, replica_moves.states(own_disks.disk(self.s, self.guest))
-        found = self.read(self.guest.host, f"{self.device}-data")
+        found = self.read(self.guest.host, self.volume)
         for at in range(0, BLOCK, SECTOR):
             s.check_safety(found is None or found[at:at + SECTOR] == self.data[at:at + SECTOR] or is_marker(found[at:at + SECTOR], OFFSET + at),
                            "a lost block reads as other data")
