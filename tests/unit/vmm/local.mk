@@ -41,7 +41,7 @@ tests_unit_vmm_control_test_control_request_LDADD = $(VMM_TEST_LIBS) $(JANSSON_L
 check_PROGRAMS += tests/unit/vmm/control/test_control_state
 tests_unit_vmm_control_test_control_state_SOURCES = tests/unit/vmm/control/test_control_state.c \
 	tests/unit/support/unit.h
-tests_unit_vmm_control_test_control_state_LDADD = $(VIRTIO_TEST_LIBS) $(JANSSON_LIBS)
+tests_unit_vmm_control_test_control_state_LDADD = $(VIRTIO_TEST_LIBS)
 
 check_PROGRAMS += tests/unit/vmm/cpu/test_cpu_guest
 tests_unit_vmm_cpu_test_cpu_guest_SOURCES = tests/unit/vmm/cpu/test_cpu_guest.c tests/unit/support/unit.h

@@ -269,6 +269,12 @@ Drover__FoundDisk **migrate_disks_found(struct migrate *migrate, size_t *ret_cou
     return NULL;
 }
 
+void migrate_late_writes(const struct migrate *migrate, Drover__LateWrites *ret_late)
+{
+    (void)migrate;
+    drover__late_writes__init(ret_late);
+}
+
 void migrate_status(struct migrate *migrate, struct migrate_status *ret_status)
 {
     (void)migrate;
