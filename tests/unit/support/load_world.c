@@ -7,6 +7,7 @@
 #include "node-agent/decide/cluster/load_watch.h"
 #include "node-agent/decide/leader/controller.h"
 #include "node-agent/metrics/vcpu_times.h"
+#include "proto/machine.h"
 #include "tests/unit/support/unit.h"
 
 #define LEASE_MS     60000u /* so that a step takes 12 s */
@@ -31,6 +32,7 @@ void load_world_host(struct load_world *l, uint64_t host_id, uint32_t cpus, uint
     up.watchdog_ms = l->f.timing.watchdog_ms;
     up.version = version;
     up.postcopy = true;
+    up.machine_newest = MACHINE_NEWEST;
     command.what_case = DROVER__COMMAND__WHAT_HOST_UP;
     command.host_up = &up;
     assert_done(world_apply(&l->f.world, &command));
