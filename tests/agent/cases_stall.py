@@ -103,6 +103,9 @@ def case_full_state_disks_everywhere_stop_no_vm(c: Cluster) -> None:
         leader, others = c.leader()
         for host in c.hosts:
             create(c, f"on-{host.name}", host, "--ha")
+        # Placing a VM drains the other hosts. Their VMs return some seconds later, and cannot finish that without the log.
+        until("each VM is back on its host", lambda: all(
+            leader.vm(f"on-{host.name}")["host"] == host.name and len(list(host.vmms())) == 1 for host in c.hosts))
         leader.ok("vm", "create", "changed", "--memory", "32M", "--kernel", "/fake", "--no-start")
         before = last_event(leader)
         for host in c.hosts:
