@@ -62,12 +62,24 @@ int instance_prepare(struct instance *instance, struct error *err)
     return rv != 0 ? rv : devices_create(instance, err);
 }
 
-static int attach(struct instance *instance, int mount_fd)
+/* Adds to the `count` mounts from number `first` on. The disks come first, then the host paths. */
+static int attach(size_t first, unsigned *count, int mount_fd)
 {
     char source[RUNTIME_SOURCE_SIZE];
-    runtime_source("mount", instance->attached_count, source);
+    runtime_source("mount", (unsigned)first + *count, source);
     int rv = mounts_attach(mount_fd, source);
-    instance->attached_count += rv == 0;
+    *count += rv == 0;
+    return rv;
+}
+
+static int detach_all(size_t first, unsigned *count)
+{
+    int rv = 0;
+    while (*count > 0) {
+        char source[RUNTIME_SOURCE_SIZE];
+        runtime_source("mount", (unsigned)first + --*count, source);
+        rv = umount2(source, MNT_DETACH) == 0 || rv != 0 ? rv : -errno;
+    }
     return rv;
 }
 
@@ -110,7 +122,7 @@ static int disk_mount(struct instance *instance, size_t index, struct error *not
     if (mount_fd >= 0 && index > 0) {
         data_disk_adapt(instance, index, is_new);
     }
-    rv = mount_fd < 0 ? mount_fd : attach(instance, mount_fd);
+    rv = mount_fd < 0 ? mount_fd : attach(0, &instance->disk_count, mount_fd);
     return rv == 0 ? 0 : error_set(err, rv, "disk %s: %s", name, why.code != 0 ? why.text : err_text(rv));
 }
 
@@ -126,17 +138,35 @@ static int host_path_mount(struct instance *instance, const struct container_hos
     rv = rv != 0 ? rv : mounts_attach(fd, unlocked);
     CLEANUP(cleanup_fd) int locked_fd = rv != 0 ? rv : mounts_clone_locked(unlocked, instance->userns.user_fd);
     (void)umount2(unlocked, MNT_DETACH); /* after a failure, nothing is mounted */
-    return locked_fd < 0 ? locked_fd : attach(instance, locked_fd);
+    return locked_fd < 0 ? locked_fd : attach(instance->launch->spec->n_disks, &instance->host_path_count, locked_fd);
 }
 
-static int host_paths_mount(struct instance *instance, struct error *err)
+int instance_unmount_host_paths(struct instance *instance, struct error *err)
+{
+    int rv = detach_all(instance->launch->spec->n_disks, &instance->host_path_count);
+    return rv == 0 ? 0 : error_set(err, rv, "cannot unmount a host path: %s", err_text(rv));
+}
+
+/* The cluster learns of late writes only at a start. If new mounts would change them, a reboot keeps the old ones. */
+static int host_paths_mount(struct instance *instance, struct error *notice, struct error *err)
 {
     struct container_host_path path;
-    if (shares_find(instance->launch->spec, path.host) != instance->late_cause) {
+    bool changed = shares_find(instance->launch->spec, path.host) != instance->late_cause;
+    if (changed && instance->host_path_count > 0) {
+        (void)error_set(notice, DROVER_ECONFLICT,
+                        "a share of a host path was mounted or unmounted, but the container keeps its old mounts: "
+                        "shut it down and start it");
+        return 0;
+    }
+    if (changed) {
         return error_set(err, DROVER_ECONFLICT, "the share of a host path was mounted or unmounted since the start");
     }
+    int rv = instance_unmount_host_paths(instance, err);
+    if (rv != 0) {
+        return rv;
+    }
     for (const char *at = instance->launch->spec->host_paths; container_spec_next_host_path(&at, &path) > 0;) {
-        int rv = host_path_mount(instance, &path);
+        rv = host_path_mount(instance, &path);
         if (rv != 0) {
             return error_set(err, rv, "cannot mount the host path %s: %s", path.host, err_text(rv));
         }
@@ -171,7 +201,7 @@ int instance_boot(struct instance *instance, int *ret_console_fd, struct error *
     for (size_t i = 0; rv == 0 && i < spec->n_disks; i++) {
         rv = disk_mount(instance, i, notice, err);
     }
-    rv = rv != 0 ? rv : host_paths_mount(instance, err);
+    rv = rv != 0 ? rv : host_paths_mount(instance, notice, err);
     rv = rv != 0 ? rv : boot_id_create(err);
     rv = rv != 0 ? rv : init_process_load(spec, instance->volumes[0].root_fd, &instance->init, err);
     if (rv != 0) {
@@ -210,10 +240,7 @@ int instance_end(struct instance *instance, struct error *err)
         rv = rv != 0 ? rv : synced;
         volume_release(&instance->volumes[i]);
     }
-    while (instance->attached_count > 0) {
-        char source[RUNTIME_SOURCE_SIZE];
-        runtime_source("mount", --instance->attached_count, source);
-        rv = umount2(source, MNT_DETACH) == 0 || rv != 0 ? rv : -errno;
-    }
+    int detached = detach_all(0, &instance->disk_count);
+    rv = rv != 0 ? rv : detached;
     return rv == 0 ? 0 : error_set(err, rv, "cannot write the container's data to its disks: %s", err_text(rv));
 }

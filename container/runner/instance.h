@@ -21,11 +21,11 @@ struct instance {
     const struct group *group;
     struct userns userns;
     struct volume volumes[LIMIT_VM_DISKS];
-    unsigned attached_count; /* mounts in INSTANCE_WORK: the disks, then the host paths */
-    bool has_links;          /* the NICs are in the network namespace of `userns` */
+    unsigned disk_count, host_path_count; /* mounted in INSTANCE_WORK */
+    bool has_links;                       /* the NICs are in the network namespace of `userns` */
     int root_group_fd;
     struct init_process init;
-    Drover__LateCause late_cause; /* as the cluster knows it: each boot must find the same */
+    Drover__LateCause late_cause; /* as the cluster knows it */
     pid_t pid;                    /* of that process; 0: none */
 };
 
@@ -35,6 +35,8 @@ int instance_prepare(struct instance *instance, struct error *err);
 int instance_boot(struct instance *instance, int *ret_console_fd, struct error *notice, struct error *err);
 /* Kills all other processes of the PID namespace, writes dirty data out, and unmounts the disks. */
 int instance_end(struct instance *instance, struct error *err);
+/* Follows instance_end(), unless the container reboots. */
+int instance_unmount_host_paths(struct instance *instance, struct error *err);
 /* Kills and reaps all other processes of the PID namespace. Safe in a signal handler. */
 void instance_kill_all(void);
 

@@ -77,7 +77,9 @@ static void report(const struct runner *runner, struct runner_message *message, 
 static void end(struct runner *runner, enum runner_kind kind, const char *text)
 {
     struct error err = {0};
-    bool failed = instance_end(&runner->instance, &err) != 0 && kind != RUNNER_FAILED;
+    int rv = instance_end(&runner->instance, &err);
+    rv = rv != 0 || kind == RUNNER_REBOOTS ? rv : instance_unmount_host_paths(&runner->instance, &err);
+    bool failed = rv != 0 && kind != RUNNER_FAILED;
     memset(runner->servers, 0, sizeof(runner->servers));
     runner->signal_ms = runner->kill_ms = UINT64_MAX;
     report(runner, &(struct runner_message){.kind = failed ? RUNNER_FAILED : kind}, failed ? err.text : text, -1);

@@ -138,6 +138,39 @@ def test_a_share_must_be_mounted_and_is_reported(directory, root):
     subprocess.run(["umount", share, "/etc/fstab"], check=True)
 
 
+def test_a_reboot_takes_new_mounts_unless_they_change_the_late_writes(directory: str, root: str) -> None:
+    host, notice, late_writes = f"{directory}/host", 161, 3200
+
+    def on_host(script: str) -> None:
+        subprocess.run(["sh", "-ec", script, "sh", host], check=True)
+
+    def mounts_after_reboot(container: Container) -> list[str]:
+        boots = container.read("log").count("container started")
+        container.run("reboot -f")
+        wait_until(lambda: container.read("log").count("container started") > boots or container.process.poll() is not None, "the next boot")
+        assert container.process.poll() is None, container.read("log")
+        return sorted(container.sh("touch /x/file; grep -o ' /x/[a-z]*' /proc/mounts").split())
+
+    on_host('mkdir "$1"; mount -t tmpfs --make-shared none "$1"; mkdir "$1/local" "$1/share"')
+    try:
+        with started(directory, [root], host_paths=f"{host}:/x") as container:
+            on_host('mount -t tmpfs none "$1/local"')
+            assert mounts_after_reboot(container) == ["/x/local"]
+            on_host('mount -t bpf none "$1/share"')  # an unknown type counts as shared
+            for _ in range(2):
+                assert mounts_after_reboot(container) == ["/x/local"]
+            status = container.order("status")
+            assert not status[late_writes] and b"shut it down and start it" in status[notice]
+            container.order("power_button")
+            assert container.wait_gone().startswith("powered_off=1")
+        with started(directory, [root], name="b", host_paths=f"{host}:/x") as container:
+            on_host('umount "$1/share"')
+            assert mounts_after_reboot(container) == ["/x/local", "/x/share"]
+            assert container.order("status")[late_writes]
+    finally:
+        on_host('umount --lazy "$1"')
+
+
 def test_a_discard_on_a_4kn_device_zeroes_its_range_and_frees_space(directory: str, root: str) -> None:
     first, size = (3 << 20) + 4096, 6 << 20
     backing = harness.make_disk(f"{directory}/data")
