@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The devices that a copy fills."""
+"""The devices that a copy fills. droverd has admitted each one (base/replica/replicated_device.h)."""
 from __future__ import annotations
 
 import fcntl

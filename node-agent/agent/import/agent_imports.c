@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/replica/replicated_device.h"
 #include "consensus/placement/placement_import.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/import/import.h"
@@ -461,6 +462,25 @@ static bool is_busy(const struct agent_imports *imports, uint64_t vm_id)
     return false;
 }
 
+/* Ends the job unless the importer may write to all its devices. Like a guest, it uses only their top layer. */
+static bool admit_disks(struct job *job)
+{
+    const Drover__ClusterState *record = view(job->imports);
+    char path[WORD_SIZE];
+    struct error err = {0};
+    for (size_t i = 0; import_uses_disks(job->phase) && i < record->n_disks; i++) {
+        if (!is_its(job, record->disks[i])) {
+            continue;
+        }
+        (void)snprintf(path, sizeof(path), DISK_DEVICE_PREFIX "%.16s", record->disks[i]->uid);
+        if (replicated_device_admit_path(path, REPLICATED_ACCESS_GUEST, &err) < 0) {
+            end(job, err.text);
+            return false;
+        }
+    }
+    return true;
+}
+
 static void go_on(struct job *job, const Drover__ImportRecord *import, uint64_t now_ms)
 {
     bool full = disks_full(job);
@@ -469,7 +489,7 @@ static void go_on(struct job *job, const Drover__ImportRecord *import, uint64_t 
     }
     job->held = full;
     if (!job->over && job->run == NULL && !full && disks_open(job) && !is_busy(job->imports, job->vm_id) &&
-        !empties(job, import)) {
+        admit_disks(job) && !empties(job, import)) {
         begin(job, import);
     }
     bool news = job->permille != job->told_permille && now_ms - job->told_ms >= PROGRESS_MS;

@@ -68,7 +68,7 @@ tests_unit_node_agent_agent_test_import_work_SOURCES = tests/unit/node-agent/age
 	tests/unit/support/cluster_world.h
 tests_unit_node_agent_agent_test_import_work_CPPFLAGS = $(AM_CPPFLAGS) $(UV_CFLAGS) $(OPENSSL_CFLAGS) \
 	$(PROTOBUF_C_CFLAGS) $(JANSSON_CFLAGS)
-tests_unit_node_agent_agent_test_import_work_LDFLAGS = $(AM_LDFLAGS) \
+tests_unit_node_agent_agent_test_import_work_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=replicated_device_admit_path \
 	-Wl,--wrap=agent_disks_disk_open,--wrap=agent_disks_written -Wl,--wrap=agent_turn_wake,--wrap=propose_command
 tests_unit_node_agent_agent_test_import_work_LDADD = $(droverd_LDADD) $(UNIT_LIBS)
 

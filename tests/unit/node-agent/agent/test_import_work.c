@@ -9,7 +9,9 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "base/err.h"
 #include "base/log.h"
+#include "base/replica/replicated_device.h"
 #include "consensus/state/import/import.h"
 #include "consensus/state/storage/disk.h"
 #include "node-agent/agent/core/agent_turn.h"
@@ -72,6 +74,17 @@ void __wrap_agent_disks_written(struct agent_disks *disks, uint64_t disk_id)
     (void)disk_id;
 }
 
+static const char *unlisted_path; /* a block device that /sys lacks; NULL: none */
+
+int __wrap_replicated_device_admit_path(const char *path, enum replicated_access access, struct error *err);
+int __wrap_replicated_device_admit_path(const char *path, enum replicated_access access, struct error *err)
+{
+    assert_int_equal(access, REPLICATED_ACCESS_GUEST);
+    return unlisted_path != NULL && strcmp(path, unlisted_path) == 0
+               ? replicated_device_admit("/nonexistent", 0, access, path, err)
+               : 1;
+}
+
 void __wrap_agent_turn_wake(struct agent_turn *turn);
 void __wrap_agent_turn_wake(struct agent_turn *turn)
 {
@@ -103,6 +116,7 @@ static int setup(void **state)
     world_init(&f->world);
     f->world.level = level != NULL ? *level : 0;
     told = &f->world;
+    unlisted_path = NULL;
     import_world_hosts(&f->world, 2);
     (void)snprintf(f->folder, sizeof(f->folder), "/tmp/drover-import-XXXXXX");
     assert_non_null(mkdtemp(f->folder));
@@ -313,6 +327,21 @@ static void test_a_source_that_does_not_answer_is_asked_later(void **state)
     assert_int_not_equal(import_of(f, vm_id)->again_unix_ms, 0);
 }
 
+static void test_no_importer_starts_on_a_refused_device(void **state)
+{
+    struct fixture *f = *state;
+    static char device[128];
+    char path[128];
+    uint64_t vm_id = import_world_disks(&f->world, "web", 2);
+    (void)snprintf(device, sizeof(device), "%s", world_vm(&f->world, vm_id)->spec->disks[1]->path);
+    unlisted_path = device;
+    take(f, vm_id);
+    work(f, vm_id);
+    assert_non_null(strstr(import_of(f, vm_id)->problem, device));
+    (void)snprintf(path, sizeof(path), "%s/asked", f->folder);
+    assert_int_not_equal(access(path, F_OK), 0);
+}
+
 int main(void)
 {
     static uint32_t older_level = 2;
@@ -323,6 +352,7 @@ int main(void)
         cmocka_unit_test_prestate_setup_teardown(test_an_older_cluster_checks_before_the_shutdown, setup, teardown,
                                                  &older_level),
         cmocka_unit_test_setup_teardown(test_a_cancelled_copy_may_clean_up, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_no_importer_starts_on_a_refused_device, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
