@@ -5491,7 +5491,7 @@ components:
         allow_unencrypted_rdma: {type: boolean, description: "Allow live migration over RDMA, which is unencrypted. Applies to VMs that are started or migrated afterwards. This and the next two settings are false by default"}
         encrypt_replication: {type: boolean, description: "Encrypt replication traffic with IPsec; `replication_encryption` of the cluster shows the progress"}
         second_factor: {type: boolean, description: Require two-factor authentication for all users}
-        strict: {type: boolean, description: "Admission control: a VM starts only if it and all other VMs could still fail over after the loss of any one host (otherwise 409 `no_capacity`)"}
+        strict: {type: boolean, description: "Admission control: a VM starts only if it and all other VMs have the capacity to fail over after the loss of any one host (otherwise 409 `no_capacity`)"}
         heal_minutes: {type: integer, minimum: 1, maximum: 10080, description: "Time that a host must be offline before its replicas are rebuilt on other hosts; 5 by default, or 30 while a host runs an older release"}
         fill_mib_per_second: {type: integer, minimum: 0, maximum: 1024, description: "Bandwidth limit for all resyncs of a host; 0 to use the bandwidth that guests leave free"}
         disk_promise_percent: {type: integer, minimum: 100, maximum: 1000, description: "Overcommit limit: total provisioned disk size as a percentage of a host's storage; 150 by default"}

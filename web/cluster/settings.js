@@ -68,7 +68,7 @@ function Safety({ settings }) {
     };
     return html`<section class="card"><header><h2>Availability and replication</h2></header><div class="form">
         <label class="tick" data-cmd=${`drover cluster set strict ${settings.strict ? 'off' : 'on'}`}><input id="strict" type="checkbox" checked=${settings.strict} onChange=${setStrict}/>
-            <span>Admission control<small>Start a VM only if it could fail over after the loss of any one host. When off, the overview lists the VMs that could not.</small></span></label>
+            <span>Admission control<small>Start a VM only with the capacity to fail over after the loss of any one host. The overview lists the VMs that could not fail over.</small></span></label>
         <form class="field" onSubmit=${save}><label for="heal">Replica rebuild delay (minutes)</label>
             <div class="row"><input id="heal" type="number" min="1" max="10080" required value=${minutes ?? settings.heal_minutes} onInput=${(event) => setMinutes(event.target.value)}/>
             <button class="btn" disabled=${minutes === null || Number(minutes) === settings.heal_minutes} data-cmd=${`drover cluster set heal-after ${minutes ?? settings.heal_minutes}`}>Save</button></div>

@@ -3,9 +3,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "consensus/placement/ha.h"
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_loss.h"
 #include "tests/unit/support/cluster_world.h"
+#include "tests/unit/support/late_report.h"
 #include "tests/unit/support/unit.h"
 
 static bool any_host(const void *owner, uint64_t host_id)
@@ -223,6 +225,27 @@ static void test_strict_starts_only_what_could_be_restarted(void **state)
     assert_done(create(world, (struct plan){"e", .mib = 512}));
 }
 
+/* Only a start shows whether the storage was corrected, so a refusal would last forever. */
+static void test_strict_admits_late_writes_but_ha_is_inactive(void **state)
+{
+    struct world *world = hosts(state, 3);
+    const struct ha_votes votes = {.voters = 3, .voters_up = 3, .leads = true};
+    struct ha_verdict verdict;
+    set_strict(world, 1);
+    uint64_t host_id = place(world, (struct plan){.name = "a"});
+    assert_done(world_apply(world, late_report(world->state, 1, DROVER__LATE_CAUSE__LATE_SOFT_NFS)));
+    assert_done(world_wanted(world, 1, DROVER__VM_WANTED__VM_WANTED_STOPPED));
+    assert_done(world_stopped(world, 1, 1, host_id, true));
+    assert_done(world_wanted(world, 1, DROVER__VM_WANTED__VM_WANTED_RUNNING));
+    assert_done(world_assign(world, 1, host_id));
+    ha_judge(world->state, &view, &votes, &verdict);
+    assert_int_equal(verdict.losses, 0);
+    assert_non_null(strstr(verdict.why, "requires a fence agent"));
+    assert_done(world_apply(world, late_report(world->state, 1, DROVER__LATE_CAUSE__LATE_NONE)));
+    ha_judge(world->state, &view, &votes, &verdict);
+    assert_string_equal(verdict.why, "");
+}
+
 /* A file with many VMs is admitted before the leader gives the first one a host. */
 static void test_strict_counts_what_is_about_to_start(void **state)
 {
@@ -253,6 +276,7 @@ int main(void)
         TEST(test_vm_without_ha_is_no_loss),
         TEST(test_strict_starts_only_what_could_be_restarted),
         TEST(test_strict_counts_what_is_about_to_start),
+        TEST(test_strict_admits_late_writes_but_ha_is_inactive),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
