@@ -197,6 +197,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/storage/disk.c consensus/state/storage/disk.h \
 	consensus/state/storage/lost_blocks.c consensus/state/storage/lost_blocks.h \
 	consensus/state/storage/move_progress.h \
+	consensus/state/storage/replica_discard.c consensus/state/storage/replica_discard.h \
 	consensus/state/storage/replica_move.c consensus/state/storage/replica_move.h \
 	consensus/state/storage/snapshot.c consensus/state/storage/snapshot.h \
 	consensus/state/update/level_wait.c consensus/state/update/level_wait.h \

@@ -22,7 +22,7 @@
 #include "consensus/commands/vm/vm_hardware.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/storage/disk.h"
-#include "consensus/state/storage/lost_blocks.h"
+#include "consensus/state/storage/replica_discard.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/snapshot.h"
 
@@ -712,23 +712,21 @@ static void set_paths(struct apply_step *step, Drover__VmSpec *spec, uint64_t di
     }
 }
 
+static int check_none_kept(struct apply_step *step, const Drover__DiskRecord *disk, const char *verb)
+{
+    struct error err = {0};
+    return replica_discard_check(step->record, disk, &err) == 0
+               ? 0
+               : step_refuse(step, DROVER_EINUSE, "replica_kept", "cannot %s disk '%s': %s", verb, disk->name, err.text);
+}
+
 int apply_snapshot_renew(struct apply_step *step, Drover__VmSpec *spec, uint64_t disk_id, const Drover__DiskSnapshot *snapshot,
                          const Drover__DiskCreate *names)
 {
-    int rv = renew(step, disk_id, snapshot, names);
+    int rv = check_none_kept(step, step_disk(step, disk_id), "replace");
+    rv = rv != 0 ? rv : renew(step, disk_id, snapshot, names);
     set_paths(step, spec, disk_id, names->uid);
     return rv;
-}
-
-/* A rollback removes all replicas, so it is refused while one is kept for a lost block. */
-static int check_none_kept(struct apply_step *step, const Drover__DiskRecord *disk)
-{
-    const Drover__DiskCopy *kept = lost_blocks_any(disk) ? lost_blocks_kept_replica(disk) : NULL;
-    return kept == NULL ? 0
-                        : step_refuse(step, DROVER_EINUSE, "replica_kept",
-                                      "cannot roll back disk '%s': the kept replica on host '%s' may hold its lost "
-                                      "blocks; recover them or release it first (see 'drover disk show %s')",
-                                      disk->name, step_host_name_of(step, kept->host_id), disk->name);
 }
 
 /* Nothing of it is changed before all of it can be. */
@@ -750,7 +748,7 @@ int apply_snapshot_check_back(struct apply_step *step, const Drover__VmBack *ord
                                STEP_WORDING(step, ROLLBACK_WOULD_LOSE_DATA), vm->spec->name);
         }
         int rv = disk_check_no_task(step, disk);
-        rv = rv != 0 ? rv : check_none_kept(step, disk);
+        rv = rv != 0 ? rv : check_none_kept(step, disk, "roll back");
         if (rv != 0) {
             return rv;
         }

@@ -10,6 +10,8 @@
 #include "consensus/spec/vm_revision.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/replica_discard.h"
 #include "consensus/state/storage/snapshot.h"
 
 #define SILENT_MS     (2 * STANDBY_MINUTE_MS) /* a call is recorded once a minute */
@@ -218,6 +220,19 @@ static uint64_t memory_promised(const Drover__ClusterState *record, const Drover
     return bytes;
 }
 
+static bool can_replace_disks(const Drover__ClusterState *record, const Drover__VmSpec *spec, struct error *err)
+{
+    struct error why = {0};
+    for (size_t i = 0; i <= spec->n_disks; i++) {
+        uint64_t disk_id = i < spec->n_disks ? spec->disks[i]->disk_id : spec->vars_disk_id;
+        const Drover__DiskRecord *disk = disk_id != 0 ? disk_find(record, disk_id) : NULL;
+        if (disk != NULL && replica_discard_check(record, disk, &why) != 0) {
+            return error_set(err, why.code, "%s there", why.text) == 0;
+        }
+    }
+    return true;
+}
+
 bool standby_can_take(const Drover__ClusterState *record, const Drover__Standby *standby, struct error *err)
 {
     const Drover__VmRecord *vm = standby_vm(record, standby);
@@ -249,7 +264,7 @@ bool standby_can_take(const Drover__ClusterState *record, const Drover__Standby 
             host->memory_bytes) {
         return error_set(err, DROVER_ENOCAPACITY, "host '%s' there has too little memory for it", host->name) == 0;
     }
-    return true;
+    return vm == NULL || can_replace_disks(record, vm->spec, err);
 }
 
 bool standby_is_being_taken(const Drover__Standby *standby)

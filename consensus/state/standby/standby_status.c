@@ -4,16 +4,27 @@
 #include <string.h>
 
 #include "base/arena.h"
+#include "base/cleanup.h"
 #include "base/err.h"
 #include "base/id.h"
+#include "consensus/state/record.h"
 #include "consensus/state/record_level.h"
 #include "consensus/state/standby/standby.h"
+#include "consensus/state/storage/lost_blocks.h"
 #include "proto/machine.h"
 
 #define OFFERS_BYTES  (2u << 20)   /* others wait until these are received */
 #define NEWS_BYTES    (128u << 10) /* of one VM: no description is that long */
 #define COMMAND_BYTES (256u << 10)
 #define COMMAND_NEWS  128u
+
+/* Every release refuses an offer with this machine version, and asks for an update. */
+#define MACHINE_REFUSED UINT32_MAX
+
+/* The state stores this text, and standby_status_is_withheld() recognises it. */
+static const char withheld_text[] =
+    "the VM has lost blocks, which the receiving site's release would return as good data: update that site and enable "
+    "its new features, or run 'drover disk recover-blocks' at the active site";
 
 struct digest {
     ProtobufCBuffer base;
@@ -33,6 +44,75 @@ uint64_t standby_status_digest(const Drover__StandbyNews *news)
     struct digest digest = {.base = {.append = digest_append}, .value = UINT64_C(0xcbf29ce484222325)};
     (void)drover__standby_news__pack_to_buffer(news, &digest.base);
     return digest.value;
+}
+
+/* ---- recovery points with lost blocks ---------------------------------------------- */
+
+/* `theirs`: the other site's status of the VM. */
+static bool sends_lost_blocks(const Drover__ClusterState *record, const Drover__Standby *standby,
+                              const Drover__StandbyNews *theirs)
+{
+    const Drover__StandbyVersion *newest = standby->ours && !theirs->ours ? standby_latest(record, standby) : NULL;
+    bool lost = false;
+    for (size_t i = 0; newest != NULL && i < newest->n_disks; i++) {
+        lost |= newest->disks[i]->lost != NULL;
+    }
+    return lost && strcmp(theirs->has, newest->id) != 0;
+}
+
+/*
+ * Moves the status to where only a site that records lost blocks reads it. Any other site abandons its transfer, as
+ * `has` changes. It also refuses the offer, and therefore lets no other VM wait for this one.
+ */
+static void withhold(Drover__SiteNews *site_news, Drover__StandbyNews *news, struct arena *arena)
+{
+    Drover__StandbyNews *real = arena_get(arena, sizeof(*real));
+    Drover__StandbyVersion *offer = arena_get(arena, sizeof(*offer));
+    Drover__StandbyMachine *machine = arena_get(arena, sizeof(*machine));
+    if (arena->failed) {
+        return;
+    }
+    *real = *news;
+    site_news->vms_with_lost_blocks[site_news->n_vms_with_lost_blocks++] = real;
+    news->has = arena_printf(arena, "%s", "");
+    news->problem = arena_printf(arena, "%s", withheld_text);
+    if (news->offer != NULL) {
+        *offer = *news->offer;
+        *machine = *offer->machine;
+        machine->machine = MACHINE_REFUSED;
+        offer->machine = machine;
+        news->offer = offer;
+    }
+}
+
+static void accept_withheld(Drover__SiteNews *news)
+{
+    for (size_t count = 0; news->n_vms_with_lost_blocks > 0 && count < STANDBYS_MAX; count++) {
+        Drover__StandbyNews *real = news->vms_with_lost_blocks[--news->n_vms_with_lost_blocks];
+        for (size_t i = 0; real != NULL && i < news->n_vms && i < STANDBYS_MAX; i++) {
+            if (strcmp(news->vms[i]->key, real->key) == 0) {
+                record_free(news->vms[i]);
+                news->vms[i] = TAKE(real);
+            }
+        }
+        record_free(real);
+    }
+}
+
+/* An older site cannot say why it refuses, so this one adds the reason to its status. NULL: no memory. */
+static Drover__StandbyNews *explain_withheld(const Drover__StandbyNews *theirs, struct arena *arena)
+{
+    Drover__StandbyNews *news = arena_get(arena, sizeof(*news));
+    if (news != NULL) {
+        *news = *theirs;
+        news->problem = news->refuses = arena_printf(arena, "%s", withheld_text);
+    }
+    return news;
+}
+
+bool standby_status_is_withheld(const Drover__Standby *standby)
+{
+    return strcmp(standby_heard(standby)->problem, withheld_text) == 0;
 }
 
 /* ---- told -------------------------------------------------------------------------- */
@@ -98,11 +178,17 @@ void standby_status_own(const Drover__ClusterState *record, const Drover__Site *
     size_t bytes = 0;
     drover__site_news__init(ret_news);
     ret_news->every_minutes = site->every_minutes;
+    ret_news->records_lost_blocks = record->level >= LOST_BLOCKS_LEVEL;
+    ret_news->vms_with_lost_blocks = arena_get(arena, record->n_standbys * sizeof(Drover__StandbyNews *));
     ret_news->vms = arena_get(arena, record->n_standbys * sizeof(Drover__StandbyNews *));
     for (size_t i = 0; all != NULL && ret_news->vms != NULL && i < record->n_standbys; i++) {
         if (record->standbys[i]->site_id == site->site_id && !record->standbys[i]->leaves) {
             tell_one(record, record->standbys[i], bytes < OFFERS_BYTES, arena, &all[i]);
             bytes += all[i].offer != NULL ? drover__standby_news__get_packed_size(&all[i]) : 0;
+            if (sends_lost_blocks(record, record->standbys[i], standby_heard(record->standbys[i]))) {
+                withhold(ret_news, &all[i], arena);
+                bytes += drover__standby_news__get_packed_size(&all[i]);
+            }
             ret_news->vms[ret_news->n_vms++] = &all[i];
         }
     }
@@ -151,10 +237,10 @@ static void fit_to_level(Drover__StandbyNews *news, uint32_t level)
     Drover__VmSpec *spec = machine != NULL ? machine->spec : NULL;
     bool container = spec != NULL && spec->container;
     record_level_trim(&news->base, level);
-    /* These guests could not run here. Every release refuses such an offer, and asks for an update. */
+    /* These guests could not run here. */
     if (spec != NULL && (spec->container != container || spec->machine > machine_newest_at(level))) {
         spec->machine = 0;
-        machine->machine = UINT32_MAX;
+        machine->machine = MACHINE_REFUSED;
     }
 }
 
@@ -162,6 +248,9 @@ void standby_status_heard(const Drover__ClusterState *record, const Drover__Site
                           struct arena *arena, Drover__SiteHeard *ret_heard)
 {
     size_t bytes = 0;
+    if (record->level >= LOST_BLOCKS_LEVEL) {
+        accept_withheld(news);
+    }
     for (size_t i = 0; i < news->n_vms && i < STANDBYS_MAX; i++) {
         fit_to_level(news->vms[i], record->level);
     }
@@ -180,6 +269,9 @@ void standby_status_heard(const Drover__ClusterState *record, const Drover__Site
             drover__standby_news__init(one); /* it does not know that VM */
             one->key = standby->key;
             one->name = standby->name;
+        }
+        if (one != NULL && !news->records_lost_blocks && sends_lost_blocks(record, standby, one)) {
+            one = explain_withheld(one, arena);
         }
         if (one != NULL && is_plausible(one) && standby_status_digest(one) != standby->heard_digest) {
             add_heard(ret_heard, one, &bytes);

@@ -17,6 +17,8 @@ void standby_status_own(const Drover__ClusterState *record, const Drover__Site *
 void standby_status_heard(const Drover__ClusterState *record, const Drover__Site *site, Drover__SiteNews *news,
                           struct arena *arena, Drover__SiteHeard *ret_heard);
 uint64_t standby_status_digest(const Drover__StandbyNews *news);
+/* The VM's newest recovery point is withheld: it has lost blocks, and the receiving site cannot record them. */
+bool standby_status_is_withheld(const Drover__Standby *standby);
 /* Whether this site makes a record for a VM that it hears of for the first time. */
 bool standby_status_is_welcome(const Drover__ClusterState *record, const Drover__Site *site,
                                const Drover__StandbyNews *news);

@@ -11,6 +11,7 @@
 #include "consensus/events/legacy_problem.h"
 #include "consensus/events/legacy_reason.h"
 #include "consensus/state/standby/standby.h"
+#include "consensus/state/standby/standby_status.h"
 #include "node-agent/api/json/json_alert.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/json/json_view.h"
@@ -177,6 +178,10 @@ static void warn_site(json_t *list, const Drover__ClusterState *record, const Dr
             standby_heard(standby)->problem[0] != '\0') {
             json_alert_add(list, ALERT("standby_start_failed"), "VM '%s' cannot start at site '%s': %s", standby->name,
                            site->name, LEGACY_REASON(standby_heard(standby)->problem));
+        }
+        if (standby_status_is_withheld(standby)) {
+            json_alert_add(list, ALERT("standby_late"), "the replication of VM '%s' is suspended", standby->name);
+            json_alert_advise(list, ": %s", standby_heard(standby)->problem);
         }
         if (count_held(standby) > 0) {
             json_alert_add(list, ALERT("ransomware_suspected"),

@@ -70,7 +70,7 @@ static void add_send(const struct maker *maker, const Drover__Standby *standby)
 {
     const Drover__StandbyNews *news = standby_heard(standby);
     const Drover__StandbyVersion *newest = standby_latest(maker->record, standby);
-    if (newest == NULL || news->ours ||
+    if (newest == NULL || news->ours || standby_status_is_withheld(standby) ||
         (maker->site->dials ? strcmp(news->gets, newest->id) != 0 : strcmp(news->has, newest->id) == 0)) {
         return;
     }

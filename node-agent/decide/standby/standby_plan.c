@@ -7,6 +7,7 @@
 #include "consensus/spec/vm_revision.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/standby/standby.h"
+#include "consensus/state/standby/standby_status.h"
 #include "consensus/state/storage/snapshot.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
 #include "node-agent/decide/standby/standby_retention.h"
@@ -127,6 +128,7 @@ static bool is_first_copy(const struct look *look)
     const Drover__VmSpec *then = standby_version_machine(look->standby, look->newest)->spec;
     bool refused = look->news->problem[0] != '\0' && look->news->gets[0] == '\0' &&
                    vm_revision(then) != vm_revision(look->vm->spec);
+    refused |= standby_status_is_withheld(look->standby);
     return look->news->has[0] == '\0' && !refused && standby_sender(look->record, look->standby) != NULL;
 }
 

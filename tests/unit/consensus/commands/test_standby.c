@@ -1230,6 +1230,142 @@ static void test_offered_lost_ranges_are_sanitized_and_bounded(void **state)
     }
 }
 
+/* ---- a site below the level of lost blocks ---------------------------------------------- */
+
+static void assert_withheld(struct pair *pair)
+{
+    size_t count = web(&pair->cellar)->n_versions;
+    for (unsigned i = 0; i < 8; i++) {
+        settle(pair, STANDBY_MINUTES * MINUTE_MS);
+        assert_int_equal(web(&pair->cellar)->n_versions, count);
+    }
+    assert_in_range(web(&pair->office)->n_versions, 1, 4);
+    assert_true(standby_status_is_withheld(web(&pair->office)));
+    assert_non_null(strstr(web(&pair->cellar)->problem, "update this site"));
+    assert_non_null(strstr(web(&pair->office)->heard->problem, "drover disk recover-blocks"));
+    assert_says(&pair->office, standby_world_turn(&pair->office, web(&pair->office), STANDBY_STEP(MOVE)),
+                DROVER_EWRONGSTATE, "lost blocks");
+}
+
+static void assert_replicates(struct pair *pair, uint64_t lost_bytes)
+{
+    settle(pair, STANDBY_MINUTES * MINUTE_MS);
+    assert_non_null(latest_point(&pair->cellar));
+    assert_string_equal(latest_point(&pair->cellar)->id, latest_point(&pair->office)->id);
+    assert_int_equal(lost_blocks_bytes(latest_point(&pair->office)->disks[1]->lost), lost_bytes);
+    assert_int_equal(lost_blocks_bytes(latest_point(&pair->cellar)->disks[1]->lost), lost_bytes);
+    assert_string_equal(web(&pair->office)->heard->problem, "");
+}
+
+static void test_an_older_site_gets_lost_blocks_only_after_its_update(void **state)
+{
+    struct pair *pair = *state;
+    pair->cellar.state->record->level = LOST_BLOCKS_LEVEL - 1;
+    begin(pair, 2, NULL);
+    assert_replicates(pair, 0);
+    report_block(&pair->office, 0, FINDING(UNREADABLE), MIB);
+    move(pair, &pair->office);
+    assert_true(web(&pair->office)->ours && web(&pair->office)->move == STANDBY_MOVE(NONE));
+    assert_int_equal(web_vm(&pair->office)->epoch_high, 1);
+    assert_withheld(pair);
+    pair->cellar.state->record->level = LOST_BLOCKS_LEVEL;
+    assert_replicates(pair, 4096);
+}
+
+static void test_an_older_site_gets_its_first_recovery_point_after_the_repair(void **state)
+{
+    struct pair *pair = *state;
+    pair->cellar.state->record->level = LOST_BLOCKS_LEVEL - 1;
+    pair->cut = true;
+    begin(pair, 2, NULL);
+    report_block(&pair->office, 0, FINDING(UNREADABLE), MIB);
+    pair->cut = false;
+    settle(pair, 0);
+    assert_null(latest_point(&pair->cellar));
+    assert_withheld(pair);
+    report_block(&pair->office, 0, FINDING(CLEAR), MIB);
+    assert_replicates(pair, 0);
+}
+
+static void test_a_loss_ends_the_transfer_to_an_older_site(void **state)
+{
+    struct pair *pair = *state;
+    pair->cellar.state->record->level = LOST_BLOCKS_LEVEL - 1;
+    begin(pair, 2, NULL);
+    take_unsent(pair);
+    assert_true(hear(&pair->cellar, standby_world_news(&pair->office)));
+    while (web(&pair->cellar)->incoming == NULL) {
+        assert_true(plan(&pair->cellar));
+    }
+    report_block(&pair->office, latest_point(&pair->office)->snapshot_id, FINDING(UNREADABLE), MIB);
+    assert_true(hear(&pair->cellar, standby_world_news(&pair->office)));
+    assert_true(plan(&pair->cellar));
+    assert_null(web(&pair->cellar)->incoming);
+    pair->cut = false;
+    assert_replicates(pair, 0);
+}
+
+/* ---- kept replicas --------------------------------------------------------------------- */
+
+/* The office has a second host, whose replicas are out of date. */
+static void begin_degraded(struct pair *pair)
+{
+    struct world *office = &pair->office;
+    world_done(office);
+    standby_world_init(office, 2, false, STANDBY_MINUTES);
+    assert_done(standby_world_vm(office, "web", 2, NULL));
+    while (standby_world_tend_disk(office, 1, 6) || standby_world_tend_disk(office, 2, 6)) {
+    }
+    settle(pair, 0);
+    assert_int_equal(disk_copy(second_disk(office, "web"), 2)->state, BEHIND);
+}
+
+static void assert_no_failback(struct pair *pair, const char *remedy)
+{
+    struct world *office = &pair->office, *cellar = &pair->cellar;
+    settle(pair, STANDBY_MINUTES * MINUTE_MS);
+    assert_says(cellar, standby_world_turn(cellar, web(cellar), STANDBY_STEP(MOVE)), DROVER_EWRONGSTATE, remedy);
+    assert_says(office, start(office, STANDBY_WHY(ANYWAY), ""), DROVER_EINUSE, remedy);
+    assert_int_equal(web_vm(cellar)->wanted, WANTED(RUNNING));
+}
+
+static void assert_failback_after_release(struct pair *pair)
+{
+    Drover__DiskRelease release = DROVER__DISK_RELEASE__INIT;
+    assert_no_failback(pair, "drover disk release-replica");
+    release.disk_id = second_disk(&pair->office, "web")->disk_id;
+    release.host_id = 2;
+    COMMAND(disk_release, DISK_RELEASE, &release);
+    assert_done(world_apply(&pair->office, &command));
+    move(pair, &pair->cellar);
+    assert_true(web(&pair->office)->ours);
+}
+
+static void test_a_failback_spares_a_kept_replica(void **state)
+{
+    struct pair *pair = *state;
+    begin_degraded(pair);
+    report_block(&pair->office, 0, FINDING(UNREADABLE), MIB);
+    move(pair, &pair->office);
+    assert_failback_after_release(pair);
+}
+
+static void test_a_failback_spares_a_disputed_replica(void **state)
+{
+    struct pair *pair = *state;
+    begin_degraded(pair);
+    move(pair, &pair->office);
+    Drover__DiskRecord *disk = pair->office.state->record->disks[1];
+    disk->copies[1]->disputed = true;
+    disk->differs_bytes = 4096;
+    assert_no_failback(pair, "drover disk repair");
+    disk = pair->office.state->record->disks[1];
+    disk->copies[1]->state = REMOVING;
+    disk->copies[1]->kept = true;
+    disk->differs_bytes = 0;
+    assert_failback_after_release(pair);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1272,6 +1408,11 @@ int main(void)
         PAIR_TEST(test_a_loss_during_a_transfer_reaches_the_other_site),
         PAIR_TEST(test_a_repair_reaches_the_next_recovery_point),
         PAIR_TEST(test_offered_lost_ranges_are_sanitized_and_bounded),
+        PAIR_TEST(test_an_older_site_gets_lost_blocks_only_after_its_update),
+        PAIR_TEST(test_an_older_site_gets_its_first_recovery_point_after_the_repair),
+        PAIR_TEST(test_a_loss_ends_the_transfer_to_an_older_site),
+        PAIR_TEST(test_a_failback_spares_a_kept_replica),
+        PAIR_TEST(test_a_failback_spares_a_disputed_replica),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
