@@ -353,7 +353,7 @@ static int print_status(const json_t *answer)
         (void)printf("RDMA      allowed; migrations that use it are not encrypted\n");
     }
     if (json_is_true(json_object_get(json_object_get(answer, "settings"), "strict"))) {
-        (void)printf("strict    on: a VM starts only if it could fail over\n");
+        (void)printf("strict    on: a VM starts only with the capacity to fail over\n");
     }
     if (json_is_true(json_object_get(json_object_get(answer, "settings"), "second_factor"))) {
         (void)printf("sign-in   two-factor authentication required\n");
