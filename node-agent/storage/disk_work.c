@@ -632,6 +632,9 @@ static int mark_incomplete(struct step *step)
 {
     char path[32], minor[16], said[256] = "", marks[DRBD_MARKS_SIZE];
     struct device_map_info meta = {0}, data = {0};
+    if (read_state(step) == 0 && step->order->only_inconsistent && step->state.disk > DRBD_DISK_INCONSISTENT) {
+        return -EAGAIN;
+    }
     bool booted = has_booted_since_resync(step);
     bool forget = step->order->forget || (booted && step->state.disk == DRBD_DISK_INCONSISTENT);
     if (step->state.disk < DRBD_DISK_INCONSISTENT) {

@@ -87,6 +87,22 @@ int apply_disk_report_made(struct apply_step *step, const Drover__DiskMade *orde
     return 0;
 }
 
+/* Voids each report that the resync is complete. The new secret also ends a link whose loss the source has not noticed yet. */
+static int restart_resync(struct apply_step *step, const Drover__DiskRecord *before, const Drover__DiskReady *order)
+{
+    int rv = check_state(step, before, order->host_id, DROVER__COPY_STATE__COPY_STATE_FILLING, order->changed_index);
+    if (rv != 0) {
+        return rv;
+    }
+    Drover__DiskRecord *disk = step_disk_edit(step, order->disk_id);
+    if (disk == NULL) {
+        return -ENOMEM;
+    }
+    step_disk_copy_edit(disk, order->host_id)->changed_index = step->index;
+    step_disk_new_pair(step, disk);
+    return 0;
+}
+
 int apply_disk_report_ready(struct apply_step *step, const Drover__DiskReady *order)
 {
     int rv;
@@ -94,6 +110,9 @@ int apply_disk_report_ready(struct apply_step *step, const Drover__DiskReady *or
                                             order->incarnation, order->host_id, &rv);
     if (before == NULL) {
         return rv;
+    }
+    if (step->record->level >= 4 && step_disk_copy_is(disk_copy(before, order->host_id), DROVER__COPY_STATE__COPY_STATE_FILLING)) {
+        return restart_resync(step, before, order);
     }
     rv = check_state(step, before, order->host_id, DROVER__COPY_STATE__COPY_STATE_BEHIND,
                      order->changed_index);

@@ -88,6 +88,7 @@ struct entry {
     uint64_t fills_ms;    /* since when it is to be filled, or the cluster is asked for that; 0: it is not */
     bool is_filled;       /* something comes */
     unsigned refusals;    /* as in disk_view */
+    uint64_t ready_index; /* the same */
     uint64_t standing_ms; /* since when writes wait for the other copy; 0: they don't */
     uint32_t unreadable;  /* bad sectors that the cluster knows of, */
     uint32_t told;        /* and with the word that is on its way */
@@ -964,6 +965,7 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
         .barred_since_ms = entry->barred_ms,
         .made_since_ms = entry->made_ms,
         .compare_again_ms = entry->compare_again_ms,
+        .ready_index = entry->ready_index,
         .refusals = entry->refusals,
         .apart = is_apart(disks, disk, now_ms),
         .unanswered = unanswered,
@@ -980,8 +982,9 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
     set_pace(disks, disk, seen.leads);
     disk_plan_make(context->state, disk, &seen, &view, &plan);
     wake_at(disks, plan.wake_ms);
+    entry->ready_index = disk_plan_ready_index(&seen, &view, &plan);
     entry->linked_ms = plan.order.kind == DISK_ORDER_CONNECT ? now_ms : entry->linked_ms;
-    if (plan.order.kind == DISK_ORDER_CONNECT && seen.link == DISK_LINK_REFUSED) {
+    if (plan.order.kind == DISK_ORDER_CONNECT && (seen.link == DISK_LINK_REFUSED || plan.order.forget)) {
         entry->refusals = plan.order.forget ? 0 : entry->refusals + 1;
     }
     since(&entry->fills_ms, entry->fills_ms != 0 || plan.word.kind == DISK_WORD_READY, now_ms);

@@ -472,12 +472,32 @@ static void keep_addresses(struct look *look)
     }
 }
 
+static bool is_consistent(const struct disk_seen *seen)
+{
+    return seen->own == DISK_DATA_WHOLE || seen->own == DISK_DATA_OLD;
+}
+
 /* The link was set up for this replica's resync, and has been lost since that completed. */
 static bool has_resynced(const struct look *look)
 {
     const struct disk_seen *seen = look->seen;
     return (seen->link == DISK_LINK_WAITS || seen->link == DISK_LINK_REFUSED) && seen->patient &&
-           seen->pair_index == look->disk->pair_index && (seen->own == DISK_DATA_WHOLE || seen->own == DISK_DATA_OLD);
+           seen->pair_index == look->disk->pair_index && is_consistent(seen);
+}
+
+/*
+ * Rule: a replica is marked inconsistent only if it has had no link since the log accepted it as ready. Otherwise an entry that
+ * this host has yet to see may record it as in sync. The log refuses a new report in that case, or else voids that entry.
+ */
+static bool confirm_resync(struct look *look)
+{
+    uint64_t ready_index = look->view->ready_index;
+    bool linked = look->seen->link != DISK_LINK_OFF;
+    if (cluster_state_view(look->state)->level < 4 || (!linked && ready_index != 0 && ready_index < look->own->changed_index)) {
+        return false;
+    }
+    look->plan->order = (struct disk_order){0};
+    return linked ? order(look, DISK_ORDER_DISCONNECT) : !can_fill(look) || say(look, DISK_WORD_READY, look->own, "");
 }
 
 static bool join(struct look *look)
@@ -503,6 +523,10 @@ static bool join(struct look *look)
     unsigned refusals_max = look->disk->pair_index == 0 || look->disk->move != NULL ? REFUSALS_MAX : REFUSALS_PAIRED_MAX;
     if (has_resynced(look) && (look->view->refusals < refusals_max || !look->view->settled)) {
         look->plan->order.discard = false; /* the log may have it as the only in-sync replica by now */
+    }
+    look->plan->order.only_inconsistent = seen->link == DISK_LINK_CONNECTED || !is_consistent(seen);
+    if (look->plan->order.discard && !look->plan->order.only_inconsistent && confirm_resync(look)) {
+        return true;
     }
     look->plan->order.forget = look->plan->order.discard && look->view->refusals >= refusals_max;
     (void)order(look, DISK_ORDER_CONNECT);
@@ -698,6 +722,11 @@ void disk_plan_make(const struct cluster_state *state, const Drover__DiskRecord 
     (void)(make_target(&look) || remove_copy(&look) || rest(&look) || give_up(&look) || leave_given_up(&look) || make_copy(&look) ||
            release_writes(&look) || drop_wrong_peer(&look) || notice_loss(&look) || step_aside(&look) || settle_restart(&look) ||
            let_go(&look) || join(&look) || first_data(&look) || filled(&look) || open_device(&look) || grow(&look) || compare(&look));
+}
+
+uint64_t disk_plan_ready_index(const struct disk_seen *seen, const struct disk_view *view, const struct disk_plan *plan)
+{
+    return seen->link != DISK_LINK_OFF ? 0 : plan->word.kind == DISK_WORD_READY ? plan->word.changed_index : view->ready_index;
 }
 
 bool disk_plan_fails(const struct cluster_state *state, const Drover__DiskRecord *disk, const struct disk_seen *seen,

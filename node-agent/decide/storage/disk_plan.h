@@ -123,6 +123,7 @@ struct disk_order {
     bool patient; /* CONNECT: as in disk_seen */
     bool discard; /* CONNECT: this side is filled from the other one, whatever both remember: its data are
                      marked as incomplete first, and what differs stays noted */
+    bool only_inconsistent; /* CONNECT, with `discard`: fails rather than mark a replica whose resync has just completed */
     bool leads;   /* CONNECT: the reverse of `discard`, for the other side: the data get a new generation first,
                      unless they have one that it can't know */
     bool forget;  /* CONNECT, with `discard`: this side drops its generations, and gets a full resync */
@@ -171,6 +172,7 @@ struct disk_view {
     uint64_t barred_since_ms; /* this host may not connect to the other one: the traffic would not be encrypted */
     uint64_t made_since_ms;   /* the volume is there */
     uint64_t compare_again_ms; /* a comparison that has time goes on then */
+    uint64_t ready_index;      /* from disk_plan_ready_index() */
     bool relink;               /* the link waits for long: the record may have other addresses than it */
     unsigned refusals;         /* of the link, in a row, while this copy is to be filled */
     bool apart;                /* no connection with the host of the other copy */
@@ -184,6 +186,8 @@ struct disk_view {
 
 void disk_plan_make(const struct cluster_state *state, const Drover__DiskRecord *disk, const struct disk_seen *seen,
                     const struct disk_view *view, struct disk_plan *ret_plan);
+/* After each plan: the replica's `changed_index` when it was last reported ready, or 0 if it may have had a link since. */
+uint64_t disk_plan_ready_index(const struct disk_seen *seen, const struct disk_view *view, const struct disk_plan *plan);
 /* The VM runs here, and this host's storage keeps its disk waiting, or has lost it, while the other copy has everything. */
 bool disk_plan_fails(const struct cluster_state *state, const Drover__DiskRecord *disk, const struct disk_seen *seen,
                      uint64_t host_id);

@@ -545,6 +545,10 @@ static int connect_side(struct disk_model *model, int host, const struct disk_or
     if (other >= 0 && !order->two_writers && side->primary && model->sides[other].primary) {
         return -EBUSY;
     }
+    if (order->discard && order->only_inconsistent && other < 0 && side->data != DISK_DATA_EMPTY) {
+        side->refused = true;
+        return -EAGAIN;
+    }
     int peer = 0;
     while (strcmp(model_address(peer), order->peer_address) != 0) {
         peer++;

@@ -53,6 +53,7 @@ static const struct {
     [MUTATION_REBOOT_TRUSTED] = {"reboot-trusted", "nobody notes that a host has booted (rule 4 of docs/internals/replication.md)"},
     [MUTATION_CONNECT_EARLY] = {"connect-early", "a copy that is behind connects while it can still be written to"},
     [MUTATION_NO_LEAD] = {"no-lead", "which copy is filled is what both sides remember (rule 5 of docs/internals/replication.md)"},
+    [MUTATION_MARK_STALE] = {"mark-stale", "a host marks its replica inconsistent on the strength of a stale log"},
     [MUTATION_NO_FLUSH] = {"no-flush", "a device is opened and closed without a flush (rule 6 of docs/internals/replication.md)"},
     [MUTATION_FILL_EARLY] = {"fill-early", "a disk counts as filled from its image before all is written"},
     [MUTATION_SNAPSHOT_EARLY] = {"snapshot-early", "writes go on before the other host has taken its snapshot"},
@@ -1208,6 +1209,19 @@ static bool is_same_look(const struct idle_look *last, const struct idle_look *n
            memcmp((const uint8_t *)&last->seen, (const uint8_t *)&now->seen, sizeof(now->seen)) == 0;
 }
 
+/* DRBD drops a link just after its resync, and a restarted droverd knows nothing of either. */
+static void forget_resync(struct sim *sim, struct disk *disk, unsigned index)
+{
+    const struct model_side *side = &disk->model.sides[index];
+    const Drover__DiskCopy *copy = disk_copy(record_of(sim->hosts[index].view, disk), id_of(index));
+    if (sim->seed % 5 == 4 && sim->step % 64 == 0 && level_of(sim) >= 4 && side->wants_link && side->data == DISK_DATA_WHOLE &&
+        copy != NULL && copy->state == DROVER__COPY_STATE__COPY_STATE_FILLING) {
+        sim_trace(sim, "host %u forgets the resync of disk %" PRIu64, index, disk->id);
+        (void)model_order(&disk->model, (int)index, &(struct disk_order){.kind = DISK_ORDER_DISCONNECT});
+        disk->replicas[index].ready_index = 0;
+    }
+}
+
 static void run_plan(struct sim *sim, struct disk *disk, unsigned index)
 {
     const struct host *host = &sim->hosts[index];
@@ -1219,10 +1233,16 @@ static void run_plan(struct sim *sim, struct disk *disk, unsigned index)
         return;
     }
     if (replica->ordered && sim->step >= replica->busy_until) {
+        bool whole = disk->model.sides[index].data == DISK_DATA_WHOLE;
         int error = model_order(&disk->model, (int)index, &replica->order);
+        if (whole && disk->model.sides[index].data == DISK_DATA_EMPTY && level_of(sim) >= 4 && sim->mutation != MUTATION_ANY_COPY &&
+            disk_copy_usable(record_of(sim->truth, disk), id_of(index))) {
+            sim_fail(sim, "host %u marks a replica inconsistent that the log has as in sync", index);
+        }
         replica->ordered = false;
         sim_trace(sim, "host %u, disk %" PRIu64 ": order %d ended %d", index, disk->id, (int)replica->order.kind, error);
     }
+    forget_resync(sim, disk, index);
     model_seen(&disk->model, (int)index, &seen);
     mutate(sim, index, record, &seen, NULL);
     seen.busy = replica->ordered;
@@ -1241,10 +1261,12 @@ static void run_plan(struct sim *sim, struct disk *disk, unsigned index)
                                    .now_ms = sim->step,
                                    .lonely_since_ms = replica->lonely_since,
                                    .made_since_ms = replica->made_since,
+                                   .ready_index = sim->mutation == MUTATION_MARK_STALE ? 1 : replica->ready_index,
                                    .fails = fails(sim, replica),
                                    .has_pool = host->has_pool || (sim->seeding && !device_is_dead(sim, index)),
                                    .patience_ms = 40};
     disk_plan_make(host->view, record, &seen, &view, &plan);
+    replica->ready_index = disk_plan_ready_index(&seen, &view, &plan);
     if (!seen.busy) {
         mutate(sim, index, record, &seen, &plan);
     }
@@ -1283,6 +1305,7 @@ void sim_cut_power(struct sim *sim, unsigned index)
         model_power_cut(&sim->disks[d].model, (int)index);
         sim->disks[d].replicas[index].ordered = false;
         sim->disks[d].replicas[index].word_again = 0;
+        sim->disks[d].replicas[index].ready_index = 0;
     }
     host->powered = false;
     host->vmm = (struct vmm){0};

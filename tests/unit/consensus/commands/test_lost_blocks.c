@@ -198,7 +198,7 @@ static Drover__RepairAction action_of(const struct world *world, uint64_t host_i
 static struct disk_plan disk_plan_of(const struct world *world, uint64_t host_id)
 {
     const struct disk_view view = {
-        .host_id = host_id, .incarnation = world_host(world, host_id)->incarnation, .settled = true};
+        .host_id = host_id, .incarnation = world_host(world, host_id)->incarnation, .settled = true, .ready_index = 1};
     struct disk_plan plan;
     disk_plan_make(world->state, web(world), &unlinked, &view, &plan);
     return plan;

@@ -25,10 +25,10 @@ static struct disk_plan plan_by(struct world *world, uint64_t host_id, const str
     return plan;
 }
 
-/* As host `host_id` sees it; settled, and long after the volume was made. */
+/* As host `host_id` sees it; settled, and long after the volume was made and reported ready. */
 static struct disk_plan plan_of(struct world *world, uint64_t host_id, const struct disk_seen *seen)
 {
-    return plan_by(world, host_id, seen, (struct disk_view){0});
+    return plan_by(world, host_id, seen, (struct disk_view){.ready_index = 1});
 }
 
 static struct disk_plan plan_with_pool(struct world *world, uint64_t host_id, const struct disk_seen *seen)
@@ -518,6 +518,38 @@ static void test_a_replica_with_a_pairs_secret_starts_from_scratch_too(void **st
     assert_false(plan_by(world, 1, &seen, (struct disk_view){.refusals = 30}).order.forget);
 }
 
+static void test_a_replica_that_may_have_resynced_is_marked_only_after_a_new_report(void **state)
+{
+    struct world *world = *state;
+    struct disk_seen seen = {.made = true, .attached = true, .own = DISK_DATA_WHOLE, .patient = true};
+    struct disk_view view = {.refusals = 30};
+    run_web(world);
+    assert_done(disk_world_behind(world, WEB, 1, 2));
+    assert_done(disk_world_ready(world, WEB, 2));
+    struct disk_seen source = writing();
+    source.pair_index = disk_world_disk(world, WEB)->pair_index;
+
+    seen.link = DISK_LINK_REFUSED;
+    assert_int_equal(plan_by(world, 2, &seen, view).order.kind, DISK_ORDER_DISCONNECT);
+    seen.link = DISK_LINK_OFF;
+    for (unsigned i = 0; i < 2; i++) {
+        struct disk_plan plan = plan_by(world, 2, &seen, view);
+        assert_int_equal(plan.order.kind, DISK_ORDER_NONE);
+        assert_int_equal(plan.word.kind, DISK_WORD_READY);
+        view.ready_index = disk_plan_ready_index(&seen, &view, &plan);
+    }
+    assert_done(disk_world_ready(world, WEB, 2));
+    assert_int_equal(plan_of(world, 1, &source).order.kind, DISK_ORDER_DISCONNECT);
+    struct disk_order order = plan_by(world, 2, &seen, view).order;
+    assert_true(order.discard && !order.only_inconsistent);
+
+    seen.link = DISK_LINK_CONNECTED; /* it may be lost before its options are changed */
+    seen.old_options = true;
+    assert_true(plan_by(world, 2, &seen, view).order.only_inconsistent);
+    assert_done(disk_world_current(world, WEB, 1, 2));
+    assert_int_equal(disk_world_ready(world, WEB, 2), DROVER_ECONFLICT);
+}
+
 static void test_a_peer_with_disk_errors_reports_itself_before_its_writes_fail(void **state)
 {
     struct world *world = *state;
@@ -668,6 +700,7 @@ int main(void)
         STATE_TEST(test_a_replica_whose_place_an_intruder_took_is_out_of_date),
         STATE_TEST(test_a_replica_that_is_refused_again_and_again_starts_from_scratch),
         STATE_TEST(test_a_replica_with_a_pairs_secret_starts_from_scratch_too),
+        STATE_TEST(test_a_replica_that_may_have_resynced_is_marked_only_after_a_new_report),
         STATE_TEST(test_a_peer_with_disk_errors_reports_itself_before_its_writes_fail),
         STATE_TEST(test_an_older_pair_gets_its_own_secret_with_its_next_resync),
         STATE_TEST(test_a_link_of_an_older_release_changes_only_its_options),
