@@ -147,6 +147,9 @@ int apply_disk_verify_mend(struct apply_step *step, const Drover__DiskMend *orde
     if (before == NULL) {
         return DROVER_ENOTFOUND;
     }
+    if (move_source_is_stalled(before)) {
+        return move_source_waive(step, order->disk_id);
+    }
     if (before->differs_bytes == 0) {
         return step_refuse(
             step, DROVER_EWRONGSTATE, "replicas_do_not_differ",

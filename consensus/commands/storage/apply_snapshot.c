@@ -351,7 +351,7 @@ static bool is_told(const struct apply_step *step, const Drover__DiskSnapshot *s
 static bool was_told(const struct apply_step *step, const Drover__DiskRecord *disk,
                      const Drover__DiskSnapshot *snapshot, const char *problem)
 {
-    for (size_t i = (snapshot->automatic || snapshot->standby) && step->record->level >= 2 ? step->record->n_events : 0; i > 0; i--) {
+    for (size_t i = (snapshot->automatic || snapshot->standby || snapshot->before_resync) && step->record->level >= 2 ? step->record->n_events : 0; i > 0; i--) {
         const Drover__Event *event = step->record->events[i - 1];
         if (event->vm_id == disk->vm_id && strcmp(event->kind, "snapshot.failed") == 0) {
             const char *lost = event->message != EVENT_UNTYPED ? "" : LEGACY_SNAPSHOT_HOST_LOST;

@@ -11,6 +11,10 @@
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 
+/* MoveSource.attempts_left counts down to STALLED, and stays there. */
+#define RELEASED 0u
+#define STALLED  1u
+
 static void end(struct apply_step *step, Drover__DiskRecord *disk)
 {
     const Drover__MoveSource *source = disk->move_source;
@@ -35,7 +39,7 @@ void move_source_begin(struct apply_step *step, Drover__DiskRecord *disk)
         end(step, disk);
     }
     source.host_id = disk->move->source_host_id;
-    source.attempts_left = MOVE_SOURCE_ATTEMPTS;
+    source.attempts_left = STALLED + 1 + MOVE_SOURCE_ATTEMPTS;
     source.in_doubt = disk->move->old_host_id == 0; /* such a move logs differences only when its verification ends */
     disk->move_source = record_copy(&source);
     step->no_memory |= disk->move_source == NULL;
@@ -72,15 +76,42 @@ bool move_source_holds_resync(struct apply_step *step, Drover__DiskRecord *disk,
     if (snapshot != NULL && snapshot_is_taking(snapshot)) {
         return true;
     }
-    if ((snapshot != NULL && snapshot_is_taken(snapshot)) || order->inconsistent || source->attempts_left == 0 ||
-        disk->n_snapshots == LIMIT_DISK_SNAPSHOTS) {
-        source->attempts_left = 0;
+    if ((snapshot != NULL && snapshot_is_taken(snapshot)) || order->inconsistent || source->attempts_left == RELEASED) {
+        source->attempts_left = RELEASED;
         return false;
     }
-    source->attempts_left--;
-    source->snapshot_id = step->index;
-    step->no_memory |= apply_snapshot_before_resync(step, disk, source->host_id) != 0;
+    if (source->attempts_left > STALLED && --source->attempts_left == STALLED) {
+        step_disk_event(step, EVENT_SNAPSHOT_FAILED, disk, source->host_id, .snapshot = "before-resync",
+                        .disk = disk->name, .reason = MOVE_SOURCE_STALLED);
+    }
+    if (disk->n_snapshots < LIMIT_DISK_SNAPSHOTS) {
+        source->snapshot_id = step->index;
+        step->no_memory |= apply_snapshot_before_resync(step, disk, source->host_id) != 0;
+    }
     return true;
+}
+
+bool move_source_is_stalled(const Drover__DiskRecord *disk)
+{
+    const Drover__MoveSource *source = disk->move_source;
+    if (source == NULL || source->attempts_left != STALLED) {
+        return false;
+    }
+    const Drover__DiskCopy *copy = disk_copy(disk, source->host_id);
+    const Drover__DiskSnapshot *snapshot = snapshot_find(disk, source->snapshot_id);
+    return copy != NULL && step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_BEHIND) &&
+           (snapshot == NULL || !snapshot_is_taken(snapshot));
+}
+
+int move_source_waive(struct apply_step *step, uint64_t disk_id)
+{
+    Drover__DiskRecord *disk = step_disk_edit(step, disk_id);
+    if (disk == NULL) {
+        return -ENOMEM;
+    }
+    disk->move_source->attempts_left = RELEASED;
+    step->result->result_id = disk_id;
+    return 0;
 }
 
 /* Only after a planned shutdown of the source is DRBD's bitmap certain to hold nothing but the guest's writes. */

@@ -18,13 +18,18 @@
 
 struct apply_step;
 
-/* A pool that cannot take the snapshot must not leave the disk with one replica for good. */
+/* After so many failed snapshots the resync is stalled: an event says so, and the host tries less often. */
 #define MOVE_SOURCE_ATTEMPTS 3u
+#define MOVE_SOURCE_STALLED                                                                                            \
+    "the resync is waiting for a snapshot: delete snapshots or fix the pool, or skip it with 'drover disk repair'"
 
 /* At the switch of the disk's move. */
 void move_source_begin(struct apply_step *step, Drover__DiskRecord *disk);
 /* Whether the resync that the host is ready for must wait for the snapshot, which this requests if necessary. */
 bool move_source_holds_resync(struct apply_step *step, Drover__DiskRecord *disk, const Drover__DiskReady *order);
+bool move_source_is_stalled(const Drover__DiskRecord *disk);
+/* A user lets a stalled resync proceed without the snapshot. -ENOMEM */
+int move_source_waive(struct apply_step *step, uint64_t disk_id);
 /* A difference was found (true), or a user has decided to repair it or to move on (false). */
 void move_source_dispute(Drover__DiskRecord *disk, bool disputed);
 /* After each change of the disk: a disputed replica becomes a kept one (lost_blocks.h) when it may be all that is left. */

@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "consensus/commands/storage/move_source.h"
 #include "consensus/state/storage/replica_move.h"
 #include "node-agent/agent/core/agent_peers.h"
 #include "node-agent/agent/cluster/agent_time.h"
@@ -60,6 +61,7 @@
 #define SCAN_AGAIN_MS     60000u
 #define REATTACH_MS       1000u /* DRBD repeats a failed read at each attach, until the sector is repaired */
 #define RESYNC_AGAIN_MS   15000u /* for a bad sector of its target to be repaired */
+#define SAVE_AGAIN_MS     300000u /* between attempts at the snapshot that a stalled resync waits for */
 #define DEVICES_SIZE      1024u
 #define HELD_MAX          1024u /* more than a host can have */
 
@@ -89,6 +91,7 @@ struct entry {
     bool is_filled;       /* something comes */
     unsigned refusals;    /* as in disk_view */
     uint64_t ready_index; /* the same */
+    uint64_t ready_ms;    /* when it was last reported ready */
     uint64_t standing_ms; /* since when writes wait for the other copy; 0: they don't */
     uint32_t unreadable;  /* bad sectors that the cluster knows of, */
     uint32_t told;        /* and with the word that is on its way */
@@ -289,6 +292,7 @@ static void say(struct agent_disks *disks, struct entry *entry, const struct dis
         break;
     case DISK_WORD_READY:
         ready.changed_index = word->changed_index;
+        entry->ready_ms = now_ms;
         ready.inconsistent = word->inconsistent;
         SAY(disks, entry->disk_id, disk_ready, DISK_READY, &ready);
         break;
@@ -972,7 +976,8 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
         .no_room = disks->space.tight,
         .no_turn =
             own->state == DROVER__COPY_STATE__COPY_STATE_BEHIND &&
-            (now_ms < entry->resync_ms || (entry->fills_ms == 0 && !has_turn(disks, now_ms))),
+            ((move_source_is_stalled(disk) && now_ms < entry->ready_ms + SAVE_AGAIN_MS) ||
+             now_ms < entry->resync_ms || (entry->fills_ms == 0 && !has_turn(disks, now_ms))),
         .fails = is_since(entry->fails_ms, now_ms, FAILS_MS),
         .has_pool = disks->has_pool,
         .relink = entry->lonely_ms != 0 && now_ms >= entry->lonely_ms + RELINK_MS &&

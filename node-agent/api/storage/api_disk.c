@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/id.h"
+#include "consensus/commands/storage/move_source.h"
 #include "consensus/events/legacy_reason.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/placement/replica_move_check.h"
@@ -153,7 +154,9 @@ static const char *disk_text(const struct cluster_state *state, const Drover__Di
     if (usable >= disk->copies_wanted) {
         return "ready";
     }
-    if (lacks != NULL) {
+    if (move_source_is_stalled(disk)) {
+        (void)snprintf(ret_why, ERROR_TEXT_SIZE, MOVE_SOURCE_STALLED);
+    } else if (lacks != NULL) {
         (void)snprintf(ret_why, ERROR_TEXT_SIZE, "the replica on host '%s' %s%s%s",
                        json_host_name(state, lacks->host_id), copy_phrase(lacks),
                        lacks->why[0] != '\0' ? ": " : "", LEGACY_REASON(lacks->why));

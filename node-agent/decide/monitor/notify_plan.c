@@ -160,6 +160,12 @@ static const struct trouble *find(const char *kind)
     return NULL;
 }
 
+/* Only a failed snapshot that leaves a disk with one replica names a host (move_source.h). */
+static bool stalls_resync(const Drover__Event *event)
+{
+    return event->host_id != 0 && strcmp(event->kind, "snapshot.failed") == 0;
+}
+
 /* What was told already, and since when anybody is to be told. */
 struct since {
     uint64_t told_index, named_index;
@@ -232,7 +238,7 @@ bool notify_plan(const Drover__ClusterState *record, enum notify_way way, uint64
         if (trouble != NULL) {
             since.happened[trouble - troubles] = true;
         }
-        if (event->index > since.told_index && (trouble != NULL ? !is_over(record, i, trouble) && !is_of_drill(record, i) : is_end(record, i, &since))) {
+        if (event->index > since.told_index && (trouble != NULL ? !is_over(record, i, trouble) && !is_of_drill(record, i) : stalls_resync(event) || is_end(record, i, &since))) {
             if (news.count < NOTIFY_EVENTS) {
                 news.events[news.count] = event;
             }

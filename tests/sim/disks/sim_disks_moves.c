@@ -17,7 +17,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "consensus/commands/storage/move_source.h"
 #include "consensus/placement/replica_move_check.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
@@ -44,7 +43,6 @@ enum strike {
 struct unverified {
     uint64_t host_id; /* 0: none */
     uint64_t snapshot_id;
-    unsigned attempts;
 };
 
 struct sim_moves {
@@ -325,14 +323,13 @@ static void check_source(struct sim *sim, unsigned d, const Drover__DiskRecord *
     for (size_t i = 0; i < record->n_snapshots; i++) {
         if (record->snapshots[i]->before_resync && record->snapshots[i]->snapshot_id > source->snapshot_id) {
             source->snapshot_id = record->snapshots[i]->snapshot_id;
-            source->attempts++;
         }
     }
     if (copy->state != DROVER__COPY_STATE__COPY_STATE_FILLING) {
         return;
     }
     const Drover__DiskSnapshot *snapshot = snapshot_find(record, source->snapshot_id);
-    if ((snapshot == NULL || !snapshot_is_taken(snapshot)) && source->attempts < MOVE_SOURCE_ATTEMPTS) {
+    if (snapshot == NULL || !snapshot_is_taken(snapshot)) {
         sim_fail(sim, "the unverified replica of disk %" PRIu64 " overwrites its source, which has no snapshot",
                  record->disk_id);
     }

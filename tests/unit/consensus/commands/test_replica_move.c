@@ -578,14 +578,15 @@ static void test_a_source_that_returns_during_a_rebuild_takes_its_snapshot_too(v
     assert_int_equal(snapshot_count_on(disk_world_disk(world, 1), 1), 1);
 }
 
-static void test_a_source_that_cannot_take_its_snapshot_is_resynced_in_the_end(void **state)
+static void test_a_source_that_cannot_take_its_snapshot_waits_for_a_user(void **state)
 {
     struct world *world = source_crashed(state);
     Drover__SnapshotGone gone = DROVER__SNAPSHOT_GONE__INIT;
     Drover__Command command = DROVER__COMMAND__INIT;
     command.what_case = DROVER__COMMAND__WHAT_SNAPSHOT_GONE;
     command.snapshot_gone = &gone;
-    for (unsigned i = 0; i < MOVE_SOURCE_ATTEMPTS; i++) {
+    for (unsigned i = 0; i < 3 * MOVE_SOURCE_ATTEMPTS; i++) {
+        assert_int_equal(move_source_is_stalled(disk_world_disk(world, 1)), i >= MOVE_SOURCE_ATTEMPTS);
         assert_int_equal(disk_world_state(world, 1, 1), BEHIND);
         take_snapshot(world, 1, "the pool is full");
         gone.snapshot_id = snapshot_task_of(world, 1).snapshot_id;
@@ -594,6 +595,10 @@ static void test_a_source_that_cannot_take_its_snapshot_is_resynced_in_the_end(v
         assert_int_equal(world_apply(world, &command), 0);
         assert_int_equal(disk_world_ready(world, 1, 1), 0);
     }
+    take_snapshot(world, 1, "the pool is full");
+    assert_int_equal(world_event_count(world, "snapshot.failed"), 3); /* the cause, the remedy, and the cause again */
+    assert_int_equal(repair(world), 0);
+    assert_int_equal(disk_world_ready(world, 1, 1), 0);
     assert_int_equal(disk_world_state(world, 1, 1), FILLING);
 }
 
@@ -897,7 +902,7 @@ int main(void)
         WORLD_TEST(test_a_crashed_source_keeps_its_data_in_a_snapshot),
         WORLD_TEST(test_level_3_resyncs_a_crashed_source_at_once),
         WORLD_TEST(test_a_source_that_returns_during_a_rebuild_takes_its_snapshot_too),
-        WORLD_TEST(test_a_source_that_cannot_take_its_snapshot_is_resynced_in_the_end),
+        WORLD_TEST(test_a_source_that_cannot_take_its_snapshot_waits_for_a_user),
         WORLD_TEST(test_a_planned_shutdown_of_the_source_leaves_no_snapshot),
         WORLD_TEST(test_the_source_of_a_verified_replica_takes_no_snapshot),
         WORLD_TEST(test_a_stopped_vms_snapshot_waits_for_the_switch_and_reaches_the_new_replicas),

@@ -178,7 +178,8 @@ int device_map_status(const char *name, char *text, size_t size)
     int error = lvm_model_absent > 0 ? -ENXIO : device_map_info(name, &info);
     lvm_model_absent -= lvm_model_absent > 0 ? 1 : 0;
     if (error == 0) {
-        (void)snprintf(text, size, "1 10/1000 5/1000 - rw discard_passdown queue_if_no_space - 1024");
+        (void)snprintf(text, size, "1 10/1000 %d/1000 - rw discard_passdown queue_if_no_space - 1024",
+                       lvm_model_has("nearly-full") ? 900 : 5);
     }
     return error;
 }

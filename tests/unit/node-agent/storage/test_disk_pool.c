@@ -18,6 +18,7 @@
 #include "base/cleanup.h"
 #include "node-agent/storage/disk_engine.h"
 #include "node-agent/storage/disk_pool.h"
+#include "node-agent/storage/disk_snapshot.h"
 #include "node-agent/storage/pool_exchange.h"
 #include "node-agent/storage/thin_snapshot.h"
 #include "proto/backup_protocol.h"
@@ -538,6 +539,20 @@ static void test_snapshots_end_before_a_counter_overflows(void **state)
     assert_snapshots(DROVER_ELIMIT, DROVER_ELIMIT);
 }
 
+static void test_a_nearly_full_and_worn_pool_admits_the_snapshot_before_a_resync(void **state)
+{
+    static struct disk_work_result result;
+    struct disk_work work = {.snapshot.step = DISK_SNAPSHOT_PREPARE};
+    (void)state;
+    CLEANUP(cleanup_fd) int fd = make_pool_metadata();
+    struct thin_trees trees = thin_trees_format(fd);
+    thin_trees_age(&trees, THIN_SNAPSHOT_COUNTER_END / 100 * 99, 1);
+    lvm_model_write("nearly-full", "");
+    assert_int_equal(disk_snapshot_run(&work, &result), DROVER_ENOSPACE);
+    work.snapshot.recovery = true;
+    assert_int_equal(disk_snapshot_run(&work, &result), 0);
+}
+
 static void test_only_an_empty_pool_is_recreated(void **state)
 {
     char folder[LVM_MODEL_PATH_SIZE];
@@ -579,6 +594,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_group_that_appears_late_keeps_its_volumes, setup, teardown),
         cmocka_unit_test(test_a_new_device_takes_the_missing_ones_place),
         cmocka_unit_test_setup_teardown(test_snapshots_end_before_a_counter_overflows, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_nearly_full_and_worn_pool_admits_the_snapshot_before_a_resync, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_only_an_empty_pool_is_recreated, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
