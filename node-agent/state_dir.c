@@ -5,6 +5,8 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -68,6 +70,25 @@ static int make_folders(const char *path)
     }
 }
 
+/* While `started`, the thread owns `frame` and `result`. */
+struct state_dir_writer {
+    const struct state_dir *dir;
+    pthread_t thread;
+    bool started;
+    atomic_bool ended;
+    struct buffer frame;
+    struct error result;
+};
+
+static void await_writer(struct state_dir_writer *writer)
+{
+    if (writer != NULL && writer->started) {
+        CHECK(pthread_join(writer->thread, NULL) == 0);
+        writer->started = false;
+        buffer_done(&writer->frame);
+    }
+}
+
 int state_dir_lock(const char *folder, const char *file, const char *option, int *ret_fd,
                    struct error *err)
 {
@@ -116,6 +137,10 @@ int state_dir_open(const char *path, struct state_dir *ret_dir, struct error *er
     if (chmod(path, 0700) != 0) {
         return failed(err, -errno, path, "cannot restrict its permissions");
     }
+    dir.writer = calloc(1, sizeof(*dir.writer));
+    if (dir.writer == NULL) {
+        return error_set(err, -ENOMEM, "out of memory");
+    }
     dir.lock_fd = take_fd(&fd);
     *ret_dir = dir;
     return 0;
@@ -123,6 +148,8 @@ int state_dir_open(const char *path, struct state_dir *ret_dir, struct error *er
 
 void state_dir_close(struct state_dir *dir)
 {
+    await_writer(dir->writer);
+    free(TAKE(dir->writer));
     if (dir->lock_fd >= 0) {
         (void)close(dir->lock_fd); /* gives the lock up */
     }
@@ -208,6 +235,7 @@ int state_dir_make_raft(const struct state_dir *dir, struct error *err)
 int state_dir_retire(const struct state_dir *dir, struct error *err)
 {
     char folder[FILE_PATH_SIZE];
+    await_writer(dir->writer);
     path_of(dir, "removed", "", folder);
     for (unsigned i = 1; i < 1000 && mkdir(folder, 0700) != 0; i++) {
         char suffix[16];
@@ -265,23 +293,65 @@ int state_dir_load_identity(const struct state_dir *dir,
     return 0;
 }
 
-int state_dir_save_identity(const struct state_dir *dir,
-                            const Drover__HostIdentity *given, struct error *err)
+static int encode_identity(const Drover__HostIdentity *given, struct buffer *frame, struct error *err)
 {
     Drover__HostIdentity identity = *given;
     identity.version = IDENTITY_VERSION;
     size_t size = drover__host_identity__get_packed_size(&identity);
     CLEANUP(cleanup_free) uint8_t *packed = malloc(size + 1);
-    CLEANUP(buffer_done) struct buffer frame = {0};
     if (packed == NULL) {
         return error_set(err, -ENOMEM, "out of memory");
     }
     CHECK(drover__host_identity__pack(&identity, packed) == size);
-    int rv = frame_encode(&frame, FRAME_KIND_FILE, packed, size, IDENTITY_SIZE_MAX);
+    int rv = frame_encode(frame, FRAME_KIND_FILE, packed, size, IDENTITY_SIZE_MAX);
     if (rv != 0) {
         return error_set(err, rv, "the host identity is too large");
     }
-    return state_dir_write(dir, STATE_DIR_IDENTITY, frame.data, frame.size, err);
+    return 0;
+}
+
+int state_dir_save_identity(const struct state_dir *dir, const Drover__HostIdentity *identity, struct error *err)
+{
+    CLEANUP(buffer_done) struct buffer frame = {0};
+    await_writer(dir->writer);
+    int rv = encode_identity(identity, &frame, err);
+    return rv != 0 ? rv : state_dir_write(dir, STATE_DIR_IDENTITY, frame.data, frame.size, err);
+}
+
+static void *run_writer(void *owner)
+{
+    struct state_dir_writer *writer = owner;
+    writer->result.code =
+        state_dir_write(writer->dir, STATE_DIR_IDENTITY, writer->frame.data, writer->frame.size, &writer->result);
+    writer->ended = true;
+    return NULL;
+}
+
+int state_dir_start_save(const struct state_dir *dir, const Drover__HostIdentity *identity, struct error *err)
+{
+    struct state_dir_writer *writer = dir->writer;
+    await_writer(writer);
+    *writer = (struct state_dir_writer){.dir = dir};
+    writer->started = encode_identity(identity, &writer->frame, err) == 0 &&
+                      pthread_create(&writer->thread, NULL, run_writer, writer) == 0;
+    if (writer->started) {
+        return 0;
+    }
+    buffer_done(&writer->frame);
+    return state_dir_save_identity(dir, identity, err);
+}
+
+int state_dir_poll_save(const struct state_dir *dir, struct error *err)
+{
+    struct state_dir_writer *writer = dir->writer;
+    if (!writer->started) {
+        return 0;
+    }
+    if (!writer->ended) {
+        return -EINPROGRESS;
+    }
+    await_writer(writer);
+    return writer->result.code == 0 ? 0 : error_set(err, writer->result.code, "%s", writer->result.text);
 }
 
 int state_dir_pack_host(const char *path, const Drover__HostIdentity *identity, struct buffer *out, struct error *err)

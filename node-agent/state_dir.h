@@ -36,6 +36,7 @@ struct state_dir {
     char key_path[LIMIT_PATH_SIZE + 16];
     char raft_path[LIMIT_PATH_SIZE + 16];
     int lock_fd; /* private: held as long as this droverd lives */
+    struct state_dir_writer *writer; /* private */
 };
 
 /* Locks FOLDER/FILE until *ret_fd is closed: DROVER_EINUSE when another droverd has it. `option` names the folder. */
@@ -64,6 +65,10 @@ int state_dir_load_identity(const struct state_dir *dir, Drover__HostIdentity **
                             struct error *err);
 int state_dir_save_identity(const struct state_dir *dir, const Drover__HostIdentity *identity,
                             struct error *err);
+/* The same in a thread, because a busy disk must not delay the lease. Each save first waits for the one before. */
+int state_dir_start_save(const struct state_dir *dir, const Drover__HostIdentity *identity, struct error *err);
+/* -EINPROGRESS while that thread writes. Then its result once, and 0 afterwards. */
+int state_dir_poll_save(const struct state_dir *dir, struct error *err);
 /* This host, for a backup: a packed HostBackup. `path`: of its state folder. */
 int state_dir_pack_host(const char *path, const Drover__HostIdentity *identity, struct buffer *out, struct error *err);
 

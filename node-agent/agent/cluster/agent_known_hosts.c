@@ -75,6 +75,10 @@ int agent_known_hosts_follow(Drover__HostIdentity *identity, const struct cluste
                        const struct state_dir *dir, struct error *err)
 {
     const Drover__ClusterState *view = cluster_state_view(state);
+    int rv = state_dir_poll_save(dir, err);
+    if (rv != 0) {
+        return rv == -EINPROGRESS ? 0 : rv; /* a later call sees the change */
+    }
     if (view->version == 0 || cluster_state_host(state, identity->host_id) == NULL ||
         same(identity, view)) {
         return 0;
@@ -97,12 +101,16 @@ int agent_known_hosts_follow(Drover__HostIdentity *identity, const struct cluste
     free_hosts(identity->hosts, identity->n_hosts);
     identity->hosts = hosts;
     identity->n_hosts = count;
-    return state_dir_save_identity(dir, identity, err);
+    return state_dir_start_save(dir, identity, err);
 }
 
 int agent_known_hosts_note(Drover__HostIdentity *identity, const struct address_book *book, const struct state_dir *dir,
                      struct error *err)
 {
+    int rv = state_dir_poll_save(dir, err);
+    if (rv != 0) {
+        return rv == -EINPROGRESS ? 0 : rv; /* a later call sees the change */
+    }
     bool changed = false;
     for (size_t i = 0; i < identity->n_hosts; i++) {
         Drover__KnownHost *known = identity->hosts[i];
@@ -123,5 +131,5 @@ int agent_known_hosts_note(Drover__HostIdentity *identity, const struct address_
             changed = true;
         }
     }
-    return changed ? state_dir_save_identity(dir, identity, err) : 0;
+    return changed ? state_dir_start_save(dir, identity, err) : 0;
 }

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,15 @@
 #include "base/buffer.h"
 #include "base/err.h"
 #include "node-agent/state_dir.h"
+
+static pthread_mutex_t busy_disk = PTHREAD_ERRORCHECK_MUTEX_INITIALIZER_NP;
+
+/* Waits while a test holds the disk, and fails on that test's own thread. */
+int fsync(int fd)
+{
+    errno = pthread_mutex_lock(&busy_disk);
+    return errno != 0 || pthread_mutex_unlock(&busy_disk) != 0 ? -1 : fdatasync(fd);
+}
 
 struct fixture {
     char root[64], path[96];
@@ -108,6 +118,29 @@ static void test_second_droverd_is_kept_out(void **state)
     assert_non_null(strstr(fixture->err.text, "another droverd"));
 }
 
+static void test_a_busy_disk_neither_blocks_nor_reorders_saves(void **state)
+{
+    struct fixture *fixture = *state;
+    Drover__HostIdentity *identity = NULL;
+    save(fixture);
+    assert_int_equal(state_dir_load_identity(&fixture->dir, &identity, &fixture->err), 0);
+    for (unsigned overtaken = 0; overtaken < 2; overtaken++) {
+        identity->host_id = 4;
+        assert_int_equal(pthread_mutex_lock(&busy_disk), 0);
+        assert_int_equal(state_dir_start_save(&fixture->dir, identity, &fixture->err), 0);
+        drover__host_identity__free_unpacked(identity, NULL);
+        assert_int_equal(state_dir_poll_save(&fixture->dir, &fixture->err), -EINPROGRESS);
+        assert_int_equal(pthread_mutex_unlock(&busy_disk), 0);
+        if (overtaken) {
+            save(fixture);
+        }
+        assert_soon(state_dir_poll_save(&fixture->dir, &fixture->err) == 0, (void)usleep(1000));
+        assert_int_equal(state_dir_load_identity(&fixture->dir, &identity, &fixture->err), 0);
+        assert_int_equal(identity->host_id, overtaken ? 3 : 4);
+    }
+    drover__host_identity__free_unpacked(identity, NULL);
+}
+
 static void test_retired_files_are_kept_aside_each_time(void **state)
 {
     struct fixture *fixture = *state;
@@ -145,6 +178,7 @@ int main(void)
         TEST(test_identity_comes_back_and_files_are_private),
         TEST(test_every_damage_of_the_identity_is_told),
         TEST(test_second_droverd_is_kept_out),
+        TEST(test_a_busy_disk_neither_blocks_nor_reorders_saves),
         TEST(test_retired_files_are_kept_aside_each_time),
         TEST(test_unwritable_folder_is_told),
     };
