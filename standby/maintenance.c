@@ -97,7 +97,7 @@ static int make_disk(const Drover__StandbyVersion *version, const Drover__Backup
     struct volume volume = VOLUME_NONE;
     struct device_map_info info;
     int rv = volume_make(volume_name(TEST_UID, disk->place, name), disk->size_bytes,
-                         volume_name(version->uid, disk->place, from), disk->size_bytes, err);
+                         volume_name(version->uid, disk->place, from), disk->size_bytes, THIN_SNAPSHOT_RECOVERY, err);
     rv = rv != 0 ? rv : volume_open(name, O_RDONLY, &volume, err);
     if (rv != 0) {
         return rv;

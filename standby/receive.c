@@ -231,7 +231,7 @@ static int begin_disk(struct receiving *receiving, const Drover__BackupDisk *dis
     item->done = item->changed_bytes = item->sent_bytes = 0;
     (void)snprintf(item->base_id, sizeof(item->base_id), "%s", then != NULL ? before->id : "-");
     int rv = volume_make(name, disk->size_bytes, then != NULL ? volume_name(before->uid, then->place, from) : NULL,
-                         then != NULL ? then->size_bytes : 0, &receiving->err);
+                         then != NULL ? then->size_bytes : 0, THIN_SNAPSHOT_ROUTINE, &receiving->err);
     if (rv == DROVER_ENOTFOUND && then != NULL) {
         Drover__StandbyWord word = DROVER__STANDBY_WORD__INIT;
         word.did = JOBS_DID(MISS);

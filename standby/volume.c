@@ -89,15 +89,16 @@ static int grow(const char *name, uint64_t size, uint64_t from_size, struct erro
     return volume.bytes < bytes ? disk_snapshot_volume_grow(name, bytes, err) : 0;
 }
 
-int volume_make(const char *name, uint64_t size, const char *from, uint64_t from_size, struct error *err)
+int volume_make(const char *name, uint64_t size, const char *from, uint64_t from_size, enum thin_snapshot_use use,
+                struct error *err)
 {
     struct error why = {0};
     uint32_t id = 0;
-    int rv = from != NULL ? disk_snapshot_volume_clone(name, from, err) : -EEXIST;
+    int rv = from != NULL ? disk_snapshot_volume_clone(name, from, use, err) : -EEXIST;
     if (rv != 0) {
         rv = disk_snapshot_volume_remove(name, from != NULL ? from : "", err); /* of a try that was cut short */
         rv = rv != 0        ? rv
-             : from != NULL ? disk_snapshot_volume_clone(name, from, err)
+             : from != NULL ? disk_snapshot_volume_clone(name, from, use, err)
                             : disk_snapshot_volume_make(name, DISK_VOLUME_HEAD + size + DISK_VOLUME_TAIL, err);
     }
     if (rv != 0 && from != NULL && volume_check_room(100, &why) == 0 && disk_volume_thin_id(from, &id, &why) != 0 &&

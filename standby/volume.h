@@ -8,6 +8,7 @@
 
 #include "base/device_map.h"
 #include "base/err.h"
+#include "node-agent/storage/thin_snapshot.h"
 
 struct thin_ranges;
 
@@ -29,7 +30,8 @@ int volume_open_active(const char *name, int flags, struct volume *ret_volume, s
 void volume_close(struct volume *volume);
 /* A new one for a disk of that size: as `from` is, for `from_size`; or (NULL) empty. What had its name goes. DROVER_ENOTFOUND: the pool is
  * well, and has no such volume as `from`. */
-int volume_make(const char *name, uint64_t size, const char *from, uint64_t from_size, struct error *err);
+int volume_make(const char *name, uint64_t size, const char *from, uint64_t from_size, enum thin_snapshot_use use,
+                struct error *err);
 /* Where two may differ, as far as the disk of `base` reaches and behind it; `base` NULL: where one has anything. */
 int volume_compare(const struct volume *volume, const struct volume *base, uint64_t base_size,
                    struct thin_ranges *ret_ranges, struct error *err);

@@ -2,6 +2,7 @@
 #include "consensus/placement/disk_capacity.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "consensus/events/event_template.h"
 #include "consensus/events/legacy_refusal.h"
@@ -15,6 +16,7 @@
 #define WHY_SIZE        120
 #define PROMISE_PERCENT 150u
 #define PAIRS_LEVEL     3u
+#define WEAR_LEVEL      4u
 #define ROOMY_PERCENT   85u /* of a pool: beyond this, free space counts more than the spread of pairs */
 
 unsigned disk_capacity_promise_percent(const Drover__ClusterState *record)
@@ -199,7 +201,17 @@ static bool is_cut_off(const struct disk_capacity *room, size_t at, long first, 
     return separated;
 }
 
-/* For a new replica, in this order: a working link, the grade, the load after a failover from `first`, free space. */
+bool disk_capacity_is_worn(const Drover__ClusterState *record, const Drover__HostRecord *host)
+{
+    for (size_t i = 0; record->level >= WEAR_LEVEL && host->health != NULL && i < host->health->n_ailments; i++) {
+        if (strcmp(host->health->ailments[i]->kind, "pool") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* For a new replica, in this order: a working link, the grade, wear, the load after a failover from `first`, free space. */
 static bool is_better(const struct disk_capacity *room, size_t at, size_t other, long first, uint64_t size_bytes)
 {
     bool cut_off = is_cut_off(room, at, first, size_bytes);
@@ -210,6 +222,10 @@ static bool is_better(const struct disk_capacity *room, size_t at, size_t other,
     Drover__HostGrade other_grade = host_grade_in_force(room->record, room->record->hosts[other]);
     if (grade != other_grade) {
         return grade < other_grade;
+    }
+    bool worn = disk_capacity_is_worn(room->record, room->record->hosts[at]);
+    if (worn != disk_capacity_is_worn(room->record, room->record->hosts[other])) {
+        return !worn;
     }
     /* The VM will start on the first host. A disk without a VM adds no load, so all such disks would go to one host. */
     bool by_load = room->weighs_pairs && (first >= 0 || room->spec != NULL);

@@ -62,5 +62,7 @@ const char *disk_capacity_size_text(uint64_t bytes, char ret_text[DISK_SIZE_TEXT
 /* Whether any host can keep disks, and which take a new one: up to `copies` ids, by free space. */
 unsigned disk_capacity_choose_hosts(const Drover__ClusterState *record, uint64_t size_bytes, unsigned copies,
                            uint64_t except_host_id, uint64_t ret_host_ids[DISK_COPIES_MAX]);
+/* The host warns that its pool nears the lifetime snapshot limit, so the pool is to be emptied and recreated. */
+bool disk_capacity_is_worn(const Drover__ClusterState *record, const Drover__HostRecord *host);
 
 #endif

@@ -272,6 +272,8 @@ static void judge(const struct placement_map *map, const Drover__VmRecord *vm, u
         uint64_t left = first_start ? spare : host->memory_bytes > used ? host->memory_bytes - used : 0;
         uint64_t of_kind = placement_map_of_kind(map, i, vm->spec->huge_pages);
         left = vm->spec->huge_pages && of_kind < left ? of_kind : left;
+        Drover__HostGrade grade = placement_health_grade(record, host, owner, vm->spec);
+        bool worn = (map->moved_replicas >> i & 1) != 0 && disk_capacity_is_worn(record, host);
         ret_choice->verdicts[ret_choice->count++] = (struct placement_verdict){
             .host_id = host->host_id,
             .refusal = host->host_id == except_host_id
@@ -285,7 +287,7 @@ static void judge(const struct placement_map *map, const Drover__VmRecord *vm, u
                       placement_map_traps(vm, host),
             .tight = host->memory_budget_bytes != 0 && spare < vm->spec->memory_bytes,
             .in_pool = !vm->spec->huge_pages && of_kind < vm->spec->memory_bytes,
-            .grade = placement_health_grade(record, host, owner, vm->spec),
+            .grade = worn && grade == DROVER__HOST_GRADE__HOST_GRADE_HEALTHY ? DROVER__HOST_GRADE__HOST_GRADE_AVOID : grade,
         };
     }
     placement_rules_company(map, vm, ret_choice);

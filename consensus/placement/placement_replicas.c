@@ -13,6 +13,7 @@
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/encryption.h"
 #include "consensus/state/storage/replica_move.h"
+#include "consensus/state/storage/snapshot.h"
 
 void placement_replicas_init(struct placement_replicas *replicas, const struct cluster_state *state)
 {
@@ -192,15 +193,22 @@ static bool is_sound_target(const Drover__HostRecord *host)
     return host->storage != NULL && host->storage->filled_percent == 0 && !replica_move_host_fails(host);
 }
 
-/* For all disks of the VM, or without one for `disk`. */
+/* For all disks of the VM, or without one for `disk`. With a `source_id`, a guess of its snapshots' size does not count. */
 static bool has_space(const struct placement_replicas *replicas, const Drover__VmRecord *vm,
-                      const Drover__DiskRecord *disk, uint64_t host_id)
+                      const Drover__DiskRecord *disk, uint64_t source_id, uint64_t host_id)
 {
     const Drover__ClusterState *record = cluster_state_view(replicas->state);
-    uint64_t bytes = vm == NULL ? replica_space_needed(record, disk, host_id, REPLICA_SPACE_MOVE) : 0;
-    for (size_t at = 0; vm != NULL && (disk = next_disk(record, vm, &at)) != NULL;) {
+    uint64_t bytes = 0, data_bytes = 0;
+    size_t at = 0, count = 0;
+    bool failed = false;
+    disk = vm != NULL ? next_disk(record, vm, &at) : disk;
+    for (; disk != NULL; disk = vm != NULL ? next_disk(record, vm, &at) : NULL) {
         bytes += replica_space_needed(record, disk, host_id, REPLICA_SPACE_MOVE);
+        data_bytes += replica_space_needed(record, disk, host_id, REPLICA_SPACE_RESYNC);
+        count += snapshot_count_on(disk, source_id);
+        failed |= replica_space_move_failed(disk);
     }
+    bytes = !failed && replica_space_guesses(&replicas->space, source_id, count) ? data_bytes : bytes;
     return replica_space_check(&replicas->space, host_id, bytes, REPLICA_SPACE_MOVE, NULL) == 0;
 }
 
@@ -225,7 +233,7 @@ uint32_t placement_replicas_targets(const struct placement_replicas *replicas, c
         hosts |= (uint32_t)(is_sound_target(host) && placement_replicas_are_missing(record, vm, host->host_id) &&
                             !encryption_separates(record, owner, host) &&
                             check_networks(record, vm, host->host_id, NULL) == 0 &&
-                            has_space(replicas, vm, NULL, host->host_id) &&
+                            has_space(replicas, vm, NULL, vm->owner_host_id, host->host_id) &&
                             disk_capacity_fits(&replicas->room, host->host_id, size_bytes, why, sizeof(why)))
                  << i;
     }
@@ -304,14 +312,20 @@ uint64_t placement_replicas_drain_to(const struct placement_replicas *replicas, 
     (void)error_refuse(err, DROVER_ENOCAPACITY, "storage_insufficient",
                        "no other host can take its replica: add a host or storage, or see 'drover storage list'");
     uint64_t size_bytes = vm != NULL ? placement_replicas_size(record, vm) : disk->size_bytes, chosen[DISK_COPIES_MAX];
+    uint64_t source_id = other != NULL ? other->host_id : from_host_id, best_id = 0;
     while (disk_capacity_choose(&room, size_bytes, 1, chosen) > 0) {
         order.to_host_id = chosen[0];
         if (is_sound_target(cluster_state_host(replicas->state, chosen[0])) &&
             (vm == NULL || check_networks(record, vm, chosen[0], NULL) == 0) &&
-            has_space(replicas, vm, disk, chosen[0]) && could_run(replicas, view, disk, &order)) {
-            return replica_move_check(record, &order, &plan, err) == 0 ? chosen[0] : 0;
+            has_space(replicas, vm, disk, source_id, chosen[0]) && could_run(replicas, view, disk, &order)) {
+            if (has_space(replicas, vm, disk, 0, chosen[0])) {
+                best_id = chosen[0];
+                break;
+            }
+            best_id = best_id != 0 ? best_id : chosen[0];
         }
         disk_capacity_leave_out(&room, chosen[0]);
     }
-    return 0;
+    order.to_host_id = best_id;
+    return best_id != 0 && replica_move_check(record, &order, &plan, err) == 0 ? best_id : 0;
 }

@@ -126,19 +126,6 @@ static int check_target(const Drover__ClusterState *record, const Drover__Replic
                : 0;
 }
 
-/* A pool knows only the space of all its snapshots together, so the share of some of its disks is a guess. */
-static bool leaves_snapshots(const Drover__ClusterState *record, const struct replica_move_plan *plan)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < record->n_disks; i++) {
-        count += snapshot_count_on(record->disks[i], plan->source_host_id);
-    }
-    for (size_t i = 0; i < plan->disks.count; i++) {
-        count -= snapshot_count_on(plan->disks.at[i], plan->source_host_id);
-    }
-    return count > 0;
-}
-
 /* A nearly full source cannot send a transfer. Users then get a plain resync, which must stay the way out of that pool. */
 static int check_space(const Drover__ClusterState *record, const Drover__ReplicaMove *order,
                        const struct replica_move_plan *plan, struct error *err)
@@ -146,14 +133,20 @@ static int check_space(const Drover__ClusterState *record, const Drover__Replica
     const Drover__HostStorage *source = find_host(record, plan->source_host_id)->storage;
     enum replica_space_way way =
         source != NULL && source->filled_percent != 0 ? REPLICA_SPACE_RESYNC : REPLICA_SPACE_MOVE;
-    /* No guess refuses a user's move: the transfer stops by itself before the target is full. */
-    enum replica_space_way counted = !order->automatic && leaves_snapshots(record, plan) ? REPLICA_SPACE_RESYNC : way;
     struct replica_space space;
+    replica_space_init(&space, record);
+    bool cautious = order->automatic && order->rebuild;
+    size_t count = 0;
+    for (size_t i = 0; i < plan->disks.count; i++) {
+        count += snapshot_count_on(plan->disks.at[i], plan->source_host_id);
+        cautious |= order->automatic && replica_space_move_failed(plan->disks.at[i]);
+    }
+    enum replica_space_way counted =
+        !cautious && replica_space_guesses(&space, plan->source_host_id, count) ? REPLICA_SPACE_RESYNC : way;
     uint64_t bytes = 0;
     for (size_t i = 0; i < plan->disks.count; i++) {
         bytes += replica_space_needed(record, plan->disks.at[i], order->to_host_id, counted);
     }
-    replica_space_init(&space, record);
     return replica_space_check(&space, order->to_host_id, bytes, way, err);
 }
 

@@ -5,6 +5,7 @@
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/replica_move.h"
+#include "consensus/state/storage/snapshot.h"
 
 #define MOVE_PERCENT   84u /* as in standby/seed_receive.c */
 #define RESYNC_PERCENT 93u /* a small pool's reserve is 1/16 */
@@ -55,13 +56,27 @@ void replica_space_init(struct replica_space *space, const Drover__ClusterState 
             bool moves = replica_move_transfers(disk->move) && disk->move->to_host_id == copy->host_id;
             bool resyncs = copy->state != DROVER__COPY_STATE__COPY_STATE_CURRENT &&
                            copy->state != DROVER__COPY_STATE__COPY_STATE_REMOVING;
-            long at = moves || resyncs ? record_host_position(record, copy->host_id) : -1;
+            long at = record_host_position(record, copy->host_id);
             if (at >= 0) {
+                space->snapshot_counts[at] += snapshot_count_on(disk, copy->host_id);
+            }
+            if (at >= 0 && (moves || resyncs)) {
                 space->incoming_bytes[at] += replica_space_needed(record, disk, copy->host_id,
                                                                   moves ? REPLICA_SPACE_MOVE : REPLICA_SPACE_RESYNC);
             }
         }
     }
+}
+
+bool replica_space_guesses(const struct replica_space *space, uint64_t host_id, size_t count)
+{
+    long at = record_host_position(space->record, host_id);
+    return at >= 0 && space->snapshot_counts[at] > count;
+}
+
+bool replica_space_move_failed(const Drover__DiskRecord *disk)
+{
+    return disk->move != NULL && disk->move->phase == REPLICA_MOVE_PHASE(FAILED);
 }
 
 int replica_space_check(const struct replica_space *space, uint64_t host_id, uint64_t needed_bytes,

@@ -6,6 +6,7 @@
 #ifndef DROVER_CONSENSUS_PLACEMENT_REPLICA_SPACE_H
 #define DROVER_CONSENSUS_PLACEMENT_REPLICA_SPACE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/limits.h"
@@ -21,6 +22,7 @@ enum replica_space_way {
 struct replica_space {
     const Drover__ClusterState *record;
     uint64_t incoming_bytes[LIMIT_HOSTS]; /* that moves and resyncs will still bring, by the host's position */
+    size_t snapshot_counts[LIMIT_HOSTS];
 };
 
 void replica_space_init(struct replica_space *space, const Drover__ClusterState *record);
@@ -29,6 +31,12 @@ const Drover__ReplicaSpace *replica_space_find(const Drover__HostStorage *storag
 /* What a replica of the disk would add to the host's pool, beyond what an earlier or unfinished one holds there. */
 uint64_t replica_space_needed(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t host_id,
                               enum replica_space_way way);
+/*
+ * Whether the host has more snapshots than the `count` that are to move. A pool knows only the space of all together, so their
+ * share is then a guess. A guess refuses only rebuilds, and automatic moves after a failed one: a transfer stops by itself.
+ */
+bool replica_space_guesses(const struct replica_space *space, uint64_t host_id, size_t count);
+bool replica_space_move_failed(const Drover__DiskRecord *disk);
 /* 0, or the refusal with its remedy. `err` may be NULL. */
 int replica_space_check(const struct replica_space *space, uint64_t host_id, uint64_t needed_bytes,
                         enum replica_space_way way, struct error *err);

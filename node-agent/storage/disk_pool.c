@@ -1369,11 +1369,11 @@ int disk_snapshot_volume_make(const char *name, uint64_t size_bytes, struct erro
     return error != 0 && is_there(name) ? 0 : error;
 }
 
-int disk_snapshot_volume_clone(const char *name, const char *from, struct error *err)
+int disk_snapshot_volume_clone(const char *name, const char *from, enum thin_snapshot_use use, struct error *err)
 {
     char origin[96];
     (void)snprintf(origin, sizeof(origin), GROUP "/%s", from);
-    return clone_volume(name, origin, "y", THIN_SNAPSHOT_ROUTINE, err);
+    return clone_volume(name, origin, "y", use, err);
 }
 
 int disk_snapshot_volume_grow(const char *name, uint64_t size_bytes, struct error *err)

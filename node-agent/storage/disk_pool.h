@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "node-agent/storage/disk_task.h"
+#include "node-agent/storage/thin_snapshot.h"
 
 struct thin_loss;
 
@@ -77,7 +78,7 @@ int disk_volume_remove(const char *uid, struct error *err);
  * there already: fine. */
 int disk_snapshot_volume_make(const char *name, uint64_t size_bytes, struct error *err);
 /* Begins as the volume `from`. */
-int disk_snapshot_volume_clone(const char *name, const char *from, struct error *err);
+int disk_snapshot_volume_clone(const char *name, const char *from, enum thin_snapshot_use use, struct error *err);
 int disk_snapshot_volume_grow(const char *name, uint64_t size_bytes, struct error *err);
 int disk_snapshot_volume_use(const char *name, bool use, struct error *err);
 /* Not there: fine. `near`: a volume that has most in common with it; "": none. */

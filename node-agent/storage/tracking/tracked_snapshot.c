@@ -164,7 +164,8 @@ static int open_disk(struct tracker *tracker, size_t index, struct error *err)
     struct change_copy_disk *disk = &tracker->copy.disks[index];
     char name[NAME_SIZE], base[NAME_SIZE];
     int rv = disk_snapshot_volume_clone(volume_name(tracker->order->uid, volume->place, name),
-                                        volume_name(tracker->order->tracking.base_uid, volume->base_place, base), err);
+                                        volume_name(tracker->order->tracking.base_uid, volume->base_place, base),
+                                        THIN_SNAPSHOT_ROUTINE, err);
     rv = rv != 0 ? rv : disk_snapshot_volume_use(name, true, err);
     rv = rv != 0 ? rv : open_device(target_device(tracker, index, name), O_RDWR, &disk->target, err);
     (void)snprintf(name, sizeof(name), "drover-drover--%s", volume->disk_uid);

@@ -4,11 +4,14 @@
 
 #include "base/err.h"
 #include "consensus/commands/storage/move_source.h"
+#include "consensus/placement/placement.h"
 #include "consensus/placement/placement_replicas.h"
+#include "consensus/placement/replica_move_check.h"
 #include "consensus/placement/replica_space.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
+#include "node-agent/decide/monitor/notify_plan.h"
 #include "node-agent/decide/storage/disk_plan.h"
 #include "node-agent/decide/storage/snapshot_plan.h"
 #include "node-agent/decide/storage/space_report.h"
@@ -585,6 +588,9 @@ static void test_a_source_that_cannot_take_its_snapshot_waits_for_a_user(void **
     Drover__Command command = DROVER__COMMAND__INIT;
     command.what_case = DROVER__COMMAND__WHAT_SNAPSHOT_GONE;
     command.snapshot_gone = &gone;
+    Drover__NotifyTarget target = DROVER__NOTIFY_TARGET__INIT;
+    target.mail_to = (char *)(uintptr_t) "admin@example.org";
+    target.since_index = cluster_state_applied_index(world->state);
     for (unsigned i = 0; i < 3 * MOVE_SOURCE_ATTEMPTS; i++) {
         assert_int_equal(move_source_is_stalled(disk_world_disk(world, 1)), i >= MOVE_SOURCE_ATTEMPTS);
         assert_int_equal(disk_world_state(world, 1, 1), BEHIND);
@@ -597,6 +603,11 @@ static void test_a_source_that_cannot_take_its_snapshot_waits_for_a_user(void **
     }
     take_snapshot(world, 1, "the pool is full");
     assert_int_equal(world_event_count(world, "snapshot.failed"), 3); /* the cause, the remedy, and the cause again */
+    Drover__ClusterState record = *cluster_state_view(world->state);
+    struct notify_news news;
+    record.notify = &target;
+    assert_true(notify_plan(&record, NOTIFY_MAIL, world->now_unix_ms, &news));
+    assert_int_equal(news.count, 1);
     assert_int_equal(repair(world), 0);
     assert_int_equal(disk_world_ready(world, 1, 1), 0);
     assert_int_equal(disk_world_state(world, 1, 1), FILLING);
@@ -836,7 +847,7 @@ static void test_the_old_replica_of_a_failed_switch_yields_if_the_other_pools_ar
     assert_int_equal(disk_world_gone(world, 1, 2), 0);
 }
 
-static void test_snapshots_that_may_belong_to_another_vm_refuse_no_manual_move(void **state)
+static void test_snapshots_that_may_belong_to_another_vm_refuse_no_first_move(void **state)
 {
     static const char *const names[] = {"busy"};
     static const uint64_t sizes[] = {0};
@@ -855,6 +866,19 @@ static void test_snapshots_that_may_belong_to_another_vm_refuse_no_manual_move(v
     assert_int_equal(begin(world, 2, 3), DROVER_ENOCAPACITY);
     assert_true(report_space(world, 3, 40 * GIB, 0));
     assert_int_equal(rebuild(world, 2, 3), DROVER_ENOCAPACITY);
+    run_on(world, 1);
+    const Drover__ClusterState *record = cluster_state_view(world->state);
+    Drover__ReplicaMove order = placement_replicas_order(record, world_vm(world, 1), 2, 3);
+    struct replica_move_plan plan;
+    order.automatic = true;
+    assert_int_equal(replica_move_check(record, &order, &plan, NULL), 0);
+    assert_int_equal(migration_targets(world), 1u << 2);
+    assert_int_equal(begin(world, 2, 3), 0);
+    assert_int_equal(report(world, REPLICA_MOVE_NEWS(FAILED), 0), 0);
+    for (uint64_t id = 1; id <= DISKS; id++) {
+        assert_int_equal(disk_world_gone(world, id, 3), 0);
+    }
+    assert_int_equal(migration_targets(world), 0);
     assert_int_equal(begin(world, 2, 3), 0);
 }
 
@@ -868,6 +892,39 @@ static void test_a_full_pool_is_not_chosen_for_a_replica(void **state)
     assert_int_equal(
         replica_space_choose_hosts(cluster_state_view(world->state), disk_world_disk(world, 1), 1, 1, chosen), 1);
     assert_int_equal(chosen[0], 4);
+}
+
+static bool is_usable(const void *owner, uint64_t host_id)
+{
+    (void)owner;
+    return host_id != 2;
+}
+
+static void test_a_worn_pool_is_chosen_last(void **state)
+{
+    struct world *world = *state;
+    uint64_t chosen[DISK_COPIES_MAX];
+    Drover__Ailment wear = DROVER__AILMENT__INIT, *list = &wear;
+    Drover__HostHealth health = DROVER__HOST_HEALTH__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    const struct placement_view view = {.usable = is_usable};
+    struct placement_choice choice;
+    (void)with_vm(state);
+    run_on(world, 1);
+    add_fourth_host(world);
+    wear.key = wear.kind = wear.part = wear.text = wear.advice = (char *)(uintptr_t) "pool";
+    health.host_id = 3;
+    health.ailments = &list;
+    command.what_case = DROVER__COMMAND__WHAT_HOST_HEALTH;
+    command.host_health = &health;
+    for (; health.n_ailments < 2; health.n_ailments++) {
+        health.incarnation = world_host(world, 3)->incarnation;
+        assert_int_equal(world_apply(world, &command), 0);
+        assert_int_equal(disk_capacity_choose_hosts(cluster_state_view(world->state), GIB, 2, 0, chosen), 2);
+        assert_int_equal(chosen[0], 3 + health.n_ailments);
+        placement_judge_moved(world->state, &view, world_vm(world, 1), migration_targets(world), &choice);
+        assert_int_equal(choice.host_id, 3 + health.n_ailments);
+    }
 }
 
 #define WORLD_TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
@@ -912,8 +969,9 @@ int main(void)
         WORLD_TEST(test_a_rebuild_keeps_the_old_replica_of_an_unverified_move),
         WORLD_TEST(test_three_hosts_rebuild_onto_the_old_replica_of_an_unverified_move),
         WORLD_TEST(test_the_old_replica_of_a_failed_switch_yields_if_the_other_pools_are_full),
-        WORLD_TEST(test_snapshots_that_may_belong_to_another_vm_refuse_no_manual_move),
+        WORLD_TEST(test_snapshots_that_may_belong_to_another_vm_refuse_no_first_move),
         WORLD_TEST(test_a_full_pool_is_not_chosen_for_a_replica),
+        WORLD_TEST(test_a_worn_pool_is_chosen_last),
         WORLD_TEST(test_no_rebuild_overwrites_the_old_replica_after_a_difference),
         WORLD_TEST(test_a_rebuild_after_a_difference_keeps_the_source_and_the_old_replica),
         WORLD_TEST(test_a_nearly_full_pool_keeps_the_old_replica_after_a_difference),

@@ -512,10 +512,11 @@ static void assert_snapshots(int routine, int recovery)
 {
     struct error err;
     lvm_model_write("log", "");
-    assert_int_equal(disk_snapshot_volume_clone("snap-b-1", "snap-a-1", &err), routine);
+    assert_int_equal(disk_snapshot_volume_clone("snap-b-1", "snap-a-1", THIN_SNAPSHOT_ROUTINE, &err), routine);
     assert_int_equal(thin_snapshot_prepare(9, THIN_SNAPSHOT_ROUTINE, &err), routine);
     assert_int_equal(lvm_model_ran("--snapshot") || lvm_model_ran("delete 9"), routine == 0);
     assert_int_equal(disk_volume_clone("0123456789abcdef", "a-1", &err), recovery);
+    assert_int_equal(disk_snapshot_volume_clone("snap-c-1", "snap-a-1", THIN_SNAPSHOT_RECOVERY, &err), recovery);
     assert_int_equal(thin_snapshot_prepare(9, THIN_SNAPSHOT_RECOVERY, &err), recovery);
     assert_int_equal(lvm_model_ran("--snapshot") || lvm_model_ran("delete 9"), recovery == 0);
 }
