@@ -329,7 +329,10 @@ static void on_emptied(void *owner, int error, const char *text)
     if (error != 0 && job->by_zeros) {
         end(job, text);
     }
-    job->emptied += error == 0;
+    if (error == 0) {
+        job->emptied++;
+        disks_written(job); /* discards are not durable, so the copy waits for a flush of both replicas */
+    }
     job->by_zeros = error != 0;
     agent_turn_wake(job->imports->context->turn);
 }

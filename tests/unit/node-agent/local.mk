@@ -69,6 +69,7 @@ tests_unit_node_agent_agent_test_import_work_SOURCES = tests/unit/node-agent/age
 tests_unit_node_agent_agent_test_import_work_CPPFLAGS = $(AM_CPPFLAGS) $(UV_CFLAGS) $(OPENSSL_CFLAGS) \
 	$(PROTOBUF_C_CFLAGS) $(JANSSON_CFLAGS)
 tests_unit_node_agent_agent_test_import_work_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=replicated_device_admit_path \
+	-Wl,--wrap=child_task_start \
 	-Wl,--wrap=agent_disks_disk_open,--wrap=agent_disks_written -Wl,--wrap=agent_turn_wake,--wrap=propose_command
 tests_unit_node_agent_agent_test_import_work_LDADD = $(droverd_LDADD) $(UNIT_LIBS)
 

@@ -17,6 +17,7 @@
 #include "node-agent/agent/core/agent_turn.h"
 #include "node-agent/agent/core/member_context.h"
 #include "node-agent/agent/storage/agent_disks.h"
+#include "node-agent/child/child_task.h"
 #include "node-agent/config/config.h"
 #include "node-agent/peers/propose.h"
 #include "tests/unit/support/disk_world.h"
@@ -60,11 +61,27 @@ static struct world *told; /* the cluster, which hears each word at once */
 
 /* ---- the rest of the agent --------------------------------------------------------- */
 
+static unsigned discard_count;
+static bool flush_hangs, flushing;
+
+int __real_child_task_start(uv_loop_t *loop, const char *const words[], const struct child_task_ops *ops, void *owner,
+                            struct child_task **ret_task);
+int __wrap_child_task_start(uv_loop_t *loop, const char *const words[], const struct child_task_ops *ops, void *owner,
+                            struct child_task **ret_task);
+int __wrap_child_task_start(uv_loop_t *loop, const char *const words[], const struct child_task_ops *ops, void *owner,
+                            struct child_task **ret_task)
+{
+    static const char *const nothing[] = {"true", NULL};
+    bool discards = strcmp(words[0], "blkdiscard") == 0;
+    discard_count += discards;
+    return __real_child_task_start(loop, discards ? nothing : words, ops, owner, ret_task);
+}
+
 bool __wrap_agent_disks_disk_open(const struct agent_disks *disks, uint64_t disk_id);
 bool __wrap_agent_disks_disk_open(const struct agent_disks *disks, uint64_t disk_id)
 {
     (void)disks;
-    return disk_world_disk(told, disk_id)->task != NULL;
+    return disk_world_disk(told, disk_id)->task != NULL && !flushing;
 }
 
 void __wrap_agent_disks_written(struct agent_disks *disks, uint64_t disk_id);
@@ -72,6 +89,7 @@ void __wrap_agent_disks_written(struct agent_disks *disks, uint64_t disk_id)
 {
     (void)disks;
     (void)disk_id;
+    flushing = flush_hangs;
 }
 
 static const char *unlisted_path; /* a block device that /sys lacks; NULL: none */
@@ -117,6 +135,8 @@ static int setup(void **state)
     f->world.level = level != NULL ? *level : 0;
     told = &f->world;
     unlisted_path = NULL;
+    discard_count = 0;
+    flush_hangs = flushing = false;
     import_world_hosts(&f->world, 2);
     (void)snprintf(f->folder, sizeof(f->folder), "/tmp/drover-import-XXXXXX");
     assert_non_null(mkdtemp(f->folder));
@@ -342,6 +362,27 @@ static void test_no_importer_starts_on_a_refused_device(void **state)
     assert_int_not_equal(access(path, F_OK), 0);
 }
 
+static void test_discards_are_flushed_before_the_copy_begins(void **state)
+{
+    struct fixture *f = *state;
+    char path[128];
+    uint64_t vm_id = import_world_vm(&f->world, "web", false);
+    take(f, vm_id);
+    cluster_state_view(f->world.state)->imports[0]->used = true; /* by another host */
+    flush_hangs = true;
+    for (unsigned i = 0; i < 3; i++) {
+        (void)agent_imports_tick(f->imports);
+        (void)uv_run(&f->loop, UV_RUN_DEFAULT);
+    }
+    assert_int_equal(discard_count, 1);
+    (void)snprintf(path, sizeof(path), "%s/asked", f->folder);
+    assert_int_not_equal(access(path, F_OK), 0);
+    flush_hangs = flushing = false;
+    work(f, vm_id);
+    assert_int_equal(discard_count, 1);
+    assert_int_equal(import_of(f, vm_id)->phase, DROVER__IMPORT_PHASE__IMPORT_PHASE_COPIED);
+}
+
 int main(void)
 {
     static uint32_t older_level = 2;
@@ -353,6 +394,7 @@ int main(void)
                                                  &older_level),
         cmocka_unit_test_setup_teardown(test_a_cancelled_copy_may_clean_up, setup, teardown),
         cmocka_unit_test_setup_teardown(test_no_importer_starts_on_a_refused_device, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_discards_are_flushed_before_the_copy_begins, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
