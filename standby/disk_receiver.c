@@ -80,6 +80,8 @@ static int take_part(struct taking *taking)
     read.end = order->sums && order->size - read.offset > EXTENTS_WINDOW ? read.offset + EXTENTS_WINDOW : order->size;
     read.base_id = order->sums ? read.base_id : order->base_id;
     read.base_place = order->base_place;
+    read.lost_bounds = order->lost_bounds;
+    read.n_lost_bounds = order->lost_bound_count;
     read.sums.data = taking->sums;
     for (uint64_t offset = read.offset; rv == 0 && order->sums && offset < read.end; offset += EXTENTS_SUMMED) {
         rv = extents_read(&taking->disk, offset, taking->data, EXTENTS_SUMMED);

@@ -11,12 +11,15 @@
 
 #include "base/err.h"
 
+#define DISK_RECEIVER_BOUNDS_MAX 512u
+
 /* In memory that both processes have. What is below `done` is on the disk for good. */
 struct disk_receiver_order {
     uint32_t place, base_place; /* as in StandbyRead, as the next two */
     char base_id[17], sha256[65];
     bool sums; /* the disk has something, and nobody knows what */
     uint64_t head, size;
+    uint64_t lost_bound_count, lost_bounds[DISK_RECEIVER_BOUNDS_MAX]; /* as in StandbyRead */
     uint64_t done, changed_bytes, sent_bytes;
     /* When it has ended before `done` was `size`: */
     bool no_base;

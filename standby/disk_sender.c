@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/replica/lost_sector.h"
 #include "standby/wan_link.h"
 
 #define READ_BYTES (1u << 20)
@@ -20,6 +21,7 @@
 struct sending {
     int line;
     const struct disk_sender_disk *disk;
+    const Drover__StandbyRead *read;
     ZSTD_CCtx *packer;
     uint64_t sent_ms;
     struct extents runs;
@@ -56,6 +58,13 @@ static int flush(struct sending *sending, uint64_t end)
 
 static int add_block(struct sending *sending, uint64_t offset, const uint8_t *data, size_t size)
 {
+    const struct disk_sender_disk *disk = sending->disk;
+    for (size_t at = 0; disk->may_send_marker != NULL && at + LOST_SECTOR_BYTES <= size; at += LOST_SECTOR_BYTES) {
+        if (lost_sector_is_marked(data + at, offset + at) &&
+            !disk->may_send_marker(disk->owner, sending->read, offset + at)) {
+            return DROVER_ECONFLICT;
+        }
+    }
     const uint8_t *bytes = extents_is_zero(data, size) ? NULL : data;
     if (extents_add(&sending->runs, offset, bytes, (uint32_t)size)) {
         return 0;
@@ -166,6 +175,7 @@ int disk_sender_answer(int line, const struct disk_sender_disk *disk, const Drov
     if (rv == 0) {
         sending->line = line;
         sending->disk = disk;
+        sending->read = read;
         sending->packer = packer;
         sending->sent_ms = clock_now_ms();
         sending->runs.size = 0;
@@ -176,6 +186,9 @@ int disk_sender_answer(int line, const struct disk_sender_disk *disk, const Drov
     }
     ZSTD_freeCCtx(packer);
     free(sending);
+    if (rv == DROVER_ECONFLICT) {
+        return disk_sender_refuse(line, false, "a block was lost during the transfer, which must be retried");
+    }
     return rv == 0 || rv == DROVER_ECLOSED ? rv
                                            : disk_sender_refuse(line, false, "cannot read the disk: %s", err_text(rv));
 }

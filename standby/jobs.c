@@ -63,12 +63,32 @@ const Drover__StandbyJob *jobs_job(const Drover__SiteView *site, Drover__Standby
     return NULL;
 }
 
-bool jobs_wants(const struct jobs_task *task)
+static const Drover__SiteView *latest_site(const struct jobs_task *task)
 {
     static struct jobs later;
     later.path = task->view->path;
     (void)jobs_look(&later);
-    const Drover__SiteView *site = jobs_site(&later, task->site->site_id);
+    return jobs_site(&later, task->site->site_id);
+}
+
+const Drover__StandbyJob *jobs_latest(const struct jobs_task *task)
+{
+    return jobs_job(latest_site(task), task->job->work, task->job->key, task->job->version->id);
+}
+
+size_t jobs_lost_bounds(const Drover__LostBlocks *lost, uint64_t ret_bounds[DISK_RECEIVER_BOUNDS_MAX])
+{
+    size_t count = 0;
+    for (size_t i = 0; lost != NULL && i < lost->n_ranges && count < DISK_RECEIVER_BOUNDS_MAX; i++) {
+        ret_bounds[count++] = lost->ranges[i]->offset;
+        ret_bounds[count++] = lost->ranges[i]->offset + lost->ranges[i]->bytes;
+    }
+    return count;
+}
+
+bool jobs_wants(const struct jobs_task *task)
+{
+    const Drover__SiteView *site = latest_site(task);
     const Drover__StandbyJob *job = jobs_job(site, task->job->work, task->job->key, task->job->version->id);
     return job != NULL && strcmp(job->version->uid, task->job->version->uid) == 0 &&
            (job->work != JOBS_WORK(RECEIVE) || job->n_others > 0 ||

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "proto/standby.pb-c.h"
+#include "standby/disk_receiver.h"
 #include "standby/wan_link.h"
 
 #define JOBS_WORK(name) DROVER__STANDBY_WORK__STANDBY_WORK_##name
@@ -34,6 +35,10 @@ struct jobs_task {
     const Drover__StandbyJob *job;
     const struct wan_link_pace *pace;
 };
+/* The job as droverd describes it now, valid until the next call or jobs_wants(). NULL: it has ended. */
+const Drover__StandbyJob *jobs_latest(const struct jobs_task *task);
+/* Lists a disk's lost ranges (NULL: none) as in StandbyRead. Returns the number of bounds. */
+size_t jobs_lost_bounds(const Drover__LostBlocks *lost, uint64_t ret_bounds[DISK_RECEIVER_BOUNDS_MAX]);
 /* Whether droverd still wants it, and in the same way. */
 bool jobs_wants(const struct jobs_task *task);
 

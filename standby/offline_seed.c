@@ -135,6 +135,9 @@ int offline_seed_write(const struct offline_seed_item *item, int line, uint64_t 
     read.place = item->place;
     read.sha256 = item->place == 0 ? (char *)(uintptr_t)item->id : read.sha256; /* only packed from */
     read.end = item->size;
+    uint64_t bounds[DISK_RECEIVER_BOUNDS_MAX];
+    read.lost_bounds = bounds;
+    read.n_lost_bounds = jobs_lost_bounds(item->lost, bounds);
     int rv = mkdir(path, 0700) != 0 && errno != EEXIST ? -errno : 0;
     (void)(rv == 0 && wan_link_send(line, &read)); /* else nothing comes */
     while (rv == 0 && part.done < item->size) {
@@ -227,9 +230,12 @@ static int save_version(const struct jobs_task *task, const char *folder, struct
     for (size_t i = 0; rv == 0 && i < job->version->n_disks + job->n_images; i++) {
         const Drover__BackupDisk *disk = i < job->version->n_disks ? job->version->disks[i] : NULL;
         const Drover__StandbyImage *image = disk == NULL ? job->images[i - job->version->n_disks] : NULL;
-        const struct offline_seed_item item = {task->site, folder, disk != NULL ? job->version->id : image->sha256,
+        const struct offline_seed_item item = {task->site,
+                                               folder,
+                                               disk != NULL ? job->version->id : image->sha256,
                                                disk != NULL ? disk->place : 0,
-                                               disk != NULL ? disk->size_bytes : image->size_bytes};
+                                               disk != NULL ? disk->size_bytes : image->size_bytes,
+                                               disk != NULL ? disk->lost : NULL};
         rv = offline_seed_has(&item) ? 0 : offline_seed_write(&item, line.fd, OFFLINE_SEED_FILE_BYTES, err);
         rv = rv == DROVER_EPEER && image != NULL ? 0 : rv; /* it comes by the line, when a host has it */
     }

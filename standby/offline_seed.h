@@ -27,6 +27,7 @@ struct offline_seed_item {
     const char *id; /* of the version, or the image's checksum */
     uint32_t place;
     uint64_t size;
+    const Drover__LostBlocks *lost; /* NULL: none */
 };
 
 bool offline_seed_has(const struct offline_seed_item *item);

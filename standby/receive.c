@@ -171,6 +171,7 @@ static int take_once(struct receiving *receiving, struct item *item, int disk)
                                           .done = item->done,
                                           .changed_bytes = item->changed_bytes,
                                           .sent_bytes = item->sent_bytes};
+    order->lost_bound_count = jobs_lost_bounds(item->what.lost, order->lost_bounds);
     (void)snprintf(order->base_id, sizeof(order->base_id), "%s", item->way == WAY_BASE ? item->base_id : "");
     (void)snprintf(order->sha256, sizeof(order->sha256), "%s", item->what.place == 0 ? item->what.id : "");
     int rv = item->way == WAY_CARRIED ? offline_seed_open(&item->what, &files) : dial(receiving);
@@ -244,7 +245,8 @@ static int receive_disk(struct receiving *receiving, const Drover__BackupDisk *d
 {
     const struct jobs_task *task = receiving->task;
     const Drover__StandbyVersion *version = task->job->version;
-    struct item item = {.what = {task->site, task->site->carried_folder, version->id, disk->place, disk->size_bytes}};
+    struct item item = {
+        .what = {task->site, task->site->carried_folder, version->id, disk->place, disk->size_bytes, disk->lost}};
     CLEANUP(volume_close) struct volume volume = VOLUME_NONE;
     char name[VOLUME_NAME_SIZE];
     jobs_path(task->view, item.note, "disk-%s-%" PRIu32, version->uid, disk->place);
@@ -294,7 +296,7 @@ static int add_image(const struct jobs *view, const Drover__StandbyImage *image,
 static int receive_image(struct receiving *receiving, const Drover__StandbyImage *image)
 {
     const struct jobs_task *task = receiving->task;
-    struct item item = {.what = {task->site, task->site->carried_folder, image->sha256, 0, image->size_bytes},
+    struct item item = {.what = {task->site, task->site->carried_folder, image->sha256, 0, image->size_bytes, NULL},
                         .way = WAY_WHOLE,
                         .base_id = "-"};
     char path[JOBS_PATH_SIZE];

@@ -72,10 +72,37 @@ static int answer_gently(int line, const struct disk_sender_disk *disk, const Dr
     return rv;
 }
 
-static int send_disk(const Drover__StandbyJob *job, const Drover__StandbyRead *read, struct opened *opened, int line)
+static bool covers(const uint64_t *bounds, size_t count, uint64_t offset)
+{
+    for (size_t i = 0; i + 1 < count; i += 2) {
+        if (bounds[i] <= offset && offset < bounds[i + 1]) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/*
+ * A marker must not overtake its record, which the job has before the marker is written. A marker without a record
+ * is sent as data: a guest can write one, and must not stop its replication that way.
+ */
+static bool may_send_marker(const void *owner, const Drover__StandbyRead *read, uint64_t offset)
+{
+    uint64_t bounds[DISK_RECEIVER_BOUNDS_MAX];
+    if (covers(read->lost_bounds, read->n_lost_bounds, offset)) {
+        return true;
+    }
+    const Drover__StandbyJob *job = jobs_latest(owner);
+    const Drover__BackupDisk *disk = job != NULL ? disk_of(job->version, read->place) : NULL;
+    return disk != NULL && !covers(bounds, jobs_lost_bounds(disk->lost, bounds), offset);
+}
+
+static int send_disk(const struct jobs_task *task, const Drover__StandbyRead *read, struct opened *opened, int line)
 {
     struct error err = {0};
-    int rv = opened->place == read->place && read->base_id[0] == '\0' ? 0 : open_disk(job, read, opened, &err);
+    int rv = opened->place == read->place && read->base_id[0] == '\0' ? 0 : open_disk(task->job, read, opened, &err);
+    opened->disk.may_send_marker = may_send_marker;
+    opened->disk.owner = task;
     return rv == 0 ? answer_gently(line, &opened->disk, read)
                    : disk_sender_refuse(line, rv == DROVER_ESTALEEPOCH, "%s", err.text);
 }
@@ -109,7 +136,7 @@ int send_version(const struct jobs_task *task, int line)
         if (rv != 0 || (read->place == 0 && read->sha256[0] == '\0')) {
             break;
         }
-        rv = read->place != 0 ? send_disk(task->job, read, &opened, line) : send_image(task, read, line);
+        rv = read->place != 0 ? send_disk(task, read, &opened, line) : send_image(task, read, line);
     }
     return rv;
 }

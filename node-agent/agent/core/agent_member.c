@@ -759,6 +759,8 @@ uint32_t agent_member_tick(struct agent_member *member)
                                    clock_now_ms()));
     wait_ms = agent_turn_sooner(wait_ms, agent_secrets_tick(member->secrets, agent_leader_leads(parts->leader)));
     wait_ms = agent_turn_sooner(wait_ms, agent_host_tick(parts->host));
+    /* DR transfers learn of a lost block before a repair marks it. */
+    wait_ms = agent_turn_sooner(wait_ms, agent_standby_tick(parts->standby, agent_leader_controller(parts->leader)));
     wait_ms = agent_turn_sooner(wait_ms, agent_repairs_tick(member->repairs));
     wait_ms = agent_turn_sooner(wait_ms, agent_replica_moves_tick(member->replica_moves));
     wait_ms = agent_turn_sooner(wait_ms, agent_leader_decide(parts->leader));
@@ -774,7 +776,6 @@ uint32_t agent_member_tick(struct agent_member *member)
         wait_ms, agent_snapshot_schedule_tick(parts->snapshot_times, agent_leader_controller(parts->leader)));
     wait_ms = agent_turn_sooner(wait_ms, agent_leader_relieve(parts->leader, agent_metrics_load(parts->figures)));
     wait_ms = agent_turn_sooner(wait_ms, agent_balance_tick(parts->balance, agent_leader_controller(parts->leader)));
-    wait_ms = agent_turn_sooner(wait_ms, agent_standby_tick(parts->standby, agent_leader_controller(parts->leader)));
     wait_ms = agent_turn_sooner(wait_ms, agent_alerts_tick(&member->trouble, &member->context));
     const struct agent_quorum_parts watched = {parts->context, parts->raft, parts->peers, parts->leader, parts->propose};
     wait_ms = agent_turn_sooner(wait_ms, agent_quorum_tick(&member->quorum, &watched));

@@ -307,6 +307,22 @@ static void steer(struct agent_standby *standby, uint64_t now_ms)
     }
 }
 
+/* This host is about to write markers into a recovery point. Its sender must know the ranges first (standby/send.c). */
+static bool is_marking_due(const struct agent_standby *standby)
+{
+    const Drover__ClusterState *record = record_of(standby);
+    bool due = false;
+    for (size_t i = 0; i < record->n_disks; i++) {
+        for (size_t k = 0; k < record->disks[i]->n_snapshots; k++) {
+            const Drover__DiskSnapshot *snapshot = record->disks[i]->snapshots[k];
+            for (size_t at = 0; snapshot->standby && snapshot->lost != NULL && at < snapshot->lost->n_ranges; at++) {
+                due |= snapshot->lost->ranges[at]->unmarked_host_id == standby->context->self.host_id;
+            }
+        }
+    }
+    return due;
+}
+
 uint32_t agent_standby_tick(struct agent_standby *standby, const struct controller *controller)
 {
     uint64_t now_ms = clock_now_ms(), index = cluster_state_applied_index(standby->context->state);
@@ -322,7 +338,7 @@ uint32_t agent_standby_tick(struct agent_standby *standby, const struct controll
     uint64_t next_ms = standby->looked_ms + (index != standby->seen_index             ? CALM_MS
                                              : standby->order_ms > standby->looked_ms ? REFUSED_MS
                                                                                       : LOOK_MS);
-    if (now_ms < next_ms) {
+    if (now_ms < next_ms && (index == standby->seen_index || !is_marking_due(standby))) {
         return (uint32_t)(next_ms - now_ms);
     }
     standby->seen_index = index;

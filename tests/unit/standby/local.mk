@@ -7,6 +7,8 @@ tests_unit_standby_test_offline_seed_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)
 check_PROGRAMS += tests/unit/standby/test_standby_disks
 tests_unit_standby_test_standby_disks_SOURCES = tests/unit/standby/test_standby_disks.c $(STANDBY_TEST_SOURCES) \
 	tests/unit/support/unit.h
+tests_unit_standby_test_standby_disks_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=volume_open -Wl,--wrap=volume_compare \
+	-Wl,--wrap=volume_close
 tests_unit_standby_test_standby_disks_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)
 
 check_PROGRAMS += tests/unit/standby/test_repair_chunk

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The sender against the taker, on files and over a pair of sockets. */
+#include <assert.h>
 #include <endian.h>
 #include <poll.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -10,6 +13,11 @@
 
 #include "base/buffer.h"
 #include "base/cleanup.h"
+#include "base/replica/lost_sector.h"
+#include "consensus/commands/standby/recovery_point_lost.h"
+#include "node-agent/storage/disk_task.h"
+#include "standby/send.h"
+#include "standby/volume.h"
 #include "tests/unit/standby/standby_fixture.h"
 #include "tests/unit/support/unit.h"
 
@@ -303,6 +311,114 @@ static void test_disks_that_fail_are_told(void **state)
     assert_int_equal(sites.order.done, 0);
 }
 
+/* ---- a block that is lost during its transfer ------------------------------------------ */
+
+#define LOST_AT (CHUNK + LOST_SECTOR_BYTES)
+
+static_assert(DISK_RECEIVER_BOUNDS_MAX == 2 * RECOVERY_POINT_LOST_RANGES_MAX, "a request lists all ranges");
+
+static struct extents_disk snapshot;
+
+int __wrap_volume_open(const char *name, int flags, struct volume *ret_volume, struct error *err);
+int __wrap_volume_open(const char *name, int flags, struct volume *ret_volume, struct error *err)
+{
+    ret_volume->fd = snapshot.fd;
+    return 0;
+}
+
+void __wrap_volume_close(struct volume *volume);
+void __wrap_volume_close(struct volume *volume)
+{
+    volume->fd = -1;
+}
+
+int __wrap_volume_compare(const struct volume *volume, const struct volume *base, uint64_t base_size,
+                          struct thin_ranges *ret_ranges, struct error *err);
+int __wrap_volume_compare(const struct volume *volume, const struct volume *base, uint64_t base_size,
+                          struct thin_ranges *ret_ranges, struct error *err)
+{
+    return thin_ranges_add(ret_ranges, 0, snapshot.head + snapshot.size);
+}
+
+/* Starts a sender whose job has no lost blocks. droverd then lists `lost`, or withdraws the job (`job_count` 0). */
+static struct wan_link start_sender(Drover__LostBlocks *lost, size_t job_count)
+{
+    Drover__BackupDisk disk = DROVER__BACKUP_DISK__INIT;
+    Drover__StandbyVersion version = DROVER__STANDBY_VERSION__INIT;
+    Drover__StandbyJob job = DROVER__STANDBY_JOB__INIT;
+    Drover__SiteView site = DROVER__SITE_VIEW__INIT;
+    Drover__StandbyView view = DROVER__STANDBY_VIEW__INIT;
+    uint8_t packed[BLOCK];
+    char path[64];
+    disk.place = 1;
+    disk.size_bytes = snapshot.size;
+    disk.lost = lost;
+    version.disks = (Drover__BackupDisk *[]){&disk};
+    job.version = &version;
+    site.jobs = (Drover__StandbyJob *[]){&job};
+    site.n_jobs = job_count;
+    view.sites = (Drover__SiteView *[]){&site};
+    view.n_sites = version.n_disks = 1;
+    CLEANUP(cleanup_fd) int fd = memfd_create("view", MFD_CLOEXEC);
+    assert_true(write(fd, packed, drover__standby_view__pack(&view, packed)) > 0);
+    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+    disk.lost = NULL;
+    const struct wan_link line = standby_fork_line();
+    if (line.pid == 0) {
+        _exit(send_version(&(struct jobs_task){&(struct jobs){.path = path}, &site, &job, NULL}, line.fd) != 0);
+    }
+    return line;
+}
+
+static void init_marked(struct sites *sites, enum way way)
+{
+    uint8_t marker[LOST_SECTOR_BYTES];
+    sites_init(sites, way, CHUNK, 2 * CHUNK);
+    cleanup_fd(&sites->now.fd);
+    sites->now = snapshot = standby_disk(DISK_VOLUME_HEAD, 2 * CHUNK);
+    lost_sector_mark(marker, LOST_AT);
+    assert_int_equal(pwrite(snapshot.fd, marker, sizeof(marker), DISK_VOLUME_HEAD + LOST_AT), sizeof(marker));
+}
+
+static void assert_marker_arrives(struct sites *sites, struct wan_link line, bool arrives)
+{
+    uint8_t sector[LOST_SECTOR_BYTES];
+    take(sites, line);
+    assert_int_equal(extents_read(&sites->copy, LOST_AT, sector, sizeof(sector)), 0);
+    assert_int_equal(lost_sector_is_marked(sector, LOST_AT), arrives);
+    assert_int_equal(sites->order.done == sites->now.size, arrives);
+    assert_int_equal(strstr(sites->order.problem, "a block was lost") == NULL, arrives);
+}
+
+static void test_a_marker_waits_for_its_record(void **state)
+{
+    Drover__LostRange range = DROVER__LOST_RANGE__INIT;
+    Drover__LostBlocks lost = DROVER__LOST_BLOCKS__INIT;
+    range.offset = LOST_AT;
+    range.bytes = LOST_SECTOR_BYTES;
+    lost.ranges = (Drover__LostRange *[]){&range};
+    lost.n_ranges = 1;
+    for (unsigned i = 0; i < 2; i++) {
+        CLEANUP(sites_done) struct sites sites;
+        init_marked(&sites, i == 0 ? WHOLE : BY_SUMS);
+        assert_marker_arrives(&sites, start_sender(&lost, 1), false);
+        assert_marker_arrives(&sites, start_sender(NULL, 0), false); /* withheld from an older site */
+        sites.order.lost_bound_count = 2;
+        sites.order.lost_bounds[1] = LOST_AT; /* an earlier loss */
+        assert_marker_arrives(&sites, start_sender(&lost, 1), false);
+        sites.order.lost_bound_count = jobs_lost_bounds(&lost, sites.order.lost_bounds);
+        assert_marker_arrives(&sites, start_sender(&lost, 1), true);
+        assert_true(standby_disks_alike(&sites.now, &sites.copy));
+    }
+}
+
+static void test_a_marker_that_a_guest_wrote_stops_no_transfer(void **state)
+{
+    CLEANUP(sites_done) struct sites sites;
+    init_marked(&sites, WHOLE);
+    assert_marker_arrives(&sites, start_sender(NULL, 1), true);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -318,6 +434,8 @@ int main(void)
         cmocka_unit_test(test_what_is_no_part_of_the_disk_is_refused),
         cmocka_unit_test(test_a_refusal_arrives_as_plain_text),
         cmocka_unit_test(test_disks_that_fail_are_told),
+        cmocka_unit_test(test_a_marker_waits_for_its_record),
+        cmocka_unit_test(test_a_marker_that_a_guest_wrote_stops_no_transfer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
