@@ -67,11 +67,9 @@ static void cookie_make(struct cookie *ret_cookie)
         return;
     }
     for (unsigned i = 0; i < COOKIE_TRIES && ret_cookie->semaphore < 0; i++) {
-        uint32_t base =
-            ((uint32_t)now.tv_nsec / 1000u + (uint32_t)getpid() * 31u + i) & 0xffffu;
+        uint32_t base = ((uint32_t)now.tv_nsec / 1000u + (uint32_t)getpid() * 31u + i) & 0xffffu;
         if (base != 0) {
-            ret_cookie->semaphore = semget((key_t)(COOKIE_MAGIC << 16 | base), 1,
-                                           IPC_CREAT | IPC_EXCL | 0600);
+            ret_cookie->semaphore = semget((key_t)(COOKIE_MAGIC << 16 | base), 1, IPC_CREAT | IPC_EXCL | 0600);
             ret_cookie->event = COOKIE_LEAVE_IT << 16 | base;
         }
     }
@@ -87,8 +85,7 @@ static void cookie_wait(struct cookie *cookie, bool came)
     const struct timespec limit = {.tv_sec = COOKIE_WAIT_S};
     if (cookie->semaphore >= 0) {
         if (came) {
-            (void)semtimedop(cookie->semaphore, &is_zero, 1,
-                             &limit); /* late: go on without it */
+            (void)semtimedop(cookie->semaphore, &is_zero, 1, &limit); /* late: go on without it */
         }
         (void)semctl(cookie->semaphore, 0, IPC_RMID);
         cookie->semaphore = -1;
@@ -100,8 +97,7 @@ static void read_info(const struct request *request, struct device_map_info *ret
     *ret_info = (struct device_map_info){
         .major = major(request->head.dev),
         .minor = minor(request->head.dev),
-        .open_count =
-            request->head.open_count > 0 ? (unsigned)request->head.open_count : 0,
+        .open_count = request->head.open_count > 0 ? (unsigned)request->head.open_count : 0,
         .active = (request->head.flags & DM_ACTIVE_PRESENT_FLAG) != 0,
         .suspended = (request->head.flags & DM_SUSPEND_FLAG) != 0,
     };
@@ -167,8 +163,7 @@ static int resume(const char *name)
     cookie_make(&cookie);
     request.head.event_nr = cookie.event;
     int error = ask(DM_DEV_SUSPEND, &request);
-    cookie_wait(&cookie,
-                error == 0 && (request.head.flags & DM_UEVENT_GENERATED_FLAG) != 0);
+    cookie_wait(&cookie, error == 0 && (request.head.flags & DM_UEVENT_GENERATED_FLAG) != 0);
     return error;
 }
 
@@ -195,8 +190,7 @@ static int make_link(const char *name, unsigned number)
     return symlink(target, path) == 0 ? 0 : -errno;
 }
 
-int device_map_create(const char *name, const char *uuid,
-                      const struct device_map_table *table,
+int device_map_create(const char *name, const char *uuid, const struct device_map_table *table,
                       struct device_map_info *ret_info)
 {
     struct device_map_info info;
@@ -275,8 +269,7 @@ int device_map_remove(const char *name)
     cookie_make(&cookie);
     request.head.event_nr = cookie.event;
     int error = ask(DM_DEV_REMOVE, &request);
-    cookie_wait(&cookie,
-                error == 0 && (request.head.flags & DM_UEVENT_GENERATED_FLAG) != 0);
+    cookie_wait(&cookie, error == 0 && (request.head.flags & DM_UEVENT_GENERATED_FLAG) != 0);
     if (error != 0 && error != -ENXIO) {
         return error;
     }
@@ -293,8 +286,7 @@ static int read_target(const char *name, uint32_t flags, char *text, size_t size
     if (error != 0) {
         return error;
     }
-    if (request.head.target_count == 0 ||
-        (request.head.flags & DM_BUFFER_FULL_FLAG) != 0) {
+    if (request.head.target_count == 0 || (request.head.flags & DM_BUFFER_FULL_FLAG) != 0) {
         return -ENODATA;
     }
     request.data[sizeof(request.data) - 1] = '\0';
@@ -338,7 +330,7 @@ int device_map_each(const char *beginning, void (*each)(void *owner, const char 
     return error;
 }
 
-int device_map_message(const char *name, const char *text)
+int device_map_query(const char *name, const char *text, char *ret_answer, size_t size)
 {
     struct request request;
     fill(&request, name);
@@ -348,5 +340,14 @@ int device_map_message(const char *name, const char *text)
         return -E2BIG;
     }
     memcpy(message->message, text, length);
-    return ask(DM_TARGET_MSG, &request);
+    int error = ask(DM_TARGET_MSG, &request);
+    bool answered = error == 0 && (request.head.flags & DM_DATA_OUT_FLAG) != 0;
+    (void)snprintf(ret_answer, size, "%s", answered ? (const char *)&request + request.head.data_start : "");
+    return error;
+}
+
+int device_map_message(const char *name, const char *text)
+{
+    char unused[DATA_SIZE];
+    return device_map_query(name, text, unused, sizeof(unused));
 }

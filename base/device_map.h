@@ -32,8 +32,7 @@ int device_map_uuid(const char *name, char *text, size_t size);
 uint64_t device_map_bytes(unsigned major, unsigned minor);
 /* There already, with a table: it stays as it is. Its path is /dev/dm-MINOR, and
  * /dev/mapper/NAME. */
-int device_map_create(const char *name, const char *uuid,
-                      const struct device_map_table *table,
+int device_map_create(const char *name, const char *uuid, const struct device_map_table *table,
                       struct device_map_info *ret_info);
 /* Requests that are under way end before (`drain`), or wait for the new table. */
 int device_map_change(const char *name, const struct device_map_table *table, bool drain);
@@ -52,5 +51,7 @@ int device_map_parameters(const char *name, char *text, size_t size);
 /* Calls `each` with the name of every device whose name begins so; it may remove that one. */
 int device_map_each(const char *beginning, void (*each)(void *owner, const char *name), void *owner);
 int device_map_message(const char *name, const char *text);
+/* The same for a message that has an answer. */
+int device_map_query(const char *name, const char *text, char *ret_answer, size_t size);
 
 #endif

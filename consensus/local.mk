@@ -117,6 +117,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/placement/memory_budget.c consensus/placement/memory_budget.h \
 	consensus/placement/relief.c consensus/placement/relief.h \
 	consensus/placement/replica_move_check.c consensus/placement/replica_move_check.h \
+	consensus/placement/kept_replica.c consensus/placement/kept_replica.h \
 	consensus/placement/replica_space.c consensus/placement/replica_space.h \
 	consensus/placement/disk_capacity.c consensus/placement/disk_capacity.h \
 	consensus/placement/ha.c consensus/placement/ha.h \

@@ -449,6 +449,10 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/storage/pool_crypt.c node-agent/storage/pool_crypt.h \
 	node-agent/storage/pool_exchange.c node-agent/storage/pool_exchange.h \
 	node-agent/storage/pool_file.c node-agent/storage/pool_file.h \
+	node-agent/storage/recovery/bad_sector.c node-agent/storage/recovery/bad_sector.h \
+	node-agent/storage/recovery/drbd_debug.c node-agent/storage/recovery/drbd_debug.h \
+	node-agent/storage/recovery/drbd_metadata.c node-agent/storage/recovery/drbd_metadata.h \
+	node-agent/storage/recovery/volume_head.c node-agent/storage/recovery/volume_head.h \
 	node-agent/storage/storage_text.c node-agent/storage/storage_text.h \
 	node-agent/storage/thin_loss.c node-agent/storage/thin_loss.h \
 	node-agent/storage/thin_map.c node-agent/storage/thin_map.h \

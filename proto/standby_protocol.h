@@ -14,9 +14,10 @@
 #define SEED_SAYS_ROUND     "round"    /* its bytes and ms, as in the next two */
 #define SEED_SAYS_CAUGHT_UP "caught-up"
 #define SEED_SAYS_SLOW      "slow"
-#define SEED_SAYS_FINISHED  "finished" /* the index of the cut, and 0 */
-#define SEED_SAYS_BAD       "bad"      /* from the source: the id of a disk, and an offset that it cannot read */
-#define SEED_STATUS_FATAL   3          /* an exit status: trying again would not help */
+#define SEED_SAYS_FINISHED  "finished"  /* the index of the cut, and 0 */
+#define SEED_SAYS_REPAIRING "repairing" /* the id of a disk whose source repairs bad sectors, and 0 */
+#define SEED_SAYS_BAD       "bad"       /* from the source: the id of a disk, and an offset that it cannot read */
+#define SEED_STATUS_FATAL   3           /* an exit status: trying again would not help */
 #define SEED_VERSIONS_FILE                                                                                             \
     "versions" /* "versions-UID" in the directory of the disks: the pool may have versions of that disk */
 

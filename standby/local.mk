@@ -11,7 +11,9 @@ standby_libstandby_a_SOURCES = \
 	standby/repair/repair.c standby/repair/repair.h \
 	standby/repair/repair_chunk.c standby/repair/repair_chunk.h \
 	standby/repair/repair_device.c standby/repair/repair_device.h \
+	standby/repair/repair_proof.c standby/repair/repair_proof.h \
 	standby/repair/repair_search.c standby/repair/repair_search.h \
+	standby/repair/repair_watch.c standby/repair/repair_watch.h \
 	standby/sandbox.c standby/sandbox.h \
 	standby/seed.c standby/seed.h \
 	standby/seed_batch.c standby/seed_batch.h \

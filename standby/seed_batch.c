@@ -4,7 +4,9 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 #include <zlib.h>
 #include <zstd.h>
@@ -15,6 +17,7 @@
 
 #define BOUNDS_MAX  1024u
 #define READ_BYTES  (1u << 20)
+#define HUNG_MS     900000u      /* for READ_BYTES: a drive can take 30 s for each read of a bad sector */
 #define AHEAD_BYTES (128u << 10) /* the kernel cuts one request to read ahead to the device's limit */
 
 struct batch {
@@ -24,6 +27,7 @@ struct batch {
     size_t count;
     uint64_t bytes;
     uint32_t wanted_crc;
+    atomic_bool advanced;
     /* These belong to its thread until batch_wait(): */
     uint32_t crc;
     int error;
@@ -81,6 +85,7 @@ static void sum_ranges(struct batch *batch)
                 batch->error = extents_read(batch->disk, at, data, size);
             }
             crc = crc32(crc, data, (uInt)size);
+            atomic_store(&batch->advanced, true);
         }
     }
     batch->crc = (uint32_t)crc;
@@ -153,6 +158,35 @@ static void begin_batch(const struct seed_batch_source *source, uint64_t offset,
     }
 }
 
+/* The target gives up on a silent source, which is right only if the read hangs. */
+static void await_batch(const struct seed_batch_source *source, struct batch *batch)
+{
+    Drover__SeedSums alive = DROVER__SEED_SUMS__INIT;
+    alive.reading = true;
+    for (uint32_t still_ms = 0; batch->threaded && source->alive_ms != 0 && still_ms < HUNG_MS;) {
+        struct timespec until = {0};
+        (void)clock_gettime(CLOCK_REALTIME, &until); /* cannot fail */
+        long ms = until.tv_nsec / 1000000 + source->alive_ms;
+        until = (struct timespec){until.tv_sec + ms / 1000, ms % 1000 * 1000000};
+        batch->threaded = pthread_timedjoin_np(batch->thread, NULL, &until) != 0;
+        if (batch->threaded && wan_link_send(source->line, &alive) != 0) {
+            break;
+        }
+        still_ms = atomic_exchange(&batch->advanced, false) ? 0 : still_ms + source->alive_ms;
+    }
+    batch_wait(batch);
+}
+
+static int refuse_patched(int line, struct error *err)
+{
+    Drover__SeedSums sums = DROVER__SEED_SUMS__INIT;
+    (void)error_set(err, -EAGAIN, "the sending host has unreadable sectors, which it must repair first");
+    sums.problem = err->text;
+    sums.repairing = true;
+    (void)wan_link_send(line, &sums); /* else the target sees the connection end */
+    return -EAGAIN;
+}
+
 static int send_batch(const struct seed_batch_source *source, struct batch *batch, struct error *err)
 {
     Drover__SeedSums sums = DROVER__SEED_SUMS__INIT;
@@ -183,15 +217,13 @@ int seed_batch_send(const struct seed_batch_source *source, uint64_t offset, str
         return rv;
     }
     begin_batch(source, offset, most_bytes, &batches[0]);
-    batch_wait(&batches[0]);
+    await_batch(source, &batches[0]);
     bool patched = false;
     for (unsigned at = 0; rv == 0; at ^= 1) {
         struct batch *batch = &batches[at], *next = &batches[at ^ 1];
         patched |= batch->patched;
         if (batch->count == 0 && patched) {
-            (void)error_set(err, -EAGAIN, "the sending host has unreadable sectors, which it must repair first");
-            (void)seed_batch_refuse(source->line, err->text, false); /* else the target sees the connection end */
-            return -EAGAIN;
+            return refuse_patched(source->line, err);
         }
         if (batch->count == 0) {
             return send_batch(source, batch, err);
@@ -200,7 +232,7 @@ int seed_batch_send(const struct seed_batch_source *source, uint64_t offset, str
         if (rv == 0) {
             begin_batch(source, end_of(batch), most_bytes, next);
             rv = send_batch(source, batch, err);
-            batch_wait(next);
+            await_batch(source, next);
         }
         sent_bytes = batch->bytes;
     }
@@ -271,16 +303,32 @@ static int take_piece(const struct seed_batch_target *target, uint64_t *done, ui
     return rv != 0 ? write_failed(rv, err) : 0;
 }
 
+static int read_sums(const struct seed_batch_target *target, Drover__SeedSums **ret_sums)
+{
+    for (;;) {
+        CLEANUP(wan_link_free) Drover__SeedSums *sums = NULL;
+        int rv = wan_link_read(target->line, &drover__seed_sums__descriptor, WAN_LINK_SMALL_BYTES, &sums);
+        if (rv != 0 || !sums->reading) {
+            *ret_sums = TAKE(sums);
+            return rv;
+        }
+        if (target->alive != NULL) {
+            target->alive(target->owner);
+        }
+    }
+}
+
 /* Behind the last one it is empty. */
 static int take_batch(struct seed_batch_target *target, uint64_t offset, struct batch *batch, struct error *err)
 {
     CLEANUP(wan_link_free) Drover__SeedSums *sums = NULL;
     *batch = (struct batch){.disk = &target->disk};
-    if (wan_link_read(target->line, &drover__seed_sums__descriptor, WAN_LINK_SMALL_BYTES, &sums) != 0) {
+    if (read_sums(target, &sums) != 0) {
         return interrupted(err);
     }
     if (sums->problem[0] != '\0') {
         target->fatal = sums->fatal;
+        target->repairing = sums->repairing;
         return error_set(err, DROVER_EPEER, "%s", sums->problem);
     }
     batch->bytes = measure(sums, offset, target->disk.size);

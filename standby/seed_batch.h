@@ -26,6 +26,7 @@ struct seed_batch_source {
      */
     int (*patch)(void *owner, uint64_t offset, size_t size);
     void *owner;
+    uint32_t alive_ms; /* between keep-alives while a batch is read; 0: the target does not understand them */
 };
 
 struct seed_batch_target {
@@ -35,7 +36,9 @@ struct seed_batch_target {
     /* Another `bytes` are durable and have been read back, and so is all below `offset`. A failure ends all. */
     int (*verified)(void *owner, uint64_t offset, uint64_t bytes);
     void *owner;
-    bool fatal; /* after a failure: trying again would not help */
+    void (*alive)(void *owner); /* optional: the source is still reading */
+    bool repairing;             /* after a failure: the source must repair bad sectors first */
+    bool fatal;                 /* after a failure: trying again would not help */
 };
 
 /* The bytes of the disk's ranges from `offset` on. */

@@ -124,6 +124,11 @@ static int note_batch(void *owner, uint64_t offset, uint64_t bytes)
     return rv != 0 ? rv : check_room(receiver);
 }
 
+static void note_alive(void *owner)
+{
+    say_progress(owner);
+}
+
 static int take_batches(struct receiver *receiver, struct target_disk *disk, const Drover__SeedOffer *offer,
                         uint64_t cut_index)
 {
@@ -131,6 +136,7 @@ static int take_batches(struct receiver *receiver, struct target_disk *disk, con
                                        .disk = disk->data,
                                        .direct_fd = disk->direct_fd,
                                        .verified = note_batch,
+                                       .alive = note_alive,
                                        .owner = receiver};
     struct seed_mark mark = disk->mark;
     receiver->total_bytes = receiver->done_bytes + offer->changed_bytes + offer->later_bytes;
@@ -146,6 +152,9 @@ static int take_batches(struct receiver *receiver, struct target_disk *disk, con
     seed_process_expect(true);
     rv = rv != 0 ? rv : seed_batch_receive(&target, mark.offset, &receiver->err);
     receiver->fatal |= target.fatal;
+    if (target.repairing) {
+        (void)printf(SEED_SAYS_REPAIRING " %" PRIu64 " 0\n", disk->spec->disk_id);
+    }
     seed_process_expect(false);
     seed_process_yield(false);
     return rv != 0
@@ -184,6 +193,7 @@ static int exchange(struct receiver *receiver, struct target_disk *disk, uint64_
     ask.disk_id = disk->spec->disk_id;
     ask.base_version = disk->mark.version;
     ask.resume = disk->mark.next;
+    ask.keep_alives = true;
     ask.offset = disk->mark.offset;
     ask.snapshot_id = snapshot_id;
     ask.cut_index = cut_index;

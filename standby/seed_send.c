@@ -91,6 +91,25 @@ static int close_slot(struct source_disk *disk, unsigned index)
     return device_map_remove(slot_name("drover-", disk->uid, index, name));
 }
 
+static int reopen_direct(int fd)
+{
+    char path[NAME_SIZE];
+    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+    return open(path, O_RDWR | O_DIRECT | O_CLOEXEC);
+}
+
+/* A replica that a move has created shares the chunk of the marks with its versions. A bad sector in it would fail each of them. */
+static void renew_bad_marks(int version_fd)
+{
+    static struct repair_chunk chunk; /* large; one thread */
+    uint32_t bytes = disk_pool_chunk();
+    CLEANUP(cleanup_fd) int fd = reopen_direct(version_fd);
+    if (fd >= 0 && pread(fd, chunk.data, bytes, (off_t)(DISK_VOLUME_HEAD - bytes)) != (ssize_t)bytes) {
+        memset(chunk.data, 0, bytes);
+        (void)!pwrite(fd, chunk.data, bytes, (off_t)(DISK_VOLUME_HEAD - bytes)); /* else the mark fails */
+    }
+}
+
 /* A thin volume has no size of its own: a smaller snapshot reads as zeros behind its end. */
 static int open_slot(struct source_disk *disk, unsigned index)
 {
@@ -116,6 +135,7 @@ static int open_slot(struct source_disk *disk, unsigned index)
         return -errno;
     }
     (void)posix_fadvise(volume->fd, 0, 0, POSIX_FADV_RANDOM); /* a hint */
+    renew_bad_marks(volume->fd);
     rv = seed_mark_read(volume->fd, SEED_SOURCE_MARK, &mark);
     disk->slots[index].version = mark.version;
     return rv;
@@ -381,9 +401,7 @@ static int patch(void *owner, uint64_t offset, size_t size)
     static struct repair_chunk chunk; /* large; one batch is read at a time */
     struct sender *sender = owner;
     uint32_t bytes = disk_pool_chunk();
-    char path[NAME_SIZE];
-    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", sender->version->fd);
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDWR | O_DIRECT | O_CLOEXEC);
+    CLEANUP(cleanup_fd) int fd = reopen_direct(sender->version->fd);
     for (uint64_t at = offset / bytes * bytes; fd >= 0 && at < offset + size; at += bytes) {
         if (pread(fd, chunk.data, bytes, (off_t)(DISK_VOLUME_HEAD + at)) == (ssize_t)bytes) {
             continue;
@@ -402,8 +420,12 @@ static int patch(void *owner, uint64_t offset, size_t size)
 
 static int send_version(struct sender *sender, const Drover__SeedAsk *ask, const struct disk_sender_disk *disk)
 {
-    const struct seed_batch_source source = {
-        .line = SEED_LINE_FD, .disk = disk, .pace = pace, .patch = patch, .owner = sender};
+    const struct seed_batch_source source = {.line = SEED_LINE_FD,
+                                             .disk = disk,
+                                             .pace = pace,
+                                             .patch = patch,
+                                             .owner = sender,
+                                             .alive_ms = ask->keep_alives ? ALIVE_MS : 0};
     sender->ask = ask;
     sender->version = &disk->now;
     uint64_t bytes = seed_batch_left(disk, ask->offset);

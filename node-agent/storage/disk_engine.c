@@ -134,7 +134,7 @@ static bool is_suspended(const struct disk *disk)
 static bool hangs(const struct disk *disk)
 {
     enum disk_order_kind kind = disk->order.kind;
-    return disk->job != NULL && is_suspended(disk) &&
+    return disk->job != NULL && (is_suspended(disk) || (disk->failing && kind == DISK_ORDER_GROW)) &&
            (kind == DISK_ORDER_FLUSH || (kind == DISK_ORDER_DEMOTE && !disk->order.alone) ||
             kind == DISK_ORDER_COMPARE || kind == DISK_ORDER_GROW ||
             (kind == DISK_ORDER_RESUME && uv_now(disk->engine->loop) >= disk->job_ms + RESUME_MS));
@@ -940,7 +940,7 @@ bool disk_engine_seen(struct disk_engine *engine, const char *uid,
         .unreadable = disk->unreadable,
         .unreadable_device = disk->unreadable_device,
         .busy = (disk->job != NULL && !hangs(disk)) || is_first(disk),
-        .attaches = disk->job != NULL && disk->order.kind == DISK_ORDER_ATTACH,
+        .connects = disk->job != NULL && disk->order.kind == DISK_ORDER_CONNECT,
         .last_order = disk->last_order,
         .last_error = disk->last.code,
         .last_text = disk->last.text,

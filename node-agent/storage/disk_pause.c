@@ -58,6 +58,13 @@ int disk_pause_lock(const char *folder, const char *disk_uid, uint64_t until_ms)
     return fd < 0 ? -errno : take_fd(&fd);
 }
 
+int disk_pause_lock_low(const char *folder, const char *disk_uid, uint64_t until_ms)
+{
+    char name[24];
+    (void)snprintf(name, sizeof(name), "%.16s-low", disk_uid);
+    return disk_pause_lock(folder, name, until_ms);
+}
+
 struct low {
     char name[48], note[512];
 };
@@ -92,7 +99,7 @@ void disk_pause_release(const char *folder, const char *disk_uid)
 void disk_pause_recover(const char *folder, const char *disk_uid)
 {
     const struct low low = low_of(folder, disk_uid);
-    CLEANUP(cleanup_fd) int lock = access(low.note, F_OK) == 0 ? disk_pause_lock(folder, disk_uid, 0) : -1;
+    CLEANUP(cleanup_fd) int lock = access(low.note, F_OK) == 0 ? disk_pause_lock_low(folder, disk_uid, 0) : -1;
     if (lock >= 0) {
         disk_pause_release(folder, disk_uid);
     }

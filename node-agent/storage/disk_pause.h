@@ -12,7 +12,12 @@ uint64_t disk_pause_now_ms(void);
 /* After that time each call that waits for a device is interrupted, until disk_pause_unlimit(). */
 void disk_pause_limit(uint32_t limit_ms);
 void disk_pause_unlimit(void);
-/* With the lock, and without a limit: DRBD's requests to this host's volume wait. Release it also after a failure. */
+/*
+ * The same kind of lock, for whoever creates, changes or holds the lowest layer. A repair cannot rely on the disk's lock, because an
+ * order that has it may be waiting for that repair. Take this one second, and never wait for a request with it.
+ */
+int disk_pause_lock_low(const char *folder, const char *disk_uid, uint64_t until_ms);
+/* With that lock, and without a limit: DRBD's requests to this host's volume wait. Release it also after a failure. */
 int disk_pause_hold(const char *folder, const char *disk_uid);
 void disk_pause_release(const char *folder, const char *disk_uid);
 /* Ends the hold of a process that was killed. */

@@ -38,6 +38,9 @@
 #include "node-agent/storage/drbd_control.h"
 #include "node-agent/storage/pool_crypt.h"
 #include "node-agent/storage/pool_exchange.h"
+#include "node-agent/storage/recovery/drbd_debug.h"
+#include "node-agent/storage/recovery/drbd_metadata.h"
+#include "node-agent/storage/recovery/volume_head.h"
 #include "node-agent/storage/storage_text.h"
 #include "node-agent/storage/thin_parts.h"
 #include "node-agent/storage/tool_run.h"
@@ -351,6 +354,11 @@ static int make_data(struct step *step, const struct device_map_info *volume, co
     return error != 0 ? map_error(step, step->names.data, error) : 0;
 }
 
+static int lock_low(const struct step *step)
+{
+    return disk_pause_lock_low(step->work->folder, step->order->uid, disk_pause_now_ms() + TOOL_MS);
+}
+
 static int make_layers(struct step *step, struct device_map_info *ret_meta,
                        struct device_map_info *ret_data)
 {
@@ -369,7 +377,8 @@ static int make_layers(struct step *step, struct device_map_info *ret_meta,
     }
     low_table(&volume, text, sizeof(text), &table);
     (void)snprintf(uuid, sizeof(uuid), "DROVER-LOW-%s", uid);
-    int error = device_map_create(step->names.low, uuid, &table, &low);
+    CLEANUP(cleanup_fd) int lock = lock_low(step);
+    int error = lock < 0 ? lock : device_map_create(step->names.low, uuid, &table, &low);
     if (error != 0) {
         return map_error(step, step->names.low, error);
     }
@@ -459,6 +468,15 @@ static int free_minor(struct step *step)
     return error;
 }
 
+/* Through the layers, a bad sector in the metadata would make DRBD wait for good, and with it the orders for all disks. */
+static int repair_head(struct step *step, const struct drbd_metadata_facts *facts)
+{
+    const struct volume_head head = {step->work->folder, step->order->uid, .locked = true};
+    CLEANUP(cleanup_fd) int lock = lock_low(step);
+    int error = lock < 0 ? lock : volume_head_rebuild(&head, facts);
+    return error != 0 ? fail(step, -EIO, "this host's storage returns errors") : 0;
+}
+
 static int make(struct step *step)
 {
     char half_made[512];
@@ -494,6 +512,7 @@ static int make(struct step *step)
     }
     error = free_minor(step);
     error = error != 0 ? error : make_layers(step, &meta, &data);
+    error = error != 0 ? error : repair_head(step, &(struct drbd_metadata_facts){0}); /* a clone shares its origin's sectors */
     error = error != 0 ? error : run_metadata(step, meta.minor, "create-md", "--initialize-bitmap=skip"); /* 512 MiB of zeros */
     if (error == 0 && unlink(half_made) != 0) {
         error = -errno;
@@ -538,6 +557,20 @@ static void await_resumption(struct step *step)
     }
 }
 
+/* The log knows whether the replica is whole. DRBD gives a running guest only the generation that it has seen. */
+static int prepare_head(struct step *step, bool was_given_up)
+{
+    char generation[32] = "";
+    if (step->state.disk >= DRBD_DISK_FAILED) {
+        return 0; /* DRBD still writes there */
+    }
+    bool whole = !step->order->half_filled && (!was_given_up || step->order->alone);
+    if (whole && step->state.primary) {
+        drbd_debug_read(step->order->uid, "volumes/0/ed_gen_id", generation, sizeof(generation));
+    }
+    return repair_head(step, &(struct drbd_metadata_facts){strtoull(generation, NULL, 16), whole});
+}
+
 /*
  * DRBD gives up a disk that fails, and calls it consistent when it comes back, though it
  * has missed what was written since. The note has the boot in which it was attached last:
@@ -547,11 +580,19 @@ static int attach(struct step *step)
 {
     char data_path[32], meta_path[32], note[512], boot[64];
     struct device_map_info volume, meta = {0}, data = {0};
+    (void)snprintf(note, sizeof(note), "%s/minor-%" PRIu32, step->work->folder,
+                   step->names.minor);
+    read_boot(boot, sizeof(boot));
     int error = open_drbd(step);
-    if (error == 0 && device_map_info(step->names.volume, &volume) == 0 && read_volume(&volume) != 0) {
+    bool was_given_up = read_state(step) == 0 && step->state.disk <= DRBD_DISK_FAILED &&
+                        file_is(note, boot);
+    bool active = device_map_info(step->names.volume, &volume) == 0;
+    error = error != 0 || !active ? error : prepare_head(step, was_given_up);
+    if (error == 0 && active && read_volume(&volume) != 0) {
         return fail(step, -EIO, "this host's storage returns errors");
     }
     error = error != 0 ? error : make_layers(step, &meta, &data);
+    error = error != 0 || active ? error : prepare_head(step, was_given_up);
     if (error != 0) {
         return error;
     }
@@ -559,12 +600,7 @@ static int attach(struct step *step)
     discard_limit_set(&data);
     (void)snprintf(data_path, sizeof(data_path), "/dev/dm-%u", data.minor);
     (void)snprintf(meta_path, sizeof(meta_path), "/dev/dm-%u", meta.minor);
-    (void)snprintf(note, sizeof(note), "%s/minor-%" PRIu32, step->work->folder,
-                   step->names.minor);
-    read_boot(boot, sizeof(boot));
     const struct drbd_disk_settings settings = {.pace = step->work->pace, .chunk_bytes = disk_pool_chunk()};
-    bool was_given_up = read_state(step) == 0 && step->state.disk <= DRBD_DISK_FAILED &&
-                        file_is(note, boot);
     bool resumes = was_given_up && step->order->alone && step->state.primary;
     if (resumes) { /* else DRBD doubts the only replica, and fails every request of the guest */
         error = run_metadata(step, meta.minor, "apply-al", NULL);
@@ -647,6 +683,10 @@ static int mark_incomplete(struct step *step)
     error = error != 0 ? error : drbd_detach(&step->control, step->names.minor, false);
     if (error != 0) {
         return fail(step, error, "cannot detach it");
+    }
+    error = repair_head(step, &(struct drbd_metadata_facts){0});
+    if (error != 0) {
+        return error;
     }
     (void)snprintf(minor, sizeof(minor), "%" PRIu32, step->names.minor);
     (void)snprintf(path, sizeof(path), "/dev/dm-%u", meta.minor);
@@ -994,7 +1034,8 @@ static int grow_layers(struct step *step)
     int error = device_map_info(step->names.volume, &volume);
     if (error == 0) {
         low_table(&volume, text, sizeof(text), &table);
-        error = device_map_change(step->names.low, &table, false);
+        CLEANUP(cleanup_fd) int lock = lock_low(step);
+        error = lock < 0 ? lock : device_map_change(step->names.low, &table, false);
     }
     if (error == 0) {
         slice_table(&low, META_BYTES, table.sectors * SECTOR - META_BYTES, text,
@@ -1106,6 +1147,8 @@ static int remove_it(struct step *step)
     if (error == 0) {
         note_path(step, ".lock", lock, sizeof(lock));
         (void)unlink(half_made); /* most have none */
+        (void)unlink(lock);
+        note_path(step, "-low.lock", lock, sizeof(lock));
         (void)unlink(lock);
         note_path(step, ".compared", compared, sizeof(compared));
         (void)unlink(compared);

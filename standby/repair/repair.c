@@ -4,8 +4,8 @@
  * - A move or rebuild: the transfer names it, sends the rest, and repeats that version after the repair.
  * - A guest's read, a resync or a verification: DRBD detaches the replica, and the kernel's log has the offset. A
  *   verification repeats that part.
- * - A write beside it, in a chunk that a snapshot shares: the write waits, and after 10 s the host scans DRBD's active
- *   extents, then the rest.
+ * - A write beside it in a chunk that a snapshot shares, or a read with a plain I/O error: the request waits. After
+ *   10 s the host reads DRBD's metadata and the places of its oldest requests, then its active extents, then the rest.
  *
  * The repair rewrites the whole chunk. If the sector is still unreadable, the chunk is relocated in the pool. An
  * error other than a medium error counts only if it repeats while the drives answer other reads.
@@ -21,12 +21,13 @@
 
 #include "base/cleanup.h"
 #include "node-agent/storage/dead_device.h"
-#include "node-agent/storage/disk_pause.h"
 #include "node-agent/storage/disk_pool.h"
-#include "node-agent/storage/thin_map.h"
+#include "node-agent/storage/recovery/bad_sector.h"
 #include "standby/extents.h"
 #include "standby/repair/repair_device.h"
+#include "standby/repair/repair_proof.h"
 #include "standby/repair/repair_search.h"
+#include "standby/repair/repair_watch.h"
 #include "standby/seed.h"
 #include "standby/wan_link.h"
 
@@ -37,7 +38,6 @@
 #define WRITE_TRIES   4u
 #define FETCH_S       120
 #define HELD_FETCH_S  5 /* a peer gives this replica up after ten seconds */
-#define POOL_LOCK_MS  20000u
 
 #define FINDING(name) DROVER__BLOCK_FINDING_KIND__BLOCK_FINDING_KIND_##name
 
@@ -182,9 +182,10 @@ static enum repair_outcome fill(struct job *job)
 }
 
 /* The guest may have written since the chunk was read. What it wrote to a bad sector is on an in-sync peer too. */
-static int rewrite(struct job *job)
+static int rewrite(struct job *job, const struct repair_watch *watch)
 {
     struct repair_device *device = &job->device;
+    bool proven = !repair_chunk_has_unreadable(&job->own) || repair_proof_holds(device, &job->own);
     int rv = repair_device_hold(device, follows_peer(job));
     if (rv != 0) {
         return rv;
@@ -192,7 +193,11 @@ static int rewrite(struct job *job)
     if (follows_peer(job)) {
         fetch(job, HELD_FETCH_S);
     }
-    bool skips = device->drained && job->fetched && !repair_chunk_has_unreadable(&job->theirs);
+    bool untouched = !repair_watch_saw_write(watch, &job->own);
+    bool skips = untouched || (device->drained && job->fetched && !repair_chunk_has_unreadable(&job->theirs));
+    if (!proven || !untouched) {
+        repair_proof_revoke(job->view, &job->own);
+    }
     rv = repair_chunk_read(&job->own, &device->reader, skips ? REPAIR_KNOWN_SKIP : REPAIR_KNOWN_RETRY);
     rv = rv != 0 ? rv : fill(job) == REPAIR_OUTCOME_REWRITE ? repair_device_write(device, &job->own) : -EAGAIN;
     repair_device_release(device);
@@ -208,12 +213,25 @@ static bool needs_source(const struct repair_chunk *chunk)
     return needs;
 }
 
+static bool is_to_mark(const struct job *job)
+{
+    bool marks = false;
+    for (size_t i = 0; !marks && i < job->view->n_ranges; i++) {
+        marks = repair_chunk_is_to_mark(&job->own, job->view->ranges[i]);
+    }
+    return marks;
+}
+
 /* Most drives replace a bad sector when it is written. For the others, the chunk is relocated. */
 static int repair_one(struct job *job, uint64_t offset)
 {
     bool was_bad = false, written = false;
     repair_chunk_init(&job->own, offset, job->device.chunk_bytes);
     for (unsigned tries = 0; tries < WRITE_TRIES; tries++) {
+        CLEANUP(repair_watch_done) struct repair_watch watch = {0};
+        if (job->device.live && is_to_mark(job)) {
+            repair_watch_start(&watch, job->view->uid, &job->own);
+        }
         int rv = repair_chunk_read(&job->own, &job->device.reader, REPAIR_KNOWN_RETRY);
         bool bad = repair_chunk_has_unreadable(&job->own);
         if (rv == 0 && was_bad && !bad && job->view->source_equal) {
@@ -232,8 +250,8 @@ static int repair_one(struct job *job, uint64_t offset)
             return 0;
         }
         rv = written && bad ? repair_device_relocate(&job->device, &job->err) : 0;
-        rv = rv != 0 ? rv : rewrite(job);
-        written = rv == 0 || repair_chunk_is_sector_error(rv);
+        rv = rv != 0 ? rv : rewrite(job, &watch);
+        written = rv == 0 || bad_sector_is_error(rv);
         if (!written && rv != -EAGAIN) {
             return rv;
         }
@@ -304,42 +322,35 @@ static bool check_found(void *owner, uint64_t offset)
 static void search(struct job *job)
 {
     uint64_t offsets[REPAIR_SEARCH_MAX];
-    size_t count = repair_search_log(DISK_MINOR_FIRST + job->view->slot, offsets), before = job->count;
+    bool in_head = false;
+    size_t before = job->count;
+    int rv = job->view->scans ? repair_device_rewrite_head(&job->device, &in_head) : 0;
+    if (rv != 0) {
+        (void)error_set(&job->err, rv, "cannot repair DRBD's metadata: %s", err_text(rv));
+    }
+    check_suspects(job, offsets, job->view->scans ? repair_search_waiting(job->view->uid, offsets) : 0);
+    size_t count = repair_search_log(DISK_MINOR_FIRST + job->view->slot, offsets);
     check_suspects(job, offsets, count);
-    if ((job->view->scans || count == 0) && job->count == before) {
-        repair_search_scan(&job->device, job->view->scans, check_found, job, &job->err);
+    if ((job->view->scans || count == 0) && job->count == before && (!in_head || rv != 0) &&
+        !repair_search_active(&job->device, check_found, job) && job->view->scans) {
+        (void)repair_search_used(&job->device, check_found, job, &job->err);
     }
 }
 
-/* A chunk that the volume still shares with a snapshot has not been written since. Without that proof, a loss is recorded all the same. */
-static void prove_unchanged(struct job *job)
+static bool note_failure(void *owner, uint64_t offset)
 {
-    const Drover__SeedSnapshot *proof = job->view->proof;
-    CLEANUP(thin_ranges_done) struct thin_ranges changed = {0};
-    struct error unused;
-    uint32_t thin_id = 0;
-    bool needed = false;
-    for (size_t i = 0; i < job->count; i++) {
-        needed |= job->findings[i].kind == FINDING(UNREADABLE);
-    }
-    if (!needed || proof == NULL || disk_volume_thin_id(proof->volume, &thin_id, &unused) != 0) {
-        return;
-    }
-    disk_pause_limit(POOL_LOCK_MS);
-    CLEANUP(cleanup_fd) int lock = volume_lock_pool();
-    disk_pause_unlimit();
-    const struct volume snapshot = {.fd = -1, .thin_id = thin_id};
-    if (lock < 0 || volume_compare_locked(&job->device.volume, &snapshot, 0, &changed, &unused) != 0) {
-        return;
-    }
-    for (size_t i = 0; i < job->count; i++) {
-        Drover__BlockFinding *finding = &job->findings[i];
-        uint64_t begin = DISK_VOLUME_HEAD + finding->offset;
-        bool same = finding->kind == FINDING(UNREADABLE) && finding->offset + finding->bytes <= proof->size_bytes;
-        for (size_t k = 0; same && k < changed.count && changed.at[k].begin < begin + finding->bytes; k++) {
-            same = changed.at[k].end <= begin;
-        }
-        finding->same_snapshot_id = same ? proof->snapshot_id : 0;
+    *(uint64_t *)owner = offset;
+    return true;
+}
+
+static void read_all(struct job *job)
+{
+    uint64_t offset = 0;
+    seed_process_yield(true);
+    bool failed = repair_search_used(&job->device, note_failure, &offset, &job->err);
+    seed_process_yield(false);
+    if (failed && !check_found(job, offset)) {
+        (void)error_set(&job->err, -EIO, "a read has failed near offset %" PRIu64, offset);
     }
 }
 
@@ -373,7 +384,10 @@ int repair_run(void)
     if (job.view->searches || job.view->scans) {
         search(&job);
     }
-    prove_unchanged(&job);
+    if (job.view->reads_all) {
+        read_all(&job);
+    }
+    repair_proof_add(&job.device, job.findings, job.count);
     print_report(&job);
     return end(&job);
 }

@@ -6,14 +6,10 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "node-agent/storage/recovery/bad_sector.h"
 
 #define SECTOR       ((size_t)LOST_SECTOR_BYTES)
 #define ACTION(name) DROVER__REPAIR_ACTION__REPAIR_ACTION_##name
-
-bool repair_chunk_is_sector_error(int error)
-{
-    return error == -ENODATA || error == -EILSEQ || error == -EIO || error == -EREMOTEIO;
-}
 
 void repair_chunk_init(struct repair_chunk *chunk, uint64_t offset, uint32_t bytes)
 {
@@ -34,6 +30,12 @@ bool repair_chunk_has_marker(const struct repair_chunk *chunk, size_t sector)
            lost_sector_is_marked(chunk->data + sector * SECTOR, chunk->offset + sector * SECTOR);
 }
 
+bool repair_chunk_is_to_mark(const struct repair_chunk *chunk, const Drover__RepairRange *range)
+{
+    return range->unmarked && range->offset < chunk->offset + chunk->bytes &&
+           chunk->offset < range->offset + range->bytes;
+}
+
 /* ---- reading ------------------------------------------------------------------------- */
 
 static int read_part(struct repair_chunk *chunk, const struct repair_reader *reader, size_t at, size_t size)
@@ -47,7 +49,7 @@ static int read_sectors(struct repair_chunk *chunk, const struct repair_reader *
 {
     for (size_t at = begin; at < end; at += reader->sector_bytes) {
         int rv = read_part(chunk, reader, at, reader->sector_bytes);
-        if (rv != 0 && !repair_chunk_is_sector_error(rv)) {
+        if (rv != 0 && !bad_sector_is_error(rv)) {
             return rv;
         }
         *doubtful |= rv == -EIO || rv == -EREMOTEIO;

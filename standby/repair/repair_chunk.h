@@ -41,13 +41,13 @@ enum repair_outcome {
     REPAIR_OUTCOME_UNREADABLE, /* a bad sector has no replacement, and is not recorded */
 };
 
-/* Whether a bad sector can cause this -errno. */
-bool repair_chunk_is_sector_error(int error);
 void repair_chunk_init(struct repair_chunk *chunk, uint64_t offset, uint32_t bytes);
 /* Flags its bad sectors; `known` is about those that are flagged already. -errno: the device fails, and not just sectors. */
 int repair_chunk_read(struct repair_chunk *chunk, const struct repair_reader *reader, enum repair_known known);
 bool repair_chunk_has_unreadable(const struct repair_chunk *chunk);
 bool repair_chunk_has_marker(const struct repair_chunk *chunk, size_t sector);
+/* The range is unmarked, and overlaps the chunk. */
+bool repair_chunk_is_to_mark(const struct repair_chunk *chunk, const Drover__RepairRange *range);
 /* Changes `chunk->data` to what is to be written. `source` has the same bytes from the view's source; NULL: there is none. Pure. */
 enum repair_outcome repair_chunk_fill(struct repair_chunk *chunk, const struct repair_chunk *source,
                                       const Drover__RepairView *view);

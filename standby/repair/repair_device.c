@@ -10,18 +10,17 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "node-agent/storage/dead_device.h"
 #include "node-agent/storage/disk_pause.h"
 #include "node-agent/storage/disk_pool.h"
 #include "node-agent/storage/disk_work.h"
+#include "node-agent/storage/recovery/bad_sector.h"
+#include "node-agent/storage/recovery/volume_head.h"
 #include "node-agent/storage/storage_text.h"
 #include "standby/extents.h"
-#include "standby/seed.h"
 
-#define POOL_DEVICE "drover-pool-tpool"
-#define LOCK_MS     4000u
-#define DRAIN_MS    2000u
-#define NAME_SIZE   64
+#define LOCK_MS   4000u
+#define DRAIN_MS  2000u
+#define NAME_SIZE 64
 
 static int read_volume(void *owner, uint64_t offset, uint8_t *ret_data, size_t size)
 {
@@ -32,19 +31,16 @@ static int read_volume(void *owner, uint64_t offset, uint8_t *ret_data, size_t s
 
 static bool drives_answer(void *owner)
 {
-    char dead[DISK_WORK_DEVICES];
-    struct disk_pool_found pool;
     (void)owner;
-    dead_device_find("drover-pool_tdata", dead, sizeof(dead));
-    disk_pool_space(&pool);
-    return dead[0] == '\0' && pool.ready;
+    return bad_sector_drives_answer();
 }
 
 int repair_device_open(struct repair_device *device, const Drover__RepairView *view, struct error *err)
 {
     char name[NAME_SIZE];
     unsigned sector_bytes = 0;
-    *device = (struct repair_device){.view = view, .live = view->snapshot_volume[0] == '\0', .lock = -1};
+    *device =
+        (struct repair_device){.view = view, .live = view->snapshot_volume[0] == '\0', .lock = -1, .disk_lock = -1};
     (void)snprintf(name, sizeof(name), "drover-%.16s", view->uid);
     int rv = device->live ? volume_open_active(name, O_RDWR | O_DIRECT, &device->volume, err)
                           : volume_open(view->snapshot_volume, O_RDWR | O_DIRECT, &device->volume, err);
@@ -91,19 +87,27 @@ static void defer_end(sigset_t *ret_before)
     (void)sigprocmask(SIG_BLOCK, &ends, ret_before);
 }
 
+static int lock_disk(const struct repair_device *device)
+{
+    return disk_pause_lock(device->view->directory, device->view->uid, disk_pause_now_ms() + LOCK_MS);
+}
+
+/* An order may have the disk's lock, and wait for a request that only this repair can end. */
 int repair_device_hold(struct repair_device *device, bool drains)
 {
     device->drained = !device->live;
     if (!device->live) {
         return 0;
     }
-    int lock = disk_pause_lock(device->view->directory, device->view->uid, disk_pause_now_ms() + LOCK_MS);
+    CLEANUP(cleanup_fd) int disk_lock = lock_disk(device);
+    int lock = disk_pause_lock_low(device->view->directory, device->view->uid, disk_pause_now_ms() + LOCK_MS);
     if (lock < 0) {
         return lock;
     }
     device->lock = lock;
+    device->disk_lock = take_fd(&disk_lock);
     defer_end(&device->signals);
-    device->drained = drains && drain_guest(device);
+    device->drained = drains && device->disk_lock >= 0 && drain_guest(device);
     int rv = disk_pause_hold(device->view->directory, device->view->uid);
     if (rv != 0) {
         repair_device_release(device);
@@ -123,6 +127,9 @@ void repair_device_release(struct repair_device *device)
         (void)device_map_resume(layer(device, "", name));
     }
     (void)close(take_fd(&device->lock));
+    if (device->disk_lock >= 0) {
+        (void)close(take_fd(&device->disk_lock));
+    }
     (void)sigprocmask(SIG_SETMASK, &device->signals, NULL);
 }
 
@@ -132,18 +139,32 @@ int repair_device_write(const struct repair_device *device, const struct repair_
     return written < 0 || fdatasync(device->volume.fd) != 0 ? -errno : written != (ssize_t)chunk->bytes ? -EIO : 0;
 }
 
-/* dm-thin treats each chunk that is older than its volume's last snapshot as shared, even without that snapshot. LVM never uses ID 0. */
 int repair_device_relocate(const struct repair_device *device, struct error *err)
 {
     const Drover__RepairView *view = device->view;
     sigset_t before;
-    CLEANUP(cleanup_fd) int lock = seed_lock(view->directory, "thin", "0", true);
+    CLEANUP(cleanup_fd) int lock = device->live ? lock_disk(device) : -1;
+    if (device->live && lock < 0) {
+        return lock;
+    }
     defer_end(&before);
-    int rv = lock < 0 ? lock
-                      : seed_snapshot(0, (uint32_t)device->volume.thin_id, view->directory,
-                                      device->live ? view->uid : NULL, err);
-    rv = rv != 0 ? rv : device_map_message(POOL_DEVICE, "delete 0");
+    int rv =
+        bad_sector_relocate(view->directory, (uint32_t)device->volume.thin_id, device->live ? view->uid : NULL, err);
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
+    return rv;
+}
+
+int repair_device_rewrite_head(struct repair_device *device, bool *ret_was_bad)
+{
+    struct volume_head head = {.folder = device->view->directory, .disk_uid = device->view->uid};
+    *ret_was_bad = !volume_head_is_readable(&head);
+    if (!*ret_was_bad) {
+        return 0;
+    }
+    int rv = repair_device_hold(device, false);
+    head.locked = device->disk_lock >= 0;
+    rv = rv != 0 ? rv : volume_head_rewrite(&head);
+    repair_device_release(device);
     return rv;
 }
 

@@ -18,7 +18,7 @@ struct repair_device {
     bool live;    /* it is the disk itself, which guests write to */
     bool drained; /* while it is held: this host's guest has no write in flight, also to the peer */
     /* private */
-    int lock;
+    int lock, disk_lock;
     sigset_t signals;
 };
 
@@ -32,6 +32,8 @@ void repair_device_release(struct repair_device *device);
 int repair_device_write(const struct repair_device *device, const struct repair_chunk *chunk);
 /* Makes the next write to a chunk go to another place in the pool. */
 int repair_device_relocate(const struct repair_device *device, struct error *err);
+/* Of the disk itself: see volume_head.h. */
+int repair_device_rewrite_head(struct repair_device *device, bool *ret_was_bad);
 /* DRBD is connected to a peer that has every write, or waits for a resync, which will bring all later ones. */
 bool repair_device_peer_in_sync(const struct repair_device *device);
 

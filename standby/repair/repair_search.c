@@ -12,6 +12,8 @@
 
 #include "base/cleanup.h"
 #include "node-agent/storage/disk_task.h"
+#include "node-agent/storage/recovery/drbd_debug.h"
+#include "node-agent/storage/recovery/drbd_metadata.h"
 #include "node-agent/storage/thin_map.h"
 #include "standby/repair/repair_device.h"
 
@@ -21,10 +23,6 @@
 #define FAILURES_MAX 64u /* that could not be repaired, in one scan */
 
 /* struct al_transaction_on_disk in the kernel's drbd_actlog.c: a header, the updated extents, and then a part of all. */
-#define LOG_OFFSET       4096
-#define LOG_BLOCKS       8u
-#define LOG_WORDS        1024u
-#define LOG_MAGIC        0x69cb65a2u
 #define LOG_FIRST_EXTENT 41u
 #define LOG_EXTENT_BYTES (UINT64_C(4) << 20)
 
@@ -68,9 +66,30 @@ size_t repair_search_log(uint32_t minor, uint64_t ret_offsets[REPAIR_SEARCH_MAX]
     return count < REPAIR_SEARCH_MAX ? count : REPAIR_SEARCH_MAX;
 }
 
+/* Each table of drbd_debugfs.c that lists requests has the columns sector, size and direction, in this order. */
+size_t repair_search_parse_waiting(const char *text, uint64_t ret_offsets[REPAIR_SEARCH_MAX])
+{
+    size_t count = 0;
+    for (const char *at = strchr(text, '\t'); at != NULL && count < REPAIR_SEARCH_MAX; at = strchr(at + 1, '\t')) {
+        char sector[16], direction[2];
+        if (sscanf(at + 1, "%14[0-9]%*1[\t]%*[0-9]%*1[\t]%1[RW]", sector, direction) == 2) {
+            ret_offsets[count++] = strtoull(sector, NULL, 10) * LOST_SECTOR_BYTES;
+        }
+    }
+    return count;
+}
+
+size_t repair_search_waiting(const char *disk_uid, uint64_t ret_offsets[REPAIR_SEARCH_MAX])
+{
+    char text[RECORD_SIZE];
+    drbd_debug_read(disk_uid, "volumes/0/oldest_requests", text, sizeof(text) / 2);
+    drbd_debug_read(disk_uid, "in_flight_summary", text + strlen(text), sizeof(text) / 2);
+    return repair_search_parse_waiting(text, ret_offsets);
+}
+
 struct scan {
     const struct repair_device *device;
-    bool (*found)(void *owner, uint64_t offset);
+    repair_search_found found;
     void *owner;
     unsigned failures;
     bool ended;
@@ -89,37 +108,39 @@ static void scan_range(struct scan *scan, uint64_t begin, uint64_t end)
 }
 
 /* A write that waits has its extent in DRBD's activity log, most likely among the latest updates. These are only hints. */
-static void scan_active(struct scan *scan)
+bool repair_search_active(const struct repair_device *device, repair_search_found found, void *owner)
 {
-    static _Alignas(4096) uint32_t log[LOG_BLOCKS][LOG_WORDS];
-    const struct volume *volume = &scan->device->volume;
-    if (pread(volume->fd, log, sizeof(log), LOG_OFFSET) != (ssize_t)sizeof(log)) {
-        return;
+    static struct drbd_metadata metadata;
+    struct scan scan = {.device = device, .found = found, .owner = owner};
+    if (pread(device->volume.fd, &metadata, sizeof(metadata), 0) != (ssize_t)sizeof(metadata)) {
+        return false;
     }
-    for (size_t word = LOG_FIRST_EXTENT; word < LOG_WORDS; word++) {
-        for (size_t block = 0; block < LOG_BLOCKS; block++) {
-            uint64_t offset = be32toh(log[block][word]) * LOG_EXTENT_BYTES;
-            if (be32toh(log[block][0]) == LOG_MAGIC && offset != 0 && offset < volume->bytes) {
-                scan_range(scan, offset, offset + LOG_EXTENT_BYTES);
+    for (size_t word = LOG_FIRST_EXTENT; word < DRBD_METADATA_WORDS; word++) {
+        for (size_t block = 0; block < DRBD_METADATA_LOG_BLOCKS; block++) {
+            uint64_t offset = be32toh(metadata.log[block][word]) * LOG_EXTENT_BYTES;
+            if (be32toh(metadata.log[block][0]) == DRBD_METADATA_LOG_MAGIC && offset != 0 &&
+                offset < device->volume.bytes) {
+                scan_range(&scan, offset, offset + LOG_EXTENT_BYTES);
             }
         }
     }
-    scan_range(scan, 0, LOG_EXTENT_BYTES); /* only once: a new log is full of zeros */
+    scan_range(&scan, 0, LOG_EXTENT_BYTES); /* only once: a new log is full of zeros */
+    return scan.ended;
 }
 
-void repair_search_scan(const struct repair_device *device, bool all, bool (*found)(void *owner, uint64_t offset),
-                        void *owner, struct error *err)
+bool repair_search_used(const struct repair_device *device, repair_search_found found, void *owner, struct error *err)
 {
     CLEANUP(thin_ranges_done) struct thin_ranges used = {0};
     struct scan scan = {.device = device, .found = found, .owner = owner};
-    scan_active(&scan);
-    if (scan.ended || !all || volume_compare(&device->volume, NULL, 0, &used, err) != 0) {
-        return;
+    int rv = volume_compare(&device->volume, NULL, 0, &used, err);
+    if (rv != 0 && err->code == 0) {
+        (void)error_set(err, rv, "cannot read the pool's metadata: %s", err_text(rv));
     }
-    for (size_t i = 0; i < used.count; i++) {
+    for (size_t i = 0; rv == 0 && i < used.count; i++) {
         if (used.at[i].end > DISK_VOLUME_HEAD) {
             scan_range(&scan, used.at[i].begin > DISK_VOLUME_HEAD ? used.at[i].begin - DISK_VOLUME_HEAD : 0,
                        used.at[i].end - DISK_VOLUME_HEAD);
         }
     }
+    return scan.ended;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds where a request to a replica has failed. DRBD reports that only in the kernel's log. */
+/* Finds where a request to a replica has failed. DRBD reports that only in the kernel's log and in debugfs. */
 #ifndef DROVER_STANDBY_REPAIR_REPAIR_SEARCH_H
 #define DROVER_STANDBY_REPAIR_REPAIR_SEARCH_H
 
@@ -16,11 +16,15 @@ struct repair_device;
 bool repair_search_parse(const char *line, uint32_t minor, uint64_t *ret_offset);
 /* The latest distinct offsets in the kernel's log. Returns their number. */
 size_t repair_search_log(uint32_t minor, uint64_t ret_offsets[REPAIR_SEARCH_MAX]);
-/*
- * Reads what was written lately, and then (`all`) the other space in use. Calls `found` with each offset that fails, until it returns
- * true.
- */
-void repair_search_scan(const struct repair_device *device, bool all, bool (*found)(void *owner, uint64_t offset),
-                        void *owner, struct error *err);
+/* The same for the oldest requests of the guest and of the peer that DRBD waits for. */
+size_t repair_search_waiting(const char *disk_uid, uint64_t ret_offsets[REPAIR_SEARCH_MAX]);
+size_t repair_search_parse_waiting(const char *text, uint64_t ret_offsets[REPAIR_SEARCH_MAX]);
+
+/* A scan cannot read this offset. True ends it. */
+typedef bool (*repair_search_found)(void *owner, uint64_t offset);
+/* Scans what was written lately. True: it has ended early. */
+bool repair_search_active(const struct repair_device *device, repair_search_found found, void *owner);
+/* The same for all space in use. Sets `err` if that is not known. */
+bool repair_search_used(const struct repair_device *device, repair_search_found found, void *owner, struct error *err);
 
 #endif

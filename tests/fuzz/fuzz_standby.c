@@ -190,6 +190,18 @@ static bool fuzz_repair(void)
     return repaired;
 }
 
+static bool fuzz_waiting_requests(void)
+{
+    char text[BLOCK] = "epoch\tsector\tsize\trw\n0x3\t81920\t8\tR\t12004\n10000\t0\t34359738360\t8\tW\t9\n";
+    uint64_t offsets[REPAIR_SEARCH_MAX];
+    text[spoil((uint8_t *)text, strlen(text))] = '\0';
+    size_t count = repair_search_parse_waiting(text, offsets);
+    for (size_t i = 0; i < count; i++) {
+        CHECK(offsets[i] <= INT64_MAX / 2);
+    }
+    return count == 2;
+}
+
 static bool fuzz_kernel_line(void)
 {
     char lines[][64] = {"block drbd10000: read: error=7 s=99999999999999s",
@@ -330,10 +342,15 @@ int main(int argc, char **argv)
         const char *name;
         bool (*run)(void);
         unsigned long times; /* in ten rounds */
-    } kinds[] = {{"pieces", fuzz_pieces, 30},        {"reads", fuzz_read, 30},
-                 {"batches", fuzz_batch, 30},        {"pools", fuzz_thin_map, 20},
-                 {"carried files", fuzz_carried, 2}, {"tokens", fuzz_token, 200},
-                 {"repairs", fuzz_repair, 50},       {"kernel lines", fuzz_kernel_line, 200}};
+    } kinds[] = {{"pieces", fuzz_pieces, 30},
+                 {"reads", fuzz_read, 30},
+                 {"batches", fuzz_batch, 30},
+                 {"pools", fuzz_thin_map, 20},
+                 {"carried files", fuzz_carried, 2},
+                 {"tokens", fuzz_token, 200},
+                 {"repairs", fuzz_repair, 50},
+                 {"kernel lines", fuzz_kernel_line, 200},
+                 {"waiting requests", fuzz_waiting_requests, 200}};
     unsigned long count = argc > 1 ? strtoul(argv[1], NULL, 10) : COUNT_DEFAULT;
     standby_seed(argc > 2 ? strtoull(argv[2], NULL, 10) : 1);
     begin();

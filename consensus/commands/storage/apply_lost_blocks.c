@@ -12,6 +12,7 @@
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/apply_disk_vm.h"
 #include "consensus/commands/storage/lost_record.h"
+#include "consensus/placement/kept_replica.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
@@ -115,7 +116,11 @@ static bool is_known(const Drover__DiskRecord *disk, const Drover__BlockFinding 
 /* Beyond the limit a block stays unreadable, and the other replicas are kept all the same. */
 static int record_loss(struct report *report, const Drover__BlockFinding *finding)
 {
-    const Drover__LostRange *old = lost_blocks_find(*report->list, finding->offset, finding->bytes);
+    Drover__LostRange *old = lost_blocks_find(*report->list, finding->offset, finding->bytes);
+    if (old != NULL && report->order->snapshot_id == 0 && old->index <= report->order->seen_index &&
+        lost_blocks_revokes_proof(old, report->order->host_id, finding)) {
+        old->source_snapshot_id = 0;
+    }
     if (old != NULL && (old->index > report->order->seen_index ||
                         (old->unmarked_host_id == report->order->host_id && old->offset <= finding->offset &&
                          old->offset + old->bytes >= finding->offset + finding->bytes))) {
@@ -223,6 +228,18 @@ static void tell(const struct report *report)
     }
 }
 
+/* The host has read all of its replica. */
+static void release_obstacle(const struct report *report)
+{
+    for (size_t i = 0; i < report->disk->n_copies; i++) {
+        Drover__DiskCopy *copy = report->disk->copies[i];
+        if (copy->changed_index <= report->order->seen_index &&
+            kept_replica_obstructs(report->step->record, report->disk, copy)) {
+            lost_record_release(report->step, report->disk, copy);
+        }
+    }
+}
+
 int apply_lost_blocks_report(struct apply_step *step, const Drover__DiskBlocksReport *order)
 {
     const Drover__DiskRecord *before = step_disk(step, order->disk_id);
@@ -244,6 +261,9 @@ int apply_lost_blocks_report(struct apply_step *step, const Drover__DiskBlocksRe
         } else if (finding->kind >= FINDING(MARKED) && finding->kind <= FINDING(NO_SOURCE)) {
             rv = record_check(&report, finding);
         }
+    }
+    if (order->n_findings == 0 && order->snapshot_id == 0) {
+        release_obstacle(&report);
     }
     tell(&report);
     apply_backup_lost_follow(step, report.disk);

@@ -12,23 +12,20 @@
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/step/step_task.h"
+#include "consensus/commands/storage/apply_disk_vm.h"
 #include "consensus/commands/storage/apply_snapshot.h"
 #include "consensus/commands/storage/move_source.h"
 #include "consensus/placement/disk_capacity.h"
+#include "consensus/placement/kept_replica.h"
 #include "consensus/placement/replica_move_check.h"
-#include "consensus/placement/replica_space.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
-#include "consensus/state/storage/encryption.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 
 #define FAILED_CUTS_MAX 3u
 #define WHY_SIZE        240
-
-/* Stored, and tells such a replica from those that are kept for other reasons. */
-#define WHY_FALLBACK "its move ended without a verification"
 
 #define COPY_STATE(name)     DROVER__COPY_STATE__COPY_STATE_##name
 #define SNAPSHOT_STATE(name) DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_##name
@@ -226,6 +223,20 @@ static void release_replicas(struct apply_step *step, Drover__DiskRecord *disk)
     }
 }
 
+static unsigned count_serving(const struct apply_step *step, const Drover__DiskRecord *disk)
+{
+    unsigned count = 0;
+    for (size_t i = 0; i < disk->n_copies; i++) {
+        count += kept_replica_host_serves(disk, step_host(step, disk->copies[i]->host_id));
+    }
+    return count;
+}
+
+static bool is_degraded(const struct apply_step *step, const Drover__DiskRecord *disk)
+{
+    return count_serving(step, disk) < disk->copies_wanted;
+}
+
 /* Nothing else is left if the source fails before the disk has its second replica again. */
 static void keep_fallback(struct apply_step *step, Drover__DiskRecord *disk)
 {
@@ -234,7 +245,7 @@ static void keep_fallback(struct apply_step *step, Drover__DiskRecord *disk)
     if (old != NULL && step->record->level >= LOST_BLOCKS_LEVEL && !disk->removing) {
         old->kept = true;
         old->reserved = false;
-        step_set_text(step, &old->why, WHY_FALLBACK);
+        step_set_text(step, &old->why, "it is kept until the remaining replica has been read in full");
     }
 }
 
@@ -249,7 +260,8 @@ static int add_disk(struct apply_step *step, struct group *group, uint64_t disk_
     if (!move->automatic) {
         move_source_dispute(disk, false);
     }
-    if (move->rebuild && disk->move != NULL && disk->move->old_host_id != move->to_host_id) {
+    if (disk->move != NULL && disk->move->old_host_id != move->to_host_id &&
+        (move->rebuild || is_degraded(step, disk))) {
         keep_fallback(step, disk);
     }
     release_replicas(step, disk);
@@ -274,12 +286,49 @@ static int add_disk(struct apply_step *step, struct group *group, uint64_t disk_
     return reserve_snapshots(step, disk_id);
 }
 
+/* The replica that is rebuilt is still in sync if nothing has written, and its host may be gone without proof. */
+static void spare(struct apply_step *step, const Drover__ReplicaMove *order, uint64_t source_id, uint64_t disk_id)
+{
+    Drover__DiskRecord *disk = step_disk_edit(step, disk_id);
+    if (disk == NULL) {
+        step->no_memory = true;
+        return;
+    }
+    keep_fallback(step, disk);
+    if (!is_degraded(step, disk) && order->from_host_id != source_id && disk_copy_usable(disk, order->from_host_id)) {
+        disk->writer_host_id = source_id;
+        apply_disk_vm_left_behind(step, disk, order->from_host_id, EVENT_ARGUMENTS(.reason = "it was unreachable"));
+        step_disk_settle(step, disk);
+    }
+}
+
+/* A rebuild would overwrite the old replica of an unverified move. That becomes a kept one, and the leader orders the rebuild again after its release. */
+static bool spares_target(struct apply_step *step, const Drover__ReplicaMove *order,
+                          const struct replica_move_plan *plan)
+{
+    bool spares = false;
+    for (size_t i = 0; order->automatic && step->record->level >= LOST_BLOCKS_LEVEL && i < plan->disks.count; i++) {
+        const Drover__DiskRecord *disk = plan->disks.at[i];
+        if (replica_move_retains(disk, order->to_host_id) && (order->rebuild || is_degraded(step, disk))) {
+            spare(step, order, plan->source_host_id, disk->disk_id);
+            spares = true;
+        }
+    }
+    return spares;
+}
+
 int apply_replica_move(struct apply_step *step, const Drover__ReplicaMove *order)
 {
     struct replica_move_plan plan;
     struct error err = {0};
     if (replica_move_check(step->record, order, &plan, &err) != 0) {
         return step_refuse_error(step, &err);
+    }
+    if (spares_target(step, order, &plan)) {
+        return order->rebuild ? 0
+                              : step_refuse(step, DROVER_EINUSE, "replica_kept",
+                                            "host '%s' has the old replica of an unverified move: choose another host",
+                                            step_host_name_of(step, order->to_host_id));
     }
     Drover__ReplicaMoveRecord move = DROVER__REPLICA_MOVE_RECORD__INIT;
     move.phase = REPLICA_MOVE_PHASE(COPYING);
@@ -688,18 +737,6 @@ static int follow(struct apply_step *step, struct group *group)
     return rv == 0 && move_of(group)->phase == REPLICA_MOVE_PHASE(COPYING) ? follow_copying(step, group) : rv;
 }
 
-static bool has_sound_replica(const struct apply_step *step, const Drover__DiskRecord *disk)
-{
-    for (size_t i = 0; i < disk->n_copies; i++) {
-        const Drover__HostRecord *host = step_host(step, disk->copies[i]->host_id);
-        if (is_up(host) && disk_copy_usable(disk, host->host_id) &&
-            (host->storage == NULL || host->storage->problem[0] == '\0')) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* The old replicas of a completed move stay together. A nearly full pool needs the space, or a host for a plain resync. */
 static bool keeps_old_replica(const struct apply_step *step, const Drover__DiskRecord *disk)
 {
@@ -709,7 +746,7 @@ static bool keeps_old_replica(const struct apply_step *step, const Drover__DiskR
     const Drover__DiskRecord *other;
     for (size_t i = 0; !disk->removing && disk->bin_id == 0 && (other = disk_at(step, i)) != NULL; i++) {
         if (replica_move_is_unverified(other) && other->move->run->index == move->run->index &&
-            (!filled || !has_sound_replica(step, other))) {
+            (!filled || count_serving(step, other) == 0)) {
             return true;
         }
     }
@@ -727,68 +764,19 @@ static int follow_done(struct apply_step *step, uint64_t disk_id)
     if (disk == NULL) {
         return -ENOMEM;
     }
+    if (is_degraded(step, disk)) {
+        keep_fallback(step, disk);
+    }
     release_replicas(step, disk);
     return 0;
 }
 
-static bool can_resync_to(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
-                          const Drover__HostRecord *target)
-{
-    for (size_t i = 0; i < record->n_hosts; i++) {
-        if (disk_copy_usable(disk, record->hosts[i]->host_id) &&
-            encryption_separates(record, record->hosts[i], target)) {
-            return false;
-        }
-    }
-    return replica_space_check_resync(record, disk, target->host_id, NULL) == 0;
-}
-
-/* Whether a host other than those with an in-sync or a kept replica can hold the second one, once this step is applied. */
-static bool has_rebuild_target(const struct apply_step *step, const Drover__DiskRecord *disk)
-{
-    Drover__HostRecord *hosts[LIMIT_HOSTS];
-    Drover__ClusterState next = *step->record;
-    struct disk_capacity capacity;
-    char why[WHY_SIZE];
-    for (size_t i = 0; i < next.n_hosts; i++) {
-        const Drover__HostRecord *host = step_host(step, next.hosts[i]->host_id);
-        hosts[i] = host != NULL ? (Drover__HostRecord *)(uintptr_t)host : next.hosts[i]; /* only read */
-    }
-    next.hosts = hosts;
-    step_disk_room(step, &capacity);
-    capacity.record = &next;
-    for (size_t i = 0; i < next.n_hosts; i++) {
-        const Drover__DiskCopy *copy = disk_copy(disk, hosts[i]->host_id);
-        if ((copy == NULL || (!copy->kept && !disk_copy_usable(disk, copy->host_id))) &&
-            disk_capacity_fits(&capacity, hosts[i]->host_id, copy != NULL ? 0 : disk->size_bytes, why, sizeof(why)) &&
-            can_resync_to(&next, disk, hosts[i])) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool blocks_rebuild(const struct apply_step *step, const Drover__DiskRecord *disk, const Drover__DiskCopy *copy)
-{
-    return copy->kept && !copy->disputed && strcmp(copy->why, WHY_FALLBACK) == 0 &&
-           replica_move_of_disk(disk) == NULL && !lost_blocks_any(disk) && is_up(step_host(step, copy->host_id)) &&
-           has_sound_replica(step, disk) && !has_rebuild_target(step, disk);
-}
-
+/* A host that returns need not change the disk, and lost_record_follow() releases replicas only of disks that were edited. */
 static int follow_fallback(struct apply_step *step, uint64_t disk_id)
 {
     const Drover__DiskRecord *before = step_disk(step, disk_id);
-    for (size_t i = 0; i < before->n_copies; i++) {
-        if (blocks_rebuild(step, before, before->copies[i])) {
-            Drover__DiskRecord *disk = step_disk_edit(step, disk_id);
-            if (disk == NULL) {
-                return -ENOMEM;
-            }
-            disk->copies[i]->kept = false;
-            break;
-        }
-    }
-    return 0;
+    bool due = lost_blocks_kept_replica(before) != NULL && !lost_blocks_any(before) && !is_degraded(step, before);
+    return due && step_disk_edit(step, disk_id) == NULL ? -ENOMEM : 0;
 }
 
 static int follow_disk(struct apply_step *step, uint64_t disk_id)

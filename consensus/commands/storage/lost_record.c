@@ -11,6 +11,7 @@
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/move_source.h"
+#include "consensus/placement/kept_replica.h"
 #include "consensus/state/backup/backup_lost.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
@@ -346,7 +347,9 @@ static void release_needless(struct apply_step *step, Drover__DiskRecord *disk)
     uint64_t lost_id = move != NULL && move->rebuild ? move->old_host_id : 0; /* still in sync if nothing has written */
     unsigned in_sync = 0;
     for (size_t i = 0; i < disk->n_copies; i++) {
-        in_sync += disk->copies[i]->host_id != lost_id && disk_copy_usable(disk, disk->copies[i]->host_id);
+        uint64_t host_id = disk->copies[i]->host_id;
+        in_sync += host_id != lost_id && (disk->move != NULL ? kept_replica_host_serves(disk, step_host(step, host_id))
+                                                             : disk_copy_usable(disk, host_id));
     }
     for (size_t i = 0; i < disk->n_copies; i++) {
         Drover__DiskCopy *copy = disk->copies[i];

@@ -56,6 +56,11 @@ bool lost_blocks_is_marked(const Drover__LostRange *range, uint64_t host_id)
     return contains(range->marked_host_ids, range->n_marked_host_ids, host_id);
 }
 
+bool lost_blocks_revokes_proof(const Drover__LostRange *range, uint64_t host_id, const Drover__BlockFinding *finding)
+{
+    return range->unmarked_host_id == host_id && range->source_snapshot_id != 0 && finding->same_snapshot_id == 0;
+}
+
 bool lost_blocks_is_clear(const Drover__LostRange *range, uint64_t host_id)
 {
     return contains(range->clear_host_ids, range->n_clear_host_ids, host_id);

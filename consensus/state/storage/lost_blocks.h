@@ -8,7 +8,7 @@
  *       recorded --> marked (base/replica/lost_sector.h) --> overwritten, or repaired by each host from a source --> forgotten
  *
  * A kept replica is not removed, and does not reconnect while a resync could overwrite such a block. It is released when the
- * disk has no lost blocks and has all its replicas again, or by the administrator.
+ * disk has no lost blocks and has all its replicas again, by the administrator, or as kept_replica.h describes.
  */
 #ifndef DROVER_CONSENSUS_STATE_STORAGE_LOST_BLOCKS_H
 #define DROVER_CONSENSUS_STATE_STORAGE_LOST_BLOCKS_H
@@ -38,6 +38,8 @@ uint64_t lost_blocks_bytes(const Drover__LostBlocks *lost);
 Drover__LostRange *lost_blocks_find(const Drover__LostBlocks *lost, uint64_t offset, uint64_t bytes);
 bool lost_blocks_is_marked(const Drover__LostRange *range, uint64_t host_id);
 bool lost_blocks_is_clear(const Drover__LostRange *range, uint64_t host_id);
+/* The host that is to mark the range finds that its snapshot no longer shares this unreadable block. */
+bool lost_blocks_revokes_proof(const Drover__LostRange *range, uint64_t host_id, const Drover__BlockFinding *finding);
 /* The host has an in-sync replica of the volume. */
 bool lost_blocks_host_has(const Drover__DiskRecord *disk, uint64_t snapshot_id, uint64_t host_id);
 /* An online host, other than `host_id`, that has the volume, and data at `range` (NULL: anywhere); 0: none. */

@@ -13,6 +13,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "consensus/placement/kept_replica.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
 #include "node-agent/agent/core/agent_turn.h"
@@ -32,6 +33,7 @@
 #define SUSPECTS_MAX 1024u  /* a transfer names the others again */
 #define TRIES_MAX    8u     /* then suspects are dropped, until a read fails again */
 #define RUNNING_MAX  8u
+#define READING_MAX  2u /* whole disks, which must not take the places of urgent repairs */
 #define SERVERS_MAX  16u
 
 #define FINDING(name) DROVER__BLOCK_FINDING_KIND__BLOCK_FINDING_KIND_##name
@@ -56,6 +58,7 @@ struct repair {
     bool restarts;   /* new suspects have come since the pass began */
     bool unfinished; /* the pass has left a suspect */
     bool repeats;    /* a loss was reported, and is marked before the next volume */
+    bool reads_all;  /* as in the plan of the last process, unless that has failed */
     bool reporting, was_in_repair;
     struct move_dial *dial;
     struct lost_source source;
@@ -175,8 +178,10 @@ static bool take_finding(struct repair *repair, const struct repair_volume *volu
         lost_blocks_find(lost_blocks_of(volume->disk, volume->snapshot_id), finding->offset, finding->bytes);
     bool news = true;
     if (finding->kind == FINDING(UNREADABLE)) {
+        suspects->urgent |= repair->reads_all;
         bool urgent = suspects->urgent || (volume->snapshot_id != 0 && suspects->of_transfer);
-        news = repair->source.equal || (urgent && repair_plan_is_alone(volume));
+        bool revokes = range != NULL && lost_blocks_revokes_proof(range, volume->host_id, finding);
+        news = repair->source.equal || revokes || (urgent && repair_plan_is_alone(volume));
         repair->unfinished |= !news;
         (void)add_offset(suspects, finding->offset);
     } else if (finding->kind == FINDING(REPAIRED)) {
@@ -225,6 +230,7 @@ static void send_report(struct repair *repair, const struct repair_volume *volum
             news[count++] = report.findings[i];
         }
     }
+    bool all_readable = repair->reads_all && report.n_findings == 0 && !repair->restarts;
     repair->repeats = loses && !repair->repeats;
     report.findings = news;
     report.n_findings = count;
@@ -237,8 +243,9 @@ static void send_report(struct repair *repair, const struct repair_volume *volum
     report.source_snapshot_id = repair->source.snapshot_id;
     command.what_case = DROVER__COMMAND__WHAT_DISK_BLOCKS_REPORT;
     command.disk_blocks_report = &report;
-    repair->reporting = count > 0 && propose_command(repair->repairs->config.propose, &command, clock_now_ms(),
-                                                     2 * context->timing.lease_ms, on_answer, repair) == 0;
+    repair->reporting =
+        (count > 0 || all_readable) && propose_command(repair->repairs->config.propose, &command, clock_now_ms(),
+                                                       2 * context->timing.lease_ms, on_answer, repair) == 0;
 }
 
 static void on_done(void *owner, Drover__DiskBlocksReport *report, bool failed)
@@ -247,6 +254,7 @@ static void on_done(void *owner, Drover__DiskBlocksReport *report, bool failed)
     if (repair->repairs->closed == NULL) {
         const struct repair_volume volume = repair_process_volume(&repair->process);
         repair->unfinished |= failed;
+        repair->reads_all &= !failed;
         repair->suspects.scans &= repair->restarts;
         if (report != NULL && volume.disk != NULL) {
             send_report(repair, &volume, *report);
@@ -281,6 +289,7 @@ static struct repair_plan make_plan(const struct repair *repair)
     }
     struct repair_plan plan = repair_plan_make(&volume, &seen, has_suspects(repair));
     plan.may_mark &= volume.snapshot_id != 0 || !has_old_vmm(repair, volume.disk);
+    plan.due &= !plan.reads_all || each_running(repair->repairs, NULL) < READING_MAX;
     return plan;
 }
 
@@ -297,6 +306,7 @@ static void start_process(struct repair *repair, int fd)
     work.searches = live && repair->suspects.searches;
     work.scans = live && repair->suspects.scans;
     repair->source = plan.source;
+    repair->reads_all = plan.reads_all;
     repair->seen_index = cluster_state_applied_index(repair->process.context->state);
     repair->unfinished |= line < 0 && plan.source.equal;
     if (!plan.due || !same || repair_process_start(&repair->process, &plan, work, take_fd(&line)) != 0) {
@@ -402,6 +412,11 @@ static void on_disk_error(void *owner, uint64_t disk_id, bool scans)
     }
 }
 
+static bool has_work(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
+{
+    return lost_blocks_any(disk) || kept_replica_awaits_read(record, disk);
+}
+
 /* False: nothing is left to do for this disk. */
 static bool steer(struct repair *repair, uint64_t now_ms)
 {
@@ -411,11 +426,16 @@ static bool steer(struct repair *repair, uint64_t now_ms)
         repair->again_ms = repair->pause_ms = 0;
     }
     repair->was_in_repair = in_repair;
+    if (repair->reads_all && repair->process.run != NULL &&
+        (repair->restarts || volume.disk == NULL || !kept_replica_awaits_read(volume.record, volume.disk))) {
+        repair->reads_all = false;
+        child_run_interrupt(repair->process.run);
+    }
     while (!is_busy(repair) && now_ms >= repair->again_ms && each_running(repair->repairs, NULL) < RUNNING_MAX) {
         start_volume(repair);
     }
     return is_busy(repair) || repair->restarts || has_suspects(repair) ||
-           (volume.disk != NULL && lost_blocks_any(volume.disk));
+           (volume.disk != NULL && has_work(volume.record, volume.disk));
 }
 
 uint32_t agent_repairs_tick(struct agent_repairs *repairs)
@@ -440,7 +460,7 @@ uint32_t agent_repairs_tick(struct agent_repairs *repairs)
     repairs->look_ms = now_ms + LOOK_MS;
     repairs->looked_index = record->applied_index;
     for (size_t i = 0; i < record->n_disks; i++) {
-        if (lost_blocks_any(record->disks[i]) && get_repair(repairs, record->disks[i]->disk_id) == NULL) {
+        if (has_work(record, record->disks[i]) && get_repair(repairs, record->disks[i]->disk_id) == NULL) {
             repairs->looked_index = 0;
         }
     }

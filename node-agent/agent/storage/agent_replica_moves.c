@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "base/replica/replicated_device.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 #include "node-agent/agent/core/agent_turn.h"
@@ -37,7 +38,8 @@
 #define LOOK_MS       500u
 #define AGAIN_MS      1000u
 #define PROGRESS_MS   5000u
-#define GIVE_UP_MS    300000u /* of attempts in which nothing arrives */
+#define GIVE_UP_MS    300000u   /* of attempts in which nothing arrives */
+#define REPAIR_MS     21600000u /* the same while the source repairs bad sectors, at up to minutes for each */
 #define STEADY_MS     60000u  /* a process that still receives after this time works; no start within it is a failure */
 #define SILENT_MS     120000u /* without a line from the receiver, until users are told */
 #define HUNG_MS       900000u /* until the move fails: a backup may have the source's pool for minutes */
@@ -67,6 +69,7 @@ struct transfer {
     uint64_t report_ms, reported_bytes, reported_ms;
     uint64_t earlier_bytes; /* that earlier processes have received */
     uint64_t failing_ms;    /* since when attempts fail; 0: they do not */
+    bool repairing;         /* that is why the last attempt has failed */
     uint64_t finished_cut;  /* nothing may write to the volumes while this cut stands; 0: none */
     bool failed, on_storage_network;
 };
@@ -282,7 +285,8 @@ static void note_failure(struct transfer *transfer, const char *text, bool fatal
         transfer->due = true;
     }
     transfer->failing_ms = transfer->failing_ms != 0 ? transfer->failing_ms : now_ms;
-    transfer->failed = fatal || now_ms >= transfer->failing_ms + GIVE_UP_MS;
+    transfer->failed = fatal || now_ms >= transfer->failing_ms + (transfer->repairing ? REPAIR_MS : GIVE_UP_MS);
+    transfer->repairing = false;
     transfer->again_ms = now_ms + AGAIN_MS + (now_ms - transfer->failing_ms) / 8;
 }
 
@@ -334,6 +338,8 @@ static void on_line(void *owner, const char *line)
         note_news(transfer, REPLICA_MOVE_NEWS(SLOW));
     } else if (says(line, SEED_SAYS_FINISHED, numbers)) {
         transfer->finished_cut = numbers[0];
+    } else if (says(line, SEED_SAYS_REPAIRING, numbers)) {
+        transfer->repairing = cluster_state_view(transfer->moves->context->state)->level >= LOST_BLOCKS_LEVEL;
     } else if (says(line, SEED_SAYS_BAD, numbers)) {
         agent_repairs_suspect(transfer->moves->config.repairs, numbers[0], numbers[1]);
     }

@@ -100,7 +100,7 @@ int repair_process_start(struct repair_process *process, const struct repair_pla
 {
     Drover__RepairRange ranges[LOST_BLOCKS_RANGES_MAX], *list[LOST_BLOCKS_RANGES_MAX];
     Drover__SeedSnapshot proof = DROVER__SEED_SNAPSHOT__INIT;
-    char proof_volume[VOLUME_SIZE];
+    char proof_volume[VOLUME_SIZE], range_proofs[LOST_BLOCKS_RANGES_MAX][VOLUME_SIZE];
     const struct repair_volume volume = repair_process_volume(process);
     const Drover__LostBlocks *lost = lost_blocks_of(volume.disk, volume.snapshot_id);
     for (size_t i = 0; lost != NULL && i < lost->n_ranges && i < LOST_BLOCKS_RANGES_MAX; i++) {
@@ -109,6 +109,10 @@ int repair_process_start(struct repair_process *process, const struct repair_pla
         ranges[i].bytes = lost->ranges[i]->bytes;
         ranges[i].action = repair_plan_action(&volume, plan, lost->ranges[i]);
         ranges[i].unmarked = lost->ranges[i]->unmarked_host_id == volume.host_id;
+        const Drover__DiskSnapshot *shares = snapshot_find(volume.disk, lost->ranges[i]->source_snapshot_id);
+        if (ranges[i].unmarked && volume.snapshot_id == 0 && shares != NULL) {
+            ranges[i].proof_volume = volume_name(shares, range_proofs[i]);
+        }
         list[work.n_ranges++] = &ranges[i];
     }
     if (plan->proof != NULL) {
@@ -119,6 +123,7 @@ int repair_process_start(struct repair_process *process, const struct repair_pla
     }
     work.ranges = list;
     work.may_mark = plan->may_mark;
+    work.reads_all = plan->reads_all;
     work.source_equal = plan->source.equal;
     return start(process, "repair", work, fd);
 }

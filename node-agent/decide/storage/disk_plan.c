@@ -121,7 +121,7 @@ static bool make_target(struct look *look)
     }
     if (!look->seen->made) {
         (void)order(look, DISK_ORDER_MAKE);
-    } else if (look->seen->size_bytes < look->disk->size_bytes) {
+    } else if (look->seen->size_bytes < look->disk->size_bytes && !look->seen->failing) {
         (void)order(look, DISK_ORDER_GROW);
     }
     return true;
@@ -625,7 +625,8 @@ static bool open_device(struct look *look)
 
 static bool grow(struct look *look)
 {
-    return look->seen->size_bytes < look->disk->size_bytes && !look->own->given_up && order(look, DISK_ORDER_GROW);
+    return look->seen->size_bytes < look->disk->size_bytes && !look->own->given_up && !look->seen->failing &&
+           order(look, DISK_ORDER_GROW);
 }
 
 /* ---- are they alike? --------------------------------------------------------------- */

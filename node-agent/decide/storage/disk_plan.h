@@ -103,7 +103,7 @@ struct disk_seen {
     uint32_t unreadable;     /* how often a sector could not be read, and the copy was mended from the other one */
     const char *unreadable_device;   /* where, the last time; "": not known */
     bool busy;                       /* an order is under way */
-    bool attaches;                   /* that order is DISK_ORDER_ATTACH */
+    bool connects;                   /* that order is DISK_ORDER_CONNECT */
     enum disk_order_kind last_order; /* the last one that has ended */
     int last_error;         /* its result */
     const char *last_text;  /* one line for people when it failed; else "" */

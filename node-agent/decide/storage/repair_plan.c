@@ -6,6 +6,7 @@
  */
 #include "node-agent/decide/storage/repair_plan.h"
 
+#include "consensus/placement/kept_replica.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/replica_move.h"
@@ -61,13 +62,13 @@ static const Drover__DiskSnapshot *find_proof(const struct repair_volume *volume
     return NULL;
 }
 
-/* No link that exists, or that an order under way sets up, can carry a marker to a kept replica. */
+/* No link that exists, or that an order under way sets up, can carry a marker to a kept replica. Other orders, even a disconnect, may be waiting for the request that only the marker ends. */
 static bool spares_kept_replicas(const struct repair_volume *volume, const struct disk_seen *seen)
 {
     const Drover__DiskCopy *other = disk_copy_other(volume->disk, volume->host_id);
     bool with_peer = other != NULL && !other->kept && seen->pair_index == volume->disk->pair_index;
     return lost_blocks_kept_replica(volume->disk) == NULL ||
-           (seen->link == DISK_LINK_OFF ? !seen->busy || seen->attaches : with_peer);
+           (seen->link == DISK_LINK_OFF || seen->link == DISK_LINK_REFUSED ? !seen->connects : with_peer);
 }
 
 static bool takes_zeros(const struct repair_volume *volume, const Drover__LostRange *range)
@@ -81,11 +82,16 @@ struct repair_plan repair_plan_make(const struct repair_volume *volume, const st
     const Drover__DiskCopy *own = disk_copy(disk, volume->host_id);
     bool live = volume->snapshot_id == 0, has = lost_blocks_host_has(disk, volume->snapshot_id, volume->host_id);
     bool resyncs = live && own != NULL && own->half_filled && !own->kept && repair_plan_serves(volume);
-    if (volume->record->level < LOST_BLOCKS_LEVEL || (!has && !resyncs) || (live && !seen->made)) {
+    if (volume->record->level < LOST_BLOCKS_LEVEL || (live && !seen->made)) {
         return (struct repair_plan){0};
     }
+    if (!has && !resyncs) { /* DRBD writes its metadata all the same */
+        return (struct repair_plan){.due = live && suspect && seen->failing && repair_plan_serves(volume)};
+    }
+    bool reads_all = live && has && !suspect && kept_replica_awaits_read(volume->record, disk);
     struct repair_plan plan = {
-        .due = suspect,
+        .due = suspect || reads_all,
+        .reads_all = reads_all,
         .may_mark = has && (!live || spares_kept_replicas(volume, seen)),
         .may_replace = has && (live ? !seen->comparing : !is_recovery_point(volume)),
         .proof = find_proof(volume),

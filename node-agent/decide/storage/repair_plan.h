@@ -23,6 +23,7 @@ struct repair_plan {
     struct lost_source source;         /* to connect to */
     bool may_mark;                     /* the recorded ranges that are unmarked on this host */
     bool may_replace;                  /* markers, with data */
+    bool reads_all;                    /* for a kept replica to be released (kept_replica.h) */
     const Drover__DiskSnapshot *proof; /* a block that is shared with it can be repaired later; NULL: none */
 };
 

@@ -82,6 +82,7 @@ static const struct {
     [MUTATION_SOURCE_UNSAVED] = {"source-unsaved", "an unverified replica overwrites its source, which has no snapshot"},
     [MUTATION_RESYNC_CACHED] = {"resync-cached", "a resync goes on from its bitmap after its target has lost power"},
     [MUTATION_FALLBACK_DROPS] = {"fallback-drops", "a plain resync removes the replica that it replaces at once"},
+    [MUTATION_READ_SKIPPED] = {"read-skipped", "a kept replica makes way for a rebuild before the other one was read"},
     [MUTATION_KEPT_REMOVED] = {"kept-removed", "a replaced replica is removed though a block is lost"},
     [MUTATION_KEPT_RESYNCS] = {"kept-resyncs", "a stale replica reconnects though a block is lost"},
     [MUTATION_RESYNC_GOES_ON] = {"resync-goes-on", "a resync goes on past a lost block that its target has"},

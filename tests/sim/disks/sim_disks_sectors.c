@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "consensus/placement/kept_replica.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 #include "node-agent/decide/storage/repair_plan.h"
@@ -230,11 +231,17 @@ static void run_job(struct job *job)
     Drover__BlockFinding findings[MODEL_BLOCKS], *list[MODEL_BLOCKS];
     Drover__DiskBlocksReport report = DROVER__DISK_BLOCKS_REPORT__INIT;
     Drover__Command command = DROVER__COMMAND__INIT;
+    bool all_readable = job->plan.reads_all;
     for (unsigned block = 0; block < MODEL_BLOCKS; block++) {
         Drover__BlockFinding *finding = &findings[block];
         drover__block_finding__init(finding);
         finding->offset = block * BLOCK_BYTES;
         finding->bytes = BLOCK_BYTES;
+        if (job->plan.reads_all && job->own.bad[block] && job->sim->mutation != MUTATION_READ_SKIPPED) {
+            job->own.suspects->at[block] = job->own.suspects->urgent[block] = true;
+            job->sim->disks[job->d].model.sides[job->index].failed[block] = true;
+            all_readable = false;
+        }
         finding->kind = treat(job, block, finding);
         if (finding->kind != FINDING(UNSPECIFIED)) {
             list[report.n_findings++] = finding;
@@ -253,7 +260,7 @@ static void run_job(struct job *job)
     report.findings = list;
     command.what_case = DROVER__COMMAND__WHAT_DISK_BLOCKS_REPORT;
     command.disk_blocks_report = &report;
-    if (report.n_findings > 0) {
+    if (report.n_findings > 0 || all_readable) {
         sim_propose(job->sim, (int)job->index, &command);
     }
 }
@@ -263,6 +270,7 @@ static void run_jobs(struct sim *sim, unsigned d, unsigned index, const Drover__
     struct disk_seen seen;
     model_seen(&sim->disks[d].model, (int)index, &seen);
     seen.busy = sim->disks[d].replicas[index].ordered;
+    seen.connects = seen.busy && sim->disks[d].replicas[index].order.kind == DISK_ORDER_CONNECT;
     for (size_t i = 0; i <= record->n_snapshots && sim->word_count < WORDS_MAX / 4; i++) {
         struct job job = {.sim = sim, .d = d, .index = index, .view = view_of(sim, d, index, volume_id(record, i))};
         job.own = volume_of(sim, d, index, job.view.snapshot_id);
@@ -508,6 +516,13 @@ static bool is_bad_since(const struct sim *sim, unsigned d, unsigned block, unsi
     return bad;
 }
 
+/* The old replica of a completed move, whose source is offline. */
+static bool is_fallback(const struct sim *sim, const Drover__DiskRecord *record, unsigned index)
+{
+    return replica_move_retains(record, id_of(index)) && replica_move_of_disk(record) == NULL &&
+           !kept_replica_host_serves(record, cluster_state_host(sim->truth, record->move->source_host_id));
+}
+
 static void follow_replica(struct sim *sim, unsigned d, unsigned index, const Drover__DiskRecord *record)
 {
     struct holder *holder = &sim->sectors->holders[d][index];
@@ -523,6 +538,7 @@ static void follow_replica(struct sim *sim, unsigned d, unsigned index, const Dr
         paired && (record->leaving_host_id == 0 || record->verify_index != 0) && replica_move_of_disk(record) == NULL
             ? sim->step
             : holder->replaced_at;
+    holder->replaced_at = is_fallback(sim, record, index) ? sim->step : holder->replaced_at;
     holder->released |= replica_move_fills(record, id_of(index));
     holder->released &= !disk_copy_usable(record, id_of(index)) || lost_blocks_any(record);
     holder->chosen &= !disk_copy_usable(record, id_of(index));

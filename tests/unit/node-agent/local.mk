@@ -717,6 +717,11 @@ tests_unit_node_agent_storage_test_storage_text_SOURCES = tests/unit/node-agent/
 	tests/unit/support/unit.h
 tests_unit_node_agent_storage_test_storage_text_LDADD = node-agent/libagent.a base/libbase.a $(UNIT_LIBS)
 
+check_PROGRAMS += tests/unit/node-agent/storage/test_drbd_metadata
+tests_unit_node_agent_storage_test_drbd_metadata_SOURCES = tests/unit/node-agent/storage/test_drbd_metadata.c \
+	tests/unit/support/unit.h
+tests_unit_node_agent_storage_test_drbd_metadata_LDADD = node-agent/libagent.a base/libbase.a $(UNIT_LIBS)
+
 check_PROGRAMS += tests/unit/node-agent/storage/test_thin_loss
 tests_unit_node_agent_storage_test_thin_loss_SOURCES = tests/unit/node-agent/storage/test_thin_loss.c \
 	tests/unit/support/unit.h

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "standby/repair/repair_chunk.h"
+#include "standby/repair/repair_proof.h"
 #include "standby/repair/repair_search.h"
 #include "tests/unit/support/unit.h"
 
@@ -130,6 +131,38 @@ static void test_what_replaces_a_sector(void **state)
     }
 }
 
+static void test_debugfs_names_the_requests_that_wait(void **state)
+{
+    uint64_t offsets[REPAIR_SEARCH_MAX];
+    assert_int_equal(repair_search_parse_waiting(
+                         "epoch\tsector\tsize\trw\tstart\n0x3\t81920\t8\tR\t12004\t-\t12004\n"
+                         "minor\tvnr\trw\tage\t#in-flight\n10000\t0\tW\t7\t1\n"
+                         "minor\tvnr\tsector\tsize\trw\tage\n10000\t0\t34359738360\t8\tW\t9\n10000\t0\t-\t-\tF\t3\n",
+                         offsets),
+                     2);
+    assert_int_equal(offsets[0], 40 << 20);
+    assert_int_equal(offsets[1], (UINT64_C(16) << 40) - 4096);
+}
+
+static void test_a_revoked_proof_is_reported_before_anything_is_written(void **state)
+{
+    Drover__SeedSnapshot proof = {.snapshot_id = 7};
+    Drover__RepairRange range = {.offset = OFFSET,
+                                 .bytes = BYTES,
+                                 .action = DROVER__REPAIR_ACTION__REPAIR_ACTION_FETCH,
+                                 .unmarked = true,
+                                 .proof_volume = (char[]){"snap"}};
+    Drover__RepairView view = {.size_bytes = OFFSET + BYTES,
+                               .n_ranges = 1,
+                               .ranges = (Drover__RepairRange *[]){&range},
+                               .may_mark = true,
+                               .proof = &proof};
+    assert_int_equal(read_own(scratched(-ENODATA), 512), 0);
+    repair_proof_revoke(&view, &own);
+    assert_int_equal(repair_chunk_fill(&own, &theirs, &view), REPAIR_OUTCOME_UNREADABLE);
+    assert_int_equal(proof.snapshot_id, 0);
+}
+
 static void test_the_kernel_log_names_the_offset(void **state)
 {
     uint64_t offset = 0;
@@ -149,6 +182,8 @@ int main(void)
         cmocka_unit_test(test_an_outage_of_any_length_is_no_bad_sector),
         cmocka_unit_test(test_a_known_bad_sector_need_not_be_read_again),
         cmocka_unit_test(test_what_replaces_a_sector),
+        cmocka_unit_test(test_debugfs_names_the_requests_that_wait),
+        cmocka_unit_test(test_a_revoked_proof_is_reported_before_anything_is_written),
         cmocka_unit_test(test_the_kernel_log_names_the_offset),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The batches of a replica move, between two processes. */
 #include <errno.h>
+#include <poll.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
@@ -17,6 +18,9 @@ struct progress {
     uint64_t offset, bytes;
     uint64_t fails_at; /* 0: never */
 };
+
+/* If it is open, the source's drive answers only after the target has had a keep-alive. */
+static int slow_drive[2] = {-1, -1};
 
 static int pace(void *owner, uint64_t sent_bytes, uint64_t *ret_most_bytes)
 {
@@ -37,7 +41,16 @@ static int note(void *owner, uint64_t offset, uint64_t bytes)
 /* A file cannot be read behind its end. */
 static int patch(void *owner, uint64_t offset, size_t size)
 {
+    if (slow_drive[0] >= 0 && poll(&(struct pollfd){.fd = slow_drive[0], .events = POLLIN}, 1, 60000) != 1) {
+        return -ETIMEDOUT;
+    }
     return ftruncate(*(int *)owner, (off_t)(HEAD + offset + size));
+}
+
+static void note_alive(void *owner)
+{
+    (void)owner;
+    assert_int_equal(write(slow_drive[1], "", 1), 1);
 }
 
 static int transfer(const struct disk_sender_disk *disk, struct seed_batch_target *target)
@@ -46,12 +59,16 @@ static int transfer(const struct disk_sender_disk *disk, struct seed_batch_targe
     struct error err = {0};
     CLEANUP(wan_link_close) struct wan_link line = standby_fork_line();
     if (line.pid == 0) {
-        _exit(seed_batch_send(
-                  &(struct seed_batch_source){
-                      .line = line.fd, .disk = disk, .pace = pace, .patch = patch, .owner = &(int){disk->now.fd}},
-                  progress->offset, &err) != 0);
+        _exit(seed_batch_send(&(struct seed_batch_source){.line = line.fd,
+                                                          .disk = disk,
+                                                          .pace = pace,
+                                                          .patch = patch,
+                                                          .owner = &(int){disk->now.fd},
+                                                          .alive_ms = slow_drive[0] >= 0 ? 50 : 0},
+                              progress->offset, &err) != 0);
     }
     target->line = line.fd;
+    target->alive = note_alive;
     return seed_batch_receive(target, progress->offset, &err);
 }
 
@@ -112,6 +129,7 @@ static int transfer_unreadable(bool in_base)
     assert_int_equal(ftruncate(in_base ? disk.base.fd : disk.now.fd, HEAD + SIZE / 2), 0);
     int rv = transfer(&disk, &target);
     assert_false(target.fatal);
+    assert_int_equal(target.repairing, !in_base);
     assert_true(standby_disks_alike(&disk.now, &target.disk));
     assert_int_equal(close(disk.base.fd) | close(disk.now.fd) | close(target.disk.fd), 0);
     return rv;
@@ -120,6 +138,13 @@ static int transfer_unreadable(bool in_base)
 static void test_a_patched_version_is_sent_whole_but_does_not_count(void **state)
 {
     assert_int_equal(transfer_unreadable(false), DROVER_EPEER);
+}
+
+static void test_a_source_with_a_slow_drive_sends_keep_alives(void **state)
+{
+    assert_int_equal(pipe(slow_drive), 0);
+    assert_int_equal(transfer_unreadable(false), DROVER_EPEER);
+    assert_int_equal(close(take_fd(&slow_drive[0])) | close(take_fd(&slow_drive[1])), 0);
 }
 
 static void test_an_unreadable_base_is_no_obstacle(void **state)
@@ -194,6 +219,7 @@ int main(void)
         cmocka_unit_test(test_a_transfer_resumes_behind_the_last_verified_batch),
         cmocka_unit_test(test_a_difference_in_the_last_batch_fails_the_version),
         cmocka_unit_test(test_a_patched_version_is_sent_whole_but_does_not_count),
+        cmocka_unit_test(test_a_source_with_a_slow_drive_sends_keep_alives),
         cmocka_unit_test(test_an_unreadable_base_is_no_obstacle),
         cmocka_unit_test(test_nearby_ranges_share_a_discard_and_each_gives_a_sign_of_life),
     };

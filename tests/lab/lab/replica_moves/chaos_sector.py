@@ -34,6 +34,20 @@ def find_block(path: str, data: bytes) -> int | None:
     return None
 
 
+def spoil(s: Scenario, host: Host, data: bytes, shift: int = 0) -> None:
+    """The block that is `shift` bytes from this data on the host's drive becomes unreadable, instead of any other."""
+    host.run("sync")
+    place = find_block(host.data_disk, data)
+    s.check(place is not None and place % BLOCK == 0, f"the block is not on the drive of {host.name}: {place}")
+    unspoil(host)
+    os.symlink(str((place or 0) + shift), f"{host.data_disk}.bad")
+
+
+def unspoil(host: Host) -> None:
+    with contextlib.suppress(FileNotFoundError):  # it was overwritten
+        os.unlink(f"{host.data_disk}.bad")
+
+
 def is_marker(sector: bytes, offset: int) -> bool:
     """See base/replica/lost_sector.h."""
     return sector == (sector[:24] + offset.to_bytes(8, "big")) * 16
@@ -45,14 +59,11 @@ class BadSector:
     def __init__(self, s: Scenario, guest: Guest, host: Host) -> None:
         disk = own_disks.disk(s, guest)
         self.s, self.guest, self.good_host = s, guest, own_disks.peer_of(s, disk, host)
-        self.device, self.link = f"/dev/mapper/drover-{disk['uid']}", f"{host.data_disk}.bad"
+        self.device, self.bad_host = f"/dev/mapper/drover-{disk['uid']}", host
         self.volume = f"/dev/mapper/drover-drover--{disk['uid']}"  # a read through the layers would make the host give the replica up
         self.after, self.data = s.cluster.vm(guest.name)["applied_index"], os.urandom(BLOCK)
         self.write()
-        host.run("sync")
-        place = find_block(host.data_disk, self.data)
-        s.check(place is not None and place % BLOCK == 0, f"the block is not on the drive of {host.name}: {place}")
-        os.symlink(str(place), self.link)
+        spoil(s, host, self.data)
         s.say(f"bad sector: {guest.name} on {host.name}")
         s.check(self.read(host, self.volume) is None, "the bad sector is readable")
 
@@ -104,8 +115,7 @@ class BadSector:
             self.check_loss(is_dropped)
             self.data = os.urandom(BLOCK)
             self.write()
-        with contextlib.suppress(FileNotFoundError):  # it was overwritten
-            os.unlink(self.link)
+        unspoil(self.bad_host)
         return lost
 
     def check_replicas(self) -> None:

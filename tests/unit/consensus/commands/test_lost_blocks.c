@@ -301,6 +301,10 @@ static void test_no_marker_is_written_while_a_link_may_reach_a_kept_replica(void
     struct world *world = lose(with_hosts(state, 3));
     struct disk_seen busy = unlinked, linked = unlinked;
     busy.busy = true;
+    assert_true(plan_of(world, 1, &busy, false).may_mark);
+    busy.link = DISK_LINK_REFUSED; /* a disconnect that waits for a resync's read */
+    assert_true(plan_of(world, 1, &busy, false).may_mark);
+    busy.connects = true;
     linked.link = DISK_LINK_CONNECTED;
     linked.pair_index = web(world)->pair_index;
     assert_true(plan_of(world, 1, &unlinked, false).may_mark);
@@ -548,6 +552,18 @@ static void test_a_shared_snapshot_proves_that_a_block_has_not_changed(void **st
     assert_int_equal(action_of(world, 1, 0), ACTION(CHECK));
 }
 
+static void test_a_block_that_changes_before_it_is_marked_loses_its_proof(void **state)
+{
+    struct world *world = with_hosts(state, 3);
+    uint64_t id = snapshot(world);
+    assert_done(disk_world_behind(world, WEB, 1, 2));
+    assert_done(REPORT(world, 1, UNREADABLE, .proof_id = id));
+    assert_done(REPORT(world, 1, UNREADABLE, .proof_id = id));
+    assert_int_equal(action_of(world, 1, 0), ACTION(FETCH));
+    assert_done(REPORT(world, 1, UNREADABLE));
+    assert_int_equal(action_of(world, 1, 0), ACTION(CHECK));
+}
+
 static void test_a_stale_replica_is_not_resynced_while_a_snapshot_needs_its_block(void **state)
 {
     struct world *world = lose(with_hosts(state, 2));
@@ -655,6 +671,7 @@ int main(void)
         WORLD_TEST(test_a_resynced_replica_reconnects_without_being_marked_inconsistent),
         WORLD_TEST(test_a_plain_resync_keeps_the_replica_that_it_replaces),
         WORLD_TEST(test_a_shared_snapshot_proves_that_a_block_has_not_changed),
+        WORLD_TEST(test_a_block_that_changes_before_it_is_marked_loses_its_proof),
         WORLD_TEST(test_a_stale_replica_is_not_resynced_while_a_snapshot_needs_its_block),
         WORLD_TEST(test_a_snapshot_inherits_each_loss_until_it_is_taken),
         WORLD_TEST(test_a_clone_inherits_the_losses_of_its_snapshot),

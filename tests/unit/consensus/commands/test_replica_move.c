@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "consensus/commands/storage/move_source.h"
+#include "consensus/placement/kept_replica.h"
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_replicas.h"
 #include "consensus/placement/replica_move_check.h"
@@ -478,6 +479,28 @@ static void test_a_failed_switch_keeps_the_old_replica_until_the_rebuild_is_in_s
     assert_int_equal(disk_world_gone(world, 1, 2), 0);
 }
 
+static bool awaits_read(const struct world *world, uint64_t disk_id)
+{
+    return kept_replica_awaits_read(cluster_state_view(world->state), disk_world_disk(world, disk_id));
+}
+
+/* The old replica stays until this host reports that it can read all of its own. */
+static void assert_yields_after_read(struct world *world, uint64_t disk_id, uint64_t host_id)
+{
+    Drover__DiskBlocksReport order = DROVER__DISK_BLOCKS_REPORT__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    assert_int_equal(disk_world_gone(world, disk_id, 2), DROVER_ECONFLICT);
+    assert_true(awaits_read(world, disk_id));
+    order.disk_id = disk_id;
+    order.host_id = host_id;
+    order.incarnation = world_host(world, host_id)->incarnation;
+    order.seen_index = world->index;
+    command.what_case = DROVER__COMMAND__WHAT_DISK_BLOCKS_REPORT;
+    command.disk_blocks_report = &order;
+    assert_int_equal(world_apply(world, &command), 0);
+    assert_int_equal(disk_world_gone(world, disk_id, 2), 0);
+}
+
 static void test_the_old_replica_of_a_failed_switch_yields_the_last_host_to_the_rebuild(void **state)
 {
     struct world *world = switched(state);
@@ -486,7 +509,7 @@ static void test_the_old_replica_of_a_failed_switch_yields_the_last_host_to_the_
     assert_int_equal(disk_world_storage(world, 3, 0, "it has no device"), 0);
     assert_int_equal(disk_world_gone(world, 1, 2), DROVER_ECONFLICT);
     assert_int_equal(disk_world_storage(world, 1, 100 * GIB, ""), 0);
-    assert_int_equal(disk_world_gone(world, 1, 2), 0);
+    assert_yields_after_read(world, 1, 1);
 }
 
 static void test_a_target_that_reboots_during_its_resync_loses_all_its_replicas(void **state)
@@ -685,7 +708,7 @@ static void test_no_rebuild_overwrites_the_old_replica_after_a_difference(void *
     assert_int_equal(rebuild(world, 1, 2), DROVER_EINUSE);
     assert_int_equal(release(world, 2), 0);
     assert_int_equal(rebuild(world, 1, 2), 0);
-    assert_int_equal(disk_world_gone(world, 1, 2), 0);
+    assert_yields_after_read(world, 1, 3);
 }
 
 static void test_a_rebuild_after_a_difference_keeps_the_source_and_the_old_replica(void **state)
@@ -834,7 +857,19 @@ static void test_three_hosts_rebuild_onto_the_old_replica_of_an_unverified_move(
     struct world *world = done(state);
     assert_int_equal(disk_world_storage(world, 2, 200 * GIB, ""), 0);
     assert_int_equal(rebuild(world, 1, 2), 0);
-    assert_int_equal(disk_world_gone(world, 1, 2), 0);
+    assert_yields_after_read(world, 1, 3);
+    assert_int_equal(rebuild(world, 1, 2), DROVER_EINUSE);
+    assert_yields_after_read(world, 2, 3);
+    assert_int_equal(rebuild(world, 1, 2), 0);
+    assert_int_equal(move_of(world)->phase, REPLICA_MOVE_PHASE(COPYING));
+}
+
+static void test_a_full_pool_keeps_the_old_replica_until_the_only_other_one_was_read(void **state)
+{
+    struct world *world = done(state);
+    assert_int_equal(disk_world_behind(world, 1, 3, 1), 0);
+    assert_int_equal(disk_world_filled(world, 2, 85), 0);
+    assert_yields_after_read(world, 1, 3);
 }
 
 static void test_the_old_replica_of_a_failed_switch_yields_if_the_other_pools_are_full(void **state)
@@ -843,8 +878,9 @@ static void test_the_old_replica_of_a_failed_switch_yields_if_the_other_pools_ar
     assert_int_equal(world_host_up(world, 3, "boot9", "run9"), 0);
     assert_true(report_space(world, 1, 60 * GIB, 30 * GIB));
     assert_int_equal(disk_world_gone(world, 1, 2), DROVER_ECONFLICT);
+    assert_false(awaits_read(world, 1));
     assert_true(report_space(world, 3, 80 * GIB, 0));
-    assert_int_equal(disk_world_gone(world, 1, 2), 0);
+    assert_yields_after_read(world, 1, 1);
 }
 
 static void test_snapshots_that_may_belong_to_another_vm_refuse_no_first_move(void **state)
@@ -968,6 +1004,7 @@ int main(void)
         WORLD_TEST(test_a_resync_needs_free_space_beside_the_data_that_is_on_its_way),
         WORLD_TEST(test_a_rebuild_keeps_the_old_replica_of_an_unverified_move),
         WORLD_TEST(test_three_hosts_rebuild_onto_the_old_replica_of_an_unverified_move),
+        WORLD_TEST(test_a_full_pool_keeps_the_old_replica_until_the_only_other_one_was_read),
         WORLD_TEST(test_the_old_replica_of_a_failed_switch_yields_if_the_other_pools_are_full),
         WORLD_TEST(test_snapshots_that_may_belong_to_another_vm_refuse_no_first_move),
         WORLD_TEST(test_a_full_pool_is_not_chosen_for_a_replica),
