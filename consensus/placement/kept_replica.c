@@ -61,11 +61,26 @@ static bool has_sibling_on(const Drover__ClusterState *record, const Drover__Dis
     return false;
 }
 
+/* A repaired block stays recorded until each out-of-date replica has been resynced or replaced. */
+static bool is_repaired(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t kept_id)
+{
+    for (size_t i = 0; i <= disk->n_snapshots; i++) {
+        uint64_t snapshot_id = i < disk->n_snapshots ? disk->snapshots[i]->snapshot_id : 0;
+        const Drover__LostBlocks *lost = lost_blocks_of(disk, snapshot_id);
+        for (size_t k = 0; lost != NULL && k < lost->n_ranges; k++) {
+            if (lost_blocks_peer(record, disk, snapshot_id, lost->ranges[k], kept_id) == 0) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
 bool kept_replica_obstructs(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
                             const Drover__DiskCopy *copy)
 {
     if (!copy->kept || copy->disputed || copy->state != COPY_STATE(REMOVING) || replica_move_of_disk(disk) != NULL ||
-        lost_blocks_any(disk)) {
+        !is_repaired(record, disk, copy->host_id)) {
         return false;
     }
     long at = record_host_position(record, copy->host_id);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "consensus/placement/kept_replica.h"
 #include "consensus/placement/placement_loss.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
@@ -209,6 +210,15 @@ static bool find_degraded(struct census *census, size_t which, struct incident *
         incident_set(incident->action, "Enter the storage key of %s.", census->locked->name);
         incident_set(incident->command, "drover storage unlock %s", census->locked->name);
         return true;
+    }
+    size_t reading = 0;
+    for (size_t i = 0; i < record_of(census)->n_disks; i++) {
+        reading += kept_replica_awaits_read(record_of(census), record_of(census)->disks[i]);
+    }
+    if (reading > 0) {
+        incident_add_line(&incident->steps, INCIDENT_MARK_RUNNING,
+                          "Check %s for bad sectors, before a rebuild replaces a kept replica",
+                          INCIDENT_COUNT(reading, "disk"));
     }
     if (census->resync_count < count) {
         incident_add_line(&incident->steps, INCIDENT_MARK_WAITING,

@@ -359,6 +359,14 @@ static int lock_low(const struct step *step)
     return disk_pause_lock_low(step->work->folder, step->order->uid, disk_pause_now_ms() + TOOL_MS);
 }
 
+/* dm-multipath refuses messages while a repair holds it. */
+static int stop_queueing(const struct step *step)
+{
+    CLEANUP(cleanup_fd) int lock = lock_low(step);
+    (void)lock; /* without it, the message may still arrive */
+    return device_map_message(step->names.low, "fail_if_no_path");
+}
+
 static int make_layers(struct step *step, struct device_map_info *ret_meta,
                        struct device_map_info *ret_data)
 {
@@ -568,7 +576,8 @@ static int prepare_head(struct step *step, bool was_given_up)
     if (whole && step->state.primary) {
         drbd_debug_read(step->order->uid, "volumes/0/ed_gen_id", generation, sizeof(generation));
     }
-    return repair_head(step, &(struct drbd_metadata_facts){strtoull(generation, NULL, 16), whole});
+    bool unknown = step->state.primary && generation[0] == '\0' && step->state.peer_disk != DRBD_DISK_UP_TO_DATE;
+    return repair_head(step, unknown ? NULL : &(struct drbd_metadata_facts){strtoull(generation, NULL, 16), whole});
 }
 
 /*
@@ -803,7 +812,7 @@ static int connect_it(struct step *step)
 static void let_writes_fail(struct step *step)
 {
     if (step->order->expendable) {
-        (void)device_map_message(step->names.low, "fail_if_no_path"); /* not there: nothing waits */
+        (void)stop_queueing(step); /* not there: nothing waits */
     }
 }
 
@@ -973,7 +982,7 @@ static int give_up(struct step *step)
     if (error != 0) {
         return error;
     }
-    (void)device_map_message(step->names.low, "fail_if_no_path");
+    (void)stop_queueing(step);
     error = when_quiet(step, detach_drbd);
     return error != 0 ? fail(step, error, "cannot abandon its local replica") : 0;
 }
@@ -1040,7 +1049,9 @@ static int grow_layers(struct step *step)
     if (error == 0) {
         slice_table(&low, META_BYTES, table.sectors * SECTOR - META_BYTES, text,
                     sizeof(text), &table);
+        disk_pause_limit(QUIET_MS); /* a request may wait for a repair, which needs this order's lock */
         error = device_map_change(step->names.data, &table, false);
+        disk_pause_unlimit();
     }
     return error != 0 ? map_error(step, step->names.data, error) : 0;
 }
@@ -1401,6 +1412,12 @@ static int look(const struct disk_work *work, struct disk_work_result *result)
     for (size_t i = 0; i < result->count; i++) {
         struct disk_found *disk = &result->disks[i];
         uint64_t extra = META_BYTES + SPARE_BYTES;
+        struct device_map_info data;
+        (void)snprintf(path, sizeof(path), "drover-%s-data", disk->uid);
+        if (device_map_info(path, &data) == 0 && data.active) { /* a resize that was interrupted is repeated */
+            uint64_t bytes = META_BYTES + device_map_bytes(data.major, data.minor);
+            disk->size_bytes = bytes < disk->size_bytes ? bytes : disk->size_bytes;
+        }
         disk->size_bytes = disk->size_bytes > extra ? disk->size_bytes - extra : 0;
         (void)snprintf(path, sizeof(path), "%s/drover-%s.half-made", work->folder,
                        disk->uid);

@@ -235,7 +235,7 @@ static void release_obstacle(const struct report *report)
         Drover__DiskCopy *copy = report->disk->copies[i];
         if (copy->changed_index <= report->order->seen_index &&
             kept_replica_obstructs(report->step->record, report->disk, copy)) {
-            lost_record_release(report->step, report->disk, copy);
+            copy->kept = false; /* its host's snapshots stay, as the others were not read */
         }
     }
 }

@@ -358,7 +358,7 @@ static void start_repair(struct agent_disks *disks, struct entry *entry, const D
     entry->resync_ms = aborted ? now_ms + RESYNC_AGAIN_MS : entry->resync_ms;
     wake_at(disks, now_ms < entry->resync_ms ? entry->resync_ms : 0);
     entry->searched = seen->unreadable;
-    entry->scan_ms = scans ? now_ms + SCAN_AGAIN_MS : entry->scan_ms;
+    entry->scan_ms = scans ? now_ms + SCAN_AGAIN_MS : entry->failing_ms != 0 ? entry->scan_ms : 0;
     if ((detached || aborted || scans) && disks->on_error != NULL) {
         disks->on_error(disks->error_owner, disk->disk_id, scans);
     }

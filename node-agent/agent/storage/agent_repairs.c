@@ -223,14 +223,14 @@ static void send_report(struct repair *repair, const struct repair_volume *volum
     Drover__BlockFinding *news[2 * LOST_BLOCKS_RANGES_MAX];
     Drover__Command command = DROVER__COMMAND__INIT;
     size_t count = 0;
-    bool loses = false;
+    bool loses = false, all_readable = repair->reads_all && !repair->restarts;
     for (size_t i = 0; i < report.n_findings && count < sizeof(news) / sizeof(news[0]); i++) {
+        all_readable &= report.findings[i]->kind == FINDING(CLEAR);
         if (take_finding(repair, volume, report.findings[i])) {
             loses |= report.findings[i]->kind == FINDING(UNREADABLE);
             news[count++] = report.findings[i];
         }
     }
-    bool all_readable = repair->reads_all && report.n_findings == 0 && !repair->restarts;
     repair->repeats = loses && !repair->repeats;
     report.findings = news;
     report.n_findings = count;

@@ -121,7 +121,7 @@ static bool make_target(struct look *look)
     }
     if (!look->seen->made) {
         (void)order(look, DISK_ORDER_MAKE);
-    } else if (look->seen->size_bytes < look->disk->size_bytes && !look->seen->failing) {
+    } else if (look->seen->size_bytes < look->disk->size_bytes) {
         (void)order(look, DISK_ORDER_GROW);
     }
     return true;

@@ -102,6 +102,7 @@ struct repair_plan repair_plan_make(const struct repair_volume *volume, const st
         if (lost_blocks_is_clear(range, volume->host_id)) {
             continue;
         }
+        plan.reads_all = false;
         plan.source = plan.source.host_id == 0 && plan.may_replace ? source_of(volume, range) : plan.source;
         /* A guest may overwrite a lost block at any time. */
         plan.due |= live || !lost_blocks_is_marked(range, volume->host_id) || plan.source.host_id != 0 ||

@@ -52,6 +52,9 @@ bool drbd_metadata_rebuild(struct drbd_metadata *metadata, const struct drbd_met
     const uint32_t unused[DRBD_METADATA_WORDS] = {htobe32(DRBD_METADATA_LOG_MAGIC), 0, htobe32(0x709cc651u),
                                                   htobe32(0xffff0000u)};
     bool lost = is_lost(metadata->superblock);
+    if (lost && facts == NULL) {
+        return false;
+    }
     if (lost) {
         create_superblock(metadata, facts);
     }

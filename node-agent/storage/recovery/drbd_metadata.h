@@ -28,7 +28,7 @@ struct drbd_metadata_facts {
     bool consistent;
 };
 
-/* False: nothing is lost. Otherwise the next resync is a full one. Write the superblock first. */
+/* False: nothing is lost, or the superblock is and `facts` is NULL, so that DRBD refuses it until they are known. Otherwise the next resync is a full one. Write the superblock first. */
 bool drbd_metadata_rebuild(struct drbd_metadata *metadata, const struct drbd_metadata_facts *facts);
 
 #endif

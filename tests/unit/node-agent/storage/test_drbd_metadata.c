@@ -42,6 +42,7 @@ static void test_a_new_superblock_is_consistent_only_if_the_replica_is_whole(voi
     assert_int_equal(be32toh(metadata.superblock[GENERATION_LOW]), whole.generation);
 
     memset(metadata.superblock, DRBD_METADATA_LOST, sizeof(metadata.superblock));
+    assert_false(drbd_metadata_rebuild(&metadata, NULL));
     assert_true(drbd_metadata_rebuild(&metadata, &(struct drbd_metadata_facts){0}));
     assert_int_equal(be32toh(metadata.superblock[FLAGS]) & (CONSISTENT | FULL_SYNC), FULL_SYNC);
 }
