@@ -66,6 +66,8 @@ def run(s: Scenario) -> None:
     s.cluster.prefer(host)
     peer.power_cut()
     own_disks.wait_copies(s, guest, 90, ("behind", "current"))
+    own_disks.wait(s, disk["name"], "the peer is not fenced",  # until then, a loss would start a rebuild
+                   lambda _: any(event["kind"] == "host.dead" for event in s.cluster.events()))
     read_beside_resize(s, guest, sector)
     own_disks.wait(s, disk["name"], "the overwritten block stays lost", lambda found: not found["lost_blocks"])
 
@@ -93,7 +95,7 @@ def run(s: Scenario) -> None:
     s.check(guest.writer.wait_count(4, 60), "the VM takes no records")
     sector.write()
     began = time.monotonic()
-    own_disks.wait_copies(s, guest, 240)
+    replica_moves.wait_settled(s, guest, 240)
     s.figure("resync_s", time.monotonic() - began)
     sector.check_replicas()
     own_disks.check_copies(s, guest)
