@@ -85,7 +85,8 @@ int repository_check(const struct repository *repository, bool known, struct err
         return 0; /* restic says what is wrong there */
     }
     if (stat(repository->folder, &status) != 0 || !S_ISDIR(status.st_mode)) {
-        return error_set(err, DROVER_ENOTFOUND, "the directory %s does not exist: create it, or mount its file system",
+        return error_set(err, DROVER_ENOTFOUND,
+                         "the directory %s does not exist: mount its share on every host, or create it on that share",
                          repository->target);
     }
     (void)snprintf(path, sizeof(path), "%s/%s", repository->folder, MARK_NAME);

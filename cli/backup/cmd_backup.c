@@ -340,7 +340,8 @@ static int add_line(struct table *table, const json_t *answer, const char *vm, c
     if (json_is_true(json_object_get(last, "cancelled"))) {
         (void)snprintf(now, sizeof(now), "last backup: %s", cli_text(last, "reason"));
     } else if (last != NULL && is(last, "state", "failed")) {
-        (void)snprintf(now, sizeof(now), "last backup failed: %s", cli_text(last, "reason"));
+        (void)snprintf(now, sizeof(now), "last backup failed%s: %s",
+                       cli_number(done, "lost_bytes") != 0 ? ", and the one before has lost blocks" : "", cli_text(last, "reason"));
     } else if (last != NULL && is(last, "state", "running") && json_string_length(json_object_get(last, "reason")) > 0) {
         (void)snprintf(now, sizeof(now), "stalled: %s", cli_text(last, "reason"));
     } else if (last != NULL && !is_over(last)) {

@@ -53,7 +53,9 @@ static int add_line(struct table *table, const json_t *backup)
     bool partial = json_array_size(json_object_get(backup, "excluded_disks")) > 0;
     int rv = table_cell(table, "%s", time_text_seconds(cli_number(backup, "unix_ms"), when));
     rv = rv != 0 ? rv : table_cell(table, "%s", cli_size(cli_number(backup, "bytes"), size));
-    rv = rv != 0 ? rv : table_cell(table, "%s%s", state, partial ? ", with disks excluded" : "");
+    rv = rv != 0 ? rv
+                 : table_cell(table, "%s%s%s", state, partial ? ", with disks excluded" : "",
+                              cli_number(backup, "lost_bytes") != 0 ? ", with lost blocks" : "");
     rv = rv != 0 ? rv : table_cell(table, "%s", json_is_object(proof) ? cli_text(proof, "state") : "-");
     return rv != 0 ? rv : table_cell(table, "%s", cli_text(backup, "folder"));
 }

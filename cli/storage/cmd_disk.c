@@ -76,8 +76,10 @@ static void print_copy(const json_t *copy)
 {
     char time[TIME_TEXT_SIZE], size[CLI_SIZE_SIZE];
     uint64_t behind = cli_number(copy, "behind_bytes"), rate = cli_number(copy, "bytes_per_second");
-    (void)printf("replica   %s: %s since %s", cli_text(copy, "host"), state_name(STATE_OF_REPLICA, copy),
-                 time_text(cli_number(copy, "since_unix_ms"), time));
+    (void)printf("replica   %s: %s", cli_text(copy, "host"), state_name(STATE_OF_REPLICA, copy));
+    if (strcmp(cli_text(copy, "state"), "kept") != 0) { /* its data is older than that state */
+        (void)printf(" since %s", time_text(cli_number(copy, "since_unix_ms"), time));
+    }
     if (strcmp(cli_text(copy, "why"), "-") != 0) {
         (void)printf(", %s", cli_text(copy, "why"));
     }
@@ -85,7 +87,7 @@ static void print_copy(const json_t *copy)
         (void)printf("; partially resynced");
     }
     if (behind != 0) {
-        (void)printf("; %s remaining", cli_size(behind, size));
+        (void)printf("; %s %s", cli_size(behind, size), strcmp(cli_text(copy, "state"), "current") == 0 ? "to send" : "remaining");
     }
     if (behind != 0 && rate != 0) {
         (void)printf(" at %s/s, about %" PRIu64 " min", cli_size(rate, size), behind / rate / 60 + 1);
@@ -385,7 +387,7 @@ static int run_recover_blocks(struct cli *cli, int argc, char **argv)
         status = cli_usage(verb, "specify a disk, and either --from HOST or --zeros");
     }
     if (status == CLI_OK && !yes) {
-        (void)fprintf(stderr, "The lost blocks of %s and its snapshots are replaced with %s. The guest then reads them without an error.\n",
+        (void)fprintf(stderr, "The lost blocks of %s and its snapshots will be replaced with %s. The guest then reads them without an error.\n",
                       argv[optind], json_object_get(body, "zeros") != NULL ? "zeros" : "the kept replica's data, which may be older");
         status = confirm_ask(verb, "replace the lost blocks");
     }
@@ -405,7 +407,7 @@ static int run_release_replica(struct cli *cli, int argc, char **argv)
         status = cli_usage(verb, "specify a disk and the host of its kept replica (see `drover disk show DISK`)");
     }
     if (status == CLI_OK && !yes) {
-        (void)fprintf(stderr, "The replica of %s on %s is overwritten or removed, although it may hold the only good version of a block.\n",
+        (void)fprintf(stderr, "The replica of %s on %s will be overwritten or removed, although it may hold the only good version of a block.\n",
                       argv[optind], argv[optind + 1]);
         status = confirm_ask(verb, "release the replica");
     }

@@ -42,8 +42,8 @@
     ROW(932, SETTING_MIGRATION_POSTCOPY, "cluster.changed", \
         "by default, migrations now {postcopy?use post-copy if they cannot meet their limits|never use post-copy}") \
     ROW(15, SETTING_STRICT, "cluster.changed", \
-        "strict admission is now {enabled?on: a VM starts only if it could fail over|off: a VM starts even if it " \
-        "could not fail over}") \
+        "strict admission is now {enabled?on: a VM starts only with capacity for its failover|off: a VM starts even " \
+        "without capacity for its failover}") \
     ROW(16, SETTING_TWO_FACTOR, "cluster.changed", \
         "two-factor authentication is now {enabled?required: users without it set it up at their next " \
         "login|optional}") \
@@ -418,8 +418,8 @@
     ROW(826, BLOCKS_LOST, "disk.blocks_lost", \
         "{snapshot?snapshot '{snapshot}' of }disk '{disk}' has lost {bytes} bytes at offset {offset}: host '{host}' " \
         "cannot read them, and no in-sync replica can supply them. {peer?The replica on host '{peer}' is kept. }See " \
-        "'drover disk show {disk}'") \
-    ROW(827, BLOCKS_RECOVERED, "disk.blocks_recovered", "disk '{disk}' no longer has lost blocks") \
+        "'drover disk show {disk}', then replace {device?{device}|the device that dmesg names there}") \
+    ROW(827, BLOCKS_RECOVERED, "disk.blocks_recovered", "disk '{disk}' no longer has lost blocks: back it up again") \
     ROW(828, BLOCKS_CHOSEN, "disk.blocks_chosen", \
         "the lost blocks of disk '{disk}' are replaced with {host?the data of the kept replica on host '{host}'|zeros}") \
     ROW(829, REPLICA_RELEASED, "disk.replica_released", \

@@ -47,16 +47,18 @@ static struct lost_status without_source(const Drover__ClusterState *record, con
     struct lost_status status = {.state = "lost", .needs_decision = true};
     char kept[INCIDENT_TEXT_SIZE] = "";
     for (size_t i = 0; i < disk->n_copies; i++) {
-        if (disk->copies[i]->kept) {
-            incident_set(
-                kept, "take the kept replica's data, which may be older ('drover disk recover-blocks %s --from %s'), ",
-                disk->name, host_name(record, disk->copies[i]->host_id));
+        long at = disk->copies[i]->kept ? record_host_position(record, disk->copies[i]->host_id) : -1;
+        bool online = at >= 0 && record->hosts[at]->state == DROVER__HOST_STATE__HOST_STATE_UP;
+        if (online || (at >= 0 && kept[0] == '\0')) {
+            incident_set(kept, "%s data, which lacks later writes ('drover disk recover-blocks %s --from %s'), ",
+                         online ? "take the kept replica's" : "bring the kept replica's host online and take its",
+                         disk->name, record->hosts[at]->name);
         }
     }
     incident_set(
         status.advice,
-        "no replica is known to have this data: %s, %sor accept zeros ('drover disk recover-blocks %s --zeros')",
-        snapshot != NULL ? "delete the snapshot" : "overwrite it in the guest, restore a backup", kept, disk->name);
+        "no replica provably has the latest data: %s%s, or accept zeros ('drover disk recover-blocks %s --zeros')",
+        kept, snapshot != NULL ? "delete the snapshot" : "overwrite it in the guest, restore a backup", disk->name);
     return status;
 }
 

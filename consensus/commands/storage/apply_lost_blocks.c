@@ -220,7 +220,8 @@ static void tell(const struct report *report)
     if (report->new_bytes != 0) {
         step_disk_event(step, EVENT_BLOCKS_LOST, disk, order->host_id, .disk = disk->name, .host = host,
                         .snapshot = snapshot != NULL ? snapshot->name : NULL, .offset = report->new_offset,
-                        .bytes = report->new_bytes, .peer = step_host_name_of(step, report->kept_id));
+                        .bytes = report->new_bytes, .device = order->device,
+                        .peer = step_host_name_of(step, report->kept_id));
     } else if (has_finding(order, FINDING(REPAIRED))) {
         step_disk_event(step, EVENT_REPLICA_UNREADABLE, disk, order->host_id, .disk = disk->name, .host = host,
                         .device = order->device, .peer = step_host_name_of(step, order->source_host_id),

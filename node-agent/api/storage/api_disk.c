@@ -173,8 +173,10 @@ static json_t *copy_json(const struct api_call *call, const Drover__DiskRecord *
 {
     static const Drover__DiskStatus nothing = DROVER__DISK_STATUS__INIT;
     const struct api_core *core = call->core;
+    const Drover__HostRecord *host = cluster_state_host(api_state(call), copy->host_id);
+    bool fenced = host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_DEAD;
     const Drover__DiskStatus *seen =
-        api_self_of(call).leads && core->backend->disk_observed != NULL
+        !fenced && api_self_of(call).leads && core->backend->disk_observed != NULL
             ? core->backend->disk_observed(core->owner, disk->disk_id, copy->host_id)
             : NULL;
     const Drover__DiskStatus *shown = seen != NULL ? seen : &nothing;

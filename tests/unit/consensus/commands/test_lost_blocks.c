@@ -83,6 +83,7 @@ static int report(struct world *world, struct news news)
     order.snapshot_id = news.snapshot_id;
     order.seen_index = news.seen_index != 0 ? news.seen_index : world->index;
     order.source_host_id = news.source_id;
+    order.device = (char[]){"/dev/sdb"};
     order.findings = list;
     return APPLY(world, DISK_BLOCKS_REPORT, &order);
 }
@@ -253,6 +254,7 @@ static void test_a_loss_is_announced_once_with_disk_and_offset(void **state)
     assert_int_equal(world_event_count(world, "disk.blocks_lost"), 1);
     assert_non_null(
         strstr(world_event_text(world, "disk.blocks_lost"), "'web' has lost 4096 bytes at offset 5368709120"));
+    assert_non_null(strstr(world_event_text(world, "disk.blocks_lost"), "replace /dev/sdb"));
     assert_done(REPORT(world, 1, CLEAR));
     assert_int_equal(world_event_count(world, "disk.blocks_recovered"), 0);
     delete_snapshot(world, id);
