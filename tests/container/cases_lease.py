@@ -10,7 +10,9 @@ import time
 from cases_life import NIC
 from harness import Container, wait_until
 
-COUNTER = "sh -c 'i=0; while :; do i=$((i + 1)); echo $i >> /shared/count; echo $i >> /log; sync /log; sleep 0.01; done'"
+# The disk of a dying container fails before its processes end, so only a sync that succeeds acknowledges a number.
+COUNTER = ("sh -c 'i=0; while :; do i=$((i + 1)); echo $i >> /shared/count; "
+           "echo $i >> /log && sync /log && echo $i >> /shared/synced; sleep 0.01; done'")
 
 
 @contextlib.contextmanager
@@ -99,7 +101,7 @@ def test_dirty_pages_of_a_frozen_container_never_reach_the_disk(directory, root)
 def killed_whole(container, directory, root):
     container.wait_gone()
     assert not container.pids() and is_still(directory, root)
-    acknowledged = count(directory) - 1
+    acknowledged = int(contents(f"{directory}/shared/synced").split()[-1])
     with Container(f"{directory}/next", [root]) as again:
         assert again.wait_state("running").sh("cat /log").split()[:acknowledged] == [str(number + 1) for number in range(acknowledged)]
 

@@ -101,6 +101,9 @@ bool lvm_model_ran(const char *words)
     bool found = false;
     FILE *file = fopen(lvm_model_path("log", path), "r");
     while (file != NULL && !found && fgets(line, sizeof(line), file) != NULL) {
+        for (char *name = strstr(line, folder); name != NULL; name = strstr(name, folder)) {
+            memset(name, '*', strlen(folder)); /* it is random, and may spell the words */
+        }
         found = strstr(line, words) != NULL;
     }
     if (file != NULL) {
