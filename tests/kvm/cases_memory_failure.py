@@ -3,9 +3,10 @@
 import os
 import signal
 import struct
+import subprocess
 
 from poison import poison, ram_start
-from process import Vmm, guest, processor_is_emulated, wait_until
+from process import VMM, Vmm, guest, processor_is_emulated, wait_until
 
 WRITES = "used=8 hot=1 rate=2000 khz=2500000"
 WRITTEN_ADDRESS = 0x1005000
@@ -28,12 +29,14 @@ def test_poisoned_page_ends_the_vm(folder):
         return
     with Vmm(folder, guest("checker"), cmdline=WRITES) as vm:
         vm.wait_text("beat")
+        vm.command("pause")  # the kernel cannot take a page away while a vCPU's fault holds a reference to it
         start = ram_start(vm.pid())
         with open(f"/proc/{vm.pid()}/pagemap", "rb", 0) as pages:
             pages.seek((start + WRITTEN_ADDRESS) // 4096 * 8)
             frame = struct.unpack("Q", pages.read(8))[0] & ((1 << 55) - 1)
         with open("/sys/devices/system/memory/hard_offline_page", "w", encoding="ascii") as offline:
             offline.write(hex(frame * 4096))
+        subprocess.run([VMM, "control", vm.control, "resume"], capture_output=True, check=False)  # it may end before it answers
         status, said = vm.ended()
         assert status == 1 and "uncorrectable error" in said.splitlines()[-1], f"{status} {said}"
 
