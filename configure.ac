@@ -40,6 +40,8 @@ AS_IF([test "x$enable_witness_only" = xyes], [with_rdma=no],
    PKG_CHECK_MODULES([SECCOMP], [libseccomp >= 2.5])
    PKG_CHECK_MODULES([FUSE], [fuse3 >= 3.12])
    PKG_CHECK_MODULES([LDAP], [ldap >= 2.5 lber])
+   AC_CHECK_LIB([IPSec_MB], [alloc_mb_mgr], [LIBS="$LIBS -Wl,--push-state,--as-needed -lIPSec_MB -Wl,--pop-state"],
+     [AC_MSG_ERROR([libIPSec_MB is missing: install libipsec-mb-dev])])
    PKG_CHECK_MODULES([CMOCKA], [cmocka >= 1.1])])
 
 AC_ARG_WITH([rdma],

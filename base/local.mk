@@ -21,6 +21,7 @@ base_libbase_a_SOURCES = \
 	base/recent.c base/recent.h \
 	base/state_table.c base/state_table.h \
 	base/text.c base/text.h \
+	base/tls/tls_socket.h base/tls/tls_traffic.h \
 	base/replica/lost_scan.c base/replica/lost_scan.h \
 	base/replica/lost_sector.c base/replica/lost_sector.h \
 	base/replica/replicated_device.c base/replica/replicated_device.h \

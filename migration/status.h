@@ -42,6 +42,18 @@ struct migration_figures {
     uint64_t pages_zero;
     uint64_t postcopy_pages; /* of both: after the go; on the target when all have come */
     uint32_t rounds;
+    /* The source measures these four, and a target of protocol version 3 learns them with GO. */
+    uint32_t max_downtime_ms;  /* 0: none of them is known */
+    uint32_t throttle_percent; /* the highest */
+    uint64_t throttled_ms;
+    uint64_t bytes_per_second; /* while memory was being sent */
+    /* Network frames that reached the source after the guest had stopped there. */
+    struct {
+        bool is_known;   /* both VMMs forward frames */
+        bool is_ongoing; /* the counts may still grow */
+        uint64_t forwarded;
+        uint64_t dropped;
+    } frames;
     /* Where the pause went, on the source: each from the end of the one before. */
     struct {
         uint64_t drained_us;  /* from the last vCPU's exit until all I/O was drained, and

@@ -12,6 +12,7 @@
 #include <stdint.h>
 #include <uv.h>
 
+#include "base/tls/tls_traffic.h"
 #include "proto/peer.pb-c.h"
 
 struct move_sockets;
@@ -29,6 +30,7 @@ struct move_wish {
     char usb[32]; /* no move: the guest wants the device at this USB port of the target's; "": a move */
     Drover__MoveEncryption encryption; /* at the source; moves_dial() fills it in */
     char network_ip[INET6_ADDRSTRLEN]; /* of the target, as the source has chosen it; "": on the cluster network */
+    bool takes_secrets; /* not sent: the process that gets this end can encrypt by itself (base/tls/tls_socket.h) */
 };
 
 /* One that stands. */
@@ -36,6 +38,7 @@ struct move_socket {
     int fd;            /* the receiver's */
     bool by_kernel;    /* else by a relay */
     const char *cipher;
+    struct tls_traffic traffic; /* if it has secrets, the receiver must encrypt; wiped after the callback */
 };
 
 struct move_sockets_config {
