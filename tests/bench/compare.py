@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the small benchmarks share: contenders run in turn, medians, and Drover against the best peer."""
+"""What the small benchmarks share: contenders run in turn, medians with their spread, and Drover against the best peer."""
 import os
 import select
 import statistics
@@ -13,6 +13,7 @@ import vmm
 
 GUESTS = os.path.join(vmm.BUILD, "tests/guests")
 DROVER = "drover"
+ROUNDS = 5  # the default; results of fewer are marked
 # The leanest that each kind of machine allows.
 MACHINES = {"q35": "q35", "microvm": "microvm,acpi=off,pit=off,pic=off,rtc=off,auto-kernel-cmdline=off"}
 
@@ -111,26 +112,68 @@ class Process:
             gone(pid)
 
 
+class Median(float):
+    """The median of a figure's rounds, which remembers them. Arithmetic and JSON see a plain number; str() adds the spread."""
+
+    def __new__(cls, values):
+        values = list(values)
+        median = super().__new__(cls, statistics.median(values))
+        median.values, median.spread = values, [round(min(values), 4), round(max(values), 4)]
+        return median
+
+    def __str__(self):
+        return f"{self:.5g} ({self.spread[0]:.5g} to {self.spread[1]:.5g})"
+
+
 def medians(runs):
-    return {key: statistics.median(run[key] for run in runs) for key in runs[0]}
+    return {key: Median(run[key] for run in runs) for key in runs[0]}
 
 
-def interleave(contenders, runs, say):
-    """name -> medians of the figures that each contender returned; one warm-up round is not counted."""
+def row(name, figures):
+    return f"{name:26} " + "  ".join(f"{key} {value if isinstance(value, Median) else format(value, '.5g')}"
+                                     for key, value in figures.items())
+
+
+def rounds(runs, say):
+    """range(runs) with a line of progress after each, for benchmarks that interleave their contenders themselves."""
+    for number in range(runs):
+        began = time.monotonic()
+        yield number
+        say(f"  round {number + 1}/{runs} took {time.monotonic() - began:.1f} s")
+
+
+def interleave(contenders, runs, say, warm_up=True):
+    """name -> the Median of each figure that the contender returned. The warm-up round is not counted."""
     results = {name: [] for name in contenders}
-    for number in range(runs + 1):
+    for name, run in contenders.items() if warm_up else ():
+        say(f"  warm-up   {row(name, run())}")
+    for number in range(runs):
         for name, run in contenders.items():
-            figures = run()
-            if number > 0:
-                results[name].append(figures)
+            results[name].append(run())
+            say(f"  round {number + 1}/{runs} {row(name, results[name][-1])}")
     table = {name: medians(found) for name, found in results.items()}
     for name, figures in table.items():
-        say(f"  {name:26} " + "  ".join(f"{key} {value:.4g}" for key, value in figures.items()))
+        say(f"  median    {row(name, figures)}")
     return table
 
 
+def spreads(**figures):
+    """NAME_spread, the lowest and the highest round, of each figure that is a Median."""
+    return {f"{name}_spread": value.spread for name, value in figures.items() if isinstance(value, Median)}
+
+
 def triple(drover, peer):
-    return {"drover": round(drover, 4), "peer": round(peer, 4), "ratio": round(drover / peer, 4) if peer else None}
+    """Of two Medians, it also has their spreads, and in `ratios` the lowest and the highest ratio within a round."""
+    result = {"drover": round(drover, 4), "peer": round(peer, 4), "ratio": round(drover / peer, 4) if peer else None}
+    if isinstance(drover, Median) and isinstance(peer, Median) and all(peer.values):
+        result["ratios"] = Median(ours / theirs for ours, theirs in zip(drover.values, peer.values)).spread
+    return result | spreads(drover=drover, peer=peer)
+
+
+def mark_rounds(result, runs, say):
+    result["too_few_rounds"] = result.setdefault("runs", runs) < ROUNDS
+    if result["too_few_rounds"]:
+        say(f"only {result['runs']} of {ROUNDS} rounds: these figures show only large differences")
 
 
 def ratios(table):

@@ -134,7 +134,7 @@ def run(runs: int, say: Callable[[str], None]) -> dict[str, Any]:
         for count in COUNTS:
             say(f"{count} at once:")
             contenders = {name: lambda start=start, count=count: measure(start, disks[:count]) for name, start in starters.items()}
-            table = compare.interleave(contenders, runs if count == 1 else min(runs, 3), say)
+            table = compare.interleave(contenders, runs, say)
             for figure, value in table[compare.DROVER].items():
                 result[f"{figure}_{count}"] = compare.triple(value, table["crun"][figure])
             result[f"start_ms_{count}_mounted"] = compare.triple(table[compare.DROVER]["start_ms"], table["crun, mounted"]["start_ms"])

@@ -14,7 +14,7 @@ import compare
 import vmm
 
 MEMORY = "128M"
-GOAL_RATIO, GOAL_MIB = 0.2, 2.4
+GOAL_RATIO, GOAL_MIB = 0.08, 2.4
 GUEST_RAM = ("/memfd:guest-ram", "/memfd:memory-backend-memfd")
 CLONE_NEWNET = 0x40000000
 TUNSETIFF, TUNSETPERSIST, IFF_TAP, IFF_NO_PI, IFF_VNET_HDR = 0x400454ca, 0x400454cb, 2, 0x1000, 0x4000
@@ -111,10 +111,10 @@ def run(runs, say):
     contenders = {compare.DROVER: drover}
     for name, (program, machine) in compare.peers(("q35",)).items():
         contenders[name] = lambda program=program, machine=machine: peer(program, machine)
-    table = compare.interleave(contenders, min(runs, 3), say)
+    table = compare.interleave(contenders, runs, say)
     drover(say)  # where it is
     processes = table[compare.DROVER].pop("processes")
-    result = {"runs": min(runs, 3), "processes": processes, **compare.ratios(table)}
+    result = {"runs": runs, "processes": processes, **compare.ratios(table)}
     compare.judge(result, "mib", {"mib": GOAL_RATIO}, say)
     if result["mib"]["drover"] > GOAL_MIB:
         result["missed"].append(f"{result['mib']['drover']} MiB, goal {GOAL_MIB}")
