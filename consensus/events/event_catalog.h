@@ -337,12 +337,17 @@
     ROW(138, MIGRATION_CANCEL_WANTED, "migration.cancel", "the migration of VM '{vm}' is being cancelled") \
     ROW(139, MIGRATION_DONE, "migration.done", \
         "VM '{vm}' migrated from host '{source}' to host '{target}'{address? ({address})} in {duration_ms} ms, with a " \
-        "downtime of {downtime_us:thousandths} ms{rdma?, over RDMA: this migration was not " \
-        "encrypted|{source_encryption=kernel?, encrypted by the kernel {target_encryption=kernel?on both sides|at " \
-        "its source{target_encryption? and by a relay at its target}}}{source_encryption=relay?, encrypted by a " \
-        "relay {target_encryption=relay?on both sides|at its source{target_encryption? and by the kernel at its " \
-        "target}}}{source_encryption?|{target_encryption?, encrypted by {target_encryption=kernel?the kernel|a " \
-        "relay} at its target}}}{postcopy?; post-copy transfers the remaining memory}") \
+        "downtime of {downtime_us:thousandths} ms{percent? after throttling by up to {percent} %}" \
+        "{rdma?, over RDMA: this migration was not encrypted|" \
+        "{source_encryption=vmm?, encrypted by the VMM {target_encryption=vmm?on both sides|at its " \
+        "source{target_encryption? and by {target_encryption=kernel?the kernel|a relay} at its target}}}" \
+        "{source_encryption=kernel?, encrypted by the kernel {target_encryption=kernel?on both sides|at its " \
+        "source{target_encryption? and by {target_encryption=vmm?the VMM|a relay} at its target}}}" \
+        "{source_encryption=relay?, encrypted by a relay {target_encryption=relay?on both sides|at its " \
+        "source{target_encryption? and by {target_encryption=vmm?the VMM|the kernel} at its target}}}" \
+        "{source_encryption?|{target_encryption?, encrypted by {target_encryption=vmm?the " \
+        "VMM|{target_encryption=kernel?the kernel|a relay}} at its target}}}" \
+        "{postcopy?; post-copy transfers the remaining memory}") \
     ROW(450, MIGRATION_AUTOMATIC, "migration.automatic", \
         "the cluster migrates VM '{vm}' from host '{source}' to host '{target}': {reason}") \
     ROW(870, MIGRATION_PENDING, "migration.pending", \

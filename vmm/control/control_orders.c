@@ -86,6 +86,26 @@ static void snapshot_fill(const struct snapshot_status *now,
     status->status.snapshot = &status->snapshot;
 }
 
+/* A migration from or to an older VMM lacks some of these figures. */
+static void impact_fill(const struct migration_status *engine, struct control_status *status)
+{
+    const struct migration_figures *figures = &engine->figures;
+    if (figures->max_downtime_ms != 0) {
+        status->figures.streams = engine->streams != 0 ? engine->streams : 1; /* a single stream is not announced */
+        status->figures.bytes_per_second = figures->bytes_per_second;
+        status->figures.max_downtime_ms = figures->max_downtime_ms;
+        status->figures.throttle_percent = figures->throttle_percent;
+        status->figures.throttled_ms = figures->throttled_ms;
+    }
+    if (figures->frames.is_known) {
+        drover__forwarded_frames__init(&status->frames);
+        status->frames.forwarded = figures->frames.forwarded;
+        status->frames.dropped = figures->frames.dropped;
+        status->frames.ongoing = figures->frames.is_ongoing;
+        status->figures.frames = &status->frames;
+    }
+}
+
 static void migration_fill(struct migrate *migrate, struct control_status *status)
 {
     struct migrate_status now = {0};
@@ -128,6 +148,7 @@ static void migration_fill(struct migrate *migrate, struct control_status *statu
     status->figures.rounds = engine->figures.rounds;
     status->figures.over_rdma = engine->over_rdma;
     status->figures.postcopy_pages = engine->figures.postcopy_pages;
+    impact_fill(engine, status);
     status->migration.figures = &status->figures;
     status->migration.error = status->error;
     status->status.migration = &status->migration;

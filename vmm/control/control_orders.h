@@ -26,6 +26,7 @@ struct control_status {
     Drover__VmStatus status;
     Drover__VmMigrationStatus migration;
     Drover__MigrationFigures figures;
+    Drover__ForwardedFrames frames;
     Drover__VmBalloonStatus balloon;
     Drover__VmSnapshotStatus snapshot;
     Drover__GuestClock clock;

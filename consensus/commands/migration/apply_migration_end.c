@@ -49,9 +49,12 @@ static int check_done(struct apply_step *step, const Drover__Migration *migratio
     return 0;
 }
 
-static const char *encryption_keyword(Drover__MoveEncryption encryption)
+/* Below level 4, the event must equal that of older releases, which have no keyword for the VMM. */
+static const char *encryption_keyword(const struct apply_step *step, Drover__MoveEncryption encryption)
 {
     switch (encryption) {
+    case DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_VMM:
+        return step->record->level >= 4 ? "vmm" : NULL;
     case DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_KERNEL:
         return "kernel";
     case DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_RELAY:
@@ -89,8 +92,9 @@ int apply_migration_end_done(struct apply_step *step, const Drover__MigrationDon
                step_subject_of(vm, order->host_id, order->next_epoch), .vm = vm->spec->name,
                .source = step_host_name_of(step, vm->owner_host_id), .target = step_host_name_of(step, order->host_id),
                .duration_ms = figures->total_ms, .downtime_us = figures->downtime_us, .rdma = figures->over_rdma,
-               .source_encryption = encryption_keyword(figures->source_encryption),
-               .target_encryption = encryption_keyword(figures->target_encryption), .postcopy = order->depends,
+               .source_encryption = encryption_keyword(step, figures->source_encryption),
+               .target_encryption = encryption_keyword(step, figures->target_encryption), .postcopy = order->depends,
+               .percent = step->record->level >= 4 ? figures->throttle_percent : 0,
                .address = other_network ? copy->network_ip : NULL);
     record_clear_string(&copy->notice); /* whatever a target put there */
     if (vm->migration->notice[0] != '\0') {

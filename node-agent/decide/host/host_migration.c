@@ -467,6 +467,12 @@ bool host_figures(const struct host_core *core, const struct host_vm *vm, const 
         return false;
     }
     *ret_figures = *report->figures;
+    ret_figures->base.n_unknown_fields = 0; /* a newer VMM's fields may be above the cluster's level */
+    if (core->level < 4) {
+        ret_figures->streams = ret_figures->max_downtime_ms = ret_figures->throttle_percent = 0;
+        ret_figures->bytes_per_second = ret_figures->throttled_ms = 0;
+        ret_figures->frames = NULL;
+    }
     /* Not the VMM's to say. */
     ret_figures->source_encryption = vmm->source_encryption;
     ret_figures->target_encryption = vmm->target_encryption;

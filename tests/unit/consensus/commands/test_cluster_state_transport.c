@@ -12,6 +12,7 @@
 #define UNKNOWN DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_UNKNOWN
 #define KERNEL DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_KERNEL
 #define RELAY DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_RELAY
+#define VMM DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_VMM
 #define BY_SOURCE DROVER__MIGRATION_ABORT_BY__MIGRATION_ABORT_BY_SOURCE
 
 static int notice_say(struct world *world, uint64_t host_id, const char *text)
@@ -124,6 +125,12 @@ static void test_who_encrypted_is_told_and_kept_with_the_figures(void **state)
         Drover__MoveEncryption source, target;
         const char *text;
     } moves[] = {
+        {VMM, VMM, ", encrypted by the VMM on both sides"},
+        {VMM, KERNEL, ", encrypted by the VMM at its source and by the kernel at its target"},
+        {VMM, RELAY, ", encrypted by the VMM at its source and by a relay at its target"},
+        {KERNEL, VMM, ", encrypted by the kernel at its source and by the VMM at its target"},
+        {RELAY, VMM, ", encrypted by a relay at its source and by the VMM at its target"},
+        {UNKNOWN, VMM, ", encrypted by the VMM at its target"},
         {KERNEL, KERNEL, ", encrypted by the kernel on both sides"},
         {RELAY, RELAY, ", encrypted by a relay on both sides"},
         {KERNEL, RELAY, ", encrypted by the kernel at its source and by a relay at its target"},
@@ -144,6 +151,45 @@ static void test_who_encrypted_is_told_and_kept_with_the_figures(void **state)
         assert_int_equal(figures->source_encryption, moves[i].source);
         assert_int_equal(figures->target_encryption, moves[i].target);
     }
+}
+
+static void assert_throttled_migration_reads(struct world *world, uint32_t level, const char *end)
+{
+    world->level = level;
+    world_hosts(world, 3);
+    assert_int_equal(world_running_vm(world, "web", 1, true), 1);
+    assert_done(world_begin(world, 1, 2));
+    assert_done(world_ready(world, 1));
+    Drover__ForwardedFrames frames = DROVER__FORWARDED_FRAMES__INIT;
+    Drover__MigrationFigures figures = DROVER__MIGRATION_FIGURES__INIT;
+    figures.downtime_us = 1500;
+    figures.source_encryption = figures.target_encryption = VMM;
+    figures.streams = 2;
+    figures.throttle_percent = 30;
+    figures.frames = &frames;
+    Drover__MigrationDone done = DROVER__MIGRATION_DONE__INIT;
+    done.vm_id = 1;
+    done.next_epoch = world_vm(world, 1)->migration->next_epoch;
+    done.host_id = 2;
+    done.incarnation = world_host(world, 2)->incarnation;
+    done.figures = &figures;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    command.what_case = DROVER__COMMAND__WHAT_MIGRATION_DONE;
+    command.migration_done = &done;
+    assert_done(world_apply(world, &command));
+    assert_string_equal(strstr(world_event_text(world, "migration.done"), "1.5 ms"), end);
+    assert_int_equal(world_vm(world, 1)->last_migration->throttle_percent, 30);
+    assert_non_null(world_vm(world, 1)->last_migration->frames);
+}
+
+static void test_event_reports_throttling(void **state)
+{
+    assert_throttled_migration_reads(*state, 4, "1.5 ms after throttling by up to 30 %, encrypted by the VMM on both sides");
+}
+
+static void test_level_3_stores_newer_figures_but_keeps_them_out_of_the_event(void **state)
+{
+    assert_throttled_migration_reads(*state, 3, "1.5 ms");
 }
 
 static void test_all_judge_as_a_member_that_knows_no_transports(void **state)
@@ -176,6 +222,9 @@ int main(void)
         ON_WORLD(test_fallback_is_told_once_and_kept_with_the_figures),
         ON_WORLD(test_source_tells_of_a_fallback),
         ON_WORLD(test_who_encrypted_is_told_and_kept_with_the_figures),
+        cmocka_unit_test_setup_teardown(test_event_reports_throttling, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_level_3_stores_newer_figures_but_keeps_them_out_of_the_event, world_setup,
+                                        world_teardown),
         ON_WORLD(test_all_judge_as_a_member_that_knows_no_transports),
         ON_WORLD(test_an_old_member_that_comes_back_ends_what_was_allowed),
     };
