@@ -138,6 +138,7 @@ static uint64_t since_us(uint64_t start_ns)
 static int go_send(struct migration_source *source, uint64_t stopped_ns,
                    uint64_t *ret_sent_ns)
 {
+    const struct migration_figures *figures = &status_board_lock(&source->board)->figures;
     struct wire_go go = {
         .predicted_downtime_us = source->goals.predicted_downtime_us,
         .one_way_us = source->round_trip_us / 2,
@@ -145,7 +146,13 @@ static int go_send(struct migration_source *source, uint64_t stopped_ns,
         .pages_sent = source->pages.sent_count,
         .pages_zero = source->pages.zero_count,
         .rounds = source->round + 1, /* the last one was sent while the guest stood */
+        .is_extended = source->version >= WIRE_VERSION_NETWORK,
+        .max_downtime_ms = figures->max_downtime_ms,
+        .throttle_percent = figures->throttle_percent,
+        .throttled_ms = figures->throttled_ms,
+        .bytes_per_second = figures->bytes_per_second,
     };
+    status_board_unlock(&source->board);
     go.total_us = since_us(source->started_ns);
     go.standing_us = since_us(stopped_ns);
     CLEANUP(buffer_done) struct buffer frame = {0};

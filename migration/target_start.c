@@ -23,6 +23,10 @@ static void figures_tell(struct status_board *board, const struct wire_go *go,
         .pages_sent = go->pages_sent,
         .pages_zero = go->pages_zero,
         .rounds = go->rounds,
+        .max_downtime_ms = go->max_downtime_ms,
+        .throttle_percent = go->throttle_percent,
+        .throttled_ms = go->throttled_ms,
+        .bytes_per_second = go->bytes_per_second,
     };
     status_board_unlock(board);
 }

@@ -330,12 +330,11 @@ int wire_state_decode(const uint8_t *payload, size_t size, const uint8_t **ret_s
 
 /*
  * GO
- *      0      2          10            18           26          34      42      50     58
- * 62
+ *      0      2          10            18           26          34      42      50     58       62
  *      +------+----------+-------------+------------+-----------+-------+-------+------+--------+
- *      | type | total us | standing us | one way us | predicted | bytes | pages | zero |
- * rounds |
+ *      | type | total us | standing us | one way us | predicted | bytes | pages | zero | rounds |
  *      +------+----------+-------------+------------+-----------+-------+-------+------+--------+
+ *      from version 3 on: max downtime ms u32, throttle percent u32, throttled ms u64, bytes per second u64
  */
 int wire_go_encode(struct buffer *out, const struct wire_go *go)
 {
@@ -348,6 +347,12 @@ int wire_go_encode(struct buffer *out, const struct wire_go *go)
     put_u64(&writer, go->pages_sent);
     put_u64(&writer, go->pages_zero);
     put_u32(&writer, go->rounds);
+    if (go->is_extended) {
+        put_u32(&writer, go->max_downtime_ms);
+        put_u32(&writer, go->throttle_percent);
+        put_u64(&writer, go->throttled_ms);
+        put_u64(&writer, go->bytes_per_second);
+    }
     return writer_close(&writer, out);
 }
 
@@ -362,6 +367,13 @@ int wire_go_decode(const uint8_t *payload, size_t size, struct wire_go *ret_go)
     go.pages_sent = take_u64(&reader);
     go.pages_zero = take_u64(&reader);
     go.rounds = take_u32(&reader);
+    go.is_extended = reader.left != 0;
+    if (go.is_extended) {
+        go.max_downtime_ms = take_u32(&reader);
+        go.throttle_percent = take_u32(&reader);
+        go.throttled_ms = take_u64(&reader);
+        go.bytes_per_second = take_u64(&reader);
+    }
     int rv = reader_close(&reader);
     if (rv == 0) {
         *ret_go = go;

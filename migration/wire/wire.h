@@ -41,9 +41,10 @@
 
 struct buffer;
 
-#define WIRE_VERSION          2 /* of the conversation; sent in HELLO */
+#define WIRE_VERSION          3 /* of the conversation; sent in HELLO */
 #define WIRE_VERSION_OLDEST   1
 #define WIRE_VERSION_STREAMS  2 /* since then: several streams, a checksum of each page */
+#define WIRE_VERSION_NETWORK  3 /* since then: forwarded network frames, and more figures in GO */
 #define WIRE_CONFIG_BYTES_MAX 65536u
 #define WIRE_STATE_BYTES_MAX  (4u * 1024u * 1024u)
 #define WIRE_REASON_BYTES_MAX 255u
@@ -124,6 +125,10 @@ struct wire_go {
     uint64_t predicted_downtime_us;
     uint64_t bytes_sent, pages_sent, pages_zero;
     uint32_t rounds;
+    /* From version 3 on, which `is_extended` stands for. */
+    bool is_extended;
+    uint32_t max_downtime_ms, throttle_percent;
+    uint64_t throttled_ms, bytes_per_second;
 };
 
 struct wire_done {

@@ -251,7 +251,7 @@ static void test_a_peers_reason_is_made_harmless(void **state)
 
 static void test_go_and_done_come_back_as_they_went(void **state)
 {
-    struct wire_go go = {1, 2, 3, 4, 5, 6, 7, 8};
+    struct wire_go go = {1, 2, 3, 4, 5, 6, 7, 8, true, 9, 10, 11, 12};
     struct wire_go go_back;
     struct wire_done done = {11, 12, 13};
     struct wire_done done_back;
@@ -262,6 +262,15 @@ static void test_go_and_done_come_back_as_they_went(void **state)
     assert_int_equal(wire_go_decode(payload, size, &go_back), 0);
     assert_memory_equal(&go, &go_back, offsetof(struct wire_go, rounds));
     assert_int_equal(go_back.rounds, 8);
+    assert_true(go_back.max_downtime_ms == 9 && go_back.throttle_percent == 10);
+    assert_true(go_back.throttled_ms == 11 && go_back.bytes_per_second == 12);
+    buffer_done(&frame);
+    go.is_extended = false;
+    assert_int_equal(wire_go_encode(&frame, &go), 0);
+    payload = payload_of(&frame, &size);
+    assert_int_equal(size, 62); /* release 0.2 refuses any other size */
+    assert_int_equal(wire_go_decode(payload, size, &go_back), 0);
+    assert_false(go_back.is_extended);
     assert_int_equal(wire_go_decode(payload, size - 1, &go_back), DROVER_EMALFORMED);
     buffer_done(&frame);
     assert_int_equal(wire_done_encode(&frame, &done), 0);
