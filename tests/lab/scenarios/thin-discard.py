@@ -27,16 +27,18 @@ dmsetup create v2 --table "0 128 thin /dev/mapper/test 2"
 dmsetup status test | grep -q ' discard_passdown'
 """
 # Discards take their locks, and then wait for the read of volume 3, which the suspended device holds. A skipped one would not wait.
+# dm-thin does not count a waiting discard as in flight, so the process's state shows it.
 RACE = """set -e
 export DM_DISABLE_UDEV=1
-pending() { until grep -q '[1-9]' /sys/block/dm-$(dmsetup info -c --noheadings -o minor $1)/inflight; do sleep 0.1; done; sleep 1; }
+pending() { while grep -qs "^State:.[RS]" /proc/$!/status; do sleep 0.1; done; sleep 2; }
 dmsetup suspend --noflush --nolockfs data
 dd if=/dev/mapper/v3 of=/dev/null bs=4k count=1 iflag=direct status=none &
-pending v3
+pending
 busybox blkdiscard /dev/mapper/v2 &
-pending v2
+pending
+grep -q "^State:.D" /proc/$!/status
 busybox blkdiscard /dev/mapper/v1 &
-pending v1
+pending
 dmsetup resume data
 wait
 dmsetup status v1
