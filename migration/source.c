@@ -430,7 +430,7 @@ void migration_source_free(struct migration_source *source)
     status_board_done(&source->board);
     (void)close(source->cancel_fd); /* an eventfd */
     for (unsigned i = 0; i < source->config.link_count; i++) {
-        cleanup_fd(&source->config.link_fds[i]); /* not used */
+        transport_socket_close(&source->config.links[i]); /* not used */
     }
     free(source);
 }

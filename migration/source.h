@@ -12,6 +12,7 @@
 #include "migration/wire/compress.h"
 #include "migration/status.h"
 #include "migration/times.h"
+#include "migration/transport/transport.h"
 #include "migration/wire/wire.h"
 
 struct migration_guest;
@@ -64,7 +65,7 @@ struct migration_source_config {
      * control stream first; taken if create() succeeds. None: the engine connects, once
      * for each of `streams` (0 counts as 1). A target may take fewer. */
     unsigned link_count;
-    int link_fds[MIGRATION_STREAMS_MAX];
+    struct transport_socket links[MIGRATION_STREAMS_MAX];
     unsigned streams;
 };
 
@@ -84,11 +85,11 @@ void migration_source_status(struct migration_source *source,
  */
 int migration_source_reclaim(struct migration_source *source, const char *reason);
 /*
- * In post-copy whose link is lost: a new one. `link_fd`: a TCP socket that is connected or
- * connecting to the target, taken in any case; -1: the engine connects. DROVER_EWRONGSTATE
+ * In post-copy whose link is lost: a new one. `socket`: one that is connected or
+ * connecting to the target, taken in any case; without a descriptor, the engine connects. DROVER_EWRONGSTATE
  * if there is nothing to resume. Any thread.
  */
-int migration_source_resume(struct migration_source *source, int link_fd);
+int migration_source_resume(struct migration_source *source, struct transport_socket *socket);
 /* Cancels if it is not over, and waits for the thread. NULL is fine. */
 void migration_source_free(struct migration_source *source);
 

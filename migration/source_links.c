@@ -39,7 +39,7 @@ static int link_open(struct migration_source *source, unsigned index,
     }
     CHECK(index < config->link_count);
     CHECK(config->transport->adopt != NULL);
-    return config->transport->adopt(take_fd(&config->link_fds[index]), source->address,
+    return config->transport->adopt(&config->links[index], source->address,
                                     source->cancel_fd, config->times.connect_ms,
                                     config->times.idle_ms, ret_link, &source->err);
 }
@@ -79,7 +79,7 @@ static int rdma_open(struct migration_source *source)
     status_board_unlock(&source->board);
     config->streams = config->streams != 0 ? config->streams : config->link_count;
     for (unsigned i = 0; i < config->link_count; i++) {
-        cleanup_fd(&config->link_fds[i]);
+        transport_socket_close(&config->links[i]);
     }
     config->link_count = 0;
     return 0;

@@ -18,6 +18,9 @@
 
 struct tls_socket;
 
+/* At most 1 GiB. AES-GCM allows 2^24.5 records (RFC 8446, 5.5); a low limit makes most migrations exercise the update. */
+#define TLS_SOCKET_RECORDS_PER_KEY 65536u
+
 /* Whether this CPU can encrypt. Some servers have AES-NI disabled in their firmware. */
 static inline bool tls_socket_available(void)
 {

@@ -3,7 +3,9 @@
  * Memory that arrives.
  *
  * - The target overwrites pages that became zero, and discards only whole huge pages.
- * - Each page has a CRC-32C. A running guest can change a page after its checksum, so a mismatch only marks the page
+ * - On an authenticated link, pages are decrypted directly into guest memory, at the addresses of an EXTENT that was
+ *   verified before. A bad tag fails the migration, so the guest never sees them.
+ * - Elsewhere each page has a CRC-32C. A running guest can change a page after its checksum, so a mismatch only marks the page
  *   as suspect until a good copy arrives. The migration fails if a page is still suspect at STATE, or if a mismatch
  *   occurs while the guest is paused.
  * - The target verifies 256 KiB at a time while the data is in cache, and allocates in batches. Huge pages for whole
@@ -291,7 +293,7 @@ static int receive(struct arrival *arrival, const struct extent *extent,
                    struct stream_in *in, uint32_t idle_ms, unsigned *ret_wrong)
 {
     struct iovec iov[EXTENT_PAGES];
-    unsigned step = extent->data_pages <= WINDOW_PAGES ? EXTENT_PAGES : WINDOW_PAGES;
+    unsigned step = extent->data_pages <= WINDOW_PAGES || !extent->pages_checked ? EXTENT_PAGES : WINDOW_PAGES;
     unsigned left = extent->data_pages;
     unsigned next = 0;
     for (unsigned first = 0; left > 0; first += step) {
@@ -342,7 +344,7 @@ int arrival_extent(struct arrival *arrival, const uint8_t *payload, size_t size,
     struct extent extent;
     int rv = wire_extent_decode(payload, size, &extent);
     if (rv != 0 || !fits(arrival, &extent) || (extent.placed && !in->places) ||
-        (standing && !extent.checked && !extent.pages_checked)) {
+        (standing && !extent.checked && !extent.pages_checked && !in->link->is_authenticated)) {
         return error_set(err, DROVER_EMALFORMED, "received memory with a malformed map");
     }
     unsigned wrong = 0;

@@ -43,7 +43,7 @@ int arrival_compare(const struct arrival *arrival, const struct wire_hello *hell
                     struct error *err);
 /*
  * Takes an EXTENT message (`payload`) and the pages behind it. `standing`: the source's
- * guest does not run, so checksums must be there and right. While it runs, a page whose
+ * guest does not run, so checksums must be right, and there unless the link is authenticated. While it runs, a page whose
  * checksum is wrong is suspect until it has come again.
  */
 int arrival_extent(struct arrival *arrival, const uint8_t *payload, size_t size,

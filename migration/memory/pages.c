@@ -476,7 +476,7 @@ static uint64_t extent_fill(const struct pages *pages, struct pages_region *regi
             if (kind == EXTENT_RUN_SKIP) {
                 continue;
             }
-            if (kind == EXTENT_RUN_DATA && pages->page_checks) {
+            if (kind == EXTENT_RUN_DATA && extent->pages_checked) {
                 extent->page_crcs[extent->data_pages] =
                     pages->crc32c(0,
                                   region->where.host +
@@ -507,7 +507,6 @@ static void extent_scan(void *owner)
     struct scan *scan = owner;
     struct extent *extent = scan->extent;
     scan->zero_count = extent_fill(scan->pages, scan->region, scan->words, scan->there, extent);
-    extent->pages_checked = scan->pages->page_checks;
     if (scan->standing && !scan->pages->page_checks) {
         extent->checked = true;
         extent->crc = checksum(scan->pages, extent,
@@ -530,6 +529,7 @@ static int send_extent(struct pages *pages, const struct taken *taken, bool stan
         return rv;
     }
     extent_init(&extent, (uint16_t)index, first_page);
+    extent.pages_checked = pages->page_checks && !out->link->is_authenticated;
     struct scan scan = {pages, region, taken->words, there, standing, &extent, 0};
     rv = read_guard_run(extent_scan, &scan);
     if (rv != 0) {

@@ -25,7 +25,7 @@ int postcopy_source_init(struct migration_source *source, bool connects)
     postcopy->connects = connects;
     postcopy->is_zero = zero_page_pick();
     postcopy->crc32c = crc32c_pick();
-    postcopy->orders.link_fd = -1;
+    postcopy->orders.socket.fd = -1;
     return -pthread_mutex_init(&postcopy->orders.lock, NULL);
 }
 
@@ -35,7 +35,7 @@ void postcopy_source_done(struct migration_source *source)
     for (unsigned i = 0; i < MIGRATION_REGIONS_MAX; i++) {
         free(postcopy->told[i]);
     }
-    cleanup_fd(&postcopy->orders.link_fd);
+    transport_socket_close(&postcopy->orders.socket);
     (void)pthread_mutex_destroy(&postcopy->orders.lock); /* nobody uses it any more */
 }
 

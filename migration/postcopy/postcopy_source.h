@@ -15,6 +15,7 @@
 #include "migration/guest.h"
 #include "migration/memory/zero.h"
 #include "migration/postcopy/postcopy_window.h"
+#include "migration/transport/transport.h"
 #include "migration/wire/crc32c.h"
 
 struct migration_source;
@@ -42,7 +43,7 @@ struct postcopy_source {
         pthread_mutex_t lock;
         bool quit, proven; /* the one rules out the other: proven: the target runs */
         bool resume;
-        int link_fd;
+        struct transport_socket socket;
     } orders; /* any thread */
 };
 

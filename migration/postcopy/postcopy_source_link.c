@@ -78,13 +78,13 @@ static int resume_greet(struct migration_source *source)
     return rv;
 }
 
-/* `link_fd` -1: connects itself. */
-static int resume(struct migration_source *source, int link_fd, struct error *err)
+/* Without a descriptor it connects itself. */
+static int resume(struct migration_source *source, struct transport_socket *socket, struct error *err)
 {
     const struct migration_source_config *config = &source->config;
-    CHECK(link_fd < 0 || config->transport->adopt != NULL);
-    int rv = link_fd >= 0
-                 ? config->transport->adopt(link_fd, source->address, source->cancel_fd,
+    CHECK(socket->fd < 0 || config->transport->adopt != NULL);
+    int rv = socket->fd >= 0
+                 ? config->transport->adopt(socket, source->address, source->cancel_fd,
                                             config->times.connect_ms,
                                             config->times.idle_ms, &source->link, err)
                  : config->transport->connect(source->address, source->cancel_fd,
@@ -110,7 +110,7 @@ static int resume(struct migration_source *source, int link_fd, struct error *er
 }
 
 /* Waits for an order, or for the time to try by itself. DROVER_ECANCELLED: to end. */
-static int order_wait(struct migration_source *source, int *ret_link_fd)
+static int order_wait(struct migration_source *source, struct transport_socket *ret_socket)
 {
     struct postcopy_source *postcopy = &source->postcopy;
     for (;;) {
@@ -122,12 +122,11 @@ static int order_wait(struct migration_source *source, int *ret_link_fd)
         CHECK(pthread_mutex_lock(&postcopy->orders.lock) == 0);
         bool quit = postcopy->orders.quit;
         bool ordered = postcopy->orders.resume;
-        *ret_link_fd = postcopy->orders.link_fd;
+        transport_socket_move(ret_socket, &postcopy->orders.socket);
         postcopy->orders.resume = false;
-        postcopy->orders.link_fd = -1;
         CHECK(pthread_mutex_unlock(&postcopy->orders.lock) == 0);
         if (quit) {
-            cleanup_fd(ret_link_fd);
+            transport_socket_close(ret_socket);
             return DROVER_ECANCELLED;
         }
         if (ordered || (postcopy->connects && events == 0)) {
@@ -139,18 +138,18 @@ static int order_wait(struct migration_source *source, int *ret_link_fd)
 int postcopy_source_reconnect(struct migration_source *source, int link_error)
 {
     struct error err = {0};
-    int link_fd = -1;
+    struct transport_socket socket = {.fd = -1};
     (void)error_set(&err, link_error, "lost the connection to %s: %s", source->uri,
                     err_text(link_error));
     link_drop(source);
     for (;;) {
         postcopy_source_unknown(source, true);
         status_board_interrupt(&source->board, &err);
-        int rv = order_wait(source, &link_fd);
+        int rv = order_wait(source, &socket);
         if (rv != 0) {
             return rv;
         }
-        rv = resume(source, link_fd, &err);
+        rv = resume(source, &socket, &err);
         if (rv == 0) {
             status_board_interrupt(&source->board, NULL);
             return 0;
@@ -171,7 +170,7 @@ bool postcopy_source_quit(struct migration_source *source, bool if_unproven)
     return quits;
 }
 
-int migration_source_resume(struct migration_source *source, int link_fd)
+int migration_source_resume(struct migration_source *source, struct transport_socket *socket)
 {
     struct postcopy_source *postcopy = &source->postcopy;
     struct migration_status status;
@@ -179,12 +178,12 @@ int migration_source_resume(struct migration_source *source, int link_fd)
     bool wanted = status.state == MIGRATION_STATE_POSTCOPY ||
                   (status.state == MIGRATION_STATE_UNKNOWN && status.interrupted);
     if (!wanted) {
-        cleanup_fd(&link_fd);
+        transport_socket_close(socket);
         return DROVER_EWRONGSTATE;
     }
     CHECK(pthread_mutex_lock(&postcopy->orders.lock) == 0);
-    cleanup_fd(&postcopy->orders.link_fd); /* a later one is better */
-    postcopy->orders.link_fd = link_fd;
+    transport_socket_close(&postcopy->orders.socket); /* a later one is better */
+    transport_socket_move(&postcopy->orders.socket, socket);
     postcopy->orders.resume = true;
     CHECK(pthread_mutex_unlock(&postcopy->orders.lock) == 0);
     (void)eventfd_write(source->cancel_fd, 1); /* full means that it is readable */

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
 
@@ -41,6 +42,19 @@ int transport_find(const char *uri, const struct transport_ops **ret_ops,
     return error_set(err, DROVER_EBADINPUT,
                      "this build cannot migrate over '%.*s': use tcp:HOST:PORT or rdma:HOST:PORT",
                      (int)scheme_size, uri);
+}
+
+void transport_socket_move(struct transport_socket *to, struct transport_socket *from)
+{
+    *to = *from;
+    from->fd = -1;
+    tls_traffic_wipe(&from->traffic);
+}
+
+void transport_socket_close(struct transport_socket *socket)
+{
+    cleanup_fd(&socket->fd);
+    tls_traffic_wipe(&socket->traffic);
 }
 
 void transport_link_linger(struct transport_link *link, uint32_t ms)

@@ -12,6 +12,8 @@
 #include <stdint.h>
 #include <sys/uio.h>
 
+#include "base/tls/tls_traffic.h"
+
 struct error;
 struct transport_link;
 struct transport_listener;
@@ -26,6 +28,12 @@ struct transport_listener;
 struct transport_region {
     uint8_t *host;
     uint64_t size_bytes;
+};
+
+/* A connection that somebody else has made. With secrets, the link encrypts by itself. */
+struct transport_socket {
+    int fd; /* -1: none */
+    struct tls_traffic traffic;
 };
 
 struct transport_piece {
@@ -43,7 +51,7 @@ struct transport_link_ops {
     int (*send)(struct transport_link *link, struct iovec *iov, unsigned count,
                 uint32_t idle_ms, size_t *ret_accepted);
     /* At least one byte into `iov` (left unchanged). DROVER_ECLOSED at the end of the
-     * stream. */
+     * stream. The rest of what `iov` points to may hold garbage afterwards. */
     int (*recv)(struct transport_link *link, const struct iovec *iov, unsigned count,
                 uint32_t wait_ms, size_t *ret_size);
     /* From now on waits end on this descriptor too; -1: on none. */
@@ -87,6 +95,7 @@ struct transport_link_ops {
 /* First member of each kind's own struct. */
 struct transport_link {
     const struct transport_link_ops *ops;
+    bool is_authenticated; /* both VMMs encrypt by themselves, so pages need no checksum */
 };
 
 struct transport_listener_ops {
@@ -95,7 +104,7 @@ struct transport_listener_ops {
                   uint32_t idle_ms, struct transport_link **ret_link);
     /* Takes a connection that accept() shall return, on success. NULL: of this kind
      * nothing is handed over. Any thread. DROVER_ELIMIT. */
-    int (*give)(struct transport_listener *listener, int fd);
+    int (*give)(struct transport_listener *listener, struct transport_socket *socket);
     /* With the real port. */
     void (*uri)(struct transport_listener *listener, char ret_uri[TRANSPORT_URI_SIZE]);
     void (*close)(struct transport_listener *listener);
@@ -112,8 +121,8 @@ struct transport_ops {
     int (*connect)(const char *address, int cancel_fd, uint32_t wait_ms, uint32_t idle_ms,
                    struct transport_link **ret_link, struct error *err);
     /* A socket that somebody else has connected, or begun to connect, to `address`. Takes
-     * `fd`. As connect() else. NULL: not of this kind. */
-    int (*adopt)(int fd, const char *address, int cancel_fd, uint32_t wait_ms,
+     * it. As connect() else. NULL: not of this kind. */
+    int (*adopt)(struct transport_socket *socket, const char *address, int cancel_fd, uint32_t wait_ms,
                  uint32_t idle_ms, struct transport_link **ret_link, struct error *err);
     int (*listen)(const char *address, struct transport_listener **ret_listener,
                   struct error *err);
@@ -122,8 +131,11 @@ struct transport_ops {
 const struct transport_ops *transport_tcp(void);
 /* "handed:": connections come with orders, both ways; they are the cluster's, and encrypted. */
 const struct transport_ops *transport_handed(void);
-/* A link over any stream socket that stands already. Takes `fd`. 0 or -ENOMEM. */
-int transport_socket_adopt(int fd, int cancel_fd, struct transport_link **ret_link);
+/* A link over any stream socket that stands already. Takes it. Fails as tls_socket_create(). */
+int transport_socket_adopt(struct transport_socket *socket, int cancel_fd, struct transport_link **ret_link);
+/* Both leave no descriptor and no secret behind. */
+void transport_socket_move(struct transport_socket *to, struct transport_socket *from);
+void transport_socket_close(struct transport_socket *socket);
 
 /* Of a listener of TCP's: readable when accept() would not wait. */
 int transport_tcp_listener_fd(const struct transport_listener *listener);

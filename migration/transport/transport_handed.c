@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Connections that somebody else has made: the cluster's agents, which encrypt them. A socket may
- * be TCP of which the kernel does the TLS, or one of a pair whose other end encrypts; both
- * read and write as transport_tcp.c's do.
+ * Connections that somebody else has made: the cluster's agents, which do the TLS handshake. A socket comes with its
+ * traffic secrets, unless kTLS or the agent's relay encrypts it.
  */
 #include <errno.h>
 #include <poll.h>
@@ -28,7 +27,7 @@ struct handed_listener {
     pthread_mutex_t lock;
     int event_fd; /* readable while one waits */
     unsigned count;
-    int fds[WAITING_MAX]; /* oldest first; under the lock */
+    struct transport_socket sockets[WAITING_MAX]; /* oldest first; under the lock */
 };
 
 static int handed_connect(const char *address, int cancel_fd, uint32_t wait_ms,
@@ -45,26 +44,22 @@ static int handed_connect(const char *address, int cancel_fd, uint32_t wait_ms,
                      address);
 }
 
-/* This one, or (-1) the oldest; -1: it is not there any more. */
-static int take_one(struct handed_listener *listener, int wanted)
+/* The one with this descriptor, or (-1) the oldest; false: it is not there any more. */
+static bool take(struct handed_listener *listener, int wanted, struct transport_socket *ret_socket)
 {
-    int fd = -1;
+    bool found = false;
     (void)pthread_mutex_lock(&listener->lock); /* neither fails: a plain mutex of ours */
-    for (unsigned i = 0; i < listener->count && fd < 0; i++) {
-        if (wanted < 0 || listener->fds[i] == wanted) {
-            fd = listener->fds[i];
-            listener->count--;
-            memmove(listener->fds + i, listener->fds + i + 1,
-                    (listener->count - i) * sizeof(int));
+    for (unsigned i = 0; i < listener->count; i++) {
+        if (found) {
+            transport_socket_move(&listener->sockets[i - 1], &listener->sockets[i]);
+        } else if (wanted < 0 || listener->sockets[i].fd == wanted) {
+            transport_socket_move(ret_socket, &listener->sockets[i]);
+            found = true;
         }
     }
+    listener->count -= found;
     (void)pthread_mutex_unlock(&listener->lock);
-    return fd;
-}
-
-static int take(struct handed_listener *listener)
-{
-    return take_one(listener, -1);
+    return found;
 }
 
 static int listener_accept(struct transport_listener *base, int cancel_fd,
@@ -91,9 +86,9 @@ static int listener_accept(struct transport_listener *base, int cancel_fd,
         if (rv > 0) {
             eventfd_t value = 0;
             (void)eventfd_read(listener->event_fd, &value); /* a semaphore: one less */
-            int fd = take(listener);
-            if (fd >= 0) {
-                return transport_socket_adopt(fd, cancel_fd, ret_link);
+            struct transport_socket socket;
+            if (take(listener, -1, &socket)) {
+                return transport_socket_adopt(&socket, cancel_fd, ret_link);
             }
         }
         if (rv == 0 && left_ms == 0) {
@@ -102,9 +97,9 @@ static int listener_accept(struct transport_listener *base, int cancel_fd,
     }
 }
 
-/* The first one that has said something; -1: none. Those that have ended are dropped. */
-static int take_speaking(struct handed_listener *listener, const struct pollfd *fds,
-                         unsigned count)
+/* The first one that has said something, if any. Those that have ended are dropped. */
+static bool take_speaking(struct handed_listener *listener, const struct pollfd *fds,
+                          unsigned count, struct transport_socket *ret_socket)
 {
     for (unsigned i = 0; i < count; i++) {
         char byte;
@@ -115,15 +110,14 @@ static int take_speaking(struct handed_listener *listener, const struct pollfd *
         if (size < 0 && (errno == EAGAIN || errno == EINTR)) {
             continue;
         }
-        int fd = take_one(listener, fds[i].fd);
-        if (fd >= 0 && size > 0) {
-            return fd;
-        }
-        if (fd >= 0) {
-            (void)close(fd); /* nobody is left to tell */
+        if (take(listener, fds[i].fd, ret_socket)) {
+            if (size > 0) {
+                return true;
+            }
+            transport_socket_close(ret_socket);
         }
     }
-    return -1;
+    return false;
 }
 
 int transport_handed_accept(struct transport_listener *base, int other_fd, int cancel_fd,
@@ -138,7 +132,7 @@ int transport_handed_accept(struct transport_listener *base, int other_fd, int c
         (void)pthread_mutex_lock(&listener->lock);
         unsigned count = listener->count;
         for (unsigned i = 0; i < count; i++) {
-            fds[3 + i] = (struct pollfd){.fd = listener->fds[i], .events = POLLIN};
+            fds[3 + i] = (struct pollfd){.fd = listener->sockets[i].fd, .events = POLLIN};
         }
         (void)pthread_mutex_unlock(&listener->lock);
         uint64_t now_ms = clock_now_ms();
@@ -159,9 +153,9 @@ int transport_handed_accept(struct transport_listener *base, int other_fd, int c
             eventfd_t value = 0;
             (void)eventfd_read(listener->event_fd, &value); /* there are others now: look again */
         }
-        int fd = rv > 0 ? take_speaking(listener, fds + 3, count) : -1;
-        if (fd >= 0) {
-            return transport_socket_adopt(fd, cancel_fd, ret_link);
+        struct transport_socket socket;
+        if (rv > 0 && take_speaking(listener, fds + 3, count, &socket)) {
+            return transport_socket_adopt(&socket, cancel_fd, ret_link);
         }
         if (rv == 0 && left_ms == 0) {
             return DROVER_ETIMEDOUT2;
@@ -176,13 +170,13 @@ static void listener_uri(struct transport_listener *base,
     memcpy(ret_uri, listener->uri, TRANSPORT_URI_SIZE);
 }
 
-static int listener_give(struct transport_listener *base, int fd)
+static int listener_give(struct transport_listener *base, struct transport_socket *socket)
 {
     struct handed_listener *listener = (struct handed_listener *)base;
     (void)pthread_mutex_lock(&listener->lock);
     bool fits = listener->count < WAITING_MAX;
     if (fits) {
-        listener->fds[listener->count++] = fd;
+        transport_socket_move(&listener->sockets[listener->count++], socket);
     }
     (void)pthread_mutex_unlock(&listener->lock);
     if (!fits) {
@@ -195,8 +189,8 @@ static int listener_give(struct transport_listener *base, int fd)
 static void listener_close(struct transport_listener *base)
 {
     struct handed_listener *listener = (struct handed_listener *)base;
-    for (int fd = take(listener); fd >= 0; fd = take(listener)) {
-        (void)close(fd); /* nobody is left to tell */
+    for (unsigned i = 0; i < listener->count; i++) {
+        transport_socket_close(&listener->sockets[i]);
     }
     (void)pthread_mutex_destroy(&listener->lock);
     (void)close(listener->event_fd); /* an eventfd */
@@ -232,15 +226,15 @@ static int handed_listen(const char *address, struct transport_listener **ret_li
     return 0;
 }
 
-static int handed_adopt(int fd, const char *address, int cancel_fd, uint32_t wait_ms,
+static int handed_adopt(struct transport_socket *socket, const char *address, int cancel_fd, uint32_t wait_ms,
                         uint32_t idle_ms, struct transport_link **ret_link,
                         struct error *err)
 {
     (void)address;
     (void)wait_ms;
     (void)idle_ms;
-    int rv = transport_socket_adopt(fd, cancel_fd, ret_link);
-    return rv != 0 ? error_set(err, rv, "out of memory") : 0;
+    int rv = transport_socket_adopt(socket, cancel_fd, ret_link);
+    return rv != 0 ? error_set(err, rv, "cannot use the connection: %s", err_text(rv)) : 0;
 }
 
 const struct transport_ops *transport_handed(void)

@@ -134,10 +134,10 @@ static void handed_uri(struct transport_listener *base, char ret_uri[TRANSPORT_U
     self->handed->ops->uri(self->handed, ret_uri);
 }
 
-static int handed_give(struct transport_listener *base, int fd)
+static int handed_give(struct transport_listener *base, struct transport_socket *socket)
 {
     struct rdma_listener *self = (struct rdma_listener *)base;
-    return self->handed->ops->give(self->handed, fd);
+    return self->handed->ops->give(self->handed, socket);
 }
 
 static void listener_uri(struct transport_listener *base,

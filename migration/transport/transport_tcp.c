@@ -21,6 +21,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/tls/tls_socket.h"
 #include "migration/transport/transport.h"
 
 #define BACKLOG   32 /* a source connects all of its streams before the first is accepted */
@@ -37,6 +38,8 @@ struct tcp_link {
     int fd;
     int cancel_fd;
     bool fitted; /* see buffer_fit() */
+    struct tls_socket *tls; /* NULL: the socket carries plain bytes */
+    bool tls_send_failed;
 };
 
 struct tcp_listener {
@@ -190,6 +193,42 @@ static int link_recv(struct transport_link *base, const struct iovec *iov, unsig
     }
 }
 
+/* After a failure, an encrypted batch may be left over. It must never be sent: it may be a GO that counts as unsent. */
+static int tls_send(struct transport_link *base, struct iovec *iov, unsigned count, uint32_t idle_ms,
+                    size_t *ret_accepted)
+{
+    struct tcp_link *link = (struct tcp_link *)base;
+    size_t accepted = 0;
+    int rv = link->tls_send_failed ? DROVER_ECLOSED : 0;
+    advance(&iov, &count, 0);
+    while (count > 0 && rv == 0) {
+        size_t taken = 0;
+        rv = tls_socket_encrypt(link->tls, iov, count, &taken);
+        while (rv == 0 && (rv = tls_socket_flush(link->tls)) == -EAGAIN) {
+            buffer_fit(link);
+            rv = wait_for(link->fd, POLLOUT, link->cancel_fd, idle_ms);
+        }
+        accepted += tls_socket_batch_begun(link->tls) ? taken : 0;
+        advance(&iov, &count, taken);
+    }
+    link->tls_send_failed = rv != 0;
+    if (ret_accepted != NULL) {
+        *ret_accepted = accepted;
+    }
+    return closed_or(-rv);
+}
+
+static int tls_recv(struct transport_link *base, const struct iovec *iov, unsigned count, uint32_t wait_ms,
+                    size_t *ret_size)
+{
+    struct tcp_link *link = (struct tcp_link *)base;
+    int rv = 0;
+    while (rv == 0 && (rv = tls_socket_receive(link->tls, iov, count, ret_size)) == -EAGAIN) {
+        rv = wait_for(link->fd, POLLIN, link->cancel_fd, wait_ms);
+    }
+    return closed_or(-rv);
+}
+
 static void link_set_cancel(struct transport_link *base, int cancel_fd)
 {
     ((struct tcp_link *)base)->cancel_fd = cancel_fd;
@@ -199,12 +238,20 @@ static void link_close(struct transport_link *base)
 {
     struct tcp_link *link = (struct tcp_link *)base;
     (void)close(link->fd); /* nobody is left to tell */
+    tls_socket_free(link->tls);
     free(link);
 }
 
 static const struct transport_link_ops link_ops = {
     .send = link_send,
     .recv = link_recv,
+    .set_cancel = link_set_cancel,
+    .close = link_close,
+};
+
+static const struct transport_link_ops tls_ops = {
+    .send = tls_send,
+    .recv = tls_recv,
     .set_cancel = link_set_cancel,
     .close = link_close,
 };
@@ -301,22 +348,35 @@ static int connect_failed(const char *address, int rv, struct error *err)
                      address, err_text(rv));
 }
 
-int transport_socket_adopt(int fd, int cancel_fd, struct transport_link **ret_link)
+int transport_socket_adopt(struct transport_socket *socket, int cancel_fd, struct transport_link **ret_link)
 {
     struct tcp_link *link = calloc(1, sizeof(*link));
     if (link == NULL) {
-        (void)close(fd); /* nobody is left to tell */
+        transport_socket_close(socket);
         return -ENOMEM;
     }
-    *link = (struct tcp_link){.link.ops = &link_ops, .fd = fd, .cancel_fd = cancel_fd};
+    *link = (struct tcp_link){.link.ops = &link_ops, .fd = take_fd(&socket->fd), .cancel_fd = cancel_fd};
+    if (socket->traffic.secret_size != 0) {
+        link->link = (struct transport_link){.ops = &tls_ops, .is_authenticated = socket->traffic.key_updates};
+        int rv = tls_socket_create(link->fd, &socket->traffic, &link->tls);
+        if (rv != 0) {
+            link_close(&link->link);
+            return rv;
+        }
+    }
     *ret_link = &link->link;
     return 0;
 }
 
-static int tcp_adopt(int fd, const char *address, int cancel_fd, uint32_t wait_ms,
+static int tcp_adopt(struct transport_socket *socket, const char *address, int cancel_fd, uint32_t wait_ms,
                      uint32_t idle_ms, struct transport_link **ret_link,
                      struct error *err)
 {
+    if (socket->traffic.secret_size != 0) {
+        transport_socket_close(socket);
+        return error_set(err, DROVER_EBADINPUT, "'tcp:%s' is not encrypted: use 'handed:' with secrets", address);
+    }
+    int fd = take_fd(&socket->fd);
     int rv = connect_end(fd, cancel_fd, wait_ms);
     rv = rv != 0 ? rv : link_create(fd, cancel_fd, idle_ms, ret_link);
     if (rv != 0) {

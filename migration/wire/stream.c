@@ -160,6 +160,7 @@ static int send_coded(struct stream_out *out, struct extent *extent, const uint8
         return -EHWPOISON;
     }
     extent->coded_bytes = (uint32_t)size;
+    extent->pages_checked = true; /* by the coder, on any link: a delta is right only on top of the right page */
     rv = wire_extent_encode(&out->frames, extent);
     if (rv != 0) {
         return rv;

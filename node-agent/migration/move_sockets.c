@@ -2,7 +2,7 @@
 /*
  * See move_sockets.h.
  *
- * One side can use kTLS while the other uses a relay. droverd probes for kTLS at startup, and uses relays until the
+ * The two sides need not encrypt in the same way. droverd probes for kTLS at startup, and uses relays until the
  * probe ends. There is no TLS close_notify, because the protocol detects truncation.
  */
 #include "node-agent/migration/move_sockets.h"
@@ -116,10 +116,15 @@ bool move_sockets_by_kernel(const struct move_sockets *sockets)
     return move_sockets_probed(sockets, &by_kernel) && by_kernel;
 }
 
-bool move_sockets_prepare(const struct move_sockets *sockets,
-                          const struct tls_stream *stream)
+Drover__MoveEncryption move_sockets_prepare(const struct move_sockets *sockets, const struct tls_stream *stream,
+                                            const struct move_wish *wish)
 {
-    return move_sockets_by_kernel(sockets) && ktls_attach(tls_stream_fd(stream)) == 0;
+    if (wish->takes_secrets && tls_stream_uses_aes_gcm(stream)) {
+        return DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_VMM;
+    }
+    return move_sockets_by_kernel(sockets) && ktls_attach(tls_stream_fd(stream)) == 0
+               ? DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_KERNEL
+               : DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_RELAY;
 }
 
 /* ---- relays ---- */
@@ -205,8 +210,22 @@ static void tune(int fd, uint32_t ack_ms, bool replica_move)
 
 /* ---- sockets ---- */
 
+static int traffic_export(const struct tls_taken *taken, struct tls_traffic *ret_traffic)
+{
+    const struct tls_secrets *secrets = &taken->secrets;
+    if (!tls_secrets_whole(secrets)) {
+        return -ENOKEY;
+    }
+    *ret_traffic = (struct tls_traffic){.send.records = taken->records_out,
+                                        .receive.records = taken->records_in,
+                                        .secret_size = (uint32_t)secrets->client_size};
+    memcpy(ret_traffic->send.bytes, taken->server ? secrets->server : secrets->client, secrets->client_size);
+    memcpy(ret_traffic->receive.bytes, taken->server ? secrets->client : secrets->server, secrets->client_size);
+    return 0;
+}
+
 int move_sockets_make(struct move_sockets *sockets, struct tls_stream *stream,
-                      const struct move_wish *wish, bool by_kernel,
+                      const struct move_wish *wish, Drover__MoveEncryption encryption,
                       struct move_socket *ret_socket)
 {
     CLEANUP(tls_taken_done) struct tls_taken taken = {.fd = -1};
@@ -216,9 +235,14 @@ int move_sockets_make(struct move_sockets *sockets, struct tls_stream *stream,
         return rv;
     }
     struct move_socket socket = {
-        .fd = -1, .by_kernel = true, .cipher = SSL_get_cipher_name(taken.ssl)};
+        .fd = -1, .encryption = encryption, .cipher = SSL_get_cipher_name(taken.ssl)};
     tune(taken.fd, sockets->config.ack_ms, wish->replica_move != 0);
-    rv = by_kernel ? ktls_install(&taken) : -ENOTSUP;
+    bool by_kernel = encryption == DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_KERNEL;
+    if (encryption == DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_VMM) {
+        rv = traffic_export(&taken, &socket.traffic);
+    } else {
+        rv = by_kernel ? ktls_install(&taken) : -ENOTSUP;
+    }
     if (rv == 0) {
         socket.fd = taken.fd;
         taken.fd = -1;
@@ -226,12 +250,13 @@ int move_sockets_make(struct move_sockets *sockets, struct tls_stream *stream,
         if (by_kernel) {
             note(sockets, wish, "kTLS is not available for this connection: using a relay");
         }
-        socket.by_kernel = false;
+        socket.encryption = DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_RELAY;
         rv = relay_add(sockets, &taken, wish, &socket.fd);
     }
     if (rv == 0) {
         *ret_socket = socket;
     }
+    tls_traffic_wipe(&socket.traffic);
     return rv;
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Makes sockets for VMMs of connections that stand: the kernel goes on with their TLS
- * where it can, else a thread here does (move_relay.h). Which it will be is found out in
+ * Makes sockets for VMMs of connections that stand. The receiver gets the traffic secrets, and encrypts by itself.
+ * If it cannot, the kernel goes on with the TLS, or else a thread here (move_relay.h); which of them is found out in
  * the background. For moves.c; loop thread only.
  */
 #ifndef DROVER_NODE_AGENT_MIGRATION_MOVE_SOCKETS_H
@@ -36,7 +36,7 @@ struct move_wish {
 /* One that stands. */
 struct move_socket {
     int fd;            /* the receiver's */
-    bool by_kernel;    /* else by a relay */
+    Drover__MoveEncryption encryption;
     const char *cipher;
     struct tls_traffic traffic; /* if it has secrets, the receiver must encrypt; wiped after the callback */
 };
@@ -56,14 +56,14 @@ int move_sockets_create(const struct move_sockets_config *config,
 bool move_sockets_probed(const struct move_sockets *sockets, bool *ret_by_kernel);
 /* What the next one would be. */
 bool move_sockets_by_kernel(const struct move_sockets *sockets);
-/* Whether the kernel will have this connection; it is made ready for that. So what is told of it
+/* Who will encrypt this connection; it is made ready for that. So what is told of it
  * is true, though a module may have gone since the kernel was tried. */
-bool move_sockets_prepare(const struct move_sockets *sockets,
-                          const struct tls_stream *stream);
-/* Takes the stream in any case; its owner must not mind any more. `by_kernel` only if the
- * kernel can; if it refuses all the same, a relay has it. */
+Drover__MoveEncryption move_sockets_prepare(const struct move_sockets *sockets, const struct tls_stream *stream,
+                                            const struct move_wish *wish);
+/* Takes the stream in any case; its owner must not mind any more. `encryption`: as prepared; if the kernel refuses all
+ * the same, a relay has it. */
 int move_sockets_make(struct move_sockets *sockets, struct tls_stream *stream,
-                      const struct move_wish *wish, bool by_kernel,
+                      const struct move_wish *wish, Drover__MoveEncryption encryption,
                       struct move_socket *ret_socket);
 /* Cuts all relays. */
 void move_sockets_close(struct move_sockets *sockets, void (*closed)(void *owner),

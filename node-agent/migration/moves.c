@@ -39,7 +39,8 @@ struct move_dial {
     struct move_wish wish;
     bool dialled;
     bool answered;  /* accepted: said yes */
-    bool by_kernel; /* shall be encrypted so, if the kernel does not refuse after all */
+    Drover__MoveEncryption encryption; /* of this end, if the kernel does not refuse after all */
+    bool peer_updates_keys;
     const struct move_dial_ops *ops; /* NULL: cancelled, or accepted */
     void *owner;
 };
@@ -142,8 +143,9 @@ static void fail_stream(struct move_dial *dial, int error, const char *text)
 static int hand_over(struct move_dial *dial, struct move_socket *ret_socket)
 {
     tls_stream_set_ops(dial->stream, &no_ops, NULL);
-    return move_sockets_make(dial->moves->sockets, dial->stream, &dial->wish,
-                             dial->by_kernel, ret_socket);
+    int rv = move_sockets_make(dial->moves->sockets, dial->stream, &dial->wish, dial->encryption, ret_socket);
+    ret_socket->traffic.key_updates = dial->peer_updates_keys;
+    return rv;
 }
 
 /* ---- both sides' words ---- */
@@ -166,9 +168,9 @@ static int say_open(struct move_dial *dial)
     open.network_ip = dial->wish.network_ip;
     open.replica_move = dial->wish.replica_move;
     open.repair_disk_id = dial->wish.repair_disk_id;
-    dial->by_kernel = move_sockets_prepare(dial->moves->sockets, dial->stream);
-    open.encryption = dial->by_kernel ? DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_KERNEL
-                                      : DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_RELAY;
+    dial->encryption = move_sockets_prepare(dial->moves->sockets, dial->stream, &dial->wish);
+    open.encryption = dial->encryption;
+    open.key_updates = dial->encryption == DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_VMM;
     message.what_case = DROVER__PEER_MESSAGE__WHAT_MOVE_OPEN;
     message.move_open = &open;
     return say(dial->stream, &message);
@@ -179,6 +181,7 @@ static int say_answer(struct move_dial *dial, int error, const char *text)
     Drover__MoveAnswer answer = DROVER__MOVE_ANSWER__INIT;
     Drover__PeerMessage message = DROVER__PEER_MESSAGE__INIT;
     answer.error = error;
+    answer.key_updates = dial->encryption == DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_VMM;
     answer.message = (char *)(uintptr_t)text; /* only packed from */
     message.what_case = DROVER__PEER_MESSAGE__WHAT_MOVE_ANSWER;
     message.move_answer = &answer;
@@ -205,6 +208,7 @@ static void take_answer(struct move_dial *dial, const Drover__PeerMessage *messa
         fail_stream(dial, DROVER_EMALFORMED, "the reply from the target's agent is too long");
         return;
     }
+    dial->peer_updates_keys = answer->key_updates;
     struct move_socket socket = {.fd = -1};
     int rv = hand_over(dial, &socket);
     if (rv != 0) {
@@ -222,6 +226,7 @@ static void take_answer(struct move_dial *dial, const Drover__PeerMessage *messa
     } else {
         ops->opened(owner, &socket);
     }
+    tls_traffic_wipe(&socket.traffic);
 }
 
 /* ---- target ---- */
@@ -246,9 +251,10 @@ static void take_open(struct move_dial *dial, const Drover__PeerMessage *message
         dial->wish.repair_disk_id = open->repair_disk_id;
         (void)snprintf(dial->wish.usb, sizeof(dial->wish.usb), "%s", open->usb); /* a longer one is no port */
         (void)snprintf(dial->wish.network_ip, sizeof(dial->wish.network_ip), "%s", open->network_ip);
-        dial->by_kernel = move_sockets_prepare(dial->moves->sockets, dial->stream);
+        dial->peer_updates_keys = open->key_updates;
         rv = moves->config.ops->judge(moves->config.owner, dial->host_id, &dial->wish,
                                       &err);
+        dial->encryption = move_sockets_prepare(moves->sockets, dial->stream, &dial->wish);
     }
     dial->answered = rv == 0;
     if (say_answer(dial, rv, err.text) != 0) {
@@ -280,6 +286,7 @@ static void on_flushed(void *owner, struct tls_stream *stream)
     struct move_wish wish = dial->wish;
     dial_free(dial);
     moves->config.ops->arrived(moves->config.owner, host_id, &wish, &socket);
+    tls_traffic_wipe(&socket.traffic);
 }
 
 /* ---- both sides ---- */

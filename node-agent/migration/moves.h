@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The encrypted connections over which guests move: made between two agents, each with the
- * certificates of the cluster, and then handed to the two VMMs as plain sockets. What
- * encrypts them from then on is the kernel where it can, else a thread here
- * (move_relay.h). Loop thread only; callbacks come from the loop, never inside a call.
+ * certificates of the cluster, and then handed to the two VMMs (move_sockets.h).
+ * Loop thread only; callbacks come from the loop, never inside a call.
  */
 #ifndef DROVER_NODE_AGENT_MIGRATION_MOVES_H
 #define DROVER_NODE_AGENT_MIGRATION_MOVES_H
@@ -22,8 +21,8 @@ struct moves;
 #define MOVES_ACCEPTING_MAX 32 /* connections that are not handed over yet */
 
 struct moves_ops {
-    /* Target: 0, or a refusal whose text the source gets. */
-    int (*judge)(void *owner, uint64_t host_id, const struct move_wish *wish,
+    /* Target: 0, or a refusal whose text the source gets. It may set wish->takes_secrets. */
+    int (*judge)(void *owner, uint64_t host_id, struct move_wish *wish,
                  struct error *err);
     /* Target: the source has its answer. Takes socket->fd. */
     void (*arrived)(void *owner, uint64_t host_id, const struct move_wish *wish,

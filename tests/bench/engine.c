@@ -258,7 +258,7 @@ static int target_run(int out_fd, uint64_t used_bytes, const struct tls_links *l
     uint64_t before_us = processor_us();
     CHECK(migration_target_start(target) == 0);
     for (unsigned i = 0; i < links->count; i++) {
-        CHECK(migration_target_give(target, relay_start(links->ends[i])) == 0);
+        CHECK(migration_target_give(target, &(struct transport_socket){.fd = relay_start(links->ends[i])}) == 0);
     }
     CHECK(write(out_fd, uri, sizeof(uri)) == sizeof(uri));
     do {
@@ -332,7 +332,7 @@ static int source_run(int in_fd, struct bench_guest *guest, unsigned streams, bo
                                              .compress = COMPRESS_NEVER,
                                              .times = migration_times_from(0)};
     for (; config.link_count < links->count; config.link_count++) {
-        config.link_fds[config.link_count] = relay_start(links->ends[config.link_count]);
+        config.links[config.link_count].fd = relay_start(links->ends[config.link_count]);
     }
     CHECK(migration_source_create(&config, &source, &err) == 0);
     CHECK(!spins || pthread_create(&spinner, NULL, spin, &spun_us) == 0);

@@ -110,6 +110,11 @@ int tls_stream_write(struct tls_stream *stream, const void *data, size_t size)
     return 0;
 }
 
+bool tls_stream_uses_aes_gcm(const struct tls_stream *stream)
+{
+    return true;
+}
+
 bool tls_stream_is_move(const struct tls_stream *stream)
 {
     return (stream->flags & FLAG_NO_MOVE) == 0;
@@ -190,7 +195,7 @@ void move_relay_free(struct move_relay *relay, struct move_relay_end *ret_end)
 
 /* ---- the owner of it all ---- */
 
-static int on_judge(void *owner, uint64_t host_id, const struct move_wish *wish,
+static int on_judge(void *owner, uint64_t host_id, struct move_wish *wish,
                     struct error *err)
 {
     CHECK(host_id == HOST_ID);

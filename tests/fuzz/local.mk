@@ -7,6 +7,10 @@ tests_fuzz_fuzz_migration_stream_SOURCES = tests/fuzz/fuzz_migration_stream.c
 tests_fuzz_fuzz_migration_stream_LDADD = migration/libmigration.a proto/libproto.a \
 	base/libbase.a $(ZLIB_LIBS) $(LZ4_LIBS)
 
+check_PROGRAMS += tests/fuzz/fuzz_tls_socket
+tests_fuzz_fuzz_tls_socket_SOURCES = tests/fuzz/fuzz_tls_socket.c
+tests_fuzz_fuzz_tls_socket_LDADD = base/libbase.a
+
 if HAVE_RDMA
 check_PROGRAMS += tests/fuzz/fuzz_migration_rdma
 tests_fuzz_fuzz_migration_rdma_SOURCES = tests/fuzz/fuzz_migration_rdma.c

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/tls/tls_socket.h"
 #include "proto/unix_files.h"
 #include "proto/vmm_end.h"
 #include "vmm/control/control_cbw.h"
@@ -281,6 +282,7 @@ void control_status_fill(struct vm *vm, struct migrate *migrate,
     status->weighs_vcpus = true;
     status->writes_whole_blocks = true;
     status->fails_lost_sectors = true;
+    status->takes_link_secrets = tls_socket_available();
     status->machine = config->machine;
     status->reason = ret_status->reason;
     status->guest_powered_off = vm_guest_powered_off(vm);
@@ -531,7 +533,7 @@ static int order_simple(struct vm *vm, struct migrate *migrate,
     case DROVER__CONTROL_REQUEST__ORDER_MIGRATE:
         return order_migrate(vm, migrate, request->migrate, files, err);
     case DROVER__CONTROL_REQUEST__ORDER_MIGRATE_LINKS:
-        return migrate_links(migrate, files, err);
+        return migrate_links(migrate, request->migrate_links, files, err);
     case DROVER__CONTROL_REQUEST__ORDER_MIGRATE_LIMIT:
         return migrate_limit(migrate, request->migrate_limit->bandwidth_bytes_per_second,
                              err);

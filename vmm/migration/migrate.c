@@ -24,6 +24,7 @@
 #include "vmm/migration/migrate_guest.h"
 #include "vmm/migration/migrate_log.h"
 #include "vmm/migration/migrate_rdma.h"
+#include "vmm/migration/migrate_sockets.h"
 #include "vmm/migration/snapshot_pager.h"
 #include "vmm/migration/snapshot_restore.h"
 #include "vmm/storage/disk_challenge.h"
@@ -280,24 +281,27 @@ int migrate_await(struct migrate *migrate, struct error *err)
     return 0;
 }
 
-int migrate_links(struct migrate *migrate, struct unix_files *files, struct error *err)
+int migrate_links(struct migrate *migrate, const Drover__ControlMigrateLinks *order, struct unix_files *files,
+                  struct error *err)
 {
-    if (files->count > 0 && migrate_departure_any(migrate->departure)) {
-        return migrate_departure_resume(migrate->departure, files, err);
+    CLEANUP(migrate_sockets_done) struct migrate_sockets sockets = {0};
+    int rv = migrate_sockets_take(&sockets, files, order->secrets, order->n_secrets, err);
+    if (rv != 0) {
+        return rv;
     }
-    if (files->count == 0) {
+    if (sockets.count > 0 && migrate_departure_any(migrate->departure)) {
+        return migrate_departure_resume(migrate->departure, &sockets.at[0], err);
+    }
+    if (sockets.count == 0) {
         return error_set(err, DROVER_EBADINPUT, "no connection was passed with the command");
     }
-    for (unsigned i = 0; i < files->count; i++) {
-        int rv = migrate->target == NULL
-                     ? DROVER_EWRONGSTATE
-                     : migration_target_give(migrate->target, files->fds[i]);
+    for (unsigned i = 0; i < sockets.count; i++) {
+        rv = migrate->target == NULL ? DROVER_EWRONGSTATE : migration_target_give(migrate->target, &sockets.at[i]);
         if (rv != 0) {
             return error_set(err, rv,
                              "this VM does not accept migration connections: start it with --incoming handed, "
                              "and pass only a few at a time");
         }
-        (void)unix_files_take(files, i); /* the target's now */
     }
     return 0;
 }

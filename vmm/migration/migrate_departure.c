@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
@@ -17,6 +18,7 @@
 #include "vmm/migration/migrate_guest.h"
 #include "vmm/migration/migrate_log.h"
 #include "vmm/migration/migrate_rdma.h"
+#include "vmm/migration/migrate_sockets.h"
 #include "vmm/vm.h"
 
 _Static_assert((int)COMPRESS_AUTO == (int)DROVER__MIGRATE_COMPRESS__MIGRATE_COMPRESS_AUTO &&
@@ -203,12 +205,13 @@ static int source_create(struct migrate_departure *departure,
         .owner = departure,
     };
     rdma_config(departure->config.rdma, order, &config);
-    for (unsigned i = 0; i < files->count; i++) {
-        config.link_fds[i] = files->fds[i];
-    }
-    int rv = migration_source_create(&config, &departure->source, err);
+    CLEANUP(migrate_sockets_done) struct migrate_sockets sockets = {0};
+    int rv = migrate_sockets_take(&sockets, files, order->secrets, order->n_secrets, err);
+    memcpy(config.links, sockets.at, sizeof(sockets.at));
+    rv = rv != 0 ? rv : migration_source_create(&config, &departure->source, err);
+    explicit_bzero(config.links, sizeof(config.links));
     if (rv == 0) {
-        files->count = 0; /* the source's now */
+        explicit_bzero(&sockets, sizeof(sockets)); /* the source's now */
     }
     return rv;
 }
@@ -243,10 +246,10 @@ int migrate_departure_begin(struct migrate_departure *departure,
 }
 
 int migrate_departure_resume(struct migrate_departure *departure,
-                             struct unix_files *files, struct error *err)
+                             struct transport_socket *socket, struct error *err)
 {
-    CHECK(departure->source != NULL && files->count > 0);
-    int rv = migration_source_resume(departure->source, unix_files_take(files, 0));
+    CHECK(departure->source != NULL);
+    int rv = migration_source_resume(departure->source, socket);
     return rv == 0 ? 0
                    : error_set(err, rv,
                                "no outgoing post-copy is interrupted: there is nothing to resume");

@@ -38,9 +38,9 @@ void migrate_departure_free(struct migrate_departure *departure);
 int migrate_departure_begin(struct migrate_departure *departure,
                             const Drover__ControlMigrate *order, struct unix_files *files,
                             struct error *err);
-/* A connection for a post-copy whose own is lost; taken from `files` if it can be used. */
+/* A connection for a post-copy whose own is lost; taken. */
 int migrate_departure_resume(struct migrate_departure *departure,
-                             struct unix_files *files, struct error *err);
+                             struct transport_socket *socket, struct error *err);
 /* Another bandwidth for the move under way. 0: no limit. */
 int migrate_departure_limit(struct migrate_departure *departure,
                             uint64_t bytes_per_second, struct error *err);

@@ -23,6 +23,7 @@
 #include "node-agent/decide/host/migration_route.h"
 #include "node-agent/migration/moves.h"
 #include "node-agent/peers/address_book.h"
+#include "proto/link_secrets.h"
 #include "proto/move_link.h"
 #include "proto/unix_files.h"
 
@@ -72,6 +73,7 @@ struct slot {
     struct waiting *order;
     struct move_dial *dial; /* NULL: not yet, or over */
     int fd;                 /* -1: not yet */
+    struct tls_traffic traffic;
 };
 
 /* The same while it waits. */
@@ -85,6 +87,7 @@ struct waiting {
     char told[LIMIT_ADDRESS_SIZE]; /* by the target; tried if it does not answer at `address` */
     Drover__ControlRequest *request;
     bool resumes;
+    bool takes_secrets; /* the VMM */
     struct migration_route routes[MIGRATION_ROUTES_MAX];
     unsigned route_count, route_index;
     unsigned streams_wanted; /* as order.stream_count */
@@ -99,6 +102,13 @@ static const Drover__Migration *migration_of(const struct agent_move *move,
     const Drover__VmRecord *record = cluster_state_vm(move->context->state, vm_id);
     *ret_record = record;
     return record == NULL ? NULL : record->migration;
+}
+
+static const char *encrypted_by(const struct move_socket *socket)
+{
+    return socket->encryption == DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_VMM      ? "vmm"
+           : socket->encryption == DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_KERNEL ? "kernel"
+                                                                                   : "relay";
 }
 
 /* ---- source ---- */
@@ -119,6 +129,7 @@ static void slots_close(struct waiting *order)
             moves_dial_cancel(order->slots[i].dial);
         }
         cleanup_fd(&order->slots[i].fd);
+        tls_traffic_wipe(&order->slots[i].traffic);
     }
     order->stream_count = 0;
 }
@@ -181,8 +192,9 @@ static unsigned streams_of(const struct waiting *order)
         return MOVE_LINK_STREAMS; /* more threads would kill an older VMM (proto/old_vmm.h) */
     }
     bool by_kernel = false;
+    bool relayed = !status->takes_link_secrets && (!moves_probed(order->move->moves, &by_kernel) || !by_kernel);
     const struct migration_route_hosts hosts = {.cpus = self->cpus < target->cpus ? self->cpus : target->cpus,
-                                                .relayed = !moves_probed(order->move->moves, &by_kernel) || !by_kernel,
+                                                .relayed = relayed,
                                                 .limit_bytes = context->config->move_bandwidth};
     return migration_route_streams(route_of(order), &hosts);
 }
@@ -208,20 +220,45 @@ static void order_fail(struct waiting *order, const char *text)
     agent_turn_wake(move->context->turn);
 }
 
+/* Passes the connections of `slots` to a VMM, with a MIGRATE or MIGRATE_LINKS request. */
+static void slots_give(const struct agent_move *move, uint64_t vm_id, uint64_t epoch,
+                       const Drover__ControlRequest *given, struct slot *slots, unsigned count)
+{
+    struct unix_files files = {.count = count};
+    Drover__LinkSecrets secrets[STREAMS_MAX];
+    Drover__LinkSecrets *list[STREAMS_MAX];
+    size_t secret_count = 0; /* older VMMs get none */
+    for (unsigned i = 0; i < count; i++) {
+        files.fds[i] = take_fd(&slots[i].fd);
+        link_secrets_encode(&slots[i].traffic, &secrets[i]);
+        list[i] = &secrets[i];
+        secret_count = slots[i].traffic.secret_size != 0 ? count : secret_count;
+    }
+    Drover__ControlRequest request = *given;
+    Drover__ControlMigrateLinks links = DROVER__CONTROL_MIGRATE_LINKS__INIT;
+    Drover__ControlMigrate migrate;
+    if (given->order_case == DROVER__CONTROL_REQUEST__ORDER_MIGRATE) {
+        migrate = *given->migrate;
+        migrate.secrets = list;
+        migrate.n_secrets = secret_count;
+        request.migrate = &migrate;
+    } else {
+        links.secrets = list;
+        links.n_secrets = secret_count;
+        request.migrate_links = &links;
+    }
+    agent_host_order(move->host, vm_id, epoch, &request, &files);
+}
+
 static void order_give(struct waiting *order)
 {
-    struct unix_files files = {0};
-    for (unsigned i = 0; i < order->stream_count; i++) {
-        files.fds[files.count++] = take_fd(&order->slots[i].fd);
-    }
     unlink_order(order);
     if (!order->resumes) {
         agent_host_move_routed(order->move->host, order->vm_id, order->next_epoch, route_of(order));
         order->request->migrate->bandwidth_bytes_per_second = agent_host_move_share(order->move->host, order->vm_id, order->epoch);
         agent_turn_wake(order->move->context->turn); /* the shares of the others may have changed */
     }
-    agent_host_order(order->move->host, order->vm_id, order->epoch, order->request,
-                     &files);
+    slots_give(order->move, order->vm_id, order->epoch, order->request, order->slots, order->stream_count);
     waiting_free(order);
 }
 
@@ -254,10 +291,11 @@ static void on_opened(void *owner, const struct move_socket *socket)
     struct error err = {0};
     slot->dial = NULL;
     slot->fd = socket->fd;
+    slot->traffic = socket->traffic;
     log_info(order->move->context->log,
              "outgoing migration connection established vm=%" PRIu64 " to=%s stream=%u cipher=%s encrypted_by=%s",
              order->vm_id, order->address, index, socket->cipher,
-             socket->by_kernel ? "kernel" : "relay");
+             encrypted_by(socket));
     if (index + 1 == order->stream_count) {
         order_give(order);
     } else if (slot_dial(order, index + 1, &err) != 0) {
@@ -302,6 +340,7 @@ static const struct move_dial_ops dial_ops = {.opened = on_opened, .failed = on_
 static int slot_dial(struct waiting *order, unsigned index, struct error *err)
 {
     struct move_wish wish = {.vm_id = order->vm_id, .epoch = order->next_epoch, .stream = index};
+    wish.takes_secrets = order->takes_secrets;
     if (!on_cluster_network(order)) {
         memcpy(wish.network_ip, route_of(order)->to.ip, sizeof(wish.network_ip));
     }
@@ -390,6 +429,8 @@ static void begin(struct agent_move *move, const struct order *order)
                                 .resumes = order->resumes,
                                 .streams_wanted = order->stream_count};
     (void)snprintf(waiting->told, sizeof(waiting->told), "%s", order->address);
+    const Drover__VmStatus *status = agent_host_vmm(move->host, order->vm_id, order->epoch);
+    waiting->takes_secrets = status != NULL && status->takes_link_secrets;
     routes_rank(waiting);
     move->waiting = waiting;
     if (route_dial(waiting, &err) != 0) {
@@ -486,7 +527,7 @@ static bool is_postcopy(const Drover__VmStatus *status)
            status->migration->state == DROVER__VM_MIGRATION_STATE__VM_MIGRATION_POSTCOPY;
 }
 
-static int on_judge(void *owner, uint64_t host_id, const struct move_wish *wish,
+static int on_judge(void *owner, uint64_t host_id, struct move_wish *wish,
                     struct error *err)
 {
     const struct agent_move *move = owner;
@@ -528,6 +569,7 @@ static int on_judge(void *owner, uint64_t host_id, const struct move_wish *wish,
                          "VM %" PRIu64 ", epoch %" PRIu64 " needs no memory from host %" PRIu64,
                          wish->vm_id, wish->epoch, host_id);
     }
+    wish->takes_secrets = status->takes_link_secrets;
     return wish->stream < STREAMS_MAX
                ? 0
                : error_set(err, DROVER_ELIMIT, "this host accepts at most %u connections per migration",
@@ -564,11 +606,8 @@ static void on_arrived(void *owner, uint64_t host_id, const struct move_wish *wi
     log_info(move->context->log,
              "incoming migration connection established vm=%" PRIu64 " epoch=%" PRIu64 " from=%" PRIu64
              " stream=%u cipher=%s encrypted_by=%s",
-             wish->vm_id, wish->epoch, host_id, wish->stream, socket->cipher, socket->by_kernel ? "kernel" : "relay");
-    agent_host_move_encrypted(move->host, wish->vm_id, wish->epoch, wish->encryption,
-                              socket->by_kernel
-                                  ? DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_KERNEL
-                                  : DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_RELAY);
+             wish->vm_id, wish->epoch, host_id, wish->stream, socket->cipher, encrypted_by(socket));
+    agent_host_move_encrypted(move->host, wish->vm_id, wish->epoch, wish->encryption, socket->encryption);
     const struct host_networks *own = agent_host_networks(move->host);
     const struct host_network *network = wish->network_ip[0] != '\0'
                                              ? host_networks_by_ip(own, wish->network_ip)
@@ -576,11 +615,11 @@ static void on_arrived(void *owner, uint64_t host_id, const struct move_wish *wi
     if (network != NULL) {
         agent_host_move_routed(move->host, wish->vm_id, wish->epoch, &(struct migration_route){.to = *network});
     }
-    Drover__ControlMigrateLinks links = DROVER__CONTROL_MIGRATE_LINKS__INIT;
+    struct slot slot = {.fd = socket->fd, .traffic = socket->traffic};
     Drover__ControlRequest request = DROVER__CONTROL_REQUEST__INIT;
     request.order_case = DROVER__CONTROL_REQUEST__ORDER_MIGRATE_LINKS;
-    request.migrate_links = &links;
-    agent_host_order(move->host, wish->vm_id, wish->epoch, &request, &files);
+    slots_give(move, wish->vm_id, wish->epoch, &request, &slot, 1);
+    tls_traffic_wipe(&slot.traffic);
 }
 
 static void on_note(void *owner, const char *text)

@@ -281,6 +281,7 @@ static Drover__MoveEncryption encryption_add(Drover__MoveEncryption all,
                                              Drover__MoveEncryption one)
 {
     bool known = one == DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_KERNEL ||
+                 one == DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_VMM ||
                  one == DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_RELAY;
     return !known || all == DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_RELAY ? all : one;
 }

@@ -461,6 +461,12 @@ void tls_stream_on_secret(const SSL *ssl, const char *line)
     }
 }
 
+bool tls_stream_uses_aes_gcm(const struct tls_stream *stream)
+{
+    int cipher = SSL_CIPHER_get_cipher_nid(SSL_get_current_cipher(stream->ssl));
+    return cipher == NID_aes_128_gcm || cipher == NID_aes_256_gcm;
+}
+
 bool tls_stream_is_move(const struct tls_stream *stream)
 {
     return !stream->working && is_move(stream->ssl);

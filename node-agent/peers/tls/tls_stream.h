@@ -65,6 +65,7 @@ void tls_stream_set_limits(struct tls_stream *stream, uint32_t idle_ms, uint32_t
 int tls_stream_peer_identity(const struct tls_stream *stream, struct pki_identity *ret_identity);
 /* Both sides agreed on TLS_CONTEXT_ALPN_MOVE. */
 bool tls_stream_is_move(const struct tls_stream *stream);
+bool tls_stream_uses_aes_gcm(const struct tls_stream *stream);
 /* "ADDRESS:PORT" of the other side, for logs. */
 const char *tls_stream_peer_text(const struct tls_stream *stream);
 

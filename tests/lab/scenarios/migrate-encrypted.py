@@ -1,15 +1,31 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A VM moves between two hosts: what goes over the cable is TLS, and no text of the guest's memory shows in it. By the
-kernels of both hosts, by one kernel and one relay of droverd's, and by two relays. Before that, what tests/unit/node-agent/migration/test_moves
+"""A VM moves between two hosts: what goes over the cable is TLS, and no text of the guest's memory shows in it. The VMMs
+encrypt by themselves; for those of the last release, kTLS or a relay of droverd's does. Before that, what tests/unit/node-agent/migration/test_moves
 says of TLS in the kernel: not every machine that runs the unit tests has it, these hosts have."""
-from lab import records, settings, unit, wire
+from lab import old_release, records, settings, unit, wire
 
-COVERS = ("node-agent/peers", "node-agent/migration", "migration/wire")
+COVERS = ("node-agent/peers", "node-agent/migration", "migration/wire", "base/tls")
+OLD_RELEASE = "2114098e"
+VMM = "/usr/bin/drover-vmm"
 # In each Linux kernel's memory, so in the guest's; the hosts send theirs once, to see that it would be found.
 TEXT = "debian-kernel@lists.debian.org"
 AGENT_PORT = 7400
 HIDDEN = "/run/lab-tls.ko"
-UNIT_CASES = ["test_bytes_arrive_both_ways_through_the_kernel", "test_kernel_and_relay_understand_each_other"]
+UNIT_CASES = ["test_bytes_arrive_both_ways_through_the_kernel", "test_kernel_and_relay_understand_each_other",
+              "test_kernel_and_vmm_understand_each_other"]
+
+
+def before():
+    old_release.folder(OLD_RELEASE)
+
+
+def use_old_vmm(host):
+    host.put(f"{old_release.folder(OLD_RELEASE)}/drover-vmm", "/opt/old-vmm")
+    host.run(f"chmod +x /opt/old-vmm; mount --bind /opt/old-vmm {VMM}")
+
+
+def use_new_vmm(host):
+    host.run(f"! mountpoint -q {VMM} || umount --lazy {VMM}")
 
 
 def hide_module(host):
@@ -69,13 +85,17 @@ def run(s):
     target = next(h for h in s.lab.hosts if h is not source)
     check_would_be_seen(s, source, target)
     try:
+        check_move(s, guest, source, target, ("vmm", "vmm"))
+        use_old_vmm(source)
+        check_move(s, guest, target, source, ("vmm", "kernel"))
+        use_old_vmm(target)
         check_move(s, guest, source, target, ("kernel", "kernel"))
+        use_new_vmm(source)
         hide_module(target)
-        check_move(s, guest, target, source, ("relay", "kernel"))
-        hide_module(source)
-        check_move(s, guest, source, target, ("relay", "relay"))
+        check_move(s, guest, target, source, ("relay", "vmm"))
     finally:
-        show_module(source)
+        use_new_vmm(source)
+        use_new_vmm(target)
         show_module(target)
     s.check(guest.writer.connections == 1, "the writer had to connect again")
     s.check_records(guest)

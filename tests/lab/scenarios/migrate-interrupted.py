@@ -112,7 +112,9 @@ def agent_killed(move, host):
     move.begin()
     middle = move.wait_middle()
     host.run("systemctl kill -s KILL --kill-whom=main droverd")
-    return middle, move.wait_over()
+    text = move.wait_over()
+    move.s.check(text is None, f"the migration did not survive the restart of droverd: {text}")
+    return middle, text
 
 
 def source_agent_killed(move):

@@ -13,6 +13,11 @@ tests_unit_migration_test_migration_dirty_log_SOURCES = tests/unit/migration/tes
 	tests/unit/support/unit.h
 tests_unit_migration_test_migration_dirty_log_LDADD = $(MIGRATION_TEST_LIBS)
 
+check_PROGRAMS += tests/unit/migration/test_migration_encrypted
+tests_unit_migration_test_migration_encrypted_SOURCES = tests/unit/migration/test_migration_encrypted.c \
+	tests/unit/support/unit.h tests/unit/migration/fake_guest.c tests/unit/migration/fake_guest.h
+tests_unit_migration_test_migration_encrypted_LDADD = $(MIGRATION_TEST_LIBS)
+
 check_PROGRAMS += tests/unit/migration/test_migration_goals
 tests_unit_migration_test_migration_goals_SOURCES = tests/unit/migration/test_migration_goals.c \
 	tests/unit/support/unit.h

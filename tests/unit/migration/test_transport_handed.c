@@ -55,7 +55,7 @@ static void test_connections_come_out_in_order(void **state)
     int fds[3][2];
     for (unsigned i = 0; i < 3; i++) {
         pair(fds[i]);
-        assert_int_equal(f->listener->ops->give(f->listener, fds[i][0]), 0);
+        assert_int_equal(f->listener->ops->give(f->listener, &(struct transport_socket){.fd = fds[i][0]}), 0);
     }
     for (unsigned i = 0; i < 3; i++) {
         struct transport_link *link = NULL;
@@ -80,7 +80,7 @@ static void *give_later(void *owner)
     int fds[2];
     pair(fds);
     (void)usleep(20000);
-    assert_int_equal(f->listener->ops->give(f->listener, fds[0]), 0);
+    assert_int_equal(f->listener->ops->give(f->listener, &(struct transport_socket){.fd = fds[0]}), 0);
     (void)close(fds[1]);
     return NULL;
 }
@@ -116,7 +116,7 @@ static void test_who_says_nothing_is_passed_over(void **state)
     int fds[3][2];
     for (unsigned i = 0; i < 3; i++) {
         pair(fds[i]);
-        assert_int_equal(f->listener->ops->give(f->listener, fds[i][0]), 0);
+        assert_int_equal(f->listener->ops->give(f->listener, &(struct transport_socket){.fd = fds[i][0]}), 0);
     }
     assert_int_equal(transport_handed_accept(f->listener, -1, -1, 10, &link),
                      DROVER_ETIMEDOUT2);
@@ -153,7 +153,7 @@ static void test_too_many_are_the_givers_again(void **state)
     pair(fds);
     for (;;) {
         int fd = dup(fds[0]);
-        int rv = f->listener->ops->give(f->listener, fd);
+        int rv = f->listener->ops->give(f->listener, &(struct transport_socket){.fd = fd});
         if (rv != 0) {
             assert_int_equal(rv, DROVER_ELIMIT);
             assert_true(is_open(fd));

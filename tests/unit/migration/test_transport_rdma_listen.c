@@ -162,7 +162,7 @@ static void assert_takes_what_is_handed(struct fixture *f)
     int fds[2];
     struct transport_link *link = NULL;
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds), 0);
-    assert_int_equal(f->listener->ops->give(f->listener, fds[0]), 0);
+    assert_int_equal(f->listener->ops->give(f->listener, &(struct transport_socket){.fd = fds[0]}), 0);
     assert_int_equal(accept_for(f, 10, &link), DROVER_ETIMEDOUT2); /* it says nothing */
     assert_int_equal(write(fds[1], "x", 1), 1);
     assert_int_equal(accept_for(f, UNIT_WAIT_MS, &link), 0);

@@ -669,6 +669,11 @@ tests_unit_node_agent_peers_test_tls_secrets_SOURCES = tests/unit/node-agent/pee
 	tests/unit/support/unit.h
 tests_unit_node_agent_peers_test_tls_secrets_LDADD = $(AGENT_UNIT_LIBS)
 
+check_PROGRAMS += tests/unit/node-agent/peers/test_tls_socket
+tests_unit_node_agent_peers_test_tls_socket_SOURCES = tests/unit/node-agent/peers/test_tls_socket.c \
+	tests/unit/support/unit.h
+tests_unit_node_agent_peers_test_tls_socket_LDADD = $(AGENT_UNIT_LIBS)
+
 check_PROGRAMS += tests/unit/node-agent/power/test_fence_agent
 tests_unit_node_agent_power_test_fence_agent_SOURCES = tests/unit/node-agent/power/test_fence_agent.c \
 	tests/unit/support/unit.h

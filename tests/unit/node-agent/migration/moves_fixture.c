@@ -42,12 +42,13 @@ static const struct peers_ops peers_ops = {
     .refused = op_refused,
 };
 
-static int op_judge(void *owner, uint64_t host_id, const struct move_wish *wish,
+static int op_judge(void *owner, uint64_t host_id, struct move_wish *wish,
                     struct error *err)
 {
     struct moves_host *host = owner;
     host->judged++;
     host->wish = *wish;
+    wish->takes_secrets = host->takes_secrets;
     return host->judgement == 0
                ? 0
                : error_set(err, host->judgement, "VM 7 does not wait here");
@@ -196,7 +197,8 @@ void moves_fixture_run(struct moves_fixture *f, const unsigned *counter, unsigne
 struct move_dial *moves_fixture_dial(struct moves_host *from, const struct moves_host *to,
                                      uint64_t host_id)
 {
-    const struct move_wish wish = {.vm_id = 7, .epoch = 3, .stream = 1, .replica_move = from->replica_move};
+    const struct move_wish wish = {.vm_id = 7, .epoch = 3, .stream = 1, .replica_move = from->replica_move,
+                                   .takes_secrets = from->takes_secrets};
     struct move_dial *made = NULL;
     struct error err = {0};
     assert_int_equal(
@@ -208,10 +210,7 @@ struct move_dial *moves_fixture_dial(struct moves_host *from, const struct moves
 /* By what it encrypts. */
 void moves_fixture_told(const struct moves_host *one, const struct moves_host *two)
 {
-    assert_int_equal(two->wish.encryption,
-                     one->socket.by_kernel
-                         ? DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_KERNEL
-                         : DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_RELAY);
+    assert_int_equal(two->wish.encryption, one->socket.encryption);
 }
 
 /* A connection from host 1 to host 2; its ends are the hosts' `socket.fd`. */

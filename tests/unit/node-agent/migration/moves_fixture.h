@@ -29,6 +29,7 @@ struct moves_host {
     unsigned judged, arrived, opened, failed, refused;
     struct move_wish wish;
     uint64_t replica_move; /* that it dials for */
+    bool takes_secrets;
     struct move_socket socket;
     int error;
     char text[256];

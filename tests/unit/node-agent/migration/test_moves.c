@@ -13,18 +13,22 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/tls/tls_socket.h"
 #include "tests/unit/node-agent/migration/moves_fixture.h"
 
 #define BULK_BYTES (24u * 1024u * 1024u)
+#define BY(who) DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_##who
 
 struct talker {
     int fd;
+    struct tls_socket *tls; /* NULL: plain bytes */
     uint8_t seed;
     bool good;
 };
@@ -32,6 +36,31 @@ struct talker {
 static uint8_t byte_at(size_t at, uint8_t seed)
 {
     return (uint8_t)((at >> 16) * 31 + at * 7 + seed);
+}
+
+static ssize_t talker_send(const struct talker *talker, void *data, size_t size)
+{
+    if (talker->tls == NULL) {
+        return send(talker->fd, data, size, MSG_NOSIGNAL);
+    }
+    int rv = tls_socket_encrypt(talker->tls, &(struct iovec){data, size}, 1, &size);
+    while (rv == 0 && (rv = tls_socket_flush(talker->tls)) == -EAGAIN) {
+        rv = poll(&(struct pollfd){talker->fd, POLLOUT, 0}, 1, MOVES_WAIT_MS) - 1;
+    }
+    return rv == 0 ? (ssize_t)size : -1;
+}
+
+static ssize_t talker_receive(const struct talker *talker, void *data, size_t size)
+{
+    if (talker->tls == NULL) {
+        return recv(talker->fd, data, size, 0);
+    }
+    const struct iovec iov = {data, size};
+    int rv = 0;
+    while (rv == 0 && (rv = tls_socket_receive(talker->tls, &iov, 1, &size)) == -EAGAIN) {
+        rv = poll(&(struct pollfd){talker->fd, POLLIN, 0}, 1, MOVES_WAIT_MS) - 1;
+    }
+    return rv == 0 ? (ssize_t)size : -1;
 }
 
 static void *talk(void *owner)
@@ -43,7 +72,7 @@ static void *talk(void *owner)
         for (size_t i = 0; i < size; i++) {
             data[i] = byte_at(at + i, talker->seed);
         }
-        ssize_t sent = send(talker->fd, data, size, MSG_NOSIGNAL);
+        ssize_t sent = talker_send(talker, data, size);
         if (sent <= 0) {
             return NULL;
         }
@@ -60,7 +89,7 @@ static void *listen_to(void *owner)
     size_t at = 0;
     while (at < BULK_BYTES) {
         size_t want = sizeof(data) < BULK_BYTES - at ? sizeof(data) : BULK_BYTES - at;
-        ssize_t got = recv(talker->fd, data, want, 0);
+        ssize_t got = talker_receive(talker, data, want);
         if (got <= 0) {
             return NULL;
         }
@@ -77,11 +106,17 @@ static void *listen_to(void *owner)
 
 static void both_ways(struct moves_fixture *f)
 {
+    struct tls_socket *tls[2] = {0};
+    for (unsigned i = 0; i < 2; i++) {
+        struct move_socket *socket = &f->hosts[i].socket;
+        assert_int_equal(socket->traffic.secret_size != 0, socket->encryption == BY(VMM));
+        assert_true(socket->encryption != BY(VMM) || tls_socket_create(socket->fd, &socket->traffic, &tls[i]) == 0);
+    }
     struct talker talkers[4] = {
-        {.fd = f->hosts[0].socket.fd, .seed = 1},
-        {.fd = f->hosts[1].socket.fd, .seed = 1},
-        {.fd = f->hosts[1].socket.fd, .seed = 2},
-        {.fd = f->hosts[0].socket.fd, .seed = 2},
+        {.fd = f->hosts[0].socket.fd, .tls = tls[0], .seed = 1},
+        {.fd = f->hosts[1].socket.fd, .tls = tls[1], .seed = 1},
+        {.fd = f->hosts[1].socket.fd, .tls = tls[1], .seed = 2},
+        {.fd = f->hosts[0].socket.fd, .tls = tls[0], .seed = 2},
     };
     pthread_t threads[4];
     for (unsigned i = 0; i < 4; i++) {
@@ -95,14 +130,67 @@ static void both_ways(struct moves_fixture *f)
     for (unsigned i = 0; i < 4; i++) {
         assert_true(talkers[i].good);
     }
+    tls_socket_free(tls[0]);
+    tls_socket_free(tls[1]);
+}
+
+static void both_ways_by(struct moves_fixture *f, Drover__MoveEncryption source, Drover__MoveEncryption target)
+{
+    f->relay_only = source != BY(KERNEL) && target != BY(KERNEL);
+    struct moves_host *one = moves_fixture_host(f, 1, &f->pki), *two = moves_fixture_host(f, 2, &f->pki);
+    one->takes_secrets = source == BY(VMM);
+    two->takes_secrets = target == BY(VMM);
+    (void)moves_fixture_dial(one, two, 2);
+    moves_fixture_run(f, &one->opened, 1, MOVES_WAIT_MS);
+    moves_fixture_run(f, &two->arrived, 1, MOVES_WAIT_MS);
+    assert_int_equal(one->socket.encryption, source);
+    assert_int_equal(two->socket.encryption, target);
+    assert_int_equal(one->socket.traffic.key_updates, two->takes_secrets);
+    assert_int_equal(two->socket.traffic.key_updates, one->takes_secrets);
+    moves_fixture_told(one, two);
+    assert_int_equal(fcntl(one->socket.fd, F_SETFL, 0) | fcntl(two->socket.fd, F_SETFL, 0), 0);
+    both_ways(f);
+}
+
+static void test_two_vmms_understand_each_other(void **state)
+{
+    both_ways_by(*state, BY(VMM), BY(VMM));
+}
+
+static void test_vmm_and_relay_understand_each_other(void **state)
+{
+    both_ways_by(*state, BY(VMM), BY(RELAY));
+}
+
+static void test_kernel_and_vmm_understand_each_other(void **state)
+{
+    both_ways_by(*state, BY(KERNEL), BY(VMM));
+}
+
+static void test_each_connection_has_fresh_secrets(void **state)
+{
+    struct moves_fixture *f = *state;
+    struct moves_host *one = moves_fixture_host(f, 1, &f->pki), *two = moves_fixture_host(f, 2, &f->pki);
+    struct tls_traffic seen[2];
+    one->takes_secrets = two->takes_secrets = true;
+    for (unsigned i = 0; i < 2; i++) {
+        (void)moves_fixture_dial(one, two, 2);
+        moves_fixture_run(f, &one->opened, i + 1, MOVES_WAIT_MS);
+        moves_fixture_run(f, &two->arrived, i + 1, MOVES_WAIT_MS);
+        seen[i] = one->socket.traffic;
+        assert_int_equal(close(one->socket.fd) | close(two->socket.fd), 0);
+        one->socket.fd = two->socket.fd = -1;
+    }
+    assert_memory_not_equal(seen[0].send.bytes, seen[0].receive.bytes, TLS_TRAFFIC_SECRET_AES_128);
+    assert_memory_not_equal(seen[0].send.bytes, seen[1].send.bytes, TLS_TRAFFIC_SECRET_AES_128);
 }
 
 static void test_bytes_arrive_both_ways_through_relays(void **state)
 {
     struct moves_fixture *f = *state;
     moves_fixture_connect(f);
-    assert_false(f->hosts[0].socket.by_kernel);
-    assert_false(f->hosts[1].socket.by_kernel);
+    assert_int_equal(f->hosts[0].socket.encryption, BY(RELAY));
+    assert_int_equal(f->hosts[1].socket.encryption, BY(RELAY));
     both_ways(f);
 }
 
@@ -127,8 +215,8 @@ static void test_bytes_arrive_both_ways_through_the_kernel(void **state)
     struct moves_fixture *f = *state;
     f->relay_only = false;
     moves_fixture_connect(f);
-    assert_true(f->hosts[0].socket.by_kernel);
-    assert_true(f->hosts[1].socket.by_kernel);
+    assert_int_equal(f->hosts[0].socket.encryption, BY(KERNEL));
+    assert_int_equal(f->hosts[1].socket.encryption, BY(KERNEL));
     both_ways(f);
     (void)close(f->hosts[1].socket.fd);
     f->hosts[1].socket.fd = -1;
@@ -144,8 +232,8 @@ static void test_kernel_and_relay_understand_each_other(void **state)
     (void)moves_fixture_dial(one, two, 2);
     moves_fixture_run(f, &one->opened, 1, MOVES_WAIT_MS);
     moves_fixture_run(f, &two->arrived, 1, MOVES_WAIT_MS);
-    assert_false(one->socket.by_kernel);
-    assert_true(two->socket.by_kernel);
+    assert_int_equal(one->socket.encryption, BY(RELAY));
+    assert_int_equal(two->socket.encryption, BY(KERNEL));
     moves_fixture_told(one, two);
     int flags = fcntl(two->socket.fd, F_GETFL);
     assert_int_equal(fcntl(two->socket.fd, F_SETFL, flags & ~O_NONBLOCK), 0);
@@ -243,6 +331,9 @@ static void test_relays_of_a_replica_move_outlast_a_stalled_disk(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest moves[] = {
+        TEST(test_two_vmms_understand_each_other),
+        TEST(test_vmm_and_relay_understand_each_other),
+        TEST(test_each_connection_has_fresh_secrets),
         TEST(test_bytes_arrive_both_ways_through_relays),
         TEST(test_last_words_arrive_before_the_end),
         TEST(test_half_an_end_is_passed_on_and_the_other_half_lives),
@@ -253,6 +344,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest moves_by_kernel[] = {
         TEST(test_bytes_arrive_both_ways_through_the_kernel),
         TEST(test_kernel_and_relay_understand_each_other),
+        TEST(test_kernel_and_vmm_understand_each_other),
     };
     bool only_kernel = argc == 2 && strcmp(argv[1], "kernel-tls") == 0;
     int failures = only_kernel ? 0 : cmocka_run_group_tests(moves, NULL, NULL);

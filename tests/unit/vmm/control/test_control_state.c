@@ -401,7 +401,8 @@ int migrate_snapshot(struct migrate *migrate, struct unix_files *files, struct e
     return error_set(err, DROVER_EWRONGSTATE, "not in this test");
 }
 
-int migrate_links(struct migrate *migrate, struct unix_files *files, struct error *err)
+int migrate_links(struct migrate *migrate, const Drover__ControlMigrateLinks *order, struct unix_files *files,
+                  struct error *err)
 {
     (void)migrate;
     (void)files;
