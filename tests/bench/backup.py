@@ -11,7 +11,6 @@ import json
 import os
 import resource
 import shutil
-import statistics
 import subprocess
 import sys
 import tempfile
@@ -19,6 +18,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+import compare
 from disk import FOLDER, LOAD, MILLISECONDS, TOOL, TOP
 from lab import cluster, image, paths
 from lab.host import Host
@@ -32,7 +32,6 @@ ROOM = 4  # times its size: two stores, and what changes
 LARGE = 1 << 40
 GOALS = {"first": 1.0, "next": 0.1}
 PARTS = {"next": 5, "scattered": 50}  # in so many places 1 % is written
-ROUNDS = 5  # of writes, with a backup and without
 SPAN_MIB = 32  # that they go to
 PLACE = "/var/lib/drover/place"
 SETUP = """set -e
@@ -159,10 +158,10 @@ def writes(host: Host, mib: int) -> dict[str, float]:
     for name in ("without", "with"):
         if name == "with":
             host.run(BEGIN.format(words=save), timeout=600)
-        rounds = [host.run(load).out.split() for _ in range(ROUNDS)]
-        found[name] = statistics.median(int(took) / int(count) for count, took in rounds)
+        rounds = [host.run(load).out.split() for _ in compare.rounds(compare.ROUNDS, paths.note)]
+        found[name] = compare.Median(int(took) / int(count) for count, took in rounds)
     host.run(END)
-    return found
+    return {**found, **compare.spreads(**found)}
 
 
 def body(mib: int, target: str) -> int:
@@ -174,31 +173,24 @@ def body(mib: int, target: str) -> int:
     return 0
 
 
-def compare(kind: str, rounds: list[dict[str, dict[str, Run]]]) -> dict[str, float]:
-    def middle(get: Callable[[dict[str, Run]], float]) -> float:
-        return statistics.median(get(one[kind]) for one in rounds)
-    return {"drover": round(middle(lambda one: one["drover"].seconds), 2), "peer": round(middle(lambda one: one["peer"].seconds), 2),
-            "ratio": round(middle(lambda one: one["drover"].seconds / one["peer"].seconds), 3),
-            "processor_ratio": round(middle(lambda one: one["drover"].processor / one["peer"].processor), 3)}
+def summary(pairs: list[dict[str, Run]]) -> dict[str, Any]:
+    own, plain = (compare.Median(one[name].seconds for one in pairs) for name in ("drover", "peer"))
+    return {**compare.triple(own, plain),
+            "processor_ratio": round(compare.Median(one["drover"].processor / one["peer"].processor for one in pairs), 3)}
 
 
 def run(runs: int, say: Callable[[str], None]) -> dict[str, Any]:
     if thin_disk.missing():
         say(thin_disk.missing())
         return {"bench": "backup", "whole": False}
-    runs = min(runs, 3 if paths.accelerated() else 1)
     free_mib = shutil.disk_usage(WORK).free >> 20
     mib = next((size for size in SIZES_MIB if size * ROOM < free_mib), SIZES_MIB[-1])
     writes_mib = 1024 if paths.accelerated() else 512  # it goes on for longer than the writes
     result: dict[str, Any] = {"bench": "backup", "runs": runs, "size_mib": mib, "writes_mib": writes_mib, "missed": []}
-    rounds = []
-    for number in range(runs):
-        rounds.append(one_round(mib))
-        paths.note(f"round {number + 1} of {runs}, {mib} MiB")
+    rounds = [one_round(mib) for _ in compare.rounds(runs, say)]
     for kind in ("first", *PARTS):
-        result[kind] = compare(kind, rounds)
-        say(f"{kind:10} {result[kind]['drover']} s, plain restic {result[kind]['peer']} s; ratio {result[kind]['ratio']}, "
-            f"of processor time {result[kind]['processor_ratio']}")
+        result[kind] = summary([one[kind] for one in rounds])
+        say(f"{kind:10} seconds beside plain restic: {compare.text(result[kind])}; of processor time {result[kind]['processor_ratio']}")
         if result[kind]["ratio"] > GOALS.get(kind, result[kind]["ratio"]):
             result["missed"].append(f"{kind}: {result[kind]['ratio']}, goal {GOALS[kind]}")
     first, after = without_content()

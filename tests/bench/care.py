@@ -7,13 +7,13 @@ from __future__ import annotations
 import json
 import os
 import shutil
-import statistics
 import subprocess
 import sys
 import time
 from collections.abc import Callable
 from typing import Any
 
+import compare
 from failover import LEASE_MS, agent_tests
 
 VMS = 50
@@ -75,9 +75,9 @@ def run(runs: int, say: Callable[[str], None]) -> dict[str, Any]:
                 return {"whole": False}
             found[name].append(json.loads(done.stdout.splitlines()[-1]))
             say(f"  {turn + 1}/{runs} {name}: {found[name][-1]:.2f} %")
-    drover, peer = (statistics.median(found[name]) for name in builds)
-    say(f"{drover:.2f} % of a processor, {drover - peer:.2f} more than the release without care; it may be {MOST_PERCENT} more")
-    return {"runs": runs, "vms": VMS, "drover": drover, "peer": peer, "ratio": drover / peer, "care_percent": drover - peer,
+    drover, peer = (compare.Median(found[name]) for name in builds)
+    say(f"{drover} % of a processor, {drover - peer:.2f} more than the release without care; it may be {MOST_PERCENT} more")
+    return {"runs": runs, "vms": VMS, **compare.triple(drover, peer), "care_percent": drover - peer,
             "whole": drover - peer <= MOST_PERCENT}
 
 

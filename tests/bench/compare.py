@@ -14,6 +14,7 @@ import vmm
 GUESTS = os.path.join(vmm.BUILD, "tests/guests")
 DROVER = "drover"
 ROUNDS = 5  # the default; results of fewer are marked
+CLOSE = 1.15  # a smaller ratio between two single rounds may be noise
 # The leanest that each kind of machine allows.
 MACHINES = {"q35": "q35", "microvm": "microvm,acpi=off,pit=off,pic=off,rtc=off,auto-kernel-cmdline=off"}
 
@@ -114,6 +115,8 @@ class Process:
 
 class Median(float):
     """The median of a figure's rounds, which remembers them. Arithmetic and JSON see a plain number; str() adds the spread."""
+    values: list[float]
+    spread: list[float]
 
     def __new__(cls, values):
         values = list(values)
@@ -170,6 +173,21 @@ def triple(drover, peer):
     return result | spreads(drover=drover, peer=peer)
 
 
+def text(figure):
+    """A triple with its spreads, for people."""
+    return ", ".join(f"{key} {figure[key]}" + (" ({} to {})".format(*figure[spread]) if spread in figure else "")
+                     for key, spread in (("drover", "drover_spread"), ("peer", "peer_spread"), ("ratio", "ratios")))
+
+
+def finalists(variants, key, say):
+    """Runs each variant of a peer once. Returns the best by `key`, and the runner-up if one round cannot tell them apart."""
+    found = {}
+    for name, run in variants.items():
+        found[name] = run()[key]
+        say(f"  qualifier {row(name, {key: found[name]})}")
+    return {name: variants[name] for name in sorted(found, key=found.get)[:2] if found[name] <= min(found.values()) * CLOSE}
+
+
 def mark_rounds(result, runs, say):
     result["too_few_rounds"] = result.setdefault("runs", runs) < ROUNDS
     if result["too_few_rounds"]:
@@ -195,9 +213,12 @@ def reason_to_skip(*guests):
     return reason or (None if qemu.programs() else "no qemu-system-x86_64 to compare with")
 
 
-def judge(result, main, goals, say):
-    """Fills in the main figure; `goals`: figure -> the ratio that it may have."""
+def judge(result, main, goals, say, aims=None):
+    """Fills in the main figure. `goals`: figure -> the ratio that it may have; `aims`: the same, but missing one is no failure."""
     result.update(result[main])
+    limits = {"goal": goals, "aim": aims or {}}
+    for key in goals | limits["aim"]:
+        say(f"  {key}: {text(result[key])}" + "".join(f"; {kind} {of[key]}" for kind, of in limits.items() if key in of))
     missed = [f"{key}: ratio {result[key]['ratio']}, goal {goal}" for key, goal in goals.items()
               if result[key]["ratio"] > goal]
     result["whole"] = not missed

@@ -120,24 +120,33 @@ def crowd(words_of, count, say):
     return figures
 
 
+def one_round(words_of, count, say):
+    found = crowd(words_of, count, say)
+    figures = {"vms": len(found["start_ms"])}
+    sample = max(1, min(SAMPLE, figures["vms"] // 3))
+    for key, values in found.items():
+        figures |= {key: statistics.median(values), f"{key}_first": statistics.median(values[:sample]),
+                    f"{key}_last": statistics.median(values[-sample:])}
+    return figures
+
+
 def run(runs, say):
     reason = compare.reason_to_skip("echo.elf")
     if reason:
         say(f"skipped: {reason}")
         return {"skipped": reason}
-    found = crowd(drover_words, COUNT if runs > 1 else min(COUNT, 60), say)
-    count = len(found["start_ms"])
+    contenders = {compare.DROVER: lambda: one_round(drover_words, COUNT if runs > 1 else min(COUNT, 60), say)}
+    for name, one in compare.peers(("microvm",)).items():
+        contenders[name] = lambda one=one: one_round(lambda folder, number: peer_words(*one, folder, number), PEERS, say)
+    table = compare.interleave(contenders, runs, say, warm_up=False)
+    own, ratios = table[compare.DROVER], compare.ratios(table)
+    count = min(own["vms"].values)
     result = {"vms": count}
-    peers = {name: crowd(lambda folder, number, one=one: peer_words(*one, folder, number), PEERS, say)
-             for name, one in compare.peers(("microvm",)).items()}
     missed = [] if count >= min(LEAST, COUNT) or runs == 1 else [f"{count} VMs, goal {LEAST}"]
-    sample = min(SAMPLE, count // 3)
-    for key, values in found.items():
-        best = min(statistics.median(peer[key]) for peer in peers.values())
-        result[key] = compare.triple(statistics.median(values), best)
-        first, last = statistics.median(values[:sample]), statistics.median(values[-sample:])
+    for key in ("start_ms", "answer_ms", "mib", "stop_ms"):
+        result[key], first, last = ratios[key], own[f"{key}_first"], own[f"{key}_last"]
         result[f"{key}_first"], result[f"{key}_last"] = round(first, 3), round(last, 3)
-        say(f"  {key:10} drover {result[key]['drover']:8.2f}  peer {best:8.2f}  first {first:8.2f}  last {last:8.2f}")
+        say(f"  {key:10} {compare.text(result[key])}")
         if key in ("start_ms", "mib") and last > first * GROWTH_MAX:
             missed.append(f"{key} grows from {first:.2f} to {last:.2f}")
     result.update(result["mib"])

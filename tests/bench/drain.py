@@ -6,13 +6,13 @@ from __future__ import annotations
 import json
 import os
 import shutil
-import statistics
 import subprocess
 import sys
 import time
 from collections.abc import Callable
 from typing import Any
 
+import compare
 from failover import agent_tests
 
 VMS = 10
@@ -71,10 +71,11 @@ def run(runs: int, say: Callable[[str], None]) -> dict[str, Any]:
     if done.returncode != 0:
         return {"whole": False}
     drains = json.loads(done.stdout.splitlines()[-1])
-    share = statistics.median(drain["share"] for drain in drains)
-    say(f"drain of {VMS} VMs over a shaped link: share of the budget used {share:.2f}")
+    share = compare.Median(drain["share"] for drain in drains)
+    say(f"drain of {VMS} VMs over a shaped link: share of the budget used {share}")
     missed = [f"budget_share: {share:.2f}, goal {GOAL}"] if share < GOAL else []
-    return {"runs": runs, "whole": not missed, "missed": missed, "link_mbits": LINK_MBITS, "budget_share": share, "drains": drains}
+    return {"runs": runs, "whole": not missed, "missed": missed, "link_mbits": LINK_MBITS, "budget_share": share, "drains": drains,
+            **compare.spreads(budget_share=share)}
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "kvm"))
+import compare
 import machine
 import qemu
 import vmm
@@ -161,27 +162,23 @@ def percentile(values, part):
     return ordered[min(len(ordered) - 1, max(0, -(-len(ordered) * part // 100) - 1))]
 
 
-def medians(runs):
-    return {key: statistics.median(run[key] for run in runs) for key in runs[0]}
-
-
 def run_case(name, runs, contenders, say):
-    """contender -> its runs, interleaved."""
+    """contender -> its medians."""
     memory, line = CASES[name]
     line += f" khz={vmm.tsc_khz()}"
-    results = {contender: [] for contender in contenders}
-    for _ in range(runs):
-        for contender, move in contenders.items():
-            with tempfile.TemporaryDirectory(prefix="drover-bench-") as folder:
-                results[contender].append(derive(name, move(folder, memory, line)))
-    for contender, found in results.items():
-        say(f"{name:9} {contender:20} " + " ".join(f"{key} {value:.5g}" for key, value in medians(found).items()))
-    return results
+
+    def once(move):
+        with tempfile.TemporaryDirectory(prefix="drover-bench-") as folder:
+            return derive(name, move(folder, memory, line))
+    say(f"{name}:")
+    return compare.interleave({contender: lambda move=move: once(move) for contender, move in contenders.items()}, runs, say,
+                              warm_up=False)
 
 
-def prediction_error(runs):
+def prediction_error(cases):
     """How far the predicted pause was from the one that came, of the latter; its 95th percentile."""
-    return percentile([abs(run["predicted_ms"] - run["pause_ms"]) / run["pause_ms"] for run in runs], 95)
+    return percentile([abs(predicted - pause) / pause for case in cases
+                       for predicted, pause in zip(case["predicted_ms"].values, case["pause_ms"].values)], 95)
 
 
 def judge(result, drover, say):
@@ -189,12 +186,12 @@ def judge(result, drover, say):
     missed = [f"{figure}: ratio {result[figure]['ratio']}, goal {goal}"
               for figure, (_, _, goal) in FIGURES.items() if figure in result and result[figure]["ratio"] > goal]
     if "hot_16" in drover:
-        pauses = [run["pause_ms"] for run in drover["hot_16"]]
+        pauses = drover["hot_16"]["pause_ms"].values
         result["pause_median_ms"], result["pause_p99_ms"] = statistics.median(pauses), percentile(pauses, 99)
         if result["pause_median_ms"] > PAUSE_MEDIAN_MS or result["pause_p99_ms"] > PAUSE_P99_MS:
             missed.append(f"pause: median {result['pause_median_ms']:.1f} ms, 99th percentile"
                           f" {result['pause_p99_ms']:.1f} ms; goals {PAUSE_MEDIAN_MS} and {PAUSE_P99_MS}")
-    result["prediction_error_p95"] = round(prediction_error(sum(drover.values(), [])), 3)
+    result["prediction_error_p95"] = round(prediction_error(drover.values()), 3)
     if result["prediction_error_p95"] > PREDICTION_P95:
         missed.append(f"prediction: {result['prediction_error_p95']:.0%} off at the 95th percentile,"
                       f" goal {PREDICTION_P95:.0%}")
@@ -224,13 +221,11 @@ def run(runs, say):
             result["whole"] = False
             continue
         drover[name] = found.pop("drover")
-        peers[name] = [medians(peer) for peer in found.values()]
+        peers[name] = list(found.values())
     for figure, (name, key, _) in FIGURES.items():
         if name in drover:
-            ours, theirs = medians(drover[name])[key], min(peer[key] for peer in peers[name])
-            result[figure] = {"drover": round(ours, 3), "peer": round(theirs, 3),
-                              "ratio": round(ours / theirs, 3) if theirs else None}
-            say(f"{figure}: {result[figure]}")
+            result[figure] = compare.triple(drover[name][key], min(peer[key] for peer in peers[name]))
+            say(f"{figure}: {compare.text(result[figure])}")
     if drover:
         judge(result, drover, say)
     main = result.get("total_idle_ms", {})

@@ -2,6 +2,7 @@
 """How a move grows: with the guest's memory, with the streams, and with the number of VMs that move at once. Without
 /dev/kvm the engine alone moves the same (engine.c), with nobody who writes to it."""
 import concurrent.futures
+import functools
 import json
 import os
 import statistics
@@ -9,6 +10,7 @@ import subprocess
 import tempfile
 import time
 
+import compare
 import engine
 import migrate
 import vmm
@@ -121,14 +123,13 @@ def run(runs, say):
         return {"skipped": reason}
     if reason:
         say(f"{reason}: the engine alone")
-    result = {"whole": True, "runs": min(runs, 3), "kvm": not reason}
-    for name, (move, *words) in (plan_of_engines() if reason else plan_of_vms()).items():
-        try:
-            found = [move(*words) for _ in range(result["runs"])]
-        except (vmm.Failure, OSError) as failure:
-            say(f"{name}: {failure}")
-            result["whole"] = False
-            continue
-        result[name] = {key: round(value, 1) for key, value in migrate.medians(found).items()}
-        say(f"{name:10} " + "  ".join(f"{key} {value:.6g}" for key, value in result[name].items()))
+    result = {"whole": True, "runs": runs, "kvm": not reason}
+    plan = plan_of_engines() if reason else plan_of_vms()
+    try:
+        table = compare.interleave({name: functools.partial(*call) for name, call in plan.items()}, runs, say, warm_up=False)
+    except (vmm.Failure, OSError) as failure:
+        say(f"migrate-scale: {failure}")
+        return {**result, "whole": False}
+    for name, figures in table.items():
+        result[name] = {key: round(value, 1) for key, value in figures.items()} | compare.spreads(**figures)
     return result

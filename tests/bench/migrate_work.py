@@ -18,11 +18,11 @@ which is what never converging means; and it is the link that small clusters hav
 is meant for such a guest. All the others are reported beside it."""
 import ctypes
 import os
-import statistics
 import subprocess
 import tempfile
 import time
 
+import compare
 import migrate
 import qemu
 import vmm
@@ -212,7 +212,7 @@ def one_round(link, programs, say):
 
 def middle(rounds, pick):
     found = [value for value in map(pick, rounds) if value is not None]
-    return round(statistics.median(found), 3) if found else None
+    return compare.Median(round(value, 3) for value in found) if found else None
 
 
 def summed(programs, rounds):
@@ -229,7 +229,8 @@ def summed(programs, rounds):
                       found["ways"][way]["writes"][best] if found["ways"][way]["moved"] else None)
         ratio = middle(rounds, lambda found, way=way: found["ways"][way]["ratio"][best]
                        if found["ways"][way]["moved"] else None)
-        result[way] = {"drover": ours, "peer": peer_us, "ratio": ratio, "first_run": rounds[0]["ways"][way]}
+        result[way] = {"drover": ours, "peer": peer_us, "ratio": ratio, "first_run": rounds[0]["ways"][way],
+                       "ratios": ratio and ratio.spread, **compare.spreads(drover=ours, peer=peer_us)}
     result["steep"] = {name: {way: rounds[0]["ways"][way]["ratio"][name] for way in WAYS if rounds[0]["ways"][way]["moved"]}
                        for name in base["ratio"] if name not in programs}
     return result
@@ -248,7 +249,7 @@ def run(runs, say):
         for link, (rate, hot) in LINKS.items():
             if os.environ.get("DROVER_BENCH_LINK", link) != link:
                 continue
-            rounds = [one_round(link, programs, say) for _ in range(runs)]
+            rounds = [one_round(link, programs, say) for _ in compare.rounds(runs, say)]
             result[link] = {"link_bytes_per_second": rate, "hot_mib": hot, **summed(programs, rounds)}
     except (vmm.Failure, RuntimeError, OSError, subprocess.CalledProcessError) as failure:
         say(f"migrate-work: {failure}")
@@ -258,7 +259,7 @@ def run(runs, say):
     if JUDGED_LINK not in result:
         return result
     judged = result[JUDGED_LINK][JUDGED_WAY]
-    result["us_per_write"] = {key: judged[key] for key in ("drover", "peer", "ratio")}
+    result["us_per_write"] = {key: value for key, value in judged.items() if key != "first_run"}
     result["missed"] = [] if judged["ratio"] <= GOAL else [f"us_per_write: ratio {judged['ratio']:.3f}, goal {GOAL}"]
     for line in result["missed"]:
         say(f"missed: {line}")

@@ -6,10 +6,11 @@ each run. Figures: nanoseconds for a byte into the guest and out of it, microsec
 host is slow and noisy: only the ratios mean something."""
 import os
 import shutil
-import statistics
 import subprocess
 import sys
 import tempfile
+
+import compare
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(TOP, "tests", "lab"))
@@ -136,18 +137,8 @@ def run(runs, say):
         if lab is None:
             say("skip: there is no qemu-system-x86_64 to compare with")
             return {"bench": "net", "whole": False, "skipped": True}
-        found = {"drover": [], "peer": []}
         try:
-            for number in range(runs):
-                for name, command in (("drover", DROVER), ("peer", QEMU)):
-                    figures = one(lab, command)
-                    found[name].append(figures)
-                    say(f"{number + 1}/{runs} {name}: " + ", ".join(f"{key} {value:.1f}" for key, value in figures.items()))
+            table = compare.interleave({compare.DROVER: lambda: one(lab, DROVER), "qemu": lambda: one(lab, QEMU)}, runs, say, warm_up=False)
         finally:
             lab_host("end", lab=lab)
-    result = {"bench": "net", "runs": runs, "vhost": True, "whole": True}
-    for key in found["drover"][0]:
-        drover, peer = (statistics.median(figures[key] for figures in found[name]) for name in ("drover", "peer"))
-        result[key] = {"drover": round(drover, 2), "peer": round(peer, 2), "ratio": round(drover / peer, 3)}
-        say(f"{key}: drover {drover:.1f}, QEMU {peer:.1f}, ratio {drover / peer:.2f}")
-    return result
+    return {"bench": "net", "runs": runs, "vhost": True, "whole": True, **compare.ratios(table)}

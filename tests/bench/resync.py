@@ -16,6 +16,8 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+import compare
+
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(TOP, "tests", "lab"))
 from lab import cluster, drover, paths  # noqa: E402
@@ -124,8 +126,8 @@ class Disk:
 
 
 def summary(rounds: list[dict[str, dict[str, float]]], way: str) -> dict[str, Any]:
-    own, plain = (statistics.median(found[name]["s"] for found in rounds) for name in (way, "plain"))
-    return {"drover": round(own, 1), "peer": round(plain, 1), "ratio": round(own / plain, 2),
+    own, plain = (compare.Median(found[name]["s"] for found in rounds) for name in (way, "plain"))
+    return {**compare.triple(own, plain),
             **{name: round(statistics.median(found[way][name] for found in rounds), 2) for name in ("total_s", "wire_s", "busy")}}
 
 
@@ -142,7 +144,7 @@ def body(runs: int, target: str) -> int:
         for host in lab.hosts:
             host.run(f"tc qdisc replace dev eth0 root tbf rate {LINK_MBITS}mbit burst 512k latency 50ms")
         disk = None
-        for number in range(runs):
+        for number in compare.rounds(runs, paths.note):
             for index, (kind, rounds) in enumerate(found.items()):
                 if disk is not None:
                     disk.delete()
@@ -160,8 +162,8 @@ def run(runs: int, say: Callable[[str], None]) -> dict[str, Any]:
         with open(target.name, encoding="ascii") as f:
             kinds = json.load(f)
     for kind, figures in kinds.items():
-        say(f"{kind:20} drover {figures['drover']} s ({figures['total_s']} s in all), plain copy {figures['peer']} s; "
-            f"ratio {figures['ratio']}; the busiest host used {figures['busy']:.0%} of its CPU")
+        say(f"{kind:20} seconds beside a plain copy: {compare.text(figures)}; {figures['total_s']} s in all; "
+            f"the busiest host used {figures['busy']:.0%} of its CPU")
     missed = [kind for kind, figures in kinds.items() if kind.endswith("full") and figures["ratio"] > GOAL]
     for kind in missed:
         say(f"  missed: {kind}: ratio {kinds[kind]['ratio']}, goal {GOAL}")

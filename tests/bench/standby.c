@@ -182,6 +182,7 @@ static void measure_line(bool data, uint64_t writes, uint64_t span, char **mbits
                      ", \"first_us\": %ld, \"second_us\": %ld}\n",
                      mbit, (clock_now_ns() - began_ns) / 1000, round->changed_bytes, round->line_bytes,
                      round->zstd_bytes, round->zstd_ns / 1000, processor_us[0], processor_us[1]);
+        CHECK(fflush(stdout) == 0);
         for (size_t i = 0; i < VOLUMES; i++) {
             CHECK(standby_disks_alike(&volumes[i].disk.now, &volumes[i].copy));
         }

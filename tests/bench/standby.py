@@ -15,10 +15,12 @@ import resource
 import shutil
 import statistics
 import subprocess
+import sys
 import tempfile
 from collections.abc import Callable
 from typing import Any
 
+import compare
 from snapshots import SHARE, SPAN_KIB, WRITES
 
 BUILD = os.environ.get("DROVER_BUILD", os.path.join(os.path.dirname(__file__), "../../build"))
@@ -27,24 +29,28 @@ GOAL = 1.10
 MINUTES = 15
 ROUND_WRITES = WRITES * MINUTES // 60
 MBITS = (20, 100)
-PACED_ROUNDS = 3
 POOL = ('<superblock uuid="" time="1" transaction="1" flags="0" version="2" data_block_size="128" nr_data_blocks="1000">'
         + "".join(f'<device dev_id="{number}" mapped_blocks="0" transaction="0" creation_time="0" snap_time="0"></device>'
                   for number in (1, 2, 3)) + "</superblock>\n")
 
 
 def ask(*words: object) -> list[dict[str, int]]:
-    said = subprocess.run([PROGRAM, *map(str, words)], check=True, stdout=subprocess.PIPE).stdout
-    return [json.loads(line) for line in said.splitlines()]
+    found = []
+    with subprocess.Popen([PROGRAM, *map(str, words)], stdout=subprocess.PIPE) as program:
+        for line in program.stdout or ():
+            found.append(json.loads(line))
+            print("  " + compare.row(f"{words[0]} {len(found)}", found[-1]), file=sys.stderr, flush=True)
+    if program.returncode != 0:
+        raise subprocess.CalledProcessError(program.returncode, program.args)
+    return found
 
 
 def triple(pairs: list[tuple[float, float]]) -> dict[str, float]:
-    return {"drover": statistics.median(ours for ours, _ in pairs), "peer": statistics.median(theirs for _, theirs in pairs),
-            "ratio": round(statistics.median(ours / theirs for ours, theirs in pairs), 5)}
+    return dict(compare.triple(*map(compare.Median, zip(*pairs))))
 
 
 def measure_line(runs: int, say: Callable[[str], None]) -> dict[str, Any]:
-    found = {"data": ask("line", "data", ROUND_WRITES, SPAN_KIB, *[0] * runs, *MBITS * min(runs, PACED_ROUNDS)),
+    found = {"data": ask("line", "data", ROUND_WRITES, SPAN_KIB, *[0] * runs, *MBITS * runs),
              "hourload": ask("line", "hourload", ROUND_WRITES, SPAN_KIB, *[0] * runs)}
     result: dict[str, Any] = {}
     for content, rounds in found.items():

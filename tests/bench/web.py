@@ -14,13 +14,14 @@ import re
 import shutil
 import socket
 import ssl
-import statistics
 import subprocess
 import sys
 import threading
 import time
 from collections.abc import Callable
 from typing import Any
+
+import compare
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TESTS = os.path.dirname(HERE)
@@ -184,7 +185,7 @@ def measure(runs: int) -> dict[str, Any]:
         token = leader.ok("token", "add", "bench", "--role", "viewer")["token"]
         print(f"  {VMS} VMs are being made", file=sys.stderr, flush=True)
         fill(leader.socket, VMS)
-        for turn in range(runs):
+        for turn in compare.rounds(runs, lambda line: print(line, file=sys.stderr, flush=True)):
             with web.Page(leader) as page:
                 if turn == 0:
                     page.first_login(user)
@@ -223,7 +224,7 @@ def make_soon(host: Any, name: str) -> None:
 
 def run(runs: int, say: Callable[[str], None]) -> dict[str, Any]:
     """In a process of its own, since the hosts' network is."""
-    done = subprocess.run([sys.executable, os.path.abspath(__file__), str(min(runs, 5))], stdout=subprocess.PIPE, text=True, check=False,
+    done = subprocess.run([sys.executable, os.path.abspath(__file__), str(runs)], stdout=subprocess.PIPE, text=True, check=False,
                           env={"DROVER_TEST_LEASE_MS": LEASE_MS, **os.environ})
     if done.returncode == 77:
         return {"whole": False, "skipped": True}
@@ -231,9 +232,9 @@ def run(runs: int, say: Callable[[str], None]) -> dict[str, Any]:
         return {"whole": False}
     result: dict[str, Any] = {"vms": VMS, "pages": PAGES, "whole": True}
     for name, values in json.loads(done.stdout.splitlines()[-1]).items():
-        result[name] = statistics.median(values)
+        result[name] = compare.Median(values)
         say(f"{name}: {min(values):.0f} to {max(values):.0f}, median {result[name]:.0f}")
-    return result
+    return {**result, **compare.spreads(**result)}
 
 
 if __name__ == "__main__":
