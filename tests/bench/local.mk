@@ -25,10 +25,10 @@ tests_bench_relief_SOURCES = tests/bench/relief.c tests/bench/hindsight.c tests/
 tests_bench_relief_LDADD = $(DECIDE_LIBS)
 EXTRA_DIST += tests/bench/relief.py
 EXTRA_DIST += tests/bench/resync.py
-noinst_PROGRAMS += tests/bench/tls_copy
-tests_bench_tls_copy_SOURCES = tests/bench/tls/tls_copy.c tests/bench/tls/tls_pair.c tests/bench/tls/tls_pair.h
-tests_bench_tls_copy_LDADD = base/libbase.a $(OPENSSL_LIBS)
-EXTRA_DIST += tests/bench/migrate_pause.py tests/bench/migrate_tls.py
+noinst_PROGRAMS += tests/bench/copy_floor
+tests_bench_copy_floor_SOURCES = tests/bench/copy_floor.c tests/bench/tcp_pair.c tests/bench/tcp_pair.h
+tests_bench_copy_floor_LDADD = base/libbase.a $(OPENSSL_LIBS)
+EXTRA_DIST += tests/bench/encrypted.py tests/bench/migrate_gap.py tests/bench/migrate_pause.py tests/bench/migrate_tls.py
 noinst_PROGRAMS += tests/bench/pairs
 tests_bench_pairs_SOURCES = tests/bench/pairs.c tests/unit/support/disk_world.c tests/unit/support/disk_world.h \
 	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h

@@ -4,7 +4,7 @@
 TEST_GUESTS = tests/guests/checker.elf tests/guests/hello.elf tests/guests/reset.elf tests/guests/timer.elf tests/guests/processor.elf \
 	tests/guests/dirtier.elf tests/guests/block.elf tests/guests/cdrom.elf tests/guests/crash.elf tests/guests/exits.elf tests/guests/echo.elf tests/guests/disks.elf tests/guests/writers.elf \
 	tests/guests/feeder.elf tests/guests/button.elf tests/guests/pit.elf tests/guests/generation.elf tests/guests/tpm.elf
-TEST_GUESTS += tests/guests/large.elf tests/guests/inventory.elf tests/guests/hang.elf
+TEST_GUESTS += tests/guests/large.elf tests/guests/inventory.elf tests/guests/hang.elf tests/guests/tcp_echo.elf
 GUEST_CFLAGS = -std=gnu17 -m64 -O2 -Wall -Wextra -ffreestanding -fno-pie -fno-stack-protector \
 	-fcf-protection=none -mno-red-zone -mgeneral-regs-only -fno-asynchronous-unwind-tables
 GUEST_LINK = -nostdlib -static -no-pie -Wl,--build-id=none -Wl,-z,max-page-size=4096 \
@@ -16,7 +16,11 @@ EXTRA_DIST += $(GUEST_PARTS) $(TEST_GUESTS:.elf=.c)
 $(TEST_GUESTS): tests/guests/%.elf: tests/guests/%.c $(GUEST_PARTS)
 	$(AM_V_CC)$(MKDIR_P) tests/guests && $(CC) $(GUEST_CFLAGS) $(GUEST_LINK) \
 	    -T $(top_srcdir)/tests/guests/guest.lds -o $@ $(top_srcdir)/tests/guests/start.S \
-	    $(top_srcdir)/tests/guests/guest.c $<
+	    $(top_srcdir)/tests/guests/guest.c $< $(GUEST_DRIVER)
+VIRTIO_GUESTS = tests/guests/disks.elf tests/guests/tcp_echo.elf
+$(VIRTIO_GUESTS): GUEST_DRIVER = $(top_srcdir)/tests/guests/virtio.c
+$(VIRTIO_GUESTS): tests/guests/virtio.c tests/guests/virtio.h
+EXTRA_DIST += tests/guests/virtio.c tests/guests/virtio.h
 EXTRA_DIST += tests/kvm/cases_cdrom.py tests/kvm/cases_panic.py tests/kvm/cases_screen.py tests/kvm/viewer.py tests/kvm/cases_disk.py tests/kvm/cases_keep.py tests/kvm/cases_storage.py tests/kvm/test_vmm tests/kvm/process.py tests/kvm/cases_input.py tests/kvm/cases_lease.py tests/kvm/cases_limits.py \
 	tests/kvm/suite.py tests/kvm/cases_machine.py tests/kvm/cases_generation.py tests/kvm/cases_plug.py
 EXTRA_DIST += tests/kvm/cases_cpu.py tests/kvm/cases_watchdog.py tests/kvm/late-writes
