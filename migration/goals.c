@@ -2,8 +2,9 @@
 /*
  * The source's measurements, and what follows from the plan but for rounds.
  *
- * Before it sends memory, the source measures the following for 15 ms, or for 120 ms if the user gave limits. It uses
- * the typical value of each (base/recent.h).
+ * Before it sends memory, the source measures the following for 15 ms, or for 120 ms if the user gave limits. A fifth
+ * of that is enough for a guest that writes far less than the link carries. It uses the typical value of each
+ * (base/recent.h).
  * - Dirty rate: a working-set curve (dirty_rate.h), to which each round adds a point.
  * - Stop and save: each vCPU is stopped and saved in turn, for well under 1 ms.
  * - Link speed: a probe of 0.5 MiB; up to 16 MiB and 0.6 s with explicit limits or before a refusal. It is
@@ -12,7 +13,7 @@
  *
  * A rehearsal repeats the measurement of stopping and saving. If the round trip is at most 1 ms and nothing is
  * throttled, a final rehearsal yields predicted_downtime_ms. If fixed costs exceed half the limit, the source
- * rehearses after each round and keeps the lower result.
+ * rehearses after each round that misses the limit, and keeps the lower result.
  */
 #include "migration/goals.h"
 
@@ -28,6 +29,9 @@
 /* The guest is watched for so long; longer where somebody has set goals to judge by. */
 #define WATCH_US       15000u
 #define WATCH_GOALS_US 120000u
+/* After this part of that time, the watch ends if the guest writes less than this part of what the link carries. */
+#define WATCH_PARTS 5u
+#define QUIET_PARTS 8u
 /* Costs of the pause that nobody has measured: so little that no move is refused for
  * them. */
 #define STOP_US     50u
@@ -98,6 +102,31 @@ static void rehearsed_take(struct goals *goals)
     goals->costs.state_bytes = 0; /* went with the round trips */
 }
 
+static uint64_t limited(const struct migration_source *source, uint64_t bytes_per_second)
+{
+    uint64_t limit = atomic_load(&source->pace.bytes_per_second); /* it may be changed */
+    return limit != 0 && limit < bytes_per_second ? limit : bytes_per_second;
+}
+
+static uint64_t watch_us(const struct goals *goals)
+{
+    return goals->probe.thorough ? WATCH_GOALS_US : WATCH_US;
+}
+
+/* A quiet guest converges whatever the rest of its curve is like, and the rounds will measure that. */
+static int watch_step(void *owner, uint64_t left_us)
+{
+    struct migration_source *source = owner;
+    const struct goals *goals = &source->goals;
+    uint64_t us = goals->rate.window_us;
+    if (!goals->probe.over || source->config.predict_only || us < watch_us(goals) / WATCH_PARTS) {
+        return probe_step(source, left_us);
+    }
+    uint64_t written = dirty_curve_pages(&goals->rate.curve, us) * MIGRATION_PAGE_SIZE;
+    uint64_t carried = limited(source, goals->probe.bytes_per_second) * us / US_PER_S;
+    return written < carried / QUIET_PARTS ? DIRTY_RATE_ENOUGH : 0;
+}
+
 int goals_watch(struct migration_source *source)
 {
     struct migration_guest *guest = source->config.guest;
@@ -109,8 +138,7 @@ int goals_watch(struct migration_source *source)
     goals->probe.thorough = judged;
     (void)rehearse(source); /* else what is assumed has to do */
     goals->probe.state_bytes = goals->costs.state_bytes;
-    int rv = dirty_rate_measure(guest, judged ? WATCH_GOALS_US : WATCH_US,
-                                probes ? probe_step : NULL, source, &goals->rate);
+    int rv = dirty_rate_measure(guest, watch_us(goals), probes ? watch_step : NULL, source, &goals->rate);
     if (rv != 0) {
         return source->err.code != 0
                    ? rv
@@ -163,9 +191,7 @@ static void fill(struct migration_source *source, struct plan_measure *ret_measu
 {
     struct goals *goals = &source->goals;
     uint64_t now_ns = clock_now_ns();
-    uint64_t speed = source->bytes_per_second;
-    uint64_t limit = atomic_load(&source->pace.bytes_per_second); /* it may be changed */
-    speed = limit != 0 && limit < speed ? limit : speed;
+    uint64_t speed = limited(source, source->bytes_per_second);
     uint64_t trip_us = trip(&goals->probe);
     goals->costs.round_trip_us = trip_us != 0 ? trip_us : source->round_trip_us;
     *ret_measure = (struct plan_measure){
@@ -187,16 +213,30 @@ static void fill(struct migration_source *source, struct plan_measure *ret_measu
     };
 }
 
+static void impact_show(struct migration_source *source)
+{
+    const struct goals *goals = &source->goals;
+    struct migration_status *status = status_board_lock(&source->board);
+    status->throttle_percent = goals->throttle.percent;
+    status->figures.max_downtime_ms = source->plan.goals.max_downtime_ms;
+    status->figures.throttle_percent = goals->throttle.highest_percent;
+    status->figures.throttled_ms = throttle_duration_ms(&goals->throttle);
+    if (goals->rounds_ns != 0) {
+        status->figures.bytes_per_second = predict_link_speed(0, goals->rounds_bytes, goals->rounds_ns);
+    }
+    status_board_unlock(&source->board);
+}
+
 static void show(struct migration_source *source, const struct plan_decision *decision,
                  const struct plan_measure *measure)
 {
     source->goals.predicted_downtime_us = decision->predicted_downtime_us;
     source->goals.predicted_total_ms = decision->predicted_total_ms;
+    impact_show(source);
     struct migration_status *status = status_board_lock(&source->board);
     if (measure != NULL) {
         status->dirty_bytes_per_second = measure->dirty_bytes_per_second;
     }
-    status->throttle_percent = source->goals.throttle.percent;
     status->figures.predicted_downtime_us = decision->predicted_downtime_us;
     status->figures.predicted_total_ms = decision->predicted_total_ms;
     status_board_unlock(&source->board);
@@ -255,8 +295,10 @@ int goals_costs_again(struct migration_source *source, struct plan_measure *meas
     }
     unsigned permille = predict_guest_permille(goals->throttle.writers_permille,
                                                goals->throttle.percent);
-    if (predict_pause_us(&measure->model, 0, permille) <=
-        source->plan.goals.max_downtime_ms * US_PER_MS / 2) {
+    uint64_t limit_us = source->plan.goals.max_downtime_ms * US_PER_MS;
+    /* A rehearsal stops vCPUs, which is not worth it once the limit is met. */
+    if (predict_pause_us(&measure->model, 0, permille) <= limit_us / 2 ||
+        predict_pause_us(&measure->model, measure->remaining_bytes, permille) <= limit_us) {
         return 0;
     }
     const struct predict_costs before = goals->costs;
@@ -329,6 +371,7 @@ int goals_look_again(struct migration_source *source)
 {
     struct goals *goals = &source->goals;
     struct plan_measure measure;
+    impact_show(source); /* final, because a throttled guest is not rehearsed */
     bool quick = goals->probe.rehearsals != 0 && goals->throttle.percent == 0 &&
                  source->round_trip_us <= LOOK_AGAIN_TRIP_US;
     if (!may_probe(source) || source->postcopy.agreed || !quick) {
@@ -401,7 +444,5 @@ int goals_apply(struct migration_source *source, const struct plan_decision *dec
 void goals_end(struct migration_source *source)
 {
     (void)throttle_set(&source->goals.throttle, 0); /* who was throttled has a timer */
-    struct migration_status *status = status_board_lock(&source->board);
-    status->throttle_percent = 0;
-    status_board_unlock(&source->board);
+    impact_show(source);
 }

@@ -22,6 +22,7 @@ struct goals {
     struct throttle throttle;
     uint64_t predicted_downtime_us; /* 0: not known yet */
     uint64_t predicted_total_ms;
+    uint64_t rounds_bytes, rounds_ns; /* sums over all rounds so far */
 };
 
 /* Right after the dirty log was started, before it is known which pages are populated:
@@ -40,7 +41,8 @@ int goals_costs_again(struct migration_source *source, struct plan_measure *meas
 /* The guest is slowed down as far as was decided, and what is expected now is shown. */
 int goals_apply(struct migration_source *source, const struct plan_decision *decision);
 /* Right before the guest is handed over: what the pause will take is tried once more, where that
- * takes some ms only, and what the guest has written meanwhile is sent. Fills source->err. */
+ * takes some ms only, and what the guest has written meanwhile is sent. Afterwards the status has the
+ * final figures of throttling and throughput. Fills source->err. */
 int goals_look_again(struct migration_source *source);
 /* However the move ends: the guest is as fast as ever. */
 void goals_end(struct migration_source *source);

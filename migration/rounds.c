@@ -9,8 +9,6 @@
 #include "migration/source_internal.h"
 
 #define NS_PER_US UINT64_C(1000)
-/* A round that sends less says nothing about the link's speed. */
-#define SPEED_BYTES_MIN (1024u * 1024u)
 
 /* The first round reads the dirty log after this time, and then at doubling intervals: each reading interrupts all
  * vCPUs, and pages that are written all the time show in the first ones. */
@@ -18,22 +16,11 @@
 
 #define LOADED_POLL_US 5000u
 
-/* The link's speed, from a round that took `ns` up to the target's word that it has all.
- */
-static void measure_speed(struct migration_source *source, uint64_t bytes, uint64_t ns)
-{
-    if (bytes < SPEED_BYTES_MIN && source->bytes_per_second != 0) {
-        return;
-    }
-    double speed = (double)bytes * (double)NS_PER_S / (double)(ns == 0 ? 1 : ns);
-    source->bytes_per_second = speed < 1 ? 1 : (uint64_t)speed;
-}
-
 static bool must_cut(const struct migration_source *source, uint64_t now_ms)
 {
     uint64_t pending = atomic_load(&source->pages.pending_count);
     uint64_t done_bytes = (source->round_pages - pending) * MIGRATION_PAGE_SIZE;
-    if (done_bytes < SPEED_BYTES_MIN || now_ms <= source->round_ms) {
+    if (done_bytes < PREDICT_SPEED_BYTES_MIN || now_ms <= source->round_ms) {
         return false;
     }
     return plan_must_cut(&source->plan, now_ms - source->started_ns / NS_PER_MS,
@@ -164,8 +151,10 @@ static int round_run(struct migration_source *source, struct migration_round *re
     uint64_t sent = source_bytes_sent(source) - start_bytes;
     uint64_t memory =
         (atomic_load(&source->pages.sent_count) - start_pages) * MIGRATION_PAGE_SIZE;
-    measure_speed(source, sent > memory ? sent : memory,
-                  took_ns > waited_ns ? took_ns - waited_ns : 1);
+    source->bytes_per_second = predict_link_speed(source->bytes_per_second, sent > memory ? sent : memory,
+                                                  took_ns > waited_ns ? took_ns - waited_ns : 1);
+    source->goals.rounds_bytes += sent;
+    source->goals.rounds_ns += took_ns;
     *ret_round = (struct migration_round){
         .number = source->round,
         .took_us = took_ns / NS_PER_US,

@@ -185,7 +185,7 @@ static int window_pass(uint64_t until_ns, dirty_rate_meanwhile meanwhile, void *
     while (now_ns < until_ns) {
         uint64_t left_us = (until_ns - now_ns) / NS_PER_US + 1;
         int rv = meanwhile != NULL ? meanwhile(owner, left_us) : 0;
-        if (rv < 0) {
+        if (rv < 0 || rv == DIRTY_RATE_ENOUGH) {
             return rv;
         }
         if (rv == 0) {
@@ -239,7 +239,7 @@ int dirty_rate_measure(struct migration_guest *guest, uint64_t window_us,
             (uint64_t)((double)all * (double)US_PER_S / (double)ret_rate->window_us);
     }
     watch_done(&watch);
-    return rv;
+    return rv == DIRTY_RATE_ENOUGH ? 0 : rv;
 }
 
 int dirty_rate_count(struct migration_guest *guest, uint64_t **keep, uint64_t *ret_pages)

@@ -37,7 +37,9 @@ struct dirty_rate {
     uint64_t fetch_us; /* what one look at the whole log takes */
 };
 
-/* What else is done while the guest is watched, for at most `us`. May be NULL. */
+/* What else is done while the guest is watched, for at most `us`. May be NULL. Returns 1 after some work, 0 without
+ * any, an error, or DIRTY_RATE_ENOUGH to end the measurement with the windows that are complete. */
+#define DIRTY_RATE_ENOUGH 2
 typedef int (*dirty_rate_meanwhile)(void *owner, uint64_t us);
 
 /*

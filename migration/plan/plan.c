@@ -19,8 +19,12 @@
  * and what is in buffers on its way. */
 #define CUT_PARTS 8u
 #define CUT_BYTES (UINT64_C(8) << 20)
-/* A throttle that was not enough is raised by so much at least. */
+/* A throttle that was not enough is raised by so much at least, or by half of what the guest has left. */
 #define THROTTLE_STEP 15u
+/* Throttling can wait for a round that removes this part of the remainder by itself. */
+#define SHRINK_PARTS 4u
+/* A lower throttle must also be enough on a link that is slower by this part. */
+#define MARGIN_PARTS 4u
 
 static const uint8_t throttles[] = {10, 20, 30, 40, 50, 60, 70, 80, 90, 95, PLAN_THROTTLE_MAX};
 #define THROTTLES (sizeof(throttles) / sizeof(throttles[0]))
@@ -241,7 +245,7 @@ void plan_foresee(struct plan *plan, const struct plan_measure *measure,
             /* The first round is long, and the guest slow in all of it: only for a
              * deadline that can't be kept otherwise. */
             met = true;
-            plan->throttle_percent = throttle;
+            plan->throttle_percent = plan->goals.deadline_ms != 0 ? throttle : 0;
         }
     }
     predict(measure, &outcome, &decision);
@@ -299,6 +303,29 @@ static bool worth_more(const struct plan *plan, const struct plan_measure *measu
     return unlucky || (gain_us >= PLAN_GAIN_US && gain_us >= pause_us / PLAN_GAIN_PARTS);
 }
 
+static unsigned throttle_next(const struct plan *plan, bool stale)
+{
+    unsigned now = plan->throttle_percent, half = (100 - now) / 2;
+    if (now == 0 || !stale) {
+        return now + 1;
+    }
+    return now + (half < THROTTLE_STEP ? half : THROTTLE_STEP);
+}
+
+/* The early rounds are the long ones, and they shrink by themselves until only the working set is left. */
+static bool throttle_can_wait(const struct plan *plan, const struct plan_measure *measure, unsigned throttle)
+{
+    uint64_t bytes = measure->remaining_bytes;
+    uint64_t next_bytes = predict_left_bytes(&measure->model, bytes, guest_permille(measure, plan->throttle_percent));
+    if (plan->stale_rounds > 0 || next_bytes >= bytes - bytes / SHRINK_PARTS) {
+        return false;
+    }
+    struct predict_outcome outcome;
+    look_ahead(plan, measure, throttle, PLAN_START_AFTER_ROUND, goal_us(plan), &outcome);
+    return plan->goals.deadline_ms == 0 ||
+           (fits(plan, measure, &outcome) && outcome.total_us <= left_us(plan, measure) / 2);
+}
+
 /* The goal is not met: slows the guest down if that is what it takes. `ahead` is what
  * comes of it. */
 static void throttle_raise(struct plan *plan, const struct plan_measure *measure,
@@ -310,14 +337,38 @@ static void throttle_raise(struct plan *plan, const struct plan_measure *measure
     if (plan->goals.never_throttle || (fits(plan, measure, ahead) && !stale)) {
         return;
     }
-    unsigned least = plan->throttle_percent == 0 ? 0 : plan->throttle_percent + 1;
-    if (stale && plan->throttle_percent != 0) {
-        least = plan->throttle_percent + THROTTLE_STEP;
-    }
+    unsigned least = throttle_next(plan, stale);
     (void)throttle_find(plan, measure, PLAN_START_NOW, least, &throttle, &outcome);
-    if (throttle > plan->throttle_percent) {
+    if (plan->goals.deadline_ms == 0 && predict_fixed_us(&measure->model.costs) > goal_us(plan)) {
+        /* The hosts are too busy even for an idle guest. Throttling may free their CPUs, so it is tried in steps. */
+        throttle = !stale ? 0 : least < throttles[0] ? throttles[0] : least;
+    }
+    if (throttle <= plan->throttle_percent) {
+        return;
+    }
+    *ahead = outcome;
+    if (!throttle_can_wait(plan, measure, throttle)) {
         plan->throttle_percent = throttle;
         plan->stale_rounds = 0;
+        plan->keeps_throttle |= stale || plan->has_lowered;
+    }
+}
+
+/* The link has become faster, or the guest calmer. With a deadline, there may be no time to correct a wrong guess. */
+static void throttle_lower(struct plan *plan, const struct plan_measure *measure, struct predict_outcome *ahead)
+{
+    if (plan->throttle_percent == 0 || plan->keeps_throttle || plan->stale_rounds > 0 || plan->goals.deadline_ms != 0) {
+        return;
+    }
+    struct predict_outcome outcome;
+    unsigned throttle = 0;
+    struct plan_measure wary = *measure;
+    wary.model.link.bytes_per_second -= wary.model.link.bytes_per_second / MARGIN_PARTS;
+    look_ahead(plan, &wary, 0, PLAN_START_NOW, goal_us(plan), &outcome);
+    bool found = fits(plan, &wary, &outcome) || throttle_find(plan, &wary, PLAN_START_NOW, 0, &throttle, &outcome);
+    if (found && throttle < plan->throttle_percent) {
+        plan->throttle_percent = throttle;
+        plan->has_lowered = true;
         *ahead = outcome;
     }
 }
@@ -401,6 +452,7 @@ void plan_decide(struct plan *plan, const struct plan_measure *unsure,
         ahead.pause_us = pause_us;
         ahead.total_us = pause_us;
     } else if (!meets) {
+        throttle_lower(plan, &measure, &ahead);
         throttle_raise(plan, &measure, &ahead);
         last_chance = measure.cut || (last_chance && !fits(plan, &measure, &ahead));
         maybe_give_up(plan, &measure, pause_us, last_chance, &decision);

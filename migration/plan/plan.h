@@ -80,6 +80,8 @@ struct plan {
     uint64_t best_bytes_per_second; /* that the link took in a round of this move */
     uint32_t stale_rounds;         /* since one did, or since the throttle was changed */
     unsigned throttle_percent;
+    bool has_lowered;
+    bool keeps_throttle; /* the model has proved too optimistic, so it no longer lowers the throttle */
 };
 
 /* `goals` with max_downtime_ms 0 means PLAN_MAX_DOWNTIME_MS. */

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "migration/guest.h"
 
 #define US_PER_S   UINT64_C(1000000)
@@ -21,6 +22,18 @@
 #define HALF_TRIPS 3u
 /* Bytes that no link here could take in a day. */
 #define SEND_US_MAX (UINT64_C(86400) * US_PER_S)
+/* A shorter round may fit into a rate limiter's burst allowance. */
+#define SPEED_NS_MIN (50 * NS_PER_MS)
+
+uint64_t predict_link_speed(uint64_t known_bytes_per_second, uint64_t bytes, uint64_t ns)
+{
+    double exact = (double)bytes * (double)NS_PER_S / (double)(ns == 0 ? 1 : ns);
+    uint64_t speed = exact < 1 ? 1 : (uint64_t)exact;
+    /* On a starved host all late rounds are small, and they still prove a lower bound. */
+    bool is_faster = ns >= SPEED_NS_MIN && speed > known_bytes_per_second;
+    return bytes >= PREDICT_SPEED_BYTES_MIN || known_bytes_per_second == 0 || is_faster ? speed
+                                                                                        : known_bytes_per_second;
+}
 
 uint64_t predict_send_us(const struct predict_link *link, uint64_t bytes)
 {
@@ -50,6 +63,11 @@ static uint64_t dirtied(const struct predict_model *model, uint64_t us,
         us < UINT64_MAX / 1000 ? us * guest_permille / 1000 : us / 1000 * guest_permille;
     uint64_t bytes = dirty_curve_pages(curve, guest_us) * MIGRATION_PAGE_SIZE;
     return bytes < model->limit_bytes ? bytes : model->limit_bytes;
+}
+
+uint64_t predict_left_bytes(const struct predict_model *model, uint64_t bytes, unsigned guest_permille)
+{
+    return dirtied(model, predict_send_us(&model->link, bytes) + model->link.round_us, guest_permille);
 }
 
 unsigned predict_guest_permille(unsigned writers_permille, unsigned throttle_percent)

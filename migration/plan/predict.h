@@ -11,6 +11,9 @@
 
 #include "migration/plan/dirty_rate.h"
 
+/* In a round that sends less, latency hides the link's speed. */
+#define PREDICT_SPEED_BYTES_MIN (UINT64_C(1) << 20)
+
 /* Of the pause, whatever remains to be sent; each 0 as long as it is not known. */
 struct predict_costs {
     uint64_t stop_us;       /* from the order until the last vCPU is out: it writes on */
@@ -54,6 +57,10 @@ uint64_t predict_pause_us(const struct predict_model *model, uint64_t bytes,
                           unsigned guest_permille);
 /* Of which nothing depends on how much is left. */
 uint64_t predict_fixed_us(const struct predict_costs *costs);
+/* What the guest dirties during a round that sends `bytes`. */
+uint64_t predict_left_bytes(const struct predict_model *model, uint64_t bytes, unsigned guest_permille);
+/* The link's speed after a round that sent `bytes` in `ns`. `known_bytes_per_second` may be 0. */
+uint64_t predict_link_speed(uint64_t known_bytes_per_second, uint64_t bytes, uint64_t ns);
 /* What sending takes. */
 uint64_t predict_send_us(const struct predict_link *link, uint64_t bytes);
 

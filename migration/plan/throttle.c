@@ -20,6 +20,8 @@
 #define SETTLE_US      300u
 #define PASSES         2u
 #define PASSES_MAX     8u
+/* The guest hardly runs during a pass, and a busy host or a large VM makes passes long: none begins after this. */
+#define PASSES_NS      (100 * NS_PER_MS)
 #define FEW            4u /* vCPUs */
 #define MANY           8u
 /* The writers make so much of all writes together, unless the rest is of many that write
@@ -100,13 +102,14 @@ static int look_at_all(struct throttle *throttle, uint64_t **keep,
         rv = order(throttle, i, 100);
     }
     unsigned passes = throttle->vcpu_count <= FEW ? PASSES : 1;
-    for (unsigned pass = 0;
-         rv == 0 && (pass < passes ||
-                     (pass < PASSES_MAX &&
-                      !seen_enough(throttle, rates, pass, pages_per_second)));
-         pass++) {
+    uint64_t until_ns = clock_now_ns() + PASSES_NS;
+    for (unsigned pass = 1; rv == 0 && pass <= PASSES_MAX; pass++) {
         for (unsigned i = 0; rv == 0 && i < throttle->vcpu_count; i++) {
             rv = look(throttle, i, keep, &rates[i]);
+        }
+        bool is_enough = pass >= passes && seen_enough(throttle, rates, pass, pages_per_second);
+        if (is_enough || clock_now_ns() >= until_ns) {
+            break;
         }
     }
     for (unsigned i = 0; i < throttle->vcpu_count; i++) {
@@ -122,7 +125,9 @@ int throttle_measure(struct throttle *throttle, uint64_t pages_per_second,
     CHECK(throttle->vcpu_count > 0 && throttle->percent == 0);
     double rates[LIMIT_VCPUS] = {0};
     double total = 0;
+    uint64_t start_ns = clock_now_ns();
     int rv = look_at_all(throttle, keep, pages_per_second, rates);
+    throttle->spent_ns += clock_now_ns() - start_ns;
     if (rv != 0) {
         return rv;
     }
@@ -156,13 +161,26 @@ void throttle_choose(struct throttle *throttle)
             }
         }
         bool enough = sum >= all * WRITERS_PERMILLE / 1000;
-        if (taken > 0 && (enough || throttle->permille[next] < WRITER_PERMILLE)) {
+        /* Among many vCPUs, even an average share is a small one. */
+        bool is_minor =
+            throttle->permille[next] < WRITER_PERMILLE && 2 * throttle->permille[next] * throttle->vcpu_count < all;
+        if (taken > 0 && (enough || is_minor)) {
             break;
         }
         throttle->writer[next] = true;
         sum += throttle->permille[next];
     }
     throttle->writers_permille = all == 0 ? 1000 : sum * 1000 / all;
+}
+
+static uint64_t duration_ns(const struct throttle *throttle, uint64_t now_ns)
+{
+    return throttle->spent_ns + (throttle->percent != 0 ? now_ns - throttle->set_ns : 0);
+}
+
+uint64_t throttle_duration_ms(const struct throttle *throttle)
+{
+    return (duration_ns(throttle, clock_now_ns()) + NS_PER_MS - 1) / NS_PER_MS;
 }
 
 int throttle_set(struct throttle *throttle, unsigned percent)
@@ -178,6 +196,10 @@ int throttle_set(struct throttle *throttle, unsigned percent)
             result = result != 0 ? result : rv;
         }
     }
+    uint64_t now_ns = clock_now_ns();
+    throttle->spent_ns = duration_ns(throttle, now_ns);
+    throttle->set_ns = now_ns;
     throttle->percent = percent;
+    throttle->highest_percent = percent > throttle->highest_percent ? percent : throttle->highest_percent;
     return result;
 }

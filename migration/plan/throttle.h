@@ -23,6 +23,9 @@ struct throttle {
     bool writer[LIMIT_VCPUS];      /* is throttled when anybody is */
     unsigned writers_permille;     /* what all of these make */
     unsigned percent;              /* in force */
+    unsigned highest_percent;
+    uint64_t set_ns;   /* when `percent` last changed */
+    uint64_t spent_ns; /* for how long the guest had been slowed down by then */
 };
 
 void throttle_init(struct throttle *throttle, struct migration_guest *guest);
@@ -37,5 +40,7 @@ int throttle_measure(struct throttle *throttle, uint64_t pages_per_second,
 void throttle_choose(struct throttle *throttle);
 /* The writers are kept out of the guest for so much of their time; 0 lifts it. */
 int throttle_set(struct throttle *throttle, unsigned percent);
+/* For how long the guest has been slowed down so far, including throttle_measure(). Rounded up. */
+uint64_t throttle_duration_ms(const struct throttle *throttle);
 
 #endif

@@ -105,6 +105,13 @@ static void shares(unsigned percent, uint64_t *ret_run_ns, uint64_t *ret_stand_n
     *ret_stand_ns = run_ns * percent / (100 - percent);
 }
 
+/* A busy host wakes the vCPU late. The next run is longer in proportion, so that the percentage still holds. */
+static uint64_t run_after(uint64_t run_ns, uint64_t late_ns, unsigned percent)
+{
+    uint64_t owed_ns = late_ns / percent * (100 - percent);
+    return run_ns + (owed_ns < PERIOD_NS ? owed_ns : PERIOD_NS);
+}
+
 /* The order has changed: whoever is throttled begins by standing. */
 static void begin(struct vcpu *vcpu, unsigned percent, uint64_t now_ns, uint64_t stand_ns)
 {
@@ -139,6 +146,7 @@ bool kvm_throttle_pass(struct vcpu *vcpu)
         stand(vcpu, now_ns, throttle->stand_until_ns);
         atomic_store(&throttle->stands, false);
     } else if (throttle->run_until_ns < throttle->stand_until_ns) {
+        run_ns = percent < 100 ? run_after(run_ns, now_ns - throttle->stand_until_ns, percent) : run_ns;
         throttle->run_until_ns = now_ns + run_ns;
         timer_set(vcpu, run_ns);
     } else {

@@ -39,6 +39,7 @@ struct clocked {
     unsigned vcpu_count;
     uint64_t last_ns;
     uint64_t log[PAGES / 64];
+    useconds_t fetch_us;
     int fetch_error, throttle_error;
     bool logging; /* its dirty log is on */
 };
@@ -123,6 +124,7 @@ static int dirty_fetch(struct migration_guest *guest, unsigned index, uint64_t *
 {
     struct clocked *clocked = of(guest);
     assert_int_equal(page_count, PAGES);
+    atomic_fetch_add(&time_ns, clocked->fetch_us * UINT64_C(1000));
     run(clocked);
     for (unsigned i = 0; i < PAGES / 64; i++) {
         bitmap[i] |= clocked->log[i];
@@ -271,6 +273,23 @@ static void test_measuring_ends_with_an_error_of_what_is_done_meanwhile(void **s
     assert_int_equal(dirty_rate_measure(&clocked.guest, 60000, NULL, NULL, &rate), -EIO);
 }
 
+static int enough_after_5_ms(void *owner, uint64_t us)
+{
+    const struct dirty_rate *rate = owner;
+    return rate->window_us >= 5000 ? DIRTY_RATE_ENOUGH : 0;
+}
+
+static void test_measuring_can_end_early_with_a_valid_rate(void **state)
+{
+    struct clocked clocked;
+    struct dirty_rate rate;
+    clocked_init(&clocked, 1);
+    clocked.writers[0] = (struct writer){.pages = PAGES / 2, .pages_per_second = 100000};
+    assert_int_equal(dirty_rate_measure(&clocked.guest, 120000, enough_after_5_ms, &rate, &rate), 0);
+    assert_in_range(rate.window_us, 5000, 8000);
+    assert_in_range(rate.pages_per_second, 95000, 105000);
+}
+
 struct watched {
     struct clocked clocked; /* first: the guest is in it */
     atomic_uint begun, changed;
@@ -401,6 +420,43 @@ static void test_a_vcpu_that_was_made_to_stand_is_let_go_also_on_errors(void **s
     assert_false(throttle.measured);
 }
 
+static void test_a_busy_host_does_not_prolong_the_search_for_writers(void **state)
+{
+    struct clocked clocked;
+    struct throttle throttle;
+    clocked_init(&clocked, 2);
+    clocked.fetch_us = 30000;
+    throttle_init(&throttle, &clocked.guest);
+    assert_int_equal(throttle_measure(&throttle, 500, NULL), 0);
+    assert_in_range(throttle_duration_ms(&throttle), 120, 150); /* one pass */
+    assert_true(throttle.writer[0] && throttle.writer[1]);
+}
+
+static void test_the_highest_throttle_and_its_duration_are_recorded(void **state)
+{
+    static const unsigned percents[] = {0, 30, 80, 0, 20};
+    struct clocked clocked;
+    struct throttle throttle;
+    clocked_init(&clocked, 1);
+    throttle_init(&throttle, &clocked.guest);
+    for (unsigned i = 0; i < sizeof(percents) / sizeof(percents[0]); i++) {
+        assert_int_equal(throttle_set(&throttle, percents[i]), 0);
+        assert_int_equal(usleep(100000), 0);
+    }
+    assert_int_equal(throttle.highest_percent, 80);
+    assert_int_equal(throttle_duration_ms(&throttle), 300);
+}
+
+static void test_many_equal_writers_share_the_throttle(void **state)
+{
+    struct throttle throttle = {.vcpu_count = 32};
+    for (unsigned i = 0; i < throttle.vcpu_count; i++) {
+        throttle.permille[i] = 31;
+    }
+    throttle_choose(&throttle);
+    assert_in_range(throttle.writers_permille, 900, 1000);
+}
+
 static void choose(struct throttle *throttle, unsigned a, unsigned b, unsigned c,
                    unsigned d)
 {
@@ -479,6 +535,14 @@ static void test_what_is_written_until_the_guest_stands_is_sent_too(void **state
     assert_int_equal(predict_pause_us(&model, 10 * MIGRATION_PAGE_SIZE, 1000), 30);
 }
 
+static void test_a_small_round_can_only_prove_a_link_faster(void **state)
+{
+    assert_int_equal(predict_link_speed(2 * MB, 600000, 100 * NS_PER_MS), 6 * MB);
+    assert_int_equal(predict_link_speed(2 * MB, 600000, 600 * NS_PER_MS), 2 * MB);
+    assert_int_equal(predict_link_speed(2 * MB, 60000, NS_PER_MS), 2 * MB);
+    assert_int_equal(predict_link_speed(2 * MB, 2 * MB, 2 * NS_PER_S), MB);
+}
+
 static void test_rounds_come_to_rest_at_the_hot_set(void **state)
 {
     struct dirty_curve curve = {0};
@@ -526,6 +590,11 @@ int main(void)
         cmocka_unit_test(test_a_guest_without_vcpus_to_throttle_is_left_alone),
         cmocka_unit_test(test_the_pause_is_its_fixed_costs_and_what_is_left),
         cmocka_unit_test(test_what_is_written_until_the_guest_stands_is_sent_too),
+        cmocka_unit_test(test_measuring_can_end_early_with_a_valid_rate),
+        cmocka_unit_test(test_a_busy_host_does_not_prolong_the_search_for_writers),
+        cmocka_unit_test(test_the_highest_throttle_and_its_duration_are_recorded),
+        cmocka_unit_test(test_many_equal_writers_share_the_throttle),
+        cmocka_unit_test(test_a_small_round_can_only_prove_a_link_faster),
         cmocka_unit_test(test_rounds_come_to_rest_at_the_hot_set),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -372,6 +372,113 @@ static void test_a_link_of_unknown_speed_is_no_reason_to_refuse(void **state)
     assert_non_null(strstr(decision.reason, "--max-downtime"));
 }
 
+/* ---- a nearly idle guest on a starved host -------------------------------------------- */
+
+/* Timers and interrupts soon touch its working set, and other pages follow slowly. */
+static uint64_t idle_pages(uint64_t us)
+{
+    uint64_t hot = us / 400;
+    return (hot < 170 ? hot : 170) + us / 12000;
+}
+
+struct starved {
+    struct plan plan;
+    struct dirty_curve curve;
+    struct plan_measure measure;
+    struct plan_decision decision;
+    uint64_t throttled_us;
+};
+
+static void starved_begin(struct starved *starved)
+{
+    *starved = (struct starved){
+        .measure = {.remaining_bytes = 70 * MB,
+                    .model = {.curve = &starved->curve,
+                              .costs = {.save_us = 60000},
+                              .link = {.bytes_per_second = 2 * MB, .round_us = 10000},
+                              .limit_bytes = 128 * MB},
+                    .writers_permille = 1000}};
+    dirty_curve_add(&starved->curve, 70000, idle_pages(70000)); /* the first probe outlasts the watch */
+    plan_init(&starved->plan, (struct plan_goals){.postcopy = MIGRATION_POSTCOPY_NEVER});
+    plan_foresee(&starved->plan, &starved->measure, &starved->decision);
+}
+
+static void starved_round(struct starved *starved)
+{
+    struct plan_measure *measure = &starved->measure;
+    assert_int_equal(starved->decision.action, PLAN_ROUND);
+    uint64_t us = predict_send_us(&measure->model.link, measure->remaining_bytes) + measure->model.link.round_us;
+    uint64_t guest_us = us * (100 - starved->decision.throttle_percent) / 100;
+    starved->throttled_us += starved->decision.throttle_percent != 0 ? us : 0;
+    dirty_curve_add(&starved->curve, guest_us, idle_pages(guest_us));
+    measure->remaining_bytes = idle_pages(guest_us) * MIGRATION_PAGE_SIZE;
+    measure->elapsed_ms += us / 1000;
+    measure->round++;
+    plan_decide(&starved->plan, measure, &starved->decision);
+}
+
+static void test_rounds_that_shrink_by_themselves_are_not_throttled(void **state)
+{
+    struct starved starved;
+    starved_begin(&starved);
+    while (starved.decision.action != PLAN_HANDOVER) {
+        starved_round(&starved);
+    }
+    assert_in_range(starved.throttled_us, 1, 1000000);
+    assert_in_range(starved.decision.predicted_downtime_us, 1, 300000);
+}
+
+static void test_a_slow_moment_of_the_hosts_is_no_reason_to_throttle(void **state)
+{
+    struct starved starved;
+    starved_begin(&starved);
+    starved.measure.model.link.bytes_per_second = 5 * MB;
+    starved.measure.model.costs.fetch_us = 400000;
+    for (unsigned i = 0; i < 4; i++) {
+        starved_round(&starved);
+        assert_int_equal(starved.decision.throttle_percent, 0);
+    }
+    starved.measure.model.costs.fetch_us = 0;
+    starved_round(&starved);
+    assert_int_equal(starved.decision.action, PLAN_HANDOVER);
+}
+
+static void test_hosts_that_stay_too_slow_get_every_throttle_before_it_gives_up(void **state)
+{
+    struct starved starved;
+    starved_begin(&starved);
+    starved.measure.model.costs.fetch_us = 400000;
+    while (starved.decision.action != PLAN_GIVE_UP) {
+        unsigned share = 100 - starved.decision.throttle_percent;
+        starved_round(&starved);
+        assert_in_range(100 - starved.decision.throttle_percent, share / 2, share);
+    }
+    assert_int_equal(starved.decision.throttle_percent, PLAN_THROTTLE_MAX);
+    assert_in_range(starved.measure.elapsed_ms, 1, PLAN_PATIENCE_MS);
+}
+
+static void test_a_throttle_follows_the_link_down_but_does_not_oscillate(void **state)
+{
+    static const struct {
+        uint64_t link_mb;
+        unsigned percent;
+    } rounds[] = {{120, 90}, {750, 50}, {2000, 0}, {120, 90}, {2000, 90}};
+    const struct model model = {.used_bytes = 64000 * MB, .hot_bytes = 64000 * MB, .dirty_bytes_per_second = 1000 * MB};
+    struct dirty_curve curve = {0};
+    struct plan_measure measure = model_measure(&model, &curve);
+    struct plan plan;
+    plan_init(&plan, (struct plan_goals){0});
+    measure.remaining_bytes = 5000 * MB;
+    for (unsigned i = 0; i < sizeof(rounds) / sizeof(rounds[0]); i++) {
+        struct plan_decision decision;
+        measure.round++;
+        measure.remaining_bytes -= measure.remaining_bytes / 6;
+        measure.model.link.bytes_per_second = rounds[i].link_mb * MB;
+        plan_decide(&plan, &measure, &decision);
+        assert_int_equal(decision.throttle_percent, rounds[i].percent);
+    }
+}
+
 /* ---- what is foreseen, in a table ----------------------------------------------------- */
 
 static const struct foreseen {
@@ -523,6 +630,20 @@ static void test_never_promises_what_cannot_be_met(void **state)
     }
 }
 
+static void test_without_a_deadline_all_converge_that_a_throttle_can_help(void **state)
+{
+    uint64_t seed = 4;
+    for (unsigned i = 0; i < MOVES; i++) {
+        struct model model = random_model(&seed);
+        model.goals.deadline_ms = 0;
+        model.goals.never_throttle = false;
+        struct outcome outcome = model_move(&model);
+        if (outcome.action != PLAN_HANDOVER && can_be_met(&model)) {
+            fail_msg("migration %u is feasible, and ended: %s", i, outcome.reason);
+        }
+    }
+}
+
 /* With a quarter to spare: the curve is drawn through eight points, and bends between. */
 static void test_what_is_foreseen_comes_true_in_the_model(void **state)
 {
@@ -580,6 +701,11 @@ int main(void)
         cmocka_unit_test(test_hands_over_before_the_deadline_when_the_goal_is_met),
         cmocka_unit_test(test_a_huge_remainder_does_not_overflow),
         cmocka_unit_test(test_a_link_of_unknown_speed_is_no_reason_to_refuse),
+        cmocka_unit_test(test_rounds_that_shrink_by_themselves_are_not_throttled),
+        cmocka_unit_test(test_a_slow_moment_of_the_hosts_is_no_reason_to_throttle),
+        cmocka_unit_test(test_hosts_that_stay_too_slow_get_every_throttle_before_it_gives_up),
+        cmocka_unit_test(test_a_throttle_follows_the_link_down_but_does_not_oscillate),
+        cmocka_unit_test(test_without_a_deadline_all_converge_that_a_throttle_can_help),
         cmocka_unit_test(test_foresees_what_can_be_met),
         cmocka_unit_test(test_never_refuses_what_can_be_met),
         cmocka_unit_test(test_never_promises_what_cannot_be_met),
