@@ -5472,6 +5472,19 @@ components:
         pages_zero: {type: integer, format: int64}
         postcopy_pages: {type: integer, format: int64, description: "Pages sent after the guest resumed on the target; 0 until all have arrived"}
         rounds: {type: integer}
+        max_downtime_ms: {type: integer, nullable: true, description: "The downtime limit. This and the next five fields are null for containers, with VMMs of 0.2.0, and until an upgrade from it is finished"}
+        max_throttle_percent: {type: integer, nullable: true, description: The highest vCPU throttling}
+        throttled_ms: {type: integer, format: int64, nullable: true}
+        streams: {type: integer, nullable: true}
+        average_bytes_per_second: {type: integer, format: int64, nullable: true, description: Throughput of the pre-copy rounds}
+        frames:
+          type: object
+          nullable: true
+          description: Network frames that reached the source after the guest had stopped there
+          properties:
+            forwarded: {type: integer, format: int64}
+            dropped: {type: integer, format: int64}
+            ongoing: {type: boolean, description: The counts are not final}
         transport: {type: string, enum: [tcp, rdma], description: "`rdma` is unencrypted"}
         encryption:
           type: object
@@ -5479,8 +5492,8 @@ components:
             Component that encrypted each host's end of the connections (TLS 1.3). `unknown`: the host's agent is of an
             older release or restarted during the migration
           properties:
-            source: {type: string, enum: [kernel, relay, none, unknown]}
-            target: {type: string, enum: [kernel, relay, none, unknown]}
+            source: {type: string, enum: [vmm, kernel, relay, none, unknown]}
+            target: {type: string, enum: [vmm, kernel, relay, none, unknown]}
         notice: {type: string, description: How the migration deviated from the request}
         network: {type: string, enum: [cluster, migration, storage, second, rdma, unknown], description: "The [network](how-to/live-migration.md#use-a-dedicated-migration-network-vmotion-network) that carried the migration"}
         network_address: {type: string, description: "The target's IP address on that network; empty if it is unknown"}

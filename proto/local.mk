@@ -17,6 +17,7 @@ proto_libproto_a_SOURCES = proto/frame.c proto/frame.h \
 	proto/control_call.c proto/control_call.h proto/disk_changes.h \
 	proto/cpu_features.c proto/cpu_features.h proto/cpu_traits.c proto/cpu_traits.h \
 	proto/link_secrets.c proto/link_secrets.h \
+	proto/figures_json.c proto/figures_json.h \
 	proto/move_link.c proto/move_link.h \
 	proto/pci_place.c proto/pci_place.h \
 	proto/spec_fields.c proto/spec_fields.h proto/spec_help.c proto/spec_help.h \

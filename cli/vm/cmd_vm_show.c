@@ -260,11 +260,34 @@ static void print_encryption(const json_t *encryption, const char *title)
 {
     const char *source = cli_text(encryption, "source");
     const char *target = cli_text(encryption, "target");
-    bool known = strcmp(source, "kernel") == 0 || strcmp(source, "relay") == 0 ||
-                 strcmp(target, "kernel") == 0 || strcmp(target, "relay") == 0;
-    if (known) {
+    if (encryption != NULL && (strcmp(source, "unknown") != 0 || strcmp(target, "unknown") != 0)) {
         (void)printf("%s encryption: source %s, target %s\n", title,
                      source, target);
+    }
+}
+
+/* What an older VMM has not measured is left out. */
+static void print_impact(const json_t *figures, const char *title)
+{
+    const json_t *frames = json_object_get(figures, "frames");
+    uint64_t streams = cli_number(figures, "streams"), percent = cli_number(figures, "max_throttle_percent");
+    if (streams != 0) {
+        char speed[CLI_SIZE_SIZE];
+        (void)printf("%s throughput: %s/s over %" PRIu64 " %s\n", title,
+                     cli_size(cli_number(figures, "average_bytes_per_second"), speed), streams,
+                     streams == 1 ? "stream" : "streams");
+        (void)printf("%s downtime limit: %" PRIu64 " ms, ", title, cli_number(figures, "max_downtime_ms"));
+        if (percent == 0) {
+            (void)puts("not throttled");
+        } else {
+            (void)printf("throttled by up to %" PRIu64 " %% for %" PRIu64 " ms\n", percent,
+                         cli_number(figures, "throttled_ms"));
+        }
+    }
+    if (json_is_object(frames)) {
+        (void)printf("%s network frames: %" PRIu64 " forwarded, %" PRIu64 " dropped%s\n", title,
+                     cli_number(frames, "forwarded"), cli_number(frames, "dropped"),
+                     json_is_true(json_object_get(frames, "ongoing")) ? " so far" : "");
     }
 }
 
@@ -284,6 +307,7 @@ void cli_vm_show_figures(const json_t *vm, const char *title)
         json_number_value(json_object_get(figures, "downtime_ms")),
         json_number_value(json_object_get(figures, "predicted_downtime_ms")),
         cli_size(cli_number(figures, "bytes_sent"), sent), cli_number(figures, "rounds"));
+    print_impact(figures, title);
     if (cli_number(figures, "postcopy_pages") != 0) {
         (void)printf("%s post-copy: %" PRIu64 " pages\n", title,
                      cli_number(figures, "postcopy_pages"));

@@ -15,6 +15,7 @@
 #define POLL_MS     200u
 #define MOVE_POLL_MS 1000u /* while replicas move */
 #define MIGRATION_WAIT_S 3600u
+#define FRAMES_WAIT_MS 3000u /* for the final counts of forwarded frames */
 #define STOPPING_MS 5000u /* then people want to know what they wait for */
 #define PATIENCE_MS                                                                      \
     10000u /* so long may a VM be without owner, or failing, before that is the answer   \
@@ -268,6 +269,23 @@ static int tell_postcopy(struct cli *cli, const char *name, uint64_t epoch,
     return status;
 }
 
+static bool forwards_frames(const json_t *vm)
+{
+    const json_t *frames = json_object_get(json_object_get(vm, "last_migration"), "frames");
+    return json_is_true(json_object_get(frames, "ongoing"));
+}
+
+/* The migration has succeeded whatever happens here: at worst, its frame counts stay provisional. */
+static void wait_frames(struct cli *cli, const char *name, uint64_t epoch, json_t **vm)
+{
+    uint64_t until_ms = clock_now_ms() + FRAMES_WAIT_MS;
+    while (cli_number(*vm, "epoch") == epoch && forwards_frames(*vm) && clock_now_ms() < until_ms) {
+        if (cli_sleep_ms(POLL_MS) || poll_vm(cli, name, vm) != CLI_OK) {
+            return;
+        }
+    }
+}
+
 static int cancel(struct cli *cli, const char *name)
 {
     json_t *answer = NULL;
@@ -329,8 +347,10 @@ int vm_wait_migration(struct cli *cli, const char *name, const json_t *before,
         if (progress) {
             (void)fputs("\n", stderr);
         }
-        return status == CLI_OK ? tell_postcopy(cli, name, epoch, before, *ret_vm)
-                                : status;
+        status = status == CLI_OK ? tell_postcopy(cli, name, epoch, before, *ret_vm) : status;
+    }
+    if (status == CLI_OK) {
+        wait_frames(cli, name, epoch, ret_vm);
     }
     return status;
 }

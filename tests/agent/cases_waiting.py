@@ -35,7 +35,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             while isinstance(said, bytearray) and (told := self.frame()) is not None:
                 said += told
             return
-        body = json.dumps(said).encode()
+        body = json.dumps(said() if callable(said) else said).encode()
         self.send_response(200)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
@@ -101,6 +101,25 @@ def case_migrated_and_back(c):
     need(done.returncode == 0 and "migrated from n1 to n2" in done.stdout, f"the next migration has begun: {done}")
     done = migrated(c, "later", ("aborted", 4), ("done", 5), now=vm("n2", 5, 20))
     need(done.returncode == 1 and "aborted 4" in done.stderr, f"only the one after it succeeded: {done}")
+
+
+def case_migration_result(c: object) -> None:
+    """`vm migrate` waits briefly for the final frame counts, and does not show unknown figures as 0."""
+    def result(name: str, *figures: dict[str, object]) -> str:
+        answers = iter(figures)
+        done = migrated(c, name, ("done", 4), now=lambda: vm("n2", 4, 20) | {"last_migration": next(answers, figures[-1])})
+        need(done.returncode == 0, f"{name}: {done}")
+        return str(done.stdout)
+
+    early = {"streams": 2, "average_bytes_per_second": 1 << 30, "max_downtime_ms": 300, "max_throttle_percent": 30,
+             "throttled_ms": 450, "encryption": {"source": "vmm", "target": "vmm"},
+             "frames": {"forwarded": 1, "dropped": 0, "ongoing": True}}
+    shown = result("final", early, early, early | {"frames": {"forwarded": 9, "dropped": 2, "ongoing": False}})
+    for text in ("G/s over 2 streams", "300 ms, throttled by up to 30 % for 450 ms", "9 forwarded, 2 dropped\n", "source vmm"):
+        need(text in shown, f"{text!r} is missing: {shown}")
+    need("1 forwarded, 0 dropped so far" in result("endless", early), "provisional counts look final")
+    shown = result("older", {"streams": None, "max_throttle_percent": None, "frames": None})
+    need("throttled" not in shown and "frames" not in shown, f"unknown figures are shown: {shown}")
 
 
 def expired_host(folder):
@@ -174,4 +193,5 @@ def case_console_takes_all_of_a_pipe(c):
         api.server_close()
 
 
-CASES = [case_migrated_and_back, case_console_and_clocks, case_console_closes_as_input_ends, case_console_takes_all_of_a_pipe]
+CASES = [case_migrated_and_back, case_migration_result,
+         case_console_and_clocks, case_console_closes_as_input_ends, case_console_takes_all_of_a_pipe]

@@ -4,6 +4,8 @@
 
 #include <stdbool.h>
 
+#include "proto/figures_json.h"
+
 #define US_PER_MS 1000.0
 
 static const char *run_state_name(Drover__VmRunState state)
@@ -59,7 +61,7 @@ json_t *control_json_migration(const Drover__VmMigrationStatus *migration)
     const Drover__MigrationFigures none = DROVER__MIGRATION_FIGURES__INIT;
     const Drover__MigrationFigures *figures =
         migration->figures != NULL ? migration->figures : &none;
-    return json_pack(
+    json_t *object = json_pack(
         "{s:s, s:b, s:s, s:i, s:i, s:I, s:I, s:I, s:I, s:I, s:I, s:f, s:f, s:I, s:i, s:I, "
         "s:I, s:I, s:I, s:i, s:s, s:s, s:I, s:b}",
         "status", migration_state_name_of(migration->state), "interrupted",
@@ -78,6 +80,7 @@ json_t *control_json_migration(const Drover__VmMigrationStatus *migration)
         (json_int_t)figures->postcopy_pages, "rounds", (int)figures->rounds,
         "error", migration->error, "notice", migration->notice, "bytes_placed",
         (json_int_t)figures->bytes_placed, "over_rdma", (int)figures->over_rdma);
+    return figures_json_add(object, figures);
 }
 
 static json_t *balloon_json(const Drover__VmBalloonStatus *balloon)

@@ -27,6 +27,13 @@ void migrate_log_end(struct vm *vm, const char *what,
                " predicted_downtime_us=%" PRIu64 " bytes=%" PRIu64 " rounds=%u",
                what, name, figures->total_us / 1000, figures->downtime_us,
                figures->predicted_downtime_us, figures->bytes_sent, figures->rounds);
+    if (figures->max_downtime_ms != 0) {
+        log_notice(vm_log(vm),
+                   "migration transfer vm=%s max_downtime_ms=%u max_throttle_percent=%u throttled_ms=%" PRIu64
+                   " streams=%u bytes_per_s=%" PRIu64,
+                   name, figures->max_downtime_ms, figures->throttle_percent, figures->throttled_ms,
+                   status->streams != 0 ? status->streams : 1, figures->bytes_per_second);
+    }
 }
 
 void migrate_log_pause(struct vm *vm, const struct migration_status *status)

@@ -8,7 +8,7 @@ import { IfStandby } from '../lazy.js';
 import { Graphs } from '../monitor/graphs.js';
 import { sizeOf } from '../monitor/metrics.js';
 import { DiskProgress, IsDisk, Replicas, isChanging } from '../storage/replicas.js';
-import { Card, Facts, Log, Status, Use, html, order, question, quoted, sentence, size, usePolled } from '../components.js';
+import { Card, Facts, Log, Status, Use, bytes, count, html, order, question, quoted, sentence, size, usePolled } from '../components.js';
 
 const RECENT = 8;                  // events
 const DISKS_MS = 30000;
@@ -23,6 +23,18 @@ const askPassword = (name) => question({
 
 const isAllowed = ({ hosts, not_hosts: others }, host) => (!hosts || hosts.split(',').includes(host)) && !(others ?? '').split(',').includes(host);
 
+// Older VMMs report neither streams nor frames.
+function LastMigration({ migration, isRestart }) {
+    const { streams, frames, max_throttle_percent: throttle } = migration;
+    const details = [
+        streams && (throttle ? `Throttled by up to ${throttle}% for ${(migration.throttled_ms / 1000).toFixed(2)} s` : 'Not throttled'),
+        frames && `${count(frames.forwarded, 'network frame')} forwarded, ${frames.dropped} dropped${frames.ongoing ? ' so far' : ''}`,
+        streams && `${bytes(migration.average_bytes_per_second)}/s over ${count(streams, 'stream')}`,
+    ];
+    const downtime = `${migration.downtime_ms.toFixed(isRestart ? 0 : 1)} ms downtime${streams ? ` (limit ${migration.max_downtime_ms} ms)` : ''}`;
+    return html`${isRestart && 'Restarted, '}${downtime}${migration.network_address && `, ${migration.network} network`}${details.filter(Boolean).map((text) => html`<div class="muted">${text}</div>`)}`;
+}
+
 function Details({ vm }) {
     const { name, spec, host, last_migration: migration } = vm;
     const edit = (title, cmd) => may('operator', vm) && html`<a class="btn quiet" href=${`#/vms/${name}/settings`} data-cmd=${cmd}>${title}</a>`;
@@ -33,7 +45,7 @@ function Details({ vm }) {
         ['IP address', vm.addresses.join(', ') || html`<span class="muted">None detected</span>`],
         (spec.hosts || spec.not_hosts) && ['Allowed hosts', html`${spec.hosts ? spec.hosts.split(',').join(', ') : `all but ${spec.not_hosts.split(',').join(', ')}`}${host && !isAllowed(spec, host) && html`
             <small class="tint warn">Still on ${host}: migrate the VM.</small>`}`],
-        migration && ['Last migration', `${spec.container ? 'Restarted, ' : ''}${migration.downtime_ms.toFixed(spec.container ? 0 : 1)} ms downtime${migration.network_address ? `, ${migration.network} network` : ''}`],
+        migration && ['Last migration', html`<${LastMigration} migration=${migration} isRestart=${spec.container}/>`],
         (spec.description || may('operator', vm)) && ['Notes', html`${spec.description && html`<div class="lines">${spec.description}</div>`}${edit('Edit notes', `drover vm set ${name} --description TEXT`)}`],
     ]}/><//>`;
 }

@@ -24,6 +24,7 @@
 #include "node-agent/api/json/json_move.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/json/json_view.h"
+#include "proto/figures_json.h"
 #include "proto/old_vmm.h"
 
 static const char *wanted_text(const Drover__VmRecord *vm)
@@ -409,6 +410,8 @@ static const char *encryption_text(const Drover__MigrationFigures *figures,
         return "kernel";
     case DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_RELAY:
         return "relay";
+    case DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_VMM:
+        return "vmm";
     default:
         return "unknown";
     }
@@ -419,7 +422,7 @@ static json_t *json_figures(const Drover__MigrationFigures *figures)
     if (figures == NULL) {
         return json_null();
     }
-    return json_pack(
+    json_t *object = json_pack(
         "{s:I, s:f, s:f, s:I, s:I, s:I, s:I, s:i, s:s, s:{s:s, s:s}, s:s, s:s, s:s}", "total_ms",
         (json_int_t)figures->total_ms,
         "downtime_ms", (double)figures->downtime_us / 1000.0, "predicted_downtime_ms",
@@ -431,6 +434,7 @@ static json_t *json_figures(const Drover__MigrationFigures *figures)
         encryption_text(figures, figures->source_encryption), "target",
         encryption_text(figures, figures->target_encryption), "notice", LEGACY_REASON(figures->notice),
         "network", host_networks_kind_name(figures->network), "network_address", figures->network_ip);
+    return figures_json_add(object, figures);
 }
 
 /* Hosts that could not start or receive it. */

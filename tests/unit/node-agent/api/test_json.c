@@ -250,6 +250,9 @@ static void assert_shown_as(const Drover__MigrationFigures *figures, const char 
     assert_string_equal(json_string_value(json_object_get(encryption, "target")), target);
     assert_int_equal(json_integer_value(json_object_get(last, "postcopy_pages")),
                      figures->postcopy_pages);
+    assert_int_equal(json_is_null(json_object_get(last, "throttled_ms")), figures->streams == 0);
+    assert_int_equal(json_integer_value(json_object_get(last, "max_throttle_percent")), figures->throttle_percent);
+    assert_int_equal(json_is_null(json_object_get(last, "frames")), figures->frames == NULL);
     json_decref(shown);
     cluster_state_free(cluster);
 }
@@ -283,6 +286,12 @@ static void test_last_move_shows_who_encrypted_it_and_what_came_after_the_guest(
     figures.source_encryption = DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_KERNEL;
     figures.target_encryption = DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_RELAY;
     assert_shown_as(&figures, "tcp", "kernel", "relay");
+    Drover__ForwardedFrames frames = DROVER__FORWARDED_FRAMES__INIT;
+    figures.source_encryption = DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_VMM;
+    figures.streams = 2;
+    figures.throttle_percent = 30;
+    figures.frames = &frames;
+    assert_shown_as(&figures, "tcp", "vmm", "relay");
     figures.over_rdma = true; /* whatever was connected before */
     assert_shown_as(&figures, "rdma", "none", "none");
 }
