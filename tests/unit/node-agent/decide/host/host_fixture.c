@@ -56,6 +56,7 @@ static void note_done(struct host_fixture *f, const Drover__MigrationDone *done)
 {
     f->depends = done->depends;
     if (done->figures != NULL) {
+        f->streams = done->figures->streams;
         f->source_encryption = done->figures->source_encryption;
         f->target_encryption = done->figures->target_encryption;
     }
@@ -231,6 +232,7 @@ void says_move_of(struct host_fixture *f, uint64_t vm_id, uint64_t epoch,
     Drover__MigrationFigures figures = DROVER__MIGRATION_FIGURES__INIT;
     figures.source_encryption =
         DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_KERNEL; /* which is not its to say */
+    figures.streams = 2;
     migration.figures = &figures;
     status.vm_id = vm_id;
     status.epoch = epoch;

@@ -34,6 +34,7 @@ struct host_fixture {
     Drover__Command__WhatCase proposed;
     Drover__MigrationAbortBy abort_by;
     Drover__MoveEncryption source_encryption, target_encryption;
+    uint32_t streams;
     bool powered_off, depends, lost;
     unsigned address_entries; /* how often addresses were told */
     size_t address_vms;       /* of so many VMs, the last time */

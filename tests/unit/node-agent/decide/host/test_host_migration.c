@@ -346,6 +346,18 @@ static void test_target_with_the_guest_states_done(void **state)
     assert_int_equal(f->proposed, DROVER__COMMAND__WHAT_MIGRATION_DONE);
 }
 
+static void test_target_states_newer_figures_only_at_level_4(void **state)
+{
+    struct host_fixture *f = *state;
+    uint64_t vm = target(f);
+    says_move(f, vm, 2, DROVER__VM_RUN_STATE__VM_RUN_RUNNING, DROVER__VM_MIGRATION_STATE__VM_MIGRATION_DONE);
+    assert_int_equal(f->streams, 2);
+    ((Drover__ClusterState *)(uintptr_t)cluster_state_view(f->cluster.state))->level = 3;
+    proposal_ends(f, DROVER_ENOLEADER);
+    assert_int_equal(f->proposed, DROVER__COMMAND__WHAT_MIGRATION_DONE);
+    assert_int_equal(f->streams, 0);
+}
+
 /* The connections of one move: who encrypts at the source, and here. */
 static void assert_states_encryption(void **state, unsigned count,
                                      const Drover__MoveEncryption connections[][2],
@@ -517,6 +529,7 @@ int main(void)
         HOST_TEST(test_source_starts_anew_when_the_target_is_lost_after_the_go),
         HOST_TEST(test_target_tells_where_it_takes_rdma_or_why_not),
         HOST_TEST(test_target_with_the_guest_states_done),
+        HOST_TEST(test_target_states_newer_figures_only_at_level_4),
         HOST_TEST(test_target_states_who_encrypted_and_a_relay_counts_for_all),
         HOST_TEST(test_target_states_only_of_itself_what_an_older_source_does_not_tell),
         HOST_TEST(
