@@ -8,10 +8,9 @@
  *     engine MIB [STREAMS [spin|wait|tls]]
  *
  * spin: a thread computes meanwhile, as a vCPU does. wait: says "ready", and moves when its
- * input ends, so that several can at once. tls: each stream passes through droverd's relays.
+ * input ends, so that several can at once. tls: the engine encrypts each stream, as in a VMM.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -27,10 +26,10 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/id.h"
 #include "migration/source.h"
 #include "migration/target.h"
-#include "node-agent/migration/move_relay.h"
-#include "tests/bench/tls/tls_pair.h"
+#include "tests/bench/copy/tcp_pair.h"
 #include "vmm/memory/guest_ram.h"
 
 #define MIB         (UINT64_C(1) << 20)
@@ -224,25 +223,23 @@ static uint64_t processor_us(void)
 /* One side of the encrypted streams; none without encryption. */
 struct tls_links {
     unsigned count;
-    struct tls_pair_end ends[MIGRATION_STREAMS_MAX];
+    struct transport_socket ends[MIGRATION_STREAMS_MAX];
 };
 
-static void relay_ended(void *owner)
+/* What two agents hand to their VMMs after a handshake. */
+static void tls_connect(struct transport_socket *ret_client, struct transport_socket *ret_server)
 {
-}
-
-/* The socket that droverd would hand to its VMM. The relay lasts as long as the process. */
-static int relay_start(struct tls_pair_end end)
-{
-    struct tls_taken taken = {.fd = end.fd, .ssl = end.ssl};
-    struct move_relay *relay = NULL;
-    int fd = -1;
-    CHECK(fcntl(end.fd, F_SETFL, O_NONBLOCK) == 0 && move_relay_start(&taken, relay_ended, NULL, &relay, &fd) == 0);
-    return fd;
+    struct tls_traffic traffic = {.secret_size = TLS_TRAFFIC_SECRET_AES_128, .key_updates = true};
+    CHECK(id_random_bytes(traffic.send.bytes, traffic.secret_size) == 0);
+    CHECK(id_random_bytes(traffic.receive.bytes, traffic.secret_size) == 0);
+    ret_client->traffic = ret_server->traffic = traffic;
+    ret_server->traffic.send = traffic.receive;
+    ret_server->traffic.receive = traffic.send;
+    tcp_pair_connect(&ret_client->fd, &ret_server->fd);
 }
 
 /* Tells where it listens, then what it took; exit status 0: all memory came. */
-static int target_run(int out_fd, uint64_t used_bytes, const struct tls_links *links)
+static int target_run(int out_fd, uint64_t used_bytes, struct tls_links *links)
 {
     struct bench_guest guest;
     struct migration_target *target = NULL;
@@ -258,7 +255,7 @@ static int target_run(int out_fd, uint64_t used_bytes, const struct tls_links *l
     uint64_t before_us = processor_us();
     CHECK(migration_target_start(target) == 0);
     for (unsigned i = 0; i < links->count; i++) {
-        CHECK(migration_target_give(target, &(struct transport_socket){.fd = relay_start(links->ends[i])}) == 0);
+        CHECK(migration_target_give(target, &links->ends[i]) == 0);
     }
     CHECK(write(out_fd, uri, sizeof(uri)) == sizeof(uri));
     do {
@@ -332,7 +329,7 @@ static int source_run(int in_fd, struct bench_guest *guest, unsigned streams, bo
                                              .compress = COMPRESS_NEVER,
                                              .times = migration_times_from(0)};
     for (; config.link_count < links->count; config.link_count++) {
-        config.links[config.link_count].fd = relay_start(links->ends[config.link_count]);
+        config.links[config.link_count] = links->ends[config.link_count];
     }
     CHECK(migration_source_create(&config, &source, &err) == 0);
     CHECK(!spins || pthread_create(&spinner, NULL, spin, &spun_us) == 0);
@@ -383,7 +380,7 @@ int main(int argc, char **argv)
     const char *how = argc > 3 ? argv[3] : "";
     struct tls_links clients = {0}, servers = {0};
     while (strcmp(how, "tls") == 0 && clients.count < streams) {
-        tls_pair_connect(&clients.ends[clients.count++], &servers.ends[servers.count++]);
+        tls_connect(&clients.ends[clients.count++], &servers.ends[servers.count++]);
     }
     CHECK(pipe(fds) == 0);
     pid_t child = fork();

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An encrypted migration through the agents, beside QEMU with TLS and the cheapest encrypted copy of as many bytes (copy_floor.c);
+"""An encrypted migration through the agents, beside QEMU with TLS and the cheapest encrypted copy of as many bytes (copy/copy_floor.c);
 and how many KVM calls interrupt the vCPUs for each GiB. A qualifying round chooses the variants of each peer.
 
 A small guest runs and checks its own pages. The rest of its memory is filled from outside with random bytes, and compared

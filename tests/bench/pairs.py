@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The VM memory that replica pairs protect against the loss of one host, beside free placement (pairs.c)."""
+"""The VM memory that replica pairs protect against the loss of one host, beside free placement (planning/pairs.c)."""
 import json
 import os
 import subprocess

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One plan for 4,096 VMs on 16 hosts (placement.c), beside judging the same VMs one by one."""
+"""One plan for 4,096 VMs on 16 hosts (planning/placement.c), beside judging the same VMs one by one."""
 import json
 import os
 import subprocess

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A synthetic week of office load through the real decisions of overload relief (relief.c). Each run has another seed."""
+"""A synthetic week of office load through the real decisions of overload relief (planning/relief.c). Each run has another seed."""
 import json
 import os
 import subprocess

@@ -5,8 +5,8 @@
  * memory, and relief's limits on migrations. A migration takes a minute, and a CPU and the VM's memory on both hosts.
  * The search is a heuristic, so a better schedule may exist.
  */
-#ifndef DROVER_TESTS_BENCH_HINDSIGHT_H
-#define DROVER_TESTS_BENCH_HINDSIGHT_H
+#ifndef DROVER_TESTS_BENCH_PLANNING_HINDSIGHT_H
+#define DROVER_TESTS_BENCH_PLANNING_HINDSIGHT_H
 
 #include <stdint.h>
 

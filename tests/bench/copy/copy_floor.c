@@ -21,7 +21,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "tests/bench/tcp_pair.h"
+#include "tests/bench/copy/tcp_pair.h"
 
 #define MIB               ((size_t)1 << 20)
 #define HUGE_BYTES        (2 * MIB)

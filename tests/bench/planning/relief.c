@@ -14,7 +14,7 @@
 
 #include "consensus/placement/memory_budget.h"
 #include "node-agent/decide/cluster/load_watch.h"
-#include "tests/bench/hindsight.h"
+#include "tests/bench/planning/hindsight.h"
 #include "tests/unit/support/load_world.h"
 
 #define CPUS         32u

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Threshold accepting: each step puts one VM on one host for a while, and is kept unless it adds too much waiting. */
-#include "tests/bench/hindsight.h"
+#include "tests/bench/planning/hindsight.h"
 
 #include <stdbool.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/bench/tcp_pair.h"
+#include "tests/bench/copy/tcp_pair.h"
 
 #include <arpa/inet.h>
 #include <unistd.h>
