@@ -100,6 +100,15 @@ static void fill(const struct fake *fake, Drover__VmStatus *status,
         move->bytes_remaining = fake->moved_at_ms > now_ms ? (fake->moved_at_ms - now_ms) << 10 : 0;
         move->bytes_per_second = MS_PER_S << 10;
     }
+    if (fake->move == DROVER__VM_MIGRATION_STATE__VM_MIGRATION_DONE) {
+        static Drover__ForwardedFrames frames = DROVER__FORWARDED_FRAMES__INIT;
+        static Drover__MigrationFigures figures = DROVER__MIGRATION_FIGURES__INIT;
+        frames.forwarded = 7;
+        figures.frames = &frames;
+        figures.streams = 1;
+        figures.max_downtime_ms = 300;
+        move->figures = &figures;
+    }
     status->migration =
         fake->move != DROVER__VM_MIGRATION_STATE__VM_MIGRATION_NONE ? move : NULL;
 }

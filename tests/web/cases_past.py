@@ -33,6 +33,9 @@ def case_history_of_a_year(c):
     user = one.ok("user", "add", "vera", "--role", "viewer")
     with Page(one) as page:
         page.first_login(user)
+        page.open("vms/web")
+        for words in ("downtime (limit 300 ms)", "Not throttled", "7 network frames forwarded, 0 dropped", "over 1 stream"):
+            page.shows(words)
         page.open("events")
         page.shows("web migrated from")
         need("is ready to receive" not in page.text() and "is migrating" not in page.text(), "a migration has several lines")
