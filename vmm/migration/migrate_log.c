@@ -34,6 +34,10 @@ void migrate_log_end(struct vm *vm, const char *what,
                    name, figures->max_downtime_ms, figures->throttle_percent, figures->throttled_ms,
                    status->streams != 0 ? status->streams : 1, figures->bytes_per_second);
     }
+    if (figures->frames.is_known && !figures->frames.is_ongoing) {
+        log_notice(vm_log(vm), "network frames vm=%s forwarded=%" PRIu64 " dropped=%" PRIu64, name,
+                   figures->frames.forwarded, figures->frames.dropped);
+    }
 }
 
 void migrate_log_pause(struct vm *vm, const struct migration_status *status)
