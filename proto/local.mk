@@ -22,6 +22,7 @@ proto_libproto_a_SOURCES = proto/frame.c proto/frame.h \
 	proto/pci_place.c proto/pci_place.h \
 	proto/spec_fields.c proto/spec_fields.h proto/spec_help.c proto/spec_help.h \
 	proto/disc_files.c proto/disc_files.h \
+	proto/standby_secrets.c proto/standby_secrets.h \
 	proto/unix_files.c proto/unix_files.h \
 	proto/usb_redir.c proto/usb_redir.h
 # protoc-c's output is not ours to mend.

@@ -179,7 +179,7 @@ int disk_sender_answer(int line, const struct disk_sender_disk *disk, const Drov
         sending->packer = packer;
         sending->sent_ms = clock_now_ms();
         sending->runs.size = 0;
-        (void)ZSTD_CCtx_setParameter(packer, ZSTD_c_compressionLevel, disk->level != 0 ? disk->level : LEVEL);
+        (void)ZSTD_CCtx_setParameter(packer, ZSTD_c_compressionLevel, LEVEL);
         (void)ZSTD_CCtx_setParameter(packer, ZSTD_c_checksumFlag, 1);
         rv = read->sums.len != 0 ? by_sums(sending, read) : by_base(sending, read);
         rv = rv != 0 ? rv : flush(sending, read->end);

@@ -11,7 +11,6 @@ struct disk_sender_disk {
     struct extents_disk now, base;
     /* Nowhere else do the two differ; counted from the beginning of their volumes. */
     const struct thin_ranges *ranges;
-    int level; /* of zstd; 0: one for a WAN link */
     /* Asked after the marker of a lost sector was read. False ends the answer with a refusal. NULL: all are sent. */
     bool (*may_send_marker)(const void *owner, const Drover__StandbyRead *read, uint64_t offset);
     const void *owner;

@@ -3,15 +3,16 @@
 
 #include <endian.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/fs.h>
 #include <openssl/sha.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "base/err.h"
 
-#define HEAD_BYTES 12u
 #define ZEROS      (UINT32_C(1) << 31)
 #define DIRECT_MIN (256u << 10) /* smaller extents would each wait for the disk */
 #define RUN_MAX    (UINT32_C(1) << 30)
@@ -27,14 +28,14 @@ bool extents_add(struct extents *runs, uint64_t offset, const uint8_t *data, uin
 {
     uint32_t before = runs->size > 0 ? length_at(runs->data + runs->last) : 0, mark = data == NULL ? ZEROS : 0;
     bool goes_on = runs->size > 0 && runs->end == offset && (before & ZEROS) == mark && (before & ~ZEROS) < RUN_MAX;
-    if (runs->size + HEAD_BYTES + (data != NULL ? size : 0) > sizeof(runs->data)) {
+    if (runs->size + EXTENTS_HEAD_BYTES + (data != NULL ? size : 0) > sizeof(runs->data)) {
         return false;
     }
     if (!goes_on) {
         uint64_t where = htobe64(offset);
         runs->last = runs->size;
         memcpy(runs->data + runs->size, &where, sizeof(where));
-        runs->size += HEAD_BYTES;
+        runs->size += EXTENTS_HEAD_BYTES;
     }
     uint32_t length = htobe32((goes_on ? before : mark) + size);
     memcpy(runs->data + runs->last + sizeof(uint64_t), &length, sizeof(length));
@@ -58,16 +59,22 @@ static int write_all(const struct extents_disk *disk, uint64_t offset, const uin
     return 0;
 }
 
-static int write_extent(const struct extents_disk *disk, int direct_fd, uint64_t offset, const uint8_t *data,
-                        size_t size)
+int extents_write_one(const struct extents_disk *disk, int direct_fd, uint64_t offset, const uint8_t *data, size_t size)
 {
     static _Alignas(EXTENTS_BLOCK) uint8_t aligned[EXTENTS_BYTES];
     if (direct_fd < 0 || size < DIRECT_MIN || size > sizeof(aligned) ||
         ((disk->head + offset) | size) % EXTENTS_BLOCK != 0) {
         return write_all(disk, offset, data, size);
     }
-    memcpy(aligned, data, size);
-    return write_all(&(struct extents_disk){direct_fd, disk->head, disk->size}, offset, aligned, size);
+    data = (uintptr_t)data % EXTENTS_BLOCK == 0 ? data : memcpy(aligned, data, size);
+    return write_all(&(struct extents_disk){direct_fd, disk->head, disk->size}, offset, data, size);
+}
+
+int extents_reopen_direct(int fd, int flags)
+{
+    char path[32];
+    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+    return open(path, flags | O_DIRECT | O_CLOEXEC);
 }
 
 int extents_write(const uint8_t *data, size_t size, const struct extents_disk *disk, uint64_t from, uint64_t to,
@@ -83,13 +90,13 @@ int extents_write_direct(const uint8_t *data, size_t size, const struct extents_
     uint64_t least = 0;
     for (size_t at = 0; rv == 0 && at < size;) {
         uint64_t offset = 0;
-        if (size - at < HEAD_BYTES) {
+        if (size - at < EXTENTS_HEAD_BYTES) {
             return DROVER_EMALFORMED;
         }
         memcpy(&offset, data + at, sizeof(offset));
         offset = be64toh(offset);
         uint32_t length = length_at(data + at) & ~ZEROS, bytes = (length_at(data + at) & ZEROS) != 0 ? 0 : length;
-        at += HEAD_BYTES;
+        at += EXTENTS_HEAD_BYTES;
         if (offset < least || offset > to || length == 0 || length > to - offset || bytes > size - at) {
             return DROVER_EMALFORMED;
         }
@@ -98,7 +105,7 @@ int extents_write_direct(const uint8_t *data, size_t size, const struct extents_
         if (begin < least && bytes == 0) {
             rv = extents_zero(disk, begin, least - begin);
         } else if (begin < least) {
-            rv = write_extent(disk, direct_fd, begin, data + at + (begin - offset), least - begin);
+            rv = extents_write_one(disk, direct_fd, begin, data + at + (begin - offset), least - begin);
             *changed += least - begin;
         }
         at += bytes;

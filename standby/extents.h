@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #define EXTENTS_BLOCK       4096u
+#define EXTENTS_HEAD_BYTES  12u
 #define EXTENTS_BYTES       (2u << 20)                    /* of one piece */
 #define EXTENTS_PIECE_BYTES (EXTENTS_BYTES + (64u << 10)) /* of its message */
 #define EXTENTS_SUM_SIZE    16u
@@ -45,6 +46,11 @@ int extents_write(const uint8_t *data, size_t size, const struct extents_disk *d
  * thin pool 4 KiB at a time, for which it zeroes each new chunk first. */
 int extents_write_direct(const uint8_t *data, size_t size, const struct extents_disk *disk, int direct_fd,
                          uint64_t from, uint64_t to, uint64_t *changed);
+/* Writes one extent in that way. Data that is aligned to a block is not copied. -errno */
+int extents_write_one(const struct extents_disk *disk, int direct_fd, uint64_t offset, const uint8_t *data,
+                      size_t size);
+/* Opens the same file with O_DIRECT and these `flags`. Returns as open(2) does. */
+int extents_reopen_direct(int fd, int flags);
 
 /* Behind its end it has zeros. -errno */
 int extents_read(const struct extents_disk *disk, uint64_t offset, uint8_t *ret_data, size_t size);

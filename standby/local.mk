@@ -22,14 +22,20 @@ standby_libstandby_a_SOURCES = \
 	standby/send.c standby/send.h \
 	standby/serve.c standby/serve.h \
 	standby/status_exchange.c standby/status_exchange.h \
+	standby/transfer/channel.c standby/transfer/channel.h \
+	standby/transfer/compression.c standby/transfer/compression.h \
+	standby/transfer/piece_receiver.c standby/transfer/piece_receiver.h \
+	standby/transfer/piece_sender.c standby/transfer/piece_sender.h \
+	standby/transfer/pipeline.c standby/transfer/pipeline.h \
+	standby/transfer/scan.c standby/transfer/scan.h \
 	standby/tunnel.c standby/tunnel.h \
 	standby/volume.c standby/volume.h \
 	standby/wan_link.c standby/wan_link.h
 standby_libstandby_a_CFLAGS = $(AM_CFLAGS) $(OPENSSL_CFLAGS) $(PROTOBUF_C_CFLAGS) $(ZSTD_CFLAGS) $(SECCOMP_CFLAGS)
-STANDBY_LIBS = standby/libstandby.a node-agent/libagent.a proto/libproto.a base/libbase.a \
+STANDBY_LIBS = standby/libstandby.a node-agent/libagent.a migration/libmigration.a proto/libproto.a base/libbase.a \
 	$(OPENSSL_LIBS) $(PROTOBUF_C_LIBS) $(ZSTD_LIBS) $(SECCOMP_LIBS) $(ZLIB_LIBS) $(MNL_LIBS)
 bin_PROGRAMS += drover-standby
 drover_standby_SOURCES = standby/main.c
 drover_standby_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS)
 drover_standby_LDADD = $(STANDBY_LIBS)
-EXTRA_drover_standby_DEPENDENCIES = standby/libstandby.a node-agent/libagent.a proto/libproto.a base/libbase.a
+EXTRA_drover_standby_DEPENDENCIES = standby/libstandby.a node-agent/libagent.a migration/libmigration.a proto/libproto.a base/libbase.a

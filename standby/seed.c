@@ -6,8 +6,6 @@
 #include <fcntl.h>
 #include <linux/fs.h>
 #include <malloc.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,7 +13,6 @@
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -32,8 +29,6 @@
 #define MARK_WORDS    5u
 #define LOCK_MS       60000u
 #define DISCARD_BYTES (64u << 20)
-#define STREAM_S      60  /* for one batch to be read, or written */
-#define STALL_S       900 /* the other side may wait for LVM */
 #define SLOW_ROUNDS   10u
 #define SLOW_MS       3600000u
 
@@ -99,21 +94,9 @@ bool seed_sectors_fit(uint32_t guest_bytes, uint32_t source_bytes, uint32_t targ
     return source_bytes == 0 || target_bytes <= source_bytes || target_bytes <= guest_bytes;
 }
 
-void seed_process_expect(bool streams)
-{
-    const struct timeval limit = {.tv_sec = streams ? STREAM_S : STALL_S};
-    (void)setsockopt(SEED_LINE_FD, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
-}
-
 void seed_process_start(void)
 {
-    const struct timeval limit = {.tv_sec = STALL_S};
     (void)prctl(PR_SET_PDEATHSIG, SIGTERM); /* else it ends with its connection, or at its next report */
-    (void)fcntl(SEED_LINE_FD, F_SETFL, 0);  /* a bad descriptor fails at its first use */
-    (void)fcntl(SEED_LINE_FD, F_SETFD, FD_CLOEXEC);
-    seed_process_expect(false);
-    (void)setsockopt(SEED_LINE_FD, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
-    (void)setsockopt(SEED_LINE_FD, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)); /* a relay has its own */
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
     /* Returning each piece's buffers to the kernel would double the target's CPU time. Both calls are hints. */
     (void)mallopt(M_MMAP_THRESHOLD, HEAP_BYTES);

@@ -68,10 +68,8 @@ uint32_t seed_sector_bytes(int fd);
 /* Whether the target can take each write that the source takes from this guest. DRBD does not check that. 0: not known. */
 bool seed_sectors_fit(uint32_t guest_bytes, uint32_t source_bytes, uint32_t target_bytes);
 
-/* Prepares this process and its connection. It ends with droverd, by SIGTERM. */
+/* Prepares this process. It ends with droverd, by SIGTERM. */
 void seed_process_start(void);
-/* While data `streams`, a silent source counts as lost much sooner. */
-void seed_process_expect(bool streams);
 /* Guests come first while a large version is copied. A small one would never catch up, and LVM has a lock that VMs wait for. */
 void seed_process_yield(bool yields);
 /* Replaces `*view` (which may be NULL) by the file's; it stays as it is if the file cannot be read. */

@@ -2,33 +2,37 @@
 #include "standby/seed_batch.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 #include <zlib.h>
-#include <zstd.h>
 
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "base/err.h"
+#include "migration/wire/crc32c.h"
+#include "standby/transfer/channel.h"
+#include "standby/transfer/compression.h"
+#include "standby/transfer/piece_receiver.h"
+#include "standby/transfer/piece_sender.h"
+#include "standby/transfer/scan.h"
 #include "standby/wan_link.h"
 
-#define BOUNDS_MAX  1024u
-#define READ_BYTES  (1u << 20)
-#define HUNG_MS     900000u      /* for READ_BYTES: a drive can take 30 s for each read of a bad sector */
-#define AHEAD_BYTES (128u << 10) /* the kernel cuts one request to read ahead to the device's limit */
+#define HUNG_MS 900000u /* for one read: a drive can take 30 s for each bad sector */
 
 struct batch {
-    const struct extents_disk *disk, *base;
+    const struct extents_disk *disk;
     const struct seed_batch_source *source; /* NULL on the target */
-    uint64_t bounds[BOUNDS_MAX];            /* pairs of begin and end */
-    size_t count;
-    uint64_t bytes;
+    struct scan_ranges ranges;
+    bool crc32c;
     uint32_t wanted_crc;
     atomic_bool advanced;
     /* These belong to its thread until batch_wait(): */
+    uint8_t *scratch;
+    uint8_t *data; /* on the source as in struct piece_batch, like `blocks`; on the target, for the pieces */
+    uint8_t blocks[SEED_BATCH_BYTES / EXTENTS_BLOCK];
     uint32_t crc;
     int error;
     bool unwritten; /* the error is one of the flush */
@@ -39,7 +43,7 @@ struct batch {
 
 static uint64_t end_of(const struct batch *batch)
 {
-    return batch->bounds[batch->count - 1];
+    return batch->ranges.bounds[batch->ranges.count - 1];
 }
 
 /* One at a time. */
@@ -59,36 +63,20 @@ static void batch_wait(struct batch *batch)
     batch->threaded = false;
 }
 
-/* All ranges are requested at once, as small ones would each wait for the disk. */
-static void read_ahead(const struct extents_disk *disk, const struct batch *batch)
+bool seed_batch_has_crc32c(void)
 {
-    for (size_t i = 0; disk->fd >= 0 && i < batch->count; i += 2) {
-        for (uint64_t at = batch->bounds[i]; at < batch->bounds[i + 1]; at += AHEAD_BYTES) {
-            uint64_t size = batch->bounds[i + 1] - at < AHEAD_BYTES ? batch->bounds[i + 1] - at : AHEAD_BYTES;
-            (void)posix_fadvise(disk->fd, (off_t)(disk->head + at), (off_t)size, POSIX_FADV_WILLNEED); /* a hint */
-        }
-    }
+    return crc32c_pick() != crc32c_portable;
 }
 
-static void sum_ranges(struct batch *batch)
+static void sum_part(void *owner, uint64_t position, const uint8_t *data, size_t size)
 {
-    static uint8_t data[READ_BYTES];
-    uLong crc = 0;
-    read_ahead(batch->disk, batch);
-    for (size_t i = 0; i < batch->count; i += 2) {
-        for (uint64_t at = batch->bounds[i]; batch->error == 0 && at < batch->bounds[i + 1]; at += READ_BYTES) {
-            size_t size = batch->bounds[i + 1] - at < READ_BYTES ? (size_t)(batch->bounds[i + 1] - at) : READ_BYTES;
-            batch->error = extents_read(batch->disk, at, data, size);
-            if (batch->error != 0 && batch->source != NULL && batch->source->patch != NULL &&
-                batch->source->patch(batch->source->owner, at, size) == 0) {
-                batch->patched = true;
-                batch->error = extents_read(batch->disk, at, data, size);
-            }
-            crc = crc32(crc, data, (uInt)size);
-            atomic_store(&batch->advanced, true);
-        }
-    }
-    batch->crc = (uint32_t)crc;
+    struct batch *batch = owner;
+    batch->crc = batch->crc32c ? crc32c_pick()(batch->crc, data, size) : (uint32_t)crc32(batch->crc, data, (uInt)size);
+}
+
+static int out_of_memory(struct error *err)
+{
+    return error_set(err, -ENOMEM, "cannot allocate buffers for the transfer: free some memory on the host");
 }
 
 static int interrupted(struct error *err)
@@ -118,19 +106,65 @@ uint64_t seed_batch_left(const struct disk_sender_disk *disk, uint64_t offset)
     return bytes;
 }
 
-int seed_batch_refuse(int line, const char *problem, bool fatal)
+int seed_batch_refuse(struct channel *channel, const char *problem, bool fatal)
 {
     Drover__SeedSums sums = DROVER__SEED_SUMS__INIT;
     sums.problem = (char *)(uintptr_t)problem; /* only packed from */
     sums.fatal = fatal;
-    return wan_link_send(line, &sums);
+    return channel_send(channel, &sums);
+}
+
+static void classify_part(void *owner, uint64_t position, const uint8_t *data, size_t size)
+{
+    struct batch *batch = owner;
+    uint8_t zeros = batch->source->disk->base.fd >= 0 ? PIECE_BLOCK_ZEROS : PIECE_BLOCK_UNCHANGED;
+    sum_part(batch, position, data, size);
+    for (size_t at = 0; at < size; at += EXTENTS_BLOCK) {
+        batch->blocks[(position + at) / EXTENTS_BLOCK] =
+            extents_is_zero(data + at, EXTENTS_BLOCK) ? zeros : PIECE_BLOCK_DATA;
+    }
+}
+
+static void compare_part(void *owner, uint64_t position, const uint8_t *base, size_t size)
+{
+    struct batch *batch = owner;
+    for (size_t at = 0; at < size; at += EXTENTS_BLOCK) {
+        if (memcmp(batch->data + position + at, base + at, EXTENTS_BLOCK) == 0) {
+            batch->blocks[(position + at) / EXTENTS_BLOCK] = PIECE_BLOCK_UNCHANGED;
+        }
+    }
+}
+
+static int patch_part(void *owner, uint64_t offset, size_t size)
+{
+    struct batch *batch = owner;
+    int rv = batch->source->patch(batch->source->owner, offset, size);
+    batch->patched |= rv == 0;
+    return rv;
 }
 
 static void *read_batch(void *argument)
 {
     struct batch *batch = argument;
-    sum_ranges(batch);
-    read_ahead(batch->base, batch);
+    const struct scan now = {.disk = batch->disk,
+                             .ranges = &batch->ranges,
+                             .buffer = batch->data,
+                             .keeps = true,
+                             .use = classify_part,
+                             .patch = batch->source->patch != NULL ? patch_part : NULL,
+                             .owner = batch,
+                             .advanced = &batch->advanced};
+    const struct scan base = {.disk = &batch->source->disk->base,
+                              .ranges = &batch->ranges,
+                              .buffer = batch->scratch,
+                              .skips_errors = true,
+                              .use = compare_part,
+                              .owner = batch,
+                              .advanced = &batch->advanced};
+    batch->error = scan_run(&now);
+    if (batch->error == 0 && base.disk->fd >= 0) {
+        (void)scan_run(&base); /* a bad sector in the base only costs the saving */
+    }
     return NULL;
 }
 
@@ -142,18 +176,20 @@ static void begin_batch(const struct seed_batch_source *source, uint64_t offset,
     uint64_t most = most_bytes < SEED_BATCH_BYTES ? most_bytes : SEED_BATCH_BYTES;
     struct thin_range range;
     most = most < EXTENTS_SUMMED ? EXTENTS_SUMMED : most / EXTENTS_SUMMED * EXTENTS_SUMMED;
-    *batch = (struct batch){.disk = &disk->now, .base = &disk->base, .source = source};
+    *batch = (struct batch){
+        .disk = &disk->now, .source = source, .crc32c = source->crc32c, .scratch = batch->scratch, .data = batch->data};
     for (size_t i = disk_sender_range_at(disk, offset);
-         i < disk->ranges->count && batch->count < BOUNDS_MAX && batch->bytes < most; i++) {
+         i < disk->ranges->count && batch->ranges.count < SCAN_BOUNDS_MAX && batch->ranges.bytes < most; i++) {
         if (clip(disk, i, offset, &range)) {
-            uint64_t size =
-                range.end - range.begin < most - batch->bytes ? range.end - range.begin : most - batch->bytes;
-            batch->bounds[batch->count++] = range.begin;
-            batch->bounds[batch->count++] = range.begin + size;
-            batch->bytes += size;
+            uint64_t size = range.end - range.begin < most - batch->ranges.bytes ? range.end - range.begin
+                                                                                 : most - batch->ranges.bytes;
+            batch->ranges.bounds[batch->ranges.count++] = range.begin;
+            batch->ranges.bounds[batch->ranges.count++] = range.begin + size;
+            batch->ranges.bytes += size;
+            batch->error = (range.begin | size) % EXTENTS_BLOCK != 0 ? -EINVAL : batch->error;
         }
     }
-    if (batch->count > 0) {
+    if (batch->ranges.count > 0 && batch->error == 0) {
         batch_start(batch, read_batch);
     }
 }
@@ -169,7 +205,7 @@ static void await_batch(const struct seed_batch_source *source, struct batch *ba
         long ms = until.tv_nsec / 1000000 + source->alive_ms;
         until = (struct timespec){until.tv_sec + ms / 1000, ms % 1000 * 1000000};
         batch->threaded = pthread_timedjoin_np(batch->thread, NULL, &until) != 0;
-        if (batch->threaded && wan_link_send(source->line, &alive) != 0) {
+        if (batch->threaded && channel_send(source->channel, &alive) != 0) {
             break;
         }
         still_ms = atomic_exchange(&batch->advanced, false) ? 0 : still_ms + source->alive_ms;
@@ -177,40 +213,44 @@ static void await_batch(const struct seed_batch_source *source, struct batch *ba
     batch_wait(batch);
 }
 
-static int refuse_patched(int line, struct error *err)
+static int refuse_patched(struct channel *channel, struct error *err)
 {
     Drover__SeedSums sums = DROVER__SEED_SUMS__INIT;
     (void)error_set(err, -EAGAIN, "the sending host has unreadable sectors, which it must repair first");
     sums.problem = err->text;
     sums.repairing = true;
-    (void)wan_link_send(line, &sums); /* else the target sees the connection end */
+    (void)channel_send(channel, &sums); /* else the target sees the connection end */
     return -EAGAIN;
 }
 
-static int send_batch(const struct seed_batch_source *source, struct batch *batch, struct error *err)
+static int send_batch(const struct seed_batch_source *source, struct piece_sender *pieces, struct batch *batch,
+                      struct error *err)
 {
     Drover__SeedSums sums = DROVER__SEED_SUMS__INIT;
-    Drover__StandbyRead read = DROVER__STANDBY_READ__INIT;
     if (batch->error != 0) {
         (void)error_set(err, batch->error, "cannot read the replica that is copied: %s", err_text(batch->error));
-        (void)seed_batch_refuse(source->line, err->text, true); /* else the target sees the connection end */
+        (void)seed_batch_refuse(source->channel, err->text, true); /* else the target sees the connection end */
         return batch->error;
     }
-    sums.bounds = batch->bounds;
-    sums.n_bounds = batch->count;
+    sums.bounds = batch->ranges.bounds;
+    sums.n_bounds = batch->ranges.count;
     sums.crc = batch->crc;
-    int rv = wan_link_send(source->line, &sums);
-    if (rv == 0 && batch->count > 0) {
-        read.offset = batch->bounds[0];
-        read.end = end_of(batch);
-        rv = disk_sender_answer(source->line, source->disk, &read);
+    sums.crc32c = batch->crc32c;
+    int rv = channel_send(source->channel, &sums);
+    if (rv == 0 && batch->ranges.count > 0) {
+        rv = piece_sender_send(pieces, &(struct piece_batch){&batch->ranges, batch->data, batch->blocks});
     }
-    return rv != 0 ? interrupted(err) : 0;
+    return rv == -ENOMEM ? out_of_memory(err) : rv != 0 ? interrupted(err) : 0;
 }
 
-int seed_batch_send(const struct seed_batch_source *source, uint64_t offset, struct error *err)
+static uint64_t now_us(void)
 {
-    struct batch batches[2];
+    return clock_now_ns() / 1000;
+}
+
+static int send_batches(const struct seed_batch_source *source, struct piece_sender *pieces, struct batch batches[2],
+                        uint64_t offset, struct error *err)
+{
     uint64_t most_bytes = 0, sent_bytes = 0;
     int rv = source->pace(source->owner, 0, &most_bytes);
     if (rv != 0) {
@@ -222,20 +262,47 @@ int seed_batch_send(const struct seed_batch_source *source, uint64_t offset, str
     for (unsigned at = 0; rv == 0; at ^= 1) {
         struct batch *batch = &batches[at], *next = &batches[at ^ 1];
         patched |= batch->patched;
-        if (batch->count == 0 && patched) {
-            return refuse_patched(source->line, err);
+        if (batch->ranges.count == 0 && patched) {
+            return refuse_patched(source->channel, err);
         }
-        if (batch->count == 0) {
-            return send_batch(source, batch, err);
+        if (batch->ranges.count == 0) {
+            return send_batch(source, pieces, batch, err);
         }
+        uint64_t began_us = now_us();
         rv = source->pace(source->owner, sent_bytes, &most_bytes);
-        if (rv == 0) {
-            begin_batch(source, end_of(batch), most_bytes, next);
-            rv = send_batch(source, batch, err);
-            await_batch(source, next);
+        if (rv != 0) {
+            return rv;
         }
-        sent_bytes = batch->bytes;
+        sent_bytes = batch->ranges.bytes;
+        struct compression_sample sample = {.bytes = sent_bytes,
+                                            .limit_us = most_bytes != UINT64_MAX ? now_us() - began_us : 0};
+        begin_batch(source, end_of(batch), most_bytes, next);
+        rv = send_batch(source, pieces, batch, err);
+        uint64_t sent_us = now_us();
+        await_batch(source, next);
+        sample.disk_us = now_us() - sent_us;
+        sample.total_us = now_us() - began_us;
+        sample.link_us = channel_take_link_wait_us(source->channel, sample.total_us);
+        if (source->compression != NULL) {
+            compression_observe(source->compression, &sample);
+        }
     }
+    return rv;
+}
+
+int seed_batch_send(const struct seed_batch_source *source, uint64_t offset, struct error *err)
+{
+    struct piece_sender *pieces = NULL;
+    uint8_t *buffer = scan_buffer_create(SCAN_SCRATCH_BYTES + 2 * (size_t)SEED_BATCH_BYTES);
+    if (buffer == NULL || piece_sender_create(source->channel, source->compression, &pieces) != 0) {
+        free(buffer);
+        return out_of_memory(err);
+    }
+    struct batch batches[2] = {{.scratch = buffer, .data = buffer + SCAN_SCRATCH_BYTES},
+                               {.scratch = buffer, .data = buffer + SCAN_SCRATCH_BYTES + SEED_BATCH_BYTES}};
+    int rv = send_batches(source, pieces, batches, offset, err);
+    piece_sender_free(pieces);
+    free(buffer);
     return rv;
 }
 
@@ -245,7 +312,7 @@ int seed_batch_send(const struct seed_batch_source *source, uint64_t offset, str
 static uint64_t measure(const Drover__SeedSums *sums, uint64_t offset, uint64_t size)
 {
     uint64_t bytes = 0;
-    if (sums->n_bounds % 2 != 0 || sums->n_bounds > BOUNDS_MAX) {
+    if (sums->n_bounds % 2 != 0 || sums->n_bounds > SCAN_BOUNDS_MAX) {
         return 0;
     }
     for (size_t i = 0; i < sums->n_bounds; i += 2) {
@@ -259,20 +326,19 @@ static uint64_t measure(const Drover__SeedSums *sums, uint64_t offset, uint64_t 
     return bytes <= SEED_BATCH_BYTES ? bytes : 0;
 }
 
-static void drop_cache(const struct batch *batch)
-{
-    (void)posix_fadvise(batch->disk->fd, (off_t)(batch->disk->head + batch->bounds[0]),
-                        (off_t)(end_of(batch) - batch->bounds[0]), POSIX_FADV_DONTNEED); /* a hint */
-}
-
 static void *read_back(void *argument)
 {
     struct batch *batch = argument;
     batch->unwritten = fdatasync(batch->disk->fd) != 0;
     batch->error = batch->unwritten ? -errno : 0;
-    drop_cache(batch);
-    sum_ranges(batch);
-    drop_cache(batch);
+    const struct scan scan = {.disk = batch->disk,
+                              .ranges = &batch->ranges,
+                              .buffer = batch->scratch,
+                              .use = sum_part,
+                              .owner = batch,
+                              .advanced = &batch->advanced};
+    scan_drop_cache(batch->disk, &batch->ranges);
+    batch->error = batch->unwritten ? batch->error : scan_run(&scan);
     return NULL;
 }
 
@@ -281,33 +347,24 @@ static int write_failed(int error, struct error *err)
     return error_set(err, error, "cannot write the new replica: %s", err_text(error));
 }
 
-static int take_piece(const struct seed_batch_target *target, uint64_t *done, uint64_t end, struct error *err)
+static int take_pieces(const struct seed_batch_target *target, const struct batch *batch, struct error *err)
 {
-    static uint8_t data[EXTENTS_BYTES];
-    CLEANUP(wan_link_free) Drover__StandbyPiece *piece = NULL;
-    uint64_t unused = 0;
-    if (wan_link_read(target->line, &drover__standby_piece__descriptor, EXTENTS_PIECE_BYTES, &piece) != 0) {
+    const struct piece_receiver receiver = {target->channel, &target->disk, target->direct_fd, batch->data};
+    int rv = piece_receiver_run(&receiver, &batch->ranges, err);
+    if (rv == DROVER_ECLOSED) {
         return interrupted(err);
     }
-    if (piece->problem[0] != '\0') {
-        return error_set(err, DROVER_EPEER, "the sending host reports: %s", piece->problem);
-    }
-    size_t size = piece->data.len > 0 ? ZSTD_decompress(data, sizeof(data), piece->data.data, piece->data.len) : 0;
-    int rv = ZSTD_isError(size) || piece->end < *done || piece->end > end
-                 ? DROVER_EMALFORMED
-                 : extents_write_direct(data, size, &target->disk, target->direct_fd, *done, piece->end, &unused);
-    *done = piece->end;
     if (rv == DROVER_EMALFORMED) {
         return error_set(err, rv, "the sending host sent invalid data");
     }
-    return rv != 0 ? write_failed(rv, err) : 0;
+    return rv == 0 || rv == DROVER_EPEER ? rv : write_failed(rv, err);
 }
 
 static int read_sums(const struct seed_batch_target *target, Drover__SeedSums **ret_sums)
 {
     for (;;) {
         CLEANUP(wan_link_free) Drover__SeedSums *sums = NULL;
-        int rv = wan_link_read(target->line, &drover__seed_sums__descriptor, WAN_LINK_SMALL_BYTES, &sums);
+        int rv = channel_read(target->channel, &drover__seed_sums__descriptor, WAN_LINK_SMALL_BYTES, &sums);
         if (rv != 0 || !sums->reading) {
             *ret_sums = TAKE(sums);
             return rv;
@@ -322,7 +379,7 @@ static int read_sums(const struct seed_batch_target *target, Drover__SeedSums **
 static int take_batch(struct seed_batch_target *target, uint64_t offset, struct batch *batch, struct error *err)
 {
     CLEANUP(wan_link_free) Drover__SeedSums *sums = NULL;
-    *batch = (struct batch){.disk = &target->disk};
+    *batch = (struct batch){.disk = &target->disk, .scratch = batch->scratch, .data = batch->data};
     if (read_sums(target, &sums) != 0) {
         return interrupted(err);
     }
@@ -331,18 +388,15 @@ static int take_batch(struct seed_batch_target *target, uint64_t offset, struct 
         target->repairing = sums->repairing;
         return error_set(err, DROVER_EPEER, "%s", sums->problem);
     }
-    batch->bytes = measure(sums, offset, target->disk.size);
-    if (batch->bytes == 0) {
+    batch->ranges.bytes = measure(sums, offset, target->disk.size);
+    if (batch->ranges.bytes == 0) {
         return sums->n_bounds == 0 ? 0 : error_set(err, DROVER_EMALFORMED, "the sending host named invalid ranges");
     }
-    batch->count = sums->n_bounds;
+    batch->ranges.count = sums->n_bounds;
     batch->wanted_crc = sums->crc;
-    memcpy(batch->bounds, sums->bounds, batch->count * sizeof(*batch->bounds));
-    int rv = 0;
-    for (uint64_t done = batch->bounds[0]; rv == 0 && done < end_of(batch);) {
-        rv = take_piece(target, &done, end_of(batch), err);
-    }
-    return rv;
+    memcpy(batch->ranges.bounds, sums->bounds, batch->ranges.count * sizeof(*batch->ranges.bounds));
+    batch->crc32c = sums->crc32c;
+    return take_pieces(target, batch, err);
 }
 
 static int end_batch(struct seed_batch_target *target, struct batch *batch, struct error *err)
@@ -356,17 +410,23 @@ static int end_batch(struct seed_batch_target *target, struct batch *batch, stru
         return error_set(err, -EIO, "the new replica %s: check the disks and memory of both hosts",
                          batch->error != 0 ? "cannot be read back" : "differs from its source");
     }
-    return batch->count > 0 ? target->verified(target->owner, end_of(batch), batch->bytes) : 0;
+    return batch->ranges.count > 0 ? target->verified(target->owner, end_of(batch), batch->ranges.bytes) : 0;
 }
 
 int seed_batch_receive(struct seed_batch_target *target, uint64_t offset, struct error *err)
 {
-    struct batch batches[2] = {0};
+    uint8_t *buffer = scan_buffer_create(SCAN_SCRATCH_BYTES + PIECE_RECEIVER_BUFFER_BYTES);
+    if (buffer == NULL) {
+        return out_of_memory(err);
+    }
+    struct batch batches[2] = {{.scratch = buffer, .data = buffer + SCAN_SCRATCH_BYTES},
+                               {.scratch = buffer, .data = buffer + SCAN_SCRATCH_BYTES}};
     for (unsigned at = 0;; at ^= 1) {
         struct batch *batch = &batches[at];
         int rv = take_batch(target, offset, batch, err);
         int ended = end_batch(target, &batches[at ^ 1], err);
-        if (ended != 0 || rv != 0 || batch->count == 0) {
+        if (ended != 0 || rv != 0 || batch->ranges.count == 0) {
+            free(buffer);
             return ended != 0 ? ended : rv;
         }
         offset = end_of(batch);

@@ -15,6 +15,7 @@
 #include "proto/standby_protocol.h"
 #include "standby/seed.h"
 #include "standby/seed_batch.h"
+#include "standby/transfer/channel.h"
 #include "standby/volume.h"
 #include "standby/wan_link.h"
 
@@ -24,6 +25,7 @@
 #define REBUILD_ROUNDS    2u
 #define CUT_WAIT_MS       3000u
 #define NOTED_WAIT_MS     5000u
+#define STREAM_MS         60000u       /* for the source to read one batch */
 #define WIPE_BYTES        (256u << 20) /* between two signs of life */
 #define NAME_SIZE         64
 
@@ -38,6 +40,7 @@ struct target_disk {
 };
 
 struct receiver {
+    struct channel *channel;
     const char *view_path;
     Drover__SeedView *first, *view;
     struct target_disk disks[SEED_DISKS_MAX];
@@ -132,7 +135,7 @@ static void note_alive(void *owner)
 static int take_batches(struct receiver *receiver, struct target_disk *disk, const Drover__SeedOffer *offer,
                         uint64_t cut_index)
 {
-    struct seed_batch_target target = {.line = SEED_LINE_FD,
+    struct seed_batch_target target = {.channel = receiver->channel,
                                        .disk = disk->data,
                                        .direct_fd = disk->direct_fd,
                                        .verified = note_batch,
@@ -149,13 +152,13 @@ static int take_batches(struct receiver *receiver, struct target_disk *disk, con
     rv = rv == 0 && offer->changed_bytes > 0 ? write_mark(receiver, disk, mark)
                                              : rv; /* the volume stops being its base */
     seed_process_yield(!receiver->urgent && offer->changed_bytes >= SEED_LARGE_BYTES);
-    seed_process_expect(true);
+    receiver->channel->silence_ms = STREAM_MS;
     rv = rv != 0 ? rv : seed_batch_receive(&target, mark.offset, &receiver->err);
     receiver->fatal |= target.fatal;
     if (target.repairing) {
         (void)printf(SEED_SAYS_REPAIRING " %" PRIu64 " 0\n", disk->spec->disk_id);
     }
-    seed_process_expect(false);
+    receiver->channel->silence_ms = 0;
     seed_process_yield(false);
     return rv != 0
                ? rv
@@ -166,7 +169,7 @@ static int read_offer(const struct receiver *receiver, Drover__SeedOffer **ret_o
 {
     for (;;) {
         CLEANUP(wan_link_free) Drover__SeedOffer *offer = NULL;
-        int rv = wan_link_read(SEED_LINE_FD, &drover__seed_offer__descriptor, WAN_LINK_SMALL_BYTES, &offer);
+        int rv = channel_read(receiver->channel, &drover__seed_offer__descriptor, WAN_LINK_SMALL_BYTES, &offer);
         if (rv != 0 || !offer->comparing) {
             *ret_offer = TAKE(offer);
             return rv;
@@ -177,7 +180,7 @@ static int read_offer(const struct receiver *receiver, Drover__SeedOffer **ret_o
 
 static int request(struct receiver *receiver, const Drover__SeedAsk *ask, Drover__SeedOffer **ret_offer)
 {
-    if (wan_link_send(SEED_LINE_FD, ask) != 0 || read_offer(receiver, ret_offer) != 0) {
+    if (channel_send(receiver->channel, ask) != 0 || read_offer(receiver, ret_offer) != 0) {
         (void)error_set(&receiver->err, DROVER_ECLOSED, "the connection was interrupted");
         return DROVER_ECLOSED;
     }
@@ -194,6 +197,8 @@ static int exchange(struct receiver *receiver, struct target_disk *disk, uint64_
     ask.base_version = disk->mark.version;
     ask.resume = disk->mark.next;
     ask.keep_alives = true;
+    ask.raw_pieces = true;
+    ask.crc32c = seed_batch_has_crc32c();
     ask.offset = disk->mark.offset;
     ask.snapshot_id = snapshot_id;
     ask.cut_index = cut_index;
@@ -353,9 +358,10 @@ static int receive(struct receiver *receiver)
     return rv;
 }
 
-int seed_receive_run(const char *view_path)
+int seed_receive_run(struct channel *channel, const char *view_path)
 {
     static struct receiver receiver;
+    receiver.channel = channel;
     receiver.view_path = view_path;
     seed_process_start();
     seed_view_read(view_path, &receiver.first);

@@ -3,7 +3,9 @@
 #ifndef DROVER_STANDBY_SEED_RECEIVE_H
 #define DROVER_STANDBY_SEED_RECEIVE_H
 
+struct channel;
+
 /* An exit status. */
-int seed_receive_run(const char *view_path);
+int seed_receive_run(struct channel *channel, const char *view_path);
 
 #endif

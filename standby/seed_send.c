@@ -23,6 +23,8 @@
 #include "standby/repair/repair_chunk.h"
 #include "standby/seed.h"
 #include "standby/seed_batch.h"
+#include "standby/transfer/channel.h"
+#include "standby/transfer/compression.h"
 #include "standby/volume.h"
 #include "standby/wan_link.h"
 
@@ -34,7 +36,6 @@
 #define ALIVE_MS         20000u
 #define BATCHES_A_SECOND 4u
 #define PAUSE_MAX_MS     2000u        /* a batch that was sized for a higher limit must not look like a hang */
-#define LEVEL            (-3)         /* of zstd: the link is a LAN */
 #define GENTLE_BYTES     (1ull << 30) /* a version with more blocks of its own is not deleted at one go */
 #define PATCHES_MAX      4096u        /* with more bad chunks, the device has failed */
 #define NAME_SIZE        64
@@ -54,6 +55,8 @@ struct source_disk {
 };
 
 struct sender {
+    struct channel *channel;
+    struct compression compression;
     const char *view_path;
     Drover__SeedView *view;
     struct source_disk disks[SEED_DISKS_MAX]; /* in the order of the view */
@@ -91,19 +94,12 @@ static int close_slot(struct source_disk *disk, unsigned index)
     return device_map_remove(slot_name("drover-", disk->uid, index, name));
 }
 
-static int reopen_direct(int fd)
-{
-    char path[NAME_SIZE];
-    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-    return open(path, O_RDWR | O_DIRECT | O_CLOEXEC);
-}
-
 /* A replica that a move has created shares the chunk of the marks with its versions. A bad sector in it would fail each of them. */
 static void renew_bad_marks(int version_fd)
 {
     static struct repair_chunk chunk; /* large; one thread */
     uint32_t bytes = disk_pool_chunk();
-    CLEANUP(cleanup_fd) int fd = reopen_direct(version_fd);
+    CLEANUP(cleanup_fd) int fd = extents_reopen_direct(version_fd, O_RDWR);
     if (fd >= 0 && pread(fd, chunk.data, bytes, (off_t)(DISK_VOLUME_HEAD - bytes)) != (ssize_t)bytes) {
         memset(chunk.data, 0, bytes);
         (void)!pwrite(fd, chunk.data, bytes, (off_t)(DISK_VOLUME_HEAD - bytes)); /* else the mark fails */
@@ -278,7 +274,7 @@ static void say_alive(void *owner)
     offer.comparing = true;
     if (clock_now_ms() >= sender->alive_ms + ALIVE_MS) {
         sender->alive_ms = clock_now_ms();
-        (void)wan_link_send(SEED_LINE_FD, &offer); /* else the offer fails too */
+        (void)channel_send(sender->channel, &offer); /* else the offer fails too */
     }
 }
 
@@ -368,8 +364,7 @@ static int make_offer(struct sender *sender, const Drover__SeedAsk *ask, Drover_
     }
     *ret_disk = (struct disk_sender_disk){.now = {slot->volume.fd, DISK_VOLUME_HEAD, size},
                                           .base = {base != NULL ? base->volume.fd : -1, DISK_VOLUME_HEAD, size},
-                                          .ranges = &disk->ranges,
-                                          .level = LEVEL};
+                                          .ranges = &disk->ranges};
     offer->version = slot->version;
     uint32_t sector_bytes = seed_sector_bytes(slot->volume.fd);
     offer->sector_bytes = guest_bytes > sector_bytes ? guest_bytes : sector_bytes; /* the smallest write */
@@ -389,7 +384,7 @@ static int pace(void *owner, uint64_t sent_bytes, uint64_t *ret_most_bytes)
     sender->paced_ms = clock_now_ms();
     *ret_most_bytes = rate != 0 ? rate / BATCHES_A_SECOND : UINT64_MAX;
     if (!sender->urgent && check_room(sender) != 0) {
-        (void)seed_batch_refuse(SEED_LINE_FD, sender->err.text, true); /* else the target sees the connection end */
+        (void)seed_batch_refuse(sender->channel, sender->err.text, true); /* else the target sees the connection end */
         return DROVER_ENOSPACE;
     }
     return 0;
@@ -401,7 +396,7 @@ static int patch(void *owner, uint64_t offset, size_t size)
     static struct repair_chunk chunk; /* large; one batch is read at a time */
     struct sender *sender = owner;
     uint32_t bytes = disk_pool_chunk();
-    CLEANUP(cleanup_fd) int fd = reopen_direct(sender->version->fd);
+    CLEANUP(cleanup_fd) int fd = extents_reopen_direct(sender->version->fd, O_RDWR);
     for (uint64_t at = offset / bytes * bytes; fd >= 0 && at < offset + size; at += bytes) {
         if (pread(fd, chunk.data, bytes, (off_t)(DISK_VOLUME_HEAD + at)) == (ssize_t)bytes) {
             continue;
@@ -420,11 +415,13 @@ static int patch(void *owner, uint64_t offset, size_t size)
 
 static int send_version(struct sender *sender, const Drover__SeedAsk *ask, const struct disk_sender_disk *disk)
 {
-    const struct seed_batch_source source = {.line = SEED_LINE_FD,
+    const struct seed_batch_source source = {.channel = sender->channel,
                                              .disk = disk,
                                              .pace = pace,
                                              .patch = patch,
                                              .owner = sender,
+                                             .compression = ask->raw_pieces ? &sender->compression : NULL,
+                                             .crc32c = ask->crc32c && seed_batch_has_crc32c(),
                                              .alive_ms = ask->keep_alives ? ALIVE_MS : 0};
     sender->ask = ask;
     sender->version = &disk->now;
@@ -454,14 +451,15 @@ static int answer(struct sender *sender, const Drover__SeedAsk *ask)
     }
     offer.problem = rv != 0 ? sender->err.text : offer.problem;
     offer.fatal = sender->fatal || rv == DROVER_ELIMIT;
-    int sent = wan_link_send(SEED_LINE_FD, &offer);
+    int sent = channel_send(sender->channel, &offer);
     rv = rv != 0 ? rv : sent;
     return rv != 0 || offer.no_base || ask->prepares ? rv : send_version(sender, ask, &disk);
 }
 
-int seed_send_run(const char *view_path)
+int seed_send_run(struct channel *channel, const char *view_path)
 {
     static struct sender sender;
+    sender.channel = channel;
     sender.view_path = view_path;
     sender.pool_lock = -1;
     seed_process_start();
@@ -471,7 +469,7 @@ int seed_send_run(const char *view_path)
                  : error_set(&sender.err, -EINVAL, "cannot read %s", view_path);
     while (rv == 0) {
         CLEANUP(wan_link_free) Drover__SeedAsk *ask = NULL;
-        if (wan_link_read(SEED_LINE_FD, &drover__seed_ask__descriptor, WAN_LINK_SMALL_BYTES, &ask) != 0) {
+        if (channel_read(channel, &drover__seed_ask__descriptor, WAN_LINK_SMALL_BYTES, &ask) != 0) {
             break; /* the target has all, or calls again */
         }
         rv = answer(&sender, ask);

@@ -5,7 +5,9 @@
 
 #include <stddef.h>
 
-int seed_send_run(const char *view_path);
+struct channel;
+
+int seed_send_run(struct channel *channel, const char *view_path);
 /* Removes the versions that moves have left in the pool, but for those of the disks with these uids. */
 int seed_send_tidy(const char *directory, char *const *kept_uids, size_t kept_count);
 

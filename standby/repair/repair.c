@@ -17,7 +17,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 
 #include "base/cleanup.h"
 #include "node-agent/storage/dead_device.h"
@@ -29,6 +28,7 @@
 #include "standby/repair/repair_search.h"
 #include "standby/repair/repair_watch.h"
 #include "standby/seed.h"
+#include "standby/transfer/channel.h"
 #include "standby/wan_link.h"
 
 #define SECTOR        ((size_t)LOST_SECTOR_BYTES)
@@ -43,6 +43,7 @@
 
 struct job {
     struct repair_chunk own, theirs;
+    struct channel *channel;
     Drover__RepairView *view;
     struct repair_device device;
     bool fetched; /* `theirs` is that of `own` */
@@ -51,10 +52,11 @@ struct job {
     struct error err; /* the last failure, after which the other chunks are still tried */
 };
 
-static int start(struct job *job)
+static int start(struct job *job, struct channel *channel)
 {
     static uint8_t input[VIEW_BYTES];
     job->view = drover__repair_view__unpack(NULL, fread(input, 1, sizeof(input), stdin), input);
+    job->channel = channel;
     job->device.volume = VOLUME_NONE;
     if (job->view == NULL) {
         return error_set(&job->err, DROVER_EMALFORMED, "invalid input");
@@ -91,15 +93,15 @@ static int answer(struct job *job, const Drover__BlockAsk *ask)
     }
     message.data = (ProtobufCBinaryData){.len = ask->bytes, .data = job->own.data};
     message.unreadable = (ProtobufCBinaryData){.len = ask->bytes / SECTOR, .data = job->own.unreadable};
-    return rv != 0 ? rv : wan_link_send(SEED_LINE_FD, &message);
+    return rv != 0 ? rv : channel_send(job->channel, &message);
 }
 
-int repair_serve(void)
+int repair_serve(struct channel *channel)
 {
     static struct job job;
-    for (int rv = start(&job); rv == 0;) {
+    for (int rv = start(&job, channel); rv == 0;) {
         CLEANUP(wan_link_free) Drover__BlockAsk *ask = NULL;
-        if (wan_link_read(SEED_LINE_FD, &drover__block_ask__descriptor, WAN_LINK_SMALL_BYTES, &ask) != 0) {
+        if (channel_read(channel, &drover__block_ask__descriptor, WAN_LINK_SMALL_BYTES, &ask) != 0) {
             break;
         }
         rv = answer(&job, ask);
@@ -116,11 +118,10 @@ static bool follows_peer(const struct job *job)
 }
 
 /* After a failure the job goes on without a source: a late answer would be taken for that of the next chunk. */
-static void fetch(struct job *job, long limit_s)
+static void fetch(struct job *job, uint32_t limit_s)
 {
     Drover__BlockAsk ask = DROVER__BLOCK_ASK__INIT;
     CLEANUP(wan_link_free) Drover__BlockAnswer *message = NULL;
-    const struct timeval limit = {.tv_sec = limit_s};
     job->fetched = false;
     if (!job->view->connected) {
         return;
@@ -129,10 +130,10 @@ static void fetch(struct job *job, long limit_s)
     ask.offset = job->own.offset;
     ask.bytes = job->own.bytes;
     repair_chunk_init(&job->theirs, ask.offset, ask.bytes);
-    (void)setsockopt(SEED_LINE_FD, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
+    job->channel->silence_ms = limit_s * 1000;
     bool in_sync = !follows_peer(job) || repair_device_peer_in_sync(&job->device);
-    int rv = wan_link_send(SEED_LINE_FD, &ask);
-    rv = rv != 0 ? rv : wan_link_read(SEED_LINE_FD, &drover__block_answer__descriptor, EXTENTS_PIECE_BYTES, &message);
+    int rv = channel_send(job->channel, &ask);
+    rv = rv != 0 ? rv : channel_read(job->channel, &drover__block_answer__descriptor, EXTENTS_PIECE_BYTES, &message);
     rv = rv != 0 ? rv : repair_chunk_decode(&job->theirs, message);
     in_sync = in_sync && (!follows_peer(job) || repair_device_peer_in_sync(&job->device));
     job->fetched = rv == 0 && in_sync;
@@ -366,10 +367,10 @@ static void print_report(struct job *job)
     (void)fwrite(packed, 1, drover__disk_blocks_report__pack(&report, packed), stdout); /* else they are found again */
 }
 
-int repair_run(void)
+int repair_run(struct channel *channel)
 {
     static struct job job;
-    if (start(&job) != 0 || job.view == NULL) {
+    if (start(&job, channel) != 0 || job.view == NULL) {
         return end(&job);
     }
     bool suspect = job.view->n_suspects > 0 || job.view->searches || job.view->scans;

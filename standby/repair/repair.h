@@ -6,9 +6,11 @@
 #ifndef DROVER_STANDBY_REPAIR_REPAIR_H
 #define DROVER_STANDBY_REPAIR_REPAIR_H
 
+struct channel;
+
 /* Prints a DiskBlocksReport with its findings, also if a part has failed. Returns the exit status. */
-int repair_run(void);
+int repair_run(struct channel *channel);
 /* Answers the BlockAsk messages of another host's repair_run(). */
-int repair_serve(void);
+int repair_serve(struct channel *channel);
 
 #endif

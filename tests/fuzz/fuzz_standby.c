@@ -16,11 +16,13 @@
 
 #include "base/check.h"
 #include "base/cleanup.h"
+#include "migration/wire/crc32c.h"
 #include "node-agent/api/standby/site_token.h"
 #include "standby/offline_seed.h"
 #include "standby/repair/repair_chunk.h"
 #include "standby/repair/repair_search.h"
 #include "standby/seed_batch.h"
+#include "standby/transfer/channel.h"
 #include "tests/unit/standby/standby_fixture.h"
 #include "tests/unit/standby/thin_trees.h"
 
@@ -130,6 +132,22 @@ static int note_verified(void *owner, uint64_t offset, uint64_t bytes)
     return 0;
 }
 
+static void send_raw(int line, Drover__StandbyPiece piece, const uint8_t data[BLOCK])
+{
+    Drover__RawExtent extents[2], *list[] = {&extents[0], &extents[1]};
+    for (size_t i = 0; i < 2; i++) {
+        drover__raw_extent__init(list[i]);
+        extents[i].offset = standby_random(8) == 0 ? any_offset() : piece.end - BLOCK + i * BLOCK / 2;
+        extents[i].bytes = (uint32_t)(standby_random(8) == 0 ? any_offset() : BLOCK / 2);
+        extents[i].zeros = standby_random(8) == 0;
+    }
+    piece.raw_extents = list;
+    piece.n_raw_extents = 2;
+    piece.data.len = standby_random(8) == 0 ? piece.data.len : 0;
+    send_spoiled(line, &piece);
+    CHECK(write(line, data, BLOCK) == BLOCK);
+}
+
 /* A batch of a replica move counts only if the copy equals the source in its ranges. Nothing outside the disk is written. */
 static bool fuzz_batch(void)
 {
@@ -147,7 +165,8 @@ static bool fuzz_batch(void)
     memset(data, 7, sizeof(data));
     sums.bounds = bounds;
     sums.n_bounds = standby_random(2) == 0 ? 2 : 1 + standby_random(4);
-    sums.crc = (uint32_t)crc32(0, data, sizeof(data));
+    sums.crc32c = standby_random(2) == 0;
+    sums.crc = sums.crc32c ? crc32c_pick()(0, data, sizeof(data)) : (uint32_t)crc32(0, data, sizeof(data));
     send_spoiled(pair[1], &sums);
     bool damaged = standby_random(4) == 0;
     data[0] ^= damaged;
@@ -155,12 +174,19 @@ static bool fuzz_batch(void)
     CHECK(extents_add(&runs, offset, data, BLOCK));
     piece.end = offset + BLOCK;
     piece.data = (ProtobufCBinaryData){ZSTD_compress(packed, sizeof(packed), runs.data, runs.size, 1), packed};
-    send_spoiled(pair[1], &piece);
+    if (standby_random(2) == 0) {
+        send_spoiled(pair[1], &piece);
+    } else {
+        send_raw(pair[1], piece, data);
+    }
     sums.n_bounds = 0;
     sums.crc = 0;
     CHECK(wan_link_send(pair[1], &sums) == 0 && shutdown(pair[1], SHUT_WR) == 0);
-    struct seed_batch_target target = {
-        .line = pair[0], .disk = copy, .direct_fd = -1, .verified = note_verified, .owner = &verified};
+    struct seed_batch_target target = {.channel = &(struct channel){.fd = pair[0]},
+                                       .disk = copy,
+                                       .direct_fd = -1,
+                                       .verified = note_verified,
+                                       .owner = &verified};
     int rv = seed_batch_receive(&target, 0, &err);
     CHECK((!verified || !damaged) && (rv == 0 || err.text[0] != '\0'));
     CHECK(standby_disks_alike(&head, &zeros) && lseek(copy.fd, 0, SEEK_END) == HEAD + SIZE);

@@ -38,7 +38,7 @@ bool agent_move_take_order(struct agent_move *move, uint64_t vm_id, uint64_t epo
                            const Drover__ControlRequest *request);
 /* For connections of guests to USB devices of this host, and of replica moves: as judge and arrived of moves_ops. `ops` NULL: they are refused. */
 struct agent_move_service {
-    int (*judge)(void *owner, uint64_t host_id, const struct move_wish *wish, struct error *err);
+    int (*judge)(void *owner, uint64_t host_id, struct move_wish *wish, struct error *err);
     void (*arrived)(void *owner, const struct move_wish *wish, const struct move_socket *socket);
 };
 void agent_move_serve_usb(struct agent_move *move, const struct agent_move_service *ops, void *owner);

@@ -13,6 +13,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/tls/tls_socket.h"
 #include "consensus/placement/kept_replica.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
@@ -294,7 +295,7 @@ static struct repair_plan make_plan(const struct repair *repair)
 }
 
 /* Takes `fd`, the connection to `repair->source`; -1: none. */
-static void start_process(struct repair *repair, int fd)
+static void start_process(struct repair *repair, int fd, const struct tls_traffic *traffic)
 {
     CLEANUP(cleanup_fd) int line = fd;
     Drover__RepairView work = DROVER__REPAIR_VIEW__INIT;
@@ -309,7 +310,7 @@ static void start_process(struct repair *repair, int fd)
     repair->reads_all = plan.reads_all;
     repair->seen_index = cluster_state_applied_index(repair->process.context->state);
     repair->unfinished |= line < 0 && plan.source.equal;
-    if (!plan.due || !same || repair_process_start(&repair->process, &plan, work, take_fd(&line)) != 0) {
+    if (!plan.due || !same || repair_process_start(&repair->process, &plan, work, take_fd(&line), traffic) != 0) {
         on_done(repair, NULL, true);
     }
 }
@@ -318,7 +319,7 @@ static void on_opened(void *owner, const struct move_socket *socket)
 {
     struct repair *repair = owner;
     repair->dial = NULL;
-    start_process(repair, socket->fd);
+    start_process(repair, socket->fd, &socket->traffic);
 }
 
 static void on_dial_failed(void *owner, int error, const char *text)
@@ -327,7 +328,7 @@ static void on_dial_failed(void *owner, int error, const char *text)
     log_info(repair->process.context->log, "disk=%" PRIu64 " repair: cannot reach node=%" PRIu64 ": %s",
              repair->process.disk_id, repair->source.host_id, text[0] != '\0' ? text : err_text(error));
     repair->dial = NULL;
-    start_process(repair, -1);
+    start_process(repair, -1, NULL);
 }
 
 static bool is_busy(const struct repair *repair)
@@ -339,7 +340,9 @@ static void start_volume(struct repair *repair)
 {
     static const struct move_dial_ops ops = {.opened = on_opened, .failed = on_dial_failed};
     const struct repair_plan plan = make_plan(repair);
-    const struct move_wish wish = {.repair_disk_id = repair->process.disk_id, .epoch = plan.source.snapshot_id};
+    const struct move_wish wish = {.repair_disk_id = repair->process.disk_id,
+                                   .epoch = plan.source.snapshot_id,
+                                   .takes_secrets = tls_socket_available()};
     const Drover__HostRecord *source = cluster_state_host(repair->process.context->state, plan.source.host_id);
     struct error unused;
     repair->restarts &= repair->process.snapshot_id != 0;
@@ -350,7 +353,7 @@ static void start_volume(struct repair *repair)
         next_volume(repair);
     } else if (source == NULL || agent_move_dial(repair->repairs->config.connections, source->host_id, source->address,
                                                  &wish, &ops, repair, &repair->dial, &unused) != 0) {
-        start_process(repair, -1);
+        start_process(repair, -1, NULL);
     }
 }
 
@@ -503,7 +506,7 @@ static struct repair_process *prepare_server(struct agent_repairs *repairs, cons
 }
 
 /* Only a host that has a replica or a snapshot of the disk may read it. */
-static int on_judge(void *owner, uint64_t host_id, const struct move_wish *wish, struct error *err)
+static int on_judge(void *owner, uint64_t host_id, struct move_wish *wish, struct error *err)
 {
     const struct repair_process *server = prepare_server(owner, wish);
     const Drover__DiskRecord *disk = server != NULL ? repair_process_volume(server).disk : NULL;
@@ -511,6 +514,7 @@ static int on_judge(void *owner, uint64_t host_id, const struct move_wish *wish,
     for (size_t i = 0; disk != NULL && i < disk->n_snapshots; i++) {
         has |= lost_blocks_host_has(disk, disk->snapshots[i]->snapshot_id, host_id);
     }
+    wish->takes_secrets = tls_socket_available(); /* no release repairs blocks without taking them */
     return has ? 0 : error_set(err, -EAGAIN, "this host cannot serve blocks of that disk now");
 }
 
@@ -519,7 +523,7 @@ static void on_arrived(void *owner, const struct move_wish *wish, const struct m
     CLEANUP(cleanup_fd) int line = socket->fd;
     struct repair_process *server = prepare_server(owner, wish);
     if (server != NULL) {
-        (void)repair_process_serve(server, take_fd(&line)); /* else the other host calls again */
+        (void)repair_process_serve(server, take_fd(&line), &socket->traffic); /* else the other host calls again */
     }
 }
 

@@ -15,6 +15,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/replica/replicated_device.h"
+#include "base/tls/tls_socket.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
@@ -34,6 +35,7 @@
 #include "node-agent/storage/disk_engine.h"
 #include "proto/standby.pb-c.h"
 #include "proto/standby_protocol.h"
+#include "proto/standby_secrets.h"
 
 #define LOOK_MS       500u
 #define AGAIN_MS      1000u
@@ -58,6 +60,7 @@ struct transfer {
     struct move_dial *dial;
     struct child_run *run;
     bool stopping;
+    bool takes_secrets; /* until the program refuses them: a package update may have replaced it */
     struct buffer view; /* as in its file */
     uint64_t again_ms;
     uint64_t changed_ms; /* when a process last started or ended */
@@ -352,7 +355,9 @@ static void on_done(void *owner, const struct child_run_end *end)
     char line[ERROR_TEXT_SIZE];
     transfer->run = NULL;
     transfer->changed_ms = clock_now_ms();
-    if (!transfer->stopping && transfer->is_target && (end->error != 0 || end->status != 0)) {
+    if (transfer->takes_secrets && end->error == 0 && end->status == STANDBY_STATUS_USAGE) {
+        transfer->takes_secrets = false;
+    } else if (!transfer->stopping && transfer->is_target && (end->error != 0 || end->status != 0)) {
         child_run_explain(end, STANDBY_PROGRAM, line);
         note_failure(transfer, line, end->error == 0 && end->status == SEED_STATUS_FATAL);
     }
@@ -372,25 +377,27 @@ static const Drover__VmRecord *find_newcomer(const struct transfer *transfer)
     return NULL;
 }
 
-/* Takes `fd`. */
-static void start_process(struct transfer *transfer, int fd)
+/* Takes `socket->fd`. */
+static void start_process(struct transfer *transfer, const struct move_socket *socket)
 {
     static const struct child_run_ops ops = {.line = on_line, .done = on_done};
     char path[PATH_SIZE];
     view_path(transfer, path);
-    const char *arguments[2 * TARGET_NEEDS_MAX + 4] = {transfer->moves->program,
-                                                       transfer->is_target ? "seed-receive" : "seed-send", path};
+    const char *arguments[2 * TARGET_NEEDS_MAX + 5] = {transfer->moves->program, STANDBY_SECRETS_OPTION};
+    size_t count = socket->traffic.secret_size != 0 ? 2 : 1;
+    arguments[count++] = transfer->is_target ? "seed-receive" : "seed-send";
+    arguments[count++] = path;
     const Drover__VmRecord *vm = find_newcomer(transfer);
     struct target_needs needs;
     if (vm != NULL) { /* the process looks for them, as a file server may hang */
         target_needs_list(vm->spec, transfer->moves->context->config->bridge, &needs);
-        memcpy((void *)(arguments + 3), (const void *)needs.words, sizeof(needs.words));
+        memcpy((void *)(arguments + count), (const void *)needs.words, sizeof(needs.words));
     }
+    CLEANUP(cleanup_fd) int fd = standby_secrets_wrap(socket->fd, &socket->traffic);
     const struct child_run_order order = {.arguments = arguments, .extra_fd = fd};
     transfer->earlier_bytes = transfer->report.done_bytes;
     transfer->changed_ms = transfer->heard_ms = clock_now_ms();
-    int rv = child_run_start(transfer->moves->context->loop, &order, &ops, transfer, &transfer->run);
-    (void)close(fd); /* the process has its own */
+    int rv = fd < 0 ? fd : child_run_start(transfer->moves->context->loop, &order, &ops, transfer, &transfer->run);
     if (rv != 0) {
         note_failure(transfer, err_text(rv), false);
     }
@@ -414,7 +421,7 @@ static void on_opened(void *owner, const struct move_socket *socket)
 {
     struct transfer *transfer = owner;
     transfer->dial = NULL;
-    start_process(transfer, socket->fd);
+    start_process(transfer, socket);
 }
 
 static void on_dial_failed(void *owner, int error, const char *text)
@@ -435,7 +442,8 @@ static void on_dial_failed(void *owner, int error, const char *text)
 static void dial(struct transfer *transfer, const Drover__HostRecord *source, uint64_t now_ms)
 {
     static const struct move_dial_ops ops = {.opened = on_opened, .failed = on_dial_failed};
-    const struct move_wish wish = {.replica_move = transfer->move_index, .epoch = transfer->revision};
+    const struct move_wish wish = {
+        .replica_move = transfer->move_index, .epoch = transfer->revision, .takes_secrets = transfer->takes_secrets};
     const char *port = strrchr(source->listen, ':');
     bool anywhere = strncmp(source->listen, "0.0.0.0:", 8) == 0 || strncmp(source->listen, "[::]:", 5) == 0;
     char address[LIMIT_ADDRESS_SIZE];
@@ -467,7 +475,7 @@ static struct transfer *find_transfer(const struct agent_replica_moves *moves, u
     return transfer;
 }
 
-static int on_judge(void *owner, uint64_t host_id, const struct move_wish *wish, struct error *err)
+static int on_judge(void *owner, uint64_t host_id, struct move_wish *wish, struct error *err)
 {
     struct agent_replica_moves *moves = owner;
     struct replica_move_disks disks;
@@ -477,6 +485,7 @@ static int on_judge(void *owner, uint64_t host_id, const struct move_wish *wish,
         transfer->view.size == 0) {
         return error_set(err, -EAGAIN, "this host is not ready for the replica move");
     }
+    wish->takes_secrets = transfer->takes_secrets;
     stop(transfer); /* the target has given up its last connection */
     return transfer->run != NULL ? error_set(err, -EAGAIN, "the previous transfer is still ending") : 0;
 }
@@ -485,7 +494,7 @@ static void on_arrived(void *owner, const struct move_wish *wish, const struct m
 {
     struct transfer *transfer = find_transfer(owner, wish->replica_move, wish->epoch);
     if (transfer != NULL && transfer->met && transfer->run == NULL) {
-        start_process(transfer, socket->fd);
+        start_process(transfer, socket);
     } else {
         (void)close(socket->fd); /* the target calls again */
     }
@@ -598,6 +607,7 @@ static void meet(struct agent_replica_moves *moves, const Drover__ReplicaMoveRec
                                       .move_index = move->run->index,
                                       .revision = move->revision,
                                       .changed_ms = clock_now_ms(),
+                                      .takes_secrets = tls_socket_available(),
                                       .is_target = move->to_host_id == own_id,
                                       .report = DROVER__REPLICA_MOVE_REPORT__INIT};
         transfer->report.done_bytes = move->done_bytes;

@@ -16,6 +16,7 @@
 #include "node-agent/config/config.h"
 #include "node-agent/storage/disk_engine.h"
 #include "proto/standby_protocol.h"
+#include "proto/standby_secrets.h"
 
 #define PATH_SIZE   (LIMIT_PATH_SIZE + 64)
 #define VOLUME_SIZE (SNAPSHOT_VOLUME_SIZE + 8)
@@ -64,10 +65,12 @@ static char *volume_name(const Drover__DiskSnapshot *snapshot, char ret_name[VOL
     return ret_name;
 }
 
-static int start(struct repair_process *process, const char *verb, Drover__RepairView view, int fd)
+static int start(struct repair_process *process, const char *verb, Drover__RepairView view, int fd,
+                 const struct tls_traffic *traffic)
 {
     static const struct child_run_ops ops = {.data = on_data, .done = on_done};
-    CLEANUP(cleanup_fd) int line = fd;
+    bool has_secrets = fd >= 0 && traffic->secret_size != 0;
+    CLEANUP(cleanup_fd) int line = has_secrets ? standby_secrets_wrap(fd, traffic) : fd;
     CLEANUP(buffer_done) struct buffer input = {0};
     const struct agent_config *settings = process->context->config;
     const Drover__DiskRecord *disk = repair_process_volume(process).disk;
@@ -84,11 +87,13 @@ static int start(struct repair_process *process, const char *verb, Drover__Repai
     /* A bad sector behind the disk gets zeros, unless a live restore has its bitmap there. */
     view.size_bytes = snapshot != NULL ? snapshot->size_bytes : disk->backup != NULL ? UINT64_MAX : disk->size_bytes;
     view.connected = line >= 0;
-    int rv = buffer_reserve(&input, drover__repair_view__get_packed_size(&view));
+    int rv = has_secrets && line < 0 ? line : buffer_reserve(&input, drover__repair_view__get_packed_size(&view));
     if (rv != 0) {
         return rv;
     }
-    const struct child_run_order order = {.arguments = (const char *const[]){program, verb, NULL},
+    const char *arguments[4] = {program, STANDBY_SECRETS_OPTION};
+    arguments[has_secrets ? 2 : 1] = verb;
+    const struct child_run_order order = {.arguments = arguments,
                                           .input = input.data,
                                           .input_size = drover__repair_view__pack(&view, input.data),
                                           .extra_fd = line >= 0 ? line : 0};
@@ -96,7 +101,7 @@ static int start(struct repair_process *process, const char *verb, Drover__Repai
 }
 
 int repair_process_start(struct repair_process *process, const struct repair_plan *plan, Drover__RepairView work,
-                         int fd)
+                         int fd, const struct tls_traffic *traffic)
 {
     Drover__RepairRange ranges[LOST_BLOCKS_RANGES_MAX], *list[LOST_BLOCKS_RANGES_MAX];
     Drover__SeedSnapshot proof = DROVER__SEED_SNAPSHOT__INIT;
@@ -125,12 +130,12 @@ int repair_process_start(struct repair_process *process, const struct repair_pla
     work.may_mark = plan->may_mark;
     work.reads_all = plan->reads_all;
     work.source_equal = plan->source.equal;
-    return start(process, "repair", work, fd);
+    return start(process, "repair", work, fd, traffic);
 }
 
-int repair_process_serve(struct repair_process *process, int fd)
+int repair_process_serve(struct repair_process *process, int fd, const struct tls_traffic *traffic)
 {
-    return start(process, "repair-serve", (Drover__RepairView)DROVER__REPAIR_VIEW__INIT, fd);
+    return start(process, "repair-serve", (Drover__RepairView)DROVER__REPAIR_VIEW__INIT, fd, traffic);
 }
 
 /* By SIGTERM, which the process defers while it holds a guest's requests. */

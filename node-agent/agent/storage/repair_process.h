@@ -12,6 +12,7 @@
 struct child_run;
 struct disk_engine;
 struct member_context;
+struct tls_traffic;
 
 struct repair_process {
     const struct member_context *context;
@@ -28,9 +29,9 @@ struct repair_process {
 struct repair_volume repair_process_volume(const struct repair_process *process);
 /* Repairs by `plan`, with the suspects in `work`. Takes `fd`, the connection to the plan's source; -1: none. */
 int repair_process_start(struct repair_process *process, const struct repair_plan *plan, Drover__RepairView work,
-                         int fd);
-/* Takes `fd`. */
-int repair_process_serve(struct repair_process *process, int fd);
+                         int fd, const struct tls_traffic *traffic);
+/* Takes `fd`. In both functions, `traffic` is that of its move_socket. */
+int repair_process_serve(struct repair_process *process, int fd, const struct tls_traffic *traffic);
 /* After each change of the log. */
 void repair_process_watch(struct repair_process *process);
 

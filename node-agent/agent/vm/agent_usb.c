@@ -561,7 +561,7 @@ int agent_usb_create(const struct member_context *context, struct agent_host *ho
     return 0;
 }
 
-static int on_judge(void *owner, uint64_t host_id, const struct move_wish *wish, struct error *err)
+static int on_judge(void *owner, uint64_t host_id, struct move_wish *wish, struct error *err)
 {
     return judge(owner, host_id, wish, err);
 }

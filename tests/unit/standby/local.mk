@@ -29,3 +29,7 @@ check_PROGRAMS += tests/unit/standby/test_wan_link
 tests_unit_standby_test_wan_link_SOURCES = tests/unit/standby/test_wan_link.c $(STANDBY_TEST_SOURCES) \
 	tests/unit/support/unit.h
 tests_unit_standby_test_wan_link_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)
+
+check_PROGRAMS += tests/unit/standby/test_transfer
+tests_unit_standby_test_transfer_SOURCES = tests/unit/standby/test_transfer.c tests/unit/support/unit.h
+tests_unit_standby_test_transfer_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)

@@ -2,11 +2,16 @@
 /* The batches of a replica move, between two processes. */
 #include <errno.h>
 #include <poll.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/tls/tls_socket.h"
+#include "proto/standby_secrets.h"
 #include "standby/seed.h"
 #include "standby/seed_batch.h"
+#include "standby/transfer/channel.h"
+#include "standby/transfer/compression.h"
 #include "tests/unit/standby/standby_fixture.h"
 #include "tests/unit/support/unit.h"
 
@@ -22,10 +27,16 @@ struct progress {
 /* If it is open, the source's drive answers only after the target has had a keep-alive. */
 static int slow_drive[2] = {-1, -1};
 
+/* The tests of transfers run once in each. */
+static enum { FORMAT_RELEASED, FORMAT_RAW, FORMAT_MIXED, FORMAT_COUNT } format;
+static struct compression compression;
+static bool unlimited;
+
 static int pace(void *owner, uint64_t sent_bytes, uint64_t *ret_most_bytes)
 {
     (void)owner;
-    *ret_most_bytes = sent_bytes == MIB ? MIB / 8 : MIB; /* extents for both ways of writing */
+    compression.share = format == FORMAT_MIXED ? COMPRESSION_ALL / 2 : 0;
+    *ret_most_bytes = unlimited ? UINT64_MAX : sent_bytes == MIB ? MIB / 8 : MIB; /* extents for both ways of writing */
     return 0;
 }
 
@@ -58,18 +69,27 @@ static int transfer(const struct disk_sender_disk *disk, struct seed_batch_targe
     const struct progress *progress = target->owner;
     struct error err = {0};
     CLEANUP(wan_link_close) struct wan_link line = standby_fork_line();
+    CLEANUP(channel_close) struct channel channel = {.fd = -1};
+    bool encrypts = format == FORMAT_MIXED && tls_socket_available();
+    const struct tls_traffic traffic = {.secret_size = encrypts ? TLS_TRAFFIC_SECRET_AES_128 : 0};
+    assert_int_equal(channel_open(standby_secrets_wrap(take_fd(&line.fd), &traffic), encrypts, &channel), 0);
     if (line.pid == 0) {
-        _exit(seed_batch_send(&(struct seed_batch_source){.line = line.fd,
-                                                          .disk = disk,
-                                                          .pace = pace,
-                                                          .patch = patch,
-                                                          .owner = &(int){disk->now.fd},
-                                                          .alive_ms = slow_drive[0] >= 0 ? 50 : 0},
-                              progress->offset, &err) != 0);
+        _exit(
+            seed_batch_send(&(struct seed_batch_source){.channel = &channel,
+                                                        .compression = format != FORMAT_RELEASED ? &compression : NULL,
+                                                        .crc32c = format != FORMAT_RELEASED,
+                                                        .disk = disk,
+                                                        .pace = pace,
+                                                        .patch = patch,
+                                                        .owner = &(int){disk->now.fd},
+                                                        .alive_ms = slow_drive[0] >= 0 ? 50 : 0},
+                            progress->offset, &err) != 0);
     }
-    target->line = line.fd;
+    target->channel = &channel;
     target->alive = note_alive;
-    return seed_batch_receive(target, progress->offset, &err);
+    int rv = seed_batch_receive(target, progress->offset, &err);
+    target->channel = NULL;
+    return rv;
 }
 
 /* `damaged`: a block of the target's base. */
@@ -77,7 +97,7 @@ static int update(uint64_t fails_at, bool damaged)
 {
     struct thin_range changed[] = {{0, HEAD + 3 * MIB}, {HEAD + 4 * MIB, HEAD + SIZE}};
     const struct thin_ranges ranges = {.at = changed, .count = 2};
-    struct disk_sender_disk disk = {.base = standby_disk(HEAD, SIZE), .ranges = &ranges, .level = 1};
+    struct disk_sender_disk disk = {.base = standby_disk(HEAD, SIZE), .ranges = &ranges};
     struct progress progress = {.fails_at = fails_at};
     standby_disk_fill(&disk.base, 0, SIZE);
     disk.now = standby_disk_copy(&disk.base, SIZE);
@@ -114,6 +134,64 @@ static void test_a_transfer_resumes_behind_the_last_verified_batch(void **state)
 static void test_a_difference_in_the_last_batch_fails_the_version(void **state)
 {
     assert_int_equal(update(0, true), -EIO);
+}
+
+/* Runs of unchanged, zeroed, compressible and random blocks: short ones in the first range, then long ones. */
+static void change_blocks(const struct extents_disk *disk, const struct thin_ranges *ranges)
+{
+    uint8_t block[EXTENTS_BLOCK];
+    for (size_t i = 0, kind = 0; i < ranges->count; i++) {
+        for (uint64_t at = ranges->at[i].begin; at < ranges->at[i].end; at += sizeof(block)) {
+            kind = standby_random(i == 0 ? 1 : 300) == 0 ? standby_random(i == 0 ? 3 : 4) : kind;
+            memset(block, kind == 1 ? 0 : (int)standby_random(256), sizeof(block));
+            assert_true(kind == 0 || pwrite(disk->fd, block, sizeof(block), (off_t)at) == sizeof(block));
+            standby_disk_fill(disk, at - HEAD, kind == 3 ? sizeof(block) : 0);
+        }
+    }
+}
+
+static void test_full_batches_of_all_kinds_of_blocks_arrive(void **state)
+{
+    CLEANUP(thin_ranges_done) struct thin_ranges ranges = {0};
+    assert_int_equal(thin_ranges_add(&ranges, HEAD, 10 * MIB) | thin_ranges_add(&ranges, 11 * MIB, 38 * MIB), 0);
+    for (uint64_t at = 39 * MIB; at < 48 * MIB; at += MIB / 128) {
+        assert_int_equal(thin_ranges_add(&ranges, at, at + EXTENTS_BLOCK), 0);
+    }
+    unlimited = true;
+    for (int has_base = 0; has_base < 2; has_base++) {
+        const struct extents_disk base = standby_disk(HEAD, 48 * MIB);
+        standby_disk_fill(&base, 0, has_base ? base.size : 0);
+        const struct disk_sender_disk disk = {.now = standby_disk_copy(&base, base.size),
+                                              .base = {has_base ? base.fd : -1, HEAD, base.size},
+                                              .ranges = &ranges};
+        struct seed_batch_target target = {
+            .disk = standby_disk_copy(&base, base.size), .verified = note, .owner = &(struct progress){0}};
+        target.direct_fd = target.disk.fd;
+        change_blocks(&disk.now, &ranges);
+        assert_int_equal(transfer(&disk, &target), 0);
+        assert_true(standby_disks_alike(&disk.now, &target.disk));
+        assert_int_equal(close(base.fd) | close(disk.now.fd) | close(target.disk.fd), 0);
+    }
+    unlimited = false;
+}
+
+static void test_a_raw_piece_that_exceeds_the_buffer_is_refused(void **state)
+{
+    Drover__SeedSums sums = DROVER__SEED_SUMS__INIT;
+    Drover__StandbyPiece piece = DROVER__STANDBY_PIECE__INIT;
+    Drover__RawExtent extent = DROVER__RAW_EXTENT__INIT;
+    int pair[2];
+    sums.bounds = (uint64_t[]){0, SIZE};
+    sums.n_bounds = 2;
+    piece.end = SIZE;
+    piece.raw_extents = (Drover__RawExtent *[]){&extent};
+    piece.n_raw_extents = 1;
+    extent.bytes = EXTENTS_BYTES + 1;
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, pair), 0);
+    assert_true(wan_link_send(pair[0], &sums) == 0 && wan_link_send(pair[0], &piece) == 0 && close(pair[0]) == 0);
+    struct seed_batch_target target = {.channel = &(struct channel){.fd = pair[1]}, .disk = {-1, HEAD, SIZE}};
+    assert_int_equal(seed_batch_receive(&target, 0, &(struct error){0}), DROVER_EMALFORMED);
+    channel_close(target.channel);
 }
 
 static int transfer_unreadable(bool in_base)
@@ -215,13 +293,21 @@ int main(void)
         cmocka_unit_test(test_rounds_that_shrink_go_on_for_hours),
         cmocka_unit_test(test_the_large_last_round_of_a_rebuild_keeps_its_limits),
         cmocka_unit_test(test_larger_sectors_on_the_target_need_a_guest_that_has_them),
+        cmocka_unit_test(test_nearby_ranges_share_a_discard_and_each_gives_a_sign_of_life),
+        cmocka_unit_test(test_a_raw_piece_that_exceeds_the_buffer_is_refused),
+    };
+    const struct CMUnitTest transfers[] = {
         cmocka_unit_test(test_a_version_arrives_in_batches),
         cmocka_unit_test(test_a_transfer_resumes_behind_the_last_verified_batch),
         cmocka_unit_test(test_a_difference_in_the_last_batch_fails_the_version),
         cmocka_unit_test(test_a_patched_version_is_sent_whole_but_does_not_count),
         cmocka_unit_test(test_a_source_with_a_slow_drive_sends_keep_alives),
         cmocka_unit_test(test_an_unreadable_base_is_no_obstacle),
-        cmocka_unit_test(test_nearby_ranges_share_a_discard_and_each_gives_a_sign_of_life),
+        cmocka_unit_test(test_full_batches_of_all_kinds_of_blocks_arrive),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    for (format = FORMAT_RELEASED; format < FORMAT_COUNT; format++) {
+        failed += cmocka_run_group_tests(transfers, NULL, NULL);
+    }
+    return failed;
 }
