@@ -38,6 +38,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/migration/apply_migration_pending.c consensus/commands/migration/apply_migration_pending.h \
 	consensus/commands/migration/apply_migration_tries.c consensus/commands/migration/apply_migration_tries.h \
 	consensus/commands/migration/apply_postcopy.c consensus/commands/migration/apply_postcopy.h \
+	consensus/commands/migration/passed_figures.h \
 	consensus/commands/monitor/apply_event.c \
 	consensus/commands/monitor/apply_grade.c consensus/commands/monitor/apply_grade.h \
 	consensus/commands/monitor/apply_health.c \

@@ -14,6 +14,7 @@
 #include "consensus/commands/image/apply_image.h"
 #include "consensus/commands/migration/apply_migration_pending.h"
 #include "consensus/commands/migration/apply_migration_tries.h"
+#include "consensus/commands/migration/passed_figures.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/storage/apply_bin_evict.h"
 #include "consensus/commands/storage/apply_disk_plug.h"
@@ -34,6 +35,9 @@ static int check_level(struct apply_step *step, const Drover__Command *command)
     }
     /* An older leader has passed on another site's fields without knowing them. Its release drops them, as this one does. */
     if (command->what_case == DROVER__COMMAND__WHAT_SITE_HEARD && command->level <= step->record->level) {
+        return 0;
+    }
+    if (passed_figures_of(command) != NULL && command->level <= step->record->level) {
         return 0;
     }
     if (level_wait_end(step->record) != 0) {

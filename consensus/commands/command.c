@@ -92,15 +92,6 @@ static bool names_newer_machine(const ProtobufCMessage *message)
     return spec != NULL && spec->machine > machine_newest_at(2) && spec->machine <= MACHINE_NEWEST;
 }
 
-/*
- * An agent of level 3 passes on a newer VMM's figures without knowing them, and its release stores them byte for byte.
- * Refusing them would make the members diverge, and leave the migration without an end.
- */
-static bool is_passed_on(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
-{
-    return message->descriptor == &drover__migration_figures__descriptor && record_level_of_number(field->id) == 4;
-}
-
 /* By the numbers of all that is set in it. */
 static uint32_t message_level(const ProtobufCMessage *message, unsigned depth)
 {
@@ -108,7 +99,7 @@ static uint32_t message_level(const ProtobufCMessage *message, unsigned depth)
     CHECK(depth < DEPTH_MAX);
     for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
-        if (!is_set(message, field) || is_passed_on(message, field)) {
+        if (!is_set(message, field)) {
             continue;
         }
         const char *at = (const char *)message + field->offset;

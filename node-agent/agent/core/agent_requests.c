@@ -2,6 +2,7 @@
 #include "node-agent/agent/core/agent_requests.h"
 #include "consensus/commands/cluster_state_apply.h"
 #include "consensus/commands/command.h"
+#include "consensus/commands/migration/passed_figures.h"
 #include "consensus/raft/raft_node.h"
 #include "consensus/state/cluster_state.h"
 
@@ -15,6 +16,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "consensus/state/record_level.h"
 #include "node-agent/agent/monitor/agent_metrics.h"
 #include "node-agent/agent/host/agent_host.h"
 #include "node-agent/agent/core/agent_leader.h"
@@ -128,6 +130,10 @@ static void serve_propose(const struct agent_requests *requests, uint64_t host_i
         reply.error = DROVER_ENOTLEADER; /* a new leader may not have applied the cluster's level yet */
         answer_propose(requests, host_id, &reply);
         return;
+    }
+    Drover__MigrationFigures *figures = request->command != NULL ? passed_figures_of(request->command) : NULL;
+    if (figures != NULL) {
+        record_level_trim(&figures->base, cluster_state_view(requests->context->state)->level);
     }
     struct served *served = served_create(requests, host_id, request->request_id);
     reply.error = served == NULL ? -ENOMEM

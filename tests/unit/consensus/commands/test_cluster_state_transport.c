@@ -3,6 +3,7 @@
  * moves from host 1 to host 2. */
 #include <string.h>
 
+#include "consensus/commands/cluster_state_apply.h"
 #include "tests/unit/support/cluster_world.h"
 #include "tests/unit/support/unit.h"
 
@@ -176,7 +177,10 @@ static void assert_throttled_migration_reads(struct world *world, uint32_t level
     Drover__Command command = DROVER__COMMAND__INIT;
     command.what_case = DROVER__COMMAND__WHAT_MIGRATION_DONE;
     command.migration_done = &done;
-    assert_done(world_apply(world, &command));
+    uint8_t entry[256]; /* as an older leader logs it: without the level of the fields that it does not know */
+    size_t size = drover__command__pack(&command, entry);
+    assert_done(cluster_state_apply(world->state, ++world->index, entry, size, &world->result));
+    assert_done(world->result.error);
     assert_string_equal(strstr(world_event_text(world, "migration.done"), "1.5 ms"), end);
     assert_int_equal(world_vm(world, 1)->last_migration->throttle_percent, 30);
     assert_non_null(world_vm(world, 1)->last_migration->frames);
