@@ -92,6 +92,14 @@ static bool names_newer_machine(const ProtobufCMessage *message)
     return spec != NULL && spec->machine > machine_newest_at(2) && spec->machine <= MACHINE_NEWEST;
 }
 
+/* One enum value is newer than its number says. */
+static uint32_t value_level(const ProtobufCFieldDescriptor *field, uint32_t value)
+{
+    bool is_vmm = field->descriptor == &drover__move_encryption__descriptor &&
+                  value == DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_VMM;
+    return is_vmm ? 4 : record_level_of_number(value);
+}
+
 /* By the numbers of all that is set in it. */
 static uint32_t message_level(const ProtobufCMessage *message, unsigned depth)
 {
@@ -113,7 +121,7 @@ static uint32_t message_level(const ProtobufCMessage *message, unsigned depth)
             level = needed > level ? needed : level;
         }
         if (field->type == PROTOBUF_C_TYPE_ENUM && !repeated) {
-            needed = record_level_of_number(*(const uint32_t *)at);
+            needed = value_level(field, *(const uint32_t *)at);
             level = needed > level ? needed : level;
         }
     }

@@ -350,12 +350,16 @@ static void test_target_states_newer_figures_only_at_level_4(void **state)
 {
     struct host_fixture *f = *state;
     uint64_t vm = target(f);
+    host_core_move_encrypted(f->core, vm, 2, KERNEL, DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_VMM);
     says_move(f, vm, 2, DROVER__VM_RUN_STATE__VM_RUN_RUNNING, DROVER__VM_MIGRATION_STATE__VM_MIGRATION_DONE);
     assert_int_equal(f->streams, 2);
+    assert_int_equal(f->target_encryption, DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_VMM);
     ((Drover__ClusterState *)(uintptr_t)cluster_state_view(f->cluster.state))->level = 3;
     proposal_ends(f, DROVER_ENOLEADER);
     assert_int_equal(f->proposed, DROVER__COMMAND__WHAT_MIGRATION_DONE);
     assert_int_equal(f->streams, 0);
+    assert_int_equal(f->source_encryption, KERNEL);
+    assert_int_equal(f->target_encryption, UNKNOWN);
 }
 
 /* The connections of one move: who encrypts at the source, and here. */
