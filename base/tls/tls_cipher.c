@@ -37,13 +37,25 @@ struct tls_cipher {
 static struct suite aes_128, aes_256;
 static pthread_mutex_t suites_lock = PTHREAD_MUTEX_INITIALIZER;
 
+/* The library's own choice reads only CPUID, and so would use AVX where the kernel has disabled it. */
+static void library_init(IMB_MGR *library)
+{
+    if (__builtin_cpu_supports("avx512f")) {
+        init_mb_mgr_auto(library, NULL);
+    } else if (__builtin_cpu_supports("avx2") && __builtin_cpu_supports("bmi2")) {
+        init_mb_mgr_avx2(library);
+    } else {
+        init_mb_mgr_sse(library);
+    }
+}
+
 static int suites_choose(void)
 {
     IMB_MGR *library = alloc_mb_mgr(0);
     if (library == NULL) {
         return -ENOMEM;
     }
-    init_mb_mgr_auto(library, NULL);
+    library_init(library);
     int rv = imb_get_errno(library) == 0 ? 0 : -ENOTSUP;
     if (rv == 0) {
         aes_128 = (struct suite){.key_size = IMB_KEY_128_BYTES,

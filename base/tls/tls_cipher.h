@@ -3,7 +3,7 @@
  * The keys of one direction of a TLS 1.3 connection (RFC 8446, 5.3 and 7), and AES-GCM on its records. One thread.
  *
  * AES-GCM and SHA-2 come from intel-ipsec-mb. Unlike OpenSSL 3.0 it uses VAES, opens no file, and costs an idle VMM
- * only a few pages.
+ * only a few pages. For VAES, its version 1.3 (Debian 12) needs AVX-512, and version 2.0 needs GFNI.
  */
 #ifndef DROVER_BASE_TLS_TLS_CIPHER_H
 #define DROVER_BASE_TLS_TLS_CIPHER_H

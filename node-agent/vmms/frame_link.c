@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #include "base/buffer.h"
@@ -82,6 +83,9 @@ int frame_link_send_files(struct frame_link *link, const uint8_t *payload, size_
     ssize_t sent = rv != 0 ? rv
                            : unix_files_send(socket, frame.data, frame.size, files,
                                              MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (frame.size > 0) {
+        explicit_bzero(frame.data, frame.size); /* sockets come with their traffic secrets */
+    }
     /* A unix socket takes so little at once, or not at all. */
     CHECK(sent < 0 || (size_t)sent == frame.size);
     return sent < 0 ? (int)sent : 0;

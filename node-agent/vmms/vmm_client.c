@@ -158,8 +158,10 @@ static int transmit(struct vmm_client *client, Drover__ControlRequest *request,
         return -ENOMEM;
     }
     (void)drover__control_message__pack(&message, packed);
-    return files->count > 0 ? frame_link_send_files(client->link, packed, size, files)
-                            : frame_link_send(client->link, packed, size);
+    int rv = files->count > 0 ? frame_link_send_files(client->link, packed, size, files)
+                              : frame_link_send(client->link, packed, size);
+    explicit_bzero(packed, size); /* it may hold traffic secrets */
+    return rv;
 }
 
 static void send_request(struct vmm_client *client, const Drover__ControlRequest *request,

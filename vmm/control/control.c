@@ -354,6 +354,7 @@ static void client_look(struct control_client *client)
             return;
         }
         if (client->fd >= 0) {
+            explicit_bzero(client->in.data, frame_size); /* it may have held traffic secrets */
             buffer_consume(&client->in, frame_size);
         }
     }
