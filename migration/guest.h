@@ -16,6 +16,7 @@
 struct buffer;
 struct error;
 struct migration_guest;
+struct migration_network;
 
 #define MIGRATION_PAGE_SIZE   4096u
 #define MIGRATION_REGIONS_MAX 8
@@ -151,7 +152,7 @@ struct migration_guest_ops {
     /* The go was obeyed: runs the guest at once. Time of the first entry, or now if it
      * may not run yet. */
     void (*start)(struct migration_guest *guest, uint64_t *ret_entered_ns);
-    /* Tells the world where the guest is now. After start() and done. */
+    /* Tells the world where the guest is now. Right after start(), before DONE. */
     void (*announce)(struct migration_guest *guest);
     /* The guest will never run here. Releases what claim() took. */
     void (*abandon)(struct migration_guest *guest);
@@ -185,6 +186,7 @@ struct migration_guest_ops {
 /* Embedded by the one who has the guest. */
 struct migration_guest {
     const struct migration_guest_ops *ops;
+    struct migration_network *network; /* NULL: it has no NICs */
 };
 
 #endif

@@ -151,6 +151,7 @@ static int go_send(struct migration_source *source, uint64_t stopped_ns,
         .throttle_percent = figures->throttle_percent,
         .throttled_ms = figures->throttled_ms,
         .bytes_per_second = figures->bytes_per_second,
+        .forwards = source->forward.state == FORWARD_STATE_PREPARED,
     };
     status_board_unlock(&source->board);
     go.total_us = since_us(source->started_ns);
@@ -274,6 +275,7 @@ int source_handover(struct migration_source *source)
     if (rv != 0) {
         return rv;
     }
+    forward_source_prepare(source);
     rv = goals_look_again(source);
     if (rv != 0) {
         return rv;
@@ -312,6 +314,9 @@ int source_handover(struct migration_source *source)
     }
     if (rv == 0) {
         source_reckon(source, stopped_ns, go_sent_ns, clock_now_ns(), &done);
+        if (forward_source_start(source) != 0) {
+            forward_source_stop(source); /* the migration has succeeded nevertheless */
+        }
     }
     return rv;
 }

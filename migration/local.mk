@@ -8,6 +8,10 @@ migration_libmigration_a_SOURCES = \
 	migration/wire/extent.c migration/wire/extent.h \
 	migration/plan/dirty_rate.c migration/plan/dirty_rate.h \
 	migration/plan/dirty_watch.c migration/plan/dirty_watch.h \
+	migration/forward/forward_counts.h migration/network.h \
+	migration/forward/forward_source.c migration/forward/forward_source.h \
+	migration/forward/forward_target.c migration/forward/forward_target.h \
+	migration/wire/wire_forward.c migration/wire/wire_forward.h \
 	migration/gate.h \
 	migration/goals.c migration/goals.h \
 	migration/guest.h \

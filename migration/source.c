@@ -270,6 +270,12 @@ static void *source_main(void *owner)
     int rv = move(source);
     CHECK(rv <= 0 && (rv == 0) == (source->err.code == 0));
     enum migration_state end;
+    if (rv == 0 && source->forward.state != FORWARD_STATE_OFF) {
+        status_board_move(&source->board, MIGRATION_STATE_DONE, NULL);
+        forward_source_finish(source);
+        close_link(source);
+        return NULL;
+    }
     if (rv == 0) {
         end = MIGRATION_STATE_DONE;
         close_link(source);

@@ -90,7 +90,7 @@ int migration_source_reclaim(struct migration_source *source, const char *reason
  * if there is nothing to resume. Any thread.
  */
 int migration_source_resume(struct migration_source *source, struct transport_socket *socket);
-/* Cancels if it is not over, and waits for the thread. NULL is fine. */
+/* Cancels if it is not over, and waits for the thread, which first finishes forwarding frames. NULL is fine. */
 void migration_source_free(struct migration_source *source);
 
 #endif

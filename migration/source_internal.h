@@ -6,6 +6,7 @@
 
 #include <pthread.h>
 
+#include "migration/forward/forward_source.h"
 #include "migration/gate.h"
 #include "migration/goals.h"
 #include "migration/memory/pages.h"
@@ -55,6 +56,7 @@ struct migration_source {
     bool stopping;                    /* stop_begin() was called */
     bool handed_over;                 /* the go may have left */
     struct postcopy_source postcopy;
+    struct forward_source forward;
     bool peer_ended;  /* the target has said why, and waits for nothing */
     struct error err; /* why it ends */
 };

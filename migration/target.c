@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -263,6 +264,7 @@ static void run(struct migration_target *target, const struct wire_go *go,
                 uint64_t received_ns)
 {
     struct wire_done done;
+    forward_target_start(&target->forward, go);
     target_guest_start(target->config.guest, &target->board, go, received_ns, &done);
     done.waited_us = target->version >= WIRE_VERSION_STREAMS ? target->waited_us : 0;
     CLEANUP(buffer_done) struct buffer frame = {0};
@@ -272,7 +274,7 @@ static void run(struct migration_target *target, const struct wire_go *go,
         (void)stream_out_frames(&target->out, &frame, NULL);
     }
     status_board_move(&target->board, MIGRATION_STATE_DONE, NULL);
-    target->config.guest->ops->announce(target->config.guest);
+    target->link->ops->set_cancel(target->link, target->cancel_fd);
 }
 
 static int arrive(struct migration_target *target, struct wire_go *ret_go,
@@ -288,6 +290,9 @@ static int arrive(struct migration_target *target, struct wire_go *ret_go,
         return rv;
     }
     target->postcopy.session = target->session;
+    if (target->version >= WIRE_VERSION_NETWORK) {
+        forward_target_prepare(&target->forward, target->config.guest->network, &target->board);
+    }
     status_board_move(&target->board, MIGRATION_STATE_PRECOPY, NULL);
     rv = receive(target);
     rv = rv != 0 ? receive_failed(target, rv) : 0;
@@ -326,9 +331,12 @@ static void *target_main(void *owner)
                                                   : MIGRATION_STATE_FAILED,
                           &target->err);
     }
+    forward_target_finish(&target->forward, &target->in, &target->out,
+                          target->config.times.done_ms + target->config.times.forward_ms);
     arrival_streams_stop(&target->streams);
     target_close_link(target);
     placing_end(target->config.guest, target->placing);
+    atomic_store(&target->has_ended, true);
     return NULL;
 }
 
@@ -345,6 +353,7 @@ static int postcopy_begin(struct migration_target *target)
         .out = &target->out,
         .in = &target->in,
         .arrival = &target->arrival,
+        .forward = &target->forward,
         .placing = &target->placing,
         .cancel_fd = target->cancel_fd,
         .err = &target->err,
@@ -429,6 +438,16 @@ int migration_target_abandon(struct migration_target *target)
 bool migration_target_given_up(struct migration_target *target)
 {
     return gate_get(&target->gate) == GATE_NEVER;
+}
+
+void migration_target_await_rdma(struct migration_target *target)
+{
+    struct migration_status status;
+    status_board_get(&target->board, &status);
+    uint64_t until_ms = clock_now_ms() + target->config.times.idle_ms;
+    while (status.over_rdma && !atomic_load(&target->has_ended) && clock_now_ms() < until_ms) {
+        (void)poll(NULL, 0, 1); /* a shorter sleep does no harm */
+    }
 }
 
 bool migration_target_guest_lost(struct migration_target *target)

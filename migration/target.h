@@ -46,6 +46,8 @@ int migration_target_give(struct migration_target *target, struct transport_sock
 int migration_target_abandon(struct migration_target *target);
 /* Decided for never, be it that the engine has not come to tell. Any thread. */
 bool migration_target_given_up(struct migration_target *target);
+/* Waits while RDMA links still forward frames: a transport serves one migration at a time. Any other thread. */
+void migration_target_await_rdma(struct migration_target *target);
 /* The guest ran here, and was lost in post-copy. Any thread. */
 bool migration_target_guest_lost(struct migration_target *target);
 /*

@@ -6,6 +6,7 @@
 
 #include <pthread.h>
 
+#include "migration/forward/forward_target.h"
 #include "migration/gate.h"
 #include "migration/memory/arrival.h"
 #include "migration/memory/arrival_streams.h"
@@ -20,6 +21,7 @@ struct migration_target {
     int cancel_fd;
     pthread_t thread;
     bool thread_started;
+    atomic_bool has_ended; /* the thread has closed its links */
     struct gate gate;
     struct status_board board;
 
@@ -34,6 +36,7 @@ struct migration_target {
     uint64_t session;
     uint64_t waited_us; /* for the go, from READY on */
     struct postcopy_target postcopy;
+    struct forward_target forward;
     struct probe_answer probe;
     struct error err; /* why the guest will not run here */
 };

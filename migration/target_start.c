@@ -27,6 +27,7 @@ static void figures_tell(struct status_board *board, const struct wire_go *go,
         .throttle_percent = go->throttle_percent,
         .throttled_ms = go->throttled_ms,
         .bytes_per_second = go->bytes_per_second,
+        .frames = status->figures.frames,
     };
     status_board_unlock(board);
 }
@@ -39,6 +40,7 @@ void target_guest_start(struct migration_guest *guest, struct status_board *boar
     /* Whoever sees the guest run must see figures, if only without its entry. */
     figures_tell(board, go, (clock_now_ns() - received_ns) / NS_PER_US);
     guest->ops->start(guest, &entered_ns);
+    guest->ops->announce(guest);
     struct wire_done done = {.entered_us = entered_ns > received_ns
                                                ? (entered_ns - received_ns) / NS_PER_US
                                                : 0};

@@ -10,7 +10,7 @@ struct status_board;
 struct wire_done;
 struct wire_go;
 
-/* Upon the go, which was received then: starts it, and tells the figures. */
+/* Upon the go, which was received then: starts and announces it, and tells the figures. */
 void target_guest_start(struct migration_guest *guest, struct status_board *board,
                         const struct wire_go *go, uint64_t received_ns,
                         struct wire_done *ret_done);

@@ -4,6 +4,11 @@
 
 #include "base/check.h"
 
+/* These depend on switches, not on the peer. The quiet time covers the target's second announcement, and is shorter
+ * than the time that a VMM takes to exit in any case. */
+#define FORWARD_QUIET_MS 150u
+#define FORWARD_MS_MAX   1000u
+
 struct migration_times migration_times_from(uint32_t patience_ms)
 {
     uint32_t base = patience_ms == 0 ? MIGRATION_PATIENCE_MS : patience_ms;
@@ -18,6 +23,8 @@ struct migration_times migration_times_from(uint32_t patience_ms)
         .ready_ms = 2 * base,
         .go_ms = 3 * base,
         .done_ms = 2 * base,
+        .forward_ms = base / 2 < FORWARD_MS_MAX ? base / 2 : FORWARD_MS_MAX,
+        .forward_quiet_ms = FORWARD_QUIET_MS,
     };
     /*
      * The source counts ready_ms from before the target counts go_ms. So a go that the

@@ -23,6 +23,8 @@ struct migration_times {
     uint32_t ready_ms; /* source: from the device state sent to the go sent, at most */
     uint32_t go_ms;   /* target: from ready sent to the go received, else it never runs */
     uint32_t done_ms; /* source: from the go sent to done received, else "unknown" */
+    uint32_t forward_ms;       /* source: from DONE on, network frames are forwarded for so long at most */
+    uint32_t forward_quiet_ms; /* or until none was addressed to the guest for so long */
 };
 
 /* `patience_ms` 0 means MIGRATION_PATIENCE_MS; it is clamped to MIN and MAX. */

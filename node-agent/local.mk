@@ -257,6 +257,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/host/migration_route.c node-agent/decide/host/migration_route.h \
 	node-agent/decide/host/host_pool_full.c \
 	node-agent/decide/host/host_postcopy.c \
+	node-agent/decide/host/host_frames.c \
 	node-agent/decide/host/host_hang.c \
 	node-agent/decide/host/host_late_writes.c \
 	node-agent/decide/host/host_readiness.c \

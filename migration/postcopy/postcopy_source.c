@@ -159,7 +159,12 @@ static int message_take(struct migration_source *source, enum wire_type type,
         source_reckon(source, source->postcopy.stopped_ns, source->postcopy.go_sent_ns,
                       clock_now_ns(), &done);
         publish(source, true);
-        return postcopy_source_prove(source);
+        rv = postcopy_source_prove(source);
+        return rv != 0 ? rv : forward_source_start(source);
+    }
+    if (type == WIRE_FORWARDED) {
+        forward_source_confirm(source, payload, size);
+        return 0;
     }
     if (type == WIRE_COMPLETE && wire_plain_decode(payload, size) == 0) {
         rv = postcopy_source_prove(source);
@@ -188,6 +193,7 @@ static int listen(struct migration_source *source, uint32_t wait_ms)
             return silent ? rv : 0;
         }
         rv = rv != 0 ? rv : message_take(source, type, payload, size);
+        rv = rv != 0 ? rv : forward_source_step(source); /* requests may follow each other without a gap */
         if (rv != 0) {
             return rv;
         }
@@ -236,7 +242,8 @@ static int serve(struct migration_source *source)
     source->out.idle_ms = source->config.times.idle_ms;
     postcopy->heard_ms = clock_now_ms();
     for (;;) {
-        int rv = listen(source, background_wait_ms(source, keepalive_ms / 2));
+        int rv = listen(source, forward_source_wait_ms(source, background_wait_ms(source, keepalive_ms / 2)));
+        rv = rv != 0 ? rv : forward_source_step(source);
         if (rv == 0 && background_wait_ms(source, 1) == 0) {
             rv = postcopy_source_background(source);
         } else if (rv == 0) {
@@ -267,6 +274,7 @@ int postcopy_source_run(struct migration_source *source, uint64_t stopped_ns,
             source->err = (struct error){0};
             return 0;
         }
+        forward_source_stop(source);
         rv = postcopy_source_reconnect(source, rv);
         if (rv != 0) {
             return error_set(&source->err, rv, "aborted on request");

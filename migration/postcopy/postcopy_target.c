@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "migration/forward/forward_target.h"
 #include "migration/gate.h"
 #include "migration/postcopy/postcopy_target_internal.h"
 #include "migration/status.h"
@@ -99,6 +100,7 @@ int postcopy_target_arrive(struct postcopy_target *postcopy, const uint8_t *payl
 {
     int rv = postcopy_runner_arrive(postcopy, payload, size);
     if (rv == 1) {
+        forward_target_start(postcopy->config.forward, &postcopy->runner.order);
         postcopy_runner_decide(postcopy, true);
         return 0;
     }
@@ -119,6 +121,13 @@ void postcopy_target_never(struct postcopy_target *postcopy)
 
 /* ---- after the go ---- */
 
+static int frames_take(struct postcopy_target *postcopy, const uint8_t *payload, size_t size)
+{
+    CLEANUP(buffer_done) struct buffer reply = {0};
+    forward_target_take(postcopy->config.forward, payload, size, &reply);
+    return reply.size > 0 ? postcopy_link_send(postcopy, &reply) : 0;
+}
+
 /* As long as the link holds; 0 when all is here. */
 static int serve(struct postcopy_target *postcopy)
 {
@@ -131,7 +140,10 @@ static int serve(struct postcopy_target *postcopy)
         int rv =
             stream_in_message(postcopy->config.in, slice_ms, 0, &type, &payload, &size);
         bool silent = postcopy_link_silent(postcopy);
-        if (rv == 0) {
+        if (rv == 0 && type == WIRE_FORWARD) {
+            rv = frames_take(postcopy, payload, size);
+            rv = rv != 0 ? rv : postcopy_placed_tell(postcopy, false); /* the frames may have hidden the last pages */
+        } else if (rv == 0) {
             rv = type == WIRE_PAGES ? postcopy_pages_take(postcopy, payload, size)
                                     : DROVER_EMALFORMED;
         } else if (rv == DROVER_ETIMEDOUT2 && !silent) {
@@ -200,6 +212,9 @@ static int confirm(struct postcopy_target *postcopy)
                                clock_now_ms() + times->idle_ms, &type, &payload, &size);
         if (rv == 0 && type == WIRE_COMPLETE) {
             return 0;
+        }
+        if (rv == 0 && type == WIRE_FORWARD) {
+            rv = frames_take(postcopy, payload, size);
         }
         if (rv == 0 && type == WIRE_PAGES) {
             rv = postcopy_pages_take(postcopy, payload,

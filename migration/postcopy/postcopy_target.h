@@ -20,6 +20,7 @@
 #include "migration/wire/wire_postcopy.h"
 
 struct arrival;
+struct forward_target;
 struct gate;
 struct migration_times;
 struct status_board;
@@ -40,6 +41,7 @@ struct postcopy_target_config {
     struct stream_out *out;
     struct stream_in *in;
     struct arrival *arrival;
+    struct forward_target *forward;
     const unsigned *placing; /* links that write straight into memory */
     int cancel_fd;
     struct error *err;

@@ -9,6 +9,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "migration/forward/forward_target.h"
 #include "migration/times.h"
 #include "migration/transport/transport.h"
 #include "migration/wire/stream.h"
@@ -62,6 +63,7 @@ bool postcopy_link_silent(struct postcopy_target *postcopy)
 
 void postcopy_link_drop(struct postcopy_target *postcopy)
 {
+    forward_target_stop(postcopy->config.forward);
     postcopy_lock(&postcopy->out_lock);
     postcopy->linked = false;
     if (*postcopy->config.link != NULL) {

@@ -38,7 +38,6 @@ static void guest_run(struct postcopy_target *postcopy)
         (void)postcopy_link_send(postcopy, &frame);
     }
     status_board_move(postcopy->config.board, MIGRATION_STATE_POSTCOPY, NULL);
-    postcopy->config.guest->ops->announce(postcopy->config.guest);
 }
 
 static void *runner_main(void *owner)

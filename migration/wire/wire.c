@@ -20,7 +20,7 @@ int wire_type_decode(const uint8_t *payload, size_t size, enum wire_type *ret_ty
     uint16_t type = take_u16(&reader);
     bool known = (type >= WIRE_HELLO && type <= WIRE_STREAM_END) ||
                  (type >= WIRE_POSTCOPY_ASK && type <= WIRE_RESUMED) ||
-                 type == WIRE_PROBE || type == WIRE_COSTS;
+                 type == WIRE_PROBE || type == WIRE_COSTS || type == WIRE_FORWARD || type == WIRE_FORWARDED;
     if (reader.bad || !known) {
         return DROVER_EMALFORMED;
     }
@@ -334,7 +334,8 @@ int wire_state_decode(const uint8_t *payload, size_t size, const uint8_t **ret_s
  *      +------+----------+-------------+------------+-----------+-------+-------+------+--------+
  *      | type | total us | standing us | one way us | predicted | bytes | pages | zero | rounds |
  *      +------+----------+-------------+------------+-----------+-------+-------+------+--------+
- *      from version 3 on: max downtime ms u32, throttle percent u32, throttled ms u64, bytes per second u64
+ *      from version 3 on: max downtime ms u32, throttle percent u32, throttled ms u64, bytes per second u64,
+ *      forwards u16
  */
 int wire_go_encode(struct buffer *out, const struct wire_go *go)
 {
@@ -352,6 +353,7 @@ int wire_go_encode(struct buffer *out, const struct wire_go *go)
         put_u32(&writer, go->throttle_percent);
         put_u64(&writer, go->throttled_ms);
         put_u64(&writer, go->bytes_per_second);
+        put_u16(&writer, go->forwards);
     }
     return writer_close(&writer, out);
 }
@@ -373,6 +375,7 @@ int wire_go_decode(const uint8_t *payload, size_t size, struct wire_go *ret_go)
         go.throttle_percent = take_u32(&reader);
         go.throttled_ms = take_u64(&reader);
         go.bytes_per_second = take_u64(&reader);
+        go.forwards = take_u16(&reader) != 0;
     }
     int rv = reader_close(&reader);
     if (rv == 0) {

@@ -17,6 +17,8 @@
  *       | <-------------------------------- READY |  waits a bounded time, decides once
  *       | GO -----------------------------------> |  runs
  *       | <--------------------------------- DONE |
+ *       | FORWARD ... --------------------------> |  network frames, if GO said so (wire_forward.h)
+ *       | <---------------------------- FORWARDED |  answers the last one
  *
  * That is on the first connection, the control stream. On each further one, a data stream:
  *
@@ -82,6 +84,9 @@ enum wire_type {
     /* before the first round (wire_probe.c) */
     WIRE_PROBE = 48,
     WIRE_COSTS = 49,
+    /* after DONE (wire_forward.h) */
+    WIRE_FORWARD = 64,
+    WIRE_FORWARDED = 65,
 };
 
 struct wire_hello {
@@ -129,6 +134,7 @@ struct wire_go {
     bool is_extended;
     uint32_t max_downtime_ms, throttle_percent;
     uint64_t throttled_ms, bytes_per_second;
+    bool forwards; /* FORWARD will follow DONE */
 };
 
 struct wire_done {

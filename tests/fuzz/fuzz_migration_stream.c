@@ -20,11 +20,13 @@
 #include "base/buffer.h"
 #include "base/check.h"
 #include "base/err.h"
+#include "migration/network.h"
 #include "migration/target.h"
 #include "migration/transport/transport.h"
 #include "migration/wire/compress.h"
 #include "migration/wire/crc32c.h"
 #include "migration/wire/wire.h"
+#include "migration/wire/wire_forward.h"
 #include "migration/wire/wire_postcopy.h"
 #include "proto/frame.h"
 
@@ -40,6 +42,7 @@
 
 struct bare_guest {
     struct migration_guest guest;
+    struct migration_network network;
     uint8_t *regions[2];
     bool started, abandoned;
 };
@@ -157,6 +160,22 @@ static const struct migration_guest_ops guest_ops = {
     .missing_lose = missing_lose,
     .missing_end = missing_end,
 };
+
+static int frame_give(struct migration_network *network, const struct migration_frame *frame)
+{
+    struct wire_forwarded counts;
+    CHECK(frame->size <= MIGRATION_FRAME_BYTES_MAX);
+    /* The source's decoder gets these bytes too. */
+    CHECK((wire_forwarded_decode(frame->data, frame->size, &counts) == 0) == (frame->size == 18));
+    return crc32c_portable(0, frame->data, frame->size) % 2 == 0 ? 0 : DROVER_EMALFORMED;
+}
+
+static void network_ignore(struct migration_network *network)
+{
+}
+
+static const struct migration_network_ops network_ops = {
+    .expect = network_ignore, .give = frame_give, .caught_up = network_ignore, .end = network_ignore};
 
 static uint8_t *guarded(void)
 {
@@ -289,6 +308,8 @@ static bool run_one(struct bare_guest *guest, const uint8_t *data, size_t size,
     the_player = (struct player){
         .data = data, .size = size, .chunk = chunk, .hold_at = hold_at};
     guest->guest.ops = &guest_ops;
+    guest->network.ops = &network_ops;
+    guest->guest.network = &guest->network;
     guest->started = false;
     guest->abandoned = false;
     struct migration_target_config config = {.guest = &guest->guest,
@@ -384,14 +405,14 @@ static void add_extent(struct buffer *stream, uint64_t *seed, bool standing,
         room -= count;
     }
     size_t size = (size_t)extent.data_pages * MIGRATION_PAGE_SIZE;
-    if (version == 2 && extent.data_pages > 0 && random_next(seed) % 2 == 0) {
+    if (version >= 2 && extent.data_pages > 0 && random_next(seed) % 2 == 0) {
         add_coded(stream, &extent, pages, seed);
         return;
     }
     memset(pages, (int)random_next(seed), size);
     extent.checked = standing && version == 1;
     extent.crc = crc32c_pick()(0, pages, size);
-    extent.pages_checked = version == 2;
+    extent.pages_checked = version >= 2;
     for (unsigned i = 0; i < extent.data_pages; i++) {
         extent.page_crcs[i] = crc32c_pick()(0, pages, MIGRATION_PAGE_SIZE);
     }
@@ -439,10 +460,22 @@ static void add_pages(struct recording *recording, uint64_t *seed)
           buffer_append(&recording->stream, data, size) == 0);
 }
 
+static void add_forward(struct recording *recording, uint64_t *seed, enum wire_forward_stage stage)
+{
+    struct buffer batch = {0};
+    for (unsigned i = random_next(seed) % 4; i > 0; i--) {
+        const struct migration_frame frame = {.data = recording->stream.data, .size = random_next(seed) % 30};
+        CHECK(wire_forward_add(&batch, &frame) == 0);
+    }
+    note(recording);
+    CHECK(wire_forward_encode(&recording->stream, &(struct wire_forward){stage, 1, batch.data, batch.size}) == 0);
+    buffer_done(&batch);
+}
+
 static void record(struct recording *recording, uint64_t *seed)
 {
     struct buffer *stream = &recording->stream;
-    uint16_t version = (uint16_t)(1 + random_next(seed) % 2);
+    uint16_t version = (uint16_t)(1 + random_next(seed) % WIRE_VERSION);
     struct wire_hello hello = {.version_min = 1,
                                .version_max = version,
                                .vm_id = 1,
@@ -455,7 +488,7 @@ static void record(struct recording *recording, uint64_t *seed)
     hello.regions[1].size_bytes = REGION_BYTES;
     note(recording);
     CHECK(wire_hello_encode(stream, &hello) == 0);
-    if (version == 2) {
+    if (version >= 2) {
         note(recording);
         CHECK(wire_streams_encode(stream, 1) == 0);
     }
@@ -486,7 +519,11 @@ static void record(struct recording *recording, uint64_t *seed)
     CHECK(wire_state_encode(stream, stream->data, random_next(seed) % 200) == 0);
     recording->go_at = postcopy ? stream->size : 0;
     note(recording);
-    CHECK(wire_go_encode(stream, &(struct wire_go){.rounds = 3}) == 0);
+    bool forwards = version >= WIRE_VERSION_NETWORK;
+    CHECK(wire_go_encode(stream, &(struct wire_go){.rounds = 3, .is_extended = forwards, .forwards = forwards}) == 0);
+    for (unsigned stage = 0; forwards && stage <= WIRE_FORWARD_LAST; stage++) {
+        add_forward(recording, seed, stage);
+    }
     for (unsigned i = postcopy ? random_next(seed) % 8 : 0; i > 0; i--) {
         add_pages(recording, seed);
     }

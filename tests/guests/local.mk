@@ -5,6 +5,7 @@ TEST_GUESTS = tests/guests/checker.elf tests/guests/hello.elf tests/guests/reset
 	tests/guests/dirtier.elf tests/guests/block.elf tests/guests/cdrom.elf tests/guests/crash.elf tests/guests/exits.elf tests/guests/echo.elf tests/guests/disks.elf tests/guests/writers.elf \
 	tests/guests/feeder.elf tests/guests/button.elf tests/guests/pit.elf tests/guests/generation.elf tests/guests/tpm.elf
 TEST_GUESTS += tests/guests/large.elf tests/guests/inventory.elf tests/guests/hang.elf tests/guests/tcp_echo.elf
+TEST_GUESTS += tests/guests/responder.elf
 GUEST_CFLAGS = -std=gnu17 -m64 -O2 -Wall -Wextra -ffreestanding -fno-pie -fno-stack-protector \
 	-fcf-protection=none -mno-red-zone -mgeneral-regs-only -fno-asynchronous-unwind-tables
 GUEST_LINK = -nostdlib -static -no-pie -Wl,--build-id=none -Wl,-z,max-page-size=4096 \
@@ -29,7 +30,7 @@ noinst_PROGRAMS += tests/kvm/state
 tests_kvm_state_SOURCES = tests/kvm/state.c
 tests_kvm_state_LDADD = $(VMM_LIBS)
 EXTRA_DIST += tests/kvm/cases_sizes.py tests/kvm/cases_memory_failure.py tests/kvm/poison.py tests/kvm/cases_postcopy_poison.py tests/kvm/cases_state.py tests/kvm/cases_snapshot.py
-EXTRA_DIST += tests/kvm/cases_disk_thread.py
+EXTRA_DIST += tests/kvm/cases_disk_thread.py tests/kvm/cases_frames.py
 
 # The two that need nothing of start.S.
 noinst_DATA += tests/guests/first.elf tests/guests/first.rom

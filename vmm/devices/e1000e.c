@@ -7,7 +7,6 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -271,36 +270,19 @@ static void io_start(struct device *device)
     struct e1000e *card = (struct e1000e *)device;
     atomic_store(&card->stopped, false);
     e1000e_kick(card);
+    net_announce_resume(&card->nic);
 }
 
 /* ---- after a move ------------------------------------------------------------------ */
 
-static void announce(void *owner)
+static void wake(void *owner)
 {
-    struct e1000e *card = owner;
-    uint8_t header[NET_HEADER_SIZE] = {0}, frame[NET_ANNOUNCE_SIZE];
-    lock(card);
-    if (card->announce_left > 0 && !atomic_load(&card->stopped) && vm_io_allowed(card->vm)) {
-        const struct iovec parts[] = {{header, sizeof(header)}, {frame, sizeof(frame)}};
-        net_announce_frame(card->filter.own, frame);
-        (void)!writev(card->tap.fds[0], parts, 2); /* others follow */
-    }
-    card->announce_left -= card->announce_left > 0;
-    if (card->announce_left > 0) {
-        unsigned step = NET_ANNOUNCE_COUNT - 1 - card->announce_left;
-        (void)event_loop_timer_set(card->announce_timer,
-                                   clock_now_ns() + (NET_ANNOUNCE_FIRST_MS + step * NET_ANNOUNCE_STEP_MS) * NS_PER_MS);
-    }
-    unlock(card);
+    e1000e_kick(owner);
 }
 
 static void announce_begin(void *owner)
 {
-    struct e1000e *card = owner;
-    lock(card);
-    card->announce_left = NET_ANNOUNCE_COUNT;
-    unlock(card);
-    announce(card);
+    net_announce_begin(owner);
 }
 
 /* Main thread, which does not wait for the lock: pages of the guest's may be missing. */
@@ -308,7 +290,7 @@ static void arrived(struct device *device)
 {
     struct e1000e *card = (struct e1000e *)device;
     /* No memory: then switches learn the address from what the guest sends. */
-    (void)event_loop_post(vm_io_loop(card->vm), announce_begin, card);
+    (void)event_loop_post(vm_io_loop(card->vm), announce_begin, &card->nic);
 }
 
 /* ---- the device -------------------------------------------------------------------- */
@@ -334,7 +316,7 @@ static void card_free(struct device *device)
     event_loop_remove(card->tap_source);
     event_loop_remove(card->timer);
     event_loop_remove(card->link_timer);
-    event_loop_remove(card->announce_timer);
+    net_nic_done(&card->nic);
     net_snoop_close(&card->speaker);
     net_tap_close(&card->tap);
     if (card->event_fd >= 0) {
@@ -363,6 +345,11 @@ static struct e1000e *next_card(struct device *device)
         device = device->next;
     }
     return (struct e1000e *)device;
+}
+
+struct net_nic *e1000e_nic(struct device *device)
+{
+    return device->ops == &e1000e_device_ops ? &((struct e1000e *)device)->nic : NULL;
 }
 
 int e1000e_listen(struct device *devices, void (*changed)(void *owner), void *owner)
@@ -411,7 +398,7 @@ static int loop_join(struct e1000e *card)
     card->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     int result = card->event_fd < 0 ? -errno : event_loop_timer_create(loop, timer_due, card, &card->timer);
     result = result < 0 ? result : event_loop_timer_create(loop, timer_due, card, &card->link_timer);
-    result = result < 0 ? result : event_loop_timer_create(loop, announce, card, &card->announce_timer);
+    result = result < 0 ? result : net_announce_attach(&card->nic);
     result = result < 0 ? result : event_loop_add(loop, card->event_fd, EPOLLIN, woken, card, &card->event_source);
     return result < 0 ? result : event_loop_add(loop, card->tap.fds[0], 0, tap_readable, card, &card->tap_source);
 }
@@ -479,6 +466,14 @@ int e1000e_create(struct vm *vm, const struct e1000e_config *config, struct erro
     card->vm = vm;
     card->event_fd = -1;
     card->speaker.fd = -1;
+    card->nic = (struct net_nic){.vm = vm,
+                                 .tap = &card->tap,
+                                 .filter = &card->filter,
+                                 .mac = card->filter.own,
+                                 .snoop = &card->speaker,
+                                 .wake = wake,
+                                 .surrender = e1000e_receive_surrender,
+                                 .owner = card};
     net_tap_init(&card->tap);
     CHECK(pthread_mutex_init(&card->lock, NULL) == 0);
     for (struct e1000e *other = next_card(vm_devices(vm)); other != NULL; other = next_card(other->device.next)) {

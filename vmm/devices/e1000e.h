@@ -13,6 +13,7 @@
 
 struct device;
 struct error;
+struct net_nic;
 struct vm;
 
 struct e1000e_config {
@@ -26,6 +27,7 @@ struct e1000e_config {
 /* Opens the tap and adds the device to the VM. One line in `err` says what to do. */
 int e1000e_create(struct vm *vm, const struct e1000e_config *config, struct error *err);
 /* As those of virtio_net.h. */
+struct net_nic *e1000e_nic(struct device *device);
 int e1000e_listen(struct device *devices, void (*changed)(void *owner), void *owner);
 bool e1000e_spoofs(struct device *devices);
 /* How many frames these NICs have transmitted. Any thread. */

@@ -13,6 +13,7 @@
 #include "vmm/device.h"
 #include "vmm/devices/e1000e.h"
 #include "vmm/virtio/net/net_filter.h"
+#include "vmm/virtio/net/net_nic.h"
 #include "vmm/virtio/net/net_snoop.h"
 #include "vmm/virtio/net/net_tap.h"
 #include "vmm/virtio/rate_limit.h"
@@ -119,8 +120,7 @@ struct e1000e {
     bool broken_logged;
     atomic_bool spoof_logged;
     atomic_uint_least64_t transmitted; /* frames; the guest clears its own statistics */
-    unsigned announce_left;
-    struct event_source *announce_timer;
+    struct net_nic nic;
     struct rate_limit receive_limit, transmit_limit;
     struct e1000e_frame frames[E1000E_TRANSMIT_QUEUES];
     size_t received_size; /* of the frame that waits for the guest's buffers; 0: none */
@@ -173,6 +173,9 @@ void e1000e_transmit(struct e1000e *card);
 void e1000e_receive(struct e1000e *card);
 /* Whether the guest takes in a frame with this destination. */
 bool e1000e_receive_takes(struct e1000e *card, const uint8_t destination[NET_MAC_SIZE]);
+
+/* For struct net_nic. */
+size_t e1000e_receive_surrender(void *owner, unsigned queue, const uint8_t **ret_packet);
 
 /* ---- e1000e_state.c ---- */
 int e1000e_save(struct device *device, struct buffer *out);

@@ -199,15 +199,13 @@ static bool deliver(struct e1000e *card, const struct ring *ring)
     return true;
 }
 
-/* The next frame for the guest into card->received; false: the tap has none. */
-static bool frame_read(struct e1000e *card)
+/* The next frame for the guest into card->received. */
+static enum net_read frame_read(struct e1000e *card)
 {
     uint32_t rctl = *e1000e_reg(card, E1000E_RCTL);
-    ssize_t size = read(card->tap.fds[0], card->received, sizeof(card->received) - CRC_BYTES);
-    if (size <= 0) {
-        return false;
-    }
-    size -= NET_HEADER_SIZE;
+    struct net_packet packet = {.data = card->received, .room = sizeof(card->received) - CRC_BYTES};
+    enum net_read result = net_nic_read(&card->nic, 0, card->timer, &packet);
+    ssize_t size = (ssize_t)packet.size - NET_HEADER_SIZE;
     if (size >= NET_ETHERNET_SIZE && ((size_t)size + CRC_BYTES <= FRAME_BYTES || (rctl & RCTL_LONG) != 0) &&
         e1000e_receive_takes(card, card->received + NET_HEADER_SIZE)) {
         card->received_size = (size_t)size;
@@ -217,7 +215,18 @@ static bool frame_read(struct e1000e *card)
         }
         rate_limit_take(&card->receive_limit, card->received_size);
     }
-    return true;
+    return result;
+}
+
+size_t e1000e_receive_surrender(void *owner, unsigned queue, const uint8_t **ret_packet)
+{
+    struct e1000e *card = owner;
+    size_t crc_bytes = (*e1000e_reg(card, E1000E_RCTL) & RCTL_STRIPS_CRC) == 0 ? CRC_BYTES : 0;
+    size_t size = card->received_size > 0 ? NET_HEADER_SIZE + card->received_size - crc_bytes : 0;
+    CHECK(queue == 0);
+    card->received_size = 0;
+    *ret_packet = card->received;
+    return size;
 }
 
 static void tap_listen(struct e1000e *card, bool on)
@@ -235,12 +244,16 @@ void e1000e_receive(struct e1000e *card)
     bool runs = (*e1000e_reg(card, E1000E_RCTL) & E1000E_ENABLE) != 0 && ring.count > 0;
     for (unsigned i = 0; runs && i <= E1000E_RUN_FRAMES; i++) {
         wakes = i == E1000E_RUN_FRAMES; /* others get their turn */
+        if (wakes) {
+            net_nic_yield(&card->nic);
+        }
         if (wakes || !e1000e_io_allowed(card) || room(card, &ring) == 0 ||
             !e1000e_limit_allows(card, &card->receive_limit)) {
             break; /* whoever changes that has us look again */
         }
-        if (card->received_size == 0 && !frame_read(card)) {
-            wakes = true;
+        enum net_read result = card->received_size == 0 ? frame_read(card) : NET_READ_PACKET;
+        if (result != NET_READ_PACKET) {
+            wakes = result == NET_READ_EMPTY;
             break;
         }
         if (card->received_size > 0) {

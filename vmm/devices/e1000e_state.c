@@ -13,14 +13,13 @@
 #include "vmm/devices/e1000e_internal.h"
 #include "vmm/state.h"
 
-#define REGS         (E1000E_REGS_BYTES / 4)
-#define STALE_FRAMES 1024 /* that came for a guest that was not here yet */
+#define REGS (E1000E_REGS_BYTES / 4)
 
 static int pack(struct e1000e *card, const struct buffer *pci, struct buffer *out)
 {
     CLEANUP(cleanup_free) uint32_t *pairs = calloc(2 * REGS, sizeof(*pairs));
     Drover__E1000eState state = DROVER__E1000E_STATE__INIT;
-    uint32_t phy[E1000E_PHY_REGS];
+    uint32_t phy[E1000E_PHY_REGS], vlans[NET_SNOOP_VLAN_WORDS];
     uint8_t contexts[E1000E_TRANSMIT_QUEUES * E1000E_DESC_BYTES];
     if (pairs == NULL) {
         return -ENOMEM;
@@ -41,6 +40,8 @@ static int pack(struct e1000e *card, const struct buffer *pci, struct buffer *ou
     state.phy = phy;
     state.n_phy = E1000E_PHY_REGS;
     state.port_register = card->port_register;
+    state.n_vlans = net_snoop_vlans_save(&card->speaker, vlans);
+    state.vlans = vlans;
     state.contexts = (ProtobufCBinaryData){.len = sizeof(contexts), .data = contexts};
     state.mac = (ProtobufCBinaryData){.len = NET_MAC_SIZE, .data = card->filter.own};
     state.pci = (ProtobufCBinaryData){.len = pci->size, .data = pci->data};
@@ -96,8 +97,8 @@ static void take(struct e1000e *card, const Drover__E1000eState *state)
     /* The guest has had its messages for these. */
     card->asserted = *e1000e_reg(card, E1000E_ICR) & *e1000e_reg(card, E1000E_IMS);
     e1000e_interrupt(card, 0);
-    for (unsigned i = 0; i < STALE_FRAMES && read(card->tap.fds[0], card->received, sizeof(card->received)) > 0; i++) {
-    }
+    net_snoop_vlans_load(&card->speaker, state->vlans, state->n_vlans);
+    net_nic_drop_stale(&card->nic);
 }
 
 int e1000e_load(struct device *device, uint32_t version, const uint8_t *payload, size_t size, struct error *err)

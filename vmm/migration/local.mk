@@ -7,6 +7,7 @@ vmm_libvmm_a_SOURCES += \
 	vmm/migration/migrate_log.c vmm/migration/migrate_log.h \
 	vmm/migration/migrate_machine.c vmm/migration/migrate_machine.h \
 	vmm/migration/migrate_missing.c vmm/migration/migrate_missing.h \
+	vmm/migration/migrate_network.c vmm/migration/migrate_network.h \
 	vmm/migration/migrate_rdma.c vmm/migration/migrate_rdma.h \
 	vmm/migration/migrate_sockets.c vmm/migration/migrate_sockets.h \
 	vmm/migration/snapshot.c vmm/migration/snapshot.h \

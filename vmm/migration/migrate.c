@@ -23,6 +23,7 @@
 #include "vmm/migration/migrate_departure.h"
 #include "vmm/migration/migrate_guest.h"
 #include "vmm/migration/migrate_log.h"
+#include "vmm/migration/migrate_network.h"
 #include "vmm/migration/migrate_rdma.h"
 #include "vmm/migration/migrate_sockets.h"
 #include "vmm/migration/snapshot_pager.h"
@@ -128,10 +129,11 @@ int migrate_create(struct vm *vm, uint32_t patience_ms, struct migrate_rdma *rdm
     int rv = migrate_guest_init(&migrate->guest, vm, VM_HOLD_HANDOVER);
     migrate->guest.proof = rv != 0 ? NULL : disk_challenge_create();
     rv = rv == 0 && migrate->guest.proof == NULL ? -ENOMEM : rv;
+    rv = rv != 0 ? rv : migrate_network_create(vm, &migrate->guest.guest.network);
     rv = rv != 0 ? rv : snapshot_create(vm, &migrate->snapshot);
     if (rv == 0) {
         const struct migrate_departure_config config = {
-            .guest = &migrate->guest, .rdma = rdma, .times = migrate->times};
+            .guest = &migrate->guest, .arrival = &migrate->target, .rdma = rdma, .times = migrate->times};
         rv = migrate_departure_create(&config, &migrate->departure);
     }
     if (rv == 0) {
@@ -150,6 +152,7 @@ int migrate_create(struct vm *vm, uint32_t patience_ms, struct migrate_rdma *rdm
         migrate_departure_free(migrate->departure);
         snapshot_free(migrate->snapshot);
         disk_challenge_free(migrate->guest.proof);
+        migrate_network_free(migrate->guest.guest.network);
         migrate_guest_done(&migrate->guest);
         free(migrate);
         return rv;
@@ -172,6 +175,7 @@ void migrate_free(struct migrate *migrate)
     migrate_rdma_free(migrate->rdma);
     event_loop_remove(migrate->stuck);
     disk_challenge_free(migrate->guest.proof);
+    migrate_network_free(migrate->guest.guest.network);
     migrate_guest_done(&migrate->guest);
     cleanup_fd(&migrate->uffd);
     free(migrate);
@@ -440,7 +444,9 @@ int migrate_disc_prove(struct migrate *migrate, unsigned drive, const char *path
 
 bool migrate_devices_free(struct migrate *migrate)
 {
-    if (may_leave(migrate, NULL) != 0 || migrate_departure_runs(migrate->departure)) {
+    /* After the handover, the source's engine still reads from the NICs. */
+    if (may_leave(migrate, NULL) != 0 || migrate_departure_runs(migrate->departure) || vm_handed_over(migrate->vm) ||
+        atomic_load(&migrate->guest.announces)) {
         return false;
     }
     dirty_watch_stop(migrate->watch);

@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "migration/source.h"
+#include "migration/target.h"
 #include "proto/unix_files.h"
 #include "vmm/host/event_loop.h"
 #include "vmm/migration/migrate_guest.h"
@@ -96,6 +97,9 @@ static void engine_begun(void *owner)
     vm_thread_confine(departure->vm, departure->config.rdma != NULL
                                          ? SECCOMP_ROLE_MOVE_RDMA
                                          : SECCOMP_ROLE_MOVE);
+    if (*departure->config.arrival != NULL) {
+        migration_target_await_rdma(*departure->config.arrival);
+    }
 }
 
 /* Engine's thread. */

@@ -18,11 +18,13 @@ struct migrate_departure;
 struct migrate_guest;
 struct migrate_rdma;
 struct migration_status;
+struct migration_target;
 struct unix_files;
 
 struct migrate_departure_config {
     struct migrate_guest *guest; /* borrowed until free, as the next */
     struct migrate_rdma *rdma;   /* NULL: moves go over TCP */
+    struct migration_target *const *arrival; /* borrowed; points to NULL if the guest was started here */
     struct migration_times times;
 };
 

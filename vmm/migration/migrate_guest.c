@@ -18,6 +18,7 @@
 #include "vmm/memory/guest_ram.h"
 #include "vmm/migration/migrate_machine.h"
 #include "vmm/migration/migrate_missing.h"
+#include "vmm/migration/migrate_network.h"
 #include "vmm/storage/disk_challenge.h"
 #include "vmm/virtio/block/virtio_block.h"
 #include "vmm/vm.h"
@@ -363,6 +364,7 @@ static void start(struct migration_guest *guest, uint64_t *ret_entered_ns)
     uint64_t start_ns = clock_now_ns();
     uint64_t now_ns = start_ns;
     uint64_t entered_ns = 0;
+    atomic_store(&self_of(guest)->announces, true);
     vm_hold_clear(vm, VM_HOLD_INCOMING);
     /* A guest that is paused, or has no lease here yet, does not enter: it has arrived
      * all the same. */
@@ -383,6 +385,8 @@ static void arrived(void *owner)
 static void announce(struct migration_guest *guest)
 {
     struct vm *vm = vm_of(guest);
+    migrate_network_announce(vm);
+    atomic_store(&self_of(guest)->announces, false);
     int rv = event_loop_post(vm_main_loop(vm), arrived, vm);
     if (rv != 0) {
         log_error(vm_log(vm), "cannot announce the guest's MAC addresses vm=%s err=%s",

@@ -3,6 +3,7 @@
 #ifndef DROVER_VMM_MIGRATION_MIGRATE_GUEST_H
 #define DROVER_VMM_MIGRATION_MIGRATE_GUEST_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 
 #include "migration/guest.h"
@@ -22,6 +23,7 @@ struct migrate_guest {
     int uffd;      /* of an arrival, or -1; borrowed */
     bool missing;  /* memory may be absent (migrate_missing.c) */
     bool from_snapshot; /* it arrives from files, not from another VMM */
+    atomic_bool announces; /* the guest runs, but the engine still walks the list of devices */
     struct disk_challenge *proof; /* of the VM's disks; NULL: they are not compared; borrowed */
 };
 

@@ -19,7 +19,9 @@ vmm_libvmm_a_SOURCES += \
 	vmm/virtio/net/net_control.c \
 	vmm/virtio/net/net_filter.c vmm/virtio/net/net_filter.h \
 	vmm/virtio/net/net_handed.c vmm/virtio/net/net_handed.h \
+	vmm/virtio/net/net_inbox.c vmm/virtio/net/net_inbox.h \
 	vmm/virtio/net/net_io.c vmm/virtio/net/net_io.h \
+	vmm/virtio/net/net_nic.c vmm/virtio/net/net_nic.h \
 	vmm/virtio/net/net_snoop.c vmm/virtio/net/net_snoop.h \
 	vmm/virtio/net/net_state.c \
 	vmm/virtio/net/net_tap.c vmm/virtio/net/net_tap.h \

@@ -137,12 +137,40 @@ static void figures_inherit(struct apply_step *step, Drover__MigrationFigures *f
     }
 }
 
+/* The end of frame forwarding, with or without post-copy. An order without counts makes them unknown. */
+static int frames_complete(struct apply_step *step, const Drover__MigrationComplete *order)
+{
+    const Drover__VmRecord *before = step_vm(step, order->vm_id);
+    if (before == NULL || before->epoch != order->epoch || before->owner_host_id != order->host_id ||
+        before->last_migration == NULL || before->last_migration->frames == NULL ||
+        !before->last_migration->frames->ongoing) {
+        return 0; /* repeated, or overtaken by the next migration */
+    }
+    Drover__VmRecord *vm = step_edit_vm(step, order->vm_id);
+    if (vm == NULL) {
+        return -ENOMEM;
+    }
+    Drover__ForwardedFrames *frames = vm->last_migration->frames;
+    if (order->figures == NULL || order->figures->frames == NULL) {
+        record_free(frames);
+        vm->last_migration->frames = NULL;
+        return 0;
+    }
+    frames->forwarded = order->figures->frames->forwarded;
+    frames->dropped = order->figures->frames->dropped;
+    frames->ongoing = false;
+    return 0;
+}
+
 int apply_postcopy_complete(struct apply_step *step,
                              const Drover__MigrationComplete *order)
 {
     int rv = host_check_speaker(step, order->host_id, order->incarnation);
     if (rv != 0) {
         return rv;
+    }
+    if (order->frames_only) {
+        return frames_complete(step, order);
     }
     const Drover__VmRecord *before = step_vm(step, order->vm_id);
     if (before == NULL || before->dependence == NULL ||

@@ -112,6 +112,7 @@ struct host_vm {
     /* The statement that is out. */
     uint64_t proposal_id;    /* 0: none */
     uint64_t state_again_ms; /* not before */
+    uint64_t frames_again_ms; /* the same, for host_frames_reconcile() */
     /* Starts that failed. */
     unsigned failures;
     uint64_t start_again_ms;
@@ -217,6 +218,12 @@ void host_shutdown_reconcile(struct host_core *core, const struct cluster_state 
                           uint64_t now_ms);
 /* What host_core_leave_alone() asked for, while no lease is in force. */
 void host_shutdown_unsettled(struct host_core *core, uint64_t now_ms);
+
+/* host_frames.c */
+
+/* The owner reports the final frame counts of the migration that brought the VM. `vmm` may be NULL. */
+void host_frames_reconcile(struct host_core *core, struct host_vm *vm, const struct host_vmm *vmm,
+                           const Drover__VmRecord *record, uint64_t now_ms);
 
 /* host_hang.c */
 

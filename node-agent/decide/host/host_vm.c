@@ -545,6 +545,9 @@ void host_vm_reconcile(struct host_core *core, struct host_vm *vm,
         return;
     }
     struct host_vmm *vmm = host_vmm_find(vm, epoch);
+    if (owns) {
+        host_frames_reconcile(core, vm, vmm, record, now_ms);
+    }
     if (receives) {
         host_target_reconcile(core, vm, vmm, record, now_ms);
     } else if (migration != NULL) {

@@ -18,6 +18,12 @@ tests_unit_migration_test_migration_encrypted_SOURCES = tests/unit/migration/tes
 	tests/unit/support/unit.h tests/unit/migration/fake_guest.c tests/unit/migration/fake_guest.h
 tests_unit_migration_test_migration_encrypted_LDADD = $(MIGRATION_TEST_LIBS)
 
+check_PROGRAMS += tests/unit/migration/test_migration_forward
+tests_unit_migration_test_migration_forward_SOURCES = tests/unit/migration/test_migration_forward.c \
+	tests/unit/support/unit.h tests/unit/migration/fake_guest.c tests/unit/migration/fake_guest.h \
+	tests/unit/migration/fault_transport.c tests/unit/migration/fault_transport.h
+tests_unit_migration_test_migration_forward_LDADD = $(MIGRATION_TEST_LIBS)
+
 check_PROGRAMS += tests/unit/migration/test_migration_goals
 tests_unit_migration_test_migration_goals_SOURCES = tests/unit/migration/test_migration_goals.c \
 	tests/unit/support/unit.h

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "migration/network.h"
 #include "migration/source.h"
 #include "migration/target.h"
 #include "migration/transport/transport_rdma_internal.h"
@@ -41,6 +42,7 @@ struct fixture {
     struct migration_status status; /* the source's last */
     atomic_uint ways_at_load, destroyed_at_go_on;
     bool loses_done;
+    unsigned frames_left;
     enum migration_postcopy postcopy;
 };
 
@@ -176,6 +178,52 @@ static void test_each_device_pins_large_regions_and_is_closed_to_writes_before_t
     }
 }
 
+static bool has_nic(struct migration_network *network)
+{
+    return true;
+}
+
+static enum migration_taken frame_take(struct migration_network *network, struct migration_frame *ret_frame)
+{
+    if (fixture.frames_left == 0) {
+        return MIGRATION_TAKEN_NOTHING;
+    }
+    fixture.frames_left--;
+    *ret_frame = (struct migration_frame){.data = fixture.from.memory, .size = 1500};
+    return MIGRATION_TAKEN_DIRECT;
+}
+
+static uint64_t no_overflow(struct migration_network *network)
+{
+    return 0;
+}
+
+static int frame_give(struct migration_network *network, const struct migration_frame *frame)
+{
+    return memcmp(frame->data, fixture.from.memory, 1500) == 0 ? 0 : DROVER_EMALFORMED;
+}
+
+static void ignore(struct migration_network *network)
+{
+}
+
+static void test_frames_are_forwarded_after_memory_is_sealed(void **state)
+{
+    static const struct migration_network_ops ops = {has_nic, frame_take, no_overflow, ignore,
+                                                     ignore,  frame_give, ignore,      ignore};
+    struct migration_network network = {&ops};
+    struct fixture *f = begin(&mlx5);
+    f->from.guest.network = f->to.guest.network = &network;
+    f->frames_left = 40;
+    migrate(f, 2);
+    assert_arrived(f);
+    migration_target_await_rdma(f->target);
+    migration_target_status(f->target, &f->status);
+    assert_true(f->status.figures.frames.is_known && !f->status.figures.frames.is_ongoing);
+    assert_int_equal(f->status.figures.frames.forwarded, 40);
+    end(f);
+}
+
 static void test_what_a_device_cannot_register_goes_over_the_streams(void **state)
 {
     struct fake_verbs_device full = bnxt_re;
@@ -286,6 +334,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_device_pins_large_regions_and_is_closed_to_writes_before_the_state_loads),
+        cmocka_unit_test(test_frames_are_forwarded_after_memory_is_sealed),
         cmocka_unit_test(test_what_a_device_cannot_register_goes_over_the_streams),
         cmocka_unit_test(test_after_a_refused_handover_the_guest_resumes_before_anything_is_torn_down),
         cmocka_unit_test(test_reclaiming_a_guest_waits_for_no_deregistration),

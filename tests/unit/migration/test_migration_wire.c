@@ -251,7 +251,7 @@ static void test_a_peers_reason_is_made_harmless(void **state)
 
 static void test_go_and_done_come_back_as_they_went(void **state)
 {
-    struct wire_go go = {1, 2, 3, 4, 5, 6, 7, 8, true, 9, 10, 11, 12};
+    struct wire_go go = {1, 2, 3, 4, 5, 6, 7, 8, true, 9, 10, 11, 12, true};
     struct wire_go go_back;
     struct wire_done done = {11, 12, 13};
     struct wire_done done_back;
@@ -263,7 +263,7 @@ static void test_go_and_done_come_back_as_they_went(void **state)
     assert_memory_equal(&go, &go_back, offsetof(struct wire_go, rounds));
     assert_int_equal(go_back.rounds, 8);
     assert_true(go_back.max_downtime_ms == 9 && go_back.throttle_percent == 10);
-    assert_true(go_back.throttled_ms == 11 && go_back.bytes_per_second == 12);
+    assert_true(go_back.throttled_ms == 11 && go_back.bytes_per_second == 12 && go_back.forwards);
     buffer_done(&frame);
     go.is_extended = false;
     assert_int_equal(wire_go_encode(&frame, &go), 0);

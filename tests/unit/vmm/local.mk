@@ -274,6 +274,11 @@ tests_unit_vmm_virtio_test_block_changes_SOURCES = tests/unit/vmm/virtio/test_bl
 	tests/unit/vmm/virtio/block_driver.c tests/unit/vmm/virtio/block_driver.h $(VIRTIO_TEST_SOURCES)
 tests_unit_vmm_virtio_test_block_changes_LDADD = node-agent/libagent.a $(VIRTIO_TEST_LIBS)
 
+check_PROGRAMS += tests/unit/vmm/virtio/test_net_forward
+tests_unit_vmm_virtio_test_net_forward_SOURCES = tests/unit/vmm/virtio/test_net_forward.c \
+	tests/unit/vmm/virtio/net_fixture.h $(VIRTIO_TEST_SOURCES)
+tests_unit_vmm_virtio_test_net_forward_LDADD = $(VIRTIO_TEST_LIBS)
+
 check_PROGRAMS += tests/unit/vmm/virtio/test_net_snoop
 tests_unit_vmm_virtio_test_net_snoop_SOURCES = tests/unit/vmm/virtio/test_net_snoop.c $(VIRTIO_TEST_SOURCES)
 tests_unit_vmm_virtio_test_net_snoop_LDADD = $(VIRTIO_TEST_LIBS)

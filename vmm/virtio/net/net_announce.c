@@ -1,80 +1,82 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* After a move: the guest's address is announced where it is now. */
+/* Announces a guest's address with reverse ARP requests (RFC 903), from whose source switches learn its new port. */
+#include "vmm/virtio/net/net_announce.h"
+
 #include <string.h>
+#include <sys/uio.h>
 
 #include "base/clock.h"
 #include "vmm/host/event_loop.h"
-#include "vmm/virtio/net/net_announce.h"
-#include "vmm/virtio/net/net_io.h"
+#include "vmm/virtio/net/net_filter.h"
+#include "vmm/virtio/net/net_nic.h"
+#include "vmm/virtio/net/net_snoop.h"
+#include "vmm/virtio/net/net_tap.h"
 #include "vmm/vm.h"
 
+#define FRAME_SIZE     60u
+#define ADDRESSES_SIZE 12u
+#define SERIES_COUNT   5u
+#define FIRST_MS       50u
+#define STEP_MS        100u
 
-void net_announce_frame(const uint8_t mac[NET_MAC_SIZE], uint8_t ret_frame[NET_ANNOUNCE_SIZE])
+static void frame_send(const struct net_nic *nic, unsigned vlan)
 {
-    uint8_t frame[NET_ANNOUNCE_SIZE] = {
+    uint8_t header[NET_HEADER_SIZE] = {0};
+    uint8_t tag[] = {0x81, 0x00, (uint8_t)(vlan >> 8), (uint8_t)vlan};
+    uint8_t frame[FRAME_SIZE] = {
         [12] = 0x80, [13] = 0x35, /* RARP */
         [15] = 1,                 /* Ethernet */
         [16] = 8,                 /* IPv4 */
         [18] = 6,    [19] = 4,    /* sizes of the addresses */
         [21] = 3,                 /* request */
     };
-
-    memset(frame, 0xff, 6);
-    memcpy(frame + 6, mac, NET_MAC_SIZE);
-    memcpy(frame + 22, mac, NET_MAC_SIZE);
-    memcpy(frame + 32, mac, NET_MAC_SIZE);
-    memcpy(ret_frame, frame, sizeof(frame));
+    memset(frame, 0xff, NET_MAC_SIZE);
+    memcpy(frame + 6, nic->mac, NET_MAC_SIZE);
+    memcpy(frame + 22, nic->mac, NET_MAC_SIZE);
+    memcpy(frame + 32, nic->mac, NET_MAC_SIZE);
+    const struct iovec parts[] = {{header, sizeof(header)},
+                                  {frame, ADDRESSES_SIZE},
+                                  {tag, vlan != 0 ? sizeof(tag) : 0},
+                                  {frame + ADDRESSES_SIZE, FRAME_SIZE - ADDRESSES_SIZE}};
+    (void)!writev(nic->tap->fds[0], parts, sizeof(parts) / sizeof(parts[0])); /* others follow */
 }
 
-static void frame_announce(struct virtio_net *net)
+void net_announce_send(const struct net_nic *nic)
 {
-    uint8_t frame[NET_ANNOUNCE_SIZE];
-
-    net_announce_frame(net->filter.mac, frame);
-    net_io_frame_send(net, frame, sizeof(frame));
-}
-
-/* I/O loop. */
-void net_announce(void *owner)
-{
-    struct virtio_net *net = owner;
-
-    pthread_mutex_lock(&net->virtio.lock);
-    if (net->announce_left > 0) {
-        net->announce_left--;
-        if (!atomic_load(&net->virtio.stopped) && vm_io_allowed(net->virtio.vm)) {
-            frame_announce(net);
-        }
+    frame_send(nic, 0);
+    for (unsigned vlan = net_snoop_next_vlan(nic->snoop, 0); vlan != 0; vlan = net_snoop_next_vlan(nic->snoop, vlan)) {
+        frame_send(nic, vlan);
     }
-    if (net->announce_left > 0 && net->announce_timer != NULL) {
-        (void)event_loop_timer_set(net->announce_timer,
-                                   clock_now_ns() + net->announce_delay_ms * NS_PER_MS);
-        net->announce_delay_ms += NET_ANNOUNCE_STEP_MS;
-    }
-    pthread_mutex_unlock(&net->virtio.lock);
 }
 
-/* I/O loop. */
-static void announce_begin(void *owner)
+static void repeat(void *owner)
 {
-    struct virtio_net *net = owner;
-
-    pthread_mutex_lock(&net->virtio.lock);
-    net->announce_left = NET_ANNOUNCE_COUNT;
-    net->announce_delay_ms = NET_ANNOUNCE_FIRST_MS;
-    if (virtio_feature(&net->virtio, NET_FEATURE_GUEST_ANNOUNCE)) {
-        net->status |= NET_STATUS_ANNOUNCE;
-        virtio_config_changed(&net->virtio);
+    struct net_nic *nic = owner;
+    if (nic->announce_left == 0 || !vm_io_allowed(nic->vm)) {
+        return;
     }
-    pthread_mutex_unlock(&net->virtio.lock);
-    net_announce(net);
+    uint64_t delay_ms = FIRST_MS + (SERIES_COUNT - nic->announce_left) * STEP_MS;
+    net_announce_send(nic);
+    if (--nic->announce_left > 0) {
+        (void)event_loop_timer_set(nic->announce_timer, clock_now_ns() + delay_ms * NS_PER_MS); /* one was sent */
+    }
 }
 
-/* Main thread, which does not wait for the lock: pages of the guest's may be missing. */
-void net_arrived(struct device *device)
+int net_announce_attach(struct net_nic *nic)
 {
-    struct virtio_net *net = (struct virtio_net *)device;
+    return event_loop_timer_create(vm_io_loop(nic->vm), repeat, nic, &nic->announce_timer);
+}
 
-    /* No memory: then switches learn the address from what the guest sends. */
-    (void)event_loop_post(vm_io_loop(net->virtio.vm), announce_begin, net);
+void net_announce_begin(struct net_nic *nic)
+{
+    nic->announce_left = nic->announce_timer != NULL ? SERIES_COUNT : 0;
+    repeat(nic);
+}
+
+void net_announce_resume(struct net_nic *nic)
+{
+    if (nic->announce_left > 0) {
+        (void)event_loop_timer_set(nic->announce_timer,
+                                   clock_now_ns()); /* else the guest's own frames teach the switches */
+    }
 }

@@ -3,18 +3,15 @@
 #ifndef DROVER_VMM_VIRTIO_NET_ANNOUNCE_H
 #define DROVER_VMM_VIRTIO_NET_ANNOUNCE_H
 
-#include <stdint.h>
+struct net_nic;
 
-#include "vmm/virtio/net/net_filter.h"
-
-#define NET_ANNOUNCE_SIZE 60
-/* Frames after a move, the first at once: switches may be slow to listen, and frames get
- * lost. */
-#define NET_ANNOUNCE_COUNT    5
-#define NET_ANNOUNCE_FIRST_MS 50
-#define NET_ANNOUNCE_STEP_MS  100
-
-/* A reverse ARP request by the guest for itself: switches learn from its source (RFC 903). Pure. */
-void net_announce_frame(const uint8_t mac[NET_MAC_SIZE], uint8_t ret_frame[NET_ANNOUNCE_SIZE]);
+/* I/O loop, or before it runs. 0 or -errno. */
+int net_announce_attach(struct net_nic *nic);
+/* Sends one announcement without a tag, and one on each VLAN that the guest uses. The caller checks the lease. Any thread. */
+void net_announce_send(const struct net_nic *nic);
+/* I/O loop: begins a series, because switches may be slow to listen, and frames get lost. */
+void net_announce_begin(struct net_nic *nic);
+/* I/O is allowed again: continues a series that a pause or freeze has interrupted. Any thread. */
+void net_announce_resume(struct net_nic *nic);
 
 #endif

@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "vmm/host/event_loop.h"
+#include "vmm/virtio/net/net_inbox.h"
 #include "vmm/vm.h"
 
 #define NUM_BUFFERS_OFFSET 10 /* in the header */
@@ -101,19 +102,19 @@ static bool buffers_awaited(struct virtqueue *ring)
     return virtqueue_pending(ring);
 }
 
-/* Reads one packet from the tap into port->packet, unless the guest's filter drops it;
- * false if there is none, or none may be read. */
-static bool packet_read(struct net_port *port)
+/* Reads one packet into port->packet, unless the guest's filter drops it. */
+static enum net_read packet_read(struct net_port *port)
 {
     struct virtio_net *net = port->net;
-    ssize_t size = read(net->tap.fds[port->index], port->packet, sizeof(port->packet));
+    struct net_packet packet = {.data = port->packet, .room = sizeof(port->packet)};
+    enum net_read result = net_nic_read(&net->nic, port->index, net->limit_timer, &packet);
 
     port->packet_size = 0;
-    if (size >= NET_HEADER_SIZE + NET_ETHERNET_SIZE &&
+    if (packet.size >= NET_HEADER_SIZE + NET_ETHERNET_SIZE &&
         net_filter_takes(&net->filter, port->packet + NET_HEADER_SIZE)) {
-        port->packet_size = (size_t)size;
+        port->packet_size = packet.size;
     }
-    return size > 0;
+    return result;
 }
 
 /* Moves packets of one port into one ring; true if the port's next packets shall wake
@@ -135,8 +136,12 @@ static bool port_run(struct net_port *port, struct virtqueue *ring)
             if (!limit_allows(port->net, &port->net->receive_limit)) {
                 return false; /* the timer runs the queues */
             }
-            if (!packet_read(port)) {
-                return true;
+            enum net_read result = packet_read(port);
+            if (result != NET_READ_PACKET) {
+                return result == NET_READ_EMPTY;
+            }
+            if (port->packet_size == 0) {
+                continue;
             }
             rate_limit_take(&port->net->receive_limit, port->packet_size);
         }
@@ -155,6 +160,7 @@ static bool port_run(struct net_port *port, struct virtqueue *ring)
             }
         }
     }
+    net_nic_yield(&port->net->nic);
     return true;
 }
 
@@ -184,18 +190,6 @@ void net_io_receive(struct virtio_net *net, unsigned pair)
         port_receive(&net->ports[i], pair);
     }
     virtio_queue_signal(&net->virtio, NET_QUEUE_RECEIVE(pair));
-}
-
-void net_io_stale_drop(struct virtio_net *net)
-{
-    for (unsigned port = 0; port < net->pair_count; port++) {
-        for (unsigned i = 0; i < NET_STALE_PACKETS; i++) {
-            if (!packet_read(&net->ports[port])) {
-                break;
-            }
-        }
-        net->ports[port].packet_size = 0;
-    }
 }
 
 /* ---- from the guest ------------------------------------------------------- */
@@ -244,6 +238,11 @@ static void packet_send(struct virtio_net *net, unsigned pair)
         spoofed(net, head + NET_HEADER_SIZE + NET_MAC_SIZE);
         return;
     }
+    uint8_t tagged[NET_INBOX_HEAD_SIZE];
+    if (net_inbox_active(net->nic.inbox) &&
+        virtqueue_chain_read(ring, &net->chain, NET_HEADER_SIZE, tagged, sizeof(tagged)) == 0) {
+        net_inbox_sent(net->nic.inbox, tagged);
+    }
     vectors[0] = (struct iovec){.iov_base = head, .iov_len = sizeof(head)};
     count = virtqueue_chain_vectors(ring, &net->chain, false, sizeof(head),
                                     size - sizeof(head), vectors + 1);
@@ -288,16 +287,5 @@ void net_io_transmit(struct virtio_net *net, unsigned pair)
     virtqueue_notify_enable(ring);
     if (virtio_running(virtio) && virtqueue_pending(ring)) {
         virtio_queue_kick(virtio, index);
-    }
-}
-
-void net_io_frame_send(struct virtio_net *net, const uint8_t *frame, size_t size)
-{
-    uint8_t header[NET_HEADER_SIZE] = {0};
-    struct iovec vectors[2] = {{.iov_base = header, .iov_len = sizeof(header)},
-                               {.iov_base = (void *)(uintptr_t)frame, .iov_len = size}};
-
-    if (writev(net->tap.fds[0], vectors, 2) < 0) {
-        write_failed(net, -errno);
     }
 }

@@ -5,6 +5,7 @@
 #define DROVER_VMM_VIRTIO_NET_IO_H
 
 #include "vmm/virtio/net/net_filter.h"
+#include "vmm/virtio/net/net_nic.h"
 #include "vmm/virtio/net/net_snoop.h"
 #include "vmm/virtio/net/net_tap.h"
 #include "vmm/virtio/net/virtio_net.h"
@@ -19,7 +20,6 @@ struct net_vhost;
     (NET_HEADER_SIZE + 14 + 4 + 65535) /* Ethernet, VLAN tag, largest IP packet */
 #define NET_BUFFERS_MAX   64           /* of the guest, for one packet */
 #define NET_RUN_PACKETS   64           /* then other devices get their turn */
-#define NET_STALE_PACKETS 4096
 
 #define NET_FEATURE_CSUM           VIRTIO_FEATURE(0)
 #define NET_FEATURE_GUEST_CSUM     VIRTIO_FEATURE(1)
@@ -66,9 +66,7 @@ struct virtio_net {
     unsigned active_pairs; /* that the guest uses, 1 to pair_count */
     uint16_t mtu;          /* 0: the guest is told none */
     uint16_t status;
-    struct event_source *announce_timer; /* I/O loop */
-    unsigned announce_left;
-    unsigned announce_delay_ms;
+    struct net_nic nic;
     struct rate_limit receive_limit, transmit_limit;
     struct event_source *limit_timer; /* I/O loop */
     bool write_error_logged;
@@ -100,17 +98,10 @@ void net_io_transmit(struct virtio_net *net, unsigned pair);
 void net_io_port_receive(struct net_port *port);
 /* Whether the port's packets wake the I/O loop. */
 void net_io_listen(struct net_port *port, bool listen);
-/* Writes a frame of the host's own to the tap, with an empty header. */
-void net_io_frame_send(struct virtio_net *net, const uint8_t *frame, size_t size);
-/* Drops what has come in for a guest that was not here yet. */
-void net_io_stale_drop(struct virtio_net *net);
 /* I/O loop: runs the guest's orders. */
 void net_control_run(struct virtio_net *net);
 
-/* I/O loop, by announce_timer: the next announcement (net_announce.c). */
-void net_announce(void *owner);
-/* Members of struct device_ops (net_announce.c, net_state.c). */
-void net_arrived(struct device *device);
+/* Members of struct device_ops (net_state.c). */
 int net_state_save(struct device *device, struct buffer *out);
 int net_state_load(struct device *device, uint32_t version, const uint8_t *payload,
                    size_t size, struct error *err);

@@ -327,6 +327,11 @@ static void tap_queue_set(struct net_vhost *vhost, unsigned pair, bool attached)
     }
 }
 
+void net_vhost_queue_detach(struct net_vhost *vhost, unsigned pair)
+{
+    tap_queue_set(vhost, pair, false);
+}
+
 static bool pair_ready(const struct virtio_net *net, unsigned pair)
 {
     return net->virtio.queues[NET_QUEUE_RECEIVE(pair)].ring.ready &&

@@ -15,6 +15,8 @@
 #include "base/id.h"
 #include "base/log.h"
 #include "vmm/host/event_loop.h"
+#include "vmm/virtio/net/net_announce.h"
+#include "vmm/virtio/net/net_inbox.h"
 #include "vmm/virtio/net/net_io.h"
 #include "vmm/virtio/net/net_vhost.h"
 #include "vmm/virtio/virtio_state.h" /* the version */
@@ -108,8 +110,8 @@ static void vector_changed(struct virtio_device *virtio, unsigned vector)
 
 /*
  * In a post-copy the workers get no rings before all memory is here: one that waits for a
- * page would hold up whoever stops it, in the kernel, where not even a signal helps. True
- * if packets go through here now.
+ * page would hold up whoever stops it, in the kernel, where not even a signal helps. Nor do
+ * they while a migration forwards packets, which are not in the tap. True if packets go through here now.
  */
 static bool taps_borrow(struct virtio_net *net)
 {
@@ -122,6 +124,22 @@ static bool taps_borrow(struct virtio_net *net)
     }
     net_vhost_filter_changed(net->vhost);
     return true;
+}
+
+/* Whether the workers can take over from us without the loss of a packet. */
+static bool taps_settle(struct virtio_net *net)
+{
+    bool settled = true;
+
+    for (unsigned i = 0; i < net->pair_count && net->ports[i].source != NULL; i++) {
+        net_io_port_receive(&net->ports[i]);
+        if (net->ports[i].packet_size != 0) {
+            settled = false; /* new buffers bring us here again */
+        } else if (i >= net->active_pairs) {
+            net_vhost_queue_detach(net->vhost, i); /* while it is still empty */
+        }
+    }
+    return settled && virtio_running(&net->virtio);
 }
 
 static void taps_return(struct virtio_net *net)
@@ -146,7 +164,7 @@ static bool vhost_runs(struct virtio_net *net)
     if (!virtio_io_allowed(&net->virtio)) {
         return true; /* nobody's, for now */
     }
-    if (vm_memory_missing(net->virtio.vm)) {
+    if (vm_memory_missing(net->virtio.vm) || net_inbox_active(net->nic.inbox) || !taps_settle(net)) {
         return !taps_borrow(net);
     }
     taps_return(net);
@@ -248,7 +266,7 @@ static int attach(struct virtio_device *virtio)
 {
     struct virtio_net *net = from_virtio(virtio);
     struct event_loop *loop = vm_io_loop(virtio->vm);
-    int ret = event_loop_timer_create(loop, net_announce, net, &net->announce_timer);
+    int ret = net_announce_attach(&net->nic);
 
     if (ret == 0) {
         ret = event_loop_timer_create(loop, limit_over, net, &net->limit_timer);
@@ -281,7 +299,7 @@ static void net_free(struct device *device)
     for (unsigned i = 0; i < net->pair_count && net->ports != NULL; i++) {
         event_loop_remove(net->ports[i].source);
     }
-    event_loop_remove(net->announce_timer);
+    net_nic_done(&net->nic);
     event_loop_remove(net->limit_timer);
     net_snoop_close(&net->speaker);
     net_vhost_free(net->vhost);
@@ -343,21 +361,72 @@ static void dirty_sync(struct device *device, uint64_t gpa, uint64_t size_bytes)
     pthread_mutex_unlock(&net->virtio.lock);
 }
 
+static void io_start(struct device *device)
+{
+    virtio_io_start(device);
+    net_announce_resume(&from_device(device)->nic);
+}
+
+/* I/O loop. */
+static void announce_begin(void *owner)
+{
+    struct virtio_net *net = owner;
+
+    pthread_mutex_lock(&net->virtio.lock);
+    if (virtio_feature(&net->virtio, NET_FEATURE_GUEST_ANNOUNCE)) {
+        net->status |= NET_STATUS_ANNOUNCE;
+        virtio_config_changed(&net->virtio);
+    }
+    pthread_mutex_unlock(&net->virtio.lock);
+    net_announce_begin(&net->nic);
+}
+
+/* Main thread, which does not wait for the lock: pages of the guest's may be missing. */
+static void arrived(struct device *device)
+{
+    /* No memory: then switches learn the address from what the guest sends. */
+    (void)event_loop_post(vm_io_loop(from_device(device)->virtio.vm), announce_begin, device);
+}
+
+static void wake(void *owner)
+{
+    struct virtio_net *net = owner;
+
+    for (unsigned pair = 0; pair < net->pair_count; pair++) {
+        virtio_queue_kick(&net->virtio, NET_QUEUE_RECEIVE(pair));
+    }
+}
+
+static size_t surrender(void *owner, unsigned queue, const uint8_t **ret_packet)
+{
+    struct net_port *port = &from_device(owner)->ports[queue];
+    size_t size = port->packet_size;
+
+    port->packet_size = 0;
+    *ret_packet = port->packet;
+    return size;
+}
+
 static const struct device_ops net_device_ops = {
     .name = "virtio-net",
     .version = VIRTIO_STATE_VERSION,
     .io_stop = virtio_io_stop,
     .io_drained = io_drained,
-    .io_start = virtio_io_start,
+    .io_start = io_start,
     .save = net_state_save,
     .load = net_state_load,
-    .arrived = net_arrived,
+    .arrived = arrived,
     .lease_set = lease_set,
     .dirty_log = dirty_log,
     .dirty_sync = dirty_sync,
     .reset = virtio_machine_reset,
     .free = net_free,
 };
+
+struct net_nic *virtio_net_nic(struct device *device)
+{
+    return device->ops == &net_device_ops ? &from_device(device)->nic : NULL;
+}
 
 static uint32_t next_instance(struct vm *vm)
 {
@@ -550,6 +619,8 @@ int virtio_net_create(struct vm *vm, const struct virtio_net_config *config,
     }
     net_tap_init(&net->tap);
     net->speaker.fd = -1;
+    net->nic = (struct net_nic){.vm = vm, .tap = &net->tap, .filter = &net->filter, .mac = net->filter.mac,
+                                .snoop = &net->speaker, .wake = wake, .surrender = surrender, .owner = net};
     pthread_mutex_init(&net->vhost_lock, NULL);
     net->virtio.ops = &virtio_net_ops;
     net->virtio.device.ops = &net_device_ops;

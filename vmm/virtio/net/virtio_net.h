@@ -15,6 +15,7 @@
 
 struct device;
 struct error;
+struct net_nic;
 struct net_tap;
 struct vm;
 
@@ -45,6 +46,8 @@ struct virtio_net_config {
 /* Opens the tap and adds the device to the VM. One line in `err` says what to do. */
 int virtio_net_create(struct vm *vm, const struct virtio_net_config *config,
                       struct error *err);
+/* NULL for a device of another kind. */
+struct net_nic *virtio_net_nic(struct device *device);
 /* Main thread: `changed(owner)` each time that a guest speaks from a new IP address. 0 or -errno. */
 int virtio_net_listen(struct device *devices, void (*changed)(void *owner), void *owner);
 /* The addresses so far, borrowed until the loop runs again; at most `most`. Main thread. */

@@ -90,6 +90,10 @@ static void propose(void *owner, uint64_t proposal_id, const Drover__Command *co
         break;
     case DROVER__COMMAND__WHAT_MIGRATION_COMPLETE:
         f->lost = command->migration_complete->lost;
+        if (command->migration_complete->frames_only) {
+            assert_true(drover__command__get_packed_size(command) <= sizeof(f->frames_report));
+            f->frames_report_size = drover__command__pack(command, f->frames_report);
+        }
         break;
     case DROVER__COMMAND__WHAT_HOST_VM_ADDRESSES:
         f->address_entries++;
@@ -241,7 +245,8 @@ void says_move_of(struct host_fixture *f, uint64_t vm_id, uint64_t epoch,
     migration.state = move;
     migration.next_epoch = next_epoch;
     migration.interrupted = f->says_interrupted;
-    migration.uri = (char *)(uintptr_t)SMALL_CLUSTER_URI;
+    figures.frames = f->says_frames;
+    migration.uri = (char *)(uintptr_t)(f->says_frames != NULL ? "" : SMALL_CLUSTER_URI);
     migration.notice = (char *)(uintptr_t)(f->says_notice != NULL ? f->says_notice : "");
     migration.error = (char *)(uintptr_t)(f->says_error != NULL ? f->says_error : "");
     status.incoming_rdma = (char *)(uintptr_t)(f->says_rdma != NULL ? f->says_rdma : "");

@@ -32,6 +32,8 @@ struct host_fixture {
     /* As stated last: */
     uint64_t proposal_id;
     Drover__Command__WhatCase proposed;
+    uint8_t frames_report[128]; /* the packed command */
+    size_t frames_report_size;
     Drover__MigrationAbortBy abort_by;
     Drover__MoveEncryption source_encryption, target_encryption;
     uint32_t streams;
@@ -47,6 +49,7 @@ struct host_fixture {
     /* Of VMMs from now on: */
     const char *says_notice, *says_rdma, *says_error;
     bool says_interrupted;
+    Drover__ForwardedFrames *says_frames; /* of an arrival */
     bool says_deaf;          /* nothing listens to the power button */
     int64_t says_clock_s;    /* that the guest's clock chip is ahead */
     bool disks_away, disks_lost; /* as the host's storage says */

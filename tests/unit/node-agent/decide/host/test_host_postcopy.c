@@ -68,6 +68,9 @@ static void done(struct host_fixture *f, uint64_t target)
     order.host_id = target;
     order.incarnation = (char *)(uintptr_t) "run1";
     order.depends = true;
+    Drover__MigrationFigures figures = DROVER__MIGRATION_FIGURES__INIT;
+    figures.frames = f->says_frames;
+    order.figures = &figures;
     Drover__Command command = DROVER__COMMAND__INIT;
     command.what_case = DROVER__COMMAND__WHAT_MIGRATION_DONE;
     command.migration_done = &order;
@@ -280,6 +283,49 @@ static void test_owner_states_complete_when_all_has_come(void **state)
     assert_false(f->lost);
 }
 
+/* Applies the owner's report twice, as after a retry. */
+static const Drover__ForwardedFrames *frames_recorded(struct host_fixture *f)
+{
+    Drover__Command *command = drover__command__unpack(NULL, f->frames_report_size, f->frames_report);
+    apply(f, command);
+    apply(f, command);
+    drover__command__free_unpacked(command, NULL);
+    f->frames_report_size = 0;
+    later(f);
+    assert_int_equal(f->frames_report_size, 0);
+    const Drover__VmRecord *vm = cluster_state_vm(f->cluster.state, 1);
+    assert_non_null(vm->dependence);
+    return vm->last_migration->frames;
+}
+
+static void test_final_frame_counts_reach_the_record(void **state)
+{
+    struct host_fixture *f = *state;
+    Drover__ForwardedFrames frames = DROVER__FORWARDED_FRAMES__INIT;
+    frames.ongoing = true;
+    f->says_frames = &frames;
+    as_owner(f);
+    assert_int_equal(f->frames_report_size, 0);
+    frames.forwarded = 12;
+    frames.dropped = 3;
+    frames.ongoing = false;
+    says_of(f, 2, RUNNING, MOVE(POSTCOPY), false);
+    const Drover__ForwardedFrames *recorded = frames_recorded(f);
+    assert_true(recorded->forwarded == 12 && recorded->dropped == 3 && !recorded->ongoing);
+}
+
+static void test_frame_counts_that_the_vmm_has_lost_become_unknown(void **state)
+{
+    struct host_fixture *f = *state;
+    Drover__ForwardedFrames frames = DROVER__FORWARDED_FRAMES__INIT;
+    frames.ongoing = true;
+    f->says_frames = &frames;
+    as_owner(f);
+    f->says_frames = NULL;
+    says_of(f, 2, RUNNING, MOVE(POSTCOPY), true);
+    assert_null(frames_recorded(f));
+}
+
 static void test_owner_gives_up_only_what_is_interrupted_and_lost_for_good(void **state)
 {
     struct host_fixture *f = *state;
@@ -411,6 +457,8 @@ int main(void)
         HOST_TEST(test_source_without_its_vmm_says_that_the_memory_is_lost),
         HOST_TEST(test_new_agent_of_the_source_keeps_the_vmm_it_finds),
         HOST_TEST(test_owner_states_complete_when_all_has_come),
+        HOST_TEST(test_final_frame_counts_reach_the_record),
+        HOST_TEST(test_frame_counts_that_the_vmm_has_lost_become_unknown),
         HOST_TEST(test_owner_gives_up_only_what_is_interrupted_and_lost_for_good),
         HOST_TEST(test_vmm_that_does_not_give_its_guest_up_is_told_to_end),
         HOST_TEST(test_vmm_that_never_sees_its_connection_lost_is_told_to_end_too),

@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Both ends of frame forwarding, at a virtio-net device on a real tap. The tests tell frames apart by their size. */
+#include "migration/network.h"
+#include "tests/unit/vmm/virtio/net_fixture.h"
+#include "vmm/migration/migrate_network.h"
+#include "vmm/virtio/net/net_inbox.h"
+#include "vmm/virtio/net/net_nic.h"
+#include "vmm/virtio/net/net_snoop.h"
+
+#define TAP_FRAMES 1000u /* the kernel's default */
+
+static const uint8_t everybody[6] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
+static const uint8_t peer[6] = {2, 0, 0, 0, 0, 9}, router[6] = {0, 0, 0x5e, 0, 1, 1};
+
+struct packet {
+    uint8_t data[HEADER + 1500];
+    size_t size;
+};
+
+static struct packet packet_of(const uint8_t *destination, const uint8_t *source, size_t size)
+{
+    struct packet packet = {.size = HEADER + size};
+    frame_make(packet.data + HEADER, size, 1);
+    memcpy(packet.data + HEADER, destination, 6);
+    memcpy(packet.data + HEADER + 6, source, 6);
+    return packet;
+}
+
+static struct migration_network *network_add(struct fixture *f)
+{
+    const struct virtio_net_config config = {.tap = "tap0", .has_mac = true, .mac = {0x52, 0x54, 0, 1, 2, 3}};
+    struct migration_network *network = NULL;
+    if (!have_namespace) {
+        skip();
+    }
+    assert_int_equal(migrate_network_create(f->vm, &network), 0);
+    assert_false(network->ops->prepare(network));
+    assert_int_equal(virtio_net_create(f->vm, &config, NULL), 0);
+    f->socket = socket_open("tap0");
+    driver_init(&f->driver, f->vm, 1);
+    assert_true(driver_start(&f->driver, F_MRG_RXBUF, 2, 128));
+    fake_vm_run_ms(f->vm, 2);
+    return network;
+}
+
+static void network_end(struct migration_network *network)
+{
+    network->ops->end(network);
+    migrate_network_free(network);
+}
+
+static void to_tap(struct fixture *f, struct packet packet)
+{
+    assert_true(send(f->socket, packet.data + HEADER, packet.size - HEADER, 0) > 0 || errno == ENOBUFS);
+}
+
+static int forward(struct fixture *f, struct migration_network *network, struct packet packet)
+{
+    const struct migration_frame frame = {
+        .nic = (uint16_t)vm_devices(f->vm)->slot, .data = packet.data, .size = packet.size};
+    return network->ops->give(network, &frame);
+}
+
+static void from_guest(struct fixture *f, struct packet packet)
+{
+    struct driver_buffer buffer = {DATA_GPA + 2048, (uint32_t)packet.size};
+    uint16_t head;
+    uint32_t written;
+    driver_memory_write(&f->driver, DATA_GPA + 2048, packet.data, packet.size);
+    driver_add(&f->driver, 1, &buffer, 1, 0);
+    driver_kick(&f->driver, 1);
+    assert_true(driver_wait(&f->driver, 1, &head, &written));
+}
+
+static void assert_received(struct fixture *f, size_t size)
+{
+    uint16_t head;
+    uint32_t written;
+    assert_true(driver_wait(&f->driver, 0, &head, &written));
+    assert_int_equal(written, HEADER + size);
+}
+
+static void assert_taken(struct migration_network *network, enum migration_taken taken, size_t size)
+{
+    struct migration_frame frame = {.size = HEADER};
+    assert_int_equal(network->ops->take(network, &frame), taken);
+    assert_int_equal(frame.size, HEADER + size);
+}
+
+static void test_source_begins_with_the_frame_that_lacked_buffers(void **state)
+{
+    struct fixture *f = *state;
+    struct migration_network *network = network_add(f);
+    to_tap(f, packet_of(guest_mac, peer, 100));
+    to_tap(f, packet_of(guest_mac, peer, 1400));
+    receive_buffers_add(f, 2, 512);
+    assert_received(f, 100);
+    assert_true(network->ops->prepare(network));
+    to_tap(f, packet_of(everybody, peer, 101));
+    to_tap(f, packet_of(everybody, guest_mac, 102));
+    assert_taken(network, MIGRATION_TAKEN_DIRECT, 1400);
+    assert_taken(network, MIGRATION_TAKEN_FLOODED, 101);
+    assert_taken(network, MIGRATION_TAKEN_ECHO, 102);
+    assert_taken(network, MIGRATION_TAKEN_NOTHING, 0);
+    network_end(network);
+}
+
+static void test_drops_of_the_tap_count_from_the_handover_on(void **state)
+{
+    struct fixture *f = *state;
+    struct migration_network *network = network_add(f);
+    for (unsigned i = 0; i < TAP_FRAMES + 30; i++) {
+        assert_true(i != TAP_FRAMES + 10 || network->ops->prepare(network));
+        to_tap(f, packet_of(guest_mac, peer, 60));
+    }
+    for (unsigned i = 0; i < TAP_FRAMES; i++) {
+        assert_taken(network, MIGRATION_TAKEN_DIRECT, 60);
+    }
+    assert_int_equal(network->ops->overflow(network), 20);
+    network_end(network);
+}
+
+static void test_forwarded_frames_wait_for_buffers_and_precede_the_taps(void **state)
+{
+    struct fixture *f = *state;
+    struct migration_network *network = network_add(f);
+    const uint8_t offloads[10] = {1, 1, 54, 0, 20, 0, 34, 0, 16, 0};
+    uint8_t found[sizeof(offloads)];
+    network->ops->expect(network);
+    to_tap(f, packet_of(guest_mac, peer, 200));
+    for (size_t size = 100; size < 200; size++) {
+        struct packet packet = packet_of(guest_mac, peer, size);
+        memcpy(packet.data, offloads, sizeof(offloads));
+        assert_int_equal(forward(f, network, packet), 0);
+    }
+    network_end(network);
+    fake_vm_run_ms(f->vm, 2);
+    receive_buffers_add(f, 101, 2048);
+    for (size_t size = 100; size <= 200; size++) {
+        assert_received(f, size);
+    }
+    driver_memory_read(&f->driver, DATA_GPA, found, sizeof(found));
+    assert_memory_equal(found, offloads, sizeof(found));
+    assert_false(net_inbox_active(virtio_net_nic(vm_devices(f->vm))->inbox));
+}
+
+static void test_tap_waits_only_briefly_for_a_silent_source(void **state)
+{
+    struct fixture *f = *state;
+    struct migration_network *network = network_add(f);
+    uint64_t began_ms = clock_now_ms();
+    network->ops->expect(network);
+    to_tap(f, packet_of(guest_mac, peer, 100));
+    receive_buffers_add(f, 1, 2048);
+    assert_received(f, 100);
+    assert_true(clock_now_ms() >= began_ms + NET_INBOX_HOLD_MS);
+    network_end(network);
+}
+
+static void test_broadcast_to_both_hosts_arrives_once(void **state)
+{
+    struct fixture *f = *state;
+    struct migration_network *network = network_add(f);
+    network->ops->expect(network);
+    network->ops->caught_up(network);
+    receive_buffers_add(f, 8, 2048);
+    for (unsigned i = 0; i < 2; i++) { /* a repetition is no duplicate */
+        assert_int_equal(forward(f, network, packet_of(everybody, peer, 100)), 0);
+        to_tap(f, packet_of(everybody, peer, 100));
+        to_tap(f, packet_of(everybody, peer, 101));
+        assert_received(f, 100);
+        assert_received(f, 101);
+        assert_int_equal(forward(f, network, packet_of(everybody, peer, 101)), -EALREADY);
+    }
+    network_end(network);
+}
+
+static void test_frames_from_a_virtual_router_address_are_not_reflected(void **state)
+{
+    struct fixture *f = *state;
+    struct migration_network *network = network_add(f);
+    network->ops->expect(network);
+    assert_int_equal(forward(f, network, packet_of(everybody, router, 100)), 0);
+    from_guest(f, packet_of(everybody, router, 101));
+    assert_int_equal(forward(f, network, packet_of(everybody, router, 101)), -EALREADY);
+    network_end(network);
+}
+
+static void test_bad_frames_and_a_removed_nic_do_no_harm(void **state)
+{
+    struct fixture *f = *state;
+    struct migration_network *network = network_add(f);
+    struct packet packet = packet_of(guest_mac, peer, 100);
+    uint16_t slot = (uint16_t)vm_devices(f->vm)->slot;
+    network->ops->expect(network);
+    assert_int_equal(network->ops->give(network, &(struct migration_frame){UINT16_MAX, 0, packet.data, 100}), -ENODEV);
+    assert_int_equal(network->ops->give(network, &(struct migration_frame){slot, 1, packet.data, 100}),
+                     DROVER_EMALFORMED);
+    assert_int_equal(network->ops->give(network, &(struct migration_frame){slot, 0, packet.data, 20}),
+                     DROVER_EMALFORMED);
+    struct net_inbox *inbox = virtio_net_nic(vm_devices(f->vm))->inbox;
+    fake_vm_free(f->vm);
+    f->vm = fake_vm_create(DRIVER_MEMORY_BYTES);
+    assert_int_equal(net_inbox_put(inbox, 0, packet.data, packet.size), 0);
+    net_inbox_close(inbox);
+    migrate_network_free(network);
+}
+
+static void test_known_vlans_no_longer_pass_the_snooping_filter(void **state)
+{
+    struct fixture *f = *state;
+    migrate_network_free(network_add(f));
+    struct net_snoop *snoop = virtio_net_nic(vm_devices(f->vm))->snoop;
+    assert_int_equal(virtio_net_listen(vm_devices(f->vm), NULL, NULL), 0);
+    for (unsigned vlan = 1, previous = 0; vlan < 4095; previous = vlan, vlan += 31) {
+        struct packet packet = packet_of(peer, guest_mac, 100);
+        memcpy(packet.data + HEADER + 12, (uint8_t[]){0x81, 0, (uint8_t)(0xe0 | vlan >> 8), (uint8_t)vlan}, 4);
+        from_guest(f, packet);
+        assert_soon(net_snoop_next_vlan(snoop, previous) == vlan, fake_vm_run_ms(f->vm, 1));
+        from_guest(f, packet);
+    }
+    struct tpacket_stats passed;
+    assert_int_equal(getsockopt(snoop->fd, SOL_PACKET, PACKET_STATISTICS, &passed, &(socklen_t){sizeof(passed)}), 0);
+    assert_int_equal(passed.tp_packets, 133);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_source_begins_with_the_frame_that_lacked_buffers, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_drops_of_the_tap_count_from_the_handover_on, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_forwarded_frames_wait_for_buffers_and_precede_the_taps, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_tap_waits_only_briefly_for_a_silent_source, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_broadcast_to_both_hosts_arrives_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_frames_from_a_virtual_router_address_are_not_reflected, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_bad_frames_and_a_removed_nic_do_no_harm, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_known_vlans_no_longer_pass_the_snooping_filter, setup, teardown),
+    };
+    return cmocka_run_group_tests(tests, group_setup, NULL);
+}
