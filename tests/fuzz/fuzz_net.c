@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Fuzzer of virtio-net with two pairs of queues on a real tap: the guest's orders, its
- * frames, and frames for it. Without the rights to make a tap it does nothing. What must
+ * frames, and frames for it, also forwarded ones. Without the rights to make a tap it does nothing. What must
  * hold: no crash, what is saved can be loaded, no frame leaves with another address than
  * the guest's.
  * fuzz-sources: tests/fuzz/fuzz_clock.c
@@ -28,6 +28,8 @@
 #include "tests/fuzz/fuzz_state.h"
 #include "tests/unit/vmm/virtio/virtio_driver.h"
 #include "vmm/device.h"
+#include "vmm/virtio/net/net_inbox.h"
+#include "vmm/virtio/net/net_nic.h"
 #include "vmm/virtio/net/virtio_net.h"
 
 #define ORDERS_MAX 200
@@ -43,6 +45,7 @@ struct fuzz {
     struct device *device;
     struct driver driver;
     struct fuzz_state state;
+    struct net_inbox *inbox; /* NULL: no migration forwards frames */
     int socket;
 };
 
@@ -175,6 +178,13 @@ static void host_frame(struct fuzz *fuzz, struct input *input)
     }
     frame[12] = 0x88;
     (void)send(fuzz->socket, frame, size, 0);
+    if (fuzz->inbox != NULL) {
+        /* The input's next bytes, which also remain orders, are a packet from the source. */
+        (void)net_inbox_put(fuzz->inbox, size % 3, input->data, size < input->size ? size : input->size);
+        if (size % 4 == 0) {
+            net_inbox_release(fuzz->inbox);
+        }
+    }
 }
 
 static void guest_buffers(struct fuzz *fuzz, struct input *input)
@@ -296,10 +306,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     CHECK(driver_start(&fuzz->driver,
                        features & driver_read(&fuzz->driver, fuzz->driver.common + 4, 4),
                        QUEUES, 64));
+    struct net_nic *nic = virtio_net_nic(fuzz->device);
+    fuzz->inbox = NULL;
+    CHECK(size % 2 == 0 || net_inbox_create(2, nic->wake, nic->owner, &fuzz->inbox) == 0);
+    nic->inbox = fuzz->inbox;
     for (unsigned i = 0; i < ORDERS_MAX && input.size > 0; i++) {
         order_run(fuzz, &input);
     }
+    net_inbox_close(fuzz->inbox);
     fake_vm_run_ms(fuzz->vm, 0);
+    net_inbox_detach(atomic_exchange(&nic->inbox, NULL));
     frames_judge(fuzz);
     return 0;
 }
