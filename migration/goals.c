@@ -350,6 +350,7 @@ int goals_foresee(struct migration_source *source)
     if (source->config.predict_only) {
         return foretell(source, &measure, &decision);
     }
+    source->goals.probed_bytes = source_bytes_sent(source);
     return goals_apply(source, &decision);
 }
 
@@ -435,6 +436,7 @@ int goals_apply(struct migration_source *source, const struct plan_decision *dec
         rv = writers_find(source);
     }
     rv = rv != 0 ? rv : throttle_set(throttle, decision->throttle_percent);
+    rv = rv != 0 || !decision->throttles_all ? rv : throttle_widen(throttle);
     show(source, decision, NULL);
     return rv != 0
                ? error_set(&source->err, rv, "throttling the guest: %s", err_text(rv))

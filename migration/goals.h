@@ -23,6 +23,7 @@ struct goals {
     uint64_t predicted_downtime_us; /* 0: not known yet */
     uint64_t predicted_total_ms;
     uint64_t rounds_bytes, rounds_ns; /* sums over all rounds so far */
+    uint64_t probed_bytes;            /* sent before the first round */
 };
 
 /* Right after the dirty log was started, before it is known which pages are populated:

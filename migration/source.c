@@ -146,10 +146,10 @@ int source_tick(void *owner)
     }
     struct migration_status *status = status_board_lock(&source->board);
     status->bytes_remaining = source->pages.pending_count * MIGRATION_PAGE_SIZE;
-    if (source->round <= 1 && now_ms > source->round_ms) {
+    if (source->round == 1 && source->goals.rounds_ns == 0 && now_ms > source->round_ms) {
         /* Later ones are measured whole. */
         status->bytes_per_second =
-            source_bytes_sent(source) * MS_PER_S / (now_ms - source->round_ms);
+            (source_bytes_sent(source) - source->goals.probed_bytes) * MS_PER_S / (now_ms - source->round_ms);
     }
     status->figures.bytes_sent = source_bytes_sent(source);
     status->figures.bytes_placed = source_bytes_placed(source);

@@ -223,9 +223,12 @@ int dirty_rate_measure(struct migration_guest *guest, uint64_t window_us,
     for (unsigned i = 0; rv == 0 && i < WINDOWS_MAX && ret_rate->window_us < window_us;
          i++) {
         rv = window_pass(from_ns + us * NS_PER_US, meanwhile, owner);
+        looked_ns = clock_now_ns();
         rv = rv != 0 ? rv : watch_look(&watch, &pages);
         uint64_t now_ns = clock_now_ns();
         if (rv == 0) {
+            uint64_t fetch_us = (now_ns - looked_ns) / NS_PER_US; /* the first look was a cold one */
+            ret_rate->fetch_us = fetch_us < ret_rate->fetch_us ? fetch_us : ret_rate->fetch_us;
             dirty_curve_add(&ret_rate->curve, (now_ns - from_ns) / NS_PER_US, pages);
             ret_rate->window_us = (now_ns - start_ns) / NS_PER_US;
         }

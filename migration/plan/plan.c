@@ -337,9 +337,12 @@ static void throttle_raise(struct plan *plan, const struct plan_measure *measure
     if (plan->goals.never_throttle || (fits(plan, measure, ahead) && !stale)) {
         return;
     }
+    /* A higher throttle has not helped either: the guest may have moved its writers to other vCPUs. */
+    plan->throttles_all |= stale && (plan->has_raised_stale || plan->throttle_percent == PLAN_THROTTLE_MAX);
     unsigned least = throttle_next(plan, stale);
     (void)throttle_find(plan, measure, PLAN_START_NOW, least, &throttle, &outcome);
-    if (plan->goals.deadline_ms == 0 && predict_fixed_us(&measure->model.costs) > goal_us(plan)) {
+    bool starved = plan->goals.deadline_ms == 0 && predict_fixed_us(&measure->model.costs) > goal_us(plan);
+    if (starved) {
         /* The hosts are too busy even for an idle guest. Throttling may free their CPUs, so it is tried in steps. */
         throttle = !stale ? 0 : least < throttles[0] ? throttles[0] : least;
     }
@@ -348,9 +351,10 @@ static void throttle_raise(struct plan *plan, const struct plan_measure *measure
     }
     *ahead = outcome;
     if (!throttle_can_wait(plan, measure, throttle)) {
+        plan->has_raised_stale |= stale && !starved && plan->throttle_percent > 0;
         plan->throttle_percent = throttle;
         plan->stale_rounds = 0;
-        plan->keeps_throttle |= stale || plan->has_lowered;
+        plan->keeps_throttle |= (stale && !starved) || plan->has_lowered;
     }
 }
 
@@ -387,8 +391,7 @@ static bool bad_moment(const struct plan *plan, const struct plan_measure *measu
     struct predict_model model = measure->model;
     model.link.bytes_per_second = plan->best_bytes_per_second;
     model.link.last_bytes_per_second = 0;
-    return measure->elapsed_ms < PLAN_PATIENCE_MS &&
-           predict_pause_us(&model, measure->remaining_bytes,
+    return predict_pause_us(&model, measure->remaining_bytes,
                             guest_permille(measure, plan->throttle_percent)) <=
                goal_us(plan);
 }
@@ -400,12 +403,16 @@ static void maybe_give_up(struct plan *plan, const struct plan_measure *measure,
 {
     bool tried = plan->goals.never_throttle ||
                  (plan->throttle_percent == PLAN_THROTTLE_MAX && plan->stale_rounds > 0);
+    bool is_bad = bad_moment(plan, measure);
+    if (is_bad && plan->patient_until_ms == 0) {
+        plan->patient_until_ms = measure->elapsed_ms + PLAN_PATIENCE_MS;
+    }
     if (last_chance) {
         give_up_pause(plan, measure, "the deadline cannot be met", pause_us, decision);
     } else if (measure->round >= PLAN_ROUNDS_MAX ||
                (tried && plan->goals.deadline_ms == 0 &&
                 plan->stale_rounds >= PLAN_STALE_ROUNDS_GIVE_UP &&
-                !bad_moment(plan, measure))) {
+                (!is_bad || measure->elapsed_ms >= plan->patient_until_ms))) {
         give_up_pause(plan, measure, "the migration does not converge", pause_us, decision);
     }
 }
@@ -458,6 +465,7 @@ void plan_decide(struct plan *plan, const struct plan_measure *unsure,
         maybe_give_up(plan, &measure, pause_us, last_chance, &decision);
     }
     predict(&measure, &ahead, &decision);
+    decision.throttles_all = plan->throttles_all;
     decision.throttle_percent = plan->throttle_percent;
     *ret_decision = decision;
 }

@@ -66,6 +66,7 @@ enum plan_action {
 struct plan_decision {
     enum plan_action action;
     unsigned throttle_percent; /* of the writers' time, from now on */
+    bool throttles_all;        /* every vCPU counts as a writer */
     uint64_t predicted_downtime_us; /* 0: not known yet. Of PLAN_HANDOVER: if it stops now */
     uint64_t predicted_total_ms;    /* from the start of the move; 0: not known yet */
     /* Of PLAN_GIVE_UP, and of a PLAN_POSTCOPY that the target can't take: one line that
@@ -80,6 +81,9 @@ struct plan {
     uint64_t best_bytes_per_second; /* that the link took in a round of this move */
     uint32_t stale_rounds;         /* since one did, or since the throttle was changed */
     unsigned throttle_percent;
+    uint64_t patient_until_ms; /* 0: the link has not been the obstacle yet */
+    bool throttles_all;
+    bool has_raised_stale; /* a throttle was raised because rounds were stale under it */
     bool has_lowered;
     bool keeps_throttle; /* the model has proved too optimistic, so it no longer lowers the throttle */
 };

@@ -6,6 +6,7 @@
  */
 #include "migration/plan/throttle.h"
 
+#include <string.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -22,6 +23,8 @@
 #define PASSES_MAX     8u
 /* The guest hardly runs during a pass, and a busy host or a large VM makes passes long: none begins after this. */
 #define PASSES_NS      (100 * NS_PER_MS)
+/* A vCPU stands for at most 200 ms (kvm_throttle.c), and would then spoil the others' windows. */
+#define SEARCH_NS      (180 * NS_PER_MS)
 #define FEW            4u /* vCPUs */
 #define MANY           8u
 /* The writers make so much of all writes together, unless the rest is of many that write
@@ -44,6 +47,11 @@ void throttle_init(struct throttle *throttle, struct migration_guest *guest)
     }
 }
 
+static unsigned window_us(const struct throttle *throttle)
+{
+    return throttle->vcpu_count <= MANY ? WINDOW_US : WINDOW_MANY_US;
+}
+
 /* Dirtied pages in a second, by those who run. */
 static int window(struct throttle *throttle, uint64_t **keep, double *ret_rate)
 {
@@ -54,7 +62,7 @@ static int window(struct throttle *throttle, uint64_t **keep, double *ret_rate)
         return rv;
     }
     /* A shorter sleep does no harm: it is measured. */
-    (void)usleep(throttle->vcpu_count <= MANY ? WINDOW_US : WINDOW_MANY_US);
+    (void)usleep(window_us(throttle));
     rv = dirty_rate_count(throttle->guest, keep, &pages);
     uint64_t ns = clock_now_ns() - from_ns;
     *ret_rate = (double)pages * (double)NS_PER_S / (double)(ns == 0 ? 1 : ns);
@@ -94,21 +102,34 @@ static bool seen_enough(const struct throttle *throttle, const double *rates,
     return sum >= (double)pages_per_second / 2;
 }
 
+/* Adds to `rates` only if the whole pass ends in time. */
+static int pass_run(struct throttle *throttle, uint64_t **keep, uint64_t until_ns, double *rates)
+{
+    double sums[LIMIT_VCPUS];
+    memcpy(sums, rates, sizeof(sums));
+    for (unsigned i = 0; i < throttle->vcpu_count; i++) {
+        int rv = look(throttle, i, keep, &sums[i]);
+        if (rv != 0 || clock_now_ns() >= until_ns) {
+            return rv;
+        }
+    }
+    memcpy(rates, sums, sizeof(sums));
+    return 0;
+}
+
 static int look_at_all(struct throttle *throttle, uint64_t **keep,
                        uint64_t pages_per_second, double *rates)
 {
     int rv = 0;
+    uint64_t start_ns = clock_now_ns();
     for (unsigned i = 0; rv == 0 && i < throttle->vcpu_count; i++) {
         rv = order(throttle, i, 100);
     }
     unsigned passes = throttle->vcpu_count <= FEW ? PASSES : 1;
-    uint64_t until_ns = clock_now_ns() + PASSES_NS;
     for (unsigned pass = 1; rv == 0 && pass <= PASSES_MAX; pass++) {
-        for (unsigned i = 0; rv == 0 && i < throttle->vcpu_count; i++) {
-            rv = look(throttle, i, keep, &rates[i]);
-        }
+        rv = pass_run(throttle, keep, start_ns + SEARCH_NS, rates);
         bool is_enough = pass >= passes && seen_enough(throttle, rates, pass, pages_per_second);
-        if (is_enough || clock_now_ns() >= until_ns) {
+        if (is_enough || clock_now_ns() >= start_ns + PASSES_NS) {
             break;
         }
     }
@@ -116,6 +137,7 @@ static int look_at_all(struct throttle *throttle, uint64_t **keep,
         int lifted = order(throttle, i, 0);
         rv = rv != 0 ? rv : lifted;
     }
+    throttle->spent_ns += clock_now_ns() - start_ns;
     return rv;
 }
 
@@ -126,21 +148,37 @@ int throttle_measure(struct throttle *throttle, uint64_t pages_per_second,
     double rates[LIMIT_VCPUS] = {0};
     double total = 0;
     uint64_t start_ns = clock_now_ns();
-    int rv = look_at_all(throttle, keep, pages_per_second, rates);
-    throttle->spent_ns += clock_now_ns() - start_ns;
+    int rv = dirty_rate_count(throttle->guest, keep, &(uint64_t){0});
+    uint64_t look_ns = 2 * (clock_now_ns() - start_ns) + (window_us(throttle) + 2 * SETTLE_US) * NS_PER_US;
+    if (rv == 0 && throttle->vcpu_count * look_ns < SEARCH_NS) {
+        rv = look_at_all(throttle, keep, pages_per_second, rates);
+    }
     if (rv != 0) {
         return rv;
     }
     for (unsigned i = 0; i < throttle->vcpu_count; i++) {
         total += rates[i];
     }
+    throttle->measured = true;
+    if (total <= 0) {
+        return throttle_widen(throttle);
+    }
     for (unsigned i = 0; i < throttle->vcpu_count; i++) {
-        throttle->permille[i] = total > 0 ? (unsigned)(rates[i] * 1000 / total)
-                                          : 1000 / throttle->vcpu_count;
+        throttle->permille[i] = (unsigned)(rates[i] * 1000 / total);
     }
     throttle_choose(throttle);
-    throttle->measured = true;
     return 0;
+}
+
+int throttle_widen(struct throttle *throttle)
+{
+    int rv = 0;
+    for (unsigned i = 0; rv == 0 && i < throttle->vcpu_count; i++) {
+        rv = throttle->writer[i] || throttle->percent == 0 ? 0 : order(throttle, i, throttle->percent);
+        throttle->writer[i] = true;
+    }
+    throttle->writers_permille = 1000;
+    return rv;
 }
 
 void throttle_choose(struct throttle *throttle)

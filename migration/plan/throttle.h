@@ -18,7 +18,7 @@ struct migration_guest;
 struct throttle {
     struct migration_guest *guest;
     unsigned vcpu_count;           /* 0: nobody can be throttled */
-    bool measured;                 /* the shares are known */
+    bool measured;                 /* the writers are chosen */
     unsigned permille[LIMIT_VCPUS]; /* of all writes that vCPUs make */
     bool writer[LIMIT_VCPUS];      /* is throttled when anybody is */
     unsigned writers_permille;     /* what all of these make */
@@ -32,10 +32,12 @@ void throttle_init(struct throttle *throttle, struct migration_guest *guest);
 /*
  * Finds out who writes; the dirty log is on, nobody is throttled, and all together are
  * known to dirty so many pages a second. Pages that are seen
- * dirty meanwhile are ORed into keep[region].
+ * dirty meanwhile are ORed into keep[region]. If the search takes too long, every vCPU counts as a writer.
  */
 int throttle_measure(struct throttle *throttle, uint64_t pages_per_second,
                      uint64_t **keep);
+/* Makes every vCPU a writer, with immediate effect. */
+int throttle_widen(struct throttle *throttle);
 /* From the shares: the fewest vCPUs that make nearly all writes. Pure. */
 void throttle_choose(struct throttle *throttle);
 /* The writers are kept out of the guest for so much of their time; 0 lifts it. */

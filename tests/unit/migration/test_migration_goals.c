@@ -39,7 +39,7 @@ struct clocked {
     unsigned vcpu_count;
     uint64_t last_ns;
     uint64_t log[PAGES / 64];
-    useconds_t fetch_us;
+    useconds_t fetch_us, later_fetch_us; /* the latter from the second fetch on, unless 0 */
     int fetch_error, throttle_error;
     bool logging; /* its dirty log is on */
 };
@@ -125,6 +125,7 @@ static int dirty_fetch(struct migration_guest *guest, unsigned index, uint64_t *
     struct clocked *clocked = of(guest);
     assert_int_equal(page_count, PAGES);
     atomic_fetch_add(&time_ns, clocked->fetch_us * UINT64_C(1000));
+    clocked->fetch_us = clocked->later_fetch_us != 0 ? clocked->later_fetch_us : clocked->fetch_us;
     run(clocked);
     for (unsigned i = 0; i < PAGES / 64; i++) {
         bitmap[i] |= clocked->log[i];
@@ -432,6 +433,51 @@ static void test_a_busy_host_does_not_prolong_the_search_for_writers(void **stat
     assert_true(throttle.writer[0] && throttle.writer[1]);
 }
 
+/* The dirty log is slow from the start, as that of a large guest, or becomes so during the search. */
+static void test_a_search_that_would_outlast_the_stand_chooses_all_vcpus(void **state)
+{
+    for (unsigned from_start = 0; from_start < 2; from_start++) {
+        struct clocked clocked;
+        struct throttle throttle;
+        clocked_init(&clocked, VCPUS);
+        clocked.writers[0] = (struct writer){.pages = 8000, .pages_per_second = 20000};
+        clocked.fetch_us = from_start * 45000;
+        clocked.later_fetch_us = 45000;
+        throttle_init(&throttle, &clocked.guest);
+        assert_int_equal(throttle_measure(&throttle, 20000, NULL), 0);
+        assert_in_range(throttle_duration_ms(&throttle), 0, from_start ? 0 : 200);
+        for (unsigned i = 0; i < VCPUS; i++) {
+            assert_true(throttle.writer[i] && clocked.writers[i].percent == 0);
+        }
+    }
+}
+
+static void test_a_widened_throttle_reaches_and_releases_the_other_vcpus(void **state)
+{
+    struct clocked clocked;
+    struct throttle throttle;
+    clocked_init(&clocked, 2);
+    clocked.writers[0] = (struct writer){.pages = 8000, .pages_per_second = 20000};
+    throttle_init(&throttle, &clocked.guest);
+    assert_true(throttle_measure(&throttle, 20000, NULL) == 0 && throttle_set(&throttle, 80) == 0);
+    assert_int_equal(clocked.writers[1].percent, 0);
+    assert_int_equal(throttle_widen(&throttle), 0);
+    assert_int_equal(clocked.writers[1].percent, 80);
+    assert_int_equal(throttle_set(&throttle, 0), 0);
+    assert_int_equal(clocked.writers[1].percent, 0);
+}
+
+static void test_a_cold_first_fetch_does_not_count(void **state)
+{
+    struct clocked clocked;
+    struct dirty_rate rate;
+    clocked_init(&clocked, 1);
+    clocked.fetch_us = 400000;
+    clocked.later_fetch_us = 100;
+    assert_int_equal(dirty_rate_measure(&clocked.guest, 15000, NULL, NULL, &rate), 0);
+    assert_int_equal(rate.fetch_us, 100);
+}
+
 static void test_the_highest_throttle_and_its_duration_are_recorded(void **state)
 {
     static const unsigned percents[] = {0, 30, 80, 0, 20};
@@ -592,6 +638,9 @@ int main(void)
         cmocka_unit_test(test_what_is_written_until_the_guest_stands_is_sent_too),
         cmocka_unit_test(test_measuring_can_end_early_with_a_valid_rate),
         cmocka_unit_test(test_a_busy_host_does_not_prolong_the_search_for_writers),
+        cmocka_unit_test(test_a_search_that_would_outlast_the_stand_chooses_all_vcpus),
+        cmocka_unit_test(test_a_widened_throttle_reaches_and_releases_the_other_vcpus),
+        cmocka_unit_test(test_a_cold_first_fetch_does_not_count),
         cmocka_unit_test(test_the_highest_throttle_and_its_duration_are_recorded),
         cmocka_unit_test(test_many_equal_writers_share_the_throttle),
         cmocka_unit_test(test_a_small_round_can_only_prove_a_link_faster),

@@ -238,6 +238,25 @@ test_a_guest_that_writes_too_fast_is_not_harmed_and_the_reason_is_given(void **s
     move_end(&move);
 }
 
+/* The probe is larger than this guest, and ignores the bandwidth limit. So does the round's first burst. */
+static void test_the_link_probe_does_not_count_as_throughput(void **state)
+{
+    const struct fake_guest_config config = {.page_count = 8192, .used_pages = 4096};
+    struct move move = {.bandwidth = 20000000, .compress = COMPRESS_NEVER};
+    uint64_t highest = 0;
+    move_begin_with(&move, &config, PATIENCE_MS, 5000, 0);
+    while (!move_is_over(&move)) {
+        if (move.left.figures.pages_sent >= 3072 && move.left.bytes_per_second > highest) {
+            highest = move.left.bytes_per_second;
+        }
+        (void)usleep(1000);
+    }
+    assert_runs_unharmed_on_exactly_one_side(&move);
+    move_end(&move);
+    assert_in_range(highest, 0, 2 * move.bandwidth);
+    assert_in_range(move.left.figures.bytes_per_second, 1, 2 * move.bandwidth);
+}
+
 /* `looks`: more than one are needed only where the first does not refuse the move. */
 static void busy_at_first(unsigned looks, uint64_t drain_us, uint32_t max_downtime_ms)
 {
@@ -587,6 +606,7 @@ int main(int argc, char **argv)
     }
     unit_end_at_failure();
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_link_probe_does_not_count_as_throughput),
         cmocka_unit_test(test_an_idle_guest_arrives_whole_and_zero_pages_are_not_sent),
         cmocka_unit_test(test_no_write_is_lost_under_load),
         cmocka_unit_test(test_a_moment_in_which_the_host_was_busy_fails_no_move),

@@ -234,14 +234,16 @@ static void test_waits_for_a_link_that_was_faster_before(void **state)
     assert_int_equal(decision.action, PLAN_ROUND);
     measure.remaining_bytes = 1 * MB;
     measure.model.link.bytes_per_second = 10 * MB; /* 100 ms */
-    while (measure.elapsed_ms < PLAN_PATIENCE_MS - 1000) {
+    const uint64_t first_round_ms = 200000; /* of a large guest */
+    measure.elapsed_ms = first_round_ms;
+    while (measure.elapsed_ms < first_round_ms + PLAN_PATIENCE_MS) {
         measure.round++;
         measure.elapsed_ms += 500;
         plan_decide(&plan, &measure, &decision);
         assert_int_equal(decision.action, PLAN_ROUND);
     }
     struct plan patient = plan;
-    measure.elapsed_ms = PLAN_PATIENCE_MS;
+    measure.elapsed_ms += 500;
     plan_decide(&plan, &measure, &decision);
     assert_int_equal(decision.action, PLAN_GIVE_UP);
     assert_non_null(strstr(decision.reason, "does not converge"));
@@ -455,6 +457,34 @@ static void test_hosts_that_stay_too_slow_get_every_throttle_before_it_gives_up(
     }
     assert_int_equal(starved.decision.throttle_percent, PLAN_THROTTLE_MAX);
     assert_in_range(starved.measure.elapsed_ms, 1, PLAN_PATIENCE_MS);
+}
+
+static void test_the_throttle_falls_when_starved_hosts_recover(void **state)
+{
+    struct starved starved;
+    starved_begin(&starved);
+    starved.measure.model.costs.fetch_us = 400000;
+    starved.measure.model.link.bytes_per_second = 100 * MB;
+    while (starved.decision.throttle_percent < 50) {
+        assert_in_range(++starved.measure.round, 1, 20);
+        plan_decide(&starved.plan, &starved.measure, &starved.decision);
+    }
+    starved.measure.model.costs.fetch_us = 0;
+    starved.measure.remaining_bytes /= 2;
+    plan_decide(&starved.plan, &starved.measure, &starved.decision);
+    assert_int_equal(starved.decision.action, PLAN_ROUND);
+    assert_int_equal(starved.decision.throttle_percent, 0);
+}
+
+static void test_a_throttle_on_the_wrong_vcpus_is_widened_to_all(void **state)
+{
+    struct plan plan;
+    plan_init(&plan, (struct plan_goals){.max_downtime_ms = 20});
+    for (uint32_t round = 1; round <= 5; round++) {
+        struct plan_decision decision = decide(&plan, round, round * 100, 100 * MB);
+        assert_true(decision.action == PLAN_ROUND && decision.throttle_percent > 0);
+        assert_int_equal(decision.throttles_all, round == 5);
+    }
 }
 
 static void test_a_throttle_follows_the_link_down_but_does_not_oscillate(void **state)
@@ -704,6 +734,8 @@ int main(void)
         cmocka_unit_test(test_rounds_that_shrink_by_themselves_are_not_throttled),
         cmocka_unit_test(test_a_slow_moment_of_the_hosts_is_no_reason_to_throttle),
         cmocka_unit_test(test_hosts_that_stay_too_slow_get_every_throttle_before_it_gives_up),
+        cmocka_unit_test(test_the_throttle_falls_when_starved_hosts_recover),
+        cmocka_unit_test(test_a_throttle_on_the_wrong_vcpus_is_widened_to_all),
         cmocka_unit_test(test_a_throttle_follows_the_link_down_but_does_not_oscillate),
         cmocka_unit_test(test_without_a_deadline_all_converge_that_a_throttle_can_help),
         cmocka_unit_test(test_foresees_what_can_be_met),
