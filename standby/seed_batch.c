@@ -20,7 +20,9 @@
 #include "standby/transfer/scan.h"
 #include "standby/wan_link.h"
 
-#define HUNG_MS 900000u /* for one read: a drive can take 30 s for each bad sector */
+#define HUNG_MS     900000u /* for one read: a drive can take 30 s for each bad sector */
+#define COMPARE_MS  10000u  /* a target without keep-alives waits 60 s for a batch */
+#define CHUNK_BYTES 65536u  /* the chunk size of every thin pool is a multiple of this */
 
 struct batch {
     const struct extents_disk *disk;
@@ -77,6 +79,13 @@ static void sum_part(void *owner, uint64_t position, const uint8_t *data, size_t
 static int out_of_memory(struct error *err)
 {
     return error_set(err, -ENOMEM, "cannot allocate buffers for the transfer: free some memory on the host");
+}
+
+/* New huge pages can make the kernel compact memory, which the last round must not wait for. */
+static uint8_t *buffer_get(uint8_t **kept, size_t size)
+{
+    *kept = *kept != NULL ? *kept : scan_buffer_create(size);
+    return *kept;
 }
 
 static int interrupted(struct error *err)
@@ -143,6 +152,23 @@ static int patch_part(void *owner, uint64_t offset, size_t size)
     return rv;
 }
 
+/* A pool zeroes a new chunk first unless one write covers it. A chunk with any data takes its space anyway. */
+static void complete_chunks(struct batch *batch)
+{
+    uint8_t *blocks = batch->blocks;
+    for (size_t i = 0; i < batch->ranges.count; i += 2) {
+        for (uint64_t at = batch->ranges.bounds[i], end = batch->ranges.bounds[i + 1]; at < end;) {
+            uint64_t next = at - at % CHUNK_BYTES + CHUNK_BYTES;
+            size_t count = (size_t)((next < end ? next : end) - at) / EXTENTS_BLOCK;
+            if (memchr(blocks, PIECE_BLOCK_DATA, count) != NULL) {
+                memset(blocks, PIECE_BLOCK_DATA, count);
+            }
+            blocks += count;
+            at = next;
+        }
+    }
+}
+
 static void *read_batch(void *argument)
 {
     struct batch *batch = argument;
@@ -158,12 +184,15 @@ static void *read_batch(void *argument)
                               .ranges = &batch->ranges,
                               .buffer = batch->scratch,
                               .skips_errors = true,
+                              .until_ms = batch->source->alive_ms == 0 ? clock_now_ms() + COMPARE_MS : 0,
                               .use = compare_part,
                               .owner = batch,
                               .advanced = &batch->advanced};
     batch->error = scan_run(&now);
     if (batch->error == 0 && base.disk->fd >= 0) {
         (void)scan_run(&base); /* a bad sector in the base only costs the saving */
+    } else if (batch->error == 0) {
+        complete_chunks(batch);
     }
     return NULL;
 }
@@ -293,16 +322,18 @@ static int send_batches(const struct seed_batch_source *source, struct piece_sen
 int seed_batch_send(const struct seed_batch_source *source, uint64_t offset, struct error *err)
 {
     struct piece_sender *pieces = NULL;
-    uint8_t *buffer = scan_buffer_create(SCAN_SCRATCH_BYTES + 2 * (size_t)SEED_BATCH_BYTES);
+    uint8_t *own = NULL;
+    uint8_t *buffer =
+        buffer_get(source->buffer != NULL ? source->buffer : &own, SCAN_SCRATCH_BYTES + 2 * (size_t)SEED_BATCH_BYTES);
     if (buffer == NULL || piece_sender_create(source->channel, source->compression, &pieces) != 0) {
-        free(buffer);
+        free(own);
         return out_of_memory(err);
     }
     struct batch batches[2] = {{.scratch = buffer, .data = buffer + SCAN_SCRATCH_BYTES},
                                {.scratch = buffer, .data = buffer + SCAN_SCRATCH_BYTES + SEED_BATCH_BYTES}};
     int rv = send_batches(source, pieces, batches, offset, err);
     piece_sender_free(pieces);
-    free(buffer);
+    free(own);
     return rv;
 }
 
@@ -415,7 +446,9 @@ static int end_batch(struct seed_batch_target *target, struct batch *batch, stru
 
 int seed_batch_receive(struct seed_batch_target *target, uint64_t offset, struct error *err)
 {
-    uint8_t *buffer = scan_buffer_create(SCAN_SCRATCH_BYTES + PIECE_RECEIVER_BUFFER_BYTES);
+    uint8_t *own = NULL;
+    uint8_t *buffer =
+        buffer_get(target->buffer != NULL ? target->buffer : &own, SCAN_SCRATCH_BYTES + PIECE_RECEIVER_BUFFER_BYTES);
     if (buffer == NULL) {
         return out_of_memory(err);
     }
@@ -426,7 +459,7 @@ int seed_batch_receive(struct seed_batch_target *target, uint64_t offset, struct
         int rv = take_batch(target, offset, batch, err);
         int ended = end_batch(target, &batches[at ^ 1], err);
         if (ended != 0 || rv != 0 || batch->ranges.count == 0) {
-            free(buffer);
+            free(own);
             return ended != 0 ? ended : rv;
         }
         offset = end_of(batch);

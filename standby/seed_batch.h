@@ -34,6 +34,7 @@ struct seed_batch_source {
     uint32_t alive_ms; /* between keep-alives while a batch is read; 0: the target does not understand them */
     struct compression *compression; /* NULL: the target understands only compressed pieces */
     bool crc32c;                     /* both hosts have it */
+    uint8_t **buffer;                /* optional: keeps the buffer for the next call; NULL at first, and for free() */
 };
 
 struct seed_batch_target {
@@ -44,6 +45,7 @@ struct seed_batch_target {
     int (*verified)(void *owner, uint64_t offset, uint64_t bytes);
     void *owner;
     void (*alive)(void *owner); /* optional: the source is still reading */
+    uint8_t **buffer;           /* as on the source */
     bool repairing;             /* after a failure: the source must repair bad sectors first */
     bool fatal;                 /* after a failure: trying again would not help */
 };

@@ -41,6 +41,7 @@ struct target_disk {
 
 struct receiver {
     struct channel *channel;
+    uint8_t *buffer; /* for batches, until the process ends */
     const char *view_path;
     Drover__SeedView *first, *view;
     struct target_disk disks[SEED_DISKS_MAX];
@@ -140,6 +141,7 @@ static int take_batches(struct receiver *receiver, struct target_disk *disk, con
                                        .direct_fd = disk->direct_fd,
                                        .verified = note_batch,
                                        .alive = note_alive,
+                                       .buffer = &receiver->buffer,
                                        .owner = receiver};
     struct seed_mark mark = disk->mark;
     receiver->total_bytes = receiver->done_bytes + offer->changed_bytes + offer->later_bytes;

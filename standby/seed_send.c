@@ -57,6 +57,7 @@ struct source_disk {
 struct sender {
     struct channel *channel;
     struct compression compression;
+    uint8_t *buffer; /* for batches, until the process ends */
     const char *view_path;
     Drover__SeedView *view;
     struct source_disk disks[SEED_DISKS_MAX]; /* in the order of the view */
@@ -419,6 +420,7 @@ static int send_version(struct sender *sender, const Drover__SeedAsk *ask, const
                                              .disk = disk,
                                              .pace = pace,
                                              .patch = patch,
+                                             .buffer = &sender->buffer,
                                              .owner = sender,
                                              .compression = ask->raw_pieces ? &sender->compression : NULL,
                                              .crc32c = ask->crc32c && seed_batch_has_crc32c(),

@@ -17,9 +17,9 @@ void compression_observe(struct compression *compression, const struct compressi
     if (sum->total_us == 0 || (sum->bytes < SAMPLE_BYTES && sum->link_us + sum->limit_us < SAMPLE_US)) {
         return;
     }
-    /* If the next batch is not ready in time, sending faster only lengthens the wait for it. */
+    /* If the next batch is not ready, or a limit on disk bytes holds it back, sending faster only lengthens the wait for it. */
     uint64_t noise_us = sum->total_us / NOISE_PARTS;
-    uint64_t waited_us = sum->limit_us + (sum->disk_us > noise_us ? 0 : sum->link_us);
+    uint64_t waited_us = sum->disk_us + sum->limit_us > noise_us ? 0 : sum->link_us;
     if (waited_us > noise_us) {
         uint64_t share = compression->share + 1 + (waited_us - noise_us) * COMPRESSION_ALL / sum->total_us;
         compression->share = share < COMPRESSION_ALL ? (unsigned)share : COMPRESSION_ALL;

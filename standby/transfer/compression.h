@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Decides what share of a replica move's pieces is compressed. The share grows while the link or a bandwidth limit holds
- * the move back, and shrinks while a disk or a CPU does, so it settles where the link is just full. Pure.
+ * Decides what share of a replica move's pieces is compressed. The share grows while the link holds the move back,
+ * and shrinks while a disk, a CPU or a bandwidth limit does, so it settles where the link is just full. Pure.
  */
 #ifndef DROVER_STANDBY_TRANSFER_COMPRESSION_H
 #define DROVER_STANDBY_TRANSFER_COMPRESSION_H

@@ -15,7 +15,8 @@
 #define LEVEL        (-3) /* of zstd: the link is a LAN */
 #define EXTENTS_MAX  512u
 #define PACKED_BYTES (EXTENTS_BYTES / 2) /* of data in a compressed piece, whose limit includes the extents' headers */
-#define SAVING_PARTS 16u                 /* a saving below one such part is not worth decompressing */
+#define ALIGN_BYTES  PACKED_BYTES /* pieces of a long range end at its multiples, and so between a pool's chunks */
+#define SAVING_PARTS 16u          /* a saving below one such part is not worth decompressing */
 
 struct packer {
     ZSTD_CCtx *context;
@@ -97,6 +98,9 @@ static int cut_piece(void *owner, unsigned thread, bool *ret_last)
         const uint64_t *range = &ranges->bounds[sender->bound];
         uint8_t block = sender->batch->blocks[sender->block];
         sender->offset = sender->offset > range[0] ? sender->offset : range[0];
+        if (left < ALIGN_BYTES && sender->offset % ALIGN_BYTES == 0 && range[1] - sender->offset > left) {
+            break;
+        }
         if (block != PIECE_BLOCK_UNCHANGED) {
             add_block(sender, piece, block == PIECE_BLOCK_ZEROS);
         }

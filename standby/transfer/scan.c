@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "standby/transfer/scan.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>
 
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "standby/transfer/pipeline.h"
 
 #define THREADS      2u
@@ -76,19 +78,28 @@ static int read_cached(const struct scan *scan, uint64_t offset, const struct pa
     return rv;
 }
 
+static bool is_late(const struct scan *scan)
+{
+    return scan->until_ms != 0 && clock_now_ms() >= scan->until_ms;
+}
+
 static int read_part(void *owner, unsigned thread, bool *ret_last)
 {
     struct reader *reader = owner;
     const struct scan *scan = reader->scan;
+    if (is_late(scan)) {
+        return -ETIMEDOUT;
+    }
     const uint64_t *range = &scan->ranges->bounds[reader->bound];
     uint64_t offset = reader->offset > range[0] ? reader->offset : range[0];
     struct part *part = &reader->parts[thread];
     *part = (struct part){.position = reader->position,
                           .data = scan->buffer + (scan->keeps ? reader->position : (size_t)thread * PART_BYTES),
                           .size = at_most(range[1] - offset, PART_BYTES)};
-    bool done = reader->direct.fd >= 0 && extents_read(&reader->direct, offset, part->data, part->size) == 0;
+    int rv = reader->direct.fd >= 0 ? extents_read(&reader->direct, offset, part->data, part->size) : -EINVAL;
     atomic_store(scan->advanced, true);
-    part->error = done ? 0 : read_cached(scan, offset, part);
+    bool needs_cache = rv == -EINVAL || (rv != 0 && !scan->skips_errors);
+    part->error = needs_cache ? read_cached(scan, offset, part) : rv;
     reader->offset = offset + part->size;
     reader->position += part->size;
     reader->bound += reader->offset == range[1] ? 2 : 0;
@@ -112,7 +123,7 @@ int scan_run(const struct scan *scan)
     bool is_long = scan->ranges->bytes >= scan->ranges->count / 2 * DIRECT_BYTES;
     CLEANUP(cleanup_fd) int direct_fd = is_long ? extents_reopen_direct(scan->disk->fd, O_RDONLY) : -1;
     struct reader reader = {.scan = scan, .direct = {direct_fd, scan->disk->head, scan->disk->size}};
-    if (direct_fd < 0) {
+    if (direct_fd < 0 && !is_late(scan)) {
         read_ahead(scan->disk, scan->ranges);
     }
     int rv = pipeline_run(&ops, &reader, pipeline_threads(is_long ? THREADS : 1));

@@ -24,7 +24,8 @@ struct scan {
     const struct scan_ranges *ranges; /* at least one */
     uint8_t *buffer;                  /* of scan_buffer_create() */
     bool keeps;                       /* the buffer takes all ranges, back to back; else it has SCAN_SCRATCH_BYTES */
-    bool skips_errors;                /* parts that cannot be read are left out */
+    bool skips_errors;                /* parts that cannot be read are left out, without a retry */
+    uint64_t until_ms;                /* no part is begun after this time (-ETIMEDOUT); 0: no limit */
     /* Gets each part in order. `position` counts the bytes of the ranges before it. */
     void (*use)(void *owner, uint64_t position, const uint8_t *data, size_t size);
     /* Optional: makes these bytes of the disk readable. May run beside `use`. */

@@ -2,10 +2,13 @@
 /* The batches of a replica move, between two processes. */
 #include <errno.h>
 #include <poll.h>
+#include <stdatomic.h>
 #include <sys/socket.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "base/tls/tls_socket.h"
 #include "proto/standby_secrets.h"
 #include "standby/seed.h"
@@ -31,6 +34,41 @@ static int slow_drive[2] = {-1, -1};
 static enum { FORMAT_RELEASED, FORMAT_RAW, FORMAT_MIXED, FORMAT_COUNT } format;
 static struct compression compression;
 static bool unlimited;
+static const struct thin_ranges whole_disk = {.at = &(struct thin_range){0, HEAD + SIZE}, .count = 1};
+
+/* A drive and a clock in place of the real ones. Time passes only in the reads from BAD_HEAD on, which fail. */
+#define BAD_HEAD (1024 * MIB)
+#define BAD_MS   35000u
+#define CHUNK    (MIB / 16)
+static atomic_uint_least64_t time_ms, written_bytes, write_bounds;
+
+uint64_t clock_now_ms(void)
+{
+    return time_ms;
+}
+
+uint64_t clock_now_ns(void)
+{
+    return time_ms * NS_PER_MS;
+}
+
+uint64_t clock_wall_ms(void)
+{
+    return time_ms;
+}
+
+ssize_t pread(int fd, void *buf, size_t nbytes, off_t offset)
+{
+    time_ms += (uint64_t)offset >= BAD_HEAD ? BAD_MS : 0;
+    return preadv(fd, &(struct iovec){buf, nbytes}, 1, offset);
+}
+
+ssize_t pwrite(int fd, const void *buf, size_t n, off_t offset)
+{
+    written_bytes += n;
+    write_bounds |= (uint64_t)offset >= HEAD + MIB ? (uint64_t)offset | n : 0;
+    return pwritev(fd, &(struct iovec){(void *)(uintptr_t)buf, n}, 1, offset);
+}
 
 static int pace(void *owner, uint64_t sent_bytes, uint64_t *ret_most_bytes)
 {
@@ -175,6 +213,54 @@ static void test_full_batches_of_all_kinds_of_blocks_arrive(void **state)
     unlimited = false;
 }
 
+/* One batch of zeros, which fits into the socket, over an unreadable base. `buffers`: the source's and the target's. */
+static void transfer_zeros(uint8_t *buffers[2])
+{
+    int pair[2];
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, pair), 0);
+    const struct extents_disk zeros = standby_disk(HEAD, SIZE);
+    const struct disk_sender_disk disk = {.now = zeros, .base = {zeros.fd, BAD_HEAD, SIZE}, .ranges = &whole_disk};
+    const struct seed_batch_source source = {
+        .channel = &(struct channel){.fd = pair[0]}, .disk = &disk, .pace = pace, .buffer = &buffers[0]};
+    struct seed_batch_target target = {.channel = &(struct channel){.fd = pair[1]},
+                                       .disk = standby_disk(HEAD, SIZE),
+                                       .direct_fd = -1,
+                                       .verified = note,
+                                       .owner = &(struct progress){0},
+                                       .buffer = &buffers[1]};
+    standby_disk_fill(&target.disk, 0, SIZE);
+    unlimited = true;
+    assert_int_equal(seed_batch_send(&source, 0, &(struct error){0}), 0);
+    unlimited = false;
+    assert_int_equal(seed_batch_receive(&target, 0, &(struct error){0}), 0);
+    assert_true(standby_disks_alike(&zeros, &target.disk));
+    channel_close(source.channel);
+    channel_close(target.channel);
+    assert_int_equal(close(zeros.fd) | close(target.disk.fd), 0);
+}
+
+static void test_without_keep_alives_a_bad_base_delays_a_batch_by_one_read(void **state)
+{
+    uint8_t *buffers[2] = {0};
+    time_ms = 0;
+    transfer_zeros(buffers);
+    assert_int_equal(time_ms, BAD_MS);
+    free(buffers[0]);
+    free(buffers[1]);
+}
+
+static void test_later_versions_reuse_the_buffers(void **state)
+{
+    uint8_t *buffers[2] = {0};
+    transfer_zeros(buffers);
+    const uint8_t *first[2] = {buffers[0], buffers[1]};
+    transfer_zeros(buffers);
+    for (unsigned i = 0; i < 2; i++) {
+        assert_true(first[i] != NULL && buffers[i] == first[i]);
+        free(buffers[i]);
+    }
+}
+
 static void test_a_raw_piece_that_exceeds_the_buffer_is_refused(void **state)
 {
     Drover__SeedSums sums = DROVER__SEED_SUMS__INIT;
@@ -223,6 +309,24 @@ static void test_a_source_with_a_slow_drive_sends_keep_alives(void **state)
     assert_int_equal(pipe(slow_drive), 0);
     assert_int_equal(transfer_unreadable(false), DROVER_EPEER);
     assert_int_equal(close(take_fd(&slow_drive[0])) | close(take_fd(&slow_drive[1])), 0);
+}
+
+static void test_a_first_copy_writes_whole_chunks_and_leaves_empty_ones_out(void **state)
+{
+    const struct disk_sender_disk disk = {.now = standby_disk(HEAD, SIZE), .base.fd = -1, .ranges = &whole_disk};
+    struct seed_batch_target target = {
+        .disk = standby_disk(HEAD, SIZE), .direct_fd = -1, .verified = note, .owner = &(struct progress){0}};
+    for (uint64_t at = 3 * CHUNK; at < SIZE; at += CHUNK) {
+        standby_disk_fill(&disk.now, at + standby_random(CHUNK - 100), 100);
+    }
+    written_bytes = write_bounds = 0;
+    unlimited = true;
+    assert_int_equal(transfer(&disk, &target), 0);
+    unlimited = false;
+    assert_int_equal(written_bytes, SIZE - 3 * CHUNK);
+    assert_int_equal(write_bounds % MIB, 0);
+    assert_true(standby_disks_alike(&disk.now, &target.disk));
+    assert_int_equal(close(disk.now.fd) | close(target.disk.fd), 0);
 }
 
 static void test_an_unreadable_base_is_no_obstacle(void **state)
@@ -294,6 +398,8 @@ int main(void)
         cmocka_unit_test(test_the_large_last_round_of_a_rebuild_keeps_its_limits),
         cmocka_unit_test(test_larger_sectors_on_the_target_need_a_guest_that_has_them),
         cmocka_unit_test(test_nearby_ranges_share_a_discard_and_each_gives_a_sign_of_life),
+        cmocka_unit_test(test_without_keep_alives_a_bad_base_delays_a_batch_by_one_read),
+        cmocka_unit_test(test_later_versions_reuse_the_buffers),
         cmocka_unit_test(test_a_raw_piece_that_exceeds_the_buffer_is_refused),
     };
     const struct CMUnitTest transfers[] = {
@@ -302,6 +408,7 @@ int main(void)
         cmocka_unit_test(test_a_difference_in_the_last_batch_fails_the_version),
         cmocka_unit_test(test_a_patched_version_is_sent_whole_but_does_not_count),
         cmocka_unit_test(test_a_source_with_a_slow_drive_sends_keep_alives),
+        cmocka_unit_test(test_a_first_copy_writes_whole_chunks_and_leaves_empty_ones_out),
         cmocka_unit_test(test_an_unreadable_base_is_no_obstacle),
         cmocka_unit_test(test_full_batches_of_all_kinds_of_blocks_arrive),
     };

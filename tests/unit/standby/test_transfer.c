@@ -138,13 +138,13 @@ static void test_compression_follows_the_bottleneck(void **state)
     assert_in_range(simulate(&compression, 1250, 1000, 5000), 1400, 2500); /* all would give 800, and none 1250 */
 }
 
-static void test_a_bandwidth_limit_turns_compression_on(void **state)
+static void test_a_bandwidth_limit_turns_compression_off(void **state)
 {
-    const struct compression_sample sample = {1u << 18, 250000, .limit_us = 200000, .disk_us = 40000};
-    struct compression compression = {0};
+    const struct compression_sample sample = {1u << 18, 250000, .limit_us = 150000, .link_us = 90000};
+    struct compression compression = {.share = 2};
     compression_observe(&compression, &sample);
     compression_observe(&compression, &sample);
-    assert_int_equal(compression.share, COMPRESSION_ALL);
+    assert_int_equal(compression.share, 0);
 }
 
 int main(void)
@@ -155,7 +155,7 @@ int main(void)
         cmocka_unit_test(test_a_channel_encrypts_times_out_and_refuses_a_replay),
         cmocka_unit_test(test_a_pipeline_keeps_the_order_and_stops_at_a_failure),
         cmocka_unit_test(test_compression_follows_the_bottleneck),
-        cmocka_unit_test(test_a_bandwidth_limit_turns_compression_on),
+        cmocka_unit_test(test_a_bandwidth_limit_turns_compression_off),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
