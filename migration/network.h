@@ -47,6 +47,8 @@ struct migration_network_ops {
     int (*give)(struct migration_network *network, const struct migration_frame *frame);
     /* Target: all frames of the pause were given. */
     void (*caught_up)(struct migration_network *network);
+    /* Target, once: how many frames from the local network its own full queues have dropped. */
+    uint64_t (*target_overflow)(struct migration_network *network);
     /* Target: no frame follows, and the status has the final counts. */
     void (*end)(struct migration_network *network);
 };

@@ -53,6 +53,9 @@ void forward_target_take(struct forward_target *forward, const uint8_t *payload,
     if (message.stage == WIRE_FORWARD_CAUGHT_UP && forward->network != NULL) {
         forward->network->ops->caught_up(forward->network);
     }
+    if (message.stage == WIRE_FORWARD_LAST && forward->network != NULL) {
+        forward->counts.dropped += forward->network->ops->target_overflow(forward->network);
+    }
     forward->is_ongoing = message.stage != WIRE_FORWARD_LAST;
     forward_counts_publish(forward->board, forward->counts, forward->is_ongoing);
     if (!forward->is_ongoing) {

@@ -24,6 +24,8 @@
 #include "base/err.h"
 #include "base/netlink.h"
 
+#define QUEUE_FRAMES 4096u /* at most what net_nic_drop_stale() drains */
+
 static_assert(TAP_NAME_SIZE == IFNAMSIZ, "the kernel's size of interface names");
 
 void tap_name(uint64_t vm_id, uint64_t epoch, unsigned nic_index,
@@ -184,6 +186,14 @@ static void link_request(struct netlink_request *request, uint16_t type, uint16_
 {
     netlink_request_init(request, type, NLM_F_ACK | flags, &(struct ifinfomsg){0}, sizeof(struct ifinfomsg));
     netlink_put_string(request, IFLA_IFNAME, name);
+}
+
+int tap_lengthen_queues(const char *name)
+{
+    struct netlink_request request;
+    link_request(&request, RTM_SETLINK, 0, name);
+    netlink_put_u32(&request, IFLA_TXQLEN, QUEUE_FRAMES);
+    return netlink_route_call(&request);
 }
 
 static int pair_add(const char *name, const char *peer, uint32_t mtu)

@@ -20,7 +20,10 @@ void tap_name(uint64_t vm_id, uint64_t epoch, unsigned nic_index,
 /* Leaves nothing behind on failure; one line in `err` that says what to do. An unused tap
  * of that name is replaced. */
 int tap_create(const char *name, const char *bridge, struct error *err);
-/* The same for a container: a veth pair, of which `peer` stays down. */
+/* Makes room for the frames of a migration's downtime. Call it before the guest runs: the kernel stops the tap
+ * meanwhile. 0 or -errno. */
+int tap_lengthen_queues(const char *name);
+/* As tap_create(), for a container: a veth pair, of which `peer` stays down. */
 int tap_create_pair(const char *name, const char *peer, const char *bridge, struct error *err);
 /* Also a pair. 0 also if there is none of that name. -EBUSY while a process has it open. */
 int tap_delete(const char *name);

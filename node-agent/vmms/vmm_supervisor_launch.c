@@ -95,6 +95,10 @@ static int create_tap(const struct vmm *vmm, unsigned index, const Drover__NicSp
     rv = rv != 0           ? rv
          : vmm->container ? tap_create_pair(vmm->taps[index], peer, bridge, err)
                           : tap_create(vmm->taps[index], bridge, err);
+    /* Behind a rate limit, a longer queue would add latency. */
+    if (rv == 0 && !vmm->container && nic->bandwidth == 0) {
+        (void)tap_lengthen_queues(vmm->taps[index]); /* the default length works too */
+    }
     if (rv == 0 && nic->vlan == 0) {
         vlan_join_tap(vmm->taps[index]);
     }

@@ -174,8 +174,14 @@ static void network_ignore(struct migration_network *network)
 {
 }
 
+static uint64_t no_overflow(struct migration_network *network)
+{
+    (void)network;
+    return 0;
+}
+
 static const struct migration_network_ops network_ops = {
-    .expect = network_ignore, .give = frame_give, .caught_up = network_ignore, .end = network_ignore};
+    .expect = network_ignore, .give = frame_give, .caught_up = network_ignore, .target_overflow = no_overflow, .end = network_ignore};
 
 static uint8_t *guarded(void)
 {

@@ -280,6 +280,11 @@ static void wake(void *owner)
     e1000e_kick(owner);
 }
 
+static bool has_driver(void *owner)
+{
+    return (*e1000e_reg(owner, E1000E_RCTL) & E1000E_ENABLE) != 0;
+}
+
 static void announce_begin(void *owner)
 {
     net_announce_begin(owner);
@@ -472,6 +477,7 @@ int e1000e_create(struct vm *vm, const struct e1000e_config *config, struct erro
                                  .mac = card->filter.own,
                                  .snoop = &card->speaker,
                                  .wake = wake,
+                                 .has_driver = has_driver,
                                  .surrender = e1000e_receive_surrender,
                                  .owner = card};
     net_tap_init(&card->tap);

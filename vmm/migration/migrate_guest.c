@@ -385,7 +385,7 @@ static void arrived(void *owner)
 static void announce(struct migration_guest *guest)
 {
     struct vm *vm = vm_of(guest);
-    migrate_network_announce(vm);
+    migrate_network_announce(vm, guest->network);
     atomic_store(&self_of(guest)->announces, false);
     int rv = event_loop_post(vm_main_loop(vm), arrived, vm);
     if (rv != 0) {

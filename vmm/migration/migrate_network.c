@@ -20,7 +20,7 @@
 #include "vmm/virtio/net/virtio_net.h"
 #include "vmm/vm.h"
 
-/* Then the next queue gets its turn. A tap's queue holds 1000 by default, so one that yields fewer was never full. */
+/* Then the next queue gets its turn. */
 #define TURN_FRAMES       64u
 #define LINE_SIZE         512
 #define COLUMN_TX_DROPPED 12u /* in /proc/net/dev */
@@ -28,22 +28,29 @@
 struct source_nic {
     struct net_nic *nic;
     uint16_t slot;
-    bool was_backed_up; /* else the tap has dropped only what the guest's filter rejects */
-    uint64_t dropped, dropped_before;
+    unsigned backlogs[NET_PAIRS_MAX]; /* frames since each queue was last empty */
 };
 
-/* A guest can begin to leave while frames still arrive for it, so the two sides share nothing. */
+struct tap_drops {
+    char name[NET_TAP_NAME_SIZE];
+    bool was_backed_up; /* else the tap has dropped only what the guest's filter rejects */
+    uint64_t total;
+};
+
+/* A guest can begin to leave while frames still arrive for it, so the two sides share only the file. */
 struct migrate_network {
     struct migration_network network; /* first */
     struct vm *vm;
-    /* the source's thread */
     FILE *statistics; /* NULL: drops of the taps are not counted */
+    /* the source's thread */
+    struct tap_drops source_drops[PCI_SLOTS];
     struct source_nic nics[PCI_SLOTS];
     unsigned nic_count, queue_count;
     unsigned nic_index, queue, turn_frames; /* where take() continues */
     uint8_t *packet;
     /* the target's thread */
     struct net_inbox *inboxes[PCI_SLOTS];
+    struct tap_drops target_drops[PCI_SLOTS];
 };
 
 static struct migrate_network *self_of(struct migration_network *network)
@@ -58,33 +65,48 @@ static struct net_nic *nic_of(struct device *device)
     return device->is_gone || device->is_leaving || device->is_new ? NULL : nic;
 }
 
-/* ---- source ---- */
-
-static void drops_parse(struct source_nic *nic, char *line)
+static uint64_t drops_parse(struct tap_drops *drops, char *line)
 {
-    size_t length = strlen(nic->nic->tap->name);
+    uint64_t before = drops->total;
+    size_t length = strlen(drops->name);
     char *at = line + strspn(line, " ");
-    if (strncmp(at, nic->nic->tap->name, length) == 0 && at[length] == ':') {
+    if (length > 0 && strncmp(at, drops->name, length) == 0 && at[length] == ':') {
         at += length + 1;
         for (unsigned i = 0; i < COLUMN_TX_DROPPED; i++) {
-            nic->dropped = strtoull(at, &at, 10);
+            drops->total = strtoull(at, &at, 10);
         }
     }
+    return drops->was_backed_up && drops->total > before ? drops->total - before : 0;
 }
 
-static void drops_read(struct migrate_network *self)
+/* Returns what the backed-up taps have dropped since the previous call. */
+static uint64_t drops_read(FILE *statistics, struct tap_drops taps[PCI_SLOTS])
 {
     char line[LINE_SIZE];
-    /* The flush discards what was buffered. */
-    if (self->statistics == NULL || fflush(self->statistics) != 0 || fseek(self->statistics, 0, SEEK_SET) != 0) {
-        return;
+    uint64_t count = 0;
+    if (statistics == NULL) {
+        return 0;
     }
-    while (fgets(line, sizeof(line), self->statistics) != NULL) {
-        for (unsigned i = 0; i < self->nic_count; i++) {
-            drops_parse(&self->nics[i], line);
+    flockfile(statistics);
+    /* The flush discards what was buffered. */
+    bool is_rewound = fflush(statistics) == 0 && fseek(statistics, 0, SEEK_SET) == 0;
+    while (is_rewound && fgets(line, sizeof(line), statistics) != NULL) {
+        for (unsigned i = 0; i < PCI_SLOTS; i++) {
+            count += drops_parse(&taps[i], line);
         }
     }
+    funlockfile(statistics);
+    return count;
 }
+
+static struct tap_drops drops_of(const struct net_nic *nic)
+{
+    struct tap_drops drops = {0};
+    memcpy(drops.name, nic->tap->name, sizeof(drops.name));
+    return drops;
+}
+
+/* ---- source ---- */
 
 static bool prepare(struct migration_network *network)
 {
@@ -95,16 +117,14 @@ static bool prepare(struct migration_network *network)
         if (nic != NULL) {
             CHECK(self->nic_count < PCI_SLOTS);
             self->nics[self->nic_count++] = (struct source_nic){.nic = nic, .slot = (uint16_t)device->slot};
+            self->source_drops[device->slot] = drops_of(nic);
             self->queue_count += nic->tap->count;
         }
     }
     if (self->nic_count == 0) {
         return false;
     }
-    drops_read(self);
-    for (unsigned i = 0; i < self->nic_count; i++) {
-        self->nics[i].dropped_before = self->nics[i].dropped;
-    }
+    (void)drops_read(self->statistics, self->source_drops); /* counting begins here */
     self->packet = self->packet != NULL ? self->packet : malloc(MIGRATION_FRAME_BYTES_MAX);
     return self->packet != NULL;
 }
@@ -155,12 +175,13 @@ static enum migration_taken take(struct migration_network *network, struct migra
     for (unsigned i = 0; i < self->queue_count; i++) {
         struct source_nic *nic = &self->nics[self->nic_index];
         struct migration_frame frame = {.nic = nic->slot, .queue = (uint16_t)self->queue};
-        if (!queue_read(self, nic->nic, &frame)) {
+        if (!nic->nic->has_driver(nic->nic->owner) || !queue_read(self, nic->nic, &frame)) {
+            nic->backlogs[self->queue] = 0;
             turn_pass(self);
             continue;
         }
+        self->source_drops[nic->slot].was_backed_up |= ++nic->backlogs[self->queue] >= NET_BACKLOG_PACKETS;
         if (++self->turn_frames == TURN_FRAMES) {
-            nic->was_backed_up = true;
             turn_pass(self);
         }
         *ret_frame = frame;
@@ -172,12 +193,7 @@ static enum migration_taken take(struct migration_network *network, struct migra
 static uint64_t overflow(struct migration_network *network)
 {
     struct migrate_network *self = self_of(network);
-    uint64_t count = 0;
-    drops_read(self);
-    for (unsigned i = 0; i < self->nic_count; i++) {
-        count += self->nics[i].was_backed_up ? self->nics[i].dropped - self->nics[i].dropped_before : 0;
-    }
-    return count;
+    return drops_read(self->statistics, self->source_drops);
 }
 
 static void counted(struct migration_network *network)
@@ -196,6 +212,7 @@ static void expect(struct migration_network *network)
         if (nic != NULL &&
             net_inbox_create(nic->tap->count, nic->wake, nic->owner, &self->inboxes[device->slot]) == 0) {
             nic->inbox = self->inboxes[device->slot];
+            self->target_drops[device->slot] = drops_of(nic);
         }
     }
 }
@@ -215,6 +232,15 @@ static void caught_up(struct migration_network *network)
     }
 }
 
+static uint64_t target_overflow(struct migration_network *network)
+{
+    struct migrate_network *self = self_of(network);
+    for (unsigned i = 0; i < PCI_SLOTS; i++) {
+        self->target_drops[i].was_backed_up = self->inboxes[i] != NULL && net_inbox_tap_was_backed_up(self->inboxes[i]);
+    }
+    return drops_read(self->statistics, self->target_drops);
+}
+
 static void end(struct migration_network *network)
 {
     for (unsigned i = 0; i < PCI_SLOTS; i++) {
@@ -224,13 +250,17 @@ static void end(struct migration_network *network)
     counted(network);
 }
 
-void migrate_network_announce(struct vm *vm)
+void migrate_network_announce(struct vm *vm, struct migration_network *network)
 {
+    struct migrate_network *self = self_of(network);
     for (struct device *device = vm_devices(vm); device != NULL; device = device->next) {
         const struct net_nic *nic = nic_of(device);
         if (nic != NULL && (!vm_config(vm)->ha || clock_now_ns() < vm_lease_deadline_ns(vm))) {
             net_announce_send(nic);
         }
+    }
+    if (self != NULL) {
+        (void)drops_read(self->statistics, self->target_drops); /* the source got what was dropped so far */
     }
 }
 
@@ -244,6 +274,7 @@ int migrate_network_create(struct vm *vm, struct migration_network **ret_network
         .expect = expect,
         .give = give,
         .caught_up = caught_up,
+        .target_overflow = target_overflow,
         .end = end,
     };
     struct migrate_network *self = calloc(1, sizeof(*self));

@@ -10,7 +10,8 @@ struct vm;
 int migrate_network_create(struct vm *vm, struct migration_network **ret_network);
 /* The engine's threads have ended. NULL is fine. */
 void migrate_network_free(struct migration_network *network);
-/* Announces all NICs once, also those of a paused guest. Any thread, while no device is added or removed. */
-void migrate_network_announce(struct vm *vm);
+/* Announces all NICs once, also those of a paused guest. Any thread, while no device is added or removed.
+ * `network` is NULL for a restored snapshot. */
+void migrate_network_announce(struct vm *vm, struct migration_network *network);
 
 #endif

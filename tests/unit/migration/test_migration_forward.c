@@ -108,7 +108,8 @@ static void source_changed(void *owner)
 
 static int setup(void **state)
 {
-    static const struct migration_network_ops ops = {prepare, take, overflow, ignore, ignore, give, caught_up, end};
+    static const struct migration_network_ops ops = {prepare, take,      overflow, ignore, ignore,
+                                                     give,    caught_up, overflow, end};
     static const struct fake_guest_config guest = {
         .page_count = 1536, .used_pages = 700, .hot_pages = 256, .pages_per_second = 4000};
     struct fixture *f = calloc(1, sizeof(*f));
@@ -191,7 +192,7 @@ static void test_frames_arrive_in_order_and_both_sides_count_alike(void **state)
     f->trickle = MIGRATION_TAKEN_ECHO;
     begin(f);
     await(f, MIGRATION_STATE_DONE);
-    assert_counts(f, 480, 3);
+    assert_counts(f, 480, 3 + 3); /* both hosts overflow */
 }
 
 static void test_frames_beyond_the_byte_limit_are_counted(void **state)

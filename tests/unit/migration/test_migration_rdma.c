@@ -209,8 +209,8 @@ static void ignore(struct migration_network *network)
 
 static void test_frames_are_forwarded_after_memory_is_sealed(void **state)
 {
-    static const struct migration_network_ops ops = {has_nic, frame_take, no_overflow, ignore,
-                                                     ignore,  frame_give, ignore,      ignore};
+    static const struct migration_network_ops ops = {has_nic,    frame_take, no_overflow, ignore, ignore,
+                                                     frame_give, ignore,     no_overflow, ignore};
     struct migration_network network = {&ops};
     struct fixture *f = begin(&mlx5);
     f->from.guest.network = f->to.guest.network = &network;

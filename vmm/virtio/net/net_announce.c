@@ -2,6 +2,7 @@
 /* Announces a guest's address with reverse ARP requests (RFC 903), from whose source switches learn its new port. */
 #include "vmm/virtio/net/net_announce.h"
 
+#include <linux/if_ether.h>
 #include <string.h>
 #include <sys/uio.h>
 
@@ -18,11 +19,15 @@
 #define SERIES_COUNT   5u
 #define FIRST_MS       50u
 #define STEP_MS        100u
+/* The bridge floods each frame within the write, and switches limit bursts of broadcasts. */
+#define BURST_FRAMES 64u
+#define BURST_GAP_MS 20u
 
 static void frame_send(const struct net_nic *nic, unsigned vlan)
 {
     uint8_t header[NET_HEADER_SIZE] = {0};
-    uint8_t tag[] = {0x81, 0x00, (uint8_t)(vlan >> 8), (uint8_t)vlan};
+    unsigned type = (vlan & NET_SNOOP_8021AD) != 0 ? ETH_P_8021AD : ETH_P_8021Q;
+    uint8_t tag[] = {(uint8_t)(type >> 8), (uint8_t)type, (uint8_t)(vlan >> 8 & 0xf), (uint8_t)vlan};
     uint8_t frame[FRAME_SIZE] = {
         [12] = 0x80, [13] = 0x35, /* RARP */
         [15] = 1,                 /* Ethernet */
@@ -41,12 +46,20 @@ static void frame_send(const struct net_nic *nic, unsigned vlan)
     (void)!writev(nic->tap->fds[0], parts, sizeof(parts) / sizeof(parts[0])); /* others follow */
 }
 
+/* Begins with `vlan`, and returns the one that is next, or 0 after the last. */
+static unsigned burst_send(const struct net_nic *nic, unsigned vlan)
+{
+    unsigned count = 0;
+    do {
+        frame_send(nic, vlan);
+        vlan = net_snoop_next_vlan(nic->snoop, vlan);
+    } while (vlan != 0 && ++count < BURST_FRAMES);
+    return vlan;
+}
+
 void net_announce_send(const struct net_nic *nic)
 {
-    frame_send(nic, 0);
-    for (unsigned vlan = net_snoop_next_vlan(nic->snoop, 0); vlan != 0; vlan = net_snoop_next_vlan(nic->snoop, vlan)) {
-        frame_send(nic, vlan);
-    }
+    (void)burst_send(nic, 0); /* the series covers the rest */
 }
 
 static void repeat(void *owner)
@@ -55,9 +68,10 @@ static void repeat(void *owner)
     if (nic->announce_left == 0 || !vm_io_allowed(nic->vm)) {
         return;
     }
-    uint64_t delay_ms = FIRST_MS + (SERIES_COUNT - nic->announce_left) * STEP_MS;
-    net_announce_send(nic);
-    if (--nic->announce_left > 0) {
+    nic->announce_vlan = burst_send(nic, nic->announce_vlan);
+    uint64_t delay_ms =
+        nic->announce_vlan != 0 ? BURST_GAP_MS : FIRST_MS + (SERIES_COUNT - nic->announce_left) * STEP_MS;
+    if (nic->announce_vlan != 0 || --nic->announce_left > 0) {
         (void)event_loop_timer_set(nic->announce_timer, clock_now_ns() + delay_ms * NS_PER_MS); /* one was sent */
     }
 }

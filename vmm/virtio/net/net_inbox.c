@@ -33,12 +33,13 @@ struct net_inbox {
     pthread_mutex_t lock;      /* guards the rest */
     void (*wake)(void *owner); /* NULL: the NIC has left */
     void *owner;
-    bool is_closed, is_released;
+    bool is_closed, is_released, tap_was_backed_up;
     uint64_t held_ns;
     size_t packet_count;
     unsigned queue_count;
     struct {
         struct packet *first, *last;
+        unsigned tap_backlog; /* packets since the tap's queue was last empty */
     } queues[NET_PAIRS_MAX];
     unsigned sender_count;
     uint64_t senders[SENDERS_MAX]; /* of the guest's frames: see sender_of() */
@@ -191,6 +192,14 @@ void net_inbox_release(struct net_inbox *inbox)
     unlock(inbox);
 }
 
+bool net_inbox_tap_was_backed_up(struct net_inbox *inbox)
+{
+    lock(inbox);
+    bool was_backed_up = inbox->tap_was_backed_up;
+    unlock(inbox);
+    return was_backed_up;
+}
+
 void net_inbox_close(struct net_inbox *inbox)
 {
     if (inbox != NULL) {
@@ -233,6 +242,14 @@ uint64_t net_inbox_held_ns(struct net_inbox *inbox, uint64_t now_ns)
     uint64_t held_ns = inbox->is_released || now_ns >= inbox->held_ns ? 0 : inbox->held_ns;
     unlock(inbox);
     return held_ns;
+}
+
+void net_inbox_tap_read(struct net_inbox *inbox, unsigned queue, bool had_packet)
+{
+    lock(inbox);
+    inbox->queues[queue].tap_backlog = had_packet ? inbox->queues[queue].tap_backlog + 1 : 0;
+    inbox->tap_was_backed_up |= inbox->queues[queue].tap_backlog >= NET_BACKLOG_PACKETS;
+    unlock(inbox);
 }
 
 bool net_inbox_is_duplicate(struct net_inbox *inbox, const uint8_t *packet, size_t size)

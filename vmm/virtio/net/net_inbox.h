@@ -18,6 +18,10 @@ struct net_inbox;
 /* The addresses of a frame and its VLAN tag, if it has one. */
 #define NET_INBOX_HEAD_SIZE 16u
 
+/* A tap also counts what the guest's filter rejects as dropped. Its queues hold at least 1,000 packets by default, so
+ * one that yields fewer than this in a row was not full. */
+#define NET_BACKLOG_PACKETS 900u
+
 /* `wake(owner)` makes the NIC read again. It is called on either thread, and must not block. 0 or -ENOMEM. */
 int net_inbox_create(unsigned queue_count, void (*wake)(void *owner), void *owner, struct net_inbox **ret_inbox);
 
@@ -27,6 +31,8 @@ int net_inbox_create(unsigned queue_count, void (*wake)(void *owner), void *owne
 int net_inbox_put(struct net_inbox *inbox, unsigned queue, const uint8_t *packet, size_t size);
 /* Packets from the local tap need not wait any longer. */
 void net_inbox_release(struct net_inbox *inbox);
+/* Whether a queue of the local tap may have been full. */
+bool net_inbox_tap_was_backed_up(struct net_inbox *inbox);
 /* Leaves. The NIC can still take what was put. NULL is fine. */
 void net_inbox_close(struct net_inbox *inbox);
 
@@ -38,6 +44,8 @@ bool net_inbox_active(struct net_inbox *inbox);
 size_t net_inbox_take(struct net_inbox *inbox, unsigned queue, uint8_t *ret_packet, size_t room);
 /* Until when the tap must not be read; 0: it may be. The wait begins with the first call. */
 uint64_t net_inbox_held_ns(struct net_inbox *inbox, uint64_t now_ns);
+/* Notes each attempt to read the tap. */
+void net_inbox_tap_read(struct net_inbox *inbox, unsigned queue, bool had_packet);
 /* Notes a packet from the tap. True: it was flooded to both hosts, and has been put already. */
 bool net_inbox_is_duplicate(struct net_inbox *inbox, const uint8_t *packet, size_t size);
 /* Notes a frame before the guest sends it, because switches may flood it to the source. */

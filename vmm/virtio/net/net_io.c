@@ -130,6 +130,9 @@ static bool port_run(struct net_port *port, struct virtqueue *ring)
             return false; /* whoever allows it again runs the queues */
         }
         if (port->packet_size == 0) {
+            if (port->net->settle_until_ns != 0 && port->index < port->net->active_pairs) {
+                return false;
+            }
             if (!virtqueue_pending(ring) && !buffers_awaited(ring)) {
                 return false;
             }
@@ -179,6 +182,18 @@ void net_io_port_receive(struct net_port *port)
 
     port_receive(port, pair);
     virtio_queue_signal(&port->net->virtio, NET_QUEUE_RECEIVE(pair));
+}
+
+bool net_io_port_settle(struct net_port *port, uint64_t now_ns)
+{
+    struct virtio_net *net = port->net;
+
+    if (net->settle_until_ns == 0) {
+        net->settle_until_ns = now_ns + NET_SETTLE_MS * NS_PER_MS;
+    }
+    net_io_port_receive(port);
+    return port->packet_size == 0 || now_ns >= net->settle_until_ns ||
+           event_loop_timer_set(net->limit_timer, now_ns + NS_PER_MS) != 0;
 }
 
 void net_io_receive(struct virtio_net *net, unsigned pair)

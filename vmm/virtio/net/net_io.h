@@ -20,6 +20,7 @@ struct net_vhost;
     (NET_HEADER_SIZE + 14 + 4 + 65535) /* Ethernet, VLAN tag, largest IP packet */
 #define NET_BUFFERS_MAX   64           /* of the guest, for one packet */
 #define NET_RUN_PACKETS   64           /* then other devices get their turn */
+#define NET_SETTLE_MS     200u         /* how long one queue without buffers can hold up the others */
 
 #define NET_FEATURE_CSUM           VIRTIO_FEATURE(0)
 #define NET_FEATURE_GUEST_CSUM     VIRTIO_FEATURE(1)
@@ -69,6 +70,7 @@ struct virtio_net {
     struct net_nic nic;
     struct rate_limit receive_limit, transmit_limit;
     struct event_source *limit_timer; /* I/O loop */
+    uint64_t settle_until_ns;         /* not 0: vhost is about to take over */
     bool write_error_logged;
     atomic_bool spoof_logged;
     struct virtqueue_chain chain;
@@ -96,6 +98,9 @@ void net_io_receive(struct virtio_net *net, unsigned pair);
 void net_io_transmit(struct virtio_net *net, unsigned pair);
 /* The tap has packets for this port. */
 void net_io_port_receive(struct net_port *port);
+/* Before vhost takes over: delivers the waiting packet, and leaves the next ones in the tap, because under load one
+ * would always be waiting. False: the guest lacks buffers, and the queues run again soon. */
+bool net_io_port_settle(struct net_port *port, uint64_t now_ns);
 /* Whether the port's packets wake the I/O loop. */
 void net_io_listen(struct net_port *port, bool listen);
 /* I/O loop: runs the guest's orders. */

@@ -23,6 +23,9 @@ enum net_read net_nic_read(struct net_nic *nic, unsigned queue, struct event_sou
         return NET_READ_HELD;
     }
     ssize_t size = read(nic->tap->fds[queue], packet->data, packet->room);
+    if (inbox != NULL) {
+        net_inbox_tap_read(inbox, queue, size > 0);
+    }
     if (size <= 0) {
         return NET_READ_EMPTY;
     }

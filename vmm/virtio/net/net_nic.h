@@ -4,6 +4,7 @@
 #define DROVER_VMM_VIRTIO_NET_NET_NIC_H
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -25,11 +26,14 @@ struct net_nic {
     void (*wake)(void *owner);
     /* The device is stopped: gives up the packet that was waiting for the guest's buffers. Returns its size, or 0. */
     size_t (*surrender)(void *owner, unsigned queue, const uint8_t **ret_packet);
+    /* The device is stopped. False: the guest does not receive on it. */
+    bool (*has_driver)(void *owner);
     void *owner;
     struct net_inbox *_Atomic inbox; /* set at most once, before the guest first runs here */
     /* private to net_announce.c */
     struct event_source *announce_timer;
     atomic_uint announce_left;
+    unsigned announce_vlan; /* where the current round continues */
 };
 
 enum net_read {

@@ -248,7 +248,7 @@ static ssize_t frame_read(struct net_snoop *speaker, uint8_t ret_frame[FRAME_MAX
     unsigned vlan = data.tp_vlan_tci & VLAN_MASK;
     uint32_t bit = UINT32_C(1) << vlan % 32;
     if ((data.tp_status & TP_STATUS_VLAN_VALID) != 0 && (speaker->vlans_filtered[vlan / 32] & bit) == 0) {
-        speaker->vlans[vlan / 32] |= bit;
+        speaker->vlans[(vlan + (data.tp_vlan_tpid == ETH_P_8021AD ? NET_SNOOP_8021AD : 0)) / 32] |= bit;
         speaker->vlans_filtered[vlan / 32] |= bit;
         speaker->filter_is_stale = true;
     }
@@ -276,7 +276,7 @@ bool net_snoop_read(struct net_snoop *speaker, const uint8_t *own)
 
 unsigned net_snoop_next_vlan(const struct net_snoop *speaker, unsigned after)
 {
-    for (unsigned vlan = after + 1; vlan <= VLAN_MASK; vlan = (vlan | 31) + 1) {
+    for (unsigned vlan = after + 1; vlan < 32 * NET_SNOOP_VLAN_WORDS; vlan = (vlan | 31) + 1) {
         uint32_t bits = speaker->vlans[vlan / 32] >> vlan % 32;
         if (bits != 0) {
             return vlan + (unsigned)__builtin_ctz(bits);

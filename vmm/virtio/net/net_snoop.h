@@ -17,14 +17,16 @@ struct event_source;
 
 #define NET_SNOOP_COUNT      4    /* addresses that are kept */
 #define NET_SNOOP_TEXT_SIZE  46   /* INET6_ADDRSTRLEN */
-#define NET_SNOOP_VLAN_WORDS 128u /* bit n of word w stands for VLAN 32 * w + n */
+#define NET_SNOOP_VLAN_WORDS 256u /* bit n of word w stands for VLAN 32 * w + n */
+
+#define NET_SNOOP_8021AD 4096u /* added to a VLAN whose first frame had an 802.1ad tag */
 
 struct net_snoop {
     int fd; /* -1: nothing is heard */
     unsigned count;
     char addresses[NET_SNOOP_COUNT][NET_SNOOP_TEXT_SIZE]; /* the last one first */
     atomic_uint_least32_t vlans[NET_SNOOP_VLAN_WORDS];    /* on which the guest has sent, here or on an earlier host */
-    uint32_t vlans_filtered[NET_SNOOP_VLAN_WORDS];        /* of these, those that the filter knows */
+    uint32_t vlans_filtered[NET_SNOOP_VLAN_WORDS];        /* their IDs, as far as the filter knows them */
     bool filter_is_stale;
     /* Of net_snoop_listen(). */
     struct event_source *source, *timer;

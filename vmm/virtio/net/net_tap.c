@@ -68,6 +68,10 @@ static int lock_take(const char *name, int *ret_fd)
         0) {
         return errno == EADDRINUSE ? -EBUSY : -errno;
     }
+    /* Otherwise a jailed VMM could exchange messages with the host's other abstract sockets. */
+    if (shutdown(fd, SHUT_RDWR) < 0) {
+        return -errno;
+    }
     *ret_fd = take_fd(&fd);
     return 0;
 }

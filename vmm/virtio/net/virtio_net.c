@@ -132,9 +132,8 @@ static bool taps_settle(struct virtio_net *net)
     bool settled = true;
 
     for (unsigned i = 0; i < net->pair_count && net->ports[i].source != NULL; i++) {
-        net_io_port_receive(&net->ports[i]);
-        if (net->ports[i].packet_size != 0) {
-            settled = false; /* new buffers bring us here again */
+        if (!net_io_port_settle(&net->ports[i], clock_now_ns())) {
+            settled = false;
         } else if (i >= net->active_pairs) {
             net_vhost_queue_detach(net->vhost, i); /* while it is still empty */
         }
@@ -144,6 +143,7 @@ static bool taps_settle(struct virtio_net *net)
 
 static void taps_return(struct virtio_net *net)
 {
+    net->settle_until_ns = 0;
     for (unsigned i = 0; i < net->pair_count; i++) {
         event_loop_remove(net->ports[i].source);
         net->ports[i].source = NULL;
@@ -397,6 +397,11 @@ static void wake(void *owner)
     }
 }
 
+static bool has_driver(void *owner)
+{
+    return (from_device(owner)->virtio.status & VIRTIO_STATUS_DRIVER_OK) != 0;
+}
+
 static size_t surrender(void *owner, unsigned queue, const uint8_t **ret_packet)
 {
     struct net_port *port = &from_device(owner)->ports[queue];
@@ -620,7 +625,8 @@ int virtio_net_create(struct vm *vm, const struct virtio_net_config *config,
     net_tap_init(&net->tap);
     net->speaker.fd = -1;
     net->nic = (struct net_nic){.vm = vm, .tap = &net->tap, .filter = &net->filter, .mac = net->filter.mac,
-                                .snoop = &net->speaker, .wake = wake, .surrender = surrender, .owner = net};
+                                .snoop = &net->speaker, .wake = wake, .surrender = surrender,
+                                .has_driver = has_driver, .owner = net};
     pthread_mutex_init(&net->vhost_lock, NULL);
     net->virtio.ops = &virtio_net_ops;
     net->virtio.device.ops = &net_device_ops;

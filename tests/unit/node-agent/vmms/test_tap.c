@@ -70,6 +70,10 @@ static void test_tap_is_on_its_bridge_and_up(void **state)
     assert_int_equal(tap_create("dr7e3n0", "br0", &err), 0);
     assert_true((flags_of("dr7e3n0") & IFF_UP) != 0);
     assert_true(on_bridge("br0", "dr7e3n0"));
+    struct ifreq request = {.ifr_name = "dr7e3n0"};
+    assert_int_equal(tap_lengthen_queues("dr7e3n0"), 0);
+    assert_int_equal(ioctl(control, SIOCGIFTXQLEN, &request), 0);
+    assert_int_equal(request.ifr_qlen, 4096);
     /* As the VMM takes it. */
     for (unsigned queues = 1; queues <= 4; queues += 3) {
         struct net_tap tap;

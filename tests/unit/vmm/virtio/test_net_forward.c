@@ -3,7 +3,9 @@
 #include "migration/network.h"
 #include "tests/unit/vmm/virtio/net_fixture.h"
 #include "vmm/migration/migrate_network.h"
+#include "vmm/virtio/net/net_announce.h"
 #include "vmm/virtio/net/net_inbox.h"
+#include "vmm/virtio/net/net_io.h"
 #include "vmm/virtio/net/net_nic.h"
 #include "vmm/virtio/net/net_snoop.h"
 
@@ -224,6 +226,119 @@ static void test_known_vlans_no_longer_pass_the_snooping_filter(void **state)
     assert_int_equal(passed.tp_packets, 133);
 }
 
+static void test_drops_of_the_targets_tap_count(void **state)
+{
+    struct fixture *f = *state;
+    struct migration_network *network = network_add(f);
+    network->ops->expect(network);
+    for (unsigned i = 0; i < TAP_FRAMES + 10; i++) {
+        if (i == TAP_FRAMES + 3) {
+            migrate_network_announce(f->vm, network);
+        }
+        to_tap(f, packet_of(guest_mac, peer, 60));
+    }
+    uint8_t data[100];
+    struct net_packet packet = {.data = data, .room = sizeof(data)};
+    while (net_nic_read(virtio_net_nic(vm_devices(f->vm)), 0, NULL, &packet) == NET_READ_PACKET) {
+    }
+    assert_int_equal(network->ops->target_overflow(network), 7);
+    network_end(network);
+}
+
+static void test_unwanted_frames_do_not_count(void **state)
+{
+    struct fixture *f = *state;
+    struct migration_network *network = network_add(f);
+    struct virtio_net *net = virtio_net_nic(vm_devices(f->vm))->owner;
+    struct net_filter filter = {0};
+    memcpy(filter.mac, guest_mac, sizeof(guest_mac));
+    assert_int_equal(net_tap_filter_set(&net->tap, &filter), 0);
+    assert_true(network->ops->prepare(network));
+    for (unsigned i = 0; i < 202; i++) {
+        to_tap(f, packet_of(i % 2 == 0 ? guest_mac : router, peer, 60));
+    }
+    for (unsigned i = 0; i < 100; i++) {
+        assert_taken(network, MIGRATION_TAKEN_DIRECT, 60);
+    }
+    net->virtio.status = 0;
+    assert_taken(network, MIGRATION_TAKEN_NOTHING, 0);
+    assert_int_equal(network->ops->overflow(network), 0);
+    network_end(network);
+}
+
+static void test_backlog_stays_in_the_tap_for_vhost(void **state)
+{
+    struct fixture *f = *state;
+    migrate_network_free(network_add(f));
+    struct virtio_net *net = virtio_net_nic(vm_devices(f->vm))->owner;
+    for (size_t size = 1400; size < 1404; size++) {
+        to_tap(f, packet_of(guest_mac, peer, size));
+    }
+    receive_buffers_add(f, 4, 512);
+    assert_soon(net->ports->packet_size == HEADER + 1401, fake_vm_run_ms(f->vm, 1));
+    assert_false(net_io_port_settle(net->ports, 1));
+    assert_true(net_io_port_settle(net->ports, 1 + NET_SETTLE_MS * NS_PER_MS));
+    receive_buffers_add(f, 3, 512);
+    assert_soon(net->ports->packet_size != HEADER + 1401, fake_vm_run_ms(f->vm, 1));
+    assert_true(net_io_port_settle(net->ports, 2));
+    struct packet next;
+    assert_int_equal(read(net->tap.fds[0], next.data, sizeof(next.data)), HEADER + 1402);
+}
+
+static void test_lock_of_a_tap_carries_no_messages(void **state)
+{
+    struct net_tap tap;
+    struct sockaddr_storage own;
+    socklen_t size = sizeof(own);
+    migrate_network_free(network_add(*state));
+    net_tap_init(&tap);
+    assert_int_equal(net_tap_open(&tap, "tap2", 2, NULL), 0);
+    assert_int_equal(getsockname(tap.lock_fd, (struct sockaddr *)&own, &size), 0);
+    assert_int_equal(sendto(tap.lock_fd, "x", 1, MSG_NOSIGNAL, (struct sockaddr *)&own, size), -1);
+    assert_int_equal(errno, EPIPE);
+    net_tap_close(&tap);
+}
+
+static unsigned announcements_seen(struct fixture *f)
+{
+    uint8_t frame[64];
+    unsigned count = 0;
+    while (frame_seen(f, frame, sizeof(frame), ETH_P_RARP) > 0) {
+        count++;
+    }
+    return count;
+}
+
+static void test_many_vlans_are_announced_in_bursts(void **state)
+{
+    struct fixture *f = *state;
+    migrate_network_free(network_add(f));
+    struct net_nic *nic = virtio_net_nic(vm_devices(f->vm));
+    net_snoop_vlans_load(nic->snoop, (uint32_t[]){UINT32_MAX, UINT32_MAX, UINT32_MAX}, 3);
+    unsigned count = 0;
+    net_announce_begin(nic);
+    assert_soon((count += announcements_seen(f)) >= 64, (void)usleep(1000));
+    assert_int_equal(count, 64);
+    assert_soon((count += announcements_seen(f)) == 5 * 96, fake_vm_run_ms(f->vm, 1));
+    assert_int_equal(nic->announce_left, 0);
+}
+
+static void test_service_vlan_is_announced_with_its_tag_type(void **state)
+{
+    struct fixture *f = *state;
+    migrate_network_free(network_add(f));
+    struct net_nic *nic = virtio_net_nic(vm_devices(f->vm));
+    struct packet packet = packet_of(peer, guest_mac, 100);
+    memcpy(packet.data + HEADER + 12, (uint8_t[]){0x88, 0xa8, 0, 7}, 4);
+    from_guest(f, packet);
+    assert_soon(net_snoop_next_vlan(nic->snoop, 0) != 0, (void)net_snoop_read(nic->snoop, NULL));
+    struct net_snoop witness;
+    net_snoop_open(&witness, "tap0");
+    migrate_network_announce(f->vm, NULL);
+    assert_soon(net_snoop_next_vlan(&witness, 0) == NET_SNOOP_8021AD + 7, (void)net_snoop_read(&witness, NULL));
+    net_snoop_close(&witness);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -235,6 +350,12 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_frames_from_a_virtual_router_address_are_not_reflected, setup, teardown),
         cmocka_unit_test_setup_teardown(test_bad_frames_and_a_removed_nic_do_no_harm, setup, teardown),
         cmocka_unit_test_setup_teardown(test_known_vlans_no_longer_pass_the_snooping_filter, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_drops_of_the_targets_tap_count, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_unwanted_frames_do_not_count, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_backlog_stays_in_the_tap_for_vhost, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_lock_of_a_tap_carries_no_messages, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_many_vlans_are_announced_in_bursts, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_service_vlan_is_announced_with_its_tag_type, setup, teardown),
     };
     return cmocka_run_group_tests(tests, group_setup, NULL);
 }
