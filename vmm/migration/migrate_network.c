@@ -136,6 +136,9 @@ static enum migration_taken classify(const struct migrate_network *self, const s
         return MIGRATION_TAKEN_ECHO; /* a duplicate from the previous migration, which is skipped likewise */
     }
     const uint8_t *destination = frame->data + NET_HEADER_SIZE, *source = destination + NET_MAC_SIZE;
+    if (net_announce_is_querier(source)) {
+        return MIGRATION_TAKEN_ECHO; /* the target sends its own */
+    }
     bool is_group = (destination[0] & 1) != 0;
     for (unsigned i = 0; i < self->nic_count; i++) {
         const struct net_nic *sender = self->nics[i].nic;
@@ -257,6 +260,10 @@ void migrate_network_announce(struct vm *vm, struct migration_network *network)
         const struct net_nic *nic = nic_of(device);
         if (nic != NULL && (!vm_config(vm)->ha || clock_now_ns() < vm_lease_deadline_ns(vm))) {
             net_announce_send(nic);
+        }
+        /* A bridge in the guest would conclude that the network has a querier, and stop flooding. */
+        if (nic != NULL && !nic->filter->any_mac && self != NULL && self->inboxes[device->slot] != NULL) {
+            net_announce_query_groups(self->inboxes[device->slot]);
         }
     }
     if (self != NULL) {

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "vmm/host/event_loop.h"
 #include "vmm/virtio/net/net_filter.h"
+#include "vmm/virtio/net/net_inbox.h"
 #include "vmm/virtio/net/net_nic.h"
 #include "vmm/virtio/net/net_snoop.h"
 #include "vmm/virtio/net/net_tap.h"
@@ -22,6 +23,41 @@
 /* The bridge floods each frame within the write, and switches limit bursts of broadcasts. */
 #define BURST_FRAMES 64u
 #define BURST_GAP_MS 20u
+
+/* General queries, to be answered within 100 ms. Their senders cannot win a querier election (RFC 4541, 2.1.1). */
+static const uint8_t igmp_query[] =
+    "\x01\x00\x5e\x00\x00\x01\x02\x64\x72\x76\x71\x6d\x08\x00" /* Ethernet */
+    "\x46\xc0\x00\x24\x00\x00\x00\x00\x01\x02\x44\x13"         /* IPv4 */
+    "\x00\x00\x00\x00\xe0\x00\x00\x01\x94\x04\x00\x00"         /* 0.0.0.0 to 224.0.0.1, router alert */
+    "\x11\x01\xee\xfe\x00\x00\x00\x00\x00\x00\x00\x00";        /* RFC 3376, 4.1 */
+static const uint8_t mld_query[] =
+    "\x33\x33\x00\x00\x00\x01\x02\x64\x72\x76\x71\x6d\x86\xdd"         /* Ethernet */
+    "\x60\x00\x00\x00\x00\x24\x00\x01"                                 /* IPv6 */
+    "\xfe\x80\x00\x00\x00\x00\x00\x00\xff\xff\xff\xff\xff\xff\xff\xff" /* the highest link-local address */
+    "\xff\x02\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x01" /* all nodes */
+    "\x3a\x00\x05\x02\x00\x00\x01\x00"                                 /* router alert */
+    "\x82\x00\x7d\x43\x00\x64\x00\x00"                                 /* RFC 3810, 5.1 */
+    "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00" /* any group */
+    "\x02\x7d\x00\x00";                                                /* default robustness and interval */
+
+static void query_put(struct net_inbox *inbox, const uint8_t *frame, size_t size)
+{
+    uint8_t packet[NET_HEADER_SIZE + sizeof(mld_query)] = {0};
+    memcpy(packet + NET_HEADER_SIZE, frame, size);
+    size = size < FRAME_SIZE ? FRAME_SIZE : size;
+    (void)net_inbox_put(inbox, 0, packet, NET_HEADER_SIZE + size); /* else the network's querier asks later */
+}
+
+void net_announce_query_groups(struct net_inbox *inbox)
+{
+    query_put(inbox, igmp_query, sizeof(igmp_query) - 1);
+    query_put(inbox, mld_query, sizeof(mld_query) - 1);
+}
+
+bool net_announce_is_querier(const uint8_t *mac)
+{
+    return memcmp(mac, igmp_query + NET_MAC_SIZE, NET_MAC_SIZE) == 0;
+}
 
 static void frame_send(const struct net_nic *nic, unsigned vlan)
 {

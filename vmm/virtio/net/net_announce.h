@@ -3,6 +3,10 @@
 #ifndef DROVER_VMM_VIRTIO_NET_ANNOUNCE_H
 #define DROVER_VMM_VIRTIO_NET_ANNOUNCE_H
 
+#include <stdbool.h>
+#include <stdint.h>
+
+struct net_inbox;
 struct net_nic;
 
 /* I/O loop, or before it runs. 0 or -errno. */
@@ -13,5 +17,9 @@ void net_announce_send(const struct net_nic *nic);
 void net_announce_begin(struct net_nic *nic);
 /* I/O is allowed again: continues a series that a pause or freeze has interrupted. Any thread. */
 void net_announce_resume(struct net_nic *nic);
+/* Makes the guest report its multicast groups, from which snooping switches learn their new port. */
+void net_announce_query_groups(struct net_inbox *inbox);
+/* Whether this is the source address of those queries. */
+bool net_announce_is_querier(const uint8_t *mac);
 
 #endif

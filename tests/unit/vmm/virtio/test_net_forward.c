@@ -339,6 +339,45 @@ static void test_service_vlan_is_announced_with_its_tag_type(void **state)
     net_snoop_close(&witness);
 }
 
+/* Passes the guest's next frame to this kernel. Only a query makes it send a record of type MODE_IS_EXCLUDE. */
+static void assert_query_answered(struct net_nic *nic, size_t report_offset, uint8_t report_type)
+{
+    uint8_t data[256];
+    const uint8_t *report = data + HEADER + report_offset;
+    size_t size = net_inbox_take(nic->inbox, 0, data, sizeof(data));
+    assert_int_equal(write(nic->tap->fds[0], data, size), size);
+    assert_soon(read(nic->tap->fds[0], data, sizeof(data)) > report + 8 - data && report[0] == report_type &&
+                    report[8] == 2,
+                (void)usleep(1000));
+}
+
+static void test_linux_answers_the_multicast_queries(void **state)
+{
+    struct fixture *f = *state;
+    struct migration_network *network = network_add(f);
+    struct net_nic *nic = virtio_net_nic(vm_devices(f->vm));
+    struct ip_mreqn group = {.imr_multiaddr = {htonl(0xef010203)}, .imr_ifindex = (int)if_nametoindex("tap0")};
+    int member = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(setsockopt(member, IPPROTO_IP, IP_ADD_MEMBERSHIP, &group, sizeof(group)), 0);
+    network->ops->expect(network);
+    migrate_network_announce(f->vm, network);
+    network_end(network);
+    assert_query_answered(nic, ETH_HLEN + 24, 0x22);
+    (void)close(member);
+    int setting = open("/proc/sys/net/ipv6/conf/tap0/disable_ipv6", O_WRONLY | O_CLOEXEC);
+    if (setting < 0) {
+        skip();
+    }
+    assert_int_equal(write(setting, "0", 1), 1);
+    (void)close(setting);
+    struct ipv6_mreq group6 = {.ipv6mr_multiaddr.s6_addr = {0xff, 5, [15] = 9},
+                               .ipv6mr_interface = if_nametoindex("tap0")};
+    member = socket(AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(setsockopt(member, IPPROTO_IPV6, IPV6_JOIN_GROUP, &group6, sizeof(group6)), 0);
+    assert_query_answered(nic, ETH_HLEN + 48, 143);
+    (void)close(member);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -356,6 +395,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_lock_of_a_tap_carries_no_messages, setup, teardown),
         cmocka_unit_test_setup_teardown(test_many_vlans_are_announced_in_bursts, setup, teardown),
         cmocka_unit_test_setup_teardown(test_service_vlan_is_announced_with_its_tag_type, setup, teardown),
+        /* Last, because the kernel keeps sending on the tap afterwards. */
+        cmocka_unit_test_setup_teardown(test_linux_answers_the_multicast_queries, setup, teardown),
     };
     return cmocka_run_group_tests(tests, group_setup, NULL);
 }
