@@ -7,8 +7,8 @@
  * (base/recent.h).
  * - Dirty rate: a working-set curve (dirty_rate.h), to which each round adds a point.
  * - Stop and save: each vCPU is stopped and saved in turn, for well under 1 ms.
- * - Link speed: a probe of 0.5 MiB; up to 16 MiB and 0.6 s with explicit limits or before a refusal. It is
- *   unavailable with RDMA or older targets.
+ * - Link speed: a probe of 0.5 MiB; with explicit limits or before a refusal, bursts of up to 16 MiB for 0.6 s, or
+ *   until one of at least 1 MiB reaches the bandwidth limit. It is unavailable with RDMA or older targets.
  * - Load time: the target receives a state-sized message and loads its initial state, six times.
  *
  * A rehearsal repeats the measurement of stopping and saving. If the round trip is at most 1 ms and nothing is

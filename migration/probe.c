@@ -117,6 +117,14 @@ static int rehearse(struct migration_source *source)
     return rv;
 }
 
+/* Bursts are not paced. Predictions never assume more than the bandwidth limit, so larger bursts would add nothing. */
+static bool has_reached_limit(const struct migration_source *source)
+{
+    const struct probe *probe = &source->goals.probe;
+    uint64_t limit = atomic_load(&source->pace.bytes_per_second);
+    return probe->thorough && probe->long_count != 0 && limit != 0 && probe->bytes_per_second >= limit;
+}
+
 int probe_step(void *owner, uint64_t left_us)
 {
     struct migration_source *source = owner;
@@ -166,7 +174,7 @@ int probe_step(void *owner, uint64_t left_us)
     probe->slow_count += is_slow;
     probe->spent_us += us;
     probe->next_count *= is_slow ? 1 : probe->thorough ? 2 : 4;
-    probe->over = probe->slow_count == SLOW_BURSTS ||
+    probe->over = probe->slow_count == SLOW_BURSTS || has_reached_limit(source) ||
                   probe->next_count > (probe->thorough ? BURST_MAX_GOALS : BURST_MAX) ||
                   probe->spent_us >= (probe->thorough ? SPENT_GOALS_US : SPENT_US);
     return 1;

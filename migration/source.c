@@ -106,6 +106,9 @@ int source_link_error(struct migration_source *source, int code, const char *doi
         return error_set(&source->err, code, "cancelled");
     }
     code = error != 0 && code != -EHWPOISON ? error : code;
+    if (code == -EBADMSG) {
+        return error_set(&source->err, code, MIGRATION_ALTERED_TEXT);
+    }
     if (code == -EHWPOISON) {
         return error_set(&source->err, code, VMM_END_UNREADABLE ": restart the VM");
     }

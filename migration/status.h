@@ -29,6 +29,8 @@ enum migration_state {
 };
 
 #define MIGRATION_NOTICE_SIZE 192
+/* For -EBADMSG, which a link returns for a bad TLS tag. */
+#define MIGRATION_ALTERED_TEXT "received data that was altered in transit: check the network and the RAM of both hosts"
 
 struct migration_figures {
     uint64_t total_us;
@@ -89,6 +91,7 @@ struct migration_status {
     uint64_t ended_ns;   /* 0: not yet */
     struct migration_figures figures;
     bool over_rdma;     /* so nothing was encrypted */
+    bool vmms_encrypt;  /* both of them; known on the target */
     bool interrupted;   /* POSTCOPY: the link is lost, and waited for */
     char notice[MIGRATION_NOTICE_SIZE]; /* what is not as it was asked for; "": nothing */
     struct error error; /* of FAILED, CANCELLED, UNKNOWN, and why it is interrupted */

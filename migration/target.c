@@ -320,6 +320,9 @@ static void *target_main(void *owner)
         /* Decided before anybody hears of it. */
         bool never = gate_decide(&target->gate, GATE_NEVER);
         CHECK(never && target->err.code != 0);
+        if (rv == -EBADMSG) {
+            (void)error_set(&target->err, rv, MIGRATION_ALTERED_TEXT);
+        }
         postcopy_target_never(&target->postcopy);
         target->config.guest->ops->abandon(target->config.guest);
         if (target->link != NULL && !target->out.broken) {

@@ -103,6 +103,7 @@ static int greet(struct migration_target *target)
     target->placing += target->in.places;
     struct migration_status *status = status_board_lock(&target->board);
     status->over_rdma = target->link->ops->offer != NULL;
+    status->vmms_encrypt = target->link->is_authenticated;
     status_board_unlock(&target->board);
     return accept_say(target, &hello);
 }

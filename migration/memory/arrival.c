@@ -356,9 +356,6 @@ int arrival_extent(struct arrival *arrival, const uint8_t *payload, size_t size,
     } else if (extent.coded_bytes != 0) {
         rv = decode(arrival, &extent, in, idle_ms);
     }
-    if (rv == -EBADMSG) {
-        return error_set(err, rv, "received memory that was altered in transit: check the network and the RAM of both hosts");
-    }
     if (rv != 0) {
         return error_set(err, rv, "receiving memory: %s", err_text(rv));
     }

@@ -226,6 +226,14 @@ static void foresee_failure(const struct plan *plan, const struct plan_measure *
     }
 }
 
+/* With post-copy, the remaining memory is sent after the pause. */
+static struct predict_outcome postcopy_outcome(const struct plan_measure *measure)
+{
+    uint64_t pause_us = predict_pause_us(&measure->model, 0, 0);
+    uint64_t send_us = predict_send_us(&measure->model.link, measure->remaining_bytes);
+    return (struct predict_outcome){.pause_us = pause_us, .total_us = pause_us + send_us};
+}
+
 void plan_foresee(struct plan *plan, const struct plan_measure *measure,
                   struct plan_decision *ret_decision)
 {
@@ -247,6 +255,11 @@ void plan_foresee(struct plan *plan, const struct plan_measure *measure,
             met = true;
             plan->throttle_percent = plan->goals.deadline_ms != 0 ? throttle : 0;
         }
+    }
+    if (plan->goals.postcopy == MIGRATION_POSTCOPY_NOW) { /* one round, then what the guest wrote during it */
+        outcome = postcopy_outcome(measure);
+        uint64_t written = predict_left_bytes(&measure->model, measure->remaining_bytes, guest_permille(measure, 0));
+        outcome.total_us += predict_send_us(&measure->model.link, written);
     }
     predict(measure, &outcome, &decision);
     decision.throttle_percent = plan->throttle_percent;
@@ -463,6 +476,9 @@ void plan_decide(struct plan *plan, const struct plan_measure *unsure,
         throttle_raise(plan, &measure, &ahead);
         last_chance = measure.cut || (last_chance && !fits(plan, &measure, &ahead));
         maybe_give_up(plan, &measure, pause_us, last_chance, &decision);
+    }
+    if (decision.action == PLAN_POSTCOPY) {
+        ahead = postcopy_outcome(&measure);
     }
     predict(&measure, &ahead, &decision);
     decision.throttles_all = plan->throttles_all;

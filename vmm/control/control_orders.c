@@ -148,6 +148,10 @@ static void migration_fill(struct migrate *migrate, struct control_status *statu
     status->figures.pages_zero = engine->figures.pages_zero;
     status->figures.rounds = engine->figures.rounds;
     status->figures.over_rdma = engine->over_rdma;
+    if (engine->vmms_encrypt) {
+        status->figures.source_encryption = DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_VMM;
+        status->figures.target_encryption = DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_VMM;
+    }
     status->figures.postcopy_pages = engine->figures.postcopy_pages;
     impact_fill(engine, status);
     status->migration.figures = &status->figures;

@@ -24,7 +24,8 @@ struct cable {
 
 struct move {
     struct migration_source_config config;
-    atomic_uint_least64_t damage_after; /* bytes towards the target on all cables; 0: none is damaged */
+    atomic_uint_least64_t damage_after; /* bytes on all cables; 0: none is damaged */
+    unsigned damaged_side;              /* the sender: 0 is the source */
     bool damages_after_go;
     atomic_uint_least64_t carried;
     struct cable cables[CABLES_MAX];
@@ -51,7 +52,7 @@ static bool cable_carry(struct cable *cable, unsigned side)
     struct move *move = cable->move;
     uint8_t data[20000];
     ssize_t size = recv(cable->fds[side], data, sizeof(data), 0);
-    if (size > 0 && side == 0 && (!move->damages_after_go || atomic_load(&move->to.started))) {
+    if (size > 0 && side == move->damaged_side && (!move->damages_after_go || atomic_load(&move->to.started))) {
         uint64_t at = move->damage_after - 1 - atomic_fetch_add(&move->carried, (uint64_t)size);
         if (at < (uint64_t)size) {
             data[at] ^= 0x80;
@@ -151,6 +152,7 @@ static void test_no_write_of_a_busy_guest_is_lost(void **state)
         struct move move = {.config = {.link_count = i < 3 ? 1 : CABLES_MAX, .compress = modes[i % 3]}};
         move_begin(&move);
         move_end(&move, MIGRATION_STATE_DONE);
+        assert_true(move.arrived.vmms_encrypt);
     }
 }
 
@@ -162,7 +164,25 @@ static void test_a_damaged_page_discards_the_target(void **state)
         move_begin(&move);
         move_end(&move, MIGRATION_STATE_FAILED);
         assert_int_equal(move.arrived.error.code, -EBADMSG);
+        assert_string_equal(move.arrived.error.text, MIGRATION_ALTERED_TEXT);
     }
+}
+
+static void test_a_damaged_reply_is_explained(void **state)
+{
+    struct move move = {.config.link_count = 1, .damage_after = 10, .damaged_side = 1};
+    move_begin(&move);
+    move_end(&move, MIGRATION_STATE_FAILED);
+    assert_string_equal(move.left.error.text, MIGRATION_ALTERED_TEXT);
+}
+
+static void test_the_probe_ends_at_the_bandwidth_limit(void **state)
+{
+    struct move move = {.config = {.link_count = 1, .predict_only = true, .bandwidth_bytes_per_second = 8000000}};
+    move_begin(&move);
+    move_end(&move, MIGRATION_STATE_CANCELLED);
+    assert_non_null(strstr(move.left.error.text, "predicted only"));
+    assert_in_range(move.carried, 1, 4 * MIB);
 }
 
 static void test_a_damaged_postcopy_page_is_sent_again_under_fresh_keys(void **state)
@@ -211,6 +231,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_no_write_of_a_busy_guest_is_lost),
         cmocka_unit_test(test_a_damaged_page_discards_the_target),
+        cmocka_unit_test(test_a_damaged_reply_is_explained),
+        cmocka_unit_test(test_the_probe_ends_at_the_bandwidth_limit),
         cmocka_unit_test(test_a_damaged_postcopy_page_is_sent_again_under_fresh_keys),
         cmocka_unit_test(test_a_failed_send_tells_whether_a_byte_has_left),
     };
