@@ -57,14 +57,17 @@ static json_t *check_json(const struct cluster_state *state, const Drover__Selft
     bool measured = check->figures != NULL;
     const Drover__MigrationFigures *figures = measured ? check->figures : &none;
     uint64_t duration_ms = measured ? figures->total_ms : check->boot_ms;
+    uint64_t speed = figures->bytes_per_second;
+    if (speed == 0 && figures->total_ms != 0) { /* an older VMM, or below cluster level 4 */
+        speed = figures->bytes_sent * MS_PER_S / figures->total_ms;
+    }
     return json_pack("{s:s, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o}", "kind", NAME_OF(kinds, check->kind), "node",
                      host_json(state, check->host_id), "target", host_json(state, check->target_host_id), "result",
                      check == selftest_current(test) ? "running" : NAME_OF(results, check->result), "reason",
                      json_text(LEGACY_REASON(check->reason)), "kernel", json_text(check->kernel), "duration_ms",
                      number_json(duration_ms != 0, duration_ms), "downtime_us",
                      number_json(measured, figures->downtime_us), "bytes_per_second",
-                     number_json(figures->total_ms != 0,
-                                 figures->total_ms != 0 ? figures->bytes_sent * MS_PER_S / figures->total_ms : 0));
+                     number_json(figures->total_ms != 0, speed));
 }
 
 static json_t *summary_json(const Drover__ClusterState *record)

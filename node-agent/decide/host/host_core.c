@@ -326,10 +326,14 @@ void host_state(struct host_core *core, struct host_vm *vm,
     if (vm->proposal_id != 0) {
         return;
     }
-    if (now_ms < vm->state_again_ms) {
+    /* The delay prevents repeats. A short migration ends within the delay that follows its MigrationReady. */
+    bool has_just_arrived =
+        command->what_case == DROVER__COMMAND__WHAT_MIGRATION_DONE && vm->proposed != command->what_case;
+    if (now_ms < vm->state_again_ms && !has_just_arrived) {
         host_wake_at(core, vm->state_again_ms);
         return;
     }
+    vm->proposed = command->what_case;
     vm->proposal_id = ++core->last_proposal;
     core->ops->propose(core->owner, vm->proposal_id, command);
 }

@@ -110,6 +110,7 @@ struct host_vm {
     Drover__MigrationPhase phase;
     uint64_t phase_ms;
     /* The statement that is out. */
+    Drover__Command__WhatCase proposed; /* kept after the answer */
     uint64_t proposal_id;    /* 0: none */
     uint64_t state_again_ms; /* not before */
     uint64_t frames_again_ms; /* the same, for host_frames_reconcile() */

@@ -458,8 +458,14 @@ static void state_ready(struct host_core *core, struct host_vm *vm, struct host_
     HOST_STATE(core, vm, migration_ready, MIGRATION_READY, &ready, now_ms);
 }
 
-static Drover__MoveEncryption encryption_at(uint32_t level, Drover__MoveEncryption encryption)
+/* A restarted agent has not seen the connections. The VMM can only tell of encryption by VMMs. */
+static Drover__MoveEncryption encryption_at(uint32_t level, Drover__MoveEncryption encryption,
+                                            Drover__MoveEncryption reported)
 {
+    if (encryption == DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_UNKNOWN &&
+        reported == DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_VMM) {
+        encryption = reported;
+    }
     bool is_too_new = level < 4 && encryption == DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_VMM;
     return is_too_new ? DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_UNKNOWN : encryption;
 }
@@ -479,9 +485,8 @@ bool host_figures(const struct host_core *core, const struct host_vm *vm, const 
         ret_figures->bytes_per_second = ret_figures->throttled_ms = 0;
         ret_figures->frames = NULL;
     }
-    /* Not the VMM's to say. */
-    ret_figures->source_encryption = encryption_at(core->level, vmm->source_encryption);
-    ret_figures->target_encryption = encryption_at(core->level, vmm->target_encryption);
+    ret_figures->source_encryption = encryption_at(core->level, vmm->source_encryption, ret_figures->source_encryption);
+    ret_figures->target_encryption = encryption_at(core->level, vmm->target_encryption, ret_figures->target_encryption);
     const struct host_network *network = vm->route_epoch == vmm->epoch && core->level >= 3 ? &vm->route.to : NULL;
     ret_figures->network = DROVER__NETWORK_KIND__NETWORK_KIND_UNKNOWN;
     ret_figures->network_ip = (char *)(uintptr_t) ""; /* only packed from, as below */

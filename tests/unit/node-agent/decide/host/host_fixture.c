@@ -236,6 +236,7 @@ void says_move_of(struct host_fixture *f, uint64_t vm_id, uint64_t epoch,
     Drover__MigrationFigures figures = DROVER__MIGRATION_FIGURES__INIT;
     figures.source_encryption =
         DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_KERNEL; /* which is not its to say */
+    figures.target_encryption = f->says_encryption;
     figures.streams = 2;
     migration.figures = &figures;
     status.vm_id = vm_id;

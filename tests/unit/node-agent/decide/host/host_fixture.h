@@ -49,6 +49,7 @@ struct host_fixture {
     /* Of VMMs from now on: */
     const char *says_notice, *says_rdma, *says_error;
     bool says_interrupted;
+    Drover__MoveEncryption says_encryption; /* at the target */
     Drover__ForwardedFrames *says_frames; /* of an arrival */
     bool says_deaf;          /* nothing listens to the power button */
     int64_t says_clock_s;    /* that the guest's clock chip is ahead */

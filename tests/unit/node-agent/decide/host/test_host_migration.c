@@ -308,7 +308,7 @@ static void test_source_starts_anew_when_the_target_is_lost_after_the_go(void **
 }
 
 /* VM 1 comes here from h2 under epoch 2. */
-static uint64_t target(struct host_fixture *f)
+static uint64_t target_ready(struct host_fixture *f)
 {
     uint64_t vm = small_cluster_vm(&f->cluster);
     small_cluster_assign(&f->cluster, vm, 2);
@@ -319,8 +319,27 @@ static uint64_t target(struct host_fixture *f)
     says(f, vm, 2, DROVER__VM_RUN_STATE__VM_RUN_INCOMING);
     assert_int_equal(f->proposed, DROVER__COMMAND__WHAT_MIGRATION_READY);
     small_cluster_ready(&f->cluster, vm);
+    return vm;
+}
+
+static uint64_t target(struct host_fixture *f)
+{
+    uint64_t vm = target_ready(f);
     proposal_ends(f, 0);
     return vm;
+}
+
+static void test_target_states_a_short_migration_at_once_and_only_once(void **state)
+{
+    struct host_fixture *f = *state;
+    uint64_t vm = target_ready(f);
+    host_core_proposal_done(f->core, f->proposal_id, 0, "", f->now_ms);
+    says_move(f, vm, 2, DROVER__VM_RUN_STATE__VM_RUN_RUNNING, DROVER__VM_MIGRATION_STATE__VM_MIGRATION_DONE);
+    assert_int_equal(f->proposed, DROVER__COMMAND__WHAT_MIGRATION_DONE);
+    uint64_t done_id = f->proposal_id;
+    host_core_proposal_done(f->core, done_id, 0, "", f->now_ms);
+    says_move(f, vm, 2, DROVER__VM_RUN_STATE__VM_RUN_RUNNING, DROVER__VM_MIGRATION_STATE__VM_MIGRATION_DONE);
+    assert_int_equal(f->proposal_id, done_id);
 }
 
 static void test_target_tells_where_it_takes_rdma_or_why_not(void **state)
@@ -400,6 +419,16 @@ static void
 test_target_that_was_started_since_does_not_claim_to_know_who_encrypted(void **state)
 {
     assert_states_encryption(state, 0, NULL, UNKNOWN, UNKNOWN);
+}
+
+static void test_target_takes_the_encryption_from_the_vmm_only_if_it_saw_none(void **state)
+{
+    struct host_fixture *f = *state;
+    f->says_encryption = DROVER__MOVE_ENCRYPTION__MOVE_ENCRYPTION_VMM;
+    assert_states_encryption(state, 0, NULL, UNKNOWN, f->says_encryption);
+    host_core_move_encrypted(f->core, 1, 2, RELAY, RELAY);
+    proposal_ends(f, DROVER_ENOLEADER);
+    assert_int_equal(f->target_encryption, RELAY);
 }
 
 /* The VMM's last report may be from before a guest arrived: the agent was stopped, say. */
@@ -533,6 +562,8 @@ int main(void)
         HOST_TEST(test_source_starts_anew_when_the_target_is_lost_after_the_go),
         HOST_TEST(test_target_tells_where_it_takes_rdma_or_why_not),
         HOST_TEST(test_target_with_the_guest_states_done),
+        HOST_TEST(test_target_states_a_short_migration_at_once_and_only_once),
+        HOST_TEST(test_target_takes_the_encryption_from_the_vmm_only_if_it_saw_none),
         HOST_TEST(test_target_states_newer_figures_only_at_level_4),
         HOST_TEST(test_target_states_who_encrypted_and_a_relay_counts_for_all),
         HOST_TEST(test_target_states_only_of_itself_what_an_older_source_does_not_tell),
