@@ -640,11 +640,7 @@ static int run_set(struct cli *cli, int argc, char **argv)
     const struct setting *setting = setting_find(argv[1]);
     bool on = strcmp(argv[2], "on") == 0;
     if (setting == NULL) {
-        return cli_usage("cluster set", "unknown setting %s; use allow-unencrypted-rdma, strict, second-factor, "
-                                        "encrypt-replication, "
-                                        "snapshots, heal-after, fill-limit, backup-time, backup-days, backup-weeks, "
-                                        "migration-transport, migration-downtime, migration-post-copy, "
-                                        "backup-months, import-copies, balance, failing-hosts or disk-promise. "
+        return cli_usage("cluster set", "unknown setting %s; `drover cluster set` lists the cluster's settings. "
                                         "Each host's own settings are in /etc/drover/droverd.conf",
                          argv[1]);
     }

@@ -253,6 +253,13 @@ static int act(struct cli *cli, int argc, char **argv, const char *name,
     }
     status = status != CLI_OK ? status : cli_vm_check_name(verb, argc, argv, optind);
     status = status != CLI_OK ? status : post(cli, &action, argv[optind], &vm);
+    const json_t *migration = json_object_get(vm, "migration");
+    bool is_deferred = (strcmp(name, "pause") == 0 || strcmp(name, "resume") == 0) && json_is_object(migration) &&
+                       strcmp(cli_text(migration, "phase"), "moving_replicas") != 0;
+    if (status == CLI_OK && is_deferred && !cli->json) {
+        (void)fprintf(stderr, "VM '%s' will %s when its migration ends; `drover vm cancel %s` ends it now\n",
+                      argv[optind], name, argv[optind]);
+    }
     if (status == CLI_OK && action.wait.wait) {
         status = vm_wait_state(cli, argv[optind], state, (unsigned)action.wait.timeout_s, &vm);
     }

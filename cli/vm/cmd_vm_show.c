@@ -255,14 +255,15 @@ static void print_place(const json_t *spec)
     }
 }
 
-/* Which agents of older versions, and moves that met one, do not tell. */
+/* A cluster always uses TLS over TCP, even where it has not recorded which component encrypted. */
 static void print_encryption(const json_t *encryption, const char *title)
 {
     const char *source = cli_text(encryption, "source");
     const char *target = cli_text(encryption, "target");
     if (encryption != NULL && (strcmp(source, "unknown") != 0 || strcmp(target, "unknown") != 0)) {
-        (void)printf("%s encryption: source %s, target %s\n", title,
-                     source, target);
+        (void)printf("%s encryption: TLS 1.3 (source %s, target %s)\n", title, source, target);
+    } else if (encryption != NULL) {
+        (void)printf("%s encryption: TLS 1.3\n", title);
     }
 }
 

@@ -47,6 +47,9 @@ def case_tasks_of_migrations_and_drains(c: Cluster) -> str:
     need(shown["state"] == "running" and 0 < shown["remaining_ms"] < 60000 and shown["user"] and shown["target"] == "slow", f"{shown}")
     table = other.drover("task", "list").stdout
     need(f"Migrate slow to {task['host']}" in table and " %, " in table and " left" in table, table)
+    for action in ("pause", "resume"):
+        said = leader.drover("vm", action, "slow", "--no-wait").stderr
+        need(f"will {action} when its migration ends" in said, f"vm {action} says {said!r}")
     waits(other, task["id"], 124, "timed out", timeout_s=1)
     other.ok("task", "cancel", task["id"])
     waits(other, task["id"], 3, "cancelled")

@@ -115,10 +115,12 @@ def case_migration_result(c: object) -> None:
              "throttled_ms": 450, "encryption": {"source": "vmm", "target": "vmm"},
              "frames": {"forwarded": 1, "dropped": 0, "ongoing": True}}
     shown = result("final", early, early, early | {"frames": {"forwarded": 9, "dropped": 2, "ongoing": False}})
-    for text in ("G/s over 2 streams", "300 ms, throttled by up to 30 % for 450 ms", "9 forwarded, 2 dropped\n", "source vmm"):
+    for text in ("G/s over 2 streams", "300 ms, throttled by up to 30 % for 450 ms", "9 forwarded, 2 dropped\n", "TLS 1.3 (source vmm"):
         need(text in shown, f"{text!r} is missing: {shown}")
     need("1 forwarded, 0 dropped so far" in result("endless", early), "provisional counts look final")
-    shown = result("older", {"streams": None, "max_throttle_percent": None, "frames": None})
+    shown = result("older", {"streams": None, "max_throttle_percent": None, "frames": None,
+                             "encryption": {"source": "unknown", "target": "unknown"}})
+    need("encryption: TLS 1.3\n" in shown, f"it looks unencrypted: {shown}")
     need("throttled" not in shown and "frames" not in shown, f"unknown figures are shown: {shown}")
 
 

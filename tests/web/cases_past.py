@@ -34,7 +34,7 @@ def case_history_of_a_year(c):
     with Page(one) as page:
         page.first_login(user)
         page.open("vms/web")
-        for words in ("downtime (limit 300 ms)", "Not throttled", "7 network frames forwarded, 0 dropped", "over 1 stream"):
+        for words in ("downtime (limit 300 ms)", "Not throttled", "7 network frames forwarded, 0 dropped", "over 1 stream", "TLS 1.3"):
             page.shows(words)
         page.open("events")
         page.shows("web migrated from")

@@ -30,6 +30,7 @@ function LastMigration({ migration, isRestart }) {
         streams && (throttle ? `Throttled by up to ${throttle}% for ${(migration.throttled_ms / 1000).toFixed(2)} s` : 'Not throttled'),
         frames && `${count(frames.forwarded, 'network frame')} forwarded, ${frames.dropped} dropped${frames.ongoing ? ' so far' : ''}`,
         streams && `${bytes(migration.average_bytes_per_second)}/s over ${count(streams, 'stream')}`,
+        !isRestart && (migration.transport === 'rdma' ? 'Not encrypted (RDMA)' : 'Encrypted with TLS 1.3'),
     ];
     const downtime = `${migration.downtime_ms.toFixed(isRestart ? 0 : 1)} ms downtime${streams ? ` (limit ${migration.max_downtime_ms} ms)` : ''}`;
     return html`${isRestart && 'Restarted, '}${downtime}${migration.network_address && `, ${migration.network} network`}${details.filter(Boolean).map((text) => html`<div class="muted">${text}</div>`)}`;
