@@ -122,6 +122,7 @@ static void test_an_untyped_event_reads_like_a_typed_one(void **state)
             sample_fill(&sample, &seed);
             if (message == EVENT_MIGRATION_DONE) {
                 sample.arguments.address = ""; /* hosts report a migration's network only from level 3 */
+                sample.arguments.percent = 0;  /* and its throttling from level 4 */
             }
             assert_string_equal(shown(2, message, &sample.arguments, untyped),
                                 shown(EVENT_TYPED_LEVEL, message, &sample.arguments, typed));
