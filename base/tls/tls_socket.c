@@ -39,6 +39,7 @@ struct direction {
 struct tls_socket {
     int fd;
     bool key_updates;
+    bool more_follows; /* the batch, so TCP need not send its tail as a small segment */
     atomic_bool update_requested;
     struct direction out, in;
     size_t rest_start, rest_end;
@@ -168,16 +169,17 @@ int tls_socket_encrypt(struct tls_socket *socket, const struct iovec *iov, unsig
     struct batch batch = {.out = out, .cursor = {iov, iov + count, 0}};
     out->error = read_guard_run(batch_encrypt, &batch);
     *ret_taken = batch.taken;
+    socket->more_follows = content_size(batch.cursor) > 0;
     return out->error;
 }
 
 int tls_socket_flush(struct tls_socket *socket)
 {
     struct direction *out = &socket->out;
+    int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (socket->more_follows ? MSG_MORE : 0);
     while (out->error == 0 && out->start < out->end) {
         struct iovec iov = {out->wire + out->start, out->end - out->start};
-        ssize_t size =
-            sendmsg(socket->fd, &(struct msghdr){.msg_iov = &iov, .msg_iovlen = 1}, MSG_NOSIGNAL | MSG_DONTWAIT);
+        ssize_t size = sendmsg(socket->fd, &(struct msghdr){.msg_iov = &iov, .msg_iovlen = 1}, flags);
         if (size >= 0) {
             out->start += (size_t)size;
         } else if (errno != EINTR) {

@@ -36,7 +36,7 @@ int tls_socket_create(int fd, struct tls_traffic *traffic, struct tls_socket **r
 void tls_socket_free(struct tls_socket *socket); /* NULL is fine */
 
 /*
- * Encrypts a batch from the front of `iov`. The previous batch must have been flushed. Other threads may write to the
+ * Encrypts a batch from the front of `iov`, whose rest must follow. The previous batch must have been flushed. Other threads may write to the
  * data meanwhile. -EHWPOISON (base/read_guard.h) ends all sending.
  */
 int tls_socket_encrypt(struct tls_socket *socket, const struct iovec *iov, unsigned count, size_t *ret_taken);
