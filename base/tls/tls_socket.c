@@ -20,7 +20,7 @@
 
 #define CONTENT_MAX    ((size_t)16384)
 #define OVERHEAD       (TLS_HEADER_SIZE + 1 + TLS_TAG_SIZE)
-#define BATCH_BYTES    (8 * (CONTENT_MAX + OVERHEAD))
+#define BATCH_BYTES    (16 * (CONTENT_MAX + OVERHEAD))
 #define LEGACY_VERSION 3u /* both of its bytes */
 
 enum content_type { TYPE_PADDING = 0, TYPE_ALERT = 21, TYPE_HANDSHAKE = 22, TYPE_DATA = 23 };

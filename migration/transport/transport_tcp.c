@@ -3,7 +3,7 @@
  * TCP as a transport. Sockets never block: every wait is a poll() on the socket and the
  * cancel descriptor. The kernel's keepalive and user timeout notice a peer without power.
  *
- * On the loopback, the send buffer is 256 KiB. Data then stays in cache, which saves a third of the CPU time. A
+ * On the loopback, the send buffer is 512 KiB. Data then stays in cache, which saves CPU time. A
  * buffer of 32 KiB would stall on delayed ACKs. Threads never busy-poll, because yielding on a busy host costs a time
  * slice.
  */
@@ -31,7 +31,7 @@
 #define LOOPBACK_MTU   65535u /* no NIC has it */
 #define SEND_BYTES_MAX ((size_t)256 * 1024)
 /* The kernel doubles what it is asked for. */
-#define NEAR_BUFFER_BYTES (256 * 1024)
+#define NEAR_BUFFER_BYTES (512 * 1024)
 
 struct tcp_link {
     struct transport_link link;
