@@ -2,8 +2,8 @@
 /*
  * Encrypted connections for moves: the opening words. Who encrypts then: move_sockets.c.
  *
- * The target agent checks membership first, then the VM, epoch and stream in MoveOpen. One time limit covers this
- * whole setup, and only a few connections can be in it at once.
+ * The target agent checks membership first, then the VM, epoch and stream in MoveOpen. Each of the two steps has
+ * its own time limit, because overloaded hosts must still migrate. Only a few connections can be in setup at once.
  */
 #include "node-agent/migration/moves.h"
 
@@ -344,6 +344,7 @@ void moves_accept(struct moves *moves, const struct peer_opened *opened)
     }
     dial->stream = opened->stream;
     tls_stream_set_ops(dial->stream, &stream_ops, dial);
+    tls_stream_set_limits(dial->stream, dial->moves->config.open_ms, dial->moves->config.ack_ms);
     if (opened->rest_size > 0) {
         on_received(dial, dial->stream, opened->rest, opened->rest_size);
     }
@@ -357,6 +358,7 @@ static void on_channel_opened(void *owner, struct peer_channel *channel,
     dial->channel = NULL;
     dial->stream = opened->stream;
     tls_stream_set_ops(dial->stream, &stream_ops, dial);
+    tls_stream_set_limits(dial->stream, dial->moves->config.open_ms, dial->moves->config.ack_ms);
     int rv = opened->rest_size > 0 ? DROVER_EMALFORMED
              : dial->ops == NULL   ? DROVER_ECANCELLED
                                    : say_open(dial);

@@ -35,7 +35,7 @@ struct moves_config {
     uv_loop_t *loop;
     struct tls_context *context;  /* borrowed */
     const struct peer_self *self; /* borrowed */
-    uint32_t open_ms;             /* for all of it, up to the handing over */
+    uint32_t open_ms;             /* for the handshake, and again for MoveOpen */
     uint32_t ack_ms;              /* a peer without power is noticed by then */
     bool relay_only;              /* leave the kernel's TLS alone */
     const struct moves_ops *ops;

@@ -110,6 +110,10 @@ int tls_stream_write(struct tls_stream *stream, const void *data, size_t size)
     return 0;
 }
 
+void tls_stream_set_limits(struct tls_stream *stream, uint32_t idle_ms, uint32_t ack_ms)
+{
+}
+
 bool tls_stream_uses_aes_gcm(const struct tls_stream *stream)
 {
     return true;

@@ -102,6 +102,7 @@ struct rude {
     const struct peer_opened *none;
     struct tls_stream *stream;
     bool early; /* a whole MoveOpen, and a byte more */
+    bool silent;
     unsigned closed;
 };
 
@@ -136,6 +137,10 @@ static void rude_opened(void *owner, struct peer_channel *channel,
         message.move_answer = &answer;
     }
     tls_stream_set_ops(opened->stream, &rude_ops, rude);
+    if (rude->silent) {
+        tls_stream_set_limits(opened->stream, 0, MOVES_WAIT_MS);
+        return;
+    }
     assert_int_equal(peer_message_encode(&message, 4096, &out), 0);
     if (rude->early) {
         assert_int_equal(buffer_append(&out, "x", 1), 0);
@@ -153,11 +158,10 @@ static void rude_failed(void *owner, struct peer_channel *channel, int error,
 static const struct peer_channel_ops rude_channel_ops = {.opened = rude_opened,
                                                          .failed = rude_failed};
 
-static void be_rude(struct moves_fixture *f, bool early)
+static void be_rude(struct moves_fixture *f, struct rude rude)
 {
     struct moves_host *one = moves_fixture_host(f, 1, &f->pki);
     struct moves_host *two = moves_fixture_host(f, 2, &f->pki);
-    struct rude rude = {.early = early};
     struct peer_channel *channel = NULL;
     const struct peer_channel_config config = {.loop = &f->loop,
                                                .context = one->context,
@@ -176,14 +180,24 @@ static void be_rude(struct moves_fixture *f, bool early)
 
 static void test_nonsense_instead_of_an_opening_is_refused(void **state)
 {
-    be_rude(*state, false);
+    be_rude(*state, (struct rude){0});
     struct moves_fixture *f = *state;
     assert_int_equal(f->hosts[1].judged, 0);
 }
 
 static void test_bytes_before_the_answer_are_refused(void **state)
 {
-    be_rude(*state, true);
+    be_rude(*state, (struct rude){.early = true});
+}
+
+/* The handshake's limit is MOVES_OPEN_MS. */
+static void test_the_request_has_a_time_limit_of_its_own(void **state)
+{
+    struct moves_fixture *f = *state;
+    uint64_t from_ms = clock_now_ms();
+    f->open_ms = 500;
+    be_rude(f, (struct rude){.silent = true});
+    assert_true(clock_now_ms() - from_ms < MOVES_OPEN_MS);
 }
 
 #define TEST(name)                                                                       \
@@ -200,6 +214,7 @@ int main(void)
         TEST(test_who_never_answers_is_left_in_time),
         TEST(test_nonsense_instead_of_an_opening_is_refused),
         TEST(test_bytes_before_the_answer_are_refused),
+        TEST(test_the_request_has_a_time_limit_of_its_own),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
