@@ -167,8 +167,13 @@ int volume_grow(struct volume *volume)
     }
     uint64_t now = superblock_field(volume, BLOCKS_LOW) | (uint64_t)superblock_field(volume, BLOCKS_HIGH) << 32;
     uint64_t blocks = now + GROW_BLOCKS < all ? now + GROW_BLOCKS : all;
-    bool grown = now >= all ||
-                 (ioctl(volume->loop_fd, LOOP_SET_CAPACITY, 0) == 0 && ioctl(volume->root_fd, RESIZE_FS, &blocks) == 0);
+    uint64_t loop_bytes = 0;
+    bool is_sized =
+        ioctl(volume->loop_fd, LOOP_SET_CAPACITY, 0) == 0 && ioctl(volume->loop_fd, BLKGETSIZE64, &loop_bytes) == 0;
+    if (is_sized && loop_bytes / BLOCK_BYTES < all) {
+        return 0; /* FUSE keeps a file's old size if a write overlapped the query; the next call asks again */
+    }
+    bool grown = now >= all || (is_sized && ioctl(volume->root_fd, RESIZE_FS, &blocks) == 0);
     volume->sized_bytes = !grown || blocks == all ? size : volume->sized_bytes;
     return grown ? 0 : -errno;
 }
