@@ -1,7 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # Every .proto becomes NAME.pb-c.[ch] in the build tree.
 PROTOS = proto/control.proto proto/peer.proto proto/cluster.proto proto/device_state.proto proto/run.proto proto/virtio_state.proto proto/snapshot.proto proto/standby.proto \
-	proto/container.proto
+	proto/container.proto \
+	proto/cluster/auth.proto proto/cluster/backup.proto proto/cluster/common.proto proto/cluster/disk.proto \
+	proto/cluster/disk_snapshot.proto proto/cluster/event.proto proto/cluster/host.proto proto/cluster/host_health.proto \
+	proto/cluster/image.proto proto/cluster/import.proto proto/cluster/migration.proto proto/cluster/placement.proto \
+	proto/cluster/replica.proto proto/cluster/selftest.proto proto/cluster/settings.proto proto/cluster/site.proto \
+	proto/cluster/update.proto proto/cluster/ups.proto proto/cluster/usb.proto proto/cluster/vm.proto proto/cluster/vm_spec.proto
 PROTO_C = $(PROTOS:.proto=.pb-c.c)
 PROTO_H = $(PROTOS:.proto=.pb-c.h)
 BUILT_SOURCES += $(PROTO_H)
@@ -29,11 +34,7 @@ proto_libproto_a_SOURCES = proto/frame.c proto/frame.h \
 proto_libproto_a_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS) -Wno-unused-parameter -Wno-pedantic -ffunction-sections -fdata-sections
 
 # All of the messages at once: they import one another.
-proto/control.pb-c.c: proto/protos.stamp
-proto/control.pb-c.h proto/peer.pb-c.c proto/peer.pb-c.h proto/cluster.pb-c.c proto/cluster.pb-c.h \
-proto/device_state.pb-c.c proto/device_state.pb-c.h proto/run.pb-c.c proto/run.pb-c.h \
-proto/virtio_state.pb-c.c proto/virtio_state.pb-c.h proto/snapshot.pb-c.c proto/snapshot.pb-c.h \
-proto/standby.pb-c.c proto/standby.pb-c.h proto/container.pb-c.c proto/container.pb-c.h: proto/control.pb-c.c
+$(PROTO_C) $(PROTO_H): proto/protos.stamp ;
 proto/protos.stamp: $(PROTOS)
 	$(AM_V_GEN)$(MKDIR_P) proto && $(PROTOC_C) --c_out=$(top_builddir) -I$(top_srcdir) \
 	    $(addprefix $(top_srcdir)/,$(PROTOS)) && touch $@

@@ -19,7 +19,7 @@
 /* clang-format off */
 /*
  * In each row: who may set it as he likes, and the level that the cluster must have. What names something on a host is for administrators.
- * The level of a new field follows from its number in cluster.proto: 0 here.
+ * The level of a new field follows from its number in cluster/vm_spec.proto: 0 here.
  */
 #define AT(member) offsetof(Drover__DiskSpec, member)
 static const struct spec_field disk_fields[] = {

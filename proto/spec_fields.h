@@ -26,7 +26,7 @@ enum spec_role { SPEC_ADMIN, SPEC_OPERATOR };
 struct spec_field {
     const char *name; /* in JSON and YAML */
     enum spec_kind kind;
-    size_t offset; /* in the message of cluster.proto */
+    size_t offset; /* in the message of cluster/vm_spec.proto */
     enum spec_role role;
     uint32_t level;         /* that the cluster must have before it is set (consensus/commands/command.h) */
     const char *help;       /* one line, for --help and docs/openapi.yaml */

@@ -9,7 +9,7 @@
 
 #include "proto/cluster.pb-c.h"
 
-/* The fields of EventArguments, which proto/cluster.proto explains. */
+/* The fields of EventArguments, which proto/cluster/event.proto explains. */
 /* clang-format off */
 #define EVENT_TEXT_ARGUMENTS(X) \
     X(vm) X(host) X(reason) X(disk) X(source) X(target) X(peer) X(action) X(cause) X(location) X(previous) X(image) \

@@ -10,7 +10,7 @@
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/vm/late_writes.h"
 
-#define LOCAL_IDENTITY "host:" /* FoundDisk in proto/cluster.proto */
+#define LOCAL_IDENTITY "host:" /* FoundDisk in proto/cluster/vm.proto */
 #define WORK_MAX 500000u /* VMs that are placed to play losses through, about: some 50 ms */
 
 /* Why a majority could not go on, or does not; NULL: it would. */

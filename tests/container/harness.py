@@ -22,7 +22,7 @@ BUILD = os.path.abspath(os.environ.get("DROVER_BUILD", "."))
 PATIENCE_S = 60
 RUN_STATES = ["", "running", "paused", "frozen", "incoming", "handed over", "stopped", "failed", "freezing"]
 MIGRATION_STATES = ["none", "connecting", "precopy", "handover", "done", "failed", "cancelled", "unknown"]
-# Field numbers of proto/control.proto and proto/cluster.proto.
+# Field numbers of proto/control.proto and proto/cluster/vm_spec.proto.
 ORDERS = {"status": 10, "pause": 11, "resume": 12, "power_button": 13, "quit": 14, "lease": 15, "migrate": 16, "migrate_cancel": 17, "reclaim": 18,
           "balloon": 24, "migrate_links": 25, "room": 440}
 SPEC = {"name": 1, "memory": 2, "cpus": 3, "ha": 10, "ssh_keys": 180, "user": 181, "instance_id": 183, "stop_timeout": 1421, "dns": 2310,

@@ -202,7 +202,7 @@ static int transport_of(const struct api_call *call, const char *text,
                         Drover__MigrationTransport *ret_transport, struct error *err)
 {
     static const char *const names[] = {"tcp", "rdma", "auto"}; /* by number */
-    /* Its release came with the same one's (cluster.proto). */
+    /* Its release came with the same one's (proto/cluster/vm.proto). */
     const Drover__HostRecord *unaware = cluster_state_postcopy_unaware(api_state(call));
     if (strcmp(text, "rdma") == 0 && unaware != NULL) {
         return error_refuse(err, DROVER_EWRONGSTATE, "rdma_unsupported",
