@@ -38,6 +38,7 @@ include base/local.mk
 include proto/local.mk
 include consensus/local.mk
 include fencing/local.mk
+include storage/local.mk
 include node-agent/local.mk
 include web/local.mk
 include update/local.mk

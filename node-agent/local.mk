@@ -3,7 +3,7 @@
 noinst_LIBRARIES += node-agent/libagent.a
 node_agent_libagent_a_CFLAGS = $(AM_CFLAGS) $(UV_CFLAGS) $(OPENSSL_CFLAGS) $(PROTOBUF_C_CFLAGS) $(JANSSON_CFLAGS) $(FYAML_CFLAGS)
 node_agent_libagent_a_SOURCES = \
-	node-agent/container.c node-agent/container.h \
+	node-agent/witness_container.c node-agent/witness_container.h \
 	node-agent/secret_ring.c node-agent/secret_ring.h \
 	node-agent/state_dir.c node-agent/state_dir.h \
 	node-agent/agent/auth/agent_access_audit.c node-agent/agent/auth/agent_access_audit.h \
@@ -310,7 +310,6 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/storage/pool_plan.c node-agent/decide/storage/pool_plan.h \
 	node-agent/decide/storage/repair_plan.c node-agent/decide/storage/repair_plan.h \
 	node-agent/decide/storage/resync_share.c node-agent/decide/storage/resync_share.h \
-	node-agent/decide/storage/snapshot_order.h \
 	node-agent/decide/storage/snapshot_plan.c node-agent/decide/storage/snapshot_plan.h \
 	node-agent/decide/storage/tracking_plan.c node-agent/decide/storage/tracking_plan.h \
 	node-agent/decide/storage/snapshot_schedule.c node-agent/decide/storage/snapshot_schedule.h \
@@ -432,34 +431,9 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/status/status_view.c node-agent/status/status_view.h \
 	node-agent/status/task_status.c node-agent/status/task_status.h \
 	node-agent/status/tasks.c node-agent/status/tasks.h \
-	node-agent/storage/dead_device.c node-agent/storage/dead_device.h \
-	node-agent/storage/io_stall.c node-agent/storage/io_stall.h \
-	node-agent/storage/discard_limit.c node-agent/storage/discard_limit.h \
 	node-agent/storage/disk_engine.c node-agent/storage/disk_engine.h \
 	node-agent/storage/disk_job.c node-agent/storage/disk_job.h \
-	node-agent/storage/disk_pause.c node-agent/storage/disk_pause.h \
-	node-agent/storage/disk_pool.c node-agent/storage/disk_pool.h \
-	node-agent/storage/disk_snapshot.c node-agent/storage/disk_snapshot.h \
-	node-agent/storage/tracking/change_copy.c node-agent/storage/tracking/change_copy.h \
-	node-agent/storage/tracking/tracked_snapshot.c node-agent/storage/tracking/tracked_snapshot.h \
-	node-agent/storage/disk_task.h \
-	node-agent/storage/disk_work.c node-agent/storage/disk_work.h \
-	node-agent/storage/drbd_control.c node-agent/storage/drbd_control.h \
-	node-agent/storage/drbd_peer.c node-agent/storage/drbd_peer.h \
 	node-agent/storage/ipsec_xfrm.c node-agent/storage/ipsec_xfrm.h \
-	node-agent/storage/pool_crypt.c node-agent/storage/pool_crypt.h \
-	node-agent/storage/pool_exchange.c node-agent/storage/pool_exchange.h \
-	node-agent/storage/pool_file.c node-agent/storage/pool_file.h \
-	node-agent/storage/recovery/bad_sector.c node-agent/storage/recovery/bad_sector.h \
-	node-agent/storage/recovery/drbd_debug.c node-agent/storage/recovery/drbd_debug.h \
-	node-agent/storage/recovery/drbd_metadata.c node-agent/storage/recovery/drbd_metadata.h \
-	node-agent/storage/recovery/volume_head.c node-agent/storage/recovery/volume_head.h \
-	node-agent/storage/storage_text.c node-agent/storage/storage_text.h \
-	node-agent/storage/thin_loss.c node-agent/storage/thin_loss.h \
-	node-agent/storage/thin_map.c node-agent/storage/thin_map.h \
-	node-agent/storage/thin_parts.c node-agent/storage/thin_parts.h \
-	node-agent/storage/thin_snapshot.c node-agent/storage/thin_snapshot.h \
-	node-agent/storage/tool_run.c node-agent/storage/tool_run.h \
 	node-agent/usb/usb_list.c node-agent/usb/usb_list.h \
 	node-agent/usb/usb_pipe.c node-agent/usb/usb_pipe.h \
 	node-agent/usb/usb_server.c node-agent/usb/usb_server.h \
@@ -491,7 +465,7 @@ node_agent_libagent_a_SOURCES = \
 sbin_PROGRAMS += droverd
 droverd_SOURCES = node-agent/main.c
 droverd_CFLAGS = $(AM_CFLAGS) $(UV_CFLAGS)
-droverd_LDADD = node-agent/libagent.a consensus/libconsensus.a fencing/libfencing.a \
+droverd_LDADD = node-agent/libagent.a storage/libstorage.a consensus/libconsensus.a fencing/libfencing.a \
 	proto/libproto.a base/libbase.a $(JANSSON_LIBS) $(FYAML_LIBS) $(RAFT_LIBS) $(UV_LIBS) \
 	$(OPENSSL_LIBS) $(PROTOBUF_C_LIBS) $(ZLIB_LIBS) $(MNL_LIBS) -lcrypt
 

@@ -22,7 +22,7 @@
 #include "node-agent/agent/core/agent_service.h"
 #include "node-agent/check/check.h"
 #include "node-agent/config/config.h"
-#include "node-agent/container.h"
+#include "node-agent/witness_container.h"
 #include "node-agent/health/health_probe.h"
 #include "node-agent/watchdog/keeper.h"
 #include "node-agent/network/nic_names.h"

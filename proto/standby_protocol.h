@@ -8,7 +8,7 @@
 #define STANDBY_NEWS_BYTES (4u << 20)
 #define STANDBY_TEST_DISK  "/dev/mapper/drover-test-%u" /* with the disk's place */
 
-/* Replica moves (standby/seed.h). Each line of the target is a keyword and two numbers. */
+/* Replica moves (standby/replica_move/seed.h). Each line of the target is a keyword and two numbers. */
 #define SEED_SAYS_PROGRESS  "progress" /* bytes done, and in all */
 #define SEED_SAYS_SNAPSHOT  "snapshot" /* the ids of the disk and of its snapshot */
 #define SEED_SAYS_ROUND     "round"    /* its bytes and ms, as in the next two */

@@ -3,9 +3,9 @@
 #ifndef DROVER_STANDBY_DISK_SENDER_H
 #define DROVER_STANDBY_DISK_SENDER_H
 
-#include "node-agent/storage/thin_map.h"
 #include "proto/standby.pb-c.h"
 #include "standby/extents.h"
+#include "storage/lvm/thin_map.h"
 
 struct disk_sender_disk {
     struct extents_disk now, base;

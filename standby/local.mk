@@ -15,10 +15,10 @@ standby_libstandby_a_SOURCES = \
 	standby/repair/repair_search.c standby/repair/repair_search.h \
 	standby/repair/repair_watch.c standby/repair/repair_watch.h \
 	standby/sandbox.c standby/sandbox.h \
-	standby/seed.c standby/seed.h \
-	standby/seed_batch.c standby/seed_batch.h \
-	standby/seed_receive.c standby/seed_receive.h \
-	standby/seed_send.c standby/seed_send.h \
+	standby/replica_move/seed.c standby/replica_move/seed.h \
+	standby/replica_move/seed_batch.c standby/replica_move/seed_batch.h \
+	standby/replica_move/seed_receive.c standby/replica_move/seed_receive.h \
+	standby/replica_move/seed_send.c standby/replica_move/seed_send.h \
 	standby/send.c standby/send.h \
 	standby/serve.c standby/serve.h \
 	standby/status_exchange.c standby/status_exchange.h \
@@ -32,10 +32,10 @@ standby_libstandby_a_SOURCES = \
 	standby/volume.c standby/volume.h \
 	standby/wan_link.c standby/wan_link.h
 standby_libstandby_a_CFLAGS = $(AM_CFLAGS) $(OPENSSL_CFLAGS) $(PROTOBUF_C_CFLAGS) $(ZSTD_CFLAGS) $(SECCOMP_CFLAGS)
-STANDBY_LIBS = standby/libstandby.a node-agent/libagent.a migration/libmigration.a proto/libproto.a base/libbase.a \
+STANDBY_LIBS = standby/libstandby.a storage/libstorage.a migration/libmigration.a proto/libproto.a base/libbase.a \
 	$(OPENSSL_LIBS) $(PROTOBUF_C_LIBS) $(ZSTD_LIBS) $(SECCOMP_LIBS) $(ZLIB_LIBS) $(MNL_LIBS)
 bin_PROGRAMS += drover-standby
 drover_standby_SOURCES = standby/main.c
 drover_standby_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS)
 drover_standby_LDADD = $(STANDBY_LIBS)
-EXTRA_drover_standby_DEPENDENCIES = standby/libstandby.a node-agent/libagent.a migration/libmigration.a proto/libproto.a base/libbase.a
+EXTRA_drover_standby_DEPENDENCIES = standby/libstandby.a storage/libstorage.a migration/libmigration.a proto/libproto.a base/libbase.a

@@ -14,11 +14,11 @@
 #include "base/cleanup.h"
 #include "base/file.h"
 #include "base/limits.h"
-#include "node-agent/storage/disk_pool.h"
 #include "proto/backup_protocol.h"
 #include "proto/standby_protocol.h"
 #include "standby/receive.h"
 #include "standby/volume.h"
+#include "storage/lvm/disk_pool.h"
 
 #define TEST_UID     "test"
 #define FULL_PERCENT 85u

@@ -16,12 +16,12 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/file.h"
-#include "node-agent/storage/disk_task.h"
-#include "node-agent/storage/tool_run.h"
 #include "standby/disk_receiver.h"
 #include "standby/offline_seed.h"
 #include "standby/sandbox.h"
 #include "standby/volume.h"
+#include "storage/disk/disk_task.h"
+#include "storage/tool_run.h"
 
 #define FULL_PERCENT       80u
 #define FIRST_FULL_PERCENT 90u /* at a first site, which gets its own VMs back */

@@ -8,10 +8,10 @@
 #include <sys/resource.h>
 
 #include "base/cleanup.h"
-#include "node-agent/storage/disk_task.h"
 #include "standby/disk_sender.h"
 #include "standby/sandbox.h"
 #include "standby/volume.h"
+#include "storage/disk/disk_task.h"
 
 /* The disk that was asked for last: sums ask for it again and again. */
 struct opened {

@@ -9,11 +9,11 @@
 #include <sys/file.h>
 
 #include "base/cleanup.h"
-#include "node-agent/storage/disk_pool.h"
-#include "node-agent/storage/thin_map.h"
-#include "node-agent/storage/thin_parts.h"
 #include "proto/backup_protocol.h"
 #include "standby/extents.h"
+#include "storage/lvm/disk_pool.h"
+#include "storage/lvm/thin_map.h"
+#include "storage/lvm/thin_parts.h"
 
 #define POOL "drover-pool-tpool"
 

@@ -8,7 +8,7 @@
 
 #include "base/device_map.h"
 #include "base/err.h"
-#include "node-agent/storage/thin_snapshot.h"
+#include "storage/lvm/thin_snapshot.h"
 
 struct thin_ranges;
 

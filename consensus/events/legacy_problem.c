@@ -4,12 +4,11 @@
 
 #include <string.h>
 
-#define DISKS_DISABLED "says no-disks" /* node-agent/agent/storage/agent_disks.c */
-#define DEVICE_MISSING                                                                                                 \
-    "is missing: bring it back" /* node-agent/agent/storage/agent_disks.c node-agent/storage/disk_pool.c */
-#define INTERRUPTED "it goes on where it was" /* standby/disk_receiver.c */
-#define PREDICTED   "predicted only: "        /* migration/goals.c */
-#define REFUSED     "refused"                 /* the C library's text of ECONNREFUSED */
+#define DISKS_DISABLED "says no-disks"             /* node-agent/agent/storage/agent_disks.c */
+#define DEVICE_MISSING "is missing: bring it back" /* node-agent/agent/storage/agent_disks.c storage/lvm/disk_pool.c */
+#define INTERRUPTED    "it goes on where it was"   /* standby/disk_receiver.c */
+#define PREDICTED      "predicted only: "          /* migration/goals.c */
+#define REFUSED        "refused"                   /* the C library's text of ECONNREFUSED */
 
 const char *legacy_problem_storage(const char *problem)
 {

@@ -7,7 +7,7 @@
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 
-#define MOVE_PERCENT   84u /* as in standby/seed_receive.c */
+#define MOVE_PERCENT   84u /* as in standby/replica_move/seed_receive.c */
 #define RESYNC_PERCENT 93u /* a small pool's reserve is 1/16 */
 
 const Drover__ReplicaSpace *replica_space_find(const Drover__HostStorage *storage, uint64_t disk_id)

@@ -15,7 +15,7 @@
 #include "base/text.h"
 #include "node-agent/check/check_private.h"
 #include "node-agent/peers/join_token.h"
-#include "node-agent/storage/tool_run.h"
+#include "storage/tool_run.h"
 
 #define EXIT_USAGE    2
 #define TEXT_SIZE     512u

@@ -13,7 +13,7 @@
 #include "node-agent/health/health_kernel.h"
 #include "node-agent/health/health_parts.h"
 #include "node-agent/metrics/metrics_read.h"
-#include "node-agent/storage/pool_crypt.h"
+#include "storage/lvm/pool_crypt.h"
 
 #define GIB           (UINT64_C(1) << 30)
 #define MEMORY_LEAST  (UINT64_C(3) * GIB) /* room for a VM or two beside the host's own */

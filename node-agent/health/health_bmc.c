@@ -12,7 +12,7 @@
 #include "node-agent/health/health_files.h"
 #include "node-agent/health/health_redfish.h"
 #include "node-agent/power/fence_agent.h"
-#include "node-agent/storage/tool_run.h"
+#include "storage/tool_run.h"
 
 #define ANSWER_SIZE ((size_t)256 * 1024)
 #define URL_SIZE    512u

@@ -12,8 +12,8 @@
 #include "base/clock.h"
 #include "node-agent/health/health_files.h"
 #include "node-agent/health/health_smart.h"
-#include "node-agent/storage/dead_device.h"
-#include "node-agent/storage/tool_run.h"
+#include "storage/dead_device.h"
+#include "storage/tool_run.h"
 
 #define ASK_MS            20000u
 #define ANSWER_SIZE       (256u << 10)

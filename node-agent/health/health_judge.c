@@ -11,7 +11,7 @@
 #include "consensus/state/monitor/health.h"
 #include "consensus/state/monitor/host_grade.h"
 #include "node-agent/health/health_kernel.h"
-#include "node-agent/storage/thin_snapshot.h"
+#include "storage/lvm/thin_snapshot.h"
 
 #define HOUR_S INT64_C(3600)
 #define DAY_S  (24 * HOUR_S)

@@ -16,8 +16,8 @@
 #include "node-agent/health/health_files.h"
 #include "node-agent/health/health_kernel.h"
 #include "node-agent/health/health_sensors.h"
-#include "node-agent/storage/thin_snapshot.h"
-#include "node-agent/storage/tool_run.h"
+#include "storage/lvm/thin_snapshot.h"
+#include "storage/tool_run.h"
 
 #define LINE        HEALTH_FILES_LINE_SIZE
 #define RECORDS     "/var/lib/rasdaemon/ras-mc_event.db"

@@ -15,7 +15,7 @@
 #include "base/err.h"
 #include "base/text.h"
 #include "node-agent/config/config.h"
-#include "node-agent/storage/tool_run.h"
+#include "storage/tool_run.h"
 
 #define TEXTS_BYTES   (6u << 20) /* of all files; as JSON they are a little longer */
 #define JOURNAL_BYTES (3u << 20)

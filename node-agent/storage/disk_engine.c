@@ -20,10 +20,10 @@
 #include "base/clock.h"
 #include "base/device_map.h"
 #include "node-agent/storage/disk_job.h"
-#include "node-agent/storage/disk_pool.h"
-#include "node-agent/storage/drbd_control.h"
-#include "node-agent/storage/drbd_peer.h"
-#include "node-agent/storage/storage_text.h"
+#include "storage/drbd/drbd_control.h"
+#include "storage/drbd/drbd_peer.h"
+#include "storage/lvm/disk_pool.h"
+#include "storage/storage_text.h"
 
 #define TICK_MS       250u /* whether a program has closed a disk, nobody tells */
 #define SPACE_MS      5000u

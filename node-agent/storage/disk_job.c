@@ -13,7 +13,7 @@
 
 #include "base/check.h"
 #include "base/cleanup.h"
-#include "node-agent/storage/disk_work.h"
+#include "storage/disk/disk_work.h"
 
 #define WORD_FD       3
 #define REAP_MS       1000u

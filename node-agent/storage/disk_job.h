@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <uv.h>
 
-#include "node-agent/storage/disk_task.h"
+#include "storage/disk/disk_task.h"
 
 struct disk_job;
 struct disk_jobs; /* all of one engine */

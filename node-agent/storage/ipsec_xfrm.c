@@ -13,7 +13,7 @@
 #include "base/cleanup.h"
 #include "base/netlink.h"
 #include "consensus/state/storage/encryption.h"
-#include "node-agent/storage/disk_task.h"
+#include "storage/disk/disk_task.h"
 
 #define ANSWER_SIZE   32768u
 #define CIPHER        "rfc4106(gcm(aes))"

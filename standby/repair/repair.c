@@ -19,17 +19,17 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "node-agent/storage/dead_device.h"
-#include "node-agent/storage/disk_pool.h"
-#include "node-agent/storage/recovery/bad_sector.h"
 #include "standby/extents.h"
 #include "standby/repair/repair_device.h"
 #include "standby/repair/repair_proof.h"
 #include "standby/repair/repair_search.h"
 #include "standby/repair/repair_watch.h"
-#include "standby/seed.h"
+#include "standby/replica_move/seed.h"
 #include "standby/transfer/channel.h"
 #include "standby/wan_link.h"
+#include "storage/dead_device.h"
+#include "storage/disk/bad_sector.h"
+#include "storage/lvm/disk_pool.h"
 
 #define SECTOR        ((size_t)LOST_SECTOR_BYTES)
 #define VIEW_BYTES    (256u << 10)

@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "node-agent/storage/recovery/bad_sector.h"
+#include "storage/disk/bad_sector.h"
 
 #define SECTOR       ((size_t)LOST_SECTOR_BYTES)
 #define ACTION(name) DROVER__REPAIR_ACTION__REPAIR_ACTION_##name

@@ -10,13 +10,13 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "node-agent/storage/disk_pause.h"
-#include "node-agent/storage/disk_pool.h"
-#include "node-agent/storage/disk_work.h"
-#include "node-agent/storage/recovery/bad_sector.h"
-#include "node-agent/storage/recovery/volume_head.h"
-#include "node-agent/storage/storage_text.h"
 #include "standby/extents.h"
+#include "storage/disk/bad_sector.h"
+#include "storage/disk/disk_pause.h"
+#include "storage/disk/disk_work.h"
+#include "storage/disk/volume_head.h"
+#include "storage/lvm/disk_pool.h"
+#include "storage/storage_text.h"
 
 #define LOCK_MS   4000u
 #define DRAIN_MS  2000u

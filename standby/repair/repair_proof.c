@@ -2,9 +2,9 @@
 #include "standby/repair/repair_proof.h"
 
 #include "base/cleanup.h"
-#include "node-agent/storage/disk_pause.h"
-#include "node-agent/storage/disk_pool.h"
-#include "node-agent/storage/thin_map.h"
+#include "storage/disk/disk_pause.h"
+#include "storage/lvm/disk_pool.h"
+#include "storage/lvm/thin_map.h"
 
 #define POOL_LOCK_MS 20000u
 #define UNREADABLE   DROVER__BLOCK_FINDING_KIND__BLOCK_FINDING_KIND_UNREADABLE

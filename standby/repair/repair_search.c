@@ -11,11 +11,11 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "node-agent/storage/disk_task.h"
-#include "node-agent/storage/recovery/drbd_debug.h"
-#include "node-agent/storage/recovery/drbd_metadata.h"
-#include "node-agent/storage/thin_map.h"
 #include "standby/repair/repair_device.h"
+#include "storage/disk/disk_task.h"
+#include "storage/drbd/drbd_debug.h"
+#include "storage/drbd/drbd_metadata.h"
+#include "storage/lvm/thin_map.h"
 
 #define RECORD_SIZE  8192
 #define RECORDS_MAX  1000000u

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/device_map.h"
-#include "node-agent/storage/disk_task.h"
 #include "standby/repair/repair_chunk.h"
+#include "storage/disk/disk_task.h"
 
 #define BLOCK_SECTORS ((size_t)8)
 #define TEXT_SIZE     320

@@ -29,7 +29,7 @@
 #include "base/clock.h"
 #include "standby/sandbox.h"
 #include "tests/unit/standby/standby_fixture.h"
-#include "tests/unit/standby/thin_trees.h"
+#include "tests/unit/storage/thin_trees.h"
 
 #define VOLUMES     10u
 #define CHUNK       THIN_TREES_CHUNK

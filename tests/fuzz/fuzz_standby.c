@@ -21,10 +21,10 @@
 #include "standby/offline_seed.h"
 #include "standby/repair/repair_chunk.h"
 #include "standby/repair/repair_search.h"
-#include "standby/seed_batch.h"
+#include "standby/replica_move/seed_batch.h"
 #include "standby/transfer/channel.h"
 #include "tests/unit/standby/standby_fixture.h"
-#include "tests/unit/standby/thin_trees.h"
+#include "tests/unit/storage/thin_trees.h"
 
 #define COUNT_DEFAULT 600
 #define BLOCK         ((uint64_t)EXTENTS_BLOCK)

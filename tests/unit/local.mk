@@ -21,19 +21,19 @@ RECORDED_CPUS = tests/unit/vmm/cpu/recorded_cpus.c tests/unit/vmm/cpu/recorded_c
 RECORDED_CLUSTER = tests/unit/vmm/cpu/recorded_cluster.c tests/unit/vmm/cpu/recorded_cluster.h \
 	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h $(RECORDED_CPUS)
 RECORDED_CLUSTER_LIBS = vmm/libvmm.a node-agent/libagent.a $(STATE_TEST_LIBS) $(UV_LIBS)
-DECIDE_LIBS = node-agent/libagent.a consensus/libconsensus.a fencing/libfencing.a proto/libproto.a base/libbase.a \
+DECIDE_LIBS = node-agent/libagent.a storage/libstorage.a consensus/libconsensus.a fencing/libfencing.a proto/libproto.a base/libbase.a \
 	$(PROTOBUF_C_LIBS) $(ZLIB_LIBS) $(UNIT_LIBS)
 HOST_TEST_SOURCES = tests/unit/node-agent/decide/host/host_fixture.c tests/unit/node-agent/decide/host/host_fixture.h \
 	tests/unit/support/small_cluster.c tests/unit/support/small_cluster.h tests/unit/support/unit.h
-API_TEST_LIBS = node-agent/libagent.a consensus/libconsensus.a fencing/libfencing.a proto/libproto.a base/libbase.a \
+API_TEST_LIBS = node-agent/libagent.a storage/libstorage.a consensus/libconsensus.a fencing/libfencing.a proto/libproto.a base/libbase.a \
 	$(JANSSON_LIBS) $(OPENSSL_LIBS) $(UV_LIBS) $(PROTOBUF_C_LIBS) $(ZLIB_LIBS) $(UNIT_LIBS)
 API_TEST_SOURCES = tests/unit/node-agent/api/fake_backend.c tests/unit/node-agent/api/fake_backend.h \
 	tests/unit/support/unit.h tests/unit/node-agent/peers/pki_fixture.h tests/unit/node-agent/api/api_fixture.h \
 	tests/unit/node-agent/api/api_http_fixture.h
-AGENT_UNIT_LIBS = node-agent/libagent.a consensus/libconsensus.a fencing/libfencing.a proto/libproto.a base/libbase.a \
+AGENT_UNIT_LIBS = node-agent/libagent.a storage/libstorage.a consensus/libconsensus.a fencing/libfencing.a proto/libproto.a base/libbase.a \
 	$(OPENSSL_LIBS) $(UV_LIBS) $(JANSSON_LIBS) $(PROTOBUF_C_LIBS) $(ZLIB_LIBS) $(UNIT_LIBS)
 STANDBY_TEST_SOURCES = tests/unit/standby/standby_fixture.c tests/unit/standby/standby_fixture.h
-THIN_TEST_SOURCES = $(STANDBY_TEST_SOURCES) tests/unit/standby/thin_trees.c tests/unit/standby/thin_trees.h
+THIN_TEST_SOURCES = $(STANDBY_TEST_SOURCES) tests/unit/storage/thin_trees.c tests/unit/storage/thin_trees.h
 
 include tests/tree/local.mk
 include tests/unit/backup/local.mk
@@ -49,6 +49,7 @@ include tests/unit/node-agent/local.mk
 include tests/unit/proto/local.mk
 include tests/unit/releases/local.mk
 include tests/unit/standby/local.mk
+include tests/unit/storage/local.mk
 include tests/unit/support/local.mk
 include tests/unit/update/local.mk
 include tests/unit/vmm/local.mk

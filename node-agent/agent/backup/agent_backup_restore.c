@@ -16,13 +16,13 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
 #include "node-agent/agent/backup/agent_backups.h"
-#include "node-agent/agent/storage/agent_disks.h"
 #include "node-agent/agent/core/agent_turn.h"
 #include "node-agent/agent/core/member_context.h"
+#include "node-agent/agent/storage/agent_disks.h"
 #include "node-agent/child/child_task.h"
 #include "node-agent/peers/propose.h"
-#include "node-agent/storage/disk_task.h"
 #include "proto/backup_protocol.h"
+#include "storage/disk/disk_task.h"
 
 #define PATH_SIZE (LIMIT_PATH_SIZE + 32)
 #define ARGUMENTS_MAX 17

@@ -23,18 +23,18 @@
 #include "node-agent/agent/core/member_context.h"
 #include "node-agent/child/child_task.h"
 #include "node-agent/config/config.h"
-#include "node-agent/decide/backup/backup_schedule.h"
 #include "node-agent/decide/backup/backup_plan.h"
+#include "node-agent/decide/backup/backup_schedule.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
 #include "node-agent/guests/guest_freeze.h"
 #include "node-agent/peers/propose.h"
-#include "node-agent/storage/disk_engine.h"
-#include "node-agent/storage/disk_snapshot.h"
-#include "node-agent/storage/disk_task.h"
-#include "node-agent/vmms/vmm_folder.h"
 #include "node-agent/secret_ring.h"
 #include "node-agent/state_dir.h"
+#include "node-agent/storage/disk_engine.h"
+#include "node-agent/vmms/vmm_folder.h"
 #include "proto/backup_protocol.h"
+#include "storage/disk/disk_snapshot.h"
+#include "storage/disk/disk_task.h"
 
 #define PROGRESS_MS  10000u /* each word is an entry of the log */
 #define PATH_SIZE    (LIMIT_PATH_SIZE + 32)
@@ -333,7 +333,7 @@ static uint32_t then_id(const struct backup_task *task, uint32_t place)
 {
     for (size_t i = 0; i < task->then.count; i++) {
         if (task->then.volumes[i].place == place) {
-            return task->then.volumes[i].thin_id;
+            return task->then.volumes[i].volume_id;
         }
     }
     return 0;
@@ -404,7 +404,7 @@ static void save(struct agent_backups *backups)
         const struct disk_snapshot_volume *volume = &task->now.volumes[i];
         disk_snapshot_path(task->now.uid, volume->place, path);
         (void)snprintf(backups->words[i], WORD_SIZE, "%" PRIu32 ",%s,%" PRIu64 ",%" PRIu32 ",%" PRIu32 ",%llu", volume->place,
-                       path, volume->size_bytes, volume->thin_id, then_id(task, volume->place), DISK_VOLUME_HEAD);
+                       path, volume->size_bytes, volume->volume_id, then_id(task, volume->place), DISK_VOLUME_HEAD);
         arguments[count++] = backups->words[i];
     }
     arguments[count] = NULL;

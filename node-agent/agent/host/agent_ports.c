@@ -8,9 +8,9 @@
 #include "consensus/state/cluster_state.h"
 #include "node-agent/agent/core/member_context.h"
 #include "node-agent/config/config.h"
-#include "node-agent/storage/disk_task.h"
 #include "node-agent/vmms/port_guard.h"
 #include "node-agent/vmms/vmm_supervisor.h"
+#include "storage/disk/disk_task.h"
 
 #define DISK_PORTS_STEP 64u /* not another program for each new disk */
 #define AGAIN_MS        10u

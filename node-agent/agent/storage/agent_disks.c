@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node-agent/agent/storage/agent_disks.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
-#include "consensus/state/storage/disk.h"
 #include "consensus/state/standby/standby.h"
+#include "consensus/state/storage/disk.h"
+#include "node-agent/agent/storage/agent_disks.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -21,8 +21,8 @@
 #include "base/log.h"
 #include "consensus/commands/storage/move_source.h"
 #include "consensus/state/storage/replica_move.h"
-#include "node-agent/agent/core/agent_peers.h"
 #include "node-agent/agent/cluster/agent_time.h"
+#include "node-agent/agent/core/agent_peers.h"
 #include "node-agent/agent/core/agent_turn.h"
 #include "node-agent/agent/core/member_context.h"
 #include "node-agent/config/config.h"
@@ -34,10 +34,10 @@
 #include "node-agent/decide/storage/pool_plan.h"
 #include "node-agent/decide/storage/space_report.h"
 #include "node-agent/peers/propose.h"
-#include "node-agent/storage/disk_engine.h"
-#include "node-agent/storage/disk_task.h"
-#include "node-agent/storage/io_stall.h"
 #include "node-agent/secret_ring.h"
+#include "node-agent/storage/disk_engine.h"
+#include "storage/disk/disk_task.h"
+#include "storage/io_stall.h"
 
 #define BACKOFF_DOUBLINGS 5u
 #define POOL_LOOK_MS      10000u

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * This host's part in the transfers of replica moves (standby/seed.h): their connections, their processes, and the target's
+ * This host's part in the transfers of replica moves (standby/replica_move/seed.h): their connections, their processes, and the target's
  * reports to the cluster. Loop thread.
  */
 #ifndef DROVER_NODE_AGENT_AGENT_STORAGE_AGENT_REPLICA_MOVES_H

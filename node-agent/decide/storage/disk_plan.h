@@ -26,15 +26,11 @@
 
 #include "base/err.h"
 #include "proto/cluster.pb-c.h"
+#include "storage/disk/disk_order.h"
 
 struct cluster_state;
 
-#define DISK_UID_SIZE  17 /* 16 hex digits */
 #define DISK_PATH_SIZE 64
-
-#define DISK_COMPARE_BYTES (1ull << 30) /* at a time */
-/* In place of a pair's index: a secret that no pair has. */
-#define DISK_PAIR_NONE UINT64_MAX
 
 enum disk_link {
     DISK_LINK_OFF,       /* this side does not want one */
@@ -48,29 +44,6 @@ enum disk_data {
     DISK_DATA_EMPTY, /* or in the middle of being filled */
     DISK_DATA_OLD,   /* known to lack writes */
     DISK_DATA_WHOLE,
-};
-
-enum disk_order_kind {
-    DISK_ORDER_NONE,
-    DISK_ORDER_MAKE,   /* volumes of `size_bytes`, and their bookkeeping */
-    DISK_ORDER_ATTACH, /* after a boot, too: replays what a crash has left. `alone`: no other replica can be newer */
-    /* With `peer_address`; a live link gets the new `two_writers` and `patient`. Ends at once, linked or not. */
-    DISK_ORDER_CONNECT,
-    DISK_ORDER_DISCONNECT, /* at once, by force: nothing of the other side comes through any more */
-    /* Both copies (`alone`: this one, without another) are new and equal: nothing is copied. */
-    DISK_ORDER_FIRST,
-    /* `alone`: the other copy does not count. The data get a new generation then, so that the other
-     * one is filled from this one later, and never the reverse. */
-    DISK_ORDER_PROMOTE,
-    DISK_ORDER_FLUSH,  /* all that was written before is durable on each connected copy */
-    DISK_ORDER_RESUME, /* the other copy does not count: writes go on without it */
-    /* After a flush as by FLUSH: each copy has everything for good. `alone`: without one, which would wait for another host. */
-    DISK_ORDER_DEMOTE,
-    DISK_ORDER_DETACH,  /* all devices, so that nothing holds the volume */
-    DISK_ORDER_GROW,    /* to `size_bytes`: the volume, and the device where this side leads it */
-    DISK_ORDER_REMOVE,  /* the volume and what belongs to it */
-    DISK_ORDER_GIVE_UP, /* this host's data, which can't be used: the VM goes on by the other copy */
-    DISK_ORDER_COMPARE, /* both copies, from `from_bytes` on, DISK_COMPARE_BYTES; ends at once */
 };
 
 /* What a host sees of one disk. */
@@ -107,34 +80,6 @@ struct disk_seen {
     enum disk_order_kind last_order; /* the last one that has ended */
     int last_error;         /* its result */
     const char *last_text;  /* one line for people when it failed; else "" */
-};
-
-struct disk_order {
-    enum disk_order_kind kind;
-    const char *uid;
-    const char *name;         /* the disk's, for people */
-    uint32_t slot;            /* small number, alike on both hosts: of its device and port */
-    uint64_t size_bytes;      /* that the VM sees: for MAKE, PROMOTE and GROW */
-    const char *own_address;  /* IP addresses */
-    const char *peer_address;
-    const char *secret;
-    uint64_t pair_index; /* CONNECT: becomes part of the secret, unless it is 0 */
-    bool two_writers;
-    bool patient; /* CONNECT: as in disk_seen */
-    bool discard; /* CONNECT: this side is filled from the other one, whatever both remember: its data are
-                     marked as incomplete first, and what differs stays noted */
-    bool only_inconsistent; /* CONNECT, with `discard`: fails rather than mark a replica whose resync has just completed */
-    bool leads;   /* CONNECT: the reverse of `discard`, for the other side: the data get a new generation first,
-                     unless they have one that it can't know */
-    bool forget;  /* CONNECT, with `discard`: this side drops its generations, and gets a full resync */
-    bool checksums; /* CONNECT, with `discard`: blocks that are equal on both sides are not rewritten */
-    bool full_resync; /* DISCONNECT: an intruder may have cleared the bitmap, so the next resync must not rely on it */
-    bool alone;
-    bool expendable;  /* what this host's storage has not written yet may be lost: the copy does not count */
-    bool half_filled; /* PROMOTE, alone: also if the data are incomplete */
-    const char *made_from; /* MAKE: the snapshot's volume as which it begins; "": empty */
-    uint64_t compare_index, from_bytes; /* COMPARE; the index tells one comparison from the next */
-    bool only_used; /* COMPARE: space that this replica has never written is skipped */
 };
 
 /* The cluster's word that one of these holds, or is over: at most one at a time. */

@@ -36,19 +36,7 @@ struct pool_memory {
     bool filled_metadata;
 };
 
-/* What was used on each of the last days; begins as zeros. */
-#define POOL_DAYS 8u
-struct pool_days {
-    uint64_t day; /* the last one, since 1970 */
-    uint32_t count;
-    uint64_t used_bytes[POOL_DAYS]; /* oldest first */
-};
-
-/* True: a new day has begun. */
-bool pool_plan_day(struct pool_days *days, uint64_t day, uint64_t used_bytes);
-/* If it goes on as in the last week, but for up to three unusual days; 0: not within a year, or it is not known yet. */
-uint32_t pool_plan_full_in_days(const struct pool_days *days, const struct pool_seen *seen);
-/* These days, if they are so few that somebody is to be warned; else 0. */
+/* The forecast (storage/pool_forecast.h), if it is short enough for an alert; else 0. */
 uint32_t pool_plan_soon(uint32_t full_in_days);
 
 /* After each look at the pool, with so many disks in it; then each of these. */

@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "base/limits.h"
-#include "node-agent/decide/storage/snapshot_order.h"
+#include "storage/disk/snapshot_order.h"
 
 struct cluster_state;
 

@@ -6,7 +6,7 @@
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/snapshot.h"
-#include "node-agent/decide/storage/snapshot_order.h"
+#include "storage/disk/snapshot_order.h"
 
 #define COPY_MAX_MS 30000u
 #define SLOT_MS     (5 * STANDBY_MINUTE_MS)

@@ -18,10 +18,13 @@
 #include "base/err.h"
 #include "node-agent/migration/move_relay.h"
 #include "node-agent/peers/tls/ktls.h"
+#ifdef RELEASED
 #include "standby/seed.h"
 #include "standby/seed_batch.h"
-#ifndef RELEASED
+#else
 #include "proto/standby_secrets.h"
+#include "standby/replica_move/seed.h"
+#include "standby/replica_move/seed_batch.h"
 #include "standby/transfer/channel.h"
 #include "standby/transfer/compression.h"
 #endif

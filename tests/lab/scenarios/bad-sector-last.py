@@ -15,7 +15,7 @@ from lab.replica_moves import chaos_sector
 if TYPE_CHECKING:
     from lab.scenario import Guest, Scenario
 
-COVERS = ("node-agent/storage", "node-agent/agent/storage", "standby")
+COVERS = ("storage", "node-agent/storage", "node-agent/agent/storage", "standby")
 FRESH = SPOILS = True
 BLOCK = chaos_sector.BLOCK
 SUPERBLOCK, LOG_BLOCK, UNUSED_BLOCK = 0, 3, 15  # of the volume's first chunk; the disk is too small for its bitmap to reach the last

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from lab import bad_drive, own_disks, scenario
 
-COVERS = ("node-agent/storage", "node-agent/agent/storage", "node-agent/decide", "standby")
+COVERS = ("storage", "node-agent/storage", "node-agent/agent/storage", "node-agent/decide", "standby")
 FRESH = SPOILS = True
 MEMORY_MIB = bad_drive.MEMORY_MIB
 MOVED, VERIFIED, RESYNCED = 40, 44, 48  # places, by what finds them

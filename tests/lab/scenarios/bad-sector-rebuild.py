@@ -8,7 +8,7 @@ import time
 
 from lab import bad_drive, own_disks, scenario
 
-COVERS = ("node-agent/storage", "node-agent/agent/storage", "node-agent/decide", "standby")
+COVERS = ("storage", "node-agent/storage", "node-agent/agent/storage", "node-agent/decide", "standby")
 FRESH = SPOILS = True
 MEMORY_MIB = bad_drive.MEMORY_MIB
 READ, WRITTEN, COPIED = 40, 44, 48  # places, by what finds them

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Guest, Scenario
 
-COVERS = ("node-agent/storage", "node-agent/decide")
+COVERS = ("storage", "node-agent/storage", "node-agent/decide")
 FRESH = SPOILS = True
 MEMORY_MIB = 1792  # one host has its disks in memory
 NAME, DEVICE_MIB, PLACE_MIB = "scratched", 640, 40  # PLACE: between the server's records and its heartbeats

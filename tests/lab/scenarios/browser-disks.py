@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from lab.scenario import Scenario
 
-COVERS = ("web", "node-agent/storage", "node-agent/api")
+COVERS = ("web", "storage", "node-agent/storage", "node-agent/api")
 FRESH = True  # the page must list no other disk
 SPOILS = True  # a host keeps its disks on a device that is taken away from it
 NAME, NUMBER, SPARE = "books", 8, 5

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from lab.scenario import Guest, Scenario
 
-COVERS = ("node-agent/storage", "node-agent/agent/storage", "node-agent/decide", "standby", "consensus")
+COVERS = ("storage", "node-agent/storage", "node-agent/agent/storage", "node-agent/decide", "standby", "consensus")
 FRESH = LONG = SPOILS = True
 MEMORY_MIB = 1792  # all VMs fit on one host
 SEED = int(os.environ.get("DROVER_LAB_SEED", "1"))

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Scenario
 
-COVERS = ("node-agent/storage", "node-agent/agent")
+COVERS = ("storage", "node-agent/storage", "node-agent/agent")
 FRESH = SPOILS = True
 FIRST_MIB = 448
 SIZES_MIB = {"one": 64, "two": 288, "three": 96}  # the third one finds no room on the first device

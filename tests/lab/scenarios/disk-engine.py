@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Scenario
 
-COVERS = ("node-agent/storage",)
+COVERS = ("storage", "node-agent/storage")
 CLUSTER = False
 UID, SIZE = "00000000000000aa", 128 << 20
 TOOL, FOLDER = "/run/disk_tool", "/var/lib/drover/disks"

@@ -8,7 +8,7 @@ import time
 
 from lab import own_disks, records, replica_moves, scenario
 
-COVERS = ("node-agent/storage", "node-agent/decide", "consensus", "fencing", "vmm")
+COVERS = ("storage", "node-agent/storage", "node-agent/decide", "consensus", "fencing", "vmm")
 
 
 def power_cut(s: scenario.Scenario, guest: scenario.Guest) -> None:

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Scenario
 
-COVERS = ("node-agent/decide", "node-agent/storage")
+COVERS = ("node-agent/decide", "storage", "node-agent/storage")
 NAME, NUMBER, BOOT_S = "full", 8, 120
 POOL_MIB, FREE_MIB, WRITTEN_MIB = 512, 90, 120
 # A piece of what the guest writes: pipes are slow in an emulator in an emulator.

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Scenario
 
-COVERS = ("node-agent/storage", "vmm/virtio", "node-agent/decide", "consensus")
+COVERS = ("storage", "node-agent/storage", "vmm/virtio", "node-agent/decide", "consensus")
 NAME, NUMBER = "grows", 6
 BOOT_S = 120
 SIZE_MIB = 128

@@ -6,7 +6,7 @@ import time
 
 from lab import own_disks, replica_moves, scenario
 
-COVERS = ("node-agent/storage", "node-agent/decide", "vmm/storage")
+COVERS = ("storage", "node-agent/storage", "node-agent/decide", "vmm/storage")
 MOVES = 2
 
 

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Guest, Scenario
 
-COVERS = ("node-agent/storage", "node-agent/agent/storage", "node-agent/decide", "standby", "consensus")
+COVERS = ("storage", "node-agent/storage", "node-agent/agent/storage", "node-agent/decide", "standby", "consensus")
 LONG = True
 FRESH = SPOILS = True
 MOVES = int(os.environ.get("DROVER_LAB_MOVES", "2"))

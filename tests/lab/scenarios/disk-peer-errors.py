@@ -12,7 +12,7 @@ from lab import dying_disk, own_disks, replica_moves
 if TYPE_CHECKING:
     from lab.scenario import Scenario
 
-COVERS = ("node-agent/storage", "node-agent/decide")
+COVERS = ("storage", "node-agent/storage", "node-agent/decide")
 FRESH = SPOILS = True
 
 

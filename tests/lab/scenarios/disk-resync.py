@@ -13,7 +13,7 @@ from lab import own_disks, scenario, settings
 if TYPE_CHECKING:
     from lab.host import Host
 
-COVERS = ("node-agent/storage", "node-agent/decide")
+COVERS = ("storage", "node-agent/storage", "node-agent/decide")
 FIRST_MIB, WRITTEN_MIB = 32, 192  # between the server's records and its heartbeats
 LIMIT_MIB = 8  # a second
 STALL_S = 5

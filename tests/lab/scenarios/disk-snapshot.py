@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Guest, Scenario
 
-COVERS = ("node-agent/storage", "node-agent/decide", "consensus")
+COVERS = ("storage", "node-agent/storage", "node-agent/decide", "consensus")
 HEAD_SECTORS = 516 << 11  # of a volume: DRBD's bookkeeping
 CLONE = "twin"
 

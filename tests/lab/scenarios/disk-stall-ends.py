@@ -5,7 +5,7 @@ import time
 
 from lab import dying_disk, own_disks, scenario
 
-COVERS = ("node-agent/storage", "node-agent/agent")
+COVERS = ("storage", "node-agent/storage", "node-agent/agent")
 FRESH = SPOILS = LONG = True
 STALL_S = 100
 

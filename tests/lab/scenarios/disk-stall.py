@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from lab.cluster import Lab
     from lab.scenario import Scenario
 
-COVERS = ("node-agent/storage", "node-agent/decide")
+COVERS = ("storage", "node-agent/storage", "node-agent/decide")
 FRESH = SPOILS = LONG = True
 
 

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from lab.cluster import Lab
     from lab.scenario import Scenario
 
-COVERS = ("node-agent/storage", "node-agent/decide")
+COVERS = ("storage", "node-agent/storage", "node-agent/decide")
 SPOILS = True
 RELEASE = "1c5d3d25"  # the last one with one secret for all pairs
 DROVERD = "/usr/sbin/droverd"

@@ -3,7 +3,7 @@
 dropped replica never connects, and the new one is recorded as in sync only when it has every record."""
 from lab import own_disks, replica_moves, scenario, wrong_peer
 
-COVERS = ("node-agent/storage", "node-agent/decide", "consensus")
+COVERS = ("storage", "node-agent/storage", "node-agent/decide", "consensus")
 DEFAULT_BUFFERS = 2048
 
 

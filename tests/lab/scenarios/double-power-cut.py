@@ -7,7 +7,7 @@ import time
 
 from lab import own_disks, records, scenario
 
-COVERS = ("vmm/virtio/block", "vmm/storage", "node-agent/storage")
+COVERS = ("vmm/virtio/block", "vmm/storage", "storage", "node-agent/storage")
 SPOILS = True
 HELD_S = 0.7  # less than DRBD waits for a peer's disk
 

@@ -5,7 +5,7 @@ import time
 
 from lab import drover, own_disks, replica_moves, scenario
 
-COVERS = ("consensus/placement", "node-agent/decide", "node-agent/storage")
+COVERS = ("consensus/placement", "node-agent/decide", "storage", "node-agent/storage")
 SPOILS = True
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from lab import own_disks, scenario, write_rules
 
-COVERS = ("vmm/virtio/block", "vmm/storage", "node-agent/storage")
+COVERS = ("vmm/virtio/block", "vmm/storage", "storage", "node-agent/storage")
 SPOILS = True
 
 

@@ -8,7 +8,7 @@ import time
 
 from lab import drover, own_disks, replica_moves, scenario, settings
 
-COVERS = ("consensus/placement", "node-agent/decide", "node-agent/storage")
+COVERS = ("consensus/placement", "node-agent/decide", "storage", "node-agent/storage")
 SPOILS = True
 FILL_MIB, LIMIT_MIB = 16, 2  # a move lasts for several reports of its progress
 BRIDGE = "inner0"

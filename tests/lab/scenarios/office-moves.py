@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Scenario
 
-COVERS = ("node-agent/peers", "node-agent/config", "node-agent/storage")
+COVERS = ("node-agent/peers", "node-agent/config", "storage", "node-agent/storage")
 STOCK, LONG, SPOILS = True, True, True
 OLD, NEW = "10.77.0.", "10.78.0."
 

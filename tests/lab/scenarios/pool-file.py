@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Scenario
 
-COVERS = ("node-agent/storage",)
+COVERS = ("storage", "node-agent/storage")
 NAME, MIB = "small", 1 << 20
 FILE = "/var/lib/drover/disks/pool"
 WRITTEN_MIB = 128

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Guest, Scenario
 
-COVERS = ("node-agent/storage", "node-agent/agent/storage", "standby", "consensus")
+COVERS = ("storage", "node-agent/storage", "node-agent/agent/storage", "standby", "consensus")
 LONG = SPOILS = True
 MOVES = ("cut-old", "copying-old+switched-old", "cut-new+switched-new", "copying-new+switched-source", "cut-source", "copying-source")
 # The target's last act in a cut is `drbdmeta set-gi`.

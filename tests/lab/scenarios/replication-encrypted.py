@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Guest, Scenario
 
-COVERS = ("node-agent/storage", "node-agent/decide")
+COVERS = ("storage", "node-agent/storage", "node-agent/decide")
 FRESH = SPOILS = LONG = True
 PORTS = range(17000, 25192)
 ESP, ETH_P_ALL = 50, 3

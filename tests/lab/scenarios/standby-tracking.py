@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Scenario
 
-COVERS = ("standby", "node-agent/storage", "node-agent/agent/storage", "vmm/virtio/block")
+COVERS = ("standby", "storage", "node-agent/storage", "node-agent/agent/storage", "vmm/virtio/block")
 CLUSTER = False
 LONG = SPOILS = True
 HOSTS = 4

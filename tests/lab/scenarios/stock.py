@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Scenario
 
-COVERS = ("deploy/debian", "deploy/systemd", "deploy/udev", "node-agent/storage", "node-agent/network")
+COVERS = ("deploy/debian", "deploy/systemd", "deploy/udev", "storage", "node-agent/storage", "node-agent/network")
 STOCK = True
 
 

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Scenario
 
-COVERS = ("node-agent/storage", "node-agent/agent")
+COVERS = ("storage", "node-agent/storage", "node-agent/agent")
 FRESH = SPOILS = True
 BYTES = 20 * 10**12
 CHECK_S = 125  # droverd once gave it two minutes

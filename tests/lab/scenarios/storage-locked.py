@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Scenario
 
-COVERS = ("node-agent/storage", "node-agent/agent")
+COVERS = ("storage", "node-agent/storage", "node-agent/agent")
 HOSTS = 1
 FRESH = SPOILS = True
 FIRST, SECOND = 5, 6  # shared disks

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from lab.cluster import Lab
     from lab.scenario import Guest, Scenario
 
-COVERS = ("node-agent/storage",)
+COVERS = ("storage", "node-agent/storage")
 FRESH = SPOILS = True
 DEVICE = "/dev/disk/by-id/virtio-shared5"
 SNAPSHOTS = int(os.environ.get("DROVER_LAB_SNAPSHOTS", "1500"))

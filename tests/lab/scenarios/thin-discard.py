@@ -3,7 +3,7 @@
 safe only because those locks belong to one volume. This checks that assumption on the lab's kernel."""
 from lab import scenario
 
-COVERS = ("node-agent/storage",)
+COVERS = ("storage", "node-agent/storage")
 CLUSTER = False
 HOSTS = 1
 SPOILS = LONG = True

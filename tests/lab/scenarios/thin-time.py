@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Scenario
 
-COVERS = ("node-agent/storage", "node-agent/health")
+COVERS = ("storage", "node-agent/storage", "node-agent/health")
 FRESH = SPOILS = LONG = True
 REFUSED_FROM = 2**24 * 95 // 100 + 1
 LIMIT = "has reached its lifetime snapshot limit"

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Guest, Scenario
 
-COVERS = ("node-agent/decide", "consensus/raft", "deploy/systemd", "node-agent/storage")
+COVERS = ("node-agent/decide", "consensus/raft", "deploy/systemd", "storage", "node-agent/storage")
 STOCK, LONG, HOSTS = True, True, 2
 
 

@@ -108,7 +108,7 @@ struct vmm {
     uint64_t issued[SIM_DISKS][MODEL_BLOCKS]; /* waits for its answer; 0: none */
 };
 
-/* The target's process of a replica move (standby/seed.h), which also does the steps of the source's. */
+/* The target's process of a replica move (standby/replica_move/seed.h), which also does the steps of the source's. */
 struct receiver {
     enum { RECEIVER_IDLE, RECEIVER_ASKS, RECEIVER_DRAINS, RECEIVER_TAKES, RECEIVER_COPIES, RECEIVER_FINISHED } phase;
     uint64_t revision;  /* of the move */

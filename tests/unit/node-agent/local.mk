@@ -685,57 +685,11 @@ tests_unit_node_agent_report_test_report_CPPFLAGS = $(AM_CPPFLAGS) $(JANSSON_CFL
 tests_unit_node_agent_report_test_report_LDADD = cli/libcli.a $(API_TEST_LIBS) $(CURL_LIBS) $(FYAML_LIBS) $(LWS_LIBS) \
 	$(ARCHIVE_LIBS)
 
-check_PROGRAMS += tests/unit/node-agent/storage/test_disk_pool
-tests_unit_node_agent_storage_test_disk_pool_SOURCES = tests/unit/node-agent/storage/test_disk_pool.c \
-	tests/unit/node-agent/storage/lvm_model.c tests/unit/node-agent/storage/lvm_model.h tests/unit/support/unit.h \
-	tests/unit/standby/thin_trees.c tests/unit/standby/thin_trees.h
-tests_unit_node_agent_storage_test_disk_pool_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=open,--wrap=ioctl
-tests_unit_node_agent_storage_test_disk_pool_LDADD = node-agent/libagent.a consensus/libconsensus.a proto/libproto.a \
-	base/libbase.a $(PROTOBUF_C_LIBS) $(ZLIB_LIBS) $(UV_LIBS) $(UNIT_LIBS)
-
 check_PROGRAMS += tests/unit/node-agent/storage/test_disk_task
 tests_unit_node_agent_storage_test_disk_task_SOURCES = tests/unit/node-agent/storage/test_disk_task.c \
 	tests/unit/support/disk_world.c tests/unit/support/disk_world.h tests/unit/support/cluster_world.c \
 	tests/unit/support/cluster_world.h
 tests_unit_node_agent_storage_test_disk_task_LDADD = $(DECIDE_LIBS)
-
-check_PROGRAMS += tests/unit/node-agent/storage/test_drbd_control
-tests_unit_node_agent_storage_test_drbd_control_SOURCES = tests/unit/node-agent/storage/test_drbd_control.c \
-	tests/unit/support/unit.h
-tests_unit_node_agent_storage_test_drbd_control_LDFLAGS = $(AM_LDFLAGS) \
-	-Wl,--wrap=mnl_socket_sendto,--wrap=mnl_socket_recvfrom,--wrap=sysconf
-tests_unit_node_agent_storage_test_drbd_control_LDADD = node-agent/libagent.a base/libbase.a $(UNIT_LIBS)
-EXTRA_DIST += tests/unit/node-agent/storage/drbd_requests.txt
-
-check_PROGRAMS += tests/unit/node-agent/storage/test_drbd_peer
-tests_unit_node_agent_storage_test_drbd_peer_SOURCES = tests/unit/node-agent/storage/test_drbd_peer.c \
-	tests/unit/support/unit.h
-tests_unit_node_agent_storage_test_drbd_peer_LDADD = node-agent/libagent.a base/libbase.a $(UNIT_LIBS)
-
-check_PROGRAMS += tests/unit/node-agent/storage/test_io_stall
-tests_unit_node_agent_storage_test_io_stall_SOURCES = tests/unit/node-agent/storage/test_io_stall.c \
-	tests/unit/support/unit.h
-tests_unit_node_agent_storage_test_io_stall_LDADD = node-agent/libagent.a base/libbase.a $(UNIT_LIBS)
-
-check_PROGRAMS += tests/unit/node-agent/storage/test_storage_text
-tests_unit_node_agent_storage_test_storage_text_SOURCES = tests/unit/node-agent/storage/test_storage_text.c \
-	tests/unit/support/unit.h
-tests_unit_node_agent_storage_test_storage_text_LDADD = node-agent/libagent.a base/libbase.a $(UNIT_LIBS)
-
-check_PROGRAMS += tests/unit/node-agent/storage/test_drbd_metadata
-tests_unit_node_agent_storage_test_drbd_metadata_SOURCES = tests/unit/node-agent/storage/test_drbd_metadata.c \
-	tests/unit/support/unit.h
-tests_unit_node_agent_storage_test_drbd_metadata_LDADD = node-agent/libagent.a base/libbase.a $(UNIT_LIBS)
-
-check_PROGRAMS += tests/unit/node-agent/storage/test_thin_loss
-tests_unit_node_agent_storage_test_thin_loss_SOURCES = tests/unit/node-agent/storage/test_thin_loss.c \
-	tests/unit/support/unit.h
-tests_unit_node_agent_storage_test_thin_loss_LDADD = node-agent/libagent.a base/libbase.a $(UNIT_LIBS)
-
-check_PROGRAMS += tests/unit/node-agent/storage/test_tool_run
-tests_unit_node_agent_storage_test_tool_run_SOURCES = tests/unit/node-agent/storage/test_tool_run.c \
-	tests/unit/support/unit.h
-tests_unit_node_agent_storage_test_tool_run_LDADD = node-agent/libagent.a base/libbase.a $(UNIT_LIBS)
 
 check_PROGRAMS += tests/unit/node-agent/usb/test_usb_list
 tests_unit_node_agent_usb_test_usb_list_SOURCES = tests/unit/node-agent/usb/test_usb_list.c tests/unit/support/unit.h

@@ -20,11 +20,6 @@ tests_unit_standby_test_seed_batch_SOURCES = tests/unit/standby/test_seed_batch.
 	tests/unit/support/unit.h
 tests_unit_standby_test_seed_batch_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)
 
-check_PROGRAMS += tests/unit/standby/test_thin_map
-tests_unit_standby_test_thin_map_SOURCES = tests/unit/standby/test_thin_map.c $(THIN_TEST_SOURCES) \
-	tests/unit/support/unit.h
-tests_unit_standby_test_thin_map_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)
-
 check_PROGRAMS += tests/unit/standby/test_wan_link
 tests_unit_standby_test_wan_link_SOURCES = tests/unit/standby/test_wan_link.c $(STANDBY_TEST_SOURCES) \
 	tests/unit/support/unit.h

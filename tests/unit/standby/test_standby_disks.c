@@ -15,9 +15,9 @@
 #include "base/cleanup.h"
 #include "base/replica/lost_sector.h"
 #include "consensus/commands/standby/recovery_point_lost.h"
-#include "node-agent/storage/disk_task.h"
 #include "standby/send.h"
 #include "standby/volume.h"
+#include "storage/disk/disk_task.h"
 #include "tests/unit/standby/standby_fixture.h"
 #include "tests/unit/support/unit.h"
 

@@ -272,7 +272,7 @@ tests_unit_vmm_virtio_test_block_cbw_LDADD = $(VIRTIO_TEST_LIBS)
 check_PROGRAMS += tests/unit/vmm/virtio/test_block_changes
 tests_unit_vmm_virtio_test_block_changes_SOURCES = tests/unit/vmm/virtio/test_block_changes.c \
 	tests/unit/vmm/virtio/block_driver.c tests/unit/vmm/virtio/block_driver.h $(VIRTIO_TEST_SOURCES)
-tests_unit_vmm_virtio_test_block_changes_LDADD = node-agent/libagent.a $(VIRTIO_TEST_LIBS)
+tests_unit_vmm_virtio_test_block_changes_LDADD = storage/libstorage.a $(VIRTIO_TEST_LIBS)
 
 check_PROGRAMS += tests/unit/vmm/virtio/test_net_forward
 tests_unit_vmm_virtio_test_net_forward_SOURCES = tests/unit/vmm/virtio/test_net_forward.c \

@@ -2,6 +2,7 @@
 /* When a host's pool of disks is about to be full, and whose VMs stand still then. */
 #include "node-agent/decide/storage/pool_plan.h"
 
+#include "storage/pool_forecast.h"
 #include "tests/unit/support/unit.h"
 
 #define GIB (1ull << 30)
@@ -139,24 +140,24 @@ static void test_a_pool_that_is_full_within_two_weeks_is_told(void **state)
     struct pool_seen seen = {.size_bytes = 100 * GIB};
     for (uint64_t day = 0; day < 7; day++) { /* 3 GiB a day */
         seen.used_bytes = (40 + 3 * day) * GIB;
-        assert_true(pool_plan_day(&days, 20000 + day, seen.used_bytes));
-        assert_false(pool_plan_day(&days, 20000 + day, seen.used_bytes + GIB));
-        assert_int_equal(pool_plan_full_in_days(&days, &seen), 0); /* a week is not over */
+        assert_true(pool_forecast_add(&days, 20000 + day, seen.used_bytes));
+        assert_false(pool_forecast_add(&days, 20000 + day, seen.used_bytes + GIB));
+        assert_int_equal(pool_forecast_days(&days, seen.size_bytes, seen.used_bytes), 0); /* a week is not over */
     }
     seen.used_bytes = 61 * GIB;
-    assert_true(pool_plan_day(&days, 20007, seen.used_bytes));
-    assert_int_equal(pool_plan_full_in_days(&days, &seen), 13);
+    assert_true(pool_forecast_add(&days, 20007, seen.used_bytes));
+    assert_int_equal(pool_forecast_days(&days, seen.size_bytes, seen.used_bytes), 13);
     assert_int_equal(pool_plan_soon(13), 13);
     seen.size_bytes = 200 * GIB;
-    assert_int_equal(pool_plan_full_in_days(&days, &seen), 46);
+    assert_int_equal(pool_forecast_days(&days, seen.size_bytes, seen.used_bytes), 46);
     assert_int_equal(pool_plan_soon(46), 0);
     seen.size_bytes = 2000 * GIB;
-    assert_int_equal(pool_plan_full_in_days(&days, &seen), 0);
+    assert_int_equal(pool_forecast_days(&days, seen.size_bytes, seen.used_bytes), 0);
     seen.size_bytes = 62 * GIB;
-    assert_int_equal(pool_plan_full_in_days(&days, &seen), 1);
-    assert_true(pool_plan_day(&days, 20100, 61 * GIB)); /* it was off for long */
-    assert_int_equal(pool_plan_full_in_days(&days, &seen), 0);
-    assert_true(pool_plan_day(&days, 20008, 50 * GIB)); /* or its clock was wrong */
+    assert_int_equal(pool_forecast_days(&days, seen.size_bytes, seen.used_bytes), 1);
+    assert_true(pool_forecast_add(&days, 20100, 61 * GIB)); /* it was off for long */
+    assert_int_equal(pool_forecast_days(&days, seen.size_bytes, seen.used_bytes), 0);
+    assert_true(pool_forecast_add(&days, 20008, 50 * GIB)); /* or its clock was wrong */
     assert_int_equal(days.count, 1);
 }
 
@@ -165,14 +166,14 @@ static uint32_t forecast(const int changes[POOL_DAYS - 1])
 {
     struct pool_days days = {0};
     struct pool_seen seen = {.used_bytes = 2000 * GIB};
-    assert_true(pool_plan_day(&days, 20000, seen.used_bytes));
+    assert_true(pool_forecast_add(&days, 20000, seen.used_bytes));
     for (uint64_t day = 1; day < POOL_DAYS; day++) {
         seen.used_bytes += (uint64_t)changes[day - 1] * GIB;
-        assert_true(pool_plan_day(&days, 20000 + day, seen.used_bytes));
+        assert_true(pool_forecast_add(&days, 20000 + day, seen.used_bytes));
     }
     seen.used_bytes += 500 * GIB; /* what comes today takes room, and is no trend yet */
     seen.size_bytes = seen.used_bytes + 700 * GIB;
-    return pool_plan_full_in_days(&days, &seen);
+    return pool_forecast_days(&days, seen.size_bytes, seen.used_bytes);
 }
 
 static void test_an_import_or_a_deletion_is_no_trend(void **state)

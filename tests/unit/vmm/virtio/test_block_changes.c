@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "node-agent/storage/tracking/change_copy.h"
+#include "storage/disk/change_copy.h"
 #include "tests/unit/vmm/virtio/block_driver.h"
 #include "vmm/virtio/block/block_changes.h"
 #include "vmm/virtio/block/block_io.h"

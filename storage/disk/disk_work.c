@@ -1,0 +1,1758 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The layers of a disk, from above:
+ *
+ *   drover-UID          what the VM opens; only while this side is primary
+ *   /dev/drbdMINOR      both copies
+ *   drover-UID-data     the rest of the volume
+ *   drover-UID-meta     its beginning: DRBD's bookkeeping, so that what the guest writes never looks like data of this host's
+ *   drover-UID-low      turns errors into waiting (dm-multipath), so that the other side notices
+ *   drover/drover-UID   thin volume
+ */
+#include "storage/disk/disk_work.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "base/device_map.h"
+#include "base/file.h"
+#include "base/replica/replicated_device.h"
+#include "base/write_through.h"
+#include "storage/dead_device.h"
+#include "storage/disk/disk_pause.h"
+#include "storage/disk/disk_snapshot.h"
+#include "storage/disk/volume_head.h"
+#include "storage/drbd/discard_limit.h"
+#include "storage/drbd/drbd_control.h"
+#include "storage/drbd/drbd_debug.h"
+#include "storage/drbd/drbd_metadata.h"
+#include "storage/lvm/disk_pool.h"
+#include "storage/lvm/pool_crypt.h"
+#include "storage/lvm/pool_exchange.h"
+#include "storage/lvm/thin_parts.h"
+#include "storage/pool_forecast.h"
+#include "storage/storage_text.h"
+#include "storage/tool_run.h"
+
+#define SECTOR 512u
+#define EXTENT 4194304u
+#define META_BYTES DISK_VOLUME_HEAD
+#define DISK_MOST  (16ull << 40)
+/* Beyond what the VM sees: here the engine may write, to learn that all before is
+ * durable. */
+#define SPARE_BYTES   DISK_VOLUME_TAIL
+#define TOOL_MS       60000u
+#define GROW_TRIES    250u
+#define DAY_MS        86400000u
+#define GROW_PAUSE_US 20000u
+#define QUIET_MS      10000u /* for what is under way to end, before a link is ended all the same */
+#define QUIET_TRY_MS  2000u  /* as long as DRBD takes to miss a host */
+#define QUIET_LOOK_US 50000u
+#define KEPT_BITS_PART 4u
+#define RESYNC_NOTE   ".resync"
+#define PEER_OUTDATED ":::::::::1" /* for `drbdmeta set-gi`: only this flag changes */
+#define BLIND_BYTES   (64u << 20) /* compared at a time while the pool does not tell what is used */
+
+#define HELPER_PARAMETER "/sys/module/drbd/parameters/usermode_helper"
+#define HELPER_NAME      "drbd-helper"
+#define HELPER_MOST      79u /* of the parameter */
+
+_Static_assert(DISK_MINOR_FIRST == REPLICATED_MINOR_FIRST, "writers recognise DRBD's devices by their minors");
+
+struct names {
+    char resource[40]; /* and the device that the VM opens */
+    char volume[64], low[48], meta[48], data[48];
+    uint32_t minor;
+};
+
+struct step {
+    const struct disk_work *work;
+    const struct disk_order *order;
+    struct names names;
+    struct drbd_control control;
+    struct drbd_state state;     /* by read_state() */
+    struct error *err;
+    char *unreadable; /* as in disk_work_result */
+    struct thin_range compared; /* on the disk */
+};
+
+static void fill_names(const struct disk_order *order, struct names *names)
+{
+    const char *uid = order->uid;
+    (void)snprintf(names->resource, sizeof(names->resource), "drover-%s", uid);
+    (void)snprintf(names->volume, sizeof(names->volume), "drover-drover--%s", uid);
+    (void)snprintf(names->low, sizeof(names->low), "drover-%s-low", uid);
+    (void)snprintf(names->meta, sizeof(names->meta), "drover-%s-meta", uid);
+    (void)snprintf(names->data, sizeof(names->data), "drover-%s-data", uid);
+    names->minor = DISK_MINOR_FIRST + order->slot;
+}
+
+static int fail(struct step *step, int error, const char *what)
+{
+    char text[ERROR_TEXT_SIZE / 2];
+    drbd_error_text(error, text, sizeof(text));
+    return error_set(
+        step->err, drbd_refused(error) ? DROVER_EWRONGSTATE : error, "disk %s: %s: %s",
+        step->order->name != NULL ? step->order->name : step->order->uid, what, text);
+}
+
+static uint64_t drbd_bytes(uint32_t minor)
+{
+    return device_map_bytes(147, minor);
+}
+
+/* ---- the kernel's parts ---- */
+
+int disk_work_read_state(uint32_t minor, struct drbd_state *ret_state)
+{
+    static char text[1u << 20]; /* this process does nothing else */
+    const char *at = text;
+    size_t used = 0;
+    ssize_t got;
+    CLEANUP(cleanup_fd) int fd = open("/proc/drbd", O_RDONLY | O_CLOEXEC);
+    while (fd >= 0 && (got = read(fd, text + used, sizeof(text) - 1 - used)) > 0) {
+        used += (size_t)got;
+    }
+    text[used] = '\0';
+    struct drbd_state state;
+    while (drbd_state_next(&at, &state)) {
+        if (state.minor == minor) {
+            *ret_state = state;
+            return 0;
+        }
+    }
+    return -ENOENT;
+}
+
+static int read_state(struct step *step)
+{
+    step->state = (struct drbd_state){0};
+    return disk_work_read_state(step->names.minor, &step->state);
+}
+
+static int write_text(const char *path, const char *text, mode_t mode)
+{
+    return file_replace(path, text, strlen(text), mode, FILE_FOR_GOOD);
+}
+
+static bool file_is(const char *path, const char *text)
+{
+    char old[2048];
+    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t got = fd < 0 ? -1 : read(fd, old, sizeof(old));
+    return got == (ssize_t)strlen(text) && memcmp(old, text, (size_t)got) == 0;
+}
+
+/* The first disks of a host may be made at once. */
+static int write_helper(const char *folder, const char *path, const char *text)
+{
+    CLEANUP(cleanup_fd) int lock = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (lock < 0 || flock(lock, LOCK_EX) != 0) {
+        return -errno;
+    }
+    return file_is(path, text) ? 0 : write_text(path, text, 0700);
+}
+
+/*
+ * The kernel asks one program about all of its disks. Which copy counts is the cluster's
+ * to say, so ours only learns that DRBD shall wait; it lies with the cluster's state,
+ * where no upgrade removes it.
+ */
+static int set_helper(struct step *step)
+{
+    char path[512], text[2048], now[HELPER_MOST + 2];
+    const char *folder = step->work->folder;
+    (void)snprintf(path, sizeof(path), "%s/" HELPER_NAME, folder);
+    if (strlen(path) > HELPER_MOST) {
+        return error_set(step->err, DROVER_ELIMIT,
+                         "the path %s is too long for DRBD: choose a shorter state-dir",
+                         path);
+    }
+    (void)snprintf(text, sizeof(text),
+                   "#!/bin/sh\n"
+                   "# Written by droverd. The kernel's DRBD asks it: HANDLER RESOURCE, "
+                   "or HANDLER minor-N.\n"
+                   "if [ -e \"%s/$2\" ]; then exit 0; fi\n"
+                   "case $2 in\n"
+                   "drover-*)\n"
+                   "    [ \"$1\" = fence-peer ] || exit 0\n"
+                   "    [ -e \"%s/$2.alone\" ] && exit 4\n"
+                   "    exit 1 ;;\n"
+                   "esac\n"
+                   "exec /sbin/drbdadm \"$@\"\n",
+                   folder, folder);
+    int error = file_is(path, text) ? 0 : write_helper(folder, path, text);
+    if (error != 0) {
+        return error_set(step->err, error, "%s: %s", path, strerror(-error));
+    }
+    (void)snprintf(now, sizeof(now), "%.*s\n", (int)HELPER_MOST, path);
+    if (file_is(HELPER_PARAMETER, now)) {
+        return 0;
+    }
+    CLEANUP(cleanup_fd) int fd = open(HELPER_PARAMETER, O_WRONLY | O_CLOEXEC);
+    if (fd < 0 || write(fd, path, strlen(path)) < 0) {
+        return error_set(step->err, -errno, "cannot set %s: %s", HELPER_PARAMETER,
+                         strerror(errno));
+    }
+    return 0;
+}
+
+/* A full pool makes writes wait. After this time they would fail, and disks be given up.
+ */
+static void wait_for_space(void)
+{
+    CLEANUP(cleanup_fd)
+    int fd = open("/sys/module/dm_thin_pool/parameters/no_space_timeout",
+                  O_WRONLY | O_CLOEXEC);
+    if (fd >= 0) {
+        (void)!write(fd, "0",
+                     1); /* an older kernel's default is a minute: still no loss */
+    }
+}
+
+static int open_drbd(struct step *step)
+{
+    char version[64] = "";
+    struct utsname system;
+    if (step->control.socket != NULL) {
+        return 0;
+    }
+    if (access("/proc/drbd", F_OK) != 0) {
+        struct error unused;
+        (void)tool_run((const char *const[]){"modprobe", "drbd", NULL}, TOOL_MS, NULL, 0,
+                       &unused);
+    }
+    CLEANUP(cleanup_fd) int fd = open("/proc/drbd", O_RDONLY | O_CLOEXEC);
+    if (fd < 0 || read(fd, version, sizeof(version) - 1) <= 0) {
+        (void)uname(&system);
+        return error_set(
+            step->err, DROVER_ENOTFOUND,
+            "this kernel (%s) has no drbd module: boot Debian's kernel (package linux-image-amd64)",
+            system.release);
+    }
+    if (!drbd_version_known(version)) {
+        version[strcspn(version, "\n(")] = '\0';
+        return error_set(
+            step->err, DROVER_EVERSION,
+            "this host has an unsupported DRBD (%s): cluster disks require version 8.4 from Debian's kernel",
+            version);
+    }
+    int error = drbd_control_open(&step->control);
+    if (error != 0) {
+        return fail(step, error, "DRBD is not responding");
+    }
+    return set_helper(step);
+}
+
+struct search {
+    const char *resource;
+    struct drbd_device *found;
+};
+
+static bool match(void *owner, const struct drbd_device *device)
+{
+    struct search *search = owner;
+    if (strcmp(device->resource, search->resource) != 0) {
+        return true;
+    }
+    *search->found = *device;
+    return false;
+}
+
+/* `ret_device` has an empty name where the kernel has none. */
+static int find_device(struct step *step, struct drbd_device *ret_device)
+{
+    struct search search = {.resource = step->names.resource, .found = ret_device};
+    *ret_device = (struct drbd_device){0};
+    int error = open_drbd(step);
+    if (error != 0) {
+        return error;
+    }
+    error = drbd_devices(&step->control, match, &search);
+    return error != 0 ? fail(step, error, "DRBD is not responding") : 0;
+}
+
+/* ---- layers ---- */
+
+static int map_error(struct step *step, const char *name, int error)
+{
+    return error_set(step->err, error, "disk %s: cannot create the device %s: %s",
+                     step->order->name != NULL ? step->order->name : step->order->uid,
+                     name, strerror(-error));
+}
+
+static void low_table(const struct device_map_info *volume, char *text, size_t size,
+                      struct device_map_table *ret_table)
+{
+    (void)snprintf(text, size,
+                   "3 queue_if_no_path queue_mode bio 0 1 1 round-robin 0 1 1 %u:%u 1",
+                   volume->major, volume->minor);
+    *ret_table = (struct device_map_table){
+        .target = "multipath",
+        .parameters = text,
+        .sectors = device_map_bytes(volume->major, volume->minor) / SECTOR,
+    };
+}
+
+static void slice_table(const struct device_map_info *below, uint64_t start,
+                        uint64_t bytes, char *text, size_t size,
+                        struct device_map_table *ret_table)
+{
+    (void)snprintf(text, size, "%u:%u %" PRIu64, below->major, below->minor,
+                   start / SECTOR);
+    *ret_table = (struct device_map_table){
+        .target = "linear", .parameters = text, .sectors = bytes / SECTOR};
+}
+
+/*
+ * The lowest layer gets a second path, for its limits alone: see discard_limit.h. No data goes through it before the layer for data is
+ * there, and by then that path fails, wherever this process is ended. 1: it has it; 0: copies take more room.
+ */
+static int borrow_discard_limit(const struct step *step, const struct device_map_info *volume)
+{
+    char text[160];
+    struct discard_lender lender;
+    uint64_t bytes = device_map_bytes(volume->major, volume->minor);
+    if (discard_lender_open(bytes, &lender) != 0) {
+        return 0;
+    }
+    (void)snprintf(text, sizeof(text),
+                   "3 queue_if_no_path queue_mode bio 0 2 1 round-robin 0 1 1 %u:%u 1 round-robin 0 1 1 %u:%u 1",
+                   volume->major, volume->minor, lender.major, lender.minor);
+    const struct device_map_table table = {.target = "multipath", .parameters = text, .sectors = bytes / SECTOR};
+    bool has = device_map_change(step->names.low, &table, false) == 0;
+    int error = discard_lender_close(&lender);
+    return error != 0 ? error : has;
+}
+
+static int make_data(struct step *step, const struct device_map_info *volume, const struct device_map_info *low,
+                     struct device_map_info *ret_data)
+{
+    char text[128], uuid[64];
+    struct device_map_table table;
+    bool is_new = device_map_info(step->names.data, ret_data) != 0 || !ret_data->active;
+    int borrowed = is_new && discard_limit_is_lacking(volume) ? borrow_discard_limit(step, volume) : 0;
+    slice_table(low, META_BYTES, device_map_bytes(volume->major, volume->minor) - META_BYTES, text, sizeof(text), &table);
+    (void)snprintf(uuid, sizeof(uuid), "DROVER-DATA-%s", step->order->uid);
+    int error = borrowed < 0 ? borrowed : device_map_create(step->names.data, uuid, &table, ret_data);
+    if (borrowed != 0) {
+        low_table(volume, text, sizeof(text), &table);
+        int returned = device_map_change(step->names.low, &table, false);
+        error = error != 0 ? error : returned;
+    }
+    return error != 0 ? map_error(step, step->names.data, error) : 0;
+}
+
+static int lock_low(const struct step *step)
+{
+    return disk_pause_lock_low(step->work->folder, step->order->uid, disk_pause_now_ms() + TOOL_MS);
+}
+
+/* dm-multipath refuses messages while a repair holds it. */
+static int stop_queueing(const struct step *step)
+{
+    CLEANUP(cleanup_fd) int lock = lock_low(step);
+    (void)lock; /* without it, the message may still arrive */
+    return device_map_message(step->names.low, "fail_if_no_path");
+}
+
+static int make_layers(struct step *step, struct device_map_info *ret_meta,
+                       struct device_map_info *ret_data)
+{
+    char text[128], uuid[64];
+    const char *uid = step->order->uid;
+    struct device_map_info volume, low;
+    struct device_map_table table;
+    if (device_map_info(step->names.volume, &volume) != 0) {
+        int error = disk_volume_activate(uid, step->err);
+        error = error != 0 ? error : device_map_info(step->names.volume, &volume);
+        if (error != 0) {
+            return error_set(step->err, DROVER_ENOTFOUND,
+                             "the volume of disk %s is missing on this host",
+                             step->order->name != NULL ? step->order->name : uid);
+        }
+    }
+    low_table(&volume, text, sizeof(text), &table);
+    (void)snprintf(uuid, sizeof(uuid), "DROVER-LOW-%s", uid);
+    CLEANUP(cleanup_fd) int lock = lock_low(step);
+    int error = lock < 0 ? lock : device_map_create(step->names.low, uuid, &table, &low);
+    if (error != 0) {
+        return map_error(step, step->names.low, error);
+    }
+    (void)device_map_message(step->names.low, "queue_if_no_path"); /* as it was made, unless let_writes_fail() has changed it */
+    slice_table(&low, 0, META_BYTES, text, sizeof(text), &table);
+    (void)snprintf(uuid, sizeof(uuid), "DROVER-META-%s", uid);
+    error = device_map_create(step->names.meta, uuid, &table, ret_meta);
+    return error != 0 ? map_error(step, step->names.meta, error) : make_data(step, &volume, &low, ret_data);
+}
+
+uint64_t disk_work_volume_bytes(uint64_t size_bytes)
+{
+    uint64_t bytes = META_BYTES + size_bytes + SPARE_BYTES;
+    return (bytes + EXTENT - 1) / EXTENT * EXTENT;
+}
+
+/* The device that the VM opens. */
+static int open_top(struct step *step)
+{
+    char text[64], uuid[64];
+    struct device_map_info top, below = {.major = 147, .minor = step->names.minor};
+    struct device_map_table table;
+    uint64_t most = drbd_bytes(step->names.minor), wanted = step->order->size_bytes;
+    if (most <= SPARE_BYTES) {
+        return error_set(step->err, -EIO, "disk %s has no size yet", step->order->uid);
+    }
+    most -= SPARE_BYTES;
+    slice_table(&below, 0, wanted != 0 && wanted < most ? wanted : most, text,
+                sizeof(text), &table);
+    (void)snprintf(uuid, sizeof(uuid), "DROVER-%s", step->order->uid);
+    int error = device_map_create(step->names.resource, uuid, &table, &top);
+    return error != 0 ? map_error(step, step->names.resource, error) : 0;
+}
+
+/* ---- orders ---- */
+
+static void note_path(const struct step *step, const char *ending, char *path,
+                      size_t size)
+{
+    (void)snprintf(path, size, "%s/%s%s", step->work->folder, step->names.resource,
+                   ending);
+}
+
+/* `option`: NULL for none. */
+static int run_metadata(struct step *step, unsigned device, const char *command, const char *option)
+{
+    char minor[16], path[32];
+    (void)snprintf(minor, sizeof(minor), "%" PRIu32, step->names.minor);
+    (void)snprintf(path, sizeof(path), "/dev/dm-%u", device);
+    return tool_run((const char *const[]){"drbdmeta", "--force", minor, "v08", path,
+                                          "flex-external", command, option, NULL},
+                    TOOL_MS, NULL, 0, step->err);
+}
+
+static int detach(struct step *step);
+
+static bool match_minor(void *owner, const struct drbd_device *device)
+{
+    struct drbd_device *found = owner; /* with the minor and the resource that are asked for */
+    if (device->minor != found->minor || strcmp(device->resource, found->resource) == 0) {
+        return true;
+    }
+    *found = *device;
+    return false;
+}
+
+/*
+ * Devices have numbers of their cluster's. One that a former cluster of this host has left behind makes room, if nobody uses it; its
+ * volume stays.
+ */
+static int free_minor(struct step *step)
+{
+    struct drbd_device found = {.minor = step->names.minor};
+    (void)snprintf(found.resource, sizeof(found.resource), "%s", step->names.resource);
+    int error = drbd_devices(&step->control, match_minor, &found);
+    if (error != 0 || strcmp(found.resource, step->names.resource) == 0) {
+        return error != 0 ? fail(step, error, "DRBD is not responding") : 0;
+    }
+    if (strncmp(found.resource, "drover-", 7) != 0) {
+        return error_set(step->err, DROVER_EINUSE, "/dev/drbd%" PRIu32 " is in use, by the resource '%s'", found.minor, found.resource);
+    }
+    struct disk_order order = {.kind = DISK_ORDER_DETACH, .uid = found.resource + 7, .slot = step->order->slot, .alone = true};
+    struct step former = {.work = step->work, .order = &order, .control = step->control, .err = step->err};
+    fill_names(&order, &former.names);
+    error = detach(&former);
+    step->control = former.control;
+    return error;
+}
+
+/* Through the layers, a bad sector in the metadata would make DRBD wait for good, and with it the orders for all disks. */
+static int repair_head(struct step *step, const struct drbd_metadata_facts *facts)
+{
+    const struct volume_head head = {step->work->folder, step->order->uid, .locked = true};
+    CLEANUP(cleanup_fd) int lock = lock_low(step);
+    int error = lock < 0 ? lock : volume_head_rebuild(&head, facts);
+    return error != 0 ? fail(step, -EIO, "this host's storage returns errors") : 0;
+}
+
+static int make(struct step *step)
+{
+    char half_made[512];
+    struct device_map_info volume, meta = {0}, data = {0};
+    uint64_t size = step->order->size_bytes;
+    if (size == 0 || size > DISK_MOST) {
+        return error_set(step->err, DROVER_EBADINPUT, "a disk must have 1 MiB to 16 TiB");
+    }
+    int error = open_drbd(step);
+    error = error != 0 ? error : disk_pool_ensure(step->work, step->err);
+    if (error != 0) {
+        return error;
+    }
+    wait_for_space();
+    note_path(step, ".half-made", half_made, sizeof(half_made));
+    if (device_map_info(step->names.volume, &volume) != 0) {
+        if (access(half_made, F_OK) == 0) { /* an lvcreate that was killed may have left a volume that the pool does not know */
+            struct error unused;
+            (void)disk_volume_remove(step->order->uid, &unused);
+        }
+        error = write_text(half_made, "", 0600);
+        error = error != 0
+                    ? error_set(step->err, error, "%s: %s", half_made, strerror(-error))
+                : step->order->made_from != NULL && step->order->made_from[0] != '\0'
+                    ? disk_volume_clone(step->order->uid, step->order->made_from, step->err)
+                    : disk_volume_make(step->order->uid, disk_work_volume_bytes(size), step->err);
+        if (error != 0) {
+            return error;
+        }
+    }
+    if (access(half_made, F_OK) != 0) {
+        return 0;
+    }
+    error = free_minor(step);
+    error = error != 0 ? error : make_layers(step, &meta, &data);
+    error = error != 0 ? error : repair_head(step, &(struct drbd_metadata_facts){0}); /* a clone shares its origin's sectors */
+    error = error != 0 ? error : run_metadata(step, meta.minor, "create-md", "--initialize-bitmap=skip"); /* 512 MiB of zeros */
+    if (error == 0 && unlink(half_made) != 0) {
+        error = -errno;
+    }
+    return error != 0 ? error : file_sync_folder(step->work->folder);
+}
+
+static void read_boot(char *boot, size_t size)
+{
+    CLEANUP(cleanup_fd)
+    int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+    ssize_t got = fd < 0 ? 0 : read(fd, boot, size - 1);
+    boot[got > 0 ? got : 0] = '\0';
+}
+
+/*
+ * What can't be read from the volume itself must not be tried through the layers: there it would wait for good, and with it all orders to
+ * DRBD. Its beginning was written when it was made.
+ */
+static int read_volume(const struct device_map_info *volume)
+{
+    char path[32];
+    void *block = NULL;
+    (void)snprintf(path, sizeof(path), "/dev/dm-%u", volume->minor);
+    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
+    if (fd < 0 || posix_memalign(&block, 4096, 4096) != 0) {
+        return fd < 0 ? -errno : -ENOMEM;
+    }
+    ssize_t got = pread(fd, block, 4096, 0);
+    int error = got == 4096 ? 0 : got < 0 ? -errno : -EIO;
+    free(block);
+    return error;
+}
+
+/* DRBD resumes by itself once it has data again. An order to resume could meet the next detach, and make all requests fail. */
+static void await_resumption(struct step *step)
+{
+    uint64_t until_ms = disk_pause_now_ms() + QUIET_TRY_MS;
+    while (read_state(step) == 0 && step->state.suspended && step->state.disk > DRBD_DISK_FAILED &&
+           disk_pause_now_ms() < until_ms) {
+        (void)usleep(QUIET_LOOK_US); /* woken early: looked early */
+    }
+}
+
+/* The log knows whether the replica is whole. DRBD gives a running guest only the generation that it has seen. */
+static int prepare_head(struct step *step, bool was_given_up)
+{
+    char generation[32] = "";
+    if (step->state.disk >= DRBD_DISK_FAILED) {
+        return 0; /* DRBD still writes there */
+    }
+    bool whole = !step->order->half_filled && (!was_given_up || step->order->alone);
+    if (whole && step->state.primary) {
+        drbd_debug_read(step->order->uid, "volumes/0/ed_gen_id", generation, sizeof(generation));
+    }
+    bool unknown = step->state.primary && generation[0] == '\0' && step->state.peer_disk != DRBD_DISK_UP_TO_DATE;
+    return repair_head(step, unknown ? NULL : &(struct drbd_metadata_facts){strtoull(generation, NULL, 16), whole});
+}
+
+/*
+ * DRBD gives up a disk that fails, and calls it consistent when it comes back, though it
+ * has missed what was written since. The note has the boot in which it was attached last:
+ * `detach` removes it.
+ */
+static int attach(struct step *step)
+{
+    char data_path[32], meta_path[32], note[512], boot[64];
+    struct device_map_info volume, meta = {0}, data = {0};
+    (void)snprintf(note, sizeof(note), "%s/minor-%" PRIu32, step->work->folder,
+                   step->names.minor);
+    read_boot(boot, sizeof(boot));
+    int error = open_drbd(step);
+    bool was_given_up = read_state(step) == 0 && step->state.disk <= DRBD_DISK_FAILED &&
+                        file_is(note, boot);
+    bool active = device_map_info(step->names.volume, &volume) == 0;
+    error = error != 0 || !active ? error : prepare_head(step, was_given_up);
+    if (error == 0 && active && read_volume(&volume) != 0) {
+        return fail(step, -EIO, "this host's storage returns errors");
+    }
+    error = error != 0 ? error : make_layers(step, &meta, &data);
+    error = error != 0 || active ? error : prepare_head(step, was_given_up);
+    if (error != 0) {
+        return error;
+    }
+    wait_for_space();
+    discard_limit_set(&data);
+    (void)snprintf(data_path, sizeof(data_path), "/dev/dm-%u", data.minor);
+    (void)snprintf(meta_path, sizeof(meta_path), "/dev/dm-%u", meta.minor);
+    const struct drbd_disk_settings settings = {.pace = step->work->pace, .chunk_bytes = disk_pool_chunk()};
+    bool resumes = was_given_up && step->order->alone && step->state.primary;
+    if (resumes) { /* else DRBD doubts the only replica, and fails every request of the guest */
+        error = run_metadata(step, meta.minor, "apply-al", NULL);
+        error = error != 0 ? error : run_metadata(step, meta.minor, "set-gi", PEER_OUTDATED);
+        if (error != 0) {
+            return error;
+        }
+    }
+    error = drbd_make(&step->control, step->names.resource, step->names.minor);
+    if (error == 0) {
+        error = drbd_attach(&step->control, step->names.resource, step->names.minor,
+                            data_path, meta_path, &settings);
+    }
+    if (error == DRBD_NEEDS_RECOVERY) {
+        error = run_metadata(step, meta.minor, "apply-al", NULL);
+        if (error != 0) {
+            return error;
+        }
+        error = drbd_attach(&step->control, step->names.resource, step->names.minor,
+                            data_path, meta_path, &settings);
+    }
+    if (error == DRBD_HAS_DISK) {
+        return 0;
+    }
+    if (error == 0 && resumes) {
+        await_resumption(step);
+    }
+    if (error == 0 && was_given_up) {
+        dead_device_suspect("drover-pool_tdata", step->unreadable, DISK_WORK_DEVICES);
+        if (!step->order->alone) {
+            (void)drbd_outdate(&step->control, step->names.minor); /* linked: they compare by themselves */
+        }
+    }
+    error = error != 0 ? error : write_text(note, boot, 0600);
+    return error != 0 ? fail(step, error, "cannot use its replica") : 0;
+}
+
+/*
+ * A resync target confirms blocks that are only in its cache, and both sides then clear their bits (e_end_resync_block()
+ * in the kernel). DRBD flushes them when the resync ends. So a note has the boot in which this side was last connected as a
+ * target, and a replica that is still inconsistent in another boot gets a full resync.
+ */
+static int note_resync(const struct step *step)
+{
+    char note[512], boot[64];
+    note_path(step, RESYNC_NOTE, note, sizeof(note));
+    read_boot(boot, sizeof(boot));
+    return file_is(note, boot) ? 0 : write_text(note, boot, 0600);
+}
+
+static bool has_booted_since_resync(const struct step *step)
+{
+    char note[512], boot[64];
+    note_path(step, RESYNC_NOTE, note, sizeof(note));
+    read_boot(boot, sizeof(boot));
+    return access(note, F_OK) == 0 && !file_is(note, boot);
+}
+
+/*
+ * Which side is filled is what the two sides remember, unless one of them is incomplete:
+ * then it is that one, by what is noted as different. DRBD has no order for this that
+ * keeps these notes.
+ */
+static int mark_incomplete(struct step *step)
+{
+    char path[32], minor[16], said[256] = "", marks[DRBD_MARKS_SIZE];
+    struct device_map_info meta = {0}, data = {0};
+    if (read_state(step) == 0 && step->order->only_inconsistent && step->state.disk > DRBD_DISK_INCONSISTENT) {
+        return -EAGAIN;
+    }
+    bool booted = has_booted_since_resync(step);
+    bool forget = step->order->forget || (booted && step->state.disk == DRBD_DISK_INCONSISTENT);
+    if (step->state.disk < DRBD_DISK_INCONSISTENT) {
+        return booted ? -ENODEV : 0; /* the note stays until the replica is attached */
+    }
+    if (step->state.disk == DRBD_DISK_INCONSISTENT && !forget) {
+        return 0;
+    }
+    int error = make_layers(step, &meta, &data);
+    error = error != 0 ? error : drbd_detach(&step->control, step->names.minor, false);
+    if (error != 0) {
+        return fail(step, error, "cannot detach it");
+    }
+    error = repair_head(step, &(struct drbd_metadata_facts){0});
+    if (error != 0) {
+        return error;
+    }
+    (void)snprintf(minor, sizeof(minor), "%" PRIu32, step->names.minor);
+    (void)snprintf(path, sizeof(path), "/dev/dm-%u", meta.minor);
+    const char *arguments[] = {"drbdmeta",      "--force", minor, "v08", path,
+                               "flex-external", "get-gi",  NULL,  NULL};
+    error = tool_run(arguments, TOOL_MS, said, sizeof(said), step->err);
+    if (error == 0 && !drbd_marks_incomplete(said, marks)) {
+        error = error_set(step->err, -EIO, "unexpected drbdmeta output for the generation identifiers: '%.60s'", said);
+    }
+    if (error == 0) {
+        arguments[6] = "set-gi";
+        arguments[7] = forget ? DRBD_MARKS_NEW : marks;
+        error = tool_run(arguments, TOOL_MS, NULL, 0, step->err);
+    }
+    return error != 0 ? error : attach(step);
+}
+
+static bool same_address(const struct drbd_address *a, const struct drbd_address *b)
+{
+    return a->size == b->size && memcmp(a->bytes, b->bytes, a->size) == 0;
+}
+
+static bool is_live(struct step *step)
+{
+    return read_state(step) == 0 && step->state.link == DRBD_LINK_CONNECTED && !step->state.suspended;
+}
+
+/* True: nothing is under way, and new requests wait until the device is resumed. */
+static bool make_quiet(struct step *step, uint64_t until_ms)
+{
+    int error = -EINTR;
+    while (error == -EINTR && is_live(step) && disk_pause_now_ms() < until_ms) {
+        disk_pause_limit(QUIET_TRY_MS);
+        error = device_map_suspend(step->names.resource);
+        disk_pause_unlimit();
+    }
+    return error == 0;
+}
+
+/*
+ * DRBD holds writes back from the moment that the side that writes loses its link. A flush that its own disk answers meanwhile is never
+ * passed on: it is in none of the lists that resuming goes through (drbd_send_and_submit() and mod_rq_state() in the kernel), and the guest
+ * waits for ever. So that side ends a live link with nothing under way, and the other one, if it `yields`, lets it go first.
+ */
+static int end_link(struct step *step, const struct drbd_device *device, bool yields)
+{
+    uint64_t until_ms = disk_pause_now_ms() + QUIET_MS;
+    while (yields && is_live(step) && !step->state.primary && step->state.peer_primary && disk_pause_now_ms() < until_ms) {
+        (void)usleep(QUIET_LOOK_US); /* woken early: looked early */
+    }
+    bool writes = is_live(step) && step->state.primary, has_lock = step->order->kind != DISK_ORDER_DISCONNECT;
+    CLEANUP(cleanup_fd)
+    int lock = writes && !has_lock ? disk_pause_lock(step->work->folder, step->order->uid, disk_pause_now_ms() + QUIET_TRY_MS) : -1;
+    bool stands = writes && (has_lock || lock >= 0) && make_quiet(step, until_ms);
+    int error = drbd_disconnect(&step->control, device, true);
+    int resumed = stands ? device_map_resume(step->names.resource) : 0;
+    return error != 0 ? error : resumed;
+}
+
+static int connect_it(struct step *step)
+{
+    const struct disk_order *order = step->order;
+    const struct drbd_link_settings settings = {.secret = order->secret,
+                                                .pair_index = order->pair_index,
+                                                .two_writers = order->two_writers,
+                                                .patient = order->patient,
+                                                .checksums = order->checksums || has_booted_since_resync(step),
+                                                .discard = order->discard};
+    struct drbd_address own, peer;
+    struct drbd_device device;
+    uint16_t port = (uint16_t)(DISK_PORT_FIRST + order->slot);
+    if (drbd_address_read(order->own_address, port, &own) != 0 ||
+        drbd_address_read(order->peer_address, port, &peer) != 0) {
+        return error_set(step->err, DROVER_EBADINPUT, "invalid IP address: '%s', '%s'",
+                         order->own_address != NULL ? order->own_address : "",
+                         order->peer_address != NULL ? order->peer_address : "");
+    }
+    int error = find_device(step, &device);
+    if (error != 0) {
+        return error;
+    }
+    (void)read_state(step);
+    bool linked = device.own.size > 0, live = step->state.link == DRBD_LINK_CONNECTED;
+    bool new_generation = order->leads && !device.written_alone && !live;
+    error = order->discard && live ? note_resync(step) : 0; /* a new disk's link may be older than its resync */
+    if (error != 0) {
+        return fail(step, error, "cannot connect it");
+    }
+    if (linked && same_address(&own, &device.own) && same_address(&peer, &device.peer) &&
+        device.pair_index == order->pair_index && (live || (!order->discard && !new_generation))) {
+        error = device.two_writers == order->two_writers && device.patient == order->patient && !device.old_options
+                    ? 0
+                    : drbd_change_link(&step->control, &device, &settings);
+        return error != 0 ? fail(step, error, "cannot reconfigure its replication link") : 0;
+    }
+    error = linked ? end_link(step, &device, true) : 0;
+    if (error == 0 && order->discard && !live) {
+        error = mark_incomplete(step);
+        error = error != 0 ? error : note_resync(step);
+    }
+    if (error == 0 && new_generation) {
+        error = drbd_new_generation(&step->control, step->names.minor, false);
+    }
+    error = error != 0 ? error
+                       : drbd_connect(&step->control, step->names.resource, &own, &peer,
+                                      &settings);
+    return error != 0 ? fail(step, error, "cannot connect it") : 0;
+}
+
+/*
+ * DRBD waits for its writes to this host's storage before it lets go, and takes no order for any disk meanwhile. What waits for a device
+ * that has failed comes to an end so: this copy is filled again anyway.
+ */
+static void let_writes_fail(struct step *step)
+{
+    if (step->order->expendable) {
+        (void)stop_queueing(step); /* not there: nothing waits */
+    }
+}
+
+/* The second new generation moves the last one that the other replica can know into the history, for which DRBD has no bitmap. */
+static int void_bitmap(struct step *step)
+{
+    int error = drbd_new_generation(&step->control, step->names.minor, false);
+    error = error != 0 ? error : drbd_new_generation(&step->control, step->names.minor, false);
+    return error != 0 ? fail(step, error, "cannot prepare a full resync") : 0;
+}
+
+static int disconnect(struct step *step)
+{
+    struct drbd_device device;
+    let_writes_fail(step);
+    int error = find_device(step, &device);
+    if (error != 0 || device.own.size == 0) {
+        return error;
+    }
+    error = end_link(step, &device, step->order->expendable); /* a copy that counts may be needed for a VM at once */
+    return error != 0 ? fail(step, error, "cannot disconnect it") : 0;
+}
+
+/* DRBD asks whether the other copy counts. `alone`: the cluster has said that it does not; a file that says so may be left from a droverd
+ * that was killed. */
+static int become_primary(struct step *step, bool alone, bool force)
+{
+    char path[512];
+    note_path(step, ".alone", path, sizeof(path));
+    int error = alone ? write_text(path, "", 0600) : unlink(path) != 0 && errno != ENOENT ? -errno : 0;
+    error = error != 0 ? error : drbd_primary(&step->control, step->names.minor, force);
+    if (alone) {
+        (void)unlink(path); /* each promotion writes it anew */
+    }
+    return error;
+}
+
+static int first(struct step *step)
+{
+    int error = open_drbd(step);
+    error = error != 0 ? error : read_state(step);
+    if (error != 0) {
+        return step->err->code != 0 ? error : fail(step, error, "it is not attached");
+    }
+    if (step->state.disk == DRBD_DISK_UP_TO_DATE) {
+        return 0;
+    }
+    error = drbd_new_generation(&step->control, step->names.minor, true);
+    if (error == 0 && step->order->alone) {
+        error = become_primary(step, true, true);
+        error = error != 0 ? error : drbd_secondary(&step->control, step->names.minor);
+    }
+    return error != 0 ? fail(step, error, "cannot mark its initial data as in sync") : 0;
+}
+
+static int promote(struct step *step)
+{
+    int error = open_drbd(step);
+    error = error != 0 ? error : read_state(step);
+    if (error != 0) {
+        return step->err->code != 0 ? error : fail(step, error, "it is not attached");
+    }
+    if (!step->state.primary) {
+        /* By force: it holds for a copy that DRBD believes to be old, and for half a copy only if an operator has
+         * chosen it. */
+        bool force = step->order->alone && (step->state.disk == DRBD_DISK_OUTDATED ||
+                                            (step->order->half_filled && step->state.disk == DRBD_DISK_INCONSISTENT));
+        if (step->order->alone && step->state.link != DRBD_LINK_ALONE) {
+            error = disconnect(step);
+            if (error != 0) {
+                return error;
+            }
+        }
+        error = become_primary(step, step->order->alone, force);
+        if (error != 0) {
+            return fail(step, error, "cannot activate it on this host");
+        }
+    }
+    return open_top(step);
+}
+
+/* Flushes this host's replica below DRBD, where the loss of the peer cannot strand the flush. */
+static int flush_own(struct step *step)
+{
+    char path[sizeof(step->names.low) + 16];
+    if (read_state(step) == 0 && step->state.disk <= DRBD_DISK_FAILED) {
+        return 0;
+    }
+    (void)snprintf(path, sizeof(path), "/dev/mapper/%s", step->names.low);
+    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
+    return fd < 0 || fsync(fd) != 0 ? -errno : 0;
+}
+
+/*
+ * The peer flushes its disk before it takes a write that began after others had completed (receive_Barrier() in the
+ * kernel). So the second of two writes to the spare tail shows that all earlier ones are durable there, whoever wrote them.
+ */
+static int flush(struct step *step)
+{
+    static const uint8_t block[4096];
+    char path[32];
+    uint64_t bytes = drbd_bytes(step->names.minor);
+    (void)snprintf(path, sizeof(path), "/dev/drbd%" PRIu32, step->names.minor);
+    CLEANUP(cleanup_fd) int fd = open(path, O_RDWR | O_CLOEXEC);
+    CLEANUP(write_through_done) struct write_through writer = {0};
+    int error = fd < 0 ? -errno : bytes <= SPARE_BYTES ? -EIO : write_through_init(&writer, fd);
+    for (unsigned i = 0; error == 0 && i < 2; i++) {
+        error = write_through_write(&writer, block, sizeof(block), bytes - sizeof(block));
+    }
+    error = error != 0 ? error : flush_own(step);
+    return error != 0 ? fail(step, error, "cannot flush it") : 0;
+}
+
+static int demote(struct step *step)
+{
+    struct device_map_info top;
+    char live[sizeof(step->names.resource) + 8];
+    if (device_map_info(step->names.resource, &top) == 0 && top.open_count > 0) {
+        return fail(step, DRBD_HELD_OPEN, "it is still in use");
+    }
+    int error = open_drbd(step);
+    if (error != 0) {
+        return error;
+    }
+    bool primary = read_state(step) == 0 && step->state.primary;
+    error = primary && !step->order->alone ? flush(step) : 0;
+    if (error != 0) {
+        return error;
+    }
+    error = device_map_remove(step->names.resource);
+    if (error != 0) {
+        return error == -EBUSY ? fail(step, DRBD_HELD_OPEN, "it is still in use")
+                               : map_error(step, step->names.resource, error);
+    }
+    (void)snprintf(live, sizeof(live), "%s-live", step->names.resource);
+    (void)device_map_remove(live); /* below the VM's, if it was being filled from a backup (backup/restore/live.h); most have none */
+    error = primary ? drbd_secondary(&step->control, step->names.minor) : 0;
+    return error != 0 ? fail(step, error, "it is still in use") : 0;
+}
+
+/*
+ * The kernel's DRBD takes one order at a time, of all disks, and some wait for all writes that are under way. If the other host has just
+ * died, these end only by another order. So they end here first, where nobody else waits, and a signal ends the wait.
+ */
+static int when_quiet(struct step *step, int (*order)(struct step *step))
+{
+    const char *top = step->names.resource; /* without it nobody writes */
+    int error = device_map_suspend(top);
+    bool stands = error == 0;
+    if (!stands && error != -ENXIO) {
+        return error;
+    }
+    error = order(step);
+    int resumed = stands ? device_map_resume(top) : 0;
+    return error != 0 ? error : resumed;
+}
+
+static int detach_drbd(struct step *step)
+{
+    return drbd_detach(&step->control, step->names.minor, false);
+}
+
+/* Writes that wait for this host's storage end with an error, which DRBD keeps to itself: the other copy has them. */
+static int give_up(struct step *step)
+{
+    int error = open_drbd(step);
+    if (error != 0) {
+        return error;
+    }
+    (void)stop_queueing(step);
+    error = when_quiet(step, detach_drbd);
+    return error != 0 ? fail(step, error, "cannot abandon its local replica") : 0;
+}
+
+static int resume(struct step *step)
+{
+    int error = open_drbd(step);
+    if (error != 0) {
+        return error;
+    }
+    disk_snapshot_mend(step->work->folder, step->order->uid); /* an order that was killed may have left it standing */
+    if (step->order->alone && read_state(step) == 0 && step->state.disk <= DRBD_DISK_FAILED) {
+        return fail(step, -EAGAIN, "its only replica must be attached again");
+    }
+    error = drbd_resume(&step->control, step->names.minor);
+    return error != 0 ? fail(step, error, "cannot resume its writes") : flush(step);
+}
+
+static int detach(struct step *step)
+{
+    char note[512];
+    const char *const layers[] = {step->names.data, step->names.meta, step->names.low};
+    struct drbd_device device;
+    let_writes_fail(step);
+    int error = demote(step);
+    error = error != 0 ? error : find_device(step, &device);
+    if (error != 0) {
+        return error;
+    }
+    error = device.resource[0] == '\0'
+                ? 0
+                : drbd_remove(&step->control, step->names.resource);
+    if (error != 0) {
+        return fail(step, error, "cannot detach it");
+    }
+    (void)snprintf(note, sizeof(note), "%s/minor-%" PRIu32, step->work->folder,
+                   step->names.minor);
+    (void)unlink(note); /* only others' devices matter to it */
+    for (size_t i = 0; i < sizeof(layers) / sizeof(layers[0]); i++) {
+        error = device_map_remove(layers[i]);
+        if (error != 0) {
+            return map_error(step, layers[i], error);
+        }
+    }
+    return 0;
+}
+
+/* The layers take over the volume's new size; requests wait meanwhile. */
+static int grow_layers(struct step *step)
+{
+    char text[128];
+    struct device_map_info volume, low, data;
+    struct device_map_table table;
+    if (device_map_info(step->names.low, &low) != 0 ||
+        device_map_info(step->names.data, &data) != 0) {
+        return 0; /* they are made with it */
+    }
+    int error = device_map_info(step->names.volume, &volume);
+    if (error == 0) {
+        low_table(&volume, text, sizeof(text), &table);
+        CLEANUP(cleanup_fd) int lock = lock_low(step);
+        error = lock < 0 ? lock : device_map_change(step->names.low, &table, false);
+    }
+    if (error == 0) {
+        slice_table(&low, META_BYTES, table.sectors * SECTOR - META_BYTES, text,
+                    sizeof(text), &table);
+        disk_pause_limit(QUIET_MS); /* a request may wait for a repair, which needs this order's lock */
+        error = device_map_change(step->names.data, &table, false);
+        disk_pause_unlimit();
+    }
+    return error != 0 ? map_error(step, step->names.data, error) : 0;
+}
+
+static int grow_drbd(struct step *step)
+{
+    return drbd_grow(&step->control, step->names.minor);
+}
+
+static int grow(struct step *step)
+{
+    char text[64];
+    uint64_t wanted = step->order->size_bytes;
+    struct device_map_info volume, top,
+        below = {.major = 147, .minor = step->names.minor};
+    struct device_map_table table;
+    int error = device_map_info(step->names.volume, &volume);
+    if (error != 0) {
+        return fail(step, error, "its volume is missing on this host");
+    }
+    if (device_map_bytes(volume.major, volume.minor) < disk_work_volume_bytes(wanted)) {
+        error = disk_volume_grow(step->order->uid, disk_work_volume_bytes(wanted), step->err);
+    }
+    error = error != 0 ? error : grow_layers(step);
+    if (error != 0 || access("/proc/drbd", F_OK) != 0 || read_state(step) != 0 ||
+        !step->state.primary) {
+        return error;
+    }
+    error = open_drbd(step);
+    if (error == 0 && drbd_bytes(step->names.minor) < wanted + SPARE_BYTES) {
+        error = when_quiet(step, grow_drbd);
+        error = error != 0 ? fail(step, error, "cannot resize it now") : 0;
+        /* The other side tells its size, and both take it over. */
+        for (unsigned i = 0; error == 0 && i < GROW_TRIES &&
+                             drbd_bytes(step->names.minor) < wanted + SPARE_BYTES;
+             i++) {
+            (void)usleep(GROW_PAUSE_US); /* woken early: tried early */
+        }
+    }
+    if (error == 0 && drbd_bytes(step->names.minor) < wanted + SPARE_BYTES) {
+        return error_set(
+            step->err, -EAGAIN, "disk %s is resized as soon as its other replica has been resized",
+            step->order->name != NULL ? step->order->name : step->order->uid);
+    }
+    if (error == 0 && device_map_info(step->names.resource, &top) == 0 &&
+        device_map_bytes(top.major, top.minor) < wanted) {
+        slice_table(&below, 0, wanted, text, sizeof(text), &table);
+        error = device_map_change(step->names.resource, &table, true);
+        error = error != 0 ? map_error(step, step->names.resource, error) : 0;
+    }
+    return error;
+}
+
+static int compare_drbd(struct step *step)
+{
+    uint64_t from = step->compared.begin, end = step->compared.end;
+    return drbd_compare(&step->control, step->names.minor, from, end < drbd_bytes(step->names.minor) ? end : 0);
+}
+
+static struct thin_range next_to_compare(const struct step *step)
+{
+    const struct disk_order *order = step->order;
+    struct thin_range used = {META_BYTES + order->from_bytes, META_BYTES + order->size_bytes};
+    if (order->only_used && thin_parts_next_used(step->names.volume, DISK_COMPARE_BYTES, &used) == 0) {
+        return (struct thin_range){used.begin - META_BYTES, used.end - META_BYTES};
+    }
+    return (struct thin_range){order->from_bytes, order->from_bytes + (order->only_used ? BLIND_BYTES : DISK_COMPARE_BYTES)};
+}
+
+/*
+ * Where it began is noted, for the next run of droverd: "INDEX BYTES".
+ */
+static int compare(struct step *step)
+{
+    char note[512], text[48];
+    const struct disk_order *order = step->order;
+    int error = open_drbd(step);
+    if (error != 0) {
+        return error;
+    }
+    /* DRBD refuses a resize during a verification, and the primary would hardly hit the gap between two parts. */
+    if (read_state(step) == 0 && step->state.peer_primary && drbd_bytes(step->names.minor) < order->size_bytes + SPARE_BYTES) {
+        return error_set(step->err, -EAGAIN, "the verification of disk %s continues once the disk has been resized",
+                         order->name != NULL ? order->name : order->uid);
+    }
+    note_path(step, ".compared", note, sizeof(note));
+    (void)snprintf(text, sizeof(text), "%" PRIu64 " %" PRIu64 "\n", order->compare_index,
+                   order->from_bytes);
+    error = write_text(note, text, 0600);
+    step->compared = next_to_compare(step);
+    error = error != 0 || step->compared.begin == step->compared.end ? error : when_quiet(step, compare_drbd);
+    return error != 0 ? fail(step, error, "cannot verify its replicas") : 0;
+}
+
+static int remove_it(struct step *step)
+{
+    char half_made[512], lock[512], compared[512];
+    struct device_map_info volume;
+    int error = detach(step);
+    if (error == 0 && device_map_info(step->names.volume, &volume) == 0) {
+        error = disk_volume_remove(step->order->uid, step->err);
+    }
+    note_path(step, ".half-made", half_made, sizeof(half_made));
+    if (error == 0) {
+        note_path(step, ".lock", lock, sizeof(lock));
+        (void)unlink(half_made); /* most have none */
+        (void)unlink(lock);
+        note_path(step, "-low.lock", lock, sizeof(lock));
+        (void)unlink(lock);
+        note_path(step, ".compared", compared, sizeof(compared));
+        (void)unlink(compared);
+        note_path(step, RESYNC_NOTE, lock, sizeof(lock));
+        (void)unlink(lock);
+        (void)snprintf(lock, sizeof(lock), "%s/" DISK_WORK_SEED_FILE "-%s", step->work->folder, step->order->uid);
+        (void)unlink(lock);
+    }
+    return error;
+}
+
+/*
+ * An earlier droverd may have left an order behind that is not done yet. One that lets
+ * writes go on does not wait for it: that one may hang until then.
+ */
+static int take_lock(struct step *step, int *ret_lock)
+{
+    char path[512];
+    enum disk_order_kind kind = step->order->kind;
+    if (kind == DISK_ORDER_FLUSH || kind == DISK_ORDER_RESUME ||
+        kind == DISK_ORDER_DISCONNECT) {
+        return 0;
+    }
+    note_path(step, ".lock", path, sizeof(path));
+    *ret_lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (*ret_lock < 0 || flock(*ret_lock, LOCK_EX) != 0) {
+        return error_set(step->err, -errno, "%s: %s", path, strerror(errno));
+    }
+    return 0;
+}
+
+/* A resync that was interrupted and flushed can go on after a reboot. On an error the note stays, which is safe. */
+static void flush_resync(struct step *step)
+{
+    char note[512];
+    note_path(step, RESYNC_NOTE, note, sizeof(note));
+    if (step->order->expendable && access(note, F_OK) == 0 && read_state(step) == 0 &&
+        step->state.disk == DRBD_DISK_INCONSISTENT && !has_booted_since_resync(step) && flush_own(step) == 0 &&
+        unlink(note) == 0) {
+        (void)file_sync_folder(step->work->folder);
+    }
+}
+
+static int do_order(struct step *step)
+{
+    switch (step->order->kind) {
+    case DISK_ORDER_NONE:
+        return 0;
+    case DISK_ORDER_MAKE:
+        return make(step);
+    case DISK_ORDER_ATTACH:
+        return attach(step);
+    case DISK_ORDER_CONNECT:
+        return connect_it(step);
+    case DISK_ORDER_DISCONNECT: {
+        int error = disconnect(step);
+        if (error == 0) {
+            flush_resync(step);
+        }
+        return error == 0 && step->order->full_resync ? void_bitmap(step) : error;
+    }
+    case DISK_ORDER_FIRST:
+        return first(step);
+    case DISK_ORDER_PROMOTE:
+        return promote(step);
+    case DISK_ORDER_FLUSH:
+        return flush(step);
+    case DISK_ORDER_RESUME:
+        return resume(step);
+    case DISK_ORDER_DEMOTE:
+        return demote(step);
+    case DISK_ORDER_DETACH:
+        return detach(step);
+    case DISK_ORDER_GROW:
+        return grow(step);
+    case DISK_ORDER_REMOVE:
+        return remove_it(step);
+    case DISK_ORDER_GIVE_UP:
+        return give_up(step);
+    case DISK_ORDER_COMPARE:
+        return compare(step);
+    }
+    return error_set(step->err, DROVER_EBADINPUT, "unknown disk operation %d",
+                     (int)step->order->kind);
+}
+
+/* ---- replica moves ---- */
+
+struct seed_step {
+    struct disk_work work;
+    struct step step;
+    char unreadable[DISK_WORK_DEVICES];
+    int lock;
+};
+
+static int seed_step_init(struct seed_step *own, const struct disk_work_seed *seed, struct error *err)
+{
+    own->work = (struct disk_work){.folder = seed->folder, .order = {.uid = seed->uid, .name = seed->name, .slot = seed->slot}};
+    own->step = (struct step){.work = &own->work, .order = &own->work.order, .err = err, .unreadable = own->unreadable};
+    fill_names(&own->work.order, &own->step.names);
+    int error = take_lock(&own->step, &own->lock);
+    return error != 0 ? error : open_drbd(&own->step);
+}
+
+static void seed_step_done(struct seed_step *own)
+{
+    drbd_control_close(&own->step.control);
+    cleanup_fd(&own->lock);
+}
+
+/* Without a peer DRBD keeps its old size, and would resync all new space after the switch. */
+static int forget_size(struct step *step)
+{
+    struct device_map_info meta = {0}, data = {0};
+    int error = make_layers(step, &meta, &data);
+    if (error != 0 || drbd_bytes(step->names.minor) >= device_map_bytes(data.major, data.minor)) {
+        return error;
+    }
+    error = drbd_remove(&step->control, step->names.resource);
+    error = error != 0 ? fail(step, error, "cannot detach it")
+                       : run_metadata(step, meta.minor, "create-md", "--initialize-bitmap=skip");
+    return error != 0 ? error : attach(step);
+}
+
+/* The first attach sets every bit. */
+int disk_work_seed_prepare(const struct disk_work_seed *seed, struct error *err)
+{
+    CLEANUP(seed_step_done) struct seed_step own = {.lock = -1};
+    struct step *step = &own.step;
+    int error = seed_step_init(&own, seed, err);
+    error = error != 0 ? error : attach(step);
+    error = error != 0 ? error : forget_size(step);
+    if (error != 0) {
+        return error;
+    }
+    error = drbd_new_generation(&step->control, step->names.minor, true);
+    error = error != 0 ? error : drbd_remove(&step->control, step->names.resource);
+    if (error != 0) {
+        return fail(step, error, "cannot prepare its DRBD metadata");
+    }
+    struct device_map_info meta;
+    error = device_map_info(step->names.meta, &meta);
+    return error != 0 ? error : run_metadata(step, meta.minor, "apply-al", NULL); /* else the switch would wait for it */
+}
+
+/* A write that the old peer has confirmed sets no bit, and may still be on its way to this host's volume. */
+static int drain(struct step *step)
+{
+    sigset_t ends, before;
+    (void)sigemptyset(&ends);
+    (void)sigaddset(&ends, SIGTERM);
+    (void)sigprocmask(SIG_BLOCK, &ends, &before);
+    disk_pause_limit(QUIET_TRY_MS);
+    int error = device_map_suspend(step->names.resource);
+    disk_pause_unlimit();
+    error = error == 0 ? device_map_resume(step->names.resource) : error == -ENXIO ? 0 : error; /* no device, no writer */
+    (void)sigprocmask(SIG_SETMASK, &before, NULL);
+    return error;
+}
+
+/*
+ * DRBD suspends all I/O while it writes a cleared bitmap, 32 MiB for each TiB (drbd_adm_new_c_uuid() in the kernel). Older bits
+ * only lengthen the resync, which is the greater harm once they cover much of the disk.
+ */
+static bool keeps_bits(const struct step *step)
+{
+    return step->state.primary && step->state.differs_bytes <= drbd_bytes(step->names.minor) / KEPT_BITS_PART;
+}
+
+int disk_work_seed_cut(const struct disk_work_seed *seed, enum disk_work_bitmap bitmap, uint64_t *ret_generation,
+                       struct error *err)
+{
+    CLEANUP(seed_step_done) struct seed_step own = {.lock = -1};
+    struct step *step = &own.step;
+    struct drbd_device device;
+    int error = seed_step_init(&own, seed, err);
+    error = error != 0 ? error : find_device(step, &device);
+    if (error != 0) {
+        return error;
+    }
+    bool alone = read_state(step) == 0 && device.own.size == 0 && step->state.link == DRBD_LINK_ALONE &&
+                 !step->state.suspended && step->state.disk >= DRBD_DISK_CONSISTENT;
+    error = alone ? drain(step) : -EBUSY;
+    if (error == 0 && device.bitmap_uuid == 0) {
+        error = drbd_new_generation(&step->control, step->names.minor, false);
+    }
+    if (error == 0 && bitmap != DISK_WORK_BITMAP_CONTINUE) { /* this one moves the old peer's generation into the history */
+        bool clears = bitmap == DISK_WORK_BITMAP_CLEAR || !keeps_bits(step);
+        error = drbd_new_generation(&step->control, step->names.minor, clears);
+    }
+    error = error != 0 ? error : find_device(step, &device);
+    if (error != 0) {
+        return fail(step, error, "cannot start its last round");
+    }
+    *ret_generation = device.bitmap_uuid;
+    return 0;
+}
+
+int disk_work_seed_adopt(const struct disk_work_seed *seed, uint64_t generation, struct error *err)
+{
+    CLEANUP(seed_step_done) struct seed_step own = {.lock = -1};
+    struct device_map_info meta;
+    char marks[DRBD_MARKS_SIZE];
+    int error = seed_step_init(&own, seed, err);
+    error = error != 0 ? error : device_map_info(own.step.names.meta, &meta);
+    /* The lowest bit only says that the source was primary. */
+    (void)snprintf(marks, sizeof(marks), "%016" PRIX64 "%s", generation & ~UINT64_C(1), strchr(DRBD_MARKS_NEW, ':'));
+    return error != 0 ? error : run_metadata(&own.step, meta.minor, "set-gi", marks);
+}
+
+/* ---- looking ---- */
+
+static bool note_device(void *owner, const struct drbd_device *device)
+{
+    struct disk_work_result *result = owner;
+    for (size_t i = 0; i < result->count; i++) {
+        struct disk_found *disk = &result->disks[i];
+        if (strncmp(device->resource, "drover-", 7) == 0 &&
+            strcmp(device->resource + 7, disk->uid) == 0) {
+            disk->has_minor = true;
+            disk->minor = device->minor;
+            disk->linked = device->own.size > 0;
+            disk->two_writers = device->two_writers;
+            disk->patient = device->patient;
+            disk->old_options = device->old_options;
+            disk->pair_index = device->pair_index;
+            drbd_address_text(&device->own, disk->own_address, sizeof(disk->own_address));
+            drbd_address_text(&device->peer, disk->peer_address, sizeof(disk->peer_address));
+        }
+    }
+    return true;
+}
+
+static void read_compared(const struct disk_work *work, struct disk_found *disk)
+{
+    char path[512], text[48] = "";
+    (void)snprintf(path, sizeof(path), "%s/drover-%s.compared", work->folder, disk->uid);
+    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0 || read(fd, text, sizeof(text) - 1) <= 0 ||
+        sscanf(text, "%" SCNu64 " %" SCNu64, &disk->compare_index, &disk->compared_bytes) != 2) {
+        disk->compare_index = 0; /* it begins anew */
+    }
+}
+
+static int look(const struct disk_work *work, struct disk_work_result *result)
+{
+    char path[512];
+    struct drbd_control control;
+    int error = disk_pool_look(work, result);
+    for (size_t i = 0; i < result->count; i++) {
+        struct disk_found *disk = &result->disks[i];
+        uint64_t extra = META_BYTES + SPARE_BYTES;
+        struct device_map_info data;
+        (void)snprintf(path, sizeof(path), "drover-%s-data", disk->uid);
+        if (device_map_info(path, &data) == 0 && data.active) { /* a resize that was interrupted is repeated */
+            uint64_t bytes = META_BYTES + device_map_bytes(data.major, data.minor);
+            disk->size_bytes = bytes < disk->size_bytes ? bytes : disk->size_bytes;
+        }
+        disk->size_bytes = disk->size_bytes > extra ? disk->size_bytes - extra : 0;
+        (void)snprintf(path, sizeof(path), "%s/drover-%s.half-made", work->folder,
+                       disk->uid);
+        disk->half_made = access(path, F_OK) == 0;
+        disk_snapshot_mend(work->folder, disk->uid);
+        read_compared(work, disk);
+    }
+    if (error == 0 && access("/proc/drbd", F_OK) == 0 &&
+        drbd_control_open(&control) == 0) {
+        result->events_group = control.events_group;
+        error = drbd_devices(&control, note_device, result);
+        drbd_control_close(&control);
+    }
+    return error;
+}
+
+/* A path that has failed is tried again when its volume can be read: what was queued goes on, or fails it anew. */
+static bool try_again(const char *uid)
+{
+    char name[64], text[512], message[48];
+    struct device_map_info volume;
+    (void)snprintf(name, sizeof(name), "drover-%s-low", uid);
+    if (device_map_status(name, text, sizeof(text)) != 0 || strstr(text, " F ") == NULL) {
+        return false;
+    }
+    (void)snprintf(text, sizeof(text), "drover-drover--%s", uid);
+    if (device_map_info(text, &volume) == 0 && read_volume(&volume) == 0) {
+        (void)snprintf(message, sizeof(message), "reinstate_path %u:%u", volume.major, volume.minor);
+        (void)device_map_message(name, message); /* else the next time */
+    }
+    return true;
+}
+
+/* LVM moves what is on a device by a mirror, which counts its parts: "... DONE/ALL ...". */
+static uint32_t emptied_permille(void)
+{
+    char text[512];
+    uint64_t done = 0, all = 0;
+    const char *slash =
+        device_map_status("drover-pvmove0", text, sizeof(text)) == 0 ? strchr(text, '/') : NULL;
+    while (slash != NULL && slash > text && slash[-1] >= '0' && slash[-1] <= '9') {
+        slash--;
+    }
+    bool known = slash != NULL && sscanf(slash, "%" SCNu64 "/%" SCNu64, &done, &all) == 2 && all > 0;
+    return known ? (uint32_t)(done * 1000u / all) : 0;
+}
+
+/* The last days are kept in a file: "DAY USED..." */
+static uint32_t full_in_days(const struct disk_work *work, const struct disk_pool_found *pool)
+{
+    char path[512], text[256] = "", *at = text, *end;
+    struct pool_days days = {0};
+    (void)snprintf(path, sizeof(path), "%s/days", work->folder);
+    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t got = fd < 0 ? 0 : read(fd, text, sizeof(text) - 1);
+    text[got > 0 ? got : 0] = '\0';
+    days.day = strtoull(at, &end, 10);
+    for (at = end; days.count < POOL_DAYS; at = end) {
+        uint64_t bytes = strtoull(at, &end, 10);
+        if (end == at) {
+            break;
+        }
+        days.used_bytes[days.count++] = bytes;
+    }
+    if (pool_forecast_add(&days, clock_wall_ms() / DAY_MS, pool->used_bytes)) {
+        size_t size = (size_t)snprintf(text, sizeof(text), "%" PRIu64, days.day);
+        for (uint32_t i = 0; i < days.count; i++) {
+            size += (size_t)snprintf(text + size, sizeof(text) - size, " %" PRIu64, days.used_bytes[i]);
+        }
+        (void)write_text(path, text, 0600); /* else it is tried again at the next look */
+    }
+    return pool_forecast_days(&days, pool->size_bytes, pool->used_bytes);
+}
+
+static void look_at_space(const struct disk_work *work, struct disk_work_result *result)
+{
+    char name[64], text[256];
+    bool fails = false;
+    disk_pool_space(&result->pool);
+    result->pool.full_in_days = result->pool.ready ? full_in_days(work, &result->pool) : 0;
+    result->pool.used_bytes += disk_pool_lacking(work); /* others have it: VMs stand still before they miss it */
+    result->pool.emptied_permille = emptied_permille();
+    result->has_pool = true;
+    for (size_t i = 0; i < result->count; i++) {
+        uint64_t sectors;
+        (void)snprintf(name, sizeof(name), "drover-drover--%s", result->disks[i].uid);
+        if (device_map_status(name, text, sizeof(text)) == 0 &&
+            sscanf(text, "%" SCNu64, &sectors) == 1) {
+            result->disks[i].used_bytes = sectors * SECTOR;
+        }
+        result->disks[i].failing = try_again(result->disks[i].uid);
+        fails |= result->disks[i].failing;
+    }
+    if (fails) {
+        dead_device_find("drover-pool_tdata", result->pool.dead, sizeof(result->pool.dead));
+    }
+}
+
+/* ---- a dead device ---- */
+
+static const struct disk_here *find_here(const struct disk_work *work, const char *uid)
+{
+    for (size_t i = 0; i < work->here_count; i++) {
+        if (strcmp(work->here[i].uid, uid) == 0) {
+            return &work->here[i];
+        }
+    }
+    return NULL;
+}
+
+static void note_volume(void *owner, const char *name)
+{
+    static const char beginning[] = "drover-drover--";
+    struct disk_work_result *result = owner;
+    const char *uid = name + strlen(beginning);
+    if (strncmp(name, beginning, strlen(beginning)) == 0 && strlen(uid) == DISK_UID_SIZE - 1 &&
+        result->count < DISK_WORK_DISKS) {
+        memcpy(result->disks[result->count++].uid, uid, DISK_UID_SIZE);
+    }
+}
+
+/* All volumes are closed meanwhile, also those that have lost nothing. */
+static int check_unused(const struct disk_work *work, const struct disk_work_result *result, struct error *err)
+{
+    for (size_t i = 0; i < result->count; i++) {
+        const struct disk_here *here = find_here(work, result->disks[i].uid);
+        struct device_map_info top;
+        char name[48];
+        (void)snprintf(name, sizeof(name), "drover-%s", result->disks[i].uid);
+        if (device_map_info(name, &top) == 0 && top.open_count > 0) {
+            return error_set(err, DROVER_EINUSE,
+                             "disk '%s' is in use on this host: try again after its VM has migrated to the other "
+                             "replica; a VM without another replica must be stopped",
+                             here != NULL ? here->name : result->disks[i].uid);
+        }
+    }
+    return 0;
+}
+
+/* None of the lost ones is needed. */
+static int check_expendable(const struct disk_work *work, const struct disk_work_result *result, struct error *err)
+{
+    for (size_t i = 0; i < result->count; i++) {
+        const struct disk_here *here = find_here(work, result->disks[i].uid);
+        if (here != NULL && here->only[0] != '\0') {
+            return error_set(err, DROVER_EWRONGSTATE, "%s", here->only);
+        }
+    }
+    return 0;
+}
+
+static int close_volume(const struct disk_work *work, const char *uid, struct error *err)
+{
+    struct disk_order order = {.kind = DISK_ORDER_DETACH, .uid = uid, .alone = true, .expendable = true};
+    struct step step = {.work = work, .order = &order, .err = err};
+    struct drbd_device device;
+    fill_names(&order, &step.names);
+    CLEANUP(cleanup_fd) int lock = -1;
+    let_writes_fail(&step); /* an order that waits for them has the lock */
+    int error = take_lock(&step, &lock);
+    error = error != 0 ? error : find_device(&step, &device);
+    if (error == 0 && device.resource[0] != '\0') {
+        order.slot = device.minor - DISK_MINOR_FIRST;
+        fill_names(&order, &step.names);
+    }
+    error = error != 0 ? error : detach(&step);
+    drbd_control_close(&step.control);
+    return error;
+}
+
+static void note_lost(void *owner, const char *name)
+{
+    char mapped[160];
+    (void)snprintf(mapped, sizeof(mapped), "drover-drover--%s", strncmp(name, "drover-", 7) == 0 ? name + 7 : "");
+    note_volume(owner, mapped);
+}
+
+/* The disks that have lost something are in `result` then. DROVER_ENOTFOUND: all have. */
+static int find_lost(const struct disk_work *work, bool open, struct thin_loss *ret_loss,
+                     struct disk_work_result *result)
+{
+    struct error *err = &result->error;
+    int error = pool_exchange_find(open, ret_loss, err);
+    result->count = 0;
+    if (open && error != 0 && error != DROVER_ENOTFOUND) { /* it can be read only when it is closed: any may be lost */
+        *err = (struct error){0};
+        error = device_map_each("drover-drover--", note_volume, result);
+        return error != 0 ? error : check_expendable(work, result, err);
+    }
+    error = error != 0 ? error : disk_pool_lost_disks(ret_loss, note_lost, result, err);
+    return error != 0 ? error : check_expendable(work, result, err);
+}
+
+/* The pool is closed. The new device takes the missing one's place, and what has lost something is gone. */
+static int exchange(const struct disk_work *work, struct disk_work_result *result)
+{
+    struct error *err = &result->error;
+    struct thin_loss loss;
+    CLEANUP(cleanup_fd) int lock = -1;
+    int error = disk_pool_lock(work, &lock, err);
+    if (error != 0 || !disk_pool_lacks_device()) { /* a killed run's process has done it */
+        return error;
+    }
+    error = find_lost(work, false, &loss, result);
+    error = error != 0 ? error : pool_exchange_run(work->devices[0], work->folder, &loss, err);
+    error = error != 0 ? error : disk_pool_open(err);
+    thin_loss_done(&loss);
+    return error;
+}
+
+/* Once a device has died, the kernel takes no writes to the whole pool any more. */
+static int close_torn(const struct disk_work *work, struct disk_work_result *result, bool *ret_all)
+{
+    struct error *err = &result->error;
+    struct thin_loss loss;
+    int error = find_lost(work, true, &loss, result);
+    thin_loss_done(&loss);
+    bool all = error == DROVER_ENOTFOUND;
+    if (!all && error == 0 && work->kind == DISK_WORK_POOL_REMOVE) {
+        error = error_set(
+            err, DROVER_EWRONGSTATE,
+            "the device held only part of this host's disks: add a new device to replace it (drover storage add)");
+    }
+    result->count = 0;
+    if (error == 0 && !all) { /* before anything is closed */
+        error = pool_exchange_check(work->devices[0], work->folder, err);
+    }
+    error = error != 0 && !all ? error : device_map_each("drover-drover--", note_volume, result);
+    error = error != 0 ? error : all ? check_expendable(work, result, err) : 0;
+    error = error != 0 ? error : check_unused(work, result, err);
+    size_t count = result->count;
+    result->count = error == 0 && all ? count : 0;
+    for (size_t i = 0; error == 0 && i < count; i++) {
+        error = close_volume(work, result->disks[i].uid, err);
+    }
+    error = error != 0 ? error : disk_pool_close(err);
+    *ret_all = all;
+    return error;
+}
+
+static int change_pool(const struct disk_work *work, struct disk_work_result *result)
+{
+    struct disk_work own = *work;
+    bool add = work->kind == DISK_WORK_POOL_ADD;
+    int opened = pool_crypt_open(work->folder, &result->error); /* what is only closed is not missing */
+    if (opened != 0) {
+        return opened;
+    }
+    if ((add || strcmp(work->devices[0], DISK_POOL_MISSING) == 0) && disk_pool_is_torn()) {
+        int error = add ? disk_pool_check_new(work, &result->error) : 0;
+        error = error != 0 ? error : close_torn(work, result, &own.gave_up);
+        if (error != 0) {
+            return error;
+        }
+        if (own.gave_up) {
+            disk_pool_forget_missing();
+        }
+        result->error = (struct error){0};
+    }
+    if (add && !own.gave_up && disk_pool_lacks_device()) {
+        int error = exchange(work, result);
+        if (error != 0 && error != DROVER_ENOTFOUND) { /* else all is lost, and people are told how to begin anew */
+            return error;
+        }
+        result->error = (struct error){0};
+        disk_pool_free_lost(work);
+    }
+    return add ? disk_pool_add(&own, &result->error) : disk_pool_remove(&own, &result->error);
+}
+
+static int set_paces(const struct disk_work_result *result)
+{
+    struct drbd_control control;
+    int error = drbd_control_open(&control);
+    for (size_t i = 0; error == 0 && i < result->count; i++) {
+        /* A disk that was detached meanwhile gets its pace when it is attached. */
+        (void)drbd_set_pace(&control, result->disks[i].minor, &result->disks[i].pace);
+    }
+    drbd_control_close(&control);
+    return error;
+}
+
+static int run(const struct disk_work *work, struct disk_work_result *result)
+{
+    struct step step = {.work = work,
+                        .order = &work->order,
+                        .err = &result->error,
+                        .unreadable = result->unreadable};
+    if (mkdir(work->folder, 0700) != 0 && errno != EEXIST) {
+        return error_set(&result->error, -errno, "%s: %s", work->folder, strerror(errno));
+    }
+    switch (work->kind) {
+    case DISK_WORK_LOOK:
+        return look(work, result);
+    case DISK_WORK_SPACE:
+        look_at_space(work, result);
+        return 0;
+    case DISK_WORK_POOL_ADD:
+    case DISK_WORK_POOL_REMOVE:
+        return change_pool(work, result);
+    case DISK_WORK_POOL_RECREATE:
+        return disk_pool_recreate(work, &result->error);
+    case DISK_WORK_POOL_ENCRYPT:
+        return disk_pool_encrypt(work, result);
+    case DISK_WORK_POOL_UNLOCK:
+        return pool_crypt_unlock(work->folder, work->key, &result->error);
+    case DISK_WORK_POOL_EXTEND:
+        return disk_pool_extend(&result->error);
+    case DISK_WORK_SNAPSHOT:
+        return disk_snapshot_run(work, result);
+    case DISK_WORK_PACE:
+        return set_paces(result);
+    case DISK_WORK_ORDER:
+        break;
+    }
+    fill_names(&work->order, &step.names);
+    CLEANUP(cleanup_fd) int lock = -1;
+    int error = take_lock(&step, &lock);
+    error = error != 0 ? error : do_order(&step);
+    result->events_group = step.control.events_group;
+    result->compare_end_bytes = step.compared.end;
+    drbd_control_close(&step.control);
+    return error;
+}
+
+void disk_work_run(const struct disk_work *work, struct disk_work_result *result)
+{
+    struct error said = {0};
+    int error = run(work, result);
+    said = result->error;
+    if (error == 0) {
+        said = (struct error){0};
+    } else if (said.code == 0 || said.text[0] == '\0') {
+        (void)error_set(&said, error, "%s", err_text(error));
+    }
+    said.code = error;
+    result->error = said;
+}

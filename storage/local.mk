@@ -1,0 +1,32 @@
+# SPDX-License-Identifier: Apache-2.0
+noinst_LIBRARIES += storage/libstorage.a
+storage_libstorage_a_SOURCES = \
+	storage/dead_device.c storage/dead_device.h \
+	storage/disk/bad_sector.c storage/disk/bad_sector.h \
+	storage/disk/change_copy.c storage/disk/change_copy.h \
+	storage/disk/disk_order.h \
+	storage/disk/disk_pause.c storage/disk/disk_pause.h \
+	storage/disk/disk_snapshot.c storage/disk/disk_snapshot.h \
+	storage/disk/disk_task.h \
+	storage/disk/disk_work.c storage/disk/disk_work.h \
+	storage/disk/snapshot_order.h \
+	storage/disk/tracked_snapshot.c storage/disk/tracked_snapshot.h \
+	storage/disk/volume_head.c storage/disk/volume_head.h \
+	storage/drbd/discard_limit.c storage/drbd/discard_limit.h \
+	storage/drbd/drbd_control.c storage/drbd/drbd_control.h \
+	storage/drbd/drbd_debug.c storage/drbd/drbd_debug.h \
+	storage/drbd/drbd_metadata.c storage/drbd/drbd_metadata.h \
+	storage/drbd/drbd_peer.c storage/drbd/drbd_peer.h \
+	storage/io_stall.c storage/io_stall.h \
+	storage/lvm/disk_pool.c storage/lvm/disk_pool.h \
+	storage/lvm/pool_crypt.c storage/lvm/pool_crypt.h \
+	storage/lvm/pool_exchange.c storage/lvm/pool_exchange.h \
+	storage/lvm/pool_file.c storage/lvm/pool_file.h \
+	storage/lvm/thin_loss.c storage/lvm/thin_loss.h \
+	storage/lvm/thin_map.c storage/lvm/thin_map.h \
+	storage/lvm/thin_parts.c storage/lvm/thin_parts.h \
+	storage/lvm/thin_snapshot.c storage/lvm/thin_snapshot.h \
+	storage/pool_forecast.c storage/pool_forecast.h \
+	storage/storage_text.c storage/storage_text.h \
+	storage/tool_run.c storage/tool_run.h
+storage_libstorage_a_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS)

@@ -1,0 +1,356 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "storage/lvm/thin_map.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/err.h"
+
+#define BLOCK       4096u
+#define SUPER_MAGIC 27022010u
+#define SUPER_XOR   160774u
+#define NODE_XOR    121107u
+#define NODE_HEAD   32u
+#define ENTRIES_MAX ((BLOCK - NODE_HEAD) / 16u)
+#define INTERNAL    1u
+#define LEAF        2u
+#define DETAIL_SIZE 24u /* of a value in the tree that lists the volumes */
+#define DEPTH_MAX   8u
+#define TIME_BITS   24u /* of a leaf's value: the others have the place of the data */
+#define KEY_MAX     (UINT64_C(1) << 33)
+#define SECTORS_MAX (UINT32_C(1) << 21) /* of a chunk */
+#define DENSE_KEYS  512u /* a node that spans no more is mostly written: nodes are a third full, or more */
+
+/* Of the superblock. */
+enum {
+    AT_BLOCK = 8,
+    AT_MAGIC = 32,
+    AT_TIME = 44,
+    AT_HELD_ROOT = 56,
+    AT_MAPPING_ROOT = 320,
+    AT_DETAILS_ROOT = 328,
+    AT_CHUNK_SECTORS = 336
+};
+/* Of a node. */
+enum { AT_FLAGS = 4, AT_COUNT = 16, AT_MOST = 20, AT_VALUE_SIZE = 24 };
+
+struct entry {
+    uint64_t key, value;
+    bool node; /* `value` is a block, below which no key is lower */
+};
+
+/* What is left of a tree, the next one on top. */
+struct walk {
+    struct entry entries[DEPTH_MAX * ENTRIES_MAX];
+    size_t count;
+};
+
+struct reader {
+    _Alignas(BLOCK) uint8_t block[BLOCK];
+    int fd;
+    bool live;     /* a held copy is ignored */
+    uint64_t left; /* blocks that may still be read: a damaged tree may have circles */
+    uint64_t read_bytes;
+    void (*on_read)(void *owner);
+    void *owner;
+    struct walk walks[2];
+};
+
+int thin_ranges_add(struct thin_ranges *ranges, uint64_t begin, uint64_t end)
+{
+    struct thin_range *last = ranges->count > 0 ? &ranges->at[ranges->count - 1] : NULL;
+    if (last != NULL && begin <= last->end + ranges->gap_bytes) {
+        last->end = end > last->end ? end : last->end;
+        return 0;
+    }
+    if (ranges->at == NULL || ranges->count == ranges->capacity) {
+        struct thin_range *larger = reallocarray(ranges->at, 2 * ranges->capacity + 64, sizeof(*larger));
+        if (larger == NULL) {
+            return -ENOMEM;
+        }
+        ranges->at = larger;
+        ranges->capacity = 2 * ranges->capacity + 64;
+    }
+    ranges->at[ranges->count++] = (struct thin_range){begin, end};
+    return 0;
+}
+
+void thin_ranges_done(struct thin_ranges *ranges)
+{
+    free(ranges->at);
+    *ranges = (struct thin_ranges){0};
+}
+
+static uint32_t u32_at(const struct reader *reader, size_t at)
+{
+    uint32_t value = 0;
+    memcpy(&value, reader->block + at, sizeof(value));
+    return le32toh(value);
+}
+
+static uint64_t u64_at(const struct reader *reader, size_t at)
+{
+    return u32_at(reader, at) | (uint64_t)u32_at(reader, at + 4) << 32;
+}
+
+/* CRC-32C, not inverted at the end. */
+static uint32_t checksum(const uint8_t *data, size_t size)
+{
+    static uint32_t table[256];
+    uint32_t sum = UINT32_MAX;
+    for (uint32_t i = table[1] == 0 ? 1 : 256; i < 256; i++) {
+        table[i] = i;
+        for (unsigned bit = 0; bit < 8; bit++) {
+            table[i] = table[i] >> 1 ^ ((table[i] & 1) != 0 ? UINT32_C(0x82f63b78) : 0);
+        }
+    }
+    for (size_t i = 0; i < size; i++) {
+        sum = table[(sum ^ data[i]) & 0xff] ^ sum >> 8;
+    }
+    return sum;
+}
+
+static int read_block(struct reader *reader, uint64_t number, uint32_t xor)
+{
+    if (number >= KEY_MAX || reader->left == 0) {
+        return DROVER_EMALFORMED;
+    }
+    reader->left--;
+    reader->read_bytes += BLOCK;
+    if (reader->on_read != NULL) {
+        reader->on_read(reader->owner);
+    }
+    ssize_t got = pread(reader->fd, reader->block, BLOCK, (off_t)(number * BLOCK));
+    if (got < 0) {
+        return -errno;
+    }
+    return got == BLOCK && u32_at(reader, 0) == (checksum(reader->block + 4, BLOCK - 4) ^ xor) &&
+                   u64_at(reader, AT_BLOCK) == number
+               ? 0
+               : DROVER_EMALFORMED;
+}
+
+/* The node on top makes way for what is in it. */
+static int open_node(struct reader *reader, struct walk *walk)
+{
+    int rv = read_block(reader, walk->entries[--walk->count].value, NODE_XOR);
+    uint32_t flags = u32_at(reader, AT_FLAGS), count = u32_at(reader, AT_COUNT), most = u32_at(reader, AT_MOST);
+    if (rv != 0 || (flags != INTERNAL && flags != LEAF) || u32_at(reader, AT_VALUE_SIZE) != sizeof(uint64_t) ||
+        most > ENTRIES_MAX || count > most || walk->count + count > sizeof(walk->entries) / sizeof(walk->entries[0])) {
+        return rv != 0 ? rv : DROVER_EMALFORMED;
+    }
+    for (size_t i = count; i > 0; i--) {
+        walk->entries[walk->count++] =
+            (struct entry){.key = u64_at(reader, NODE_HEAD + (i - 1) * sizeof(uint64_t)),
+                           .value = u64_at(reader, NODE_HEAD + (most + i - 1) * sizeof(uint64_t)),
+                           .node = flags == INTERNAL};
+    }
+    return 0;
+}
+
+static const struct entry *top(const struct walk *walk)
+{
+    return walk->count > 0 ? &walk->entries[walk->count - 1] : NULL;
+}
+
+/* Leaves the walk with the root of that volume's tree. */
+static int find_volume(struct reader *reader, uint64_t root, uint64_t number, struct walk *walk)
+{
+    struct entry found = {.value = root, .node = true};
+    walk->count = 0;
+    while (number != THIN_MAP_NONE && found.node) {
+        walk->entries[0] = found;
+        walk->count = 1;
+        int rv = open_node(reader, walk);
+        if (rv != 0 || top(walk) == NULL || top(walk)->key > number) {
+            return rv != 0 ? rv : DROVER_ENOTFOUND;
+        }
+        while (top(walk) != NULL && top(walk)->key <= number) {
+            found = walk->entries[--walk->count];
+        }
+    }
+    walk->entries[0] = (struct entry){.value = found.value, .node = true};
+    walk->count = number != THIN_MAP_NONE;
+    return number == THIN_MAP_NONE || found.key == number ? 0 : DROVER_ENOTFOUND;
+}
+
+/* Where the node on top ends, if that is near; else 0. */
+static uint64_t dense_end(const struct walk *walk, uint64_t least)
+{
+    const struct entry *node = top(walk);
+    uint64_t end = walk->count > 1 && node->node ? node[-1].key : 0;
+    return end != 0 && least <= node->key && node->key < end && end - node->key <= DENSE_KEYS && end <= KEY_MAX ? end
+                                                                                                                : 0;
+}
+
+static int compare(struct reader *reader, uint64_t chunk_bytes, struct thin_ranges *ranges)
+{
+    struct walk *walks = reader->walks;
+    bool alone = walks[1].count == 0;
+    uint64_t least = 0;
+    int rv = 0;
+    while (rv == 0 && walks[0].count + walks[1].count > 0) {
+        const struct entry *one = top(&walks[0]), *other = top(&walks[1]);
+        bool both = one != NULL && other != NULL && one->node == other->node;
+        uint64_t end = alone ? dense_end(&walks[0], least) : 0;
+        if (end != 0) { /* a full TB has 100,000 leaves, for which a hard disk takes ten minutes */
+            rv = thin_ranges_add(ranges, walks[0].entries[--walks[0].count].key * chunk_bytes, end * chunk_bytes);
+            least = end;
+        } else if (both && one->node && one->value == other->value) {
+            walks[0].count--;
+            walks[1].count--;
+        } else if (both && one->node && one->key == other->key) {
+            rv = open_node(reader, &walks[0]);
+            rv = rv != 0 ? rv : open_node(reader, &walks[1]);
+        } else {
+            size_t side =
+                one == NULL || (other != NULL && (other->key < one->key || (other->key == one->key && other->node)));
+            const struct entry first = *top(&walks[side]);
+            bool paired = both && one->key == other->key,
+                 same = paired && one->value >> TIME_BITS == other->value >> TIME_BITS;
+            if (first.node || first.key < least || first.key >= KEY_MAX) {
+                rv = first.node ? open_node(reader, &walks[side]) : DROVER_EMALFORMED;
+                continue;
+            }
+            walks[side].count--;
+            walks[1 - side].count -= paired;
+            least = first.key + 1;
+            rv = same ? 0 : thin_ranges_add(ranges, first.key * chunk_bytes, least * chunk_bytes);
+        }
+    }
+    return rv;
+}
+
+static int find_next(struct reader *reader, uint64_t chunk_bytes, uint64_t gap_bytes, uint64_t most_bytes,
+                     struct thin_range *range)
+{
+    struct walk *walk = &reader->walks[0];
+    struct thin_range found = {range->end, range->end};
+    uint64_t first_key = range->begin / chunk_bytes, stop = range->end;
+    int rv = 0;
+    while (rv == 0 && walk->count > 0 && top(walk)->key < KEY_MAX && top(walk)->key * chunk_bytes < stop) {
+        const struct entry *entry = top(walk);
+        if (entry->node && (walk->count == 1 || entry[-1].key > first_key)) {
+            rv = open_node(reader, walk);
+            continue;
+        }
+        walk->count--;
+        if (!entry->node && entry->key >= first_key) {
+            uint64_t begin = entry->key * chunk_bytes, end = begin + chunk_bytes;
+            begin = begin > range->begin ? begin : range->begin;
+            found.begin = found.begin < begin ? found.begin : begin;
+            found.end = end < range->end ? end : range->end;
+            stop = end + gap_bytes < found.begin + most_bytes ? end + gap_bytes : found.begin + most_bytes;
+            stop = stop < range->end ? stop : range->end;
+        }
+    }
+    *range = found;
+    return rv;
+}
+
+/* Leaves the walks with the roots of the two volumes. */
+static int open_volumes(struct reader *reader, uint64_t one, uint64_t other, uint64_t *ret_chunk_bytes)
+{
+    int rv = read_block(reader, 0, SUPER_XOR);
+    uint64_t held = reader->live ? 0 : u64_at(reader, AT_HELD_ROOT);
+    rv = rv != 0 || held == 0 ? rv : read_block(reader, held, SUPER_XOR);
+    uint64_t root = u64_at(reader, AT_MAPPING_ROOT);
+    uint32_t sectors = u32_at(reader, AT_CHUNK_SECTORS);
+    if (rv != 0 || u64_at(reader, AT_MAGIC) != SUPER_MAGIC || sectors == 0 || sectors > SECTORS_MAX) {
+        return rv != 0 ? rv : DROVER_EMALFORMED;
+    }
+    *ret_chunk_bytes = sectors * UINT64_C(512);
+    rv = find_volume(reader, root, one, &reader->walks[0]);
+    return rv != 0 ? rv : find_volume(reader, root, other, &reader->walks[1]);
+}
+
+static struct reader *reader_new(int fd)
+{
+    struct reader *reader = aligned_alloc(BLOCK, sizeof(*reader));
+    off_t size = lseek(fd, 0, SEEK_END);
+    if (reader != NULL) {
+        memset(reader, 0, sizeof(*reader));
+        reader->fd = fd;
+        reader->left = (size > 0 ? 2 * (uint64_t)size / BLOCK : 0) + 4 * DEPTH_MAX;
+    }
+    return reader;
+}
+
+static int compare_volumes(int fd, bool live, uint64_t one, uint64_t other, struct thin_ranges *ret_ranges)
+{
+    struct reader *reader = reader_new(fd);
+    uint64_t chunk_bytes = 1;
+    if (reader == NULL) {
+        return -ENOMEM;
+    }
+    reader->live = live;
+    reader->on_read = ret_ranges->on_read;
+    reader->owner = ret_ranges->owner;
+    int rv = open_volumes(reader, one, other, &chunk_bytes);
+    rv = rv != 0 ? rv : compare(reader, chunk_bytes, ret_ranges);
+    ret_ranges->read_bytes = reader->read_bytes;
+    free(reader);
+    return rv;
+}
+
+int thin_map_compare(int fd, uint64_t one, uint64_t other, struct thin_ranges *ret_ranges)
+{
+    return compare_volumes(fd, false, one, other, ret_ranges);
+}
+
+int thin_map_compare_live(int fd, uint64_t one, uint64_t other, struct thin_ranges *ret_ranges)
+{
+    return compare_volumes(fd, true, one, other, ret_ranges);
+}
+
+int thin_map_next(int fd, uint64_t one, uint64_t gap_bytes, uint64_t most_bytes, struct thin_range *range)
+{
+    struct reader *reader = reader_new(fd);
+    uint64_t chunk_bytes = 1;
+    int rv = reader != NULL ? open_volumes(reader, one, THIN_MAP_NONE, &chunk_bytes) : -ENOMEM;
+    rv = rv != 0 ? rv : find_next(reader, chunk_bytes, gap_bytes, most_bytes, range);
+    free(reader);
+    return rv;
+}
+
+/* No other tree has values of DETAIL_SIZE, so a block that was reused meanwhile cannot pass off another key as an ID. */
+static int find_highest_id(struct reader *reader, uint64_t block, uint64_t *ret_id)
+{
+    for (unsigned depth = 0; depth < DEPTH_MAX; depth++) {
+        int rv = read_block(reader, block, NODE_XOR);
+        uint32_t flags = u32_at(reader, AT_FLAGS), count = u32_at(reader, AT_COUNT), most = u32_at(reader, AT_MOST);
+        if (rv != 0 || most > ENTRIES_MAX || count > most) {
+            return rv != 0 ? rv : DROVER_EMALFORMED;
+        }
+        if (flags == LEAF && u32_at(reader, AT_VALUE_SIZE) == DETAIL_SIZE) {
+            *ret_id = count > 0 ? u64_at(reader, NODE_HEAD + (count - 1) * sizeof(uint64_t)) : 0;
+            return 0;
+        }
+        if (flags != INTERNAL || count == 0) {
+            break;
+        }
+        block = u64_at(reader, NODE_HEAD + (most + count - 1) * sizeof(uint64_t));
+    }
+    return DROVER_EMALFORMED;
+}
+
+int thin_map_counters(int fd, struct thin_counters *ret_counters)
+{
+    struct reader *reader = reader_new(fd);
+    if (reader == NULL) {
+        return -ENOMEM;
+    }
+    int rv = read_block(reader, 0, SUPER_XOR);
+    struct thin_counters counters = {.time = u32_at(reader, AT_TIME)};
+    rv = rv != 0 || u64_at(reader, AT_MAGIC) == SUPER_MAGIC ? rv : DROVER_EMALFORMED;
+    rv = rv != 0 ? rv : find_highest_id(reader, u64_at(reader, AT_DETAILS_ROOT), &counters.highest_id);
+    free(reader);
+    if (rv == 0) {
+        *ret_counters = counters;
+    }
+    return rv;
+}

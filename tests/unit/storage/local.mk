@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: Apache-2.0
+check_PROGRAMS += tests/unit/storage/test_disk_pool
+tests_unit_storage_test_disk_pool_SOURCES = tests/unit/storage/test_disk_pool.c \
+	tests/unit/storage/lvm_model.c tests/unit/storage/lvm_model.h tests/unit/support/unit.h \
+	tests/unit/storage/thin_trees.c tests/unit/storage/thin_trees.h
+tests_unit_storage_test_disk_pool_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=open,--wrap=ioctl
+tests_unit_storage_test_disk_pool_LDADD = node-agent/libagent.a storage/libstorage.a consensus/libconsensus.a proto/libproto.a \
+	base/libbase.a $(PROTOBUF_C_LIBS) $(ZLIB_LIBS) $(UV_LIBS) $(UNIT_LIBS)
+
+check_PROGRAMS += tests/unit/storage/test_drbd_control
+tests_unit_storage_test_drbd_control_SOURCES = tests/unit/storage/test_drbd_control.c \
+	tests/unit/support/unit.h
+tests_unit_storage_test_drbd_control_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=mnl_socket_sendto,--wrap=mnl_socket_recvfrom,--wrap=sysconf
+tests_unit_storage_test_drbd_control_LDADD = storage/libstorage.a base/libbase.a $(UNIT_LIBS)
+EXTRA_DIST += tests/unit/storage/drbd_requests.txt
+
+check_PROGRAMS += tests/unit/storage/test_drbd_metadata
+tests_unit_storage_test_drbd_metadata_SOURCES = tests/unit/storage/test_drbd_metadata.c \
+	tests/unit/support/unit.h
+tests_unit_storage_test_drbd_metadata_LDADD = storage/libstorage.a base/libbase.a $(UNIT_LIBS)
+
+check_PROGRAMS += tests/unit/storage/test_drbd_peer
+tests_unit_storage_test_drbd_peer_SOURCES = tests/unit/storage/test_drbd_peer.c \
+	tests/unit/support/unit.h
+tests_unit_storage_test_drbd_peer_LDADD = storage/libstorage.a base/libbase.a $(UNIT_LIBS)
+
+check_PROGRAMS += tests/unit/storage/test_io_stall
+tests_unit_storage_test_io_stall_SOURCES = tests/unit/storage/test_io_stall.c \
+	tests/unit/support/unit.h
+tests_unit_storage_test_io_stall_LDADD = storage/libstorage.a base/libbase.a $(UNIT_LIBS)
+
+check_PROGRAMS += tests/unit/storage/test_storage_text
+tests_unit_storage_test_storage_text_SOURCES = tests/unit/storage/test_storage_text.c \
+	tests/unit/support/unit.h
+tests_unit_storage_test_storage_text_LDADD = storage/libstorage.a base/libbase.a $(UNIT_LIBS)
+
+check_PROGRAMS += tests/unit/storage/test_thin_loss
+tests_unit_storage_test_thin_loss_SOURCES = tests/unit/storage/test_thin_loss.c \
+	tests/unit/support/unit.h
+tests_unit_storage_test_thin_loss_LDADD = storage/libstorage.a base/libbase.a $(UNIT_LIBS)
+
+check_PROGRAMS += tests/unit/storage/test_tool_run
+tests_unit_storage_test_tool_run_SOURCES = tests/unit/storage/test_tool_run.c \
+	tests/unit/support/unit.h
+tests_unit_storage_test_tool_run_LDADD = storage/libstorage.a base/libbase.a $(UNIT_LIBS)
+
+check_PROGRAMS += tests/unit/storage/test_thin_map
+tests_unit_storage_test_thin_map_SOURCES = tests/unit/storage/test_thin_map.c $(THIN_TEST_SOURCES) \
+	tests/unit/support/unit.h
+tests_unit_storage_test_thin_map_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Text as Debian 12's and 13's kernels and tools write it, and text that makes no sense. */
+#include "tests/unit/support/unit.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "storage/storage_text.h"
+
+static const char proc_drbd[] =
+    "version: 8.4.11 (api:1/proto:86-101)\n"
+    "srcversion: 38031647EEF756E2E7AF5CF \n"
+    "\n"
+    " 1: cs:Unconfigured\n"
+    "\n"
+    "10000: cs:SyncTarget ro:Secondary/Primary ds:Inconsistent/UpToDate C r-----\n"
+    "    ns:0 nr:2204 dw:10140 dr:0 al:0 bm:0 lo:0 pe:3 ua:0 ap:0 ep:1 wo:f oos:62476\n"
+    "\t[>...................] sync'ed:  6.3% (62476/64680)K\n"
+    "\tfinish: 0:00:52 speed: 1,100 (1,100) want: 1,800 K/sec\n"
+    "10001: cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown C s-----\n"
+    "    ns:4 nr:0 dw:4 dr:0 al:9 bm:0 lo:0 pe:0 ua:0 ap:1 ep:1 wo:f oos:0\n"
+    "10002: cs:StandAlone ro:Primary/Unknown ds:Consistent/DUnknown   s-----\n"
+    "    ns:0 nr:0 dw:0 dr:0 al:8 bm:0 lo:0 pe:0 ua:0 ap:0 ep:1 wo:f oos:265984\n";
+
+static void test_each_device_of_the_kernel_is_read(void **state)
+{
+    const char *at = proc_drbd;
+    struct drbd_state seen;
+    (void)state;
+    assert_true(drbd_state_next(&at, &seen));
+    assert_int_equal(seen.minor, 1);
+    assert_false(seen.configured);
+
+    assert_true(drbd_state_next(&at, &seen));
+    assert_int_equal(seen.minor, 10000);
+    assert_int_equal(seen.link, DRBD_LINK_CONNECTED);
+    assert_true(seen.copying && !seen.primary && seen.peer_primary && !seen.suspended);
+    assert_int_equal(seen.disk, DRBD_DISK_INCONSISTENT);
+    assert_int_equal(seen.peer_disk, DRBD_DISK_UP_TO_DATE);
+    assert_int_equal(seen.differs_bytes, 62476 * 1024);
+
+    assert_true(drbd_state_next(&at, &seen));
+    assert_int_equal(seen.minor, 10001);
+    assert_int_equal(seen.link, DRBD_LINK_WAITS);
+    assert_true(seen.primary && seen.suspended && !seen.copying);
+    assert_int_equal(seen.peer_disk, DRBD_DISK_UNKNOWN);
+
+    assert_true(drbd_state_next(&at, &seen));
+    assert_int_equal(seen.link, DRBD_LINK_ALONE);
+    assert_true(seen.suspended); /* it has no protocol, and a blank more */
+    assert_int_equal(seen.disk, DRBD_DISK_CONSISTENT);
+    assert_int_equal(seen.differs_bytes, 265984 * 1024);
+    assert_false(drbd_state_next(&at, &seen));
+}
+
+static void test_copies_are_alike_only_while_nobody_writes_elsewhere(void **state)
+{
+    struct drbd_state seen = {.link = DRBD_LINK_CONNECTED, .disk = DRBD_DISK_UP_TO_DATE, .peer_disk = DRBD_DISK_UP_TO_DATE};
+    (void)state;
+    assert_true(drbd_state_alike(&seen, false));
+    seen.peer_primary = true;
+    assert_false(drbd_state_alike(&seen, false));
+    assert_true(drbd_state_alike(&seen, true)); /* this host has the VM, and lets its writes wait */
+    seen.copying = true;
+    assert_false(drbd_state_alike(&seen, true));
+}
+
+/* Cut anywhere, it says what it has said so far, or nothing. */
+static void test_text_that_ends_too_early_does_no_harm(void **state)
+{
+    (void)state;
+    for (size_t length = 0; length < sizeof(proc_drbd); length++) {
+        char *text = strndup(proc_drbd, length); /* its end is where a sanitizer sees it */
+        const char *at = text;
+        struct drbd_state seen;
+        size_t count = 0;
+        while (drbd_state_next(&at, &seen)) {
+            count++;
+        }
+        assert_true(count <= 4);
+        free(text);
+    }
+}
+
+static void test_only_version_8_4_is_known(void **state)
+{
+    (void)state;
+    assert_true(drbd_version_known(proc_drbd));
+    assert_false(drbd_version_known("version: 9.2.8 (api:2/proto:86-122)\n"));
+    assert_false(drbd_version_known(""));
+}
+
+static void test_volumes_are_read_without_lvms_blanks(void **state)
+{
+    const char *at = "  drover-00000000000000aa|813694976\n  pool|1916796928\nnonsense\n  x|y\n";
+    struct volume_line line;
+    (void)state;
+    assert_true(volume_line_next(&at, &line));
+    assert_string_equal(line.name, "drover-00000000000000aa");
+    assert_int_equal(line.size_bytes, 813694976);
+    assert_true(volume_line_next(&at, &line));
+    assert_string_equal(line.name, "pool");
+    assert_false(volume_line_next(&at, &line));
+}
+
+static void test_a_pool_tells_how_full_it_is(void **state)
+{
+    struct thin_pool_status status;
+    (void)state;
+    assert_true(thin_pool_status_read(
+        "1 420/4096 146/29248 - rw discard_passdown queue_if_no_space - 1024 ", &status));
+    assert_int_equal(status.metadata_used, 420);
+    assert_int_equal(status.data_total, 29248);
+    assert_false(status.full || status.read_only || status.failed);
+    assert_true(thin_pool_status_read(
+        "1 420/4096 29248/29248 - out_of_data_space discard_passdown queue_if_no_space - 1024 ",
+        &status));
+    assert_true(status.full);
+    assert_true(thin_pool_status_read("Fail", &status));
+    assert_true(status.failed);
+    assert_false(thin_pool_status_read("1 420/0 1/0 -", &status));
+    assert_false(thin_pool_status_read("", &status));
+}
+
+static void test_a_tools_reason_is_its_first_line_that_is_no_warning(void **state)
+{
+    char line[80];
+    (void)state;
+    tool_error_line("  WARNING: Sum of all thin volume sizes exceeds the size of thin pool.\n"
+                    "  Volume group \"drover\" has insufficient free space\n  Run `lvcreate --help'\n",
+                    line, sizeof(line));
+    assert_string_equal(line, "Volume group \"drover\" has insufficient free space");
+    tool_error_line("", line, sizeof(line));
+    assert_string_equal(line, "");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_each_device_of_the_kernel_is_read),
+        cmocka_unit_test(test_copies_are_alike_only_while_nobody_writes_elsewhere),
+        cmocka_unit_test(test_text_that_ends_too_early_does_no_harm),
+        cmocka_unit_test(test_only_version_8_4_is_known),
+        cmocka_unit_test(test_volumes_are_read_without_lvms_blanks),
+        cmocka_unit_test(test_a_pool_tells_how_full_it_is),
+        cmocka_unit_test(test_a_tools_reason_is_its_first_line_that_is_no_warning),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

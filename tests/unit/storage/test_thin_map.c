@@ -1,0 +1,267 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* thin_map.c on bookkeeping that thin_restore has made, beside what thin_delta finds there. */
+#include <fcntl.h>
+#include <inttypes.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "tests/unit/standby/standby_fixture.h"
+#include "tests/unit/storage/thin_trees.h"
+#include "tests/unit/support/unit.h"
+
+#define CHUNKS      70000u /* three levels */
+#define BLOCKS      8192u
+#define TOOL_BLOCKS 4096u /* thin_restore takes no more */
+#define CHUNK       THIN_TREES_CHUNK
+#define BLOCK       ((uint64_t)THIN_TREES_BLOCK)
+
+/* The tools read and write directly, which not each /tmp can. */
+static char pool_path[] = "/var/tmp/drover-thin-XXXXXX", text_path[] = "/var/tmp/drover-thin-XXXXXX";
+static int pool = -1;
+
+static int set_up(void **state)
+{
+    pool = mkstemp(pool_path);
+    return pool >= 0 ? close(mkstemp(text_path)) : -1;
+}
+
+static int tear_down(void **state)
+{
+    return close(pool) | unlink(pool_path) | unlink(text_path);
+}
+
+/* With the two paths as $0 and $1. */
+static void run(const char *line)
+{
+    char shell[] = "sh", option[] = "-c", text[200];
+    pid_t pid = 0;
+    int status = -1;
+    (void)snprintf(text, sizeof(text), "PATH=$PATH:/usr/sbin; %s", line);
+    assert_int_equal(
+        posix_spawnp(&pid, shell, NULL, NULL, (char *[]){shell, option, text, pool_path, text_path, NULL}, environ), 0);
+    assert_int_equal(waitpid(pid, &status, 0), pid);
+    if (WEXITSTATUS(status) == 127) {
+        skip(); /* thin-provisioning-tools */
+    }
+    assert_int_equal(status, 0);
+}
+
+/* The first two volumes have the same, but for each `apart`th stretch. The others have one chunk, each its own. */
+static struct thin_trees restore(unsigned volumes, unsigned chunks, unsigned apart)
+{
+    FILE *file = fopen(text_path, "we");
+    assert_non_null(file);
+    (void)fputs("<superblock uuid=\"\" time=\"9\" transaction=\"1\" flags=\"0\" version=\"2\" data_block_size=\"128\" "
+                "nr_data_blocks=\"1000000\">\n",
+                file);
+    for (unsigned volume = 1; volume <= volumes; volume++) {
+        (void)fprintf(
+            file, "<device dev_id=\"%u\" mapped_blocks=\"1\" transaction=\"0\" creation_time=\"0\" snap_time=\"0\">\n",
+            volume);
+        standby_seed(1);
+        for (unsigned at = 3, i = 1; at < (volume <= 2 ? chunks : 4); i++) {
+            unsigned length = 1 + (unsigned)standby_random(40),
+                     gap = standby_random(60) == 0 ? 3000 : (unsigned)standby_random(3);
+            bool differs = i % apart == 0 && volume <= 2;
+            if (!differs || i / apart % 3 != volume) {
+                (void)fprintf(
+                    file, "<range_mapping origin_begin=\"%u\" data_begin=\"%u\" length=\"%u\" time=\"%u\"/>\n", at,
+                    volume > 2 ? 500000 + volume : at + differs * volume * CHUNKS, volume > 2 ? 1 : length, volume % 9);
+            }
+            at += length + (at > chunks / 2 ? gap : gap % 3);
+        }
+        (void)fputs("</device>\n", file);
+    }
+    (void)fputs("</superblock>\n", file);
+    assert_int_equal(fclose(file) | ftruncate(pool, 0) | ftruncate(pool, BLOCKS * BLOCK), 0);
+    run("thin_restore -q -i \"$1\" -o \"$0\"");
+    return (struct thin_trees){.fd = pool, .free = TOOL_BLOCKS};
+}
+
+static uint64_t number_after(const char *line, const char *word)
+{
+    const char *at = strstr(line, word);
+    assert_non_null(at);
+    return strtoull(at + strlen(word), NULL, 10);
+}
+
+static void count_block(void *owner)
+{
+    *(uint64_t *)owner += BLOCK;
+}
+
+/* What was read for it. */
+static uint64_t assert_as_thin_delta(unsigned one, unsigned other)
+{
+    CLEANUP(thin_ranges_done) struct thin_ranges theirs = {0};
+    uint64_t told_bytes = 0;
+    CLEANUP(thin_ranges_done) struct thin_ranges ours = {.on_read = count_block, .owner = &told_bytes};
+    char line[200];
+    (void)snprintf(line, sizeof(line), "thin_delta --snap1 %u --snap2 %u \"$0\" >\"$1\"", one, other);
+    run(line);
+    FILE *file = fopen(text_path, "re");
+    assert_non_null(file);
+    while (fgets(line, sizeof(line), file) != NULL) {
+        if (strstr(line, "<different ") != NULL || strstr(line, "_only ") != NULL) {
+            uint64_t begin = number_after(line, "begin=\""), end = begin + number_after(line, "length=\"");
+            assert_int_equal(thin_ranges_add(&theirs, begin * CHUNK, end * CHUNK), 0);
+        }
+    }
+    (void)fclose(file); /* it was only read */
+    assert_int_equal(thin_map_compare(pool, one, other, &ours), 0);
+    assert_true(ours.count > 0);
+    assert_int_equal(ours.count, theirs.count);
+    assert_memory_equal(ours.at, theirs.at, ours.count * sizeof(*ours.at));
+    assert_int_equal(told_bytes, ours.read_bytes);
+    return ours.read_bytes;
+}
+
+static void test_volumes_that_share_no_node_differ_as_thin_delta_says(void **state)
+{
+    (void)restore(3, CHUNKS, 7);
+    (void)assert_as_thin_delta(1, 2);
+    (void)assert_as_thin_delta(2, 1);
+    (void)assert_as_thin_delta(3, 1);
+}
+
+static void test_each_of_many_volumes_is_found(void **state)
+{
+    CLEANUP(thin_ranges_done) struct thin_ranges ranges = {0};
+    (void)restore(600, 100, 2);
+    (void)assert_as_thin_delta(1, 600);
+    for (unsigned volume = 4; volume <= 600; volume++) {
+        assert_int_equal(thin_map_compare(pool, volume, volume - 1, &ranges), 0);
+        assert_true(ranges.count == 1 && ranges.at[0].begin == 3 * CHUNK && ranges.at[0].end == 4 * CHUNK);
+        ranges.count = 0;
+    }
+    assert_int_equal(thin_map_compare(pool, 0, 1, &ranges), DROVER_ENOTFOUND);
+    assert_int_equal(thin_map_compare(pool, 1, 601, &ranges), DROVER_ENOTFOUND);
+}
+
+static void test_nodes_that_are_shared_are_not_read(void **state)
+{
+    struct thin_trees trees = restore(3, CHUNKS, 7);
+    uint64_t root = thin_trees_put(&trees, thin_trees_snapshot(&trees, 1), CHUNKS / 3, 900000);
+    thin_trees_name(&trees, 2, root);
+    assert_in_range(assert_as_thin_delta(1, 2), BLOCK, 12 * BLOCK);
+
+    root = thin_trees_put(&trees, thin_trees_snapshot(&trees, 2), 0, 900001); /* below all keys */
+    for (unsigned i = 0; i < 1000; i++) {                                     /* nodes are split */
+        root = thin_trees_put(&trees, root, 2 * CHUNKS + i, 900002 + i);
+    }
+    for (unsigned i = 0; i < 20; i++) {
+        root = thin_trees_put(&trees, root, standby_random(CHUNKS), i % 2 == 0 ? THIN_TREES_HOLE : 800000 + i);
+    }
+    thin_trees_name(&trees, 3, root);
+    assert_in_range(assert_as_thin_delta(2, 3), BLOCK, 80 * BLOCK);
+    assert_in_range(assert_as_thin_delta(3, 1), BLOCK, 80 * BLOCK);
+}
+
+static void test_a_tree_that_has_become_deeper_still_shares(void **state)
+{
+    struct thin_trees trees = restore(3, 10, 7);
+    uint64_t chunks = (uint64_t)THIN_TREES_ENTRIES * THIN_TREES_ENTRIES;
+    thin_trees_name(&trees, 1, thin_trees_build(&trees, chunks, THIN_TREES_ENTRIES));
+    thin_trees_name(&trees, 2, thin_trees_put(&trees, thin_trees_snapshot(&trees, 1), chunks, chunks));
+    assert_in_range(assert_as_thin_delta(1, 2), BLOCK, 16 * BLOCK);
+    assert_in_range(assert_as_thin_delta(2, 1), BLOCK, 16 * BLOCK);
+}
+
+static void test_all_of_a_volume_is_found_without_its_full_leaves(void **state)
+{
+    CLEANUP(thin_ranges_done) struct thin_ranges exact = {0};
+    CLEANUP(thin_ranges_done) struct thin_ranges found = {0};
+    struct thin_trees trees = restore(3, CHUNKS, 7);
+    thin_trees_name(&trees, 3, thin_trees_put(&trees, thin_trees_snapshot(&trees, 3), 3, THIN_TREES_HOLE));
+    assert_int_equal(thin_map_compare(pool, 3, 1, &exact), 0);
+    assert_int_equal(thin_map_compare(pool, 1, THIN_MAP_NONE, &found), 0);
+    uint64_t written = 0, named = 0;
+    for (size_t i = 0, k = 0; i < exact.count; i++) {
+        for (; k < found.count && found.at[k].begin <= exact.at[i].begin; k++) {
+            named += found.at[k].end - found.at[k].begin;
+        }
+        assert_true(k > 0 && found.at[k - 1].end >= exact.at[i].end);
+        written += exact.at[i].end - exact.at[i].begin;
+    }
+    assert_in_range(named, written, written + written / 4);
+    assert_in_range(found.read_bytes, BLOCK, exact.read_bytes / 5);
+}
+
+static void test_the_parts_of_a_volume_cover_all_that_is_written_and_no_large_gap(void **state)
+{
+    CLEANUP(thin_ranges_done) struct thin_ranges exact = {0};
+    struct thin_trees trees = restore(3, CHUNKS, 7);
+    const uint64_t gap = 256 * CHUNK, most = 4096 * CHUNK, size = 2 * CHUNKS * CHUNK;
+    thin_trees_name(&trees, 3, thin_trees_put(&trees, thin_trees_snapshot(&trees, 3), 3, THIN_TREES_HOLE));
+    assert_int_equal(thin_map_compare(pool, 3, 1, &exact), 0);
+    size_t at = 0;
+    for (struct thin_range part = {0, 0}; part.end < size;) {
+        uint64_t from = part.end;
+        part = (struct thin_range){from, size};
+        assert_int_equal(thin_map_next(pool, 1, gap, most, &part), 0);
+        assert_int_equal(part.begin, at == exact.count ? size : exact.at[at].begin > from ? exact.at[at].begin : from);
+        assert_true(part.end > from && part.end - part.begin <= most);
+        for (; at < exact.count && exact.at[at].end <= part.end; at++) {
+            assert_true(exact.at[at].begin <= part.begin || exact.at[at].begin - exact.at[at - 1].end < gap);
+        }
+    }
+    assert_int_equal(at, exact.count);
+}
+
+static void test_the_copy_that_the_kernel_holds_is_read(void **state)
+{
+    CLEANUP(thin_ranges_done) struct thin_ranges ranges = {0};
+    struct thin_trees trees = restore(3, 10, 7);
+    thin_trees_name(&trees, 2, thin_trees_snapshot(&trees, 1));
+    thin_trees_hold(&trees);
+    thin_trees_name(&trees, 2, thin_trees_snapshot(&trees, 3));
+    run("thin_delta -m --snap1 1 --snap2 2 \"$0\" >\"$1\" && ! grep -q '<different\\|_only' \"$1\"");
+    assert_int_equal(thin_map_compare(pool, 1, 2, &ranges), 0);
+    assert_int_equal(ranges.count, 0);
+}
+
+static void test_damaged_bookkeeping_is_refused(void **state)
+{
+    CLEANUP(thin_ranges_done) struct thin_ranges ranges = {0};
+    struct thin_trees trees = restore(2, 2000, 7);
+    uint64_t root = thin_trees_snapshot(&trees, 1);
+    assert_int_equal(pwrite(pool, &root, sizeof(root), (off_t)(root * BLOCK + 32 + THIN_TREES_ENTRIES * sizeof(root))),
+                     sizeof(root));
+    assert_int_equal(thin_map_compare(pool, 1, 2, &ranges), DROVER_EMALFORMED);
+    thin_trees_seal(&trees, root); /* its own child */
+    assert_int_equal(thin_map_compare(pool, 1, 2, &ranges), DROVER_EMALFORMED);
+    assert_int_equal(ftruncate(pool, 0), 0);
+    assert_int_equal(thin_map_compare(pool, 1, 2, &ranges), DROVER_EMALFORMED);
+}
+
+static void test_the_counters_are_those_that_thin_restore_has_written(void **state)
+{
+    static const unsigned volumes[] = {0, 3, 700}; /* the last need several nodes */
+    for (size_t i = 0; i < sizeof(volumes) / sizeof(volumes[0]); i++) {
+        struct thin_counters counters = {0};
+        (void)restore(volumes[i], 100, 5);
+        assert_int_equal(thin_map_counters(pool, &counters), 0);
+        assert_int_equal(counters.time, 9);
+        assert_int_equal(counters.highest_id, volumes[i]);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_volumes_that_share_no_node_differ_as_thin_delta_says),
+        cmocka_unit_test(test_each_of_many_volumes_is_found),
+        cmocka_unit_test(test_nodes_that_are_shared_are_not_read),
+        cmocka_unit_test(test_a_tree_that_has_become_deeper_still_shares),
+        cmocka_unit_test(test_all_of_a_volume_is_found_without_its_full_leaves),
+        cmocka_unit_test(test_the_parts_of_a_volume_cover_all_that_is_written_and_no_large_gap),
+        cmocka_unit_test(test_the_copy_that_the_kernel_holds_is_read),
+        cmocka_unit_test(test_damaged_bookkeeping_is_refused),
+        cmocka_unit_test(test_the_counters_are_those_that_thin_restore_has_written),
+    };
+    return cmocka_run_group_tests(tests, set_up, tear_down);
+}
