@@ -43,28 +43,81 @@ enum drover_error {
 #undef X
 };
 
-#define ERROR_TEXT_SIZE 320
+#define ERROR_TEXT_SIZE      320
+#define ERROR_FIELD_SIZE     128
+#define ERROR_ARGUMENTS_SIZE 448 /* a rule of the replicated state, which stores arguments as they are cut here */
+
+/* The names of the arguments that hold the name of a VM or container. Permissions decide on them. */
+#define ERROR_GUEST          "vm"
+#define ERROR_OTHER_GUEST    "other_vm"
+
+/* An error as data. It has no pointers, and all zeros mean that nothing is known. */
+struct error_detail {
+    unsigned message;                     /* its row in refusal_catalog.h, or 0 */
+    unsigned short arguments_size;        /* the bytes in use */
+    bool incomplete;                      /* an argument was cut or dropped */
+    bool field_certain;                   /* see error_blame() */
+    char field[ERROR_FIELD_SIZE];         /* the input at fault, such as "disks[2].size", or "" */
+    char arguments[ERROR_ARGUMENTS_SIZE]; /* read them with error_argument_next() */
+};
 
 /* A failure that a person will read: code as returned, text = one line that says what to
- * do. */
+ * do. Programs decide on the other members, never on the text. */
 struct error {
     int code;
     const char *reason; /* of error_refuse(); else NULL */
-    /* Set by the caller: `text` will be stored in the replicated state, so its wording must not change. */
+    /* Set by the caller: the error will be stored in the replicated state, so its wording must not change. */
     bool stored;
     char text[ERROR_TEXT_SIZE];
+    struct error_detail detail;
+};
+
+struct error_argument {
+    const char *name; /* "" if it has none */
+    const char *value;
 };
 
 /* The fixed text of a code; never NULL. Any thread. */
 const char *err_text(int code);
 
-/* Fills `err` (which may be NULL) and returns `code`, so that `return error_set(...)`
- * works. Longer text is cut; line breaks become spaces. */
+/*
+ * Fills `err` (which may be NULL) and returns `code`, so that `return error_set(...)` works. Longer text is cut; line
+ * breaks become spaces. Each conversion of the format becomes an argument. Braces after a conversion name its argument,
+ * and are not printed: "VM '%s{vm}' has %u{count} disks". The API shows the named ones.
+ */
 int error_set(struct error *err, int code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* As error_set(), with a reason: a string literal such as "vm_not_found", on which programs may branch. It is part of
  * the API and never changes, while the text may be reworded. */
 int error_refuse(struct error *err, int code, const char *reason, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
+/* As error_refuse(), with the field at fault. Several requests may share a check, so the API shows the field only if
+ * the request has it. */
+int error_refuse_field(struct error *err, int code, const char *reason, const char *field, const char *format, ...)
+    __attribute__((format(printf, 5, 6)));
+/* `reason` and `field` may be NULL. */
+int error_refuse_va(struct error *err, int code, const char *reason, const char *field, const char *format,
+                    va_list values) __attribute__((format(printf, 5, 0)));
+
+/* The next three amend a filled error and return `rv`. They do nothing if `rv` is 0 or `err` is NULL. */
+
+/* Names the field at fault, which the API then shows even if the request omits it. */
+int error_blame(struct error *err, int rv, const char *field);
+/* The check was of an entry of a list: the field "mac" becomes "nics[2].mac", and none becomes "nics[2]". */
+int error_within(struct error *err, int rv, const char *list, size_t index);
+/* The text quotes that of `cause`, and so names its guests too. */
+int error_inherit(struct error *err, int rv, const struct error *cause);
+
+/* Copies all but `stored`, and returns the code. `err` may be NULL. */
+int error_copy(struct error *err, const struct error *from);
+/* Whether the error has this reason. */
+bool error_is(const struct error *err, const char *reason);
+
+/* Advances `argument`, which starts zeroed, in the order of the conversions. False: there are no more. */
+bool error_argument_next(const struct error_detail *detail, struct error_argument *argument);
+void error_argument_add(struct error_detail *detail, const char *name, const char *value);
+bool error_argument_is_guest(const struct error_argument *argument);
+/* Writes `format` with the arguments in place of its conversions, and returns `ret_text`. */
+const char *error_render(const char *format, const struct error_detail *detail, char ret_text[ERROR_TEXT_SIZE]);
 
 #endif
