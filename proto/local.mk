@@ -5,7 +5,7 @@ PROTOS = proto/control.proto proto/peer.proto proto/cluster.proto proto/device_s
 	proto/cluster/auth.proto proto/cluster/backup.proto proto/cluster/common.proto proto/cluster/disk.proto \
 	proto/cluster/disk_snapshot.proto proto/cluster/event.proto proto/cluster/host.proto proto/cluster/host_health.proto \
 	proto/cluster/image.proto proto/cluster/import.proto proto/cluster/migration.proto proto/cluster/placement.proto \
-	proto/cluster/replica.proto proto/cluster/selftest.proto proto/cluster/settings.proto proto/cluster/site.proto \
+	proto/cluster/reason.proto proto/cluster/replica.proto proto/cluster/selftest.proto proto/cluster/settings.proto proto/cluster/site.proto \
 	proto/cluster/update.proto proto/cluster/ups.proto proto/cluster/usb.proto proto/cluster/vm.proto proto/cluster/vm_spec.proto
 PROTO_C = $(PROTOS:.proto=.pb-c.c)
 PROTO_H = $(PROTOS:.proto=.pb-c.h)
@@ -25,6 +25,7 @@ proto_libproto_a_SOURCES = proto/frame.c proto/frame.h \
 	proto/figures_json.c proto/figures_json.h \
 	proto/move_link.c proto/move_link.h \
 	proto/pci_place.c proto/pci_place.h \
+	proto/reason_wire.c proto/reason_wire.h \
 	proto/spec_fields.c proto/spec_fields.h proto/spec_help.c proto/spec_help.h \
 	proto/disc_files.c proto/disc_files.h \
 	proto/standby_secrets.c proto/standby_secrets.h \
