@@ -198,12 +198,12 @@ int error_blame(struct error *err, int rv, const char *field)
     return rv;
 }
 
-int error_within(struct error *err, int rv, const char *list, size_t index)
+int error_at(struct error *err, int rv, size_t index)
 {
-    if (rv != 0 && err != NULL) {
-        char field[ERROR_FIELD_SIZE] = "";
-        const char *member = err->detail.field;
-        (void)snprintf(field, sizeof(field), "%.20s[%zu]%s%.80s", list, index, member[0] != '\0' ? "." : "", member);
+    const char *slot = rv != 0 && err != NULL ? strstr(err->detail.field, "[]") : NULL;
+    char field[ERROR_FIELD_SIZE] = "";
+    if (slot != NULL && snprintf(field, sizeof(field), "%.*s[%zu]%s", (int)(slot - err->detail.field),
+                                 err->detail.field, index, slot + 2) < ERROR_FIELD_SIZE) {
         memcpy(err->detail.field, field, sizeof(field));
     }
     return rv;

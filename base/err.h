@@ -92,7 +92,7 @@ int error_set(struct error *err, int code, const char *format, ...)
 int error_refuse(struct error *err, int code, const char *reason, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 /* As error_refuse(), with the field at fault. Several requests may share a check, so the API shows the field only if
- * the request has it. */
+ * the request has it. If they call it differently, list the names: "size,disks[].size". */
 int error_refuse_field(struct error *err, int code, const char *reason, const char *field, const char *format, ...)
     __attribute__((format(printf, 5, 6)));
 /* `reason` and `field` may be NULL. */
@@ -103,8 +103,8 @@ int error_refuse_va(struct error *err, int code, const char *reason, const char 
 
 /* Names the field at fault, which the API then shows even if the request omits it. */
 int error_blame(struct error *err, int rv, const char *field);
-/* The check was of an entry of a list: the field "mac" becomes "nics[2].mac", and none becomes "nics[2]". */
-int error_within(struct error *err, int rv, const char *list, size_t index);
+/* The check was of this entry of a list: the field "nics[].mac" becomes "nics[2].mac". */
+int error_at(struct error *err, int rv, size_t index);
 /* The text quotes that of `cause`, and so names its guests too. */
 int error_inherit(struct error *err, int rv, const struct error *cause);
 

@@ -113,7 +113,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/events/legacy_record.c consensus/events/legacy_record.h \
 	consensus/events/legacy_refusal.h \
 	consensus/events/legacy_template.c consensus/events/legacy_template.h \
-	consensus/events/refusal_catalog.h \
+	consensus/events/refusal.c consensus/events/refusal.h consensus/events/refusal_catalog.h \
 	consensus/placement/balance.c consensus/placement/balance.h \
 	consensus/placement/memory_budget.c consensus/placement/memory_budget.h \
 	consensus/placement/relief.c consensus/placement/relief.h \

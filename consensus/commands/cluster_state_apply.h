@@ -16,10 +16,14 @@ struct apply_result {
     int error;                  /* 0, or why the command was refused and changed nothing */
     const char *reason;         /* with an error: its stable name, a string literal (error_refuse()) */
     char text[ERROR_TEXT_SIZE]; /* one line that says what to do; with error 0: what else happened, or "" */
+    struct error_detail detail; /* with an error */
     uint64_t result_id;         /* new host's or VM's id */
     bool
         compacts; /* what was in the log before shall leave the disks: a snapshot is due, with hardly an entry behind it */
 };
+
+/* Its code, reason, text and detail. */
+struct error apply_result_error(const struct apply_result *result);
 
 /*
  * Applies one encoded Command at `index` of the log. Returns 0 when it was judged (see

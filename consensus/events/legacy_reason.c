@@ -234,6 +234,7 @@ static void put_present(struct output *out, const struct wording *row, const str
         const struct wording *part = NULL;
         put(out, format, (size_t)(percent - format));
         format = conversion_end(percent) + 1;
+        format += *format == '{' ? strcspn(format, "}") + 1 : 0; /* the argument's name */
         if (*format != '\'' && nesting < NESTING_MAX) {
             part = find(lists, values[i], inner);
             part = part != NULL ? part : find(parts, values[i], inner);

@@ -5,7 +5,7 @@
  *
  * Some handlers run a check or another handler, accept the command although that refuses, and store the refusal's text.
  * They set `stored` in their struct error, or `stores_refusal` in the step. Every refusal that they can reach has a
- * frozen wording here, and its present one in refusal_catalog.h. The compiler checks both formats.
+ * frozen wording here, and its present one in refusal_catalog.h. Both have the same conversions.
  */
 #ifndef DROVER_CONSENSUS_EVENTS_LEGACY_REFUSAL_H
 #define DROVER_CONSENSUS_EVENTS_LEGACY_REFUSAL_H
@@ -14,7 +14,7 @@
 #include <stddef.h>
 
 #include "base/err.h"
-#include "consensus/events/refusal_catalog.h"
+#include "consensus/events/refusal.h"
 
 #define LEGACY_WORDING(stored, name) ((stored) ? LEGACY_REFUSAL_##name : REFUSAL_##name)
 #define ERROR_WORDING(err, name)     LEGACY_WORDING((err) != NULL && (err)->stored, name)

@@ -1,177 +1,391 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The present wording of the refusals that have a frozen twin in legacy_refusal.h. It may change at any time, but keeps
- * the twin's conversions in their order. Users see it for stored refusals, too (legacy_reason.h).
+ * The refusals that can end up in the replicated state: (number, name, code, reason, field, format). The field and the
+ * format are as in error_refuse_field(). The words may change at any time, but the number and the conversions may not.
+ * A TWIN also has a frozen wording in legacy_refusal.h. A new refusal is a ROW.
  */
 #ifndef DROVER_CONSENSUS_EVENTS_REFUSAL_CATALOG_H
 #define DROVER_CONSENSUS_EVENTS_REFUSAL_CATALOG_H
 
 /* clang-format off */
-#define REFUSAL_BOOT_SOURCE_MISSING \
-    "VM '%s' needs either a kernel or a firmware to boot: specify exactly one (--kernel, --firmware)"
-#define REFUSAL_KERNEL_PATH_INVALID "kernel '%s': specify an absolute path without '.' or '..'"
-#define REFUSAL_FIRMWARE_INVALID "firmware '%s': specify 'bios', 'uefi' or an absolute path"
-#define REFUSAL_VARS_MISSING \
-    "VM '%s' boots with UEFI and has no file-backed disk: specify a file or block device for its UEFI variables " \
-    "(vars) that has the same path on every host"
-#define REFUSAL_KERNEL_OPTIONS_WITH_FIRMWARE "initrd and cmdline require a kernel, but VM '%s' boots from firmware"
-#define REFUSAL_INITRD_PATH_INVALID "initrd '%s': specify an absolute path without '.' or '..'"
-#define REFUSAL_CMDLINE_TOO_LONG "the kernel command line exceeds %d bytes: shorten it"
-#define REFUSAL_CMDLINE_NOT_TEXT \
-    "the kernel command line contains control characters or invalid UTF-8: use one line of text"
-#define REFUSAL_NIC_LIMIT "VM '%s' has %zu NICs: the limit is %d"
-#define REFUSAL_MAC_INVALID \
-    "MAC '%.40s': specify a unicast address in lowercase, such as 52:54:00:12:34:56, or omit it to generate one"
-#define REFUSAL_BRIDGE_INVALID "bridge '%.40s': specify the name of a bridge on the hosts (at most %d characters)"
-#define REFUSAL_MAC_DUPLICATE "two NICs of VM '%s' have the MAC %s: change one"
-#define REFUSAL_VM_DISK_LIMIT "VM '%s' has %zu disks: the limit is %d"
-#define REFUSAL_SATA_DISK_LIMIT "VM '%s' has more than %d SATA disks and CD-ROM drives: remove some, or omit bus"
-#define REFUSAL_CDROM_LIMIT "VM '%s' has more than %d CD-ROM drives: remove some"
-#define REFUSAL_VARS_IS_DISK "'%s' is used both as a disk and as vars: use a separate file for vars"
-#define REFUSAL_DISK_DUPLICATE "disk '%s' is specified twice: list each disk once"
-#define REFUSAL_SPEC_MISSING "the request contains no VM specification"
-#define REFUSAL_VM_NAME_INVALID \
-    "invalid VM name '%.70s': use 1 to 63 of a-z, 0-9 and '-', starting and ending with a letter or digit"
-#define REFUSAL_MEMORY_INVALID "invalid memory size (%llu bytes): specify 1 MiB to 16 TiB, as a multiple of 4 KiB"
-#define REFUSAL_CPUS_INVALID "%u CPUs: specify 1 to %d"
-#define REFUSAL_NAME_LIST_INVALID "%s '%.80s': specify lowercase names separated by commas, such as a,b"
-#define REFUSAL_VM_AFFINITY_CONFLICT "VM '%s' is in both apart_from and together_with: remove it from one"
-#define REFUSAL_HOST_AFFINITY_CONFLICT "host '%s' is in both hosts and not_hosts: remove it from one"
-#define REFUSAL_AFFINITY_HOST_NOT_FOUND "%s: host '%s' does not exist: see 'drover node list'"
-#define REFUSAL_TAGS_INVALID \
-    "tags '%.80s': use lowercase letters, digits and '-', and separate tags with commas, such as web,customer-a"
-#define REFUSAL_TAG_DUPLICATE "tag '%s' is specified twice: remove one"
-#define REFUSAL_TAG_LIMIT "too many tags (%u): the limit is %d"
-#define REFUSAL_DESCRIPTION_TOO_LONG "the description of VM '%s' exceeds %d bytes: shorten it"
-#define REFUSAL_DESCRIPTION_NOT_TEXT \
-    "the description of VM '%s' contains control characters or invalid UTF-8: use plain text"
-#define REFUSAL_CPU_MODEL_INVALID "cpu_model '%.40s': specify x86-64-v2, x86-64-v3, x86-64-v4 or host"
-#define REFUSAL_CPU_WEIGHT_INVALID "cpu_weight %u: specify 1 to 10000 (default: 100)"
-#define REFUSAL_CPU_QUOTA_INVALID "cpu_quota %u: the maximum for %u CPUs is %u: lower the quota, or add CPUs"
-#define REFUSAL_CPU_AFFINITY_INVALID "cpu_affinity '%.40s': specify host CPUs, such as 0-3,8"
-#define REFUSAL_MERGEABLE_WITH_STORAGE_DAEMON \
-    "mergeable conflicts with disk '%s': its storage daemon shares the guest's memory, which KSM then cannot merge; " \
-    "omit mergeable, or use a raw disk"
-#define REFUSAL_PCI_SLOT_INVALID \
-    "place '%.20s': specify a unique PCI address from 00:01.0 to 00:1e.0, or omit it (CD-ROM drives have fixed " \
-    "addresses)"
-#define REFUSAL_ON_PANIC_INVALID "on_panic '%.40s': specify stop, reset, pause or ignore"
-#define REFUSAL_SCREEN_INVALID "screen '%.40s': specify on or off"
-#define REFUSAL_CLOCK_INVALID "clock '%.40s': specify utc, or local for Windows"
-#define REFUSAL_STOP_TIMEOUT_INVALID "stop_timeout %u: specify at most %u seconds"
-#define REFUSAL_MEMORY_TOO_SMALL_FOR_SCREEN "a screen uses 16M of the memory: specify at least 64M, or set screen off"
-#define REFUSAL_MACHINE_TOO_OLD "machine version %u has no %s: use version %u, or omit these"
+#define REFUSAL_CATALOG(TWIN, ROW) \
+    TWIN(1, BOOT_SOURCE_MISSING, EBADINPUT, "boot_source_missing", "", \
+        "VM '%s{vm}' needs either a kernel or a firmware to boot: specify exactly one (--kernel, --firmware)") \
+    TWIN(2, KERNEL_PATH_INVALID, EBADINPUT, "kernel_path_invalid", "kernel", \
+        "kernel '%s{value}': specify an absolute path without '.' or '..'") \
+    TWIN(3, FIRMWARE_INVALID, EBADINPUT, "firmware_invalid", "firmware", \
+        "firmware '%s{value}': specify 'bios', 'uefi' or an absolute path") \
+    TWIN(4, VARS_MISSING, EBADINPUT, "vars_missing", "vars", \
+        "VM '%s{vm}' boots with UEFI and has no file-backed disk: specify a file or block device for its UEFI " \
+        "variables (vars) that has the same path on every host") \
+    TWIN(5, KERNEL_OPTIONS_WITH_FIRMWARE, EBADINPUT, "kernel_options_with_firmware", "initrd,cmdline", \
+        "initrd and cmdline require a kernel, but VM '%s{vm}' boots from firmware") \
+    TWIN(6, INITRD_PATH_INVALID, EBADINPUT, "initrd_path_invalid", "initrd", \
+        "initrd '%s{value}': specify an absolute path without '.' or '..'") \
+    TWIN(7, CMDLINE_TOO_LONG, ELIMIT, "cmdline_too_long", "cmdline", \
+        "the kernel command line exceeds %d{limit} bytes: shorten it") \
+    TWIN(8, CMDLINE_NOT_TEXT, EBADINPUT, "cmdline_not_text", "cmdline", \
+        "the kernel command line contains control characters or invalid UTF-8: use one line of text") \
+    TWIN(9, NIC_LIMIT, ELIMIT, "nic_limit", "nics", \
+        "VM '%s{vm}' has %zu{count} NICs: the limit is %d{limit}") \
+    TWIN(10, MAC_INVALID, EBADINPUT, "mac_invalid", "nics[].mac", \
+        "MAC '%.40s{mac}': specify a unicast address in lowercase, such as 52:54:00:12:34:56, or omit it to generate" \
+        " one") \
+    TWIN(11, BRIDGE_INVALID, EBADINPUT, "bridge_invalid", "nics[].bridge", \
+        "bridge '%.40s{value}': specify the name of a bridge on the hosts (at most %d{limit} characters)") \
+    TWIN(12, MAC_DUPLICATE, EBADINPUT, "mac_duplicate", "nics[].mac", \
+        "two NICs of VM '%s{vm}' have the MAC %s{mac}: change one") \
+    TWIN(13, VM_DISK_LIMIT, ELIMIT, "vm_disk_limit", "disks", \
+        "VM '%s{vm}' has %zu{count} disks: the limit is %d{limit}") \
+    TWIN(14, SATA_DISK_LIMIT, ELIMIT, "sata_disk_limit", "disks", \
+        "VM '%s{vm}' has more than %d{limit} SATA disks and CD-ROM drives: remove some, or omit bus") \
+    TWIN(15, CDROM_LIMIT, ELIMIT, "cdrom_limit", "disks", \
+        "VM '%s{vm}' has more than %d{limit} CD-ROM drives: remove some") \
+    TWIN(16, VARS_IS_DISK, EBADINPUT, "vars_is_disk", "vars", \
+        "'%s' is used both as a disk and as vars: use a separate file for vars") \
+    TWIN(17, DISK_DUPLICATE, EBADINPUT, "disk_duplicate", "disks[].path", \
+        "disk '%s{disk}' is specified twice: list each disk once") \
+    TWIN(18, SPEC_MISSING, EMALFORMED, "spec_missing", "", \
+        "the request contains no VM specification") \
+    TWIN(19, VM_NAME_INVALID, EBADINPUT, "vm_name_invalid", "name", \
+        "invalid VM name '%.70s{value}': use 1 to 63 of a-z, 0-9 and '-', starting and ending with a letter or digit") \
+    TWIN(20, MEMORY_INVALID, EBADINPUT, "memory_invalid", "memory", \
+        "invalid memory size (%llu bytes): specify 1 MiB to 16 TiB, as a multiple of 4 KiB") \
+    TWIN(21, CPUS_INVALID, EBADINPUT, "cpus_invalid", "cpus", \
+        "%u{value} CPUs: specify 1 to %d{limit}") \
+    TWIN(22, NAME_LIST_INVALID, EBADINPUT, "name_list_invalid", "apart_from,together_with,hosts,not_hosts", \
+        "%s '%.80s': specify lowercase names separated by commas, such as a,b") \
+    TWIN(23, VM_AFFINITY_CONFLICT, EBADINPUT, "vm_affinity_conflict", "together_with", \
+        "VM '%s{vm}' is in both apart_from and together_with: remove it from one") \
+    TWIN(24, HOST_AFFINITY_CONFLICT, EBADINPUT, "host_affinity_conflict", "not_hosts", \
+        "host '%s{host}' is in both hosts and not_hosts: remove it from one") \
+    TWIN(25, AFFINITY_HOST_NOT_FOUND, ENOTFOUND, "affinity_host_not_found", "hosts,not_hosts", \
+        "%s: host '%s{host}' does not exist: see 'drover node list'") \
+    TWIN(26, TAGS_INVALID, EBADINPUT, "tags_invalid", "tags", \
+        "tags '%.80s{value}': use lowercase letters, digits and '-', and separate tags with commas, such as " \
+        "web,customer-a") \
+    TWIN(27, TAG_DUPLICATE, EBADINPUT, "tag_duplicate", "tags", \
+        "tag '%s{tag}' is specified twice: remove one") \
+    TWIN(28, TAG_LIMIT, ELIMIT, "tag_limit", "tags", \
+        "too many tags (%u): the limit is %d{limit}") \
+    TWIN(29, DESCRIPTION_TOO_LONG, ELIMIT, "description_too_long", "description", \
+        "the description of VM '%s{vm}' exceeds %d{limit} bytes: shorten it") \
+    TWIN(30, DESCRIPTION_NOT_TEXT, EBADINPUT, "description_not_text", "description", \
+        "the description of VM '%s{vm}' contains control characters or invalid UTF-8: use plain text") \
+    TWIN(31, CPU_MODEL_INVALID, EBADINPUT, "cpu_model_invalid", "cpu_model", \
+        "cpu_model '%.40s{value}': specify x86-64-v2, x86-64-v3, x86-64-v4 or host") \
+    TWIN(32, CPU_WEIGHT_INVALID, EBADINPUT, "cpu_weight_invalid", "cpu_weight", \
+        "cpu_weight %u{value}: specify 1 to 10000 (default: 100)") \
+    TWIN(33, CPU_QUOTA_INVALID, EBADINPUT, "cpu_quota_invalid", "cpu_quota", \
+        "cpu_quota %u{value}: the maximum for %u CPUs is %u: lower the quota, or add CPUs") \
+    TWIN(34, CPU_AFFINITY_INVALID, EBADINPUT, "cpu_affinity_invalid", "cpu_affinity", \
+        "cpu_affinity '%.40s{value}': specify host CPUs, such as 0-3,8") \
+    TWIN(35, MERGEABLE_WITH_STORAGE_DAEMON, EBADINPUT, "mergeable_with_storage_daemon", "mergeable", \
+        "mergeable conflicts with disk '%s{disk}': its storage daemon shares the guest's memory, which KSM then " \
+        "cannot merge; omit mergeable, or use a raw disk") \
+    TWIN(36, PCI_SLOT_INVALID, EBADINPUT, "pci_slot_invalid", "disks[].place,nics[].place", \
+        "place '%.20s{value}': specify a unique PCI address from 00:01.0 to 00:1e.0, or omit it (CD-ROM drives have " \
+        "fixed addresses)") \
+    TWIN(37, ON_PANIC_INVALID, EBADINPUT, "on_panic_invalid", "on_panic", \
+        "on_panic '%.40s{value}': specify stop, reset, pause or ignore") \
+    TWIN(38, SCREEN_INVALID, EBADINPUT, "screen_invalid", "screen", \
+        "screen '%.40s{value}': specify on or off") \
+    TWIN(39, CLOCK_INVALID, EBADINPUT, "clock_invalid", "clock", \
+        "clock '%.40s{value}': specify utc, or local for Windows") \
+    TWIN(40, STOP_TIMEOUT_INVALID, EBADINPUT, "stop_timeout_invalid", "stop_timeout", \
+        "stop_timeout %u{value}: specify at most %u{limit} seconds") \
+    TWIN(41, MEMORY_TOO_SMALL_FOR_SCREEN, EBADINPUT, "memory_too_small_for_screen", "memory", \
+        "a screen uses 16M of the memory: specify at least 64M, or set screen off") \
+    TWIN(42, MACHINE_TOO_OLD, EBADINPUT, "machine_too_old", "machine", \
+        "machine version %u has no %s: use version %u, or omit these") \
+    TWIN(43, HUGE_PAGES_WITH_MERGEABLE, EBADINPUT, "huge_pages_with_mergeable", "mergeable", \
+        "huge_pages conflicts with mergeable, because huge pages are never merged: choose one") \
+    TWIN(44, PREALLOC_WITH_MERGEABLE, EBADINPUT, "prealloc_with_mergeable", "mergeable", \
+        "prealloc conflicts with mergeable, because one allocates all memory and the other saves memory: choose one") \
+    TWIN(45, MEMORY_NOT_IN_HUGE_PAGES, EBADINPUT, "memory_not_in_huge_pages", "memory", \
+        "huge_pages: memory must be a multiple of 2 MiB") \
+    TWIN(46, VSOCK_CID_INVALID, EBADINPUT, "vsock_cid_invalid", "vsock_cid", \
+        "vsock_cid %u{value}: specify 3 to 4294967294") \
+    TWIN(47, VARS_WITH_BIOS, EBADINPUT, "vars_with_bios", "vars", \
+        "vars requires UEFI: firmware 'bios' stores no variables") \
+    TWIN(48, VARS_WITH_KERNEL, EBADINPUT, "vars_with_kernel", "vars", \
+        "vars requires a firmware, but VM '%s{vm}' boots a kernel") \
+    TWIN(49, OPTION_NEEDS_UEFI, EBADINPUT, "option_needs_uefi", "tpm,secure_boot", \
+        "%s requires UEFI: set firmware uefi") \
+    TWIN(50, SECURE_BOOT_KEYS_INVALID, EBADINPUT, "secure_boot_keys_invalid", "secure_boot_keys", \
+        "secure_boot_keys '%.40s{value}': specify 2011 or 2023") \
+    TWIN(51, SECURE_BOOT_KEYS_WITHOUT_SECURE_BOOT, EBADINPUT, "secure_boot_keys_without_secure_boot", \
+        "secure_boot_keys", \
+        "secure_boot_keys requires secure_boot, which is off for VM '%s{vm}'") \
+    TWIN(52, TPM_ID_INVALID, EBADINPUT, "tpm_id_invalid", "tpm_id", \
+        "tpm_id: specify 1 to %d{limit} letters, digits, '.', '_', '-'") \
+    TWIN(53, UUID_INVALID, EBADINPUT, "uuid_invalid", "uuid", \
+        "uuid '%.40s{value}': specify a UUID such as 3d0c1a5e-8f2b-4b6e-9d37-5a1f0c9e2b44") \
+    TWIN(54, VARS_PATH_INVALID, EBADINPUT, "vars_path_invalid", "vars", \
+        "vars '%s{value}': specify an absolute path without '.' or '..'") \
+    TWIN(55, DISK_BUS_INVALID, EBADINPUT, "disk_bus_invalid", "disks[].bus", \
+        "disk '%s{disk}': bus '%.20s{value}': specify virtio or sata") \
+    TWIN(56, SATA_OPTIONS_INVALID, EBADINPUT, "sata_options_invalid", "disks[].bus", \
+        "disk '%s{disk}': bus sata supports only writable disks with one queue: omit bus (CD-ROM drives always use " \
+        "SATA), or omit readonly and queues") \
+    TWIN(57, DISK_QUEUES_INVALID, EBADINPUT, "disk_queues_invalid", "disks[].queues", \
+        "disk '%s{disk}' has %u{count} queues for %u CPUs: specify at most one queue per CPU") \
+    TWIN(58, DISK_IOPS_INVALID, EBADINPUT, "disk_iops_invalid", "disks[].iops", \
+        "disk '%s{disk}': iops %llu{value} is too low: specify at least %d") \
+    TWIN(59, DISK_BANDWIDTH_INVALID, EBADINPUT, "disk_bandwidth_invalid", "disks[].bandwidth", \
+        "disk '%s{disk}': bandwidth is in bytes per second: specify at least 64K") \
+    TWIN(60, DISK_SECTOR_INVALID, EBADINPUT, "disk_sector_invalid", "disks[].sector", \
+        "disk '%s{disk}': sector %u{value}: specify 512 or 4096 (omit it for a CD-ROM)") \
+    TWIN(61, DISK_BOOT_INVALID, EBADINPUT, "disk_boot_invalid", "disks[].boot", \
+        "disk '%s{disk}': boot %u{value}: specify 1 to %d{limit}") \
+    TWIN(62, DISK_NEXT_BOOT_INVALID, EBADINPUT, "disk_next_boot_invalid", "disks[].next_boot", \
+        "disk '%s{disk}': next_boot %u{value}: specify 1 to %d{limit}") \
+    TWIN(63, DISK_PATH_INVALID, EBADINPUT, "disk_path_invalid", "disks[].path", \
+        "disk '%s{disk}': specify an absolute path without '.', '..' or '//', or nbd://HOST:PORT/NAME") \
+    TWIN(64, DISK_PATH_HAS_COMMA, EBADINPUT, "disk_path_has_comma", "disks[].path", \
+        "disk '%s{disk}': the path must not contain commas: rename it") \
+    TWIN(65, DISK_FORMAT_INVALID, EBADINPUT, "disk_format_invalid", "disks[].format", \
+        "disk '%s{disk}': format '%.20s{value}': specify raw, qcow2, luks, vmdk, vdi or vhdx") \
+    TWIN(66, DISK_SERIAL_INVALID, EBADINPUT, "disk_serial_invalid", "disks[].serial", \
+        "disk '%s{disk}': serial must have 1 to 20 letters, digits, '.', '_', '-'") \
+    TWIN(67, DISK_KEY_FILE_MISSING, EBADINPUT, "disk_key_file_missing", "disks[].key_file", \
+        "disk '%s{disk}' is encrypted: specify its key file (key_file)") \
+    TWIN(68, DISK_KEY_FILE_INVALID, EBADINPUT, "disk_key_file_invalid", "disks[].key_file", \
+        "disk '%s{disk}': key_file '%.100s{value}': specify an absolute path without commas") \
+    TWIN(69, CDROM_OPTIONS_INVALID, EBADINPUT, "cdrom_options_invalid", "disks[].cdrom", \
+        "disk '%s{disk}' is a CD-ROM: specify only path and boot") \
+    TWIN(70, NIC_QUEUES_INVALID, EBADINPUT, "nic_queues_invalid", "nics[].queues", \
+        "a NIC of VM '%s{vm}' has %u{count} queues for %u CPUs: specify at most one queue per CPU") \
+    TWIN(71, MTU_INVALID, EBADINPUT, "mtu_invalid", "nics[].mtu", \
+        "mtu %u{value}: specify %u to %u{limit}") \
+    TWIN(72, NIC_BANDWIDTH_INVALID, EBADINPUT, "nic_bandwidth_invalid", "nics[].bandwidth", \
+        "NIC bandwidth is in bytes per second: specify at least 8K") \
+    TWIN(73, VLAN_INVALID, EBADINPUT, "vlan_invalid", "nics[].vlan", \
+        "vlan %u{value}: specify 1 to %u{limit}") \
+    TWIN(74, NIC_BOOT_INVALID, EBADINPUT, "nic_boot_invalid", "nics[].boot", \
+        "boot %u{value} of a NIC: specify 1 to %d{limit}") \
+    TWIN(75, NIC_NEXT_BOOT_INVALID, EBADINPUT, "nic_next_boot_invalid", "nics[].next_boot", \
+        "next_boot %u{value} of a NIC: specify 1 to %d{limit}") \
+    TWIN(76, NIC_MODEL_INVALID, EBADINPUT, "nic_model_invalid", "nics[].model", \
+        "model '%.20s{value}' of a NIC: specify virtio or e1000e") \
+    TWIN(77, E1000E_OPTIONS_INVALID, EBADINPUT, "e1000e_options_invalid", "nics[].model", \
+        "an e1000e NIC does not support queues, mtu or vhost: omit them") \
+    TWIN(78, OFFLOAD_INVALID, EBADINPUT, "offload_invalid", "nics[].offload", \
+        "offload '%.20s{value}': specify on or off") \
+    TWIN(79, VHOST_INVALID, EBADINPUT, "vhost_invalid", "nics[].vhost", \
+        "vhost '%.20s{value}': specify on, off or auto") \
+    TWIN(80, USB_INVALID, EBADINPUT, "usb_invalid", "usb", \
+        "usb '%.80s{value}': specify HOST:PORT, such as n1:2-1.4 (see 'drover usb list')") \
+    TWIN(81, USB_DUPLICATE, EBADINPUT, "usb_duplicate", "usb", \
+        "usb: %s is specified twice: remove one") \
+    TWIN(82, USB_LIMIT, EBADINPUT, "usb_limit", "usb", \
+        "usb: a VM can have at most %d{limit} USB devices") \
+    TWIN(83, USB_HOST_NOT_FOUND, ENOTFOUND, "usb_host_not_found", "usb", \
+        "usb: host '%s{host}' does not exist: see 'drover usb list'") \
+    TWIN(84, USB_IN_USE, EINUSE, "usb_in_use", "usb", \
+        "usb: VM '%s{vm}' is using %s: detach it from that VM first") \
+    TWIN(85, CLOUD_INIT_TOO_LONG, ELIMIT, "cloud_init_too_long", "user_data,ssh_keys", \
+        "%s: exceeds %d{limit} bytes: shorten it") \
+    TWIN(86, CLOUD_INIT_NOT_TEXT, EBADINPUT, "cloud_init_not_text", "user_data,ssh_keys", \
+        "%s: contains control characters or invalid UTF-8: use plain text") \
+    TWIN(87, SSH_KEY_INVALID, EBADINPUT, "ssh_key_invalid", "ssh_keys", \
+        "ssh_keys: '%.*s' is not a public key: specify lines such as 'ssh-ed25519 AAAA... me' (from the .pub file)") \
+    TWIN(88, CLOUD_INIT_USER_INVALID, EBADINPUT, "cloud_init_user_invalid", "user", \
+        "user '%.40s{user}': specify 1 to 32 of a-z, 0-9, '_' and '-'; root is not allowed") \
+    TWIN(89, INSTANCE_ID_INVALID, EBADINPUT, "instance_id_invalid", "instance_id", \
+        "instance_id '%.40s{value}': specify 1 to %d{limit} letters, digits, '.', '_', '-'") \
+    TWIN(90, CLOUD_INIT_DISK_LIMIT, ELIMIT, "cloud_init_disk_limit", "", \
+        "VM '%s{vm}' already has %zu{count} disks, and cloud-init (ssh_keys, user, user_data) needs one more") \
+    TWIN(91, VM_EXISTS, EEXISTS, "vm_exists", "name", \
+        "VM '%s{vm}' already exists: choose another name, or delete it first (drover vm delete %s)") \
+    TWIN(92, DISK_IN_USE, EINUSE, "disk_in_use", "disks[].path", \
+        "disk '%s{disk}' belongs to VM '%s{vm}': use another disk, or make it read-only in both") \
+    TWIN(93, MAC_IN_USE, EINUSE, "mac_in_use", "nics[].mac", \
+        "MAC %s{mac} belongs to VM '%s{vm}': specify another, or omit it to generate one") \
+    TWIN(94, STANDBY_DISKS_MISMATCH, EBADINPUT, "standby_disks_mismatch", "", \
+        "its disks do not match its specification") \
+    TWIN(95, STANDBY_DISK_MISSING, EBADINPUT, "standby_disk_missing", "", \
+        "one of its disks is missing") \
+    TWIN(96, STANDBY_SPEC_INVALID, EBADINPUT, "standby_spec_invalid", "", \
+        "its specification is invalid") \
+    TWIN(97, STANDBY_NEEDS_NEWER_RELEASE, EBADINPUT, "standby_needs_newer_release", "", \
+        "it has devices that require a newer release: update this site") \
+    TWIN(98, STANDBY_BOOTS_HOST_FILE, EBADINPUT, "standby_boots_host_file", "", \
+        "it boots from a file on its host: add that file as an image ('drover image add')") \
+    TWIN(99, VM_NOT_FOUND, ENOTFOUND, "vm_not_found", "", \
+        "no VM has the ID %llu{id}: see 'drover vm list'") \
+    TWIN(100, VM_HAS_NO_WRITABLE_DISK, EWRONGSTATE, "vm_has_no_writable_disk", "", \
+        "VM '%s{vm}' has no writable disk, so there is nothing to save: add one with 'drover vm set %s --disk 20G'") \
+    TWIN(101, VM_HAS_NO_REPLICATED_DISK, EWRONGSTATE, "vm_has_no_replicated_disk", "", \
+        "VM '%s{vm}' has no cluster disk: take a snapshot on its external storage, or back it up ('drover backup run" \
+        " %s')") \
+    TWIN(102, SNAPSHOT_IN_PROGRESS, EWRONGSTATE, "snapshot_in_progress", "", \
+        "snapshot '%s{snapshot}' of disk '%s{disk}' is being created: wait until it is ready") \
+    TWIN(103, SNAPSHOT_EXISTS, EEXISTS, "snapshot_exists", "name", \
+        "disk '%s{disk}' already has a snapshot '%s{snapshot}': choose another name, or delete that snapshot first") \
+    TWIN(104, SNAPSHOT_LIMIT, ELIMIT, "snapshot_limit", "", \
+        "disk '%s{disk}' has reached its limit of %d{limit} snapshots: delete some first") \
+    TWIN(105, NO_CURRENT_REPLICA, EWRONGSTATE, "no_current_replica", "", \
+        "no online host has an in-sync replica of disk '%s{disk}'%s: see 'drover disk show %s'") \
+    TWIN(106, NAME_INVALID, EBADINPUT, "name_invalid", "name", \
+        "invalid snapshot name '%.70s{value}': use 1 to 63 of a-z, 0-9 and '-', starting and ending with a letter or" \
+        " digit") \
+    TWIN(107, SNAPSHOT_UID_INVALID, EBADINPUT, "snapshot_uid_invalid", "", \
+        "a new snapshot needs a uid of 16 hex digits") \
+    TWIN(108, VM_MIGRATING, EWRONGSTATE, "vm_migrating", "", \
+        "VM '%s{vm}' is migrating: try again when the migration has ended") \
+    TWIN(109, SNAPSHOT_NOT_FOUND, ENOTFOUND, "snapshot_not_found", "", \
+        "no snapshot has the ID %llu{id}") \
+    TWIN(110, SNAPSHOT_HOSTS_DOWN, EWRONGSTATE, "snapshot_hosts_down", "", \
+        "no host with snapshot '%s{snapshot}' of disk '%s{disk}' is online: start one of them ('drover disk " \
+        "snapshots %s')") \
+    TWIN(111, ROLLBACK_WOULD_LOSE_DATA, EWRONGSTATE, "rollback_would_lose_data", "", \
+        "the rollback would discard the latest data of VM '%s{vm}': take a snapshot first, while the VM is stopped") \
+    TWIN(112, ROLLBACK_VOLUMES_MISSING, EBADINPUT, "rollback_volumes_missing", "", \
+        "VM '%s{vm}' needs names for more new volumes") \
+    TWIN(113, SNAPSHOT_NOT_FOUND_2, ENOTFOUND, "snapshot_not_found", "", \
+        "VM '%s{vm}' has no such snapshot: see 'drover snapshot list %s'") \
+    TWIN(114, VM_RUNNING, EWRONGSTATE, "vm_running", "", \
+        "VM '%s{vm}' is running: shut it down first ('drover vm shutdown %s')") \
+    TWIN(115, DISK_NOT_FOUND, ENOTFOUND, "disk_not_found", "", \
+        "no disk has the ID %llu{id}: see 'drover disk list'") \
+    TWIN(116, DISK_NOT_FILLED, EINUSE, "disk_not_filled", "", \
+        "disk '%s{disk}' is still waiting for its data from %s: wait until it is ready") \
+    TWIN(117, DISK_TASK_IN_PROGRESS, EINUSE, "disk_task_in_progress", "", \
+        "disk '%s{disk}' is %s on host %s: wait until that task has ended ('drover disk show %s')") \
+    TWIN(118, DISK_SIZE_INVALID, EBADINPUT, "disk_size_invalid", "size,disks[].size", \
+        "invalid size of disk '%s{disk}' (%llu bytes): specify 1 MiB to 256 TiB, in whole MiB") \
+    TWIN(119, NAME_INVALID_2, EBADINPUT, "name_invalid", "name", \
+        "invalid disk name '%.70s{value}': use 1 to 63 of a-z, 0-9 and '-', starting and ending with a letter or " \
+        "digit") \
+    TWIN(120, DISK_EXISTS, EEXISTS, "disk_exists", "name", \
+        "disk '%s{disk}' already exists: choose another name, or delete it first (drover disk delete %s)") \
+    TWIN(121, REPLICA_COUNT_INVALID, EBADINPUT, "replica_count_invalid", "copies,disks[].copies", \
+        "disk '%s{disk}': specify one or two replicas, and no more hosts than replicas") \
+    TWIN(122, DISK_LIMIT, ELIMIT, "disk_limit", "", \
+        "the cluster has reached its limit of %d{limit} disks: delete one first") \
+    TWIN(123, DISK_IDENTITY_INVALID, EBADINPUT, "disk_identity_invalid", "", \
+        "a new disk needs a uid of 16 and a secret of 32 hex digits") \
+    TWIN(124, DISK_UID_EXISTS, EEXISTS, "disk_uid_exists", "", \
+        "a disk with this uid already exists: try again") \
+    TWIN(125, HOST_UNFIT_FOR_DISK, ENOCAPACITY, "host_unfit_for_disk", "", \
+        "cannot place disk '%s{disk}' (%s) on host %s, which %s: choose another host") \
+    TWIN(126, STORAGE_INSUFFICIENT, ENOCAPACITY, "storage_insufficient", "", \
+        "%s can store disk '%s{disk}' of %s%s: %s") \
+    TWIN(127, DESIRED_STATE_INVALID, EBADINPUT, "desired_state_invalid", "", \
+        "the desired state of a new VM must be running, paused or stopped") \
+    TWIN(128, VM_LIMIT, ELIMIT, "vm_limit", "", \
+        "the cluster has reached its limit of %zu{limit} VMs: delete one first") \
+    TWIN(129, VM_HAS_OWNER, ECONFLICT, "vm_has_owner", "", \
+        "VM '%s{vm}' is already assigned to host %s") \
+    TWIN(130, VM_OWNER_CHANGED, ECONFLICT, "vm_owner_changed", "", \
+        "VM '%s{vm}' has changed hosts since its placement was decided") \
+    TWIN(131, VM_STOPPED, EWRONGSTATE, "vm_stopped", "", \
+        "VM '%s{vm}' is stopped: start it first ('drover vm start %s')") \
+    TWIN(132, VM_MAY_BE_AT_OTHER_SITE, EWRONGSTATE, "vm_may_be_at_other_site", "", \
+        "VM '%s{vm}' may be active at the other site: see 'drover standby list'") \
+    TWIN(133, HOST_NOT_FOUND, ENOTFOUND, "host_not_found", "", \
+        "no host in this cluster has the ID %llu{id}: see 'drover node list'") \
+    TWIN(134, HOST_UNAVAILABLE, EWRONGSTATE, "host_unavailable", "", \
+        "host '%s{host}' %s: choose another host") \
+    TWIN(135, HOST_NOT_ALLOWED, EWRONGSTATE, "host_not_allowed", "", \
+        "the host rules of VM '%s{vm}' exclude host '%s{host}': choose another host, or change its hosts and " \
+        "not_hosts") \
+    TWIN(136, HOST_MEMORY_INSUFFICIENT, ENOCAPACITY, "host_memory_insufficient", "", \
+        "VM '%s{vm}' needs %s{needed} of memory, but host '%s{host}' has %s{free} free: choose another host, or stop" \
+        " a VM there") \
+    TWIN(137, NO_CURRENT_REPLICA_2, EWRONGSTATE, "no_current_replica", "", \
+        "host %s has no in-sync replica of disk '%s{disk}' of VM '%s{vm}': choose a host that has one ('drover disk " \
+        "show %s')") \
+    TWIN(138, RDMA_NOT_ALLOWED, EWRONGSTATE, "rdma_not_allowed", "transport", \
+        "live migration over RDMA is unencrypted and disabled: enable it with 'drover cluster set " \
+        "allow-unencrypted-rdma on'") \
+    TWIN(139, TRANSPORT_UNKNOWN, EBADINPUT, "transport_unknown", "transport", \
+        "unknown transport %u: specify tcp, rdma or auto") \
+    TWIN(140, VM_MIGRATING_2, EINUSE, "vm_migrating", "", \
+        "VM '%s{vm}' is already migrating: wait, or cancel the migration") \
+    TWIN(141, POSTCOPY_IN_PROGRESS, EINUSE, "postcopy_in_progress", "", \
+        "the last post-copy migration of VM '%s{vm}' is still transferring memory: wait until it ends") \
+    TWIN(142, VM_NOT_RUNNING, EWRONGSTATE, "vm_not_running", "", \
+        "VM '%s{vm}' is not running: start it first ('drover vm start %s')") \
+    TWIN(143, VM_OWNER_CHANGED_2, ECONFLICT, "vm_owner_changed", "", \
+        "VM '%s{vm}' has changed hosts since the request: try again") \
+    TWIN(144, VM_STOPPING, EWRONGSTATE, "vm_stopping", "", \
+        "VM '%s{vm}' is shutting down: start it first") \
+    TWIN(145, HOST_NOT_UP, EWRONGSTATE, "host_not_up", "", \
+        "host '%s{host}' of VM '%s{vm}' is not online: wait until it is back") \
+    TWIN(146, VM_ALREADY_ON_HOST, EBADINPUT, "vm_already_on_host", "target", \
+        "VM '%s{vm}' is already on host '%s{host}': choose another host") \
+    TWIN(147, WATCHDOG_INVALID, EBADINPUT, "watchdog_invalid", "watchdog", \
+        "watchdog '%.40s{value}': specify on or off") \
+    TWIN(148, HEARTBEAT_INVALID, EBADINPUT, "heartbeat_invalid", "heartbeat", \
+        "heartbeat %u{value}: specify %u to %u{limit} seconds, or 0 to disable it") \
+    TWIN(149, MACHINE_WITHOUT_WATCHDOG, EBADINPUT, "machine_too_old", "machine", \
+        "machine version %u has no watchdog or heartbeat: use version %u, or set watchdog off and heartbeat 0") \
+    TWIN(150, IP_INVALID, EBADINPUT, "ip_invalid", "nics[]", \
+        "IP address '%.60s{address}': specify an %s address with its prefix length, such as %s") \
+    TWIN(151, IP_RESERVED, EBADINPUT, "ip_invalid", "nics[]", \
+        "IP address %s{address} is a network, broadcast or reserved address: specify a host address") \
+    TWIN(152, GATEWAY_INVALID, EBADINPUT, "gateway_invalid", "nics[]", \
+        "gateway '%.60s{value}': specify the router's address without a prefix length, such as %s") \
+    TWIN(153, GATEWAY_WITHOUT_IP, EBADINPUT, "gateway_invalid", "nics[]", \
+        "gateway %s needs a static %s address on the same NIC: add one, or omit the gateway") \
+    TWIN(154, GATEWAY_OUTSIDE_SUBNET, EBADINPUT, "gateway_invalid", "nics[]", \
+        "gateway %s is outside the subnet of %s: correct one of them, or use /%u for an address with an on-link " \
+        "gateway") \
+    TWIN(155, GATEWAY_RESERVED, EBADINPUT, "gateway_invalid", "nics[]", \
+        "gateway %s is the VM's own, the network or the broadcast address: specify the router's") \
+    TWIN(156, IP_DUPLICATE, EBADINPUT, "ip_invalid", "nics[]", \
+        "two NICs have the same IP address: give each NIC its own") \
+    TWIN(157, GATEWAY_DUPLICATE, EBADINPUT, "gateway_invalid", "nics[]", \
+        "two NICs have a default gateway: keep only the one that leads to the other networks") \
+    TWIN(158, DNS_INVALID, EBADINPUT, "dns_invalid", "dns", \
+        "dns '%.60s{value}': specify IP addresses with commas between them, such as 10.0.0.1,10.0.0.2") \
+    TWIN(159, DNS_SEARCH_INVALID, EBADINPUT, "dns_invalid", "dns_search", \
+        "dns_search '%.60s{value}': specify domains with commas between them, such as example.org") \
+    TWIN(160, IP_USED_BY_VM, EINUSE, "ip_in_use", "nics[]", \
+        "VM '%s{vm}' already has the IP address %s{address}: choose another address, or change that VM's") \
+    TWIN(161, IP_USED_BY_HOST, EINUSE, "ip_in_use", "nics[]", \
+        "host '%s{host}' has the IP address %s{address}: choose another address") \
+    TWIN(162, OPTION_NEEDS_CONTAINER, EBADINPUT, "option_needs_container", "", \
+        "VM '%s{vm}' cannot have the option '%s{option}', which is for containers only: omit it") \
+    TWIN(163, OPTION_NEEDS_VM, EBADINPUT, "option_needs_vm", "", \
+        "container '%s{vm}' cannot have the %soption '%s{option}', which is for VMs only: omit it, or use a VM") \
+    TWIN(164, CONTAINER_MEMORY_INVALID, EBADINPUT, "memory_invalid", "memory", \
+        "container '%s{vm}' has too little memory: specify at least 16M") \
+    TWIN(165, MOUNT_DUPLICATE, EBADINPUT, "mount_duplicate", "", \
+        "container '%s{vm}' has two mounts at %.120s: choose another path for one") \
+    TWIN(166, ROOT_DISK_MISSING, EBADINPUT, "root_disk_missing", "", \
+        "container '%s{vm}' has no disk for its root file system: add one (--disk 4G)") \
+    TWIN(167, ROOT_DISK_INVALID, EBADINPUT, "root_disk_invalid", "", \
+        "the first disk of container '%s{vm}' is its writable root file system: omit its option '%s{option}'") \
+    TWIN(168, MOUNT_INVALID, EBADINPUT, "mount_invalid", "", \
+        "disk %zu of container '%s{vm}' has no valid mount point: specify an absolute path outside /dev, /proc and " \
+        "/sys, such as mount=/srv") \
+    TWIN(169, HOST_PATHS_INVALID, EBADINPUT, "host_paths_invalid", "", \
+        "invalid host paths of container '%s{vm}': specify up to %u{limit} as DIR:PATH or DIR:PATH:ro, with absolute" \
+        " paths, and PATH outside /dev, /proc and /sys") \
+    TWIN(170, CONTAINER_DEVICES_INVALID, EBADINPUT, "container_devices_invalid", "", \
+        "invalid devices of container '%s{vm}': specify up to %u{limit} paths below /dev, such as /dev/net/tun") \
+    TWIN(171, INIT_INVALID, EBADINPUT, "init_invalid", "", \
+        "invalid init of container '%s{vm}': specify a command of at most %u{limit} bytes on one line, and close its" \
+        " quotes") \
+    TWIN(172, ENV_INVALID, EBADINPUT, "env_invalid", "", \
+        "invalid environment of container '%s{vm}': specify NAME=VALUE on each line, and at most %u{limit} bytes in " \
+        "total")
+
+/* Phrases that stand for a conversion. */
 #define REFUSAL_MACHINE_TOO_OLD_PART "firmware, CD-ROM drive, vsock, panic device, SATA disk or hyperv"
 #define REFUSAL_MACHINE_TOO_OLD_PART_2 "SATA disks or hyperv"
-#define REFUSAL_HUGE_PAGES_WITH_MERGEABLE \
-    "huge_pages conflicts with mergeable, because huge pages are never merged: choose one"
-#define REFUSAL_PREALLOC_WITH_MERGEABLE \
-    "prealloc conflicts with mergeable, because one allocates all memory and the other saves memory: choose one"
-#define REFUSAL_MEMORY_NOT_IN_HUGE_PAGES "huge_pages: memory must be a multiple of 2 MiB"
-#define REFUSAL_VSOCK_CID_INVALID "vsock_cid %u: specify 3 to 4294967294"
-#define REFUSAL_VARS_WITH_BIOS "vars requires UEFI: firmware 'bios' stores no variables"
-#define REFUSAL_VARS_WITH_KERNEL "vars requires a firmware, but VM '%s' boots a kernel"
-#define REFUSAL_OPTION_NEEDS_UEFI "%s requires UEFI: set firmware uefi"
-#define REFUSAL_SECURE_BOOT_KEYS_INVALID "secure_boot_keys '%.40s': specify 2011 or 2023"
-#define REFUSAL_SECURE_BOOT_KEYS_WITHOUT_SECURE_BOOT "secure_boot_keys requires secure_boot, which is off for VM '%s'"
-#define REFUSAL_TPM_ID_INVALID "tpm_id: specify 1 to %d letters, digits, '.', '_', '-'"
-#define REFUSAL_UUID_INVALID "uuid '%.40s': specify a UUID such as 3d0c1a5e-8f2b-4b6e-9d37-5a1f0c9e2b44"
-#define REFUSAL_VARS_PATH_INVALID "vars '%s': specify an absolute path without '.' or '..'"
-#define REFUSAL_DISK_BUS_INVALID "disk '%s': bus '%.20s': specify virtio or sata"
-#define REFUSAL_SATA_OPTIONS_INVALID \
-    "disk '%s': bus sata supports only writable disks with one queue: omit bus (CD-ROM drives always use SATA), or " \
-    "omit readonly and queues"
-#define REFUSAL_DISK_QUEUES_INVALID "disk '%s' has %u queues for %u CPUs: specify at most one queue per CPU"
-#define REFUSAL_DISK_IOPS_INVALID "disk '%s': iops %llu is too low: specify at least %d"
-#define REFUSAL_DISK_BANDWIDTH_INVALID "disk '%s': bandwidth is in bytes per second: specify at least 64K"
-#define REFUSAL_DISK_SECTOR_INVALID "disk '%s': sector %u: specify 512 or 4096 (omit it for a CD-ROM)"
-#define REFUSAL_DISK_BOOT_INVALID "disk '%s': boot %u: specify 1 to %d"
-#define REFUSAL_DISK_NEXT_BOOT_INVALID "disk '%s': next_boot %u: specify 1 to %d"
-#define REFUSAL_DISK_PATH_INVALID \
-    "disk '%s': specify an absolute path without '.', '..' or '//', or nbd://HOST:PORT/NAME"
-#define REFUSAL_DISK_PATH_HAS_COMMA "disk '%s': the path must not contain commas: rename it"
-#define REFUSAL_DISK_FORMAT_INVALID "disk '%s': format '%.20s': specify raw, qcow2, luks, vmdk, vdi or vhdx"
-#define REFUSAL_DISK_SERIAL_INVALID "disk '%s': serial must have 1 to 20 letters, digits, '.', '_', '-'"
-#define REFUSAL_DISK_KEY_FILE_MISSING "disk '%s' is encrypted: specify its key file (key_file)"
-#define REFUSAL_DISK_KEY_FILE_INVALID "disk '%s': key_file '%.100s': specify an absolute path without commas"
-#define REFUSAL_CDROM_OPTIONS_INVALID "disk '%s' is a CD-ROM: specify only path and boot"
-#define REFUSAL_NIC_QUEUES_INVALID "a NIC of VM '%s' has %u queues for %u CPUs: specify at most one queue per CPU"
-#define REFUSAL_MTU_INVALID "mtu %u: specify %u to %u"
-#define REFUSAL_NIC_BANDWIDTH_INVALID "NIC bandwidth is in bytes per second: specify at least 8K"
-#define REFUSAL_VLAN_INVALID "vlan %u: specify 1 to %u"
-#define REFUSAL_NIC_BOOT_INVALID "boot %u of a NIC: specify 1 to %d"
-#define REFUSAL_NIC_NEXT_BOOT_INVALID "next_boot %u of a NIC: specify 1 to %d"
-#define REFUSAL_NIC_MODEL_INVALID "model '%.20s' of a NIC: specify virtio or e1000e"
-#define REFUSAL_E1000E_OPTIONS_INVALID "an e1000e NIC does not support queues, mtu or vhost: omit them"
-#define REFUSAL_OFFLOAD_INVALID "offload '%.20s': specify on or off"
-#define REFUSAL_VHOST_INVALID "vhost '%.20s': specify on, off or auto"
-#define REFUSAL_USB_INVALID "usb '%.80s': specify HOST:PORT, such as n1:2-1.4 (see 'drover usb list')"
-#define REFUSAL_USB_DUPLICATE "usb: %s is specified twice: remove one"
-#define REFUSAL_USB_LIMIT "usb: a VM can have at most %d USB devices"
-#define REFUSAL_USB_HOST_NOT_FOUND "usb: host '%s' does not exist: see 'drover usb list'"
-#define REFUSAL_USB_IN_USE "usb: VM '%s' is using %s: detach it from that VM first"
-#define REFUSAL_CLOUD_INIT_TOO_LONG "%s: exceeds %d bytes: shorten it"
-#define REFUSAL_CLOUD_INIT_NOT_TEXT "%s: contains control characters or invalid UTF-8: use plain text"
-#define REFUSAL_SSH_KEY_INVALID \
-    "ssh_keys: '%.*s' is not a public key: specify lines such as 'ssh-ed25519 AAAA... me' (from the .pub file)"
-#define REFUSAL_CLOUD_INIT_USER_INVALID "user '%.40s': specify 1 to 32 of a-z, 0-9, '_' and '-'; root is not allowed"
-#define REFUSAL_INSTANCE_ID_INVALID "instance_id '%.40s': specify 1 to %d letters, digits, '.', '_', '-'"
-#define REFUSAL_CLOUD_INIT_DISK_LIMIT \
-    "VM '%s' already has %zu disks, and cloud-init (ssh_keys, user, user_data) needs one more"
-#define REFUSAL_VM_EXISTS "VM '%s' already exists: choose another name, or delete it first (drover vm delete %s)"
-#define REFUSAL_DISK_IN_USE "disk '%s' belongs to VM '%s': use another disk, or make it read-only in both"
-#define REFUSAL_MAC_IN_USE "MAC %s belongs to VM '%s': specify another, or omit it to generate one"
-#define REFUSAL_STANDBY_DISKS_MISMATCH "its disks do not match its specification"
-#define REFUSAL_STANDBY_DISK_MISSING "one of its disks is missing"
-#define REFUSAL_STANDBY_SPEC_INVALID "its specification is invalid"
-#define REFUSAL_STANDBY_NEEDS_NEWER_RELEASE "it has devices that require a newer release: update this site"
-#define REFUSAL_STANDBY_BOOTS_HOST_FILE \
-    "it boots from a file on its host: add that file as an image ('drover image add')"
-#define REFUSAL_VM_NOT_FOUND "no VM has the ID %llu: see 'drover vm list'"
-#define REFUSAL_VM_HAS_NO_WRITABLE_DISK \
-    "VM '%s' has no writable disk, so there is nothing to save: add one with 'drover vm set %s --disk 20G'"
-#define REFUSAL_VM_HAS_NO_REPLICATED_DISK \
-    "VM '%s' has no cluster disk: take a snapshot on its external storage, or back it up ('drover backup run %s')"
-#define REFUSAL_SNAPSHOT_IN_PROGRESS "snapshot '%s' of disk '%s' is being created: wait until it is ready"
-#define REFUSAL_SNAPSHOT_EXISTS \
-    "disk '%s' already has a snapshot '%s': choose another name, or delete that snapshot first"
-#define REFUSAL_SNAPSHOT_LIMIT "disk '%s' has reached its limit of %d snapshots: delete some first"
-#define REFUSAL_NO_CURRENT_REPLICA "no online host has an in-sync replica of disk '%s'%s: see 'drover disk show %s'"
 #define REFUSAL_NO_CURRENT_REPLICA_PART " and the VM's other disks"
-#define REFUSAL_NAME_INVALID \
-    "invalid snapshot name '%.70s': use 1 to 63 of a-z, 0-9 and '-', starting and ending with a letter or digit"
-#define REFUSAL_SNAPSHOT_UID_INVALID "a new snapshot needs a uid of 16 hex digits"
-#define REFUSAL_VM_MIGRATING "VM '%s' is migrating: try again when the migration has ended"
-#define REFUSAL_SNAPSHOT_NOT_FOUND "no snapshot has the ID %llu"
-#define REFUSAL_SNAPSHOT_HOSTS_DOWN \
-    "no host with snapshot '%s' of disk '%s' is online: start one of them ('drover disk snapshots %s')"
-#define REFUSAL_ROLLBACK_WOULD_LOSE_DATA \
-    "the rollback would discard the latest data of VM '%s': take a snapshot first, while the VM is stopped"
-#define REFUSAL_ROLLBACK_VOLUMES_MISSING "VM '%s' needs names for more new volumes"
-#define REFUSAL_SNAPSHOT_NOT_FOUND_2 "VM '%s' has no such snapshot: see 'drover snapshot list %s'"
-#define REFUSAL_VM_RUNNING "VM '%s' is running: shut it down first ('drover vm shutdown %s')"
-#define REFUSAL_DISK_NOT_FOUND "no disk has the ID %llu: see 'drover disk list'"
-#define REFUSAL_DISK_NOT_FILLED "disk '%s' is still waiting for its data from %s: wait until it is ready"
 #define REFUSAL_DISK_NOT_FILLED_PART "a backup"
 #define REFUSAL_DISK_NOT_FILLED_PART_2 "the import source"
 #define REFUSAL_DISK_NOT_FILLED_PART_3 "an upload"
 #define REFUSAL_DISK_NOT_FILLED_PART_4 "an image"
-#define REFUSAL_DISK_TASK_IN_PROGRESS \
-    "disk '%s' is %s on host %s: wait until that task has ended ('drover disk show %s')"
 #define REFUSAL_DISK_TASK "being uploaded"
 #define REFUSAL_DISK_TASK_2 "being restored"
 #define REFUSAL_DISK_TASK_3 "being imported"
 #define REFUSAL_DISK_TASK_4 "being exported"
-#define REFUSAL_DISK_SIZE_INVALID "invalid size of disk '%s' (%llu bytes): specify 1 MiB to 256 TiB, in whole MiB"
-#define REFUSAL_NAME_INVALID_2 \
-    "invalid disk name '%.70s': use 1 to 63 of a-z, 0-9 and '-', starting and ending with a letter or digit"
-#define REFUSAL_DISK_EXISTS "disk '%s' already exists: choose another name, or delete it first (drover disk delete %s)"
-#define REFUSAL_REPLICA_COUNT_INVALID "disk '%s': specify one or two replicas, and no more hosts than replicas"
-#define REFUSAL_DISK_LIMIT "the cluster has reached its limit of %d disks: delete one first"
-#define REFUSAL_DISK_IDENTITY_INVALID "a new disk needs a uid of 16 and a secret of 32 hex digits"
-#define REFUSAL_DISK_UID_EXISTS "a disk with this uid already exists: try again"
-#define REFUSAL_HOST_UNFIT_FOR_DISK "cannot place disk '%s' (%s) on host %s, which %s: choose another host"
-#define REFUSAL_STORAGE_INSUFFICIENT "%s can store disk '%s' of %s%s: %s"
 #define REFUSAL_STORAGE_INSUFFICIENT_PART "no host"
 #define REFUSAL_STORAGE_INSUFFICIENT_PART_2 "only one host"
 #define REFUSAL_STORAGE_INSUFFICIENT_PART_3 " (use '--copies 1' for a single replica)"
@@ -185,89 +399,10 @@
 #define REFUSAL_HOST_UNFIT_8 "is not in this cluster"
 #define REFUSAL_HOST_UNFIT_9 "reports: %s"
 #define REFUSAL_HOST_UNFIT_10 "has %s free"
-#define REFUSAL_DESIRED_STATE_INVALID "the desired state of a new VM must be running, paused or stopped"
-#define REFUSAL_VM_LIMIT "the cluster has reached its limit of %zu VMs: delete one first"
-#define REFUSAL_VM_HAS_OWNER "VM '%s' is already assigned to host %s"
-#define REFUSAL_VM_OWNER_CHANGED "VM '%s' has changed hosts since its placement was decided"
-#define REFUSAL_VM_STOPPED "VM '%s' is stopped: start it first ('drover vm start %s')"
-#define REFUSAL_VM_MAY_BE_AT_OTHER_SITE "VM '%s' may be active at the other site: see 'drover standby list'"
-#define REFUSAL_HOST_NOT_FOUND "no host in this cluster has the ID %llu: see 'drover node list'"
-#define REFUSAL_HOST_UNAVAILABLE "host '%s' %s: choose another host"
 #define REFUSAL_HOST_UNAVAILABLE_PART "is not online"
 #define REFUSAL_HOST_UNAVAILABLE_PART_2 "is a witness and runs no VMs"
 #define REFUSAL_HOST_UNAVAILABLE_PART_3 "is shutting down"
 #define REFUSAL_HOST_UNAVAILABLE_PART_4 "is draining or in maintenance mode"
-#define REFUSAL_HOST_NOT_ALLOWED \
-    "the host rules of VM '%s' exclude host '%s': choose another host, or change its hosts and not_hosts"
-#define REFUSAL_HOST_MEMORY_INSUFFICIENT \
-    "VM '%s' needs %s of memory, but host '%s' has %s free: choose another host, or stop a VM there"
-#define REFUSAL_NO_CURRENT_REPLICA_2 \
-    "host %s has no in-sync replica of disk '%s' of VM '%s': choose a host that has one ('drover disk show %s')"
-#define REFUSAL_RDMA_NOT_ALLOWED \
-    "live migration over RDMA is unencrypted and disabled: enable it with 'drover cluster set allow-unencrypted-rdma " \
-    "on'"
-#define REFUSAL_TRANSPORT_UNKNOWN "unknown transport %u: specify tcp, rdma or auto"
-#define REFUSAL_VM_MIGRATING_2 "VM '%s' is already migrating: wait, or cancel the migration"
-#define REFUSAL_POSTCOPY_IN_PROGRESS \
-    "the last post-copy migration of VM '%s' is still transferring memory: wait until it ends"
-#define REFUSAL_VM_NOT_RUNNING "VM '%s' is not running: start it first ('drover vm start %s')"
-#define REFUSAL_VM_OWNER_CHANGED_2 "VM '%s' has changed hosts since the request: try again"
-#define REFUSAL_VM_STOPPING "VM '%s' is shutting down: start it first"
-#define REFUSAL_HOST_NOT_UP "host '%s' of VM '%s' is not online: wait until it is back"
-#define REFUSAL_VM_ALREADY_ON_HOST "VM '%s' is already on host '%s': choose another host"
-#define REFUSAL_WATCHDOG_INVALID "watchdog '%.40s': specify on or off"
-#define REFUSAL_HEARTBEAT_INVALID "heartbeat %u: specify %u to %u seconds, or 0 to disable it"
-#define REFUSAL_MACHINE_WITHOUT_WATCHDOG \
-    "machine version %u has no watchdog or heartbeat: use version %u, or set watchdog off and heartbeat 0"
-#define REFUSAL_IP_INVALID \
-    "IP address '%.60s': specify an %s address with its prefix length, such as %s"
-#define REFUSAL_IP_RESERVED \
-    "IP address %s is a network, broadcast or reserved address: specify a host address"
-#define REFUSAL_GATEWAY_INVALID \
-    "gateway '%.60s': specify the router's address without a prefix length, such as %s"
-#define REFUSAL_GATEWAY_WITHOUT_IP \
-    "gateway %s needs a static %s address on the same NIC: add one, or omit the gateway"
-#define REFUSAL_GATEWAY_OUTSIDE_SUBNET \
-    "gateway %s is outside the subnet of %s: correct one of them, or use /%u for an address " \
-    "with an on-link gateway"
-#define REFUSAL_GATEWAY_RESERVED \
-    "gateway %s is the VM's own, the network or the broadcast address: specify the router's"
-#define REFUSAL_IP_DUPLICATE \
-    "two NICs have the same IP address: give each NIC its own"
-#define REFUSAL_GATEWAY_DUPLICATE \
-    "two NICs have a default gateway: keep only the one that leads to the other networks"
-#define REFUSAL_DNS_INVALID \
-    "dns '%.60s': specify IP addresses with commas between them, such as 10.0.0.1,10.0.0.2"
-#define REFUSAL_DNS_SEARCH_INVALID \
-    "dns_search '%.60s': specify domains with commas between them, such as example.org"
-#define REFUSAL_IP_USED_BY_VM \
-    "VM '%s' already has the IP address %s: choose another address, or change that VM's"
-#define REFUSAL_IP_USED_BY_HOST \
-    "host '%s' has the IP address %s: choose another address"
-#define REFUSAL_OPTION_NEEDS_CONTAINER \
-    "VM '%s' cannot have the option '%s', which is for containers only: omit it"
-#define REFUSAL_OPTION_NEEDS_VM \
-    "container '%s' cannot have the %soption '%s', which is for VMs only: omit it, or use a VM"
-#define REFUSAL_CONTAINER_MEMORY_INVALID \
-    "container '%s' has too little memory: specify at least 16M"
-#define REFUSAL_MOUNT_DUPLICATE \
-    "container '%s' has two mounts at %.120s: choose another path for one"
-#define REFUSAL_ROOT_DISK_MISSING \
-    "container '%s' has no disk for its root file system: add one (--disk 4G)"
-#define REFUSAL_ROOT_DISK_INVALID \
-    "the first disk of container '%s' is its writable root file system: omit its option '%s'"
-#define REFUSAL_MOUNT_INVALID \
-    "disk %zu of container '%s' has no valid mount point: specify an absolute path outside /dev, /proc and /sys, " \
-    "such as mount=/srv"
-#define REFUSAL_HOST_PATHS_INVALID \
-    "invalid host paths of container '%s': specify up to %u as DIR:PATH or DIR:PATH:ro, with absolute paths, and " \
-    "PATH outside /dev, /proc and /sys"
-#define REFUSAL_CONTAINER_DEVICES_INVALID \
-    "invalid devices of container '%s': specify up to %u paths below /dev, such as /dev/net/tun"
-#define REFUSAL_INIT_INVALID \
-    "invalid init of container '%s': specify a command of at most %u bytes on one line, and close its quotes"
-#define REFUSAL_ENV_INVALID \
-    "invalid environment of container '%s': specify NAME=VALUE on each line, and at most %u bytes in total"
 /* clang-format on */
 
 #endif

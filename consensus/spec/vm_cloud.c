@@ -7,7 +7,7 @@
 
 #include "base/err.h"
 #include "base/limits.h"
-#include "consensus/events/legacy_refusal.h"
+#include "consensus/events/refusal.h"
 #include "consensus/spec/text.h"
 #include "consensus/spec/vm_spec.h"
 #include "consensus/spec/vm_static_ip.h"
@@ -16,12 +16,9 @@
 static int check_text(const char *field, const char *text, struct error *err)
 {
     if (strnlen(text, LIMIT_USER_DATA_SIZE) == LIMIT_USER_DATA_SIZE) {
-        return error_refuse(err, DROVER_ELIMIT, "cloud_init_too_long", ERROR_WORDING(err, CLOUD_INIT_TOO_LONG), field,
-                            LIMIT_USER_DATA_SIZE - 1);
+        return error_blame(err, refusal_set(err, REFUSAL(CLOUD_INIT_TOO_LONG), field, LIMIT_USER_DATA_SIZE - 1), field);
     }
-    return text_lines_valid(text) ? 0
-                                  : error_refuse(err, DROVER_EBADINPUT, "cloud_init_not_text",
-                                                 ERROR_WORDING(err, CLOUD_INIT_NOT_TEXT), field);
+    return text_lines_valid(text) ? 0 : error_blame(err, refusal_set(err, REFUSAL(CLOUD_INIT_NOT_TEXT), field), field);
 }
 
 /* As useradd takes it (shadow-utils, man 8 useradd). */
@@ -39,8 +36,7 @@ static int check_keys(const char *keys, struct error *err)
         size_t size = strcspn(line, "\n");
         bool private = size >= 10 && strncmp(line, "-----BEGIN", 10) == 0;
         if (private || (size > 0 && line[0] != '#' && memchr(line, ' ', size) == NULL)) {
-            return error_refuse(err, DROVER_EBADINPUT, "ssh_key_invalid", ERROR_WORDING(err, SSH_KEY_INVALID),
-                                (int)(size < 20 ? size : 20), line);
+            return refusal_set(err, REFUSAL(SSH_KEY_INVALID), (int)(size < 20 ? size : 20), line);
         }
         line += size + (line[size] == '\n' ? 1 : 0);
     }
@@ -56,16 +52,13 @@ bool vm_cloud_wanted(const Drover__VmSpec *spec)
 int vm_cloud_check(const Drover__VmSpec *spec, struct error *err)
 {
     if (!user_valid(spec->user)) {
-        return error_refuse(err, DROVER_EBADINPUT, "cloud_init_user_invalid",
-                            ERROR_WORDING(err, CLOUD_INIT_USER_INVALID), spec->user);
+        return refusal_set(err, REFUSAL(CLOUD_INIT_USER_INVALID), spec->user);
     }
     if (spec->instance_id[0] != '\0' && !text_word_valid(spec->instance_id, INSTANCE_ID_SIZE)) {
-        return error_refuse(err, DROVER_EBADINPUT, "instance_id_invalid", ERROR_WORDING(err, INSTANCE_ID_INVALID),
-                            spec->instance_id, INSTANCE_ID_SIZE - 1);
+        return refusal_set(err, REFUSAL(INSTANCE_ID_INVALID), spec->instance_id, INSTANCE_ID_SIZE - 1);
     }
     if (vm_cloud_wanted(spec) && spec->n_disks >= LIMIT_VM_DISKS) {
-        return error_refuse(err, DROVER_ELIMIT, "cloud_init_disk_limit", ERROR_WORDING(err, CLOUD_INIT_DISK_LIMIT),
-                            spec->name, spec->n_disks);
+        return refusal_set(err, REFUSAL(CLOUD_INIT_DISK_LIMIT), spec->name, spec->n_disks);
     }
     int rv = check_keys(spec->ssh_keys, err);
     rv = rv != 0 ? rv : vm_static_ip_check(spec, err);

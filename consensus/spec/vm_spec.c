@@ -10,7 +10,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/limits.h"
-#include "consensus/events/legacy_refusal.h"
+#include "consensus/events/refusal.h"
 #include "consensus/spec/image_name.h"
 #include "consensus/spec/text.h"
 #include "consensus/spec/vm_spec_container.h"
@@ -48,37 +48,32 @@ static int check_boot(const Drover__VmSpec *spec, struct error *err)
     bool kernel = spec->kernel[0] != '\0';
     bool firmware = spec->firmware[0] != '\0';
     if (kernel == firmware) {
-        return error_refuse(err, DROVER_EBADINPUT, "boot_source_missing", ERROR_WORDING(err, BOOT_SOURCE_MISSING),
-                            spec->name);
+        return refusal_set(err, REFUSAL(BOOT_SOURCE_MISSING), spec->name);
     }
     if (kernel && !text_path_valid(spec->kernel) && !image_name_valid(spec->kernel)) {
-        return error_refuse(err, DROVER_EBADINPUT, "kernel_path_invalid", ERROR_WORDING(err, KERNEL_PATH_INVALID),
-                            spec->kernel);
+        return refusal_set(err, REFUSAL(KERNEL_PATH_INVALID), spec->kernel);
     }
     bool named =
         strcmp(spec->firmware, "bios") == 0 || strcmp(spec->firmware, "uefi") == 0;
     if (firmware && !named && !text_path_valid(spec->firmware)) {
-        return error_refuse(err, DROVER_EBADINPUT, "firmware_invalid", ERROR_WORDING(err, FIRMWARE_INVALID),
-                            spec->firmware);
+        return refusal_set(err, REFUSAL(FIRMWARE_INVALID), spec->firmware);
     }
     if (strcmp(spec->firmware, "uefi") == 0 && spec->vars[0] == '\0' &&
         !has_file_disk(spec)) {
-        return error_refuse(err, DROVER_EBADINPUT, "vars_missing", ERROR_WORDING(err, VARS_MISSING), spec->name);
+        return error_blame(err, refusal_set(err, REFUSAL(VARS_MISSING), spec->name), "vars");
     }
     if (firmware && (spec->initrd[0] != '\0' || spec->cmdline[0] != '\0')) {
-        return error_refuse(err, DROVER_EBADINPUT, "kernel_options_with_firmware",
-                            ERROR_WORDING(err, KERNEL_OPTIONS_WITH_FIRMWARE), spec->name);
+        return error_blame(err, refusal_set(err, REFUSAL(KERNEL_OPTIONS_WITH_FIRMWARE), spec->name),
+                           spec->cmdline[0] != '\0' ? "cmdline" : "initrd");
     }
     if (spec->initrd[0] != '\0' && !text_path_valid(spec->initrd) && !image_name_valid(spec->initrd)) {
-        return error_refuse(err, DROVER_EBADINPUT, "initrd_path_invalid", ERROR_WORDING(err, INITRD_PATH_INVALID),
-                            spec->initrd);
+        return refusal_set(err, REFUSAL(INITRD_PATH_INVALID), spec->initrd);
     }
     if (strnlen(spec->cmdline, LIMIT_CMDLINE_SIZE) >= LIMIT_CMDLINE_SIZE) {
-        return error_refuse(err, DROVER_ELIMIT, "cmdline_too_long", ERROR_WORDING(err, CMDLINE_TOO_LONG),
-                            LIMIT_CMDLINE_SIZE - 1);
+        return refusal_set(err, REFUSAL(CMDLINE_TOO_LONG), LIMIT_CMDLINE_SIZE - 1);
     }
     if (!text_line_valid(spec->cmdline)) {
-        return error_refuse(err, DROVER_EBADINPUT, "cmdline_not_text", ERROR_WORDING(err, CMDLINE_NOT_TEXT));
+        return refusal_set(err, REFUSAL(CMDLINE_NOT_TEXT));
     }
     return 0;
 }
@@ -113,26 +108,23 @@ static bool mac_valid(const char *mac)
 static int check_nics(const Drover__VmSpec *spec, struct error *err)
 {
     if (spec->n_nics > LIMIT_VM_NICS) {
-        return error_refuse(err, DROVER_ELIMIT, "nic_limit", ERROR_WORDING(err, NIC_LIMIT), spec->name, spec->n_nics,
-                            LIMIT_VM_NICS);
+        return refusal_set(err, REFUSAL(NIC_LIMIT), spec->name, spec->n_nics, LIMIT_VM_NICS);
     }
     for (size_t i = 0; i < spec->n_nics; i++) {
         const Drover__NicSpec *nic = spec->nics[i];
-        int rv = vm_spec_options_nic(spec, nic, err);
+        int rv = error_at(err, vm_spec_options_nic(spec, nic, err), i);
         if (rv != 0) {
             return rv;
         }
         if (nic->mac[0] != '\0' && !mac_valid(nic->mac)) {
-            return error_refuse(err, DROVER_EBADINPUT, "mac_invalid", ERROR_WORDING(err, MAC_INVALID), nic->mac);
+            return error_at(err, refusal_set(err, REFUSAL(MAC_INVALID), nic->mac), i);
         }
         if (nic->bridge[0] != '\0' && !text_word_valid(nic->bridge, BRIDGE_NAME_SIZE)) {
-            return error_refuse(err, DROVER_EBADINPUT, "bridge_invalid", ERROR_WORDING(err, BRIDGE_INVALID),
-                                nic->bridge, BRIDGE_NAME_SIZE - 1);
+            return error_at(err, refusal_set(err, REFUSAL(BRIDGE_INVALID), nic->bridge, BRIDGE_NAME_SIZE - 1), i);
         }
         for (size_t j = 0; j < i; j++) {
             if (nic->mac[0] != '\0' && strcmp(nic->mac, spec->nics[j]->mac) == 0) {
-                return error_refuse(err, DROVER_EBADINPUT, "mac_duplicate", ERROR_WORDING(err, MAC_DUPLICATE),
-                                    spec->name, nic->mac);
+                return error_at(err, refusal_set(err, REFUSAL(MAC_DUPLICATE), spec->name, nic->mac), i);
             }
         }
     }
@@ -143,33 +135,30 @@ static int check_disks(const Drover__VmSpec *spec, struct error *err)
 {
     unsigned cdroms = 0, sata_disks = 0;
     if (spec->n_disks > LIMIT_VM_DISKS) {
-        return error_refuse(err, DROVER_ELIMIT, "vm_disk_limit", ERROR_WORDING(err, VM_DISK_LIMIT), spec->name,
-                            spec->n_disks, LIMIT_VM_DISKS);
+        return refusal_set(err, REFUSAL(VM_DISK_LIMIT), spec->name, spec->n_disks, LIMIT_VM_DISKS);
     }
     for (size_t i = 0; i < spec->n_disks; i++) {
         const char *path = spec->disks[i]->path;
-        int rv = vm_spec_options_disk(spec, spec->disks[i], err);
+        int rv = error_at(err, vm_spec_options_disk(spec, spec->disks[i], err), i);
         if (rv != 0) {
             return rv;
         }
         cdroms += spec->disks[i]->cdrom ? 1 : 0;
         sata_disks += vm_spec_options_is_sata(spec->disks[i]) ? 1 : 0;
         if (sata_disks > 0 && sata_disks + cdroms > LIMIT_VM_SATA) {
-            return error_refuse(err, DROVER_ELIMIT, "sata_disk_limit", ERROR_WORDING(err, SATA_DISK_LIMIT), spec->name,
-                                LIMIT_VM_SATA);
+            return refusal_set(err, REFUSAL(SATA_DISK_LIMIT), spec->name, LIMIT_VM_SATA);
         }
         if (cdroms > LIMIT_VM_CDROMS) {
-            return error_refuse(err, DROVER_ELIMIT, "cdrom_limit", ERROR_WORDING(err, CDROM_LIMIT), spec->name,
-                                LIMIT_VM_CDROMS);
+            return refusal_set(err, REFUSAL(CDROM_LIMIT), spec->name, LIMIT_VM_CDROMS);
         }
         if (path[0] != '\0' && strcmp(path, spec->vars) == 0) {
-            return error_refuse(err, DROVER_EBADINPUT, "vars_is_disk", ERROR_WORDING(err, VARS_IS_DISK), path);
+            return error_blame(err, refusal_set(err, REFUSAL(VARS_IS_DISK), path), "vars");
         }
         for (size_t j = 0; j < i; j++) {
             bool writable = vm_spec_disk_is_written(spec->disks[i]) ||
                             vm_spec_disk_is_written(spec->disks[j]);
             if (writable && strcmp(path, spec->disks[j]->path) == 0) {
-                return error_refuse(err, DROVER_EBADINPUT, "disk_duplicate", ERROR_WORDING(err, DISK_DUPLICATE), path);
+                return error_at(err, refusal_set(err, REFUSAL(DISK_DUPLICATE), path), i);
             }
         }
     }
@@ -233,19 +222,17 @@ static int check_next(const Drover__VmSpec *spec, struct error *err)
 int vm_spec_check(const Drover__VmSpec *spec, struct error *err)
 {
     if (spec == NULL) {
-        return error_refuse(err, DROVER_EMALFORMED, "spec_missing", ERROR_WORDING(err, SPEC_MISSING));
+        return refusal_set(err, REFUSAL(SPEC_MISSING));
     }
     if (!id_name_valid(spec->name)) {
-        return error_refuse(err, DROVER_EBADINPUT, "vm_name_invalid", ERROR_WORDING(err, VM_NAME_INVALID), spec->name);
+        return refusal_set(err, REFUSAL(VM_NAME_INVALID), spec->name);
     }
     if (spec->memory_bytes < MEMORY_BYTES_MIN || spec->memory_bytes > MEMORY_BYTES_MAX ||
         spec->memory_bytes % MEMORY_BYTES_STEP != 0) {
-        return error_refuse(err, DROVER_EBADINPUT, "memory_invalid", ERROR_WORDING(err, MEMORY_INVALID),
-                            (unsigned long long)spec->memory_bytes);
+        return refusal_set(err, REFUSAL(MEMORY_INVALID), (unsigned long long)spec->memory_bytes);
     }
     if (spec->cpus == 0 || spec->cpus > LIMIT_VCPUS) {
-        return error_refuse(err, DROVER_EBADINPUT, "cpus_invalid", ERROR_WORDING(err, CPUS_INVALID), spec->cpus,
-                            LIMIT_VCPUS);
+        return refusal_set(err, REFUSAL(CPUS_INVALID), spec->cpus, LIMIT_VCPUS);
     }
     int rv = vm_spec_container_check(spec, err);
     rv = rv != 0 ? rv : vm_spec_affinity_check(spec, err);

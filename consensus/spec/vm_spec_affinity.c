@@ -7,7 +7,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/limits.h"
-#include "consensus/events/legacy_refusal.h"
+#include "consensus/events/refusal.h"
 #include "consensus/spec/text.h"
 #include "consensus/spec/vm_spec.h"
 
@@ -34,8 +34,7 @@ static int check_list(const char *field, const char *list, struct error *err)
     bool valid = true;
     for (const char *at = list; next_name(&at, name, &valid);) {
         if (!valid) {
-            return error_refuse(err, DROVER_EBADINPUT, "name_list_invalid", ERROR_WORDING(err, NAME_LIST_INVALID),
-                                field, list);
+            return error_blame(err, refusal_set(err, REFUSAL(NAME_LIST_INVALID), field, list), field);
         }
     }
     return 0;
@@ -64,12 +63,10 @@ int vm_spec_affinity_check(const Drover__VmSpec *spec, struct error *err)
         return rv;
     }
     if (share(spec->apart_from, spec->together_with, name)) {
-        return error_refuse(err, DROVER_EBADINPUT, "vm_affinity_conflict", ERROR_WORDING(err, VM_AFFINITY_CONFLICT),
-                            name);
+        return refusal_set(err, REFUSAL(VM_AFFINITY_CONFLICT), name);
     }
     if (share(spec->hosts, spec->not_hosts, name)) {
-        return error_refuse(err, DROVER_EBADINPUT, "host_affinity_conflict", ERROR_WORDING(err, HOST_AFFINITY_CONFLICT),
-                            name);
+        return refusal_set(err, REFUSAL(HOST_AFFINITY_CONFLICT), name);
     }
     return 0;
 }
@@ -85,8 +82,7 @@ static int check_hosts(const Drover__ClusterState *record, const char *field, co
             known |= strcmp(record->hosts[i]->name, name) == 0;
         }
         if (!known) {
-            return error_refuse(err, DROVER_ENOTFOUND, "affinity_host_not_found",
-                                ERROR_WORDING(err, AFFINITY_HOST_NOT_FOUND), field, name);
+            return error_blame(err, refusal_set(err, REFUSAL(AFFINITY_HOST_NOT_FOUND), field, name), field);
         }
     }
     return 0;

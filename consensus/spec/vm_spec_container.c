@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "consensus/events/legacy_refusal.h"
+#include "consensus/events/refusal.h"
 #include "consensus/spec/text.h"
 #include "proto/container_spec.h"
 #include "proto/spec_fields.h"
@@ -53,9 +53,7 @@ static int check_vm(const Drover__VmSpec *spec, struct error *err)
     for (size_t i = 0; option == NULL && i < spec->n_disks; i++) {
         option = spec->disks[i]->mount[0] != '\0' ? "mount" : NULL;
     }
-    return option == NULL ? 0
-                          : error_refuse(err, DROVER_EBADINPUT, "option_needs_container",
-                                         ERROR_WORDING(err, OPTION_NEEDS_CONTAINER), spec->name, option);
+    return option == NULL ? 0 : refusal_set(err, REFUSAL(OPTION_NEEDS_CONTAINER), spec->name, option);
 }
 
 static int check_options(const Drover__VmSpec *spec, struct error *err)
@@ -73,24 +71,19 @@ static int check_options(const Drover__VmSpec *spec, struct error *err)
         device = "NIC ";
         option = find_option(spec->nics[i], spec_nic(), NIC_OPTIONS, false);
     }
-    return option == NULL ? 0
-                          : error_refuse(err, DROVER_EBADINPUT, "option_needs_vm", ERROR_WORDING(err, OPTION_NEEDS_VM),
-                                         spec->name, device, option);
+    return option == NULL ? 0 : refusal_set(err, REFUSAL(OPTION_NEEDS_VM), spec->name, device, option);
 }
 
 static int check_memory(const Drover__VmSpec *spec, struct error *err)
 {
     bool enough = spec->memory_bytes >= MEMORY_BYTES_MIN &&
                   (spec->next_memory_bytes == 0 || spec->next_memory_bytes >= MEMORY_BYTES_MIN);
-    return enough ? 0
-                  : error_refuse(err, DROVER_EBADINPUT, "memory_invalid", ERROR_WORDING(err, CONTAINER_MEMORY_INVALID),
-                                 spec->name);
+    return enough ? 0 : refusal_set(err, REFUSAL(CONTAINER_MEMORY_INVALID), spec->name);
 }
 
 static int refuse_mounted_twice(const Drover__VmSpec *spec, const char *path, struct error *err)
 {
-    return error_refuse(err, DROVER_EBADINPUT, "mount_duplicate", ERROR_WORDING(err, MOUNT_DUPLICATE), spec->name,
-                        path);
+    return refusal_set(err, REFUSAL(MOUNT_DUPLICATE), spec->name, path);
 }
 
 static bool is_disk_mount(const Drover__VmSpec *spec, size_t disk_count, const char *path)
@@ -106,18 +99,16 @@ static bool is_disk_mount(const Drover__VmSpec *spec, size_t disk_count, const c
 static int check_disks(const Drover__VmSpec *spec, struct error *err)
 {
     if (spec->n_disks == 0) {
-        return error_refuse(err, DROVER_EBADINPUT, "root_disk_missing", ERROR_WORDING(err, ROOT_DISK_MISSING),
-                            spec->name);
+        return refusal_set(err, REFUSAL(ROOT_DISK_MISSING), spec->name);
     }
     if (spec->disks[0]->readonly || spec->disks[0]->mount[0] != '\0') {
-        return error_refuse(err, DROVER_EBADINPUT, "root_disk_invalid", ERROR_WORDING(err, ROOT_DISK_INVALID),
-                            spec->name, spec->disks[0]->readonly ? "readonly" : "mount");
+        return refusal_set(err, REFUSAL(ROOT_DISK_INVALID), spec->name,
+                           spec->disks[0]->readonly ? "readonly" : "mount");
     }
     for (size_t i = 1; i < spec->n_disks; i++) {
         const char *mount = spec->disks[i]->mount;
         if (!container_spec_mount_valid(mount) || !text_line_valid(mount)) {
-            return error_refuse(err, DROVER_EBADINPUT, "mount_invalid", ERROR_WORDING(err, MOUNT_INVALID), i + 1,
-                                spec->name);
+            return refusal_set(err, REFUSAL(MOUNT_INVALID), i + 1, spec->name);
         }
         if (is_disk_mount(spec, i, mount)) {
             return refuse_mounted_twice(spec, mount, err);
@@ -143,8 +134,7 @@ static int check_host_paths(const Drover__VmSpec *spec, struct error *err)
     }
     return rv == 0 && text_line_valid(spec->host_paths)
                ? 0
-               : error_refuse(err, DROVER_EBADINPUT, "host_paths_invalid", ERROR_WORDING(err, HOST_PATHS_INVALID),
-                              spec->name, CONTAINER_HOST_PATHS_MAX);
+               : refusal_set(err, REFUSAL(HOST_PATHS_INVALID), spec->name, CONTAINER_HOST_PATHS_MAX);
 }
 
 static int check_devices(const Drover__VmSpec *spec, struct error *err)
@@ -157,8 +147,7 @@ static int check_devices(const Drover__VmSpec *spec, struct error *err)
     }
     return rv == 0 && text_line_valid(spec->devices)
                ? 0
-               : error_refuse(err, DROVER_EBADINPUT, "container_devices_invalid",
-                              ERROR_WORDING(err, CONTAINER_DEVICES_INVALID), spec->name, CONTAINER_DEVICES_MAX);
+               : refusal_set(err, REFUSAL(CONTAINER_DEVICES_INVALID), spec->name, CONTAINER_DEVICES_MAX);
 }
 
 static bool init_valid(const char *init)
@@ -190,12 +179,9 @@ static bool env_valid(const char *env)
 static int check_process(const Drover__VmSpec *spec, struct error *err)
 {
     if (spec->init[0] != '\0' && !init_valid(spec->init)) {
-        return error_refuse(err, DROVER_EBADINPUT, "init_invalid", ERROR_WORDING(err, INIT_INVALID), spec->name,
-                            CONTAINER_INIT_SIZE - 1);
+        return refusal_set(err, REFUSAL(INIT_INVALID), spec->name, CONTAINER_INIT_SIZE - 1);
     }
-    return env_valid(spec->env) ? 0
-                                : error_refuse(err, DROVER_EBADINPUT, "env_invalid", ERROR_WORDING(err, ENV_INVALID),
-                                               spec->name, CONTAINER_ENV_SIZE - 1);
+    return env_valid(spec->env) ? 0 : refusal_set(err, REFUSAL(ENV_INVALID), spec->name, CONTAINER_ENV_SIZE - 1);
 }
 
 int vm_spec_container_check(const Drover__VmSpec *spec, struct error *err)

@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/limits.h"
-#include "consensus/events/legacy_refusal.h"
+#include "consensus/events/refusal.h"
 #include "consensus/spec/text.h"
 #include "consensus/spec/vm_spec.h"
 
@@ -21,27 +21,23 @@ static int check_tags(const char *tags, struct error *err)
         }
         at += length;
         if (!id_name_valid(tag) || (at[0] == ',' && at[1] == '\0')) {
-            return error_refuse(err, DROVER_EBADINPUT, "tags_invalid", ERROR_WORDING(err, TAGS_INVALID), tags);
+            return refusal_set(err, REFUSAL(TAGS_INVALID), tags);
         }
         at += at[0] == ',';
         if (text_list_has(at, tag)) {
-            return error_refuse(err, DROVER_EBADINPUT, "tag_duplicate", ERROR_WORDING(err, TAG_DUPLICATE), tag);
+            return refusal_set(err, REFUSAL(TAG_DUPLICATE), tag);
         }
     }
-    return count <= LIMIT_VM_TAGS
-               ? 0
-               : error_refuse(err, DROVER_ELIMIT, "tag_limit", ERROR_WORDING(err, TAG_LIMIT), count, LIMIT_VM_TAGS);
+    return count <= LIMIT_VM_TAGS ? 0 : refusal_set(err, REFUSAL(TAG_LIMIT), count, LIMIT_VM_TAGS);
 }
 
 int vm_spec_labels_check(const Drover__VmSpec *spec, struct error *err)
 {
     if (strnlen(spec->description, LIMIT_DESCRIPTION_SIZE) == LIMIT_DESCRIPTION_SIZE) {
-        return error_refuse(err, DROVER_ELIMIT, "description_too_long", ERROR_WORDING(err, DESCRIPTION_TOO_LONG),
-                            spec->name, LIMIT_DESCRIPTION_SIZE - 1);
+        return refusal_set(err, REFUSAL(DESCRIPTION_TOO_LONG), spec->name, LIMIT_DESCRIPTION_SIZE - 1);
     }
     if (!text_lines_valid(spec->description)) {
-        return error_refuse(err, DROVER_EBADINPUT, "description_not_text", ERROR_WORDING(err, DESCRIPTION_NOT_TEXT),
-                            spec->name);
+        return refusal_set(err, REFUSAL(DESCRIPTION_NOT_TEXT), spec->name);
     }
     return check_tags(spec->tags, err);
 }

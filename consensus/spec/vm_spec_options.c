@@ -44,21 +44,17 @@ static int check_cpu(const Drover__VmSpec *spec, struct error *err)
 {
     static const char *const models[] = {"host", "x86-64-v2", "x86-64-v3", "x86-64-v4"};
     if (!ONE_OF(spec->cpu_model, models)) {
-        return error_refuse(err, DROVER_EBADINPUT, "cpu_model_invalid", ERROR_WORDING(err, CPU_MODEL_INVALID),
-                            spec->cpu_model);
+        return refusal_set(err, REFUSAL(CPU_MODEL_INVALID), spec->cpu_model);
     }
     if (spec->cpu_weight > 10000) {
-        return error_refuse(err, DROVER_EBADINPUT, "cpu_weight_invalid", ERROR_WORDING(err, CPU_WEIGHT_INVALID),
-                            spec->cpu_weight);
+        return refusal_set(err, REFUSAL(CPU_WEIGHT_INVALID), spec->cpu_weight);
     }
     if (spec->cpu_quota > 100 * spec->cpus) {
-        return error_refuse(err, DROVER_EBADINPUT, "cpu_quota_invalid", ERROR_WORDING(err, CPU_QUOTA_INVALID),
-                            spec->cpu_quota, spec->cpus, 100 * spec->cpus);
+        return refusal_set(err, REFUSAL(CPU_QUOTA_INVALID), spec->cpu_quota, spec->cpus, 100 * spec->cpus);
     }
     if (spec->cpu_affinity[0] != '\0' && (strnlen(spec->cpu_affinity, 256) == 256 ||
                                           !text_cpu_list_valid(spec->cpu_affinity))) {
-        return error_refuse(err, DROVER_EBADINPUT, "cpu_affinity_invalid", ERROR_WORDING(err, CPU_AFFINITY_INVALID),
-                            spec->cpu_affinity);
+        return refusal_set(err, REFUSAL(CPU_AFFINITY_INVALID), spec->cpu_affinity);
     }
     return 0;
 }
@@ -70,8 +66,7 @@ int vm_spec_options_new(const Drover__VmSpec *spec, struct error *err)
         bool raw = disk->format[0] == '\0' || strcmp(disk->format, "raw") == 0 ||
                    strcmp(disk->format, "auto") == 0;
         if (!disk->cdrom && (!raw || vm_spec_options_is_remote(disk->path))) {
-            return error_refuse(err, DROVER_EBADINPUT, "mergeable_with_storage_daemon",
-                                ERROR_WORDING(err, MERGEABLE_WITH_STORAGE_DAEMON), disk->path);
+            return refusal_set(err, REFUSAL(MERGEABLE_WITH_STORAGE_DAEMON), disk->path);
         }
     }
     return 0;
@@ -91,7 +86,10 @@ int vm_spec_options_devices(const Drover__VmSpec *spec, struct error *err)
         if ((i < spec->n_disks && spec->disks[i]->cdrom) ||
             !pci_place_parse(place, strnlen(place, PCI_PLACE_TEXT_SIZE), &slot) ||
             (taken >> slot & 1) != 0) {
-            return error_refuse(err, DROVER_EBADINPUT, "pci_slot_invalid", ERROR_WORDING(err, PCI_SLOT_INVALID), place);
+            bool disk = i < spec->n_disks;
+            int rv = refusal_set(err, REFUSAL(PCI_SLOT_INVALID), place);
+            rv = error_blame(err, rv, disk ? "disks[].place" : "nics[].place");
+            return error_at(err, rv, disk ? i : i - spec->n_disks);
         }
         taken |= UINT32_C(1) << slot;
     }
@@ -102,16 +100,13 @@ static int check_watchdog(const Drover__VmSpec *spec, struct error *err)
 {
     static const char *const switches[] = {"on", "off", "default"};
     if (!ONE_OF(spec->watchdog, switches)) {
-        return error_refuse(err, DROVER_EBADINPUT, "watchdog_invalid", ERROR_WORDING(err, WATCHDOG_INVALID),
-                            spec->watchdog);
+        return refusal_set(err, REFUSAL(WATCHDOG_INVALID), spec->watchdog);
     }
     if (spec->heartbeat != 0 && (spec->heartbeat < HEARTBEAT_S_MIN || spec->heartbeat > MACHINE_HEARTBEAT_S_MAX)) {
-        return error_refuse(err, DROVER_EBADINPUT, "heartbeat_invalid", ERROR_WORDING(err, HEARTBEAT_INVALID),
-                            spec->heartbeat, HEARTBEAT_S_MIN, MACHINE_HEARTBEAT_S_MAX);
+        return refusal_set(err, REFUSAL(HEARTBEAT_INVALID), spec->heartbeat, HEARTBEAT_S_MIN, MACHINE_HEARTBEAT_S_MAX);
     }
     if (spec->machine != 0 && spec->machine < MACHINE_WITH_WATCHDOG && vm_spec_machine_least(spec) >= MACHINE_WITH_WATCHDOG) {
-        return error_refuse(err, DROVER_EBADINPUT, "machine_too_old", ERROR_WORDING(err, MACHINE_WITHOUT_WATCHDOG),
-                            spec->machine, MACHINE_WITH_WATCHDOG);
+        return refusal_set(err, REFUSAL(MACHINE_WITHOUT_WATCHDOG), spec->machine, MACHINE_WITH_WATCHDOG);
     }
     return 0;
 }
@@ -120,20 +115,18 @@ int vm_spec_options_machine(const Drover__VmSpec *spec, struct error *err)
 {
     static const char *const panics[] = {"stop", "reset", "pause", "ignore"};
     if (!ONE_OF(spec->on_panic, panics)) {
-        return error_refuse(err, DROVER_EBADINPUT, "on_panic_invalid", ERROR_WORDING(err, ON_PANIC_INVALID),
-                            spec->on_panic);
+        return refusal_set(err, REFUSAL(ON_PANIC_INVALID), spec->on_panic);
     }
     static const char *const screens[] = {"on", "off"};
     if (!ONE_OF(spec->screen, screens)) {
-        return error_refuse(err, DROVER_EBADINPUT, "screen_invalid", ERROR_WORDING(err, SCREEN_INVALID), spec->screen);
+        return refusal_set(err, REFUSAL(SCREEN_INVALID), spec->screen);
     }
     static const char *const clocks[] = {"utc", "local"};
     if (!ONE_OF(spec->clock, clocks)) {
-        return error_refuse(err, DROVER_EBADINPUT, "clock_invalid", ERROR_WORDING(err, CLOCK_INVALID), spec->clock);
+        return refusal_set(err, REFUSAL(CLOCK_INVALID), spec->clock);
     }
     if (spec->stop_timeout > STOP_TIMEOUT_S_MAX) {
-        return error_refuse(err, DROVER_EBADINPUT, "stop_timeout_invalid", ERROR_WORDING(err, STOP_TIMEOUT_INVALID),
-                            spec->stop_timeout, STOP_TIMEOUT_S_MAX);
+        return refusal_set(err, REFUSAL(STOP_TIMEOUT_INVALID), spec->stop_timeout, STOP_TIMEOUT_S_MAX);
     }
     int rv = vm_spec_usb_check(spec->usb, err);
     rv = rv != 0 ? rv : check_watchdog(spec, err);
@@ -141,62 +134,51 @@ int vm_spec_options_machine(const Drover__VmSpec *spec, struct error *err)
         return rv;
     }
     if (strcmp(spec->screen, "on") == 0 && spec->memory_bytes < VM_SCREEN_MEMORY_MIN) {
-        return error_refuse(err, DROVER_EBADINPUT, "memory_too_small_for_screen",
-                            ERROR_WORDING(err, MEMORY_TOO_SMALL_FOR_SCREEN));
+        return refusal_set(err, REFUSAL(MEMORY_TOO_SMALL_FOR_SCREEN));
     }
     if (spec->machine != 0 && spec->machine < vm_spec_machine_least(spec)) {
-        return error_refuse(
-            err, DROVER_EBADINPUT, "machine_too_old", ERROR_WORDING(err, MACHINE_TOO_OLD), spec->machine,
-            spec->machine == 1 ? ERROR_WORDING(err, MACHINE_TOO_OLD_PART) : ERROR_WORDING(err, MACHINE_TOO_OLD_PART_2),
-            vm_spec_machine_least(spec));
+        return refusal_set(err, REFUSAL(MACHINE_TOO_OLD), spec->machine,
+                           spec->machine == 1 ? ERROR_WORDING(err, MACHINE_TOO_OLD_PART)
+                                              : ERROR_WORDING(err, MACHINE_TOO_OLD_PART_2),
+                           vm_spec_machine_least(spec));
     }
     if (spec->huge_pages && spec->mergeable) {
-        return error_refuse(err, DROVER_EBADINPUT, "huge_pages_with_mergeable",
-                            ERROR_WORDING(err, HUGE_PAGES_WITH_MERGEABLE));
+        return refusal_set(err, REFUSAL(HUGE_PAGES_WITH_MERGEABLE));
     }
     if (spec->prealloc && spec->mergeable) {
-        return error_refuse(err, DROVER_EBADINPUT, "prealloc_with_mergeable",
-                            ERROR_WORDING(err, PREALLOC_WITH_MERGEABLE));
+        return refusal_set(err, REFUSAL(PREALLOC_WITH_MERGEABLE));
     }
     if (spec->huge_pages && spec->memory_bytes % (UINT64_C(2) << 20) != 0) {
-        return error_refuse(err, DROVER_EBADINPUT, "memory_not_in_huge_pages",
-                            ERROR_WORDING(err, MEMORY_NOT_IN_HUGE_PAGES));
+        return refusal_set(err, REFUSAL(MEMORY_NOT_IN_HUGE_PAGES));
     }
     if (spec->vsock_cid != 0 &&
         (spec->vsock_cid < VSOCK_CID_MIN || spec->vsock_cid == UINT32_MAX)) {
-        return error_refuse(err, DROVER_EBADINPUT, "vsock_cid_invalid", ERROR_WORDING(err, VSOCK_CID_INVALID),
-                            spec->vsock_cid);
+        return refusal_set(err, REFUSAL(VSOCK_CID_INVALID), spec->vsock_cid);
     }
     if (spec->vars[0] != '\0' && strcmp(spec->firmware, "bios") == 0) {
-        return error_refuse(err, DROVER_EBADINPUT, "vars_with_bios", ERROR_WORDING(err, VARS_WITH_BIOS));
+        return error_blame(err, refusal_set(err, REFUSAL(VARS_WITH_BIOS)), "vars");
     }
     if (spec->vars[0] != '\0' && spec->firmware[0] == '\0') {
-        return error_refuse(err, DROVER_EBADINPUT, "vars_with_kernel", ERROR_WORDING(err, VARS_WITH_KERNEL),
-                            spec->name);
+        return error_blame(err, refusal_set(err, REFUSAL(VARS_WITH_KERNEL), spec->name), "vars");
     }
     if ((spec->tpm || spec->secure_boot) && (spec->firmware[0] == '\0' || strcmp(spec->firmware, "bios") == 0)) {
-        return error_refuse(err, DROVER_EBADINPUT, "option_needs_uefi", ERROR_WORDING(err, OPTION_NEEDS_UEFI),
-                            spec->tpm ? "tpm" : "secure_boot");
+        return refusal_set(err, REFUSAL(OPTION_NEEDS_UEFI), spec->tpm ? "tpm" : "secure_boot");
     }
     if (spec->secure_boot_keys[0] != '\0' && strcmp(spec->secure_boot_keys, "2011") != 0 && strcmp(spec->secure_boot_keys, "2023") != 0) {
-        return error_refuse(err, DROVER_EBADINPUT, "secure_boot_keys_invalid",
-                            ERROR_WORDING(err, SECURE_BOOT_KEYS_INVALID), spec->secure_boot_keys);
+        return refusal_set(err, REFUSAL(SECURE_BOOT_KEYS_INVALID), spec->secure_boot_keys);
     }
     if (spec->secure_boot_keys[0] != '\0' && !spec->secure_boot) {
-        return error_refuse(err, DROVER_EBADINPUT, "secure_boot_keys_without_secure_boot",
-                            ERROR_WORDING(err, SECURE_BOOT_KEYS_WITHOUT_SECURE_BOOT), spec->name);
+        return refusal_set(err, REFUSAL(SECURE_BOOT_KEYS_WITHOUT_SECURE_BOOT), spec->name);
     }
     if (spec->tpm_id[0] != '\0' && !text_word_valid(spec->tpm_id, TPM_ID_SIZE)) {
-        return error_refuse(err, DROVER_EBADINPUT, "tpm_id_invalid", ERROR_WORDING(err, TPM_ID_INVALID),
-                            TPM_ID_SIZE - 1);
+        return refusal_set(err, REFUSAL(TPM_ID_INVALID), TPM_ID_SIZE - 1);
     }
     uint8_t uuid[ID_UUID_SIZE];
     if (spec->uuid[0] != '\0' && id_uuid_parse(spec->uuid, uuid) < 0) {
-        return error_refuse(err, DROVER_EBADINPUT, "uuid_invalid", ERROR_WORDING(err, UUID_INVALID), spec->uuid);
+        return refusal_set(err, REFUSAL(UUID_INVALID), spec->uuid);
     }
     if (spec->vars[0] != '\0' && !text_path_valid(spec->vars)) {
-        return error_refuse(err, DROVER_EBADINPUT, "vars_path_invalid", ERROR_WORDING(err, VARS_PATH_INVALID),
-                            spec->vars);
+        return refusal_set(err, REFUSAL(VARS_PATH_INVALID), spec->vars);
     }
     return check_cpu(spec, err);
 }
@@ -233,12 +215,10 @@ static int check_disk_bus(const Drover__DiskSpec *disk, struct error *err)
 {
     bool is_sata = vm_spec_options_is_sata(disk);
     if (disk->bus[0] != '\0' && !is_sata && strcmp(disk->bus, "virtio") != 0) {
-        return error_refuse(err, DROVER_EBADINPUT, "disk_bus_invalid", ERROR_WORDING(err, DISK_BUS_INVALID), disk->path,
-                            disk->bus);
+        return refusal_set(err, REFUSAL(DISK_BUS_INVALID), disk->path, disk->bus);
     }
     if (is_sata && (disk->cdrom || disk->readonly || disk->queues > 1)) {
-        return error_refuse(err, DROVER_EBADINPUT, "sata_options_invalid", ERROR_WORDING(err, SATA_OPTIONS_INVALID),
-                            disk->path);
+        return refusal_set(err, REFUSAL(SATA_OPTIONS_INVALID), disk->path);
     }
     return 0;
 }
@@ -247,28 +227,22 @@ static int check_disk_limits(const Drover__VmSpec *spec, const Drover__DiskSpec 
                              struct error *err)
 {
     if (disk->queues > spec->cpus) {
-        return error_refuse(err, DROVER_EBADINPUT, "disk_queues_invalid", ERROR_WORDING(err, DISK_QUEUES_INVALID),
-                            disk->path, disk->queues, spec->cpus);
+        return refusal_set(err, REFUSAL(DISK_QUEUES_INVALID), disk->path, disk->queues, spec->cpus);
     }
     if (disk->iops != 0 && disk->iops < DISK_IOPS_MIN) {
-        return error_refuse(err, DROVER_EBADINPUT, "disk_iops_invalid", ERROR_WORDING(err, DISK_IOPS_INVALID),
-                            disk->path, (unsigned long long)disk->iops, DISK_IOPS_MIN);
+        return refusal_set(err, REFUSAL(DISK_IOPS_INVALID), disk->path, (unsigned long long)disk->iops, DISK_IOPS_MIN);
     }
     if (disk->bandwidth != 0 && disk->bandwidth < DISK_BANDWIDTH_MIN) {
-        return error_refuse(err, DROVER_EBADINPUT, "disk_bandwidth_invalid", ERROR_WORDING(err, DISK_BANDWIDTH_INVALID),
-                            disk->path);
+        return refusal_set(err, REFUSAL(DISK_BANDWIDTH_INVALID), disk->path);
     }
     if (disk->sector != 0 && (disk->cdrom || (disk->sector != 512 && disk->sector != 4096))) {
-        return error_refuse(err, DROVER_EBADINPUT, "disk_sector_invalid", ERROR_WORDING(err, DISK_SECTOR_INVALID),
-                            disk->path, disk->sector);
+        return refusal_set(err, REFUSAL(DISK_SECTOR_INVALID), disk->path, disk->sector);
     }
     if (disk->boot > LIMIT_VM_BOOT) {
-        return error_refuse(err, DROVER_EBADINPUT, "disk_boot_invalid", ERROR_WORDING(err, DISK_BOOT_INVALID),
-                            disk->path, disk->boot, LIMIT_VM_BOOT);
+        return refusal_set(err, REFUSAL(DISK_BOOT_INVALID), disk->path, disk->boot, LIMIT_VM_BOOT);
     }
     if (disk->next_boot > LIMIT_VM_BOOT) {
-        return error_refuse(err, DROVER_EBADINPUT, "disk_next_boot_invalid", ERROR_WORDING(err, DISK_NEXT_BOOT_INVALID),
-                            disk->path, disk->next_boot, LIMIT_VM_BOOT);
+        return refusal_set(err, REFUSAL(DISK_NEXT_BOOT_INVALID), disk->path, disk->next_boot, LIMIT_VM_BOOT);
     }
     return 0;
 }
@@ -277,35 +251,28 @@ int vm_spec_options_disk(const Drover__VmSpec *spec, const Drover__DiskSpec *dis
                        struct error *err)
 {
     if (!disk_path_valid(disk)) {
-        return error_refuse(err, DROVER_EBADINPUT, "disk_path_invalid", ERROR_WORDING(err, DISK_PATH_INVALID),
-                            disk->path);
+        return refusal_set(err, REFUSAL(DISK_PATH_INVALID), disk->path);
     }
     if (strchr(disk->path, ',') != NULL) {
-        return error_refuse(err, DROVER_EBADINPUT, "disk_path_has_comma", ERROR_WORDING(err, DISK_PATH_HAS_COMMA),
-                            disk->path);
+        return refusal_set(err, REFUSAL(DISK_PATH_HAS_COMMA), disk->path);
     }
     if (!vm_spec_options_format_valid(disk->format)) {
-        return error_refuse(err, DROVER_EBADINPUT, "disk_format_invalid", ERROR_WORDING(err, DISK_FORMAT_INVALID),
-                            disk->path, disk->format);
+        return refusal_set(err, REFUSAL(DISK_FORMAT_INVALID), disk->path, disk->format);
     }
     if (disk->serial[0] != '\0' && !text_word_valid(disk->serial, DISK_SERIAL_SIZE)) {
-        return error_refuse(err, DROVER_EBADINPUT, "disk_serial_invalid", ERROR_WORDING(err, DISK_SERIAL_INVALID),
-                            disk->path);
+        return refusal_set(err, REFUSAL(DISK_SERIAL_INVALID), disk->path);
     }
     if (strcmp(disk->format, "luks") == 0 && disk->key_file[0] == '\0') {
-        return error_refuse(err, DROVER_EBADINPUT, "disk_key_file_missing", ERROR_WORDING(err, DISK_KEY_FILE_MISSING),
-                            disk->path);
+        return refusal_set(err, REFUSAL(DISK_KEY_FILE_MISSING), disk->path);
     }
     if (disk->key_file[0] != '\0' &&
         (!text_path_valid(disk->key_file) || strchr(disk->key_file, ',') != NULL)) {
-        return error_refuse(err, DROVER_EBADINPUT, "disk_key_file_invalid", ERROR_WORDING(err, DISK_KEY_FILE_INVALID),
-                            disk->path, disk->key_file);
+        return refusal_set(err, REFUSAL(DISK_KEY_FILE_INVALID), disk->path, disk->key_file);
     }
     bool raw = disk->format[0] == '\0' || strcmp(disk->format, "raw") == 0;
     if (disk->cdrom &&
         (!raw || disk->queues != 0 || disk->iops != 0 || disk->bandwidth != 0)) {
-        return error_refuse(err, DROVER_EBADINPUT, "cdrom_options_invalid", ERROR_WORDING(err, CDROM_OPTIONS_INVALID),
-                            disk->path);
+        return refusal_set(err, REFUSAL(CDROM_OPTIONS_INVALID), disk->path);
     }
     int rv = check_disk_bus(disk, err);
     return rv != 0 ? rv : check_disk_limits(spec, disk, err);
@@ -316,44 +283,36 @@ int vm_spec_options_nic(const Drover__VmSpec *spec, const Drover__NicSpec *nic,
 {
     static const char *const vhosts[] = {"on", "off", "auto"};
     if (nic->queues > spec->cpus) {
-        return error_refuse(err, DROVER_EBADINPUT, "nic_queues_invalid", ERROR_WORDING(err, NIC_QUEUES_INVALID),
-                            spec->name, nic->queues, spec->cpus);
+        return refusal_set(err, REFUSAL(NIC_QUEUES_INVALID), spec->name, nic->queues, spec->cpus);
     }
     if (nic->mtu != 0 && (nic->mtu < MTU_MIN || nic->mtu > MTU_MAX)) {
-        return error_refuse(err, DROVER_EBADINPUT, "mtu_invalid", ERROR_WORDING(err, MTU_INVALID), nic->mtu, MTU_MIN,
-                            MTU_MAX);
+        return refusal_set(err, REFUSAL(MTU_INVALID), nic->mtu, MTU_MIN, MTU_MAX);
     }
     if (nic->bandwidth != 0 && nic->bandwidth < NIC_BANDWIDTH_MIN) {
-        return error_refuse(err, DROVER_EBADINPUT, "nic_bandwidth_invalid", ERROR_WORDING(err, NIC_BANDWIDTH_INVALID));
+        return refusal_set(err, REFUSAL(NIC_BANDWIDTH_INVALID));
     }
     if (nic->vlan > VLAN_MAX) {
-        return error_refuse(err, DROVER_EBADINPUT, "vlan_invalid", ERROR_WORDING(err, VLAN_INVALID), nic->vlan,
-                            VLAN_MAX);
+        return refusal_set(err, REFUSAL(VLAN_INVALID), nic->vlan, VLAN_MAX);
     }
     if (nic->boot > LIMIT_VM_BOOT) {
-        return error_refuse(err, DROVER_EBADINPUT, "nic_boot_invalid", ERROR_WORDING(err, NIC_BOOT_INVALID), nic->boot,
-                            LIMIT_VM_BOOT);
+        return refusal_set(err, REFUSAL(NIC_BOOT_INVALID), nic->boot, LIMIT_VM_BOOT);
     }
     if (nic->next_boot > LIMIT_VM_BOOT) {
-        return error_refuse(err, DROVER_EBADINPUT, "nic_next_boot_invalid", ERROR_WORDING(err, NIC_NEXT_BOOT_INVALID),
-                            nic->next_boot, LIMIT_VM_BOOT);
+        return refusal_set(err, REFUSAL(NIC_NEXT_BOOT_INVALID), nic->next_boot, LIMIT_VM_BOOT);
     }
     static const char *const models[] = {"virtio", "e1000e"};
     if (!ONE_OF(nic->model, models)) {
-        return error_refuse(err, DROVER_EBADINPUT, "nic_model_invalid", ERROR_WORDING(err, NIC_MODEL_INVALID),
-                            nic->model);
+        return refusal_set(err, REFUSAL(NIC_MODEL_INVALID), nic->model);
     }
     if (strcmp(nic->model, "e1000e") == 0 && (nic->queues > 1 || nic->mtu != 0 || strcmp(nic->vhost, "on") == 0)) {
-        return error_refuse(err, DROVER_EBADINPUT, "e1000e_options_invalid",
-                            ERROR_WORDING(err, E1000E_OPTIONS_INVALID));
+        return refusal_set(err, REFUSAL(E1000E_OPTIONS_INVALID));
     }
     static const char *const offloads[] = {"on", "off"};
     if (!ONE_OF(nic->offload, offloads)) {
-        return error_refuse(err, DROVER_EBADINPUT, "offload_invalid", ERROR_WORDING(err, OFFLOAD_INVALID),
-                            nic->offload);
+        return refusal_set(err, REFUSAL(OFFLOAD_INVALID), nic->offload);
     }
     if (!ONE_OF(nic->vhost, vhosts)) {
-        return error_refuse(err, DROVER_EBADINPUT, "vhost_invalid", ERROR_WORDING(err, VHOST_INVALID), nic->vhost);
+        return refusal_set(err, REFUSAL(VHOST_INVALID), nic->vhost);
     }
     return 0;
 }

@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 #include "base/id.h"
-#include "consensus/events/legacy_refusal.h"
+#include "consensus/events/refusal.h"
 #include "consensus/spec/text.h"
 
 #define DIGITS "0123456789"
@@ -51,15 +51,13 @@ int vm_spec_usb_check(const char *list, struct error *err)
     unsigned count = 0;
     for (const char *at = list; *at != '\0'; count++) {
         if (!vm_spec_usb_next(&at, &device)) {
-            return error_refuse(err, DROVER_EBADINPUT, "usb_invalid", ERROR_WORDING(err, USB_INVALID), list);
+            return refusal_set(err, REFUSAL(USB_INVALID), list);
         }
         if (text_list_has(at, device.name)) {
-            return error_refuse(err, DROVER_EBADINPUT, "usb_duplicate", ERROR_WORDING(err, USB_DUPLICATE), device.name);
+            return refusal_set(err, REFUSAL(USB_DUPLICATE), device.name);
         }
     }
-    return count <= VM_SPEC_USB_MOST
-               ? 0
-               : error_refuse(err, DROVER_EBADINPUT, "usb_limit", ERROR_WORDING(err, USB_LIMIT), VM_SPEC_USB_MOST);
+    return count <= VM_SPEC_USB_MOST ? 0 : refusal_set(err, REFUSAL(USB_LIMIT), VM_SPEC_USB_MOST);
 }
 
 int vm_spec_usb_check_use(const Drover__ClusterState *record, uint64_t own_id, const char *list, struct error *err)
@@ -71,14 +69,12 @@ int vm_spec_usb_check_use(const Drover__ClusterState *record, uint64_t own_id, c
             known = known || strcmp(record->hosts[i]->name, device.host) == 0;
         }
         if (!known) {
-            return error_refuse(err, DROVER_ENOTFOUND, "usb_host_not_found", ERROR_WORDING(err, USB_HOST_NOT_FOUND),
-                                device.host);
+            return refusal_set(err, REFUSAL(USB_HOST_NOT_FOUND), device.host);
         }
         for (size_t i = 0; i < record->n_vms; i++) {
             const Drover__VmRecord *vm = record->vms[i];
             if (vm->vm_id != own_id && text_list_has(vm->spec->usb, device.name)) {
-                return error_refuse(err, DROVER_EINUSE, "usb_in_use", ERROR_WORDING(err, USB_IN_USE), vm->spec->name,
-                                    device.name);
+                return refusal_set(err, REFUSAL(USB_IN_USE), vm->spec->name, device.name);
             }
         }
     }

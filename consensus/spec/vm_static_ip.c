@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "consensus/events/legacy_refusal.h"
+#include "consensus/events/refusal.h"
 #include "consensus/spec/text.h"
 
 #define LIST_SIZE 256u /* of the name servers, and of the search domains */
@@ -109,11 +109,11 @@ static int check_address(const char *text, bool v6, struct error *err)
         return 0;
     }
     if (!vm_static_ip_parse(text, &ip) || ip.v6 != v6 || ip.prefix == 0) {
-        return error_refuse(err, DROVER_EBADINPUT, "ip_invalid", ERROR_WORDING(err, IP_INVALID), text,
-                            v6 ? "IPv6" : "IPv4", v6 ? "2001:db8::20/64" : "10.0.0.20/24, or dhcp");
+        return refusal_set(err, REFUSAL(IP_INVALID), text, v6 ? "IPv6" : "IPv4",
+                           v6 ? "2001:db8::20/64" : "10.0.0.20/24, or dhcp");
     }
     if (!is_unicast(&ip) || is_link_local(&ip) || is_subnet_edge(&ip, ip.prefix)) {
-        return error_refuse(err, DROVER_EBADINPUT, "ip_invalid", ERROR_WORDING(err, IP_RESERVED), text);
+        return refusal_set(err, REFUSAL(IP_RESERVED), text);
     }
     return 0;
 }
@@ -126,19 +126,16 @@ static int check_gateway(const char *cidr, const char *text, bool v6, struct err
         return 0;
     }
     if (!vm_static_ip_parse(text, &gateway) || gateway.v6 != v6 || gateway.prefix != 0 || !is_unicast(&gateway)) {
-        return error_refuse(err, DROVER_EBADINPUT, "gateway_invalid", ERROR_WORDING(err, GATEWAY_INVALID), text,
-                            v6 ? "2001:db8::1" : "10.0.0.1");
+        return refusal_set(err, REFUSAL(GATEWAY_INVALID), text, v6 ? "2001:db8::1" : "10.0.0.1");
     }
     if (!vm_static_ip_parse(cidr, &own)) {
-        return error_refuse(err, DROVER_EBADINPUT, "gateway_invalid", ERROR_WORDING(err, GATEWAY_WITHOUT_IP), text,
-                            v6 ? "IPv6" : "IPv4");
+        return refusal_set(err, REFUSAL(GATEWAY_WITHOUT_IP), text, v6 ? "IPv6" : "IPv4");
     }
     if (own.prefix != bits_of(&own) && !vm_static_ip_reaches(cidr, text)) {
-        return error_refuse(err, DROVER_EBADINPUT, "gateway_invalid", ERROR_WORDING(err, GATEWAY_OUTSIDE_SUBNET), text,
-                            cidr, bits_of(&own));
+        return refusal_set(err, REFUSAL(GATEWAY_OUTSIDE_SUBNET), text, cidr, bits_of(&own));
     }
     if (vm_static_ip_equal(&own, &gateway) || is_subnet_edge(&gateway, own.prefix)) {
-        return error_refuse(err, DROVER_EBADINPUT, "gateway_invalid", ERROR_WORDING(err, GATEWAY_RESERVED), text);
+        return refusal_set(err, REFUSAL(GATEWAY_RESERVED), text);
     }
     return 0;
 }
@@ -153,11 +150,11 @@ static bool is_same_address(const char *one, const char *other)
 static int check_pair(const Drover__NicSpec *earlier, const Drover__NicSpec *nic, struct error *err)
 {
     if (is_same_address(earlier->ip, nic->ip) || is_same_address(earlier->ip6, nic->ip6)) {
-        return error_refuse(err, DROVER_EBADINPUT, "ip_invalid", ERROR_WORDING(err, IP_DUPLICATE));
+        return refusal_set(err, REFUSAL(IP_DUPLICATE));
     }
     if ((earlier->gateway[0] != '\0' && nic->gateway[0] != '\0') ||
         (earlier->gateway6[0] != '\0' && nic->gateway6[0] != '\0')) {
-        return error_refuse(err, DROVER_EBADINPUT, "gateway_invalid", ERROR_WORDING(err, GATEWAY_DUPLICATE));
+        return refusal_set(err, REFUSAL(GATEWAY_DUPLICATE));
     }
     return 0;
 }
@@ -195,13 +192,13 @@ int vm_static_ip_check(const Drover__VmSpec *spec, struct error *err)
         for (size_t k = 0; rv == 0 && k < i; k++) {
             rv = check_pair(spec->nics[k], nic, err);
         }
+        rv = error_at(err, rv, i);
     }
     if (rv == 0 && !is_list_of(spec->dns, is_server)) {
-        return error_refuse(err, DROVER_EBADINPUT, "dns_invalid", ERROR_WORDING(err, DNS_INVALID), spec->dns);
+        return refusal_set(err, REFUSAL(DNS_INVALID), spec->dns);
     }
     if (rv == 0 && !is_list_of(spec->dns_search, is_domain)) {
-        return error_refuse(err, DROVER_EBADINPUT, "dns_invalid", ERROR_WORDING(err, DNS_SEARCH_INVALID),
-                            spec->dns_search);
+        return refusal_set(err, REFUSAL(DNS_SEARCH_INVALID), spec->dns_search);
     }
     return rv;
 }

@@ -17,8 +17,7 @@ static bool is_up(const Drover__HostRecord *host)
 
 int host_check_refuse_unknown(struct apply_step *step, uint64_t host_id)
 {
-    return step_refuse(step, DROVER_ENOTFOUND, "host_not_found", STEP_WORDING(step, HOST_NOT_FOUND),
-                       (unsigned long long)host_id);
+    return step_refusal(step, REFUSAL(HOST_NOT_FOUND), (unsigned long long)host_id);
 }
 
 int host_check_speaker(struct apply_step *step, uint64_t host_id, const char *incarnation)
@@ -46,25 +45,22 @@ int host_check_memory(struct apply_step *step, uint64_t host_id, const Drover__V
         return host_check_refuse_unknown(step, host_id);
     }
     if (!is_up(host) || host->witness || cluster_state_host_empties(host)) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "host_unavailable", STEP_WORDING(step, HOST_UNAVAILABLE),
-                           host->name,
-                           !is_up(host)    ? STEP_WORDING(step, HOST_UNAVAILABLE_PART)
-                           : host->witness ? STEP_WORDING(step, HOST_UNAVAILABLE_PART_2)
-                           : host->leaving ? STEP_WORDING(step, HOST_UNAVAILABLE_PART_3)
-                                           : STEP_WORDING(step, HOST_UNAVAILABLE_PART_4));
+        return step_refusal(step, REFUSAL(HOST_UNAVAILABLE), host->name,
+                            !is_up(host)    ? STEP_WORDING(step, HOST_UNAVAILABLE_PART)
+                            : host->witness ? STEP_WORDING(step, HOST_UNAVAILABLE_PART_2)
+                            : host->leaving ? STEP_WORDING(step, HOST_UNAVAILABLE_PART_3)
+                                            : STEP_WORDING(step, HOST_UNAVAILABLE_PART_4));
     }
     if (!placement_rules_host_allowed(vm->spec, host->name)) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "host_not_allowed", STEP_WORDING(step, HOST_NOT_ALLOWED),
-                           vm->spec->name, host->name);
+        return step_refusal(step, REFUSAL(HOST_NOT_ALLOWED), vm->spec->name, host->name);
     }
     char needed[DISK_SIZE_TEXT_SIZE], left[DISK_SIZE_TEXT_SIZE];
     uint64_t used = step_host_memory_used(step, host_id, vm->vm_id);
     uint64_t free_bytes = host->memory_bytes > used ? host->memory_bytes - used : 0;
     if (vm->spec->memory_bytes > free_bytes) {
-        return step_refuse(step, DROVER_ENOCAPACITY, "host_memory_insufficient",
-                           STEP_WORDING(step, HOST_MEMORY_INSUFFICIENT), vm->spec->name,
-                           disk_capacity_size_text(vm->spec->memory_bytes, needed), host->name,
-                           disk_capacity_size_text(free_bytes, left));
+        return step_refusal(step, REFUSAL(HOST_MEMORY_INSUFFICIENT), vm->spec->name,
+                            disk_capacity_size_text(vm->spec->memory_bytes, needed), host->name,
+                            disk_capacity_size_text(free_bytes, left));
     }
     return 0;
 }

@@ -49,11 +49,10 @@ static int check_transport(struct apply_step *step, const Drover__MigrationBegin
     }
     if (order->transport == DROVER__MIGRATION_TRANSPORT__MIGRATION_TRANSPORT_RDMA &&
         !step->record->allow_unencrypted_rdma) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "rdma_not_allowed", STEP_WORDING(step, RDMA_NOT_ALLOWED));
+        return step_refusal(step, REFUSAL(RDMA_NOT_ALLOWED));
     }
     if (order->transport > DROVER__MIGRATION_TRANSPORT__MIGRATION_TRANSPORT_AUTO) {
-        return step_refuse(step, DROVER_EBADINPUT, "transport_unknown", STEP_WORDING(step, TRANSPORT_UNKNOWN),
-                           (unsigned)order->transport);
+        return step_refusal(step, REFUSAL(TRANSPORT_UNKNOWN), (unsigned)order->transport);
     }
     return 0;
 }
@@ -62,35 +61,32 @@ static int check_begin(struct apply_step *step, const Drover__MigrationBegin *or
 {
     const Drover__VmRecord *vm = step_vm(step, order->vm_id);
     if (vm == NULL) {
-        return step_refuse(step, DROVER_ENOTFOUND, "vm_not_found", STEP_WORDING(step, VM_NOT_FOUND),
-                           (unsigned long long)order->vm_id);
+        return step_refusal(step, REFUSAL(VM_NOT_FOUND), (unsigned long long)order->vm_id);
     }
     const char *name = vm->spec->name;
     bool waits = order->replicas_from_host_id != 0;
     if (vm->migration != NULL || (vm->pending_migration != NULL && (waits || order->predict_only))) {
-        return step_refuse(step, DROVER_EINUSE, "vm_migrating", STEP_WORDING(step, VM_MIGRATING_2), name);
+        return step_refusal(step, REFUSAL(VM_MIGRATING_2), name);
     }
     if (vm->dependence != NULL) {
-        return step_refuse(step, DROVER_EINUSE, "postcopy_in_progress", STEP_WORDING(step, POSTCOPY_IN_PROGRESS), name);
+        return step_refusal(step, REFUSAL(POSTCOPY_IN_PROGRESS), name);
     }
     if (vm->owner_host_id == 0 || vm->started_epoch != vm->epoch) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "vm_not_running", STEP_WORDING(step, VM_NOT_RUNNING), name, name);
+        return step_refusal(step, REFUSAL(VM_NOT_RUNNING), name, name);
     }
     if (vm->epoch != order->expected_epoch) {
-        return step_refuse(step, DROVER_ECONFLICT, "vm_owner_changed", STEP_WORDING(step, VM_OWNER_CHANGED_2), name);
+        return step_refusal(step, REFUSAL(VM_OWNER_CHANGED_2), name);
     }
     if (vm->wanted != DROVER__VM_WANTED__VM_WANTED_RUNNING &&
         vm->wanted != DROVER__VM_WANTED__VM_WANTED_PAUSED) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "vm_stopping", STEP_WORDING(step, VM_STOPPING), name);
+        return step_refusal(step, REFUSAL(VM_STOPPING), name);
     }
     const Drover__HostRecord *source = step_host(step, vm->owner_host_id);
     if (source->state != DROVER__HOST_STATE__HOST_STATE_UP) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "host_not_up", STEP_WORDING(step, HOST_NOT_UP), source->name,
-                           name);
+        return step_refusal(step, REFUSAL(HOST_NOT_UP), source->name, name);
     }
     if (order->target_host_id == vm->owner_host_id) {
-        return step_refuse(step, DROVER_EBADINPUT, "vm_already_on_host", STEP_WORDING(step, VM_ALREADY_ON_HOST), name,
-                           source->name);
+        return step_refusal(step, REFUSAL(VM_ALREADY_ON_HOST), name, source->name);
     }
     int rv = check_transport(step, order);
     return rv != 0 ? rv : (waits ? host_check_memory : host_check_room)(step, order->target_host_id, vm);

@@ -29,20 +29,41 @@
 
 int step_refuse(struct apply_step *step, int code, const char *reason, const char *format, ...)
 {
-    CHECK(code < 0 && code != -ENOMEM);
-    char text[ERROR_TEXT_SIZE];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof(text), format, arguments); /* cut is fine */
-    va_end(arguments);
-    text_for_people(text, step->result->text, sizeof(step->result->text));
-    step->result->reason = reason;
-    return code;
+    struct error err = {0};
+    va_list values;
+    va_start(values, format);
+    (void)error_refuse_va(&err, code, reason, NULL, format, values);
+    va_end(values);
+    return step_refuse_error(step, &err);
+}
+
+int step_refuse_field(struct apply_step *step, int code, const char *reason, const char *field, const char *format, ...)
+{
+    struct error err = {0};
+    va_list values;
+    va_start(values, format);
+    (void)error_refuse_va(&err, code, reason, field, format, values);
+    va_end(values);
+    return step_refuse_error(step, &err);
+}
+
+int step_refusal(struct apply_step *step, enum refusal_message message, const char *format, ...)
+{
+    struct error err = {.stored = step->stores_refusal};
+    va_list values;
+    va_start(values, format);
+    (void)refusal_set_va(&err, message, format, values);
+    va_end(values);
+    return step_refuse_error(step, &err);
 }
 
 int step_refuse_error(struct apply_step *step, const struct error *err)
 {
-    return step_refuse(step, err->code, err->reason, "%s", err->text);
+    CHECK(err->code < 0 && err->code != -ENOMEM);
+    text_for_people(err->text, step->result->text, sizeof(step->result->text));
+    step->result->reason = err->reason;
+    step->result->detail = err->detail;
+    return err->code;
 }
 
 /* ---- reading ----------------------------------------------------------------------- */

@@ -80,6 +80,12 @@ struct apply_step {
 /* Answers of the handlers: refused, with a reason (error_refuse()) and what to do; returns `code`. */
 int step_refuse(struct apply_step *step, int code, const char *reason, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
+/* The same with the field at fault (error_refuse_field()). */
+int step_refuse_field(struct apply_step *step, int code, const char *reason, const char *field, const char *format, ...)
+    __attribute__((format(printf, 5, 6)));
+/* The same with a row of the catalog: step_refusal(step, REFUSAL(VM_MIGRATING), name). */
+int step_refusal(struct apply_step *step, enum refusal_message message, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 /* Refuses with what a validator has found. */
 int step_refuse_error(struct apply_step *step, const struct error *err);
 

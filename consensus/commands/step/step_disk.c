@@ -417,8 +417,7 @@ void step_disk_settle(struct apply_step *step, Drover__DiskRecord *disk)
 
 int step_disk_refuse_unknown(struct apply_step *step, uint64_t disk_id)
 {
-    return step_refuse(step, DROVER_ENOTFOUND, "disk_not_found", STEP_WORDING(step, DISK_NOT_FOUND),
-                       (unsigned long long)disk_id);
+    return step_refusal(step, REFUSAL(DISK_NOT_FOUND), (unsigned long long)disk_id);
 }
 
 void step_disk_room(const struct apply_step *step, struct disk_capacity *ret_room)

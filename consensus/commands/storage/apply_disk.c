@@ -42,8 +42,7 @@ int apply_disk_check_size(struct apply_step *step, const char *name, uint64_t si
         size_bytes % DISK_SIZE_STEP == 0) {
         return 0;
     }
-    return step_refuse(step, DROVER_EBADINPUT, "disk_size_invalid", STEP_WORDING(step, DISK_SIZE_INVALID), name,
-                       (unsigned long long)size_bytes);
+    return step_refusal(step, REFUSAL(DISK_SIZE_INVALID), name, (unsigned long long)size_bytes);
 }
 
 /* ---- new ones ---------------------------------------------------------------------- */
@@ -52,18 +51,17 @@ static int check_new(struct apply_step *step, const Drover__DiskCreate *order,
                      const char *name)
 {
     if (!id_name_valid(name)) {
-        return step_refuse(step, DROVER_EBADINPUT, "name_invalid", STEP_WORDING(step, NAME_INVALID_2), name);
+        return step_refusal(step, REFUSAL(NAME_INVALID_2), name);
     }
     if (step_disk_named(step, name) != NULL) {
-        return step_refuse(step, DROVER_EEXISTS, "disk_exists", STEP_WORDING(step, DISK_EXISTS), name, name);
+        return step_refusal(step, REFUSAL(DISK_EXISTS), name, name);
     }
     if (order->copies > DISK_COPIES_MAX || order->n_host_ids > DISK_COPIES_MAX ||
         (order->copies != 0 && order->n_host_ids > order->copies)) {
-        return step_refuse(step, DROVER_EBADINPUT, "replica_count_invalid", STEP_WORDING(step, REPLICA_COUNT_INVALID),
-                           name);
+        return step_refusal(step, REFUSAL(REPLICA_COUNT_INVALID), name);
     }
     if (step->record->n_disks + step->disks.added >= LIMIT_DISKS) {
-        return step_refuse(step, DROVER_ELIMIT, "disk_limit", STEP_WORDING(step, DISK_LIMIT), LIMIT_DISKS);
+        return step_refusal(step, REFUSAL(DISK_LIMIT), LIMIT_DISKS);
     }
     return apply_disk_check_size(step, name, order->size_bytes);
 }
@@ -84,9 +82,8 @@ static int choose_hosts(struct apply_step *step, const Drover__DiskCreate *order
     for (size_t i = 0; i < order->n_host_ids; i++) {
         uint64_t host_id = order->host_ids[i];
         if (!disk_capacity_fits(&room, host_id, total_bytes, why, sizeof(why))) {
-            return step_refuse(step, DROVER_ENOCAPACITY, "host_unfit_for_disk", STEP_WORDING(step, HOST_UNFIT_FOR_DISK),
-                               name, disk_capacity_size_text(total_bytes, size),
-                               step_host_name(step, host_id, host_name), why);
+            return step_refusal(step, REFUSAL(HOST_UNFIT_FOR_DISK), name, disk_capacity_size_text(total_bytes, size),
+                                step_host_name(step, host_id, host_name), why);
         }
         ret_host_ids[count++] = room.partner_id = host_id;
         disk_capacity_leave_out(&room, host_id);
@@ -95,11 +92,11 @@ static int choose_hosts(struct apply_step *step, const Drover__DiskCreate *order
     count += disk_capacity_choose(&room, total_bytes, wanted - count, ret_host_ids + count);
     if (count == 0 || (order->copies != 0 && count < order->copies)) {
         disk_capacity_why(&room, total_bytes, why, sizeof(why));
-        return step_refuse(step, DROVER_ENOCAPACITY, "storage_insufficient", STEP_WORDING(step, STORAGE_INSUFFICIENT),
-                           count == 0 ? STEP_WORDING(step, STORAGE_INSUFFICIENT_PART)
-                                      : STEP_WORDING(step, STORAGE_INSUFFICIENT_PART_2),
-                           name, disk_capacity_size_text(total_bytes, size),
-                           count == 0 ? "" : STEP_WORDING(step, STORAGE_INSUFFICIENT_PART_3), why);
+        return step_refusal(step, REFUSAL(STORAGE_INSUFFICIENT),
+                            count == 0 ? STEP_WORDING(step, STORAGE_INSUFFICIENT_PART)
+                                       : STEP_WORDING(step, STORAGE_INSUFFICIENT_PART_2),
+                            name, disk_capacity_size_text(total_bytes, size),
+                            count == 0 ? "" : STEP_WORDING(step, STORAGE_INSUFFICIENT_PART_3), why);
     }
     return (int)count;
 }

@@ -137,18 +137,15 @@ static int find_group(struct apply_step *step, const Drover__SnapshotTake *order
     }
     const Drover__VmRecord *vm = step_vm(step, order->vm_id);
     if (vm == NULL) {
-        return step_refuse(step, DROVER_ENOTFOUND, "vm_not_found", STEP_WORDING(step, VM_NOT_FOUND),
-                           (unsigned long long)order->vm_id);
+        return step_refusal(step, REFUSAL(VM_NOT_FOUND), (unsigned long long)order->vm_id);
     }
     group_of_vm(step, vm, ret_group);
     if (ret_group->count == 0 && !backup_reads_disks(vm->spec)) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "vm_has_no_writable_disk",
-                           STEP_WORDING(step, VM_HAS_NO_WRITABLE_DISK), vm->spec->name, vm->spec->name);
+        return step_refusal(step, REFUSAL(VM_HAS_NO_WRITABLE_DISK), vm->spec->name, vm->spec->name);
     }
     return ret_group->count > 0
                ? 0
-               : step_refuse(step, DROVER_EWRONGSTATE, "vm_has_no_replicated_disk",
-                             STEP_WORDING(step, VM_HAS_NO_REPLICATED_DISK), vm->spec->name, vm->spec->name);
+               : step_refusal(step, REFUSAL(VM_HAS_NO_REPLICATED_DISK), vm->spec->name, vm->spec->name);
 }
 
 /* One that nobody asked for makes way for one that somebody does. */
@@ -179,18 +176,15 @@ static int check_disk(struct apply_step *step, const Drover__DiskRecord *disk, c
     for (size_t i = 0; i < disk->n_snapshots; i++) {
         const Drover__DiskSnapshot *snapshot = disk->snapshots[i];
         if (snapshot_is_taking(snapshot) && !snapshot->before_resync && !makes_way(order, snapshot)) {
-            return step_refuse(step, DROVER_EWRONGSTATE, "snapshot_in_progress",
-                               STEP_WORDING(step, SNAPSHOT_IN_PROGRESS), snapshot->name, disk->name);
+            return step_refusal(step, REFUSAL(SNAPSHOT_IN_PROGRESS), snapshot->name, disk->name);
         }
         if (strcmp(snapshot->name, name) == 0 && !snapshot_is_removed(snapshot)) {
-            return step_refuse(step, DROVER_EEXISTS, "snapshot_exists", STEP_WORDING(step, SNAPSHOT_EXISTS), disk->name,
-                               name);
+            return step_refusal(step, REFUSAL(SNAPSHOT_EXISTS), disk->name, name);
         }
     }
     return disk->n_snapshots < LIMIT_DISK_SNAPSHOTS
                ? 0
-               : step_refuse(step, DROVER_ELIMIT, "snapshot_limit", STEP_WORDING(step, SNAPSHOT_LIMIT), disk->name,
-                             LIMIT_DISK_SNAPSHOTS);
+               : step_refusal(step, REFUSAL(SNAPSHOT_LIMIT), disk->name, LIMIT_DISK_SNAPSHOTS);
 }
 
 /* One host sees to all of them: it must have each. */
@@ -200,22 +194,20 @@ static int check_host(struct apply_step *step, const struct group *group)
     CHECK(first != NULL); /* find_group() gives no empty ones */
     return snapshot_leader(step->record, group->vm, group->disks, group->count, 0) != 0
                ? 0
-               : step_refuse(step, DROVER_EWRONGSTATE, "no_current_replica", STEP_WORDING(step, NO_CURRENT_REPLICA),
-                             first->name, group->count > 1 ? STEP_WORDING(step, NO_CURRENT_REPLICA_PART) : "",
-                             first->name);
+               : step_refusal(step, REFUSAL(NO_CURRENT_REPLICA), first->name,
+                              group->count > 1 ? STEP_WORDING(step, NO_CURRENT_REPLICA_PART) : "", first->name);
 }
 
 static int check_take(struct apply_step *step, const Drover__SnapshotTake *order, const struct group *group)
 {
     if (!id_name_valid(order->name)) {
-        return step_refuse(step, DROVER_EBADINPUT, "name_invalid", STEP_WORDING(step, NAME_INVALID), order->name);
+        return step_refusal(step, REFUSAL(NAME_INVALID), order->name);
     }
     if (strlen(order->uid) != UID_CHARACTERS || strspn(order->uid, "0123456789abcdef") != UID_CHARACTERS) {
-        return step_refuse(step, DROVER_EBADINPUT, "snapshot_uid_invalid", STEP_WORDING(step, SNAPSHOT_UID_INVALID));
+        return step_refusal(step, REFUSAL(SNAPSHOT_UID_INVALID));
     }
     if (group->vm != NULL && group->vm->migration != NULL) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "vm_migrating", STEP_WORDING(step, VM_MIGRATING),
-                           group->vm->spec->name);
+        return step_refusal(step, REFUSAL(VM_MIGRATING), group->vm->spec->name);
     }
     for (size_t i = 0; i < group->count; i++) {
         int rv = check_disk(step, group->disks[i], order);
@@ -533,9 +525,7 @@ int apply_snapshot_delete(struct apply_step *step, const Drover__SnapshotDelete 
     if (found && step->command->what_case == DROVER__COMMAND__WHAT_SNAPSHOT_DELETE) {
         return follow_deleted(step, order->snapshot_id);
     }
-    return found ? 0
-                 : step_refuse(step, DROVER_ENOTFOUND, "snapshot_not_found", STEP_WORDING(step, SNAPSHOT_NOT_FOUND),
-                               (unsigned long long)order->snapshot_id);
+    return found ? 0 : step_refusal(step, REFUSAL(SNAPSHOT_NOT_FOUND), (unsigned long long)order->snapshot_id);
 }
 
 /* `all`: also those that are of use. */
@@ -617,8 +607,7 @@ static unsigned hosts_up(const struct apply_step *step, const Drover__DiskSnapsh
 
 static int refuse_away(struct apply_step *step, const Drover__DiskRecord *disk, const Drover__DiskSnapshot *snapshot)
 {
-    return step_refuse(step, DROVER_EWRONGSTATE, "snapshot_hosts_down", STEP_WORDING(step, SNAPSHOT_HOSTS_DOWN),
-                       snapshot->name, disk->name, disk->name);
+    return step_refusal(step, REFUSAL(SNAPSHOT_HOSTS_DOWN), snapshot->name, disk->name, disk->name);
 }
 
 int apply_snapshot_hosts_for(struct apply_step *step, const Drover__DiskCreate *order,
@@ -744,8 +733,7 @@ int apply_snapshot_check_back(struct apply_step *step, const Drover__VmBack *ord
             continue; /* it was not there then, and stays */
         }
         if (kept && !present_is_kept(disk, vm)) {
-            return step_refuse(step, DROVER_EWRONGSTATE, "rollback_would_lose_data",
-                               STEP_WORDING(step, ROLLBACK_WOULD_LOSE_DATA), vm->spec->name);
+            return step_refusal(step, REFUSAL(ROLLBACK_WOULD_LOSE_DATA), vm->spec->name);
         }
         int rv = disk_check_no_task(step, disk);
         rv = rv != 0 ? rv : check_none_kept(step, disk, "roll back");
@@ -753,27 +741,22 @@ int apply_snapshot_check_back(struct apply_step *step, const Drover__VmBack *ord
             return rv;
         }
         if (used++ == order->n_new_disks) {
-            return step_refuse(step, DROVER_EBADINPUT, "rollback_volumes_missing",
-                               STEP_WORDING(step, ROLLBACK_VOLUMES_MISSING), vm->spec->name);
+            return step_refusal(step, REFUSAL(ROLLBACK_VOLUMES_MISSING), vm->spec->name);
         }
         if (hosts_up(step, found, host_ids) == 0) {
             return refuse_away(step, disk, found);
         }
     }
-    return used > 0 ? 0
-                    : step_refuse(step, DROVER_ENOTFOUND, "snapshot_not_found",
-                                  STEP_WORDING(step, SNAPSHOT_NOT_FOUND_2), vm->spec->name, vm->spec->name);
+    return used > 0 ? 0 : step_refusal(step, REFUSAL(SNAPSHOT_NOT_FOUND_2), vm->spec->name, vm->spec->name);
 }
 
 static int check_back(struct apply_step *step, const Drover__VmBack *order, const Drover__VmRecord *vm)
 {
     if (vm == NULL) {
-        return step_refuse(step, DROVER_ENOTFOUND, "vm_not_found", STEP_WORDING(step, VM_NOT_FOUND),
-                           (unsigned long long)order->vm_id);
+        return step_refusal(step, REFUSAL(VM_NOT_FOUND), (unsigned long long)order->vm_id);
     }
     if (vm->owner_host_id != 0 || vm->migration != NULL || vm->next_start != NULL) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "vm_running", STEP_WORDING(step, VM_RUNNING), vm->spec->name,
-                           vm->spec->name);
+        return step_refusal(step, REFUSAL(VM_RUNNING), vm->spec->name, vm->spec->name);
     }
     return apply_snapshot_check_back(step, order, vm, true);
 }

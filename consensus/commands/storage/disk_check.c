@@ -45,11 +45,9 @@ int disk_check_names(struct apply_step *step, const Drover__DiskCreate *order, u
 {
     if (!hex_valid(order->uid, UID_CHARACTERS) ||
         (!hex_valid(order->secret, SECRET_CHARACTERS) && !apply_secrets_has_taken(step, order->secret))) {
-        return step_refuse(step, DROVER_EBADINPUT, "disk_identity_invalid", STEP_WORDING(step, DISK_IDENTITY_INVALID));
+        return step_refusal(step, REFUSAL(DISK_IDENTITY_INVALID));
     }
-    return slot_choose(step, order->uid, ret_slot)
-               ? 0
-               : step_refuse(step, DROVER_EEXISTS, "disk_uid_exists", STEP_WORDING(step, DISK_UID_EXISTS));
+    return slot_choose(step, order->uid, ret_slot) ? 0 : step_refusal(step, REFUSAL(DISK_UID_EXISTS));
 }
 
 static const char *task_text(const struct apply_step *step, const Drover__DiskTask *task)
@@ -66,17 +64,16 @@ int disk_check_no_task(struct apply_step *step, const Drover__DiskRecord *disk)
 {
     char name[STEP_NAME_SIZE];
     if (disk->task == NULL && disk_is_unfilled(disk)) {
-        return step_refuse(step, DROVER_EINUSE, "disk_not_filled", STEP_WORDING(step, DISK_NOT_FILLED), disk->name,
-                           disk->backup != NULL ? STEP_WORDING(step, DISK_NOT_FILLED_PART)
-                           : disk->importing    ? STEP_WORDING(step, DISK_NOT_FILLED_PART_2)
-                           : disk->receiving    ? STEP_WORDING(step, DISK_NOT_FILLED_PART_3)
-                                                : STEP_WORDING(step, DISK_NOT_FILLED_PART_4));
+        return step_refusal(step, REFUSAL(DISK_NOT_FILLED), disk->name,
+                            disk->backup != NULL ? STEP_WORDING(step, DISK_NOT_FILLED_PART)
+                            : disk->importing    ? STEP_WORDING(step, DISK_NOT_FILLED_PART_2)
+                            : disk->receiving    ? STEP_WORDING(step, DISK_NOT_FILLED_PART_3)
+                                                 : STEP_WORDING(step, DISK_NOT_FILLED_PART_4));
     }
     return disk->task == NULL
                ? 0
-               : step_refuse(step, DROVER_EINUSE, "disk_task_in_progress", STEP_WORDING(step, DISK_TASK_IN_PROGRESS),
-                             disk->name, task_text(step, disk->task), step_host_name(step, disk->task->host_id, name),
-                             disk->name);
+               : step_refusal(step, REFUSAL(DISK_TASK_IN_PROGRESS), disk->name, task_text(step, disk->task),
+                              step_host_name(step, disk->task->host_id, name), disk->name);
 }
 
 int disk_check_assign(struct apply_step *step, const Drover__VmRecord *vm, uint64_t host_id)
@@ -89,7 +86,6 @@ int disk_check_assign(struct apply_step *step, const Drover__VmRecord *vm, uint6
     if (disk != NULL && (disk->task != NULL || disk_is_unfilled(disk))) {
         return disk_check_no_task(step, disk);
     }
-    return step_refuse(step, DROVER_EWRONGSTATE, "no_current_replica", STEP_WORDING(step, NO_CURRENT_REPLICA_2),
-                       step_host_name(step, host_id, name), disk != NULL ? disk->name : "?", vm->spec->name,
-                       disk != NULL ? disk->name : "?");
+    return step_refusal(step, REFUSAL(NO_CURRENT_REPLICA_2), step_host_name(step, host_id, name),
+                        disk != NULL ? disk->name : "?", vm->spec->name, disk != NULL ? disk->name : "?");
 }

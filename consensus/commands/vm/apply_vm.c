@@ -77,8 +77,7 @@ static bool wants_a_host(const Drover__VmRecord *vm)
 
 static int refuse_unknown_vm(struct apply_step *step, uint64_t vm_id)
 {
-    return step_refuse(step, DROVER_ENOTFOUND, "vm_not_found", STEP_WORDING(step, VM_NOT_FOUND),
-                       (unsigned long long)vm_id);
+    return step_refusal(step, REFUSAL(VM_NOT_FOUND), (unsigned long long)vm_id);
 }
 
 static struct step_subject subject_of(const Drover__VmRecord *vm)
@@ -110,10 +109,10 @@ static int check_vm_create(struct apply_step *step, const Drover__VmCreate *orde
         return step_refuse_error(step, &err);
     }
     if (action_keyword(order->wanted) == NULL || order->wanted == DROVER__VM_WANTED__VM_WANTED_KILLED) {
-        return step_refuse(step, DROVER_EBADINPUT, "desired_state_invalid", STEP_WORDING(step, DESIRED_STATE_INVALID));
+        return step_refusal(step, REFUSAL(DESIRED_STATE_INVALID));
     }
     if (step->record->n_vms >= LIMIT_VMS || !vm_description_fits(step, order->spec)) {
-        return step_refuse(step, DROVER_ELIMIT, "vm_limit", STEP_WORDING(step, VM_LIMIT), step->record->n_vms);
+        return step_refusal(step, REFUSAL(VM_LIMIT), step->record->n_vms);
     }
     return 0;
 }
@@ -442,20 +441,16 @@ static int check_vm_assign(struct apply_step *step, const Drover__VmAssign *orde
         return refuse_unknown_vm(step, order->vm_id);
     }
     if (vm->owner_host_id != 0) {
-        return step_refuse(step, DROVER_ECONFLICT, "vm_has_owner", STEP_WORDING(step, VM_HAS_OWNER), vm->spec->name,
-                           step_host_name(step, vm->owner_host_id, name));
+        return step_refusal(step, REFUSAL(VM_HAS_OWNER), vm->spec->name, step_host_name(step, vm->owner_host_id, name));
     }
     if (vm->epoch_high != order->expected_epoch_high) {
-        return step_refuse(step, DROVER_ECONFLICT, "vm_owner_changed", STEP_WORDING(step, VM_OWNER_CHANGED),
-                           vm->spec->name);
+        return step_refusal(step, REFUSAL(VM_OWNER_CHANGED), vm->spec->name);
     }
     if (!wants_a_host(vm)) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "vm_stopped", STEP_WORDING(step, VM_STOPPED), vm->spec->name,
-                           vm->spec->name);
+        return step_refusal(step, REFUSAL(VM_STOPPED), vm->spec->name, vm->spec->name);
     }
     if (standby_bars(step->record, vm->vm_id)) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "vm_may_be_at_other_site",
-                           STEP_WORDING(step, VM_MAY_BE_AT_OTHER_SITE), vm->spec->name);
+        return step_refusal(step, REFUSAL(VM_MAY_BE_AT_OTHER_SITE), vm->spec->name);
     }
     return host_check_room(step, order->host_id, vm);
 }

@@ -9,7 +9,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/limits.h"
-#include "consensus/events/legacy_refusal.h"
+#include "consensus/events/refusal.h"
 #include "consensus/spec/image_name.h"
 #include "consensus/spec/vm_spec.h"
 #include "consensus/state/image/image.h"
@@ -22,8 +22,6 @@
 #define DISK_BYTES_MAX (UINT64_C(1) << 44)
 #define MIB            (UINT64_C(1) << 20)
 #define CLOCK_OFF_S    (INT64_C(200) * 366 * 86400)
-
-#define REFUSE(...) error_refuse(err, DROVER_EBADINPUT, __VA_ARGS__)
 
 /* Where packages and people put what machines boot from, and nobody puts secrets. */
 static bool is_public(const char *path)
@@ -66,15 +64,14 @@ static int clean_disks(const Drover__StandbyVersion *offer, Drover__VmSpec *spec
         if (disk->place != i + 1 || disk->vm_disk > spec->n_disks || (seen >> disk->vm_disk & 1) != 0 ||
             (disk->vm_disk != 0 && spec->disks[disk->vm_disk - 1]->cdrom) || disk->size_bytes == 0 ||
             disk->size_bytes % MIB != 0 || disk->size_bytes > DISK_BYTES_MAX) {
-            return REFUSE("standby_disks_mismatch", ERROR_WORDING(err, STANDBY_DISKS_MISMATCH));
+            return refusal_set(err, REFUSAL(STANDBY_DISKS_MISMATCH));
         }
         seen |= 1u << disk->vm_disk;
         rv = name_disk(disk->vm_disk == 0 ? &spec->vars : &spec->disks[disk->vm_disk - 1]->path, disk->place);
     }
     for (size_t i = 0; rv == 0 && i < spec->n_disks; i++) {
-        rv = spec->disks[i]->cdrom || spec->disks[i]->path[0] != '\0'
-                 ? 0
-                 : REFUSE("standby_disk_missing", ERROR_WORDING(err, STANDBY_DISK_MISSING));
+        rv = spec->disks[i]->cdrom || spec->disks[i]->path[0] != '\0' ? 0
+                                                                      : refusal_set(err, REFUSAL(STANDBY_DISK_MISSING));
     }
     return rv;
 }
@@ -102,21 +99,21 @@ static int check_rest(const Drover__StandbyMachine *machine, uint32_t level, str
                 image->size_bytes <= DISK_BYTES_MAX;
     }
     if (!valid) {
-        return REFUSE("standby_spec_invalid", ERROR_WORDING(err, STANDBY_SPEC_INVALID));
+        return refusal_set(err, REFUSAL(STANDBY_SPEC_INVALID));
     }
     if (machine->machine > machine_newest_at(level)) {
-        return REFUSE("standby_needs_newer_release", ERROR_WORDING(err, STANDBY_NEEDS_NEWER_RELEASE));
+        return refusal_set(err, REFUSAL(STANDBY_NEEDS_NEWER_RELEASE));
     }
     return is_public(spec->kernel) && is_public(spec->initrd) && is_public(spec->firmware)
                ? 0
-               : REFUSE("standby_boots_host_file", ERROR_WORDING(err, STANDBY_BOOTS_HOST_FILE));
+               : refusal_set(err, REFUSAL(STANDBY_BOOTS_HOST_FILE));
 }
 
 int standby_spec_clean(Drover__StandbyVersion *offer, uint32_t level, struct error *err)
 {
     Drover__VmSpec *spec = offer->machine != NULL ? offer->machine->spec : NULL;
     if (spec == NULL || !standby_id_valid(offer->id) || offer->n_disks == 0 || spec->n_disks > LIMIT_VM_DISKS) {
-        return REFUSE("standby_spec_invalid", ERROR_WORDING(err, STANDBY_SPEC_INVALID));
+        return refusal_set(err, REFUSAL(STANDBY_SPEC_INVALID));
     }
     record_clear_string(&offer->uid);
     offer->snapshot_id = offer->changed_bytes = offer->sent_bytes = 0;

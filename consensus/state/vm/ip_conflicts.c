@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "consensus/events/legacy_refusal.h"
+#include "consensus/events/refusal.h"
 #include "consensus/spec/vm_static_ip.h"
 
 /* An address that a NIC asks for. */
@@ -70,16 +70,14 @@ static int check_claim(const Drover__ClusterState *record, const Drover__VmRecor
         const Drover__VmRecord *vm = record->vms[i];
         if (vm != own && (is_configured(vm->spec, claim) || is_seen(vm, claim) ||
                           (vm->next_start != NULL && is_configured(vm->next_start->spec, claim)))) {
-            return error_refuse(err, DROVER_EINUSE, "ip_in_use", ERROR_WORDING(err, IP_USED_BY_VM), vm->spec->name,
-                                address);
+            return refusal_set(err, REFUSAL(IP_USED_BY_VM), vm->spec->name, address);
         }
     }
     for (size_t i = 0; i < record->n_hosts; i++) {
         const Drover__HostRecord *host = record->hosts[i];
         for (size_t k = 0; k < host->n_networks; k++) {
             if (is_claimed(claim, host->networks[k]->ip)) {
-                return error_refuse(err, DROVER_EINUSE, "ip_in_use", ERROR_WORDING(err, IP_USED_BY_HOST), host->name,
-                                    address);
+                return refusal_set(err, REFUSAL(IP_USED_BY_HOST), host->name, address);
             }
         }
     }
@@ -94,7 +92,7 @@ int ip_conflicts_check(const Drover__ClusterState *record, const Drover__VmRecor
         const Drover__NicSpec *nic = spec->nics[i / 2];
         struct claim claim = {.nic = nic, .text = i % 2 == 0 ? nic->ip : nic->ip6};
         if (vm_static_ip_parse(claim.text, &claim.ip) && (own == NULL || !is_configured(own->spec, &claim))) {
-            rv = check_claim(record, own, &claim, err);
+            rv = error_at(err, check_claim(record, own, &claim, err), i / 2);
         }
     }
     return rv;

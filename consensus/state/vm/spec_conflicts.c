@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "consensus/events/legacy_refusal.h"
+#include "consensus/events/refusal.h"
 #include "consensus/spec/vm_spec.h"
 #include "consensus/spec/vm_spec_usb.h"
 #include "consensus/state/record.h"
@@ -58,6 +58,17 @@ const Drover__VmRecord *spec_conflicts_mac_user(const Drover__ClusterState *reco
     return NULL;
 }
 
+/* A conflict of `vars` counts as one of the first disk. */
+static size_t disk_index(const Drover__VmSpec *spec, const char *path)
+{
+    for (size_t i = 0; i < spec->n_disks; i++) {
+        if (spec->disks[i]->path == path) {
+            return i;
+        }
+    }
+    return 0;
+}
+
 /* 0 after all: the index may be wrong. */
 static int find_conflict(const Drover__ClusterState *record, const struct state_index *index, uint64_t own_id,
                          const Drover__VmSpec *spec, struct error *err)
@@ -69,19 +80,17 @@ static int find_conflict(const Drover__ClusterState *record, const struct state_
             continue;
         }
         if (strcmp(other->name, spec->name) == 0) {
-            return error_refuse(err, DROVER_EEXISTS, "vm_exists", ERROR_WORDING(err, VM_EXISTS), spec->name,
-                                spec->name);
+            return refusal_set(err, REFUSAL(VM_EXISTS), spec->name, spec->name);
         }
         if (!spec_conflicts_disks_agree(spec, other, &path)) {
-            return error_refuse(err, DROVER_EINUSE, "disk_in_use", ERROR_WORDING(err, DISK_IN_USE), path, other->name);
+            return error_at(err, refusal_set(err, REFUSAL(DISK_IN_USE), path, other->name), disk_index(spec, path));
         }
     }
     for (size_t i = 0; i < spec->n_nics; i++) {
         const char *mac = spec->nics[i]->mac;
         const Drover__VmRecord *user = mac[0] == '\0' ? NULL : spec_conflicts_mac_user(record, index, mac);
         if (user != NULL && user->vm_id != own_id) {
-            return error_refuse(err, DROVER_EINUSE, "mac_in_use", ERROR_WORDING(err, MAC_IN_USE), mac,
-                                user->spec->name);
+            return error_at(err, refusal_set(err, REFUSAL(MAC_IN_USE), mac, user->spec->name), i);
         }
     }
     return 0;

@@ -27,6 +27,7 @@ static const char *fill(const char *format, char ret_text[ERROR_TEXT_SIZE])
         put(&out, format, (size_t)(percent - format));
         put(&out, value, sizeof(value));
         format = conversion_end(percent) + 1;
+        format += *format == '{' ? strcspn(format, "}") + 1 : 0;
     }
     put(&out, format, strlen(format));
     assert_true(count <= VALUES_MAX);
