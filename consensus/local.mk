@@ -117,9 +117,10 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/placement/balance.c consensus/placement/balance.h \
 	consensus/placement/memory_budget.c consensus/placement/memory_budget.h \
 	consensus/placement/relief.c consensus/placement/relief.h \
-	consensus/placement/replica_move_check.c consensus/placement/replica_move_check.h \
-	consensus/placement/kept_replica.c consensus/placement/kept_replica.h \
-	consensus/placement/replica_space.c consensus/placement/replica_space.h \
+	consensus/placement/replicas/replica_move_check.c consensus/placement/replicas/replica_move_check.h \
+	consensus/placement/replicas/replica_change.c consensus/placement/replicas/replica_change.h \
+	consensus/placement/replicas/kept_replica.c consensus/placement/replicas/kept_replica.h \
+	consensus/placement/replicas/replica_space.c consensus/placement/replicas/replica_space.h \
 	consensus/placement/disk_capacity.c consensus/placement/disk_capacity.h \
 	consensus/placement/ha.c consensus/placement/ha.h \
 	consensus/placement/placement.c consensus/placement/placement.h \
@@ -129,7 +130,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/placement/placement_loss.c consensus/placement/placement_loss.h \
 	consensus/placement/placement_map.h \
 	consensus/placement/placement_processor.c consensus/placement/placement_processor.h \
-	consensus/placement/placement_replicas.c consensus/placement/placement_replicas.h \
+	consensus/placement/replicas/placement_replicas.c consensus/placement/replicas/placement_replicas.h \
 	consensus/placement/placement_rules.c \
 	consensus/placement/restore_plan.c consensus/placement/restore_plan.h \
 	consensus/raft/raft_connect.c \
@@ -197,6 +198,9 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/storage/bin.c consensus/state/storage/bin.h \
 	consensus/state/storage/encryption.c consensus/state/storage/encryption.h \
 	consensus/state/storage/disk.c consensus/state/storage/disk.h \
+	consensus/state/storage/disk_copy.c consensus/state/storage/disk_copy.h \
+	consensus/state/storage/disk_health.c consensus/state/storage/disk_health.h \
+	consensus/state/storage/disk_location.c consensus/state/storage/disk_location.h \
 	consensus/state/storage/lost_blocks.c consensus/state/storage/lost_blocks.h \
 	consensus/state/storage/move_progress.h \
 	consensus/state/storage/replica_discard.c consensus/state/storage/replica_discard.h \

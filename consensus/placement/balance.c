@@ -98,12 +98,8 @@ static uint32_t busy(struct balance_share of)
 
 static void weigh_disk(const Drover__ClusterState *record, const Drover__DiskRecord *disk, struct weight *weight)
 {
-    uint32_t copies = 0;
-    for (size_t i = 0; i < disk->n_copies; i++) {
-        long at = record_host_position(record, disk->copies[i]->host_id);
-        copies |= at >= 0 ? UINT32_C(1) << at : 0;
-        weight->bound |= !disk_can_spare(disk, disk->copies[i]->host_id);
-    }
+    uint32_t copies = disk_reach(record, disk);
+    weight->bound |= copies != 0 && !disk_can_relocate(disk);
     weight->bound |= weight->disk_bytes != 0 && copies != weight->copies;
     weight->copies &= copies;
     weight->disk_bytes += disk->size_bytes;

@@ -42,8 +42,8 @@ void disk_capacity_init(struct disk_capacity *room, const Drover__ClusterState *
 static void count(struct disk_capacity *room, const Drover__DiskRecord *disk, uint64_t bytes)
 {
     uint64_t *counted = disk->bin_id == 0 ? room->used_bytes : disk->removing ? NULL : room->bin_bytes;
-    for (size_t i = 0; counted != NULL && i < disk->n_copies; i++) {
-        long at = record_host_position(room->record, disk->copies[i]->host_id);
+    for (size_t i = 0; counted != NULL && i < disk_host_count(disk); i++) {
+        long at = record_host_position(room->record, disk_host_id(disk, i));
         if (at >= 0) {
             counted[at] += bytes;
         }
@@ -88,15 +88,15 @@ void disk_capacity_weigh_pairs(struct disk_capacity *room)
         for (size_t k = 0; disk == NULL && k < spec->n_disks; k++) {
             disk = disk_find(room->record, spec->disks[k]->disk_id);
         }
-        const Drover__DiskCopy *other =
-            disk != NULL && disk->n_copies > 0 ? disk_copy_other(disk, disk->copies[0]->host_id) : NULL;
-        const Drover__DiskCopy *partner = owner_id != 0 && other != NULL ? disk_copy_other(disk, owner_id) : NULL;
+        uint64_t first_id = disk != NULL && disk_host_count(disk) > 0 ? disk_host_id(disk, 0) : 0;
+        uint64_t other_id = first_id != 0 ? disk_failover_host(disk, first_id) : 0;
+        uint64_t partner_id = owner_id != 0 && other_id != 0 ? disk_failover_host(disk, owner_id) : 0;
         long at = record_host_position(room->record, owner_id);
-        long to = partner != NULL ? record_host_position(room->record, partner->host_id) : at;
+        long to = partner_id != 0 ? record_host_position(room->record, partner_id) : at;
         if (at >= 0 && to >= 0) {
             room->pair_bytes[at][to] += spec->memory_bytes;
-        } else if (other != NULL) {
-            disk_capacity_add_pair(room, disk->copies[0]->host_id, other->host_id, spec->memory_bytes);
+        } else if (other_id != 0) {
+            disk_capacity_add_pair(room, first_id, other_id, spec->memory_bytes);
         }
     }
 }

@@ -125,16 +125,21 @@ static bool tell_late_writes(const struct cluster_state *state, char ret_why[HA_
     return false;
 }
 
+static bool survives_any_loss(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t owner_id)
+{
+    bool survives = disk_survives_loss(record, disk, owner_id);
+    for (size_t i = 0; survives && i < disk_host_count(disk); i++) {
+        survives = disk_host_id(disk, i) == owner_id || disk_survives_loss(record, disk, disk_host_id(disk, i));
+    }
+    return survives;
+}
+
 const Drover__DiskRecord *ha_single_disk(const Drover__ClusterState *record, const Drover__VmRecord *vm)
 {
     for (size_t i = 0; i <= vm->spec->n_disks; i++) {
         uint64_t disk_id = i < vm->spec->n_disks ? vm->spec->disks[i]->disk_id : vm->spec->vars_disk_id;
         const Drover__DiskRecord *disk = disk_id != 0 ? disk_find(record, disk_id) : NULL;
-        unsigned count = 0;
-        for (size_t c = 0; disk != NULL && c < disk->n_copies; c++) {
-            count += disk_copy_sound(record, disk, disk->copies[c]->host_id);
-        }
-        if (disk != NULL && count < 2) {
+        if (disk != NULL && !survives_any_loss(record, disk, vm->owner_host_id)) {
             return disk;
         }
     }

@@ -194,7 +194,7 @@ static bool has_disks(const struct placement_map *map, const Drover__VmRecord *v
     }
     const Drover__ClusterState *record = cluster_state_view(map->state);
     return (map->moved_replicas != 0 && (map->moved_replicas >> record_host_position(record, host_id) & 1) != 0) ||
-           disk_copies_usable(record, vm->spec, host_id, &disk);
+           disk_all_usable(record, vm->spec, host_id, &disk);
 }
 
 static Drover__PlacementRefusal refusal(const struct placement_map *map,
@@ -342,7 +342,7 @@ void placement_judge(const struct cluster_state *state, const struct placement_v
 static bool tell_live(const struct cluster_state *state, const Drover__VmSpec *spec, uint64_t host_id, struct error *err)
 {
     const Drover__DiskRecord *disk = NULL;
-    (void)disk_copies_usable(cluster_state_view(state), spec, host_id, &disk);
+    (void)disk_all_usable(cluster_state_view(state), spec, host_id, &disk);
     const Drover__HostRecord *host = disk != NULL && disk->task != NULL && disk->task->live ? cluster_state_host(state, disk->task->host_id) : NULL;
     if (host != NULL) {
         (void)error_refuse(err, DROVER_EWRONGSTATE, "disk_not_filled",
@@ -353,21 +353,12 @@ static bool tell_live(const struct cluster_state *state, const Drover__VmSpec *s
     return host != NULL;
 }
 
-static bool is_being_made(const Drover__DiskRecord *disk)
-{
-    bool made = disk->n_copies > 0;
-    for (size_t i = 0; i < disk->n_copies; i++) {
-        made = made && disk->copies[i]->state == DROVER__COPY_STATE__COPY_STATE_MAKING;
-    }
-    return made;
-}
-
 /* No host that could run the VM has all of this disk's data. */
 static int tell_disk(const struct cluster_state *state, const Drover__VmSpec *spec,
                      uint64_t host_id, struct error *err)
 {
     const Drover__DiskRecord *disk = NULL;
-    (void)disk_copies_usable(cluster_state_view(state), spec, host_id, &disk);
+    (void)disk_all_usable(cluster_state_view(state), spec, host_id, &disk);
     const char *name = disk != NULL ? disk->name : "?";
     if (disk != NULL && disk->fault[0] != '\0') {
         return error_refuse(err, DROVER_ENOCAPACITY, "disk_fill_failed",
@@ -379,7 +370,7 @@ static int tell_disk(const struct cluster_state *state, const Drover__VmSpec *sp
                             "ended ('drover disk show %s')",
                             name, spec->name, name);
     }
-    if (disk != NULL && is_being_made(disk)) {
+    if (disk != NULL && disk_is_being_created(disk)) {
         return error_refuse(err, DROVER_ENOCAPACITY, "disk_not_ready",
                             "disk '%s' of VM '%s' is being created: the VM starts in a moment", name, spec->name);
     }

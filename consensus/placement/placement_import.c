@@ -22,7 +22,8 @@ static bool has_replicas(const void *owner, uint64_t host_id)
     const struct candidate *candidate = owner;
     for (size_t i = 0; i < candidate->record->n_disks; i++) {
         const Drover__DiskRecord *disk = candidate->record->disks[i];
-        if (disk->vm_id == candidate->vm_id && disk->import_place != 0 && !disk_copy_usable(disk, host_id)) {
+        if (disk->vm_id == candidate->vm_id && disk->import_place != 0 &&
+            !disk_is_usable(candidate->record, disk, host_id)) {
             return false;
         }
     }

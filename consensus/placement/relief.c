@@ -10,7 +10,7 @@
 #include "consensus/placement/placement_loss.h"
 #include "consensus/placement/placement_map.h"
 #include "consensus/placement/placement_plan.h"
-#include "consensus/placement/placement_replicas.h"
+#include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"

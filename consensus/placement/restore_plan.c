@@ -170,8 +170,6 @@ static void place(struct restore_plan *plan, struct disk_capacity *room, struct 
 {
     uint64_t host_ids[DISK_COPIES_MAX], size_bytes = disks_bytes(entry->backup),
                                         data_bytes = restore_plan_data(entry->backup);
-    Drover__DiskRecord disk = DROVER__DISK_RECORD__INIT;
-    Drover__DiskCopy copies[DISK_COPIES_MAX], *list[DISK_COPIES_MAX];
     unsigned count = choose_hosts(room, entry->backup, host_ids);
     entry->fits = count > 0;
     if (!entry->fits) {
@@ -181,15 +179,10 @@ static void place(struct restore_plan *plan, struct disk_capacity *room, struct 
     plan->data_bytes += data_bytes;
     plan->guessed |= entry->backup->data_bytes == 0;
     for (unsigned i = 0; i < count; i++) {
-        drover__disk_copy__init(&copies[i]);
-        copies[i].host_id = host_ids[i];
-        list[i] = &copies[i];
-        plan->host_bytes[record_host_position(room->record, host_ids[i])] += data_bytes;
+        long at = record_host_position(room->record, host_ids[i]);
+        plan->host_bytes[at] += data_bytes;
+        room->used_bytes[at] += size_bytes;
     }
-    disk.size_bytes = size_bytes;
-    disk.copies = list;
-    disk.n_copies = count;
-    disk_capacity_change(room, NULL, &disk);
     if (count == DISK_COPIES_MAX) {
         disk_capacity_add_pair(room, host_ids[0], host_ids[1], entry->backup->spec->memory_bytes);
     }

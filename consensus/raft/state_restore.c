@@ -29,32 +29,6 @@
 #define RAFT_FORMAT 1u
 #define VOTER       1u
 
-/* Which copy has the last writes may have changed since: none counts beside another until an operator says so. One that
- * a VM has is left to it. */
-static void doubt_copies(const struct cluster_state *state, Drover__DiskRecord *disk)
-{
-    const Drover__VmRecord *vm = disk->vm_id != 0 ? cluster_state_vm(state, disk->vm_id) : NULL;
-    uint64_t owner_id = vm != NULL ? vm->owner_host_id : 0;
-    const Drover__DiskCopy *used = disk_copy(disk, owner_id);
-    if (used != NULL && used->given_up) {
-        return; /* its VM uses the other one */
-    }
-    for (size_t i = 0; disk_copy_other(disk, disk->copies[0]->host_id) != NULL && i < disk->n_copies; i++) {
-        Drover__DiskCopy *copy = disk->copies[i];
-        copy->restarted = false;
-        if (copy->host_id != owner_id && copy->state == DROVER__COPY_STATE__COPY_STATE_CURRENT) {
-            char *why = strdup("the cluster was restored from a backup");
-            copy->state = DROVER__COPY_STATE__COPY_STATE_BEHIND;
-            if (why != NULL) {
-                if (copy->why != protobuf_c_empty_string) {
-                    free(copy->why);
-                }
-                copy->why = why;
-            }
-        }
-    }
-}
-
 int state_restore_load(const void *data, size_t size, struct cluster_state **ret_state,
                        struct error *err)
 {
@@ -84,9 +58,8 @@ int state_restore_load(const void *data, size_t size, struct cluster_state **ret
     }
     record->next_disk_id += record->next_disk_id != 0 ? GIVEN_SINCE : 0;
     for (size_t i = 0; i < record->n_disks; i++) {
-        if (record->disks[i]->n_copies > 0) {
-            doubt_copies(state, record->disks[i]);
-        }
+        const Drover__VmRecord *vm = cluster_state_vm(state, record->disks[i]->vm_id);
+        disk_forget_sync(record->disks[i], vm != NULL ? vm->owner_host_id : 0);
     }
     *ret_state = state;
     return 0;

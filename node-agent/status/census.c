@@ -5,6 +5,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_health.h"
 #include "consensus/state/storage/replica_move.h"
 #include "node-agent/status/status_view.h"
 
@@ -82,8 +83,8 @@ static void count_resync(struct census *census, const Drover__DiskRecord *disk)
 {
     const struct status_view *view = census->availability.view;
     census->resync_count++;
-    for (size_t i = 0; view->disk_report != NULL && i < disk->n_copies; i++) {
-        const Drover__DiskStatus *report = view->disk_report(view->owner, disk->disk_id, disk->copies[i]->host_id);
+    for (size_t i = 0; view->disk_report != NULL && i < disk_host_count(disk); i++) {
+        const Drover__DiskStatus *report = view->disk_report(view->owner, disk->disk_id, disk_host_id(disk, i));
         if (report != NULL && report->rate > 0) {
             uint64_t left_ms = (report->behind_bytes / report->rate + 1) * MS_PER_S;
             census->resync_ms = left_ms > census->resync_ms ? left_ms : census->resync_ms;
@@ -91,42 +92,32 @@ static void count_resync(struct census *census, const Drover__DiskRecord *disk)
     }
 }
 
-static void count_disk(struct census *census, const Drover__DiskRecord *disk)
+/* A bit for each position in the state. */
+static uint32_t offline_hosts(const struct census *census)
 {
-    const struct cluster_state *state = census->availability.state;
-    const Drover__ClusterState *record = cluster_state_view(state);
-    struct census_host *away = NULL;
-    const Drover__HostRecord *locked = NULL;
-    size_t available = 0, making = 0;
-    bool resyncs = false;
-    for (size_t i = 0; i < disk->n_copies; i++) {
-        const Drover__DiskCopy *copy = disk->copies[i];
-        struct census_host *host = host_of(census, copy->host_id);
-        if (host == NULL || host->down || cluster_state_host_left(cluster_state_host(state, copy->host_id))) {
-            away = host;
-            continue;
-        }
-        const Drover__HostRecord *holder = cluster_state_host(state, copy->host_id);
-        locked = holder->storage != NULL && holder->storage->locked ? holder : locked;
-        available += disk_copy_sound(record, disk, copy->host_id);
-        making += copy->state == DROVER__COPY_STATE__COPY_STATE_MAKING;
-        resyncs |= copy->state == DROVER__COPY_STATE__COPY_STATE_FILLING;
+    const Drover__ClusterState *record = cluster_state_view(census->availability.state);
+    uint32_t offline = 0;
+    for (size_t i = 0; i < record->n_hosts; i++) {
+        offline |= (uint32_t)(census->hosts[i].down || cluster_state_host_left(record->hosts[i])) << i;
     }
-    size_t wanted = disk->copies_wanted < record->n_hosts ? disk->copies_wanted : record->n_hosts;
-    /* The switch of a planned replica move takes seconds, unless its target fails. */
-    const Drover__ReplicaMoveRecord *move = replica_move_of_disk(disk);
-    bool switches =
-        move != NULL && move->phase != REPLICA_MOVE_PHASE(COPYING) && !move->rebuild && available > 0 && away == NULL;
-    if (available >= wanted || making == disk->n_copies || switches) {
+    return offline;
+}
+
+static void count_disk(struct census *census, const Drover__DiskRecord *disk, uint32_t offline)
+{
+    const Drover__ClusterState *record = cluster_state_view(census->availability.state);
+    const struct disk_redundancy redundancy = disk_health_redundancy(record, disk, offline);
+    if (redundancy.available >= redundancy.wanted || redundancy.available >= record->n_hosts || redundancy.transient) {
         return;
     }
+    struct census_host *away = host_of(census, redundancy.offline_host_id);
     incident_names_add(&census->degraded, disk->name);
-    census->lost_count += available == 0;
-    census->locked = census->locked != NULL ? census->locked : locked;
+    census->lost_count += redundancy.available == 0;
+    census->locked = census->locked != NULL ? census->locked : redundancy.locked;
     if (away != NULL) {
         away->replica_count++;
     }
-    if (available > 0 && (resyncs || making > 0)) {
+    if (redundancy.recovering) {
         count_resync(census, disk);
     }
 }
@@ -142,10 +133,11 @@ void census_take(const struct cluster_state *state, const struct status_view *vi
     for (size_t i = 0; i < record->n_vms; i++) {
         count_vm(ret_census, record->vms[i]);
     }
+    uint32_t offline = offline_hosts(ret_census);
     for (size_t i = 0; view->leads && i < record->n_disks; i++) {
         const Drover__DiskRecord *disk = record->disks[i];
         if (!disk->removing && disk->bin_id == 0 && !disk_is_unfilled(disk)) {
-            count_disk(ret_census, disk);
+            count_disk(ret_census, disk, offline);
         }
     }
 }

@@ -6,7 +6,9 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_location.h"
 #include "consensus/state/storage/lost_blocks.h"
+#include "consensus/state/storage/snapshot.h"
 #include "node-agent/status/census.h"
 
 static const char *host_name(const Drover__ClusterState *record, uint64_t host_id)
@@ -32,8 +34,9 @@ static uint64_t online_source(const Drover__ClusterState *record, const Drover__
 static bool has_unchecked_holder(const Drover__DiskRecord *disk, const Drover__DiskSnapshot *snapshot,
                                  const Drover__LostRange *range)
 {
-    for (size_t i = 0; snapshot != NULL && snapshot->taken_unix_ms <= range->unix_ms && i < snapshot->n_copies; i++) {
-        uint64_t host_id = snapshot->copies[i]->host_id;
+    for (size_t i = 0;
+         snapshot != NULL && snapshot->taken_unix_ms <= range->unix_ms && i < snapshot_host_count(snapshot); i++) {
+        uint64_t host_id = snapshot_host_id(snapshot, i);
         if (lost_blocks_host_has(disk, snapshot->snapshot_id, host_id) && !lost_blocks_is_marked(range, host_id)) {
             return true;
         }
@@ -46,8 +49,9 @@ static struct lost_status without_source(const Drover__ClusterState *record, con
 {
     struct lost_status status = {.state = "lost", .needs_decision = true};
     char kept[INCIDENT_TEXT_SIZE] = "";
-    for (size_t i = 0; i < disk->n_copies; i++) {
-        long at = disk->copies[i]->kept ? record_host_position(record, disk->copies[i]->host_id) : -1;
+    for (size_t i = 0; i < disk_host_count(disk); i++) {
+        const struct disk_location location = disk_location_at(disk, i);
+        long at = location.kept ? record_host_position(record, location.host_id) : -1;
         bool online = at >= 0 && record->hosts[at]->state == DROVER__HOST_STATE__HOST_STATE_UP;
         if (online || (at >= 0 && kept[0] == '\0')) {
             incident_set(kept, "%s data, which lacks later writes ('drover disk recover-blocks %s --from %s'), ",
@@ -88,7 +92,7 @@ struct lost_status lost_status_of(const Drover__ClusterState *record, const Drov
         status.state = "waiting";
         incident_set(status.advice, "host '%s' has the data; the repair ends when all replicas are online and in sync",
                      host_name(record, range->clear_host_ids[0]));
-    } else if (disk_copy(disk, range->source_host_id) != NULL) {
+    } else if (disk_is_stored_on(disk, range->source_host_id)) {
         status.state = "waiting";
         incident_set(status.advice, "the repair needs the kept replica: bring host '%s' and its storage online",
                      host_name(record, range->source_host_id));

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "consensus/placement/kept_replica.h"
 #include "consensus/placement/placement_loss.h"
+#include "consensus/placement/replicas/kept_replica.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"

@@ -7,10 +7,12 @@
 
 #include "base/clock.h"
 #include "consensus/events/event.h"
-#include "consensus/placement/placement_replicas.h"
+#include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/import/import.h"
+#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_location.h"
 #include "consensus/state/storage/move_progress.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/update/update.h"
@@ -297,19 +299,19 @@ static void describe_resync(const struct subject *subject, struct task_status *s
     const Drover__DiskRecord *disk = subject->task->disk;
     uint64_t behind_bytes = 0;
     /* The target learns what it lacks only after the source has sent its bitmap. */
-    for (size_t i = 0; i < disk->n_copies; i++) {
+    for (size_t i = 0; i < disk_host_count(disk); i++) {
         const Drover__DiskStatus *seen =
-            subject->observer->disk(subject->observer->owner, disk->disk_id, disk->copies[i]->host_id);
+            subject->observer->disk(subject->observer->owner, disk->disk_id, disk_host_id(disk, i));
         if (seen != NULL && seen->behind_bytes > behind_bytes) {
             behind_bytes = seen->behind_bytes;
             set_transfer(status, behind_bytes, disk->size_bytes, seen->rate);
         }
     }
     status->cancel_refusal = "the disk has no redundancy until the resync has completed";
-    for (size_t i = 0; i < disk->n_copies && !status->waiting; i++) {
-        const Drover__DiskCopy *copy = disk->copies[i];
-        if (copy->host_id == subject->task->host_id || copy->state == DROVER__COPY_STATE__COPY_STATE_CURRENT) {
-            (void)waits_for_host(subject, status, copy->host_id);
+    for (size_t i = 0; i < disk_host_count(disk) && !status->waiting; i++) {
+        const struct disk_location location = disk_location_at(disk, i);
+        if (location.host_id == subject->task->host_id || location.in_sync) {
+            (void)waits_for_host(subject, status, location.host_id);
         }
     }
 }

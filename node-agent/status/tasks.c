@@ -15,6 +15,8 @@
 #include "consensus/state/backup/backup_events.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_location.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/update/update.h"
 
@@ -310,12 +312,16 @@ static void find_restores(const struct search *search)
     }
 }
 
-static void add_resync(const struct search *search, const Drover__DiskRecord *disk, const Drover__DiskCopy *copy)
+static void add_resync(const struct search *search, const Drover__DiskRecord *disk, size_t index)
 {
-    struct task task = task_of_disk(TASK_RESYNC, disk, copy->resync);
-    task.subkey = copy->resync->index;
-    task.host_id = copy->host_id;
-    if (task.result == TASK_FAILED && copy->state == DROVER__COPY_STATE__COPY_STATE_REMOVING) {
+    const Drover__TaskRun *run = disk_location_resync(disk, index);
+    if (run == NULL) {
+        return;
+    }
+    struct task task = task_of_disk(TASK_RESYNC, disk, run);
+    task.subkey = run->index;
+    task.host_id = disk_host_id(disk, index);
+    if (task.result == TASK_FAILED && disk_location_at(disk, index).removing) {
         task.result = TASK_CANCELLED;
     } else if (task.result == TASK_FAILED) {
         task.problem = "the resync was interrupted, and restarts when both replicas are reachable";
@@ -323,22 +329,12 @@ static void add_resync(const struct search *search, const Drover__DiskRecord *di
     add(search, &task);
 }
 
-/* The short resync with which a replica move ends. */
-static bool is_part_of_move(const Drover__DiskRecord *disk, const Drover__DiskCopy *copy)
-{
-    const Drover__TaskRun *run = disk->move != NULL && disk->move->to_host_id == copy->host_id ? disk->move->run : NULL;
-    return run != NULL && copy->resync->index > run->index &&
-           (run->ended_unix_ms == 0 || copy->resync->begun_unix_ms <= run->ended_unix_ms);
-}
-
 static void find_resyncs(const struct search *search)
 {
     for (size_t i = 0; i < search->record->n_disks; i++) {
         const Drover__DiskRecord *disk = search->record->disks[i];
-        for (size_t k = 0; k < disk->n_copies; k++) {
-            if (disk->copies[k]->resync != NULL && !is_part_of_move(disk, disk->copies[k])) {
-                add_resync(search, disk, disk->copies[k]);
-            }
+        for (size_t k = 0; k < disk_host_count(disk); k++) {
+            add_resync(search, disk, k);
         }
     }
 }

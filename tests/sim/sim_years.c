@@ -11,7 +11,6 @@
 #include "consensus/placement/placement.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
-#include "consensus/state/storage/disk.h"
 #include "tests/sim/years.h"
 
 #include <getopt.h>
@@ -25,6 +24,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "consensus/state/auth/access_audit.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "node-agent/decide/cluster/cluster_clock.h"
 #include "node-agent/decide/leader/controller_private.h"
 

@@ -10,6 +10,7 @@
 #include "base/arena.h"
 #include "base/check.h"
 #include "base/cleanup.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "node-agent/decide/standby/standby_jobs.h"
 #include "node-agent/decide/storage/snapshot_plan.h"
 

@@ -43,7 +43,7 @@ int apply_balance_now(struct apply_step *step, const Drover__ClusterSet *order)
 /* The leader has judged by an earlier state: a copy goes only while the other one has everything, and both are alike. */
 static int move_copy(struct apply_step *step, const Drover__DiskRecord *disk, const Drover__VmCopiesMove *order)
 {
-    if (!disk_can_spare(disk, order->from_host_id)) {
+    if (!disk_is_stored_on(disk, order->from_host_id) || !disk_can_relocate(disk)) {
         return step_refuse(
             step, DROVER_EWRONGSTATE, "disk_not_redundant",
             "cannot move a replica of disk '%s' while the disk is not redundant: see 'drover disk show %s'", disk->name,

@@ -287,8 +287,8 @@ static int step_verified(struct apply_step *step, Drover__Selftest *test, const 
         record_free(check->figures);
         check->figures = vm->last_migration != NULL ? record_copy(vm->last_migration) : NULL;
         step->no_memory |= vm->last_migration != NULL && check->figures == NULL;
-        bool in_sync =
-            disk == NULL || (disk_copy_usable(disk, check->host_id) && disk_copy_usable(disk, check->target_host_id));
+        bool in_sync = disk == NULL || (disk_is_usable(step->record, disk, check->host_id) &&
+                                        disk_is_usable(step->record, disk, check->target_host_id));
         end_check(step, test, in_sync ? SELFTEST_RESULT(PASSED) : SELFTEST_RESULT(FAILED),
                   in_sync ? "" : LEGACY_SELFTEST_REPLICA_BEHIND);
     } else if (check->kind == SELFTEST_KIND(BOOT)) {

@@ -6,7 +6,7 @@
 #include "base/cleanup.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_task.h"
-#include "consensus/placement/placement_replicas.h"
+#include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
 

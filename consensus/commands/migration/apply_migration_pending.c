@@ -8,7 +8,7 @@
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_task.h"
 #include "consensus/commands/vm/apply_vm_failure.h"
-#include "consensus/placement/placement_replicas.h"
+#include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/vm/migration_tries.h"

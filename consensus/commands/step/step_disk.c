@@ -19,6 +19,7 @@
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/disk_copy.h"
 
 /* The position of that disk, or where it would be. */
 static size_t position_of(Drover__DiskRecord *const *disks, size_t count,

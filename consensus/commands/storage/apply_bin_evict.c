@@ -11,6 +11,7 @@
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/state/storage/bin.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/snapshot.h"
 
 #define VOLUMES_MAX 1200u /* of a host: an older pool takes some 1550 */

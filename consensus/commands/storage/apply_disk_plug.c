@@ -33,7 +33,7 @@ static bool may_have(const struct apply_step *step, const Drover__DiskRecord *di
     const Drover__VmRecord *vm = disk != NULL && disk->vm_id != 0 ? step_vm(step, disk->vm_id) : NULL;
     const Drover__HostRecord *host = vm != NULL && vm->owner_host_id != 0 ? step_host(step, vm->owner_host_id) : NULL;
     return host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_UP && vm->migration == NULL && !disk->removing &&
-           disk->task == NULL && !disk_is_unfilled(disk) && disk_copy_usable(disk, host->host_id) && is_awaited(vm, disk);
+           disk->task == NULL && !disk_is_unfilled(disk) && disk_is_usable(step->record, disk, host->host_id) && is_awaited(vm, disk);
 }
 
 static int give(struct apply_step *step, uint64_t disk_id)

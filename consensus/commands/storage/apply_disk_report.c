@@ -23,6 +23,7 @@
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/disk_copy.h"
 
 #define SINGLE_MAX  4u
 

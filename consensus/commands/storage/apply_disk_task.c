@@ -26,8 +26,8 @@
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/disk_check.h"
 #include "consensus/state/backup/backup.h"
-#include "consensus/state/storage/disk.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/disk_copy.h"
 
 static const char *task_keyword(const Drover__DiskTask *task)
 {

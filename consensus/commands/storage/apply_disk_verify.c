@@ -13,6 +13,7 @@
 #include "consensus/commands/storage/move_source.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/replica_move.h"
 
 static unsigned current_copies(const Drover__DiskRecord *disk)

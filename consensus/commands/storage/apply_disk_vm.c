@@ -26,6 +26,7 @@
 #include "consensus/state/storage/bin.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/lost_blocks.h"
 
 #define DEVICE_SIZE (sizeof(DISK_DEVICE_PREFIX) + 64)

@@ -12,14 +12,13 @@
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/apply_disk_vm.h"
 #include "consensus/commands/storage/lost_record.h"
-#include "consensus/placement/kept_replica.h"
-#include "consensus/state/storage/disk.h"
+#include "consensus/placement/replicas/kept_replica.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 
-#define COPY_STATE(name) DROVER__COPY_STATE__COPY_STATE_##name
-#define FINDING(name)    DROVER__BLOCK_FINDING_KIND__BLOCK_FINDING_KIND_##name
+#define FINDING(name) DROVER__BLOCK_FINDING_KIND__BLOCK_FINDING_KIND_##name
 
 /* One report, and the volume that it is about. */
 struct report {

@@ -16,10 +16,11 @@
 #include "consensus/commands/storage/apply_snapshot.h"
 #include "consensus/commands/storage/move_source.h"
 #include "consensus/placement/disk_capacity.h"
-#include "consensus/placement/kept_replica.h"
-#include "consensus/placement/replica_move_check.h"
+#include "consensus/placement/replicas/kept_replica.h"
+#include "consensus/placement/replicas/replica_move_check.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
@@ -27,7 +28,6 @@
 #define FAILED_CUTS_MAX 3u
 #define WHY_SIZE        240
 
-#define COPY_STATE(name)     DROVER__COPY_STATE__COPY_STATE_##name
 #define SNAPSHOT_STATE(name) DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_##name
 
 /* The disks of one move. They may be changed only after group_edit(). */
@@ -82,11 +82,6 @@ static bool copy_is(const Drover__DiskRecord *disk, uint64_t host_id, Drover__Co
     return copy != NULL && copy->state == state;
 }
 
-static bool has_replica(const Drover__DiskRecord *disk, uint64_t host_id)
-{
-    return disk_copy(disk, host_id) != NULL && !copy_is(disk, host_id, COPY_STATE(REMOVING));
-}
-
 static bool is_up(const Drover__HostRecord *host)
 {
     return host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_UP;
@@ -96,7 +91,8 @@ static bool is_up(const Drover__HostRecord *host)
 static uint64_t peer_id(const Drover__DiskRecord *disk)
 {
     const Drover__ReplicaMoveRecord *move = disk->move;
-    return move->old_host_id != move->source_host_id && has_replica(disk, move->old_host_id) ? move->old_host_id : 0;
+    return move->old_host_id != move->source_host_id && disk_copy_exists(disk, move->old_host_id) ? move->old_host_id
+                                                                                                  : 0;
 }
 
 static void tell(struct apply_step *step, const struct group *group, enum event_message message, const char *reason)
@@ -109,12 +105,6 @@ static void tell(struct apply_step *step, const struct group *group, enum event_
 }
 
 /* ---- snapshots ----------------------------------------------------------------------- */
-
-static bool snapshot_is_on(const Drover__DiskSnapshot *snapshot, uint64_t host_id)
-{
-    const Drover__SnapshotCopy *copy = snapshot_copy(snapshot, host_id);
-    return copy != NULL && copy->state == SNAPSHOT_STATE(TAKEN);
-}
 
 static bool needs_reservation(const Drover__DiskSnapshot *snapshot, const Drover__ReplicaMoveRecord *move)
 {
@@ -268,7 +258,7 @@ static int add_disk(struct apply_step *step, struct group *group, uint64_t disk_
     disk->verify_gently |= replica_move_verifies(disk); /* it goes on as an ordinary one */
     record_free(disk->move);
     disk->move = own;
-    own->old_host_id = has_replica(disk, move->from_host_id) ? move->from_host_id : 0;
+    own->old_host_id = disk_copy_exists(disk, move->from_host_id) ? move->from_host_id : 0;
     own->size_bytes = disk->size_bytes;
     group->disks[group->count++] = disk;
 
@@ -331,7 +321,7 @@ int apply_replica_move(struct apply_step *step, const Drover__ReplicaMove *order
                                             step_host_name_of(step, order->to_host_id));
     }
     Drover__ReplicaMoveRecord move = DROVER__REPLICA_MOVE_RECORD__INIT;
-    move.phase = REPLICA_MOVE_PHASE(COPYING);
+    replica_move_enter(&move, REPLICA_MOVE_PHASE(COPYING));
     move.from_host_id = order->from_host_id;
     move.to_host_id = order->to_host_id;
     move.automatic = order->automatic;
@@ -374,7 +364,7 @@ static int end(struct apply_step *step, struct group *group, Drover__ReplicaMove
             disk->copies_wanted = DISK_COPIES_MAX; /* the second replica is still wanted: the leader rebuilds it */
         }
         release_snapshots(disk, false);
-        move->phase = phase;
+        replica_move_enter(move, phase);
         move->rate = 0;
         move->done_bytes = done ? move->total_bytes : move->done_bytes;
         step_set_text(step, &move->reason, reason);
@@ -397,7 +387,7 @@ static int undo_cut(struct apply_step *step, struct group *group, const char *re
     int rv = group_edit(step, group);
     for (size_t i = 0; rv == 0 && i < group->count; i++) {
         Drover__ReplicaMoveRecord *move = group->disks[i]->move;
-        move->phase = REPLICA_MOVE_PHASE(COPYING);
+        replica_move_enter(move, REPLICA_MOVE_PHASE(COPYING));
         move->cut_index = 0;
         move->failed_cuts++;
         step_set_text(step, &move->reason, reason);
@@ -437,7 +427,7 @@ static const Drover__DiskRecord *find_newcomer(const struct apply_step *step, co
     const Drover__DiskRecord *disk;
     for (size_t i = 0; vm_id != 0 && (disk = disk_at(step, i)) != NULL; i++) {
         if (disk->vm_id == vm_id && replica_move_of_disk(disk) == NULL && replica_move_check_includes(disk, &order) &&
-            has_replica(disk, move_of(group)->source_host_id)) {
+            disk_copy_exists(disk, move_of(group)->source_host_id)) {
             return disk;
         }
     }
@@ -494,7 +484,7 @@ static int cut(struct apply_step *step, struct group *group)
             continue;
         }
         uint64_t old_id = peer_id(disk);
-        move->phase = REPLICA_MOVE_PHASE(CUT);
+        replica_move_enter(move, REPLICA_MOVE_PHASE(CUT));
         move->cut_index = step->index;
         move->slow = false;
         move->clears_bitmap = !copy_is(disk, old_id, COPY_STATE(CURRENT));
@@ -536,7 +526,7 @@ static void switch_disk(struct apply_step *step, Drover__DiskRecord *disk)
     disk->differs_bytes = disk->mended_bytes = 0;
     disk->verify_index = disk->bin_id == 0 ? move->cut_index : 0; /* begins once both replicas are in sync */
     disk->verify_gently = false;
-    move->phase = REPLICA_MOVE_PHASE(SWITCHED);
+    replica_move_enter(move, REPLICA_MOVE_PHASE(SWITCHED));
     move_source_begin(step, disk);
 }
 
@@ -608,12 +598,12 @@ static const char *find_fault(const struct apply_step *step, const Drover__DiskR
     if (vm != NULL && vm->owner_host_id != move->source_host_id) {
         return "the VM now runs on the host that its replica was to leave";
     }
-    if (disk->copies_wanted == 1 && move->old_host_id != 0 && !has_replica(disk, move->old_host_id)) {
+    if (disk->copies_wanted == 1 && move->old_host_id != 0 && !disk_copy_exists(disk, move->old_host_id)) {
         return "the disk was reduced to one replica";
     }
     for (size_t i = 0; i < disk->n_copies; i++) {
         uint64_t host_id = disk->copies[i]->host_id;
-        if (has_replica(disk, host_id) && host_id != move->source_host_id &&
+        if (disk_copy_exists(disk, host_id) && host_id != move->source_host_id &&
             (host_id != move->old_host_id || move->old_host_id == move->source_host_id)) {
             return "the disk has got a replica on another host";
         }
@@ -674,7 +664,7 @@ static int drop_new_replicas(struct apply_step *step, struct group *group)
     for (size_t i = 0; rv == 0 && i < group->count; i++) {
         Drover__DiskRecord *disk = group->disks[i];
         uint64_t host_id = disk->move->to_host_id;
-        if (has_replica(disk, host_id) && step_disk_open_host(step, disk) != host_id &&
+        if (disk_copy_exists(disk, host_id) && step_disk_open_host(step, disk) != host_id &&
             step_disk_goes_on_without(disk, host_id)) {
             step_disk_copy_set(step, step_disk_copy_edit(disk, host_id), COPY_STATE(REMOVING), "its host has rebooted");
             disk->leaving_host_id = 0;
@@ -696,7 +686,7 @@ static int follow_switched(struct apply_step *step, struct group *group)
         if (copy_is(disk, disk->move->to_host_id, COPY_STATE(CURRENT))) {
             continue;
         }
-        if (has_replica(disk, disk->move->to_host_id) ||
+        if (disk_copy_exists(disk, disk->move->to_host_id) ||
             (!source_up && replica_move_retains(disk, disk->move->old_host_id))) {
             return 0;
         }

@@ -24,6 +24,7 @@
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/replica_discard.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/snapshot.h"
 
 #define UID_CHARACTERS 16u

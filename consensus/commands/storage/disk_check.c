@@ -80,7 +80,7 @@ int disk_check_assign(struct apply_step *step, const Drover__VmRecord *vm, uint6
 {
     const Drover__DiskRecord *disk = NULL;
     char name[STEP_NAME_SIZE];
-    if (disk_copies_usable(step->record, vm->spec, host_id, &disk)) {
+    if (disk_all_usable(step->record, vm->spec, host_id, &disk)) {
         return 0;
     }
     if (disk != NULL && (disk->task != NULL || disk_is_unfilled(disk))) {

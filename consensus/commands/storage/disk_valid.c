@@ -21,6 +21,7 @@
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/disk_copy.h"
 
 #define BROKEN(...) (error_set(err, DROVER_EMALFORMED, __VA_ARGS__), false)
 #define NAMES_SIZE  (4u * LIMIT_DISKS)
@@ -156,6 +157,9 @@ static bool one_valid(const Drover__ClusterState *record, size_t at, struct seen
     if (task != NULL &&
         (open == NULL || !step_disk_copy_is(open, DROVER__COPY_STATE__COPY_STATE_CURRENT))) {
         return BROKEN("the task of disk '%s' has no in-sync replica", disk->name);
+    }
+    if (!replica_move_valid(record, disk)) {
+        return BROKEN("the replica move of disk '%s' has an invalid phase", disk->name);
     }
     return copies_valid(record, disk, err) && apply_snapshots_valid(record, disk, err) && lost_valid(record, disk, err);
 }

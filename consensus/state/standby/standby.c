@@ -302,13 +302,11 @@ static size_t count_disks(const Drover__ClusterState *record, const Drover__Stan
     *ret_taking = false;
     for (size_t i = 0; i < record->n_disks && count < version->n_disks; i++) {
         const Drover__DiskSnapshot *snapshot = snapshot_find(record->disks[i], version->snapshot_id);
-        const Drover__SnapshotCopy *copy =
-            snapshot != NULL && host != NULL ? snapshot_copy(snapshot, host->host_id) : NULL;
         if (snapshot == NULL || snapshot_is_removed(snapshot)) {
             continue;
         }
         *ret_taking |= snapshot_is_taking(snapshot);
-        count += host == NULL || (copy != NULL && copy->state == DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_TAKEN);
+        count += host == NULL || snapshot_is_on(snapshot, host->host_id);
     }
     return count;
 }

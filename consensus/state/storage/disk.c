@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "consensus/state/storage/disk.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "consensus/state/record.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/replica_move.h"
 
 const Drover__DiskRecord *disk_find(const Drover__ClusterState *record, uint64_t disk_id)
@@ -18,13 +20,10 @@ const Drover__DiskRecord *disk_find(const Drover__ClusterState *record, uint64_t
             high = middle;
         }
     }
-    return low < record->n_disks && record->disks[low]->disk_id == disk_id
-               ? record->disks[low]
-               : NULL;
+    return low < record->n_disks && record->disks[low]->disk_id == disk_id ? record->disks[low] : NULL;
 }
 
-const Drover__DiskRecord *disk_find_name(const Drover__ClusterState *record,
-                                         const char *name)
+const Drover__DiskRecord *disk_find_name(const Drover__ClusterState *record, const char *name)
 {
     for (size_t i = 0; i < record->n_disks; i++) {
         if (!record->disks[i]->removing && record->disks[i]->bin_id == 0 && strcmp(record->disks[i]->name, name) == 0) {
@@ -34,38 +33,13 @@ const Drover__DiskRecord *disk_find_name(const Drover__ClusterState *record,
     return NULL;
 }
 
-const Drover__DiskCopy *disk_copy(const Drover__DiskRecord *disk, uint64_t host_id)
+bool disk_is_being_created(const Drover__DiskRecord *disk)
 {
+    bool made = disk->n_copies > 0;
     for (size_t i = 0; i < disk->n_copies; i++) {
-        if (disk->copies[i]->host_id == host_id) {
-            return disk->copies[i];
-        }
+        made = made && disk->copies[i]->state == COPY_STATE(MAKING);
     }
-    return NULL;
-}
-
-static bool is_removed(const Drover__DiskCopy *copy)
-{
-    return copy->state == DROVER__COPY_STATE__COPY_STATE_REMOVING;
-}
-
-static bool is_current(const Drover__DiskCopy *copy)
-{
-    return copy->state == DROVER__COPY_STATE__COPY_STATE_CURRENT;
-}
-
-const Drover__DiskCopy *disk_copy_other(const Drover__DiskRecord *disk, uint64_t host_id)
-{
-    const Drover__DiskCopy *own = disk_copy(disk, host_id);
-    for (size_t i = 0; i < disk->n_copies; i++) {
-        const Drover__DiskCopy *other = disk->copies[i];
-        bool not_yet = own != NULL && is_current(own) &&
-                       other->state == DROVER__COPY_STATE__COPY_STATE_MAKING;
-        if (other != own && !is_removed(other) && !not_yet) {
-            return other;
-        }
-    }
-    return NULL;
+    return made;
 }
 
 bool disk_is_unfilled(const Drover__DiskRecord *disk)
@@ -83,37 +57,36 @@ bool disk_is_awaited(const Drover__DiskRecord *disk)
     return disk->task != NULL ? !disk->task->live : disk_is_unfilled(disk);
 }
 
-bool disk_copy_usable(const Drover__DiskRecord *disk, uint64_t host_id)
+bool disk_is_usable(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t host_id)
 {
-    const Drover__DiskCopy *copy = disk_copy(disk, host_id);
-    if (copy == NULL || !is_current(copy) || copy->given_up) {
-        return false;
-    }
-    if (!copy->restarted || disk->writer_host_id == host_id) {
-        return true;
-    }
-    for (size_t i = 0; i < disk->n_copies; i++) {
-        const Drover__DiskCopy *other = disk->copies[i];
-        if (is_current(other) && !other->given_up && (!other->restarted || other->host_id == disk->writer_host_id)) {
-            return false;
-        }
-    }
-    return true;
+    (void)record; /* a replica's own record has the answer */
+    return disk_copy_usable(disk, host_id);
 }
 
-bool disk_copy_sound(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t host_id)
+size_t disk_usable_hosts(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
+                         uint64_t ret_host_ids[LIMIT_HOSTS])
+{
+    size_t count = 0;
+    for (size_t i = 0; i < disk->n_copies; i++) {
+        if (disk_is_usable(record, disk, disk->copies[i]->host_id)) {
+            ret_host_ids[count++] = disk->copies[i]->host_id;
+        }
+    }
+    return count;
+}
+
+bool disk_is_sound(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t host_id)
 {
     long at = record_host_position(record, host_id);
-    const Drover__HostStorage *storage = at >= 0 ? record->hosts[at]->storage : NULL;
-    return disk_copy_usable(disk, host_id) && (storage == NULL || storage->problem[0] == '\0');
+    return at >= 0 && disk_copy_sound(disk, record->hosts[at]);
 }
 
 const Drover__HostRecord *disk_unsound_host(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
 {
     for (size_t i = 0; i < disk->n_copies; i++) {
         uint64_t host_id = disk->copies[i]->host_id;
-        if (disk_copy_usable(disk, host_id) && !disk_copy_sound(record, disk, host_id)) {
-            return record->hosts[record_host_position(record, host_id)]; /* it has told of a problem */
+        if (disk_is_usable(record, disk, host_id) && !disk_is_sound(record, disk, host_id)) {
+            return record->hosts[record_host_position(record, host_id)]; /* it has reported a problem */
         }
     }
     return NULL;
@@ -123,17 +96,16 @@ static bool usable(const Drover__ClusterState *record, uint64_t disk_id, uint64_
                    const Drover__DiskRecord **ret_disk)
 {
     const Drover__DiskRecord *disk = disk_id != 0 ? disk_find(record, disk_id) : NULL;
-    if (disk_id == 0 ||
-        (disk != NULL && disk_copy_usable(disk, host_id) &&
-         (disk_is_live(disk, host_id) || (disk->task == NULL && !disk_is_unfilled(disk))))) {
+    if (disk_id == 0 || (disk != NULL && disk_is_usable(record, disk, host_id) &&
+                         (disk_is_live(disk, host_id) || (disk->task == NULL && !disk_is_unfilled(disk))))) {
         return true;
     }
     *ret_disk = disk;
     return false;
 }
 
-bool disk_copies_usable(const Drover__ClusterState *record, const Drover__VmSpec *spec,
-                        uint64_t host_id, const Drover__DiskRecord **ret_disk)
+bool disk_all_usable(const Drover__ClusterState *record, const Drover__VmSpec *spec, uint64_t host_id,
+                     const Drover__DiskRecord **ret_disk)
 {
     for (size_t i = 0; i < spec->n_disks; i++) {
         if (!usable(record, spec->disks[i]->disk_id, host_id, ret_disk)) {
@@ -141,6 +113,86 @@ bool disk_copies_usable(const Drover__ClusterState *record, const Drover__VmSpec
         }
     }
     return usable(record, spec->vars_disk_id, host_id, ret_disk);
+}
+
+bool disk_has_failed_on(const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    const Drover__DiskCopy *copy = disk_copy(disk, host_id);
+    return copy != NULL && copy->given_up;
+}
+
+uint32_t disk_reach(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
+{
+    uint32_t hosts = 0;
+    for (size_t i = 0; i < disk->n_copies; i++) {
+        long at = record_host_position(record, disk->copies[i]->host_id);
+        hosts |= at >= 0 ? UINT32_C(1) << at : 0;
+    }
+    return hosts;
+}
+
+bool disk_survives_loss(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    for (size_t i = 0; i < disk->n_copies; i++) {
+        if (disk->copies[i]->host_id != host_id && disk_is_sound(record, disk, disk->copies[i]->host_id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+uint64_t disk_failover_host(const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    const Drover__DiskCopy *other = disk_copy_other(disk, host_id);
+    return other != NULL ? other->host_id : 0;
+}
+
+void disk_forget_sync(Drover__DiskRecord *disk, uint64_t owner_id)
+{
+    const Drover__DiskCopy *used = disk_copy(disk, owner_id);
+    if (used != NULL && used->given_up) {
+        return; /* its VM uses the other one */
+    }
+    for (size_t i = 0; i < disk->n_copies && disk_copy_other(disk, disk->copies[0]->host_id) != NULL; i++) {
+        Drover__DiskCopy *copy = disk->copies[i];
+        copy->restarted = false;
+        if (copy->host_id != owner_id && copy->state == COPY_STATE(CURRENT)) {
+            char *why = strdup("the cluster was restored from a backup");
+            copy->state = COPY_STATE(BEHIND);
+            if (why != NULL) {
+                if (copy->why != protobuf_c_empty_string) {
+                    free(copy->why);
+                }
+                copy->why = why;
+            }
+        }
+    }
+}
+
+bool disk_is_stored_on(const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    return disk_copy(disk, host_id) != NULL;
+}
+
+uint64_t disk_space_on(const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    return disk_is_stored_on(disk, host_id) ? disk->size_bytes : 0;
+}
+
+bool disk_can_relocate(const Drover__DiskRecord *disk)
+{
+    bool spare = disk->n_copies == DISK_COPIES_MAX && disk->task == NULL && !disk_is_awaited(disk) &&
+                 !disk->importing && disk->leaving_host_id == 0 && disk->verify_index == 0 &&
+                 disk->differs_bytes == 0 && replica_move_of_disk(disk) == NULL;
+    for (size_t i = 0; spare && i < disk->n_copies; i++) {
+        spare = disk_copy_usable(disk, disk->copies[i]->host_id);
+    }
+    return spare;
+}
+
+bool disk_is_leaving(const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    return disk->leaving_host_id == host_id;
 }
 
 static bool holds(const Drover__HostRecord *host, uint64_t disk_id)
@@ -153,22 +205,11 @@ static bool holds(const Drover__HostRecord *host, uint64_t disk_id)
     return false;
 }
 
-bool disk_can_spare(const Drover__DiskRecord *disk, uint64_t host_id)
-{
-    bool spare = disk->n_copies == DISK_COPIES_MAX && disk_copy(disk, host_id) != NULL && disk->task == NULL &&
-                 !disk_is_awaited(disk) && !disk->importing && disk->leaving_host_id == 0 && disk->verify_index == 0 &&
-                 disk->differs_bytes == 0 && replica_move_of_disk(disk) == NULL;
-    for (size_t i = 0; spare && i < disk->n_copies; i++) {
-        spare = disk_copy_usable(disk, disk->copies[i]->host_id);
-    }
-    return spare;
-}
-
 const Drover__HostRecord *disk_full_host(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
 {
     for (size_t i = 0; i < record->n_hosts; i++) {
         const Drover__DiskCopy *copy = disk_copy(disk, record->hosts[i]->host_id);
-        if (copy != NULL && is_current(copy) && holds(record->hosts[i], disk->disk_id)) {
+        if (copy != NULL && copy->state == COPY_STATE(CURRENT) && holds(record->hosts[i], disk->disk_id)) {
             return record->hosts[i];
         }
     }

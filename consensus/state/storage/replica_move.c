@@ -1,11 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "consensus/state/storage/replica_move.h"
 
+#include "base/state_table.h"
 #include "consensus/state/monitor/host_grade.h"
-#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/snapshot.h"
 
 #define SMALL_DISK_BYTES (UINT64_C(64) << 30) /* with a bitmap of 2 MiB */
+#define TO(name)         STATE_BIT(REPLICA_MOVE_PHASE(name))
+
+/* The names are part of the API. */
+static const struct state_row phase_rows[] = {
+    [REPLICA_MOVE_PHASE(UNSPECIFIED)] = {"copying", TO(COPYING)},
+    [REPLICA_MOVE_PHASE(COPYING)] = {"copying", TO(CUT) | TO(FAILED) | TO(CANCELLED)},
+    [REPLICA_MOVE_PHASE(CUT)] = {"switching", TO(SWITCHED) | TO(COPYING) | TO(FAILED) | TO(CANCELLED)},
+    [REPLICA_MOVE_PHASE(SWITCHED)] = {"switching", TO(DONE) | TO(FAILED)},
+    [REPLICA_MOVE_PHASE(DONE)] = {"done", 0},
+    [REPLICA_MOVE_PHASE(FAILED)] = {"failed", 0},
+    [REPLICA_MOVE_PHASE(CANCELLED)] = {"cancelled", 0},
+};
+static const struct state_table phases = {"replica move", phase_rows, sizeof(phase_rows) / sizeof(phase_rows[0])};
 
 const Drover__ReplicaMoveRecord *replica_move_of_disk(const Drover__DiskRecord *disk)
 {
@@ -49,21 +63,32 @@ const Drover__ReplicaMoveRecord *replica_move_find(const Drover__ClusterState *r
     return ret_disks->count > 0 ? ret_disks->at[0]->move : NULL;
 }
 
+void replica_move_enter(Drover__ReplicaMoveRecord *move, Drover__ReplicaMovePhase phase)
+{
+    unsigned state = move->phase;
+    state_table_move(&phases, &state, phase);
+    move->phase = state;
+}
+
+bool replica_move_valid(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
+{
+    const Drover__ReplicaMoveRecord *move = disk->move;
+    struct replica_move_disks disks;
+    if (move == NULL) {
+        return true;
+    }
+    if (move->run == NULL || move->phase == REPLICA_MOVE_PHASE(UNSPECIFIED) || move->phase >= phases.count) {
+        return false;
+    }
+    const Drover__ReplicaMoveRecord *first =
+        replica_move_of_disk(disk) != NULL ? replica_move_find(record, move->run->index, &disks) : NULL;
+    return first == NULL ||
+           (first->phase == move->phase && (move->cut_index == 0) == (move->phase == REPLICA_MOVE_PHASE(COPYING)));
+}
+
 const char *replica_move_phase_name(const Drover__ReplicaMoveRecord *move)
 {
-    switch (move->phase) {
-    case REPLICA_MOVE_PHASE(CUT):
-    case REPLICA_MOVE_PHASE(SWITCHED):
-        return "switching";
-    case REPLICA_MOVE_PHASE(DONE):
-        return "done";
-    case REPLICA_MOVE_PHASE(FAILED):
-        return "failed";
-    case REPLICA_MOVE_PHASE(CANCELLED):
-        return "cancelled";
-    default:
-        return "copying";
-    }
+    return state_table_name(&phases, move->phase);
 }
 
 bool replica_move_is_cut(const Drover__DiskRecord *disk)
@@ -78,12 +103,8 @@ bool replica_move_transfers(const Drover__ReplicaMoveRecord *move)
 
 static bool is_reserved(const Drover__DiskRecord *disk, uint64_t host_id)
 {
-    for (size_t i = 0; i < disk->n_copies; i++) {
-        if (disk->copies[i]->host_id == host_id) {
-            return disk->copies[i]->reserved;
-        }
-    }
-    return false;
+    const Drover__DiskCopy *copy = disk_copy(disk, host_id);
+    return copy != NULL && copy->reserved;
 }
 
 bool replica_move_fills(const Drover__DiskRecord *disk, uint64_t host_id)

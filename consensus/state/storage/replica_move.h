@@ -5,7 +5,8 @@
  *                  the transfer has caught up       the last round has arrived        DRBD has resynced
  *     COPYING ---------------------------------> CUT -------------------> SWITCHED -------------------> DONE
  *        ^          the cut takes too long        |
- *        '----------------------------------------'              any of the three ---> FAILED, CANCELLED
+ *        '----------------------------------------'              any of the three ---> FAILED
+ *                                                                COPYING, CUT ---> CANCELLED
  *
  *                      COPYING                 CUT                      SWITCHED
  *     old replica      in sync                 BEHIND, may not resync   REMOVING, reserved
@@ -14,7 +15,7 @@
  * The source then verifies the new replica, and the old one stays reserved until that has found no difference. A target
  * that still has an earlier replica removes that first: its DiskGone reserves the new one.
  *
- * consensus/placement/replica_move_check.h tells whether a move can begin.
+ * consensus/placement/replicas/replica_move_check.h tells whether a move can begin.
  */
 #ifndef DROVER_CONSENSUS_STATE_STORAGE_REPLICA_MOVE_H
 #define DROVER_CONSENSUS_STATE_STORAGE_REPLICA_MOVE_H
@@ -45,6 +46,10 @@ const Drover__ReplicaMoveRecord *replica_move_last(const Drover__ClusterState *r
 /* The disks of the move with this index. Returns its record; NULL: it is not under way. */
 const Drover__ReplicaMoveRecord *replica_move_find(const Drover__ClusterState *record, uint64_t move_index,
                                                    struct replica_move_disks *ret_disks);
+/* The only way to change the phase. Aborts on a transition that the diagram lacks. */
+void replica_move_enter(Drover__ReplicaMoveRecord *move, Drover__ReplicaMovePhase phase);
+/* The invariant of the disk's move, if it has one. A loaded state must meet it, so that no input can cause that abort. */
+bool replica_move_valid(const Drover__ClusterState *record, const Drover__DiskRecord *disk);
 /* "copying", "switching" (CUT and SWITCHED), "done", "failed" or "cancelled". */
 const char *replica_move_phase_name(const Drover__ReplicaMoveRecord *move);
 

@@ -4,14 +4,15 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 
 /* After a snapshot the first write to each 64 KiB copies them: hourly ones are a choice. */
 #define TIMES_DEFAULT DROVER__SNAPSHOT_TIMES__SNAPSHOT_TIMES_NIGHTLY
 
 Drover__SnapshotTimes snapshot_times(const Drover__ClusterState *record)
 {
-    return record->snapshot_times != DROVER__SNAPSHOT_TIMES__SNAPSHOT_TIMES_UNSPECIFIED ? record->snapshot_times : TIMES_DEFAULT;
+    return record->snapshot_times != DROVER__SNAPSHOT_TIMES__SNAPSHOT_TIMES_UNSPECIFIED ? record->snapshot_times
+                                                                                        : TIMES_DEFAULT;
 }
 
 const Drover__DiskSnapshot *snapshot_find(const Drover__DiskRecord *disk, uint64_t snapshot_id)
@@ -32,6 +33,28 @@ const Drover__SnapshotCopy *snapshot_copy(const Drover__DiskSnapshot *snapshot, 
         }
     }
     return NULL;
+}
+
+size_t snapshot_host_count(const Drover__DiskSnapshot *snapshot)
+{
+    return snapshot->n_copies;
+}
+
+uint64_t snapshot_host_id(const Drover__DiskSnapshot *snapshot, size_t index)
+{
+    return snapshot->copies[index]->host_id;
+}
+
+bool snapshot_is_on(const Drover__DiskSnapshot *snapshot, uint64_t host_id)
+{
+    const Drover__SnapshotCopy *copy = snapshot != NULL ? snapshot_copy(snapshot, host_id) : NULL;
+    return copy != NULL && copy->state == DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_TAKEN;
+}
+
+bool snapshot_is_leaving(const Drover__DiskSnapshot *snapshot, uint64_t host_id)
+{
+    const Drover__SnapshotCopy *copy = snapshot_copy(snapshot, host_id);
+    return copy != NULL && copy->state == DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_REMOVING;
 }
 
 unsigned snapshot_count_on(const Drover__DiskRecord *disk, uint64_t host_id)
@@ -108,7 +131,7 @@ uint64_t snapshot_leader(const Drover__ClusterState *record, const Drover__VmRec
     if (snapshot != NULL && snapshot->before_resync) {
         return snapshot->copies[0]->host_id;
     }
-    uint64_t other_id = 0; /* it can only give it up */
+    uint64_t other_id = 0;                                 /* it can only give it up */
     bool any_host = snapshot_id == 0 || record->level < 2; /* older releases ask for no part, and apply the same log */
     for (size_t i = 0; i < record->n_hosts && (vm == NULL || vm->migration == NULL); i++) {
         uint64_t host_id = record->hosts[i]->host_id;

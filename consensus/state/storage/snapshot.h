@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Snapshots of the cluster's disks, as their records have them, and which host sees to one that is to be taken. Pure. */
+/* Questions about the snapshots of managed disks, and which host coordinates a new one. Pure. */
 #ifndef DROVER_CONSENSUS_STATE_STORAGE_SNAPSHOT_H
 #define DROVER_CONSENSUS_STATE_STORAGE_SNAPSHOT_H
 
@@ -11,21 +11,31 @@
 
 #define SNAPSHOT_VOLUME_SIZE 32 /* "UID-PLACE" */
 
-/* When VMs get snapshots that nobody asks for: as is set, or the default. */
+/* The schedule of automatic snapshots: the setting, or the default. */
 Drover__SnapshotTimes snapshot_times(const Drover__ClusterState *record);
 /* NULL: none. */
 const Drover__DiskSnapshot *snapshot_find(const Drover__DiskRecord *disk, uint64_t snapshot_id);
+/* For the replicated back end only, as disk_copy(). */
 const Drover__SnapshotCopy *snapshot_copy(const Drover__DiskSnapshot *snapshot, uint64_t host_id);
-/* One of these holds. */
+/* The hosts on whose own storage it takes space. */
+size_t snapshot_host_count(const Drover__DiskSnapshot *snapshot);
+uint64_t snapshot_host_id(const Drover__DiskSnapshot *snapshot, size_t index);
+/* The host can read the snapshot, which may be NULL. */
+bool snapshot_is_on(const Drover__DiskSnapshot *snapshot, uint64_t host_id);
+/* What the host stores of it does not count, and is to be removed unless a replica move completes it. */
+bool snapshot_is_leaving(const Drover__DiskSnapshot *snapshot, uint64_t host_id);
+/* Exactly one of these holds. */
 bool snapshot_is_taking(const Drover__DiskSnapshot *snapshot);
 bool snapshot_is_taken(const Drover__DiskSnapshot *snapshot);
 bool snapshot_is_removed(const Drover__DiskSnapshot *snapshot);
-/* By what its volume is named. */
+/* The name of its volume. */
 void snapshot_volume(const Drover__DiskSnapshot *snapshot, char ret_text[SNAPSHOT_VOLUME_SIZE]);
-/* The host is to take its part of it, of each of these disks. */
+/* The host is still to take this snapshot of each of these disks. */
 bool snapshot_has_part(const Drover__DiskRecord *const *disks, size_t count, uint64_t snapshot_id, uint64_t host_id);
-/* The host that sees to a snapshot of all of these disks: it is up and has everything, and the VM, if any host has that (`vm` may
- * be NULL). Of several it is one with a part in the snapshot (`snapshot_id` 0: that is not ordered yet). 0: there is none. */
+/*
+ * The host that coordinates a snapshot of these disks; 0: none. It is online, can use all of them, and owns `vm` (may be NULL) if
+ * any host does. A host that takes part is preferred. `snapshot_id` is 0 before the snapshot is requested.
+ */
 uint64_t snapshot_leader(const Drover__ClusterState *record, const Drover__VmRecord *vm,
                          const Drover__DiskRecord *const *disks, size_t count, uint64_t snapshot_id);
 /* How many snapshots of the disk take space on the host. */

@@ -20,6 +20,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "consensus/commands/storage/move_source.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/replica_move.h"
 #include "node-agent/agent/cluster/agent_time.h"
 #include "node-agent/agent/core/agent_peers.h"

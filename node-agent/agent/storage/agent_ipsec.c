@@ -12,7 +12,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "consensus/state/cluster_state.h"
-#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/encryption.h"
 #include "node-agent/agent/core/agent_peers.h"
 #include "node-agent/agent/core/agent_turn.h"

@@ -9,9 +9,10 @@
 #include "consensus/events/legacy_reason.h"
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_plan.h"
-#include "consensus/placement/placement_replicas.h"
+#include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/replica_move.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_shared.h"
@@ -167,7 +168,7 @@ static bool explain_replica(struct api_call *call, const struct placement_replic
     const Drover__ReplicaMoveRecord *move = disk->move;
     if (replica_move_of_disk(disk) != NULL) {
         (void)error_set(err, -EAGAIN, "it is being copied to %s", json_host_name(api_state(call), move->to_host_id));
-    } else if (disk->leaving_host_id == host->host_id && replica_move_is_unverified(disk)) {
+    } else if (disk_is_leaving(disk, host->host_id) && replica_move_is_unverified(disk)) {
         (void)error_set(err, -EAGAIN, "it is kept until the new replica is verified: see 'drover disk show %s'", disk->name);
     } else if (move != NULL && move->run != NULL && !move->run->complete && move->run->index > host->drain->index) {
         (void)error_refuse(err, DROVER_EWRONGSTATE, "replica_move_failed", "its move %s%.200s, and is retried after 10 minutes",

@@ -59,10 +59,7 @@ static const Drover__DiskRecord *disk_in_the_making(const Drover__VmRecord *vm,
             i < vm->spec->n_disks ? vm->spec->disks[i]->disk_id : vm->spec->vars_disk_id;
         const Drover__DiskRecord *disk =
             disk_id != 0 ? disk_find(cluster_state_view(state), disk_id) : NULL;
-        bool making = disk != NULL && disk->n_copies > 0;
-        for (size_t c = 0; making && c < disk->n_copies; c++) {
-            making = disk->copies[c]->state == DROVER__COPY_STATE__COPY_STATE_MAKING;
-        }
+        bool making = disk != NULL && disk_is_being_created(disk);
         bool waits = disk != NULL && disk->fault[0] == '\0' && disk_is_awaited(disk);
         if (making || waits) {
             return disk;

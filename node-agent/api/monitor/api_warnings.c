@@ -20,6 +20,7 @@
 #include "consensus/state/monitor/notify_events.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_location.h"
 #include "node-agent/api/cluster/api_status.h"
 #include "node-agent/api/json/json_alert.h"
 #include "node-agent/api/json/json_encryption.h"
@@ -32,7 +33,7 @@ static bool keeps_disks(const Drover__ClusterState *view, uint64_t host_id)
 {
     bool keeps = false;
     for (size_t i = 0; i < view->n_disks && !keeps; i++) {
-        keeps = disk_copy(view->disks[i], host_id) != NULL;
+        keeps = disk_is_stored_on(view->disks[i], host_id);
     }
     return keeps;
 }
@@ -304,9 +305,10 @@ static void add_placement(json_t *list, const struct cluster_state *state)
 
 static void add_disputed(json_t *list, const struct cluster_state *state, const Drover__DiskRecord *disk)
 {
-    for (size_t i = 0; disk->bin_id == 0 && i < disk->n_copies; i++) {
-        const Drover__HostRecord *host = cluster_state_host(state, disk->copies[i]->host_id);
-        if (host != NULL && disk->copies[i]->kept && disk->copies[i]->disputed) {
+    for (size_t i = 0; disk->bin_id == 0 && i < disk_host_count(disk); i++) {
+        const struct disk_location location = disk_location_at(disk, i);
+        const Drover__HostRecord *host = location.kept ? cluster_state_host(state, location.host_id) : NULL;
+        if (host != NULL && location.disputed) {
             json_alert_add(list, JSON_ALERT(.area = "storage", .kind = "replicas_differ"),
                            "host '%s' keeps an old replica of disk '%s', because a new one differed from its source",
                            host->name, disk->name);

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/bin.h"
+#include "consensus/state/storage/disk.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_route.h"
@@ -26,9 +27,10 @@ static uint64_t used_on_hosts(const struct api_call *call, const Drover__DiskRec
 {
     const struct api_core *core = call->core;
     uint64_t bytes = 0;
-    for (size_t i = 0; core->backend->disk_observed != NULL && api_self_of(call).leads && i < disk->n_copies; i++) {
+    for (size_t i = 0; core->backend->disk_observed != NULL && api_self_of(call).leads && i < disk_host_count(disk);
+         i++) {
         const Drover__DiskStatus *seen =
-            core->backend->disk_observed(core->owner, disk->disk_id, disk->copies[i]->host_id);
+            core->backend->disk_observed(core->owner, disk->disk_id, disk_host_id(disk, i));
         bytes += seen != NULL ? seen->used_bytes : 0;
     }
     return bytes;

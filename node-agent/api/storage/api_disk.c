@@ -8,13 +8,12 @@
 #include "consensus/commands/storage/move_source.h"
 #include "consensus/events/legacy_reason.h"
 #include "consensus/placement/disk_capacity.h"
-#include "consensus/placement/replica_move_check.h"
-#include "consensus/placement/replica_space.h"
+#include "consensus/placement/replicas/replica_change.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/storage/disk.h"
-#include "consensus/state/storage/lost_blocks.h"
-#include "consensus/state/storage/replica_move.h"
+#include "consensus/state/storage/disk_health.h"
+#include "consensus/state/storage/disk_location.h"
 #include "node-agent/api/auth/api_permissions.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_fault.h"
@@ -28,52 +27,6 @@
 #include "node-agent/api/storage/storage_handlers.h"
 
 /* ---- shown ------------------------------------------------------------------------- */
-
-/* Whether a requested second replica is being copied. The record counts it only from the switch. */
-static bool gains_replica(const Drover__DiskRecord *disk)
-{
-    const Drover__ReplicaMoveRecord *move = replica_move_of_disk(disk);
-    return move != NULL && move->old_host_id == 0 && disk->copies_wanted == 1;
-}
-
-static bool is(const Drover__DiskCopy *copy, Drover__CopyState state)
-{
-    return copy->state == state;
-}
-
-static const char *copy_text(const Drover__DiskRecord *disk, const Drover__DiskCopy *copy)
-{
-    if (replica_move_fills(disk, copy->host_id)) {
-        return "copying";
-    }
-    switch (copy->state) {
-    case DROVER__COPY_STATE__COPY_STATE_MAKING:
-        return "making";
-    case DROVER__COPY_STATE__COPY_STATE_CURRENT:
-        return copy->given_up ? "behind" : copy->restarted ? "restarted" : "current";
-    case DROVER__COPY_STATE__COPY_STATE_BEHIND:
-        return "behind";
-    case DROVER__COPY_STATE__COPY_STATE_FILLING:
-        return "filling";
-    default:
-        return copy->kept ? "kept" : "removing";
-    }
-}
-
-/* The same after "the copy on this host". */
-static const char *copy_phrase(const Drover__DiskCopy *copy)
-{
-    switch (copy->state) {
-    case DROVER__COPY_STATE__COPY_STATE_MAKING:
-        return "is being created";
-    case DROVER__COPY_STATE__COPY_STATE_FILLING:
-        return "is resyncing";
-    case DROVER__COPY_STATE__COPY_STATE_BEHIND:
-        return "is out of date";
-    default:
-        return copy->given_up ? "is lost" : "may have lost writes when its host was reset";
-    }
-}
 
 /* Why it goes on no further; "": it does. */
 static void tell_import(const struct cluster_state *state, const Drover__DiskRecord *disk, char ret_why[ERROR_TEXT_SIZE])
@@ -95,22 +48,13 @@ static void tell_import(const struct cluster_state *state, const Drover__DiskRec
 static const char *disk_text(const struct cluster_state *state, const Drover__DiskRecord *disk,
                              char ret_why[ERROR_TEXT_SIZE])
 {
-    unsigned usable = 0;
-    const Drover__DiskCopy *lacks = NULL;
-    bool making = false;
+    const struct disk_health health = disk_health_of(cluster_state_view(state), disk);
+    bool lost = health.state == DISK_HEALTH_LOST;
     ret_why[0] = '\0';
-    for (size_t i = 0; i < disk->n_copies; i++) {
-        const Drover__DiskCopy *copy = disk->copies[i];
-        bool goes = is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING);
-        bool whole = disk_copy_usable(disk, copy->host_id);
-        usable += whole;
-        lacks = goes || whole ? lacks : copy;
-        making |= is(copy, DROVER__COPY_STATE__COPY_STATE_MAKING);
-    }
     if (disk->removing) {
         return "removing";
     }
-    if (usable == 0 && making) {
+    if (health.state == DISK_HEALTH_CREATING) {
         return "making";
     }
     if (disk->fault[0] != '\0') {
@@ -121,45 +65,45 @@ static const char *disk_text(const struct cluster_state *state, const Drover__Di
                        LEGACY_REASON(disk->fault));
         return "failed";
     }
-    if (disk->backup != NULL && usable > 0) {
+    if (disk->backup != NULL && !lost) {
         return "restoring";
     }
-    if (disk->importing && usable > 0) {
+    if (disk->importing && !lost) {
         (void)snprintf(ret_why, ERROR_TEXT_SIZE, "its VM is being imported: see 'drover import status'");
         return "importing";
     }
-    if ((disk->image_id != 0 || disk->receiving) && usable > 0) {
+    if ((disk->image_id != 0 || disk->receiving) && !lost) {
         tell_import(state, disk, ret_why);
         return "importing";
     }
-    if (usable == 0) {
+    if (lost) {
         (void)snprintf(ret_why, ERROR_TEXT_SIZE,
                        "no replica is in sync: start the host that had the latest data, or choose a replica ('drover "
                        "disk choose-replica %s --copy-of NODE')",
                        disk->name);
         return "lost";
     }
-    if (lost_blocks_any(disk)) {
+    if (health.state == DISK_HEALTH_LOST_BLOCKS) {
         (void)snprintf(ret_why, ERROR_TEXT_SIZE, "%s has lost blocks, which cannot be read",
                        disk->lost != NULL ? "the disk" : "a snapshot of the disk");
         return "degraded";
     }
-    const Drover__HostRecord *unsound = disk_unsound_host(cluster_state_view(state), disk);
-    if (unsound != NULL) {
+    if (health.state == DISK_HEALTH_STORAGE_FAILED) {
         (void)snprintf(ret_why, ERROR_TEXT_SIZE,
                        "it has a replica on host '%s', whose storage has failed: see 'drover storage list'",
-                       unsound->name);
+                       disk_unsound_host(cluster_state_view(state), disk)->name);
         return "degraded";
     }
-    if (usable >= disk->copies_wanted) {
+    if (health.state == DISK_HEALTH_READY) {
         return "ready";
     }
     if (move_source_is_stalled(disk)) {
         (void)snprintf(ret_why, ERROR_TEXT_SIZE, MOVE_SOURCE_STALLED);
-    } else if (lacks != NULL) {
+    } else if (health.lacking >= 0) {
+        const struct disk_location lacks = disk_location_at(disk, (size_t)health.lacking);
         (void)snprintf(ret_why, ERROR_TEXT_SIZE, "the replica on host '%s' %s%s%s",
-                       json_host_name(state, lacks->host_id), copy_phrase(lacks),
-                       lacks->why[0] != '\0' ? ": " : "", LEGACY_REASON(lacks->why));
+                       json_host_name(state, lacks.host_id), disk_location_problem(disk, (size_t)health.lacking),
+                       lacks.why[0] != '\0' ? ": " : "", LEGACY_REASON(lacks.why));
     } else {
         (void)snprintf(ret_why, ERROR_TEXT_SIZE,
                        "the disk has only one replica: add another with 'drover disk move %s --to NODE'",
@@ -168,24 +112,25 @@ static const char *disk_text(const struct cluster_state *state, const Drover__Di
     return "degraded";
 }
 
-static json_t *copy_json(const struct api_call *call, const Drover__DiskRecord *disk,
-                         const Drover__DiskCopy *copy)
+static json_t *location_json(const struct api_call *call, const Drover__DiskRecord *disk, size_t index)
 {
+    const struct disk_location location = disk_location_at(disk, index);
     static const Drover__DiskStatus nothing = DROVER__DISK_STATUS__INIT;
     const struct api_core *core = call->core;
-    const Drover__HostRecord *host = cluster_state_host(api_state(call), copy->host_id);
+    const Drover__HostRecord *host = cluster_state_host(api_state(call), location.host_id);
     bool fenced = host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_DEAD;
     const Drover__DiskStatus *seen =
         !fenced && api_self_of(call).leads && core->backend->disk_observed != NULL
-            ? core->backend->disk_observed(core->owner, disk->disk_id, copy->host_id)
+            ? core->backend->disk_observed(core->owner, disk->disk_id, location.host_id)
             : NULL;
     const Drover__DiskStatus *shown = seen != NULL ? seen : &nothing;
     return json_pack("{s:s?, s:s, s:b, s:o, s:I, s:b, s:I, s:I, s:I, s:o, s:b}", "host",
-                     json_host_name(api_state(call), copy->host_id), "state", copy_text(disk, copy), "half_filled", copy->half_filled, "why",
-                     json_text(LEGACY_REASON(copy->why)), "since_unix_ms", (json_int_t)copy->changed_unix_ms,
+                     json_host_name(api_state(call), location.host_id), "state", location.state,
+                     "half_filled", location.inconsistent, "why",
+                     json_text(LEGACY_REASON(location.why)), "since_unix_ms", (json_int_t)location.since_unix_ms,
                      "seen", seen != NULL, "behind_bytes", (json_int_t)shown->behind_bytes,
                      "bytes_per_second", (json_int_t)shown->rate, "used_bytes",
-                     (json_int_t)shown->used_bytes, "text", json_text(shown->text), "kept", copy->kept);
+                     (json_int_t)shown->used_bytes, "text", json_text(shown->text), "kept", location.kept);
 }
 
 /* Both copies, with each other. */
@@ -193,10 +138,10 @@ static json_t *compared_json(const struct api_call *call, const Drover__DiskReco
 {
     const struct api_core *core = call->core;
     uint32_t permille = 0;
-    for (size_t i = 0; i < disk->n_copies; i++) {
+    for (size_t i = 0; i < disk_host_count(disk); i++) {
         const Drover__DiskStatus *seen =
             api_self_of(call).leads && core->backend->disk_observed != NULL
-                ? core->backend->disk_observed(core->owner, disk->disk_id, disk->copies[i]->host_id)
+                ? core->backend->disk_observed(core->owner, disk->disk_id, disk_host_id(disk, i))
                 : NULL;
         permille = seen != NULL && seen->verified_permille > permille ? seen->verified_permille : permille;
     }
@@ -229,32 +174,14 @@ static json_t *task_json(const struct api_call *call, const Drover__DiskRecord *
                      seen != NULL ? (int)seen->task_permille : 0, "error", fault_json(call, disk, LEGACY_REASON(disk->fault)));
 }
 
-/* A transfer needs snapshots on its source, which a nearly full pool refuses. */
-static bool is_filled(const struct cluster_state *state, uint64_t host_id)
-{
-    const Drover__HostRecord *host = cluster_state_host(state, host_id);
-    return host != NULL && host->storage != NULL && host->storage->filled_percent != 0;
-}
-
-static bool makes_before_break(const struct cluster_state *state, const Drover__DiskRecord *disk, const Drover__VmRecord *vm)
-{
-    bool can = cluster_state_view(state)->level >= REPLICA_MOVE_LEVEL;
-    for (size_t i = 0; can && i < disk->n_copies; i++) {
-        uint64_t host_id = disk->copies[i]->host_id;
-        bool sends = vm != NULL && vm->owner_host_id != 0 ? vm->owner_host_id == host_id : disk_copy_usable(disk, host_id);
-        can = !sends || !is_filled(state, host_id);
-    }
-    return can;
-}
-
 static json_t *disk_json(const struct api_call *call, const Drover__DiskRecord *disk)
 {
     const struct cluster_state *state = api_state(call);
     const Drover__VmRecord *vm = disk->vm_id != 0 ? cluster_state_vm(state, disk->vm_id) : NULL;
     char why[ERROR_TEXT_SIZE], size[JSON_SIZE_TEXT_SIZE];
     json_t *copies = json_array();
-    for (size_t i = 0; i < disk->n_copies; i++) {
-        (void)json_array_append_new(copies, copy_json(call, disk, disk->copies[i]));
+    for (size_t i = 0; i < disk_host_count(disk); i++) {
+        (void)json_array_append_new(copies, location_json(call, disk, i));
     }
     json_size_text(disk->size_bytes, size);
     json_t *compared = compared_json(call, disk);
@@ -262,10 +189,10 @@ static json_t *disk_json(const struct api_call *call, const Drover__DiskRecord *
     json_t *object = json_pack("{s:s, s:I, s:s, s:s, s:o, s:s?, s:i, s:o, s:I, s:s, s:o, s:o, s:o, s:b, s:b}", "name", disk->name, "id",
                      (json_int_t)disk->disk_id, "size", size, "state", text, "reason",
                      fault_json(call, disk, why), "vm", vm != NULL ? vm->spec->name : NULL, "copies_wanted",
-                     (int)(gains_replica(disk) ? DISK_COPIES_MAX : disk->copies_wanted), "copies", copies, "created_unix_ms",
+                     (int)replica_change_wanted(disk), "copies", copies, "created_unix_ms",
                      (json_int_t)disk->created_unix_ms, "uid", disk->uid, "compared", compared, "task",
                      task_json(call, disk), "replica_move", json_move(disk, state), "make_before_break",
-                     makes_before_break(state, disk, vm), "container", disk->container);
+                     replica_change_can_move(state, disk, vm), "container", disk->container);
     return json_lost_add_disk(object, cluster_state_view(state), disk);
 }
 
@@ -533,24 +460,6 @@ void api_disk_grow(struct api_call *call)
 
 /* ---- where its copies are ---------------------------------------------------------- */
 
-/* Without an in-sync replica to lose, or data to copy, the plain resync does no harm and refuses less. */
-static bool is_made_before_break(const struct api_call *call, const Drover__DiskRecord *disk, const Drover__ReplicaMove *order)
-{
-    const Drover__ClusterState *view = cluster_state_view(api_state(call));
-    struct replica_move_plan plan;
-    struct error unused;
-    if (view->level < REPLICA_MOVE_LEVEL || order->to_host_id == 0 || !replica_move_check_includes(disk, order) ||
-        (order->from_host_id != 0 && disk_copy(disk, order->from_host_id) == NULL)) {
-        return false;
-    }
-    const Drover__DiskCopy *other = disk_copy_other(disk, order->from_host_id);
-    if (replica_move_check(view, order, &plan, &unused) == 0) {
-        return !is_filled(api_state(call), plan.source_host_id); /* a move must remain the way out of a full pool */
-    }
-    return replica_move_of_disk(disk) != NULL ||
-           (disk_copy_usable(disk, order->from_host_id) && other != NULL && disk_copy_usable(disk, other->host_id));
-}
-
 static void propose_place(struct api_call *call, const Drover__DiskRecord *disk,
                           uint64_t add_host_id, uint64_t drop_host_id)
 {
@@ -565,53 +474,11 @@ static void propose_place(struct api_call *call, const Drover__DiskRecord *disk,
     move.disk_id = disk->disk_id;
     move.from_host_id = drop_host_id;
     move.to_host_id = add_host_id;
-    if (is_made_before_break(call, disk, &move)) {
+    if (replica_change_is_move(api_state(call), disk, &move)) {
         command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE;
         command.replica_move = &move;
     }
     api_propose(call, &command, api_disk_answer);
-}
-
-/* The VM can run only where all of its disks are. */
-static bool others_there(const struct api_call *call, const Drover__DiskRecord *disk, uint64_t host_id)
-{
-    const Drover__ClusterState *view = cluster_state_view(api_state(call));
-    for (size_t i = 0; disk->vm_id != 0 && i < view->n_disks; i++) {
-        const Drover__DiskRecord *other = view->disks[i];
-        if (other != disk && other->vm_id == disk->vm_id && !disk_copy_usable(other, host_id)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* How much would be lost with that copy, in the order in which it counts. */
-static unsigned worth(const struct api_call *call, const Drover__DiskRecord *disk, uint64_t host_id)
-{
-    const Drover__VmRecord *vm =
-        disk->vm_id != 0 ? cluster_state_vm(api_state(call), disk->vm_id) : NULL;
-    return (disk_copy_usable(disk, host_id) ? 4u : 0u) +
-           (vm != NULL && vm->owner_host_id == host_id ? 2u : 0u) +
-           (others_there(call, disk, host_id) ? 1u : 0u);
-}
-
-/* The copy that can best be missed. 0: there is room for another. */
-static uint64_t spare_copy(const struct api_call *call, const Drover__DiskRecord *disk)
-{
-    uint64_t spare_id = 0;
-    unsigned count = 0, least = 0;
-    for (size_t i = 0; i < disk->n_copies; i++) {
-        if (is(disk->copies[i], DROVER__COPY_STATE__COPY_STATE_REMOVING)) {
-            continue;
-        }
-        unsigned value = worth(call, disk, disk->copies[i]->host_id);
-        count++;
-        if (spare_id == 0 || value < least) {
-            spare_id = disk->copies[i]->host_id;
-            least = value;
-        }
-    }
-    return count < disk->copies_wanted ? 0 : spare_id;
 }
 
 static const Drover__HostRecord *find_host(const struct api_call *call, const char *field, const char *name,
@@ -645,7 +512,7 @@ void api_disk_move(struct api_call *call)
     const Drover__DiskRecord *disk = named(call);
     if (disk != NULL) {
         propose_place(call, disk, target->host_id,
-                      source != NULL ? source->host_id : spare_copy(call, disk));
+                      source != NULL ? source->host_id : replica_change_spare_host(api_state(call), disk));
     }
 }
 
@@ -664,14 +531,9 @@ void api_disk_copies(struct api_call *call)
     if (disk == NULL) {
         return;
     }
-    unsigned count = 0;
-    uint64_t has_id = 0, host_ids[DISK_COPIES_MAX] = {0};
-    for (size_t i = 0; i < disk->n_copies; i++) {
-        bool goes = is(disk->copies[i], DROVER__COPY_STATE__COPY_STATE_REMOVING);
-        count += !goes;
-        has_id = goes ? has_id : disk->copies[i]->host_id;
-    }
-    if (gains_replica(disk) && copies == 1) {
+    unsigned count = replica_change_count(disk);
+    uint64_t host_id = count < copies ? replica_change_new_host(cluster_state_view(api_state(call)), disk) : 0;
+    if (replica_change_adds_second(disk) && copies == 1) {
         Drover__Command command = DROVER__COMMAND__INIT;
         Drover__ReplicaMoveCancel cancel = DROVER__REPLICA_MOVE_CANCEL__INIT;
         cancel.disk_id = disk->disk_id;
@@ -679,15 +541,15 @@ void api_disk_copies(struct api_call *call)
         command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE_CANCEL;
         command.replica_move_cancel = &cancel;
         api_propose(call, &command, api_disk_answer);
-    } else if (gains_replica(disk) || count == copies) {
+    } else if (replica_change_adds_second(disk) || count == copies) {
         answer(call, 200);
     } else if (count > copies) {
-        propose_place(call, disk, 0, spare_copy(call, disk));
-    } else if (replica_space_choose_hosts(cluster_state_view(api_state(call)), disk, 1, has_id, host_ids) == 0) {
+        propose_place(call, disk, 0, replica_change_spare_host(api_state(call), disk));
+    } else if (host_id == 0) {
         api_refuse(call, DROVER_ENOCAPACITY, "storage_insufficient",
                    "no other host has enough free space for a replica: see 'drover storage list'");
     } else {
-        propose_place(call, disk, host_ids[0], 0);
+        propose_place(call, disk, host_id, 0);
     }
 }
 

@@ -86,10 +86,10 @@ static const char *state_text(const Drover__DiskSnapshot *snapshot)
 static json_t *hosts_json(const struct api_call *call, const Drover__DiskSnapshot *snapshot)
 {
     json_t *hosts = json_array();
-    for (size_t i = 0; i < snapshot->n_copies; i++) {
-        if (snapshot->copies[i]->state != DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_REMOVING) {
-            (void)json_array_append_new(
-                hosts, json_string(json_host_name(api_state(call), snapshot->copies[i]->host_id)));
+    for (size_t i = 0; i < snapshot_host_count(snapshot); i++) {
+        uint64_t host_id = snapshot_host_id(snapshot, i);
+        if (!snapshot_is_leaving(snapshot, host_id)) {
+            (void)json_array_append_new(hosts, json_string(json_host_name(api_state(call), host_id)));
         }
     }
     return hosts;
@@ -220,8 +220,8 @@ static int check_room(const struct api_call *call, const struct subject *subject
 {
     const struct api_core *core = call->core;
     for (size_t i = 0; i < subject->count && api_self_of(call).leads && core->backend->pool_observed != NULL; i++) {
-        for (size_t k = 0; k < subject->disks[i]->n_copies; k++) {
-            uint64_t host_id = subject->disks[i]->copies[k]->host_id;
+        for (size_t k = 0; k < disk_host_count(subject->disks[i]); k++) {
+            uint64_t host_id = disk_host_id(subject->disks[i], k);
             const Drover__PoolStatus *pool = core->backend->pool_observed(core->owner, host_id);
             uint64_t used =
                 pool == NULL || pool->size_bytes == 0 ? 0 : pool->used_bytes * 1000u / pool->size_bytes;

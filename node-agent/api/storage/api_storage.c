@@ -10,6 +10,7 @@
 #include "consensus/events/legacy_problem.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/storage/disk.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_shared.h"
@@ -28,11 +29,7 @@ static uint64_t given_bytes(const Drover__ClusterState *view, uint64_t host_id, 
 {
     uint64_t bytes = 0;
     for (size_t i = 0; i < view->n_disks; i++) {
-        for (size_t c = 0; c < view->disks[i]->n_copies; c++) {
-            bytes += view->disks[i]->copies[c]->host_id == host_id && (view->disks[i]->bin_id != 0) == in_bin
-                         ? view->disks[i]->size_bytes
-                         : 0;
-        }
+        bytes += (view->disks[i]->bin_id != 0) == in_bin ? disk_space_on(view->disks[i], host_id) : 0;
     }
     return bytes;
 }

@@ -4,7 +4,7 @@
 
 #include "consensus/events/legacy_reason.h"
 #include "consensus/placement/placement.h"
-#include "consensus/placement/placement_replicas.h"
+#include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/host_grade.h"
 #include "node-agent/api/core/api_call.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "consensus/placement/placement.h"
-#include "consensus/placement/placement_replicas.h"
+#include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"

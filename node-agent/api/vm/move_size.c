@@ -38,7 +38,7 @@ struct move_size move_size_estimate(const struct api_call *call, const Drover__V
     double own_weight = 0, all_weight = 0;
     for (size_t i = 0; i < record->n_disks; i++) {
         const Drover__DiskRecord *disk = record->disks[i];
-        uint64_t used = disk_copy(disk, vm->owner_host_id) != NULL ? used_by(call, disk, vm->owner_host_id) : 0;
+        uint64_t used = disk_is_stored_on(disk, vm->owner_host_id) ? used_by(call, disk, vm->owner_host_id) : 0;
         unsigned count = snapshot_count_on(disk, vm->owner_host_id);
         rest -= used < rest ? used : rest;
         all_weight += (double)used * count;

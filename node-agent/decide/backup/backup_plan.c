@@ -28,12 +28,6 @@ static const Drover__DiskRecord *find_disk(const Drover__ClusterState *record, c
     return NULL;
 }
 
-static bool has_taken(const Drover__DiskSnapshot *snapshot, uint64_t host_id)
-{
-    const Drover__SnapshotCopy *copy = snapshot_copy(snapshot, host_id);
-    return copy != NULL && copy->state == DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_TAKEN;
-}
-
 /* All of its disks, or none: which of them that host has. */
 static bool fill_order(const Drover__ClusterState *record, const Drover__BackupRecord *backup, uint64_t host_id,
                        struct disk_snapshot_order *ret_order)
@@ -43,7 +37,7 @@ static bool fill_order(const Drover__ClusterState *record, const Drover__BackupR
     for (size_t i = 0; i < backup->n_disks && ret_order->count < DISK_SNAPSHOT_VOLUMES; i++) {
         const Drover__DiskSnapshot *snapshot = NULL;
         const Drover__DiskRecord *disk = find_disk(record, backup, backup->disks[i]->place, &snapshot);
-        if (disk == NULL || !has_taken(snapshot, host_id)) {
+        if (disk == NULL || !snapshot_is_on(snapshot, host_id)) {
             return false;
         }
         struct disk_snapshot_volume *volume = &ret_order->volumes[ret_order->count++];

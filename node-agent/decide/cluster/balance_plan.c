@@ -7,6 +7,7 @@
 #include "consensus/events/legacy_record.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/storage/disk_health.h"
 #include "consensus/state/update/update.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
 #include "node-agent/decide/cluster/preflight.h"
@@ -98,11 +99,7 @@ static bool is_calm(const struct cluster_state *state, const struct placement_vi
         return false;
     }
     for (size_t i = 0; i < record->n_disks; i++) {
-        size_t count = 0;
-        for (size_t k = 0; k < record->disks[i]->n_copies; k++) {
-            count += !record->disks[i]->copies[k]->kept; /* a kept replica may stay for good */
-        }
-        if (count > record->disks[i]->copies_wanted && !record->disks[i]->removing) {
+        if (disk_health_has_surplus(record->disks[i])) {
             SAY(ret_why, "an old replica of disk '%s' is being removed", record->disks[i]->name);
             return false;
         }

@@ -8,6 +8,7 @@
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_health.h"
 #include "node-agent/decide/backup/backup_schedule.h"
 
 #define SAY(text, ...) (void)snprintf(text, ERROR_TEXT_SIZE, __VA_ARGS__)
@@ -43,11 +44,8 @@ static bool disks_in_sync(const Drover__ClusterState *record, bool one_pool, cha
 {
     for (size_t i = 0; i < record->n_disks; i++) {
         const Drover__DiskRecord *disk = record->disks[i];
-        unsigned usable = 0;
-        for (size_t c = 0; c < disk->n_copies; c++) {
-            usable += disk_copy_sound(record, disk, disk->copies[c]->host_id);
-        }
-        unsigned wanted = one_pool && disk->n_copies == 1 ? 1 : disk->copies_wanted;
+        const struct disk_redundancy redundancy = disk_health_redundancy(record, disk, 0);
+        unsigned usable = redundancy.available, wanted = one_pool && disk_host_count(disk) == 1 ? 1 : redundancy.wanted;
         if (usable < wanted && !disk->removing && disk->bin_id == 0) {
             SAY(ret_why, "disk '%s' has %u of %u replicas in sync: see 'drover disk list'", disk->name, usable, wanted);
             return false;

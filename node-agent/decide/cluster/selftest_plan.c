@@ -25,8 +25,8 @@ static enum selftest_move plan_remove(const struct selftest_view *view, const Dr
     const Drover__Selftest *test = record->selftest;
     if (vm == NULL) {
         const Drover__DiskRecord *disk = disk_find(record, test->disk_id);
-        for (size_t i = 0; disk != NULL && i < disk->n_copies && !is_late(view); i++) {
-            if (view->reachable(view->owner, disk->copies[i]->host_id)) {
+        for (size_t i = 0; disk != NULL && i < disk_host_count(disk) && !is_late(view); i++) {
+            if (view->reachable(view->owner, disk_host_id(disk, i))) {
                 return SELFTEST_MOVE_WAIT; /* an offline host removes its replica when it returns */
             }
         }
@@ -82,8 +82,8 @@ static bool is_complete(const Drover__ClusterState *record, const Drover__Selfte
                         const Drover__VmRecord *vm)
 {
     const Drover__DiskRecord *disk = disk_find(record, record->selftest->disk_id);
-    bool in_sync =
-        disk == NULL || (disk_copy_usable(disk, check->host_id) && disk_copy_usable(disk, check->target_host_id));
+    bool in_sync = disk == NULL || (disk_is_usable(record, disk, check->host_id) &&
+                                    disk_is_usable(record, disk, check->target_host_id));
     switch (record->selftest->phase) {
     case SELFTEST_PHASE(START):
         return in_sync;

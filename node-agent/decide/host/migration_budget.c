@@ -4,7 +4,7 @@
 #include <stdbool.h>
 
 #include "consensus/state/cluster_state.h"
-#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_health.h"
 
 #define MBIT_BYTES  UINT64_C(125000)
 #define UNLIMITED   UINT64_MAX
@@ -29,11 +29,8 @@ static bool is_on_storage_nic(const Drover__HostRecord *host, const struct host_
 static bool resyncs(const Drover__ClusterState *view, uint64_t host_id)
 {
     for (size_t i = 0; i < view->n_disks; i++) {
-        const Drover__DiskRecord *disk = view->disks[i];
-        for (size_t k = 0; k < disk->n_copies; k++) {
-            if (disk->copies[k]->state == DROVER__COPY_STATE__COPY_STATE_FILLING && disk_copy(disk, host_id) != NULL) {
-                return true;
-            }
+        if (disk_health_resyncs_on(view->disks[i], host_id)) {
+            return true;
         }
     }
     return false;

@@ -52,7 +52,7 @@ static bool has_disks(const Drover__ClusterState *record, const Drover__ImportRe
 {
     for (size_t i = 0; i < record->n_disks; i++) {
         const Drover__DiskRecord *disk = record->disks[i];
-        if (disk->vm_id == import->vm_id && disk->import_place != 0 && !disk_copy_usable(disk, host_id)) {
+        if (disk->vm_id == import->vm_id && disk->import_place != 0 && !disk_is_usable(record, disk, host_id)) {
             return false;
         }
     }

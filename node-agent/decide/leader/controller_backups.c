@@ -29,14 +29,14 @@ static uint64_t beside(const Drover__ClusterState *record, const Drover__DiskRec
     for (size_t i = 0; disk->vm_id != 0 && i < record->n_disks; i++) {
         const Drover__DiskRecord *other = record->disks[i];
         if (other != disk && other->vm_id == disk->vm_id && other->backup != NULL && other->task != NULL &&
-            disk_copy_usable(disk, other->task->host_id)) {
+            disk_is_usable(record, disk, other->task->host_id)) {
             return other->task->host_id;
         }
     }
     return 0;
 }
 
-/* Of those with a copy the one that has least to do; 0: all are busy, or away. A VM that uses the disk already waits for none of them,
+/* Of the hosts that can use the disk, the one that has least to do; 0: all are busy, or away. A VM that uses the disk already waits for none of them,
  * and its host alone gets the task. */
 static uint64_t choose(const struct controller *controller, const Drover__ClusterState *record,
                        const Drover__DiskRecord *disk, uint64_t now_ms)
@@ -44,10 +44,10 @@ static uint64_t choose(const struct controller *controller, const Drover__Cluste
     uint64_t chosen_id = 0;
     uint64_t beside_id = beside(record, disk);
     unsigned least = disk->backup->used ? UINT32_MAX : FILLS_PER_HOST;
-    for (size_t i = 0; i < disk->n_copies; i++) {
-        uint64_t host_id = disk->copies[i]->host_id;
-        bool usable = disk_copy_usable(disk, host_id) && controller_host_usable(controller, host_id, now_ms);
-        unsigned fills = usable ? fills_on(record, host_id) : UINT32_MAX;
+    uint64_t host_ids[LIMIT_HOSTS];
+    for (size_t i = 0, count = disk_usable_hosts(record, disk, host_ids); i < count; i++) {
+        uint64_t host_id = host_ids[i];
+        unsigned fills = controller_host_usable(controller, host_id, now_ms) ? fills_on(record, host_id) : UINT32_MAX;
         if (fills < least && (beside_id == 0 || beside_id == host_id)) {
             least = fills;
             chosen_id = host_id;

@@ -5,11 +5,12 @@
  * stall are undone here too.
  */
 #include "consensus/placement/disk_capacity.h"
-#include "consensus/placement/replica_move_check.h"
-#include "consensus/placement/replica_space.h"
+#include "consensus/placement/replicas/replica_move_check.h"
+#include "consensus/placement/replicas/replica_space.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "node-agent/decide/leader/controller_private.h"
 

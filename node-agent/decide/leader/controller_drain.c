@@ -6,8 +6,9 @@
  * If the drain asks for it, the host's replicas move away as well.
  */
 #include "consensus/placement/placement.h"
-#include "consensus/placement/placement_replicas.h"
+#include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/replica_move.h"
 #include "node-agent/decide/leader/controller_private.h"
 
@@ -109,7 +110,7 @@ static void drain_replicas(struct controller *controller, const struct cluster_s
     for (size_t i = 0, looks = 0; known != NULL && i < record->n_disks && looks < REPLICA_LOOKS; i++) {
         const Drover__DiskRecord *disk = record->disks[known->drain_position++ % record->n_disks];
         if (!placement_replicas_holds(disk, host->host_id) || replica_move_of_disk(disk) != NULL ||
-            disk->leaving_host_id == host->host_id || rests(disk, host, controller_clock(controller, state, now_ms))) {
+            disk_is_leaving(disk, host->host_id) || rests(disk, host, controller_clock(controller, state, now_ms))) {
             continue;
         }
         looks++;

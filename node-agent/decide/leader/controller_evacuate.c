@@ -8,7 +8,7 @@
 
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_health.h"
-#include "consensus/placement/placement_replicas.h"
+#include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/cluster/selftest.h"
@@ -127,8 +127,7 @@ static bool has_lost_copy(const Drover__ClusterState *view, const Drover__VmReco
     for (size_t i = 0; i <= vm->spec->n_disks && !lost; i++) {
         uint64_t disk_id = i < vm->spec->n_disks ? vm->spec->disks[i]->disk_id : vm->spec->vars_disk_id;
         const Drover__DiskRecord *disk = disk_id != 0 ? disk_find(view, disk_id) : NULL;
-        const Drover__DiskCopy *copy = disk != NULL ? disk_copy(disk, vm->owner_host_id) : NULL;
-        lost = copy != NULL && copy->given_up;
+        lost = disk != NULL && disk_has_failed_on(disk, vm->owner_host_id);
     }
     return lost;
 }

@@ -10,7 +10,7 @@
 #include "base/cleanup.h"
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_health.h"
-#include "consensus/placement/placement_replicas.h"
+#include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/spec/text.h"
 #include "consensus/spec/vm_spec_container.h"
 #include "consensus/state/cluster/selftest.h"

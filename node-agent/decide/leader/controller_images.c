@@ -18,12 +18,11 @@ static uint64_t choose(const struct controller *controller, const Drover__Cluste
                        const Drover__DiskRecord *disk, uint64_t now_ms)
 {
     const Drover__ImageRecord *image = image_find(record, disk->image_id);
-    uint64_t chosen = 0;
-    for (size_t i = 0; image != NULL && i < disk->n_copies; i++) {
-        uint64_t host_id = disk->copies[i]->host_id;
-        if (disk_copy_usable(disk, host_id) && controller_host_usable(controller, host_id, now_ms) &&
-            (chosen == 0 || image_is_on(image, host_id))) {
-            chosen = host_id;
+    uint64_t chosen = 0, host_ids[LIMIT_HOSTS];
+    for (size_t i = 0, count = disk_usable_hosts(record, disk, host_ids); image != NULL && i < count; i++) {
+        if (controller_host_usable(controller, host_ids[i], now_ms) &&
+            (chosen == 0 || image_is_on(image, host_ids[i]))) {
+            chosen = host_ids[i];
         }
     }
     return chosen;

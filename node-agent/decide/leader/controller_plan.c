@@ -2,8 +2,8 @@
 /* The leader's one plan for all VMs that need a host (consensus/placement/placement_plan.h), and when it is renewed. */
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_map.h"
-#include "consensus/placement/placement_replicas.h"
 #include "consensus/placement/planner.h"
+#include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "node-agent/decide/leader/controller_private.h"

@@ -8,6 +8,8 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/standby/standby_status.h"
+#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_location.h"
 #include "consensus/state/storage/snapshot.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
 #include "node-agent/decide/standby/standby_retention.h"
@@ -73,8 +75,7 @@ static bool can_take(const struct look *look)
             snapshot_is_taking(disk->snapshots[disk->n_snapshots - 1])) {
             return false;
         }
-        if (disk->vm_id == look->vm->vm_id && disk->n_copies > 0 &&
-            disk->copies[0]->state == DROVER__COPY_STATE__COPY_STATE_MAKING &&
+        if (disk->vm_id == look->vm->vm_id && disk_host_count(disk) > 0 && disk_location_at(disk, 0).creating &&
             !has_passed(look->now_ms, look->standby->since_unix_ms, MOVE_AWAY_MS)) {
             return false; /* it has just come: a refusal would read like a loss */
         }
@@ -87,9 +88,9 @@ static bool can_take(const struct look *look)
 static bool lacks_room(const struct look *look, const Drover__StandbyVersion *version)
 {
     const Drover__DiskSnapshot *snapshot = standby_version_snapshot(look->record, version);
-    for (size_t i = 0; snapshot != NULL && i < snapshot->n_copies; i++) {
+    for (size_t i = 0; snapshot != NULL && i < snapshot_host_count(snapshot); i++) {
         uint64_t used = 0, size = 0;
-        if (look->facts->room(look->facts->owner, snapshot->copies[i]->host_id, &used, &size) &&
+        if (look->facts->room(look->facts->owner, snapshot_host_id(snapshot, i), &used, &size) &&
             used > size / 1000 * FULL_PERMILLE) {
             return true;
         }

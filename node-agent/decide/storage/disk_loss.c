@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node-agent/decide/storage/disk_loss.h"
 #include "consensus/state/cluster_state.h"
-#include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/lost_blocks.h"
 
 #include "base/err.h"
+#include "consensus/state/storage/disk_copy.h"
 
 bool disk_loss_any(const struct cluster_state *state, uint64_t host_id)
 {

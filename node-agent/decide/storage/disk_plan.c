@@ -5,7 +5,6 @@
  */
 #include "node-agent/decide/storage/disk_plan.h"
 #include "consensus/state/cluster_state.h"
-#include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/update/update.h"
@@ -14,6 +13,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "consensus/state/storage/disk_copy.h"
 
 /* For a new disk's other host to make its copy, in terms of the patience with one that has it. */
 #define FIRST_PATIENCE 10u

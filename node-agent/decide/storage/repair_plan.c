@@ -6,9 +6,9 @@
  */
 #include "node-agent/decide/storage/repair_plan.h"
 
-#include "consensus/placement/kept_replica.h"
+#include "consensus/placement/replicas/kept_replica.h"
 #include "consensus/state/record.h"
-#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 #include "node-agent/decide/storage/disk_plan.h"

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/encryption.h"
 #include "consensus/state/storage/replica_move.h"
 

@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "base/limits.h"
+#include "consensus/state/storage/disk_copy.h"
 
 #define MINUTE_MS     (UINT64_C(60) * 1000)
 #define HOUR_MS       (60 * MINUTE_MS)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node-agent/decide/storage/space_report.h"
 
-#include "consensus/placement/replica_space.h"
+#include "consensus/placement/replicas/replica_space.h"
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/snapshot.h"

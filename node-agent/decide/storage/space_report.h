@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a host tells the log about the space of its replicas (consensus/placement/replica_space.h). Pure.
+ * What a host tells the log about the space of its replicas (consensus/placement/replicas/replica_space.h). Pure.
  *
  * A thin pool reports what each disk uses, but not what only its snapshots hold. That is the rest of the pool's use, which is
  * shared out by each disk's data and number of snapshots.

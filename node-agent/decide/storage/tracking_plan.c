@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "consensus/state/standby/standby.h"
-#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/snapshot.h"
 #include "storage/disk/snapshot_order.h"
 
@@ -30,17 +30,11 @@ static uint32_t copy_budget_ms(const Drover__ClusterState *record, const Drover_
     return interval_ms / 2 / count < COPY_MAX_MS ? (uint32_t)(interval_ms / 2 / count) : COPY_MAX_MS;
 }
 
-static bool is_on(const Drover__DiskSnapshot *snapshot, uint64_t host_id)
-{
-    const Drover__SnapshotCopy *copy = snapshot != NULL ? snapshot_copy(snapshot, host_id) : NULL;
-    return copy != NULL && copy->state == DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_TAKEN;
-}
-
 static bool is_on_all_replicas(const Drover__DiskRecord *disk, uint64_t snapshot_id)
 {
     for (size_t i = 0; i < disk->n_copies; i++) {
         uint64_t host_id = disk->copies[i]->host_id;
-        if (disk_copy_usable(disk, host_id) && !is_on(snapshot_find(disk, snapshot_id), host_id)) {
+        if (disk_copy_usable(disk, host_id) && !snapshot_is_on(snapshot_find(disk, snapshot_id), host_id)) {
             return false;
         }
     }
@@ -69,7 +63,7 @@ static void choose_base(const Drover__ClusterState *record, const Drover__VmReco
     }
     for (size_t i = 0; i < order->count; i++) {
         const Drover__DiskSnapshot *before = snapshot_find(disks[i], base->snapshot_id);
-        if (!is_on(before, vm->owner_host_id) || before->size_bytes != order->volumes[i].size_bytes ||
+        if (!snapshot_is_on(before, vm->owner_host_id) || before->size_bytes != order->volumes[i].size_bytes ||
             !is_on_all_replicas(disks[i], anchor->snapshot_id)) {
             return;
         }

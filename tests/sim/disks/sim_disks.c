@@ -25,6 +25,7 @@
 #include "consensus/commands/command.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"

@@ -17,7 +17,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "consensus/placement/replica_move_check.h"
+#include "consensus/placement/replicas/replica_move_check.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 #include "node-agent/decide/leader/controller_private.h"

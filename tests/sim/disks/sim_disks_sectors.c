@@ -15,17 +15,17 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "consensus/placement/kept_replica.h"
+#include "consensus/placement/replicas/kept_replica.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 #include "node-agent/decide/storage/repair_plan.h"
 #include "tests/sim/disks/sim_disks.h"
 
-#define BLOCK_BYTES      UINT64_C(4096)
-#define SHOTS_MAX        (LIMIT_DISK_SNAPSHOTS + 1u)
-#define COPY_STATE(name) DROVER__COPY_STATE__COPY_STATE_##name
-#define FINDING(name)    DROVER__BLOCK_FINDING_KIND__BLOCK_FINDING_KIND_##name
-#define ACTION(name)     DROVER__REPAIR_ACTION__REPAIR_ACTION_##name
+#define BLOCK_BYTES   UINT64_C(4096)
+#define SHOTS_MAX     (LIMIT_DISK_SNAPSHOTS + 1u)
+#define FINDING(name) DROVER__BLOCK_FINDING_KIND__BLOCK_FINDING_KIND_##name
+#define ACTION(name)  DROVER__REPAIR_ACTION__REPAIR_ACTION_##name
 
 struct suspects {
     bool any, at[MODEL_BLOCKS], urgent[MODEL_BLOCKS];

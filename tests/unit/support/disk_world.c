@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/limits.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "tests/unit/support/unit.h"
 
 #define COMMAND(member, case_, value)                                                    \

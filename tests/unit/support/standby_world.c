@@ -8,6 +8,7 @@
 #include "base/cleanup.h"
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby_status.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "node-agent/decide/storage/snapshot_plan.h"
 #include "tests/unit/support/unit.h"
 

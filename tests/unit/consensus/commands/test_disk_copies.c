@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/limits.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "proto/machine.h"
 #include "tests/unit/support/disk_world.h"
 

@@ -14,7 +14,7 @@
 #include "consensus/commands/cluster_state_load.h"
 #include "consensus/commands/cluster_state_valid.h"
 #include "consensus/commands/command.h"
-#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "node-agent/decide/storage/disk_loss.h"
 #include "node-agent/decide/storage/disk_plan.h"

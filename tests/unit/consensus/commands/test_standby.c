@@ -19,7 +19,7 @@
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby_spec.h"
 #include "consensus/state/standby/standby_status.h"
-#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
 #include "node-agent/decide/standby/standby_plan.h"

@@ -6,7 +6,7 @@
 #include "base/buffer.h"
 #include "consensus/raft/state_restore.h"
 #include "consensus/state/cluster_state.h"
-#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "tests/unit/support/disk_world.h"
 #include "tests/unit/consensus/raft/raft_cluster.h"
 #include "tests/unit/support/unit.h"

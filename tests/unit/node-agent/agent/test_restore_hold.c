@@ -5,7 +5,7 @@
 #include <string.h>
 #include <uv.h>
 
-#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "node-agent/agent/backup/agent_backups.h"
 #include "node-agent/agent/core/member_context.h"
 #include "node-agent/agent/storage/agent_disks.h"

@@ -2,6 +2,7 @@
 /* Disks of the cluster's in the API, alone and with VMs. */
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "node-agent/api/auth/api_access.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_shared.h"

@@ -5,7 +5,7 @@
 #include "base/err.h"
 #include "consensus/commands/command.h"
 #include "consensus/placement/disk_capacity.h"
-#include "consensus/placement/replica_move_check.h"
+#include "consensus/placement/replicas/replica_move_check.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/encryption.h"
 #include "tests/unit/support/disk_world.h"

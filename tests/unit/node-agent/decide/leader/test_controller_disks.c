@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "consensus/state/cluster_state.h"
-#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/replica_move.h"
 #include "tests/unit/node-agent/decide/leader/leader_fixture.h"
 #include "tests/unit/support/unit.h"

@@ -3,14 +3,14 @@
  * Hosts that could take a VM once its replicas have moved there, and where the replicas of a drained host go. A running
  * VM keeps the replica on its own host, and gives up the other one. Below cluster level 3 there are no such hosts. Pure.
  */
-#ifndef DROVER_CONSENSUS_PLACEMENT_PLACEMENT_REPLICAS_H
-#define DROVER_CONSENSUS_PLACEMENT_PLACEMENT_REPLICAS_H
+#ifndef DROVER_CONSENSUS_PLACEMENT_REPLICAS_PLACEMENT_REPLICAS_H
+#define DROVER_CONSENSUS_PLACEMENT_REPLICAS_PLACEMENT_REPLICAS_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "consensus/placement/disk_capacity.h"
-#include "consensus/placement/replica_space.h"
+#include "consensus/placement/replicas/replica_space.h"
 #include "proto/cluster.pb-c.h"
 
 struct cluster_state;

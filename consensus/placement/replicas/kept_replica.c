@@ -1,21 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "consensus/placement/kept_replica.h"
+#include "consensus/placement/replicas/kept_replica.h"
 
 #include "base/err.h"
 #include "consensus/placement/disk_capacity.h"
-#include "consensus/placement/replica_space.h"
+#include "consensus/placement/replicas/replica_space.h"
 #include "consensus/state/record.h"
-#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/encryption.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 
-#define COPY_STATE(name) DROVER__COPY_STATE__COPY_STATE_##name
-
 bool kept_replica_host_serves(const Drover__DiskRecord *disk, const Drover__HostRecord *host)
 {
-    return host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_UP && disk_copy_usable(disk, host->host_id) &&
-           (host->storage == NULL || host->storage->problem[0] == '\0');
+    return host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_UP && disk_copy_sound(disk, host);
 }
 
 static bool can_resync_to(const Drover__ClusterState *record, const Drover__DiskRecord *disk,

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "consensus/placement/replica_move_check.h"
+#include "consensus/placement/replicas/replica_move_check.h"
 
 #include "base/check.h"
 #include "base/err.h"
 #include "consensus/placement/disk_capacity.h"
-#include "consensus/placement/replica_space.h"
+#include "consensus/placement/replicas/replica_space.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/encryption.h"
 #include "consensus/state/storage/snapshot.h"
 
@@ -16,12 +17,6 @@ static const Drover__HostRecord *find_host(const Drover__ClusterState *record, u
 {
     long at = record_host_position(record, host_id);
     return at >= 0 ? record->hosts[at] : NULL;
-}
-
-static bool has_replica(const Drover__DiskRecord *disk, uint64_t host_id)
-{
-    const Drover__DiskCopy *copy = disk_copy(disk, host_id);
-    return copy != NULL && copy->state != DROVER__COPY_STATE__COPY_STATE_REMOVING;
 }
 
 static unsigned count_replicas(const Drover__DiskRecord *disk)
@@ -36,8 +31,8 @@ static unsigned count_replicas(const Drover__DiskRecord *disk)
 bool replica_move_check_includes(const Drover__DiskRecord *disk, const Drover__ReplicaMove *order)
 {
     bool asked = order->from_host_id == 0 && !order->rebuild && (order->vm_id != 0 || order->disk_id == disk->disk_id);
-    return !disk->removing && !has_replica(disk, order->to_host_id) &&
-           (has_replica(disk, order->from_host_id) ||
+    return !disk->removing && !disk_copy_exists(disk, order->to_host_id) &&
+           (disk_copy_exists(disk, order->from_host_id) ||
             count_replicas(disk) < (asked ? DISK_COPIES_MAX : disk->copies_wanted));
 }
 
@@ -156,7 +151,7 @@ static const Drover__DiskRecord *find_unsendable(const Drover__ClusterState *rec
 {
     for (size_t i = 0; i < plan->disks.count; i++) {
         const Drover__DiskRecord *disk = plan->disks.at[i];
-        if (host->state != DROVER__HOST_STATE__HOST_STATE_UP || !disk_copy_sound(record, disk, host->host_id) ||
+        if (host->state != DROVER__HOST_STATE__HOST_STATE_UP || !disk_is_sound(record, disk, host->host_id) ||
             (host->host_id == order->from_host_id && count_replicas(disk) > 1)) {
             return disk;
         }

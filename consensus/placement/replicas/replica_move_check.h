@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Whether a replica move (consensus/state/storage/replica_move.h) can begin, and what it would copy. Pure. */
-#ifndef DROVER_CONSENSUS_PLACEMENT_REPLICA_MOVE_CHECK_H
-#define DROVER_CONSENSUS_PLACEMENT_REPLICA_MOVE_CHECK_H
+#ifndef DROVER_CONSENSUS_PLACEMENT_REPLICAS_REPLICA_MOVE_CHECK_H
+#define DROVER_CONSENSUS_PLACEMENT_REPLICAS_REPLICA_MOVE_CHECK_H
 
 #include <stdbool.h>
 #include <stdint.h>

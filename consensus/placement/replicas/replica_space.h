@@ -3,8 +3,8 @@
  * Whether a pool has the real free space for new replicas, by the hosts' storage reports. disk_capacity.h counts only the
  * disks' sizes, which may be overcommitted. Hosts report their space from cluster level 4 on; until then all fits. Pure.
  */
-#ifndef DROVER_CONSENSUS_PLACEMENT_REPLICA_SPACE_H
-#define DROVER_CONSENSUS_PLACEMENT_REPLICA_SPACE_H
+#ifndef DROVER_CONSENSUS_PLACEMENT_REPLICAS_REPLICA_SPACE_H
+#define DROVER_CONSENSUS_PLACEMENT_REPLICAS_REPLICA_SPACE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -4,8 +4,8 @@
  * pool needs its space. The host of the remaining replica then reads all of that, and a DiskBlocksReport without findings releases
  * the kept one. Pure.
  */
-#ifndef DROVER_CONSENSUS_PLACEMENT_KEPT_REPLICA_H
-#define DROVER_CONSENSUS_PLACEMENT_KEPT_REPLICA_H
+#ifndef DROVER_CONSENSUS_PLACEMENT_REPLICAS_KEPT_REPLICA_H
+#define DROVER_CONSENSUS_PLACEMENT_REPLICAS_KEPT_REPLICA_H
 
 #include <stdbool.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "consensus/placement/replica_space.h"
+#include "consensus/placement/replicas/replica_space.h"
 
 #include "base/err.h"
 #include "consensus/placement/disk_capacity.h"

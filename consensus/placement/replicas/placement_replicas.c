@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "consensus/placement/placement_replicas.h"
+#include "consensus/placement/replicas/placement_replicas.h"
 
 #include <errno.h>
 
 #include "base/err.h"
 #include "consensus/placement/ha.h"
 #include "consensus/placement/placement.h"
-#include "consensus/placement/replica_move_check.h"
+#include "consensus/placement/replicas/replica_move_check.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/uplinks.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/encryption.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
@@ -32,19 +33,13 @@ static const Drover__DiskRecord *next_disk(const Drover__ClusterState *record, c
     return disk;
 }
 
-static bool has_replica(const Drover__DiskRecord *disk, uint64_t host_id)
-{
-    const Drover__DiskCopy *copy = disk_copy(disk, host_id);
-    return copy != NULL && copy->state != DROVER__COPY_STATE__COPY_STATE_REMOVING;
-}
-
 bool placement_replicas_are_missing(const Drover__ClusterState *record, const Drover__VmRecord *vm, uint64_t host_id)
 {
     size_t at = 0;
     const Drover__DiskRecord *disk = next_disk(record, vm, &at);
     bool missing = disk != NULL && record->level >= REPLICA_MOVE_LEVEL && host_id != 0;
     for (; missing && disk != NULL; disk = next_disk(record, vm, &at)) {
-        missing = !has_replica(disk, host_id);
+        missing = !disk_copy_exists(disk, host_id);
     }
     return missing;
 }
@@ -107,7 +102,7 @@ static int check_vm(const Drover__ClusterState *record, const Drover__VmRecord *
                 "disk '%s' of VM '%s' is being imported, restored or exported: wait until that has ended", disk->name,
                 vm->spec->name);
         }
-        if (!has_replica(disk, from_host_id) &&
+        if (!disk_copy_exists(disk, from_host_id) &&
             (disk->copies_wanted == 1 || disk_copy_other(disk, vm->owner_host_id) != NULL)) {
             return error_refuse(err, DROVER_EWRONGSTATE, "no_current_replica",
                                 "the disks of VM '%s' are on different hosts: move the replica of disk '%s' first "
@@ -126,9 +121,9 @@ static int check_automatic(const struct cluster_state *state, const Drover__VmRe
     const Drover__HostRecord *from = cluster_state_host(state, placement_replicas_source(record, vm));
     const Drover__DiskRecord *disk;
     for (size_t at = 0; (disk = next_disk(record, vm, &at)) != NULL;) {
-        bool second = from != NULL && from != owner && has_replica(disk, from->host_id);
+        bool second = from != NULL && from != owner && disk_copy_exists(disk, from->host_id);
         bool in_sync = second && disk_copy_usable(disk, from->host_id);
-        if (!disk_copy_sound(record, disk, owner->host_id) ||
+        if (!disk_is_sound(record, disk, owner->host_id) ||
             (second && !in_sync && from->state == DROVER__HOST_STATE__HOST_STATE_UP &&
              !cluster_state_host_empties(from) && from->storage != NULL && from->storage->problem[0] == '\0')) {
             return -EAGAIN;
@@ -273,7 +268,8 @@ bool placement_replicas_explain(const struct cluster_state *state, const struct 
 bool placement_replicas_holds(const Drover__DiskRecord *disk, uint64_t host_id)
 {
     return !disk->removing && disk->bin_id == 0 &&
-           (has_replica(disk, host_id) || (replica_move_of_disk(disk) != NULL && replica_move_retains(disk, host_id)));
+           (disk_copy_exists(disk, host_id) ||
+            (replica_move_of_disk(disk) != NULL && replica_move_retains(disk, host_id)));
 }
 
 /* The VM must be able to fail over there, though perhaps only once memory is free. */
