@@ -154,7 +154,8 @@ int error_refuse_va(struct error *err, int code, const char *reason, const char 
     }
     struct error_detail detail = {0}; /* the values may point into `err` */
     capture(&detail, format, values);
-    (void)snprintf(detail.field, sizeof(detail.field), "%s", field != NULL ? field : "");
+    detail.field_certain = field != NULL && field[0] == ERROR_CERTAIN[0];
+    (void)snprintf(detail.field, sizeof(detail.field), "%s", field != NULL ? field + detail.field_certain : "");
     err->code = code;
     err->reason = reason;
     err->detail = detail;
@@ -221,6 +222,13 @@ int error_inherit(struct error *err, int rv, const struct error *cause)
     }
     err->detail.incomplete |= cause->detail.incomplete;
     return rv;
+}
+
+struct error error_of_text(int code, const char *reason, const char *text)
+{
+    struct error err = {0};
+    (void)error_refuse(&err, code, reason, "%s", text != NULL ? text : "");
+    return err;
 }
 
 int error_copy(struct error *err, const struct error *from)

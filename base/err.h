@@ -51,12 +51,15 @@ enum drover_error {
 #define ERROR_GUEST          "vm"
 #define ERROR_OTHER_GUEST    "other_vm"
 
+/* Goes before a field that is at fault even if the request omits it: ERROR_CERTAIN "password". */
+#define ERROR_CERTAIN "!"
+
 /* An error as data. It has no pointers, and all zeros mean that nothing is known. */
 struct error_detail {
     unsigned message;                     /* its row in refusal_catalog.h, or 0 */
     unsigned short arguments_size;        /* the bytes in use */
     bool incomplete;                      /* an argument was cut or dropped */
-    bool field_certain;                   /* see error_blame() */
+    bool field_certain;                   /* see ERROR_CERTAIN */
     char field[ERROR_FIELD_SIZE];         /* the input at fault, such as "disks[2].size", or "" */
     char arguments[ERROR_ARGUMENTS_SIZE]; /* read them with error_argument_next() */
 };
@@ -101,13 +104,15 @@ int error_refuse_va(struct error *err, int code, const char *reason, const char 
 
 /* The next three amend a filled error and return `rv`. They do nothing if `rv` is 0 or `err` is NULL. */
 
-/* Names the field at fault, which the API then shows even if the request omits it. */
+/* Names the field at fault, which is ERROR_CERTAIN. */
 int error_blame(struct error *err, int rv, const char *field);
 /* The check was of this entry of a list: the field "nics[].mac" becomes "nics[2].mac". */
 int error_at(struct error *err, int rv, size_t index);
 /* The text quotes that of `cause`, and so names its guests too. */
 int error_inherit(struct error *err, int rv, const struct error *cause);
 
+/* An error that has arrived as a mere text, or that has a fixed one. `reason` and `text` may be NULL. */
+struct error error_of_text(int code, const char *reason, const char *text);
 /* Copies all but `stored`, and returns the code. `err` may be NULL. */
 int error_copy(struct error *err, const struct error *from);
 /* Whether the error has this reason. */

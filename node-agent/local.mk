@@ -135,7 +135,6 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/api/core/api_catch_up.c node-agent/api/core/api_catch_up.h \
 	node-agent/api/core/api_core.c node-agent/api/core/api_core.h \
 	node-agent/api/core/api_error.c node-agent/api/core/api_error.h \
-	node-agent/api/core/api_fault.c node-agent/api/core/api_fault.h \
 	node-agent/api/core/api_forward.c node-agent/api/core/api_forward.h \
 	node-agent/api/core/api_gzip.c node-agent/api/core/api_gzip.h \
 	node-agent/api/core/api_list.c node-agent/api/core/api_list.h \

@@ -346,7 +346,8 @@ static bool tell_live(const struct cluster_state *state, const Drover__VmSpec *s
     const Drover__HostRecord *host = disk != NULL && disk->task != NULL && disk->task->live ? cluster_state_host(state, disk->task->host_id) : NULL;
     if (host != NULL) {
         (void)error_refuse(err, DROVER_EWRONGSTATE, "disk_not_filled",
-                           "VM '%s' can run only on host '%s' until its disk '%s' is restored from the backup ('drover "
+                           "VM '%s{vm}' can run only on host '%s{host}' until its disk '%s{disk}' is restored from the "
+                           "backup ('drover "
                            "vm show %s' shows the progress)",
                            spec->name, host->name, disk->name, spec->name);
     }
@@ -362,22 +363,25 @@ static int tell_disk(const struct cluster_state *state, const Drover__VmSpec *sp
     const char *name = disk != NULL ? disk->name : "?";
     if (disk != NULL && disk->fault[0] != '\0') {
         return error_refuse(err, DROVER_ENOCAPACITY, "disk_fill_failed",
-                            "cannot write the initial data of disk '%s' of VM '%s': %s", name, spec->name, disk->fault);
+                            "cannot write the initial data of disk '%s{disk}' of VM '%s{vm}': %s", name, spec->name,
+                            disk->fault);
     }
     if (disk != NULL && disk_is_awaited(disk)) {
-        return error_refuse(err, DROVER_ENOCAPACITY, "disk_not_ready",
-                            "disk '%s' of VM '%s' is being imported, restored or exported: the VM starts when that has "
-                            "ended ('drover disk show %s')",
-                            name, spec->name, name);
+        return error_refuse(
+            err, DROVER_ENOCAPACITY, "disk_not_ready",
+            "disk '%s{disk}' of VM '%s{vm}' is being imported, restored or exported: the VM starts when that has "
+            "ended ('drover disk show %s')",
+            name, spec->name, name);
     }
     if (disk != NULL && disk_is_being_created(disk)) {
         return error_refuse(err, DROVER_ENOCAPACITY, "disk_not_ready",
-                            "disk '%s' of VM '%s' is being created: the VM starts in a moment", name, spec->name);
+                            "disk '%s{disk}' of VM '%s{vm}' is being created: the VM starts in a moment", name,
+                            spec->name);
     }
     return error_refuse(
         err, DROVER_ENOCAPACITY, "no_current_replica",
-        "no host that could run VM '%s' has an in-sync replica of its disk '%s': see 'drover disk show %s'", spec->name,
-        name, name);
+        "no host that could run VM '%s{vm}' has an in-sync replica of its disk '%s{disk}': see 'drover disk show %s'",
+        spec->name, name, name);
 }
 
 /* No host came as far as the check of its disks and memory. */
@@ -395,19 +399,20 @@ static int tell_unavailable(const Drover__VmSpec *spec, const struct placement_c
     }
     const char *permitted = barred ? "permitted " : "";
     if (unlike || old) {
-        return error_refuse(err, DROVER_ENOCAPACITY, "no_host_available", "no available %shost %s VM '%s': %s",
+        return error_refuse(err, DROVER_ENOCAPACITY, "no_host_available", "no available %shost %s VM '%s{vm}': %s",
                             permitted, unlike ? "has the CPU features of" : "supports the machine version of",
                             spec->name, unlike ? "choose another --cpu-model" : "update the hosts");
     }
     if (!barred) {
-        return error_refuse(err, DROVER_ENOCAPACITY, "no_host_available",
-                            "no host is available for VM '%s': check 'drover node list' for hosts that are offline, in "
-                            "maintenance mode or without a lease",
-                            spec->name);
+        return error_refuse(
+            err, DROVER_ENOCAPACITY, "no_host_available",
+            "no host is available for VM '%s{vm}': check 'drover node list' for hosts that are offline, in "
+            "maintenance mode or without a lease",
+            spec->name);
     }
     bool pinned = spec->hosts[0] != '\0';
     return error_refuse(err, DROVER_ENOCAPACITY, "no_host_available",
-                        "VM '%s' %s %.80s%s%s: remove the rule (drover vm set %s --%s ''), or %s", spec->name,
+                        "VM '%s{vm}' %s %.80s%s%s: remove the rule (drover vm set %s --%s ''), or %s", spec->name,
                         pinned ? "is pinned to" : "must not run on", pinned ? spec->hosts : spec->not_hosts,
                         pinned && spec->not_hosts[0] != '\0' ? " and has a --not-hosts rule" : "",
                         away ? ", and no permitted host is available" : "", spec->name, pinned ? "hosts" : "not-hosts",
@@ -439,7 +444,7 @@ static int tell_none(const struct cluster_state *state, const Drover__VmSpec *sp
     }
     if (small && spec->huge_pages) {
         return error_refuse(err, DROVER_ENOCAPACITY, "host_memory_insufficient",
-                            "VM '%s' needs %s of huge pages, but no %shost has more than %s free: raise the sysctl "
+                            "VM '%s{vm}' needs %s of huge pages, but no %shost has more than %s free: raise the sysctl "
                             "vm.nr_hugepages on a host, or stop a VM",
                             spec->name, disk_capacity_size_text(spec->memory_bytes, needed), barred ? "permitted " : "",
                             disk_capacity_size_text(most_left, left));
@@ -447,7 +452,7 @@ static int tell_none(const struct cluster_state *state, const Drover__VmSpec *sp
     if (small) {
         return error_refuse(
             err, DROVER_ENOCAPACITY, "host_memory_insufficient",
-            "VM '%s' needs %s of memory, but no %shost has more than %s free: stop a VM, or reduce its memory",
+            "VM '%s{vm}' needs %s of memory, but no %shost has more than %s free: stop a VM, or reduce its memory",
             spec->name, disk_capacity_size_text(spec->memory_bytes, needed), barred ? "permitted " : "",
             disk_capacity_size_text(most_left, left));
     }
@@ -500,45 +505,48 @@ static int tell_refused(const struct cluster_state *state, const Drover__VmRecor
     switch (verdict->refusal) {
     case DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_NONE:
         if (placement_map_traps(vm, host)) {
-            return error_refuse(err, DROVER_EWRONGSTATE, "host_release_too_old",
-                                "cannot migrate %s to %s, whose release cannot migrate a VM with more than %u vCPUs "
-                                "away again: update that host first, or choose another",
-                                spec->name, host->name, OLD_VMM_VCPUS_MAX);
+            return error_refuse(
+                err, DROVER_EWRONGSTATE, "host_release_too_old",
+                "cannot migrate %s{vm} to %s{host}, whose release cannot migrate a VM with more than %u vCPUs "
+                "away again: update that host first, or choose another",
+                spec->name, host->name, OLD_VMM_VCPUS_MAX);
         }
         if (host->host_id != vm->owner_host_id && placement_processor_refuses(vm, host, reason)) {
             return error_refuse(
                 err, DROVER_EWRONGSTATE, "host_cpu_unsuitable",
-                "cannot migrate %s to %s, whose CPU %s: choose another host, or see 'drover cluster status'",
+                "cannot migrate %s{vm} to %s{host}, whose CPU %s: choose another host, or see 'drover cluster status'",
                 spec->name, host->name, reason);
         }
         return 0;
     case DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_HAS_IT:
         return 0;
     case DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_RULE:
-        return error_refuse(
-            err, DROVER_EWRONGSTATE, "host_not_allowed",
-            "the host rules of VM '%s' exclude host '%s': choose another host, or change its hosts and not_hosts",
-            spec->name, host->name);
+        return error_refuse(err, DROVER_EWRONGSTATE, "host_not_allowed",
+                            "the host rules of VM '%s{vm}' exclude host '%s{host}': choose another host, or change its "
+                            "hosts and not_hosts",
+                            spec->name, host->name);
     case DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_MACHINE:
-        return error_refuse(err, DROVER_EWRONGSTATE, "host_release_too_old",
-                            "VM '%s' has machine version %u, but host '%s' (release %s) supports only %u: update that "
-                            "host first, or choose another",
-                            spec->name, placement_machine(state, vm), host->name, host->version, newest_of(host));
+        return error_refuse(
+            err, DROVER_EWRONGSTATE, "host_release_too_old",
+            "VM '%s{vm}' has machine version %u, but host '%s{host}' (release %s) supports only %u: update that "
+            "host first, or choose another",
+            spec->name, placement_machine(state, vm), host->name, host->version, newest_of(host));
     case DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_MEMORY:
         if (spec->huge_pages) {
-            return error_refuse(err, DROVER_ENOCAPACITY, "host_memory_insufficient",
-                                "VM '%s' needs %s of huge pages, but host '%s' has %s free: choose another host, or raise "
-                                "the sysctl vm.nr_hugepages there",
-                                spec->name, disk_capacity_size_text(spec->memory_bytes, needed), host->name,
-                                disk_capacity_size_text(verdict->left_bytes, left));
+            return error_refuse(
+                err, DROVER_ENOCAPACITY, "host_memory_insufficient",
+                "VM '%s{vm}' needs %s of huge pages, but host '%s{host}' has %s free: choose another host, or raise "
+                "the sysctl vm.nr_hugepages there",
+                spec->name, disk_capacity_size_text(spec->memory_bytes, needed), host->name,
+                disk_capacity_size_text(verdict->left_bytes, left));
         }
         return error_refuse(
             err, DROVER_ENOCAPACITY, "host_memory_insufficient",
-            "VM '%s' needs %s of memory, but host '%s' has %s free: choose another host, or stop a VM there",
+            "VM '%s{vm}' needs %s of memory, but host '%s{host}' has %s free: choose another host, or stop a VM there",
             spec->name, disk_capacity_size_text(spec->memory_bytes, needed), host->name,
             disk_capacity_size_text(verdict->left_bytes, left));
     default:
-        return error_refuse(err, DROVER_EWRONGSTATE, "host_unavailable", "host '%s' %s: choose another host",
+        return error_refuse(err, DROVER_EWRONGSTATE, "host_unavailable", "host '%s{host}' %s: choose another host",
                             host->name, obstacle(verdict->refusal));
     }
 }
@@ -613,8 +621,11 @@ int placement_check_restart(const struct cluster_state *state, const struct plac
     if (cause.code == 0) {
         (void)tell_none(state, &next, &choice, &cause);
     }
-    return error_refuse(err, DROVER_ENOCAPACITY, "no_host_for_restart",
-                        "VM '%s' keeps running, because no host could start it again. %s", vm->spec->name, cause.text);
+    return error_inherit(err,
+                         error_refuse(err, DROVER_ENOCAPACITY, "no_host_for_restart",
+                                      "VM '%s{vm}' keeps running, because no host could start it again. %s",
+                                      vm->spec->name, cause.text),
+                         &cause);
 }
 
 /* ---- for the record ---------------------------------------------------------------- */

@@ -76,8 +76,11 @@ int placement_import_check(const struct cluster_state *state, uint64_t vm_id, st
     struct error cause = {0};
     import_devices_choose(record, vm->spec, &worst, &devices);
     if (vm_spec_check(&devices.spec, &cause) != 0) {
-        return error_set(err, cause.code, "the VM could not start here if the virtio drivers fail to install: %.250s",
-                         cause.text);
+        return error_inherit(err,
+                             error_set(err, cause.code,
+                                       "the VM could not start here if the virtio drivers fail to install: %.250s",
+                                       cause.text),
+                             &cause);
     }
     struct placement_map map;
     placement_map_init(&map, state, NULL);

@@ -367,10 +367,11 @@ static int judge_guest(struct supposition *supposed, struct placement_map *now, 
         unsigned after = play(supposed, now, &vm);
         placement_map_release(now, (size_t)at, guest->spec);
         if (after > before) {
-            return error_refuse(err, DROVER_ENOCAPACITY, "failover_capacity_insufficient",
-                                "VM '%s' could not be restarted if host '%s' failed, and strict admission is on: stop "
-                                "a VM, reduce this VM's memory, or run 'drover cluster set strict off'",
-                                vm->spec->name, record->hosts[i]->name);
+            return error_refuse(
+                err, DROVER_ENOCAPACITY, "failover_capacity_insufficient",
+                "VM '%s{vm}' could not be restarted if host '%s{host}' failed, and strict admission is on: stop "
+                "a VM, reduce this VM's memory, or run 'drover cluster set strict off'",
+                vm->spec->name, record->hosts[i]->name);
         }
     }
     return 0;
@@ -408,16 +409,18 @@ static int admit(struct supposition *supposed, struct error *err)
     if (host == NULL) {
         return placement_choose(supposed->state, supposed->view, vm, 0, err) == 0
                    ? DROVER_ENOCAPACITY
-                   : error_refuse(err, DROVER_ENOCAPACITY, "failover_capacity_insufficient",
-                                  "VM '%s' does not fit beside the VMs that are about to start, and strict admission "
-                                  "is on: stop a VM, or run 'drover cluster set strict off'",
-                                  vm->spec->name);
+                   : error_refuse(
+                         err, DROVER_ENOCAPACITY, "failover_capacity_insufficient",
+                         "VM '%s{vm}' does not fit beside the VMs that are about to start, and strict admission "
+                         "is on: stop a VM, or run 'drover cluster set strict off'",
+                         vm->spec->name);
     }
     if (vm->spec->ha && !placement_loss_provable(host)) {
-        return error_refuse(err, DROVER_ENOCAPACITY, "host_cannot_be_fenced",
-                            "VM '%s' would run on host '%s', which cannot be fenced, and strict admission is on: see "
-                            "'drover cluster status'",
-                            vm->spec->name, host->name);
+        return error_refuse(
+            err, DROVER_ENOCAPACITY, "host_cannot_be_fenced",
+            "VM '%s{vm}' would run on host '%s{host}', which cannot be fenced, and strict admission is on: see "
+            "'drover cluster status'",
+            vm->spec->name, host->name);
     }
     return judge_guest(supposed, &now, err);
 }

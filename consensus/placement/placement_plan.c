@@ -460,10 +460,11 @@ int placement_plan_explain(const struct cluster_state *state, const struct place
     const Drover__HostRecord *owner = cluster_state_host(state, vm->owner_host_id);
     uint32_t cut_off = owner != NULL ? placement_health_cut_off(cluster_state_view(state), owner, vm->spec) : 0;
     if (cut_off != 0 && placement_plan_is_excluded(state, view, vm, cut_off)) {
-        return error_refuse(err, DROVER_ENOCAPACITY, "no_host_available",
-                            "each host that could take VM '%s' has lost the uplink of its network: repair one ('drover "
-                            "node health'), or choose a host with 'drover vm migrate'",
-                            vm->spec->name);
+        return error_refuse(
+            err, DROVER_ENOCAPACITY, "no_host_available",
+            "each host that could take VM '%s{vm}' has lost the uplink of its network: repair one ('drover "
+            "node health'), or choose a host with 'drover vm migrate'",
+            vm->spec->name);
     }
     uint64_t host_id = placement_choose(state, view, vm, vm->owner_host_id, err);
     if (host_id == 0 && owner != NULL && owner->leaving == DROVER__HOST_LEAVING__HOST_LEAVING_NO &&
@@ -473,10 +474,11 @@ int placement_plan_explain(const struct cluster_state *state, const struct place
     if (host_id == 0 || placement_check(state, view, vm, host_id, err) != 0) {
         return err->code;
     }
-    return error_refuse(err, DROVER_ENOCAPACITY, "memory_planned_for_others",
-                        "VM '%s' needs %s of memory, and the free memory is needed for other VMs: stop a VM, or raise "
-                        "its priority ('drover vm set %s --ha-priority 1')",
-                        vm->spec->name, disk_capacity_size_text(vm->spec->memory_bytes, needed), vm->spec->name);
+    return error_refuse(
+        err, DROVER_ENOCAPACITY, "memory_planned_for_others",
+        "VM '%s{vm}' needs %s of memory, and the free memory is needed for other VMs: stop a VM, or raise "
+        "its priority ('drover vm set %s --ha-priority 1')",
+        vm->spec->name, disk_capacity_size_text(vm->spec->memory_bytes, needed), vm->spec->name);
 }
 
 bool placement_plan_is_excluded(const struct cluster_state *state, const struct placement_view *view,

@@ -209,6 +209,7 @@ void propose_received(struct propose *propose, uint64_t host_id,
         }
         struct propose_answer answer = {.error = reply->error,
                                         .reason = reply->reason,
+                                        .refusal = reply->refusal,
                                         .text = reply->message,
                                         .index = reply->index,
                                         .result_id = reply->result_id};

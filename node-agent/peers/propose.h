@@ -21,6 +21,7 @@ struct propose;
 struct propose_answer {
     int error;
     const char *reason; /* of a command that the state has refused; else NULL or "" */
+    const Drover__Reason *refusal; /* its arguments and field; NULL from a leader of 0.2.0 */
     const char *text;
     uint64_t index, result_id; /* of a command */
     unsigned status;           /* of an API request */

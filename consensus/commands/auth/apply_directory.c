@@ -76,14 +76,16 @@ static int check_groups(const Drover__Directory *directory, struct error *err)
         const Drover__DirectoryGroup *group = directory->groups[i];
         if (group->name[0] == '\0' || !is_line(group->name, DIRECTORY_NAME_SIZE) ||
             strpbrk(group->name, "=\\") != NULL) {
-            return error_refuse(err, DROVER_EBADINPUT, "directory_group_invalid",
-                                "group: specify the plain name, such as it-staff, without a domain and not as a DN");
+            return error_refuse_field(
+                err, DROVER_EBADINPUT, "directory_group_invalid", "group",
+                "group: specify the plain name, such as it-staff, without a domain and not as a DN");
         }
         if (group->role != DROVER__USER_ROLE__USER_ROLE_VIEWER &&
             group->role != DROVER__USER_ROLE__USER_ROLE_OPERATOR) {
-            return error_refuse(err, DROVER_EBADINPUT, "directory_role_invalid",
-                                "role: specify viewer or operator. Administrators must be local users: 'drover user "
-                                "add NAME --role admin'");
+            return error_refuse_field(
+                err, DROVER_EBADINPUT, "directory_role_invalid", "role",
+                "role: specify viewer or operator. Administrators must be local users: 'drover user "
+                "add NAME --role admin'");
         }
     }
     return 0;
@@ -96,39 +98,43 @@ static int check(const Drover__Directory *directory, struct error *err)
         servers = is_server(directory->servers[i]);
     }
     if (!servers) {
-        return error_refuse(err, DROVER_EBADINPUT, "directory_servers_invalid",
-                            "servers: specify 1 to %u URLs: ldaps://HOST[:PORT], or ldap://HOST[:PORT] for STARTTLS",
-                            DIRECTORY_SERVERS_MOST);
+        return error_refuse_field(
+            err, DROVER_EBADINPUT, "directory_servers_invalid", "servers",
+            "servers: specify 1 to %u URLs: ldaps://HOST[:PORT], or ldap://HOST[:PORT] for STARTTLS",
+            DIRECTORY_SERVERS_MOST);
     }
     if (directory->domain[0] != '\0' && !is_domain(directory->domain)) {
-        return error_refuse(err, DROVER_EBADINPUT, "directory_domain_invalid",
-                            "domain: specify the full domain name, such as corp.example.org");
+        return error_refuse_field(err, DROVER_EBADINPUT, "directory_domain_invalid", "domain",
+                                  "domain: specify the full domain name, such as corp.example.org");
     }
     if (!is_line(directory->base_dn, DIRECTORY_TEXT_SIZE) ||
         (directory->base_dn[0] != '\0' ? strchr(directory->base_dn, '=') == NULL : directory->domain[0] == '\0')) {
-        return error_refuse(err, DROVER_EBADINPUT, "directory_base_invalid",
-                            "base: specify the search base for users and groups, such as dc=example,dc=org, or the "
-                            "Active Directory domain");
+        return error_refuse_field(
+            err, DROVER_EBADINPUT, "directory_base_invalid", "base",
+            "base: specify the search base for users and groups, such as dc=example,dc=org, or the "
+            "Active Directory domain");
     }
     if (!is_line(directory->bind_name, DIRECTORY_TEXT_SIZE) ||
         (directory->domain[0] != '\0' && directory->bind_name[0] == '\0')) {
-        return error_refuse(err, DROVER_EBADINPUT, "directory_bind_name_missing",
-                            "bind_name: specify an account that can search for users; it needs no special privileges");
+        return error_refuse_field(
+            err, DROVER_EBADINPUT, "directory_bind_name_missing", ERROR_CERTAIN "bind_name",
+            "bind_name: specify an account that can search for users; it needs no special privileges");
     }
     if ((directory->bind_name[0] == '\0') !=
         (directory->bind_password[0] == '\0')) { /* without one a bind is anonymous */
-        return error_refuse(
-            err, DROVER_EBADINPUT, "directory_bind_password_missing",
+        return error_refuse_field(
+            err, DROVER_EBADINPUT, "directory_bind_password_missing", ERROR_CERTAIN "bind_password",
             "bind_password: is required with bind_name, and again whenever the server, account or CA changes");
     }
     if (directory->people_filter[0] != '\0' && !is_filter(directory->people_filter)) {
-        return error_refuse(err, DROVER_EBADINPUT, "directory_filter_invalid",
-                            "people_filter: specify one LDAP filter in parentheses, such as (employeeType=staff)");
+        return error_refuse_field(
+            err, DROVER_EBADINPUT, "directory_filter_invalid", "people_filter",
+            "people_filter: specify one LDAP filter in parentheses, such as (employeeType=staff)");
     }
     if (directory->ca_pem.len > DIRECTORY_CA_SIZE) {
-        return error_refuse(err, DROVER_EBADINPUT, "directory_ca_invalid",
-                            "ca: specify only the CA certificates of the LDAP servers, at most %u KiB",
-                            DIRECTORY_CA_SIZE / 1024);
+        return error_refuse_field(err, DROVER_EBADINPUT, "directory_ca_invalid", "ca",
+                                  "ca: specify only the CA certificates of the LDAP servers, at most %u KiB",
+                                  DIRECTORY_CA_SIZE / 1024);
     }
     return check_groups(directory, err);
 }
@@ -222,7 +228,7 @@ static int check_new(struct apply_step *step, const Drover__DirectoryPerson *ord
     if (order->session_key.len != USERS_KEY_SIZE ||
         !is_named(step->record, step->record->directory, order->groups, order->n_groups)) {
         return step_refuse(step, DROVER_ENOTFOUND, "directory_user_not_in_group",
-                           "user '%s' is not in any group that is allowed to log in", order->name);
+                           "user '%s{user}' is not in any group that is allowed to log in", order->name);
     }
     return count < DIRECTORY_PEOPLE_MOST && step->record->n_users < LIMIT_USERS
                ? 0
@@ -384,8 +390,8 @@ int apply_directory_set(struct apply_step *step, const Drover__DirectorySet *ord
     }
     if (directory != NULL && !apply_secrets_has_taken(step, directory->bind_password) &&
         !is_line(directory->bind_password, DIRECTORY_TEXT_SIZE)) {
-        return step_refuse(step, DROVER_EBADINPUT, "directory_bind_password_invalid",
-                           "bind_password: must be one line of at most %u bytes", DIRECTORY_TEXT_SIZE - 1);
+        return step_refuse_field(step, DROVER_EBADINPUT, "directory_bind_password_invalid", "bind_password",
+                                 "bind_password: must be one line of at most %u bytes", DIRECTORY_TEXT_SIZE - 1);
     }
     step->directory = record_copy(directory != NULL ? directory : &none);
     Drover__ClusterState *people = step->directory != NULL ? apply_users_edit(step) : NULL;

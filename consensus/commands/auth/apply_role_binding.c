@@ -51,20 +51,24 @@ static int check(struct apply_step *step, const Drover__Right *right)
     }
     if (right->role == NO_ROLE) {
         return there ? 0
-                     : step_refuse(step, DROVER_ENOTFOUND, "role_binding_not_found",
-                                   "%s '%.70s' has no permission for %s '%s': see 'drover permission list'",
-                                   role_binding_holder_kind(right), role_binding_holder_name(right),
-                                   vm != NULL ? "VM" : "the tag", vm != NULL ? vm->spec->name : right->tag);
+                     : step_refuse(
+                           step, DROVER_ENOTFOUND, "role_binding_not_found",
+                           vm != NULL
+                               ? "%s '%.70s' has no permission for VM '%s{vm}': see 'drover permission list'"
+                               : "%s '%.70s' has no permission for the tag '%s{tag}': see 'drover permission list'",
+                           role_binding_holder_kind(right), role_binding_holder_name(right),
+                           vm != NULL ? vm->spec->name : right->tag);
     }
     if (!role_valid(right->role)) {
-        return step_refuse(step, DROVER_EBADINPUT, "role_invalid", "role: specify viewer or operator");
+        return step_refuse_field(step, DROVER_EBADINPUT, "role_invalid", "role", "role: specify viewer or operator");
     }
     if (!role_binding_has_holder(step->record, right) && right->person[0] != '\0' && step->record->directory != NULL) {
         /* A local user of that name would keep this person of the directory out. */
-        return step_refuse(step, DROVER_ENOTFOUND, "user_not_found",
-                           "user '%.70s' does not exist: create a local user with 'drover user add'. LDAP users appear "
-                           "at their first login, so grant the permission to one of their groups (--group)",
-                           right->person);
+        return step_refuse(
+            step, DROVER_ENOTFOUND, "user_not_found",
+            "user '%.70s{user}' does not exist: create a local user with 'drover user add'. LDAP users appear "
+            "at their first login, so grant the permission to one of their groups (--group)",
+            right->person);
     }
     if (!role_binding_has_holder(step->record, right)) {
         const char *noun = right->person[0] != '\0' ? "user" : "token";

@@ -97,11 +97,12 @@ static const char *role_keyword(Drover__UserRole role)
 
 static int check_name(struct apply_step *step, const char *name)
 {
-    return id_name_valid(name) ? 0
-                               : step_refuse(step, DROVER_EBADINPUT, "name_invalid",
-                                             "invalid name '%.70s': use 1 to 63 of a-z, 0-9 and '-', starting and "
-                                             "ending with a letter or digit",
-                                             name);
+    return id_name_valid(name)
+               ? 0
+               : step_refuse_field(step, DROVER_EBADINPUT, "name_invalid", "name",
+                                   "invalid name '%.70s': use 1 to 63 of a-z, 0-9 and '-', starting and "
+                                   "ending with a letter or digit",
+                                   name);
 }
 
 static int check_user(struct apply_step *step, const Drover__UserSet *order)
@@ -113,21 +114,22 @@ static int check_user(struct apply_step *step, const Drover__UserSet *order)
         return rv;
     }
     if (before != NULL && order->fresh) {
-        return step_refuse(step, DROVER_EEXISTS, "user_exists", "user '%s' already exists: choose another name",
-                           order->name);
+        return step_refuse_field(step, DROVER_EEXISTS, "user_exists", "name",
+                                 "user '%s{user}' already exists: choose another name", order->name);
     }
     if (before == NULL && !order->fresh) {
-        return step_refuse(step, DROVER_ENOTFOUND, "user_not_found", "user '%s' does not exist: see 'drover user list'",
-                           order->name);
+        return step_refuse(step, DROVER_ENOTFOUND, "user_not_found",
+                           "user '%s{user}' does not exist: see 'drover user list'", order->name);
     }
     bool with_password = order->password_hash[0] != '\0';
     if ((order->fresh && !with_password) || (with_password && order->session_key.len != USERS_KEY_SIZE) ||
         strlen(order->password_hash) >= HASH_SIZE_MAX) {
-        return step_refuse(step, DROVER_EBADINPUT, "password_invalid", "a user needs a password and a matching key");
+        return step_refuse_field(step, DROVER_EBADINPUT, "password_invalid", "password",
+                                 "a user needs a password and a matching key");
     }
     if (!role_valid(step->record, order->role) && (order->fresh || order->role != 0)) {
-        return step_refuse(step, DROVER_EBADINPUT, "role_invalid",
-                           "the role of a user must be viewer, operator or admin");
+        return step_refuse_field(step, DROVER_EBADINPUT, "role_invalid", "role",
+                                 "the role of a user must be viewer, operator or admin");
     }
     return step->record->n_users < LIMIT_USERS || !order->fresh
                ? 0
@@ -186,7 +188,7 @@ int apply_users_user_remove(struct apply_step *step, const Drover__UserRemove *o
 {
     if (users_user(step->record, order->name) == NULL) {
         return step_refuse(step, DROVER_ENOTFOUND, "user_not_found",
-                           "user '%.70s' does not exist: see 'drover user list'", order->name);
+                           "user '%.70s{user}' does not exist: see 'drover user list'", order->name);
     }
     Drover__ClusterState *people = edit_people(step);
     if (people == NULL) {
@@ -209,9 +211,9 @@ static bool factor_valid(const ProtobufCBinaryData *key, const ProtobufCBinaryDa
 static int check_code(struct apply_step *step, const Drover__UserRecord *user, const Drover__UserCode *order)
 {
     if (!factor_valid(&order->key, &order->spare_sha256)) {
-        return step_refuse(step, DROVER_EBADINPUT, "two_factor_key_invalid",
-                           "two-factor authentication needs a key and at most %d recovery codes",
-                           USERS_SPARES_MOST);
+        return step_refuse_field(step, DROVER_EBADINPUT, "two_factor_key_invalid", "key",
+                                 "two-factor authentication needs a key and at most %d recovery codes",
+                                 USERS_SPARES_MOST);
     }
     bool old_code = order->used_step != 0 && (user->code_key.len == 0 || order->used_step <= user->code_step);
     bool old_spare = order->used_spare.len != 0 &&
@@ -242,7 +244,7 @@ int apply_users_user_code(struct apply_step *step, const Drover__UserCode *order
 {
     const Drover__UserRecord *before = users_user(step->record, order->name);
     int rv = before == NULL ? step_refuse(step, DROVER_ENOTFOUND, "user_not_found",
-                                          "user '%.70s' does not exist: see 'drover user list'", order->name)
+                                          "user '%.70s{user}' does not exist: see 'drover user list'", order->name)
                             : check_code(step, before, order);
     if (rv != 0) {
         return rv;
@@ -304,11 +306,11 @@ static int check_groups(struct apply_step *step, const Drover__UserGroups *order
     const Drover__UserRecord *user = users_user(step->record, order->name);
     if (user == NULL) {
         return step_refuse(step, DROVER_ENOTFOUND, "user_not_found",
-                           "user '%.70s' does not exist: see 'drover user list'", order->name);
+                           "user '%.70s{user}' does not exist: see 'drover user list'", order->name);
     }
     if (user->directory_dn[0] != '\0') {
         return step_refuse(step, DROVER_EWRONGSTATE, "user_managed_by_directory",
-                           "the groups of user '%s' come from the LDAP directory: change them there", user->name);
+                           "the groups of user '%s{user}' come from the LDAP directory: change them there", user->name);
     }
     if (order->n_groups > ROLE_BINDING_GROUPS_MOST) {
         return step_refuse(step, DROVER_ELIMIT, "group_limit", "groups: specify at most %d", ROLE_BINDING_GROUPS_MOST);
@@ -376,8 +378,8 @@ static int check_token(struct apply_step *step, const Drover__AccessTokenAdd *or
         return rv;
     }
     if (users_token(step->record, order->name) != NULL) {
-        return step_refuse(step, DROVER_EEXISTS, "token_exists", "API token '%s' already exists: choose another name",
-                           order->name);
+        return step_refuse_field(step, DROVER_EEXISTS, "token_exists", "name",
+                                 "API token '%s{token}' already exists: choose another name", order->name);
     }
     if (!role_valid(step->record, order->role) || order->secret_sha256.len != USERS_KEY_SIZE) {
         return step_refuse(step, DROVER_EBADINPUT, "token_invalid",
@@ -420,8 +422,7 @@ int apply_users_token_remove(struct apply_step *step, const Drover__AccessTokenR
 {
     if (users_token(step->record, order->name) == NULL) {
         return step_refuse(step, DROVER_ENOTFOUND, "token_not_found",
-                           "API token '%.70s' does not exist: see 'drover token list'",
-                           order->name);
+                           "API token '%.70s{token}' does not exist: see 'drover token list'", order->name);
     }
     Drover__ClusterState *people = edit_people(step);
     if (people == NULL) {

@@ -76,8 +76,8 @@ int apply_backup_check_login(struct apply_step *step, const char *folder, const 
     struct share share = {0};
     bool named = share_read(folder, &share) && share.user[0] != '\0';
     if (!apply_secrets_has_taken(step, password) && !is_password(password, share.sftp)) {
-        return step_refuse(step, DROVER_EBADINPUT, "backup_password_invalid",
-                           "the password of a share must be one line of at most %u bytes", PASSWORD_MAX);
+        return step_refuse_field(step, DROVER_EBADINPUT, "backup_password_invalid", "password",
+                                 "the password of a share must be one line of at most %u bytes", PASSWORD_MAX);
     }
     if (share.s3 && step->record->level < 2) {
         return step_refuse(step, DROVER_EBADINPUT, "level_too_low",
@@ -94,7 +94,7 @@ int apply_backup_check_login(struct apply_step *step, const char *folder, const 
                            "a host key is required for an SFTP target, and not allowed for any other");
     }
     if (!text_line_valid(host_key) || strlen(host_key) > HOST_KEY_MAX) {
-        return step_refuse(step, DROVER_EBADINPUT, "backup_host_key_invalid", "invalid SSH host key");
+        return step_refuse_field(step, DROVER_EBADINPUT, "backup_host_key_invalid", "host_key", "invalid SSH host key");
     }
     return named || password[0] == '\0'
                ? 0
@@ -117,15 +117,16 @@ int apply_backup_set(struct apply_step *step, const Drover__BackupSet *order)
 {
     const Drover__BackupTarget *before = step->record->backup_target;
     if (!apply_backup_place_valid(order->folder)) {
-        return step_refuse(step, DROVER_EBADINPUT, "backup_target_invalid",
-                           "invalid backup target '%.200s': specify a share (nfs://nas/backup, smb://USER@nas/backup) "
-                           "or a directory that all hosts can access, such as /srv/backup",
-                           order->folder);
+        return step_refuse_field(
+            step, DROVER_EBADINPUT, "backup_target_invalid", "to",
+            "invalid backup target '%.200s': specify a share (nfs://nas/backup, smb://USER@nas/backup) "
+            "or a directory that all hosts can access, such as /srv/backup",
+            order->folder);
     }
     if (order->key[0] == '\0' ? before == NULL
                               : !text_word_valid(order->key, KEY_SIZE) && !apply_secrets_has_taken(step, order->key)) {
-        return step_refuse(step, DROVER_EBADINPUT, "backup_key_invalid",
-                           "a backup key must have 1 to %u letters, digits, '.', '_' and '-'", KEY_SIZE - 1);
+        return step_refuse_field(step, DROVER_EBADINPUT, "backup_key_invalid", "key",
+                                 "a backup key must have 1 to %u letters, digits, '.', '_' and '-'", KEY_SIZE - 1);
     }
     int rv = check_password(step, order);
     if (rv != 0 || order->search) {
@@ -184,10 +185,11 @@ static int check_disks(struct apply_step *step, const Drover__VmRecord *vm)
 {
     const Drover__DiskSpec *disk = backup_unread_disk(vm->spec, step->record->level);
     if (excludes_all(vm->spec)) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "backup_all_disks_excluded",
-                           "all writable disks of VM '%s' are excluded from backups: include one ('drover vm set %s "
-                           "--disk DISK,backup')",
-                           vm->spec->name, vm->spec->name);
+        return step_refuse(
+            step, DROVER_EWRONGSTATE, "backup_all_disks_excluded",
+            "all writable disks of VM '%s{vm}' are excluded from backups: include one ('drover vm set %s "
+            "--disk DISK,backup')",
+            vm->spec->name, vm->spec->name);
     }
     if (backup_reads_disks(vm->spec) && step->record->level == 0) {
         return step_refuse(step, DROVER_EWRONGSTATE, "level_too_low",
@@ -196,27 +198,28 @@ static int check_disks(struct apply_step *step, const Drover__VmRecord *vm)
     if (disk != NULL && strcmp(disk->format, "auto") == 0) {
         return step_refuse(
             step, DROVER_EWRONGSTATE, "disk_format_unknown",
-            "the format of disk %.200s is unknown until VM '%s' has started once: start it, or specify format=",
+            "the format of disk %.200s is unknown until VM '%s{vm}' has started once: start it, or specify format=",
             disk->path, vm->spec->name);
     }
     if (disk != NULL && step->record->level >= 3) {
         return step_refuse(step, DROVER_EWRONGSTATE, "disk_not_backed_up",
-                           "cannot back up disk %.120s, which is %s: exclude it ('drover vm set %s --disk "
+                           "cannot back up disk %.120s, which is %s: exclude it ('drover vm set %s{vm} --disk "
                            "PATH,no-backup'), or import it ('drover disk import')",
                            disk->path, disk->path[0] == '/' ? "encrypted" : "an NBD export", vm->spec->name);
     }
     if (disk != NULL) {
         return step_refuse(step, DROVER_EWRONGSTATE, "disk_not_backed_up",
-                           "cannot back up disk %.200s of VM '%s': only raw disks and cluster disks are supported; "
+                           "cannot back up disk %.200s of VM '%s{vm}': only raw disks and cluster disks are supported; "
                            "import it ('drover disk import')",
                            disk->path, vm->spec->name);
     }
     return vm->owner_host_id != 0 || !backup_must_run(vm->spec)
                ? 0
-               : step_refuse(step, DROVER_EWRONGSTATE, "backup_needs_running_vm",
-                             "cannot back up VM '%s' while it is stopped, because it has both cluster disks and other "
-                             "disks: start it first",
-                             vm->spec->name);
+               : step_refuse(
+                     step, DROVER_EWRONGSTATE, "backup_needs_running_vm",
+                     "cannot back up VM '%s{vm}' while it is stopped, because it has both cluster disks and other "
+                     "disks: start it first",
+                     vm->spec->name);
 }
 
 static int check_begin(struct apply_step *step, const Drover__BackupBegin *order)
@@ -235,7 +238,7 @@ static int check_begin(struct apply_step *step, const Drover__BackupBegin *order
     for (size_t i = 0; i < record->n_backups; i++) {
         if (record->backups[i]->vm_id == order->vm_id && backup_is_open(record->backups[i])) {
             return step_refuse(step, DROVER_EINUSE, "backup_in_progress",
-                               "a backup of VM '%s' is already running: see 'drover backup status'",
+                               "a backup of VM '%s{vm}' is already running: see 'drover backup status'",
                                vm->spec->name);
         }
     }
@@ -516,7 +519,7 @@ static int check_word(struct apply_step *step, const Drover__BackupWord *order, 
     bool own = held && before->host_id == order->host_id;
     if (order->still_epoch != 0 && vm != NULL && vm->epoch_high + 1 != order->still_epoch) {
         return step_refuse(step, DROVER_ECONFLICT, "backup_vm_started",
-                           "VM '%s' was started during the backup, which starts over", vm->spec->name);
+                           "VM '%s{vm}' was started during the backup, which starts over", vm->spec->name);
     }
     if (order->state != DROVER__BACKUP_STATE__BACKUP_STATE_RUNNING &&
         order->state != DROVER__BACKUP_STATE__BACKUP_STATE_DONE &&
@@ -653,7 +656,7 @@ int apply_backup_remove(struct apply_step *step, const Drover__BackupRemove *ord
     }
     if (!order->back && is_last_good(step, before)) {
         return step_refuse(step, DROVER_EWRONGSTATE, "backup_last_good",
-                           "cannot delete the last good backup of VM '%s': run another backup first",
+                           "cannot delete the last good backup of VM '%s{vm}': run another backup first",
                            before->spec->name);
     }
     Drover__BackupRecord *backup = record_copy(before);
@@ -682,13 +685,12 @@ int apply_backup_check_disk(struct apply_step *step, const Drover__DiskCreate *o
     const Drover__BackupDisk *disk = backup != NULL ? backup_disk(backup, order->backup->place) : NULL;
     if (disk == NULL || backup->state != DROVER__BACKUP_STATE__BACKUP_STATE_DONE) {
         return step_refuse(step, DROVER_ENOTFOUND, "backup_not_found",
-                           "the backup from which to restore disk '%s' does not exist",
-                           name);
+                           "the backup from which to restore disk '%s{disk}' does not exist", name);
     }
     return order->size_bytes == disk->size_bytes && order->image[0] == '\0' && order->from_disk_id == 0
                ? 0
                : step_refuse(step, DROVER_EBADINPUT, "restore_disk_mismatch",
-                             "disk '%s' must have the size that it has in the backup, and no other source", name);
+                             "disk '%s{disk}' must have the size that it has in the backup, and no other source", name);
 }
 
 void apply_backup_adopt(struct apply_step *step, const Drover__VmCreate *order, uint64_t vm_id)

@@ -80,7 +80,8 @@ int apply_backup_policy_set(struct apply_step *step, const Drover__BackupPolicyS
     }
     if (removes && !found) {
         return step_refuse(step, DROVER_ENOTFOUND, "backup_policy_not_found",
-                           "%s '%s' has no backup policy: see 'drover backup schedule'", vm != NULL ? "VM" : "tag",
+                           vm != NULL ? "VM '%s{vm}' has no backup policy: see 'drover backup schedule'"
+                                      : "tag '%s{tag}' has no backup policy: see 'drover backup schedule'",
                            vm != NULL ? vm->spec->name : policy->tag);
     }
     if (step->backups.policies->n_policies >= BACKUP_POLICIES_MAX) {

@@ -49,7 +49,7 @@ int apply_backup_verify_store(struct apply_step *step, const Drover__BackupStore
     }
     if (last == NULL) {
         return step_refuse(step, DROVER_ENOTFOUND, "repository_not_found",
-                           "no backups of VM '%.64s' were found in %.200s", order->vm_name, order->folder);
+                           "no backups of VM '%.64s{vm}' were found in %.200s", order->vm_name, order->folder);
     }
     int rv = take_read(step, order->folder, order->vm_name, order->problem);
     rv = rv == 0 && order->problem[0] == '\0' ? apply_backup_pace_read(step, order->folder, order->bytes, order->took_ms) : rv;
@@ -70,7 +70,7 @@ int apply_backup_verify(struct apply_step *step, const Drover__BackupProve *orde
     }
     if (backup_is_tried(step->record, before)) {
         return step_refuse(step, DROVER_EINUSE, "restore_test_in_progress",
-                           "a restore test of this backup of VM '%s' is already running: wait for it to finish",
+                           "a restore test of this backup of VM '%s{vm}' is already running: wait for it to finish",
                            before->spec->name);
     }
     if (host == NULL || host->state != DROVER__HOST_STATE__HOST_STATE_UP) {

@@ -43,15 +43,16 @@ static int check_new(struct apply_step *step, const Drover__BackupCopySet *order
             "no backup target is configured: run 'drover backup target TARGET' before adding an offsite target");
     }
     if (!is_place(order->folder)) {
-        return step_refuse(step, DROVER_EBADINPUT, "offsite_target_invalid",
-                           "invalid offsite target '%.200s': specify sftp://USER@HOST/DIR, a share (nfs://nas2/backup, "
-                           "smb://USER@nas2/backup), a directory that all hosts can access, or usb:LABEL",
-                           order->folder);
+        return step_refuse_field(
+            step, DROVER_EBADINPUT, "offsite_target_invalid", "to",
+            "invalid offsite target '%.200s': specify sftp://USER@HOST/DIR, a share (nfs://nas2/backup, "
+            "smb://USER@nas2/backup), a directory that all hosts can access, or usb:LABEL",
+            order->folder);
     }
     if (strcmp(record->backup_target->folder, order->folder) == 0) {
-        return step_refuse(step, DROVER_EBADINPUT, "offsite_target_is_primary",
-                           "%.200s is the primary backup target: choose another location for the offsite copy",
-                           order->folder);
+        return step_refuse_field(step, DROVER_EBADINPUT, "offsite_target_is_primary", "to",
+                                 "%.200s is the primary backup target: choose another location for the offsite copy",
+                                 order->folder);
     }
     return record->n_backup_copies < OFFSITE_PLACES_MAX
                ? 0

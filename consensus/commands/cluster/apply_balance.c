@@ -46,8 +46,8 @@ static int move_copy(struct apply_step *step, const Drover__DiskRecord *disk, co
     if (!disk_is_stored_on(disk, order->from_host_id) || !disk_can_relocate(disk)) {
         return step_refuse(
             step, DROVER_EWRONGSTATE, "disk_not_redundant",
-            "cannot move a replica of disk '%s' while the disk is not redundant: see 'drover disk show %s'", disk->name,
-            disk->name);
+            "cannot move a replica of disk '%s{disk}' while the disk is not redundant: see 'drover disk show %s'",
+            disk->name, disk->name);
     }
     Drover__DiskPlace place = DROVER__DISK_PLACE__INIT;
     place.disk_id = disk->disk_id;

@@ -22,19 +22,18 @@ static int check_host_identity(struct apply_step *step, const char *name,
                                const char *address, const char *api_address)
 {
     if (!id_name_valid(name)) {
-        return step_refuse(
-            step, DROVER_EBADINPUT, "name_invalid",
+        return step_refuse_field(
+            step, DROVER_EBADINPUT, "name_invalid", "name",
             "invalid host name '%.70s': use 1 to 63 of a-z, 0-9 and '-', starting and ending with a letter or digit",
             name);
     }
     if (!text_address_valid(address)) {
         return step_refuse(step, DROVER_EBADINPUT, "host_address_invalid",
-                           "invalid agent address '%.130s' of host '%s': specify HOST:PORT", address,
-                           name);
+                           "invalid agent address '%.130s' of host '%s{host}': specify HOST:PORT", address, name);
     }
     if (api_address[0] != '\0' && !text_address_valid(api_address)) {
         return step_refuse(step, DROVER_EBADINPUT, "host_api_address_invalid",
-                           "invalid API address '%.130s' of host '%s': specify HOST:PORT, or omit it",
+                           "invalid API address '%.130s' of host '%s{host}': specify HOST:PORT, or omit it",
                            api_address, name);
     }
     return 0;
@@ -219,11 +218,12 @@ static int check_taken(struct apply_step *step, const Drover__HostRecord *host,
         return rv;
     }
     bool up = host->state == DROVER__HOST_STATE__HOST_STATE_UP;
-    return step_refuse(
-        step, DROVER_EEXISTS, "host_exists",
-        "host '%s' already has this %s: choose another, or remove that host first ('drover cluster remove %s')%s%s%s",
-        host->name, what, host->name, up ? "; if that host is powered off, confirm it ('drover node fence " : "",
-        up ? host->name : "", up ? " --confirm-off')" : "");
+    return step_refuse(step, DROVER_EEXISTS, "host_exists",
+                       "host '%s{host}' already has this %s: choose another, or remove that host first ('drover "
+                       "cluster remove %s')%s%s%s",
+                       host->name, what, host->name,
+                       up ? "; if that host is powered off, confirm it ('drover node fence " : "", up ? host->name : "",
+                       up ? " --confirm-off')" : "");
 }
 
 static int check_host_new(struct apply_step *step, const Drover__HostAdd *order,
@@ -235,19 +235,21 @@ static int check_host_new(struct apply_step *step, const Drover__HostAdd *order,
         return rv;
     }
     if (record->encrypt_replication && !order->witness && encryption_covers_address(order->address)) {
-        return step_refuse(step, DROVER_EBADINPUT, "cluster_port_reserved",
-                           "this cluster encrypts replication traffic, which reserves the ports %u to %u: choose another "
-                           "port for host '%s'",
-                           ENCRYPTION_PORT_FIRST, ENCRYPTION_PORT_LAST, order->name);
+        return step_refuse(
+            step, DROVER_EBADINPUT, "cluster_port_reserved",
+            "this cluster encrypts replication traffic, which reserves the ports %u to %u: choose another "
+            "port for host '%s{host}'",
+            ENCRYPTION_PORT_FIRST, ENCRYPTION_PORT_LAST, order->name);
     }
     if (order->key_sha256.len != 0 && order->key_sha256.len != HOST_KEY_SHA256_SIZE) {
         return step_refuse(step, DROVER_EBADINPUT, "host_key_invalid",
-                           "the key fingerprint of host '%s' is malformed", order->name);
+                           "the key fingerprint of host '%s{host}' is malformed", order->name);
     }
     if (order->level < record->level) {
-        return step_refuse(step, DROVER_EVERSION, "host_release_too_old",
-                           "host '%s' runs an older release than the cluster: update Drover on it, then join again",
-                           order->name);
+        return step_refuse(
+            step, DROVER_EVERSION, "host_release_too_old",
+            "host '%s{host}' runs an older release than the cluster: update Drover on it, then join again",
+            order->name);
     }
     for (size_t i = 0; rv == 0 && i < record->n_hosts; i++) {
         const Drover__HostRecord *host = record->hosts[i];

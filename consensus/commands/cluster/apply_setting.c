@@ -188,10 +188,11 @@ static int check_encryption(struct apply_step *step, const Drover__ClusterSet *o
     }
     for (size_t i = 0; order->value != 0 && i < step->record->n_hosts; i++) {
         if (encryption_covers_host(step->record->hosts[i])) {
-            return step_refuse(step, DROVER_EWRONGSTATE, "cluster_port_reserved",
-                               "the cluster port of host '%s' is a replication port (%u to %u), which would block the key "
-                               "exchange: choose another port in its droverd.conf",
-                               step->record->hosts[i]->name, ENCRYPTION_PORT_FIRST, ENCRYPTION_PORT_LAST);
+            return step_refuse(
+                step, DROVER_EWRONGSTATE, "cluster_port_reserved",
+                "the cluster port of host '%s{host}' is a replication port (%u to %u), which would block the key "
+                "exchange: choose another port in its droverd.conf",
+                step->record->hosts[i]->name, ENCRYPTION_PORT_FIRST, ENCRYPTION_PORT_LAST);
         }
     }
     return 0;
@@ -301,7 +302,7 @@ int apply_setting_level(struct apply_step *step, const Drover__ClusterLevel *ord
         if (!was_asked(order, record->hosts[i]->host_id)) {
             return step_refuse(
                 step, DROVER_ECONFLICT, "members_changed",
-                "cannot raise the cluster level: host '%s' has just joined, and its release is not known yet",
+                "cannot raise the cluster level: host '%s{host}' has just joined, and its release is not known yet",
                 record->hosts[i]->name);
         }
     }

@@ -312,7 +312,7 @@ static int check_lease_proof(struct apply_step *step, const Drover__HostRecord *
     if (host->watchdog_ms == 0) {
         return step_refuse(
             step, DROVER_EBADINPUT, "watchdog_not_armed",
-            "host '%s' has no armed watchdog, so it cannot be assumed to be off: its VMs wait until it is back",
+            "host '%s{host}' has no armed watchdog, so it cannot be assumed to be off: its VMs wait until it is back",
             host->name);
     }
     uint64_t needed;
@@ -323,7 +323,7 @@ static int check_lease_proof(struct apply_step *step, const Drover__HostRecord *
         proof->silent_ms < needed) {
         return step_refuse(
             step, DROVER_EBADINPUT, "death_not_proven",
-            "host '%s' is not fenced yet: its lease, watchdog timeout and safety margin must all have expired",
+            "host '%s{host}' is not fenced yet: its lease, watchdog timeout and safety margin must all have expired",
             host->name);
     }
     return 0;
@@ -366,21 +366,19 @@ static int check_host_dead(struct apply_step *step, const Drover__HostDead *orde
         return host_check_refuse_unknown(step, order->host_id);
     }
     if (host->state == DROVER__HOST_STATE__HOST_STATE_JOINING) {
-        return step_refuse(
-            step, DROVER_EWRONGSTATE, "host_never_up",
-            "host '%s' has never been online: remove it ('drover cluster remove %s')", host->name,
-            host->name);
+        return step_refuse(step, DROVER_EWRONGSTATE, "host_never_up",
+                           "host '%s{host}' has never been online: remove it ('drover cluster remove %s')", host->name,
+                           host->name);
     }
     if (strcmp(host->boot_id, order->boot_id) != 0 ||
         strcmp(host->incarnation, order->incarnation) != 0) {
         return step_refuse(step, DROVER_ECONFLICT, "host_returned",
-                           "host '%s' came back online before it was fenced",
-                           host->name);
+                           "host '%s{host}' came back online before it was fenced", host->name);
     }
     int rv = check_proof(step, host, order->proof);
     if (rv == 0 && is_dead(host) &&
         strength(step, order->proof) <= strength(step, host->proof)) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "host_already_dead", "host '%s' is already marked offline",
+        return step_refuse(step, DROVER_EWRONGSTATE, "host_already_dead", "host '%s{host}' is already marked offline",
                            host->name);
     }
     return rv;
@@ -450,37 +448,39 @@ static int check_removal_for_vm(struct apply_step *step, const Drover__HostRecor
     bool migrates = migration != NULL && (migration->target_host_id == host->host_id ||
                                           migration->source_host_id == host->host_id);
     if (migrates) {
-        return step_refuse(step, DROVER_EINUSE, "vm_migrating",
-                           "VM '%s' is migrating from or to host '%s': wait, or cancel the migration ('drover vm "
-                           "cancel %s'); if that host is powered off, " FENCE_IT,
-                           vm->spec->name, host->name, vm->spec->name, host->name);
+        return step_refuse(
+            step, DROVER_EINUSE, "vm_migrating",
+            "VM '%s{vm}' is migrating from or to host '%s{host}': wait, or cancel the migration ('drover vm "
+            "cancel %s'); if that host is powered off, " FENCE_IT,
+            vm->spec->name, host->name, vm->spec->name, host->name);
     }
     const Drover__Dependence *dependence = vm->dependence;
     if (dependence != NULL && dependence->host_id == host->host_id && !dependence->lost) {
-        return step_refuse(step, DROVER_EINUSE, "postcopy_in_progress",
-                           "VM '%s' still has memory on its former host '%s': wait until the post-copy migration ends; "
-                           "if that host is powered off, " FENCE_IT,
-                           vm->spec->name, host->name, host->name);
+        return step_refuse(
+            step, DROVER_EINUSE, "postcopy_in_progress",
+            "VM '%s{vm}' still has memory on its former host '%s{host}': wait until the post-copy migration ends; "
+            "if that host is powered off, " FENCE_IT,
+            vm->spec->name, host->name, host->name);
     }
     if (vm->owner_host_id != host->host_id || (is_dead(host) && host_check_proof_is_strong(host->proof))) {
         return 0;
     }
     if (is_dead(host) && vm->spec->ha) {
-        return step_refuse(step, DROVER_EINUSE, "vm_may_still_run",
-                           "host '%s' may still write to the storage of VM '%s': if it is powered off, " FENCE_IT,
-                           host->name, vm->spec->name, host->name);
-    }
-    if (is_dead(host)) {
         return step_refuse(
             step, DROVER_EINUSE, "vm_may_still_run",
-            "VM '%s' has HA disabled and may still be running on host '%s': if that host is powered off, " FENCE_IT
-            "; otherwise bring it back online",
-            vm->spec->name, host->name, host->name);
+            "host '%s{host}' may still write to the storage of VM '%s{vm}': if it is powered off, " FENCE_IT,
+            host->name, vm->spec->name, host->name);
     }
-    return step_refuse(
-        step, DROVER_EINUSE, "host_has_vms",
-        "host '%s' is running VM '%s': drain it first ('drover node drain %s'); if it is powered off, " FENCE_IT,
-        host->name, vm->spec->name, host->name, host->name);
+    if (is_dead(host)) {
+        return step_refuse(step, DROVER_EINUSE, "vm_may_still_run",
+                           "VM '%s{vm}' has HA disabled and may still be running on host '%s{host}': if that host is "
+                           "powered off, " FENCE_IT "; otherwise bring it back online",
+                           vm->spec->name, host->name, host->name);
+    }
+    return step_refuse(step, DROVER_EINUSE, "host_has_vms",
+                       "host '%s{host}' is running VM '%s{vm}': drain it first ('drover node drain %s'); if it is "
+                       "powered off, " FENCE_IT,
+                       host->name, vm->spec->name, host->name, host->name);
 }
 
 /* A VM that was not set for HA loses its dead host for good; starting it is for a

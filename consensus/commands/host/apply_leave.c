@@ -66,8 +66,8 @@ static int check_leaving(struct apply_step *step, Drover__HostLeaving leaving)
 {
     return leaving_message(leaving) != EVENT_UNTYPED
                ? 0
-               : step_refuse(step, DROVER_EBADINPUT, "shutdown_mode_invalid",
-                             "specify whether the host migrates, shuts down or powers off its VMs");
+               : step_refuse_field(step, DROVER_EBADINPUT, "shutdown_mode_invalid", "vms",
+                                   "specify whether the host migrates, shuts down or powers off its VMs");
 }
 
 /* Also of a host that the cluster does not know to leave: it may be about to say so. */
@@ -153,11 +153,10 @@ static int check_left_for_vm(struct apply_step *step, const Drover__HostRecord *
         (dependence != NULL && dependence->host_id == host->host_id &&
          !dependence->lost) ||
         (vm->owner_host_id == host->host_id && vm->spec->ha);
-    return concerned
-               ? step_refuse(step, DROVER_EINUSE, "host_has_vms",
-                             "host '%s' still has VM '%s', which must leave it first",
-                             host->name, vm->spec->name)
-               : 0;
+    return concerned ? step_refuse(step, DROVER_EINUSE, "host_has_vms",
+                                   "host '%s{host}' still has VM '%s{vm}', which must leave it first", host->name,
+                                   vm->spec->name)
+                     : 0;
 }
 
 static Drover__Proof *own_word(struct apply_step *step)
@@ -185,8 +184,7 @@ int apply_leave_done(struct apply_step *step, const Drover__HostLeft *order)
     if (before->leaving == DROVER__HOST_LEAVING__HOST_LEAVING_NO ||
         before->leaving_index != order->leaving_index) {
         return step_refuse(step, DROVER_ECONFLICT, "host_not_shutting_down",
-                           "no shutdown of host '%s' is pending",
-                           before->name);
+                           "no shutdown of host '%s{host}' is pending", before->name);
     }
     for (size_t i = 0; rv == 0 && i < step->record->n_vms; i++) {
         rv = check_left_for_vm(step, before, step_vm_at(step, i));

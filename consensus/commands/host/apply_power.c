@@ -44,24 +44,23 @@ static const Drover__PowerOption *option_of(const Drover__HostPower *power,
 static int check_options(struct apply_step *step, const Drover__HostPower *power)
 {
     if (power->n_options > LIMIT_POWER_OPTIONS) {
-        return step_refuse(step, DROVER_ELIMIT, "fence_option_limit", "a fence agent can have at most %d options",
-                           LIMIT_POWER_OPTIONS);
+        return step_refuse_field(step, DROVER_ELIMIT, "fence_option_limit", "options",
+                                 "a fence agent can have at most %d options", LIMIT_POWER_OPTIONS);
     }
     for (size_t i = 0; i < power->n_options; i++) {
         const Drover__PowerOption *option = power->options[i];
         if (!text_word_valid(option->name, WORD_SIZE) ||
             strcmp(option->name, "action") == 0 ||
             option_of(power, option->name) != option) {
-            return step_refuse(step, DROVER_EBADINPUT, "fence_option_invalid",
-                               "invalid fence agent option '%.60s': specify each option once, and omit the action",
-                               option->name);
+            return step_refuse_field(
+                step, DROVER_EBADINPUT, "fence_option_invalid", "options",
+                "invalid fence agent option '%.60s': specify each option once, and omit the action", option->name);
         }
         if (!apply_secrets_has_taken(step, option->value) &&
             (strlen(option->value) >= LIMIT_POWER_VALUE_SIZE || !text_line_valid(option->value))) {
-            return step_refuse(
-                step, DROVER_EBADINPUT, "fence_option_value_invalid",
-                "the value of option '%s' must be one line of at most %d bytes",
-                option->name, LIMIT_POWER_VALUE_SIZE - 1);
+            return step_refuse_field(step, DROVER_EBADINPUT, "fence_option_value_invalid", "options",
+                                     "the value of option '%s' must be one line of at most %d bytes", option->name,
+                                     LIMIT_POWER_VALUE_SIZE - 1);
         }
     }
     return 0;
@@ -89,22 +88,21 @@ static int check_power(struct apply_step *step, const Drover__HostRecord *host,
     bool agent =
         slash == NULL ? text_word_valid(name, WORD_SIZE) : text_path_valid(power->agent);
     if (!agent || strncmp(name, "fence_", strlen("fence_")) != 0) {
-        return step_refuse(
-            step, DROVER_EBADINPUT, "fence_agent_invalid",
+        return step_refuse_field(
+            step, DROVER_EBADINPUT, "fence_agent_invalid", "agent",
             "invalid fence agent '%.60s': specify its name (fence_ipmilan, fence_redfish ...) or its absolute path",
             power->agent);
     }
     if (host->witness) {
         return step_refuse(step, DROVER_EWRONGSTATE, "host_is_witness",
-                           "host '%s' is a witness: it runs no VMs, so it needs no fence agent",
-                           host->name);
+                           "host '%s{host}' is a witness: it runs no VMs, so it needs no fence agent", host->name);
     }
     for (size_t i = 0; i < step->record->n_hosts; i++) {
         const Drover__HostRecord *other = step->record->hosts[i];
         if (other->host_id != host->host_id && other->power != NULL &&
             same_device(power, other->power)) {
             return step_refuse(step, DROVER_ECONFLICT, "fence_device_in_use",
-                               "host '%s' already uses this BMC with the same options: each host needs its own",
+                               "host '%s{host}' already uses this BMC with the same options: each host needs its own",
                                other->name);
         }
     }
@@ -173,8 +171,7 @@ int apply_power_proven(struct apply_step *step, const Drover__HostPowerProven *o
     }
     if (host->power == NULL || host->power->set_index != order->set_index) {
         return step_refuse(step, DROVER_ECONFLICT, "fence_agent_changed",
-                           "the fence agent of host '%s' changed during the test: test it again",
-                           host->name);
+                           "the fence agent of host '%s{host}' changed during the test: test it again", host->name);
     }
     return set_proven(step, order->host_id, order->proven_by, order->reason);
 }

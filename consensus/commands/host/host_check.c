@@ -28,11 +28,11 @@ int host_check_speaker(struct apply_step *step, uint64_t host_id, const char *in
     }
     if (!is_up(host)) {
         return step_refuse(step, DROVER_EWRONGSTATE, "host_not_up",
-                           "host '%s' is not online: it must register with the cluster first", host->name);
+                           "host '%s{host}' is not online: it must register with the cluster first", host->name);
     }
     if (incarnation[0] == '\0' || strcmp(host->incarnation, incarnation) != 0) {
         return step_refuse(step, DROVER_ECONFLICT, "agent_restarted",
-                           "the request comes from an earlier instance of the agent on host '%s', and is ignored",
+                           "the request comes from an earlier instance of the agent on host '%s{host}', and is ignored",
                            host->name);
     }
     return 0;

@@ -118,9 +118,8 @@ static void end_in_bin(struct apply_step *step, Drover__ImageRecord *image)
 
 static int refuse_unknown(struct apply_step *step, uint64_t image_id)
 {
-    return step_refuse(step, DROVER_ENOTFOUND, "image_not_found",
-                       "no image has the ID %llu: see 'drover image list'",
-                       (unsigned long long)image_id);
+    return step_refuse_field(step, DROVER_ENOTFOUND, "image_not_found", "image,disks[].image",
+                             "no image has the ID %llu: see 'drover image list'", (unsigned long long)image_id);
 }
 
 int apply_image_host(struct apply_step *step, const Drover__ImageHost *order)
@@ -186,16 +185,17 @@ static int check_add(struct apply_step *step, const Drover__ImageAdd *order)
         return rv;
     }
     if (!image_name_valid(order->name)) {
-        return step_refuse(step, DROVER_EBADINPUT, "name_invalid",
-                           "invalid image name '%.70s': use 1 to %d letters, digits, '.', '_', '+' and '-', starting "
-                           "with a letter or digit",
-                           order->name, LIMIT_IMAGE_NAME_SIZE - 1);
+        return step_refuse_field(
+            step, DROVER_EBADINPUT, "name_invalid", "name",
+            "invalid image name '%.70s': use 1 to %d letters, digits, '.', '_', '+' and '-', starting "
+            "with a letter or digit",
+            order->name, LIMIT_IMAGE_NAME_SIZE - 1);
     }
     if (image_find_name(apply_image_list(step), order->name) != NULL) {
-        return step_refuse(
-            step, DROVER_EEXISTS, "image_exists",
-            "image '%s' already exists: choose another name (--name), or remove it first (drover image remove %s)",
-            order->name, order->name);
+        return step_refuse_field(step, DROVER_EEXISTS, "image_exists", "name",
+                                 "image '%s{image}' already exists: choose another name (--name), or remove it first "
+                                 "(drover image remove %s)",
+                                 order->name, order->name);
     }
     if (!sha256_valid(order->sha256) || order->size_bytes == 0 ||
         !text_word_valid(order->format, 16)) {
@@ -258,19 +258,21 @@ static int check_delete(struct apply_step *step, const Drover__ImageRecord *imag
         const Drover__VmSpec *next = vm->next_start != NULL ? vm->next_start->spec : NULL;
         if (spec_names(vm->spec, image->name) || spec_names(next, image->name)) {
             bool disc = strcmp(vm->spec->kernel, image->name) != 0 && strcmp(vm->spec->initrd, image->name) != 0;
-            return step_refuse(step, DROVER_EINUSE, "image_in_use",
-                               disc ? "image '%s' is in use by VM '%s': eject it first ('drover vm set %s --eject %s')"
-                                    : "image '%s' is in use by VM '%s', which boots from it: set another kernel for %s "
-                                      "first, or delete the VM",
-                               image->name, vm->spec->name, vm->spec->name, image->name);
+            return step_refuse(
+                step, DROVER_EINUSE, "image_in_use",
+                disc ? "image '%s{image}' is in use by VM '%s{vm}': eject it first ('drover vm set %s --eject %s')"
+                     : "image '%s' is in use by VM '%s{vm}', which boots from it: set another kernel for %s "
+                       "first, or delete the VM",
+                image->name, vm->spec->name, vm->spec->name, image->name);
         }
     }
     for (size_t i = 0; i < step->record->n_disks; i++) {
         const Drover__DiskRecord *disk = step_disk(step, step->record->disks[i]->disk_id);
         if (disk->image_id == image->image_id && !disk->removing && disk->bin_id == 0) {
-            return step_refuse(step, DROVER_EINUSE, "image_in_use",
-                               "disk '%s' is still being created from image '%s': wait until it is ready, or delete it",
-                               disk->name, image->name);
+            return step_refuse(
+                step, DROVER_EINUSE, "image_in_use",
+                "disk '%s{disk}' is still being created from image '%s{image}': wait until it is ready, or delete it",
+                disk->name, image->name);
         }
     }
     return 0;
@@ -363,9 +365,9 @@ int apply_image_release(struct apply_step *step, uint64_t image_id, uint64_t dis
 
 static int refuse_unnamed(struct apply_step *step, const char *name)
 {
-    return step_refuse(step, DROVER_EBADINPUT, "image_not_found",
-                       "image '%.70s' does not exist: see 'drover image list'; a path on the hosts must start with '/'",
-                       name);
+    return step_refuse_field(
+        step, DROVER_EBADINPUT, "image_not_found", "image,disks[].image",
+        "image '%.70s{image}' does not exist: see 'drover image list'; a path on the hosts must start with '/'", name);
 }
 
 /* A disk that is made of an image has its size, or more. */
@@ -383,23 +385,25 @@ static int size_disk(struct apply_step *step, Drover__DiskCreate *order, bool co
         return order->size_bytes != 0
                    ? 0
                    : step_refuse(step, DROVER_EBADINPUT, "disk_size_missing",
-                                 "image '%s' is an archive, which has no disk size: specify one (--disk 4G)", image->name);
+                                 "image '%s{image}' is an archive, which has no disk size: specify one (--disk 4G)",
+                                 image->name);
     }
     if (step->record->level >= 3 && strcmp(image->format, "tar") == 0) {
-        return step_refuse(step, DROVER_EBADINPUT, "image_unsuitable",
-                           "image '%s' is a tar archive, not a disk image: create a container from it (--container %s)",
-                           image->name, image->name);
+        return step_refuse(
+            step, DROVER_EBADINPUT, "image_unsuitable",
+            "image '%s{image}' is a tar archive, not a disk image: create a container from it (--container %s)",
+            image->name, image->name);
     }
     uint64_t size_bytes = (image->disk_bytes + DISK_SIZE_STEP - 1) / DISK_SIZE_STEP * DISK_SIZE_STEP;
     if (size_bytes == 0) {
         bool packed = strcmp(image->format, "archive") == 0;
-        return step_refuse(step, DROVER_EBADINPUT, "image_unsuitable", "image '%s' %s", image->name,
+        return step_refuse(step, DROVER_EBADINPUT, "image_unsuitable", "image '%s{image}' %s", image->name,
                            packed ? "is compressed: unpack it and add its contents" : "is a kernel, not a disk image");
     }
     if (order->size_bytes != 0 && order->size_bytes < size_bytes) {
         return step_refuse(
             step, DROVER_EBADINPUT, "image_too_large",
-            "the disk in image '%s' has %s and does not fit into %s: specify a larger size, or omit the size",
+            "the disk in image '%s{image}' has %s and does not fit into %s: specify a larger size, or omit the size",
             image->name, disk_capacity_size_text(size_bytes, least), disk_capacity_size_text(order->size_bytes, given));
     }
     order->size_bytes = order->size_bytes == 0 ? size_bytes : order->size_bytes;
@@ -421,7 +425,8 @@ static int describe(struct apply_step *step, const Drover__VmSpec *spec, Drover_
              : packed
                  ? step_refuse(
                        step, DROVER_EBADINPUT, "image_compressed",
-                       "image '%s' is compressed and cannot be used as a CD-ROM: unpack it and add its contents", name)
+                       "image '%s{image}' is compressed and cannot be used as a CD-ROM: unpack it and add its contents",
+                       name)
                  : 0;
     }
     return rv;

@@ -58,7 +58,7 @@ static int check_source(struct apply_step *step, const Drover__ImportSource *fro
         const Drover__ImportRecord *other = record->imports[i];
         if (strcmp(other->source, from->source) == 0 && strcmp(other->source_vm, from->source_vm) == 0) {
             return step_refuse(step, DROVER_EINUSE, "import_exists",
-                               "this VM has already been imported as '%s': see 'drover import status'",
+                               "this VM has already been imported as '%s{vm}': see 'drover import status'",
                                step_vm(step, other->vm_id)->spec->name);
         }
     }
@@ -189,7 +189,7 @@ static int roll_back(struct apply_step *step, Drover__ImportRecord *import, cons
 static int roll_back_stalled(struct apply_step *step, const Drover__ImportRecord *before, const Drover__VmRecord *vm)
 {
     if (!import_is_stalled(step->record, before, step->command->at_unix_ms)) {
-        return step_refuse(step, DROVER_ECONFLICT, "import_not_stalled", "the import of VM '%s' has not stalled",
+        return step_refuse(step, DROVER_ECONFLICT, "import_not_stalled", "the import of VM '%s{vm}' has not stalled",
                            vm->spec->name);
     }
     Drover__ImportRecord *import = step_import_edit(step, before);
@@ -217,29 +217,30 @@ static int refuse_phase(struct apply_step *step, const Drover__ImportRecord *imp
     switch (import->phase) {
     case DROVER__IMPORT_PHASE__IMPORT_PHASE_RUNS:
         return step_refuse(step, DROVER_EWRONGSTATE, "import_finished",
-                           "VM '%s' already runs here: 'drover import rollback %s' returns it to %s, and 'drover "
+                           "VM '%s{vm}' already runs here: 'drover import rollback %s' returns it to %s, and 'drover "
                            "import commit %s' completes the import",
                            name, name, import->source, name);
     case DROVER__IMPORT_PHASE__IMPORT_PHASE_RETURNING:
-        return step_refuse(step, DROVER_EWRONGSTATE, "import_returning",
-                           "VM '%s' is being rolled back to %s. If that source is permanently lost, 'drover vm start "
-                           "%s --anyway' starts it here",
-                           name, import->source, name);
+        return step_refuse(
+            step, DROVER_EWRONGSTATE, "import_returning",
+            "VM '%s{vm}' is being rolled back to %s. If that source is permanently lost, 'drover vm start "
+            "%s --anyway' starts it here",
+            name, import->source, name);
     case DROVER__IMPORT_PHASE__IMPORT_PHASE_UNDONE:
         return step_refuse(step, DROVER_EWRONGSTATE, "import_undone",
-                           "VM '%s' was rolled back to %s: run 'drover import cancel %s' before importing it again",
+                           "VM '%s{vm}' was rolled back to %s: run 'drover import cancel %s' before importing it again",
                            name, import->source, name);
     case DROVER__IMPORT_PHASE__IMPORT_PHASE_COPYING:
     case DROVER__IMPORT_PHASE__IMPORT_PHASE_COPIED:
         return step_refuse(
             step, DROVER_EWRONGSTATE, "import_not_finished",
-            "VM '%s' has not been cut over from %s yet: 'drover import cancel %s' removes the copied data", name,
+            "VM '%s{vm}' has not been cut over from %s yet: 'drover import cancel %s' removes the copied data", name,
             import->source, name);
     default:
         return step_refuse(
             step, DROVER_EWRONGSTATE, "import_source_stopped",
-            "VM '%s' is stopped at %s and not ready here: 'drover import rollback %s' restarts it at the source", name,
-            import->source, name);
+            "VM '%s{vm}' is stopped at %s and not ready here: 'drover import rollback %s' restarts it at the source",
+            name, import->source, name);
     }
 }
 
@@ -280,7 +281,7 @@ static int undo(struct apply_step *step, Drover__ImportRecord *import, const cha
     /* Started there now, it would still shut down a moment later, and run nowhere. */
     if (import->phase == DROVER__IMPORT_PHASE__IMPORT_PHASE_STOPPING && import_is_held(step->record, import)) {
         return step_refuse(step, DROVER_EWRONGSTATE, "import_source_stopping",
-                           "VM '%s' is shutting down at %s: try again when it has stopped", name, import->source);
+                           "VM '%s{vm}' is shutting down at %s: try again when it has stopped", name, import->source);
     }
     int rv = begin_return(step, import);
     step_event(step, EVENT_IMPORT_UNDO_WANTED, subject_of(import), .vm = name, .location = import->source,
@@ -298,7 +299,7 @@ static int cancel(struct apply_step *step, const Drover__ImportRecord *import, c
         return refuse_phase(step, import, name);
     }
     if (vm->owner_host_id != 0 || vm->spec->protected_) {
-        return step_refuse(step, DROVER_EINUSE, "import_vm_not_removable", "VM '%s' %s", name,
+        return step_refuse(step, DROVER_EINUSE, "import_vm_not_removable", "VM '%s{vm}' %s", name,
                            vm->spec->protected_ ? "is protected: run 'drover vm set' with --unprotected first"
                                                 : "is running here");
     }
@@ -338,7 +339,7 @@ int apply_import_set(struct apply_step *step, const Drover__ImportSet *order)
     const Drover__VmRecord *vm = step_vm(step, order->vm_id);
     if (before == NULL || vm == NULL) {
         return step_refuse(step, DROVER_ENOTFOUND, "import_not_found",
-                           "VM '%s' is not being imported: see 'drover import status'",
+                           "VM '%s{vm}' is not being imported: see 'drover import status'",
                            vm != NULL ? vm->spec->name : "?");
     }
     const char *name = vm->spec->name;
@@ -391,7 +392,7 @@ static int check_take(struct apply_step *step, const Drover__ImportRecord *impor
         import_is_held(step->record, import) || import->failed || (!returns && !import_uses_disks(import->phase)) ||
         (returns && !import_may_return(vm))) {
         return step_refuse(step, DROVER_ECONFLICT, "import_host_unavailable",
-                           "no host is available for the import of VM '%s'", vm->spec->name);
+                           "no host is available for the import of VM '%s{vm}'", vm->spec->name);
     }
     return 0;
 }
@@ -630,19 +631,19 @@ int apply_import_start(struct apply_step *step, const Drover__VmRecord *vm, bool
     switch (import->phase) {
     case DROVER__IMPORT_PHASE__IMPORT_PHASE_COPYING:
     case DROVER__IMPORT_PHASE__IMPORT_PHASE_COPIED:
-        return step_refuse(
-            step, DROVER_EWRONGSTATE, "import_not_finished",
-            "VM '%s' has not been cut over from %s yet: 'drover import cutover %s' stops it there and starts it here",
-            name, import->source, name);
+        return step_refuse(step, DROVER_EWRONGSTATE, "import_not_finished",
+                           "VM '%s{vm}' has not been cut over from %s yet: 'drover import cutover %s' stops it there "
+                           "and starts it here",
+                           name, import->source, name);
     case DROVER__IMPORT_PHASE__IMPORT_PHASE_RETURNING:
     case DROVER__IMPORT_PHASE__IMPORT_PHASE_UNDONE:
         return step_refuse(
             step, DROVER_EWRONGSTATE, "import_undone",
-            "VM '%s' was rolled back to %s and runs there: stop it there, then run 'drover vm start %s --anyway'", name,
-            import->source, name);
+            "VM '%s{vm}' was rolled back to %s and runs there: stop it there, then run 'drover vm start %s --anyway'",
+            name, import->source, name);
     default:
         return step_refuse(step, DROVER_EWRONGSTATE, "import_in_progress",
-                           "the cutover of VM '%s' from %s is in progress, and the VM starts automatically: see "
+                           "the cutover of VM '%s{vm}' from %s is in progress, and the VM starts automatically: see "
                            "'drover import status'",
                            name, import->source);
     }
@@ -653,7 +654,7 @@ int apply_import_delete(struct apply_step *step, const Drover__VmRecord *vm)
     const Drover__ImportRecord *import = import_find(step->record, vm->vm_id);
     if (import != NULL && import_guards(import)) {
         return step_refuse(step, DROVER_EINUSE, "import_in_progress",
-                           "VM '%s' is being imported: 'drover import cancel %s' removes it", vm->spec->name,
+                           "VM '%s{vm}' is being imported: 'drover import cancel %s' removes it", vm->spec->name,
                            vm->spec->name);
     }
     step->imports.gone_vm_id = import != NULL ? vm->vm_id : 0;

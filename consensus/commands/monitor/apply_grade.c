@@ -163,7 +163,8 @@ int apply_grade_set(struct apply_step *step, const Drover__ClusterSet *order)
 
 static int refuse_outdated(struct apply_step *step, const Drover__HostRecord *host)
 {
-    return step_refuse(step, DROVER_ECONFLICT, "grade_changed", "the grade of host '%s' has just changed", host->name);
+    return step_refuse(step, DROVER_ECONFLICT, "grade_changed", "the grade of host '%s{host}' has just changed",
+                       host->name);
 }
 
 static int begin_evacuation(struct apply_step *step, Drover__HostRecord *host)
@@ -172,7 +173,7 @@ static int begin_evacuation(struct apply_step *step, Drover__HostRecord *host)
     char reason[HOST_GRADE_REASON_SIZE];
     if (other != NULL) {
         return step_refuse(step, DROVER_ECONFLICT, "evacuation_in_progress",
-                           "host '%s' is being evacuated, and only one host is evacuated at a time", other->name);
+                           "host '%s{host}' is being evacuated, and only one host is evacuated at a time", other->name);
     }
     host->grading->evacuation = DROVER__EVACUATION__EVACUATION_RUNNING;
     record_clear_string(&host->grading->obstacle);

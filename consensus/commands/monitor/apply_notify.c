@@ -78,27 +78,30 @@ static int check(struct apply_step *step, const Drover__NotifyTarget *target)
                                           "mail_to_invalid", "webhook_invalid", "syslog_server_invalid"};
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         if (!apply_secrets_has_taken(step, texts[i]) && !is_plain(texts[i], texts[i] == target->mail_password)) {
-            return step_refuse(step, DROVER_EBADINPUT, reasons[i],
-                               "%s: must be one line of at most %u characters%s", names[i], TEXT_SIZE - 1,
-                               texts[i] == target->mail_password ? "" : ", without spaces, quotes or backslashes");
+            return step_refuse_field(step, DROVER_EBADINPUT, reasons[i], names[i],
+                                     "%s: must be one line of at most %u characters%s", names[i], TEXT_SIZE - 1,
+                                     texts[i] == target->mail_password ? ""
+                                                                       : ", without spaces, quotes or backslashes");
         }
     }
     bool mail = target->mail_to[0] != '\0';
     if (mail && !begins(target->mail_server, "smtp://", "smtps://")) {
-        return step_refuse(step, DROVER_EBADINPUT, "mail_server_invalid",
-                           "mail_server: specify smtp://HOST[:PORT] or smtps://HOST[:PORT]");
+        return step_refuse_field(step, DROVER_EBADINPUT, "mail_server_invalid", ERROR_CERTAIN "mail_server",
+                                 "mail_server: specify smtp://HOST[:PORT] or smtps://HOST[:PORT]");
     }
     if (mail && (!is_addresses(target->mail_to) || !is_addresses(target->mail_from) || strchr(target->mail_from, ',') != NULL)) {
-        return step_refuse(step, DROVER_EBADINPUT, is_addresses(target->mail_to) ? "mail_from_invalid" : "mail_to_invalid",
-                           "mail_to, mail_from: specify addresses such as anna@example.org");
+        return step_refuse_field(step, DROVER_EBADINPUT,
+                                 is_addresses(target->mail_to) ? "mail_from_invalid" : "mail_to_invalid",
+                                 is_addresses(target->mail_to) ? ERROR_CERTAIN "mail_from" : ERROR_CERTAIN "mail_to",
+                                 "mail_to, mail_from: specify addresses such as anna@example.org");
     }
     if (target->syslog[0] != '\0' && !is_syslog(target->syslog)) {
-        return step_refuse(step, DROVER_EBADINPUT, "syslog_server_invalid",
-                           "syslog: specify tls://HOST:PORT, tcp://HOST:PORT or udp://HOST:PORT");
+        return step_refuse_field(step, DROVER_EBADINPUT, "syslog_server_invalid", "syslog",
+                                 "syslog: specify tls://HOST:PORT, tcp://HOST:PORT or udp://HOST:PORT");
     }
     if (target->webhook[0] != '\0' && !apply_secrets_has_taken(step, target->webhook) && !begins(target->webhook, "http://", "https://")) {
-        return step_refuse(step, DROVER_EBADINPUT, "webhook_invalid",
-                           "webhook: specify a URL that starts with https:// or http://");
+        return step_refuse_field(step, DROVER_EBADINPUT, "webhook_invalid", "webhook",
+                                 "webhook: specify a URL that starts with https:// or http://");
     }
     return 0;
 }

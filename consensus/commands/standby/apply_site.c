@@ -56,18 +56,19 @@ static int check_values(struct apply_step *step, const Drover__Site *site)
         mapped = network_valid(site->networks[i]);
     }
     if (!id_name_valid(site->name)) {
-        return step_refuse(
-            step, DROVER_EBADINPUT, "name_invalid",
+        return step_refuse_field(
+            step, DROVER_EBADINPUT, "name_invalid", "name",
             "invalid site name '%.70s': use 1 to 63 of a-z, 0-9 and '-', starting and ending with a letter or digit",
             site->name);
     }
     if (!addressed || site->port == 0 || site->port > UINT16_MAX) {
-        return step_refuse(step, DROVER_EBADINPUT, "site_addresses_invalid",
-                           "specify 1 to %u addresses, such as office.example.org:%u", ADDRESSES_MAX, STANDBY_PORT);
+        return step_refuse_field(step, DROVER_EBADINPUT, "site_addresses_invalid", "addresses",
+                                 "specify 1 to %u addresses, such as office.example.org:%u", ADDRESSES_MAX,
+                                 STANDBY_PORT);
     }
     if (!mapped) {
-        return step_refuse(step, DROVER_EBADINPUT, "site_network_map_invalid",
-                           "specify at most %u pairs of VLANs (10=110) or bridges (br1=br0)", NETWORKS_MAX);
+        return step_refuse_field(step, DROVER_EBADINPUT, "site_network_map_invalid", "networks",
+                                 "specify at most %u pairs of VLANs (10=110) or bridges (br1=br0)", NETWORKS_MAX);
     }
     if (site->every_minutes == 0 || site->every_minutes > MINUTES_MAX || site->day_begin > 24 || site->day_end > 24) {
         return step_refuse(step, DROVER_EBADINPUT, "site_schedule_invalid",
@@ -87,16 +88,17 @@ static int check_set(struct apply_step *step, const Drover__Site *site, const Dr
         (strlen(site->key) == STANDBY_KEY_SIZE - 1 && strspn(site->key, "0123456789abcdef") == STANDBY_KEY_SIZE - 1) ||
         apply_secrets_has_taken(step, site->key) || (before != NULL && site->key[0] == '\0');
     if (before != NULL && before->ended) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "site_being_removed",
-                           "site '%s' is being disconnected: try again when 'drover standby list' no longer shows it",
-                           before->name);
+        return step_refuse(
+            step, DROVER_EWRONGSTATE, "site_being_removed",
+            "site '%s{site}' is being disconnected: try again when 'drover standby list' no longer shows it",
+            before->name);
     }
     if (site->site_id != 0 && (before == NULL || before->dials != site->dials)) {
         return step_refuse(step, DROVER_ENOTFOUND, "site_not_found",
                            "the site does not exist: see 'drover standby list'");
     }
     if (namesake != NULL && namesake != before) {
-        return step_refuse(step, DROVER_EEXISTS, "site_exists", "site '%s' already exists: choose another name",
+        return step_refuse(step, DROVER_EEXISTS, "site_exists", "site '%s{site}' already exists: choose another name",
                            site->name);
     }
     if (before == NULL &&

@@ -34,7 +34,7 @@ struct turn {
 static int refuse_late(const struct turn *turn)
 {
     return step_refuse(turn->step, DROVER_ECONFLICT, "standby_changed",
-                       "the standby of VM '%s' has changed since the request", turn->standby->name);
+                       "the standby of VM '%s{vm}' has changed since the request", turn->standby->name);
 }
 
 static int set_wanted(const struct turn *turn, Drover__VmWanted wanted)
@@ -180,8 +180,8 @@ static int move(const struct turn *turn)
     const char *site = turn->site->name, *name = standby->name;
     if (!standby->ours || turn->vm == NULL) {
         return step_refuse(turn->step, DROVER_EWRONGSTATE, "vm_at_other_site",
-                           "VM '%s' is active at site '%s': run 'drover standby switchover %s' there", name, site,
-                           name);
+                           "VM '%s{vm}' is active at site '%s{site}': run 'drover standby switchover %s' there", name,
+                           site, name);
     }
     if (standby->move != STANDBY_MOVE(NONE)) {
         return 0;
@@ -196,7 +196,7 @@ static int move(const struct turn *turn)
                                              : news->refuses;
     if (why[0] != '\0') {
         return step_refuse(turn->step, DROVER_EWRONGSTATE, "switchover_not_possible",
-                           "cannot switch VM '%s' over to site '%s': %s", name, site, why);
+                           "cannot switch VM '%s{vm}' over to site '%s{site}': %s", name, site, why);
     }
     standby->move = STANDBY_MOVE(COPIES);
     standby->move_index = turn->step->index;
@@ -263,7 +263,7 @@ static int stay(const struct turn *turn)
     if (!standby->ours) {
         return step_refuse(
             turn->step, DROVER_EWRONGSTATE, "vm_at_other_site",
-            "VM '%s' is already active at site '%s': run 'drover standby switchover %s' there to fail back",
+            "VM '%s{vm}' is already active at site '%s{site}': run 'drover standby switchover %s' there to fail back",
             standby->name, turn->site->name, standby->name);
     }
     if (standby->move != STANDBY_MOVE(NONE)) {
@@ -282,14 +282,14 @@ static int follow(const struct turn *turn)
     }
     if (standby_vm_is_used(turn->vm)) {
         return step_refuse(turn->step, DROVER_EINUSE, "vm_running",
-                           "VM '%s' is running here: shut it down first ('drover vm shutdown %s')", standby->name,
+                           "VM '%s{vm}' is running here: shut it down first ('drover vm shutdown %s')", standby->name,
                            turn->vm->spec->name);
     }
     if (turn->vm != NULL && !standby_heard(standby)->ours) {
-        return step_refuse(
-            turn->step, DROVER_EWRONGSTATE, "vm_not_at_other_site",
-            "site '%s' is not the active site of VM '%s': 'drover standby switchover %s' makes it the active site",
-            turn->site->name, standby->name, standby->name);
+        return step_refuse(turn->step, DROVER_EWRONGSTATE, "vm_not_at_other_site",
+                           "site '%s{site}' is not the active site of VM '%s{vm}': 'drover standby switchover %s' "
+                           "makes it the active site",
+                           turn->site->name, standby->name, standby->name);
     }
     if (standby->twice) {
         step_standby_event(turn->step, EVENT_SPLIT_BRAIN_YIELDED, standby, .vm = standby->name,
@@ -305,9 +305,10 @@ static int ask(const struct turn *turn)
 {
     Drover__Standby *standby = turn->standby;
     if (standby->ours) {
-        return step_refuse(turn->step, DROVER_EWRONGSTATE, "vm_at_this_site",
-                           "VM '%s' is active at this site: run the command at site '%s', which replicates it",
-                           standby->name, turn->site->name);
+        return step_refuse(
+            turn->step, DROVER_EWRONGSTATE, "vm_at_this_site",
+            "VM '%s{vm}' is active at this site: run the command at site '%s{site}', which replicates it",
+            standby->name, turn->site->name);
     }
     standby->asked = turn->now_ms > standby->asked ? turn->now_ms : standby->asked + 1;
     standby->asked_unix_ms = turn->now_ms;
@@ -425,34 +426,38 @@ static int test(const struct turn *turn)
     const Drover__StandbyVersion *newest = standby_latest(turn->step->record, standby);
     Drover__StandbyTest test = DROVER__STANDBY_TEST__INIT;
     if (standby->ours) {
-        return step_refuse(turn->step, DROVER_EWRONGSTATE, "vm_at_this_site",
-                           "VM '%s' is active at this site: run the command at site '%s', which has its standby",
-                           standby->name, turn->site->name);
+        return step_refuse(
+            turn->step, DROVER_EWRONGSTATE, "vm_at_this_site",
+            "VM '%s{vm}' is active at this site: run the command at site '%s{site}', which has its standby",
+            standby->name, turn->site->name);
     }
     if (newest == NULL || newest->snapshot_id != 0) {
-        return step_refuse(turn->step, DROVER_EWRONGSTATE, "recovery_point_missing",
-                           "no recovery point of VM '%s' has arrived from site '%s' since the VM last ran here",
-                           standby->name, turn->site->name);
+        return step_refuse(
+            turn->step, DROVER_EWRONGSTATE, "recovery_point_missing",
+            "no recovery point of VM '%s{vm}' has arrived from site '%s{site}' since the VM last ran here",
+            standby->name, turn->site->name);
     }
     if (standby_version_machine(standby, newest)->spec->container) {
-        return step_refuse(turn->step, DROVER_EWRONGSTATE, "operation_needs_vm",
-                           "cannot test container '%s' automatically, because the test boots a VM: use 'drover standby "
-                           "inspect %s'",
-                           standby->name, standby->name);
+        return step_refuse(
+            turn->step, DROVER_EWRONGSTATE, "operation_needs_vm",
+            "cannot test container '%s{vm}' automatically, because the test boots a VM: use 'drover standby "
+            "inspect %s'",
+            standby->name, standby->name);
     }
     if (standby_version_machine(standby, newest)->spec->n_nics == 0) {
-        return step_refuse(turn->step, DROVER_EWRONGSTATE, "vm_has_no_nic",
-                           "cannot test VM '%s' automatically, because it has no NIC to detect its boot: use 'drover "
-                           "standby inspect %s'",
-                           standby->name, standby->name);
+        return step_refuse(
+            turn->step, DROVER_EWRONGSTATE, "vm_has_no_nic",
+            "cannot test VM '%s{vm}' automatically, because it has no NIC to detect its boot: use 'drover "
+            "standby inspect %s'",
+            standby->name, standby->name);
     }
     const Drover__HostRecord *host = standby_host(turn->step->record, standby);
     if (host == NULL || host->state != DROVER__HOST_STATE__HOST_STATE_UP ||
         standby_is_locked(turn->step->record, standby)) {
-        return step_refuse(
-            turn->step, DROVER_EWRONGSTATE, "host_unavailable",
-            "host '%s', which stores the recovery points of VM '%s', is offline or locked: see 'drover cluster status'",
-            standby->host, standby->name);
+        return step_refuse(turn->step, DROVER_EWRONGSTATE, "host_unavailable",
+                           "host '%s{host}', which stores the recovery points of VM '%s{vm}', is offline or locked: "
+                           "see 'drover cluster status'",
+                           standby->host, standby->name);
     }
     uint64_t bytes = standby_version_machine(standby, newest)->spec->memory_bytes;
     for (size_t i = 0; i < turn->step->record->n_vms; i++) {
@@ -461,8 +466,8 @@ static int test(const struct turn *turn)
     }
     if (bytes > host->memory_bytes) {
         return step_refuse(turn->step, DROVER_ENOCAPACITY, "host_memory_insufficient",
-                           "host '%s' has too little free memory for VM '%s': stop other VMs there first", host->name,
-                           standby->name);
+                           "host '%s{host}' has too little free memory for VM '%s{vm}': stop other VMs there first",
+                           host->name, standby->name);
     }
     test.uid = newest->uid;
     test.begun_unix_ms = turn->now_ms;
@@ -496,10 +501,10 @@ static int forget(const struct turn *turn)
 {
     const Drover__Standby *standby = turn->standby;
     if (standby->ours || standby_heard(standby)->turn != 0) {
-        return step_refuse(
-            turn->step, DROVER_EINUSE, "vm_still_replicated",
-            "VM '%s' still exists at %s: delete it, or exclude it from replication ('drover vm set %s --no-standby')",
-            standby->name, standby->ours ? "this site" : "the other site", standby->name);
+        return step_refuse(turn->step, DROVER_EINUSE, "vm_still_replicated",
+                           "VM '%s{vm}' still exists at %s: delete it, or exclude it from replication ('drover vm set "
+                           "%s --no-standby')",
+                           standby->name, standby->ours ? "this site" : "the other site", standby->name);
     }
     step_standby_event(turn->step, EVENT_RECOVERY_POINTS_DELETED, standby, .vm = standby->name,
                        .site = turn->site->name);
@@ -610,7 +615,7 @@ static int turn_site(struct apply_step *step, const Drover__StandbyTurn *order, 
 {
     for (size_t i = 0; order->step == STANDBY_STEP(SITE_GONE) && i <= step->record->n_standbys; i++) {
         if (!before->ended || (i < step->record->n_standbys && step->record->standbys[i]->site_id == before->site_id)) {
-            return step_refuse(step, DROVER_EINUSE, "site_in_use", "site '%s' is still in use", before->name);
+            return step_refuse(step, DROVER_EINUSE, "site_in_use", "site '%s{site}' is still in use", before->name);
         }
     }
     Drover__Site *site = step_standby_site(step, before);

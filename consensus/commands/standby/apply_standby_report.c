@@ -173,8 +173,8 @@ int apply_standby_report(struct apply_step *step, const Drover__StandbyWord *ord
         standby->fresh_unix_ms = standby->ours ? standby->fresh_unix_ms : newest != NULL ? newest->unix_ms : 0;
         return rv;
     } else {
-        return step_refuse(step, DROVER_ENOTFOUND, "standby_report_stale", "the report about VM '%s' is out of date",
-                           standby->name);
+        return step_refuse(step, DROVER_ENOTFOUND, "standby_report_stale",
+                           "the report about VM '%s{vm}' is out of date", standby->name);
     }
     return 0;
 }

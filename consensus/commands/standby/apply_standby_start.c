@@ -24,14 +24,15 @@ int apply_standby_start_check(struct apply_step *step, const Drover__VmRecord *v
     }
     const char *site = standby_site(step->record, standby->site_id)->name;
     return standby->ours
-               ? step_refuse(
-                     step, DROVER_EWRONGSTATE, "switchover_in_progress",
-                     "VM '%s' is being switched over to site '%s': 'drover standby cancel-switchover %s' cancels that",
-                     vm->spec->name, site, standby->name)
-               : step_refuse(step, DROVER_EWRONGSTATE, "vm_at_other_site",
-                             "VM '%s' is active at site '%s': run 'drover standby switchover %s' there to fail back, "
-                             "or 'drover standby failover %s' here if that site is lost",
-                             vm->spec->name, site, standby->name, standby->name);
+               ? step_refuse(step, DROVER_EWRONGSTATE, "switchover_in_progress",
+                             "VM '%s{vm}' is being switched over to site '%s{site}': 'drover standby cancel-switchover "
+                             "%s' cancels that",
+                             vm->spec->name, site, standby->name)
+               : step_refuse(
+                     step, DROVER_EWRONGSTATE, "vm_at_other_site",
+                     "VM '%s{vm}' is active at site '%s{site}': run 'drover standby switchover %s' there to fail back, "
+                     "or 'drover standby failover %s' here if that site is lost",
+                     vm->spec->name, site, standby->name, standby->name);
 }
 
 /* One disk of a version, as if it were a snapshot. */
@@ -74,10 +75,10 @@ static int find_source(struct apply_step *step, const Drover__DiskCreate *order,
                            "the recovery point has no such disk");
     }
     if (version->snapshot_id == 0 && standby_is_locked(step->record, source->standby)) {
-        return step_refuse(
-            step, DROVER_EWRONGSTATE, "storage_locked",
-            "the recovery points of VM '%s' are locked since host '%s' booted: run 'drover storage unlock' first",
-            source->standby->name, source->standby->host);
+        return step_refuse(step, DROVER_EWRONGSTATE, "storage_locked",
+                           "the recovery points of VM '%s{vm}' are locked since host '%s{host}' booted: run 'drover "
+                           "storage unlock' first",
+                           source->standby->name, source->standby->host);
     }
     snapshot->uid = version->uid;
     snapshot->place = order->version_place;
@@ -97,7 +98,7 @@ static int find_source(struct apply_step *step, const Drover__DiskCreate *order,
     return snapshot->n_copies > 0
                ? 0
                : step_refuse(step, DROVER_EWRONGSTATE, "host_not_up",
-                             "no host with that recovery point of VM '%s' is online: start host '%s'",
+                             "no host with that recovery point of VM '%s{vm}' is online: start host '%s{host}'",
                              source->standby->name, source->standby->host);
 }
 
@@ -125,40 +126,44 @@ static int check_turn(struct apply_step *step, const Drover__VmRecord *vm, const
     const Drover__VmRecord *here = standby_vm(step->record, standby);
     if (standby->ours) {
         return step_refuse(step, DROVER_EWRONGSTATE, "vm_at_this_site",
-                           "VM '%s' is already active at this site. To use another recovery point, delete the VM "
+                           "VM '%s{vm}' is already active at this site. To use another recovery point, delete the VM "
                            "first, or see 'drover standby inspect'",
                            standby->name);
     }
     if (here != NULL ? here->vm_id != vm->vm_id : step->new_vm != vm) {
-        return step_refuse(step, DROVER_ECONFLICT, "vm_changed", "VM '%s' has just been changed: try again",
+        return step_refuse(step, DROVER_ECONFLICT, "vm_changed", "VM '%s{vm}' has just been changed: try again",
                            standby->name);
     }
     if (here != NULL && !standby->kept) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "local_changes_not_saved",
-                           "the local disks of VM '%s' have not been saved in a snapshot yet: try again in a moment, "
-                           "or delete the VM first",
-                           here->spec->name);
+        return step_refuse(
+            step, DROVER_EWRONGSTATE, "local_changes_not_saved",
+            "the local disks of VM '%s{vm}' have not been saved in a snapshot yet: try again in a moment, "
+            "or delete the VM first",
+            here->spec->name);
     }
     if (why == STANDBY_WHY(MOVED) && (news->ours || news->move != STANDBY_MOVE(GIVEN) || news->turn <= standby->turn ||
                                       strcmp(news->has, source->version->id) != 0)) {
         return step_refuse(step, DROVER_ECONFLICT, "switchover_not_granted",
-                           "site '%s' has not handed over VM '%s' with that recovery point", site->name, standby->name);
+                           "site '%s{site}' has not handed over VM '%s{vm}' with that recovery point", site->name,
+                           standby->name);
     }
     if (why == STANDBY_WHY(MOVED) && site->no_moves) {
         return step_refuse(step, DROVER_EWRONGSTATE, "switchover_disabled", STANDBY_NO_MOVES_TEXT);
     }
     if (why == STANDBY_WHY(DECIDED) && (news->ours || standby_is_being_taken(standby)) &&
         standby_site_answers(site, step->command->at_unix_ms)) {
-        return step_refuse(step, DROVER_EINUSE, "site_reachable",
-                           "site '%s' is reachable and is the active site of VM '%s': run 'drover standby switchover "
-                           "%s' there to avoid data loss. If that site is compromised, add --anyway",
-                           site->name, standby->name, standby->name);
+        return step_refuse(
+            step, DROVER_EINUSE, "site_reachable",
+            "site '%s{site}' is reachable and is the active site of VM '%s{vm}': run 'drover standby switchover "
+            "%s' there to avoid data loss. If that site is compromised, add --anyway",
+            site->name, standby->name, standby->name);
     }
     if (why == STANDBY_WHY(DECIDED) && news->turn == 0 && standby_site_answers(site, step->command->at_unix_ms)) {
-        return step_refuse(step, DROVER_EINUSE, "site_reachable",
-                           "site '%s' is reachable, and may only have excluded VM '%s' from replication: if the VM is "
-                           "not running there, add --anyway",
-                           site->name, standby->name);
+        return step_refuse(
+            step, DROVER_EINUSE, "site_reachable",
+            "site '%s{site}' is reachable, and may only have excluded VM '%s{vm}' from replication: if the VM is "
+            "not running there, add --anyway",
+            site->name, standby->name);
     }
     return 0;
 }
@@ -177,7 +182,7 @@ static int renew_disks(struct apply_step *step, Drover__VmRecord *vm, const Drov
         const Drover__DiskRecord *disk = disk_id != 0 ? step_disk(step, disk_id) : NULL;
         if (disk == NULL || disk->vm_id != vm->vm_id || disk->task != NULL || (seen >> at & 1) != 0) {
             return step_refuse(step, DROVER_ECONFLICT, "disks_changed",
-                               "the disks of VM '%s' have changed or are in use: try again", vm->spec->name);
+                               "the disks of VM '%s{vm}' have changed or are in use: try again", vm->spec->name);
         }
         seen |= 1u << at;
         rv = find_source(step, names, &source);
@@ -211,7 +216,8 @@ static int take_name(struct apply_step *step, Drover__VmRecord *vm, const char *
         taken |= strcmp(step->record->vms[i]->spec->name, name) == 0;
     }
     if (!id_name_valid(name) || taken) {
-        return step_refuse(step, DROVER_EBADINPUT, "name_invalid", "specify an unused VM name of a-z, 0-9 and '-'");
+        return step_refuse_field(step, DROVER_EBADINPUT, "name_invalid", "name",
+                                 "specify an unused VM name of a-z, 0-9 and '-'");
     }
     return apply_vm_rename_own(step, vm, name);
 }

@@ -17,7 +17,7 @@ int recovery_point_drop(struct apply_step *step, Drover__Standby *standby, const
         at++;
     }
     if (at == standby->n_versions) {
-        return step_refuse(step, DROVER_ENOTFOUND, "recovery_point_not_found", "VM '%s' has no such recovery point",
+        return step_refuse(step, DROVER_ENOTFOUND, "recovery_point_not_found", "VM '%s{vm}' has no such recovery point",
                            standby->name);
     }
     Drover__StandbyVersion *version = standby->versions[at];

@@ -49,14 +49,14 @@ static void take_out(struct apply_step *step, Drover__DiskRecord *disk)
 static int back_disk(struct apply_step *step, const Drover__DiskRecord *before, const char *name)
 {
     if (!id_name_valid(name)) {
-        return step_refuse(
-            step, DROVER_EBADINPUT, "name_invalid",
+        return step_refuse_field(
+            step, DROVER_EBADINPUT, "name_invalid", "name",
             "invalid disk name '%.70s': use 1 to 63 of a-z, 0-9 and '-', starting and ending with a letter or digit",
             name);
     }
     if (step_disk_named(step, name) != NULL) {
-        return step_refuse(
-            step, DROVER_EEXISTS, "disk_exists",
+        return step_refuse_field(
+            step, DROVER_EEXISTS, "disk_exists", "name",
             "another disk is now named '%s': restore this one under a new name ('drover disk undelete %s --as NAME')",
             name, before->name);
     }
@@ -76,14 +76,14 @@ static int back_disk(struct apply_step *step, const Drover__DiskRecord *before, 
 static int back_image(struct apply_step *step, const Drover__ImageRecord *image, const char *name)
 {
     if (!image_name_valid(name)) {
-        return step_refuse(
-            step, DROVER_EBADINPUT, "name_invalid",
+        return step_refuse_field(
+            step, DROVER_EBADINPUT, "name_invalid", "name",
             "invalid image name '%.70s': use letters, digits, '.', '_', '+' and '-', starting with a letter or digit",
             name);
     }
     if (image_find_name(apply_image_list(step), name) != NULL) {
-        return step_refuse(
-            step, DROVER_EEXISTS, "image_exists",
+        return step_refuse_field(
+            step, DROVER_EEXISTS, "image_exists", "name",
             "another image is now named '%s': restore this one under a new name ('drover image undelete %s --as NAME')",
             name, image->name);
     }
@@ -101,14 +101,16 @@ static int bring_disk(struct apply_step *step, const Drover__VmSpec *spec, uint6
     const Drover__DiskRecord *before = step_disk(step, disk_id);
     const Drover__VmRecord *other = before != NULL && before->vm_id != 0 ? step_vm(step, before->vm_id) : NULL;
     if (before == NULL || before->removing) {
-        return step_refuse(step, DROVER_ENOTFOUND, "disk_gone",
-                           "a disk of VM '%s' has been permanently deleted: restore a backup with 'drover vm restore'",
-                           spec->name);
+        return step_refuse(
+            step, DROVER_ENOTFOUND, "disk_gone",
+            "a disk of VM '%s{vm}' has been permanently deleted: restore a backup with 'drover vm restore'",
+            spec->name);
     }
     if (other != NULL) {
-        return step_refuse(step, DROVER_EINUSE, "disk_in_use",
-                           "disk '%s' is now attached to VM '%s': detach it first ('drover vm set %s --no-disk %s')",
-                           before->name, other->spec->name, other->spec->name, before->name);
+        return step_refuse_field(
+            step, DROVER_EINUSE, "disk_in_use", "disks[].path",
+            "disk '%s{disk}' is now attached to VM '%s{vm}': detach it first ('drover vm set %s --no-disk %s')",
+            before->name, other->spec->name, other->spec->name, before->name);
     }
     *ret_disk = before;
     if (before->bin_id == 0) {
@@ -168,10 +170,11 @@ static int bring_images(struct apply_step *step, Drover__VmSpec *spec)
             step_bin_drop(step, image->bin_id);
             rv = apply_image_back(step, image->image_id, name);
         } else if (strcmp(spec->kernel, name) == 0 || strcmp(spec->initrd, name) == 0) {
-            return step_refuse(step, DROVER_ENOTFOUND, "image_not_found",
-                               "VM '%s' boots from image '%s', which no longer exists: add it again first ('drover "
-                               "image add FILE --name %s')",
-                               spec->name, name, name);
+            return step_refuse_field(
+                step, DROVER_ENOTFOUND, "image_not_found", "image,disks[].image",
+                "VM '%s{vm}' boots from image '%s{image}', which no longer exists: add it again first ('drover "
+                "image add FILE --name %s')",
+                spec->name, name, name);
         } else {
             char gone[LIMIT_IMAGE_NAME_SIZE];
             (void)snprintf(gone, sizeof(gone), "%s", name);
@@ -194,9 +197,9 @@ static int check_vm(struct apply_step *step, const Drover__VmSpec *spec, const c
     }
     for (size_t i = 0; i < step->record->n_vms; i++) {
         if (strcmp(step->record->vms[i]->spec->name, spec->name) == 0) {
-            return step_refuse(
-                step, DROVER_EEXISTS, "vm_exists",
-                "another VM '%s' now exists: restore this one under a new name ('drover vm undelete %s --as NAME')",
+            return step_refuse_field(
+                step, DROVER_EEXISTS, "vm_exists", "name",
+                "another VM '%s{vm}' now exists: restore this one under a new name ('drover vm undelete %s --as NAME')",
                 spec->name, old_name);
         }
     }

@@ -120,7 +120,7 @@ static int choose_among(struct apply_step *step, const char *name, uint64_t size
     }
     return kept > 0 ? kept
                     : step_refuse(step, DROVER_ENOCAPACITY, "storage_insufficient",
-                                  "disk '%s' (%s) must be created on host %s, which has %s of free storage: add "
+                                  "disk '%s{disk}' (%s) must be created on host %s, which has %s of free storage: add "
                                   "storage there, or delete disks",
                                   name, disk_capacity_size_text(size_bytes, size),
                                   step_host_name(step, host_ids[0], host_name),
@@ -248,14 +248,14 @@ int apply_disk_delete(struct apply_step *step, const Drover__DiskDelete *order)
     if (vm != NULL && vm->spec->protected_) {
         return step_refuse(
             step, DROVER_EINUSE, "vm_protected",
-            "disk '%s' belongs to VM '%s', which is protected: run 'drover vm set %s --unprotected' first",
+            "disk '%s{disk}' belongs to VM '%s{vm}', which is protected: run 'drover vm set %s --unprotected' first",
             before->name, vm->spec->name, vm->spec->name);
     }
     if (vm != NULL) {
-        return step_refuse(
-            step, DROVER_EINUSE, "disk_in_use",
-            "disk '%s' is attached to VM '%s': detach it first, or delete both ('drover vm delete %s --disks')",
-            before->name, vm->spec->name, vm->spec->name);
+        return step_refuse_field(step, DROVER_EINUSE, "disk_in_use", "disks[].path",
+                                 "disk '%s{disk}' is attached to VM '%s{vm}': detach it first, or delete both ('drover "
+                                 "vm delete %s --disks')",
+                                 before->name, vm->spec->name, vm->spec->name);
     }
     Drover__DiskRecord *disk = step_disk_edit(step, order->disk_id);
     step->result->result_id = order->disk_id;
@@ -304,9 +304,8 @@ int apply_disk_grow(struct apply_step *step, const Drover__DiskGrow *order)
     char now[DISK_SIZE_TEXT_SIZE], text[DISK_SIZE_TEXT_SIZE], name[STEP_NAME_SIZE];
     (void)disk_capacity_size_text(before->size_bytes, now);
     if (order->size_bytes < before->size_bytes) {
-        return step_refuse(step, DROVER_EBADINPUT, "disk_cannot_shrink",
-                           "disk '%s' has %s and cannot shrink: specify a larger size",
-                           before->name, now);
+        return step_refuse_field(step, DROVER_EBADINPUT, "disk_cannot_shrink", "size",
+                                 "disk '%s{disk}' has %s and cannot shrink: specify a larger size", before->name, now);
     }
     struct disk_capacity room;
     step_disk_room(step, &room);
@@ -317,9 +316,8 @@ int apply_disk_grow(struct apply_step *step, const Drover__DiskGrow *order)
             left < order->size_bytes - before->size_bytes) {
             return step_refuse(
                 step, DROVER_ENOCAPACITY, "storage_insufficient",
-                "cannot resize disk '%s': host %s has %s of free storage; add storage there, or move the disk",
-                before->name, step_host_name(step, host_id, name),
-                disk_capacity_size_text(left, text));
+                "cannot resize disk '%s{disk}': host %s has %s of free storage; add storage there, or move the disk",
+                before->name, step_host_name(step, host_id, name), disk_capacity_size_text(left, text));
         }
     }
     Drover__DiskRecord *disk = step_disk_edit(step, order->disk_id);
@@ -352,8 +350,8 @@ static int check_drop(struct apply_step *step, const Drover__DiskRecord *disk,
     (void)step_host_name(step, host_id, name);
     if (copy == NULL || step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING)) {
         return step_refuse(step, DROVER_ENOTFOUND, "replica_not_found",
-                           "disk '%s' has no replica on host %s: see 'drover disk show %s'",
-                           disk->name, name, disk->name);
+                           "disk '%s{disk}' has no replica on host %s: see 'drover disk show %s'", disk->name, name,
+                           disk->name);
     }
     if (moves && count_copies(disk) == 1) {
         return 0; /* it stays until the new one is current */
@@ -364,17 +362,18 @@ static int check_drop(struct apply_step *step, const Drover__DiskRecord *disk,
          (vm->migration != NULL && vm->migration->target_host_id == host_id))) {
         return step_refuse(
             step, DROVER_EINUSE, "replica_in_use",
-            "VM '%s' is using the replica of disk '%s' on host %s: migrate it first ('drover vm migrate %s')",
+            "VM '%s{vm}' is using the replica of disk '%s{disk}' on host %s: migrate it first ('drover vm migrate %s')",
             vm->spec->name, disk->name, name, vm->spec->name);
     }
     if (disk->task != NULL && disk->task->host_id == host_id) {
         return disk_check_no_task(step, disk);
     }
     if (!step_disk_goes_on_without(disk, host_id)) {
-        return step_refuse(step, DROVER_EINUSE, "last_current_replica",
-                           "host %s has the only in-sync replica of disk '%s': wait until another replica is in sync "
-                           "(see 'drover disk show %s')",
-                           name, disk->name, disk->name);
+        return step_refuse(
+            step, DROVER_EINUSE, "last_current_replica",
+            "host %s has the only in-sync replica of disk '%s{disk}': wait until another replica is in sync "
+            "(see 'drover disk show %s')",
+            name, disk->name, disk->name);
     }
     return 0;
 }
@@ -386,35 +385,34 @@ static int check_add(struct apply_step *step, const Drover__DiskRecord *disk,
     const Drover__DiskCopy *copy = disk_copy(disk, host_id);
     (void)step_host_name(step, host_id, name);
     if (copy != NULL && copy->kept) {
-        return step_refuse(step, DROVER_EEXISTS, "replica_kept",
-                           "host %s has a kept replica of disk '%s': choose another host, or see 'drover disk show %s'",
-                           name, disk->name, disk->name);
+        return step_refuse(
+            step, DROVER_EEXISTS, "replica_kept",
+            "host %s has a kept replica of disk '%s{disk}': choose another host, or see 'drover disk show %s'", name,
+            disk->name, disk->name);
     }
     if (copy != NULL) {
         bool goes = step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING);
-        return step_refuse(step, DROVER_EEXISTS, "replica_exists", "host %s %s disk '%s'%s", name,
-                           goes ? "is still removing an old replica of" : "already has a replica of",
-                           disk->name,
+        return step_refuse(step, DROVER_EEXISTS, "replica_exists", "host %s %s disk '%s{disk}'%s", name,
+                           goes ? "is still removing an old replica of" : "already has a replica of", disk->name,
                            goes ? ": try again later" : ": choose another host");
     }
     if (disk->made_from[0] != '\0') { /* all of its first copies are alike */
         return step_refuse(step, DROVER_EWRONGSTATE, "disk_not_ready",
-                           "disk '%s' is being created from a snapshot: try again when it is ready",
-                           disk->name);
+                           "disk '%s{disk}' is being created from a snapshot: try again when it is ready", disk->name);
     }
     if (count > DISK_COPIES_MAX) {
-        return step_refuse(step, DROVER_ELIMIT, "replica_limit",
-                           "disk '%s' already has the maximum of two replicas: specify which one to move ('drover disk "
-                           "move %s --from NODE --to NODE')",
-                           disk->name, disk->name);
+        return step_refuse(
+            step, DROVER_ELIMIT, "replica_limit",
+            "disk '%s{disk}' already has the maximum of two replicas: specify which one to move ('drover disk "
+            "move %s --from NODE --to NODE')",
+            disk->name, disk->name);
     }
     struct disk_capacity room;
     step_disk_room(step, &room);
     if (!disk_capacity_fits(&room, host_id, disk->size_bytes, why, sizeof(why))) {
-        return step_refuse(
-            step, DROVER_ENOCAPACITY, "host_unfit_for_disk",
-            "cannot place disk '%s' (%s) on host %s, which %s: choose another host",
-            disk->name, disk_capacity_size_text(disk->size_bytes, size), name, why);
+        return step_refuse(step, DROVER_ENOCAPACITY, "host_unfit_for_disk",
+                           "cannot place disk '%s{disk}' (%s) on host %s, which %s: choose another host", disk->name,
+                           disk_capacity_size_text(disk->size_bytes, size), name, why);
     }
     struct error err = {0};
     return replica_space_check_resync(step->record, disk, host_id, &err) != 0 ? step_refuse_error(step, &err) : 0;
@@ -486,8 +484,8 @@ int apply_disk_place(struct apply_step *step, const Drover__DiskPlace *order)
     }
     int rv = 0;
     if (order->add_host_id == 0 && order->drop_host_id == 0) {
-        rv = step_refuse(step, DROVER_EBADINPUT, "replica_host_missing", "specify the host for a replica of disk '%s'",
-                         before->name);
+        rv = step_refuse(step, DROVER_EBADINPUT, "replica_host_missing",
+                         "specify the host for a replica of disk '%s{disk}'", before->name);
     }
     if (rv == 0 && order->drop_host_id != 0) {
         rv = check_drop(step, before, order->drop_host_id, order->add_host_id != 0);
@@ -525,21 +523,21 @@ static int check_use(struct apply_step *step, const Drover__DiskRecord *disk,
         (step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING) && !is_retired(disk, copy)) ||
         step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_MAKING)) {
         return step_refuse(step, DROVER_ENOTFOUND, "replica_has_no_data",
-                           "host %s has no data of disk '%s': see 'drover disk show %s'",
-                           name, disk->name, disk->name);
+                           "host %s has no data of disk '%s{disk}': see 'drover disk show %s'", name, disk->name,
+                           disk->name);
     }
     if (vm != NULL) {
         char owner[STEP_NAME_SIZE];
-        return step_refuse(
-            step, DROVER_EINUSE, "disk_in_use",
-            "VM '%s' is using disk '%s' on host %s: shut it down first ('drover vm shutdown %s')",
-            vm->spec->name, disk->name, step_host_name(step, vm->owner_host_id, owner),
-            vm->spec->name);
+        return step_refuse_field(
+            step, DROVER_EINUSE, "disk_in_use", "disks[].path",
+            "VM '%s{vm}' is using disk '%s{disk}' on host %s: shut it down first ('drover vm shutdown %s')",
+            vm->spec->name, disk->name, step_host_name(step, vm->owner_host_id, owner), vm->spec->name);
     }
     if (copy->half_filled && !half_filled) {
         return step_refuse(
             step, DROVER_EWRONGSTATE, "replica_incomplete",
-            "the replica of disk '%s' on host %s is inconsistent: the other replica failed during its resync. Use a "
+            "the replica of disk '%s{disk}' on host %s is inconsistent: the other replica failed during its resync. "
+            "Use a "
             "snapshot ('drover disk snapshots %s') or a backup, or add --half-filled to salvage the data",
             disk->name, name, disk->name);
     }

@@ -44,9 +44,9 @@ static const Drover__DiskRecord *find(struct apply_step *step, uint64_t disk_id,
     }
     if (disk_copy(disk, copy_host_id) == NULL) {
         char name[STEP_NAME_SIZE];
-        *ret_error = step_refuse(step, DROVER_ECONFLICT, "replica_not_found",
-                                 "disk '%s' has no replica on host %s",
-                                 disk->name, step_host_name(step, copy_host_id, name));
+        *ret_error =
+            step_refuse(step, DROVER_ECONFLICT, "replica_not_found", "disk '%s{disk}' has no replica on host %s",
+                        disk->name, step_host_name(step, copy_host_id, name));
         return NULL;
     }
     return disk;
@@ -60,10 +60,9 @@ static int check_state(struct apply_step *step, const Drover__DiskRecord *disk,
     char name[STEP_NAME_SIZE];
     return step_disk_copy_is(copy, state) && copy->changed_index == changed_index
                ? 0
-               : step_refuse(
-                     step, DROVER_ECONFLICT, "replica_changed",
-                     "the replica of disk '%s' on host %s has changed since the report",
-                     disk->name, step_host_name(step, host_id, name));
+               : step_refuse(step, DROVER_ECONFLICT, "replica_changed",
+                             "the replica of disk '%s{disk}' on host %s has changed since the report", disk->name,
+                             step_host_name(step, host_id, name));
 }
 
 int apply_disk_report_made(struct apply_step *step, const Drover__DiskMade *order)
@@ -118,11 +117,12 @@ int apply_disk_report_ready(struct apply_step *step, const Drover__DiskReady *or
     rv = check_state(step, before, order->host_id, DROVER__COPY_STATE__COPY_STATE_BEHIND,
                      order->changed_index);
     if (rv == 0 && lost_blocks_bar_resync(before, disk_copy(before, order->host_id))) {
-        rv = step_refuse(step, DROVER_ECONFLICT, "replica_kept", "this replica of disk '%s' is kept", before->name);
+        rv = step_refuse(step, DROVER_ECONFLICT, "replica_kept", "this replica of disk '%s{disk}' is kept",
+                         before->name);
     }
     if (rv == 0 && replica_move_is_cut(before)) { /* a resync would clear bits that the move's target needs */
         rv = step_refuse(step, DROVER_ECONFLICT, "replica_move_in_progress",
-                         "a replica of disk '%s' is being replaced", before->name);
+                         "a replica of disk '%s{disk}' is being replaced", before->name);
     }
     if (rv != 0) {
         return rv;
@@ -156,8 +156,7 @@ int apply_disk_report_gone(struct apply_step *step, const Drover__DiskGone *orde
     const Drover__DiskCopy *copy = disk_copy(before, order->host_id);
     if (!step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING) || copy->reserved || copy->kept) {
         return step_refuse(step, DROVER_ECONFLICT, "replica_not_being_removed",
-                           "the replica of disk '%s' on host %s is not marked for removal",
-                           before->name, name);
+                           "the replica of disk '%s{disk}' on host %s is not marked for removal", before->name, name);
     }
     /* A repeated report must not drop the replica of a later move, whose volume would then stay for good. */
     if (step->record->level >= REPLICA_MOVE_LEVEL && order->changed_index != 0) {
@@ -202,8 +201,7 @@ static int check_first(struct apply_step *step, const Drover__DiskRecord *disk,
     return rv != 0 || whole
                ? rv
                : step_refuse(step, DROVER_ECONFLICT, "disk_not_new",
-                             "disk '%s' is not new, or one of its replicas has not been created yet",
-                             disk->name);
+                             "disk '%s{disk}' is not new, or one of its replicas has not been created yet", disk->name);
 }
 
 /* The speaker has what the other copy was filled from. */
@@ -215,7 +213,7 @@ static int check_filled(struct apply_step *step, const Drover__DiskRecord *disk,
     if ((open_id != 0 && open_id != order->host_id) ||
         !disk_copy_usable(disk, order->host_id)) {
         return step_refuse(step, DROVER_ECONFLICT, "replica_not_authoritative",
-                           "host %s does not have the authoritative replica of disk '%s'",
+                           "host %s does not have the authoritative replica of disk '%s{disk}'",
                            step_host_name(step, order->host_id, name), disk->name);
     }
     return check_state(step, disk, order->copy_host_id,
@@ -284,22 +282,19 @@ static int check_behind(struct apply_step *step, const Drover__DiskRecord *disk,
     const Drover__DiskCopy *own = disk_copy(disk, order->host_id);
     if (own != NULL && own->given_up) {
         return step_refuse(step, DROVER_ECONFLICT, "replica_given_up",
-                           "the VM on host %s now uses only the other replica of disk '%s'",
-                           speaker, disk->name);
+                           "the VM on host %s now uses only the other replica of disk '%s{disk}'", speaker, disk->name);
     }
     uint64_t open_id = step_disk_open_host(step, disk);
     if (open_id != 0 ? open_id != order->host_id
                      : !disk_copy_usable(disk, order->host_id)) {
         return step_refuse(step, DROVER_ECONFLICT, "replica_not_authoritative",
-                           "host %s does not have the authoritative replica of disk '%s'",
-                           speaker, disk->name);
+                           "host %s does not have the authoritative replica of disk '%s{disk}'", speaker, disk->name);
     }
     if (vm != NULL && vm->migration != NULL &&
         vm->migration->target_host_id == order->copy_host_id) {
-        return step_refuse(
-            step, DROVER_EWRONGSTATE, "vm_migrating",
-            "VM '%s' is migrating to host %s and may write there: the migration must end first",
-            vm->spec->name, step_host_name(step, order->copy_host_id, name));
+        return step_refuse(step, DROVER_EWRONGSTATE, "vm_migrating",
+                           "VM '%s{vm}' is migrating to host %s and may write there: the migration must end first",
+                           vm->spec->name, step_host_name(step, order->copy_host_id, name));
     }
     /* The owner's own copy is current, says cluster_state_valid.c. */
     return 0;
@@ -315,18 +310,17 @@ static int check_given_up(struct apply_step *step, const Drover__DiskRecord *dis
     (void)step_host_name(step, order->host_id, speaker);
     if (step->record->level < 2) { /* older releases refuse it */
         return step_refuse(step, DROVER_EBADINPUT, "replica_report_invalid",
-                           "host %s cannot mark its own replica of disk '%s' as out of date", speaker,
+                           "host %s cannot mark its own replica of disk '%s{disk}' as out of date", speaker,
                            disk->name);
     }
     if (disk->task != NULL || (vm != NULL && vm->migration != NULL && vm->owner_host_id != order->host_id)) {
-        return step_refuse(step, DROVER_ECONFLICT, "disk_in_use",
-                           "disk '%s' is in use, or about to be, on host %s", disk->name,
-                           speaker);
+        return step_refuse_field(step, DROVER_ECONFLICT, "disk_in_use", "disks[].path",
+                                 "disk '%s{disk}' is in use, or about to be, on host %s", disk->name, speaker);
     }
     return other != NULL && !other->restarted && disk_copy_usable(disk, other->host_id)
                ? 0
                : step_refuse(step, DROVER_EWRONGSTATE, "no_current_replica",
-                             "disk '%s' has no other replica that is in sync", disk->name);
+                             "disk '%s{disk}' has no other replica that is in sync", disk->name);
 }
 
 /* The storage of the VM's own host has failed. From here on the other copy counts alone, though the VM still runs there. */
@@ -403,8 +397,8 @@ int apply_disk_report_unreadable(struct apply_step *step, const Drover__DiskUnre
     }
     const Drover__DiskCopy *other = disk_copy_other(disk, order->host_id);
     if (other == NULL) {
-        return step_refuse(step, DROVER_ECONFLICT, "no_other_replica",
-                           "disk '%s' has no other replica", disk->name);
+        return step_refuse(step, DROVER_ECONFLICT, "no_other_replica", "disk '%s{disk}' has no other replica",
+                           disk->name);
     }
     step_disk_event(step, EVENT_REPLICA_UNREADABLE, disk, order->host_id, .disk = disk->name,
                     .host = step_host_name_of(step, order->host_id), .device = order->device,

@@ -83,40 +83,41 @@ static int check_begin(struct apply_step *step, const Drover__DiskRecord *disk,
         return step_refuse(step, DROVER_EBADINPUT, "disk_task_invalid", "a disk task must be an import or an export");
     }
     if (vm != NULL && !goes_on_under(disk, order)) {
-        return step_refuse(step, DROVER_EINUSE, "disk_in_use",
-                           "VM '%s' is using disk '%s': shut it down first ('drover vm shutdown %s')",
-                           vm->spec->name, disk->name, vm->spec->name);
+        return step_refuse_field(step, DROVER_EINUSE, "disk_in_use", "disks[].path",
+                                 "VM '%s{vm}' is using disk '%s{disk}': shut it down first ('drover vm shutdown %s')",
+                                 vm->spec->name, disk->name, vm->spec->name);
     }
     bool fills = order->kind == DROVER__DISK_TASK_KIND__DISK_TASK_KIND_FILL;
     bool restores = order->kind == DROVER__DISK_TASK_KIND__DISK_TASK_KIND_RESTORE;
     int rv = disk->task != NULL ? disk_check_no_task(step, disk) : 0;
     if (rv == 0 && restores != (disk->backup != NULL)) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "disk_source_missing",
-                           restores ? "disk '%s' has no backup to restore from"
-                                    : "disk '%s' has not been restored from its backup yet: wait until it is ready",
-                           disk->name);
+        return step_refuse_field(step, DROVER_EWRONGSTATE, "disk_source_missing", "disks[]",
+                                 restores
+                                     ? "disk '%s{disk}' has no backup to restore from"
+                                     : "disk '%s' has not been restored from its backup yet: wait until it is ready",
+                                 disk->name);
     }
     if (rv == 0 && (order->kind == DROVER__DISK_TASK_KIND__DISK_TASK_KIND_RECEIVE) != disk->receiving) {
         return step_refuse(step, DROVER_EWRONGSTATE, "disk_not_ready",
-                           disk->receiving ? "disk '%s' is still waiting for uploaded data"
+                           disk->receiving ? "disk '%s{disk}' is still waiting for uploaded data"
                                            : "disk '%s' was not created for an upload",
                            disk->name);
     }
     if (rv == 0 && fills != (disk->image_id != 0)) {
         return step_refuse(step, DROVER_EWRONGSTATE, "disk_task_not_applicable",
-                           fills ? "disk '%s' has no source image"
+                           fills ? "disk '%s{disk}' has no source image"
                                  : "disk '%s' has not been created from its image yet: wait until it is ready",
                            disk->name);
     }
     if (rv == 0 && order->kind == DROVER__DISK_TASK_KIND__DISK_TASK_KIND_EXPORT && disk->lost != NULL) {
         return step_refuse(step, DROVER_EWRONGSTATE, "disk_has_lost_blocks",
-                           "cannot export disk '%s': it has a lost block at offset %" PRIu64 "; replace it first "
+                           "cannot export disk '%s{disk}': it has a lost block at offset %" PRIu64 "; replace it first "
                            "('drover disk recover-blocks')",
                            disk->name, disk->lost->ranges[0]->offset);
     }
     if (rv == 0 && choose(step, disk, 0) == 0) {
         rv = step_refuse(step, DROVER_EWRONGSTATE, "no_current_replica",
-                         "no online host has an in-sync replica of disk '%s': see 'drover disk show %s'",
+                         "no online host has an in-sync replica of disk '%s{disk}': see 'drover disk show %s'",
                          disk->name, disk->name);
     }
     return rv;
@@ -149,7 +150,7 @@ int apply_disk_task_import(struct apply_step *step, uint64_t disk_id, uint64_t h
     const Drover__DiskRecord *disk = step_disk(step, disk_id);
     char name[STEP_NAME_SIZE];
     if (disk->task != NULL || step_disk_user(step, disk) != NULL || !disk_copy_usable(disk, host_id)) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "disk_not_writable", "host %s cannot write to disk '%s' now",
+        return step_refuse(step, DROVER_EWRONGSTATE, "disk_not_writable", "host %s cannot write to disk '%s{disk}' now",
                            step_host_name(step, host_id, name), disk->name);
     }
     return take(step, disk_id, DROVER__DISK_TASK_KIND__DISK_TASK_KIND_IMPORT, host_id) != NULL ? 0 : -ENOMEM;
@@ -200,8 +201,8 @@ int apply_disk_task_live(struct apply_step *step, const Drover__DiskLive *order)
     }
     if (before->task == NULL || before->task->index != order->index || before->task->host_id != order->host_id ||
         before->backup == NULL) {
-        return step_refuse(step, DROVER_ECONFLICT, "disk_task_ended",
-                           "this task of disk '%s' has already ended", before->name);
+        return step_refuse(step, DROVER_ECONFLICT, "disk_task_ended", "this task of disk '%s{disk}' has already ended",
+                           before->name);
     }
     if (before->task->live) {
         return 0;
@@ -276,7 +277,7 @@ int apply_disk_task_end(struct apply_step *step, const Drover__DiskTaskEnd *orde
     }
     if (disk->task == NULL || disk->task->index != order->index ||
         disk->task->host_id != order->host_id) {
-        return step_refuse(step, DROVER_ECONFLICT, "disk_task_ended", "this task of disk '%s' has already ended",
+        return step_refuse(step, DROVER_ECONFLICT, "disk_task_ended", "this task of disk '%s{disk}' has already ended",
                            disk->name);
     }
     const Drover__BackupRecord *backup = disk->backup != NULL ? backup_find(step->record, disk->backup->backup_id) : NULL;

@@ -54,14 +54,13 @@ int apply_disk_verify(struct apply_step *step, const Drover__DiskVerify *order)
     }
     if (current_copies(before) < 2) {
         return step_refuse(step, DROVER_EWRONGSTATE, "disk_not_redundant",
-                           "disk '%s' does not have two in-sync replicas: see 'drover disk show %s'",
+                           "disk '%s{disk}' does not have two in-sync replicas: see 'drover disk show %s'",
                            before->name, before->name);
     }
     const Drover__DiskRecord *other = find_compared(step->record);
     if (order->gently && other != NULL) {
         return step_refuse(step, DROVER_EINUSE, "verification_in_progress",
-                           "disk '%s' is being verified, and only one disk is verified at a time",
-                           other->name);
+                           "disk '%s{disk}' is being verified, and only one disk is verified at a time", other->name);
     }
     Drover__DiskRecord *disk = step_disk_edit(step, order->disk_id);
     step->result->result_id = order->disk_id;
@@ -96,8 +95,7 @@ int apply_disk_verify_done(struct apply_step *step, const Drover__DiskVerified *
     if (before->verify_index == 0 || before->verify_index != order->verify_index ||
         current_copies(before) < 2) {
         return step_refuse(step, DROVER_ECONFLICT, "verification_not_running",
-                           "no verification of disk '%s' is running",
-                           before->name);
+                           "no verification of disk '%s{disk}' is running", before->name);
     }
     Drover__DiskRecord *disk = step_disk_edit(step, order->disk_id);
     if (disk == NULL) {
@@ -154,7 +152,7 @@ int apply_disk_verify_mend(struct apply_step *step, const Drover__DiskMend *orde
     if (before->differs_bytes == 0) {
         return step_refuse(
             step, DROVER_EWRONGSTATE, "replicas_do_not_differ",
-            "no difference is known between the replicas of disk '%s': compare them with 'drover disk verify %s'",
+            "no difference is known between the replicas of disk '%s{disk}': compare them with 'drover disk verify %s'",
             before->name, before->name);
     }
     int rv = disk_check_no_task(step, before);
@@ -164,10 +162,11 @@ int apply_disk_verify_mend(struct apply_step *step, const Drover__DiskMend *orde
     const Drover__VmRecord *vm = step_disk_user(step, before);
     uint64_t original_id = original_host_id(before);
     if (original_id != 0 && vm != NULL && vm->owner_host_id != original_id) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "repair_not_possible",
-                           "VM '%s' runs on the new replica of disk '%s', which differs from its source: run 'drover vm "
-                           "migrate %s --to %s' first",
-                           vm->spec->name, before->name, vm->spec->name, step_host_name_of(step, original_id));
+        return step_refuse(
+            step, DROVER_EWRONGSTATE, "repair_not_possible",
+            "VM '%s{vm}' runs on the new replica of disk '%s{disk}', which differs from its source: run 'drover vm "
+            "migrate %s --to %s' first",
+            vm->spec->name, before->name, vm->spec->name, step_host_name_of(step, original_id));
     }
     uint64_t kept_id = original_id != 0 ? original_id : kept_host_id(step, before);
     const Drover__DiskCopy *other = disk_copy_other(before, kept_id);
@@ -176,10 +175,11 @@ int apply_disk_verify_mend(struct apply_step *step, const Drover__DiskMend *orde
         return 0; /* it is filled anyway */
     }
     if (!disk_copy_usable(before, kept_id) || (vm != NULL && vm->migration != NULL)) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "repair_not_possible",
-                           "cannot repair disk '%s' now: check its replicas with 'drover disk show %s', and wait for "
-                           "any migration of its VM to end",
-                           before->name, before->name);
+        return step_refuse(
+            step, DROVER_EWRONGSTATE, "repair_not_possible",
+            "cannot repair disk '%s{disk}' now: check its replicas with 'drover disk show %s', and wait for "
+            "any migration of its VM to end",
+            before->name, before->name);
     }
     Drover__DiskRecord *disk = step_disk_edit(step, order->disk_id);
     if (disk == NULL) {

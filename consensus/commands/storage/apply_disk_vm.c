@@ -127,14 +127,14 @@ static int fill_named(struct apply_step *step, const struct described *described
     if (disk == NULL) {
         return step_refuse(
             step, DROVER_ENOTFOUND, "disk_not_found",
-            "disk '%.70s' does not exist: see 'drover disk list', or specify a size to create one (--disk 40G)",
+            "disk '%.70s{disk}' does not exist: see 'drover disk list', or specify a size to create one (--disk 40G)",
             spec->disk);
     }
     const Drover__VmRecord *vm = disk->vm_id != 0 ? step_vm(step, disk->vm_id) : NULL;
     if (vm != NULL && vm->vm_id != described->vm_id) {
-        return step_refuse(step, DROVER_EINUSE, "disk_in_use",
-                           "disk '%s' belongs to VM '%s': use another disk", disk->name,
-                           vm->spec->name);
+        return step_refuse_field(step, DROVER_EINUSE, "disk_in_use", "disks[].path",
+                                 "disk '%s{disk}' belongs to VM '%s{vm}': use another disk", disk->name,
+                                 vm->spec->name);
     }
     spec->disk_id = disk->disk_id;
     set_device(step, &spec->path, disk->uid);
@@ -147,9 +147,10 @@ static int check_options(struct apply_step *step, const Drover__DiskSpec *disk)
                strcmp(disk->format, FORMAT_RAW) == 0;
     return raw && !disk->cdrom
                ? 0
-               : step_refuse(step, DROVER_EBADINPUT, "replicated_disk_options_invalid",
-                             "disk '%s' is a cluster disk, which is always raw and cannot be a CD-ROM: omit its format",
-                             disk->disk);
+               : step_refuse(
+                     step, DROVER_EBADINPUT, "replicated_disk_options_invalid",
+                     "disk '%s{disk}' is a cluster disk, which is always raw and cannot be a CD-ROM: omit its format",
+                     disk->disk);
 }
 
 /* By its device it would belong to nobody, and could be given to two VMs. */
@@ -594,10 +595,11 @@ int apply_disk_vm_check_removal(struct apply_step *step, const Drover__HostRecor
     for (size_t i = 0; i < step->record->n_disks && !may_lose(step, host); i++) {
         const Drover__DiskRecord *disk = step->record->disks[i];
         if (lost_blocks_need_host(disk, host->host_id)) {
-            return step_refuse(step, DROVER_EEXISTS, "replica_kept",
-                               "the replica on host '%s' may hold lost blocks of disk '%s': recover them first, or "
-                               "run 'drover disk release-replica %s %s'",
-                               host->name, disk->name, disk->name, host->name);
+            return step_refuse(
+                step, DROVER_EEXISTS, "replica_kept",
+                "the replica on host '%s{host}' may hold lost blocks of disk '%s{disk}': recover them first, or "
+                "run 'drover disk release-replica %s %s'",
+                host->name, disk->name, disk->name, host->name);
         }
     }
     if (joins_anew(step, host)) {
@@ -611,23 +613,23 @@ int apply_disk_vm_check_removal(struct apply_step *step, const Drover__HostRecor
         }
         const Drover__BinItem *item = disk->bin_id != 0 ? bin_find(step->record, disk->bin_id) : NULL;
         if (item != NULL) {
-            return step_refuse(step, DROVER_EINUSE, "last_current_replica",
-                               "only host '%s' has the data of disk '%s', which is in the recycle bin: delete it "
-                               "permanently first ('drover recycle-bin empty %s')",
-                               host->name, disk->name, bin_name(step->record, item));
-        }
-        if (dead) {
             return step_refuse(
                 step, DROVER_EINUSE, "last_current_replica",
-                "only host '%s' has the data of disk '%s': bring it back online; if it is permanently lost, run "
-                "'drover node fence %s --confirm-off', then 'drover cluster remove %s --lose-disks'",
-                host->name, disk->name, host->name, host->name);
+                "only host '%s{host}' has the data of disk '%s{disk}', which is in the recycle bin: delete it "
+                "permanently first ('drover recycle-bin empty %s')",
+                host->name, disk->name, bin_name(step->record, item));
         }
-        return step_refuse(
-            step, DROVER_EINUSE, "last_current_replica",
-            "only host '%s' has the data of disk '%s': move it first ('drover disk "
-            "move %s --from %s --to NODE'), or delete it",
-            host->name, disk->name, disk->name, host->name);
+        if (dead) {
+            return step_refuse(step, DROVER_EINUSE, "last_current_replica",
+                               "only host '%s{host}' has the data of disk '%s{disk}': bring it back online; if it is "
+                               "permanently lost, run "
+                               "'drover node fence %s --confirm-off', then 'drover cluster remove %s --lose-disks'",
+                               host->name, disk->name, host->name, host->name);
+        }
+        return step_refuse(step, DROVER_EINUSE, "last_current_replica",
+                           "only host '%s{host}' has the data of disk '%s{disk}': move it first ('drover disk "
+                           "move %s --from %s --to NODE'), or delete it",
+                           host->name, disk->name, disk->name, host->name);
     }
     return 0;
 }

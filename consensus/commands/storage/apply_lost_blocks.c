@@ -48,14 +48,14 @@ static int check_report(struct apply_step *step, const Drover__DiskRecord *disk,
     if (!lost_blocks_host_has(disk, order->snapshot_id, order->host_id) ||
         (snapshot == NULL && disk_copy(disk, order->host_id)->changed_index > order->seen_index)) {
         return step_refuse(step, DROVER_ECONFLICT, "replica_changed",
-                           "the replica of disk '%s' has changed since the report", disk->name);
+                           "the replica of disk '%s{disk}' has changed since the report", disk->name);
     }
     for (size_t i = 0; i < order->n_findings; i++) {
         const Drover__BlockFinding *finding = order->findings[i];
         if (i >= 2 * LOST_BLOCKS_RANGES_MAX || finding->bytes == 0 || finding->offset >= size ||
             finding->bytes > size - finding->offset || (finding->offset | finding->bytes) % LOST_SECTOR_BYTES != 0) {
             return step_refuse(step, DROVER_EBADINPUT, "replica_report_invalid",
-                               "the report names invalid blocks of disk '%s'", disk->name);
+                               "the report names invalid blocks of disk '%s{disk}'", disk->name);
         }
     }
     const Drover__VmRecord *vm = step_disk_user(step, disk);
@@ -63,8 +63,8 @@ static int check_report(struct apply_step *step, const Drover__DiskRecord *disk,
     bool decides = (open_id == 0 || open_id == order->host_id) && (vm == NULL || vm->migration == NULL);
     return snapshot != NULL || decides || !has_finding(order, FINDING(UNREADABLE))
                ? 0
-               : step_refuse(step, DROVER_ECONFLICT, "replica_not_authoritative", "disk '%s' is in use on another host",
-                             disk->name);
+               : step_refuse(step, DROVER_ECONFLICT, "replica_not_authoritative",
+                             "disk '%s{disk}' is in use on another host", disk->name);
 }
 
 /* A replica that a resync has not filled that far has nothing to lose, and goes on. */
@@ -280,7 +280,7 @@ static int check_kept(struct apply_step *step, const Drover__DiskRecord *disk, u
     return copy != NULL && copy->kept
                ? 0
                : step_refuse(step, DROVER_ENOTFOUND, "replica_not_kept",
-                             "host %s has no kept replica of disk '%s': see 'drover disk show %s'",
+                             "host %s has no kept replica of disk '%s{disk}': see 'drover disk show %s'",
                              step_host_name(step, host_id, name), disk->name, disk->name);
 }
 
@@ -292,7 +292,7 @@ int apply_lost_blocks_recover(struct apply_step *step, const Drover__DiskBlocksR
     }
     if (!lost_blocks_any(before)) {
         return step_refuse(step, DROVER_EWRONGSTATE, "no_lost_blocks",
-                           "disk '%s' has no lost blocks: see 'drover disk show %s'", before->name, before->name);
+                           "disk '%s{disk}' has no lost blocks: see 'drover disk show %s'", before->name, before->name);
     }
     uint64_t host_id = order->zeros ? 0 : order->host_id;
     int rv = order->zeros ? 0 : check_kept(step, before, host_id);

@@ -315,10 +315,11 @@ int apply_replica_move(struct apply_step *step, const Drover__ReplicaMove *order
         return step_refuse_error(step, &err);
     }
     if (spares_target(step, order, &plan)) {
-        return order->rebuild ? 0
-                              : step_refuse(step, DROVER_EINUSE, "replica_kept",
-                                            "host '%s' has the old replica of an unverified move: choose another host",
-                                            step_host_name_of(step, order->to_host_id));
+        return order->rebuild
+                   ? 0
+                   : step_refuse(step, DROVER_EINUSE, "replica_kept",
+                                 "host '%s{host}' has the old replica of an unverified move: choose another host",
+                                 step_host_name_of(step, order->to_host_id));
     }
     Drover__ReplicaMoveRecord move = DROVER__REPLICA_MOVE_RECORD__INIT;
     replica_move_enter(&move, REPLICA_MOVE_PHASE(COPYING));

@@ -618,11 +618,11 @@ int apply_snapshot_hosts_for(struct apply_step *step, const Drover__DiskCreate *
     const Drover__DiskSnapshot *snapshot = disk != NULL ? snapshot_find(disk, order->from_snapshot_id) : NULL;
     if (snapshot == NULL || snapshot_is_removed(snapshot) || snapshot_is_taking(snapshot)) {
         return step_refuse(step, DROVER_ENOTFOUND, "snapshot_not_found",
-                           "the source snapshot of disk '%s' does not exist", order->name);
+                           "the source snapshot of disk '%s{disk}' does not exist", order->name);
     }
     if (order->size_bytes != snapshot->size_bytes || order->n_host_ids > 0) {
         return step_refuse(step, DROVER_EBADINPUT, "snapshot_disk_mismatch",
-                           "disk '%s' inherits its hosts and size from the snapshot: omit them", order->name);
+                           "disk '%s{disk}' inherits its hosts and size from the snapshot: omit them", order->name);
     }
     unsigned count = hosts_up(step, snapshot, ret_host_ids);
     count = order->copies != 0 && order->copies < count ? order->copies : count;
@@ -707,7 +707,8 @@ static int check_none_kept(struct apply_step *step, const Drover__DiskRecord *di
     struct error err = {0};
     return replica_discard_check(step->record, disk, &err) == 0
                ? 0
-               : step_refuse(step, DROVER_EINUSE, "replica_kept", "cannot %s disk '%s': %s", verb, disk->name, err.text);
+               : step_refuse(step, DROVER_EINUSE, "replica_kept", "cannot %s disk '%s{disk}': %s", verb, disk->name,
+                             err.text);
 }
 
 int apply_snapshot_renew(struct apply_step *step, Drover__VmSpec *spec, uint64_t disk_id, const Drover__DiskSnapshot *snapshot,

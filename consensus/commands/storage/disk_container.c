@@ -49,7 +49,7 @@ int disk_container_check_new(struct apply_step *step, const Drover__DiskCreate *
     bool container = spec != NULL ? spec->container : order->container || inherits;
     if (order->container && !container) {
         return step_refuse(step, DROVER_EBADINPUT, "disk_needs_container",
-                           "cannot create a container's disk for VM '%s': create an ordinary disk", spec->name);
+                           "cannot create a container's disk for VM '%s{vm}': create an ordinary disk", spec->name);
     }
     if (container && (order->receive || order->import_place != 0)) {
         return refuse_foreign(step, order->receive ? "an upload" : "an import");
@@ -86,7 +86,7 @@ static bool lacks_root_source(Drover__DiskCreate *const *new_disks, size_t count
 static int refuse_for_vm(struct apply_step *step, const Drover__VmSpec *spec, const Drover__DiskRecord *disk)
 {
     return step_refuse(step, DROVER_EBADINPUT, "disk_needs_container",
-                       "cannot attach disk '%s' to VM '%s', because it is a container's disk: attach it to a "
+                       "cannot attach disk '%s{disk}' to VM '%s{vm}', because it is a container's disk: attach it to a "
                        "container, or use another disk",
                        disk->name, spec->name);
 }
@@ -94,20 +94,22 @@ static int refuse_for_vm(struct apply_step *step, const Drover__VmSpec *spec, co
 static int check_disk(struct apply_step *step, const Drover__VmSpec *spec, const Drover__DiskSpec *described)
 {
     if (spec->container && described->disk[0] == '\0' && !described->cdrom) {
-        return step_refuse(step, DROVER_EBADINPUT, "container_needs_cluster_disk",
-                           "container '%s' cannot use the path '%.120s' as a disk: specify a size to create a cluster "
-                           "disk (--disk 4G)",
-                           spec->name, described->path);
+        return step_refuse(
+            step, DROVER_EBADINPUT, "container_needs_cluster_disk",
+            "container '%s{vm}' cannot use the path '%.120s' as a disk: specify a size to create a cluster "
+            "disk (--disk 4G)",
+            spec->name, described->path);
     }
     const Drover__DiskRecord *disk = described->disk_id != 0 ? step_disk(step, described->disk_id) : NULL;
     if (disk == NULL || !disk->container == !spec->container) {
         return 0;
     }
-    return disk->container ? refuse_for_vm(step, spec, disk)
-                           : step_refuse(step, DROVER_EBADINPUT, "disk_needs_vm",
-                                         "cannot attach disk '%s' to container '%s', because a host mounts only disks "
-                                         "that were created for containers: specify a size to create one",
-                                         disk->name, spec->name);
+    return disk->container
+               ? refuse_for_vm(step, spec, disk)
+               : step_refuse(step, DROVER_EBADINPUT, "disk_needs_vm",
+                             "cannot attach disk '%s{disk}' to container '%s{vm}', because a host mounts only disks "
+                             "that were created for containers: specify a size to create one",
+                             disk->name, spec->name);
 }
 
 /* A VM writes its UEFI variables to any device that it is given. */
@@ -132,7 +134,7 @@ int disk_container_check_spec(struct apply_step *step, const Drover__VmSpec *spe
     }
     if (rv == 0 && spec->container && lacks_root_source(new_disks, new_count)) {
         return step_refuse(step, DROVER_EBADINPUT, "root_disk_source_missing",
-                           "the root disk of container '%s' would be empty: specify a template or an OCI image "
+                           "the root disk of container '%s{vm}' would be empty: specify a template or an OCI image "
                            "(--container SOURCE)",
                            spec->name);
     }

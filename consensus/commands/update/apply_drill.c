@@ -136,7 +136,7 @@ int apply_drill_reset(struct apply_step *step, Drover__UpdateHost *host)
 {
     if (!is_harmless(step, host->host_id, update_drill_vm(step->record))) {
         return step_refuse(step, DROVER_ECONFLICT, "drill_host_needed",
-                           "cannot reset host '%s' for a drill: the cluster needs it", name_of(step, host));
+                           "cannot reset host '%s{host}' for a drill: the cluster needs it", name_of(step, host));
     }
     host->drill = DROVER__DRILL_STEP__DRILL_STEP_RESETS;
     step_event(step, EVENT_DRILL_RESET, subject_of(host), .host = name_of(step, host));

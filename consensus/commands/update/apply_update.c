@@ -344,8 +344,8 @@ int apply_update_times(struct apply_step *step, const Drover__UpdateTimesSet *or
 {
     const Drover__UpdateTimes *times = order->times;
     if (times != NULL && (times->day > UPDATE_EACH_DAY || times->minute >= DAY_MINUTES)) {
-        return step_refuse(step, DROVER_EBADINPUT, "update_schedule_invalid",
-                           "the update schedule needs a day of the week and a time from 00:00 to 23:59");
+        return step_refuse_field(step, DROVER_EBADINPUT, "update_schedule_invalid", "every",
+                                 "the update schedule needs a day of the week and a time from 00:00 to 23:59");
     }
     if (times != NULL && times->options != NULL && times->options->debian != 0) {
         return step_refuse(step, DROVER_EBADINPUT, "update_options_conflict",

@@ -280,15 +280,14 @@ int apply_vm_update(struct apply_step *step, const Drover__VmUpdate *order)
                             (before->started_epoch == before->epoch && before->migration == NULL));
     if (in_place && before->migration != NULL && vm_affinity_devices_differ(before->spec, order->spec)) {
         return step_refuse(step, DROVER_EWRONGSTATE, "vm_migrating",
-                           "VM '%s' is migrating: change its devices when the migration has ended", before->spec->name);
+                           "VM '%s{vm}' is migrating: change its devices when the migration has ended",
+                           before->spec->name);
     }
     if (runs && (!in_place || order->standby != NULL)) {
         return step_refuse(step, DROVER_EWRONGSTATE, "change_needs_stop",
-                           "VM '%s' %s: shut it down before making this change (drover vm shutdown %s)",
+                           "VM '%s{vm}' %s: shut it down before making this change (drover vm shutdown %s)",
                            before->spec->name,
-                           before->started_epoch == before->epoch || before->migration != NULL
-                               ? "runs"
-                               : "is starting",
+                           before->started_epoch == before->epoch || before->migration != NULL ? "runs" : "is starting",
                            before->spec->name);
     }
     int rv = vm_description_check(step, before, order->spec, order->revision);
@@ -320,9 +319,9 @@ int apply_vm_set_balloon(struct apply_step *step, const Drover__VmSetBalloon *or
     uint64_t bytes = order->memory_bytes == all ? 0 : order->memory_bytes;
     if (bytes > all || (bytes != 0 && bytes < BALLOON_BYTES_MIN) ||
         bytes % BALLOON_BYTES_STEP != 0) {
-        return step_refuse(
-            step, DROVER_EBADINPUT, "balloon_size_invalid",
-            "VM '%s' has %llu MiB of memory: specify 16 MiB up to that size, as a multiple of 4 KiB",
+        return step_refuse_field(
+            step, DROVER_EBADINPUT, "balloon_size_invalid", "memory",
+            "VM '%s{vm}' has %llu MiB of memory: specify 16 MiB up to that size, as a multiple of 4 KiB",
             before->spec->name, (unsigned long long)(all >> 20));
     }
     if (bytes == before->balloon_bytes) {
@@ -398,16 +397,17 @@ int apply_vm_delete(struct apply_step *step, const Drover__VmDelete *order)
     }
     if (vm->owner_host_id != 0 && step->record->n_hosts == 1) {
         return step_refuse(step, DROVER_EINUSE, "vm_running",
-                           "VM '%s' is running: shut it down first ('drover vm shutdown %s')", vm->spec->name,
+                           "VM '%s{vm}' is running: shut it down first ('drover vm shutdown %s')", vm->spec->name,
                            vm->spec->name);
     }
     if (vm->owner_host_id != 0) {
         const Drover__HostRecord *host = step_host(step, vm->owner_host_id);
         const char *name = host != NULL ? host->name : "?";
-        return step_refuse(step, DROVER_EINUSE, "vm_running",
-                           "VM '%s' is assigned to host '%s': shut it down first ('drover vm shutdown %s'); if that "
-                           "host is powered off, confirm it ('drover node fence %s --confirm-off')",
-                           vm->spec->name, name, vm->spec->name, name);
+        return step_refuse(
+            step, DROVER_EINUSE, "vm_running",
+            "VM '%s{vm}' is assigned to host '%s{host}': shut it down first ('drover vm shutdown %s'); if that "
+            "host is powered off, confirm it ('drover node fence %s --confirm-off')",
+            vm->spec->name, name, vm->spec->name, name);
     }
     int rv = vm_description_check_revision(step, vm, order->revision);
     if (rv != 0) {
@@ -415,7 +415,7 @@ int apply_vm_delete(struct apply_step *step, const Drover__VmDelete *order)
     }
     if (vm->spec->protected_) {
         return step_refuse(step, DROVER_EINUSE, "vm_protected",
-                           "cannot delete VM '%s', which is protected: run 'drover vm set %s --unprotected' first",
+                           "cannot delete VM '%s{vm}', which is protected: run 'drover vm set %s --unprotected' first",
                            vm->spec->name, vm->spec->name);
     }
     rv = apply_import_delete(step, vm);
@@ -502,10 +502,8 @@ static int check_owner(struct apply_step *step, uint64_t vm_id, uint64_t epoch,
     }
     if (vm->owner_host_id != host_id || vm->epoch != epoch) {
         char name[STEP_NAME_SIZE];
-        return step_refuse(step, DROVER_ESTALEEPOCH, "epoch_stale",
-                           "host %s does not own VM '%s' in epoch %llu",
-                           step_host_name(step, host_id, name), vm->spec->name,
-                           (unsigned long long)epoch);
+        return step_refuse(step, DROVER_ESTALEEPOCH, "epoch_stale", "host %s does not own VM '%s{vm}' in epoch %llu",
+                           step_host_name(step, host_id, name), vm->spec->name, (unsigned long long)epoch);
     }
     return 0;
 }
@@ -567,7 +565,7 @@ int apply_vm_stopped(struct apply_step *step, const Drover__VmStopped *order)
     const Drover__VmRecord *before = step_vm(step, order->vm_id);
     if (before->migration != NULL) {
         return step_refuse(step, DROVER_EWRONGSTATE, "vm_migrating",
-                           "VM '%s' is migrating and may be running on the target: the migration must end first",
+                           "VM '%s{vm}' is migrating and may be running on the target: the migration must end first",
                            before->spec->name);
     }
     if (order->unable && wants_a_host(before)) {

@@ -48,8 +48,8 @@ static int check_report(struct apply_step *step, const Drover__VmDisks *order)
     }
     for (size_t i = 0; rv == 0 && i < order->n_formats; i++) {
         if (!vm_spec_options_format_valid(order->formats[i])) {
-            rv = step_refuse(step, DROVER_EBADINPUT, "disk_format_invalid", "unknown disk format '%.20s'",
-                             order->formats[i]);
+            rv = step_refuse_field(step, DROVER_EBADINPUT, "disk_format_invalid", "disks[].format",
+                                   "unknown disk format '%.20s'", order->formats[i]);
         }
     }
     return rv;
@@ -95,13 +95,12 @@ static int check_others(struct apply_step *step, const Drover__VmDisks *order)
             const Drover__FoundDisk *other = shared_disk(vm, order->disks[j]);
             char name[STEP_NAME_SIZE];
             if (other != NULL) {
-                return step_refuse(step, DROVER_EINUSE, "disk_in_use",
-                                   "disk %.64s is in use by VM '%s' on host %s, as "
-                                   "%.64s: stop that VM, or "
-                                   "make it read-only in both",
-                                   order->disks[j]->path, vm->spec->name,
-                                   step_host_name(step, vm->owner_host_id, name),
-                                   other->path);
+                return step_refuse_field(step, DROVER_EINUSE, "disk_in_use", "disks[].path",
+                                         "disk %.64s is in use by VM '%s{vm}' on host %s, as "
+                                         "%.64s: stop that VM, or "
+                                         "make it read-only in both",
+                                         order->disks[j]->path, vm->spec->name,
+                                         step_host_name(step, vm->owner_host_id, name), other->path);
             }
         }
     }

@@ -133,7 +133,7 @@ static int follow_in_vms(struct apply_step *step, const struct renaming *renamin
         if (contradicts(other->spec, renaming) || contradicts(next_spec(other), renaming)) {
             return step_refuse(
                 step, DROVER_ECONFLICT, "affinity_conflict",
-                "VM '%s' would have to run both apart from and together with '%s': change its affinity rules first",
+                "VM '%s{vm}' would have to run both apart from and together with '%s': change its affinity rules first",
                 other->spec->name, renaming->name);
         }
         bool named = has_rule(other->spec, renaming->before) || has_rule(next_spec(other), renaming->before);
@@ -174,12 +174,14 @@ static int check(struct apply_step *step, const Drover__VmRecord *vm, const char
         return step_refuse_error(step, &err);
     }
     if (cluster_state_vm_by_name(&state, name) != NULL) {
-        return step_refuse(step, DROVER_EEXISTS, "vm_exists", "VM '%s' already exists: choose another name", name);
+        return step_refuse_field(step, DROVER_EEXISTS, "vm_exists", "name",
+                                 "VM '%s{vm}' already exists: choose another name", name);
     }
     if (import_find(step->record, vm->vm_id) != NULL) {
         return step_refuse(
             step, DROVER_EWRONGSTATE, "import_in_progress",
-            "VM '%s' is being imported: rename it after the import is committed (drover import commit %s)", own, own);
+            "VM '%s{vm}' is being imported: rename it after the import is committed (drover import commit %s)", own,
+            own);
     }
     /* Its VMM and its cgroup have the name that it was started with. */
     if (vm->owner_host_id != 0 || vm->next_start != NULL) {

@@ -33,12 +33,12 @@ static int check(struct apply_step *step, const Drover__VmRestart *order,
     bool up = vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING ||
               vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED || vm->next_start != NULL;
     if (!up) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "vm_stopped", "VM '%s' is stopped: start it (drover vm start %s)",
-                           vm->spec->name, vm->spec->name);
+        return step_refuse(step, DROVER_EWRONGSTATE, "vm_stopped",
+                           "VM '%s{vm}' is stopped: start it (drover vm start %s)", vm->spec->name, vm->spec->name);
     }
     if (vm->migration != NULL) {
         return step_refuse(step, DROVER_EWRONGSTATE, "vm_migrating",
-                           "VM '%s' is migrating: wait, or cancel the migration (drover vm cancel %s)",
+                           "VM '%s{vm}' is migrating: wait, or cancel the migration (drover vm cancel %s)",
                            vm->spec->name, vm->spec->name);
     }
     if (order->back != NULL) {

@@ -17,10 +17,11 @@
 int apply_vm_rollback_check(struct apply_step *step, const Drover__VmRestart *order, const Drover__VmRecord *vm)
 {
     if (step->record->level < 2) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "rollback_needs_stop",
-                           "the hosts are being updated: until that is done, shut down VM '%s' before the rollback, "
-                           "and start it afterwards",
-                           vm->spec->name);
+        return step_refuse(
+            step, DROVER_EWRONGSTATE, "rollback_needs_stop",
+            "the hosts are being updated: until that is done, shut down VM '%s{vm}' before the rollback, "
+            "and start it afterwards",
+            vm->spec->name);
     }
     if (order->spec != NULL || order->keep == NULL || order->back->vm_id != vm->vm_id ||
         order->keep->vm_id != vm->vm_id) {

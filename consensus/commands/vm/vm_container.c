@@ -22,7 +22,7 @@ static int check_kind(struct apply_step *step, uint64_t vm_id, const Drover__VmS
         return 0;
     }
     return step_refuse(step, DROVER_EBADINPUT, "guest_kind_immutable",
-                       "cannot turn %s '%s' into a %s: use another name, or delete it first",
+                       "cannot turn %s '%s{vm}' into a %s: use another name, or delete it first",
                        vm->spec->container ? "container" : "VM", vm->spec->name, spec->container ? "container" : "VM");
 }
 
@@ -40,7 +40,7 @@ static int check_balloon(struct apply_step *step, const Drover__VmSpec *spec)
 {
     return !spec->container ? 0
                             : step_refuse(step, DROVER_EWRONGSTATE, "operation_needs_vm",
-                                          "container '%s' has no balloon, and takes only the memory that it uses: "
+                                          "container '%s{vm}' has no balloon, and takes only the memory that it uses: "
                                           "change its limit with 'drover vm set %s --memory SIZE'",
                                           spec->name, spec->name);
 }
@@ -49,14 +49,15 @@ static int check_migration(struct apply_step *step, const Drover__MigrationBegin
 {
     const Drover__VmSpec *spec = spec_of(step, order->vm_id);
     if (spec->no_restart) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "container_no_restart", "container '%s' " VM_SPEC_CONTAINER_STAYS,
-                           spec->name, spec->name);
+        return step_refuse(step, DROVER_EWRONGSTATE, "container_no_restart",
+                           "container '%s{vm}' " VM_SPEC_CONTAINER_STAYS, spec->name, spec->name);
     }
     if (spec->container && order->predict_only) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "operation_needs_vm",
-                           "cannot predict the migration of container '%s', which is a restart: expect it to be down "
-                           "for as long as it takes to shut down and start",
-                           spec->name);
+        return step_refuse(
+            step, DROVER_EWRONGSTATE, "operation_needs_vm",
+            "cannot predict the migration of container '%s{vm}', which is a restart: expect it to be down "
+            "for as long as it takes to shut down and start",
+            spec->name);
     }
     return 0;
 }

@@ -68,9 +68,10 @@ int vm_description_check_revision(struct apply_step *step, const Drover__VmRecor
 {
     return revision == 0 || revision == vm_revision(vm->spec)
                ? 0
-               : step_refuse(step, DROVER_ECONFLICT, "revision_mismatch",
-                             "VM '%s' was changed by another user: review it (drover vm show %s), then try again",
-                             vm->spec->name, vm->spec->name);
+               : step_refuse_field(
+                     step, DROVER_ECONFLICT, "revision_mismatch", "revision",
+                     "VM '%s{vm}' was changed by another user: review it (drover vm show %s), then try again",
+                     vm->spec->name, vm->spec->name);
 }
 
 static bool has_own_disk(const Drover__VmSpec *spec, uint64_t disk_id)
@@ -108,7 +109,7 @@ static int check_protected(struct apply_step *step, const Drover__VmSpec *before
             const Drover__DiskRecord *disk = step_disk(step, disk_id);
             return step_refuse(
                 step, DROVER_EINUSE, "vm_protected",
-                "VM '%s' is protected, and so is its disk '%s': run 'drover vm set %s --unprotected' first",
+                "VM '%s{vm}' is protected, and so is its disk '%s{disk}': run 'drover vm set %s --unprotected' first",
                 before->name, disk != NULL ? disk->name : "?", before->name);
         }
     }
@@ -130,7 +131,7 @@ int vm_description_check(struct apply_step *step, const Drover__VmRecord *vm, co
     rv = rv != 0 ? rv : vm_spec_options_new(spec, &err);
     if (rv == 0 && strcmp(spec->name, vm->spec->name) != 0) {
         rv = error_refuse(&err, DROVER_EBADINPUT, "vm_name_immutable",
-                          "the specification cannot change the VM's name: specify '%s'", vm->spec->name);
+                          "the specification cannot change the VM's name: specify '%s{vm}'", vm->spec->name);
     }
     if (rv == 0) {
         rv = spec_conflicts_check(step->record, step->state_index, vm->vm_id, spec, &err);

@@ -90,24 +90,26 @@ static int check_vm(const Drover__ClusterState *record, const Drover__VmRecord *
     uint64_t from_host_id = placement_replicas_source(record, vm);
     const Drover__DiskRecord *disk;
     if (ha_local_disk(vm) != NULL) {
-        return error_refuse(err, DROVER_EWRONGSTATE, "host_unavailable",
-                            "VM '%s' also has a disk that is a local file on its host, and that does not move: import "
-                            "it as a cluster disk",
-                            vm->spec->name);
+        return error_refuse(
+            err, DROVER_EWRONGSTATE, "host_unavailable",
+            "VM '%s{vm}' also has a disk that is a local file on its host, and that does not move: import "
+            "it as a cluster disk",
+            vm->spec->name);
     }
     for (size_t at = 0; (disk = next_disk(record, vm, &at)) != NULL;) {
         if (disk->task != NULL || disk_is_unfilled(disk)) {
             return error_refuse(
                 err, DROVER_EWRONGSTATE, "disk_not_filled",
-                "disk '%s' of VM '%s' is being imported, restored or exported: wait until that has ended", disk->name,
-                vm->spec->name);
+                "disk '%s{disk}' of VM '%s{vm}' is being imported, restored or exported: wait until that has ended",
+                disk->name, vm->spec->name);
         }
         if (!disk_copy_exists(disk, from_host_id) &&
             (disk->copies_wanted == 1 || disk_copy_other(disk, vm->owner_host_id) != NULL)) {
-            return error_refuse(err, DROVER_EWRONGSTATE, "no_current_replica",
-                                "the disks of VM '%s' are on different hosts: move the replica of disk '%s' first "
-                                "('drover disk move %s')",
-                                vm->spec->name, disk->name, disk->name);
+            return error_refuse(
+                err, DROVER_EWRONGSTATE, "no_current_replica",
+                "the disks of VM '%s{vm}' are on different hosts: move the replica of disk '%s{disk}' first "
+                "('drover disk move %s')",
+                vm->spec->name, disk->name, disk->name);
         }
     }
     return 0;
@@ -131,7 +133,7 @@ static int check_automatic(const struct cluster_state *state, const Drover__VmRe
         if (in_sync && replica_move_host_fails(owner)) {
             return error_refuse(
                 err, DROVER_ENOCAPACITY, "host_failing",
-                "host '%s' cannot take VM '%s', and a replica move would briefly leave the only in-sync "
+                "host '%s{host}' cannot take VM '%s{vm}', and a replica move would briefly leave the only in-sync "
                 "replica on the failing host '%s': free memory on '%s', or run 'drover vm migrate %s'",
                 from->name, vm->spec->name, owner->name, from->name, vm->spec->name);
         }
@@ -159,10 +161,11 @@ static int check_networks(const Drover__ClusterState *record, const Drover__VmRe
     for (size_t i = 0; from >= 0 && to >= 0 && i < vm->spec->n_nics; i++) {
         const Drover__Uplink *uplink = uplinks_of_nic(record->hosts[from], vm->spec->nics[i]);
         if (uplink != NULL && uplinks_of_nic(record->hosts[to], vm->spec->nics[i]) == NULL) {
-            return error_refuse(err, DROVER_EWRONGSTATE, "host_unavailable",
-                                "host '%s' has no bridge %s with an uplink for VM '%s': run 'drover node bridge' "
-                                "there, or choose another host",
-                                record->hosts[to]->name, uplink->bridge, vm->spec->name);
+            return error_refuse(
+                err, DROVER_EWRONGSTATE, "host_unavailable",
+                "host '%s{host}' has no bridge %s with an uplink for VM '%s{vm}': run 'drover node bridge' "
+                "there, or choose another host",
+                record->hosts[to]->name, uplink->bridge, vm->spec->name);
         }
     }
     return 0;
@@ -252,10 +255,11 @@ bool placement_replicas_explain(const struct cluster_state *state, const struct 
     int rv = check_automatic(state, vm, &cause);
     rv = rv != 0 ? rv : placement_replicas_check(record, vm, host->host_id, &cause);
     if (rv == 0 && !is_sound_target(host)) {
-        rv = error_refuse(&cause, DROVER_ENOCAPACITY, "host_unfit_for_disk",
-                          "only host '%s' could take VM '%s', but its storage is nearly full or its hardware is "
-                          "failing: see 'drover node health %s'",
-                          host->name, vm->spec->name, host->name);
+        rv = error_refuse(
+            &cause, DROVER_ENOCAPACITY, "host_unfit_for_disk",
+            "only host '%s{host}' could take VM '%s{vm}', but its storage is nearly full or its hardware is "
+            "failing: see 'drover node health %s'",
+            host->name, vm->spec->name, host->name);
     }
     if (cause.code != 0) {
         *err = cause;

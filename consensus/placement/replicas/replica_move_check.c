@@ -62,8 +62,8 @@ static int find_disks(const Drover__ClusterState *record, const Drover__ReplicaM
         }
         if (replica_move_of_disk(disk) != NULL) {
             return error_refuse(err, DROVER_EINUSE, "replica_move_in_progress",
-                                "a replica of disk '%s' is already being moved: see 'drover disk show %s'", disk->name,
-                                disk->name);
+                                "a replica of disk '%s{disk}' is already being moved: see 'drover disk show %s'",
+                                disk->name, disk->name);
         }
         if (replica_move_check_includes(disk, order)) {
             plan->disks.at[plan->disks.count++] = disk;
@@ -74,7 +74,7 @@ static int find_disks(const Drover__ClusterState *record, const Drover__ReplicaM
     }
     if (leaving != NULL && plan->disks.count > 0) { /* the VM's disks would end up on different hosts */
         return error_refuse(err, DROVER_EINUSE, "replica_move_in_progress",
-                            "the replica of disk '%s' is still being moved off the target host: wait until it is "
+                            "the replica of disk '%s{disk}' is still being moved off the target host: wait until it is "
                             "removed (see 'drover disk show %s')",
                             leaving->name, leaving->name);
     }
@@ -95,29 +95,32 @@ static int check_target(const Drover__ClusterState *record, const Drover__Replic
     for (size_t i = 0; i < plan->disks.count; i++) {
         const Drover__DiskCopy *copy = disk_copy(plan->disks.at[i], host->host_id);
         if (copy != NULL && (copy->kept || (copy->disputed && order->automatic && order->rebuild))) {
-            return error_refuse(err, DROVER_EINUSE, "replica_kept",
-                                "host '%s' has a kept replica of disk '%s': choose another host, or see 'drover disk "
-                                "show %s'",
-                                host->name, plan->disks.at[i]->name, plan->disks.at[i]->name);
+            return error_refuse(
+                err, DROVER_EINUSE, "replica_kept",
+                "host '%s{host}' has a kept replica of disk '%s{disk}': choose another host, or see 'drover disk "
+                "show %s'",
+                host->name, plan->disks.at[i]->name, plan->disks.at[i]->name);
         }
     }
     const Drover__HostRecord *source = find_host(record, plan->source_host_id);
     if (source != NULL && encryption_separates(record, source, host)) {
-        return error_refuse(err, DROVER_EWRONGSTATE, "host_unfit_for_disk",
-                            "cannot replicate from host '%s' to '%s', because ESP does not pass between them: allow IP "
-                            "protocol 50, or choose another host",
-                            source->name, host->name);
+        return error_refuse(
+            err, DROVER_EWRONGSTATE, "host_unfit_for_disk",
+            "cannot replicate from host '%s{host}' to '%s', because ESP does not pass between them: allow IP "
+            "protocol 50, or choose another host",
+            source->name, host->name);
     }
     disk_capacity_init(&capacity, record);
     if (!disk_capacity_fits(&capacity, host->host_id, plan->size_bytes, why, sizeof(why))) {
         return error_refuse(err, DROVER_ENOCAPACITY, "host_unfit_for_disk",
-                            "cannot place disk '%s'%s (%s) on host '%s', which %s: choose another host",
+                            "cannot place disk '%s{disk}'%s (%s) on host '%s{host}', which %s: choose another host",
                             plan->disks.at[0]->name, plan->disks.count > 1 ? " and the VM's other disks" : "",
                             disk_capacity_size_text(plan->size_bytes, size), host->name, why);
     }
     return order->automatic && !order->rebuild && replica_move_host_fails(host)
                ? error_refuse(err, DROVER_EWRONGSTATE, "host_failing",
-                              "host '%s' has failing disks or memory: repair it, or choose another host", host->name)
+                              "host '%s{host}' has failing disks or memory: repair it, or choose another host",
+                              host->name)
                : 0;
 }
 
@@ -177,15 +180,16 @@ static int choose_source(const Drover__ClusterState *record, const Drover__Repli
         disk = owner != NULL ? unsendable : disk;
     }
     if (owner != NULL && owner->host_id == order->from_host_id && count_replicas(disk) > 1) {
-        return error_refuse(
-            err, DROVER_EINUSE, "replica_in_use",
-            "VM '%s' is using the replica of disk '%s' on host '%s': migrate it first ('drover vm migrate %s')",
-            vm->spec->name, disk->name, owner->name, vm->spec->name);
+        return error_refuse(err, DROVER_EINUSE, "replica_in_use",
+                            "VM '%s{vm}' is using the replica of disk '%s{disk}' on host '%s{host}': migrate it first "
+                            "('drover vm migrate %s')",
+                            vm->spec->name, disk->name, owner->name, vm->spec->name);
     }
-    return error_refuse(err, DROVER_EWRONGSTATE, "no_current_replica",
-                        "no online host that keeps disk '%s' has an in-sync replica to copy from: wait until one has "
-                        "(see 'drover disk show %s')",
-                        disk->name, disk->name);
+    return error_refuse(
+        err, DROVER_EWRONGSTATE, "no_current_replica",
+        "no online host that keeps disk '%s{disk}' has an in-sync replica to copy from: wait until one has "
+        "(see 'drover disk show %s')",
+        disk->name, disk->name);
 }
 
 int replica_move_check(const Drover__ClusterState *record, const Drover__ReplicaMove *order,
@@ -213,17 +217,19 @@ int replica_move_check(const Drover__ClusterState *record, const Drover__Replica
     for (size_t i = 0; order->automatic && !order->rebuild && i < plan.disks.count; i++) {
         const Drover__DiskRecord *disk = plan.disks.at[i];
         if (disk->differs_bytes != 0 && replica_move_keeps_old(disk)) {
-            return error_refuse(err, DROVER_EWRONGSTATE, "replicas_differ",
-                                "the replicas of disk '%s' have differed since its last move, and another move would "
-                                "remove the old one: run 'drover disk repair %s' first",
-                                disk->name, disk->name);
+            return error_refuse(
+                err, DROVER_EWRONGSTATE, "replicas_differ",
+                "the replicas of disk '%s{disk}' have differed since its last move, and another move would "
+                "remove the old one: run 'drover disk repair %s' first",
+                disk->name, disk->name);
         }
         if (source->host_id != order->from_host_id && disk_copy_usable(disk, order->from_host_id) &&
             replica_move_host_fails(source)) {
-            return error_refuse(err, DROVER_EWRONGSTATE, "host_failing",
-                                "the move would leave the only in-sync replica of disk '%s' on host '%s', which has "
-                                "failing disks or memory: move the replica off that host instead",
-                                disk->name, source->name);
+            return error_refuse(
+                err, DROVER_EWRONGSTATE, "host_failing",
+                "the move would leave the only in-sync replica of disk '%s{disk}' on host '%s{host}', which has "
+                "failing disks or memory: move the replica off that host instead",
+                disk->name, source->name);
         }
     }
     *ret_plan = plan;

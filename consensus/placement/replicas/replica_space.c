@@ -94,12 +94,12 @@ int replica_space_check(const struct replica_space *space, uint64_t host_id, uin
     if (needed_bytes <= free_bytes) {
         return 0;
     }
-    return error_refuse(err, DROVER_ENOCAPACITY, "host_unfit_for_disk",
-                        "cannot copy about %s of data%s to host '%s', which can take %s before its storage is %u %% "
-                        "full: free space or add a device there, or choose another host",
-                        disk_capacity_size_text(needed_bytes, needed_text),
-                        way == REPLICA_SPACE_MOVE ? " and snapshots" : "", space->record->hosts[at]->name,
-                        disk_capacity_size_text(free_bytes, free_text), percent);
+    return error_refuse(
+        err, DROVER_ENOCAPACITY, "host_unfit_for_disk",
+        "cannot copy about %s of data%s to host '%s{host}', which can take %s before its storage is %u %% "
+        "full: free space or add a device there, or choose another host",
+        disk_capacity_size_text(needed_bytes, needed_text), way == REPLICA_SPACE_MOVE ? " and snapshots" : "",
+        space->record->hosts[at]->name, disk_capacity_size_text(free_bytes, free_text), percent);
 }
 
 int replica_space_check_resync(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t host_id,

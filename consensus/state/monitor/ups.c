@@ -129,8 +129,9 @@ static int check_hosts(const Drover__ClusterState *record, const char *list, str
             known |= strlen(record->hosts[i]->name) == size && strncmp(record->hosts[i]->name, at, size) == 0;
         }
         if (!known || strlen(list) >= (size_t)LIMIT_HOSTS * LIMIT_NAME_SIZE) {
-            return error_refuse(err, DROVER_EBADINPUT, "ups_host_not_found",
-                                "no host is named '%.*s': see 'drover node list'", (int)(size < 63 ? size : 63), at);
+            return error_refuse_field(err, DROVER_EBADINPUT, "ups_host_not_found", "feeds",
+                                      "no host is named '%.*s': see 'drover node list'", (int)(size < 63 ? size : 63),
+                                      at);
         }
         at += size + (at[size] == ',');
     }
@@ -140,19 +141,19 @@ static int check_hosts(const Drover__ClusterState *record, const char *list, str
 static int check_new(const Drover__ClusterState *record, const Drover__UpsSettings *settings, struct error *err)
 {
     if (!id_name_valid(settings->name)) {
-        return error_refuse(err, DROVER_EBADINPUT, "name_invalid",
-                            "name: specify 1 to 63 lowercase letters, digits and hyphens, such as rack");
+        return error_refuse_field(err, DROVER_EBADINPUT, "name_invalid", "name",
+                                  "name: specify 1 to 63 lowercase letters, digits and hyphens, such as rack");
     }
     if (!is_address(settings->address)) {
-        return error_refuse(err, DROVER_EBADINPUT, "address_invalid",
-                            "specify the UPS as NUT names it, UPS@HOST[:PORT], such as ups@10.0.0.5");
+        return error_refuse_field(err, DROVER_EBADINPUT, "address_invalid", "address",
+                                  "specify the UPS as NUT names it, UPS@HOST[:PORT], such as ups@10.0.0.5");
     }
     for (size_t i = 0; i < ups_count(record->ups); i++) {
         const Drover__UpsSettings *other = record->ups->upses[i]->settings;
         if (strcmp(other->name, settings->name) == 0 ||
             (strcmp(other->address, settings->address) == 0 && strcmp(other->reader, settings->reader) == 0)) {
             return error_refuse(err, DROVER_EEXISTS, "ups_exists",
-                                "UPS '%s' already has this name or address: change it with 'drover ups set %s'",
+                                "UPS '%s{ups}' already has this name or address: change it with 'drover ups set %s'",
                                 other->name, other->name);
         }
     }

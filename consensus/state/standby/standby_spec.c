@@ -199,11 +199,12 @@ int standby_spec_describe(const Drover__ClusterState *record, const Drover__Site
     }
     if (rv != 0) {
         record_free(spec);
-        return rv == -ENOMEM ? error_set(err, rv, "out of memory")
-                             : error_refuse(err, rv, "boot_image_not_replicated",
-                                            "the boot image of VM '%s' has not been replicated to this site: add it "
-                                            "with 'drover image add'",
-                                            machine->spec->name);
+        return rv == -ENOMEM
+                   ? error_set(err, rv, "out of memory")
+                   : error_refuse(err, rv, "boot_image_not_replicated",
+                                  "the boot image of VM '%s{vm}' has not been replicated to this site: add it "
+                                  "with 'drover image add'",
+                                  machine->spec->name);
     }
     *ret_spec = spec;
     return 0;

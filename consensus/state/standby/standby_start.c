@@ -141,8 +141,8 @@ int standby_start_make(const Drover__ClusterState *record, const struct standby_
     const Drover__Site *site = standby_site(record, standby->site_id);
     const char *name = choose_name(record, order, vm, !site->dials);
     if (is_taken(record, name, vm)) {
-        return error_refuse(err, DROVER_EEXISTS, "vm_exists",
-                            "another VM '%s' exists at this site: choose a different name with --as", name);
+        return error_refuse_field(err, DROVER_EEXISTS, "vm_exists", "name",
+                                  "another VM '%s{vm}' exists at this site: choose a different name with --as", name);
     }
     int rv = standby_spec_describe(record, site, machine, &ret_start->spec, err);
     if (rv != 0) {

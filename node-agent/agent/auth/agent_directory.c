@@ -51,7 +51,7 @@ struct job {
     char name[LIMIT_NAME_SIZE]; /* of the person here */
     json_t *results;            /* of a test */
     uint64_t index, until_ms;   /* of its command, while this host waits to apply it; 0: it does not */
-    api_committed done;         /* NULL: of a round */
+    api_directory_answered done; /* NULL: of a round */
     void *request;
     const char *reason; /* of a refusal by the state, until finish() has returned */
 };
@@ -108,7 +108,8 @@ static void finish(struct job *job, int error, const char *text)
     if (job->kind == KIND_ROUND) {
         directory->in_round = false;
     } else {
-        job->done(job->request, error, job->reason, text, 0);
+        const struct error outcome = error_of_text(error, job->reason, error != 0 ? text : NULL);
+        job->done(job->request, &outcome, text);
     }
     if (!directory->closing) {
         agent_turn_wake(directory->context->turn);
@@ -335,7 +336,7 @@ static int ask_server(struct job *job)
 }
 
 static int start(struct agent_directory *directory, enum kind kind, const struct api_directory_order *order,
-                 api_committed done, void *request, struct error *err)
+                 api_directory_answered done, void *request, struct error *err)
 {
     size_t place = 0;
     while (place < JOBS_MOST && directory->jobs[place] != NULL) {
@@ -372,8 +373,8 @@ static int start(struct agent_directory *directory, enum kind kind, const struct
     return 0;
 }
 
-int agent_directory_ask(struct agent_directory *directory, const struct api_directory_order *order, api_committed done,
-                        void *request, struct error *err)
+int agent_directory_ask(struct agent_directory *directory, const struct api_directory_order *order,
+                        api_directory_answered done, void *request, struct error *err)
 {
     return start(directory, order->password != NULL ? KIND_LOGIN : KIND_TEST, order, done, request, err);
 }

@@ -25,7 +25,7 @@ void agent_directory_free(struct agent_directory *directory);
 /* ms until it wants to be called again. */
 uint32_t agent_directory_tick(struct agent_directory *directory, bool leads);
 /* As `directory_ask` of api_backend. */
-int agent_directory_ask(struct agent_directory *directory, const struct api_directory_order *order, api_committed done,
-                        void *request, struct error *err);
+int agent_directory_ask(struct agent_directory *directory, const struct api_directory_order *order,
+                        api_directory_answered done, void *request, struct error *err);
 
 #endif

@@ -219,21 +219,23 @@ static int seal_plain(void *owner, const struct secret *secret)
     return rv;
 }
 
-static void on_sealed(void *owner, int error, const char *reason, const char *text, uint64_t index, uint64_t result_id)
+static void on_sealed(void *owner, const struct error *outcome, uint64_t index, uint64_t result_id)
 {
     struct agent_secrets *secrets = owner;
     const struct member_context *context = secrets->config.context;
     (void)index;
     (void)result_id;
     secrets->sealing = false;
-    secrets->again_ms = clock_now_ms() + (error == 0 ? 0 : error == DROVER_ECONFLICT ? CONFLICT_MS : AGAIN_MS);
-    if (error == 0 && secrets->pushes > 0) {
+    secrets->again_ms = clock_now_ms() + (outcome->code == 0                  ? 0
+                                          : outcome->code == DROVER_ECONFLICT ? CONFLICT_MS
+                                                                              : AGAIN_MS);
+    if (outcome->code == 0 && secrets->pushes > 0) {
         if (secrets->pushes-- > PUSHES) {
             log_notice(context->log, "encrypted the remaining plaintext secrets in the cluster state");
         }
         secrets->again_ms = clock_now_ms() + AGAIN_MS;
-    } else if (error != 0 && error != DROVER_ECONFLICT) {
-        log_warn(context->log, "cannot encrypt the cluster secrets, retrying err=%s", text);
+    } else if (outcome->code != 0 && outcome->code != DROVER_ECONFLICT) {
+        log_warn(context->log, "cannot encrypt the cluster secrets, retrying err=%s", outcome->text);
     }
     agent_turn_wake(context->turn);
 }

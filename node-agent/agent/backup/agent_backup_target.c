@@ -138,7 +138,7 @@ static void on_looked(void *owner, int error, const char *text)
         (void)error_set(&err, rv, "%s", err_text(rv));
     }
     if (rv != 0) {
-        look->done(look->owner, rv, err.reason, err.text, 0, 0);
+        look->done(look->owner, &err, 0, 0);
     }
     look_free(look);
 }

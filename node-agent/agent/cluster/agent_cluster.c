@@ -562,7 +562,7 @@ static int check_leave(const struct agent_cluster *cluster, struct error *err)
     }
     if (view->n_vms > 0) {
         return error_set(err, DROVER_EINUSE,
-                         "VM '%s' would be lost with this cluster: delete it first ('drover vm delete %s')",
+                         "VM '%s{vm}' would be lost with this cluster: delete it first ('drover vm delete %s')",
                          view->vms[0]->spec->name, view->vms[0]->spec->name);
     }
     return view->version != 0

@@ -201,8 +201,7 @@ int agent_init_join_init(struct agent_init_join *form, const struct api_init *in
     return 0;
 }
 
-static void on_init_committed(void *owner, int error, const char *reason, const char *text, uint64_t index,
-                              uint64_t result_id)
+static void on_init_committed(void *owner, const struct error *outcome, uint64_t index, uint64_t result_id)
 {
     struct agent_init_join *form = owner;
     form->proposed = false;
@@ -210,9 +209,9 @@ static void on_init_committed(void *owner, int error, const char *reason, const 
         return;
     }
     struct error err = {0};
-    if (error != 0) {
-        log_error(form->config.log, "cannot create the cluster err=%s", text);
-        agent_waiter_end(&form->waiter, error, text, 0);
+    if (outcome->code != 0) {
+        log_error(form->config.log, "cannot create the cluster err=%s", outcome->text);
+        agent_waiter_end(&form->waiter, outcome->code, outcome->text, 0);
     } else if (state_dir_remove(form->config.dir, STATE_DIR_CA_KEY, &err) != 0) {
         log_warn(form->config.log, "%s",
                  err.text); /* in vain, not dangerous: the folder is root's */

@@ -115,8 +115,7 @@ int agent_quorum_recovery_recover(struct agent_quorum_recovery *rescue, const ui
     return rv;
 }
 
-static void on_dead(void *owner, int error, const char *reason, const char *text, uint64_t index,
-                    uint64_t result_id)
+static void on_dead(void *owner, const struct error *outcome, uint64_t index, uint64_t result_id)
 {
     struct agent_quorum_recovery *rescue = owner;
     rescue->proposed = false; /* the state says what has become of it */

@@ -32,7 +32,7 @@ struct agent_remove {
     struct agent_waiter waiter;
     api_committed done; /* for whom the waiter waits */
     void *request;
-    const char *reason; /* of a refusal */
+    struct error refusal; /* code 0: the waiter has ended for another cause */
     uint64_t host_id; /* who is removed, while somebody waits */
     struct buffer judged; /* the command, until it is known whether a majority stays; empty: it is proposed */
     uint64_t asked_ms;
@@ -65,13 +65,12 @@ void agent_remove_free(struct agent_remove *remove)
     }
 }
 
-static void on_committed(void *owner, int error, const char *reason, const char *text, uint64_t index,
-                         uint64_t result_id)
+static void on_committed(void *owner, const struct error *outcome, uint64_t index, uint64_t result_id)
 {
     struct agent_remove *remove = owner;
-    if (error != 0) {
-        remove->reason = reason;
-        agent_waiter_end(&remove->waiter, error, text, 0);
+    if (outcome->code != 0) {
+        remove->refusal = *outcome;
+        agent_waiter_end(&remove->waiter, outcome->code, outcome->text, 0);
     }
     agent_turn_wake(remove->turn); /* raft's voters follow the state */
 }
@@ -79,7 +78,8 @@ static void on_committed(void *owner, int error, const char *reason, const char 
 static void on_ended(void *owner, int error, const char *text, uint64_t result_id)
 {
     const struct agent_remove *remove = owner;
-    remove->done(remove->request, error, remove->reason, text, result_id);
+    const struct error outcome = remove->refusal.code != 0 ? remove->refusal : error_of_text(error, NULL, text);
+    remove->done(remove->request, &outcome, result_id);
 }
 
 int agent_remove_host(struct agent_remove *remove, const struct api_removal *order,
@@ -109,7 +109,7 @@ int agent_remove_host(struct agent_remove *remove, const struct api_removal *ord
     remove->asked_ms = clock_now_ms();
     remove->done = done;
     remove->request = request;
-    remove->reason = NULL;
+    remove->refusal.code = 0;
     remove->waiter = (struct agent_waiter){
         .done = on_ended, .request = remove, .deadline_ms = remove->asked_ms + REMOVE_MS};
     agent_turn_wake(remove->turn);
@@ -141,7 +141,7 @@ static bool judge(struct agent_remove *remove, const struct agent_member_parts *
     rv = rv != 0 ? rv : propose_judged(remove, &err);
     buffer_done(&remove->judged);
     if (rv != 0) {
-        remove->reason = err.reason;
+        remove->refusal = err;
         agent_waiter_end(&remove->waiter, rv, err.text, 0);
     }
     return false;

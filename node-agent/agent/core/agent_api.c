@@ -13,52 +13,53 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "node-agent/agent/cluster/agent_balance.h"
-#include "node-agent/agent/cluster/agent_cluster.h"
-#include "node-agent/agent/cluster/agent_init_join.h"
-#include "node-agent/agent/monitor/agent_metrics.h"
-#include "node-agent/agent/monitor/agent_history.h"
-#include "node-agent/agent/monitor/agent_links.h"
-#include "node-agent/agent/storage/agent_disks.h"
-#include "node-agent/agent/host/agent_host.h"
-#include "node-agent/agent/backup/agent_backup_files.h"
-#include "node-agent/agent/backup/agent_backup_target.h"
-#include "node-agent/agent/image/agent_downloads.h"
-#include "node-agent/agent/image/agent_images.h"
-#include "node-agent/agent/image/agent_readers.h"
-#include "node-agent/agent/core/agent_leader.h"
-#include "node-agent/agent/cluster/agent_leave.h"
 #include "node-agent/agent/auth/agent_access_audit.h"
 #include "node-agent/agent/auth/agent_acme.h"
 #include "node-agent/agent/auth/agent_audit.h"
-#include "node-agent/agent/monitor/agent_mtu.h"
-#include "node-agent/agent/import/agent_imports.h"
-#include "node-agent/agent/core/agent_member.h"
 #include "node-agent/agent/auth/agent_directory.h"
-#include "node-agent/agent/monitor/agent_notify.h"
-#include "node-agent/agent/monitor/agent_ups.h"
-#include "node-agent/agent/monitor/agent_quorum.h"
 #include "node-agent/agent/auth/agent_password.h"
-#include "node-agent/agent/host/agent_reboot.h"
+#include "node-agent/agent/auth/agent_seal.h"
+#include "node-agent/agent/auth/agent_session_key.h"
+#include "node-agent/agent/backup/agent_backup_files.h"
+#include "node-agent/agent/backup/agent_backup_target.h"
+#include "node-agent/agent/cluster/agent_balance.h"
+#include "node-agent/agent/cluster/agent_cluster.h"
+#include "node-agent/agent/cluster/agent_init_join.h"
+#include "node-agent/agent/cluster/agent_leave.h"
+#include "node-agent/agent/cluster/agent_quorum_recovery.h"
+#include "node-agent/agent/cluster/agent_remove.h"
+#include "node-agent/agent/cluster/agent_state_restore.h"
+#include "node-agent/agent/cluster/agent_time.h"
+#include "node-agent/agent/cluster/agent_voters.h"
+#include "node-agent/agent/core/agent_leader.h"
+#include "node-agent/agent/core/agent_member.h"
 #include "node-agent/agent/core/agent_peers.h"
 #include "node-agent/agent/core/agent_raft.h"
 #include "node-agent/agent/core/agent_reads.h"
-#include "node-agent/agent/cluster/agent_remove.h"
-#include "node-agent/agent/cluster/agent_quorum_recovery.h"
-#include "node-agent/agent/cluster/agent_state_restore.h"
-#include "node-agent/agent/auth/agent_seal.h"
-#include "node-agent/agent/auth/agent_session_key.h"
-#include "node-agent/agent/monitor/agent_syslog.h"
-#include "node-agent/agent/cluster/agent_time.h"
 #include "node-agent/agent/core/agent_turn.h"
-#include "node-agent/agent/cluster/agent_voters.h"
 #include "node-agent/agent/core/member_context.h"
+#include "node-agent/agent/host/agent_host.h"
+#include "node-agent/agent/host/agent_reboot.h"
+#include "node-agent/agent/image/agent_downloads.h"
+#include "node-agent/agent/image/agent_images.h"
+#include "node-agent/agent/image/agent_readers.h"
+#include "node-agent/agent/import/agent_imports.h"
+#include "node-agent/agent/monitor/agent_history.h"
+#include "node-agent/agent/monitor/agent_links.h"
+#include "node-agent/agent/monitor/agent_metrics.h"
+#include "node-agent/agent/monitor/agent_mtu.h"
+#include "node-agent/agent/monitor/agent_notify.h"
+#include "node-agent/agent/monitor/agent_quorum.h"
+#include "node-agent/agent/monitor/agent_syslog.h"
+#include "node-agent/agent/monitor/agent_ups.h"
+#include "node-agent/agent/storage/agent_disks.h"
 #include "node-agent/api/core/api.h"
 #include "node-agent/config/config.h"
 #include "node-agent/decide/leader/controller.h"
 #include "node-agent/peers/address_book.h"
 #include "node-agent/peers/propose.h"
 #include "node-agent/secret_ring.h"
+#include "proto/reason_wire.h"
 
 #define FORWARD_MS 30000u /* for an API request at the leader */
 
@@ -211,17 +212,20 @@ static struct backend_call *call_create(api_committed done, api_forwarded forwar
     return call;
 }
 
-static void on_committed(void *owner, int error, const char *reason, const char *text, uint64_t index,
-                         uint64_t result_id)
+static void on_committed(void *owner, const struct error *outcome, uint64_t index, uint64_t result_id)
 {
     struct backend_call *call = owner;
-    call->done(call->request, error, reason, text, result_id);
+    call->done(call->request, outcome, result_id);
     free(call);
 }
 
 static void on_relayed(void *owner, const struct propose_answer *answer)
 {
-    on_committed(owner, answer->error, answer->reason, answer->text, answer->index, answer->result_id);
+    struct error outcome = error_of_text(answer->error, answer->reason, answer->text);
+    if (answer->refusal != NULL) {
+        reason_wire_detail(answer->refusal, &outcome.detail);
+    }
+    on_committed(owner, &outcome, answer->index, answer->result_id);
 }
 
 /* A UPS is added by the host that has read it, which may not be the leader. */
@@ -479,7 +483,8 @@ static const struct link_table *backend_links(void *owner)
     return member == NULL ? NULL : agent_links_table(member->links);
 }
 
-static int backend_directory_ask(void *owner, const struct api_directory_order *order, api_committed done, void *request, struct error *err)
+static int backend_directory_ask(void *owner, const struct api_directory_order *order, api_directory_answered done,
+                                 void *request, struct error *err)
 {
     const struct agent_member_parts *member = member_of(owner);
     return member == NULL ? error_refuse(err, DROVER_EWRONGSTATE, "no_cluster", "this host is not in a cluster")

@@ -64,15 +64,13 @@ static void proposal_end(struct leader_proposal *proposal, int error)
     free(proposal);
 }
 
-static void on_committed(void *owner, int error, const char *reason, const char *text, uint64_t index,
-                         uint64_t result_id)
+static void on_committed(void *owner, const struct error *outcome, uint64_t index, uint64_t result_id)
 {
     struct leader_proposal *proposal = owner;
-    if (error != 0) {
-        log_info(proposal->leader->context->log, "a leader decision was not applied err=%s",
-                 text);
+    if (outcome->code != 0) {
+        log_info(proposal->leader->context->log, "a leader decision was not applied err=%s", outcome->text);
     }
-    proposal_end(proposal, error);
+    proposal_end(proposal, outcome->code);
 }
 
 static void run_failed(struct agent_deferred *deferred)

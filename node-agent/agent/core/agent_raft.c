@@ -69,17 +69,14 @@ static void on_committed(void *owner, int error, uint64_t index,
                          const struct apply_result *result)
 {
     struct commit *commit = owner;
-    int code = error != 0 ? error : result->error;
-    const char *text = error == 0 ? result->text : err_text(error);
+    struct error outcome = error == 0 ? apply_result_error(result) : (struct error){0};
     if (error != 0) {
         /* Whatever raft says: it is in the log, and a later leader may commit it. */
-        code = DROVER_ETIMEDOUT2;
-        text = error == DROVER_ENOTLEADER
-                   ? "the leader changed during the request, which may have been applied: check before you repeat it"
-                   : "the leader stopped during the request, which may have been applied: check before you repeat it";
+        (void)error_set(&outcome, DROVER_ETIMEDOUT2,
+                        "the leader %s during the request, which may have been applied: check before you repeat it",
+                        error == DROVER_ENOTLEADER ? "changed" : "stopped");
     }
-    commit->done(commit->owner, code, error == 0 ? result->reason : NULL, text, index,
-                 error == 0 ? result->result_id : 0);
+    commit->done(commit->owner, &outcome, index, error == 0 ? result->result_id : 0);
     agent_turn_wake(commit->turn);
     free(commit);
 }
@@ -88,7 +85,7 @@ static void on_committed(void *owner, int error, uint64_t index,
 struct refusal {
     struct agent_deferred deferred;
     struct agent_turn *turn;
-    struct apply_result result;
+    struct error outcome;
     agent_committed done;
     void *owner;
 };
@@ -96,7 +93,7 @@ struct refusal {
 static void run_refusal(struct agent_deferred *deferred)
 {
     struct refusal *refusal = (struct refusal *)deferred;
-    refusal->done(refusal->owner, refusal->result.error, refusal->result.reason, refusal->result.text, 0, 0);
+    refusal->done(refusal->owner, &refusal->outcome, 0, 0);
     agent_turn_wake(refusal->turn);
     free(refusal);
 }
@@ -107,7 +104,8 @@ static int refuse(struct agent_raft *raft, const struct apply_result *result, ag
     if (refusal == NULL) {
         return -ENOMEM;
     }
-    *refusal = (struct refusal){.turn = raft->context->turn, .result = *result, .done = done, .owner = owner};
+    *refusal = (struct refusal){
+        .turn = raft->context->turn, .outcome = apply_result_error(result), .done = done, .owner = owner};
     refusal->deferred.run = run_refusal;
     agent_turn_defer(raft->context->turn, &refusal->deferred);
     return 0;

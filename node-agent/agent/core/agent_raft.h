@@ -27,9 +27,8 @@ struct agent_raft_ops {
     void (*unreached)(void *owner, uint64_t host_id, const char *address, const char *text);
 };
 
-/* `error` 0, or a code with `text` (one line that says what to do). `reason`: of a refusal by the state, or NULL. */
-typedef void (*agent_committed)(void *owner, int error, const char *reason, const char *text, uint64_t index,
-                                uint64_t result_id);
+/* With the code 0, the text of `outcome` says what else has happened, or is empty. */
+typedef void (*agent_committed)(void *owner, const struct error *outcome, uint64_t index, uint64_t result_id);
 
 int agent_raft_create(const struct member_context *context,
                       const struct agent_raft_ops *ops, void *owner,

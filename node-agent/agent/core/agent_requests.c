@@ -17,22 +17,23 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "consensus/state/record_level.h"
-#include "node-agent/agent/monitor/agent_metrics.h"
-#include "node-agent/agent/host/agent_host.h"
+#include "node-agent/agent/cluster/agent_time.h"
+#include "node-agent/agent/cluster/agent_voters.h"
 #include "node-agent/agent/core/agent_leader.h"
 #include "node-agent/agent/core/agent_peers.h"
 #include "node-agent/agent/core/agent_raft.h"
 #include "node-agent/agent/core/agent_reads.h"
-#include "node-agent/agent/monitor/agent_syslog.h"
-#include "node-agent/agent/cluster/agent_time.h"
 #include "node-agent/agent/core/agent_turn.h"
-#include "node-agent/agent/cluster/agent_voters.h"
 #include "node-agent/agent/core/member_context.h"
+#include "node-agent/agent/host/agent_host.h"
+#include "node-agent/agent/monitor/agent_metrics.h"
+#include "node-agent/agent/monitor/agent_syslog.h"
 #include "node-agent/api/core/api.h"
 #include "node-agent/decide/leader/controller.h"
 #include "node-agent/peers/join.h"
 #include "node-agent/peers/propose.h"
 #include "node-agent/secret_ring.h"
+#include "proto/reason_wire.h"
 
 struct agent_requests {
     struct agent_requests_config to;
@@ -86,15 +87,16 @@ static void answer_propose(const struct agent_requests *requests, uint64_t host_
                            &message); /* it has a time limit */
 }
 
-static void on_propose_done(void *owner, int error, const char *reason, const char *text, uint64_t index,
-                            uint64_t result_id)
+static void on_propose_done(void *owner, const struct error *outcome, uint64_t index, uint64_t result_id)
 {
     struct served *served = owner;
     Drover__ProposeReply reply = DROVER__PROPOSE_REPLY__INIT;
     reply.request_id = served->request_id;
-    reply.error = error;
-    reply.reason = (char *)(reason != NULL ? reason : "");
-    reply.message = (char *)text;
+    reply.error = outcome->code;
+    reply.reason = (char *)(outcome->reason != NULL ? outcome->reason : "");
+    reply.message = (char *)outcome->text;
+    struct reason_wire wire;
+    reply.refusal = outcome->code != 0 ? reason_wire_init(&wire, outcome->reason, &outcome->detail) : NULL;
     reply.index = index;
     reply.result_id = result_id;
     answer_propose(served->requests, served->host_id, &reply);
@@ -292,12 +294,12 @@ struct join_commit {
     void *request;
 };
 
-static void on_join_committed(void *owner, int error, const char *reason, const char *text, uint64_t index,
-                              uint64_t result_id)
+static void on_join_committed(void *owner, const struct error *outcome, uint64_t index, uint64_t result_id)
 {
     struct join_commit *commit = owner;
     char line[ERROR_TEXT_SIZE];
-    commit->applied(commit->request, error, join_text(commit->context, error, text, line), result_id);
+    commit->applied(commit->request, outcome->code, join_text(commit->context, outcome->code, outcome->text, line),
+                    result_id);
     free(commit);
 }
 

@@ -374,12 +374,12 @@ int agent_downloads_begin(struct agent_downloads *downloads, const struct api_do
 {
     unsigned count = 0;
     if (!web_url_valid(order->url)) {
-        return error_refuse(err, DROVER_EBADINPUT, "url_invalid",
-                            "url: specify a URL that starts with https:// or http://, without spaces");
+        return error_refuse_field(err, DROVER_EBADINPUT, "url_invalid", "url",
+                                  "url: specify a URL that starts with https:// or http://, without spaces");
     }
     if (order->sum[0] != '\0' && !web_sum_valid(order->sum)) {
-        return error_refuse(err, DROVER_EBADINPUT, "checksum_invalid",
-                            "checksum: specify a SHA-256 or SHA-512: 64 or 128 of 0-9 and a-f");
+        return error_refuse_field(err, DROVER_EBADINPUT, "checksum_invalid", "checksum",
+                                  "checksum: specify a SHA-256 or SHA-512: 64 or 128 of 0-9 and a-f");
     }
     for (const struct download *other = downloads->first; other != NULL; other = other->next) {
         if (other->step != STEP_OVER && strcmp(other->name, order->name) == 0 && !other->dropped) {

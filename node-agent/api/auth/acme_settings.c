@@ -17,10 +17,9 @@
 #define BLANKS       " \t\r"
 #define LABEL_MAX    63u
 
-static int invalid(struct json_reader *reader, const char *field, const char *remedy, struct error *err)
+static int invalid(const char *field, const char *remedy, struct error *err)
 {
-    json_fault_note(reader->fault, "field_invalid", "%s", field);
-    return error_refuse(err, DROVER_EBADINPUT, "field_invalid", "%s: %s", field, remedy);
+    return error_blame(err, error_refuse(err, DROVER_EBADINPUT, "field_invalid", "%s: %s", field, remedy), field);
 }
 
 static bool consists_of(const char *text, const char *characters)
@@ -142,7 +141,7 @@ static int read_credentials(struct json_reader *reader, const char *text, struct
 {
     char remedy[128];
     if (strlen(text) >= sizeof(settings->credentials)) {
-        return invalid(reader, "credentials", "is too large: list only the DNS provider's variables", err);
+        return invalid("credentials", "is too large: list only the DNS provider's variables", err);
     }
     memcpy(settings->credentials, text, strlen(text) + 1);
     char *rest = settings->credentials;
@@ -156,7 +155,7 @@ static int read_credentials(struct json_reader *reader, const char *text, struct
             (void)snprintf(remedy, sizeof(remedy),
                            "line %u is not valid: write up to %u lines NAME=VALUE, with names from 'lego dnshelp'",
                            number, ACME_VARIABLES_MAX);
-            return invalid(reader, "credentials", remedy, err);
+            return invalid("credentials", remedy, err);
         }
         settings->variables[settings->variable_count++] = variable;
     }
@@ -180,24 +179,22 @@ int acme_settings_read(struct json_reader *reader, struct acme_settings *ret_set
         return rv;
     }
     if (!read_names(names, settings)) {
-        return invalid(reader, "names", "specify 1 to 16 DNS names such as n1.example.org, in ASCII, and no IP address",
-                       err);
+        return invalid("names", "specify 1 to 16 DNS names such as n1.example.org, in ASCII, and no IP address", err);
     }
     if (!is_email(settings->email)) {
-        return invalid(reader, "email", "specify an address for the account at the CA, such as anna@example.org", err);
+        return invalid("email", "specify an address for the account at the CA, such as anna@example.org", err);
     }
     if (!consists_of(settings->provider, LOWERCASE DIGITS "-") || strcmp(settings->provider, "manual") == 0) {
-        return invalid(reader, "provider", "specify a code from 'lego dnshelp', other than manual", err);
+        return invalid("provider", "specify a code from 'lego dnshelp', other than manual", err);
     }
     if (!is_server(settings->server)) {
-        return invalid(reader, "server", "specify the https:// URL of the CA's ACME directory", err);
+        return invalid("server", "specify the https:// URL of the CA's ACME directory", err);
     }
     if (settings->resolver[0] != '\0' && !is_resolver(settings->resolver)) {
-        return invalid(reader, "resolver", "specify a DNS server as IP or IP:PORT", err);
+        return invalid("resolver", "specify a DNS server as IP or IP:PORT", err);
     }
     if (!accepted) {
-        return invalid(reader, "accept_terms", "read the CA's terms of service, then accept them with --accept-terms",
-                       err);
+        return invalid("accept_terms", "read the CA's terms of service, then accept them with --accept-terms", err);
     }
     return read_credentials(reader, credentials, settings, err);
 }

@@ -15,7 +15,6 @@
 #include "proto/cluster.pb-c.h"
 
 struct error;
-struct json_fault;
 
 #define API_SESSION_SIZE (LIMIT_NAME_SIZE + 16 + 16 + 128 + 16 + 32 + 6) /* as api_session_sign() writes it */
 #define API_TOKEN_SIZE   (sizeof("drover-") + LIMIT_NAME_SIZE + 64 + 1)
@@ -92,8 +91,7 @@ bool api_origin_is(const char *origin, const char *host);
 
 /* Whether an operator may describe a VM so: files, devices and bridges of hosts are named by
  * administrators only. `is`: the VM as it is, whose own may stay; NULL: a new one. */
-int api_role_describes(const Drover__VmSpec *is, const Drover__VmSpec *wanted, struct json_fault *fault,
-                       struct error *err);
+int api_role_describes(const Drover__VmSpec *is, const Drover__VmSpec *wanted, struct error *err);
 
 /* Those who guess wait longer and longer. */
 #define API_GUESSERS 256

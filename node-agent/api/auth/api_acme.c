@@ -9,7 +9,6 @@
 #include "node-agent/api/auth/auth_handlers.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_error.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_reader.h"
 

@@ -14,7 +14,6 @@
 #include "node-agent/api/auth/auth_handlers.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_catch_up.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/peers/tls/own_certificate.h"
@@ -188,8 +187,8 @@ void api_directory_group(struct api_call *call)
     if (strcmp(role, "none") != 0) {
         groups[count++] = &group;
     } else if (count == wanted.n_groups) {
-        api_refuse(call, DROVER_ENOTFOUND, "directory_group_not_found",
-                   "the group has no role: 'drover directory show' lists the groups that have one");
+        api_refuse_field(call, DROVER_ENOTFOUND, "directory_group_not_found", "group",
+                         "the group has no role: 'drover directory show' lists the groups that have one");
         return;
     }
     wanted.groups = groups;
@@ -199,16 +198,15 @@ void api_directory_group(struct api_call *call)
 
 /* ---- a test ------------------------------------------------------------------------ */
 
-static void on_tested(void *request, int error, const char *reason, const char *text, uint64_t result_id)
+static void on_tested(void *request, const struct error *outcome, const char *answer)
 {
     struct api_call *call = request;
-    (void)result_id;
     CHECK(call->lent);
     call->lent = false;
-    if (error != 0) {
-        api_refuse(call, error, reason, text);
+    if (outcome->code != 0) {
+        api_fail_err(call, outcome);
     } else {
-        api_finish(call, 200, json_pack("{s:o}", "servers", json_loads(text, 0, NULL)));
+        api_finish(call, 200, json_pack("{s:o}", "servers", json_loads(answer, 0, NULL)));
     }
 }
 
@@ -227,7 +225,7 @@ void api_directory_test(struct api_call *call)
     } else if (directory_of(call)->n_servers == 0 || core->backend->directory_ask == NULL) {
         api_refuse(call, DROVER_EWRONGSTATE, "directory_not_configured", NO_DIRECTORY);
     } else if (strlen(order.name) >= DIRECTORY_NAME_SIZE) {
-        api_refuse(call, DROVER_EBADINPUT, "name_invalid", "name: specify at most 255 bytes");
+        api_refuse_field(call, DROVER_EBADINPUT, "name_invalid", "name", "name: specify at most 255 bytes");
     } else {
         call->lent = core->backend->directory_ask(core->owner, &order, on_tested, call, &err) == 0;
         if (!call->lent) {

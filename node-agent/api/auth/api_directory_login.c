@@ -68,32 +68,32 @@ static bool take_turn(struct api_call *call)
     return false;
 }
 
-static void on_answered(void *request, int error, const char *reason, const char *text, uint64_t result_id)
+static void on_answered(void *request, const struct error *outcome, const char *answer)
 {
     struct api_call *call = request;
     struct api_login *login = api_login_of(call);
-    (void)result_id;
     CHECK(call->lent);
     call->lent = false;
     login->directory.asks = false;
     for (struct api_call *other = call->core->calls; other != NULL; other = other->next) {
-        if (waits(other) && error == DROVER_EWRONGSTATE) { /* each would wait as long for the same */
-            api_refuse(other, error, "directory_unavailable", text);
+        if (waits(other) && outcome->code == DROVER_EWRONGSTATE) { /* each would wait as long for the same */
+            api_refuse(other, outcome->code, "directory_unavailable", "%s", outcome->text);
         } else if (waits(other)) {
             api_wait(other, clock_now_ms());
         }
     }
-    const Drover__UserRecord *user = error == 0 ? users_user(cluster_state_view(api_state(call)), text) : NULL;
+    const Drover__UserRecord *user =
+        outcome->code == 0 ? users_user(cluster_state_view(api_state(call)), answer) : NULL;
     if (user != NULL && directory_is_person(user) && user->n_groups > 0) {
         login->directory.then(call, user);
         return;
     }
-    bool wrong = error == 0 || (error == API_ELOGIN && text[0] == '\0');
-    if (wrong || error == API_ETOOFAST) {
+    bool wrong = outcome->code == 0 || (outcome->code == API_ELOGIN && outcome->text[0] == '\0');
+    if (wrong || outcome->code == API_ETOOFAST) {
         api_password_guessed(call, login->name, false);
     }
-    api_refuse(call, wrong ? API_ELOGIN : error, wrong ? "credentials_wrong" : reason,
-               wrong ? api_password_wrong(call) : text);
+    api_refuse(call, wrong ? API_ELOGIN : outcome->code, wrong ? "credentials_wrong" : outcome->reason, "%s",
+               wrong ? api_password_wrong(call) : outcome->text);
 }
 
 void api_directory_check(struct api_call *call, const char *typed, const char *password,
@@ -116,7 +116,7 @@ void api_directory_check(struct api_call *call, const char *typed, const char *p
     if (password[0] == '\0' || strlen(password) >= DIRECTORY_TEXT_SIZE || login->name[0] == '\0' ||
         strlen(typed) >= DIRECTORY_NAME_SIZE || core->backend->directory_ask == NULL) {
         api_password_guessed(call, login->name, false);
-        api_refuse(call, API_ELOGIN, "credentials_wrong", api_password_wrong(call));
+        api_refuse(call, API_ELOGIN, "credentials_wrong", "%s", api_password_wrong(call));
         return;
     }
     if (!take_turn(call)) {

@@ -213,7 +213,7 @@ bool api_password_refuse_guesser(struct api_call *call, const char *name, bool i
     }
     api_audit_login_failed(call, attempt.is_user ? name : "");
     (void)snprintf(text, sizeof(text), "too many failed logins: try again in %" PRIu64 " s", wait_ms / MS_PER_S + 1);
-    api_refuse(call, API_ETOOFAST, "login_throttled", text);
+    api_refuse(call, API_ETOOFAST, "login_throttled", "%s", text);
     return true;
 }
 
@@ -232,7 +232,7 @@ void api_password_check(struct api_call *call, const char *name, const char *pas
     const char *known = user != NULL ? user->password_hash : NOBODY;
     char one_time[API_ONE_TIME_SIZE];
     if (strcmp(login->password.checked, known) == 0) { /* it was wrong, and no other host has heard of another one */
-        api_refuse(call, API_ELOGIN, "credentials_wrong", api_password_wrong(call));
+        api_refuse(call, API_ELOGIN, "credentials_wrong", "%s", api_password_wrong(call));
         return;
     }
     CLEANUP(buffer_done) struct buffer open = {0};
@@ -264,7 +264,7 @@ static bool refuse_late(struct api_call *call, const Drover__UserRecord *user)
                    "on any host: drover user password %s",
                    USERS_ONCE_DAYS, user->name);
     api_audit_login_failed(call, user->name);
-    api_refuse(call, API_ELOGIN, "one_time_password_expired", text);
+    api_refuse(call, API_ELOGIN, "one_time_password_expired", "%s", text);
     return true;
 }
 
@@ -278,7 +278,7 @@ const Drover__UserRecord *api_password_judge(struct api_call *call, const char *
     /* The password may have changed meanwhile. */
     if (error != 0 || user == NULL || strcmp(user->password_hash, api_login_of(call)->password.checked) != 0) {
         api_password_guessed(call, name, false);
-        api_fail_late(call, API_ELOGIN, "credentials_wrong", api_password_wrong(call));
+        api_refuse_late(call, API_ELOGIN, "credentials_wrong", api_password_wrong(call));
         return NULL;
     }
     return refuse_late(call, user) ? NULL : user;

@@ -27,7 +27,6 @@
 
 #define OTHER_VM "the details concern another VM: ask an administrator"
 #define HIDDEN   "ask an administrator for the cause"
-#define VM_MARK  "VM '" /* so the cluster names a VM in all that it says */
 
 static_assert(ROLE_BINDINGS_MAX <= UINT16_MAX, "their places are kept in 16 bits");
 
@@ -112,27 +111,61 @@ const char *api_permissions_backup_text(const struct api_call *call, const char 
     return api_permissions_limited(call) && problem[0] != '\0' ? HIDDEN : problem;
 }
 
-const char *api_permissions_text(const struct api_call *call, const char *text)
-{
-    const char *at = api_permissions_limited(call) ? text : NULL;
-    if (names_backup_target(call, at)) {
-        return HIDDEN;
-    }
-    while (at != NULL && (at = strstr(at, VM_MARK)) != NULL) {
-        char name[LIMIT_NAME_SIZE + 1];
-        at += strlen(VM_MARK);
-        (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(at, "'"), at);
-        if (api_permissions_role(call, cluster_state_vm_by_name(api_state(call), name)) < VIEWER) {
-            return OTHER_VM;
-        }
-    }
-    return text;
-}
-
 static bool sees_named(const void *owner, const char *vm_name)
 {
     const struct api_call *call = owner;
     return api_permissions_role(call, cluster_state_vm_by_name(api_state(call), vm_name)) >= VIEWER;
+}
+
+/* Older releases name guests, which may have been deleted since, as their untyped events do. */
+static bool sees_untyped(const struct api_call *call, const char *text)
+{
+    Drover__Event event = DROVER__EVENT__INIT;
+    event.text = (char *)(uintptr_t)text; /* only read */
+    return event_names_only(&event, sees_named, call);
+}
+
+/* Nothing says what the names in a mere text stand for, so any of them may be a guest's. */
+static bool quotes_hidden_guest(const struct api_call *call, const char *text)
+{
+    for (const char *at = strchr(text, '\''); at != NULL; at = strchr(at + 1, '\'')) {
+        char name[LIMIT_NAME_SIZE + 1];
+        (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(at + 1, "'"), at + 1);
+        const Drover__VmRecord *vm = cluster_state_vm_by_name(api_state(call), name);
+        if (vm != NULL && api_permissions_role(call, vm) < VIEWER) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const char *api_permissions_text(const struct api_call *call, const char *text)
+{
+    if (!api_permissions_limited(call) || text == NULL) {
+        return text;
+    }
+    if (names_backup_target(call, text)) {
+        return HIDDEN;
+    }
+    return sees_untyped(call, text) && !quotes_hidden_guest(call, text) ? text : OTHER_VM;
+}
+
+const char *api_permissions_error(const struct api_call *call, const struct error *err)
+{
+    if (!api_permissions_limited(call)) {
+        return err->text;
+    }
+    if (err->detail.incomplete || names_backup_target(call, err->text)) {
+        return HIDDEN;
+    }
+    for (struct error_argument argument = {0}; error_argument_next(&err->detail, &argument);) {
+        if (error_argument_is_guest(&argument) ? !sees_named(call, argument.value)
+                                               : !sees_untyped(call, argument.value)) {
+            return OTHER_VM;
+        }
+    }
+    /* A refusal quotes the client's input, so comparing its other names would reveal which guests exist. */
+    return err->reason != NULL ? err->text : api_permissions_text(call, err->text);
 }
 
 /* What a limited client reads in place of the event's `text`; NULL: that text. */

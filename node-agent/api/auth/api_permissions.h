@@ -21,7 +21,9 @@ bool api_permissions_limited(const struct api_call *call);
 bool api_permissions_sees(const struct api_call *call, uint64_t vm_id);
 /* The asker's role for this VM: the highest of all that count. `vm` may be NULL. */
 Drover__UserRole api_permissions_role(const struct api_call *call, const Drover__VmRecord *vm);
-/* The cluster's `text`, or a neutral one if it names a VM that the asker may not see, or the backup target. */
+/* The error's own text, or a neutral one if it names a guest that the client may not see, or the backup target. */
+const char *api_permissions_error(const struct api_call *call, const struct error *err);
+/* The same for a text that has no arguments: one that a host has reported, or that was stored below cluster level 4. */
 const char *api_permissions_text(const struct api_call *call, const char *text);
 /* For why a backup, a restore or a test has failed: restic and mount name any target, past or present, in many forms. */
 const char *api_permissions_backup_text(const struct api_call *call, const char *problem);

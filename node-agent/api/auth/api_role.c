@@ -85,7 +85,7 @@ static const char *foreign_of_nic(const Drover__VmSpec *is, const Drover__NicSpe
     return name;
 }
 
-int api_role_describes(const Drover__VmSpec *is, const Drover__VmSpec *wanted, struct json_fault *fault, struct error *err)
+int api_role_describes(const Drover__VmSpec *is, const Drover__VmSpec *wanted, struct error *err)
 {
     char where[32] = "";
     const char *name = foreign(is, wanted, spec_vm());
@@ -97,12 +97,13 @@ int api_role_describes(const Drover__VmSpec *is, const Drover__VmSpec *wanted, s
         name = foreign_of_nic(is, wanted->nics[i]);
         (void)snprintf(where, sizeof(where), "nics[%zu].", i);
     }
-    if (name != NULL) {
-        json_fault_note(fault, "field_needs_admin", "%s%s", where, name);
+    if (name == NULL) {
+        return 0;
     }
-    return name == NULL ? 0
-                        : error_refuse(err, API_EROLE, "field_needs_admin",
-                                       "%s: specifying files, devices or networks of hosts requires the role admin; "
-                                       "operators can use cluster disks and images",
-                                       name);
+    char field[ERROR_FIELD_SIZE];
+    (void)snprintf(field, sizeof(field), ERROR_CERTAIN "%s%s", where, name);
+    return error_refuse_field(err, API_EROLE, "field_needs_admin", field,
+                              "%s: specifying files, devices or networks of hosts requires the role admin; "
+                              "operators can use cluster disks and images",
+                              name);
 }

@@ -11,7 +11,6 @@
 #include "node-agent/api/auth/api_users.h"
 #include "node-agent/api/auth/auth_handlers.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/json/json_reader.h"
 
 #define GROUP_TEXT_SIZE (ROLE_BINDING_GROUP_SIZE + 1) /* one more, to see what is too long */
@@ -92,7 +91,7 @@ static int read_right(const struct api_call *call, Drover__Right *right, char gr
         return error_refuse(err, DROVER_EBADINPUT, "role_binding_invalid", "specify only one of tag, vm and vm_id");
     }
     return rv == 0 && gives && right->role == DROVER__USER_ROLE__USER_ROLE_UNSPECIFIED
-               ? error_refuse(err, DROVER_EBADINPUT, "role_invalid", "role: specify viewer or operator")
+               ? error_refuse_field(err, DROVER_EBADINPUT, "role_invalid", "role", "role: specify viewer or operator")
                : rv;
 }
 
@@ -156,8 +155,9 @@ void api_user_groups(struct api_call *call)
     }
     if (!valid) {
         struct error err = {0};
-        (void)error_refuse(&err, DROVER_EBADINPUT, "groups_invalid",
-                           "groups: specify a list of at most %d names, and no other field", ROLE_BINDING_GROUPS_MOST);
+        (void)error_refuse_field(&err, DROVER_EBADINPUT, "groups_invalid", ERROR_CERTAIN "groups",
+                                 "groups: specify a list of at most %d names, and no other field",
+                                 ROLE_BINDING_GROUPS_MOST);
         api_fail_err(call, &err);
         return;
     }

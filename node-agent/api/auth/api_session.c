@@ -14,7 +14,6 @@
 #include "node-agent/api/auth/auth_handlers.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_catch_up.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/json/json_view.h"

@@ -20,7 +20,6 @@
 #include "node-agent/api/auth/auth_handlers.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_error.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_secret.h"
 #include "node-agent/api/json/json_reader.h"
 
@@ -43,18 +42,16 @@ static void propose(struct api_call *call, Drover__UserCode *order, void (*then)
 }
 
 /* Codes are of a moment: whose clock is off shows when both are beside each other. */
-static void fail_code(struct api_call *call, int error, const char *reason, const char *what)
+static void fail_code(struct api_call *call, int error, const char *reason, const char *field, const char *what)
 {
     char clock[16] = "?";
-    char text[ERROR_TEXT_SIZE];
     time_t now_s = (time_t)(api_now_ms(call->core) / MS_PER_S);
     struct tm utc;
     if (gmtime_r(&now_s, &utc) != NULL) {
         (void)strftime(clock, sizeof(clock), "%H:%M:%S", &utc);
     }
-    (void)snprintf(text, sizeof(text), "%s. Check the clock of your authenticator: this host's time is %s UTC", what,
-                   clock);
-    api_refuse(call, error, reason, text);
+    api_refuse_field(call, error, reason, field,
+                     "%s. Check the clock of your authenticator: this host's time is %s UTC", what, clock);
 }
 
 /* ---- a login ----------------------------------------------------------------------- */
@@ -62,7 +59,7 @@ static void fail_code(struct api_call *call, int error, const char *reason, cons
 static void fail_guess(struct api_call *call)
 {
     api_password_guessed(call, api_login_of(call)->code.name, true);
-    fail_code(call, API_ELOGIN, "two_factor_code_wrong",
+    fail_code(call, API_ELOGIN, "two_factor_code_wrong", "",
               json_object_get(call->body, "present_code") != NULL /* and one of another phone beside it */
                   ? "the code from the current authenticator is incorrect or was already used: wait for the next code"
                   : "the code is incorrect or was already used: wait for the next code");
@@ -224,7 +221,7 @@ static void on_password_right(struct api_call *call, const Drover__UserRecord *u
 {
     struct api_login *login = api_login_of(call);
     if (strcmp(user->name, call->segments[1]) != 0) { /* the directory has found somebody else */
-        api_refuse(call, API_ELOGIN, "credentials_wrong", api_password_wrong(call));
+        api_refuse(call, API_ELOGIN, "credentials_wrong", "%s", api_password_wrong(call));
         return;
     }
     (void)snprintf(call->who.name, sizeof(call->who.name), "%s", user->name);
@@ -311,11 +308,12 @@ static void take_away(struct api_call *call)
 static bool read_key(struct api_call *call, uint8_t ret_key[API_TOTP_KEY_MOST], size_t *ret_size, uint64_t *ret_step)
 {
     if (!api_totp_key_parse(given(call, "key"), ret_key, ret_size)) {
-        api_refuse(call, DROVER_EBADINPUT, "two_factor_key_invalid", "key: specify 16 to 64 bytes in base32");
+        api_refuse_field(call, DROVER_EBADINPUT, "two_factor_key_invalid", "key",
+                         "key: specify 16 to 64 bytes in base32");
         return false;
     }
     if (!api_totp_check(ret_key, *ret_size, given(call, "code"), api_now_ms(call->core), 0, ret_step)) {
-        fail_code(call, DROVER_EBADINPUT, "two_factor_key_code_wrong",
+        fail_code(call, DROVER_EBADINPUT, "two_factor_key_code_wrong", ERROR_CERTAIN "code",
                   "code: does not match this key at the current time");
         return false;
     }

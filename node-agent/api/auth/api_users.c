@@ -14,7 +14,6 @@
 #include "node-agent/api/auth/api_users.h"
 #include "node-agent/api/auth/auth_handlers.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_reader.h"
@@ -36,8 +35,8 @@ static int check_password(const char *password, struct error *err)
     size_t size = strlen(password);
     return size >= PASSWORD_LEAST && size <= PASSWORD_MOST
                ? 0
-               : error_refuse(err, DROVER_EBADINPUT, "new_password_invalid",
-                              "new_password: must have %u to %u characters", PASSWORD_LEAST, PASSWORD_MOST);
+               : error_refuse_field(err, DROVER_EBADINPUT, "new_password_invalid", ERROR_CERTAIN "new_password",
+                                    "new_password: must have %u to %u characters", PASSWORD_LEAST, PASSWORD_MOST);
 }
 
 /* ---- users ------------------------------------------------------------------------- */
@@ -147,7 +146,7 @@ static void set_password(struct api_call *call, const char *password)
     login->secret[0] = '\0';
     int rv = password[0] != '\0' ? check_password(password, &err) : api_one_time(login->secret);
     if (rv != 0) {
-        api_refuse(call, rv, err.reason, err.text);
+        api_fail_as(call, rv, &err);
         return;
     }
     api_password_make(call, password[0] != '\0' ? password : login->secret, on_hashed);
@@ -163,9 +162,9 @@ static int check_role(const struct api_call *call, const char *role, struct erro
     }
     return users_role(role) != DROVER__USER_ROLE__USER_ROLE_UNSPECIFIED
                ? 0
-               : error_refuse(err, DROVER_EBADINPUT, "role_invalid",
-                              "role: specify viewer, operator or admin, or none for a user with permissions for "
-                              "specific VMs only");
+               : error_refuse_field(err, DROVER_EBADINPUT, "role_invalid", "role",
+                                    "role: specify viewer, operator or admin, or none for a user with permissions for "
+                                    "specific VMs only");
 }
 
 void api_user_add(struct api_call *call)
@@ -184,7 +183,8 @@ void api_user_add(struct api_call *call)
     int rv = json_reader_end(&reader);
     rv = rv != 0 ? rv : check_role(call, role, &err);
     if (rv == 0 && users_user(view_of(call), name) != NULL) {
-        rv = error_refuse(&err, DROVER_EEXISTS, "user_exists", "user '%s' already exists: choose another name", name);
+        rv = error_refuse_field(&err, DROVER_EEXISTS, "user_exists", "name",
+                                "user '%s{user}' already exists: choose another name", name);
     }
     if (rv != 0) {
         api_fail_err(call, &err);
@@ -239,7 +239,7 @@ static void set_new_password(struct api_call *call)
     char old[API_ONE_TIME_SIZE], again[API_ONE_TIME_SIZE];
     if (user != NULL && user->once && api_one_time_read(password, again) &&
         api_one_time_read(json_string_value(json_object_get(call->body, "password")), old) && strcmp(old, again) == 0) {
-        api_refuse(call, DROVER_EBADINPUT, "new_password_unchanged", SAME_PASSWORD);
+        api_refuse_field(call, DROVER_EBADINPUT, "new_password_unchanged", "new_password", SAME_PASSWORD);
         return;
     }
     set_password(call, password);
@@ -260,12 +260,12 @@ void api_user_password(struct api_call *call)
     bool by_admin = old[0] == '\0' && call->who.role == DROVER__USER_ROLE__USER_ROLE_ADMIN && !api_users_is_self(call);
     int rv = json_reader_end(&reader);
     if (rv == 0 && old[0] == '\0' && api_users_is_self(call)) {
-        rv = error_refuse(&err, DROVER_EBADINPUT, "password_missing",
-                          "password: specify your current password, and the new one as new_password");
+        rv = error_refuse_field(&err, DROVER_EBADINPUT, "password_missing", ERROR_CERTAIN "password",
+                                "password: specify your current password, and the new one as new_password");
     }
     rv = rv != 0 || by_admin ? rv : check_password(password, &err);
     if (rv == 0 && !by_admin && strcmp(old, password) == 0) {
-        rv = error_refuse(&err, DROVER_EBADINPUT, "new_password_unchanged", SAME_PASSWORD);
+        rv = error_refuse_field(&err, DROVER_EBADINPUT, "new_password_unchanged", "new_password", SAME_PASSWORD);
     }
     if (rv != 0) {
         api_fail_err(call, &err);
@@ -331,8 +331,8 @@ void api_access_token_add(struct api_call *call)
     rv = rv != 0 ? rv : check_role(call, role, &err);
     rv = rv != 0 || id_name_valid(name)
              ? rv
-             : error_refuse(&err, DROVER_EBADINPUT, "name_invalid",
-                            "name: use 1 to 63 of a-z, 0-9 and '-', starting and ending with a letter or digit");
+             : error_refuse_field(&err, DROVER_EBADINPUT, "name_invalid", "name",
+                                  "name: use 1 to 63 of a-z, 0-9 and '-', starting and ending with a letter or digit");
     if (rv == 0 && api_access_token_make(name, api_login_of(call)->secret, digest) != 0) {
         rv = error_refuse(&err, -EIO, "random_unavailable", "cannot generate random numbers");
     }

@@ -27,7 +27,6 @@
 #include "node-agent/api/cluster/api_status.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_error.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_list.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_secret.h"
@@ -338,7 +337,7 @@ void api_backup_try(struct api_call *call)
     order.host_id = placement_backup_host(api_state(call), backup);
     if (order.host_id == 0) {
         (void)error_refuse(&err, DROVER_ENOCAPACITY, "host_memory_insufficient",
-                           "no host has the %" PRIu64 " MiB of free memory that VM '%s' needs",
+                           "no host has the %" PRIu64 " MiB of free memory that VM '%s{vm}' needs",
                            backup->spec->memory_bytes >> 20, backup->spec->name);
         api_fail_err(call, &err);
         return;
@@ -480,13 +479,13 @@ static int check_room(const struct api_call *call, const Drover__BackupRecord *b
         uint64_t free_bytes =
             pool != NULL && pool->size_bytes > pool->used_bytes ? pool->size_bytes - pool->used_bytes : 0;
         if (pool != NULL && pool->size_bytes != 0 && restore_plan_data(backup) > free_bytes) {
-            return error_refuse(err, DROVER_ENOSPACE, "storage_insufficient",
-                                "the backup has %s, but host '%s' has %s of free storage: add a device there (drover "
-                                "storage add %s DEVICE)%s, or delete unattached disks (drover disk list)",
-                                disk_capacity_size_text(restore_plan_data(backup), needs),
-                                json_host_name(api_state(call), host_ids[i]), disk_capacity_size_text(free_bytes, left),
-                                json_host_name(api_state(call), host_ids[i]),
-                                record->n_bin > 0 ? ", empty the recycle bin (drover recycle-bin empty)" : "");
+            return error_refuse(
+                err, DROVER_ENOSPACE, "storage_insufficient",
+                "the backup has %s, but host '%s{host}' has %s of free storage: add a device there (drover "
+                "storage add %s DEVICE)%s, or delete unattached disks (drover disk list)",
+                disk_capacity_size_text(restore_plan_data(backup), needs), json_host_name(api_state(call), host_ids[i]),
+                disk_capacity_size_text(free_bytes, left), json_host_name(api_state(call), host_ids[i]),
+                record->n_bin > 0 ? ", empty the recycle bin (drover recycle-bin empty)" : "");
         }
     }
     return 0;
@@ -519,17 +518,18 @@ void api_backup_restore(struct api_call *call)
     const Drover__VmRecord *vm = cluster_state_vm_by_name(api_state(call), name);
     bool other = vm != NULL && backup->vm_id != 0 && vm->vm_id != backup->vm_id;
     if (vm != NULL && (other || (vm->owner_host_id != 0 && !start))) {
-        (void)error_refuse(&err, DROVER_EWRONGSTATE, other ? "vm_exists" : "vm_running",
-                           other ? "another VM '%s' exists: restore under a new name (--as NAME)"
-                                 : "VM '%s' is running: shut it down first, or restore under a new name (--as NAME)",
-                           vm->spec->name);
+        (void)error_refuse_field(
+            &err, DROVER_EWRONGSTATE, other ? "vm_exists" : "vm_running", other ? "name" : "",
+            other ? "another VM '%s{vm}' exists: restore under a new name (--as NAME)"
+                  : "VM '%s{vm}' is running: shut it down first, or restore under a new name (--as NAME)",
+            vm->spec->name);
         api_fail_err(call, &err);
         return;
     }
     if (vm != NULL && vm->owner_host_id != 0 && vm->next_start == NULL && vm->wanted != DROVER__VM_WANTED__VM_WANTED_RUNNING &&
         vm->wanted != DROVER__VM_WANTED__VM_WANTED_PAUSED) {
         (void)error_refuse(&err, DROVER_EWRONGSTATE, "vm_stopping",
-                           "VM '%s' is shutting down: try again when it has stopped", vm->spec->name);
+                           "VM '%s{vm}' is shutting down: try again when it has stopped", vm->spec->name);
         api_fail_err(call, &err);
         return;
     }

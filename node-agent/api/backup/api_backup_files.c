@@ -8,7 +8,6 @@
 #include "node-agent/api/auth/local_actor.h"
 #include "node-agent/api/backup/backup_handlers.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_reader.h"
@@ -30,12 +29,13 @@ void api_backup_files(struct api_call *call)
     const Drover__BackupRecord *backup =
         backup_find(cluster_state_view(api_state(call)), strtoull(call->segments[1], NULL, 10));
     if (backup == NULL || backup->state != DROVER__BACKUP_STATE__BACKUP_STATE_DONE) {
-        api_fail_late(call, backup == NULL ? DROVER_ENOTFOUND : DROVER_EWRONGSTATE, backup == NULL ? "backup_not_found" : "backup_not_done",
-                      backup == NULL ? "no such backup: see 'drover backup status'"
-                                     : "this backup is not complete: choose another ('drover backup status')");
+        api_refuse_late(call, backup == NULL ? DROVER_ENOTFOUND : DROVER_EWRONGSTATE,
+                        backup == NULL ? "backup_not_found" : "backup_not_done",
+                        backup == NULL ? "no such backup: see 'drover backup status'"
+                                       : "this backup is not complete: choose another ('drover backup status')");
     } else if (strlen(path) >= LIMIT_PATH_SIZE) {
-        api_refuse(call, DROVER_EBADINPUT, "path_invalid",
-                   "path: is too long: restore one of its parent directories instead");
+        api_refuse_field(call, DROVER_EBADINPUT, "path_invalid", "path",
+                         "path: is too long: restore one of its parent directories instead");
     } else if (call->core->backend->files_begin(call->core->owner, backup->backup_id, path, whole, &id, &err) != 0) {
         api_fail_err(call, &err);
     } else {

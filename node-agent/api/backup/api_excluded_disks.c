@@ -117,7 +117,7 @@ int api_excluded_disks_restore(const Drover__BackupRecord *backup, const Drover_
         return error_refuse(
             err, DROVER_EWRONGSTATE, "backup_all_disks_excluded",
             "all disks of this backup are excluded by now, and would stay unchanged: include one ('drover vm set "
-            "%s --disk DISK,backup'), or restore under a new name (--as NAME)",
+            "%s{vm} --disk DISK,backup'), or restore under a new name (--as NAME)",
             spec->name);
     }
     int rv = spec->n_disks <= LIMIT_VM_DISKS ? 0 : DROVER_EMALFORMED;

@@ -16,7 +16,6 @@
 #include "node-agent/api/backup/backup_handlers.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_error.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/json/json_reader.h"
 
 #define SUM_SIZE  32u

@@ -16,13 +16,12 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/import/import.h"
 #include "consensus/state/storage/snapshot.h"
-#include "fencing/timing.h"
 #include "consensus/state/vm/migration_defaults.h"
+#include "fencing/timing.h"
 #include "node-agent/api/auth/local_actor.h"
 #include "node-agent/api/cluster/api_status.h"
 #include "node-agent/api/cluster/cluster_handlers.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_alert.h"
@@ -378,27 +377,25 @@ static int full_address(const char *field, const char *text, const char *port,
     bool bare_ipv6 = bracket == NULL && colon != NULL && strchr(colon + 1, ':') != NULL;
     if (text[0] == '\0' || text[0] == ':' || strpbrk(text, " /,\t\n") != NULL ||
         bare_ipv6) {
-        return error_refuse(
-               err, DROVER_EBADINPUT, reason,
-               "%s: invalid address '%.60s': specify HOST or HOST:PORT, with IPv6 in brackets", field,
-               text);
+        return error_refuse_field(err, DROVER_EBADINPUT, reason, field,
+                                  "%s: invalid address '%.60s': specify HOST or HOST:PORT, with IPv6 in brackets",
+                                  field, text);
     }
     if (colon != NULL) {
         char *end = NULL;
         unsigned long number = strtoul(colon + 1, &end, 10);
         if (colon[1] < '0' || colon[1] > '9' || *end != '\0' || number == 0 ||
             number > 65535) {
-            return error_refuse(err, DROVER_EBADINPUT, reason, "%s: specify a port from 1 to 65535",
-                                field);
+            return error_refuse_field(err, DROVER_EBADINPUT, reason, field, "%s: specify a port from 1 to 65535",
+                                      field);
         }
     }
     int length = colon != NULL
                      ? snprintf(ret_address, LIMIT_ADDRESS_SIZE, "%s", text)
                      : snprintf(ret_address, LIMIT_ADDRESS_SIZE, "%s:%s", text, port);
     if (length < 0 || length >= LIMIT_ADDRESS_SIZE) {
-        return error_refuse(err, DROVER_ELIMIT, reason,
-                            "%s: exceeds %d characters: shorten it", field,
-                            LIMIT_ADDRESS_SIZE - 1);
+        return error_refuse_field(err, DROVER_ELIMIT, reason, field, "%s: exceeds %d characters: shorten it", field,
+                                  LIMIT_ADDRESS_SIZE - 1);
     }
     return 0;
 }
@@ -414,10 +411,10 @@ struct own_place {
 static int host_name(const char *given, char ret_name[LIMIT_NAME_SIZE], struct error *err)
 {
     if (!id_name_valid(given)) {
-        return error_refuse(
-               err, DROVER_EBADINPUT, "name_invalid",
-               "name: '%.70s' is invalid: use 1 to 63 of a-z, 0-9 and '-', starting and ending with a letter or digit",
-               given);
+        return error_refuse_field(
+            err, DROVER_EBADINPUT, "name_invalid", "name",
+            "name: '%.70s' is invalid: use 1 to 63 of a-z, 0-9 and '-', starting and ending with a letter or digit",
+            given);
     }
     (void)snprintf(ret_name, LIMIT_NAME_SIZE, "%s", given);
     return 0;
@@ -432,8 +429,8 @@ static int read_place(struct json_reader *reader, struct own_place *place,
     const char *address2 = json_reader_text(reader, "address2", "");
     int rv = json_reader_end(reader);
     if (rv == 0 && snprintf(place->address2, sizeof(place->address2), "%s", address2) >= (int)sizeof(place->address2)) {
-        return error_refuse(err, DROVER_EBADINPUT, "second_address_invalid",
-                            "address2: specify an IP address of this host");
+        return error_refuse_field(err, DROVER_EBADINPUT, "second_address_invalid", "address2",
+                                  "address2: specify an IP address of this host");
     }
     /* What is not given is as droverd is configured. */
     if (rv == 0 && name[0] != '\0') {
@@ -501,7 +498,7 @@ void api_cluster_init(struct api_call *call)
                                                call, &err);
     if (rv != 0) {
         call->lent = false;
-        api_refuse(call, rv, err.reason, err.text);
+        api_fail_as(call, rv, &err);
     }
 }
 
@@ -570,7 +567,7 @@ void api_cluster_join(struct api_call *call)
         return;
     }
     if (rv != 0) {
-        api_refuse(call, rv, err.reason, err.text);
+        api_fail_as(call, rv, &err);
         return;
     }
     call->then = formed;
@@ -579,7 +576,7 @@ void api_cluster_join(struct api_call *call)
                                            call, &err);
     if (rv != 0) {
         call->lent = false;
-        api_refuse(call, rv, err.reason, err.text);
+        api_fail_as(call, rv, &err);
     }
 }
 
@@ -665,7 +662,7 @@ void api_token_create(struct api_call *call)
     rv = rv != 0 ? rv : make_token(call, &token, &err);
     if (rv != 0) {
         explicit_bzero(&token, sizeof(token));
-        api_refuse(call, rv, err.reason, err.text);
+        api_fail_as(call, rv, &err);
         return;
     }
     (void)SHA256(token.secret, sizeof(token.secret), digest);
@@ -778,6 +775,6 @@ void api_member_remove(struct api_call *call)
                                                 api_backend_committed, call, &err);
     if (rv != 0) {
         call->lent = false;
-        api_refuse(call, rv, err.reason, err.text);
+        api_fail_as(call, rv, &err);
     }
 }

@@ -3,7 +3,6 @@
 #include "consensus/state/cluster_state.h"
 #include "node-agent/api/cluster/cluster_handlers.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_reader.h"
 
@@ -29,6 +28,6 @@ void api_cluster_leave(struct api_call *call)
                                                 api_backend_done, call, &err);
     if (rv != 0) {
         call->lent = false;
-        api_refuse(call, rv, err.reason, err.text);
+        api_fail_as(call, rv, &err);
     }
 }

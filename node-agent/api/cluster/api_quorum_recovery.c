@@ -12,7 +12,6 @@
 #include "consensus/state/cluster_state.h"
 #include "node-agent/api/cluster/cluster_handlers.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_reader.h"
 
@@ -93,8 +92,8 @@ static int read_lost(struct api_call *call, const json_t *names,
     const json_t *name = NULL;
     if (names != NULL &&
         (!json_is_array(names) || json_array_size(names) > LIMIT_HOSTS)) {
-        return error_refuse(err, DROVER_EBADINPUT, "confirm_off_invalid",
-                            "confirm_off: specify a list of host names");
+        return error_refuse_field(err, DROVER_EBADINPUT, "confirm_off_invalid", ERROR_CERTAIN "confirm_off",
+                                  "confirm_off: specify a list of host names");
     }
     json_array_foreach(names, i, name)
     {
@@ -102,12 +101,12 @@ static int read_lost(struct api_call *call, const json_t *names,
         const Drover__HostRecord *host =
             cluster_state_host_by_name(api_state(call), text);
         if (host == NULL) {
-            return error_refuse(err, DROVER_ENOTFOUND, "confirm_off_host_not_found",
-                                "host '%.63s' does not exist: see 'drover node list'", text);
+            return error_refuse_field(err, DROVER_ENOTFOUND, "confirm_off_host_not_found", "confirm_off",
+                                      "host '%.63s{host}' does not exist: see 'drover node list'", text);
         }
         if (host->host_id == api_self_of(call).host_id) {
-            return error_refuse(err, DROVER_EBADINPUT, "confirm_off_is_this_host",
-                                "'%s' is the host that handles this request", host->name);
+            return error_refuse_field(err, DROVER_EBADINPUT, "confirm_off_is_this_host", "confirm_off",
+                                      "'%s' is the host that handles this request", host->name);
         }
         ids[i] = host->host_id;
     }

@@ -6,7 +6,6 @@
 #include "consensus/state/cluster_state.h"
 #include "node-agent/api/cluster/cluster_handlers.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/json/json_reader.h"
 
 #define NAME_OF(names, value) ((size_t)(value) < sizeof(names) / sizeof((names)[0]) ? (names)[value] : "unknown")

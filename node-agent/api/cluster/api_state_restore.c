@@ -57,8 +57,8 @@ static int read_names(const struct api_call *call, struct api_restore *restore, 
         }
     }
     return good ? 0
-                : error_refuse(err, DROVER_EBADINPUT, "confirm_off_invalid",
-                               "confirm_off: specify a list of host names");
+                : error_refuse_field(err, DROVER_EBADINPUT, "confirm_off_invalid", ERROR_CERTAIN "confirm_off",
+                                     "confirm_off: specify a list of host names");
 }
 
 void api_cluster_restore(struct api_call *call)

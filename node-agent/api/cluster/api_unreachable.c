@@ -9,7 +9,6 @@
 #include "consensus/state/monitor/host_paths.h"
 #include "node-agent/api/cluster/cluster_handlers.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/host/host_handlers.h"
 #include "node-agent/api/json/json_reader.h"

@@ -257,7 +257,8 @@ static void on_answer(void *owner, unsigned status, const char *body, size_t siz
 static void refuse(struct request *request, int error, const char *reason, const char *text)
 {
     unsigned status = 0;
-    request->answer = api_error_text(error, reason, NULL, text, &status);
+    const struct error err = error_of_text(error, reason, text);
+    request->answer = api_error_text(&err, NULL, &status);
     request->answer_size = request->answer == NULL ? 0 : strlen(request->answer);
     send_answer(request, status, false);
 }

@@ -215,8 +215,10 @@ struct api_statement {
 
 /* `error` 0, or a code with `text` (one line that says what to do). */
 typedef void (*api_done)(void *request, int error, const char *text, uint64_t result_id);
-/* The same for an operation that the replicated state may refuse. `reason`: as in error_refuse(), or NULL. */
-typedef void (*api_committed)(void *request, int error, const char *reason, const char *text, uint64_t result_id);
+/* The same for an operation that the replicated state may refuse. `outcome` is never NULL. */
+typedef void (*api_committed)(void *request, const struct error *outcome, uint64_t result_id);
+/* `answer`: with the code 0, the name of the user or the JSON of a test. */
+typedef void (*api_directory_answered)(void *request, const struct error *outcome, const char *answer);
 typedef void (*api_file_read)(void *request, int error, const char *text, const void *data, size_t size);
 /* `error` 0 and the leader's answer; or it could not be had, with `text`. */
 typedef void (*api_forwarded)(void *request, int error, const char *text, unsigned status,
@@ -358,7 +360,8 @@ struct api_backend {
                     struct error *err);
     /* `done` of a login gets the name of that user, whose record this host has by then; API_ELOGIN with "" for a wrong name or password;
      * DROVER_EWRONGSTATE if the directory can't be asked. That of a test gets what each server said, as a JSON array. NULL: it can't. */
-    int (*directory_ask)(void *owner, const struct api_directory_order *order, api_committed done, void *request, struct error *err);
+    int (*directory_ask)(void *owner, const struct api_directory_order *order, api_directory_answered done,
+                         void *request, struct error *err);
     void (*web)(void *owner, struct api_web *ret_web);
     /* Takes a certificate for the page: own_certificate.h. NULL, NULL: back to this host's. */
     int (*web_certificate)(void *owner, const char *certificate, const char *key, struct error *err);

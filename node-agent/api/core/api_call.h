@@ -90,7 +90,6 @@ struct api_call {
     void (*context_done)(void *context);
 
     /* DONE. */
-    struct json_fault fault; /* see api_fault.h */
     unsigned status;
     char *answer_text;
     size_t answer_size;
@@ -101,22 +100,32 @@ struct api_call {
  * the memory is wiped. NULL: out of memory, and the call has been answered. */
 void *api_context(struct api_call *call, size_t size, void (*done)(void *context));
 
+/* Starts a reader of the request's body. */
+void api_reader_init(struct json_reader *reader, const struct api_call *call, struct error *err);
+
 /* Answers the call. Takes `object`. */
 void api_finish(struct api_call *call, unsigned status, json_t *object);
 /* Answers with JSON text. Takes `text`; NULL means out of memory. */
 void api_finish_text(struct api_call *call, unsigned status, char *text);
 /* Answers with a part of a file, for a path that ends in "/data". */
 void api_finish_data(struct api_call *call, unsigned status, const void *data, size_t size);
-/* Answers with an error. `reason` is as in error_refuse(); api_fault.h finds the field. */
-void api_refuse(struct api_call *call, int error, const char *reason, const char *text);
-#define api_fail_err(call, err) api_refuse((call), (err)->code, (err)->reason, (err)->text)
+/* Answers with an error, as far as the client may see it. */
+void api_fail_err(struct api_call *call, const struct error *err);
+/* The same after a function that has returned `error`, and may have left `err` empty. */
+void api_fail_as(struct api_call *call, int error, const struct error *err);
+/* The same with the parameters of error_refuse() and error_refuse_field(). */
+#define api_refuse(call, error, reason, ...) api_refuse_field(call, error, reason, NULL, __VA_ARGS__)
+void api_refuse_field(struct api_call *call, int error, const char *reason, const char *field, const char *format, ...)
+    __attribute__((format(printf, 5, 6)));
 /* For a failure that another module reports without a reason: the answer has the general reason of `error`. */
 void api_fail(struct api_call *call, int error, const char *text);
-/* api_refuse() before anything was done: after DROVER_ENOTLEADER the next leader is tried, for half a minute. */
-void api_fail_untouched(struct api_call *call, int error, const char *reason, const char *text);
-/* api_refuse() for a refusal that rests on this host's copy of the state, before anything was done. On a route that any
+/* api_fail_as() before anything was done: after DROVER_ENOTLEADER the next leader is tried, for half a minute. */
+void api_fail_untouched(struct api_call *call, int error, const struct error *err);
+/* api_fail_err() for an error that rests on this host's copy of the state, before anything was done. On a route that any
  * host answers, the call is first served once more after api_catch_up(). */
-void api_fail_late(struct api_call *call, int error, const char *reason, const char *text);
+void api_fail_late(struct api_call *call, const struct error *err);
+/* The same with a fixed text. */
+void api_refuse_late(struct api_call *call, int error, const char *reason, const char *text);
 
 /* Proposes a command through Raft; `then` runs when this host has applied it. */
 void api_propose(struct api_call *call, const Drover__Command *command,
@@ -124,7 +133,7 @@ void api_propose(struct api_call *call, const Drover__Command *command,
 /* The callback for other backend operations: runs call->then, or fails the call. Set call->lent first. */
 void api_backend_done(void *request, int error, const char *text, uint64_t result_id);
 /* The same as an api_committed. */
-void api_backend_committed(void *request, int error, const char *reason, const char *text, uint64_t result_id);
+void api_backend_committed(void *request, const struct error *outcome, uint64_t result_id);
 
 /* Calls the handler again at `until_ms`, or earlier if the state changes. */
 void api_wait(struct api_call *call, uint64_t until_ms);

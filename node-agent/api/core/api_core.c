@@ -22,7 +22,6 @@
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_catch_up.h"
 #include "node-agent/api/core/api_error.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_forward.h"
 #include "node-agent/api/core/api_list.h"
 #include "node-agent/api/core/api_route.h"
@@ -142,16 +141,43 @@ void api_finish(struct api_call *call, unsigned status, json_t *object)
 
 void api_fail(struct api_call *call, int error, const char *text)
 {
-    api_refuse(call, error, NULL, text);
+    const struct error err = error_of_text(error, NULL, text);
+    api_fail_err(call, &err);
 }
 
-void api_refuse(struct api_call *call, int error, const char *reason, const char *text)
+void api_fail_err(struct api_call *call, const struct error *err)
 {
     unsigned status = 0;
-    char field[JSON_FIELD_SIZE];
-    char *body = api_error_text(error, reason, api_fault_field(call, reason, field),
-                                api_permissions_text(call, text), &status);
+    struct error shown = *err;
+    const char *text = api_permissions_error(call, err);
+    if (text != err->text) {
+        (void)snprintf(shown.text, sizeof(shown.text), "%s", text);
+        shown.detail.arguments_size = 0;
+    }
+    char *body = api_error_text(&shown, call->body, &status);
     api_finish_text(call, status, body);
+}
+
+void api_fail_as(struct api_call *call, int error, const struct error *err)
+{
+    struct error coded = *err;
+    coded.code = error;
+    api_fail_err(call, &coded);
+}
+
+void api_refuse_field(struct api_call *call, int error, const char *reason, const char *field, const char *format, ...)
+{
+    struct error err = {0};
+    va_list values;
+    va_start(values, format);
+    (void)error_refuse_va(&err, error, reason, field, format, values);
+    va_end(values);
+    api_fail_err(call, &err);
+}
+
+void api_reader_init(struct json_reader *reader, const struct api_call *call, struct error *err)
+{
+    json_reader_init(reader, call->body, "", err);
 }
 
 void *api_context(struct api_call *call, size_t size, void (*done)(void *context))
@@ -216,7 +242,7 @@ static void handle(struct api_call *call)
     const Drover__RequestRecord *before =
         call_keyed(call) ? cluster_state_request(api_state(call), call->key) : NULL;
     if (api_permissions_check(call, &err) != 0) {
-        api_fail_late(call, err.code, err.reason, err.text);
+        api_fail_late(call, &err);
     } else if (before == NULL) {
         call->route->handle(call);
     } else if (before->digest != call->digest) {
@@ -272,34 +298,35 @@ static bool serve_again(struct api_call *call, int error, bool untouched)
     return true;
 }
 
-void api_fail_untouched(struct api_call *call, int error, const char *reason, const char *text)
+void api_fail_untouched(struct api_call *call, int error, const struct error *err)
 {
     if (!serve_again(call, error, error == DROVER_ENOTLEADER)) {
-        api_refuse(call, error, reason, text);
+        api_fail_as(call, error, err);
     }
 }
 
 void api_backend_done(void *request, int error, const char *text, uint64_t result_id)
 {
     ((struct api_call *)request)->audit_begun = true;
-    api_backend_committed(request, error, NULL, text, result_id);
+    const struct error outcome = error_of_text(error, NULL, text);
+    api_backend_committed(request, &outcome, result_id);
 }
 
-void api_backend_committed(void *request, int error, const char *reason, const char *text, uint64_t result_id)
+void api_backend_committed(void *request, const struct error *outcome, uint64_t result_id)
 {
     struct api_call *call = request;
     CHECK(call->lent);
     call->lent = false;
-    if (error != 0 && call->answer != NULL && serve_again(call, error, false)) {
+    if (outcome->code != 0 && call->answer != NULL && serve_again(call, outcome->code, false)) {
         return;
     }
-    if (error != 0 && call->refused != NULL && call->refused(call, error)) {
+    if (outcome->code != 0 && call->refused != NULL && call->refused(call, outcome->code)) {
         return;
     }
-    if (error != 0) {
-        api_refuse(call, error, reason, text);
+    if (outcome->code != 0) {
+        api_fail_err(call, outcome);
     } else {
-        (void)snprintf(call->notice, sizeof(call->notice), "%s", text != NULL ? text : "");
+        (void)snprintf(call->notice, sizeof(call->notice), "%s", outcome->text);
         call->then(call, result_id);
     }
 }
@@ -322,7 +349,7 @@ void api_propose(struct api_call *call, const Drover__Command *command,
                                           call, &err);
     if (rv != 0) {
         call->lent = false;
-        api_fail_untouched(call, rv, err.reason, err.text); /* a leader that loses its office later on says that it does not know */
+        api_fail_untouched(call, rv, &err); /* a leader that loses its office later on says that it does not know */
     }
 }
 
@@ -489,12 +516,18 @@ static void serve(struct api_call *call)
     }
 }
 
-void api_fail_late(struct api_call *call, int error, const char *reason, const char *text)
+void api_fail_late(struct api_call *call, const struct error *err)
 {
     unsigned anywhere = API_ROUTE_LOCAL | API_ROUTE_AT_HOST | API_ROUTE_AT_VM;
     if ((call->route->flags & anywhere) == 0 || !api_catch_up(call, serve)) {
-        api_refuse(call, error, reason, text);
+        api_fail_err(call, err);
     }
+}
+
+void api_refuse_late(struct api_call *call, int error, const char *reason, const char *text)
+{
+    const struct error err = error_of_text(error, reason, text);
+    api_fail_late(call, &err);
 }
 
 static void dispatch(struct api_call *call);
@@ -535,7 +568,7 @@ static void dispatch(struct api_call *call)
         rv = rv != 0 ? rv : read_body(call, &err);
     }
     if (rv != 0) {
-        api_refuse(call, rv, err.reason, err.text);
+        api_fail_as(call, rv, &err);
         return;
     }
     struct api_self self = api_self_of(call);
@@ -548,7 +581,7 @@ static void dispatch(struct api_call *call)
     }
     if (self.host_id != 0 && self.failure != NULL && (flags & API_ROUTE_FAILED) == 0) {
         /* It has no state to answer from: "no VMs" or "no cluster" would be a lie. */
-        api_refuse(call, DROVER_ENOLEADER, "host_failed", self.failure);
+        api_refuse(call, DROVER_ENOLEADER, "host_failed", "%s", self.failure);
         return;
     }
     if (self.host_id != 0 && !api_users_name_in_path(call)) {

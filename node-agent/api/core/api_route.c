@@ -12,7 +12,6 @@
 #include "node-agent/api/backup/backup_handlers.h"
 #include "node-agent/api/cluster/cluster_handlers.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/host/host_handlers.h"
 #include "node-agent/api/image/image_handlers.h"
 #include "node-agent/api/import/import_handlers.h"
@@ -482,17 +481,19 @@ int api_query_check(const struct api_call *call, struct error *err)
     while (next_parameter(&at, &key, &key_size, &value, &value_size)) {
         const char *words = find_parameter(names, key, key_size);
         if (words == NULL) {
-            json_fault_note(api_fault(call), "parameter_unknown", "%.*s", (int)key_size, key);
-            return error_refuse(err, DROVER_EBADINPUT, "parameter_unknown", "%.*s: unknown parameter: %s%s",
-                                (int)(key_size < 40 ? key_size : 40), key,
-                                names == NULL ? "omit it" : "valid parameters are ", names == NULL ? "" : names);
+            char at_fault[ERROR_FIELD_SIZE];
+            (void)snprintf(at_fault, sizeof(at_fault), ERROR_CERTAIN "%.*s", (int)key_size, key);
+            return error_refuse_field(err, DROVER_EBADINPUT, "parameter_unknown", at_fault,
+                                      "%.*s: unknown parameter: %s%s", (int)(key_size < 40 ? key_size : 40), key,
+                                      names == NULL ? "omit it" : "valid parameters are ", names == NULL ? "" : names);
         }
         if (!is_allowed(words, value, value_size)) {
-            json_fault_note(api_fault(call), "parameter_invalid", "%.*s", (int)key_size, key);
-            return error_refuse(err, DROVER_EBADINPUT, "parameter_invalid",
-                                "%.*s: invalid value '%.*s': specify one of %.*s", (int)key_size, key,
-                                (int)(value_size < 40 ? value_size : 40), value, (int)strcspn(words + 1, ","),
-                                words + 1);
+            char at_fault[ERROR_FIELD_SIZE];
+            (void)snprintf(at_fault, sizeof(at_fault), ERROR_CERTAIN "%.*s", (int)key_size, key);
+            return error_refuse_field(err, DROVER_EBADINPUT, "parameter_invalid", at_fault,
+                                      "%.*s: invalid value '%.*s': specify one of %.*s", (int)key_size, key,
+                                      (int)(value_size < 40 ? value_size : 40), value, (int)strcspn(words + 1, ","),
+                                      words + 1);
         }
     }
     return 0;
@@ -534,9 +535,10 @@ int api_query_number(const struct api_call *call, const char *name, uint64_t mos
     errno = 0;
     uint64_t value = strtoull(text, &end, 10);
     if (text[0] < '0' || text[0] > '9' || *end != '\0' || errno != 0 || value > most) {
-        json_fault_note(api_fault(call), "parameter_invalid", "%s", name);
-        return error_refuse(err, DROVER_EBADINPUT, "parameter_invalid",
-                            "%s: specify an integer from 0 to %" PRIu64, name, most);
+        return error_blame(err,
+                           error_refuse(err, DROVER_EBADINPUT, "parameter_invalid",
+                                        "%s: specify an integer from 0 to %" PRIu64, name, most),
+                           name);
     }
     *ret_value = value;
     return 0;

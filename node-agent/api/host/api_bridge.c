@@ -10,7 +10,6 @@
 #include "base/clock.h"
 #include "consensus/state/cluster_state.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/host/api_child.h"
 #include "node-agent/api/host/host_handlers.h"
 #include "node-agent/api/json/json_reader.h"
@@ -74,7 +73,7 @@ static void read_word(struct api_call *call, const struct api_child *child)
     } else if (got > 0 && text[0] == '+') {
         api_finish(call, 200, shown(text + 1));
     } else {
-        api_refuse(call, DROVER_EWRONGSTATE, "bridge_setup_failed",
+        api_refuse(call, DROVER_EWRONGSTATE, "bridge_setup_failed", "%s",
                    got > 0 ? text + 1 : "the bridge setup exited without a result: see 'ip link'");
     }
 }
@@ -102,13 +101,13 @@ void api_bridge_make(struct api_call *call)
     const char *forbidden = " /:%";
     if (name[0] == '\0' || name[0] == '-' || name[0] == '.' || strlen(name) >= IFNAMSIZ ||
         strpbrk(name, forbidden) != NULL) {
-        api_refuse(call, DROVER_EBADINPUT, "name_invalid",
-                   "name: specify a bridge name of 1 to 15 characters, such as br0");
+        api_refuse_field(call, DROVER_EBADINPUT, "name_invalid", "name",
+                         "name: specify a bridge name of 1 to 15 characters, such as br0");
         return;
     }
     if (given[0] != '\0' ? strlen(given) >= IFNAMSIZ || if_nametoindex(given) == 0 : !nics_default(card)) {
-        api_refuse(call, DROVER_EBADINPUT, "bridge_uplink_invalid",
-                   "card: specify the NIC that connects this host (see 'ip address')");
+        api_refuse_field(call, DROVER_EBADINPUT, "bridge_uplink_invalid", ERROR_CERTAIN "card",
+                         "card: specify the NIC that connects this host (see 'ip address')");
         return;
     }
     int rv = start(call, child, name, given[0] != '\0' ? given : card);

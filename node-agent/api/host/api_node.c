@@ -6,7 +6,6 @@
 #include "consensus/state/cluster_state.h"
 #include "node-agent/api/cluster/api_status.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/host/host_handlers.h"
 #include "node-agent/api/json/json_move.h"
@@ -73,7 +72,7 @@ const Drover__HostRecord *api_node_named(struct api_call *call)
     const Drover__HostRecord *host =
         cluster_state_host_by_name(api_state(call), call->segments[1]);
     if (host == NULL) {
-        api_fail_late(call, DROVER_ENOTFOUND, "host_not_found", "no such host: see 'drover node list'");
+        api_refuse_late(call, DROVER_ENOTFOUND, "host_not_found", "no such host: see 'drover node list'");
     } else {
         call->subject_id = host->host_id;
     }

@@ -9,7 +9,6 @@
 #include "base/clock.h"
 #include "consensus/state/cluster_state.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/host/host_handlers.h"
 #include "node-agent/api/json/json_reader.h"
@@ -35,14 +34,14 @@ static int read_statement(struct api_call *call, const char **ret_by, struct err
     *ret_by = json_reader_text(&reader, "by", "an administrator");
     int rv = json_reader_end(&reader);
     if (rv == 0 && !off) {
-        return error_refuse(err, DROVER_EBADINPUT, "confirm_off_missing",
-                            "confirm_off: this host has no fence agent: power it off manually, then specify true "
-                            "('drover node fence %s --confirm-off')",
-                            call->segments[1]);
+        return error_refuse_field(err, DROVER_EBADINPUT, "confirm_off_missing", ERROR_CERTAIN "confirm_off",
+                                  "confirm_off: this host has no fence agent: power it off manually, then specify true "
+                                  "('drover node fence %s --confirm-off')",
+                                  call->segments[1]);
     }
     if (rv == 0 && ((*ret_by)[0] == '\0' || strlen(*ret_by) >= BY_SIZE)) {
-        return error_refuse(err, DROVER_EBADINPUT, "by_invalid", "by: specify a name of 1 to %d characters",
-                            BY_SIZE - 1);
+        return error_refuse_field(err, DROVER_EBADINPUT, "by_invalid", "by", "by: specify a name of 1 to %d characters",
+                                  BY_SIZE - 1);
     }
     return rv;
 }
@@ -93,6 +92,6 @@ void api_node_fence(struct api_call *call)
     if ((rv == 0 || rv == -EAGAIN) && now_ms + wait_ms <= asked_ms + PATIENCE_MS) {
         api_wait(call, now_ms + wait_ms);
     } else {
-        api_refuse(call, rv == 0 || rv == -EAGAIN ? DROVER_EWRONGSTATE : rv, err.reason, err.text);
+        api_fail_as(call, rv == 0 || rv == -EAGAIN ? DROVER_EWRONGSTATE : rv, &err);
     }
 }

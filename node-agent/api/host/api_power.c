@@ -5,7 +5,6 @@
 
 #include "consensus/state/cluster_state.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/host/host_handlers.h"
 #include "node-agent/api/json/json_reader.h"
@@ -30,15 +29,13 @@ static bool is_secret(const char *name)
            strcmp(name, "hexadecimal_kg") == 0 || strcmp(name, "hexadecimal-kg") == 0;
 }
 
-static int read_options(const json_t *list, Drover__PowerOption *options, struct json_fault *fault,
-                        struct error *err)
+static int read_options(const json_t *list, Drover__PowerOption *options, struct error *err)
 {
     for (size_t i = 0; i < json_array_size(list); i++) {
         char where[32];
         struct json_reader reader;
         (void)snprintf(where, sizeof(where), "options[%zu].", i);
         json_reader_init(&reader, json_array_get(list, i), where, err);
-        reader.fault = fault;
         json_reader_require(&reader, "name");
         drover__power_option__init(&options[i]);
         const char *name = json_reader_text(&reader, "name", "");
@@ -65,7 +62,7 @@ void api_power_set(struct api_call *call)
     power.agent = (char *)(uintptr_t)json_reader_text(&reader, "agent", "");
     const json_t *list = json_reader_array(&reader, "options", LIMIT_POWER_OPTIONS);
     int rv = json_reader_end(&reader);
-    rv = rv != 0 ? rv : read_options(list, options, api_fault(call), &err);
+    rv = rv != 0 ? rv : read_options(list, options, &err);
     if (rv != 0) {
         api_fail_err(call, &err);
         return;
@@ -99,7 +96,7 @@ static void order(struct api_call *call, enum api_power_order order)
     }
     int rv = call->core->backend->power(call->core->owner, host->host_id, order, &err);
     if (rv != 0) {
-        api_fail_untouched(call, rv, err.reason, err.text);
+        api_fail_untouched(call, rv, &err);
         return;
     }
     api_host_answer(call, 202);

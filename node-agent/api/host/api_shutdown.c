@@ -4,7 +4,6 @@
 
 #include "consensus/state/cluster_state.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/host/host_handlers.h"
 #include "node-agent/api/json/json_reader.h"
@@ -33,7 +32,7 @@ static bool read_leaving(struct api_call *call, Drover__HostLeaving *ret_leaving
             return true;
         }
     }
-    api_refuse(call, DROVER_EBADINPUT, "shutdown_mode_invalid", "vms: specify move, stop, kill or keep");
+    api_refuse_field(call, DROVER_EBADINPUT, "shutdown_mode_invalid", "vms", "vms: specify move, stop, kill or keep");
     return false;
 }
 
@@ -107,8 +106,8 @@ void api_shutdown_alone(struct api_call *call)
         return;
     }
     if (leaving == DROVER__HOST_LEAVING__HOST_LEAVING_MOVE) {
-        api_refuse(call, DROVER_EBADINPUT, "shutdown_mode_invalid",
-                   "vms: specify stop, kill or keep; POST /nodes/{name}/shutdown migrates them");
+        api_refuse_field(call, DROVER_EBADINPUT, "shutdown_mode_invalid", "vms",
+                         "vms: specify stop, kill or keep; POST /nodes/{name}/shutdown migrates them");
         return;
     }
     call->core->backend->leave_alone(call->core->owner, leaving);

@@ -8,7 +8,6 @@
 #include "consensus/state/image/image.h"
 #include "node-agent/api/auth/local_actor.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/image/image_handlers.h"
 #include "node-agent/api/json/json_reader.h"
@@ -36,13 +35,14 @@ static void show(struct api_call *call, unsigned status, uint64_t id)
 static int judge(const struct api_call *call, const struct api_download_order *order, struct error *err)
 {
     if (!image_name_valid(order->name)) {
-        return error_refuse(err, DROVER_EBADINPUT, "name_invalid",
-                            "name: an image name must consist of letters, digits, '.', '_', '+' and '-', and start "
-                            "with a letter or digit");
+        return error_refuse_field(
+            err, DROVER_EBADINPUT, "name_invalid", "name",
+            "name: an image name must consist of letters, digits, '.', '_', '+' and '-', and start "
+            "with a letter or digit");
     }
     if (image_find_name(cluster_state_view(api_state(call)), order->name) != NULL) {
-        return error_refuse(err, DROVER_EEXISTS, "image_exists",
-                            "image '%s' already exists: use it, or choose another name", order->name);
+        return error_refuse_field(err, DROVER_EEXISTS, "image_exists", "name",
+                                  "image '%s{image}' already exists: use it, or choose another name", order->name);
     }
     return 0;
 }

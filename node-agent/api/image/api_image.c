@@ -8,7 +8,6 @@
 #include "consensus/state/image/image.h"
 #include "node-agent/api/auth/local_actor.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/image/image_handlers.h"
@@ -59,7 +58,8 @@ static const Drover__ImageRecord *named(struct api_call *call)
 {
     const Drover__ImageRecord *image = image_find_name(cluster_state_view(api_state(call)), call->segments[1]);
     if (image == NULL) {
-        api_refuse(call, DROVER_ENOTFOUND, "image_not_found", "no such image: see 'drover image list'");
+        api_refuse_field(call, DROVER_ENOTFOUND, "image_not_found", "image,disks[].image",
+                         "no such image: see 'drover image list'");
     } else {
         call->subject_id = image->image_id;
     }
@@ -166,8 +166,8 @@ void api_upload_finish(struct api_call *call)
         return;
     }
     if (!image_name_valid(order.name)) {
-        api_refuse(
-            call, DROVER_EBADINPUT, "name_invalid",
+        api_refuse_field(
+            call, DROVER_EBADINPUT, "name_invalid", "name",
             "an image name must consist of letters, digits, '.', '_', '+' and '-', and start with a letter or digit");
         return;
     }
@@ -201,7 +201,8 @@ void api_file_data(struct api_call *call)
     uint64_t offset = 0;
     int rv = api_query_number(call, "offset", INT64_MAX, &offset, &err);
     if (rv == 0 && !api_query_get(call, "name", name, sizeof(name))) {
-        rv = error_refuse(&err, DROVER_EBADINPUT, "name_invalid", "name: specify the checksum of an image");
+        rv = error_refuse_field(&err, DROVER_EBADINPUT, "name_invalid", "name",
+                                "name: specify the checksum of an image");
     }
     if (rv == 0) {
         call->lent = true;

@@ -13,7 +13,6 @@
 #include "base/id.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_core.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/image/image_handlers.h"

@@ -244,7 +244,7 @@ void api_import_begin(struct api_call *call)
     }
     json_t *whole = rv == 0 ? read_disks(disks, described, &wanted, &err) : NULL;
     rv = rv == 0 && whole == NULL ? err.code : rv;
-    rv = rv != 0 ? rv : json_vm_spec_read(whole, NULL, &spec, &start, NULL, &err);
+    rv = rv != 0 ? rv : json_vm_spec_read(whole, NULL, &spec, &start, &err);
     json_decref(whole);
     if (rv != 0) {
         api_fail_err(call, &err);

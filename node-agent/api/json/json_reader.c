@@ -62,24 +62,14 @@ static const json_t *ask(struct json_reader *reader, const char *name)
     return json_object_get(reader->object, name);
 }
 
-void json_fault_note(struct json_fault *fault, const char *reason, const char *format, ...)
-{
-    if (fault != NULL) {
-        va_list arguments;
-        va_start(arguments, format);
-        fault->reason = reason;
-        (void)vsnprintf(fault->field, sizeof(fault->field), format, arguments);
-        va_end(arguments);
-    }
-}
-
 /* Only the first complaint is kept. */
 static void refuse(struct json_reader *reader, const char *reason, const char *name, const char *text)
 {
     if (reader->rv == 0) {
-        json_fault_note(reader->fault, reason, "%s%s", reader->where, name);
-        reader->rv = error_refuse(reader->err, DROVER_EBADINPUT, reason, "%s%s: %s", reader->where,
-                                  name, text);
+        char field[ERROR_FIELD_SIZE];
+        (void)snprintf(field, sizeof(field), "%s%s", reader->where, name);
+        reader->rv = error_refuse(reader->err, DROVER_EBADINPUT, reason, "%s%s: %s", reader->where, name, text);
+        (void)error_blame(reader->err, reader->rv, field);
     }
 }
 

@@ -15,19 +15,7 @@ struct error;
 
 #define JSON_READER_FIELDS 64
 
-#define JSON_FIELD_SIZE    128
-
-/* The field that an error with this reason is about, such as "disks[2].size". */
-struct json_fault {
-    const char *reason; /* NULL: none was noted */
-    char field[JSON_FIELD_SIZE];
-};
-
-/* `fault` may be NULL. */
-void json_fault_note(struct json_fault *fault, const char *reason, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-
-/* Private but for `fault`, and embedded. */
+/* Private, and embedded. */
 struct json_reader {
     const json_t *object;
     char where[64]; /* "disks[2]." */
@@ -36,7 +24,6 @@ struct json_reader {
     int rv;
     bool lacks; /* the first complaint is about a field that is missing */
     struct error *err;
-    struct json_fault *fault; /* may be set after json_reader_init() */
 };
 
 /* Parses a body: an object, nothing behind it. DROVER_EBADINPUT with one line that says

@@ -13,7 +13,6 @@
 
 struct cluster_state;
 struct error;
-struct json_fault;
 
 /* What the leader sees of a VM at one moment. */
 struct json_vm_seen {
@@ -29,8 +28,8 @@ struct json_vm_seen {
 /* A description (docs/reference/api.md). `name`: from the path, NULL if it must be in the object.
  * `*ret_start`: the field "start". Free with json_vm_spec_free(). DROVER_EBADINPUT with
  * one line. */
-int json_vm_spec_read(const json_t *object, const char *name, Drover__VmSpec **ret_spec,
-                      bool *ret_start, struct json_fault *fault, struct error *err);
+int json_vm_spec_read(const json_t *object, const char *name, Drover__VmSpec **ret_spec, bool *ret_start,
+                      struct error *err);
 void json_vm_spec_free(Drover__VmSpec *spec);
 json_t *json_vm_spec(const Drover__VmSpec *spec);
 /* The first field in which `wanted` differs from `is`; NULL: none. A MAC that `wanted`

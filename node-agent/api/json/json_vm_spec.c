@@ -74,15 +74,13 @@ static int read_fields(struct json_reader *reader, struct spec_table table, void
     return rv;
 }
 
-static int read_disk(const json_t *object, size_t index, Drover__DiskSpec *disk,
-                     struct json_fault *fault, struct error *err)
+static int read_disk(const json_t *object, size_t index, Drover__DiskSpec *disk, struct error *err)
 {
     const struct spec_table table = spec_disk();
     struct json_reader reader;
     char where[64];
     (void)snprintf(where, sizeof(where), "disks[%zu].", index);
     json_reader_init(&reader, object, where, err);
-    reader.fault = fault;
     int rv = read_fields(&reader, table, disk);
     int end = json_reader_end(&reader);
     if (rv != 0 || end != 0) {
@@ -92,23 +90,21 @@ static int read_disk(const json_t *object, size_t index, Drover__DiskSpec *disk,
     for (size_t i = 0; i < table.count; i++) {
         const struct spec_field *field = &table.fields[i];
         if (field->kind == SPEC_TEXT && strchr(spec_text(disk, field), ',') != NULL) {
-            json_fault_note(fault, "field_invalid", "%s%s", where, field->name);
-            return error_refuse(err, DROVER_EBADINPUT, "field_invalid",
-                                "%s%s: must not contain commas: rename it", where,
-                                field->name);
+            char at_fault[ERROR_FIELD_SIZE];
+            (void)snprintf(at_fault, sizeof(at_fault), ERROR_CERTAIN "%s%s", where, field->name);
+            return error_refuse_field(err, DROVER_EBADINPUT, "field_invalid", at_fault,
+                                      "%s%s: must not contain commas: rename it", where, field->name);
         }
     }
     return 0;
 }
 
-static int read_nic(const json_t *object, size_t index, Drover__NicSpec *nic,
-                    struct json_fault *fault, struct error *err)
+static int read_nic(const json_t *object, size_t index, Drover__NicSpec *nic, struct error *err)
 {
     struct json_reader reader;
     char where[64];
     (void)snprintf(where, sizeof(where), "nics[%zu].", index);
     json_reader_init(&reader, object, where, err);
-    reader.fault = fault;
     int rv = read_fields(&reader, spec_nic(), nic);
     int end = json_reader_end(&reader);
     for (char *at = nic->mac; *at != '\0'; at++) {
@@ -118,7 +114,7 @@ static int read_nic(const json_t *object, size_t index, Drover__NicSpec *nic,
     return rv != 0 ? rv : end;
 }
 
-static int read_disks(const json_t *array, Drover__VmSpec *spec, struct json_fault *fault, struct error *err)
+static int read_disks(const json_t *array, Drover__VmSpec *spec, struct error *err)
 {
     size_t count = json_array_size(array);
     if (count == 0) {
@@ -135,7 +131,7 @@ static int read_disks(const json_t *array, Drover__VmSpec *spec, struct json_fau
         }
         drover__disk_spec__init(disk);
         spec->disks[spec->n_disks++] = disk;
-        int rv = read_disk(json_array_get(array, i), i, disk, fault, err);
+        int rv = read_disk(json_array_get(array, i), i, disk, err);
         if (rv != 0) {
             return rv;
         }
@@ -143,7 +139,7 @@ static int read_disks(const json_t *array, Drover__VmSpec *spec, struct json_fau
     return 0;
 }
 
-static int read_nics(const json_t *array, Drover__VmSpec *spec, struct json_fault *fault, struct error *err)
+static int read_nics(const json_t *array, Drover__VmSpec *spec, struct error *err)
 {
     size_t count = json_array_size(array);
     if (count == 0) {
@@ -160,7 +156,7 @@ static int read_nics(const json_t *array, Drover__VmSpec *spec, struct json_faul
         }
         drover__nic_spec__init(nic);
         spec->nics[spec->n_nics++] = nic;
-        int rv = read_nic(json_array_get(array, i), i, nic, fault, err);
+        int rv = read_nic(json_array_get(array, i), i, nic, err);
         if (rv != 0) {
             return rv;
         }
@@ -169,27 +165,27 @@ static int read_nics(const json_t *array, Drover__VmSpec *spec, struct json_faul
 }
 
 /* The replicated state accepts one for each vCPU, as older releases do, but drover-vmm would not start. */
-static int check_queues(const Drover__VmSpec *spec, struct json_fault *fault, struct error *err)
+static int check_queues(const Drover__VmSpec *spec, struct error *err)
 {
     for (size_t i = 0; i < spec->n_disks + spec->n_nics; i++) {
         bool disk = i < spec->n_disks;
         size_t index = disk ? i : i - spec->n_disks;
         uint32_t queues = disk ? spec->disks[index]->queues : spec->nics[index]->queues;
         if (queues > DEVICE_QUEUES_MAX) {
-            json_fault_note(fault, "field_invalid", "%s[%zu].queues", disk ? "disks" : "nics", index);
-            return error_refuse(err, DROVER_EBADINPUT, "field_invalid",
-                                "queues: %u is too many for a disk or NIC: the limit is %u", queues, DEVICE_QUEUES_MAX);
+            char at_fault[ERROR_FIELD_SIZE];
+            (void)snprintf(at_fault, sizeof(at_fault), ERROR_CERTAIN "%s[%zu].queues", disk ? "disks" : "nics", index);
+            return error_refuse_field(err, DROVER_EBADINPUT, "field_invalid", at_fault,
+                                      "queues: %u is too many for a disk or NIC: the limit is %u", queues,
+                                      DEVICE_QUEUES_MAX);
         }
     }
     return 0;
 }
 
-static int read_vm(const json_t *object, const char *name, Drover__VmSpec *spec,
-                   bool *ret_start, struct json_fault *fault, struct error *err)
+static int read_vm(const json_t *object, const char *name, Drover__VmSpec *spec, bool *ret_start, struct error *err)
 {
     struct json_reader reader;
     json_reader_init(&reader, object, "", err);
-    reader.fault = fault;
     if (name == NULL) {
         json_reader_require(&reader, "name");
     }
@@ -205,18 +201,17 @@ static int read_vm(const json_t *object, const char *name, Drover__VmSpec *spec,
     if (name != NULL && spec->name[0] == '\0') {
         rv = record_set_string(&spec->name, name);
     } else if (name != NULL && strcmp(spec->name, name) != 0) {
-        rv = error_refuse(
-               err, DROVER_EBADINPUT, "name_mismatch",
-               "name: '%.70s' differs from the VM name in the path: omit it, or make them equal",
-               spec->name);
+        rv = error_refuse_field(err, DROVER_EBADINPUT, "name_mismatch", "name",
+                                "name: '%.70s' differs from the VM name in the path: omit it, or make them equal",
+                                spec->name);
     }
-    rv = rv != 0 ? rv : read_disks(disks, spec, fault, err);
-    rv = rv != 0 ? rv : read_nics(nics, spec, fault, err);
-    return rv != 0 ? rv : check_queues(spec, fault, err);
+    rv = rv != 0 ? rv : read_disks(disks, spec, err);
+    rv = rv != 0 ? rv : read_nics(nics, spec, err);
+    return rv != 0 ? rv : check_queues(spec, err);
 }
 
-int json_vm_spec_read(const json_t *object, const char *name, Drover__VmSpec **ret_spec,
-                      bool *ret_start, struct json_fault *fault, struct error *err)
+int json_vm_spec_read(const json_t *object, const char *name, Drover__VmSpec **ret_spec, bool *ret_start,
+                      struct error *err)
 {
     bool start = true;
     Drover__VmSpec *spec = malloc(sizeof(*spec));
@@ -224,7 +219,7 @@ int json_vm_spec_read(const json_t *object, const char *name, Drover__VmSpec **r
         return error_set(err, -ENOMEM, "out of memory");
     }
     drover__vm_spec__init(spec);
-    int rv = read_vm(object, name, spec, &start, fault, err);
+    int rv = read_vm(object, name, spec, &start, err);
     if (rv != 0) {
         json_vm_spec_free(spec);
         return rv == -ENOMEM ? error_set(err, rv, "out of memory") : rv;

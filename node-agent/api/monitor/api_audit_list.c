@@ -97,7 +97,8 @@ static int read_query(const struct api_call *call, struct query *query, struct e
     rv = rv != 0 ? rv : api_query_number(call, "until_unix_ms", INT64_MAX, &query->until_unix_ms, err);
     rv = rv != 0 ? rv : api_query_number(call, "limit", LIMIT_MOST, &query->limit, err);
     if (rv == 0 && query->limit == 0) {
-        rv = error_refuse(err, DROVER_EBADINPUT, "limit_invalid", "limit: specify 1 to %d", LIMIT_MOST);
+        rv = error_refuse_field(err, DROVER_EBADINPUT, "limit_invalid", ERROR_CERTAIN "limit", "limit: specify 1 to %d",
+                                LIMIT_MOST);
     }
     return rv != 0 ? rv : read_cursor(call, query, err);
 }

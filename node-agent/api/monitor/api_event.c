@@ -69,7 +69,8 @@ static int read_numbers(const struct api_call *call, struct query *query,
     rv = rv != 0 ? rv : api_query_number(call, "since_unix_ms", INT64_MAX, &query->since_unix_ms, err);
     rv = rv != 0 ? rv : api_query_number(call, "until_unix_ms", INT64_MAX, &query->until_unix_ms, err);
     if (rv == 0 && query->limit == 0) {
-        rv = error_refuse(err, DROVER_EBADINPUT, "limit_invalid", "limit: specify 1 to %d", LIMIT_MOST);
+        rv = error_refuse_field(err, DROVER_EBADINPUT, "limit_invalid", ERROR_CERTAIN "limit", "limit: specify 1 to %d",
+                                LIMIT_MOST);
     }
     query->has_after = api_query_get(call, "after", text, sizeof(text));
     return rv;
@@ -102,9 +103,10 @@ static int read_words(const struct api_call *call, struct event_search *search, 
     char text[API_PATH_SIZE];
     size_t used = api_query_text(call, "text", text);
     event_search_words(search, text);
-    return used < EVENT_SEARCH_TEXT_SIZE ? 0
-                                         : error_refuse(err, DROVER_EBADINPUT, "text_invalid",
-                                                        "text: specify at most %d bytes", EVENT_SEARCH_TEXT_SIZE - 1);
+    return used < EVENT_SEARCH_TEXT_SIZE
+               ? 0
+               : error_refuse_field(err, DROVER_EBADINPUT, "text_invalid", ERROR_CERTAIN "text",
+                                    "text: specify at most %d bytes", EVENT_SEARCH_TEXT_SIZE - 1);
 }
 
 /* A name that no VM has is looked for among those that were deleted. */
@@ -116,8 +118,8 @@ static int read_names(const struct api_call *call, struct event_search *search, 
     if (api_query_get(call, "node", name, sizeof(name)) && name[0] != '\0') {
         const Drover__HostRecord *host = cluster_state_host_by_name(state, name);
         if (host == NULL || api_permissions_limited(call)) {
-            return error_refuse(err, DROVER_ENOTFOUND, "filter_host_not_found",
-                                "node: no such host: see 'drover node list'");
+            return error_refuse_field(err, DROVER_ENOTFOUND, "filter_host_not_found", ERROR_CERTAIN "node",
+                                      "node: no such host: see 'drover node list'");
         }
         search->host_id = host->host_id;
     }
@@ -151,17 +153,23 @@ static void asking_free(struct asking *asking)
     free(asking);
 }
 
-static void fail(struct asking *asking, int error, const char *reason, const char *text)
+static void fail_err(struct asking *asking, const struct error *err)
 {
     struct api_call *call = asking->call;
     asking_free(asking);
-    if (error == DROVER_ENOTFOUND) {
-        api_fail_late(call, error, reason, text);
-    } else if (error == -EBUSY) {
+    if (err->code == DROVER_ENOTFOUND) {
+        api_fail_late(call, err);
+    } else if (err->code == -EBUSY) {
         api_wait(call, clock_now_ms() + BUSY_MS);
     } else {
-        api_refuse(call, error, reason, text);
+        api_fail_err(call, err);
     }
+}
+
+static void fail(struct asking *asking, int error, const char *text)
+{
+    const struct error err = error_of_text(error, NULL, text);
+    fail_err(asking, &err);
 }
 
 /* Several events may come of one entry of the log. They are not torn apart, since "after" and "before" would skip the rest; but
@@ -233,7 +241,7 @@ static void on_searched(void *request, int error, const char *text, uint64_t res
     (void)result_id;
     asking->call->lent = false;
     if (error != 0) {
-        fail(asking, error, NULL, text);
+        fail(asking, error, text);
         return;
     }
     note_files(asking);
@@ -247,7 +255,7 @@ static void ask_files(struct asking *asking, void (*then)(struct asking *asking)
     int rv = core->backend->events_search(core->owner, &asking->search, on_searched, asking);
     asking->call->lent = rv == 0;
     if (rv != 0) {
-        fail(asking, rv, NULL, err_text(rv));
+        fail(asking, rv, err_text(rv));
     }
 }
 
@@ -267,7 +275,7 @@ static void go_forwards(struct asking *asking)
     polling_of(asking->call)->searched = search->count == 0;
     asking->newest_index = newest_of(view);
     if (event_search_look(search, view->events, view->n_events) != 0) {
-        fail(asking, -ENOMEM, NULL, "out of memory");
+        fail(asking, -ENOMEM, "out of memory");
     } else {
         finish(asking);
     }
@@ -295,7 +303,7 @@ static void go_backwards(struct asking *asking)
     search->first_index = boundary;
     asking->newest_index = newest_of(view);
     if (event_search_look(search, view->events, view->n_events) != 0) {
-        fail(asking, -ENOMEM, NULL, "out of memory");
+        fail(asking, -ENOMEM, "out of memory");
     } else if (boundary == 0 || search->count >= search->limit) {
         finish(asking);
     } else {
@@ -331,9 +339,11 @@ static void begin(struct asking *asking)
     struct event_search *search = &asking->search;
     bool named = search->only_vms;
     if (add_deleted(cluster_state_view(api_state(asking->call)), search) != 0 || keep_to_rights(asking->call, search) != 0) {
-        fail(asking, -ENOMEM, NULL, "out of memory");
+        fail(asking, -ENOMEM, "out of memory");
     } else if (named && search->vm_count == 0) {
-        fail(asking, DROVER_ENOTFOUND, "filter_vm_not_found", "vm: no such VM: see 'drover vm list'");
+        struct error err = {0};
+        (void)error_refuse(&err, DROVER_ENOTFOUND, "filter_vm_not_found", "vm: no such VM: see 'drover vm list'");
+        fail_err(asking, &err);
     } else if (search->backwards) {
         go_backwards(asking);
     } else {
@@ -372,7 +382,7 @@ void api_event_list(struct api_call *call)
                                          .until_unix_ms = query.until_unix_ms}};
     note_files(asking);
     if (read_words(call, &asking->search, &err) != 0 || read_names(call, &asking->search, &err) != 0) {
-        fail(asking, err.code, err.reason, err.text);
+        fail_err(asking, &err);
     } else if (asking->search.deleted[0] != '\0' && asking->oldest_index != 0) {
         ask_files(asking, begin);
     } else {

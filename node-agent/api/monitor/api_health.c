@@ -9,7 +9,6 @@
 #include "consensus/state/monitor/host_grade.h"
 #include "consensus/state/monitor/uplinks.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/host/host_handlers.h"
 #include "node-agent/api/json/json_reader.h"
 

@@ -174,7 +174,7 @@ void api_stats_vm(struct api_call *call)
 {
     const Drover__VmRecord *vm = cluster_state_vm_by_name(api_state(call), call->segments[1]);
     if (vm == NULL) {
-        api_fail_late(call, DROVER_ENOTFOUND, "vm_not_found", "no such VM: see 'drover vm list'");
+        api_refuse_late(call, DROVER_ENOTFOUND, "vm_not_found", "no such VM: see 'drover vm list'");
         return;
     }
     show_past(call, METRICS_OF_VM, vm->vm_id, vm->spec->name);

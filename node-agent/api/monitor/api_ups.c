@@ -11,7 +11,6 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/ups.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_alert.h"
 
@@ -180,8 +179,8 @@ static bool read_new(struct api_call *call, Drover__UpsSettings *settings)
     }
     /* A host that wrongly counts on a second UPS would lose power with its VMs running. */
     if (ups_count(view_of(call)->ups) > 0 && json_object_get(call->body, "feeds") == NULL) {
-        api_refuse(
-            call, DROVER_EBADINPUT, "ups_feeds_missing",
+        api_refuse_field(
+            call, DROVER_EBADINPUT, "ups_feeds_missing", ERROR_CERTAIN "feeds",
             "the cluster already has a UPS: specify which hosts this one feeds (--feeds HOST,HOST or --feeds all)");
         return false;
     }
@@ -226,14 +225,13 @@ static void add_probed(struct api_call *call, uint64_t result_id)
 {
     struct upsc_result *result = &((struct addition *)call->context)->result;
     Drover__UpsSettings settings;
-    char text[2 * ERROR_TEXT_SIZE];
     (void)result_id;
     if (!read_new(call, &settings)) { /* the state may have changed */
         return;
     }
     if (result->problem[0] != '\0') {
-        (void)snprintf(text, sizeof(text), "cannot read UPS %s: %s", settings.address, result->problem);
-        api_refuse(call, DROVER_EWRONGSTATE, "ups_unreachable", text);
+        api_refuse_field(call, DROVER_EWRONGSTATE, "ups_unreachable", "address", "cannot read UPS %s{address}: %s",
+                         settings.address, result->problem);
         return;
     }
     propose_set(call, &settings, &result->reading);
@@ -241,7 +239,7 @@ static void add_probed(struct api_call *call, uint64_t result_id)
 
 static void on_probed(void *request)
 {
-    api_backend_committed(request, 0, NULL, "", 0);
+    api_backend_committed(request, &(struct error){0}, 0);
 }
 
 void api_ups_add(struct api_call *call)

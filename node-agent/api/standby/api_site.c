@@ -11,7 +11,6 @@
 #include "consensus/state/standby/standby.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_error.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_secret.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/json/json_standby.h"
@@ -202,8 +201,8 @@ static int check_other(struct api_call *call, const struct wanted *wanted, struc
         return site->dials
                    ? error_refuse(err, DROVER_EEXISTS, "site_exists",
                                   "this cluster already replicates that site as '%s': use that name", site->name)
-                   : error_refuse(err, DROVER_EBADINPUT, "site_token_is_own",
-                                  "this token belongs to this cluster: enter it at the DR site");
+                   : error_refuse_field(err, DROVER_EBADINPUT, "site_token_is_own", "token",
+                                        "this token belongs to this cluster: enter it at the DR site");
     }
     return 0;
 }
@@ -230,8 +229,8 @@ void api_site_add(struct api_call *call)
     rv = rv != 0 || addresses[0] == '\0' ? rv : site_token_addresses(&wanted.token, addresses, STANDBY_PORT, &err);
     rv = rv != 0 ? rv : check_other(call, &wanted, &err);
     if (rv == 0 && !id_name_valid(wanted.name)) {
-        rv = error_refuse(&err, DROVER_EBADINPUT, "name_invalid",
-                          "name: use 1 to 63 of a-z, 0-9 and '-', such as office");
+        rv = error_refuse_field(&err, DROVER_EBADINPUT, "name_invalid", "name",
+                                "name: use 1 to 63 of a-z, 0-9 and '-', such as office");
     }
     wanted.site.dials = true;
     wanted.site.key = wanted.token.key;
@@ -257,9 +256,9 @@ static int read_networks(struct wanted *wanted, const char *text, struct error *
     for (char *pair = strtok_r(wanted->network_text, ", ", &rest); pair != NULL; pair = strtok_r(NULL, ", ", &rest)) {
         char *to = strchr(pair, '=');
         if (!fits || to == NULL || wanted->site.n_networks == NETWORKS_MAX) {
-            return error_refuse(err, DROVER_EBADINPUT, "site_network_map_invalid",
-                                "networks: specify at most %u pairs of VLANs (10=110) or bridges (br1=br0)",
-                                NETWORKS_MAX);
+            return error_refuse_field(err, DROVER_EBADINPUT, "site_network_map_invalid", "networks",
+                                      "networks: specify at most %u pairs of VLANs (10=110) or bridges (br1=br0)",
+                                      NETWORKS_MAX);
         }
         Drover__SiteNetwork *network = wanted->network_list[wanted->site.n_networks] =
             &wanted->networks[wanted->site.n_networks];
@@ -278,9 +277,11 @@ static int check_role(const struct api_call *call, const Drover__Site *site, str
                                           "day_end",       "addresses", "carried_folder"};
     for (size_t i = 0; !site->dials && i < sizeof(dialler) / sizeof(dialler[0]); i++) {
         if (json_object_get(call->body, dialler[i]) != NULL) {
-            json_fault_note(api_fault(call), "setting_belongs_to_other_site", "%s", dialler[i]);
-            return error_refuse(err, DROVER_EBADINPUT, "setting_belongs_to_other_site",
-                                "%s: is a setting of the DR site: set it at site '%s'", dialler[i], site->name);
+            return error_blame(err,
+                               error_refuse(err, DROVER_EBADINPUT, "setting_belongs_to_other_site",
+                                            "%s: is a setting of the DR site: set it at site '%s{site}'", dialler[i],
+                                            site->name),
+                               dialler[i]);
         }
     }
     return 0;

@@ -12,7 +12,6 @@
 #include "consensus/state/standby/standby_start.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_error.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/json/json_standby.h"
 #include "node-agent/api/standby/standby_handlers.h"
@@ -48,8 +47,8 @@ static int find(const struct api_call *call, const Drover__Standby **ret_standby
         }
     }
     if (count == 0 && vm != NULL && standby_second_site(record) != NULL && standby_vm_unfit(vm) != NULL) {
-        return error_refuse(err, DROVER_ENOTFOUND, "standby_not_possible", "VM '%s' has no standby: %s", vm->spec->name,
-                            standby_vm_unfit(vm));
+        return error_refuse(err, DROVER_ENOTFOUND, "standby_not_possible", "VM '%s{vm}' has no standby: %s",
+                            vm->spec->name, standby_vm_unfit(vm));
     }
     return count == 1 ? 0
            : count == 0
@@ -160,12 +159,13 @@ static int choose_version(const Drover__ClusterState *record, uint64_t at_unix_m
     }
     if (standby->n_versions == 0 || id[0] != '\0') {
         return error_refuse(err, DROVER_ENOTFOUND, "recovery_point_not_found",
-                            "VM '%s' has no %srecovery point here: see 'drover standby show %s'", standby->name,
+                            "VM '%s{vm}' has no %srecovery point here: see 'drover standby show %s'", standby->name,
                             standby->n_versions > 0 ? "such " : "", standby->name);
     }
     text_time(standby->versions[0]->unix_ms, oldest);
     return error_refuse(err, DROVER_ENOTFOUND, "recovery_point_not_found",
-                        "VM '%s' has no recovery point before that time: the oldest is from %s", standby->name, oldest);
+                        "VM '%s{vm}' has no recovery point before that time: the oldest is from %s", standby->name,
+                        oldest);
 }
 
 void api_standby_started(struct api_call *call, uint64_t vm_id)

@@ -58,8 +58,8 @@ int site_token_addresses(struct site_token *token, const char *text, unsigned po
         size_t length = strcspn(text, ", ");
         if (token->count == SITE_TOKEN_ADDRESSES ||
             !read_address(text, length, port, token->addresses[token->count++])) {
-            return error_refuse(
-                err, DROVER_EBADINPUT, "site_addresses_invalid",
+            return error_refuse_field(
+                err, DROVER_EBADINPUT, "site_addresses_invalid", "addresses",
                 "address '%.*s': specify at most %u addresses, such as office.example.org or 203.0.113.7:%u",
                 (int)(length < 80 ? length : 80), text, SITE_TOKEN_ADDRESSES, port);
         }
@@ -99,13 +99,13 @@ int site_token_read(const char *text, struct site_token *ret_token, struct error
     }
     char *token = strstr(plain, BEGINNING);
     if (token == NULL) {
-        return error_refuse(err, DROVER_EBADINPUT, "site_token_invalid",
-                            "invalid standby token: create one with 'drover standby token' at the primary site");
+        return error_refuse_field(err, DROVER_EBADINPUT, "site_token_invalid", "token",
+                                  "invalid standby token: create one with 'drover standby token' at the primary site");
     }
     size_t size = addresses_size(token);
     if (size == 0) {
-        return error_refuse(
-            err, DROVER_EBADINPUT, "site_token_damaged",
+        return error_refuse_field(
+            err, DROVER_EBADINPUT, "site_token_damaged", "token",
             "the token is truncated or altered: copy the whole line again. To use another address, add --address");
     }
     token[REST_AT + size] = '\0';

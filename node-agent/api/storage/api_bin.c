@@ -9,7 +9,6 @@
 #include "consensus/state/storage/bin.h"
 #include "consensus/state/storage/disk.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_reader.h"

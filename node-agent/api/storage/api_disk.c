@@ -16,7 +16,6 @@
 #include "consensus/state/storage/disk_location.h"
 #include "node-agent/api/auth/api_permissions.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_list.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_shared.h"
@@ -322,10 +321,12 @@ static bool read_hosts(const struct api_call *call, const char *text,
         (void)snprintf(name, sizeof(name), "%.*s", (int)size, text);
         const Drover__HostRecord *host = cluster_state_host_by_name(api_state(call), name);
         if (host == NULL || *ret_count == DISK_COPIES_MAX) {
-            (void)error_refuse(err, host == NULL ? DROVER_ENOTFOUND : DROVER_EBADINPUT, host == NULL ? "replica_host_not_found" : "replica_limit",
-                               host == NULL ? "host '%s' does not exist: see 'drover node list'"
-                                            : "a disk can have at most two replicas: remove host '%s' from the list",
-                               name);
+            (void)error_refuse_field(
+                err, host == NULL ? DROVER_ENOTFOUND : DROVER_EBADINPUT,
+                host == NULL ? "replica_host_not_found" : "replica_limit", host == NULL ? "hosts,host,to,from" : "",
+                host == NULL ? "host '%s{host}' does not exist: see 'drover node list'"
+                             : "a disk can have at most two replicas: remove host '%s' from the list",
+                name);
             return false;
         }
         ret_ids[(*ret_count)++] = host->host_id;
@@ -401,7 +402,7 @@ void api_disk_room(struct api_call *call)
     for (size_t i = 0; rv == 0 && i < count; i++) {
         if (!disk_capacity_fits(&room, host_ids[i], bytes, why, sizeof(why))) {
             rv = error_refuse(&err, DROVER_ENOCAPACITY, "host_unfit_for_disk",
-                              "cannot place a disk of %s on host '%s', which %s: choose another host", size,
+                              "cannot place a disk of %s on host '%s{host}', which %s: choose another host", size,
                               json_host_name(api_state(call), host_ids[i]), why);
         }
         disk_capacity_leave_out(&room, host_ids[i]);
@@ -486,9 +487,10 @@ static const Drover__HostRecord *find_host(const struct api_call *call, const ch
 {
     const Drover__HostRecord *host = cluster_state_host_by_name(api_state(call), name);
     if (host == NULL) {
-        json_fault_note(api_fault(call), "replica_host_not_found", "%s", field);
-        (void)error_refuse(err, DROVER_ENOTFOUND, "replica_host_not_found",
-                           "host '%.63s' does not exist: see 'drover node list'", name);
+        (void)error_blame(err,
+                          error_refuse_field(err, DROVER_ENOTFOUND, "replica_host_not_found", "hosts,host,to,from",
+                                             "host '%.63s{host}' does not exist: see 'drover node list'", name),
+                          field);
     }
     return host;
 }

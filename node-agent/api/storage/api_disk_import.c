@@ -6,7 +6,6 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_reader.h"
@@ -43,9 +42,10 @@ void api_disk_export(struct api_call *call)
     }
     const Drover__DiskRecord *disk = disk_find_name(cluster_state_view(api_state(call)), call->segments[1]);
     if (disk == NULL || order.format[0] == '\0') {
-        api_refuse(call, disk == NULL ? DROVER_ENOTFOUND : DROVER_EBADINPUT, disk == NULL ? "disk_not_found" : "format_invalid",
-                   disk == NULL ? "no such disk: see 'drover disk list'"
-                                : "format: specify qcow2, raw, vmdk, vhd, vhdx or vdi");
+        api_refuse_field(call, disk == NULL ? DROVER_ENOTFOUND : DROVER_EBADINPUT,
+                         disk == NULL ? "disk_not_found" : "format_invalid", disk == NULL ? "" : ERROR_CERTAIN "format",
+                         disk == NULL ? "no such disk: see 'drover disk list'"
+                                      : "format: specify qcow2, raw, vmdk, vhd, vhdx or vdi");
         return;
     }
     order.disk_id = disk->disk_id;

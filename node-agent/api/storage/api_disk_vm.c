@@ -9,7 +9,6 @@
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/storage/api_disk.h"
 
@@ -74,11 +73,11 @@ static int take_existing(const Drover__DiskRecord *record, Drover__DiskSpec *dis
     json_size_text(record->size_bytes, is);
     json_size_text(disk->size, wanted);
     if (disk->size != 0 && disk->size != record->size_bytes) {
-        return error_refuse(err, DROVER_EBADINPUT, "disk_size_differs",
-                            disk->size > record->size_bytes
-                                ? "disk '%s' has %s, not %s: enlarge it with 'drover disk resize %s %s'"
-                                : "disk '%s' has %s and cannot shrink to %s",
-                            record->name, is, wanted, record->name, wanted);
+        return error_refuse_field(err, DROVER_EBADINPUT, "disk_size_differs", "disks[].size",
+                                  disk->size > record->size_bytes
+                                      ? "disk '%s{disk}' has %s, not %s: enlarge it with 'drover disk resize %s %s'"
+                                      : "disk '%s' has %s and cannot shrink to %s",
+                                  record->name, is, wanted, record->name, wanted);
     }
     disk->size = 0;
     disk->copies = 0;
@@ -116,23 +115,24 @@ static int take(const struct api_call *call, const Drover__VmRecord *vm, Drover_
         return take_existing(record, disk, err);
     }
     if (disk->disk[0] != '\0') {
-        return error_refuse(
-            err, DROVER_ENOTFOUND, "spec_disk_not_found",
-            "disk '%.63s' does not exist: see 'drover disk list', or specify a size (--disk 40G) to create one",
+        return error_refuse_field(
+            err, DROVER_ENOTFOUND, "spec_disk_not_found", "disks[].disk",
+            "disk '%.63s{disk}' does not exist: see 'drover disk list', or specify a size (--disk 40G) to create one",
             disk->disk);
     }
     if (disk->path[0] != '\0') {
         return disk->size == 0 && disk->copies == 0 && disk->image[0] == '\0'
                    ? 0
-                   : error_refuse(err, DROVER_EBADINPUT, "disk_path_with_size",
-                                  "disk '%.200s' is a path, and Drover does not create disk files: omit either size "
-                                  "and copies, or the path",
-                                  disk->path);
+                   : error_refuse_field(
+                         err, DROVER_EBADINPUT, "disk_path_with_size", "disks[].path",
+                         "disk '%.200s{disk}' is a path, and Drover does not create disk files: omit either size "
+                         "and copies, or the path",
+                         disk->path);
     }
     if (disk->size == 0 && disk->image[0] == '\0') {
-        return error_refuse(err, DROVER_EBADINPUT, "disk_source_missing",
-                            "disks[%zu]: specify a path, the name of a cluster disk (disk), or a size for a new one",
-                            index);
+        return error_refuse_field(
+            err, DROVER_EBADINPUT, "disk_source_missing", "disks[]",
+            "disks[%zu]: specify a path, the name of a cluster disk (disk), or a size for a new one", index);
     }
     if (spec->container && disk->size == 0) {
         disk->size = CONTAINER_DISK_BYTES;
@@ -167,16 +167,10 @@ int api_disks_of(const struct api_call *call, const Drover__VmRecord *vm, Drover
     int rv = 0;
     ret_new->count = 0;
     for (size_t i = 0; rv == 0 && i < spec->n_disks; i++) {
-        rv = take(call, vm, spec, i, ret_new, err);
-        if (rv != 0) {
-            api_fault_device(call, err->reason, "disks", i);
-        }
+        rv = error_at(err, take(call, vm, spec, i, ret_new, err), i);
     }
     if (rv == 0 && needs_vars(vm, spec)) {
         rv = add_new(ret_new, 0, VARS_BYTES, 0, &spec->vars);
-    }
-    if (rv == 0) {
-        api_fault_locate(call, vm != NULL ? vm->vm_id : 0, spec);
     }
     return rv != 0 && err->text[0] == '\0' ? error_set(err, rv, "%s", err_text(rv)) : rv;
 }

@@ -16,7 +16,6 @@
 #include "node-agent/api/auth/api_permissions.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_error.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/storage/api_disk.h"
@@ -179,11 +178,11 @@ static const Drover__DiskSnapshot *find_named(struct api_call *call, const struc
             return found[i - 1];
         }
     }
-    char text[ERROR_TEXT_SIZE];
-    const char *list = subject->vm != NULL ? "snapshot list" : "disk snapshots";
-    (void)snprintf(text, sizeof(text), "%s '%.63s' has no snapshot '%.63s': see 'drover %s %.63s'",
-                   subject->vm != NULL ? "VM" : "disk", call->segments[1], name, list, call->segments[1]);
-    api_refuse(call, DROVER_ENOTFOUND, "snapshot_not_found", text);
+    api_refuse(call, DROVER_ENOTFOUND, "snapshot_not_found",
+               subject->vm != NULL
+                   ? "VM '%.63s{vm}' has no snapshot '%.63s{snapshot}': see 'drover snapshot list %.63s'"
+                   : "disk '%.63s{disk}' has no snapshot '%.63s{snapshot}': see 'drover disk snapshots %.63s'",
+               call->segments[1], name, call->segments[1]);
     return NULL;
 }
 
@@ -227,14 +226,15 @@ static int check_room(const struct api_call *call, const struct subject *subject
                 pool == NULL || pool->size_bytes == 0 ? 0 : pool->used_bytes * 1000u / pool->size_bytes;
             used = pool != NULL && pool->metadata_permille > used ? pool->metadata_permille : used;
             if (used > FULL_PERMILLE) {
-                return error_refuse(err, DROVER_ENOSPACE, "storage_insufficient",
-                                    "host '%s' has %llu %% free storage, but snapshots need 15 %%: add storage there, "
-                                    "or delete disks or snapshots%s",
-                                    json_host_name(api_state(call), host_id),
-                                    (unsigned long long)(used < 1000u ? (1000u - used) / 10u : 0),
-                                    cluster_state_view(api_state(call))->n_bin > 0
-                                        ? ", and empty the recycle bin (drover recycle-bin empty)"
-                                        : "");
+                return error_refuse(
+                    err, DROVER_ENOSPACE, "storage_insufficient",
+                    "host '%s{host}' has %llu %% free storage, but snapshots need 15 %%: add storage there, "
+                    "or delete disks or snapshots%s",
+                    json_host_name(api_state(call), host_id),
+                    (unsigned long long)(used < 1000u ? (1000u - used) / 10u : 0),
+                    cluster_state_view(api_state(call))->n_bin > 0
+                        ? ", and empty the recycle bin (drover recycle-bin empty)"
+                        : "");
             }
         }
     }
@@ -482,10 +482,10 @@ static int make_own(const struct subject *subject, Drover__VmSpec *spec, struct 
             disk->disk_id = 0;
             rv = record_set_string(&disk->disk, "");
         } else if (!disk->readonly && !disk->cdrom) {
-            return error_refuse(
-                err, DROVER_EWRONGSTATE, "snapshot_disk_mismatch",
-                "disk '%.200s' of VM '%s' is not in the snapshot: choose another snapshot, or detach that disk",
-                disk->disk[0] != '\0' ? disk->disk : disk->path, subject->vm->spec->name);
+            return error_refuse(err, DROVER_EWRONGSTATE, "snapshot_disk_mismatch",
+                                "disk '%.200s{disk}' of VM '%s{vm}' is not in the snapshot: choose another snapshot, "
+                                "or detach that disk",
+                                disk->disk[0] != '\0' ? disk->disk : disk->path, subject->vm->spec->name);
         }
     }
     return rv != 0 ? error_set(err, rv, "%s", err_text(rv)) : 0;

@@ -12,7 +12,6 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/host/host_handlers.h"
 #include "node-agent/api/json/json_reader.h"
@@ -139,14 +138,14 @@ static size_t cut(char *text, const char *devices[LIMIT_POOL_DEVICES])
 }
 
 /* The handler is called again for a while if the host is busy. */
-static void wait_or_fail(struct api_call *call, int error, const char *reason, const char *text)
+static void wait_or_fail(struct api_call *call, int error, const struct error *err)
 {
     uint64_t now_ms = clock_now_ms();
     uint64_t began_ms = api_wait_began_ms(call, now_ms);
     if (error == -EBUSY && now_ms < began_ms + PATIENCE_MS) {
         api_wait(call, now_ms + BUSY_MS);
     } else {
-        api_refuse(call, error, reason, text);
+        api_fail_as(call, error, err);
     }
 }
 
@@ -165,7 +164,7 @@ static bool give_order(struct api_call *call, const struct api_storage_order *or
                  : error_refuse(&err, DROVER_EWRONGSTATE, "storage_unavailable", "this host cannot store disks");
     if (rv != 0) {
         call->lent = false;
-        wait_or_fail(call, rv, err.reason, err.text);
+        wait_or_fail(call, rv, &err);
     }
     return rv == 0;
 }
@@ -189,9 +188,9 @@ void api_storage_change(struct api_call *call)
     struct api_storage_order order = {
         .devices = devices, .count = cut(text, devices), .remove = remove};
     if (order.count == 0 || size >= (int)sizeof(text) || (remove && order.count != 1)) {
-        api_refuse(call, DROVER_EBADINPUT, "devices_invalid",
-                   remove ? "devices: remove one device at a time"
-                          : "devices: specify one or more, such as /dev/sdb,/dev/sdc");
+        api_refuse_field(call, DROVER_EBADINPUT, "devices_invalid", ERROR_CERTAIN "devices",
+                         remove ? "devices: remove one device at a time"
+                                : "devices: specify one or more, such as /dev/sdb,/dev/sdc");
         return;
     }
     (void)give_order(call, &order);
@@ -217,7 +216,9 @@ void api_storage_key_show(struct api_call *call)
     bool has = false;
     int rv = backend->storage_has_key != NULL ? backend->storage_has_key(call->core->owner, &has) : 0;
     if (rv != 0) {
-        wait_or_fail(call, rv, "host_not_ready", "the host has not scanned its storage yet: try again");
+        struct error err = {0};
+        (void)error_refuse(&err, rv, "host_not_ready", "the host has not scanned its storage yet: try again");
+        wait_or_fail(call, rv, &err);
     } else {
         api_finish(call, 200, json_pack("{s:b}", "has_key", has));
     }

@@ -16,7 +16,6 @@
 #include "node-agent/api/cluster/cluster_handlers.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_error.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/json/json_alert.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/update/update_handlers.h"
@@ -454,8 +453,8 @@ void api_update_times(struct api_call *call)
     bool never = every[0] == '\0' || strcasecmp(every, "never") == 0 || strcasecmp(every, "off") == 0 ||
                  strcasecmp(every, "none") == 0;
     if (rv == 0 && !never && !read_every(every, &times)) {
-        rv = error_refuse(&err, DROVER_EBADINPUT, "update_schedule_invalid",
-                          "every: specify a day and a time, such as 'saturday 02:00' or 'day 02:00', or 'never'");
+        rv = error_refuse_field(&err, DROVER_EBADINPUT, "update_schedule_invalid", "every",
+                                "every: specify a day and a time, such as 'saturday 02:00' or 'day 02:00', or 'never'");
     }
     if (rv != 0) {
         api_fail_err(call, &err);

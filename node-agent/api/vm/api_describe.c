@@ -16,7 +16,6 @@
 #include "node-agent/api/auth/api_permissions.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_error.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/vm/spec_match.h"
 #include "proto/spec_fields.h"
 
@@ -69,12 +68,15 @@ static const char *beyond_right(const Drover__VmSpec *is, const Drover__VmSpec *
     return NULL;
 }
 
-static int refuse_field(const struct api_call *call, const char *name, struct error *err)
+static int refuse_field(const char *name, struct error *err)
 {
-    json_fault_note(api_fault(call), "field_not_permitted", "%s", name);
-    return error_refuse(
-        err, API_EROLE, "field_not_permitted",
-        "%s: your permission for this VM does not cover this field: leave it unchanged, or ask an administrator", name);
+    return error_blame(
+        err,
+        error_refuse(
+            err, API_EROLE, "field_not_permitted",
+            "%s: your permission for this VM does not cover this field: leave it unchanged, or ask an administrator",
+            name),
+        name);
 }
 
 /* Before any name in it is looked up: a refusal must not tell whether there is such a disk, image or VM. */
@@ -85,7 +87,7 @@ static int check_by_right(const struct api_call *call, const Drover__VmSpec *all
     const Drover__VmSpec *is = vm_affinity_staying(all, &view);
     if (api_permissions_limited(call)) {
         if (wanted->apart_from[0] != '\0' || wanted->together_with[0] != '\0') {
-            return refuse_field(call, wanted->apart_from[0] != '\0' ? "apart_from" : "together_with", err);
+            return refuse_field(wanted->apart_from[0] != '\0' ? "apart_from" : "together_with", err);
         }
         if (record_set_string(&wanted->apart_from, is->apart_from) != 0 ||
             record_set_string(&wanted->together_with, is->together_with) != 0) {
@@ -93,7 +95,7 @@ static int check_by_right(const struct api_call *call, const Drover__VmSpec *all
         }
     }
     const char *name = beyond_right(is, wanted);
-    return name != NULL ? refuse_field(call, name, err) : 0;
+    return name != NULL ? refuse_field(name, err) : 0;
 }
 
 static int check(const struct api_call *call, const char *name, Drover__VmSpec *wanted, struct error *err)
@@ -108,7 +110,7 @@ static int check(const struct api_call *call, const char *name, Drover__VmSpec *
                         : error_refuse(err, DROVER_ENOTFOUND, "vm_not_found", API_NO_VM);
     }
     /* A new VM may replace one of its name that has never come up: it takes over nothing of hosts, but the tags count. */
-    rv = rv != 0 ? rv : api_role_describes(vm != NULL && name != NULL ? vm->spec : NULL, wanted, api_fault(call), err);
+    rv = rv != 0 ? rv : api_role_describes(vm != NULL && name != NULL ? vm->spec : NULL, wanted, err);
     return rv != 0 ? rv : api_describe_check_tags(call, vm != NULL ? vm->spec->tags : "", wanted->tags, err);
 }
 
@@ -158,9 +160,9 @@ static int check_next_memory(const struct api_call *call, uint64_t bytes, struct
             return 0;
         }
     }
-    return error_refuse(err, DROVER_EBADINPUT, "next_memory_too_large",
-                        "next_memory: no host has %s, so the VM could not start again: specify less",
-                        disk_capacity_size_text(bytes, size));
+    return error_refuse_field(err, DROVER_EBADINPUT, "next_memory_too_large", "next_memory",
+                              "next_memory: no host has %s, so the VM could not start again: specify less",
+                              disk_capacity_size_text(bytes, size));
 }
 
 static int settle_next(const struct api_call *call, Drover__VmSpec *wanted, struct error *err)
@@ -190,7 +192,7 @@ int api_describe_read(const struct api_call *call, const json_t *object, const c
                       bool *ret_start, struct error *err)
 {
     Drover__VmSpec *spec = NULL;
-    int rv = json_vm_spec_read(object, name, &spec, ret_start, api_fault(call), err);
+    int rv = json_vm_spec_read(object, name, &spec, ret_start, err);
     const Drover__VmRecord *vm = rv == 0 ? cluster_state_vm_by_name(api_state(call), spec->name) : NULL;
     if (vm != NULL && spec_match(api_state(call), vm, spec) != 0) {
         rv = error_set(err, -ENOMEM, "out of memory");
@@ -210,10 +212,10 @@ int api_describe_check_tags(const struct api_call *call, const char *before, con
     const char *tag = role_binding_tag_changed(cluster_state_view(api_state(call)), before, after);
     return tag == NULL || call->who.role == DROVER__USER_ROLE__USER_ROLE_ADMIN
                ? 0
-               : error_refuse(err, API_EROLE, "tag_needs_admin",
-                              "tags: '%s' grants permissions, so only an administrator %s", tag,
-                              text_list_has(after, tag) ? "can add it to a VM, or restore a VM that has it"
-                                                        : "can remove it from a VM");
+               : error_refuse_field(err, API_EROLE, "tag_needs_admin", "tags",
+                                    "tags: '%s' grants permissions, so only an administrator %s", tag,
+                                    text_list_has(after, tag) ? "can add it to a VM, or restore a VM that has it"
+                                                              : "can remove it from a VM");
 }
 
 int api_describe_keep_rights(const struct api_call *call, const char *kept, Drover__VmSpec *spec)

@@ -11,7 +11,6 @@
 #include "consensus/state/vm/migration_defaults.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_core.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_reader.h"
@@ -117,7 +116,7 @@ void api_vm_wanted(struct api_call *call)
         const char *reason = objection(vm, action) != why                      ? "vm_belongs_to_selftest"
                              : vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED ? "vm_paused"
                                                                                  : "vm_stopped";
-        api_refuse(call, DROVER_EWRONGSTATE, reason, why);
+        api_refuse(call, DROVER_EWRONGSTATE, reason, "%s", why);
         return;
     }
     Drover__VmWanted wanted = wanted_of(action);
@@ -183,13 +182,12 @@ static int choose_target(struct api_call *call, const Drover__VmRecord *vm,
     }
     const Drover__HostRecord *host = cluster_state_host_by_name(state, target);
     if (host == NULL) {
-        return error_refuse(err, DROVER_ENOTFOUND, "target_not_found",
-                            "target: host '%.63s' does not exist: see 'drover node list'", target);
+        return error_refuse_field(err, DROVER_ENOTFOUND, "target_not_found", "target",
+                                  "target: host '%.63s{host}' does not exist: see 'drover node list'", target);
     }
     if (host->host_id == vm->owner_host_id) {
-        return error_refuse(err, DROVER_EWRONGSTATE, "vm_already_on_host",
-                            "VM '%s' is already on %s: choose another host", vm->spec->name,
-                            target);
+        return error_refuse_field(err, DROVER_EWRONGSTATE, "vm_already_on_host", "target",
+                                  "VM '%s{vm}' is already on %s: choose another host", vm->spec->name, target);
     }
     bool missing = placement_replicas_are_missing(cluster_state_view(state), vm, host->host_id);
     placement_judge_moved(state, &view, vm,
@@ -205,10 +203,11 @@ static int transport_of(const struct api_call *call, const char *text,
     /* Its release came with the same one's (proto/cluster/vm.proto). */
     const Drover__HostRecord *unaware = cluster_state_postcopy_unaware(api_state(call));
     if (strcmp(text, "rdma") == 0 && unaware != NULL) {
-        return error_refuse(err, DROVER_EWRONGSTATE, "rdma_unsupported",
-                            "host '%s' does not support RDMA (it runs an older release, or has not been online yet): "
-                            "update it, or migrate over TCP",
-                            unaware->name);
+        return error_refuse_field(
+            err, DROVER_EWRONGSTATE, "rdma_unsupported", "transport",
+            "host '%s{host}' does not support RDMA (it runs an older release, or has not been online yet): "
+            "update it, or migrate over TCP",
+            unaware->name);
     }
     for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         if (strcmp(text, names[i]) == 0) {
@@ -216,7 +215,8 @@ static int transport_of(const struct api_call *call, const char *text,
             return 0;
         }
     }
-    return error_refuse(err, DROVER_EBADINPUT, "transport_unknown", "transport: specify tcp, rdma or auto");
+    return error_refuse_field(err, DROVER_EBADINPUT, "transport_unknown", "transport",
+                              "transport: specify tcp, rdma or auto");
 }
 
 /* What the guest may do before all of its memory is there. */
@@ -234,15 +234,16 @@ static int read_postcopy(const struct api_call *call, const char *text,
         found++;
     }
     if (found == count) {
-        return error_refuse(err, DROVER_EBADINPUT, "postcopy_invalid",
-                            "postcopy: '%.63s': specify never, auto or now", text);
+        return error_refuse_field(err, DROVER_EBADINPUT, "postcopy_invalid", "postcopy",
+                                  "postcopy: '%.63s': specify never, auto or now", text);
     }
     const Drover__HostRecord *unaware = cluster_state_postcopy_unaware(api_state(call));
     if (found != 0 && unaware != NULL) {
-        return error_refuse(err, DROVER_EWRONGSTATE, "postcopy_unsupported",
-                            "host '%s' does not support post-copy (it runs an older release, or has not been online "
-                            "yet): update it, or migrate without post-copy",
-                            unaware->name);
+        return error_refuse_field(
+            err, DROVER_EWRONGSTATE, "postcopy_unsupported", "postcopy",
+            "host '%s{host}' does not support post-copy (it runs an older release, or has not been online "
+            "yet): update it, or migrate without post-copy",
+            unaware->name);
     }
     *ret_postcopy = (Drover__MigrationPostcopy)found;
     return 0;
@@ -274,8 +275,8 @@ void api_vm_migrate(struct api_call *call)
     }
     if (begin.transport == DROVER__MIGRATION_TRANSPORT__MIGRATION_TRANSPORT_RDMA &&
         begin.postcopy == DROVER__MIGRATION_POSTCOPY__MIGRATION_POSTCOPY_NOW) {
-        api_refuse(call, DROVER_EBADINPUT, "postcopy_over_rdma",
-                   "postcopy: cannot be combined with RDMA, which pins memory: omit one of them");
+        api_refuse_field(call, DROVER_EBADINPUT, "postcopy_over_rdma", "postcopy",
+                         "postcopy: cannot be combined with RDMA, which pins memory: omit one of them");
         return;
     }
     const Drover__VmRecord *vm = named(call);
@@ -313,7 +314,7 @@ void api_vm_migrate(struct api_call *call)
     struct placement_record placement;
     int rv = choose_target(call, vm, target, &choice, &err);
     if (rv != 0) {
-        api_refuse(call, rv, err.reason, err.text);
+        api_fail_as(call, rv, &err);
         return;
     }
     if (placement_replicas_are_missing(cluster_state_view(api_state(call)), vm, choice.host_id)) {
@@ -443,11 +444,12 @@ static int check_stream(const struct cluster_state *state, const Drover__VmRecor
     }
     if (handle == api_vm_screen && strcmp(vm->spec->screen, "on") != 0) {
         return error_refuse(err, DROVER_EWRONGSTATE, "vm_has_no_screen",
-                            "VM '%s' has no screen: add one (drover vm set %s --screen on --restart)", name, name);
+                            "VM '%s{vm}' has no screen: add one (drover vm set %s --screen on --restart)", name, name);
     }
     return cluster_state_host(state, vm->owner_host_id) != NULL
                ? 0
-               : error_refuse(err, DROVER_EWRONGSTATE, "vm_not_running", "VM '%s' is not running: start it first", name);
+               : error_refuse(err, DROVER_EWRONGSTATE, "vm_not_running", "VM '%s{vm}' is not running: start it first",
+                              name);
 }
 
 /* WebSocket libraries hide the body of a refusal, so a plain request gets the reason that the upgrade would get. */
@@ -525,7 +527,7 @@ int api_core_console(struct api_core *core, const char *path, char *ret_socket_p
     uint64_t epoch = console_epoch(vm, self.host_id);
     if (epoch == 0) {
         return error_refuse(err, DROVER_ECONFLICT, "vm_on_other_host",
-                            "VM '%s' is on host '%s': connect to that host at %s", vm->spec->name,
+                            "VM '%s{vm}' is on host '%s{host}': connect to that host at %s", vm->spec->name,
                             owner->name, owner->api_address);
     }
     rv = core->backend->serial_path(core->owner, vm->vm_id, epoch, ret_socket_path,
@@ -539,7 +541,7 @@ int api_core_console(struct api_core *core, const char *path, char *ret_socket_p
         }
     }
     if (rv != 0) {
-        return error_refuse(err, DROVER_EWRONGSTATE, "vm_starting", "VM '%s' is not running yet: try again",
+        return error_refuse(err, DROVER_EWRONGSTATE, "vm_starting", "VM '%s{vm}' is not running yet: try again",
                             vm->spec->name);
     }
     return 0;

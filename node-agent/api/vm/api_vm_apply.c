@@ -11,7 +11,6 @@
 #include "consensus/spec/vm_spec.h"
 #include "consensus/state/cluster_state.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/storage/api_disk.h"
 #include "node-agent/api/vm/api_describe.h"
@@ -150,19 +149,17 @@ int api_revision_read(const struct api_call *call, uint64_t *ret_revision, struc
         text = field != NULL ? field : "";
     }
     if (text[0] != '\0' && strcmp(text, "*") != 0 && !vm_revision_parse(text, ret_revision)) {
-        return error_refuse(err, DROVER_EBADINPUT, "revision_invalid",
-                            "revision: specify the revision that you read, or omit it (If-Match)");
+        return error_refuse_field(err, DROVER_EBADINPUT, "revision_invalid", "revision",
+                                  "revision: specify the revision that you read, or omit it (If-Match)");
     }
     return 0;
 }
 
 static void fail_changed(struct api_call *call, const char *name, bool deleted)
 {
-    char text[ERROR_TEXT_SIZE];
-    (void)snprintf(text, sizeof(text), "VM '%s' was %s by another user: %s", name, deleted ? "deleted" : "changed",
-                   deleted ? "omit the revision to create it again"
-                                                : "reload it, then repeat your change");
-    api_refuse(call, DROVER_ECONFLICT, deleted ? "vm_deleted" : "revision_mismatch", text);
+    api_refuse_field(call, DROVER_ECONFLICT, deleted ? "vm_deleted" : "revision_mismatch", deleted ? "" : "revision",
+                     "VM '%s{vm}' was %s by another user: %s", name, deleted ? "deleted" : "changed",
+                     deleted ? "omit the revision to create it again" : "reload it, then repeat your change");
 }
 
 /*
@@ -172,17 +169,17 @@ static void fail_changed(struct api_call *call, const char *name, bool deleted)
  */
 static bool is_free(struct api_call *call, const Drover__VmRecord *vm, const char *field)
 {
-    char text[ERROR_TEXT_SIZE];
     if (vm->owner_host_id == 0) {
         return true;
     }
     if (vm->started_epoch == vm->epoch || vm->migration != NULL) {
-        (void)snprintf(
-            text, sizeof(text),
+        struct error err = {0};
+        (void)error_refuse(
+            &err, DROVER_ECONFLICT, "change_needs_stop",
             "VM '%s' is running with a different '%s': shut it down first (drover vm shutdown %s), then apply again",
             vm->spec->name, field, vm->spec->name);
-        json_fault_note(api_fault(call), "change_needs_stop", "%s", field);
-        api_refuse(call, DROVER_ECONFLICT, "change_needs_stop", text);
+        (void)error_blame(&err, err.code, field);
+        api_fail_err(call, &err);
         return false;
     }
     uint64_t now_ms = clock_now_ms();
@@ -191,11 +188,10 @@ static bool is_free(struct api_call *call, const Drover__VmRecord *vm, const cha
         return false;
     }
     const char *host = json_host_name(api_state(call), vm->owner_host_id);
-    (void)snprintf(
-        text, sizeof(text),
-        "host '%s' is still trying to start VM '%s': stop it first (drover vm shutdown %s), then apply again",
+    api_refuse(
+        call, DROVER_ECONFLICT, "vm_starting",
+        "host '%s{host}' is still trying to start VM '%s{vm}': stop it first (drover vm shutdown %s), then apply again",
         host != NULL ? host : "?", vm->spec->name, vm->spec->name);
-    api_refuse(call, DROVER_ECONFLICT, "vm_starting", text);
     return false;
 }
 

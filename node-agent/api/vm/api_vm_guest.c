@@ -5,7 +5,6 @@
 #include "base/check.h"
 #include "consensus/state/cluster_state.h"
 #include "node-agent/api/core/api_call.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/vm/vm_handlers.h"
@@ -15,13 +14,13 @@ const Drover__HostRecord *api_vm_host_named(struct api_call *call)
     const struct cluster_state *state = api_state(call);
     const Drover__VmRecord *vm = cluster_state_vm_by_name(state, call->segments[1]);
     if (vm == NULL) {
-        api_fail_late(call, DROVER_ENOTFOUND, "vm_not_found", "no such VM: see 'drover vm list'");
+        api_refuse_late(call, DROVER_ENOTFOUND, "vm_not_found", "no such VM: see 'drover vm list'");
         return NULL;
     }
     call->subject_id = vm->vm_id;
     const Drover__HostRecord *host = cluster_state_host(state, vm->owner_host_id);
     if (host == NULL) {
-        api_fail_late(call, DROVER_EWRONGSTATE, "vm_not_running", "the VM is not running: start it first");
+        api_refuse_late(call, DROVER_EWRONGSTATE, "vm_not_running", "the VM is not running: start it first");
     } else if (call->forwarded && host->host_id != api_self_of(call).host_id) {
         api_refuse(call, DROVER_EWRONGSTATE, "vm_migrating", "the VM is migrating: try again in a moment");
         return NULL;
@@ -39,12 +38,12 @@ static void password_set(struct api_call *call, uint64_t result_id)
 static int check_login(const char *user, const char *password, struct error *err)
 {
     if (user[0] == '\0' || strlen(user) >= API_GUEST_TEXT_SIZE || strpbrk(user, ":\n\r") != NULL) {
-        return error_refuse(err, DROVER_EBADINPUT, "user_invalid",
-                            "user: specify a guest user, such as root or Administrator");
+        return error_refuse_field(err, DROVER_EBADINPUT, "user_invalid", "user",
+                                  "user: specify a guest user, such as root or Administrator");
     }
     if (password[0] == '\0' || strlen(password) >= API_GUEST_TEXT_SIZE || strpbrk(password, "\n\r") != NULL) {
-        return error_refuse(err, DROVER_EBADINPUT, "password_invalid",
-                            "password: must be one line of at most 255 bytes");
+        return error_refuse_field(err, DROVER_EBADINPUT, "password_invalid", "password",
+                                  "password: must be one line of at most 255 bytes");
     }
     return 0;
 }

@@ -5,7 +5,6 @@
 #include "consensus/state/cluster_state.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_shared.h"
-#include "node-agent/api/core/api_fault.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/storage/api_disk.h"
 #include "node-agent/api/vm/api_describe.h"

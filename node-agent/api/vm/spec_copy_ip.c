@@ -50,8 +50,8 @@ int spec_copy_ip_apply(const struct spec_copy_ip *given, Drover__VmSpec *spec, s
 {
     static const struct spec_copy_ip nothing = {0};
     if (spec->n_nics == 0 && (given->ip != NULL || given->ip6 != NULL)) {
-        return error_refuse(
-            err, DROVER_EBADINPUT, "ip_invalid",
+        return error_refuse_field(
+            err, DROVER_EBADINPUT, "ip_invalid", "nics[]",
             "the source VM has no NIC for the IP address: add one with 'drover vm set VM --net default'");
     }
     int rv = given->dns != NULL ? record_set_string(&spec->dns, given->dns) : 0;

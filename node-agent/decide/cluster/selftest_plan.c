@@ -38,7 +38,7 @@ static enum selftest_move plan_remove(const struct selftest_view *view, const Dr
     if (!test->running || !is_late(view)) {
         return SELFTEST_MOVE_WAIT;
     }
-    (void)error_set(reason, 0, "cannot stop the test VM '%s' on host '%s'; it is removed when that host responds",
+    (void)error_set(reason, 0, "cannot stop the test VM '%s{vm}' on host '%s'; it is removed when that host responds",
                     vm->spec->name, cluster_state_host(view->state, vm->owner_host_id)->name);
     return SELFTEST_MOVE_FAIL;
 }
@@ -121,7 +121,7 @@ enum selftest_move selftest_plan_next(const struct selftest_view *view, struct e
     const Drover__SelftestCheck *check = selftest_current(test);
     const Drover__VmRecord *vm = cluster_state_vm(view->state, test->vm_id), *urgent = failing_over(view->state, test);
     if (check != NULL && urgent != NULL) {
-        (void)error_set(ret_reason, 0, "cancelled for the failover of VM '%s'", urgent->spec->name);
+        (void)error_set(ret_reason, 0, "cancelled for the failover of VM '%s{vm}'", urgent->spec->name);
         return SELFTEST_MOVE_CANCEL;
     }
     if (test->phase == SELFTEST_PHASE(REMOVE) || check == NULL) {

@@ -46,10 +46,11 @@ static void explain(const struct judging *judging, const Drover__VmRecord *vm, u
 {
     const struct placement_view view = {is_expected, judging};
     if (placement_plan_is_excluded(judging->state, &view, vm, excluded)) {
-        (void)error_set(err, DROVER_ENOCAPACITY,
-                        "each host that could take VM '%s' has the same fault, has or had a severe one, or lacks an "
-                        "uplink: see 'drover node health'",
-                        vm->spec->name);
+        (void)error_set(
+            err, DROVER_ENOCAPACITY,
+            "each host that could take VM '%s{vm}' has the same fault, has or had a severe one, or lacks an "
+            "uplink: see 'drover node health'",
+            vm->spec->name);
     } else {
         (void)placement_plan_explain(judging->state, &view, vm, err);
     }
@@ -80,17 +81,18 @@ static enum outlook judge_vm(const struct judging *judging, const Drover__HostRe
         return vm->migration != NULL ? OUTLOOK_MIGRATES : OUTLOOK_COPIES;
     }
     if (vm->spec->no_restart) {
-        (void)error_set(err, DROVER_EWRONGSTATE, "container '%s' " VM_SPEC_CONTAINER_STAYS, vm->spec->name,
+        (void)error_set(err, DROVER_EWRONGSTATE, "container '%s{vm}' " VM_SPEC_CONTAINER_STAYS, vm->spec->name,
                         vm->spec->name);
         return OUTLOOK_STUCK;
     }
     const char *obstacle = obstacle_of(judging->controller, vm);
     if (obstacle != NULL) {
-        (void)error_set(err, DROVER_EWRONGSTATE, "VM '%s' %s", vm->spec->name, obstacle);
+        (void)error_set(err, DROVER_EWRONGSTATE, "VM '%s{vm}' %s", vm->spec->name, obstacle);
         return OUTLOOK_STUCK;
     }
     if (!controller_may_move(judging->controller, vm)) {
-        (void)error_set(err, DROVER_EWRONGSTATE, "VM '%s' may not be running: see 'drover vm list'", vm->spec->name);
+        (void)error_set(err, DROVER_EWRONGSTATE, "VM '%s{vm}' may not be running: see 'drover vm list'",
+                        vm->spec->name);
         return OUTLOOK_LATER;
     }
     placement_plan_add(
@@ -129,7 +131,8 @@ static enum outlook judge_host(const struct judging *judging, const Drover__Host
     explain(judging, cluster_state_vm(judging->state, plan.requests[0].vm_id), plan.requests[0].excluded_hosts, err);
     if (plan.count > 1) {
         const struct error first = *err;
-        (void)error_set(err, first.code, "%zu VMs cannot leave. %s", plan.count, first.text);
+        (void)error_inherit(err, error_set(err, first.code, "%zu VMs cannot leave. %s", plan.count, first.text),
+                            &first);
     }
     return outlook;
 }

@@ -30,12 +30,11 @@ static int check_statement(const struct controller *controller,
 {
     if (record->host_id == controller->own_host_id) {
         return error_refuse(err, DROVER_EWRONGSTATE, "host_is_up",
-                            "host '%s' is the cluster leader, so it is not powered off",
-                            record->name);
+                            "host '%s{host}' is the cluster leader, so it is not powered off", record->name);
     }
     if (record->state == DROVER__HOST_STATE__HOST_STATE_JOINING) {
         return error_refuse(err, DROVER_EWRONGSTATE, "host_never_up",
-                            "host '%s' has never been online: remove it ('drover cluster remove %s')",
+                            "host '%s{host}' has never been online: remove it ('drover cluster remove %s')",
                             record->name, record->name);
     }
     return 0;
@@ -65,10 +64,11 @@ int controller_operator_off(struct controller *controller,
     const struct lease_host *lease =
         lease_grantor_host(&controller->grantor, host->host_id);
     if (up && lease != NULL && lease->heard_ms > statement->asked_ms) {
-        return error_refuse(err, DROVER_EWRONGSTATE, "host_is_up",
-                            "host '%s' is not powered off: it responded %llu ms ago. Power it off first, or drain it "
-                            "('drover node drain %s')",
-                            record->name, (unsigned long long)silent_ms, record->name);
+        return error_refuse(
+            err, DROVER_EWRONGSTATE, "host_is_up",
+            "host '%s{host}' is not powered off: it responded %llu ms ago. Power it off first, or drain it "
+            "('drover node drain %s')",
+            record->name, (unsigned long long)silent_ms, record->name);
     }
     *ret_wait_ms = controller->timing.confirm_retry_ms;
     /* A leader that was stalled first hears whether it still leads, and who else is
@@ -77,7 +77,7 @@ int controller_operator_off(struct controller *controller,
         lease_grantor_pending(&controller->grantor, host->host_id) ||
         controller->grantor.confirmed_ms + 2 * controller->timing.renew_ms < now_ms;
     if (host->death_proposal != 0 || now_ms < host->judge_again_ms || deaf) {
-        return error_refuse(err, -EAGAIN, "host_busy", "another operation on host '%s' is in progress: try again",
+        return error_refuse(err, -EAGAIN, "host_busy", "another operation on host '%s{host}' is in progress: try again",
                             record->name);
     }
     rv = controller_power_objects(controller, record, host, statement->asked_ms, now_ms, err);
@@ -89,8 +89,8 @@ int controller_operator_off(struct controller *controller,
     if (up && silent_ms < controller->timing.grantor_ms) {
         *ret_wait_ms = (uint32_t)(controller->timing.grantor_ms - silent_ms);
         return error_refuse(err, -EAGAIN, "lease_not_expired",
-                            "the lease of host '%s' may not have expired yet: try again in %llu s",
-                            record->name, (unsigned long long)*ret_wait_ms / MS_PER_S + 1);
+                            "the lease of host '%s{host}' may not have expired yet: try again in %llu s", record->name,
+                            (unsigned long long)*ret_wait_ms / MS_PER_S + 1);
     }
     Drover__Proof proof = DROVER__PROOF__INIT;
     proof.kind = DROVER__PROOF_KIND__PROOF_OPERATOR;

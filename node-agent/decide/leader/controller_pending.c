@@ -113,7 +113,7 @@ static enum verdict judge(const struct controller *controller, const struct clus
     }
     struct error cause = {0};
     if (placement_check(state, &(struct placement_view){.usable = any_host}, vm, target_id, &cause) != 0) {
-        (void)error_set(err, cause.code, "its replicas have moved, but %.220s", cause.text);
+        (void)error_inherit(err, error_set(err, cause.code, "its replicas have moved, but %.220s", cause.text), &cause);
         return VERDICT_FAIL;
     }
     if (vm->pending_migration->order->transport == DROVER__MIGRATION_TRANSPORT__MIGRATION_TRANSPORT_RDMA &&

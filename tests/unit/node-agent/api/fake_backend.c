@@ -25,7 +25,7 @@ struct later {
     struct fake_backend *backend;
     api_done done;
     api_committed committed;
-    const char *reason;
+    struct error outcome;
     api_forwarded forwarded;
     void *request;
     int error;
@@ -45,7 +45,8 @@ static void later_now(uv_timer_t *timer)
     if (later->done != NULL) {
         later->done(later->request, later->error, later->text, later->result_id);
     } else if (later->committed != NULL) {
-        later->committed(later->request, later->error, later->reason, later->text, later->result_id);
+        later->outcome.code = later->error;
+        later->committed(later->request, &later->outcome, later->result_id);
     } else {
         const char *body = later->backend->forward_body;
         later->forwarded(later->request, later->error, later->text, 200, body,
@@ -171,9 +172,8 @@ static int propose(void *owner, const Drover__Command *command, api_committed do
         return 0;
     }
     later->error = result.error;
-    later->reason = result.reason;
+    later->outcome = apply_result_error(&result);
     later->result_id = result.result_id;
-    (void)snprintf(later->text, sizeof(later->text), "%s", result.text);
     return 0;
 }
 

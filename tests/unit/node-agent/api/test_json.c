@@ -43,7 +43,7 @@ static int read_spec(const char *text, const char *name, Drover__VmSpec **ret_sp
     bool start = true;
     int rv = json_parse_object(text, strlen(text), &object, err);
     if (rv == 0) {
-        rv = json_vm_spec_read(object, name, ret_spec, &start, NULL, err);
+        rv = json_vm_spec_read(object, name, ret_spec, &start, err);
     }
     json_decref(object);
     return rv;
@@ -164,7 +164,7 @@ static void test_description_comes_back_as_it_was(void **state)
     assert_false(spec->ha);
     json_t *object = json_vm_spec(spec);
     assert_non_null(object);
-    assert_int_equal(json_vm_spec_read(object, "web1", &again, &start, NULL, &err), 0);
+    assert_int_equal(json_vm_spec_read(object, "web1", &again, &start, &err), 0);
     assert_true(start); /* the default */
     assert_null(json_vm_spec_difference(spec, again));
     again->cpus = 3;
@@ -220,7 +220,7 @@ static void test_each_option_of_a_description_comes_back(void **state)
         assert_int_equal(read_spec(text, "a", &spec, &err), 0);
         json_t *object = json_vm_spec(spec);
         assert_non_null(object);
-        assert_int_equal(json_vm_spec_read(object, "a", &again, &start, NULL, &err), 0);
+        assert_int_equal(json_vm_spec_read(object, "a", &again, &start, &err), 0);
         assert_null(json_vm_spec_difference(spec, again));
         assert_non_null(json_vm_spec_difference(plain, spec));
         json_decref(object);
