@@ -18,6 +18,7 @@ base_libbase_a_SOURCES = \
 	base/nbd_reader.c base/nbd_reader.h \
 	base/netlink.c base/netlink.h \
 	base/process.c base/process.h \
+	base/process_tool.c base/process_tool.h \
 	base/read_guard.c base/read_guard.h \
 	base/recent.c base/recent.h \
 	base/state_table.c base/state_table.h \

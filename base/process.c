@@ -63,6 +63,12 @@ bool process_find(const char *name, const char *directories, char *ret_path, siz
     return search(name, directories, slash != NULL ? own : "/", ret_path, size);
 }
 
+void process_beside(const char *program, const char *name, char *ret_path, size_t size)
+{
+    const char *slash = strrchr(program, '/');
+    (void)snprintf(ret_path, size, "%.*s%s", slash != NULL ? (int)(slash + 1 - program) : 0, program, name);
+}
+
 void process_own_path(char *ret_path, size_t size)
 {
     read_own_link(ret_path, size);
@@ -111,7 +117,7 @@ static int set_descriptors(int fds[PROCESS_FDS], bool keep_others, int *report_f
 
 static void set_signals(const struct process_command *command, sigset_t *mask)
 {
-    bool keep = (command->flags & PROCESS_KEEP_SIGNALS) != 0;
+    bool keep = (command->flags & (PROCESS_KEEP_SIGNALS | PROCESS_KEEP_IGNORED)) != 0;
     for (int number = 1; number < NSIG; number++) {
         struct sigaction old;
         if (!keep || number == command->death_signal ||
@@ -119,7 +125,7 @@ static void set_signals(const struct process_command *command, sigset_t *mask)
             (void)signal(number, SIG_DFL); /* fails for those that cannot be changed */
         }
     }
-    if (!keep) {
+    if ((command->flags & PROCESS_KEEP_SIGNALS) == 0) {
         (void)sigemptyset(mask); /* neither can fail */
     }
     (void)sigprocmask(SIG_SETMASK, mask, NULL);

@@ -32,8 +32,9 @@ enum process_fd {
 enum process_flag {
     PROCESS_KEEP_FDS = 1,     /* it also inherits all descriptors without FD_CLOEXEC */
     PROCESS_KEEP_SIGNALS = 2, /* it inherits the signal mask and the ignored signals */
-    PROCESS_NEW_SESSION = 4,
-    PROCESS_CHILD_PATH = 8, /* the program is found as by a shell with `environment`, not in the caller's PATH */
+    PROCESS_KEEP_IGNORED = 4, /* it inherits only the ignored signals */
+    PROCESS_NEW_SESSION = 8,
+    PROCESS_CHILD_PATH = 16, /* the program is found as by a shell with `environment`, not in the caller's PATH */
 };
 
 /* Borrowed for the call, as are the descriptors. */
@@ -93,6 +94,8 @@ int process_run(const struct process_command *command, uint32_t limit_ms, const 
  * program, so "." is beside it. If there is none, returns false and sets `ret_path` to `name`.
  */
 bool process_find(const char *name, const char *directories, char *ret_path, size_t size);
+/* The path of `name` in the directory of `program`. Does not access the disk. */
+void process_beside(const char *program, const char *name, char *ret_path, size_t size);
 /* The path of the running program, or PROCESS_SELF if that file has been replaced. */
 void process_own_path(char *ret_path, size_t size);
 
