@@ -40,7 +40,7 @@ cli_libcli_a_SOURCES = \
 	cli/core/csv.c cli/core/csv.h \
 	cli/core/dispatch.c cli/core/dispatch.h \
 	cli/core/help.c cli/core/help.h \
-	cli/core/old_answers.c cli/core/old_answers.h \
+	cli/core/legacy_answers.c cli/core/legacy_answers.h \
 	cli/core/file_text.c cli/core/file_text.h \
 	cli/core/local_agent.c cli/core/local_agent.h \
 	cli/core/secret.c cli/core/secret.h \

@@ -4306,6 +4306,7 @@ components:
             reason: {type: string, example: vm_not_found, description: "Stable identifier of the [specific cause](reference/api-errors.md); absent only in responses from older releases"}
             field: {type: string, example: "nics[1].vlan", description: "The invalid field or query parameter, if any"}
             message: {type: string, description: One-line message for users. Its wording may change}
+            arguments: {type: object, additionalProperties: {type: string}, description: "Values that the message names, such as `vm`, `host`, `disk` and `limit`. Absent if there are none, or if you may not see them"}
     Cluster:
       type: object
       properties:
@@ -4394,7 +4395,7 @@ components:
         silent:
           type: array
           description: Hosts that the responding host cannot reach, with the last address tried, the duration and the error
-          items: {type: object, properties: {node: {type: string}, address: {type: string}, seconds: {type: integer, format: int64}, error: {type: string}}}
+          items: {type: object, properties: {node: {type: string}, address: {type: string}, seconds: {type: integer, format: int64}, error: {type: string}, refuses: {type: boolean, description: The host refuses connections}}}
         paths:
           type: array
           description: Pairs of hosts that cannot reach each other on one cluster network and use the other one
@@ -5651,6 +5652,7 @@ components:
         id: {type: integer, format: int64}
         state: {type: string, enum: [running, starting, paused, frozen, migrating, stopping, stopped, failed, unowned, unknown], description: "See [VM states](reference/states.md#vm-states)"}
         reason: {type: string, description: One line on why the VM is not in its desired state}
+        fills_disk: {type: boolean, description: A disk is being filled from an image or a backup}
         reason_kind: {type: string, enum: ["", memory, no_host, disk, devices_pending, guest_panic, guest_hung, host_unreachable, lease_lost, no_leader, import, standby, other], description: "Category of `reason`"}
         wanted: {type: string, enum: [running, paused, stopped]}
         host_warning: {type: string, description: "The VM's host is failing, or has lost an uplink that the VM uses. Absent otherwise, and in lists"}

@@ -5,6 +5,7 @@ import { useEffect, useReducer, useRef, useState } from './vendor/hooks.js';
 import htm from './vendor/htm.js';
 import { AGAIN_MS, ask, isLimited, now, state } from './api.js';
 import { chapterOfRefusal } from './help.js';
+import { legacyRefuses } from './legacy_answers.js';
 
 export const html = htm.bind(h);
 
@@ -145,7 +146,7 @@ export function areAllLeaving() {
 export const silentOf = (node) => node.state !== 'off' && state.cluster?.silent?.find((host) => host.node === node.name);
 
 // Its operating system answers, but droverd does not listen.
-export const refuses = (node) => /connection refused/i.test((silentOf(node) || {}).error);
+export const refuses = (node) => silentOf(node)?.refuses ?? legacyRefuses(silentOf(node));
 
 // Without a leader all states are unknown, but the answering host knows which hosts it reaches.
 export function statusOfHost(node) {

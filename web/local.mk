@@ -26,7 +26,7 @@ WEB_NOVNC = web/vendor/novnc/core/base64.js web/vendor/novnc/core/crypto/aes.js 
 	 web/vendor/novnc/vendor/pako/lib/zlib/trees.js web/vendor/novnc/vendor/pako/lib/zlib/zstream.js
 WEB_FILES = web/download.js web/monitor/audit.js web/monitor/csv.js web/update/pending.js \
 	web/api.js web/components.js web/console.html web/console.js web/help.js web/icon.svg web/index.html \
-	web/lazy.js web/main.js web/search.js web/sizes.js web/style.css web/auth/directory.js web/auth/login.js \
+	web/lazy.js web/legacy_answers.js web/main.js web/search.js web/sizes.js web/style.css web/auth/directory.js web/auth/login.js \
 	web/auth/role_bindings.js web/auth/two_factor.js web/auth/users.js web/backup/backups.js web/backup/files.js \
 	web/backup/offsite.js web/backup/schedule.js web/backup/vm_backups.js web/backup/zip.js web/cluster/balance.js web/cluster/overview.js \
 	web/cluster/printable_report.js web/cluster/selftest.js web/cluster/settings.js web/cluster/status.js web/host/hosts.js web/host/ups.js \

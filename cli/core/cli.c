@@ -12,11 +12,11 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/limits.h"
 #include "base/formats/size.h"
+#include "base/limits.h"
 #include "base/text.h"
 #include "cli/core/client.h"
-#include "cli/core/old_answers.h"
+#include "cli/core/legacy_answers.h"
 
 static void print_error(const char *format, va_list arguments)
 {
@@ -197,13 +197,13 @@ bool cli_is_kind(const json_t *object, const char *key, const char *kind)
     (void)snprintf(name, sizeof(name), "%s_kind", key);
     const char *typed = json_string_value(json_object_get(object, name));
     const char *text = json_string_value(json_object_get(object, key));
-    return strcmp(typed != NULL ? typed : old_answers_kind(text != NULL ? text : ""), kind) == 0;
+    return strcmp(typed != NULL ? typed : legacy_answers_kind(text != NULL ? text : ""), kind) == 0;
 }
 
 json_t *cli_alerts(const json_t *cluster, const char *area)
 {
     json_t *alerts = json_incref(json_object_get(cluster, "alerts")), *texts = json_array();
-    alerts = alerts != NULL ? alerts : old_answers_alerts(json_object_get(cluster, "warnings"));
+    alerts = alerts != NULL ? alerts : legacy_answers_alerts(json_object_get(cluster, "warnings"));
     for (size_t i = 0; i < json_array_size(alerts); i++) {
         const json_t *alert = json_array_get(alerts, i);
         if (strcmp(cli_text(alert, "area"), area) == 0) {

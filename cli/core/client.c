@@ -17,7 +17,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/limits.h"
-#include "cli/core/old_answers.h"
+#include "cli/core/legacy_answers.h"
 #include "cli/core/time_text.h"
 
 #define ANSWER_LIMIT_BYTES (32u * 1024u * 1024u)
@@ -200,10 +200,11 @@ static int answer_error(struct client *client, long status, const json_t *answer
     const char *code = json_string_value(json_object_get(what, "code"));
     const char *reason = json_string_value(json_object_get(what, "reason"));
     const char *field = json_string_value(json_object_get(what, "field"));
-    (void)snprintf(client->reason, sizeof(client->reason), "%s", reason != NULL ? reason : old_answers_error_reason(message));
+    (void)snprintf(client->reason, sizeof(client->reason), "%s",
+                   reason != NULL ? reason : legacy_answers_error_reason(message));
     (void)snprintf(client->field, sizeof(client->field), "%s", field != NULL ? field : "");
     if (reason == NULL) {
-        old_answers_error_field(message, client->field, sizeof(client->field));
+        legacy_answers_error_field(message, client->field, sizeof(client->field));
     }
     bool full = code != NULL && strcmp(code, "no_capacity") == 0;
     return error_set(err, status == 404 ? DROVER_ENOTFOUND : full ? DROVER_ENOCAPACITY : DROVER_EWRONGSTATE, "%s",

@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "cli/core/cli.h"
-#include "cli/core/old_answers.h"
+#include "cli/core/legacy_answers.h"
 #include "cli/storage/move_text.h"
 
 #define POLL_MS     200u
@@ -40,7 +40,9 @@ static bool is_stuck(const char *state)
 /* From an image or a backup. That takes as long as there are data, and ends by itself, so the default timeout excludes it. */
 static bool fills_disk(const json_t *vm)
 {
-    return strcmp(cli_text(vm, "reason_kind"), "disk") == 0 && strstr(cli_text(vm, "reason"), " from ") != NULL;
+    const json_t *fills = json_object_get(vm, "fills_disk");
+    return strcmp(cli_text(vm, "reason_kind"), "disk") == 0 &&
+           (fills != NULL ? json_is_true(fills) : legacy_answers_fills_disk(cli_text(vm, "reason")));
 }
 
 /* That its guest has to shut down. */
@@ -182,8 +184,9 @@ static int tell_abort(struct cli *cli, const char *name, const json_t *before,
     const char *why = end != NULL
                           ? cli_text(end, "text")
                           : "the result of the migration is no longer in the event log";
-    const char *foretold = json_object_get(end, "arguments") != NULL ? json_string_value(json_object_get(end, "prediction"))
-                                                                     : old_answers_prediction(why);
+    const char *foretold = json_object_get(end, "arguments") != NULL
+                               ? json_string_value(json_object_get(end, "prediction"))
+                               : legacy_answers_prediction(why);
     int status = CLI_OK;
     if (predicts && foretold != NULL && cli->json) {
         json_t *object = json_pack("{s:s, s:s}", "vm", name, "prediction",

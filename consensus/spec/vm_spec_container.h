@@ -7,7 +7,7 @@
 
 /* Why a container with VmSpec.no_restart stays on its host. It follows a subject, and takes the container's name. */
 #define VM_SPEC_CONTAINER_STAYS                                                                                        \
-    "forbids the restart that a migration needs: stop it, or run 'drover vm set %s --allow-restart'"
+    "forbids the restart that a migration needs: stop it, or run 'drover vm set %s{vm} --allow-restart'"
 
 struct error;
 

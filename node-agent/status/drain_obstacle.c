@@ -31,7 +31,9 @@ bool drain_obstacle_find(const struct placement_plan *plan, const struct cluster
                          char *ret_why, size_t size)
 {
     if (vm->spec->no_restart) {
-        (void)snprintf(ret_why, size, "it " VM_SPEC_CONTAINER_STAYS, vm->spec->name);
+        struct error stays = {0};
+        (void)error_set(&stays, DROVER_EWRONGSTATE, "it " VM_SPEC_CONTAINER_STAYS, vm->spec->name);
+        (void)snprintf(ret_why, size, "%s", stays.text);
         return true;
     }
     if (report != NULL && report->memory_poisoned) {

@@ -282,8 +282,8 @@ static int follow(const struct turn *turn)
     }
     if (standby_vm_is_used(turn->vm)) {
         return step_refuse(turn->step, DROVER_EINUSE, "vm_running",
-                           "VM '%s{vm}' is running here: shut it down first ('drover vm shutdown %s')", standby->name,
-                           turn->vm->spec->name);
+                           "VM '%s{vm}' is running here: shut it down first ('drover vm shutdown %s{other_vm}')",
+                           standby->name, turn->vm->spec->name);
     }
     if (turn->vm != NULL && !standby_heard(standby)->ours) {
         return step_refuse(turn->step, DROVER_EWRONGSTATE, "vm_not_at_other_site",

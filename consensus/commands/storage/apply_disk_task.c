@@ -91,11 +91,10 @@ static int check_begin(struct apply_step *step, const Drover__DiskRecord *disk,
     bool restores = order->kind == DROVER__DISK_TASK_KIND__DISK_TASK_KIND_RESTORE;
     int rv = disk->task != NULL ? disk_check_no_task(step, disk) : 0;
     if (rv == 0 && restores != (disk->backup != NULL)) {
-        return step_refuse_field(step, DROVER_EWRONGSTATE, "disk_source_missing", "disks[]",
-                                 restores
-                                     ? "disk '%s{disk}' has no backup to restore from"
-                                     : "disk '%s' has not been restored from its backup yet: wait until it is ready",
-                                 disk->name);
+        return step_refuse(step, DROVER_EWRONGSTATE, "disk_source_missing",
+                           restores ? "disk '%s{disk}' has no backup to restore from"
+                                    : "disk '%s' has not been restored from its backup yet: wait until it is ready",
+                           disk->name);
     }
     if (rv == 0 && (order->kind == DROVER__DISK_TASK_KIND__DISK_TASK_KIND_RECEIVE) != disk->receiving) {
         return step_refuse(step, DROVER_EWRONGSTATE, "disk_not_ready",

@@ -12,6 +12,7 @@
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/host/host_handlers.h"
 #include "node-agent/api/json/json_reader.h"
+#include "node-agent/status/status_view.h"
 
 json_t *api_unreachable(struct api_call *call)
 {
@@ -22,8 +23,9 @@ json_t *api_unreachable(struct api_call *call)
         struct api_silence silence = {0};
         if (core->backend->host_silent(core->owner, view->hosts[i]->host_id, &silence)) {
             (void)json_array_append_new(
-                list, json_pack("{s:s, s:s, s:I, s:o}", "node", view->hosts[i]->name, "address", silence.address,
-                                "seconds", (json_int_t)(silence.lasts_ms / 1000), "error", json_text(silence.why)));
+                list, json_pack("{s:s, s:s, s:I, s:o, s:b}", "node", view->hosts[i]->name, "address", silence.address,
+                                "seconds", (json_int_t)(silence.lasts_ms / 1000), "error", json_text(silence.why),
+                                "refuses", status_view_is_refusal(silence.why)));
         }
     }
     return list;

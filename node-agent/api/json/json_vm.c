@@ -538,6 +538,14 @@ static json_t *json_hang_detection(const Drover__VmRecord *vm, const struct clus
                      vm->spec->heartbeat != 0 ? heartbeat : "off");
 }
 
+/* Whether a disk is being filled from an image or a backup. */
+static bool fills_disk(const Drover__VmRecord *vm, const struct cluster_state *state, const struct json_vm_seen *seen)
+{
+    const Drover__DiskRecord *disk = vm->owner_host_id == 0 ? disk_in_the_making(vm, state) : NULL;
+    return seen->filled != NULL || (disk != NULL && (disk->task == NULL || disk_is_unfilled(disk)) &&
+                                    (disk->backup != NULL || disk->image_id != 0));
+}
+
 json_t *json_vm(const Drover__VmRecord *vm, const struct cluster_state *state,
                 const struct json_vm_seen *seen)
 {
@@ -556,26 +564,24 @@ json_t *json_vm(const Drover__VmRecord *vm, const struct cluster_state *state,
     return json_pack(
         "{s:s, s:I, s:s, s:o, s:s, s:s, s:s?, s:I, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:I, "
         "s:b, s:b, s:I, "
-        "s:I, s:o, s:b, s:o, s:I, s:b, s:b, s:o, s:s, s:s, s:s, s:o, s:b, s:o, s:o}",
-        "name", vm->spec->name, "id", (json_int_t)vm->vm_id, "state", text, "reason",
-        json_text(reason), "reason_kind", reason[0] != '\0' ? kind : "", "wanted", wanted_text(vm), "host",
-        json_host_name(state, vm->owner_host_id), "epoch", (json_int_t)vm->epoch,
-        "since_ms", since, "spec", json_described(vm->spec, state), "memory_wanted", balloon,
-        "guest_memory", json_guest_memory(current ? seen->status : NULL), "migration",
-        vm->pending_migration != NULL ? json_pending(vm, state) : json_migration(vm, vm->migration, state, seen), "postcopy",
-        json_postcopy(vm, state, current ? seen->status : NULL), "last_migration",
-        json_figures(vm->last_migration), "proof_index", (json_int_t)vm->proof_index,
-        "guest_panicked", current && seen->status->guest_panicked, "guest_hung", vm->hung && vm->owner_host_id != 0,
-        "hang_resets", (json_int_t)vm->hang_resets, "panics",
-        (json_int_t)vm->panics, "failures", json_failures(vm, state), "vmm_outdated",
-        current && seen->status->outdated, "addresses",
+        "s:I, s:o, s:b, s:o, s:I, s:b, s:b, s:o, s:s, s:s, s:s, s:o, s:b, s:o, s:o, s:b}",
+        "name", vm->spec->name, "id", (json_int_t)vm->vm_id, "state", text, "reason", json_text(reason), "reason_kind",
+        reason[0] != '\0' ? kind : "", "wanted", wanted_text(vm), "host", json_host_name(state, vm->owner_host_id),
+        "epoch", (json_int_t)vm->epoch, "since_ms", since, "spec", json_described(vm->spec, state), "memory_wanted",
+        balloon, "guest_memory", json_guest_memory(current ? seen->status : NULL), "migration",
+        vm->pending_migration != NULL ? json_pending(vm, state) : json_migration(vm, vm->migration, state, seen),
+        "postcopy", json_postcopy(vm, state, current ? seen->status : NULL), "last_migration",
+        json_figures(vm->last_migration), "proof_index", (json_int_t)vm->proof_index, "guest_panicked",
+        current && seen->status->guest_panicked, "guest_hung", vm->hung && vm->owner_host_id != 0, "hang_resets",
+        (json_int_t)vm->hang_resets, "panics", (json_int_t)vm->panics, "failures", json_failures(vm, state),
+        "vmm_outdated", current && seen->status->outdated, "addresses",
         json_addresses(vm, current ? seen->status : NULL), "applied_index",
         (json_int_t)cluster_state_applied_index(state), "stale", !seen->leads, "agent_answers",
-        current && seen->status->agent_answers, "guest_system",
-        json_text(current ? seen->status->guest_system : ""), "cpu_model",
-        placement_processor_name(placement_processor_of(vm), processor), "cpu_hidden", hidden, "usb", vm->owner_host_id != 0 ? vm->usb : "",
-        "started_unix_ms", has_started ? json_integer((json_int_t)vm->started_unix_ms) : json_null(),
-        "needs_restart_to_migrate", current && old_vmm_needs_restart(seen->status), "hang_detection",
+        current && seen->status->agent_answers, "guest_system", json_text(current ? seen->status->guest_system : ""),
+        "cpu_model", placement_processor_name(placement_processor_of(vm), processor), "cpu_hidden", hidden, "usb",
+        vm->owner_host_id != 0 ? vm->usb : "", "started_unix_ms",
+        has_started ? json_integer((json_int_t)vm->started_unix_ms) : json_null(), "needs_restart_to_migrate",
+        current && old_vmm_needs_restart(seen->status), "hang_detection",
         json_hang_detection(vm, state, current ? seen->status : NULL), "replica_move",
-        json_move(json_move_disk(vm, state), state));
+        json_move(json_move_disk(vm, state), state), "fills_disk", fills_disk(vm, state, seen));
 }

@@ -201,9 +201,10 @@ static int read_vm(const json_t *object, const char *name, Drover__VmSpec *spec,
     if (name != NULL && spec->name[0] == '\0') {
         rv = record_set_string(&spec->name, name);
     } else if (name != NULL && strcmp(spec->name, name) != 0) {
+        const char *typed = spec->name; /* the input, which names no guest */
         rv = error_refuse_field(err, DROVER_EBADINPUT, "name_mismatch", "name",
                                 "name: '%.70s' differs from the VM name in the path: omit it, or make them equal",
-                                spec->name);
+                                typed);
     }
     rv = rv != 0 ? rv : read_disks(disks, spec, err);
     rv = rv != 0 ? rv : read_nics(nics, spec, err);

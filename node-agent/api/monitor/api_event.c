@@ -342,7 +342,8 @@ static void begin(struct asking *asking)
         fail(asking, -ENOMEM, "out of memory");
     } else if (named && search->vm_count == 0) {
         struct error err = {0};
-        (void)error_refuse(&err, DROVER_ENOTFOUND, "filter_vm_not_found", "vm: no such VM: see 'drover vm list'");
+        (void)error_refuse_field(&err, DROVER_ENOTFOUND, "filter_vm_not_found", ERROR_CERTAIN "vm",
+                                 "vm: no such VM: see 'drover vm list'");
         fail_err(asking, &err);
     } else if (search->backwards) {
         go_backwards(asking);

@@ -174,10 +174,10 @@ static bool is_free(struct api_call *call, const Drover__VmRecord *vm, const cha
     }
     if (vm->started_epoch == vm->epoch || vm->migration != NULL) {
         struct error err = {0};
-        (void)error_refuse(
-            &err, DROVER_ECONFLICT, "change_needs_stop",
-            "VM '%s' is running with a different '%s': shut it down first (drover vm shutdown %s), then apply again",
-            vm->spec->name, field, vm->spec->name);
+        (void)error_refuse(&err, DROVER_ECONFLICT, "change_needs_stop",
+                           "VM '%s{vm}' is running with a different '%s': shut it down first (drover vm shutdown %s), "
+                           "then apply again",
+                           vm->spec->name, field, vm->spec->name);
         (void)error_blame(&err, err.code, field);
         api_fail_err(call, &err);
         return false;

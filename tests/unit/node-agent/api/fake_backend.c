@@ -160,6 +160,10 @@ static int propose(void *owner, const Drover__Command *command, api_committed do
     }
     struct later *later = later_create(backend, request);
     later->committed = done;
+    if (backend->propose_refusal != NULL) {
+        later->error = error_copy(&later->outcome, backend->propose_refusal);
+        return 0;
+    }
     if (backend->propose_error != 0) {
         later->error = backend->propose_error;
         return 0;

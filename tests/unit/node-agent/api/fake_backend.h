@@ -31,6 +31,7 @@ struct fake_backend {
     enum api_power_order power_order;
     bool answer_lost;  /* the next proposal is applied, but nobody is told */
     bool lost_office;  /* the next proposal is refused at once: another host leads */
+    const struct error *propose_refusal; /* NULL: the state decides */
     int propose_error; /* not 0: what every proposal ends with */
     int confirm_error; /* what each question whether this host still leads ends with */
     int forward_error; /* what forward ends with; 0: `forward_body` */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Rights for some VMs, in the API over the real cluster state. tests/agent/cases_rights.py asks every route. */
+#include "base/err.h"
 #include "consensus/state/auth/role_binding.h"
 #include "node-agent/api/auth/api_access.h"
 #include "tests/unit/node-agent/api/api_fixture.h"
@@ -91,6 +92,40 @@ static void test_what_names_another_vm_is_not_shown(void **state)
     last = json_array_get(json_object_get(ask(f, "GET", "/events?limit=1", NULL, 200), "events"), 0);
     assert_string_equal(text_of(last, "kind"), "vm.assigned");
     assert_null(strstr(text_of(last, "text"), "db"));
+}
+
+/* Returns whether the client is shown the text and the arguments of `refusal`, which the backend gives. */
+static bool is_shown(struct fixture *f, const struct error *refusal)
+{
+    f->backend.propose_refusal = refusal;
+    const json_t *error = json_object_get(ask(f, "POST", "/vms/web/start", NULL, 409), "error");
+    bool shown = strcmp(text_of(error, "message"), refusal->text) == 0;
+    assert_string_equal(text_of(error, "reason"), "object_in_use");
+    if (shown) {
+        assert_string_equal(text_of(json_object_get(error, "arguments"), "vm"), "web");
+    } else {
+        assert_null(json_object_get(error, "arguments"));
+    }
+    return shown;
+}
+
+static void test_an_error_is_hidden_by_its_guests_in_any_wording(void **state)
+{
+    struct fixture *f = *state;
+    struct error own = {0}, hidden[5] = {0};
+    (void)error_refuse(&own, DROVER_EINUSE, "object_in_use", "%s{vm} has disk '%s{disk}'", "web", "db");
+    (void)error_refuse(&hidden[0], DROVER_EINUSE, "object_in_use", "%s{vm} needs %s{other_vm}", "web", "db");
+    (void)error_refuse(&hidden[1], DROVER_EINUSE, "object_in_use", "%s{vm} needs %s{vm}", "web", "deleted");
+    (void)error_refuse(&hidden[2], DROVER_EINUSE, "object_in_use", "%s{vm} %400s %s{vm}", "web", "", "db");
+    (void)error_refuse(&hidden[3], DROVER_EINUSE, "object_in_use", "%s{vm}: %s", "web", "VM 'db' runs");
+    (void)error_set(&hidden[4], DROVER_EINUSE, "%s{vm}: %s", "web", "container 'db' runs");
+    for (size_t i = 0; i < sizeof(hidden) / sizeof(hidden[0]); i++) {
+        f->who = &olga;
+        assert_true(is_shown(f, &hidden[i]));
+        f->who = &till;
+        assert_false(is_shown(f, &hidden[i]));
+    }
+    assert_true(is_shown(f, &own));
 }
 
 static void test_a_repetition_needs_the_right_too(void **state)
@@ -250,6 +285,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_operators_neither_give_nor_take_a_tag_with_rights, setup_shop, teardown),
         cmocka_unit_test_setup_teardown(test_a_right_changes_nothing_beyond_its_vm, setup_shop, teardown),
         cmocka_unit_test_setup_teardown(test_what_names_another_vm_is_not_shown, setup_shop, teardown),
+        cmocka_unit_test_setup_teardown(test_an_error_is_hidden_by_its_guests_in_any_wording, setup_shop, teardown),
         cmocka_unit_test_setup_teardown(test_a_repetition_needs_the_right_too, setup_shop, teardown),
         cmocka_unit_test_setup_teardown(test_only_operators_of_a_vm_see_its_user_data, setup_shop, teardown),
         cmocka_unit_test_setup_teardown(test_a_token_that_is_made_again_has_no_rights, setup_shop, teardown),

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Recognises in the English text of an older host what a newer one answers in typed fields. Frozen. */
-#include "cli/core/old_answers.h"
+#include "cli/core/legacy_answers.h"
 
 #include <stdbool.h>
 #include <stdio.h>
@@ -11,20 +11,20 @@ static bool begins(const char *text, const char *start)
     return strncmp(text, start, strlen(start)) == 0;
 }
 
-const char *old_answers_error_reason(const char *message)
+const char *legacy_answers_error_reason(const char *message)
 {
     return begins(message, "the hosts are being updated") ? "rollback_needs_stop"
            : begins(message, "no such path")              ? "path_not_found"
                                                           : "";
 }
 
-void old_answers_error_field(const char *message, char *ret_field, size_t size)
+void legacy_answers_error_field(const char *message, char *ret_field, size_t size)
 {
     size_t length = strspn(message, "abcdefghijklmnopqrstuvwxyz0123456789_[].");
     (void)snprintf(ret_field, size, "%.*s", message[length] == ':' ? (int)length : 0, message);
 }
 
-const char *old_answers_kind(const char *text)
+const char *legacy_answers_kind(const char *text)
 {
     return text[0] == '\0'                         ? ""
            : strstr(text, "says no-disks") != NULL ? "disks_disabled"
@@ -33,7 +33,7 @@ const char *old_answers_kind(const char *text)
                                                    : "other";
 }
 
-json_t *old_answers_alerts(const json_t *warnings)
+json_t *legacy_answers_alerts(const json_t *warnings)
 {
     json_t *alerts = json_array();
     for (size_t i = 0; i < json_array_size(warnings); i++) {
@@ -44,7 +44,12 @@ json_t *old_answers_alerts(const json_t *warnings)
     return alerts;
 }
 
-const char *old_answers_prediction(const char *text)
+bool legacy_answers_fills_disk(const char *reason)
+{
+    return strstr(reason, " from ") != NULL;
+}
+
+const char *legacy_answers_prediction(const char *text)
 {
     static const char start[] = "predicted only: ";
     const char *found = strstr(text, start);
