@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Two sites of one host each, without disks: how they find each other, and who is kept out."""
 import contextlib
+import os
 import random
 import socket
 
@@ -112,4 +113,16 @@ def case_standby_strangers(c):
         need("drover-standby has ended" not in office.log(), "drover-standby has ended")
 
 
-CASES = [case_standby_sites, case_standby_strangers]
+def case_standby_job_file(c: object) -> None:
+    """A job file that cannot be written is logged once, and replication starts as soon as it can be."""
+    with two_sites(c) as (office, _):
+        path = os.path.join(office.run, "standby.view")
+        os.mkdir(path)
+        until("the office gives a token", lambda: office.ok("standby", "token"))
+        until("the failure is logged", lambda: path in office.log())
+        os.rmdir(path)
+        until("it listens", lambda: listens(office))
+        need(office.log().count(path) == 1, "the failure is logged repeatedly")
+
+
+CASES = [case_standby_sites, case_standby_strangers, case_standby_job_file]

@@ -54,6 +54,7 @@ struct agent_standby {
     struct child_run *run; /* NULL: it does not */
     uint64_t start_ms;
     struct buffer view, said;
+    int view_error; /* of the last write */
     struct heard heard[STANDBY_SITES_MAX];
     /* While this host leads: */
     struct standby_memory memory;
@@ -262,7 +263,7 @@ static void on_done(void *owner, const struct child_run_end *end)
     }
 }
 
-static void start(struct agent_standby *standby, const char *path)
+static int start(struct agent_standby *standby, const char *path)
 {
     static const struct child_run_ops ops = {.data = on_data, .done = on_done};
     const char *vmm = standby->context->config->vmm_path, *end = strrchr(vmm, '/');
@@ -271,7 +272,23 @@ static void start(struct agent_standby *standby, const char *path)
     const char *const arguments[] = {program, "serve", path, NULL};
     const struct child_run_order order = {.arguments = arguments, .whole_group = true};
     standby->start_ms = clock_now_ms() + RESTART_MS;
-    (void)child_run_start(standby->context->loop, &order, &ops, standby, &standby->run); /* else later */
+    return child_run_start(standby->context->loop, &order, &ops, standby, &standby->run);
+}
+
+static int write_view(struct agent_standby *standby, const char *path)
+{
+    CLEANUP(buffer_done) struct buffer view = {0};
+    int rv = standby_file_make(standby->context, &view);
+    if (rv != 0 || (view.size == standby->view.size && memcmp(view.data, standby->view.data, view.size) == 0)) {
+        return rv;
+    }
+    rv = file_replace(path, view.data, view.size, 0600, FILE_UNTIL_REBOOT);
+    if (rv == 0) {
+        const struct buffer before = standby->view;
+        standby->view = view;
+        view = before;
+    }
+    return rv;
 }
 
 /* Only by a log that has this run of the agent: an older one may name volumes to remove, or tell of what is over. */
@@ -279,7 +296,6 @@ static void steer(struct agent_standby *standby, uint64_t now_ms)
 {
     const struct member_context *context = standby->context;
     const Drover__HostRecord *host = cluster_state_host(context->state, context->self.host_id);
-    CLEANUP(buffer_done) struct buffer view = {0};
     char path[PATH_SIZE];
     (void)snprintf(path, sizeof(path), "%s/" STANDBY_VIEW_FILE, context->config->run_dir);
     if (record_of(standby)->n_sites == 0) {
@@ -290,20 +306,16 @@ static void steer(struct agent_standby *standby, uint64_t now_ms)
         }
         return;
     }
-    if (host == NULL || host->witness || strcmp(host->incarnation, context->self.incarnation) != 0 ||
-        standby_file_make(context, &view) != 0) {
+    if (host == NULL || host->witness || strcmp(host->incarnation, context->self.incarnation) != 0) {
         return;
     }
-    if (view.size != standby->view.size || memcmp(view.data, standby->view.data, view.size) != 0) {
-        if (file_replace(path, view.data, view.size, 0600, FILE_UNTIL_REBOOT) != 0) {
-            return;
-        }
-        const struct buffer before = standby->view;
-        standby->view = view;
-        view = before;
+    int rv = write_view(standby, path);
+    if (rv != 0 && rv != standby->view_error) {
+        log_warn(context->log, "DR replication is stalled on this host: cannot write %s: %s", path, err_text(rv));
     }
-    if (standby->run == NULL && now_ms >= standby->start_ms) {
-        start(standby, path);
+    standby->view_error = rv;
+    if (rv == 0 && standby->run == NULL && now_ms >= standby->start_ms && (rv = start(standby, path)) != 0) {
+        log_warn(context->log, "cannot start " STANDBY_PROGRAM ": %s", err_text(rv));
     }
 }
 

@@ -344,16 +344,18 @@ static void start_volume(struct repair *repair)
                                    .epoch = plan.source.snapshot_id,
                                    .takes_secrets = tls_socket_available()};
     const Drover__HostRecord *source = cluster_state_host(repair->process.context->state, plan.source.host_id);
-    struct error unused;
+    struct error err = {0};
     repair->restarts &= repair->process.snapshot_id != 0;
     repair->source = plan.source;
     if (!plan.due) {
         repair->unfinished |=
             repair->process.snapshot_id == 0; /* an out-of-date replica is repaired during its resync */
         next_volume(repair);
-    } else if (source == NULL || agent_move_dial(repair->repairs->config.connections, source->host_id, source->address,
-                                                 &wish, &ops, repair, &repair->dial, &unused) != 0) {
+    } else if (source == NULL) {
         start_process(repair, -1, NULL);
+    } else if (agent_move_dial(repair->repairs->config.connections, source->host_id, source->address, &wish, &ops,
+                               repair, &repair->dial, &err) != 0) {
+        on_dial_failed(repair, err.code, err.text);
     }
 }
 

@@ -28,6 +28,7 @@
 #include "node-agent/agent/storage/agent_repairs.h"
 #include "node-agent/child/child_run.h"
 #include "node-agent/config/config.h"
+#include "node-agent/decide/storage/move_transfer.h"
 #include "node-agent/decide/storage/resync_share.h"
 #include "node-agent/decide/storage/target_needs.h"
 #include "node-agent/migration/moves.h"
@@ -37,14 +38,6 @@
 #include "proto/standby_protocol.h"
 #include "proto/standby_secrets.h"
 
-#define LOOK_MS       500u
-#define AGAIN_MS      1000u
-#define PROGRESS_MS   5000u
-#define GIVE_UP_MS    300000u   /* of attempts in which nothing arrives */
-#define REPAIR_MS     21600000u /* the same while the source repairs bad sectors, at up to minutes for each */
-#define STEADY_MS     60000u  /* a process that still receives after this time works; no start within it is a failure */
-#define SILENT_MS     120000u /* without a line from the receiver, until users are told */
-#define HUNG_MS       900000u /* until the move fails: a backup may have the source's pool for minutes */
 #define TIDY_AGAIN_MS 60000u
 #define CLOSE_MS      2000u /* for a process to resume the devices that it has suspended */
 #define KEPT_MAX      1024u
@@ -56,25 +49,15 @@ struct transfer {
     struct transfer *next;
     struct agent_replica_moves *moves;
     uint64_t move_index, revision;
-    bool is_target, met;
-    struct move_dial *dial;
-    struct child_run *run;
-    bool stopping;
-    bool takes_secrets; /* until the program refuses them: a package update may have replaced it */
+    bool is_target;
+    bool met; /* the cluster state still has this revision */
+    struct move_transfer state;
+    struct move_dial *dial; /* while DIALING */
+    struct child_run *run;  /* while RUNNING or STOPPING */
+    bool takes_secrets;     /* until the program refuses them: a package update may have replaced it */
+    bool on_storage_network;
     struct buffer view; /* as in its file */
-    uint64_t again_ms;
-    uint64_t changed_ms; /* when a process last started or ended */
-    /* Of the target: */
-    uint64_t heard_ms;                /* when its process started, or last said something */
-    Drover__ReplicaMoveReport report; /* the next one */
-    char reason[ERROR_TEXT_SIZE];
-    bool due, reporting;
-    uint64_t report_ms, reported_bytes, reported_ms;
-    uint64_t earlier_bytes; /* that earlier processes have received */
-    uint64_t failing_ms;    /* since when attempts fail; 0: they do not */
-    bool repairing;         /* that is why the last attempt has failed */
-    uint64_t finished_cut;  /* nothing may write to the volumes while this cut stands; 0: none */
-    bool failed, on_storage_network;
+    int view_error;     /* of the last write */
 };
 
 struct agent_replica_moves {
@@ -229,68 +212,43 @@ static int write_view(struct transfer *transfer, const Drover__ReplicaMoveRecord
 static void on_answer(void *owner, const struct propose_answer *answer)
 {
     struct transfer *transfer = owner;
-    transfer->reporting = false;
-    transfer->report_ms = answer->error != 0 ? clock_now_ms() + AGAIN_MS : 0;
+    move_transfer_answered(&transfer->state, answer->error, clock_now_ms());
     if (!transfer->moves->closing) {
         wake(transfer->moves);
     }
 }
 
-static void measure_rate(struct transfer *transfer, uint64_t now_ms)
-{
-    Drover__ReplicaMoveReport *report = &transfer->report;
-    if (transfer->reported_ms != 0 && now_ms < transfer->reported_ms + AGAIN_MS) {
-        return;
-    }
-    if (transfer->reported_ms != 0 && report->done_bytes >= transfer->reported_bytes) {
-        uint64_t rate = (report->done_bytes - transfer->reported_bytes) * 1000u / (now_ms - transfer->reported_ms);
-        report->rate = report->rate == 0 ? rate : (3u * report->rate + rate) / 4u;
-    }
-    transfer->reported_bytes = report->done_bytes;
-    transfer->reported_ms = now_ms;
-}
-
-/* News that is lost is repeated by the process, or here until the log has it. */
-static void send_report(struct transfer *transfer, const Drover__ReplicaMoveRecord *move, uint64_t now_ms)
+static void send_report(struct transfer *transfer, Drover__ReplicaMoveReport *report, uint64_t now_ms)
 {
     const struct member_context *context = transfer->moves->context;
-    Drover__ReplicaMoveReport *report = &transfer->report;
-    bool changed = report->done_bytes != move->done_bytes || report->total_bytes > move->total_bytes;
-    bool finished = transfer->finished_cut != 0 && transfer->run == NULL;
-    bool due =
-        transfer->due || transfer->failed || finished || (changed && now_ms >= transfer->reported_ms + PROGRESS_MS);
-    if (!due || transfer->reporting || now_ms < transfer->report_ms) {
-        return;
-    }
-    measure_rate(transfer, now_ms);
-    report->news = transfer->failed ? REPLICA_MOVE_NEWS(FAILED) : finished ? REPLICA_MOVE_NEWS(FINISHED) : report->news;
-    report->move_index = transfer->move_index;
-    report->revision = transfer->revision;
-    report->cut_index = transfer->finished_cut;
     report->host_id = context->self.host_id;
     report->incarnation = (char *)(uintptr_t)context->self.incarnation; /* only packed from */
-    report->reason = transfer->reason;
     Drover__Command command = DROVER__COMMAND__INIT;
     command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE_REPORT;
     command.replica_move_report = report;
-    transfer->reporting = propose_command(transfer->moves->config.propose, &command, now_ms,
-                                          2 * context->timing.lease_ms, on_answer, transfer) == 0;
-    transfer->due = false;
-    report->news = REPLICA_MOVE_NEWS(PROGRESS);
+    int rv = propose_command(transfer->moves->config.propose, &command, now_ms, 2 * context->timing.lease_ms, on_answer,
+                             transfer);
+    if (rv != 0) {
+        move_transfer_answered(&transfer->state, rv, now_ms);
+    }
 }
 
-static void note_failure(struct transfer *transfer, const char *text, bool fatal)
+static void log_reason(const struct transfer *transfer)
+{
+    log_notice(transfer->moves->context->log, "replica_move=%" PRIu64 ": %s", transfer->move_index,
+               transfer->state.reason);
+}
+
+/* The connection or the process has ended. `failure` may be NULL. */
+static void end_attempt(struct transfer *transfer, const char *failure, bool fatal)
 {
     uint64_t now_ms = clock_now_ms();
-    if (strcmp(transfer->reason, text) != 0) {
-        log_notice(transfer->moves->context->log, "replica_move=%" PRIu64 ": %s", transfer->move_index, text);
-        (void)snprintf(transfer->reason, sizeof(transfer->reason), "%s", text);
-        transfer->due = true;
+    transfer->dial = NULL;
+    transfer->run = NULL;
+    move_transfer_enter(&transfer->state, MOVE_TRANSFER_IDLE, now_ms);
+    if (failure != NULL && move_transfer_fail(&transfer->state, failure, fatal, now_ms)) {
+        log_reason(transfer);
     }
-    transfer->failing_ms = transfer->failing_ms != 0 ? transfer->failing_ms : now_ms;
-    transfer->failed = fatal || now_ms >= transfer->failing_ms + (transfer->repairing ? REPAIR_MS : GIVE_UP_MS);
-    transfer->repairing = false;
-    transfer->again_ms = now_ms + AGAIN_MS + (now_ms - transfer->failing_ms) / 8;
 }
 
 /* ---- processes ----------------------------------------------------------------------- */
@@ -307,42 +265,26 @@ static bool says(const char *line, const char *keyword, uint64_t ret_numbers[2])
     return *end == '\0';
 }
 
-static void note_news(struct transfer *transfer, Drover__ReplicaMoveNews news)
-{
-    transfer->report.news = news;
-    transfer->due = true;
-    transfer->failing_ms = 0;
-    transfer->reason[0] = '\0';
-}
-
 static void on_line(void *owner, const char *line)
 {
     struct transfer *transfer = owner;
-    Drover__ReplicaMoveReport *report = &transfer->report;
-    uint64_t numbers[2];
-    transfer->heard_ms = clock_now_ms();
+    uint64_t numbers[2], now_ms = clock_now_ms();
+    move_transfer_heard(&transfer->state, now_ms);
     if (says(line, SEED_SAYS_PROGRESS, numbers)) {
-        if (transfer->earlier_bytes + numbers[0] > report->done_bytes) {
-            transfer->failing_ms = clock_now_ms() >= transfer->changed_ms + STEADY_MS ? 0 : transfer->failing_ms;
-            transfer->reason[0] = '\0';
-        }
-        report->done_bytes = transfer->earlier_bytes + numbers[0];
-        report->total_bytes = transfer->earlier_bytes + numbers[1];
+        move_transfer_progress(&transfer->state, numbers[0], numbers[1], now_ms);
         return;
     }
     log_info(transfer->moves->context->log, "replica_move=%" PRIu64 " %s", transfer->move_index, line);
     if (says(line, SEED_SAYS_SNAPSHOT, numbers)) {
-        report->disk_id = numbers[0];
-        report->snapshot_id = numbers[1];
-        note_news(transfer, REPLICA_MOVE_NEWS(SNAPSHOT));
+        move_transfer_snapshot(&transfer->state, numbers[0], numbers[1]);
     } else if (says(line, SEED_SAYS_CAUGHT_UP, numbers)) {
-        note_news(transfer, REPLICA_MOVE_NEWS(CAUGHT_UP));
+        move_transfer_news(&transfer->state, REPLICA_MOVE_NEWS(CAUGHT_UP));
     } else if (says(line, SEED_SAYS_SLOW, numbers)) {
-        note_news(transfer, REPLICA_MOVE_NEWS(SLOW));
+        move_transfer_news(&transfer->state, REPLICA_MOVE_NEWS(SLOW));
     } else if (says(line, SEED_SAYS_FINISHED, numbers)) {
-        transfer->finished_cut = numbers[0];
-    } else if (says(line, SEED_SAYS_REPAIRING, numbers)) {
-        transfer->repairing = cluster_state_view(transfer->moves->context->state)->level >= LOST_BLOCKS_LEVEL;
+        move_transfer_finished(&transfer->state, numbers[0]);
+    } else if (says(line, SEED_SAYS_REPAIRING, numbers) && record_of(transfer->moves)->level >= LOST_BLOCKS_LEVEL) {
+        move_transfer_repairing(&transfer->state);
     } else if (says(line, SEED_SAYS_BAD, numbers)) {
         agent_repairs_suspect(transfer->moves->config.repairs, numbers[0], numbers[1]);
     }
@@ -353,15 +295,15 @@ static void on_done(void *owner, const struct child_run_end *end)
 {
     struct transfer *transfer = owner;
     char line[ERROR_TEXT_SIZE];
-    transfer->run = NULL;
-    transfer->changed_ms = clock_now_ms();
+    const char *failure = NULL;
     if (transfer->takes_secrets && end->error == 0 && end->status == STANDBY_STATUS_USAGE) {
         transfer->takes_secrets = false;
-    } else if (!transfer->stopping && transfer->is_target && (end->error != 0 || end->status != 0)) {
+    } else if (transfer->state.activity == MOVE_TRANSFER_RUNNING && transfer->is_target &&
+               (end->error != 0 || end->status != 0)) {
         child_run_explain(end, STANDBY_PROGRAM, line);
-        note_failure(transfer, line, end->error == 0 && end->status == SEED_STATUS_FATAL);
+        failure = line;
     }
-    transfer->stopping = false;
+    end_attempt(transfer, failure, end->error == 0 && end->status == SEED_STATUS_FATAL);
     wake(transfer->moves);
 }
 
@@ -369,7 +311,7 @@ static void on_done(void *owner, const struct child_run_end *end)
 static const Drover__VmRecord *find_newcomer(const struct transfer *transfer)
 {
     const struct cluster_vms *vms = cluster_state_vms(transfer->moves->context->state, CLUSTER_VMS_PENDING);
-    for (size_t i = 0; transfer->is_target && transfer->report.done_bytes == 0 && i < vms->count; i++) {
+    for (size_t i = 0; transfer->is_target && transfer->state.report.next.done_bytes == 0 && i < vms->count; i++) {
         if (vms->at[i]->pending_migration->run->index == transfer->move_index) {
             return vms->at[i];
         }
@@ -395,22 +337,21 @@ static void start_process(struct transfer *transfer, const struct move_socket *s
     }
     CLEANUP(cleanup_fd) int fd = standby_secrets_wrap(socket->fd, &socket->traffic);
     const struct child_run_order order = {.arguments = arguments, .extra_fd = fd};
-    transfer->earlier_bytes = transfer->report.done_bytes;
-    transfer->changed_ms = transfer->heard_ms = clock_now_ms();
+    move_transfer_enter(&transfer->state, MOVE_TRANSFER_RUNNING, clock_now_ms());
     int rv = fd < 0 ? fd : child_run_start(transfer->moves->context->loop, &order, &ops, transfer, &transfer->run);
     if (rv != 0) {
-        note_failure(transfer, err_text(rv), false);
+        end_attempt(transfer, err_text(rv), false);
     }
 }
 
 /* By SIGTERM, which the process defers while a guest's device is suspended. */
 static void stop(struct transfer *transfer)
 {
-    if (transfer->dial != NULL) {
-        moves_dial_cancel(TAKE(transfer->dial));
-    }
-    if (transfer->run != NULL && !transfer->stopping) {
-        transfer->stopping = true;
+    if (transfer->state.activity == MOVE_TRANSFER_DIALING) {
+        moves_dial_cancel(transfer->dial);
+        end_attempt(transfer, NULL, false);
+    } else if (transfer->state.activity == MOVE_TRANSFER_RUNNING) {
+        move_transfer_enter(&transfer->state, MOVE_TRANSFER_STOPPING, clock_now_ms());
         child_run_interrupt(transfer->run);
     }
 }
@@ -427,19 +368,14 @@ static void on_opened(void *owner, const struct move_socket *socket)
 static void on_dial_failed(void *owner, int error, const char *text)
 {
     struct transfer *transfer = owner;
-    transfer->dial = NULL;
-    if (error == -EAGAIN) {
-        transfer->again_ms = clock_now_ms() + LOOK_MS;
-    } else {
-        char line[ERROR_TEXT_SIZE];
-        (void)snprintf(line, sizeof(line), "cannot reach the sending host: %.200s", text);
-        note_failure(transfer, line, false);
-    }
+    char line[ERROR_TEXT_SIZE];
+    (void)snprintf(line, sizeof(line), "cannot reach the sending host: %.200s", text);
+    end_attempt(transfer, error == -EAGAIN ? NULL : line, false);
     wake(transfer->moves);
 }
 
 /* On the replication network, if the source's agent listens there too. Else, and on every other retry, on the cluster network. */
-static void dial(struct transfer *transfer, const Drover__HostRecord *source, uint64_t now_ms)
+static void dial(struct transfer *transfer, const Drover__HostRecord *source)
 {
     static const struct move_dial_ops ops = {.opened = on_opened, .failed = on_dial_failed};
     const struct move_wish wish = {
@@ -449,20 +385,19 @@ static void dial(struct transfer *transfer, const Drover__HostRecord *source, ui
     char address[LIMIT_ADDRESS_SIZE];
     struct error err = {0};
     transfer->on_storage_network = anywhere && source->storage != NULL && source->storage->address[0] != '\0' &&
-                                   !(transfer->on_storage_network && transfer->failing_ms != 0);
+                                   !(transfer->on_storage_network && transfer->state.retry.failing_ms != 0);
     if (transfer->on_storage_network) {
         bool six = strchr(source->storage->address, ':') != NULL;
         (void)snprintf(address, sizeof(address), "%s%.45s%s%.6s", six ? "[" : "", source->storage->address,
                        six ? "]" : "", port);
     }
     struct agent_move *connections = transfer->moves->config.connections;
-    transfer->again_ms = now_ms + AGAIN_MS;
     int rv = transfer->on_storage_network ? agent_move_dial_at(connections, source->host_id, address, &wish, &ops,
                                                                transfer, &transfer->dial, &err)
                                           : agent_move_dial(connections, source->host_id, source->address, &wish, &ops,
                                                             transfer, &transfer->dial, &err);
     if (rv != 0) {
-        note_failure(transfer, err.text, false);
+        end_attempt(transfer, err.text, false);
     }
 }
 
@@ -493,7 +428,7 @@ static int on_judge(void *owner, uint64_t host_id, struct move_wish *wish, struc
 static void on_arrived(void *owner, const struct move_wish *wish, const struct move_socket *socket)
 {
     struct transfer *transfer = find_transfer(owner, wish->replica_move, wish->epoch);
-    if (transfer != NULL && transfer->met && transfer->run == NULL) {
+    if (transfer != NULL && transfer->met && transfer->state.activity == MOVE_TRANSFER_IDLE) {
         start_process(transfer, socket);
     } else {
         (void)close(socket->fd); /* the target calls again */
@@ -554,38 +489,37 @@ static bool removes_replica(const struct agent_replica_moves *moves, const struc
     return false;
 }
 
-/* A process that waits for its own disk cannot time out by itself. */
-static void watch_process(struct transfer *transfer, uint64_t now_ms)
-{
-    static const char text[] = "the transfer makes no progress: check the storage of both hosts";
-    if (transfer->run == NULL || transfer->failed || now_ms < transfer->heard_ms + SILENT_MS) {
-        return;
-    }
-    transfer->due |= strcmp(transfer->reason, text) != 0;
-    (void)snprintf(transfer->reason, sizeof(transfer->reason), "%s", text);
-    transfer->failed = now_ms >= transfer->heard_ms + HUNG_MS;
-}
-
 static void steer(struct transfer *transfer, uint64_t now_ms)
 {
     struct agent_replica_moves *moves = transfer->moves;
     struct replica_move_disks disks;
     const Drover__ReplicaMoveRecord *move = replica_move_find(record_of(moves), transfer->move_index, &disks);
-    if (!replica_move_transfers(move) || write_view(transfer, move, &disks) != 0 || !transfer->is_target) {
+    if (!replica_move_transfers(move)) {
         return;
     }
-    transfer->finished_cut = transfer->finished_cut == move->cut_index ? transfer->finished_cut : 0;
-    if (transfer->run == NULL && transfer->finished_cut == 0 && now_ms >= transfer->changed_ms + STEADY_MS &&
-        !removes_replica(moves, &disks)) {
-        transfer->changed_ms = now_ms;
-        note_failure(transfer, "the transfer does not start: see 'drover disk show' for the state of both replicas",
-                     false);
+    int rv = write_view(transfer, move, &disks);
+    if (rv != 0 && rv != transfer->view_error) {
+        log_warn(moves->context->log, "replica_move=%" PRIu64 ": cannot write the job file in %s: %s",
+                 transfer->move_index, moves->context->config->run_dir, err_text(rv));
     }
-    watch_process(transfer, now_ms);
-    send_report(transfer, move, now_ms);
-    if (transfer->run == NULL && transfer->dial == NULL && transfer->finished_cut == 0 && !transfer->failed &&
-        now_ms >= transfer->again_ms && all_disks(moves, &disks, disk_plan_can_receive)) {
-        dial(transfer, cluster_state_host(moves->context->state, move->source_host_id), now_ms);
+    transfer->view_error = rv;
+    if (!transfer->is_target) {
+        return;
+    }
+    const struct move_transfer_facts facts = {
+        .move = move,
+        .view_error = rv,
+        .removes_replica = transfer->run == NULL && removes_replica(moves, &disks),
+        .can_receive = transfer->run == NULL && all_disks(moves, &disks, disk_plan_can_receive)};
+    struct move_transfer_actions actions = move_transfer_step(&transfer->state, &facts, now_ms);
+    if (actions.log) {
+        log_reason(transfer);
+    }
+    if (actions.report) {
+        send_report(transfer, &actions.message, now_ms);
+    }
+    if (actions.dial) {
+        dial(transfer, cluster_state_host(moves->context->state, move->source_host_id));
     }
 }
 
@@ -606,12 +540,9 @@ static void meet(struct agent_replica_moves *moves, const Drover__ReplicaMoveRec
                                       .moves = moves,
                                       .move_index = move->run->index,
                                       .revision = move->revision,
-                                      .changed_ms = clock_now_ms(),
                                       .takes_secrets = tls_socket_available(),
-                                      .is_target = move->to_host_id == own_id,
-                                      .report = DROVER__REPLICA_MOVE_REPORT__INIT};
-        transfer->report.done_bytes = move->done_bytes;
-        transfer->report.total_bytes = move->total_bytes;
+                                      .is_target = move->to_host_id == own_id};
+        move_transfer_init(&transfer->state, move, clock_now_ms());
         moves->transfers = transfer;
     }
     transfer->met = true;
@@ -654,7 +585,7 @@ uint32_t agent_replica_moves_tick(struct agent_replica_moves *moves)
         } else {
             stop(transfer);
         }
-        if (transfer->met || transfer->run != NULL || transfer->reporting) {
+        if (transfer->met || transfer->run != NULL || transfer->state.report.in_flight) {
             at = &transfer->next;
             continue;
         }
@@ -665,7 +596,7 @@ uint32_t agent_replica_moves_tick(struct agent_replica_moves *moves)
     if (moves->tidy_due && moves->tidy == NULL && now_ms >= moves->tidy_ms) {
         tidy(moves);
     }
-    return moves->transfers != NULL ? LOOK_MS : moves->tidy_due ? TIDY_AGAIN_MS : UINT32_MAX;
+    return moves->transfers != NULL ? MOVE_TRANSFER_POLL_MS : moves->tidy_due ? TIDY_AGAIN_MS : UINT32_MAX;
 }
 
 /* ---- its life ------------------------------------------------------------------------ */

@@ -88,16 +88,20 @@ static int start(struct repair_process *process, const char *verb, Drover__Repai
     view.size_bytes = snapshot != NULL ? snapshot->size_bytes : disk->backup != NULL ? UINT64_MAX : disk->size_bytes;
     view.connected = line >= 0;
     int rv = has_secrets && line < 0 ? line : buffer_reserve(&input, drover__repair_view__get_packed_size(&view));
-    if (rv != 0) {
-        return rv;
-    }
     const char *arguments[4] = {program, STANDBY_SECRETS_OPTION};
     arguments[has_secrets ? 2 : 1] = verb;
-    const struct child_run_order order = {.arguments = arguments,
-                                          .input = input.data,
-                                          .input_size = drover__repair_view__pack(&view, input.data),
-                                          .extra_fd = line >= 0 ? line : 0};
-    return child_run_start(process->context->loop, &order, &ops, process, &process->run);
+    if (rv == 0) {
+        const struct child_run_order order = {.arguments = arguments,
+                                              .input = input.data,
+                                              .input_size = drover__repair_view__pack(&view, input.data),
+                                              .extra_fd = line >= 0 ? line : 0};
+        rv = child_run_start(process->context->loop, &order, &ops, process, &process->run);
+    }
+    if (rv != 0) {
+        log_warn(process->context->log, "disk=%" PRIu64 " repair: cannot start " STANDBY_PROGRAM ": %s",
+                 process->disk_id, err_text(rv));
+    }
+    return rv;
 }
 
 int repair_process_start(struct repair_process *process, const struct repair_plan *plan, Drover__RepairView work,

@@ -310,6 +310,12 @@ tests_unit_consensus_state_test_access_audit_SOURCES = tests/unit/consensus/stat
 	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h
 tests_unit_consensus_state_test_access_audit_LDADD = $(STATE_TEST_LIBS)
 
+check_PROGRAMS += tests/unit/consensus/state/test_disk
+tests_unit_consensus_state_test_disk_SOURCES = tests/unit/consensus/state/test_disk.c \
+	tests/unit/support/disk_world.c tests/unit/support/disk_world.h tests/unit/support/cluster_world.c \
+	tests/unit/support/cluster_world.h
+tests_unit_consensus_state_test_disk_LDADD = $(STATE_TEST_LIBS)
+
 check_PROGRAMS += tests/unit/consensus/state/test_guest_clock
 tests_unit_consensus_state_test_guest_clock_SOURCES = tests/unit/consensus/state/test_guest_clock.c \
 	tests/unit/support/disk_world.c tests/unit/support/disk_world.h tests/unit/support/cluster_world.c \

@@ -34,6 +34,13 @@ tests_unit_node_agent_agent_test_agent_ports_SOURCES = tests/unit/node-agent/age
 	tests/unit/support/unit.h
 tests_unit_node_agent_agent_test_agent_ports_LDADD = $(AGENT_UNIT_LIBS)
 
+check_PROGRAMS += tests/unit/node-agent/agent/test_agent_replica_moves
+tests_unit_node_agent_agent_test_agent_replica_moves_SOURCES = tests/unit/node-agent/agent/test_agent_replica_moves.c \
+	tests/unit/support/disk_world.c tests/unit/support/disk_world.h tests/unit/support/cluster_world.c \
+	tests/unit/support/cluster_world.h
+tests_unit_node_agent_agent_test_agent_replica_moves_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_now_ms
+tests_unit_node_agent_agent_test_agent_replica_moves_LDADD = $(AGENT_UNIT_LIBS)
+
 check_PROGRAMS += tests/unit/node-agent/agent/test_agent_service
 tests_unit_node_agent_agent_test_agent_service_SOURCES = tests/unit/node-agent/agent/test_agent_service.c \
 	tests/unit/support/unit.h
@@ -276,6 +283,10 @@ tests_unit_node_agent_decide_test_encryption_LDADD = $(DECIDE_LIBS)
 check_PROGRAMS += tests/unit/node-agent/decide/test_ipsec_plan
 tests_unit_node_agent_decide_test_ipsec_plan_SOURCES = tests/unit/node-agent/decide/test_ipsec_plan.c
 tests_unit_node_agent_decide_test_ipsec_plan_LDADD = $(DECIDE_LIBS)
+
+check_PROGRAMS += tests/unit/node-agent/decide/test_move_transfer
+tests_unit_node_agent_decide_test_move_transfer_SOURCES = tests/unit/node-agent/decide/test_move_transfer.c
+tests_unit_node_agent_decide_test_move_transfer_LDADD = $(DECIDE_LIBS)
 
 check_PROGRAMS += tests/unit/node-agent/decide/test_resync_share
 tests_unit_node_agent_decide_test_resync_share_SOURCES = tests/unit/node-agent/decide/test_resync_share.c

@@ -3,6 +3,7 @@
 #include "tests/unit/support/unit.h"
 
 #include "base/err.h"
+#include "consensus/commands/cluster_state_valid.h"
 #include "consensus/commands/storage/move_source.h"
 #include "consensus/placement/placement.h"
 #include "consensus/placement/replicas/kept_replica.h"
@@ -964,6 +965,20 @@ static void test_a_worn_pool_is_chosen_last(void **state)
     }
 }
 
+static void test_a_state_whose_move_has_no_common_phase_is_invalid(void **state)
+{
+    struct world *world = switched(state);
+    Drover__ReplicaMoveRecord *second = disk_world_disk(world, 2)->move;
+    const unsigned wrong[] = {REPLICA_MOVE_PHASE(UNSPECIFIED), REPLICA_MOVE_PHASE(COPYING), REPLICA_MOVE_PHASE(CUT),
+                              99};
+    for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+        struct error err = {0};
+        second->phase = wrong[i];
+        assert_false(cluster_state_valid(world->state, &err));
+    }
+    second->phase = REPLICA_MOVE_PHASE(SWITCHED);
+}
+
 #define WORLD_TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
 
 int main(void)
@@ -1009,6 +1024,7 @@ int main(void)
         WORLD_TEST(test_the_old_replica_of_a_failed_switch_yields_if_the_other_pools_are_full),
         WORLD_TEST(test_snapshots_that_may_belong_to_another_vm_refuse_no_first_move),
         WORLD_TEST(test_a_full_pool_is_not_chosen_for_a_replica),
+        WORLD_TEST(test_a_state_whose_move_has_no_common_phase_is_invalid),
         WORLD_TEST(test_a_worn_pool_is_chosen_last),
         WORLD_TEST(test_no_rebuild_overwrites_the_old_replica_after_a_difference),
         WORLD_TEST(test_a_rebuild_after_a_difference_keeps_the_source_and_the_old_replica),
