@@ -58,6 +58,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/step/step_disk.c consensus/commands/step/step_disk.h \
 	consensus/commands/step/step_event.c \
 	consensus/commands/step/step_import.c consensus/commands/step/step_import.h \
+	consensus/commands/step/step_reason.c consensus/commands/step/step_reason.h \
 	consensus/commands/step/step_request.c \
 	consensus/commands/step/step_secrets.c \
 	consensus/commands/step/step_setting.c \
@@ -113,6 +114,8 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/events/legacy_record.c consensus/events/legacy_record.h \
 	consensus/events/legacy_refusal.h \
 	consensus/events/legacy_template.c consensus/events/legacy_template.h \
+	consensus/events/problem.h \
+	consensus/events/reason.c consensus/events/reason.h consensus/events/reason_catalog.h \
 	consensus/events/refusal.c consensus/events/refusal.h consensus/events/refusal_catalog.h \
 	consensus/placement/balance.c consensus/placement/balance.h \
 	consensus/placement/memory_budget.c consensus/placement/memory_budget.h \

@@ -251,14 +251,16 @@ static int foretell(struct migration_source *source, const struct plan_measure *
                          "cannot predict the migration: the link speed cannot be measured with this target "
                          "(older release, or RDMA)");
     }
-    return error_set(&source->err, DROVER_ECANCELLED,
-                     "predicted only: %.1f ms of downtime, %.1f s in total for %" PRIu64 " MB at %.1f MB/s, while "
-                     "the guest dirties %.1f MB/s",
-                     (double)decision->predicted_downtime_us / 1e3,
-                     (double)decision->predicted_total_ms / 1e3,
-                     measure->remaining_bytes / MEGABYTE,
-                     (double)measure->model.link.bytes_per_second / (double)MEGABYTE,
-                     (double)measure->dirty_bytes_per_second / (double)MEGABYTE);
+    struct error prediction;
+    (void)error_set(&prediction, 0,
+                    "%.1f ms of downtime, %.1f s in total for %" PRIu64 " MB at %.1f MB/s, while "
+                    "the guest dirties %.1f MB/s",
+                    (double)decision->predicted_downtime_us / 1e3, (double)decision->predicted_total_ms / 1e3,
+                    measure->remaining_bytes / MEGABYTE,
+                    (double)measure->model.link.bytes_per_second / (double)MEGABYTE,
+                    (double)measure->dirty_bytes_per_second / (double)MEGABYTE);
+    return error_refuse(&source->err, DROVER_ECANCELLED, MIGRATION_PREDICTED_ONLY, "predicted only: %s",
+                        prediction.text);
 }
 
 /* Without goals the link was probed for a moment only, in which somebody else may have
@@ -345,7 +347,7 @@ int goals_foresee(struct migration_source *source)
     }
     show(source, &decision, &measure);
     if (decision.action == PLAN_GIVE_UP) {
-        return error_set(&source->err, DROVER_ETIMEDOUT2, "%s", decision.reason);
+        return error_refuse(&source->err, DROVER_ETIMEDOUT2, MIGRATION_LIMITS_MISSED, "%s", decision.reason);
     }
     if (source->config.predict_only) {
         return foretell(source, &measure, &decision);

@@ -221,8 +221,8 @@ static int postcopy_begin(struct migration_source *source,
         return rv;
     }
     if (!source->postcopy.agreed) {
-        return error_set(&source->err, DROVER_ETIMEDOUT2,
-                         "%s; post-copy is not possible: %s", decision->reason, why.text);
+        return error_refuse(&source->err, DROVER_ETIMEDOUT2, MIGRATION_LIMITS_MISSED,
+                            "%s; post-copy is not possible: %s", decision->reason, why.text);
     }
     return 0;
 }
@@ -290,7 +290,7 @@ int source_rounds(struct migration_source *source)
             return postcopy_begin(source, &decision);
         }
         if (decision.action == PLAN_GIVE_UP) {
-            return error_set(&source->err, DROVER_ETIMEDOUT2, "%s", decision.reason);
+            return error_refuse(&source->err, DROVER_ETIMEDOUT2, MIGRATION_LIMITS_MISSED, "%s", decision.reason);
         }
     }
 }

@@ -93,9 +93,9 @@ uint32_t source_send_patience_ms(const struct migration_source *source)
 
 static int deadline_error(struct migration_source *source)
 {
-    return error_set(&source->err, DROVER_ETIMEDOUT2,
-                     "the deadline passed with %" PRIu64 " MB remaining; raise it (--deadline) or use a faster link",
-                     source->pages.pending_count * MIGRATION_PAGE_SIZE / MEGABYTE);
+    return error_refuse(&source->err, DROVER_ETIMEDOUT2, MIGRATION_LIMITS_MISSED,
+                        "the deadline passed with %" PRIu64 " MB remaining; raise it (--deadline) or use a faster link",
+                        source->pages.pending_count * MIGRATION_PAGE_SIZE / MEGABYTE);
 }
 
 int source_link_error(struct migration_source *source, int code, const char *doing)

@@ -29,6 +29,10 @@ enum migration_state {
 };
 
 #define MIGRATION_NOTICE_SIZE 192
+
+/* Reasons of a source's error. */
+#define MIGRATION_LIMITS_MISSED  "migration_limits_missed" /* the downtime limit or the deadline */
+#define MIGRATION_PREDICTED_ONLY "migration_predicted"     /* its argument is the prediction */
 /* For -EBADMSG, which a link returns for a bad TLS tag. */
 #define MIGRATION_ALTERED_TEXT "received data that was altered in transit: check the network and the RAM of both hosts"
 

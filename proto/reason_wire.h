@@ -8,6 +8,8 @@
 
 #define REASON_WIRE_ARGUMENTS_MAX 16u
 
+#define PROBLEM(name) DROVER__PROBLEM_CODE__PROBLEM_##name
+
 /* It points into itself, so it cannot be copied. */
 struct reason_wire {
     Drover__Reason message;

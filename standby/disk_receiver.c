@@ -114,6 +114,7 @@ void disk_receiver_run(int line, int disk, struct disk_receiver_order *order)
         rv = kept != 0 ? kept : rv;
     }
     if (rv != 0 && rv != DROVER_EPEER) {
+        order->interrupted = rv == DROVER_ECLOSED;
         bool nonsense = rv == DROVER_EMALFORMED || rv == DROVER_ELIMIT;
         (void)snprintf(order->problem, sizeof(order->problem), "%s%s",
                        rv == DROVER_ECLOSED ? "the transfer was interrupted: it goes on where it was"

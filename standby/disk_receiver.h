@@ -24,6 +24,7 @@ struct disk_receiver_order {
     /* When it has ended before `done` was `size`: */
     bool no_base;
     char problem[ERROR_TEXT_SIZE];
+    bool interrupted; /* `problem` is only that */
     bool refused; /* `problem` comes from the other site */
 };
 

@@ -16,6 +16,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "proto/reason_wire.h"
 #include "standby/disk_receiver.h"
 #include "standby/offline_seed.h"
 #include "standby/sandbox.h"
@@ -23,6 +24,7 @@
 #include "storage/disk/disk_task.h"
 #include "storage/tool_run.h"
 
+#define INTERRUPTED        "transfer_interrupted"
 #define FULL_PERCENT       80u
 #define FIRST_FULL_PERCENT 90u /* at a first site, which gets its own VMs back */
 #define LOOK_MS            500
@@ -183,8 +185,8 @@ static int take_once(struct receiving *receiving, struct item *item, int disk)
         return rv;
     }
     order->problem[sizeof(order->problem) - 1] = '\0';
-    return error_set(&receiving->err, DROVER_EPEER, "%s",
-                     order->problem[0] != '\0' ? order->problem : "the receiving process exited");
+    return error_refuse(&receiving->err, DROVER_EPEER, order->interrupted ? INTERRUPTED : NULL, "%s",
+                        order->problem[0] != '\0' ? order->problem : "the receiving process exited");
 }
 
 static int take(struct receiving *receiving, struct item *item, int disk)
@@ -355,6 +357,9 @@ int receive_version(const struct jobs_task *task, const struct wan_link *line)
         receiving.word.problem = rv == 0                         ? receiving.word.problem
                                  : receiving.err.text[0] != '\0' ? receiving.err.text
                                                                  : strerror(-rv);
+        if (rv != 0) {
+            receiving.word.problem_code = error_is(&receiving.err, INTERRUPTED) ? PROBLEM(INTERRUPTED) : PROBLEM(OTHER);
+        }
         jobs_tell_word(task, &receiving.word, NULL);
     }
     if (rv == 0 && receiving.line.fd >= 0) {

@@ -16,6 +16,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "proto/reason_wire.h"
 #include "standby/disk_sender.h"
 #include "standby/maintenance.h"
 #include "standby/receive.h"
@@ -238,6 +239,7 @@ static void follow_port(struct server *server)
             site->port, strerror(-fd));
         told.site_id = site->site_id;
         told.problem = text;
+        told.problem_code = PROBLEM(OTHER);
         jobs_tell(server->view, &told);
         server->listen_ms = clock_now_ms() + AGAIN_MS;
     }

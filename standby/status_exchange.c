@@ -9,6 +9,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "proto/reason_wire.h"
 #include "proto/standby_protocol.h"
 
 #define LOOK_MS  250 /* also the least between two that are taken */
@@ -97,6 +98,7 @@ int status_exchange_call(struct jobs *view, const Drover__SiteView *site, const 
     }
     told.site_id = site->site_id;
     told.problem = err.text;
+    told.problem_code = error_is(&err, WAN_LINK_REFUSED) ? PROBLEM(CONNECTION_REFUSED) : PROBLEM(OTHER);
     jobs_tell(view, &told);
     return rv;
 }

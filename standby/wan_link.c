@@ -103,7 +103,9 @@ static int connect_to(const char *address, struct error *err)
         }
     }
     freeaddrinfo(found);
-    return fd >= 0 ? fd : error_set(err, DROVER_ECLOSED, "cannot reach %s: %s", address, strerror(error));
+    return fd >= 0 ? fd
+                   : error_refuse(err, DROVER_ECLOSED, error == ECONNREFUSED ? WAN_LINK_REFUSED : NULL,
+                                  "cannot reach %s: %s", address, strerror(error));
 }
 
 static int dial_one(const Drover__SiteView *site, const char *address, const struct wan_link_pace *pace,
@@ -146,7 +148,7 @@ int wan_link_dial(const Drover__SiteView *site, const char *address, const struc
         wan_link_close(ret_line);
         rv = error_set(&why, DROVER_ECLOSED, "the connection was interrupted");
     }
-    return rv == 0 ? 0 : error_set(err, why.code, "%s", why.text);
+    return rv == 0 ? 0 : error_copy(err, &why);
 }
 
 int wan_link_accept(const Drover__SiteView *site, int wire, const struct wan_link_pace *pace, struct wan_link *ret_line)

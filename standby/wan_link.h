@@ -19,6 +19,9 @@ struct wan_link {
     int fd;    /* has the plain bytes; -1: it is closed */
     pid_t pid; /* of who is at its other end on this host; 0: nobody */
 };
+
+#define WAN_LINK_REFUSED "connection_refused" /* a reason of wan_link_dial() */
+
 #define WAN_LINK_NONE ((struct wan_link){.fd = -1})
 
 /* What all lines to a site share, also between processes. */

@@ -5,7 +5,9 @@
 
 #include "consensus/events/event_template.h"
 #include "consensus/events/legacy_parse.h"
+#include "consensus/events/legacy_problem.h"
 #include "consensus/events/legacy_reason.h"
+#include "consensus/events/reason.h"
 #include "consensus/spec/text.h"
 
 #define ROW(number, name, kind, template) [number] = {#name, kind, template},
@@ -61,7 +63,9 @@ static const char *render(uint32_t message, const Drover__EventArguments *stored
 {
     char reason[ERROR_TEXT_SIZE];
     Drover__EventArguments shown = *stored;
-    shown.reason = (char *)(uintptr_t)legacy_reason_of_event(message, stored->reason, reason); /* only read */
+    const char *why = stored->coded_reason != NULL ? reason_text(REASON_OF(stored, reason), reason)
+                                                   : legacy_reason_of_event(message, stored->reason, reason);
+    shown.reason = (char *)(uintptr_t)why;                                 /* only read */
     (void)event_template_render(rows[message].template, &shown, ret_text); /* test_event checks the templates */
     return ret_text;
 }
@@ -109,6 +113,19 @@ uint64_t event_epoch(const Drover__Event *event)
     return event->epoch != 0 ? event->epoch : legacy_event_epoch(event->message, arguments_of(event));
 }
 
+const char *event_prediction(const Drover__Event *event)
+{
+    const struct reason *reason = REASON_OF(arguments_of(event), reason);
+    if (strcmp(event->kind, "migration.aborted") != 0) {
+        return NULL;
+    }
+    if (reason->coded == NULL) {
+        return legacy_problem_prediction(is_typed(event) ? reason->text : event->text);
+    }
+    bool predicted = reason_is(reason, REASON_MIGRATION_PREDICTED) && reason->coded->n_arguments > 0;
+    return predicted ? reason->coded->arguments[0]->value : NULL;
+}
+
 bool event_has_reason(const Drover__Event *event, const char *reason)
 {
     char stored[ERROR_TEXT_SIZE];
@@ -139,11 +156,25 @@ static bool text_names_only(const char *text, bool (*allowed)(const void *owner,
     return true;
 }
 
+static bool reason_names_only(const Drover__Reason *coded, bool (*allowed)(const void *owner, const char *vm_name),
+                              const void *owner)
+{
+    for (size_t i = 0; coded != NULL && i < coded->n_arguments; i++) {
+        const struct error_argument argument = {coded->arguments[i]->name, coded->arguments[i]->value};
+        if (error_argument_is_guest(&argument) ? !allowed(owner, argument.value)
+                                               : !text_names_only(argument.value, allowed, owner)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool event_names_only(const Drover__Event *event, bool (*allowed)(const void *owner, const char *vm_name),
                       const void *owner)
 {
     const Drover__EventArguments *arguments = arguments_of(event);
     /* A reason is free text, such as the leader's explanation of a placement. Events with lists of VMs belong to no VM. */
     return text_names_only(event->text, allowed, owner) && text_names_only(arguments->reason, allowed, owner) &&
+           reason_names_only(arguments->coded_reason, allowed, owner) &&
            (arguments->vm[0] == '\0' || allowed(owner, arguments->vm));
 }

@@ -54,6 +54,9 @@ const Drover__EventArguments *event_read(const Drover__Event *event, struct lega
 /* The API's `epoch`, in which some kinds have always shown another value (legacy_event_epoch()). */
 uint64_t event_epoch(const Drover__Event *event);
 
+/* The result of a migration that was only to be predicted; NULL: the event has none. */
+const char *event_prediction(const Drover__Event *event);
+
 bool event_has_reason(const Drover__Event *event, const char *reason);
 /* Whether both have the same message and arguments, or the same text. */
 bool event_says_same(const Drover__Event *one, const Drover__Event *other);

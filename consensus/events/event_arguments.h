@@ -29,6 +29,8 @@
 #define EVENT_NUMBER_MEMBER(name) uint64_t name;
 #define EVENT_FLAG_MEMBER(name)   bool name;
 
+struct reason;
+
 /* Everything is borrowed. NULL is the same as an empty text. */
 struct event_arguments {
     EVENT_TEXT_ARGUMENTS(EVENT_TEXT_MEMBER)
@@ -38,6 +40,7 @@ struct event_arguments {
     Drover__EventChange *const *changes;
     size_t change_count;
     const Drover__UpdateOptions *options;
+    const struct reason *why; /* for step_event(), in place of a `reason` that is not free text */
     EVENT_FLAG_ARGUMENTS(EVENT_FLAG_MEMBER)
 };
 

@@ -5,7 +5,8 @@
 
 #include "consensus/events/event_catalog.h"
 #include "consensus/events/legacy_record.h"
-#include "consensus/events/legacy_refusal.h"
+#include "consensus/events/reason_catalog.h"
+#include "consensus/events/refusal.h"
 #include "consensus/spec/text.h"
 
 #define VALUES_MAX  6u  /* conversions of a format */
@@ -22,86 +23,15 @@ struct wording {
         LEGACY_REFUSAL_##name, REFUSAL_##name                                                                          \
     }
 
+#define REFUSAL_TWIN(number, name, ...) TWIN(name),
+#define REASON_TWIN(name, text)         {LEGACY_##name, text},
+#define NO_TWIN(...)
+
 /* clang-format off */
 /* Whole reasons. The first row that fits counts. */
 static const struct wording sentences[] = {
-    TWIN(BOOT_SOURCE_MISSING), TWIN(KERNEL_PATH_INVALID), TWIN(FIRMWARE_INVALID), TWIN(VARS_MISSING),
-    TWIN(KERNEL_OPTIONS_WITH_FIRMWARE), TWIN(INITRD_PATH_INVALID), TWIN(CMDLINE_TOO_LONG), TWIN(CMDLINE_NOT_TEXT),
-    TWIN(NIC_LIMIT), TWIN(MAC_INVALID), TWIN(BRIDGE_INVALID), TWIN(MAC_DUPLICATE), TWIN(VM_DISK_LIMIT),
-    TWIN(SATA_DISK_LIMIT), TWIN(CDROM_LIMIT), TWIN(VARS_IS_DISK), TWIN(DISK_DUPLICATE), TWIN(SPEC_MISSING),
-    TWIN(VM_NAME_INVALID), TWIN(MEMORY_INVALID), TWIN(CPUS_INVALID), TWIN(NAME_LIST_INVALID),
-    TWIN(VM_AFFINITY_CONFLICT), TWIN(HOST_AFFINITY_CONFLICT), TWIN(AFFINITY_HOST_NOT_FOUND), TWIN(TAGS_INVALID),
-    TWIN(TAG_DUPLICATE), TWIN(TAG_LIMIT), TWIN(DESCRIPTION_TOO_LONG), TWIN(DESCRIPTION_NOT_TEXT),
-    TWIN(CPU_MODEL_INVALID), TWIN(CPU_WEIGHT_INVALID), TWIN(CPU_QUOTA_INVALID), TWIN(CPU_AFFINITY_INVALID),
-    TWIN(MERGEABLE_WITH_STORAGE_DAEMON), TWIN(PCI_SLOT_INVALID), TWIN(ON_PANIC_INVALID), TWIN(SCREEN_INVALID),
-    TWIN(CLOCK_INVALID), TWIN(STOP_TIMEOUT_INVALID), TWIN(MEMORY_TOO_SMALL_FOR_SCREEN), TWIN(MACHINE_TOO_OLD),
-    TWIN(HUGE_PAGES_WITH_MERGEABLE), TWIN(PREALLOC_WITH_MERGEABLE), TWIN(MEMORY_NOT_IN_HUGE_PAGES),
-    TWIN(VSOCK_CID_INVALID), TWIN(VARS_WITH_BIOS), TWIN(VARS_WITH_KERNEL), TWIN(OPTION_NEEDS_UEFI),
-    TWIN(SECURE_BOOT_KEYS_INVALID), TWIN(SECURE_BOOT_KEYS_WITHOUT_SECURE_BOOT), TWIN(TPM_ID_INVALID),
-    TWIN(UUID_INVALID), TWIN(VARS_PATH_INVALID), TWIN(DISK_BUS_INVALID), TWIN(SATA_OPTIONS_INVALID),
-    TWIN(DISK_QUEUES_INVALID), TWIN(DISK_IOPS_INVALID), TWIN(DISK_BANDWIDTH_INVALID), TWIN(DISK_SECTOR_INVALID),
-    TWIN(DISK_BOOT_INVALID), TWIN(DISK_NEXT_BOOT_INVALID), TWIN(DISK_PATH_INVALID), TWIN(DISK_PATH_HAS_COMMA),
-    TWIN(DISK_FORMAT_INVALID), TWIN(DISK_SERIAL_INVALID), TWIN(DISK_KEY_FILE_MISSING), TWIN(DISK_KEY_FILE_INVALID),
-    TWIN(CDROM_OPTIONS_INVALID), TWIN(NIC_QUEUES_INVALID), TWIN(MTU_INVALID), TWIN(NIC_BANDWIDTH_INVALID),
-    TWIN(VLAN_INVALID), TWIN(NIC_BOOT_INVALID), TWIN(NIC_NEXT_BOOT_INVALID), TWIN(NIC_MODEL_INVALID),
-    TWIN(E1000E_OPTIONS_INVALID), TWIN(OFFLOAD_INVALID), TWIN(VHOST_INVALID), TWIN(USB_INVALID), TWIN(USB_DUPLICATE),
-    TWIN(USB_LIMIT), TWIN(USB_HOST_NOT_FOUND), TWIN(USB_IN_USE), TWIN(CLOUD_INIT_TOO_LONG), TWIN(CLOUD_INIT_NOT_TEXT),
-    TWIN(SSH_KEY_INVALID), TWIN(CLOUD_INIT_USER_INVALID), TWIN(INSTANCE_ID_INVALID), TWIN(CLOUD_INIT_DISK_LIMIT),
-    TWIN(VM_EXISTS), TWIN(DISK_IN_USE), TWIN(MAC_IN_USE), TWIN(STANDBY_DISKS_MISMATCH), TWIN(STANDBY_DISK_MISSING),
-    TWIN(STANDBY_SPEC_INVALID), TWIN(STANDBY_NEEDS_NEWER_RELEASE), TWIN(STANDBY_BOOTS_HOST_FILE), TWIN(VM_NOT_FOUND),
-    TWIN(VM_HAS_NO_WRITABLE_DISK), TWIN(VM_HAS_NO_REPLICATED_DISK), TWIN(SNAPSHOT_IN_PROGRESS), TWIN(SNAPSHOT_EXISTS),
-    TWIN(SNAPSHOT_LIMIT), TWIN(NO_CURRENT_REPLICA), TWIN(NAME_INVALID), TWIN(SNAPSHOT_UID_INVALID), TWIN(VM_MIGRATING),
-    TWIN(SNAPSHOT_NOT_FOUND), TWIN(SNAPSHOT_HOSTS_DOWN), TWIN(ROLLBACK_WOULD_LOSE_DATA), TWIN(ROLLBACK_VOLUMES_MISSING),
-    TWIN(SNAPSHOT_NOT_FOUND_2), TWIN(VM_RUNNING), TWIN(DISK_NOT_FOUND), TWIN(DISK_NOT_FILLED),
-    TWIN(DISK_TASK_IN_PROGRESS), TWIN(DISK_SIZE_INVALID), TWIN(NAME_INVALID_2), TWIN(DISK_EXISTS),
-    TWIN(REPLICA_COUNT_INVALID), TWIN(DISK_LIMIT), TWIN(DISK_IDENTITY_INVALID), TWIN(DISK_UID_EXISTS),
-    TWIN(HOST_UNFIT_FOR_DISK), TWIN(STORAGE_INSUFFICIENT), TWIN(DESIRED_STATE_INVALID), TWIN(VM_LIMIT),
-    TWIN(VM_HAS_OWNER), TWIN(VM_OWNER_CHANGED), TWIN(VM_STOPPED), TWIN(VM_MAY_BE_AT_OTHER_SITE), TWIN(HOST_NOT_FOUND),
-    TWIN(HOST_UNAVAILABLE), TWIN(HOST_NOT_ALLOWED), TWIN(HOST_MEMORY_INSUFFICIENT), TWIN(NO_CURRENT_REPLICA_2),
-    TWIN(RDMA_NOT_ALLOWED), TWIN(TRANSPORT_UNKNOWN), TWIN(VM_MIGRATING_2), TWIN(POSTCOPY_IN_PROGRESS),
-    TWIN(VM_NOT_RUNNING), TWIN(VM_OWNER_CHANGED_2), TWIN(VM_STOPPING), TWIN(HOST_NOT_UP), TWIN(VM_ALREADY_ON_HOST),
-    TWIN(WATCHDOG_INVALID), TWIN(HEARTBEAT_INVALID), TWIN(MACHINE_WITHOUT_WATCHDOG),
-    TWIN(IP_INVALID), TWIN(IP_RESERVED), TWIN(GATEWAY_INVALID), TWIN(GATEWAY_WITHOUT_IP),
-    TWIN(GATEWAY_OUTSIDE_SUBNET), TWIN(GATEWAY_RESERVED), TWIN(IP_DUPLICATE), TWIN(GATEWAY_DUPLICATE),
-    TWIN(DNS_INVALID), TWIN(DNS_SEARCH_INVALID), TWIN(IP_USED_BY_VM), TWIN(IP_USED_BY_HOST),
-    TWIN(OPTION_NEEDS_CONTAINER), TWIN(OPTION_NEEDS_VM), TWIN(CONTAINER_MEMORY_INVALID), TWIN(MOUNT_DUPLICATE),
-    TWIN(ROOT_DISK_MISSING), TWIN(ROOT_DISK_INVALID), TWIN(MOUNT_INVALID), TWIN(HOST_PATHS_INVALID),
-    TWIN(CONTAINER_DEVICES_INVALID), TWIN(INIT_INVALID), TWIN(ENV_INVALID),
-    {"its host '%s' is dead and it is not set for HA: it starts when '%s' is back",
-     "its host '%s' is offline, and HA is disabled for the VM: it starts when '%s' is back"},
-    {"its host '%s' is shut down and it is not set for HA: it starts when '%s' is back",
-     "its host '%s' is shut down, and HA is disabled for the VM: it starts when '%s' is back"},
-    {"its host '%s' is dead and it is not set for HA: it starts when '%s' is back, or elsewhere once you say that this "
-     "host stays off ('drover node fence %s --confirm-off')",
-     "its host '%s' is offline, and HA is disabled for the VM: it starts when '%s' is back, or on another host once "
-     "you confirm that the host is powered off ('drover node fence %s --confirm-off')"},
-    {"its host '%s' is shut down and it is not set for HA: it starts when '%s' is back, or elsewhere once you say that "
-     "this host stays off ('drover node fence %s --confirm-off')",
-     "its host '%s' is shut down, and HA is disabled for the VM: it starts when '%s' is back, or on another host once "
-     "you confirm that the host is powered off ('drover node fence %s --confirm-off')"},
-    {"it did not say why", "no reason was reported"},
-    {"its host was not up when the VM started elsewhere", "its host was offline when the VM started elsewhere"},
-    {"its host was reset, and may have lost writes", "its host was reset and may have lost writes"},
-    {"the VM started on the copy where it ran before a reset",
-     "the VM restarted on the replica that it used before a reset"},
-    {"it differed from the copy on host '%s'", "it differed from the replica on host '%s'"},
-    {LEGACY_MIGRATION_NO_RDMA " (host %s)", "over TCP: the target does not support RDMA (host %s)"},
-    {LEGACY_UPDATE_BY_HAND, "it was cancelled"},
-    {LEGACY_UPDATE_BY_HAND " (%s)", "it was cancelled by %s"},
-    {LEGACY_PLACEMENT_BALANCE, "load balancing evens out the hosts"},
-    {LEGACY_PROOF_HOST_LEFT, "it was shut down after reporting that it had no VMs left"},
-    {LEGACY_REPLICA_DROPPED, "it was moved, or is no longer needed"},
-    {LEGACY_REPLICA_CHOSEN, "an operator chose it as authoritative"},
-    {LEGACY_REPLICA_NOT_CHOSEN, "an operator chose the other replica as authoritative"},
-    {LEGACY_REPLICA_ROLLED_BACK, "the disk was rolled back to a snapshot"},
-    {LEGACY_REPLICA_FROM_SNAPSHOT, "it is being created from a snapshot"},
-    {LEGACY_DISK_TASK_HOST_LOST, "the host was restarted or has failed"},
-    {LEGACY_SNAPSHOT_HOST_LOST, "its host failed"},
-    {LEGACY_IMPORT_UNDONE_NOTE, "The VM no longer starts here: start it where its files came from."},
-    {LEGACY_STANDBY_OFFER_NOT_NEWEST, "the offered recovery point is not the newest one"},
-    {LEGACY_STANDBY_VERSION_LIMIT, "the DR site has reached its limit of recovery points"},
-    {LEGACY_SELFTEST_NO_STORAGE, "a replicated disk needs two hosts with storage: host '%s' %s"},
-    {"host '%s' " LEGACY_SELFTEST_HOST_DRAINED, "host '%s' is in maintenance mode or shutting down"},
+    REFUSAL_CATALOG(REFUSAL_TWIN, NO_TWIN)
+    REASON_CATALOG(NO_TWIN, REASON_TWIN, NO_TWIN)
     {0},
 };
 
@@ -161,6 +91,12 @@ static const char *conversion_end(const char *percent)
     return percent + strcspn(percent, "sdu");
 }
 
+/* What follows that letter and the argument's name. */
+static const char *conversion_rest(const char *letter)
+{
+    return letter[1] == '{' ? letter + strcspn(letter, "}") + 1 : letter + 1;
+}
+
 static bool is_number(struct span value)
 {
     size_t digits = 0;
@@ -183,7 +119,7 @@ static bool match(const char *format, struct span whole, struct span ret_values[
         }
     }
     for (size_t i = 0; *format == '%' && i < VALUES_MAX; i++) {
-        const char *letter = conversion_end(format), *literal = letter + 1;
+        const char *letter = conversion_end(format), *literal = conversion_rest(letter);
         size_t length = strcspn(literal, "%"), left = (size_t)(end - text);
         if (length > left) {
             return false;
@@ -233,8 +169,7 @@ static void put_present(struct output *out, const struct wording *row, const str
         struct span inner[VALUES_MAX] = {0};
         const struct wording *part = NULL;
         put(out, format, (size_t)(percent - format));
-        format = conversion_end(percent) + 1;
-        format += *format == '{' ? strcspn(format, "}") + 1 : 0; /* the argument's name */
+        format = conversion_rest(conversion_end(percent));
         if (*format != '\'' && nesting < NESTING_MAX) {
             part = find(lists, values[i], inner);
             part = part != NULL ? part : find(parts, values[i], inner);
@@ -248,7 +183,21 @@ static void put_present(struct output *out, const struct wording *row, const str
     put(out, format, strlen(format));
 }
 
-/* The length of "host 'n1': " (legacy_record_host_problem()), or 0. */
+const char *legacy_reason_render(const char *format, const struct error_detail *detail, char buffer[ERROR_TEXT_SIZE])
+{
+    struct span values[VALUES_MAX];
+    struct error_argument argument = {0};
+    struct output out = {.used = 0};
+    for (size_t i = 0; i < VALUES_MAX; i++) {
+        const char *value = error_argument_next(detail, &argument) ? argument.value : "";
+        values[i] = (struct span){value, strlen(value)};
+    }
+    put_present(&out, &(struct wording){.present = format}, values, 0);
+    text_for_people(out.text, buffer, ERROR_TEXT_SIZE);
+    return buffer;
+}
+
+/* The length of "host 'n1': " (LEGACY_HOST_PROBLEM), or 0. */
 static size_t host_prefix_length(const char *text)
 {
     const char *quote =
@@ -319,6 +268,11 @@ static bool has_word(const struct wording *table, const char *word)
         table++;
     }
     return table->present != NULL;
+}
+
+bool legacy_reason_phrase_has(const char *word)
+{
+    return has_word(parts, word);
 }
 
 bool legacy_reason_may_write(uint32_t message, const char *word)

@@ -13,8 +13,10 @@
 
 /* Returns `buffer`, or `stored` unless all of it is a frozen sentence. Names and quoted values are kept. */
 const char *legacy_reason_text(const char *stored, char buffer[ERROR_TEXT_SIZE]);
-/* The same, valid until the end of the enclosing block. */
-#define LEGACY_REASON(stored) legacy_reason_text((stored), (char[ERROR_TEXT_SIZE]){0})
+/* As error_render(), for a format whose arguments may be frozen phrases. */
+const char *legacy_reason_render(const char *format, const struct error_detail *detail, char buffer[ERROR_TEXT_SIZE]);
+/* Whether the present wording of any phrase contains the word. */
+bool legacy_reason_phrase_has(const char *word);
 
 /* The same for the {reason} of an event. That of most messages is never frozen, and is returned as it is. */
 const char *legacy_reason_of_event(uint32_t message, const char *stored, char buffer[ERROR_TEXT_SIZE]);

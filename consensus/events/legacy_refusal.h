@@ -3,22 +3,12 @@
  * FROZEN: NEVER REWORD. The refusals that can end up in the replicated state.
  * Hosts of different releases apply one log and must arrive at the same bytes; tests/tree/test_frozen_texts pins them.
  *
- * Some handlers run a check or another handler, accept the command although that refuses, and store the refusal's text.
- * They set `stored` in their struct error, or `stores_refusal` in the step. Every refusal that they can reach has a
- * frozen wording here, and its present one in refusal_catalog.h. Both have the same conversions.
+ * Some handlers run a check or another handler, accept the command although that refuses, and store the refusal.
+ * They set `stored` in their struct error, or `stores_refusal` in the step. Below cluster level 4, they store these
+ * twins of refusal_catalog.h. The phrases that stand for a conversion are stored at every level, as arguments.
  */
 #ifndef DROVER_CONSENSUS_EVENTS_LEGACY_REFUSAL_H
 #define DROVER_CONSENSUS_EVENTS_LEGACY_REFUSAL_H
-
-#include <stdbool.h>
-#include <stddef.h>
-
-#include "base/err.h"
-#include "consensus/events/refusal.h"
-
-#define LEGACY_WORDING(stored, name) ((stored) ? LEGACY_REFUSAL_##name : REFUSAL_##name)
-#define ERROR_WORDING(err, name)     LEGACY_WORDING((err) != NULL && (err)->stored, name)
-#define STEP_WORDING(step, name)     LEGACY_WORDING((step)->stores_refusal, name)
 
 /* clang-format off */
 #define LEGACY_REFUSAL_BOOT_SOURCE_MISSING \
@@ -37,7 +27,7 @@
 #define LEGACY_REFUSAL_MAC_INVALID \
     "MAC '%.40s': give a unicast address in lower case, such as 52:54:00:12:34:56, or none to have one made"
 #define LEGACY_REFUSAL_BRIDGE_INVALID "bridge '%.40s': give the name of a bridge of the hosts (at most %d characters)"
-#define LEGACY_REFUSAL_MAC_DUPLICATE "two NICs of VM '%s' have the MAC %s: change one"
+#define LEGACY_REFUSAL_MAC_DUPLICATE "two NICs of VM '%s{vm}' have the MAC %s{mac}: change one"
 #define LEGACY_REFUSAL_VM_DISK_LIMIT "VM '%s' has %zu disks: at most %d are possible"
 #define LEGACY_REFUSAL_SATA_DISK_LIMIT \
     "VM '%s' has more than %d SATA disks and CD-ROM drives: take some out, or leave out bus"
@@ -137,7 +127,8 @@
 #define LEGACY_REFUSAL_CLOUD_INIT_DISK_LIMIT "VM '%s' has %zu disks: ssh_keys, user and user_data need one more"
 #define LEGACY_REFUSAL_VM_EXISTS \
     "there is a VM '%s' already: choose another name, or delete that one first (drover vm delete %s)"
-#define LEGACY_REFUSAL_DISK_IN_USE "disk '%s' belongs to VM '%s': use another disk, or make it read-only in both"
+#define LEGACY_REFUSAL_DISK_IN_USE \
+    "disk '%s{disk}' belongs to VM '%s{vm}': use another disk, or make it read-only in both"
 #define LEGACY_REFUSAL_MAC_IN_USE "MAC %s belongs to VM '%s': give another, or none to have one made"
 #define LEGACY_REFUSAL_STANDBY_DISKS_MISMATCH "its disks are not those of its description"
 #define LEGACY_REFUSAL_STANDBY_DISK_MISSING "a disk of it is missing"
@@ -167,7 +158,7 @@
     "no host that has snapshot '%s' of disk '%s' is up: start one of them ('drover disk snapshots %s')"
 #define LEGACY_REFUSAL_ROLLBACK_WOULD_LOSE_DATA \
     "what VM '%s' has written since would be lost: take a snapshot of it first, while it is stopped"
-#define LEGACY_REFUSAL_ROLLBACK_VOLUMES_MISSING "VM '%s' needs names for more new volumes"
+#define LEGACY_REFUSAL_ROLLBACK_VOLUMES_MISSING "VM '%s{vm}' needs names for more new volumes"
 #define LEGACY_REFUSAL_SNAPSHOT_NOT_FOUND_2 "VM '%s' has no such snapshot: see 'drover vm snapshots %s'"
 #define LEGACY_REFUSAL_VM_RUNNING "VM '%s' runs: stop it first ('drover vm stop %s')"
 #define LEGACY_REFUSAL_DISK_NOT_FOUND "there is no disk number %llu: see 'drover disk list'"
@@ -213,7 +204,7 @@
 #define LEGACY_REFUSAL_VM_STOPPED "VM '%s' is wanted stopped: start it first ('drover vm start %s')"
 #define LEGACY_REFUSAL_VM_MAY_BE_AT_OTHER_SITE "VM '%s' may be the other site's: see 'drover standby list'"
 #define LEGACY_REFUSAL_HOST_NOT_FOUND "host number %llu is not in this cluster: see 'drover node list'"
-#define LEGACY_REFUSAL_HOST_UNAVAILABLE "host '%s' %s: choose another host"
+#define LEGACY_REFUSAL_HOST_UNAVAILABLE "host '%s{host}' %s: choose another host"
 #define LEGACY_REFUSAL_HOST_UNAVAILABLE_PART "is not up"
 #define LEGACY_REFUSAL_HOST_UNAVAILABLE_PART_2 "is a witness and runs no VMs"
 #define LEGACY_REFUSAL_HOST_UNAVAILABLE_PART_3 "is to be shut down"
@@ -231,7 +222,7 @@
 #define LEGACY_REFUSAL_VM_MIGRATING_2 "VM '%s' is being moved already: wait for it, or cancel it"
 #define LEGACY_REFUSAL_POSTCOPY_IN_PROGRESS \
     "memory of VM '%s' is still on its way from its last move: wait until it is there"
-#define LEGACY_REFUSAL_VM_NOT_RUNNING "VM '%s' is not running: start it first ('drover vm start %s')"
+#define LEGACY_REFUSAL_VM_NOT_RUNNING "VM '%s{vm}' is not running: start it first ('drover vm start %s')"
 #define LEGACY_REFUSAL_VM_OWNER_CHANGED_2 "VM '%s' has changed hands since this was asked: try again"
 #define LEGACY_REFUSAL_VM_STOPPING "VM '%s' is being stopped: start it first"
 #define LEGACY_REFUSAL_HOST_NOT_UP "host '%s', which has VM '%s', is not up: wait until it is back"
@@ -243,54 +234,51 @@
 #define LEGACY_REFUSAL_MACHINE_WITHOUT_WATCHDOG \
     "machine %u has no watchdog and no heartbeat: give %u, or watchdog off and heartbeat 0"
 #define LEGACY_REFUSAL_IP_INVALID \
-    "IP address '%.60s': specify an %s address with its prefix length, such as %s"
+    "IP address '%.60s{address}': specify an %s address with its prefix length, such as %s"
 #define LEGACY_REFUSAL_IP_RESERVED \
-    "IP address %s is a network, broadcast or reserved address: specify a host address"
+    "IP address %s{address} is a network, broadcast or reserved address: specify a host address"
 #define LEGACY_REFUSAL_GATEWAY_INVALID \
-    "gateway '%.60s': specify the router's address without a prefix length, such as %s"
+    "gateway '%.60s{value}': specify the router's address without a prefix length, such as %s"
 #define LEGACY_REFUSAL_GATEWAY_WITHOUT_IP \
     "gateway %s needs a static %s address on the same NIC: add one, or omit the gateway"
 #define LEGACY_REFUSAL_GATEWAY_OUTSIDE_SUBNET \
-    "gateway %s is outside the subnet of %s: correct one of them, or use /%u for an address " \
-    "with an on-link gateway"
+    "gateway %s is outside the subnet of %s: correct one of them, or use /%u for an address with an on-link " \
+    "gateway"
 #define LEGACY_REFUSAL_GATEWAY_RESERVED \
     "gateway %s is the VM's own, the network or the broadcast address: specify the router's"
-#define LEGACY_REFUSAL_IP_DUPLICATE \
-    "two NICs have the same IP address: give each NIC its own"
+#define LEGACY_REFUSAL_IP_DUPLICATE "two NICs have the same IP address: give each NIC its own"
 #define LEGACY_REFUSAL_GATEWAY_DUPLICATE \
     "two NICs have a default gateway: keep only the one that leads to the other networks"
 #define LEGACY_REFUSAL_DNS_INVALID \
-    "dns '%.60s': specify IP addresses with commas between them, such as 10.0.0.1,10.0.0.2"
+    "dns '%.60s{value}': specify IP addresses with commas between them, such as 10.0.0.1,10.0.0.2"
 #define LEGACY_REFUSAL_DNS_SEARCH_INVALID \
-    "dns_search '%.60s': specify domains with commas between them, such as example.org"
+    "dns_search '%.60s{value}': specify domains with commas between them, such as example.org"
 #define LEGACY_REFUSAL_IP_USED_BY_VM \
-    "VM '%s' already has the IP address %s: choose another address, or change that VM's"
-#define LEGACY_REFUSAL_IP_USED_BY_HOST \
-    "host '%s' has the IP address %s: choose another address"
+    "VM '%s{vm}' already has the IP address %s{address}: choose another address, or change that VM's"
+#define LEGACY_REFUSAL_IP_USED_BY_HOST "host '%s{host}' has the IP address %s{address}: choose another address"
 #define LEGACY_REFUSAL_OPTION_NEEDS_CONTAINER \
-    "VM '%s' cannot have the option '%s', which is for containers only: omit it"
+    "VM '%s{vm}' cannot have the option '%s{option}', which is for containers only: omit it"
 #define LEGACY_REFUSAL_OPTION_NEEDS_VM \
-    "container '%s' cannot have the %soption '%s', which is for VMs only: omit it, or use a VM"
-#define LEGACY_REFUSAL_CONTAINER_MEMORY_INVALID \
-    "container '%s' has too little memory: specify at least 16M"
-#define LEGACY_REFUSAL_MOUNT_DUPLICATE \
-    "container '%s' has two mounts at %.120s: choose another path for one"
-#define LEGACY_REFUSAL_ROOT_DISK_MISSING \
-    "container '%s' has no disk for its root file system: add one (--disk 4G)"
+    "container '%s{vm}' cannot have the %soption '%s{option}', which is for VMs only: omit it, or use a VM"
+#define LEGACY_REFUSAL_CONTAINER_MEMORY_INVALID "container '%s{vm}' has too little memory: specify at least 16M"
+#define LEGACY_REFUSAL_MOUNT_DUPLICATE "container '%s{vm}' has two mounts at %.120s: choose another path for one"
+#define LEGACY_REFUSAL_ROOT_DISK_MISSING "container '%s{vm}' has no disk for its root file system: add one (--disk 4G)"
 #define LEGACY_REFUSAL_ROOT_DISK_INVALID \
-    "the first disk of container '%s' is its writable root file system: omit its option '%s'"
+    "the first disk of container '%s{vm}' is its writable root file system: omit its option '%s{option}'"
 #define LEGACY_REFUSAL_MOUNT_INVALID \
-    "disk %zu of container '%s' has no valid mount point: specify an absolute path outside /dev, /proc and /sys, " \
-    "such as mount=/srv"
+    "disk %zu of container '%s{vm}' has no valid mount point: specify an absolute path outside /dev, /proc and " \
+    "/sys, such as mount=/srv"
 #define LEGACY_REFUSAL_HOST_PATHS_INVALID \
-    "invalid host paths of container '%s': specify up to %u as DIR:PATH or DIR:PATH:ro, with absolute paths, and " \
-    "PATH outside /dev, /proc and /sys"
+    "invalid host paths of container '%s{vm}': specify up to %u{limit} as DIR:PATH or DIR:PATH:ro, with absolute" \
+    " paths, and PATH outside /dev, /proc and /sys"
 #define LEGACY_REFUSAL_CONTAINER_DEVICES_INVALID \
-    "invalid devices of container '%s': specify up to %u paths below /dev, such as /dev/net/tun"
+    "invalid devices of container '%s{vm}': specify up to %u{limit} paths below /dev, such as /dev/net/tun"
 #define LEGACY_REFUSAL_INIT_INVALID \
-    "invalid init of container '%s': specify a command of at most %u bytes on one line, and close its quotes"
+    "invalid init of container '%s{vm}': specify a command of at most %u{limit} bytes on one line, and close its" \
+    " quotes"
 #define LEGACY_REFUSAL_ENV_INVALID \
-    "invalid environment of container '%s': specify NAME=VALUE on each line, and at most %u bytes in total"
+    "invalid environment of container '%s{vm}': specify NAME=VALUE on each line, and at most %u{limit} bytes in " \
+    "total"
 /* clang-format on */
 
 #endif

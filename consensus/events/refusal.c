@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "consensus/events/refusal.h"
 
-#include "consensus/events/legacy_refusal.h"
-
 #define ROW(number, name, code, reason, field, format) [number] = {DROVER_##code, reason, field, REFUSAL_##name, NULL},
 #define TWIN(number, name, code, reason, field, format)                                                                \
     [number] = {DROVER_##code, reason, field, REFUSAL_##name, LEGACY_REFUSAL_##name},

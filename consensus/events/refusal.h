@@ -20,6 +20,11 @@ REFUSAL_CATALOG(ROW, ROW)
 
 #define REFUSAL(name) REFUSAL_NUMBER_##name, REFUSAL_##name
 
+/* A phrase that stands for a conversion. New refusals have none: give each case a row. */
+#define LEGACY_WORDING(stored, name) ((stored) ? LEGACY_REFUSAL_##name : REFUSAL_##name)
+#define ERROR_WORDING(err, name)     LEGACY_WORDING((err) != NULL && (err)->stored, name)
+#define STEP_WORDING(step, name)     LEGACY_WORDING((step)->stores_refusal, name)
+
 struct refusal_row {
     int code;
     const char *reason, *field, *format;

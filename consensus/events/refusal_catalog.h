@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The refusals that can end up in the replicated state: (number, name, code, reason, field, format). The field and the
- * format are as in error_refuse_field(). The words may change at any time, but the number and the conversions may not.
- * A TWIN also has a frozen wording in legacy_refusal.h. A new refusal is a ROW.
+ * format are as in error_refuse_field(). The words may change at any time, but all else is stored and may not.
+ * A TWIN also has a frozen wording in legacy_refusal.h, which it names while the two are equal. A new refusal is a ROW
+ * with the next number.
  */
 #ifndef DROVER_CONSENSUS_EVENTS_REFUSAL_CATALOG_H
 #define DROVER_CONSENSUS_EVENTS_REFUSAL_CATALOG_H
+
+#include "consensus/events/legacy_refusal.h"
 
 /* clang-format off */
 #define REFUSAL_CATALOG(TWIN, ROW) \
@@ -33,8 +36,7 @@
         " one") \
     TWIN(11, BRIDGE_INVALID, EBADINPUT, "bridge_invalid", "nics[].bridge", \
         "bridge '%.40s{value}': specify the name of a bridge on the hosts (at most %d{limit} characters)") \
-    TWIN(12, MAC_DUPLICATE, EBADINPUT, "mac_duplicate", "nics[].mac", \
-        "two NICs of VM '%s{vm}' have the MAC %s{mac}: change one") \
+    TWIN(12, MAC_DUPLICATE, EBADINPUT, "mac_duplicate", "nics[].mac", LEGACY_REFUSAL_MAC_DUPLICATE) \
     TWIN(13, VM_DISK_LIMIT, ELIMIT, "vm_disk_limit", "disks", \
         "VM '%s{vm}' has %zu{count} disks: the limit is %d{limit}") \
     TWIN(14, SATA_DISK_LIMIT, ELIMIT, "sata_disk_limit", "disks", \
@@ -198,8 +200,7 @@
         "VM '%s{vm}' already has %zu{count} disks, and cloud-init (ssh_keys, user, user_data) needs one more") \
     TWIN(91, VM_EXISTS, EEXISTS, "vm_exists", "name", \
         "VM '%s{vm}' already exists: choose another name, or delete it first (drover vm delete %s)") \
-    TWIN(92, DISK_IN_USE, EINUSE, "disk_in_use", "disks[].path", \
-        "disk '%s{disk}' belongs to VM '%s{vm}': use another disk, or make it read-only in both") \
+    TWIN(92, DISK_IN_USE, EINUSE, "disk_in_use", "disks[].path", LEGACY_REFUSAL_DISK_IN_USE) \
     TWIN(93, MAC_IN_USE, EINUSE, "mac_in_use", "nics[].mac", \
         "MAC %s{mac} belongs to VM '%s{vm}': specify another, or omit it to generate one") \
     TWIN(94, STANDBY_DISKS_MISMATCH, EBADINPUT, "standby_disks_mismatch", "", \
@@ -230,8 +231,7 @@
     TWIN(106, NAME_INVALID, EBADINPUT, "name_invalid", "name", \
         "invalid snapshot name '%.70s{value}': use 1 to 63 of a-z, 0-9 and '-', starting and ending with a letter or" \
         " digit") \
-    TWIN(107, SNAPSHOT_UID_INVALID, EBADINPUT, "snapshot_uid_invalid", "", \
-        "a new snapshot needs a uid of 16 hex digits") \
+    TWIN(107, SNAPSHOT_UID_INVALID, EBADINPUT, "snapshot_uid_invalid", "", LEGACY_REFUSAL_SNAPSHOT_UID_INVALID) \
     TWIN(108, VM_MIGRATING, EWRONGSTATE, "vm_migrating", "", \
         "VM '%s{vm}' is migrating: try again when the migration has ended") \
     TWIN(109, SNAPSHOT_NOT_FOUND, ENOTFOUND, "snapshot_not_found", "", \
@@ -242,7 +242,7 @@
     TWIN(111, ROLLBACK_WOULD_LOSE_DATA, EWRONGSTATE, "rollback_would_lose_data", "", \
         "the rollback would discard the latest data of VM '%s{vm}': take a snapshot first, while the VM is stopped") \
     TWIN(112, ROLLBACK_VOLUMES_MISSING, EBADINPUT, "rollback_volumes_missing", "", \
-        "VM '%s{vm}' needs names for more new volumes") \
+        LEGACY_REFUSAL_ROLLBACK_VOLUMES_MISSING) \
     TWIN(113, SNAPSHOT_NOT_FOUND_2, ENOTFOUND, "snapshot_not_found", "", \
         "VM '%s{vm}' has no such snapshot: see 'drover snapshot list %s'") \
     TWIN(114, VM_RUNNING, EWRONGSTATE, "vm_running", "", \
@@ -264,8 +264,7 @@
         "disk '%s{disk}': specify one or two replicas, and no more hosts than replicas") \
     TWIN(122, DISK_LIMIT, ELIMIT, "disk_limit", "", \
         "the cluster has reached its limit of %d{limit} disks: delete one first") \
-    TWIN(123, DISK_IDENTITY_INVALID, EBADINPUT, "disk_identity_invalid", "", \
-        "a new disk needs a uid of 16 and a secret of 32 hex digits") \
+    TWIN(123, DISK_IDENTITY_INVALID, EBADINPUT, "disk_identity_invalid", "", LEGACY_REFUSAL_DISK_IDENTITY_INVALID) \
     TWIN(124, DISK_UID_EXISTS, EEXISTS, "disk_uid_exists", "", \
         "a disk with this uid already exists: try again") \
     TWIN(125, HOST_UNFIT_FOR_DISK, ENOCAPACITY, "host_unfit_for_disk", "", \
@@ -286,8 +285,7 @@
         "VM '%s{vm}' may be active at the other site: see 'drover standby list'") \
     TWIN(133, HOST_NOT_FOUND, ENOTFOUND, "host_not_found", "", \
         "no host in this cluster has the ID %llu{id}: see 'drover node list'") \
-    TWIN(134, HOST_UNAVAILABLE, EWRONGSTATE, "host_unavailable", "", \
-        "host '%s{host}' %s: choose another host") \
+    TWIN(134, HOST_UNAVAILABLE, EWRONGSTATE, "host_unavailable", "", LEGACY_REFUSAL_HOST_UNAVAILABLE) \
     TWIN(135, HOST_NOT_ALLOWED, EWRONGSTATE, "host_not_allowed", "", \
         "the host rules of VM '%s{vm}' exclude host '%s{host}': choose another host, or change its hosts and " \
         "not_hosts") \
@@ -306,8 +304,7 @@
         "VM '%s{vm}' is already migrating: wait, or cancel the migration") \
     TWIN(141, POSTCOPY_IN_PROGRESS, EINUSE, "postcopy_in_progress", "", \
         "the last post-copy migration of VM '%s{vm}' is still transferring memory: wait until it ends") \
-    TWIN(142, VM_NOT_RUNNING, EWRONGSTATE, "vm_not_running", "", \
-        "VM '%s{vm}' is not running: start it first ('drover vm start %s')") \
+    TWIN(142, VM_NOT_RUNNING, EWRONGSTATE, "vm_not_running", "", LEGACY_REFUSAL_VM_NOT_RUNNING) \
     TWIN(143, VM_OWNER_CHANGED_2, ECONFLICT, "vm_owner_changed", "", \
         "VM '%s{vm}' has changed hosts since the request: try again") \
     TWIN(144, VM_STOPPING, EWRONGSTATE, "vm_stopping", "", \
@@ -322,85 +319,59 @@
         "heartbeat %u{value}: specify %u to %u{limit} seconds, or 0 to disable it") \
     TWIN(149, MACHINE_WITHOUT_WATCHDOG, EBADINPUT, "machine_too_old", "machine", \
         "machine version %u has no watchdog or heartbeat: use version %u, or set watchdog off and heartbeat 0") \
-    TWIN(150, IP_INVALID, EBADINPUT, "ip_invalid", "nics[]", \
-        "IP address '%.60s{address}': specify an %s address with its prefix length, such as %s") \
-    TWIN(151, IP_RESERVED, EBADINPUT, "ip_invalid", "nics[]", \
-        "IP address %s{address} is a network, broadcast or reserved address: specify a host address") \
-    TWIN(152, GATEWAY_INVALID, EBADINPUT, "gateway_invalid", "nics[]", \
-        "gateway '%.60s{value}': specify the router's address without a prefix length, such as %s") \
-    TWIN(153, GATEWAY_WITHOUT_IP, EBADINPUT, "gateway_invalid", "nics[]", \
-        "gateway %s needs a static %s address on the same NIC: add one, or omit the gateway") \
-    TWIN(154, GATEWAY_OUTSIDE_SUBNET, EBADINPUT, "gateway_invalid", "nics[]", \
-        "gateway %s is outside the subnet of %s: correct one of them, or use /%u for an address with an on-link " \
-        "gateway") \
-    TWIN(155, GATEWAY_RESERVED, EBADINPUT, "gateway_invalid", "nics[]", \
-        "gateway %s is the VM's own, the network or the broadcast address: specify the router's") \
-    TWIN(156, IP_DUPLICATE, EBADINPUT, "ip_invalid", "nics[]", \
-        "two NICs have the same IP address: give each NIC its own") \
-    TWIN(157, GATEWAY_DUPLICATE, EBADINPUT, "gateway_invalid", "nics[]", \
-        "two NICs have a default gateway: keep only the one that leads to the other networks") \
-    TWIN(158, DNS_INVALID, EBADINPUT, "dns_invalid", "dns", \
-        "dns '%.60s{value}': specify IP addresses with commas between them, such as 10.0.0.1,10.0.0.2") \
-    TWIN(159, DNS_SEARCH_INVALID, EBADINPUT, "dns_invalid", "dns_search", \
-        "dns_search '%.60s{value}': specify domains with commas between them, such as example.org") \
-    TWIN(160, IP_USED_BY_VM, EINUSE, "ip_in_use", "nics[]", \
-        "VM '%s{vm}' already has the IP address %s{address}: choose another address, or change that VM's") \
-    TWIN(161, IP_USED_BY_HOST, EINUSE, "ip_in_use", "nics[]", \
-        "host '%s{host}' has the IP address %s{address}: choose another address") \
-    TWIN(162, OPTION_NEEDS_CONTAINER, EBADINPUT, "option_needs_container", "", \
-        "VM '%s{vm}' cannot have the option '%s{option}', which is for containers only: omit it") \
-    TWIN(163, OPTION_NEEDS_VM, EBADINPUT, "option_needs_vm", "", \
-        "container '%s{vm}' cannot have the %soption '%s{option}', which is for VMs only: omit it, or use a VM") \
+    TWIN(150, IP_INVALID, EBADINPUT, "ip_invalid", "nics[]", LEGACY_REFUSAL_IP_INVALID) \
+    TWIN(151, IP_RESERVED, EBADINPUT, "ip_invalid", "nics[]", LEGACY_REFUSAL_IP_RESERVED) \
+    TWIN(152, GATEWAY_INVALID, EBADINPUT, "gateway_invalid", "nics[]", LEGACY_REFUSAL_GATEWAY_INVALID) \
+    TWIN(153, GATEWAY_WITHOUT_IP, EBADINPUT, "gateway_invalid", "nics[]", LEGACY_REFUSAL_GATEWAY_WITHOUT_IP) \
+    TWIN(154, GATEWAY_OUTSIDE_SUBNET, EBADINPUT, "gateway_invalid", "nics[]", LEGACY_REFUSAL_GATEWAY_OUTSIDE_SUBNET) \
+    TWIN(155, GATEWAY_RESERVED, EBADINPUT, "gateway_invalid", "nics[]", LEGACY_REFUSAL_GATEWAY_RESERVED) \
+    TWIN(156, IP_DUPLICATE, EBADINPUT, "ip_invalid", "nics[]", LEGACY_REFUSAL_IP_DUPLICATE) \
+    TWIN(157, GATEWAY_DUPLICATE, EBADINPUT, "gateway_invalid", "nics[]", LEGACY_REFUSAL_GATEWAY_DUPLICATE) \
+    TWIN(158, DNS_INVALID, EBADINPUT, "dns_invalid", "dns", LEGACY_REFUSAL_DNS_INVALID) \
+    TWIN(159, DNS_SEARCH_INVALID, EBADINPUT, "dns_invalid", "dns_search", LEGACY_REFUSAL_DNS_SEARCH_INVALID) \
+    TWIN(160, IP_USED_BY_VM, EINUSE, "ip_in_use", "nics[]", LEGACY_REFUSAL_IP_USED_BY_VM) \
+    TWIN(161, IP_USED_BY_HOST, EINUSE, "ip_in_use", "nics[]", LEGACY_REFUSAL_IP_USED_BY_HOST) \
+    TWIN(162, OPTION_NEEDS_CONTAINER, EBADINPUT, "option_needs_container", "", LEGACY_REFUSAL_OPTION_NEEDS_CONTAINER) \
+    TWIN(163, OPTION_NEEDS_VM, EBADINPUT, "option_needs_vm", "", LEGACY_REFUSAL_OPTION_NEEDS_VM) \
     TWIN(164, CONTAINER_MEMORY_INVALID, EBADINPUT, "memory_invalid", "memory", \
-        "container '%s{vm}' has too little memory: specify at least 16M") \
-    TWIN(165, MOUNT_DUPLICATE, EBADINPUT, "mount_duplicate", "", \
-        "container '%s{vm}' has two mounts at %.120s: choose another path for one") \
-    TWIN(166, ROOT_DISK_MISSING, EBADINPUT, "root_disk_missing", "", \
-        "container '%s{vm}' has no disk for its root file system: add one (--disk 4G)") \
-    TWIN(167, ROOT_DISK_INVALID, EBADINPUT, "root_disk_invalid", "", \
-        "the first disk of container '%s{vm}' is its writable root file system: omit its option '%s{option}'") \
-    TWIN(168, MOUNT_INVALID, EBADINPUT, "mount_invalid", "", \
-        "disk %zu of container '%s{vm}' has no valid mount point: specify an absolute path outside /dev, /proc and " \
-        "/sys, such as mount=/srv") \
-    TWIN(169, HOST_PATHS_INVALID, EBADINPUT, "host_paths_invalid", "", \
-        "invalid host paths of container '%s{vm}': specify up to %u{limit} as DIR:PATH or DIR:PATH:ro, with absolute" \
-        " paths, and PATH outside /dev, /proc and /sys") \
+        LEGACY_REFUSAL_CONTAINER_MEMORY_INVALID) \
+    TWIN(165, MOUNT_DUPLICATE, EBADINPUT, "mount_duplicate", "", LEGACY_REFUSAL_MOUNT_DUPLICATE) \
+    TWIN(166, ROOT_DISK_MISSING, EBADINPUT, "root_disk_missing", "", LEGACY_REFUSAL_ROOT_DISK_MISSING) \
+    TWIN(167, ROOT_DISK_INVALID, EBADINPUT, "root_disk_invalid", "", LEGACY_REFUSAL_ROOT_DISK_INVALID) \
+    TWIN(168, MOUNT_INVALID, EBADINPUT, "mount_invalid", "", LEGACY_REFUSAL_MOUNT_INVALID) \
+    TWIN(169, HOST_PATHS_INVALID, EBADINPUT, "host_paths_invalid", "", LEGACY_REFUSAL_HOST_PATHS_INVALID) \
     TWIN(170, CONTAINER_DEVICES_INVALID, EBADINPUT, "container_devices_invalid", "", \
-        "invalid devices of container '%s{vm}': specify up to %u{limit} paths below /dev, such as /dev/net/tun") \
-    TWIN(171, INIT_INVALID, EBADINPUT, "init_invalid", "", \
-        "invalid init of container '%s{vm}': specify a command of at most %u{limit} bytes on one line, and close its" \
-        " quotes") \
-    TWIN(172, ENV_INVALID, EBADINPUT, "env_invalid", "", \
-        "invalid environment of container '%s{vm}': specify NAME=VALUE on each line, and at most %u{limit} bytes in " \
-        "total")
+        LEGACY_REFUSAL_CONTAINER_DEVICES_INVALID) \
+    TWIN(171, INIT_INVALID, EBADINPUT, "init_invalid", "", LEGACY_REFUSAL_INIT_INVALID) \
+    TWIN(172, ENV_INVALID, EBADINPUT, "env_invalid", "", LEGACY_REFUSAL_ENV_INVALID)
 
 /* Phrases that stand for a conversion. */
-#define REFUSAL_MACHINE_TOO_OLD_PART "firmware, CD-ROM drive, vsock, panic device, SATA disk or hyperv"
-#define REFUSAL_MACHINE_TOO_OLD_PART_2 "SATA disks or hyperv"
-#define REFUSAL_NO_CURRENT_REPLICA_PART " and the VM's other disks"
-#define REFUSAL_DISK_NOT_FILLED_PART "a backup"
+#define REFUSAL_MACHINE_TOO_OLD_PART LEGACY_REFUSAL_MACHINE_TOO_OLD_PART
+#define REFUSAL_MACHINE_TOO_OLD_PART_2 LEGACY_REFUSAL_MACHINE_TOO_OLD_PART_2
+#define REFUSAL_NO_CURRENT_REPLICA_PART LEGACY_REFUSAL_NO_CURRENT_REPLICA_PART
+#define REFUSAL_DISK_NOT_FILLED_PART LEGACY_REFUSAL_DISK_NOT_FILLED_PART
 #define REFUSAL_DISK_NOT_FILLED_PART_2 "the import source"
 #define REFUSAL_DISK_NOT_FILLED_PART_3 "an upload"
-#define REFUSAL_DISK_NOT_FILLED_PART_4 "an image"
+#define REFUSAL_DISK_NOT_FILLED_PART_4 LEGACY_REFUSAL_DISK_NOT_FILLED_PART_4
 #define REFUSAL_DISK_TASK "being uploaded"
-#define REFUSAL_DISK_TASK_2 "being restored"
-#define REFUSAL_DISK_TASK_3 "being imported"
-#define REFUSAL_DISK_TASK_4 "being exported"
-#define REFUSAL_STORAGE_INSUFFICIENT_PART "no host"
-#define REFUSAL_STORAGE_INSUFFICIENT_PART_2 "only one host"
+#define REFUSAL_DISK_TASK_2 LEGACY_REFUSAL_DISK_TASK_2
+#define REFUSAL_DISK_TASK_3 LEGACY_REFUSAL_DISK_TASK_3
+#define REFUSAL_DISK_TASK_4 LEGACY_REFUSAL_DISK_TASK_4
+#define REFUSAL_STORAGE_INSUFFICIENT_PART LEGACY_REFUSAL_STORAGE_INSUFFICIENT_PART
+#define REFUSAL_STORAGE_INSUFFICIENT_PART_2 LEGACY_REFUSAL_STORAGE_INSUFFICIENT_PART_2
 #define REFUSAL_STORAGE_INSUFFICIENT_PART_3 " (use '--copies 1' for a single replica)"
-#define REFUSAL_HOST_UNFIT "is a witness"
+#define REFUSAL_HOST_UNFIT LEGACY_REFUSAL_HOST_UNFIT
 #define REFUSAL_HOST_UNFIT_2 "already has a replica"
 #define REFUSAL_HOST_UNFIT_3 "is not online"
 #define REFUSAL_HOST_UNFIT_4 "is draining or in maintenance mode"
 #define REFUSAL_HOST_UNFIT_5 "is excluded by the VM's host rules"
 #define REFUSAL_HOST_UNFIT_6 "has not reported its storage yet"
 #define REFUSAL_HOST_UNFIT_7 "has no disk storage"
-#define REFUSAL_HOST_UNFIT_8 "is not in this cluster"
+#define REFUSAL_HOST_UNFIT_8 LEGACY_REFUSAL_HOST_UNFIT_8
 #define REFUSAL_HOST_UNFIT_9 "reports: %s"
 #define REFUSAL_HOST_UNFIT_10 "has %s free"
 #define REFUSAL_HOST_UNAVAILABLE_PART "is not online"
-#define REFUSAL_HOST_UNAVAILABLE_PART_2 "is a witness and runs no VMs"
+#define REFUSAL_HOST_UNAVAILABLE_PART_2 LEGACY_REFUSAL_HOST_UNAVAILABLE_PART_2
 #define REFUSAL_HOST_UNAVAILABLE_PART_3 "is shutting down"
 #define REFUSAL_HOST_UNAVAILABLE_PART_4 "is draining or in maintenance mode"
 /* clang-format on */

@@ -5,12 +5,12 @@
 #include <string.h>
 
 #include "consensus/events/event_template.h"
-#include "consensus/events/legacy_refusal.h"
+#include "consensus/events/refusal.h"
 #include "consensus/placement/placement_map.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/host_grade.h"
-#include "consensus/state/storage/disk.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/encryption.h"
 
 #define WHY_SIZE        120

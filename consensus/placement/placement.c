@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "consensus/events/reason.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/placement/memory_budget.h"
 #include "consensus/placement/placement_health.h"
@@ -13,8 +14,8 @@
 #include "consensus/placement/placement_processor.h"
 #include "consensus/spec/vm_spec.h"
 #include "consensus/state/cluster_state.h"
-#include "consensus/state/storage/disk.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/disk.h"
 #include "proto/machine.h"
 #include "proto/old_vmm.h"
 
@@ -364,7 +365,7 @@ static int tell_disk(const struct cluster_state *state, const Drover__VmSpec *sp
     if (disk != NULL && disk->fault[0] != '\0') {
         return error_refuse(err, DROVER_ENOCAPACITY, "disk_fill_failed",
                             "cannot write the initial data of disk '%s{disk}' of VM '%s{vm}': %s", name, spec->name,
-                            disk->fault);
+                            REASON_TEXT(disk, fault));
     }
     if (disk != NULL && disk_is_awaited(disk)) {
         return error_refuse(

@@ -8,13 +8,13 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/limits.h"
-#include "consensus/events/legacy_refusal.h"
+#include "consensus/events/refusal.h"
 #include "consensus/spec/image_name.h"
 #include "consensus/spec/text.h"
 #include "consensus/spec/vm_spec.h"
 #include "consensus/spec/vm_spec_usb.h"
-#include "proto/pci_place.h"
 #include "proto/machine.h"
+#include "proto/pci_place.h"
 
 #define DISK_SERIAL_SIZE 21    /* virtio 1.2, 5.2.6.1: 20 bytes */
 #define MTU_MIN          1280u /* IPv6 needs it */

@@ -9,6 +9,7 @@
 #include "consensus/events/event.h"
 #include "consensus/events/event_template.h"
 #include "consensus/events/legacy_reason.h"
+#include "consensus/events/reason.h"
 #include "consensus/state/auth/access_audit.h"
 #include "consensus/state/record.h"
 #include "node-agent/history/audit_filter.h"
@@ -25,6 +26,7 @@
 #define KIND_TAG         0x1au /* of Event */
 #define TEXT_TAG         0x22u
 #define MESSAGE_TAG      (2200u << 3)
+#define CODED_REASON_TAG "\xe2\xf3\x01" /* of EventArguments, packed */
 #define WIRE_TYPES       8u
 #define TOKEN_LETTERS    "abcdefghijklmnopqrstuvwxyz"
 #define TOKEN_CHARACTERS TOKEN_LETTERS "0123456789-"
@@ -198,6 +200,7 @@ bool event_search_wants(const struct event_search *search, const Drover__History
 struct token {
     char text[EVENT_SEARCH_TEXT_SIZE];
     size_t length;
+    bool reasons_looked_up, in_reasons; /* whether it is in the text of any coded reason */
     bool looked_up[EVENT_MESSAGES_MAX], in_template[EVENT_MESSAGES_MAX];
     bool kinds_looked_up, in_kind[KIND_HASHES]; /* whether it is in the template of any message of that kind */
 };
@@ -230,6 +233,13 @@ static bool is_in_template(struct token *token, uint32_t message)
             strcasestr(row->template, token->text) != NULL || legacy_reason_may_write(message, token->text);
     }
     return row != NULL && token->in_template[message];
+}
+
+static bool is_in_reasons(struct token *token)
+{
+    token->in_reasons = token->reasons_looked_up ? token->in_reasons : reason_may_write(token->text);
+    token->reasons_looked_up = true;
+    return token->in_reasons;
 }
 
 static size_t hash_kind(const char *kind, size_t size)
@@ -284,9 +294,10 @@ static bool may_fit(struct sieve *sieve, const uint8_t *body, size_t begin, size
         has_text |= tag == TEXT_TAG && length > 0;
         at += length;
     }
+    bool coded = memmem(body + begin, end - begin, CODED_REASON_TAG, strlen(CODED_REASON_TAG)) != NULL;
     for (size_t i = 0; i < sieve->token_count; i++) {
         struct token *token = &sieve->tokens[i];
-        if (!is_in_template(token, message) &&
+        if (!is_in_template(token, message) && !(coded && is_in_reasons(token)) &&
             !((has_text || message == EVENT_UNTYPED) && is_in_kind(token, kind_hash)) &&
             memmem(sieve->smaller + begin, end - begin, token->text, token->length) == NULL) {
             return false;

@@ -110,7 +110,7 @@ void address_book_reach(struct address_book *book, uint64_t host_id, const char 
 }
 
 void address_book_fail(struct address_book *book, uint64_t host_id, const char *recorded, const char *address,
-                       const char *why, uint64_t now_ms)
+                       int error, const char *why, uint64_t now_ms)
 {
     struct address_book_host *host = get(book, host_id);
     const char *current = address_book_pick(book, host_id, recorded);
@@ -119,6 +119,7 @@ void address_book_fail(struct address_book *book, uint64_t host_id, const char *
     host->failed_ms = now_ms;
     copy(host->tried, address);
     (void)snprintf(host->why, sizeof(host->why), "%s", why);
+    host->error = error;
 }
 
 void address_book_forgive(struct address_book *book, uint64_t host_id)

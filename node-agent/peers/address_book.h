@@ -23,6 +23,7 @@ struct address_book_host {
     unsigned turn;                                        /* which of them is tried */
     uint64_t failing_ms, failed_ms;                       /* since when, and last; 0: it is reached */
     char tried[LIMIT_ADDRESS_SIZE], why[ERROR_TEXT_SIZE]; /* then */
+    int error;                                            /* the same */
 };
 
 struct address_book {
@@ -48,7 +49,7 @@ void address_book_hear(struct address_book *book, uint64_t host_id, const char *
 void address_book_reach(struct address_book *book, uint64_t host_id, const char *address);
 /* It does not answer at `address`: the next one's turn. */
 void address_book_fail(struct address_book *book, uint64_t host_id, const char *recorded, const char *address,
-                       const char *why, uint64_t now_ms);
+                       int error, const char *why, uint64_t now_ms);
 /* It has called here. */
 void address_book_forgive(struct address_book *book, uint64_t host_id);
 

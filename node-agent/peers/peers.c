@@ -170,7 +170,7 @@ static void on_channel_failed(void *owner, struct peer_channel *channel, int err
     bool dialled = link->dialled;
     uint64_t host_id = link->host_id;
     if (peers->closed == NULL && dialled && peers->config.ops->unreached != NULL) {
-        peers->config.ops->unreached(peers->config.owner, host_id, link->address, text);
+        peers->config.ops->unreached(peers->config.owner, host_id, link->address, error, text);
     }
     link->channel = NULL;
     link->dialled = false;

@@ -38,7 +38,7 @@ struct peers_ops {
     void (*lost)(void *owner, uint64_t host_id, bool unsent, const char *text);
     /* It answered at "IP:PORT", or did not at `address` ("HOST:PORT"). Both may be NULL. */
     void (*reached)(void *owner, uint64_t host_id, const char *place);
-    void (*unreached)(void *owner, uint64_t host_id, const char *address, const char *text);
+    void (*unreached)(void *owner, uint64_t host_id, const char *address, int error, const char *text);
     /* A connection of the other kinds; the receiver owns the stream. */
     void (*raft_opened)(void *owner, const struct peer_opened *opened);
     void (*join_opened)(void *owner, const struct peer_opened *opened);

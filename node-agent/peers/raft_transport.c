@@ -322,7 +322,7 @@ static void on_failed(void *owner, struct peer_channel *channel, int error,
     const struct request *request = owner;
     const struct raft_transport_config *config = &request->transport->config;
     if (config->unreached != NULL && request->transport->closed == NULL && error != DROVER_ECANCELLED) {
-        config->unreached(config->owner, request->host_id, request->address, text);
+        config->unreached(config->owner, request->host_id, request->address, error, text);
     }
     request_end(owner, NULL, error);
 }

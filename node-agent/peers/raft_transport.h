@@ -24,7 +24,7 @@ struct raft_transport_config {
     const char *(*address)(void *owner, uint64_t host_id);
     /* As in peers.h; may be NULL. */
     void (*reached)(void *owner, uint64_t host_id, const char *place);
-    void (*unreached)(void *owner, uint64_t host_id, const char *address, const char *text);
+    void (*unreached)(void *owner, uint64_t host_id, const char *address, int error, const char *text);
     void *owner;
 };
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "consensus/events/reason.h"
 #include "consensus/placement/placement.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/standby/standby.h"
@@ -178,7 +179,8 @@ void availability_explain(const struct availability *availability, const Drover_
         (void)snprintf(ret_text, size, "%s", err.text);
         return;
     case AVAILABILITY_START_FAILED:
-        cause = vm->last_error[0] == '\0' && report != NULL ? report->reason : vm->last_error;
+        cause = vm->last_error[0] == '\0' && report != NULL ? report->reason
+                                                            : reason_text(REASON_OF(vm, last_error), err.text);
         break;
     case AVAILABILITY_SITE:
         cause = "the other site may be running it";

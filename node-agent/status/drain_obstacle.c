@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "consensus/events/legacy_reason.h"
+#include "consensus/events/reason.h"
 #include "consensus/placement/placement_plan.h"
 #include "consensus/spec/vm_spec_container.h"
 #include "consensus/state/cluster_state.h"
@@ -53,7 +53,7 @@ bool drain_obstacle_find(const struct placement_plan *plan, const struct cluster
         return true;
     }
     if (failure != NULL) { /* hosts that have failed are planned last, so no other one is left */
-        (void)snprintf(ret_why, size, "no other host could receive it: %s", LEGACY_REASON(failure->reason));
+        (void)snprintf(ret_why, size, "no other host could receive it: %s", REASON_TEXT(failure, reason));
         return true;
     }
     if (migration_tries_exhausted(vm)) {

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "consensus/events/reason.h"
 #include "consensus/placement/placement_loss.h"
 #include "consensus/placement/replicas/kept_replica.h"
 #include "consensus/state/backup/backup.h"
@@ -265,7 +266,7 @@ static bool find_backup_failed(struct census *census, size_t which, struct incid
     incident_set(incident->title, "Backup failed for %s", INCIDENT_COUNT(vms.count, "VM"));
     incident_set(incident->outlook, "Recent data is not backed up");
     incident_add_line(&incident->impact, INCIDENT_MARK_WARNING, "Last backup failed: %s.", INCIDENT_NAMES(&vms));
-    incident_add_line(&incident->impact, INCIDENT_MARK_WARNING, "%s: %s.", vms.first[0], latest->problem);
+    incident_add_line(&incident->impact, INCIDENT_MARK_WARNING, "%s: %s.", vms.first[0], REASON_TEXT(latest, problem));
     incident_add_line(&incident->steps, INCIDENT_MARK_WAITING, "Try again with the next scheduled backup");
     incident_set(incident->action, "Fix the cause, then run the backup again.");
     incident_set(incident->command, "drover backup run %s", vms.first[0]);

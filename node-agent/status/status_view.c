@@ -1,17 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node-agent/status/status_view.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "consensus/state/cluster_state.h"
 #include "fencing/timing.h"
-
-bool status_view_is_refusal(const char *why)
-{
-    return strcasestr(why, strerror(ECONNREFUSED)) != NULL;
-}
 
 const struct status_host_view *status_view_host(const struct status_view *view, uint64_t host_id)
 {

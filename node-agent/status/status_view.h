@@ -37,8 +37,6 @@ struct status_view {
     void *owner;
 };
 
-/* Whether a connection has failed with this text because the host refused it. */
-bool status_view_is_refusal(const char *why);
 /* Never NULL: a host that the view lacks counts as one that has just joined. */
 const struct status_host_view *status_view_host(const struct status_view *view, uint64_t host_id);
 /*

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "consensus/events/event.h"
+#include "consensus/events/reason.h"
 #include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
@@ -156,7 +157,7 @@ static void describe_move_progress(const struct subject *subject, struct task_st
     status->percent = (int)move_progress_percent(move);
     status->bytes_per_second = move->rate;
     status->left_ms = move_progress_left_ms(move);
-    const char *hindrance = move->slow ? "the guest writes faster than the copy catches up" : move->reason;
+    const char *hindrance = move->slow ? "the guest writes faster than the copy catches up" : REASON_TEXT(move, reason);
     set_detail(status, "%s%s%s", move->phase == REPLICA_MOVE_PHASE(COPYING) ? "copying replicas" : "switching replicas",
                hindrance[0] != '\0' ? ": " : "", hindrance);
     if (!waits_for_host(subject, status, move->source_host_id)) {
@@ -283,7 +284,7 @@ static void describe_import(const struct subject *subject, struct task_status *s
         (void)waits_for_host(subject, status, import->host_id);
     } else if (import->problem[0] != '\0') {
         status->waiting = true;
-        set_detail(status, "waiting to retry: %s", import->problem);
+        set_detail(status, "waiting to retry: %s", REASON_TEXT(import, problem));
     } else {
         wait_for(status, copied ? "the cutover" : "its turn");
     }
@@ -365,8 +366,8 @@ static void describe_finished(const struct task *task, struct task_status *statu
     status->cancel_refusal = "the task has already finished";
     status->percent = task->result == TASK_COMPLETED ? 100 : -1;
     bool has_problem = task->result == TASK_FAILED || (task->result == TASK_CANCELLED && task->kind == TASK_BACKUP);
-    if (has_problem && task->problem != NULL && task->problem[0] != '\0') {
-        set_detail(status, "%s", task->problem);
+    if (has_problem && reason_is_given(&task->problem)) {
+        set_detail(status, "%s", reason_text(&task->problem, text));
     } else if (task->result == TASK_FAILED && task->end != NULL) {
         set_detail(status, "%s", event_text(task->end, text));
     } else if (task->result == TASK_COMPLETED && task->end != NULL && task->end->arguments != NULL &&

@@ -10,7 +10,7 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "consensus/events/event.h"
-#include "consensus/events/legacy_record.h"
+#include "consensus/events/reason.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/backup/backup_events.h"
 #include "consensus/state/cluster/selftest.h"
@@ -160,7 +160,7 @@ static void read_postcopy(const Drover__ClusterState *record, size_t done, struc
         }
     }
     task->result = TASK_FAILED;
-    task->problem = "the VM ended before post-copy had completed";
+    task->problem.text = "the VM ended before post-copy had completed";
 }
 
 static void add_ended_migration(const struct search *search, size_t position)
@@ -256,7 +256,11 @@ static void add_backup(const struct search *search, const Drover__BackupRecord *
         end(&task, TASK_COMPLETED, backup->ended_unix_ms);
     } else if (!backup_is_open(backup)) {
         end(&task, backup->cancel_wanted ? TASK_CANCELLED : TASK_FAILED, backup->ended_unix_ms);
-        task.problem = backup->cancel_wanted ? strstr(backup->problem, BACKUP_DATA_REMAINS) : backup->problem;
+        task.problem = *REASON_OF(backup, problem);
+        if (backup->cancel_wanted) {
+            task.problem = reason_is(&task.problem, REASON_BACKUP_CANCELLED_WITH_DATA) ? *REASON(BACKUP_DATA_REMAINS)
+                                                                                       : *REASON(NONE);
+        }
     }
     add(search, &task);
 }
@@ -278,7 +282,7 @@ static void find_backups(const struct search *search)
             backup_find(record, arguments_of(event)->index) == NULL) {
             struct task task = task_of_last_event(TASK_BACKUP, event);
             task.name = arguments_of(event)->vm;
-            task.problem = arguments_of(event)->reason;
+            task.problem = *REASON_OF(arguments_of(event), reason);
             end(&task, failed ? TASK_FAILED : TASK_CANCELLED, event->unix_ms);
             add(search, &task);
         }
@@ -305,7 +309,7 @@ static void find_restores(const struct search *search)
             continue;
         }
         struct task task = task_of_disk(TASK_RESTORE, disk, disk->restore);
-        task.problem = task.result == TASK_FAILED ? disk->fault : NULL;
+        task.problem = task.result == TASK_FAILED ? *REASON_OF(disk, fault) : *REASON(NONE);
         if (task.result != TASK_ACTIVE || (!disk->removing && disk->bin_id == 0)) {
             add(search, &task);
         }
@@ -324,7 +328,7 @@ static void add_resync(const struct search *search, const Drover__DiskRecord *di
     if (task.result == TASK_FAILED && disk_location_at(disk, index).removing) {
         task.result = TASK_CANCELLED;
     } else if (task.result == TASK_FAILED) {
-        task.problem = "the resync was interrupted, and restarts when both replicas are reachable";
+        task.problem.text = "the resync was interrupted, and restarts when both replicas are reachable";
     }
     add(search, &task);
 }
@@ -378,7 +382,7 @@ static void find_moves(const struct search *search)
         task.key = move->run->index;
         task.host_id = move->to_host_id;
         task.result = move->phase == REPLICA_MOVE_PHASE(CANCELLED) ? TASK_CANCELLED : task.result;
-        task.problem = task.result == TASK_FAILED ? move->reason : NULL;
+        task.problem = task.result == TASK_FAILED ? *REASON_OF(move, reason) : *REASON(NONE);
         add(search, &task);
     }
 }
@@ -407,10 +411,10 @@ static void add_import(const struct search *search, const Drover__ImportRecord *
         end(&task, TASK_COMPLETED, import->ended_unix_ms);
     } else if (import->phase == DROVER__IMPORT_PHASE__IMPORT_PHASE_UNDONE) {
         end(&task, import->rolled_back ? TASK_FAILED : TASK_CANCELLED, import->ended_unix_ms);
-        task.problem = import->rollback_cause;
+        task.problem = *REASON_OF(import, rollback_cause);
     } else if (import->failed) {
         task.end = last_of_vm(record, record->n_events, import->vm_id, "import.failed");
-        task.problem = import->problem;
+        task.problem = *REASON_OF(import, problem);
         end(&task, TASK_FAILED, task.end != NULL ? task.end->unix_ms : import->task_unix_ms);
     }
     add(search, &task);
@@ -457,11 +461,11 @@ static void add_update(const struct search *search, const Drover__UpdatePlan *pl
     take_beginning(&task, plan->run);
     if (plan->ended_unix_ms != 0 && plan->problem[0] == '\0') {
         end(&task, TASK_COMPLETED, plan->ended_unix_ms);
-    } else if (plan->ended_unix_ms != 0 && legacy_record_is_by_hand(plan->problem)) {
+    } else if (plan->ended_unix_ms != 0 && update_is_cancelled(plan)) {
         end(&task, TASK_CANCELLED, plan->ended_unix_ms);
     } else if (plan->ended_unix_ms != 0) {
         end(&task, TASK_FAILED, plan->ended_unix_ms);
-        task.problem = plan->problem;
+        task.problem = *REASON_OF(plan, problem);
     }
     add(search, &task);
 }

@@ -15,6 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "consensus/events/reason.h"
 #include "proto/cluster.pb-c.h"
 
 struct cluster_state;
@@ -47,7 +48,7 @@ struct task {
     const char *by;        /* as in Event */
     const char *name;      /* of its VM as recorded, for when that is gone */
     const char *host_name; /* the same of its host */
-    const char *problem;   /* why it has failed, or what a cancelled backup has left behind */
+    struct reason problem; /* why it has failed, or what a cancelled backup has left behind */
     const Drover__DiskRecord *disk;
     const Drover__Event *end; /* that explains its result, where `problem` does not */
 };

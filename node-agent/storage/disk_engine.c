@@ -498,6 +498,7 @@ static void tell_opening(struct disk_engine *engine)
     memcpy(pool->devices, disk_job_result(engine->look_job)->pool.devices, sizeof(pool->devices));
     pool->devices[sizeof(pool->devices) - 1] = '\0';
     (void)snprintf(pool->problem, sizeof(pool->problem), "LVM has been checking its pool since %s, %s", since, last);
+    pool->device_missing = false;
     engine->crypt = disk_job_result(engine->look_job)->crypt;
     if (engine->pool_unlocks) {
         end_pool_change(engine);
@@ -981,6 +982,7 @@ void disk_engine_pool(struct disk_engine *engine, struct disk_pool *ret_pool)
         .not_emptied = engine->not_emptied,
         .dead = pool->dead,
         .problem = pool->problem,
+        .device_missing = pool->device_missing,
         .has_key = engine->crypt.has_key,
         .encrypted = engine->crypt.encrypted,
         .locked = engine->crypt.locked,

@@ -36,6 +36,7 @@ struct disk_pool {
     const char *not_emptied; /* why the last one was not; "": it was */
     const char *dead;    /* device that gives errors, with its model, serial number and port; "": none, or not known */
     const char *problem; /* why it can keep no disks, or none any more; "" */
+    bool device_missing; /* that is the problem */
     bool has_key;        /* devices that it gets are encrypted */
     bool encrypted;      /* all of them are; not known while it is locked */
     bool locked;         /* since the boot nobody has given the key: the engine is not ready */

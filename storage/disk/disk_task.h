@@ -86,6 +86,7 @@ struct disk_pool_found {
     char dead
         [DISK_WORK_DEVICES]; /* which of them gives errors, and by what people find it; "": none, or not known; SPACE only */
     char problem[ERROR_TEXT_SIZE];
+    bool device_missing; /* that is the problem */
 };
 
 /* pool_crypt.h */

@@ -581,6 +581,7 @@ void disk_pool_space(struct disk_pool_found *ret_pool)
                   "--repair drover/pool)";
     }
     (void)snprintf(ret_pool->problem, sizeof(ret_pool->problem), "%s", problem);
+    ret_pool->device_missing = false;
     ret_pool->ready = problem[0] == '\0';
     if (ret_pool->ready) {
         uint64_t chunk_bytes = disk_pool_chunk();
@@ -804,6 +805,7 @@ int disk_pool_look(const struct disk_work *work, struct disk_work_result *result
     if (error != 0 && !has_pool() && lacks_device()) { /* its volumes can't be used, and count as not there */
         result->error = (struct error){0};
         (void)snprintf(result->pool.problem, sizeof(result->pool.problem), "%s", torn);
+        result->pool.device_missing = true;
         return 0;
     }
     error = error != 0 ? error : list_volumes(result);

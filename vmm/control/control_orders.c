@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/tls/tls_socket.h"
+#include "proto/reason_wire.h"
 #include "proto/unix_files.h"
 #include "proto/vmm_end.h"
 #include "vmm/control/control_cbw.h"
@@ -107,6 +108,22 @@ static void impact_fill(const struct migration_status *engine, struct control_st
     }
 }
 
+static void classify_migration(struct control_status *status, const struct migration_status *engine)
+{
+    struct error_argument prediction = {0};
+    if (engine->error.text[0] != '\0') {
+        status->migration.error_code =
+            error_is(&engine->error, MIGRATION_LIMITS_MISSED) ? PROBLEM(LIMITS_MISSED) : PROBLEM(OTHER);
+    }
+    if (engine->notice[0] != '\0') {
+        status->migration.notice_code = engine->over_rdma ? PROBLEM(OTHER) : PROBLEM(RDMA_FALLBACK);
+    }
+    if (error_is(&engine->error, MIGRATION_PREDICTED_ONLY) && error_argument_next(&engine->error.detail, &prediction)) {
+        (void)snprintf(status->prediction, sizeof(status->prediction), "%s", prediction.value);
+        status->migration.prediction = status->prediction;
+    }
+}
+
 static void migration_fill(struct migrate *migrate, struct control_status *status)
 {
     struct migrate_status now = {0};
@@ -121,6 +138,7 @@ static void migration_fill(struct migrate *migrate, struct control_status *statu
     (void)snprintf(status->error, sizeof(status->error), "%s", engine->error.text);
     (void)snprintf(status->notice, sizeof(status->notice), "%s", engine->notice);
     status->migration.notice = status->notice;
+    classify_migration(status, engine);
     /* The engine's numbers are those of the message (migration/status.h). */
     status->migration.state = (Drover__VmMigrationState)engine->state;
     status->migration.uri = status->uri;

@@ -38,7 +38,7 @@ struct control_status {
     char incoming_uri[TRANSPORT_URI_SIZE];
     char incoming_rdma[TRANSPORT_URI_SIZE];
     char notice[MIGRATION_NOTICE_SIZE];
-    char error[ERROR_TEXT_SIZE];
+    char error[ERROR_TEXT_SIZE], prediction[ERROR_TEXT_SIZE];
     char snapshot_error[ERROR_TEXT_SIZE];
     char storage_trouble[ERROR_TEXT_SIZE];
     char *formats[LIMIT_VM_DISKS];

@@ -14,27 +14,28 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/limits.h"
 #include "base/formats/share.h"
+#include "base/limits.h"
+#include "consensus/commands/auth/apply_secrets.h"
 #include "consensus/commands/backup/apply_backup_lost.h"
 #include "consensus/commands/backup/apply_backup_policy.h"
 #include "consensus/commands/backup/apply_backup_search.h"
-#include "consensus/commands/auth/apply_secrets.h"
-#include "consensus/commands/host/host_check.h"
-#include "consensus/commands/step/step_task.h"
-#include "consensus/commands/vm/apply_vm_clock.h"
 #include "consensus/commands/command_table.h"
+#include "consensus/commands/host/host_check.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_backup.h"
 #include "consensus/commands/step/step_disk.h"
+#include "consensus/commands/step/step_reason.h"
+#include "consensus/commands/step/step_task.h"
+#include "consensus/commands/vm/apply_vm_clock.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/backup/backup_events.h"
 #include "consensus/state/backup/backup_excluded.h"
-#include "consensus/state/storage/bin.h"
 #include "consensus/state/backup/offsite.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/bin.h"
 #include "consensus/state/storage/snapshot.h"
 
 #define BROKEN(...)    (error_set(err, DROVER_EMALFORMED, __VA_ARGS__), false)
@@ -447,13 +448,12 @@ static int end_done(struct apply_step *step, Drover__BackupRecord *backup, const
 
 /* The record goes with the VM's next backup, so the event has what the task list needs. */
 static void tell_end(struct apply_step *step, enum event_message message, const Drover__BackupRecord *backup,
-                     const char *reason)
+                     const struct reason *reason)
 {
     const Drover__TaskRun *run = backup->run;
     step_event(step, message, STEP_SUBJECT(.host_id = backup->host_id, .vm_id = backup->vm_id),
-               .vm = backup->spec->name, .reason = reason,
-               .index = run != NULL ? run->index : 0, .unix_ms = run != NULL ? run->begun_unix_ms : 0,
-               .user = run != NULL ? run->by : NULL);
+               .vm = backup->spec->name, .why = reason, .index = run != NULL ? run->index : 0,
+               .unix_ms = run != NULL ? run->begun_unix_ms : 0, .user = run != NULL ? run->by : NULL);
 }
 
 /* It is tried again each hour: a NAS that is away for a week must not push out all other events. */
@@ -461,7 +461,7 @@ static void tell_failure(struct apply_step *step, const Drover__BackupRecord *ba
 {
     const Drover__Event *last = step->record->level >= 2 ? backup_events_failure(step->record, backup->vm_id) : NULL;
     if (last == NULL || !event_has_reason(last, backup->problem)) {
-        tell_end(step, EVENT_BACKUP_FAILED, backup, backup->problem);
+        tell_end(step, EVENT_BACKUP_FAILED, backup, REASON_OF(backup, problem));
     }
 }
 
@@ -471,8 +471,8 @@ static int end_cancelled(struct apply_step *step, Drover__BackupRecord *backup, 
     bool remains = !cleaned && backup_find(step->record, backup->backup_id)->host_id != 0; /* else no host began it */
     backup->state = DROVER__BACKUP_STATE__BACKUP_STATE_FAILED;
     backup->ended_unix_ms = step->command->at_unix_ms;
-    step_set_text(step, &backup->problem, remains ? "it was cancelled; " BACKUP_DATA_REMAINS : "it was cancelled");
-    tell_end(step, EVENT_BACKUP_CANCELLED, backup, remains ? BACKUP_DATA_REMAINS : NULL);
+    STEP_SET_REASON(step, backup, problem, remains ? REASON(BACKUP_CANCELLED_WITH_DATA) : REASON(BACKUP_CANCELLED));
+    tell_end(step, EVENT_BACKUP_CANCELLED, backup, remains ? REASON(BACKUP_DATA_REMAINS) : NULL);
     return drop_snapshot(step, backup->backup_id);
 }
 
@@ -484,7 +484,7 @@ static int end_failed(struct apply_step *step, Drover__BackupRecord *backup, con
     if (backup->cancel_wanted) {
         return end_cancelled(step, backup, order->problem[0] == '\0');
     }
-    step_set_text(step, &backup->problem, order->problem);
+    STEP_SET_REASON(step, backup, problem, REASON_REPORTED(order->problem));
     tell_failure(step, backup);
     return drop_snapshot(step, backup->backup_id);
 }

@@ -8,12 +8,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "base/err.h"
 #include "base/limits.h"
 #include "consensus/commands/cluster/selftest_checks.h"
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_reason.h"
 #include "consensus/commands/storage/apply_disk.h"
+#include "consensus/events/legacy_record.h"
 #include "consensus/placement/placement.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
@@ -202,14 +205,22 @@ static void add_migrations_when_due(struct apply_step *step, Drover__Selftest *t
     }
 }
 
+static void clear_problem(Drover__Selftest *test)
+{
+    record_clear_string(&test->problem);
+    record_free(TAKE(test->failure));
+}
+
 static void end_check(struct apply_step *step, Drover__Selftest *test, Drover__SelftestResult result,
-                      const char *reason)
+                      const struct reason *reason)
 {
     Drover__SelftestCheck *check = selftest_current(test);
     const Drover__VmRecord *vm = step_vm(step, test->vm_id);
     check->result = result;
-    step_set_text(step, &check->reason, reason);
-    record_clear_string(&test->problem);
+    STEP_SET_REASON(step, check, reason, reason);
+    record_free(check->failure);
+    check->failure = result == SELFTEST_RESULT(FAILED) ? TAKE(test->failure) : NULL;
+    clear_problem(test);
     add_migrations_when_due(step, test);
     const Drover__SelftestCheck *next = selftest_current(test);
     bool reused = result == SELFTEST_RESULT(PASSED) && next != NULL && vm != NULL &&
@@ -218,11 +229,11 @@ static void end_check(struct apply_step *step, Drover__Selftest *test, Drover__S
     enter(step, test, reused ? SELFTEST_PHASE(SEND) : SELFTEST_PHASE(REMOVE));
 }
 
-static void abandon_checks(struct apply_step *step, Drover__Selftest *test, const char *reason)
+static void abandon_checks(struct apply_step *step, Drover__Selftest *test, const struct reason *reason)
 {
     for (Drover__SelftestCheck *check = selftest_current(test); check != NULL; check = selftest_current(test)) {
         check->result = SELFTEST_RESULT(UNTESTED);
-        step_set_text(step, &check->reason, reason);
+        STEP_SET_REASON(step, check, reason, reason);
     }
 }
 
@@ -258,7 +269,7 @@ static int step_remove(struct apply_step *step, Drover__Selftest *test, const Dr
 {
     const Drover__VmRecord *vm = step_vm(step, test->vm_id);
     if (order->problem[0] != '\0' && test->running) {
-        abandon_checks(step, test, order->problem);
+        abandon_checks(step, test, REASON_REPORTED(order->problem));
         step_set_text(step, &test->problem, order->problem);
         return end_run(step, test);
     }
@@ -278,7 +289,7 @@ static int step_verified(struct apply_step *step, Drover__Selftest *test, const 
 {
     Drover__SelftestCheck *check = selftest_current(test);
     if (test->phase == SELFTEST_PHASE(VERIFY) && strcmp(order->boot_id, test->boot_id) != 0) {
-        end_check(step, test, SELFTEST_RESULT(FAILED), LEGACY_SELFTEST_GUEST_REBOOTED);
+        end_check(step, test, SELFTEST_RESULT(FAILED), REASON(SELFTEST_GUEST_REBOOTED));
         return 0;
     }
     step_set_text(step, &test->boot_id, order->boot_id);
@@ -290,12 +301,12 @@ static int step_verified(struct apply_step *step, Drover__Selftest *test, const 
         bool in_sync = disk == NULL || (disk_is_usable(step->record, disk, check->host_id) &&
                                         disk_is_usable(step->record, disk, check->target_host_id));
         end_check(step, test, in_sync ? SELFTEST_RESULT(PASSED) : SELFTEST_RESULT(FAILED),
-                  in_sync ? "" : LEGACY_SELFTEST_REPLICA_BEHIND);
+                  in_sync ? NULL : REASON(SELFTEST_REPLICA_BEHIND));
     } else if (check->kind == SELFTEST_KIND(BOOT)) {
         uint64_t now_ms = step->command->at_unix_ms;
         check->boot_ms = now_ms > test->step_unix_ms ? now_ms - test->step_unix_ms : 0;
         step_set_text(step, &check->kernel, order->kernel);
-        end_check(step, test, SELFTEST_RESULT(PASSED), "");
+        end_check(step, test, SELFTEST_RESULT(PASSED), NULL);
     } else {
         enter(step, test, SELFTEST_PHASE(SEND));
     }
@@ -312,7 +323,8 @@ static int step_check(struct apply_step *step, Drover__Selftest *test, const Dro
         return create_vm(step, test, order->disk);
     }
     if (vm == NULL) {
-        return step_refuse(step, DROVER_ENOTFOUND, "selftest_vm_gone", LEGACY_SELFTEST_VM_GONE);
+        end_check(step, test, SELFTEST_RESULT(UNTESTED), REASON(SELFTEST_VM_GONE));
+        return 0;
     }
     switch (test->phase) {
     case SELFTEST_PHASE(START):
@@ -376,8 +388,8 @@ int apply_selftest_cancel(struct apply_step *step, const Drover__SelftestCancel 
         return -ENOMEM;
     }
     test->cancelled = true;
-    abandon_checks(step, test, order->reason[0] != '\0' ? order->reason : LEGACY_SELFTEST_CANCELLED);
-    record_clear_string(&test->problem);
+    abandon_checks(step, test, order->reason[0] != '\0' ? REASON_REPORTED(order->reason) : REASON(SELFTEST_CANCELLED));
+    clear_problem(test);
     enter(step, test, SELFTEST_PHASE(REMOVE));
     return step->no_memory ? -ENOMEM : 0;
 }
@@ -399,14 +411,13 @@ int apply_selftest_step(struct apply_step *step, const Drover__SelftestStep *ord
     if (test->phase == SELFTEST_PHASE(REMOVE)) {
         rv = step_remove(step, test, order);
     } else if (test->problem[0] != '\0') {
-        char reason[ERROR_TEXT_SIZE];
-        (void)snprintf(reason, sizeof(reason), "%s", test->problem);
-        end_check(step, test, SELFTEST_RESULT(FAILED), reason);
+        end_check(step, test, SELFTEST_RESULT(FAILED), REASON_REPORTED(test->problem));
     } else if (order->problem[0] != '\0') {
-        end_check(step, test, order->untested ? SELFTEST_RESULT(UNTESTED) : SELFTEST_RESULT(FAILED), order->problem);
+        end_check(step, test, order->untested ? SELFTEST_RESULT(UNTESTED) : SELFTEST_RESULT(FAILED),
+                  REASON_REPORTED(order->problem));
     } else if ((rv = step_check(step, test, order)) != 0 && rv != -ENOMEM) {
-        end_check(step, test, SELFTEST_RESULT(UNTESTED), step->result->text);
-        step->result->text[0] = '\0';
+        const struct error refusal = step_reason_take_refusal(step);
+        end_check(step, test, SELFTEST_RESULT(UNTESTED), REASON_REFUSAL(&refusal));
         rv = 0;
     }
     step->stores_refusal = false;

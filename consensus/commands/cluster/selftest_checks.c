@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_reason.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/state/cluster/selftest.h"
 
@@ -49,33 +50,32 @@ static void add(struct apply_step *step, Drover__Selftest *test, Drover__Selftes
 
 /* The check that was added last does not run. */
 static void leave_out(struct apply_step *step, Drover__Selftest *test, Drover__SelftestResult result,
-                      const char *reason)
+                      const struct reason *reason)
 {
     if (!step->no_memory) {
         test->checks[test->n_checks - 1]->result = result;
-        step_set_text(step, &test->checks[test->n_checks - 1]->reason, reason);
+        STEP_SET_REASON(step, test->checks[test->n_checks - 1], reason, reason);
     }
 }
 
 void selftest_checks_add_boots(struct apply_step *step, Drover__Selftest *test)
 {
     uint64_t memory_bytes = MEMORY_MAX, cpus = CPUS_MAX;
-    char reason[ERROR_TEXT_SIZE], left[DISK_SIZE_TEXT_SIZE], needed[DISK_SIZE_TEXT_SIZE];
+    char left[DISK_SIZE_TEXT_SIZE], needed[DISK_SIZE_TEXT_SIZE];
     for (size_t i = 0; i < step->record->n_hosts; i++) {
         const Drover__HostRecord *host = step->record->hosts[i];
         uint64_t used_bytes = step_host_memory_used(step, host->host_id, 0);
         uint64_t free_bytes = host->memory_bytes > used_bytes ? host->memory_bytes - used_bytes : 0;
+        const struct reason obstacle = selftest_host_obstacle(host);
         add(step, test, SELFTEST_KIND(BOOT), host, NULL);
         if (host->witness) {
-            leave_out(step, test, SELFTEST_RESULT(SKIPPED), LEGACY_SELFTEST_WITNESS);
-        } else if (selftest_host_obstacle(host) != NULL) {
-            (void)snprintf(reason, sizeof(reason), LEGACY_SELFTEST_HOST_OBSTACLE, host->name,
-                           selftest_host_obstacle(host));
-            leave_out(step, test, SELFTEST_RESULT(UNTESTED), reason);
+            leave_out(step, test, SELFTEST_RESULT(SKIPPED), REASON(SELFTEST_WITNESS));
+        } else if (reason_is_given(&obstacle)) {
+            leave_out(step, test, SELFTEST_RESULT(UNTESTED), &obstacle);
         } else if (free_bytes < MEMORY_MIN) {
-            (void)snprintf(reason, sizeof(reason), LEGACY_SELFTEST_MEMORY, host->name,
-                           disk_capacity_size_text(free_bytes, left), disk_capacity_size_text(MEMORY_MIN, needed));
-            leave_out(step, test, SELFTEST_RESULT(UNTESTED), reason);
+            leave_out(step, test, SELFTEST_RESULT(UNTESTED),
+                      REASON_WITH(SELFTEST_MEMORY, host->name, disk_capacity_size_text(free_bytes, left),
+                                  disk_capacity_size_text(MEMORY_MIN, needed)));
         } else {
             memory_bytes = clamp(free_bytes / MEMORY_SHARE / MEMORY_STEP * MEMORY_STEP, MEMORY_MIN, memory_bytes);
             cpus = clamp(host->cpus, CPUS_MIN, cpus);
@@ -94,7 +94,6 @@ static bool same_vendor(const Drover__HostRecord *one, const Drover__HostRecord 
 /* Each CPU vendor has a ring of its own. It begins at the host that was booted last, where the VM still runs. */
 static void add_ring(struct apply_step *step, Drover__Selftest *test, const struct hosts *hosts)
 {
-    char reason[ERROR_TEXT_SIZE];
     for (size_t i = hosts->count - 1; i < 2 * hosts->count - 1; i++) {
         const Drover__HostRecord *host = hosts->at[i % hosts->count];
         for (size_t distance = 1; distance < hosts->count; distance++) {
@@ -104,10 +103,9 @@ static void add_ring(struct apply_step *step, Drover__Selftest *test, const stru
                 break;
             }
             if (distance == 1) {
-                (void)snprintf(reason, sizeof(reason), LEGACY_SELFTEST_CPU_VENDORS, host->processor->vendor,
-                               target->processor->vendor);
                 add(step, test, SELFTEST_KIND(MIGRATION), host, target);
-                leave_out(step, test, SELFTEST_RESULT(SKIPPED), reason);
+                leave_out(step, test, SELFTEST_RESULT(SKIPPED),
+                          REASON_WITH(SELFTEST_CPU_VENDORS, host->processor->vendor, target->processor->vendor));
             }
         }
     }
@@ -117,7 +115,8 @@ static void add_disk(struct apply_step *step, Drover__Selftest *test, const stru
 {
     struct disk_capacity room;
     struct hosts fit = {0};
-    char why[WHY_SIZE], reason[ERROR_TEXT_SIZE] = LEGACY_SELFTEST_NO_STORAGE_PAIR;
+    char why[WHY_SIZE], kept[WHY_SIZE];
+    struct reason reason = *REASON(SELFTEST_NO_STORAGE_PAIR);
     bool unusable = false;
     step_disk_room(step, &room);
     room.stored = true;
@@ -127,7 +126,8 @@ static void add_disk(struct apply_step *step, Drover__Selftest *test, const stru
             fit.at[fit.count++] = host;
         } else if (!unusable) {
             unusable = host->storage != NULL && host->storage->pool_bytes != 0;
-            (void)snprintf(reason, sizeof(reason), LEGACY_SELFTEST_NO_STORAGE, host->name, why);
+            memcpy(kept, why, sizeof(kept));
+            reason = *REASON_WITH(SELFTEST_NO_STORAGE, host->name, kept);
         }
     }
     for (size_t i = 0; i < fit.count; i++) {
@@ -140,7 +140,7 @@ static void add_disk(struct apply_step *step, Drover__Selftest *test, const stru
         }
     }
     add(step, test, SELFTEST_KIND(DISK), NULL, NULL);
-    leave_out(step, test, unusable ? SELFTEST_RESULT(UNTESTED) : SELFTEST_RESULT(SKIPPED), reason);
+    leave_out(step, test, unusable ? SELFTEST_RESULT(UNTESTED) : SELFTEST_RESULT(SKIPPED), &reason);
 }
 
 void selftest_checks_add_migrations(struct apply_step *step, Drover__Selftest *test)
@@ -160,7 +160,7 @@ void selftest_checks_add_migrations(struct apply_step *step, Drover__Selftest *t
         return;
     }
     Drover__SelftestResult result = candidates < 2 ? SELFTEST_RESULT(SKIPPED) : SELFTEST_RESULT(UNTESTED);
-    const char *reason = candidates < 2 ? LEGACY_SELFTEST_ONE_HOST : LEGACY_SELFTEST_TOO_FEW_BOOTED;
+    const struct reason *reason = candidates < 2 ? REASON(SELFTEST_ONE_HOST) : REASON(SELFTEST_TOO_FEW_BOOTED);
     add(step, test, SELFTEST_KIND(MIGRATION), NULL, NULL);
     leave_out(step, test, result, reason);
     add(step, test, SELFTEST_KIND(DISK), NULL, NULL);

@@ -11,26 +11,27 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/limits.h"
+#include "consensus/commands/command_table.h"
 #include "consensus/commands/host/apply_drain.h"
-#include "consensus/commands/host/host_check.h"
-#include "consensus/commands/storage/apply_disk_vm.h"
 #include "consensus/commands/host/apply_leave.h"
 #include "consensus/commands/host/apply_loss.h"
+#include "consensus/commands/host/apply_power.h"
+#include "consensus/commands/host/host_check.h"
 #include "consensus/commands/migration/apply_postcopy.h"
 #include "consensus/commands/monitor/apply_grade.h"
-#include "consensus/commands/host/apply_power.h"
-#include "consensus/commands/vm/apply_vm_failure.h"
 #include "consensus/commands/standby/apply_site.h"
-#include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_reason.h"
+#include "consensus/commands/storage/apply_disk_vm.h"
 #include "consensus/commands/vm/apply_home.h"
+#include "consensus/commands/vm/apply_vm_failure.h"
 #include "consensus/commands/vm/vm_hardware.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/placement/placement_map.h"
 #include "consensus/placement/placement_processor.h"
 #include "consensus/spec/text.h"
-#include "consensus/state/cluster_state.h"
 #include "consensus/state/auth/users.h"
+#include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/host_networks.h"
 #include "consensus/state/record.h"
 
@@ -132,7 +133,7 @@ static int host_up_vms(struct apply_step *step, const Drover__HostRecord *before
             if (edited == NULL) {
                 return -ENOMEM;
             }
-            record_clear_string(&edited->last_error);
+            STEP_CLEAR_REASON(edited, last_error);
         }
         if (record_failure(vm, order->host_id) != NULL) {
             Drover__VmRecord *edited = step_edit_vm_at(step, i);
@@ -400,7 +401,7 @@ int apply_host_dead(struct apply_step *step, const Drover__HostDead *order)
     host->proof = proof;
     host->proof_index = step->index;
     host->state = DROVER__HOST_STATE__HOST_STATE_DEAD;
-    step_set_text(step, &proof->detail, order->proof->detail);
+    STEP_SET_REASON(step, proof, detail, REASON_REPORTED(order->proof->detail));
     step_event(step, EVENT_HOST_DEAD, STEP_SUBJECT(.host_id = host->host_id, .proof = proof), .host = host->name,
                .reason = proof->detail);
     for (size_t i = 0; i < step->record->n_vms; i++) {
@@ -496,7 +497,7 @@ static int free_vm_of_removed(struct apply_step *step, const Drover__HostRecord 
     vm->proof_index = host->proof_index;
     vm->wanted = DROVER__VM_WANTED__VM_WANTED_STOPPED;
     apply_postcopy_clear(vm);
-    record_clear_string(&vm->last_error);
+    STEP_CLEAR_REASON(vm, last_error);
     step_event(step, EVENT_VM_RELEASED, STEP_SUBJECT(.host_id = host->host_id, .vm_id = vm->vm_id, .epoch = vm->epoch),
                .vm = vm->spec->name, .host = host->name);
     return 0;

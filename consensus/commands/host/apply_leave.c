@@ -17,11 +17,12 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "consensus/commands/host/host_check.h"
-#include "consensus/commands/storage/apply_disk_vm.h"
-#include "consensus/commands/host/apply_loss.h"
 #include "consensus/commands/command_table.h"
+#include "consensus/commands/host/apply_loss.h"
+#include "consensus/commands/host/host_check.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_reason.h"
+#include "consensus/commands/storage/apply_disk_vm.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 
@@ -168,7 +169,7 @@ static Drover__Proof *own_word(struct apply_step *step)
     }
     drover__proof__init(proof);
     proof->kind = DROVER__PROOF_KIND__PROOF_HOST_LEFT;
-    step_set_string(step, &proof->detail, LEGACY_PROOF_HOST_LEFT);
+    STEP_SET_REASON(step, proof, detail, REASON(PROOF_HOST_LEFT));
     return proof;
 }
 

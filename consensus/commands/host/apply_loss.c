@@ -27,8 +27,9 @@
 #include "consensus/commands/host/host_check.h"
 #include "consensus/commands/migration/apply_migration.h"
 #include "consensus/commands/migration/apply_postcopy.h"
-#include "consensus/commands/vm/apply_vm_restart.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_reason.h"
+#include "consensus/commands/vm/apply_vm_restart.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 
@@ -68,15 +69,19 @@ void apply_loss_take(struct apply_step *step, Drover__VmRecord *vm,
         if (vm->wanted == DROVER__VM_WANTED__VM_WANTED_KILLED) {
             vm->wanted = DROVER__VM_WANTED__VM_WANTED_STOPPED; /* it is */
         }
-        record_clear_string(&vm->last_error);
+        STEP_CLEAR_REASON(vm, last_error);
         step->no_memory |= apply_vm_restart_next(step, vm) != 0;
         step_event(step, EVENT_VM_TAKEN, subject_of(vm, host->host_id, vm->epoch), .vm = vm->spec->name,
                    .host = host->name, .index = host->proof_index);
         return;
     }
-    char text[ERROR_TEXT_SIZE];
-    legacy_record_vm_lost(step->record->level, host->name, cluster_state_host_left(host), text);
-    step_set_text(step, &vm->last_error, text);
+    bool shut_down = cluster_state_host_left(host);
+    struct reason lost = {.code = shut_down ? REASON_VM_HOST_SHUT_DOWN : REASON_VM_HOST_OFFLINE,
+                          .arguments = {host->name, host->name, host->name}};
+    if (step->record->level == 0) { /* it has no manual fencing to advise */
+        lost.code = shut_down ? REASON_VM_HOST_SHUT_DOWN_BRIEF : REASON_VM_HOST_OFFLINE_BRIEF;
+    }
+    STEP_SET_REASON(step, vm, last_error, &lost);
     step_event(step, EVENT_VM_LOST, subject_of(vm, host->host_id, vm->epoch), .vm = vm->spec->name, .host = host->name);
 }
 

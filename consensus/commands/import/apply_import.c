@@ -15,6 +15,7 @@
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/step/step_import.h"
+#include "consensus/commands/step/step_reason.h"
 #include "consensus/commands/step/step_task.h"
 #include "consensus/commands/storage/apply_disk.h"
 #include "consensus/commands/storage/apply_disk_task.h"
@@ -170,11 +171,12 @@ static int begin_return(struct apply_step *step, Drover__ImportRecord *import)
 }
 
 /* `cause` must not be the record's own problem. */
-static int roll_back(struct apply_step *step, Drover__ImportRecord *import, const char *cause, const char *name)
+static int roll_back(struct apply_step *step, Drover__ImportRecord *import, const struct reason *cause,
+                     const char *name)
 {
     step_event(step, EVENT_IMPORT_ROLLBACK_BEGUN, subject_of(import), .vm = name, .location = import->source);
-    step_set_string(step, &import->rollback_cause, cause);
-    record_clear_string(&import->problem);
+    STEP_SET_REASON(step, import, rollback_cause, cause);
+    STEP_CLEAR_REASON(import, problem);
     import->rolled_back = true;
     import->failed = false;
     /* A guest that was asked to shut down gets time for that: starting it earlier would do nothing. */
@@ -193,7 +195,8 @@ static int roll_back_stalled(struct apply_step *step, const Drover__ImportRecord
                            vm->spec->name);
     }
     Drover__ImportRecord *import = step_import_edit(step, before);
-    const char *cause = before->phase == DROVER__IMPORT_PHASE__IMPORT_PHASE_RUNS ? vm->last_error : before->problem;
+    const struct reason *cause = before->phase == DROVER__IMPORT_PHASE__IMPORT_PHASE_RUNS ? REASON_OF(vm, last_error)
+                                                                                          : REASON_OF(before, problem);
     int rv = import != NULL ? roll_back(step, import, cause, vm->spec->name) : -ENOMEM;
     return rv == 0 && step->no_memory ? -ENOMEM : rv;
 }
@@ -256,7 +259,7 @@ static int finish(struct apply_step *step, Drover__ImportRecord *import, uint64_
         return 0; /* it is tried again at once */
     }
     import->rolled_back = false;
-    record_clear_string(&import->rollback_cause);
+    STEP_CLEAR_REASON(import, rollback_cause);
     import->finish_unix_ms = at_unix_ms > now_unix_ms ? at_unix_ms : now_unix_ms;
     step_event(step, EVENT_IMPORT_FINISH_WANTED, subject_of(import), .vm = name, .location = import->source,
                .unix_ms = at_unix_ms > now_unix_ms ? at_unix_ms : 0);
@@ -364,7 +367,7 @@ int apply_import_set(struct apply_step *step, const Drover__ImportSet *order)
     }
     import->failed = false;
     import->again_unix_ms = 0;
-    record_clear_string(&import->problem);
+    STEP_CLEAR_REASON(import, problem);
     if (order->user[0] != '\0') {
         step_set_string(step, &import->user, order->user);
         step_set_string(step, &import->password, order->password);
@@ -436,12 +439,10 @@ int apply_import_take(struct apply_step *step, const Drover__ImportTake *order)
 }
 
 static int tell_problem(struct apply_step *step, Drover__ImportRecord *import, const Drover__ImportWord *order,
-                        const char *name)
+                        const struct reason *problem, const char *name)
 {
-    char text[ERROR_TEXT_SIZE];
-    text_for_people(order->problem, text, sizeof(text));
     if (!order->later && import_may_roll_back(import, step_vm(step, import->vm_id))) {
-        return roll_back(step, import, text, name);
+        return roll_back(step, import, problem, name);
     }
     if (import->phase == DROVER__IMPORT_PHASE__IMPORT_PHASE_STOPPING && !import->stops_source &&
         step->record->level >= IMPORT_ROLLBACK_LEVEL) {
@@ -451,11 +452,12 @@ static int tell_problem(struct apply_step *step, Drover__ImportRecord *import, c
     }
     import->failed = !order->later;
     import->again_unix_ms = step->command->at_unix_ms + AGAIN_MS;
-    if (import->failed || strcmp(import->problem, text) != 0) { /* one that is tried again for a night is told once */
+    bool repeated = reason_equal(step->record->level, REASON_OF(import, problem), problem);
+    STEP_SET_REASON(step, import, problem, problem);
+    if (import->failed || !repeated) { /* one that is tried again for a night is told once */
         step_event(step, import->failed ? EVENT_IMPORT_FAILED : EVENT_IMPORT_RETRIES, subject_of(import), .vm = name,
-                   .reason = text, .source_off = import->off_unix_ms != 0);
+                   .why = REASON_OF(import, problem), .source_off = import->off_unix_ms != 0);
     }
-    step_set_string(step, &import->problem, text);
     return release(step, import);
 }
 
@@ -506,7 +508,14 @@ static int tell_undone(struct apply_step *step, Drover__ImportRecord *import, co
         return 0;
     }
     step_event(step, EVENT_IMPORT_FROM_FILES_UNDONE, subject_of(import), .vm = name, .location = import->source);
-    return add_note(import, LEGACY_IMPORT_UNDONE_NOTE);
+    struct reason_draft note;
+    reason_draft_init(&note, step->record->level, REASON(IMPORT_UNDONE_NOTE));
+    if (note.coded == NULL) {
+        return add_note(import, note.text);
+    }
+    record_free(import->last_note);
+    import->last_note = record_copy(note.coded);
+    return import->last_note != NULL ? 0 : -ENOMEM;
 }
 
 static int done_copied(struct apply_step *step, Drover__ImportRecord *import, const char *name)
@@ -554,9 +563,7 @@ static int done(struct apply_step *step, Drover__ImportRecord *import, const Dro
     case DROVER__IMPORT_PHASE__IMPORT_PHASE_FITTING:
         rv = fit(step, order, &err);
         if (rv != 0 && rv != -ENOMEM) {
-            Drover__ImportWord refused = *order;
-            refused.problem = err.text;
-            return tell_problem(step, import, &refused, name);
+            return tell_problem(step, import, order, REASON_REFUSAL(&err), name);
         }
         rv = rv != 0 ? rv : with_disks(step, import->vm_id, 0, DISKS_READY);
         import->phase = DROVER__IMPORT_PHASE__IMPORT_PHASE_RUNS;
@@ -582,7 +589,7 @@ static int done(struct apply_step *step, Drover__ImportRecord *import, const Dro
     import->permille = 0;
     import->progress_unix_ms = import->stops_source ? step->command->at_unix_ms : 0;
     import->progress_permille = 0;
-    record_clear_string(&import->problem);
+    STEP_CLEAR_REASON(import, problem);
     return rv != 0 ? rv : take_notes(import, order);
 }
 
@@ -609,7 +616,8 @@ int apply_import_word(struct apply_step *step, const Drover__ImportWord *order)
     if (!order->over) {
         import->permille = order->permille <= PERMILLE_MAX ? order->permille : PERMILLE_MAX;
     } else {
-        rv = order->problem[0] != '\0' ? tell_problem(step, import, order, name) : done(step, import, order, name);
+        rv = order->problem[0] != '\0' ? tell_problem(step, import, order, REASON_REPORTED(order->problem), name)
+                                       : done(step, import, order, name);
     }
     return rv != 0 ? rv : step->no_memory ? -ENOMEM : 0;
 }

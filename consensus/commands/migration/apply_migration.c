@@ -11,14 +11,16 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "base/limits.h"
+#include "consensus/commands/command_table.h"
 #include "consensus/commands/host/host_check.h"
-#include "consensus/commands/vm/apply_home.h"
 #include "consensus/commands/migration/apply_migration_pending.h"
 #include "consensus/commands/migration/apply_postcopy.h"
-#include "consensus/commands/vm/apply_vm.h"
-#include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_reason.h"
+#include "consensus/commands/vm/apply_home.h"
+#include "consensus/commands/vm/apply_vm.h"
 #include "consensus/commands/vm/apply_vm_disks.h"
+#include "consensus/events/problem.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/host_networks.h"
@@ -26,6 +28,7 @@
 #include "consensus/state/vm/migration_defaults.h"
 #include "consensus/state/vm/migration_rdma.h"
 
+#define NOTICE_SIZE   201u
 #define URI_SIZE (LIMIT_ADDRESS_SIZE + 8)
 #define RDMA_KEY_SIZE 40 /* "#", the key, NUL */
 
@@ -180,7 +183,7 @@ static int begin(struct apply_step *step, const Drover__MigrationBegin *order)
         return -ENOMEM;
     }
     if (vm->pending_migration != NULL && order->pending_epoch == 0) {
-        rv = apply_migration_pending_end(step, vm, "another migration has taken its place");
+        rv = apply_migration_pending_end(step, vm, REASON(MIGRATION_SUPERSEDED));
     }
     rv = rv != 0 ? rv : take_decision(step, vm, order);
     if (rv != 0 || order->replicas_from_host_id != 0) {
@@ -259,7 +262,7 @@ int apply_migration_reroute(struct apply_step *step, Drover__VmRecord *vm, const
     }
     char rdma_ip[INET6_ADDRSTRLEN];
     migration_rdma_ip(before, rdma_ip);
-    again->rdma_failed = migration_rdma_in_use(before, "") && strcmp(rdma_ip, failed_ip) == 0;
+    again->rdma_failed = migration_rdma_in_use(before, false) && strcmp(rdma_ip, failed_ip) == 0;
     apply_migration_clear(vm);
     vm->migration = again;
     vm->epoch_high = again->next_epoch;
@@ -287,14 +290,16 @@ const Drover__Migration *apply_migration_find(struct apply_step *step, uint64_t 
 }
 
 /* Kept for the end, too. `text` is the host's, and says "this host". Empty: the target takes no RDMA. */
-static void notice_take(struct apply_step *step, Drover__VmRecord *vm, uint64_t host_id,
-                        const char *text)
+static void notice_take(struct apply_step *step, Drover__VmRecord *vm, uint64_t host_id, const char *text,
+                        bool fallback)
 {
-    char name[STEP_NAME_SIZE];
-    char whole[ERROR_TEXT_SIZE];
-    (void)snprintf(whole, sizeof(whole), LEGACY_MIGRATION_NOTICE, text[0] != '\0' ? text : LEGACY_MIGRATION_NO_RDMA,
-                   step_host_name(step, host_id, name)); /* fits */
-    step_set_text(step, &vm->migration->notice, whole);
+    char name[STEP_NAME_SIZE], cut[NOTICE_SIZE];
+    const char *host = step_host_name(step, host_id, name);
+    (void)snprintf(cut, sizeof(cut), "%s", text);
+    STEP_SET_REASON(step, vm->migration, notice,
+                    text[0] != '\0' ? REASON_WITH(MIGRATION_NOTICE, cut, host) : REASON_WITH(MIGRATION_NO_RDMA, host));
+    vm->migration->notice_code =
+        problem_code_at(step->record->level, fallback ? PROBLEM(RDMA_FALLBACK) : PROBLEM(OTHER));
     step_event(step, EVENT_MIGRATION_NOTICE, step_subject_of(vm, host_id, vm->migration->next_epoch),
                .vm = vm->spec->name, .host = step_host_name_of(step, host_id), .reason = text);
 }
@@ -382,7 +387,7 @@ int apply_migration_ready(struct apply_step *step, const Drover__MigrationReady 
     step_event(step, EVENT_MIGRATION_READY, step_subject_of(vm, order->host_id, order->next_epoch),
                .host = step_host_name_of(step, order->host_id), .vm = vm->spec->name);
     if (wants_rdma(vm->migration) && order->rdma_address[0] == '\0') {
-        notice_take(step, vm, order->host_id, order->notice);
+        notice_take(step, vm, order->host_id, order->notice, true);
     }
     return 0;
 }
@@ -410,7 +415,7 @@ int apply_migration_notice(struct apply_step *step, const Drover__MigrationNotic
     if (vm == NULL) {
         return -ENOMEM;
     }
-    notice_take(step, vm, order->host_id, order->text);
+    notice_take(step, vm, order->host_id, order->text, PROBLEM_IS(order, text, RDMA_FALLBACK));
     return 0;
 }
 

@@ -7,18 +7,19 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "consensus/commands/host/host_check.h"
-#include "consensus/commands/vm/apply_home.h"
+#include "consensus/commands/command_table.h"
 #include "consensus/commands/host/apply_loss.h"
+#include "consensus/commands/host/host_check.h"
 #include "consensus/commands/migration/apply_migration.h"
 #include "consensus/commands/migration/apply_postcopy.h"
+#include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_reason.h"
+#include "consensus/commands/vm/apply_home.h"
 #include "consensus/commands/vm/apply_vm_disks.h"
 #include "consensus/commands/vm/apply_vm_failure.h"
-#include "consensus/commands/command_table.h"
-#include "consensus/commands/step/step.h"
 #include "consensus/state/monitor/host_networks.h"
-#include "consensus/state/vm/migration_tries.h"
 #include "consensus/state/record.h"
+#include "consensus/state/vm/migration_tries.h"
 
 static bool is_begun(const Drover__Migration *migration)
 {
@@ -96,10 +97,7 @@ int apply_migration_end_done(struct apply_step *step, const Drover__MigrationDon
                .target_encryption = encryption_keyword(step, figures->target_encryption), .postcopy = order->depends,
                .percent = step->record->level >= 4 ? figures->throttle_percent : 0,
                .address = other_network ? copy->network_ip : NULL);
-    record_clear_string(&copy->notice); /* whatever a target put there */
-    if (vm->migration->notice[0] != '\0') {
-        step_set_text(step, &copy->notice, vm->migration->notice);
-    }
+    STEP_SET_REASON(step, copy, notice, REASON_OF(vm->migration, notice)); /* not what a target put there */
     record_free(vm->last_migration);
     vm->last_migration = copy;
     rv = apply_postcopy_begin(step, vm, order);
@@ -119,7 +117,7 @@ int apply_migration_end_done(struct apply_step *step, const Drover__MigrationDon
         vm->started_unix_ms = step->command->at_unix_ms;
     }
     vm->proof_index = 0;
-    record_clear_string(&vm->last_error);
+    STEP_CLEAR_REASON(vm, last_error);
     apply_vm_failure_forget(vm, order->host_id);
     apply_migration_clear(vm);
     return 0;
@@ -203,6 +201,7 @@ int apply_migration_end_abort(struct apply_step *step, const Drover__MigrationAb
     step_event(step, order->unable ? EVENT_MIGRATION_TARGET_UNABLE : EVENT_MIGRATION_ABORTED,
                step_subject_of(vm, order->host_id, order->next_epoch), .vm = vm->spec->name,
                .source = step_host_name_of(step, vm->owner_host_id), .target = target, .reason = order->reason,
+               .why = order->prediction[0] != '\0' ? REASON_WITH(MIGRATION_PREDICTED, order->prediction) : NULL,
                .restarts = anew);
     if (!vm->migration->predict_only || step->record->level < 3) {
         apply_home_give_up(step, vm);

@@ -8,6 +8,7 @@
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_task.h"
 #include "consensus/commands/vm/apply_vm_failure.h"
+#include "consensus/events/reason.h"
 #include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/replica_move.h"
@@ -40,15 +41,15 @@ int apply_migration_pending_begin(struct apply_step *step, Drover__VmRecord *vm,
     return 0;
 }
 
-static void forget(struct apply_step *step, Drover__VmRecord *vm, const char *reason)
+static void forget(struct apply_step *step, Drover__VmRecord *vm, const struct reason *reason)
 {
     uint64_t target_id = vm->pending_migration->order->target_host_id;
     step_event(step, EVENT_MIGRATION_PENDING_ABORTED, step_subject_of(vm, target_id, vm->pending_migration->next_epoch),
-               .vm = vm->spec->name, .target = step_host_name_of(step, target_id), .reason = reason);
+               .vm = vm->spec->name, .target = step_host_name_of(step, target_id), .why = reason);
     record_free(TAKE(vm->pending_migration));
 }
 
-int apply_migration_pending_end(struct apply_step *step, Drover__VmRecord *vm, const char *reason)
+int apply_migration_pending_end(struct apply_step *step, Drover__VmRecord *vm, const struct reason *reason)
 {
     Drover__ReplicaMoveCancel cancel = DROVER__REPLICA_MOVE_CANCEL__INIT;
     cancel.vm_id = vm->vm_id;
@@ -72,7 +73,7 @@ int apply_migration_pending_cancel(struct apply_step *step, const Drover__Migrat
         (void)apply_vm_failure_note(step, vm, target_id, order->failure);
     }
     vm->home_host_id = vm->home_host_id == target_id ? 0 : vm->home_host_id; /* a return is tried once */
-    int rv = apply_migration_pending_end(step, vm, order->failure);
+    int rv = apply_migration_pending_end(step, vm, REASON_REPORTED(order->failure));
     if (migration_tries_exhausted(vm)) {
         step_event(step, vm->spec->container ? EVENT_CONTAINER_MIGRATION_GAVE_UP : EVENT_MIGRATION_GAVE_UP,
                    step_subject_of(vm, vm->owner_host_id, vm->epoch), .vm = vm->spec->name,
@@ -92,7 +93,7 @@ int apply_migration_pending_follow(struct apply_step *step)
         bool wanted =
             vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING || vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED;
         if (!wanted || vm->owner_host_id == 0 || vm->epoch != vm->pending_migration->order->expected_epoch) {
-            forget(step, vm, "the VM was stopped or restarted while its replicas moved; migrate it again once it runs");
+            forget(step, vm, REASON(MIGRATION_VM_STOPPED));
         }
     }
     return step->no_memory ? -ENOMEM : 0;

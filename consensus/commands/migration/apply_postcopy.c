@@ -16,6 +16,7 @@
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/host/host_check.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_reason.h"
 #include "consensus/state/record.h"
 
 bool apply_postcopy_known(const struct apply_step *step)
@@ -116,14 +117,12 @@ int apply_postcopy_source_lost(struct apply_step *step,
 static void figures_inherit(struct apply_step *step, Drover__MigrationFigures *figures,
                             const Drover__MigrationFigures *before)
 {
-    record_clear_string(&figures->notice); /* whatever a target put there */
+    STEP_CLEAR_REASON(figures, notice); /* whatever a target put there */
     record_clear_string(&figures->network_ip);
     if (before == NULL) {
         return;
     }
-    if (before->notice[0] != '\0') {
-        step_set_text(step, &figures->notice, before->notice);
-    }
+    STEP_SET_REASON(step, figures, notice, REASON_OF(before, notice));
     figures->network = before->network;
     if (before->network_ip[0] != '\0') {
         step_set_string(step, &figures->network_ip, before->network_ip);

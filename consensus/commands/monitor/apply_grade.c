@@ -30,8 +30,9 @@ static void announce(struct apply_step *step, const Drover__HostRecord *host)
     if (host->grading == NULL) {
         step_event(step, EVENT_HOST_HEALTHY, subject_of(host), .host = host->name);
     } else {
+        const struct reason why = host_grade_why(host, reason);
         step_event(step, EVENT_HOST_GRADED, subject_of(host), .host = host->name,
-                   .action = host_grade_name(host_grade(host)), .reason = host_grade_reason(host, reason));
+                   .action = host_grade_name(host_grade(host)), .why = &why);
     }
 }
 
@@ -177,8 +178,8 @@ static int begin_evacuation(struct apply_step *step, Drover__HostRecord *host)
     }
     host->grading->evacuation = DROVER__EVACUATION__EVACUATION_RUNNING;
     record_clear_string(&host->grading->obstacle);
-    step_event(step, EVENT_HOST_EVACUATING, subject_of(host), .host = host->name,
-               .reason = host_grade_reason(host, reason));
+    const struct reason why = host_grade_why(host, reason);
+    step_event(step, EVENT_HOST_EVACUATING, subject_of(host), .host = host->name, .why = &why);
     return 0;
 }
 

@@ -9,6 +9,7 @@
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/host/apply_leave.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/events/reason.h"
 #include "consensus/state/monitor/ups.h"
 #include "consensus/state/record.h"
 
@@ -64,11 +65,11 @@ static int take_reading(struct apply_step *step, Drover__UpsRecord *ups, const D
     if (worn != ups_has_flag(ups->reading, "RB")) {
         step_event(step, worn ? EVENT_UPS_BATTERY_WORN : EVENT_UPS_BATTERY_GOOD, STEP_CLUSTER, .device = name);
     }
-    const char *fault = ups_fault(reading);
-    if (fault[0] == '\0' && ups_fault(ups->reading)[0] != '\0') {
+    enum reason_code fault = ups_fault(reading);
+    if (fault == REASON_NONE && ups_fault(ups->reading) != REASON_NONE) {
         step_event(step, EVENT_UPS_FAULT_CLEARED, STEP_CLUSTER, .device = name);
-    } else if (strcmp(fault, ups_fault(ups->reading)) != 0) {
-        step_event(step, EVENT_UPS_FAULT, STEP_CLUSTER, .device = name, .reason = fault);
+    } else if (fault != ups_fault(ups->reading)) {
+        step_event(step, EVENT_UPS_FAULT, STEP_CLUSTER, .device = name, .why = REASON_BY_CODE(fault));
     }
     record_clear_string(&ups->problem);
     record_free(ups->reading);

@@ -13,6 +13,7 @@
 #include "consensus/commands/migration/apply_postcopy.h"
 #include "consensus/commands/standby/recovery_point_lost.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/events/reason.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/record.h"
 #include "consensus/state/record_level.h"
@@ -129,6 +130,7 @@ int apply_site_set(struct apply_step *step, const Drover__SiteSet *order)
     site->waits_index = before != NULL && !site->ended ? before->waits_index : 0;
     site->late = before != NULL && before->late;
     step_set_string(step, &site->problem, before != NULL && !keyed ? before->problem : "");
+    site->problem_code = before != NULL && !keyed ? before->problem_code : PROBLEM(UNSPECIFIED);
     if (!keyed) {
         step_set_string(step, &site->key, before->key);
     }
@@ -153,14 +155,11 @@ static int clean_offer(struct apply_step *step, Drover__Standby *standby, Drover
              age_ms = their_unix_ms > offer->unix_ms ? their_unix_ms - offer->unix_ms : 0;
     offer->unix_ms = age_ms < now_ms ? now_ms - age_ms : 1;
     int rv = standby_spec_clean(offer, step->record->level, &err);
-    if (rv == 0 && strcmp(offer->id, news->has) != 0) {
-        rv = error_refuse(&err, DROVER_EBADINPUT, "recovery_point_not_newest", LEGACY_STANDBY_OFFER_NOT_NEWEST);
-    }
-    if (rv == 0) {
+    if (rv == 0 && strcmp(offer->id, news->has) == 0) {
         recovery_point_lost_accept(step, standby, offer);
     } else if (rv != -ENOMEM) {
         record_free(TAKE(news->offer));
-        step_set_text(step, &standby->problem, err.text);
+        step_standby_problem(step, standby, rv != 0 ? REASON_REFUSAL(&err) : REASON(STANDBY_OFFER_NOT_NEWEST));
     }
     return rv == -ENOMEM ? rv : 0;
 }
@@ -279,6 +278,7 @@ int apply_site_heard(struct apply_step *step, const Drover__SiteHeard *order)
         return rv;
     }
     step_set_text(step, &site->problem, order->problem);
+    site->problem_code = order->problem_code;
     if (order->problem[0] == '\0') {
         site->heard_unix_ms = step->command->at_unix_ms;
         site->waits_index = order->partly ? site->waits_index : 0;

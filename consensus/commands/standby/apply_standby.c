@@ -11,6 +11,7 @@
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/standby/recovery_point.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_reason.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby.h"
@@ -110,8 +111,8 @@ static bool take_snapshot(const struct turn *turn, Drover__SnapshotTake *take, i
     turn->step->stores_refusal = true;
     int rv = apply_snapshot_take(turn->step, take); /* changes nothing unless it succeeds */
     turn->step->stores_refusal = false;
-    step_set_text(turn->step, &turn->standby->problem, rv != 0 ? turn->step->result->text : "");
-    turn->step->result->text[0] = '\0';
+    const struct error refusal = step_reason_take_refusal(turn->step);
+    step_standby_problem(turn->step, turn->standby, rv != 0 ? REASON_REFUSAL(&refusal) : NULL);
     *ret_rv = rv == -ENOMEM ? rv : 0;
     return rv == 0;
 }
@@ -168,7 +169,7 @@ static int drop(const struct turn *turn)
         standby->answered = 0; /* that was the answer */
     }
     if (turn->order->text[0] != '\0') {
-        step_set_text(turn->step, &standby->problem, turn->order->text);
+        step_standby_problem(turn->step, standby, REASON_REPORTED(turn->order->text));
     }
     return recovery_point_drop(turn->step, standby, turn->order->uid, false);
 }
@@ -314,7 +315,7 @@ static int ask(const struct turn *turn)
     standby->asked_unix_ms = turn->now_ms;
     standby->awaits = true;
     if (turn->order->changed_index == 0) {
-        record_clear_string(&standby->problem); /* a person asks, and waits for the next try's result */
+        step_standby_problem(turn->step, standby, NULL); /* a person asks, and waits for the next try's result */
     }
     return 0;
 }
@@ -342,7 +343,7 @@ static int receive(const struct turn *turn)
     standby->tried_unix_ms = turn->now_ms;
     if (standby->n_versions >= STANDBY_VERSIONS_MAX || standby->n_gone >= GONE_MAX ||
         count_volumes(turn->step->record) >= VOLUMES_MAX) {
-        step_set_text(turn->step, &standby->problem, LEGACY_STANDBY_VERSION_LIMIT);
+        step_standby_problem(turn->step, standby, REASON(STANDBY_VERSION_LIMIT));
         return 0;
     }
     Drover__StandbyVersion *incoming = standby->incoming = record_copy(news->offer);
@@ -352,7 +353,7 @@ static int receive(const struct turn *turn)
     standby_id_make(turn->step->record, standby->key, turn->step->index, uid);
     step_set_string(turn->step, &incoming->uid, uid);
     step_set_string(turn->step, &standby->host, turn->order->host);
-    record_clear_string(&standby->problem);
+    step_standby_problem(turn->step, standby, NULL);
     /* Whatever the other site says of its age: it is not older than the question, and one that nobody asked for is of now. */
     uint64_t least_ms = newest == NULL ? 0 : standby->awaits ? standby->asked_unix_ms : turn->now_ms;
     incoming->unix_ms = incoming->unix_ms > least_ms ? incoming->unix_ms : least_ms;
@@ -366,7 +367,7 @@ static int fresh(const struct turn *turn)
     Drover__Standby *standby = turn->standby;
     standby->awaits = standby->full = false;
     standby->fresh_unix_ms = standby->asked_unix_ms;
-    record_clear_string(&standby->problem);
+    step_standby_problem(turn->step, standby, NULL);
     return 0;
 }
 
@@ -545,7 +546,7 @@ static int turn_vm(const struct turn *turn)
         return host_lost(turn);
     case STANDBY_STEP(PROBLEM):
         turn->standby->tried_unix_ms = turn->now_ms;
-        step_set_text(turn->step, &turn->standby->problem, turn->order->text);
+        step_standby_problem(turn->step, turn->standby, REASON_REPORTED(turn->order->text));
         return 0;
     case STANDBY_STEP(TEST):
         return test(turn);

@@ -8,6 +8,7 @@
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/standby/recovery_point.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/events/reason.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/record.h"
@@ -109,7 +110,8 @@ static void receiving(struct apply_step *step, const Drover__Site *site, Drover_
         step_standby_event(step, EVENT_STANDBY_STORAGE_FULL, standby, .host = standby->host, .site = site->name);
     }
     standby->full = word->full;
-    step_set_text(step, &standby->problem, word->problem);
+    step_standby_problem(step, standby, REASON_REPORTED(word->problem));
+    standby->problem_code = word->problem_code;
     if (word->problem[0] != '\0') {
         return;
     }

@@ -16,11 +16,12 @@
 #include "consensus/commands/step/step_bin.h"
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/step/step_import.h"
+#include "consensus/events/legacy_record.h"
 #include "consensus/spec/text.h"
-#include "consensus/state/cluster_state.h"
 #include "consensus/state/auth/access_audit.h"
-#include "consensus/state/record.h"
 #include "consensus/state/auth/role_binding.h"
+#include "consensus/state/cluster_state.h"
+#include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
 
 /* ---- records ----------------------------------------------------------------------- */

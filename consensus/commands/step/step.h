@@ -19,8 +19,7 @@
 #include "consensus/commands/step/step_import.h"
 #include "consensus/commands/step/step_standby.h"
 #include "consensus/events/event.h"
-#include "consensus/events/legacy_record.h"
-#include "consensus/events/legacy_refusal.h"
+#include "consensus/events/refusal.h"
 #include "proto/cluster.pb-c.h"
 
 struct state_index;

@@ -10,16 +10,17 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_reason.h"
 #include "consensus/commands/step/step_task.h"
 #include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/state/backup/backup.h"
+#include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
-#include "consensus/state/record.h"
-#include "consensus/state/storage/disk_copy.h"
 
 /* The position of that disk, or where it would be. */
 static size_t position_of(Drover__DiskRecord *const *disks, size_t count,
@@ -232,8 +233,8 @@ Drover__DiskCopy *step_disk_copy_edit(Drover__DiskRecord *disk, uint64_t host_id
     CHECK(false);
 }
 
-void step_disk_copy_set(struct apply_step *step, Drover__DiskCopy *copy,
-                   Drover__CopyState state, const char *why)
+void step_disk_copy_set(struct apply_step *step, Drover__DiskCopy *copy, Drover__CopyState state,
+                        const struct reason *why)
 {
     copy->half_filled = state == DROVER__COPY_STATE__COPY_STATE_FILLING ||
                         (state == DROVER__COPY_STATE__COPY_STATE_BEHIND && copy->half_filled &&
@@ -259,7 +260,7 @@ void step_disk_copy_set(struct apply_step *step, Drover__DiskCopy *copy,
     copy->reserved = false;
     copy->kept = copy->kept && (state == DROVER__COPY_STATE__COPY_STATE_BEHIND ||
                                 state == DROVER__COPY_STATE__COPY_STATE_REMOVING);
-    step_set_text(step, &copy->why, why);
+    STEP_SET_REASON(step, copy, why, why);
 }
 
 void step_disk_new_pair(const struct apply_step *step, Drover__DiskRecord *disk)
@@ -269,8 +270,7 @@ void step_disk_new_pair(const struct apply_step *step, Drover__DiskRecord *disk)
     }
 }
 
-int step_disk_copy_add(struct apply_step *step, Drover__DiskRecord *disk, uint64_t host_id,
-                  const char *why)
+int step_disk_copy_add(struct apply_step *step, Drover__DiskRecord *disk, uint64_t host_id, const struct reason *why)
 {
     Drover__DiskCopy *copy = malloc(sizeof(*copy));
     Drover__DiskCopy **larger =
@@ -362,7 +362,7 @@ static void let_go(struct apply_step *step, Drover__DiskRecord *disk)
         step_disk_copy_edit(disk, host_id)->kept |= step->record->level >= LOST_BLOCKS_LEVEL && replica_move_is_unverified(disk);
         disk->leaving_host_id = 0;
         step_disk_copy_set(step, step_disk_copy_edit(disk, host_id), DROVER__COPY_STATE__COPY_STATE_REMOVING,
-                           LEGACY_REPLICA_MOVED);
+                           REASON(REPLICA_MOVED));
         if (disk->move != NULL && disk->move->old_host_id == host_id) {
             step_disk_leave_snapshots(step, disk, host_id, disk->move->to_host_id);
         }
@@ -394,7 +394,7 @@ void step_disk_settle(struct apply_step *step, Drover__DiskRecord *disk)
     for (size_t i = 0; current_count > 0 && i < disk->n_copies; i++) {
         Drover__DiskCopy *copy = disk->copies[i];
         if (step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_MAKING) && copy->made) {
-            step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_FILLING, LEGACY_REPLICA_NEW);
+            step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_FILLING, REASON(REPLICA_NEW));
         }
     }
     if (current_count > 0 && disk->made_from[0] != '\0') {

@@ -15,6 +15,7 @@
 
 struct disk_capacity;
 struct apply_step;
+struct reason;
 
 struct step_disks {
     Drover__DiskRecord **at; /* by their ids, ascending */
@@ -57,14 +58,13 @@ bool step_disk_host_is_filled(const struct apply_step *step, uint64_t host_id);
 /* A recent event names a bad sector of that host. */
 bool step_disk_was_unreadable(const struct apply_step *step, uint64_t host_id);
 Drover__DiskCopy *step_disk_copy_edit(Drover__DiskRecord *disk, uint64_t host_id);
-void step_disk_copy_set(struct apply_step *step, Drover__DiskCopy *copy,
-                   Drover__CopyState state, const char *why);
+void step_disk_copy_set(struct apply_step *step, Drover__DiskCopy *copy, Drover__CopyState state,
+                        const struct reason *why);
 
 /* Gives the disk a new DRBD secret, from level 3 on. Its hosts reconnect, so call it only while no two replicas are in sync. */
 void step_disk_new_pair(const struct apply_step *step, Drover__DiskRecord *disk);
 /* Begins a new pair. -ENOMEM */
-int step_disk_copy_add(struct apply_step *step, Drover__DiskRecord *disk, uint64_t host_id,
-                  const char *why);
+int step_disk_copy_add(struct apply_step *step, Drover__DiskRecord *disk, uint64_t host_id, const struct reason *why);
 void step_disk_copy_drop(Drover__DiskRecord *disk, uint64_t host_id);
 /* Host `old_id` removes the disk's snapshots that host `new_id` has too. */
 void step_disk_leave_snapshots(const struct apply_step *step, Drover__DiskRecord *disk, uint64_t old_id, uint64_t new_id);

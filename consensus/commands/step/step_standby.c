@@ -9,6 +9,8 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_reason.h"
+#include "consensus/events/problem.h"
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby.h"
 
@@ -128,7 +130,8 @@ void step_standby_turn(const struct apply_step *step, Drover__Standby *standby, 
     standby->twice = standby->awaits = standby->carry = standby->kept = standby->full = false;
     standby->kept_id = standby->answered = standby->asked_unix_ms = 0;
     standby->heard_digest = 0; /* the same news mean something else now */
-    record_clear_string(&standby->problem);
+    STEP_CLEAR_REASON(standby, problem);
+    standby->problem_code = PROBLEM(UNSPECIFIED);
 }
 
 /* The other site can change its mind four times a second, and must not push all else out of the events by that. */
@@ -237,4 +240,11 @@ void step_standbys_done(struct step_standbys *standbys)
         record_free(standbys->at[i]);
     }
     free(standbys->at);
+}
+
+void step_standby_problem(struct apply_step *step, Drover__Standby *standby, const struct reason *problem)
+{
+    standby->problem_code =
+        reason_is_given(problem) ? problem_code_at(step->record->level, PROBLEM(OTHER)) : PROBLEM(UNSPECIFIED);
+    STEP_SET_REASON(step, standby, problem, problem);
 }

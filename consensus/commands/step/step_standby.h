@@ -10,6 +10,7 @@
 #include "proto/cluster.pb-c.h"
 
 struct apply_step;
+struct reason;
 
 struct step_standbys {
     Drover__Site *site; /* changed or new; NULL: none */
@@ -44,5 +45,8 @@ void step_standby_add_event(struct apply_step *step, enum event_message message,
 bool step_standbys_reserve(const struct step_standbys *standbys, Drover__ClusterState *record);
 void step_standbys_take(struct step_standbys *standbys, Drover__ClusterState *record);
 void step_standbys_done(struct step_standbys *standbys);
+
+/* Sets Standby.problem and resets its code. NULL: it has no problem. */
+void step_standby_problem(struct apply_step *step, Drover__Standby *standby, const struct reason *problem);
 
 #endif

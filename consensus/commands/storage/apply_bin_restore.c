@@ -11,6 +11,7 @@
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/image/apply_image.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_reason.h"
 #include "consensus/commands/vm/apply_vm_defaults.h"
 #include "consensus/commands/vm/apply_vm_failure.h"
 #include "consensus/commands/vm/apply_vm_rename.h"
@@ -219,7 +220,7 @@ static void settle(struct apply_step *step, Drover__VmRecord *vm)
     record_free(vm->placement);
     vm->placement = NULL;
     apply_vm_failure_forget(vm, 0);
-    step_set_string(step, &vm->last_error, "");
+    STEP_CLEAR_REASON(vm, last_error);
 }
 
 /* A VM that was restored from a backup of this one has the same addresses: then this one gets others, as a clone does. */

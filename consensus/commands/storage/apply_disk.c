@@ -11,25 +11,26 @@
 #include "base/id.h"
 #include "base/limits.h"
 #include "consensus/commands/backup/apply_backup.h"
-#include "consensus/commands/step/step_task.h"
-#include "consensus/commands/storage/apply_bin.h"
-#include "consensus/commands/image/apply_image.h"
-#include "consensus/commands/storage/apply_snapshot.h"
-#include "consensus/commands/standby/apply_standby_start.h"
 #include "consensus/commands/command_table.h"
+#include "consensus/commands/image/apply_image.h"
+#include "consensus/commands/standby/apply_standby_start.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
+#include "consensus/commands/step/step_task.h"
+#include "consensus/commands/storage/apply_bin.h"
+#include "consensus/commands/storage/apply_snapshot.h"
 #include "consensus/commands/storage/disk_check.h"
 #include "consensus/commands/storage/disk_container.h"
 #include "consensus/commands/vm/vm_hardware.h"
+#include "consensus/events/reason.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/placement/replicas/replica_space.h"
 #include "consensus/state/backup/backup.h"
-#include "consensus/state/storage/disk.h"
-#include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_copy.h"
+#include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
 
@@ -190,7 +191,7 @@ int apply_disk_make(struct apply_step *step, const Drover__DiskCreate *order, co
     disk->slot = slot;
     disk->created_unix_ms = step->command->at_unix_ms;
     for (int i = 0; i < count; i++) {
-        if (step_disk_copy_add(step, disk, host_ids[i], "") != 0) {
+        if (step_disk_copy_add(step, disk, host_ids[i], NULL) != 0) {
             return -ENOMEM;
         }
     }
@@ -277,7 +278,7 @@ int apply_disk_drop(struct apply_step *step, Drover__DiskRecord *disk)
     for (size_t i = 0; i < disk->n_copies; i++) {
         if (!step_disk_copy_is(disk->copies[i], DROVER__COPY_STATE__COPY_STATE_REMOVING)) {
             step_disk_copy_set(step, disk->copies[i], DROVER__COPY_STATE__COPY_STATE_REMOVING,
-                               LEGACY_REPLICA_DISK_DELETED);
+                               REASON(REPLICA_DISK_DELETED));
         }
     }
     apply_snapshots_remove(disk);
@@ -435,7 +436,7 @@ static void drop_replica(struct apply_step *step, Drover__DiskCopy *copy, bool r
     bool half_filled = copy->half_filled;
     copy->kept |= replaced && step->record->level >= LOST_BLOCKS_LEVEL &&
                   !step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_MAKING);
-    step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_REMOVING, LEGACY_REPLICA_DROPPED);
+    step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_REMOVING, REASON(REPLICA_DROPPED));
     copy->half_filled = copy->kept && half_filled;
 }
 
@@ -451,7 +452,7 @@ static int place(struct apply_step *step, Drover__DiskRecord *disk,
     } else if (order->drop_host_id != 0) {
         drop_replica(step, step_disk_copy_edit(disk, order->drop_host_id), order->add_host_id != 0);
     }
-    if (order->add_host_id != 0 && step_disk_copy_add(step, disk, order->add_host_id, LEGACY_REPLICA_NEW) != 0) {
+    if (order->add_host_id != 0 && step_disk_copy_add(step, disk, order->add_host_id, REASON(REPLICA_NEW)) != 0) {
         return -ENOMEM;
     }
     unsigned count = count_copies(disk);
@@ -566,14 +567,14 @@ int apply_disk_use(struct apply_step *step, const Drover__DiskUse *order)
     for (size_t i = 0; i < disk->n_copies; i++) {
         Drover__DiskCopy *copy = disk->copies[i];
         if (retained && copy->host_id != order->host_id) { /* their bitmaps are about each other, not about this one */
-            step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_REMOVING, LEGACY_REPLICA_NOT_CHOSEN);
+            step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_REMOVING, REASON(REPLICA_NOT_CHOSEN));
         } else if (copy->host_id == order->host_id) {
             bool half_filled = copy->half_filled;
-            step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_CURRENT, LEGACY_REPLICA_CHOSEN);
+            step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_CURRENT, REASON(REPLICA_CHOSEN));
             copy->half_filled = half_filled; /* its host must know */
         } else if (step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_CURRENT) ||
                    step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_FILLING)) {
-            step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_BEHIND, LEGACY_REPLICA_NOT_CHOSEN);
+            step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_BEHIND, REASON(REPLICA_NOT_CHOSEN));
         }
     }
     if (disk->vm_id != 0 && step_vm(step, disk->vm_id) != NULL) {

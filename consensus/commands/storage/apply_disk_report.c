@@ -11,19 +11,20 @@
 
 #include "base/err.h"
 #include "base/limits.h"
-#include "consensus/commands/host/host_check.h"
-#include "consensus/commands/storage/apply_disk_vm.h"
-#include "consensus/commands/storage/move_source.h"
 #include "consensus/commands/command_table.h"
+#include "consensus/commands/host/host_check.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
+#include "consensus/commands/step/step_reason.h"
+#include "consensus/commands/storage/apply_disk_vm.h"
+#include "consensus/commands/storage/move_source.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/spec/text.h"
+#include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
-#include "consensus/state/record.h"
-#include "consensus/state/storage/disk_copy.h"
 
 #define SINGLE_MAX  4u
 
@@ -136,7 +137,7 @@ int apply_disk_report_ready(struct apply_step *step, const Drover__DiskReady *or
     }
     Drover__DiskCopy *copy = step_disk_copy_edit(disk, order->host_id);
     step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_FILLING,
-                  disk_copy(before, order->host_id)->why);
+                       REASON_OF(disk_copy(before, order->host_id), why));
     if (disk->pair_index == 0) { /* an older pair is disconnected now, so a new secret costs nothing */
         step_disk_new_pair(step, disk);
     }
@@ -171,7 +172,7 @@ int apply_disk_report_gone(struct apply_step *step, const Drover__DiskGone *orde
     }
     if (replica_move_transfers(disk->move) && disk->move->to_host_id == order->host_id) {
         Drover__DiskCopy *next = step_disk_copy_edit(disk, order->host_id);
-        step_disk_copy_set(step, next, DROVER__COPY_STATE__COPY_STATE_REMOVING, "");
+        step_disk_copy_set(step, next, DROVER__COPY_STATE__COPY_STATE_REMOVING, NULL);
         next->reserved = true;
     } else {
         step_disk_copy_drop(disk, order->host_id);
@@ -256,15 +257,15 @@ int apply_disk_report_current(struct apply_step *step, const Drover__DiskCurrent
         Drover__DiskCopy *copy = disk->copies[i];
         if ((order->copy_host_id == 0 || copy->host_id == order->copy_host_id) &&
             !step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING)) {
-            step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_CURRENT, "");
+            step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_CURRENT, NULL);
         }
     }
     if (!replica_move_keeps_old(disk)) {
         disk->differs_bytes = 0; /* it was filled from the other one */
     } else if (disk->differs_bytes != 0 && order->copy_host_id == disk->move->source_host_id &&
                replica_move_retains(disk, disk->move->old_host_id)) {
-        step_set_text(step, &step_disk_copy_edit(disk, disk->move->old_host_id)->why,
-                      "it is kept because the new replica differed from its source, and a resync has overwritten the source");
+        STEP_SET_REASON(step, step_disk_copy_edit(disk, disk->move->old_host_id), why,
+                        REASON(REPLICA_KEPT_AFTER_MISMATCH));
     }
     tell_current(step, disk, first, order->copy_host_id);
     step_disk_settle(step, disk);
@@ -344,7 +345,7 @@ static int give_up(struct apply_step *step, const Drover__DiskRecord *before, co
         step_disk_settle(step, disk);
         return 0;
     }
-    step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_CURRENT, order->why);
+    step_disk_copy_set(step, copy, DROVER__COPY_STATE__COPY_STATE_CURRENT, REASON_REPORTED(order->why));
     copy->given_up = true;
     disk->writer_host_id = other_id;
     step_disk_event(step, EVENT_REPLICA_LOST, disk, order->host_id, .disk = disk->name,

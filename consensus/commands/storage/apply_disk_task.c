@@ -15,15 +15,16 @@
 #include "base/limits.h"
 #include "consensus/commands/backup/apply_backup.h"
 #include "consensus/commands/backup/apply_backup_lost.h"
+#include "consensus/commands/command_table.h"
 #include "consensus/commands/host/host_check.h"
+#include "consensus/commands/image/apply_image.h"
+#include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_disk.h"
+#include "consensus/commands/step/step_reason.h"
 #include "consensus/commands/step/step_task.h"
 #include "consensus/commands/storage/apply_disk.h"
 #include "consensus/commands/storage/apply_disk_vm.h"
-#include "consensus/commands/image/apply_image.h"
 #include "consensus/commands/storage/apply_snapshot.h"
-#include "consensus/commands/command_table.h"
-#include "consensus/commands/step/step.h"
-#include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/disk_check.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/record.h"
@@ -218,8 +219,9 @@ int apply_disk_task_live(struct apply_step *step, const Drover__DiskLive *order)
 }
 
 /* `fault`: it would fail again. -ENOMEM */
-static int end_task(struct apply_step *step, uint64_t disk_id, const char *error, bool fault)
+static int end_task(struct apply_step *step, uint64_t disk_id, const struct reason *error, bool fault)
 {
+    bool failed = reason_is_given(error);
     if (step_disk(step, disk_id)->task->kind == DROVER__DISK_TASK_KIND__DISK_TASK_KIND_IMPORT) {
         return apply_disk_task_import_end(step, disk_id); /* another host goes on */
     }
@@ -231,10 +233,10 @@ static int end_task(struct apply_step *step, uint64_t disk_id, const char *error
     bool restores = disk->task->kind == DROVER__DISK_TASK_KIND__DISK_TASK_KIND_RESTORE;
     bool receives = disk->task->kind == DROVER__DISK_TASK_KIND__DISK_TASK_KIND_RECEIVE;
     bool fills = restores || receives || disk->task->kind == DROVER__DISK_TASK_KIND__DISK_TASK_KIND_FILL;
-    if (error[0] != '\0') {
+    if (failed) {
         step_disk_event(step, EVENT_DISK_TASK_FAILED, disk, host_id, .disk = disk->name,
                         .task = task_keyword(disk->task), .host = step_host_name_of(step, host_id),
-                        .reason = fault ? error : NULL);
+                        .why = fault ? error : NULL);
     } else {
         step_disk_event(step, EVENT_DISK_TASK_DONE, disk, host_id, .disk = disk->name, .task = task_keyword(disk->task),
                         .host = step_host_name_of(step, host_id));
@@ -242,18 +244,18 @@ static int end_task(struct apply_step *step, uint64_t disk_id, const char *error
     record_free(disk->task);
     disk->task = NULL;
     step_disk_settle(step, disk);
-    if (receives && error[0] != '\0' && disk->vm_id == 0) {
+    if (receives && failed && disk->vm_id == 0) {
         return apply_disk_remove(step, disk); /* half a disk, whose data nobody sends again */
     }
     bool used = disk->backup != NULL && disk->backup->used; /* its VM needs the rest: it is tried again */
-    if (fills && !used && (fault || (receives && error[0] != '\0'))) {
-        step_set_text(step, &disk->fault, error);
+    if (fills && !used && (fault || (receives && failed))) {
+        STEP_SET_REASON(step, disk, fault, error);
     }
-    if (restores && (error[0] == '\0' || disk->fault[0] != '\0')) {
-        step_task_end(step, disk->restore, error[0] == '\0');
+    if (restores && (!failed || disk->fault[0] != '\0')) {
+        step_task_end(step, disk->restore, !failed);
     }
     uint64_t image_id = disk->image_id;
-    if (!fills || error[0] != '\0') {
+    if (!fills || failed) {
         return 0;
     }
     disk->image_id = 0;
@@ -281,7 +283,7 @@ int apply_disk_task_end(struct apply_step *step, const Drover__DiskTaskEnd *orde
     }
     const Drover__BackupRecord *backup = disk->backup != NULL ? backup_find(step->record, disk->backup->backup_id) : NULL;
     rv = backup != NULL && order->error[0] == '\0' ? apply_backup_pace(step, backup->folder, disk->task->begun_unix_ms, order->data_bytes) : 0;
-    return rv != 0 ? rv : end_task(step, order->disk_id, order->error, order->error[0] != '\0');
+    return rv != 0 ? rv : end_task(step, order->disk_id, REASON_REPORTED(order->error), order->error[0] != '\0');
 }
 
 int apply_disk_task_follow(struct apply_step *step)
@@ -302,7 +304,7 @@ int apply_disk_task_follow(struct apply_step *step)
         if (task != NULL &&
             (host == NULL || host == step->gone || host->state != DROVER__HOST_STATE__HOST_STATE_UP ||
              strcmp(host->incarnation, task->incarnation) != 0)) {
-            rv = end_task(step, disk->disk_id, LEGACY_DISK_TASK_HOST_LOST, false);
+            rv = end_task(step, disk->disk_id, REASON(DISK_TASK_HOST_LOST), false);
         }
         rv = rv != 0 ? rv : apply_snapshots_follow_hosts(step, step->record->disks[i]->disk_id);
     }

@@ -15,17 +15,18 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/limits.h"
+#include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/apply_bin.h"
 #include "consensus/commands/storage/apply_disk.h"
 #include "consensus/commands/storage/apply_snapshot.h"
-#include "consensus/commands/step/step.h"
-#include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/disk_container.h"
 #include "consensus/commands/vm/vm_affinity.h"
+#include "consensus/events/reason.h"
 #include "consensus/placement/disk_capacity.h"
+#include "consensus/state/record.h"
 #include "consensus/state/storage/bin.h"
 #include "consensus/state/storage/disk.h"
-#include "consensus/state/record.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/lost_blocks.h"
 
@@ -283,18 +284,37 @@ static int follow_description(struct apply_step *step, const Drover__VmRecord *b
 
 /* ---- who writes -------------------------------------------------------------------- */
 
+/* DiskCopy.why, from the arguments of EVENT_REPLICA_BEHIND. */
+static struct reason reason_behind(const struct event_arguments *event)
+{
+    static const struct {
+        const char *cause;
+        enum reason_code code;
+    } causes[] = {
+        {"host_down", REASON_REPLICA_HOST_DOWN},   {"host_reset", REASON_REPLICA_HOST_RESET},
+        {"peer_reset", REASON_REPLICA_PEER_RESET}, {"shutdown", REASON_REPLICA_HOST_SHUT_DOWN},
+        {"drill", REASON_REPLICA_HOST_IN_DRILL},   {"differed", REASON_REPLICA_DIFFERED},
+    };
+    for (size_t i = 0; event->cause != NULL && i < sizeof(causes) / sizeof(causes[0]); i++) {
+        if (strcmp(event->cause, causes[i].cause) == 0) {
+            return (struct reason){.code = causes[i].code, .arguments = {event->peer}};
+        }
+    }
+    return event->why != NULL ? *event->why : *REASON_REPORTED(event->reason);
+}
+
 void apply_disk_vm_left_behind(struct apply_step *step, Drover__DiskRecord *disk, uint64_t host_id,
                                const struct event_arguments *why)
 {
-    char text[ERROR_TEXT_SIZE];
-    legacy_record_replica_behind(why, text);
+    const struct reason reason = reason_behind(why);
     for (size_t i = 0; step->record->level >= 3 && i < disk->n_copies; i++) {
         step_disk_copy_edit(disk, host_id)->after_crash |= disk->copies[i]->restarted;
     }
-    step_disk_copy_set(step, step_disk_copy_edit(disk, host_id), DROVER__COPY_STATE__COPY_STATE_BEHIND, text);
     step_disk_event(step, EVENT_REPLICA_BEHIND, disk, host_id, .disk = disk->name,
                     .host = step_host_name_of(step, host_id), .reason = why->reason, .cause = why->cause,
-                    .peer = why->peer);
+                    .peer = why->peer, .why = why->why);
+    /* Last, as `why` may point into the replica's record. */
+    step_disk_copy_set(step, step_disk_copy_edit(disk, host_id), DROVER__COPY_STATE__COPY_STATE_BEHIND, &reason);
 }
 
 void apply_disk_vm_give(struct apply_step *step, Drover__DiskRecord *disk, uint64_t owner_id)
@@ -331,12 +351,10 @@ static bool was_awaited(const Drover__VmRecord *before, const Drover__DiskRecord
 /* Its host could do nothing with it while the VM was there. */
 static void leave_given_up(struct apply_step *step, Drover__DiskRecord *disk, uint64_t owner_id)
 {
-    char why[ERROR_TEXT_SIZE];
     for (size_t i = 0; i < disk->n_copies; i++) {
         const Drover__DiskCopy *copy = disk->copies[i];
         if (copy->given_up && copy->host_id != owner_id) {
-            (void)snprintf(why, sizeof(why), "%s", copy->why);
-            apply_disk_vm_left_behind(step, disk, copy->host_id, EVENT_ARGUMENTS(.reason = why));
+            apply_disk_vm_left_behind(step, disk, copy->host_id, EVENT_ARGUMENTS(.why = REASON_OF(copy, why)));
         }
     }
 }
@@ -542,7 +560,8 @@ int apply_disk_vm_host_rebooted(struct apply_step *step, uint64_t host_id)
         }
         step_disk_copy_edit(disk, host_id)->after_crash |= interrupted; /* its resync starts anew, over all data */
         if (filling) { /* a word on its way that it has everything is void: it may have lost some */
-            step_disk_copy_set(step, step_disk_copy_edit(disk, host_id), DROVER__COPY_STATE__COPY_STATE_BEHIND, copy->why);
+            step_disk_copy_set(step, step_disk_copy_edit(disk, host_id), DROVER__COPY_STATE__COPY_STATE_BEHIND,
+                               REASON_OF(copy, why));
         } else if (!interrupted) {
             step_disk_copy_edit(disk, host_id)->restarted = true;
         }

@@ -12,6 +12,7 @@
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/apply_disk_vm.h"
 #include "consensus/commands/storage/lost_record.h"
+#include "consensus/events/reason.h"
 #include "consensus/placement/replicas/kept_replica.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/lost_blocks.h"
@@ -96,7 +97,7 @@ static void keep_replicas(struct report *report, const Drover__BlockFinding *fin
             report->in_sync_id = disk_copy_usable(disk, copy->host_id) ? copy->host_id : 0;
             disk->writer_host_id = report->order->host_id;
             apply_disk_vm_left_behind(report->step, disk, copy->host_id,
-                                      EVENT_ARGUMENTS(.reason = "it may hold a block that the other replica has lost"));
+                                      EVENT_ARGUMENTS(.why = REASON(REPLICA_MAY_HOLD_LOST_BLOCK)));
         }
         copy->kept = true;
         report->kept_id = copy->host_id;

@@ -11,6 +11,7 @@
 #include "consensus/commands/host/host_check.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
+#include "consensus/commands/step/step_reason.h"
 #include "consensus/commands/step/step_task.h"
 #include "consensus/commands/storage/apply_disk_vm.h"
 #include "consensus/commands/storage/apply_snapshot.h"
@@ -95,13 +96,14 @@ static uint64_t peer_id(const Drover__DiskRecord *disk)
                                                                                                   : 0;
 }
 
-static void tell(struct apply_step *step, const struct group *group, enum event_message message, const char *reason)
+static void tell(struct apply_step *step, const struct group *group, enum event_message message,
+                 const struct reason *reason)
 {
     const Drover__DiskRecord *disk = group->disks[0];
     const Drover__VmRecord *vm = disk->vm_id != 0 ? step_vm(step, disk->vm_id) : NULL;
     step_disk_event(step, message, disk, disk->move->to_host_id, .vm = vm != NULL ? vm->spec->name : NULL,
                     .disk = disk->name, .host = step_host_name_of(step, disk->move->to_host_id),
-                    .previous = step_host_name_of(step, disk->move->from_host_id), .reason = reason);
+                    .previous = step_host_name_of(step, disk->move->from_host_id), .why = reason);
 }
 
 /* ---- snapshots ----------------------------------------------------------------------- */
@@ -207,7 +209,7 @@ static void release_replicas(struct apply_step *step, Drover__DiskRecord *disk)
 {
     for (size_t i = 0; i < disk->n_copies; i++) {
         if (replica_move_retains(disk, disk->copies[i]->host_id)) {
-            step_set_text(step, &disk->copies[i]->why, LEGACY_REPLICA_MOVED);
+            STEP_SET_REASON(step, disk->copies[i], why, REASON(REPLICA_MOVED));
         }
         disk->copies[i]->reserved = false;
     }
@@ -235,7 +237,7 @@ static void keep_fallback(struct apply_step *step, Drover__DiskRecord *disk)
     if (old != NULL && step->record->level >= LOST_BLOCKS_LEVEL && !disk->removing) {
         old->kept = true;
         old->reserved = false;
-        step_set_text(step, &old->why, "it is kept until the remaining replica has been read in full");
+        STEP_SET_REASON(step, old, why, REASON(REPLICA_KEPT_UNTIL_READ));
     }
 }
 
@@ -266,12 +268,12 @@ static int add_disk(struct apply_step *step, struct group *group, uint64_t disk_
         return reserve_snapshots(step, disk_id); /* an earlier replica is removed first */
     }
     uint64_t pair_index = disk->pair_index;
-    if (step_disk_copy_add(step, disk, move->to_host_id, "") != 0) {
+    if (step_disk_copy_add(step, disk, move->to_host_id, NULL) != 0) {
         return -ENOMEM;
     }
     disk->pair_index = pair_index; /* the pair stays as it is until the switch */
     Drover__DiskCopy *copy = step_disk_copy_edit(disk, move->to_host_id);
-    step_disk_copy_set(step, copy, COPY_STATE(REMOVING), "");
+    step_disk_copy_set(step, copy, COPY_STATE(REMOVING), NULL);
     copy->reserved = true;
     return reserve_snapshots(step, disk_id);
 }
@@ -287,7 +289,7 @@ static void spare(struct apply_step *step, const Drover__ReplicaMove *order, uin
     keep_fallback(step, disk);
     if (!is_degraded(step, disk) && order->from_host_id != source_id && disk_copy_usable(disk, order->from_host_id)) {
         disk->writer_host_id = source_id;
-        apply_disk_vm_left_behind(step, disk, order->from_host_id, EVENT_ARGUMENTS(.reason = "it was unreachable"));
+        apply_disk_vm_left_behind(step, disk, order->from_host_id, EVENT_ARGUMENTS(.why = REASON(REPLICA_UNREACHABLE)));
         step_disk_settle(step, disk);
     }
 }
@@ -343,7 +345,8 @@ int apply_replica_move(struct apply_step *step, const Drover__ReplicaMove *order
     return rv;
 }
 
-static int end(struct apply_step *step, struct group *group, Drover__ReplicaMovePhase phase, const char *reason)
+static int end(struct apply_step *step, struct group *group, Drover__ReplicaMovePhase phase,
+               const struct reason *reason)
 {
     if (group_edit(step, group) != 0) {
         return -ENOMEM;
@@ -368,7 +371,7 @@ static int end(struct apply_step *step, struct group *group, Drover__ReplicaMove
         replica_move_enter(move, phase);
         move->rate = 0;
         move->done_bytes = done ? move->total_bytes : move->done_bytes;
-        step_set_text(step, &move->reason, reason);
+        STEP_SET_REASON(step, move, reason, reason);
         step_task_end(step, move->run, done);
     }
     tell(step, group,
@@ -380,7 +383,7 @@ static int end(struct apply_step *step, struct group *group, Drover__ReplicaMove
 }
 
 /* The old replica may resync again, from the bitmap that the source has kept. */
-static int undo_cut(struct apply_step *step, struct group *group, const char *reason)
+static int undo_cut(struct apply_step *step, struct group *group, const struct reason *reason)
 {
     if (move_of(group)->failed_cuts + 1 >= FAILED_CUTS_MAX) {
         return end(step, group, REPLICA_MOVE_PHASE(FAILED), reason);
@@ -391,7 +394,7 @@ static int undo_cut(struct apply_step *step, struct group *group, const char *re
         replica_move_enter(move, REPLICA_MOVE_PHASE(COPYING));
         move->cut_index = 0;
         move->failed_cuts++;
-        step_set_text(step, &move->reason, reason);
+        STEP_SET_REASON(step, move, reason, reason);
     }
     return rv;
 }
@@ -408,12 +411,12 @@ int apply_replica_move_cancel(struct apply_step *step, const Drover__ReplicaMove
     }
     if (order->cut_index != 0) {
         bool current = move->phase == REPLICA_MOVE_PHASE(CUT) && move->cut_index == order->cut_index;
-        return current ? undo_cut(step, &group, order->reason) : 0;
+        return current ? undo_cut(step, &group, REASON_REPORTED(order->reason)) : 0;
     }
     if (order->reason[0] != '\0') {
-        return end(step, &group, REPLICA_MOVE_PHASE(FAILED), order->reason);
+        return end(step, &group, REPLICA_MOVE_PHASE(FAILED), REASON_REPORTED(order->reason));
     }
-    return replica_move_transfers(move) ? end(step, &group, REPLICA_MOVE_PHASE(CANCELLED), "") : 0;
+    return replica_move_transfers(move) ? end(step, &group, REPLICA_MOVE_PHASE(CANCELLED), NULL) : 0;
 }
 
 /* ---- cut and switch ------------------------------------------------------------------ */
@@ -435,53 +438,52 @@ static const Drover__DiskRecord *find_newcomer(const struct apply_step *step, co
     return NULL;
 }
 
-/* Why the cut must wait; NULL: it need not. */
-static const char *cut_obstacle(const struct apply_step *step, const struct group *group)
+/* Why the cut must wait; REASON_NONE: it need not. */
+static enum reason_code cut_obstacle(const struct apply_step *step, const struct group *group)
 {
     if (find_newcomer(step, group) != NULL) {
-        return "waiting for a new disk of the VM";
+        return REASON_MOVE_AWAITS_DISK;
     }
     for (size_t i = 0; i < group->count; i++) {
         const Drover__DiskRecord *disk = group->disks[i];
         const Drover__VmRecord *vm = step_disk_user(step, disk);
         const Drover__HostRecord *peer = step_host(step, peer_id(disk));
         if (!replica_move_fills(disk, disk->move->to_host_id)) {
-            return "waiting for an earlier replica to be removed";
+            return REASON_MOVE_AWAITS_REMOVAL;
         }
         if (disk->task != NULL) {
-            return "waiting for an import, export or restore to end";
+            return REASON_MOVE_AWAITS_TASK;
         }
         if (vm != NULL && vm->migration != NULL) {
-            return "waiting for the VM's migration to end";
+            return REASON_MOVE_AWAITS_MIGRATION;
         }
         if (lacks_snapshot(step, disk)) {
-            return "waiting for a snapshot";
+            return REASON_MOVE_AWAITS_SNAPSHOT;
         }
         if (disk->move->failed_cuts > 0 && !disk->move->rebuild && is_up(peer) &&
             !disk_copy_usable(disk, peer->host_id) && !lost_blocks_bar_resync(disk, disk_copy(disk, peer->host_id))) {
-            return "waiting for the old replica to resync";
+            return REASON_MOVE_AWAITS_RESYNC;
         }
     }
-    return NULL;
+    return REASON_NONE;
 }
 
 /* One entry for all disks: the VM never has its disks on different pairs of hosts. */
 static int cut(struct apply_step *step, struct group *group)
 {
     const Drover__ReplicaMoveRecord *first = move_of(group);
-    const char *obstacle = cut_obstacle(step, group);
-    for (size_t i = 0; obstacle == NULL && first->automatic && !first->rebuild && i < group->count; i++) {
+    enum reason_code obstacle = cut_obstacle(step, group);
+    for (size_t i = 0; obstacle == REASON_NONE && first->automatic && !first->rebuild && i < group->count; i++) {
         if (disk_copy_usable(group->disks[i], peer_id(group->disks[i])) &&
             replica_move_host_fails(step_host(step, first->source_host_id))) {
-            return end(step, group, REPLICA_MOVE_PHASE(FAILED),
-                       "the switch would leave the only in-sync replica on a host with failing disks or memory");
+            return end(step, group, REPLICA_MOVE_PHASE(FAILED), REASON(MOVE_SOURCE_FAILING));
         }
     }
     for (size_t i = 0; i < group->count; i++) {
         Drover__DiskRecord *disk = group->disks[i];
         Drover__ReplicaMoveRecord *move = disk->move;
-        step_set_text(step, &move->reason, obstacle != NULL ? obstacle : "");
-        if (obstacle != NULL) {
+        STEP_SET_REASON(step, move, reason, REASON_BY_CODE(obstacle));
+        if (obstacle != REASON_NONE) {
             continue;
         }
         uint64_t old_id = peer_id(disk);
@@ -493,7 +495,7 @@ static int cut(struct apply_step *step, struct group *group)
         if (old_id != 0) {
             Drover__DiskCopy *old = step_disk_copy_edit(disk, old_id);
             bool empty = old->state == COPY_STATE(MAKING);
-            step_disk_copy_set(step, old, COPY_STATE(BEHIND), "it is being replaced");
+            step_disk_copy_set(step, old, COPY_STATE(BEHIND), REASON(REPLICA_REPLACED));
             old->half_filled |= empty;
             old->after_crash |= move->clears_bitmap; /* if the cut is undone, it gets a full resync over equal data */
         }
@@ -510,7 +512,7 @@ static void switch_disk(struct apply_step *step, Drover__DiskRecord *disk)
     if (old_id != 0) {
         Drover__DiskCopy *old = step_disk_copy_edit(disk, old_id);
         bool half_filled = old->half_filled;
-        step_disk_copy_set(step, old, COPY_STATE(REMOVING), "it is kept until the new replica is verified");
+        step_disk_copy_set(step, old, COPY_STATE(REMOVING), REASON(REPLICA_KEPT_UNTIL_VERIFIED));
         old->reserved = true;
         old->half_filled = half_filled;
         disk->leaving_host_id = disk->leaving_host_id == old_id ? 0 : disk->leaving_host_id;
@@ -519,7 +521,7 @@ static void switch_disk(struct apply_step *step, Drover__DiskRecord *disk)
     } else {
         disk->copies_wanted = DISK_COPIES_MAX;
     }
-    step_disk_copy_set(step, step_disk_copy_edit(disk, move->to_host_id), COPY_STATE(FILLING), LEGACY_REPLICA_NEW);
+    step_disk_copy_set(step, step_disk_copy_edit(disk, move->to_host_id), COPY_STATE(FILLING), REASON(REPLICA_NEW));
     /* The bitmap may have kept older bits. Checksums leave those blocks shared with the snapshots. */
     step_disk_copy_edit(disk, move->to_host_id)->after_crash = replica_move_may_keep_bits(step->record, disk);
     step_disk_new_pair(step, disk);
@@ -556,7 +558,7 @@ int apply_replica_move_report(struct apply_step *step, const Drover__ReplicaMove
         return rv;
     }
     if (order->news == REPLICA_MOVE_NEWS(FAILED)) {
-        return end(step, &group, REPLICA_MOVE_PHASE(FAILED), order->reason);
+        return end(step, &group, REPLICA_MOVE_PHASE(FAILED), REASON_REPORTED(order->reason));
     }
     if (order->news == REPLICA_MOVE_NEWS(SLOW) && !move_of(&group)->slow) {
         tell(step, &group, EVENT_REPLICA_MOVE_SLOW, NULL);
@@ -567,7 +569,7 @@ int apply_replica_move_report(struct apply_step *step, const Drover__ReplicaMove
         move->total_bytes = order->total_bytes > order->done_bytes ? order->total_bytes : order->done_bytes;
         move->rate = order->rate;
         move->slow |= order->news == REPLICA_MOVE_NEWS(SLOW);
-        step_set_text(step, &move->reason, order->reason);
+        STEP_SET_REASON(step, move, reason, REASON_REPORTED(order->reason));
         if (order->news == REPLICA_MOVE_NEWS(FINISHED)) {
             switch_disk(step, group.disks[i]);
         }
@@ -581,35 +583,35 @@ int apply_replica_move_report(struct apply_step *step, const Drover__ReplicaMove
 
 /* ---- after other commands ------------------------------------------------------------ */
 
-/* Why the transfer of this disk is of no use any more; NULL: it is. */
-static const char *find_fault(const struct apply_step *step, const Drover__DiskRecord *disk)
+/* Why the transfer of this disk is of no use any more; REASON_NONE: it is. */
+static enum reason_code find_fault(const struct apply_step *step, const Drover__DiskRecord *disk)
 {
     const Drover__ReplicaMoveRecord *move = disk->move;
     const Drover__HostRecord *source = step_host(step, move->source_host_id);
     const Drover__VmRecord *vm = step_disk_user(step, disk);
     if (!copy_is(disk, move->to_host_id, COPY_STATE(REMOVING))) {
-        return "the disk was rolled back, or the target host was removed";
+        return REASON_MOVE_TARGET_GONE;
     }
     if (!is_up(source) || source == step->gone) {
-        return "the host that sends the data is offline";
+        return REASON_MOVE_SOURCE_OFFLINE;
     }
     if (!disk_copy_usable(disk, move->source_host_id)) {
-        return "the replica that is copied is no longer in sync";
+        return REASON_MOVE_SOURCE_OUT_OF_DATE;
     }
     if (vm != NULL && vm->owner_host_id != move->source_host_id) {
-        return "the VM now runs on the host that its replica was to leave";
+        return REASON_MOVE_VM_MIGRATED;
     }
     if (disk->copies_wanted == 1 && move->old_host_id != 0 && !disk_copy_exists(disk, move->old_host_id)) {
-        return "the disk was reduced to one replica";
+        return REASON_MOVE_SINGLE_REPLICA;
     }
     for (size_t i = 0; i < disk->n_copies; i++) {
         uint64_t host_id = disk->copies[i]->host_id;
         if (disk_copy_exists(disk, host_id) && host_id != move->source_host_id &&
             (host_id != move->old_host_id || move->old_host_id == move->source_host_id)) {
-            return "the disk has got a replica on another host";
+            return REASON_MOVE_OTHER_REPLICA;
         }
     }
-    return NULL;
+    return REASON_NONE;
 }
 
 static bool has_grown(const struct group *group)
@@ -625,15 +627,14 @@ static bool has_grown(const struct group *group)
 /* The target starts a new transfer, which keeps what it has of each disk. */
 static int revise(struct apply_step *step, struct group *group, const Drover__DiskRecord *newcomer)
 {
-    char why[WHY_SIZE], reason[ERROR_TEXT_SIZE];
+    char why[WHY_SIZE];
     struct disk_capacity capacity;
     int rv = group_edit(step, group);
     if (rv == 0 && newcomer != NULL) {
         step_disk_room(step, &capacity);
         if (group->count == REPLICA_MOVE_DISKS ||
             !disk_capacity_fits(&capacity, move_of(group)->to_host_id, newcomer->size_bytes, why, sizeof(why))) {
-            (void)snprintf(reason, sizeof(reason), "the target host cannot take the new disk '%s'", newcomer->name);
-            return end(step, group, REPLICA_MOVE_PHASE(FAILED), reason);
+            return end(step, group, REPLICA_MOVE_PHASE(FAILED), REASON_WITH(MOVE_NEW_DISK_UNFIT, newcomer->name));
         }
         rv = add_disk(step, group, newcomer->disk_id, move_of(group));
     }
@@ -667,7 +668,8 @@ static int drop_new_replicas(struct apply_step *step, struct group *group)
         uint64_t host_id = disk->move->to_host_id;
         if (disk_copy_exists(disk, host_id) && step_disk_open_host(step, disk) != host_id &&
             step_disk_goes_on_without(disk, host_id)) {
-            step_disk_copy_set(step, step_disk_copy_edit(disk, host_id), COPY_STATE(REMOVING), "its host has rebooted");
+            step_disk_copy_set(step, step_disk_copy_edit(disk, host_id), COPY_STATE(REMOVING),
+                               REASON(REPLICA_HOST_REBOOTED));
             disk->leaving_host_id = 0;
             step_disk_settle(step, disk);
         }
@@ -693,9 +695,8 @@ static int follow_switched(struct apply_step *step, struct group *group)
         }
         done = false;
     }
-    return done ? end(step, group, REPLICA_MOVE_PHASE(DONE), "")
-                : end(step, group, REPLICA_MOVE_PHASE(FAILED),
-                      "that host rebooted, or its replica was removed, before the replica was in sync");
+    return done ? end(step, group, REPLICA_MOVE_PHASE(DONE), NULL)
+                : end(step, group, REPLICA_MOVE_PHASE(FAILED), REASON(MOVE_TARGET_LOST));
 }
 
 static int follow(struct apply_step *step, struct group *group)
@@ -706,13 +707,13 @@ static int follow(struct apply_step *step, struct group *group)
     }
     for (size_t i = 0; i < group->count; i++) {
         if (group->disks[i]->removing) {
-            return end(step, group, REPLICA_MOVE_PHASE(CANCELLED), "");
+            return end(step, group, REPLICA_MOVE_PHASE(CANCELLED), NULL);
         }
     }
     for (size_t i = 0; i < group->count; i++) {
-        const char *fault = find_fault(step, group->disks[i]);
-        if (fault != NULL) {
-            return end(step, group, REPLICA_MOVE_PHASE(FAILED), fault);
+        enum reason_code fault = find_fault(step, group->disks[i]);
+        if (fault != REASON_NONE) {
+            return end(step, group, REPLICA_MOVE_PHASE(FAILED), REASON_BY_CODE(fault));
         }
     }
     int rv = 0;
@@ -720,9 +721,9 @@ static int follow(struct apply_step *step, struct group *group)
         bool rebooted = step_disk_host_has_rebooted(step, move->source_host_id) ||
                         step_disk_host_has_rebooted(step, move->to_host_id);
         if (rebooted || !is_up(step_host(step, move->to_host_id))) {
-            rv = undo_cut(step, group, "a host failed during the switch");
+            rv = undo_cut(step, group, REASON(MOVE_HOST_FAILED));
         } else if (has_grown(group) || find_newcomer(step, group) != NULL) {
-            rv = undo_cut(step, group, "the VM's disks changed during the switch");
+            rv = undo_cut(step, group, REASON(MOVE_DISKS_CHANGED));
         }
     }
     return rv == 0 && move_of(group)->phase == REPLICA_MOVE_PHASE(COPYING) ? follow_copying(step, group) : rv;

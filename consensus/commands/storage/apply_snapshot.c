@@ -11,20 +11,22 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/limits.h"
-#include "consensus/commands/host/host_check.h"
-#include "consensus/commands/storage/disk_check.h"
-#include "consensus/commands/vm/apply_vm_rollback.h"
-#include "consensus/commands/vm/apply_vm_clock.h"
-#include "consensus/commands/vm/apply_vm_disks.h"
 #include "consensus/commands/command_table.h"
+#include "consensus/commands/host/host_check.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
+#include "consensus/commands/step/step_reason.h"
+#include "consensus/commands/storage/disk_check.h"
+#include "consensus/commands/vm/apply_vm_clock.h"
+#include "consensus/commands/vm/apply_vm_disks.h"
+#include "consensus/commands/vm/apply_vm_rollback.h"
 #include "consensus/commands/vm/vm_hardware.h"
+#include "consensus/events/legacy_record.h"
 #include "consensus/state/backup/backup.h"
-#include "consensus/state/storage/disk.h"
-#include "consensus/state/storage/replica_discard.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_copy.h"
+#include "consensus/state/storage/replica_discard.h"
 #include "consensus/state/storage/snapshot.h"
 
 #define UID_CHARACTERS 16u
@@ -330,7 +332,7 @@ static void take(struct apply_step *step, Drover__DiskSnapshot *snapshot, const 
     snapshot->still_epoch = good && order->still && !snapshot->before_resync ? order->epoch_high + 1 : 0;
     snapshot->frozen = good && order->frozen;
     snapshot->tracked = good && order->tracked;
-    step_set_text(step, &snapshot->why, order->problem);
+    STEP_SET_REASON(step, snapshot, why, REASON_REPORTED(order->problem));
 }
 
 /* Each night makes others, and somebody wants to know of his own. A backup's has its number. */
@@ -465,7 +467,7 @@ static void lose(struct apply_step *step, const Drover__DiskRecord *disk, Drover
         }
     }
     if (!snapshot_is_taking(snapshot)) {
-        step_set_text(step, &snapshot->why, LEGACY_SNAPSHOT_HOST_LOST);
+        STEP_SET_REASON(step, snapshot, why, REASON(SNAPSHOT_HOST_LOST));
         if (snapshot->place == 1) {
             tell_taken(step, disk, snapshot, NULL);
         }
@@ -672,7 +674,7 @@ static int renew(struct apply_step *step, uint64_t disk_id, const Drover__DiskSn
     step_set_string(step, &old->uid, disk->uid);
     step_set_string(step, &old->secret, disk->secret);
     for (size_t i = 0; i < old->n_copies; i++) {
-        step_disk_copy_set(step, old->copies[i], DROVER__COPY_STATE__COPY_STATE_REMOVING, LEGACY_REPLICA_ROLLED_BACK);
+        step_disk_copy_set(step, old->copies[i], DROVER__COPY_STATE__COPY_STATE_REMOVING, REASON(REPLICA_ROLLED_BACK));
     }
     snapshot_volume(snapshot, from);
     disk->slot = slot;
@@ -683,7 +685,7 @@ static int renew(struct apply_step *step, uint64_t disk_id, const Drover__DiskSn
     step_set_string(step, &disk->secret, names->secret);
     step_set_string(step, &disk->made_from, from);
     for (unsigned i = 0; rv == 0 && i < count; i++) {
-        rv = step_disk_copy_add(step, disk, host_ids[i], LEGACY_REPLICA_FROM_SNAPSHOT);
+        rv = step_disk_copy_add(step, disk, host_ids[i], REASON(REPLICA_FROM_SNAPSHOT));
     }
     return rv;
 }

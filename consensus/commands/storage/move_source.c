@@ -6,6 +6,7 @@
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/storage/apply_snapshot.h"
+#include "consensus/events/reason.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_copy.h"
@@ -83,7 +84,7 @@ bool move_source_holds_resync(struct apply_step *step, Drover__DiskRecord *disk,
     }
     if (source->attempts_left > STALLED && --source->attempts_left == STALLED) {
         step_disk_event(step, EVENT_SNAPSHOT_FAILED, disk, source->host_id, .snapshot = "before-resync",
-                        .disk = disk->name, .reason = MOVE_SOURCE_STALLED);
+                        .disk = disk->name, .why = REASON(RESYNC_STALLED));
     }
     if (disk->n_snapshots < LIMIT_DISK_SNAPSHOTS) {
         source->snapshot_id = step->index;

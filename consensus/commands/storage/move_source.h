@@ -20,8 +20,6 @@ struct apply_step;
 
 /* After so many failed snapshots the resync is stalled: an event says so, and the host tries less often. */
 #define MOVE_SOURCE_ATTEMPTS 3u
-#define MOVE_SOURCE_STALLED                                                                                            \
-    "the resync is waiting for a snapshot: delete snapshots or fix the pool, or skip it with 'drover disk repair'"
 
 /* At the switch of the disk's move. */
 void move_source_begin(struct apply_step *step, Drover__DiskRecord *disk);

@@ -12,9 +12,11 @@
 #include "base/limits.h"
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_reason.h"
 #include "consensus/commands/storage/apply_disk_vm.h"
 #include "consensus/commands/update/apply_update.h"
 #include "consensus/commands/vm/vm_hardware.h"
+#include "consensus/events/legacy_record.h"
 #include "consensus/placement/placement.h"
 #include "consensus/state/cluster_state_private.h"
 #include "consensus/state/record.h"
@@ -119,8 +121,8 @@ int apply_drill_begin(struct apply_step *step, Drover__UpdateHost *host)
     }
     int rv = create_vm(step, host->host_id);
     if (rv != 0 && step->new_vm == NULL && rv != -ENOMEM) { /* its name is taken, or there are too many VMs */
-        apply_drill_give_up(step, host, step->result->text);
-        step->result->text[0] = '\0';
+        const struct error refusal = step_reason_take_refusal(step);
+        apply_drill_give_up(step, host, REASON_REFUSAL(&refusal));
         return 0;
     }
     if (rv != 0) {
@@ -143,13 +145,14 @@ int apply_drill_reset(struct apply_step *step, Drover__UpdateHost *host)
     return apply_disk_vm_host_left(step, host->host_id, "drill");
 }
 
-static void give_up(struct apply_step *step, Drover__UpdateHost *host, enum event_message message, const char *reason)
+static void give_up(struct apply_step *step, Drover__UpdateHost *host, enum event_message message,
+                    const struct reason *reason)
 {
     host->drill = DROVER__DRILL_STEP__DRILL_STEP_NONE;
-    step_event(step, message, subject_of(host), .host = name_of(step, host), .reason = reason);
+    step_event(step, message, subject_of(host), .host = name_of(step, host), .why = reason);
 }
 
-void apply_drill_give_up(struct apply_step *step, Drover__UpdateHost *host, const char *why)
+void apply_drill_give_up(struct apply_step *step, Drover__UpdateHost *host, const struct reason *why)
 {
     give_up(step, host, EVENT_DRILL_SKIPPED, why);
 }
@@ -215,6 +218,6 @@ int apply_drill_back(struct apply_step *step, Drover__UpdateHost *host)
     }
     step_event(step, EVENT_DRILL_FAILED, subject_of(host),
                .duration_ms = step->command->at_unix_ms - host->step_unix_ms, .host = name_of(step, host),
-               .reason = vm->n_failures > 0 ? vm->failures[0]->reason : NULL);
+               .why = vm->n_failures > 0 ? REASON_OF(vm->failures[0], reason) : NULL);
     return keep(step->updates, host, 0);
 }

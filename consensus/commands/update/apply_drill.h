@@ -3,6 +3,7 @@
 #ifndef DROVER_CONSENSUS_COMMANDS_UPDATE_APPLY_DRILL_H
 #define DROVER_CONSENSUS_COMMANDS_UPDATE_APPLY_DRILL_H
 
+#include "consensus/events/reason.h"
 #include "proto/cluster.pb-c.h"
 
 struct apply_step;
@@ -11,7 +12,7 @@ struct apply_step;
 int apply_drill_begin(struct apply_step *step, Drover__UpdateHost *host);
 /* 0, the refusal, or -ENOMEM. */
 int apply_drill_reset(struct apply_step *step, Drover__UpdateHost *host);
-void apply_drill_give_up(struct apply_step *step, Drover__UpdateHost *host, const char *why);
+void apply_drill_give_up(struct apply_step *step, Drover__UpdateHost *host, const struct reason *why);
 /* The host has booted, and its VM has not run elsewhere before that. 0 or -ENOMEM. */
 int apply_drill_back(struct apply_step *step, Drover__UpdateHost *host);
 /* Some VM runs. 0 or -ENOMEM. */

@@ -13,8 +13,10 @@
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/host/host_check.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_reason.h"
 #include "consensus/commands/step/step_task.h"
 #include "consensus/commands/update/apply_drill.h"
+#include "consensus/events/legacy_record.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
@@ -104,12 +106,12 @@ static int keep_empty(struct apply_step *step, uint64_t host_id, bool empty)
 }
 
 /* No host has its turn any more. */
-static int end(struct apply_step *step, Drover__UpdatePlan *plan, const char *problem)
+static int end(struct apply_step *step, Drover__UpdatePlan *plan, const struct reason *problem)
 {
     const Drover__UpdateHost *busy = update_busy_host(plan);
     plan->ended_unix_ms = step->command->at_unix_ms;
     record_clear_string(&plan->waits_for);
-    step_set_text(step, &plan->problem, problem);
+    STEP_SET_REASON(step, plan, problem, problem);
     return busy != NULL && update_keeps_empty(busy->step) ? keep_empty(step, busy->host_id, false) : 0;
 }
 
@@ -117,9 +119,8 @@ static int end(struct apply_step *step, Drover__UpdatePlan *plan, const char *pr
 static int stop(struct apply_step *step, Drover__UpdatePlan *plan, uint64_t host_id, const char *reporter,
                 const char *problem)
 {
-    char text[ERROR_TEXT_SIZE];
-    legacy_record_host_problem(reporter, problem, text);
-    int rv = end(step, plan, reporter != NULL ? text : problem);
+    const struct reason reported = reason_from_host(reporter, problem);
+    int rv = end(step, plan, reporter != NULL ? &reported : REASON_REPORTED(problem));
     if (plan->look_only) {
         step_event(step, EVENT_UPDATE_CHECK_FAILED, STEP_SUBJECT(.host_id = host_id), .host = reporter,
                    .reason = problem);
@@ -162,7 +163,7 @@ static int finish(struct apply_step *step, Drover__UpdatePlan *plan)
 {
     unsigned updated = 0, packages = 0;
     if (plan->look_only || !all_done(plan)) {
-        return update_is_ending(plan) ? end(step, plan, plan->problem) : 0;
+        return update_is_ending(plan) ? end(step, plan, REASON_OF(plan, problem)) : 0;
     }
     for (size_t i = 0; i < plan->n_hosts; i++) {
         updated += plan->hosts[i]->package_count > 0 || plan->hosts[i]->reboot[0] != '\0';
@@ -172,7 +173,7 @@ static int finish(struct apply_step *step, Drover__UpdatePlan *plan)
     add_kept_back(step, plan, &arguments);
     step_event_add(step, updated == 0 && arguments.host == NULL ? EVENT_UPDATE_NOT_NEEDED : EVENT_UPDATE_DONE,
                    STEP_CLUSTER, &arguments);
-    return end(step, plan, "");
+    return end(step, plan, NULL);
 }
 
 /* ---- people, and the clock ------------------------------------------------------------ */
@@ -311,7 +312,6 @@ int apply_update_end(struct apply_step *step, const Drover__UpdateEnd *order)
 {
     const Drover__UpdatePlan *open = update_plan_open(step->record);
     const char *by = step->command->by;
-    char text[ERROR_TEXT_SIZE];
     int rv = 0;
     (void)order;
     if (open == NULL) {
@@ -327,11 +327,11 @@ int apply_update_end(struct apply_step *step, const Drover__UpdateEnd *order)
         return -ENOMEM;
     }
     const Drover__UpdateHost *busy = update_busy_host(plan);
-    (void)snprintf(text, sizeof(text), by[0] != '\0' ? LEGACY_UPDATE_BY_HAND " (%s)" : LEGACY_UPDATE_BY_HAND "%s", by);
+    const struct reason *cancelled = by[0] != '\0' ? REASON_WITH(UPDATE_BY_USER, by) : REASON(UPDATE_BY_HAND);
     if (busy != NULL && is_under_way(step, busy)) {
-        step_set_text(step, &plan->problem, text);
+        STEP_SET_REASON(step, plan, problem, cancelled);
     } else {
-        rv = end(step, plan, text);
+        rv = end(step, plan, cancelled);
     }
     if (!plan->look_only) {
         const Drover__UpdateOptions left = update_options_left(plan);
@@ -428,7 +428,7 @@ static int turn_drill(struct apply_step *step, Drover__UpdatePlan *plan, Drover_
     if (resets) {
         return apply_drill_reset(step, host);
     }
-    apply_drill_give_up(step, host, order->note);
+    apply_drill_give_up(step, host, REASON_REPORTED(order->note));
     return 0;
 }
 
@@ -499,7 +499,7 @@ int apply_update_turn(struct apply_step *step, const Drover__UpdateTurn *order)
         if (plan->ahead) {
             tell_ahead(step, plan);
         }
-        rv = end(step, plan, "");
+        rv = end(step, plan, NULL);
     } else if (order->tried && !plan->tried) {
         look_again(step, plan);
     } else if (order->host_id != 0) {
@@ -552,7 +552,7 @@ static void take_drill_word(struct apply_step *step, Drover__UpdatePlan *plan, D
     if (order->problem[0] == '\0' && host->drill == DROVER__DRILL_STEP__DRILL_STEP_PREPARES) {
         host->drill = DROVER__DRILL_STEP__DRILL_STEP_READY;
     } else {
-        apply_drill_give_up(step, host, order->problem);
+        apply_drill_give_up(step, host, REASON_REPORTED(order->problem));
     }
 }
 

@@ -16,25 +16,26 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "consensus/commands/backup/apply_backup.h"
+#include "consensus/commands/command_table.h"
+#include "consensus/commands/host/apply_usb.h"
 #include "consensus/commands/host/host_check.h"
-#include "consensus/commands/storage/apply_bin.h"
-#include "consensus/commands/update/apply_drill.h"
-#include "consensus/commands/vm/apply_home.h"
 #include "consensus/commands/import/apply_import.h"
 #include "consensus/commands/migration/apply_postcopy.h"
 #include "consensus/commands/standby/apply_standby_start.h"
-#include "consensus/commands/host/apply_usb.h"
+#include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_reason.h"
+#include "consensus/commands/storage/apply_bin.h"
+#include "consensus/commands/update/apply_drill.h"
+#include "consensus/commands/vm/apply_home.h"
 #include "consensus/commands/vm/apply_vm_clock.h"
+#include "consensus/commands/vm/apply_vm_defaults.h"
 #include "consensus/commands/vm/apply_vm_disks.h"
 #include "consensus/commands/vm/apply_vm_failure.h"
-#include "consensus/commands/vm/apply_vm_defaults.h"
 #include "consensus/commands/vm/apply_vm_restart.h"
-#include "consensus/commands/command_table.h"
-#include "consensus/commands/step/step.h"
+#include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/commands/vm/vm_changed.h"
 #include "consensus/commands/vm/vm_description.h"
 #include "consensus/commands/vm/vm_hardware.h"
-#include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/placement/placement_loss.h"
 #include "consensus/placement/placement_processor.h"
@@ -43,8 +44,8 @@
 #include "consensus/spec/vm_spec.h"
 #include "consensus/state/cluster_state_private.h"
 #include "consensus/state/record.h"
-#include "consensus/state/vm/spec_conflicts.h"
 #include "consensus/state/standby/standby.h"
+#include "consensus/state/vm/spec_conflicts.h"
 #include "consensus/state/vm/vm_answer_disc.h"
 #include "proto/machine.h"
 
@@ -378,7 +379,7 @@ int apply_vm_set_wanted(struct apply_step *step, const Drover__VmSetWanted *orde
     record_free(vm->next_start);
     vm->next_start = NULL;
     if (vm->owner_host_id == 0) {
-        record_clear_string(&vm->last_error);
+        STEP_CLEAR_REASON(vm, last_error);
         apply_vm_failure_forget(vm, 0);
     }
     if (wanted == vm->wanted) {
@@ -481,7 +482,7 @@ int apply_vm_assign(struct apply_step *step, const Drover__VmAssign *order)
     if (record_failure(vm, order->host_id) != NULL && vm->last_error[0] != '\0') {
         return 0;
     }
-    record_clear_string(&vm->last_error);
+    STEP_CLEAR_REASON(vm, last_error);
     step_event(step, EVENT_VM_ASSIGNED, subject_of(vm), .vm = vm->spec->name,
                .host = step_host_name_of(step, order->host_id), .epoch = vm->epoch, .reason = order->why);
     return 0;
@@ -531,7 +532,7 @@ int apply_vm_started(struct apply_step *step, const Drover__VmStarted *order)
         vm->started_unix_ms = step->command->at_unix_ms;
     }
     vm->started_epoch = order->epoch;
-    record_clear_string(&vm->last_error);
+    STEP_CLEAR_REASON(vm, last_error);
     apply_vm_failure_forget(vm, order->host_id);
     return apply_drill_started(step, vm);
 }
@@ -582,7 +583,7 @@ int apply_vm_stopped(struct apply_step *step, const Drover__VmStopped *order)
     bool meant = order->guest_powered_off || !wants_a_host(vm) ||
                  (ran && step_host(step, order->host_id)->leaving);
     bool told = order->cut && !wants_a_host(vm) && vm->next_start == NULL; /* until its next start */
-    step_set_text(step, &vm->last_error, meant && !told ? "" : order->reason);
+    STEP_SET_REASON(step, vm, last_error, meant && !told ? NULL : REASON_REPORTED(order->reason));
     if (order->guest_powered_off || vm->wanted == DROVER__VM_WANTED__VM_WANTED_KILLED) {
         vm->wanted = DROVER__VM_WANTED__VM_WANTED_STOPPED;
     }
@@ -618,7 +619,7 @@ int apply_vm_problem(struct apply_step *step, const Drover__VmProblem *order)
     if (vm == NULL) {
         return -ENOMEM;
     }
-    step_set_text(step, &vm->last_error, text);
+    STEP_SET_REASON(step, vm, last_error, REASON_REPORTED(text));
     if (text[0] != '\0') {
         step_event(step, EVENT_VM_PROBLEM, subject_of(vm), .vm = vm->spec->name, .reason = text);
     }

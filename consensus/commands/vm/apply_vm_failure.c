@@ -14,6 +14,8 @@
 #include "base/err.h"
 #include "consensus/commands/migration/apply_postcopy.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_reason.h"
+#include "consensus/events/legacy_record.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/record.h"
 
@@ -77,7 +79,6 @@ const char *apply_vm_failure_host(const struct apply_step *step, uint64_t host_i
 bool apply_vm_failure_note(struct apply_step *step, Drover__VmRecord *vm, uint64_t host_id,
                   const char *reason)
 {
-    char raw[ERROR_TEXT_SIZE], text[ERROR_TEXT_SIZE];
     Drover__VmFailure *failure = NULL;
     for (size_t i = 0; i < vm->n_failures; i++) {
         failure = vm->failures[i]->host_id == host_id ? vm->failures[i] : failure;
@@ -86,10 +87,9 @@ bool apply_vm_failure_note(struct apply_step *step, Drover__VmRecord *vm, uint64
     if (failure == NULL) {
         return false;
     }
-    legacy_record_host_problem(apply_vm_failure_host(step, host_id, reason), reason, raw);
-    text_for_people(raw, text, sizeof(text));
-    bool news = strcmp(failure->reason, text) != 0;
-    step_set_string(step, &failure->reason, text);
+    const struct reason problem = reason_from_host(apply_vm_failure_host(step, host_id, reason), reason);
+    bool news = !reason_equal(step->record->level, REASON_OF(failure, reason), &problem);
+    STEP_SET_REASON(step, failure, reason, &problem);
     failure->count += failure->count < UINT32_MAX;
     failure->unix_ms = step->command->at_unix_ms;
     return news;
@@ -111,7 +111,7 @@ int apply_vm_failure_unable(struct apply_step *step, const Drover__VmStopped *or
         step_event(step, EVENT_VM_START_FAILED, step_subject_of(vm, order->host_id, vm->epoch), .vm = vm->spec->name,
                    .host = apply_vm_failure_host(step, order->host_id, order->reason), .reason = order->reason);
     }
-    step_set_string(step, &vm->last_error, failure->reason);
+    STEP_SET_REASON(step, vm, last_error, REASON_OF(failure, reason));
     vm->owner_host_id = 0;
     vm->proof_index = 0;
     apply_postcopy_clear(vm);

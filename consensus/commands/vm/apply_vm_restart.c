@@ -8,12 +8,13 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "consensus/commands/standby/apply_standby_start.h"
-#include "consensus/commands/vm/apply_vm_rollback.h"
-#include "consensus/commands/vm/apply_vm_failure.h"
 #include "consensus/commands/command_table.h"
+#include "consensus/commands/standby/apply_standby_start.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/vm/apply_vm_failure.h"
+#include "consensus/commands/vm/apply_vm_rollback.h"
 #include "consensus/commands/vm/vm_description.h"
+#include "consensus/events/reason.h"
 #include "consensus/state/record.h"
 #include "consensus/state/vm/spec_conflicts.h"
 
@@ -97,7 +98,7 @@ int apply_vm_restart_next(struct apply_step *step, Drover__VmRecord *vm)
     if (next->spec != NULL &&
         spec_conflicts_check(step->record, step->state_index, vm->vm_id, next->spec, &err) != 0) {
         /* Another VM has taken a disk meanwhile: it starts as it was. */
-        step_event(step, EVENT_VM_SPEC_KEPT, subject_of(vm), .vm = vm->spec->name, .reason = err.text);
+        step_event(step, EVENT_VM_SPEC_KEPT, subject_of(vm), .vm = vm->spec->name, .why = REASON_REFUSAL(&err));
     } else if (next->spec != NULL) {
         rv = vm_description_set(step, vm, next->spec);
     } else {

@@ -8,6 +8,7 @@
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
+#include "consensus/commands/step/step_reason.h"
 #include "consensus/commands/storage/apply_snapshot.h"
 #include "consensus/commands/vm/apply_vm_restart.h"
 #include "consensus/state/record.h"
@@ -47,9 +48,9 @@ static bool is_taking(const struct apply_step *step, const Drover__VmRecord *vm)
 /* A refusal inside of a command that is taken. */
 static void tell(struct apply_step *step, const Drover__VmRecord *vm)
 {
+    const struct error refusal = step_reason_take_refusal(step);
     step_event(step, EVENT_VM_ROLLBACK_FAILED, STEP_SUBJECT(.vm_id = vm->vm_id), .vm = vm->spec->name,
-               .reason = step->result->text);
-    step->result->text[0] = '\0';
+               .why = REASON_REFUSAL(&refusal));
 }
 
 int apply_vm_rollback_go(struct apply_step *step, Drover__VmRecord *vm, bool *ret_waits)

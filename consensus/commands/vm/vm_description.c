@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "consensus/commands/host/apply_usb.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_reason.h"
 #include "consensus/commands/vm/apply_vm_clock.h"
 #include "consensus/commands/vm/apply_vm_defaults.h"
 #include "consensus/commands/vm/apply_vm_disks.h"
@@ -173,7 +174,7 @@ int vm_description_set(struct apply_step *step, Drover__VmRecord *vm, const Drov
     if (rv != 0) {
         return rv;
     }
-    record_clear_string(&vm->last_error);
+    STEP_CLEAR_REASON(vm, last_error);
     apply_vm_failure_forget(vm, 0);
     return 0;
 }

@@ -10,9 +10,6 @@
 #define BACKUP_FAILED "backup.failed"
 #define BACKUP_DONE   "backup.done"
 
-/* The problem of a cancelled backup whose host has not confirmed the cleanup. */
-#define BACKUP_DATA_REMAINS "partial data may remain on the backup target until older backups expire"
-
 /* The failure, as long as no backup of the VM has followed that was done. NULL: there is none. */
 const Drover__Event *backup_events_failure(const Drover__ClusterState *record, uint64_t vm_id);
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "consensus/state/cluster/selftest.h"
 
-#include "consensus/events/legacy_record.h"
+#include "consensus/events/event.h"
+#include "consensus/events/reason.h"
 #include "consensus/state/cluster_state.h"
 
 #define LIMIT_BASE_MS   60000u
@@ -78,12 +79,23 @@ bool selftest_host_unverified(const Drover__Selftest *test, const Drover__HostRe
     return !host->witness;
 }
 
-const char *selftest_host_obstacle(const Drover__HostRecord *host)
+struct reason selftest_host_obstacle(const Drover__HostRecord *host)
 {
     if (host->state != DROVER__HOST_STATE__HOST_STATE_UP) {
-        return LEGACY_SELFTEST_HOST_OFFLINE;
+        return *REASON_WITH(SELFTEST_HOST_OFFLINE, host->name);
     }
-    return cluster_state_host_empties(host) ? LEGACY_SELFTEST_HOST_DRAINED : NULL;
+    return cluster_state_host_empties(host) ? *REASON_WITH(SELFTEST_HOST_DRAINED, host->name) : *REASON(NONE);
+}
+
+const char *selftest_problem_text(const Drover__Selftest *test, char buffer[ERROR_TEXT_SIZE])
+{
+    return test->failure != NULL ? event_text(test->failure, buffer)
+                                 : reason_text(REASON_REPORTED(test->problem), buffer);
+}
+
+const char *selftest_reason_text(const Drover__SelftestCheck *check, char buffer[ERROR_TEXT_SIZE])
+{
+    return check->failure != NULL ? event_text(check->failure, buffer) : reason_text(REASON_OF(check, reason), buffer);
 }
 
 uint32_t selftest_limit_ms(const Drover__ClusterState *record)

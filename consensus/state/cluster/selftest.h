@@ -18,6 +18,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "consensus/events/reason.h"
 #include "proto/cluster.pb-c.h"
 
 #define SELFTEST_KIND(name)   DROVER__SELFTEST_KIND__SELFTEST_KIND_##name
@@ -46,8 +47,11 @@ uint64_t selftest_acting_host(const Drover__Selftest *test);
 
 /* Whether the host runs VMs and was not part of the last run that passed. */
 bool selftest_host_unverified(const Drover__Selftest *test, const Drover__HostRecord *host);
-/* Why the host cannot take a test VM, as the rest of a sentence after its name; NULL if it can. */
-const char *selftest_host_obstacle(const Drover__HostRecord *host);
+/* Why the host cannot take part, if there is a reason. */
+struct reason selftest_host_obstacle(const Drover__HostRecord *host);
+/* Selftest.problem and SelftestCheck.reason for users: `buffer`, or a string of the record. */
+const char *selftest_problem_text(const Drover__Selftest *test, char buffer[ERROR_TEXT_SIZE]);
+const char *selftest_reason_text(const Drover__SelftestCheck *check, char buffer[ERROR_TEXT_SIZE]);
 /* How long a host waits for the guest after one boot or migration. A longer lease stands for slower hosts. */
 uint32_t selftest_limit_ms(const Drover__ClusterState *record);
 /* The interval at which the leader and the hosts poll: 250 ms with the default lease. */

@@ -86,16 +86,22 @@ bool host_grade_on_probation(const Drover__HostRecord *host)
     return host->grading != NULL && host->grading->probation_until_unix_ms != 0;
 }
 
-const char *host_grade_reason(const Drover__HostRecord *host, char ret_reason[HOST_GRADE_REASON_SIZE])
+struct reason host_grade_why(const Drover__HostRecord *host, char buffer[HOST_GRADE_REASON_SIZE])
 {
     const Drover__Ailment *worst = host->grading != NULL ? host_grade_worst(host->health) : NULL;
-    ret_reason[0] = '\0';
     if (worst != NULL) {
-        (void)snprintf(ret_reason, (size_t)HOST_GRADE_REASON_SIZE, "%s %s", worst->part, worst->text);
-    } else if (host_grade_on_probation(host)) {
-        (void)snprintf(ret_reason, (size_t)HOST_GRADE_REASON_SIZE, "it had a severe fault within the last %u hours",
-                       HOST_GRADE_PROBATION_HOURS);
+        (void)snprintf(buffer, (size_t)HOST_GRADE_REASON_SIZE, "%s %s", worst->part, worst->text);
+        return *REASON_REPORTED(buffer);
     }
+    (void)snprintf(buffer, (size_t)HOST_GRADE_REASON_SIZE, "%u", HOST_GRADE_PROBATION_HOURS);
+    return host_grade_on_probation(host) ? *REASON_WITH(HOST_ON_PROBATION, buffer) : *REASON(NONE);
+}
+
+const char *host_grade_reason(const Drover__HostRecord *host, char ret_reason[HOST_GRADE_REASON_SIZE])
+{
+    char buffer[HOST_GRADE_REASON_SIZE];
+    const struct reason why = host_grade_why(host, buffer);
+    (void)snprintf(ret_reason, (size_t)HOST_GRADE_REASON_SIZE, "%s", REASON_SHOWN(&why));
     return ret_reason;
 }
 

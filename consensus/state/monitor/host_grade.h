@@ -15,6 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "consensus/events/reason.h"
 #include "consensus/state/monitor/health.h"
 #include "proto/cluster.pb-c.h"
 
@@ -42,6 +43,8 @@ Drover__HostGrade host_grade_in_force(const Drover__ClusterState *record, const 
 bool host_grade_on_probation(const Drover__HostRecord *host);
 /* Why the host has its grade; "" if it is healthy. Returns `ret_reason`. */
 const char *host_grade_reason(const Drover__HostRecord *host, char ret_reason[HOST_GRADE_REASON_SIZE]);
+/* The same for a handler to store. It points into `buffer`. */
+struct reason host_grade_why(const Drover__HostRecord *host, char buffer[HOST_GRADE_REASON_SIZE]);
 /* The host whose turn it is to be evacuated; NULL: none. */
 const Drover__HostRecord *host_grade_evacuating(const Drover__ClusterState *record);
 bool host_grade_dies_often(const Drover__HostRecord *host, uint64_t now_unix_ms);

@@ -201,14 +201,14 @@ bool ups_has_flag(const Drover__UpsReading *reading, const char *flag)
     return false;
 }
 
-const char *ups_fault(const Drover__UpsReading *reading)
+enum reason_code ups_fault(const Drover__UpsReading *reading)
 {
     bool alarm = ups_has_flag(reading, "ALARM") && !ups_has_flag(reading, "RB"); /* drivers raise both for a battery */
-    return ups_has_flag(reading, "OVER")     ? "is overloaded"
-           : ups_has_flag(reading, "BYPASS") ? "is on bypass"
-           : ups_has_flag(reading, "OFF")    ? "has its output off"
-           : alarm                           ? "has an alarm"
-                                             : "";
+    return ups_has_flag(reading, "OVER")     ? REASON_UPS_OVERLOADED
+           : ups_has_flag(reading, "BYPASS") ? REASON_UPS_ON_BYPASS
+           : ups_has_flag(reading, "OFF")    ? REASON_UPS_OUTPUT_OFF
+           : alarm                           ? REASON_UPS_ALARM
+                                             : REASON_NONE;
 }
 
 bool ups_is_on_battery(const Drover__UpsReading *reading)

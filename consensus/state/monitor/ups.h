@@ -14,6 +14,7 @@
 
 #include "base/err.h"
 #include "base/limits.h"
+#include "consensus/events/reason_catalog.h"
 #include "proto/cluster.pb-c.h"
 
 #define UPS_MAX         ((size_t)2 * LIMIT_HOSTS)
@@ -53,8 +54,8 @@ int ups_settings_check(const Drover__ClusterState *record, const Drover__UpsSett
 bool ups_reading_valid(const Drover__UpsReading *reading);
 /* A word of ups.status, such as "LB". `reading` may be NULL, as in the next. */
 bool ups_has_flag(const Drover__UpsReading *reading, const char *flag);
-/* Why the UPS may not bridge an outage, such as "is overloaded". "": it reports no fault, or only a worn battery. */
-const char *ups_fault(const Drover__UpsReading *reading);
+/* Why it may not bridge an outage, to follow its name; or REASON_NONE. */
+enum reason_code ups_fault(const Drover__UpsReading *reading);
 /* Not for a calibration, which discharges the battery on purpose. */
 bool ups_is_on_battery(const Drover__UpsReading *reading);
 

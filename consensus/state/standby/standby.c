@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/id.h"
+#include "consensus/events/reason.h"
 #include "consensus/spec/vm_revision.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/record.h"
@@ -110,13 +111,19 @@ bool standby_is_locked(const Drover__ClusterState *record, const Drover__Standby
     return locked && !open;
 }
 
-const char *standby_trouble(const Drover__ClusterState *record, const Drover__Standby *standby)
+const char *standby_trouble(const Drover__ClusterState *record, const Drover__Standby *standby,
+                            char buffer[ERROR_TEXT_SIZE], Drover__ProblemCode *ret_code)
 {
+    *ret_code = PROBLEM(OTHER);
     const Drover__VmRecord *vm = standby_vm(record, standby);
     if (standby->ours && standby_vm_starts(vm) && vm->last_error[0] != '\0') {
-        return vm->last_error;
+        return reason_text(REASON_OF(vm, last_error), buffer);
     }
-    return !standby->ours && standby_is_locked(record, standby) ? LOCKED_TEXT : standby->problem;
+    if (!standby->ours && standby_is_locked(record, standby)) {
+        return LOCKED_TEXT;
+    }
+    *ret_code = standby->problem_code;
+    return reason_text(REASON_OF(standby, problem), buffer);
 }
 
 const Drover__StandbyNews *standby_heard(const Drover__Standby *standby)

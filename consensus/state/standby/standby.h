@@ -17,6 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/err.h"
 #include "consensus/state/storage/disk.h"
 #include "proto/cluster.pb-c.h"
 
@@ -56,7 +57,8 @@ bool standby_host_keeps(const Drover__ClusterState *record, uint64_t host_id);
 /* Its versions are on storage that waits for its key, or would have to go on such. */
 bool standby_is_locked(const Drover__ClusterState *record, const Drover__Standby *standby);
 /* Why no versions come or go, or why it does not start here, as far as this site knows by itself; "": it knows of nothing. */
-const char *standby_trouble(const Drover__ClusterState *record, const Drover__Standby *standby);
+const char *standby_trouble(const Drover__ClusterState *record, const Drover__Standby *standby,
+                            char buffer[ERROR_TEXT_SIZE], Drover__ProblemCode *ret_code);
 /* What the other site said last; never NULL. */
 const Drover__StandbyNews *standby_heard(const Drover__Standby *standby);
 bool standby_id_valid(const char *id);

@@ -7,6 +7,7 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "base/id.h"
+#include "consensus/events/problem.h"
 #include "consensus/state/record.h"
 #include "consensus/state/record_level.h"
 #include "consensus/state/standby/standby.h"
@@ -21,7 +22,7 @@
 /* Every release refuses an offer with this machine version, and asks for an update. */
 #define MACHINE_REFUSED UINT32_MAX
 
-/* The state stores this text, and standby_status_is_withheld() recognises it. */
+/* The state stores this text, and older releases recognise it. */
 static const char withheld_text[] =
     "the VM has lost blocks, which the receiving site's release would return as good data: update that site and enable "
     "its new features, or run 'drover disk recover-blocks' at the active site";
@@ -76,6 +77,7 @@ static void withhold(Drover__SiteNews *site_news, Drover__StandbyNews *news, str
     site_news->vms_with_lost_blocks[site_news->n_vms_with_lost_blocks++] = real;
     news->has = arena_printf(arena, "%s", "");
     news->problem = arena_printf(arena, "%s", withheld_text);
+    news->problem_code = PROBLEM(WITHHELD);
     if (news->offer != NULL) {
         *offer = *news->offer;
         *machine = *offer->machine;
@@ -100,19 +102,20 @@ static void accept_withheld(Drover__SiteNews *news)
 }
 
 /* An older site cannot say why it refuses, so this one adds the reason to its status. NULL: no memory. */
-static Drover__StandbyNews *explain_withheld(const Drover__StandbyNews *theirs, struct arena *arena)
+static Drover__StandbyNews *explain_withheld(uint32_t level, const Drover__StandbyNews *theirs, struct arena *arena)
 {
     Drover__StandbyNews *news = arena_get(arena, sizeof(*news));
     if (news != NULL) {
         *news = *theirs;
         news->problem = news->refuses = arena_printf(arena, "%s", withheld_text);
+        news->problem_code = problem_code_at(level, PROBLEM(WITHHELD));
     }
     return news;
 }
 
 bool standby_status_is_withheld(const Drover__Standby *standby)
 {
-    return strcmp(standby_heard(standby)->problem, withheld_text) == 0;
+    return PROBLEM_IS(standby_heard(standby), problem, WITHHELD);
 }
 
 /* ---- told -------------------------------------------------------------------------- */
@@ -158,7 +161,8 @@ static void tell_one(const Drover__ClusterState *record, const Drover__Standby *
     news->twice = standby->twice;
     news->move = standby->move;
     news->has = newest != NULL ? newest->id : news->has;
-    news->problem = (char *)(uintptr_t)standby_trouble(record, standby); /* only packed from */
+    char trouble[ERROR_TEXT_SIZE];
+    news->problem = arena_printf(arena, "%s", standby_trouble(record, standby, trouble, &news->problem_code));
     if (!standby->ours) {
         news->asked = standby->asked;
         news->gets = standby->incoming != NULL ? standby->incoming->id : news->gets;
@@ -237,6 +241,7 @@ static void fit_to_level(Drover__StandbyNews *news, uint32_t level)
     Drover__VmSpec *spec = machine != NULL ? machine->spec : NULL;
     bool container = spec != NULL && spec->container;
     record_level_trim(&news->base, level);
+    news->problem_code = problem_code_at(level, news->problem_code); /* its value counts towards the command's level */
     /* These guests could not run here. */
     if (spec != NULL && (spec->container != container || spec->machine > machine_newest_at(level))) {
         spec->machine = 0;
@@ -271,7 +276,7 @@ void standby_status_heard(const Drover__ClusterState *record, const Drover__Site
             one->name = standby->name;
         }
         if (one != NULL && !news->records_lost_blocks && sends_lost_blocks(record, standby, one)) {
-            one = explain_withheld(one, arena);
+            one = explain_withheld(record->level, one, arena);
         }
         if (one != NULL && is_plausible(one) && standby_status_digest(one) != standby->heard_digest) {
             add_heard(ret_heard, one, &bytes);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/replica_move.h"
@@ -164,6 +165,7 @@ void disk_forget_sync(Drover__DiskRecord *disk, uint64_t owner_id)
                     free(copy->why);
                 }
                 copy->why = why;
+                record_free(TAKE(copy->coded_why));
             }
         }
     }

@@ -29,6 +29,7 @@ struct disk_location disk_location_at(const Drover__DiskRecord *disk, size_t ind
     return (struct disk_location){.host_id = copy->host_id,
                                   .state = state_name(disk, copy),
                                   .why = copy->why,
+                                  .coded_why = copy->coded_why,
                                   .since_unix_ms = copy->changed_unix_ms,
                                   .creating = copy->state == COPY_STATE(MAKING),
                                   .in_sync = copy->state == COPY_STATE(CURRENT),

@@ -14,6 +14,7 @@ struct disk_location {
     uint64_t host_id;
     const char *state; /* part of the API */
     const char *why;   /* the stored reason for that state */
+    const Drover__Reason *coded_why;
     uint64_t since_unix_ms;
     bool creating, in_sync, removing;
     bool inconsistent; /* partly old and partly new data */

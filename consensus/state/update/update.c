@@ -9,6 +9,7 @@
 #include "consensus/events/event.h"
 #include "consensus/events/event_template.h"
 #include "consensus/events/legacy_record.h"
+#include "consensus/events/reason.h"
 
 #define DAY_MS UINT64_C(86400000)
 
@@ -77,12 +78,18 @@ bool update_is_ending(const Drover__UpdatePlan *plan)
 
 /* ---- what is left of one that has stopped ------------------------------------------------ */
 
+bool update_is_cancelled(const Drover__UpdatePlan *plan)
+{
+    const struct reason *problem = REASON_OF(plan, problem);
+    return reason_is(problem, REASON_UPDATE_BY_HAND) || reason_is(problem, REASON_UPDATE_BY_USER);
+}
+
 /* The days are over for the Drover that the others get, or somebody has cut them short. */
 static bool is_trial_behind(const Drover__UpdatePlan *plan)
 {
     const Drover__UpdateHost *first = update_first_host(plan);
     if (!plan->tried) {
-        return first != NULL && first->step_unix_ms < plan->ended_unix_ms && legacy_record_is_by_hand(plan->problem);
+        return first != NULL && first->step_unix_ms < plan->ended_unix_ms && update_is_cancelled(plan);
     }
     for (size_t i = 0; first != NULL && i < plan->n_hosts; i++) {
         if (plan->hosts[i]->drover[0] != '\0' && strcmp(plan->hosts[i]->drover, first->drover) != 0) {
@@ -125,8 +132,9 @@ static bool find_left_in_events(const Drover__ClusterState *record, struct updat
         if (arguments->options != NULL) { /* else only a check has failed */
             *ret_left =
                 (struct update_left){.options = *arguments->options, .unix_ms = event->unix_ms, .by_hand = by_hand};
-            legacy_record_host_problem(arguments->host, by_hand ? LEGACY_UPDATE_BY_HAND : arguments->reason,
-                                       ret_left->reason);
+            const struct reason why =
+                by_hand ? *REASON(UPDATE_BY_HAND) : reason_from_host(arguments->host, arguments->reason);
+            (void)snprintf(ret_left->reason, sizeof(ret_left->reason), "%s", REASON_SHOWN(&why));
             return true;
         }
     }
@@ -142,10 +150,9 @@ bool update_find_left(const Drover__ClusterState *record, struct update_left *re
     if (plan == NULL || plan->problem[0] == '\0') {
         return false;
     }
-    *ret_left = (struct update_left){.options = update_options_left(plan),
-                                     .unix_ms = plan->ended_unix_ms,
-                                     .by_hand = legacy_record_is_by_hand(plan->problem)};
-    (void)snprintf(ret_left->reason, sizeof(ret_left->reason), "%s", plan->problem);
+    *ret_left = (struct update_left){
+        .options = update_options_left(plan), .unix_ms = plan->ended_unix_ms, .by_hand = update_is_cancelled(plan)};
+    (void)snprintf(ret_left->reason, sizeof(ret_left->reason), "%s", REASON_TEXT(plan, problem));
     return true;
 }
 

@@ -75,6 +75,7 @@ const Drover__UpdateHost *update_first_host(const Drover__UpdatePlan *plan);
 uint64_t update_trial_end(const Drover__UpdatePlan *plan);
 /* Somebody has ended it, and a host's step is not over yet. */
 bool update_is_ending(const Drover__UpdatePlan *plan);
+bool update_is_cancelled(const Drover__UpdatePlan *plan);
 
 /* Those of a plan that has a problem, without a trial that is behind it. */
 Drover__UpdateOptions update_options_left(const Drover__UpdatePlan *plan);

@@ -4,16 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#define FALLBACK "over TCP" /* VMMs of all releases begin that notice with it */
+#include "consensus/events/problem.h"
 
-static bool tells_fallback(const char *notice)
+bool migration_rdma_in_use(const Drover__Migration *migration, bool fell_back)
 {
-    return strncmp(notice, FALLBACK, strlen(FALLBACK)) == 0;
-}
-
-bool migration_rdma_in_use(const Drover__Migration *migration, const char *notice)
-{
-    return migration->rdma_address[0] != '\0' && !tells_fallback(migration->notice) && !tells_fallback(notice);
+    return migration->rdma_address[0] != '\0' && !PROBLEM_IS(migration, notice, RDMA_FALLBACK) && !fell_back;
 }
 
 /* The address is "IP:PORT#KEY", or "[IP]:PORT#KEY". */

@@ -8,8 +8,8 @@
 
 #include "proto/cluster.pb-c.h"
 
-/* `notice`: of the source's VMM, which the record gets a moment later; "" if it is not known. */
-bool migration_rdma_in_use(const Drover__Migration *migration, const char *notice);
+/* `fell_back`: the source's VMM reports that it uses TCP, which the record learns a moment later. */
+bool migration_rdma_in_use(const Drover__Migration *migration, bool fell_back);
 /* "" if the target offers no RDMA. */
 void migration_rdma_ip(const Drover__Migration *migration, char ret_ip[INET6_ADDRSTRLEN]);
 

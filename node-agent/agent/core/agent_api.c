@@ -404,14 +404,18 @@ static bool backend_host_silent(void *owner, uint64_t host_id, struct api_silenc
     const struct agent_member_parts *member = member_of(owner);
     struct agent_peers_unheard unheard;
     if (member != NULL && host_id == member->context->self.host_id && agent_peers_unheard(member->peers, &unheard)) {
-        *ret_silence = (struct api_silence){.address = unheard.address, .why = unheard.why, .lasts_ms = unheard.lasts_ms};
+        *ret_silence = (struct api_silence){
+            .address = unheard.address, .why = unheard.why, .refused = unheard.refused, .lasts_ms = unheard.lasts_ms};
         return true;
     }
     const struct address_book_host *host = member == NULL ? NULL : agent_peers_silent(member->peers, host_id);
     if (host == NULL) {
         return false;
     }
-    *ret_silence = (struct api_silence){.address = host->tried, .why = host->why, .lasts_ms = clock_now_ms() - host->failing_ms};
+    *ret_silence = (struct api_silence){.address = host->tried,
+                                        .why = host->why,
+                                        .refused = host->error == -ECONNREFUSED,
+                                        .lasts_ms = clock_now_ms() - host->failing_ms};
     return true;
 }
 

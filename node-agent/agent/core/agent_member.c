@@ -110,10 +110,10 @@ static void raft_reached(void *owner, uint64_t host_id, const char *place)
     agent_peers_reached(member->parts.peers, host_id, place);
 }
 
-static void raft_unreached(void *owner, uint64_t host_id, const char *address, const char *text)
+static void raft_unreached(void *owner, uint64_t host_id, const char *address, int error, const char *text)
 {
     const struct agent_member *member = owner;
-    agent_peers_unreached(member->parts.peers, host_id, address, text);
+    agent_peers_unreached(member->parts.peers, host_id, address, error, text);
 }
 
 static const struct agent_raft_ops raft_ops = {.address = raft_address,

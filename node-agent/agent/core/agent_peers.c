@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "consensus/state/cluster_state.h"
 #include "node-agent/agent/core/agent_peers.h"
+#include "consensus/events/problem.h"
+#include "consensus/state/cluster_state.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -46,6 +47,7 @@ struct agent_peers {
     struct {
         uint64_t first_ms, last_ms; /* 0: never */
         char address[LIMIT_ADDRESS_SIZE], why[2 * ERROR_TEXT_SIZE];
+        bool refused;
     } unheard; /* another host's word that it can't reach this one */
     struct agent_membership vouch;
     uint64_t refused_since_ms;   /* refused connections are logged sparingly */
@@ -234,13 +236,15 @@ int agent_peers_place(struct agent_peers *peers, uint64_t host_id, const char *a
 }
 
 /* That host calls here, so it hears why it gets no answer: a firewall of its own, most likely. */
-static void tell_unreached(struct agent_peers *peers, uint64_t host_id, const char *address, const char *text)
+static void tell_unreached(struct agent_peers *peers, uint64_t host_id, const char *address, int error,
+                           const char *text)
 {
     Drover__PeerUnreached unreached = DROVER__PEER_UNREACHED__INIT;
     Drover__PeerMessage message = DROVER__PEER_MESSAGE__INIT;
     unreached.name = peers->context->identity->name;
     unreached.address = (char *)(uintptr_t)address; /* only packed from, as the text */
     unreached.why = (char *)(uintptr_t)text;
+    unreached.why_code = error == -ECONNREFUSED ? PROBLEM(CONNECTION_REFUSED) : PROBLEM(OTHER);
     message.what_case = DROVER__PEER_MESSAGE__WHAT_UNREACHED;
     message.unreached = &unreached;
     (void)agent_peers_send(peers, host_id, &message); /* told again with the next try */
@@ -253,6 +257,7 @@ static void take_unreached(struct agent_peers *peers, const Drover__PeerUnreache
         peers->unheard.first_ms = now_ms;
     }
     peers->unheard.last_ms = now_ms;
+    peers->unheard.refused = PROBLEM_IS(unreached, why, CONNECTION_REFUSED);
     bool is_copy = unreached->address[0] == '\0'; /* peers.c says why it refuses this host */
     (void)snprintf(peers->unheard.address, sizeof(peers->unheard.address), "%.100s", is_copy ? peers->context->identity->address : unreached->address);
     if (is_copy) {
@@ -270,8 +275,10 @@ bool agent_peers_unheard(const struct agent_peers *peers, struct agent_peers_unh
     if (peers->unheard.last_ms == 0 || now_ms - peers->unheard.last_ms >= FAILED_MS || now_ms - peers->unheard.first_ms < UNHEARD_MS) {
         return false;
     }
-    *ret_unheard = (struct agent_peers_unheard){
-        .address = peers->unheard.address, .why = peers->unheard.why, .lasts_ms = now_ms - peers->unheard.first_ms};
+    *ret_unheard = (struct agent_peers_unheard){.address = peers->unheard.address,
+                                                .why = peers->unheard.why,
+                                                .refused = peers->unheard.refused,
+                                                .lasts_ms = now_ms - peers->unheard.first_ms};
     return true;
 }
 
@@ -280,11 +287,12 @@ void agent_peers_reached(struct agent_peers *peers, uint64_t host_id, const char
     address_book_reach(&peers->book, host_id, place);
 }
 
-void agent_peers_unreached(struct agent_peers *peers, uint64_t host_id, const char *address, const char *text)
+void agent_peers_unreached(struct agent_peers *peers, uint64_t host_id, const char *address, int error,
+                           const char *text)
 {
-    address_book_fail(&peers->book, host_id, recorded_address(peers, host_id), address, text, clock_now_ms());
+    address_book_fail(&peers->book, host_id, recorded_address(peers, host_id), address, error, text, clock_now_ms());
     if (peers->context->active && agent_peers_connected(peers, host_id)) {
-        tell_unreached(peers, host_id, address, text);
+        tell_unreached(peers, host_id, address, error, text);
     }
 }
 
@@ -293,9 +301,9 @@ static void on_reached(void *owner, uint64_t host_id, const char *place)
     agent_peers_reached(owner, host_id, place);
 }
 
-static void on_unreached(void *owner, uint64_t host_id, const char *address, const char *text)
+static void on_unreached(void *owner, uint64_t host_id, const char *address, int error, const char *text)
 {
-    agent_peers_unreached(owner, host_id, address, text);
+    agent_peers_unreached(owner, host_id, address, error, text);
 }
 
 static const char *on_address(void *owner, uint64_t host_id)

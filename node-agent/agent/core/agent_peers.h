@@ -65,11 +65,13 @@ int agent_peers_place(struct agent_peers *peers, uint64_t host_id, const char *a
 /* What another host says for a while: it can't reach this one. False: none does. */
 struct agent_peers_unheard {
     const char *address, *why;
+    bool refused; /* the connection */
     uint64_t lasts_ms;
 };
 bool agent_peers_unheard(const struct agent_peers *peers, struct agent_peers_unheard *ret_unheard);
 /* What raft's connections found there. */
 void agent_peers_reached(struct agent_peers *peers, uint64_t host_id, const char *place);
-void agent_peers_unreached(struct agent_peers *peers, uint64_t host_id, const char *address, const char *text);
+void agent_peers_unreached(struct agent_peers *peers, uint64_t host_id, const char *address, int error,
+                           const char *text);
 
 #endif

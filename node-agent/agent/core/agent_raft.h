@@ -24,7 +24,7 @@ struct agent_raft_ops {
     const char *(*address)(void *owner, uint64_t host_id);
     /* As in peers/peers.h. */
     void (*reached)(void *owner, uint64_t host_id, const char *place);
-    void (*unreached)(void *owner, uint64_t host_id, const char *address, const char *text);
+    void (*unreached)(void *owner, uint64_t host_id, const char *address, int error, const char *text);
 };
 
 /* With the code 0, the text of `outcome` says what else has happened, or is empty. */

@@ -47,7 +47,7 @@ static void take_view(const struct agent_status_parts *parts, const struct clust
         }
         const struct address_book_host *silent = agent_peers_silent(parts->peers, host->host_id);
         host->unreachable = host->host_id != ret_view->self_host_id && silent != NULL;
-        host->refuses = host->unreachable && status_view_is_refusal(silent->why);
+        host->refuses = host->unreachable && silent->error == -ECONNREFUSED;
         if (controller != NULL) {
             host->usable = controller_host_usable(controller, host->host_id, now_ms);
             host->silent_ms = controller_host_silent_ms(controller, host->host_id, now_ms);

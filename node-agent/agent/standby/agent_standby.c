@@ -14,6 +14,7 @@
 #include "base/file.h"
 #include "base/id.h"
 #include "base/log.h"
+#include "consensus/events/problem.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby.h"
@@ -213,12 +214,14 @@ static void take_told(struct agent_standby *standby, const Drover__StandbyTold *
                      strcmp(of->problem, told->word->problem) == 0;
         command.what_case = DROVER__COMMAND__WHAT_STANDBY_WORD;
         command.standby_word = told->word;
+        told->word->problem_code = problem_code_at(record_of(standby)->level, told->word->problem_code);
         (void)(known || propose(standby, &command, on_said, NULL));
     } else if (told->problem[0] == '\0') {
         keep_news(standby, told);
     } else if (site != NULL && strcmp(site->problem, told->problem) != 0) {
         silence.site_id = told->site_id;
         silence.problem = told->problem;
+        silence.problem_code = problem_code_at(record_of(standby)->level, told->problem_code);
         command.what_case = DROVER__COMMAND__WHAT_SITE_HEARD;
         command.site_heard = &silence;
         (void)propose(standby, &command, on_said, NULL);

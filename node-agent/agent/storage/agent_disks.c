@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node-agent/agent/storage/agent_disks.h"
+#include "consensus/events/problem.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/storage/disk.h"
-#include "node-agent/agent/storage/agent_disks.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -434,15 +435,13 @@ static bool devices_same(const Drover__HostStorage *one, const Drover__HostStora
 static bool is_told(const Drover__HostStorage *known, const Drover__HostStorage *storage)
 {
     return known != NULL && known->pool_bytes == storage->pool_bytes && !space_report_is_due(known, storage) &&
-           strcmp(known->address, storage->address) == 0 &&
-           strcmp(known->problem, storage->problem) == 0 &&
-           devices_same(known, storage) && known->encrypted == storage->encrypted && known->locked == storage->locked &&
-           known->filled_percent == storage->filled_percent &&
-           known->filled_metadata == storage->filled_metadata && known->full_in_days == storage->full_in_days &&
-           known->n_held_disk_ids == storage->n_held_disk_ids &&
+           strcmp(known->address, storage->address) == 0 && strcmp(known->problem, storage->problem) == 0 &&
+           known->problem_code == storage->problem_code && devices_same(known, storage) &&
+           known->encrypted == storage->encrypted && known->locked == storage->locked &&
+           known->filled_percent == storage->filled_percent && known->filled_metadata == storage->filled_metadata &&
+           known->full_in_days == storage->full_in_days && known->n_held_disk_ids == storage->n_held_disk_ids &&
            (storage->n_held_disk_ids == 0 ||
-            memcmp(known->held_disk_ids, storage->held_disk_ids,
-                   storage->n_held_disk_ids * sizeof(uint64_t)) == 0);
+            memcmp(known->held_disk_ids, storage->held_disk_ids, storage->n_held_disk_ids * sizeof(uint64_t)) == 0);
 }
 
 static bool is_since(uint64_t since_ms, uint64_t now_ms, uint32_t for_ms)
@@ -542,6 +541,38 @@ static const char *tell_locked(const Drover__HostRecord *host, char ret_text[DEV
     return ret_text;
 }
 
+/* Why this host can store no disks; "": it can. */
+static const char *find_problem(struct agent_disks *disks, const struct disk_pool *pool, uint64_t now_ms,
+                                char buffer[DEVICES_SIZE], Drover__ProblemCode *ret_code)
+{
+    const struct member_context *context = disks->context;
+    if (disks->engine == NULL) {
+        *ret_code = PROBLEM(DISKS_DISABLED);
+        return "its droverd.conf says no-disks";
+    }
+    *ret_code = PROBLEM(OTHER);
+    if (pool->locked) {
+        return tell_locked(cluster_state_host(context->state, context->self.host_id), buffer);
+    }
+    if (disks->address_problem[0] != '\0') {
+        return disks->address_problem;
+    }
+    if (is_lost(disks, now_ms)) {
+        return tell_lost(pool, buffer);
+    }
+    if (pool->problem[0] != '\0') {
+        *ret_code = pool->device_missing ? PROBLEM(DEVICE_MISSING) : PROBLEM(OTHER);
+        return pool->problem;
+    }
+    if (has_no_device(disks) && disk_loss_any(context->state, context->self.host_id)) {
+        *ret_code = PROBLEM(DEVICE_MISSING);
+        return "its storage device is missing: bring it back, add a new device (drover storage add), "
+               "or store disks in a file (drover storage remove HOST " DISK_POOL_MISSING ")";
+    }
+    *ret_code = PROBLEM(UNSPECIFIED);
+    return "";
+}
+
 /* What this host can keep disks on, where the record has something else. True: it has not. */
 static bool say_storage(struct agent_disks *disks, uint64_t now_ms)
 {
@@ -553,21 +584,15 @@ static bool say_storage(struct agent_disks *disks, uint64_t now_ms)
     }
     char names[DEVICES_SIZE], *devices[LIMIT_POOL_DEVICES], lost[DEVICES_SIZE];
     (void)snprintf(names, sizeof(names), "%s", pool.devices != NULL ? pool.devices : "");
-    const char *problem = disks->engine == NULL               ? "its droverd.conf says no-disks"
-                          : pool.locked                       ? tell_locked(host, lost)
-                          : disks->address_problem[0] != '\0' ? disks->address_problem
-                          : is_lost(disks, now_ms)            ? tell_lost(&pool, lost)
-                          : pool.problem[0] != '\0'           ? pool.problem
-                          : has_no_device(disks) && disk_loss_any(context->state, context->self.host_id)
-                              ? "its storage device is missing: bring it back, add a new device (drover storage add), "
-                                "or store disks in a file (drover storage remove HOST " DISK_POOL_MISSING ")"
-                              : "";
+    Drover__ProblemCode code;
+    const char *problem = find_problem(disks, &pool, now_ms, lost, &code);
     Drover__HostStorage storage = DROVER__HOST_STORAGE__INIT;
     storage.address = disks->address;
     storage.pool_bytes = problem[0] == '\0' ? pool.size_bytes : 0;
     storage.devices = devices;
     storage.n_devices = devices_cut(names, devices);
     storage.problem = (char *)(uintptr_t)problem;
+    storage.problem_code = problem_code_at(cluster_state_view(context->state)->level, code);
     uint64_t held_ids[HELD_MAX];
     storage.n_held_disk_ids = look_at_space(disks, &pool, now_ms, held_ids);
     storage.held_disk_ids = held_ids;
@@ -1239,6 +1264,7 @@ void agent_disks_report(struct agent_disks *disks, Drover__LeaseRequest *request
         disks->pool.metadata_permille = pool.metadata_permille;
         disks->pool.full_in_days = pool.full_in_days;
         disks->pool.problem = disks->pool_problem;
+        disks->pool.problem_code = disks->pool_problem[0] != '\0' ? PROBLEM(OTHER) : PROBLEM(UNSPECIFIED);
         (void)snprintf(disks->pool_emptying, sizeof(disks->pool_emptying), "%s", pool.emptying);
         (void)snprintf(disks->pool_not_emptied, sizeof(disks->pool_not_emptied), "%s", pool.not_emptied);
         disks->pool.emptying = disks->pool_emptying;

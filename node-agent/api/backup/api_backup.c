@@ -10,6 +10,7 @@
 #include "base/cleanup.h"
 #include "base/formats/share.h"
 #include "base/id.h"
+#include "consensus/events/reason.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/placement/placement.h"
 #include "consensus/placement/restore_plan.h"
@@ -86,7 +87,9 @@ static json_t *backup_json(const struct api_call *call, const Drover__BackupReco
     bool cancelled = backup->cancel_wanted && backup->state == DROVER__BACKUP_STATE__BACKUP_STATE_FAILED;
     bool stalled = backup_is_held(cluster_state_view(api_state(call)), backup) &&
                    api_status_host_is_down(call, cluster_state_host(api_state(call), backup->host_id));
-    const char *reason = stalled ? "its host is not responding" : backup->cancel_wanted ? backup->problem : api_permissions_backup_text(call, backup->problem);
+    const char *reason = stalled                 ? "its host is not responding"
+                         : backup->cancel_wanted ? REASON_TEXT(backup, problem)
+                                                 : api_permissions_backup_text(call, REASON_TEXT(backup, problem));
     json_t *object = json_pack("{s:I, s:s, s:I, s:b, s:I, s:s, s:b, s:o, s:I, s:I, s:s?, s:s, s:i, s:I, s:I, s:I, s:o?, s:o, s:o}", "id", (json_int_t)backup->backup_id,
                      "vm", backup->spec->name, "vm_id", (json_int_t)backup->vm_id, "vm_deleted", deleted, "removed_unix_ms", (json_int_t)backup->removed_unix_ms, "state", state_text(backup), "cancelled", cancelled, "reason", json_text(reason), "unix_ms",
                      (json_int_t)backup->unix_ms, "ended_unix_ms", (json_int_t)backup->ended_unix_ms, "host", host, "folder",

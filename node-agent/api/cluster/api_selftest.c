@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* /cluster/selftest: start, show and cancel the self-test. */
 #include "base/clock.h"
-#include "consensus/events/legacy_reason.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
 #include "node-agent/api/cluster/cluster_handlers.h"
@@ -63,8 +62,8 @@ static json_t *check_json(const struct cluster_state *state, const Drover__Selft
     return json_pack("{s:s, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o}", "kind", NAME_OF(kinds, check->kind), "node",
                      host_json(state, check->host_id), "target", host_json(state, check->target_host_id), "result",
                      check == selftest_current(test) ? "running" : NAME_OF(results, check->result), "reason",
-                     json_text(LEGACY_REASON(check->reason)), "kernel", json_text(check->kernel), "duration_ms",
-                     number_json(duration_ms != 0, duration_ms), "downtime_us",
+                     json_text(selftest_reason_text(check, (char[ERROR_TEXT_SIZE]){0})), "kernel",
+                     json_text(check->kernel), "duration_ms", number_json(duration_ms != 0, duration_ms), "downtime_us",
                      number_json(measured, figures->downtime_us), "bytes_per_second",
                      number_json(figures->total_ms != 0, speed));
 }
@@ -98,8 +97,9 @@ void api_selftest_show(struct api_call *call)
     json_t *details =
         json_pack("{s:I, s:I, s:I, s:o, s:o, s:I, s:I, s:o}", "id", (json_int_t)test->index, "begun_unix_ms",
                   (json_int_t)test->begun_unix_ms, "ended_unix_ms", (json_int_t)test->ended_unix_ms, "activity",
-                  json_text(activity(test)), "reason", json_text(test->running ? "" : LEGACY_REASON(test->problem)),
-                  "cpus", (json_int_t)test->cpus, "memory_bytes", (json_int_t)test->memory_bytes, "checks", checks);
+                  json_text(activity(test)), "reason",
+                  json_text(test->running ? "" : selftest_problem_text(test, (char[ERROR_TEXT_SIZE]){0})), "cpus",
+                  (json_int_t)test->cpus, "memory_bytes", (json_int_t)test->memory_bytes, "checks", checks);
     (void)json_object_update_new(object, details);
     api_finish(call, 200, object);
 }

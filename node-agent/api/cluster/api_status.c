@@ -73,7 +73,7 @@ static struct status_host_view view_host(const struct api_call *call, uint64_t h
         .host_id = host_id,
         .votes = strcmp(seen.vote, "no") != 0,
         .unreachable = unreachable,
-        .refuses = unreachable && status_view_is_refusal(silence.why),
+        .refuses = unreachable && silence.refused,
         .usable = seen.usable,
         .silent_ms = seen.silent_ms,
         .unleased_ms = seen.leads ? backend->host_unleased_ms(core->owner, host_id) : 0,

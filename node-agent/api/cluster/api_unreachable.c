@@ -12,7 +12,6 @@
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/host/host_handlers.h"
 #include "node-agent/api/json/json_reader.h"
-#include "node-agent/status/status_view.h"
 
 json_t *api_unreachable(struct api_call *call)
 {
@@ -25,7 +24,7 @@ json_t *api_unreachable(struct api_call *call)
             (void)json_array_append_new(
                 list, json_pack("{s:s, s:s, s:I, s:o, s:b}", "node", view->hosts[i]->name, "address", silence.address,
                                 "seconds", (json_int_t)(silence.lasts_ms / 1000), "error", json_text(silence.why),
-                                "refuses", status_view_is_refusal(silence.why)));
+                                "refuses", silence.refused));
         }
     }
     return list;

@@ -233,6 +233,7 @@ typedef void (*api_forwarded)(void *request, int error, const char *text, unsign
 
 struct api_silence {
     const char *address, *why; /* where it was tried last, and what came of it */
+    bool refused;              /* the connection: the host is on, but droverd does not listen */
     uint64_t lasts_ms;
 };
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "consensus/events/legacy_reason.h"
+#include "consensus/events/reason.h"
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_plan.h"
 #include "consensus/placement/replicas/placement_replicas.h"
@@ -136,7 +136,7 @@ static bool explain(struct api_call *call, const struct placement_plan *plan, co
                        *ret_stuck            ? "no other host could receive it: %s"
                        : vm->spec->container ? "it is a container, restarting on %s"
                                              : "it is migrating to %s",
-                       *ret_stuck ? LEGACY_REASON(failure->reason) : json_host_name(state, migration->target_host_id));
+                       *ret_stuck ? REASON_TEXT(failure, reason) : json_host_name(state, migration->target_host_id));
     } else {
         *ret_stuck = !explain_owned(call, plan, vm, ret_why, size);
     }
@@ -171,8 +171,9 @@ static bool explain_replica(struct api_call *call, const struct placement_replic
     } else if (disk_is_leaving(disk, host->host_id) && replica_move_is_unverified(disk)) {
         (void)error_set(err, -EAGAIN, "it is kept until the new replica is verified: see 'drover disk show %s'", disk->name);
     } else if (move != NULL && move->run != NULL && !move->run->complete && move->run->index > host->drain->index) {
-        (void)error_refuse(err, DROVER_EWRONGSTATE, "replica_move_failed", "its move %s%.200s, and is retried after 10 minutes",
-                        move->reason[0] != '\0' ? "has failed: " : "was cancelled", move->reason);
+        (void)error_refuse(err, DROVER_EWRONGSTATE, "replica_move_failed",
+                           "its move %s%.200s, and is retried after 10 minutes",
+                           move->reason[0] != '\0' ? "has failed: " : "was cancelled", REASON_TEXT(move, reason));
     } else if (replicas == NULL || placement_replicas_drain_to(replicas, &(struct placement_view){usable_soon, call->core},
                                                                disk, host->host_id, err) != 0) {
         (void)error_set(err, -EAGAIN, "it is waiting for its turn");

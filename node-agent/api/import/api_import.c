@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "consensus/events/legacy_reason.h"
+#include "consensus/events/reason.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/import/import.h"
 #include "node-agent/api/core/api_call.h"
@@ -49,7 +49,11 @@ static json_t *import_json(const struct api_call *call, const Drover__ImportReco
     }
     json_t *notes = json_array();
     for (size_t i = 0; i < import->n_notes; i++) {
-        (void)json_array_append_new(notes, json_text(LEGACY_REASON(import->notes[i])));
+        (void)json_array_append_new(notes, json_text(REASON_SHOWN(REASON_REPORTED(import->notes[i]))));
+    }
+    if (import->last_note != NULL) {
+        const struct reason note = {.text = import->last_note->code, .coded = import->last_note};
+        (void)json_array_append_new(notes, json_text(REASON_SHOWN(&note)));
     }
     return json_pack(
         "{s:s, s:o, s:o, s:s, s:b, s:s?, s:i, s:I, s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:s?}", "vm",

@@ -4,7 +4,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "consensus/events/legacy_reason.h"
+#include "consensus/events/reason.h"
 #include "consensus/state/import/import.h"
 
 /* What became of a switchover that failed. */
@@ -12,7 +12,7 @@ static void describe_rollback(const Drover__ImportRecord *import, const char *na
 {
     char stalled[64];
     (void)snprintf(stalled, sizeof(stalled), "it made no progress for %u minutes", IMPORT_STALL_MINUTES);
-    const char *cause = import->rollback_cause[0] != '\0' ? LEGACY_REASON(import->rollback_cause) : stalled;
+    const char *cause = import->rollback_cause[0] != '\0' ? REASON_TEXT(import, rollback_cause) : stalled;
     if (import->phase != DROVER__IMPORT_PHASE__IMPORT_PHASE_RETURNING) {
         (void)snprintf(ret_text, IMPORT_REASON_SIZE, "the cutover failed, and the source VM was restarted: %s", cause);
     } else if (import->problem[0] == '\0') {
@@ -21,7 +21,7 @@ static void describe_rollback(const Drover__ImportRecord *import, const char *na
     } else {
         (void)snprintf(ret_text, IMPORT_REASON_SIZE,
                        "the cutover failed: %s. VM '%s' is off here, and VM %s at %s could not be restarted: %s", cause,
-                       name, import->source_vm, import->source, import->problem);
+                       name, import->source_vm, import->source, REASON_TEXT(import, problem));
     }
 }
 
@@ -30,7 +30,7 @@ void import_reason(const Drover__ImportRecord *import, const Drover__VmRecord *v
     const char *name = vm->spec->name;
     bool cannot_start = import->phase == DROVER__IMPORT_PHASE__IMPORT_PHASE_RUNS && vm->owner_host_id == 0 &&
                         vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING;
-    const char *problem = LEGACY_REASON(cannot_start ? vm->last_error : import->problem);
+    const char *problem = cannot_start ? REASON_TEXT(vm, last_error) : REASON_TEXT(import, problem);
     if (import->rolled_back) {
         describe_rollback(import, name, ret_text);
     } else if (problem[0] != '\0' && import->off_unix_ms != 0 && import->source[0] != '/') {
@@ -39,6 +39,6 @@ void import_reason(const Drover__ImportRecord *import, const Drover__VmRecord *v
             "%s. Neither VM '%s' here nor VM %s at %s is running: 'drover import rollback %s' starts the source VM",
             problem, name, import->source_vm, import->source, name);
     } else {
-        (void)snprintf(ret_text, IMPORT_REASON_SIZE, "%s", LEGACY_REASON(import->problem));
+        (void)snprintf(ret_text, IMPORT_REASON_SIZE, "%s", REASON_TEXT(import, problem));
     }
 }

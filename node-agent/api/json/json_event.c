@@ -2,6 +2,7 @@
 #include "node-agent/api/json/json_event.h"
 
 #include "consensus/events/event.h"
+#include "consensus/events/reason.h"
 
 static json_t *message_json(const ProtobufCMessage *message);
 
@@ -58,5 +59,13 @@ static json_t *message_json(const ProtobufCMessage *message)
 json_t *json_event_arguments(const Drover__Event *event)
 {
     struct legacy_event_storage storage;
-    return message_json(&event_read(event, &storage)->base);
+    Drover__EventArguments arguments = *event_read(event, &storage);
+    const struct reason *reason = REASON_OF(&arguments, reason);
+    arguments.coded_reason = NULL;
+    json_t *object = message_json(&arguments.base);
+    if (reason->coded != NULL) {
+        (void)json_object_set_new(object, "reason", json_string(REASON_SHOWN(reason))); /* as above */
+        (void)json_object_set_new(object, "reason_code", json_string(reason->text));
+    }
+    return object;
 }

@@ -8,8 +8,8 @@
 #include "base/buffer.h"
 #include "base/clock.h"
 #include "consensus/events/event.h"
-#include "consensus/events/legacy_problem.h"
-#include "consensus/events/legacy_reason.h"
+#include "consensus/events/problem.h"
+#include "consensus/events/reason.h"
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/standby/standby_status.h"
 #include "node-agent/api/json/json_alert.h"
@@ -50,15 +50,17 @@ json_t *json_standby_site(const Drover__ClusterState *record, const Drover__Site
                         : standby_site_answers(site, now_unix_ms) ? "answers"
                         : site->heard_unix_ms == 0                ? "never-heard"
                                                                   : "silent";
-    return json_pack("{s:s, s:s, s:s, s:o, s:I, s:b, s:o, s:i, s:i, s:o, s:o, s:i, s:i, s:o, s:b, s:b, s:o, s:b, s:s}",
-                     "name", site->name, "role", site->dials ? "first" : "second", "state", state, "reason",
-                     json_text(site->problem), "heard_unix_ms", (json_int_t)site->heard_unix_ms, "awaited",
-                     site->waits_index != 0, "addresses", addresses, "port", (int)site->port, "every_minutes",
-                     (int)site->every_minutes, "limit", limit_json(site->limit_kib), "limit_night",
-                     limit_json(site->limit_night_kib), "day_begin", (int)site->day_begin, "day_end",
-                     (int)site->day_end, "networks", networks, "take_new", site->takes_new, "moves", !site->no_moves,
-                     "carried_folder", json_text(site->carried_folder), "encrypted", plain_host(record) == NULL,
-                     "reason_kind", site->problem[0] != '\0' ? legacy_problem_site(site->problem) : "");
+    return json_pack(
+        "{s:s, s:s, s:s, s:o, s:I, s:b, s:o, s:i, s:i, s:o, s:o, s:i, s:i, s:o, s:b, s:b, s:o, s:b, s:s}", "name",
+        site->name, "role", site->dials ? "first" : "second", "state", state, "reason", json_text(site->problem),
+        "heard_unix_ms", (json_int_t)site->heard_unix_ms, "awaited", site->waits_index != 0, "addresses", addresses,
+        "port", (int)site->port, "every_minutes", (int)site->every_minutes, "limit", limit_json(site->limit_kib),
+        "limit_night", limit_json(site->limit_night_kib), "day_begin", (int)site->day_begin, "day_end",
+        (int)site->day_end, "networks", networks, "take_new", site->takes_new, "moves", !site->no_moves,
+        "carried_folder", json_text(site->carried_folder), "encrypted", plain_host(record) == NULL, "reason_kind",
+        site->problem[0] == '\0'                        ? ""
+        : PROBLEM_IS(site, problem, CONNECTION_REFUSED) ? "connection_refused"
+                                                        : "other");
 }
 
 static const char *state_of(const Drover__Site *site, const Drover__Standby *standby, uint64_t now_unix_ms)
@@ -109,8 +111,13 @@ json_t *json_standby(const Drover__ClusterState *record, const Drover__Standby *
     const Drover__StandbyVersion *newest = standby_latest(record, standby);
     bool sending =
         (standby->ours ? news->gets[0] != '\0' : standby->incoming != NULL) && standby_site_answers(site, now_unix_ms);
-    const char *trouble = standby_trouble(record, standby);
-    trouble = trouble[0] != '\0' ? trouble : news->problem;
+    char buffer[ERROR_TEXT_SIZE];
+    Drover__ProblemCode code;
+    const char *trouble = standby_trouble(record, standby, buffer, &code);
+    if (trouble[0] == '\0') {
+        trouble = reason_text(REASON_REPORTED(news->problem), buffer);
+        code = news->problem_code;
+    }
     unsigned move = standby->move != STANDBY_MOVE(NONE) || standby->ours ? standby->move : news->move;
     return json_pack(
         "{s:s, s:s, s:s, s:b, s:s?, s:s, s:s, s:b, s:b, s:I, s:I, s:I, s:i, s:i, s:b, s:b, s:i, s:s?, s:o, s:o, s:i, "
@@ -123,9 +130,9 @@ json_t *json_standby(const Drover__ClusterState *record, const Drover__Standby *
         (json_int_t)(standby->n_versions > 0 ? standby->versions[0]->unix_ms : 0), "version_count",
         (int)standby->n_versions, "held", (int)count_held(standby), "asked", standby->awaits, "sending", sending,
         "permille", (int)standby->permille, "node", standby->host[0] != '\0' ? standby->host : NULL, "reason",
-        json_text(LEGACY_REASON(trouble)), "test", test_json(standby), "start_order",
+        json_text(trouble), "test", test_json(standby), "start_order",
         (int)(newest != NULL ? standby_version_machine(standby, newest)->spec->start_order : 0), "reason_kind",
-        trouble[0] != '\0' ? legacy_problem_standby(trouble) : "");
+        trouble[0] != '\0' ? (problem_is(code, trouble, PROBLEM(INTERRUPTED)) ? "interrupted" : "other") : "");
 }
 
 json_t *json_standby_versions(const Drover__ClusterState *record, const Drover__Standby *standby)
@@ -177,7 +184,7 @@ static void warn_site(json_t *list, const Drover__ClusterState *record, const Dr
         if (!standby->ours && standby->vm_id != 0 && !site->dials && standby_heard(standby)->starts &&
             standby_heard(standby)->problem[0] != '\0') {
             json_alert_add(list, ALERT("standby_start_failed"), "VM '%s' cannot start at site '%s': %s", standby->name,
-                           site->name, LEGACY_REASON(standby_heard(standby)->problem));
+                           site->name, REASON_SHOWN(REASON_REPORTED(standby_heard(standby)->problem)));
         }
         if (standby_status_is_withheld(standby)) {
             json_alert_add(list, ALERT("standby_late"), "the replication of VM '%s' is suspended", standby->name);

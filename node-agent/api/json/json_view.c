@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Hosts, proofs and events in the API's JSON. */
-#include "consensus/events/event.h"
-#include "consensus/events/legacy_reason.h"
-#include "consensus/state/cluster_state.h"
 #include "node-agent/api/json/json_view.h"
+#include "consensus/events/event.h"
+#include "consensus/events/reason.h"
+#include "consensus/state/cluster_state.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "consensus/events/legacy_problem.h"
 #include "node-agent/api/json/json_event.h"
 #include "node-agent/api/json/json_reader.h"
 
@@ -60,13 +59,11 @@ json_t *json_proof(const Drover__Proof *proof, const struct cluster_state *state
     if (proof == NULL) {
         return json_null();
     }
-    return json_pack(
-        "{s:s, s:o, s:I, s:I, s:I, s:I, s:s?, s:I}", "kind", proof_kind(proof->kind),
-        "detail", json_text(LEGACY_REASON(proof->detail)), "silent_ms", (json_int_t)proof->silent_ms,
-        "lease_ms", (json_int_t)proof->lease_ms, "watchdog_ms",
-        (json_int_t)proof->watchdog_ms, "margin_ms", (json_int_t)proof->margin_ms,
-        "judged_by", json_host_name(state, proof->leader_host_id), "term",
-        (json_int_t)proof->term);
+    return json_pack("{s:s, s:o, s:I, s:I, s:I, s:I, s:s?, s:I}", "kind", proof_kind(proof->kind), "detail",
+                     json_text(REASON_TEXT(proof, detail)), "silent_ms", (json_int_t)proof->silent_ms, "lease_ms",
+                     (json_int_t)proof->lease_ms, "watchdog_ms", (json_int_t)proof->watchdog_ms, "margin_ms",
+                     (json_int_t)proof->margin_ms, "judged_by", json_host_name(state, proof->leader_host_id), "term",
+                     (json_int_t)proof->term);
 }
 
 static const char *host_state_text(const Drover__HostRecord *host,
@@ -192,8 +189,7 @@ json_t *json_event(const Drover__Event *event, const struct cluster_state *state
     const Drover__VmRecord *vm =
         event->vm_id == 0 ? NULL : cluster_state_vm(state, event->vm_id);
     const struct event_row *row = event_row(event->message);
-    const char *reason = event->arguments != NULL ? event->arguments->reason : event->text;
-    const char *prediction = strcmp(event->kind, "migration.aborted") == 0 ? legacy_problem_prediction(reason) : NULL;
+    const char *prediction = event_prediction(event);
     char text[ERROR_TEXT_SIZE];
     return json_pack("{s:I, s:I, s:s, s:o, s:s?, s:s?, s:I, s:I, s:I, s:s?, s:o, s:s?, s:o, s:o*}", "index",
                      (json_int_t)event->index, "unix_ms", (json_int_t)event->unix_ms, "kind", event->kind, "text",

@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A VM as the API shows it: its record, joined with what is observed of it. */
+#include "node-agent/api/json/json_vm.h"
 #include "consensus/commands/vm/vm_affinity.h"
-#include "consensus/events/legacy_reason.h"
+#include "consensus/events/reason.h"
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_processor.h"
 #include "consensus/spec/vm_revision.h"
 #include "consensus/spec/vm_spec.h"
 #include "consensus/state/cluster_state.h"
-#include "consensus/state/storage/disk.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/import/import.h"
-#include "consensus/state/standby/standby.h"
 #include "consensus/state/monitor/host_networks.h"
-#include "node-agent/api/json/json_vm.h"
+#include "consensus/state/standby/standby.h"
+#include "consensus/state/storage/disk.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -104,7 +104,7 @@ static const char *state_without_owner(const Drover__VmRecord *vm,
                                 : "it is being imported from %s: see 'drover import status'",
                            import->source);
         } else {
-            (void)snprintf(ret_reason, size, "%s", LEGACY_REASON(vm->last_error));
+            (void)snprintf(ret_reason, size, "%s", REASON_TEXT(vm, last_error));
         }
         return "stopped";
     }
@@ -125,8 +125,7 @@ static const char *state_without_owner(const Drover__VmRecord *vm,
     if (vm->last_error[0] == '\0') {
         *ret_kind = kind_of_refusal(err.reason);
     }
-    (void)snprintf(ret_reason, size, "%s",
-                   vm->last_error[0] != '\0' ? LEGACY_REASON(vm->last_error) : err.text);
+    (void)snprintf(ret_reason, size, "%s", vm->last_error[0] != '\0' ? REASON_TEXT(vm, last_error) : err.text);
     if (vm->spec->container && err.reason != NULL && strcmp(err.reason, "disk_fill_failed") == 0) {
         return "failed"; /* its archive is unusable, and no other host would change that */
     }
@@ -170,7 +169,7 @@ static const char *state_as_seen(const Drover__VmRecord *vm,
         if (vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING &&
             vm->started_epoch != vm->epoch) {
             /* It waits for the cluster's word about its disks. */
-            (void)snprintf(ret_reason, size, "%s", LEGACY_REASON(vm->last_error));
+            (void)snprintf(ret_reason, size, "%s", REASON_TEXT(vm, last_error));
             return vm->last_error[0] != '\0' ? "failed" : "starting";
         }
         return wanted_up(vm) ? "paused" : "stopping";
@@ -217,7 +216,7 @@ static void tell_start(const Drover__VmRecord *vm, const struct cluster_state *s
 {
     const Drover__ClusterState *record = cluster_state_view(state);
     const char *name = NULL;
-    (void)snprintf(ret_reason, size, "%s", LEGACY_REASON(vm->last_error));
+    (void)snprintf(ret_reason, size, "%s", REASON_TEXT(vm, last_error));
     for (unsigned i = 0; ret_reason[0] == '\0' && (name = image_in_spec(vm->spec, i)) != NULL; i++) {
         const Drover__ImageRecord *image = image_find_name(record, name);
         if (image != NULL && image_tell_missing(record, image, vm->owner_host_id, ret_reason, size)) {
@@ -235,7 +234,7 @@ static const char *state_of(const Drover__VmRecord *vm, const struct cluster_sta
         return state_without_owner(vm, state, ret_reason, size, ret_kind);
     }
     if (cluster_state_host_left(cluster_state_host(state, vm->owner_host_id))) {
-        (void)snprintf(ret_reason, size, "%s", LEGACY_REASON(vm->last_error));
+        (void)snprintf(ret_reason, size, "%s", REASON_TEXT(vm, last_error));
         return wanted_up(vm) ? "unowned" : "stopped";
     }
     if (!seen->leads) {
@@ -328,28 +327,17 @@ static json_t *json_migration(const Drover__VmRecord *vm, const Drover__Migratio
                                "bytes_total", (json_int_t)progress->bytes_total,
                                "bytes_remaining", (json_int_t)progress->bytes_remaining,
                                "progress_percent", (json_int_t)percent);
-    json_t *rest =
-        json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:i, s:i, s:f, s:I, s:s, s:s}",
-                  "bytes_per_second",
-                  (json_int_t)progress->bytes_per_second, "dirty_bytes_per_second",
-                  (json_int_t)progress->dirty_bytes_per_second, "elapsed_ms",
-                  (json_int_t)progress->elapsed_ms, "max_downtime_ms",
-                  (json_int_t)migration->max_downtime_ms, "deadline_s",
-                  (json_int_t)migration->deadline_s, "begun_unix_ms",
-                  (json_int_t)migration->begun_unix_ms, "predict_only",
-                  migration->predict_only, "streams", (int)progress->streams,
-                  "throttle_percent", (int)progress->throttle_percent,
-                  "predicted_downtime_ms",
-                  progress->figures == NULL
-                      ? 0.0
-                      : (double)progress->figures->predicted_downtime_us / 1000.0,
-                  "predicted_total_ms", (json_int_t)progress->predicted_total_ms,
-                  "transport",
-                  migration->transport ==
-                          DROVER__MIGRATION_TRANSPORT__MIGRATION_TRANSPORT_RDMA
-                      ? "rdma"
-                      : "tcp",
-                  "notice", LEGACY_REASON(migration->notice));
+    json_t *rest = json_pack(
+        "{s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:i, s:i, s:f, s:I, s:s, s:s}", "bytes_per_second",
+        (json_int_t)progress->bytes_per_second, "dirty_bytes_per_second", (json_int_t)progress->dirty_bytes_per_second,
+        "elapsed_ms", (json_int_t)progress->elapsed_ms, "max_downtime_ms", (json_int_t)migration->max_downtime_ms,
+        "deadline_s", (json_int_t)migration->deadline_s, "begun_unix_ms", (json_int_t)migration->begun_unix_ms,
+        "predict_only", migration->predict_only, "streams", (int)progress->streams, "throttle_percent",
+        (int)progress->throttle_percent, "predicted_downtime_ms",
+        progress->figures == NULL ? 0.0 : (double)progress->figures->predicted_downtime_us / 1000.0,
+        "predicted_total_ms", (json_int_t)progress->predicted_total_ms, "transport",
+        migration->transport == DROVER__MIGRATION_TRANSPORT__MIGRATION_TRANSPORT_RDMA ? "rdma" : "tcp", "notice",
+        REASON_TEXT(migration, notice));
     (void)json_object_set_new(object, "failed_address", json_string(migration->failed_ip));
     (void)json_object_update(object, rest);
     json_decref(rest);
@@ -419,18 +407,16 @@ static json_t *json_figures(const Drover__MigrationFigures *figures)
     if (figures == NULL) {
         return json_null();
     }
-    json_t *object = json_pack(
-        "{s:I, s:f, s:f, s:I, s:I, s:I, s:I, s:i, s:s, s:{s:s, s:s}, s:s, s:s, s:s}", "total_ms",
-        (json_int_t)figures->total_ms,
-        "downtime_ms", (double)figures->downtime_us / 1000.0, "predicted_downtime_ms",
-        (double)figures->predicted_downtime_us / 1000.0, "bytes_sent",
-        (json_int_t)figures->bytes_sent, "pages_sent", (json_int_t)figures->pages_sent,
-        "pages_zero", (json_int_t)figures->pages_zero, "postcopy_pages",
-        (json_int_t)figures->postcopy_pages, "rounds", (int)figures->rounds,
-        "transport", figures->over_rdma ? "rdma" : "tcp", "encryption", "source",
-        encryption_text(figures, figures->source_encryption), "target",
-        encryption_text(figures, figures->target_encryption), "notice", LEGACY_REASON(figures->notice),
-        "network", host_networks_kind_name(figures->network), "network_address", figures->network_ip);
+    json_t *object =
+        json_pack("{s:I, s:f, s:f, s:I, s:I, s:I, s:I, s:i, s:s, s:{s:s, s:s}, s:s, s:s, s:s}", "total_ms",
+                  (json_int_t)figures->total_ms, "downtime_ms", (double)figures->downtime_us / 1000.0,
+                  "predicted_downtime_ms", (double)figures->predicted_downtime_us / 1000.0, "bytes_sent",
+                  (json_int_t)figures->bytes_sent, "pages_sent", (json_int_t)figures->pages_sent, "pages_zero",
+                  (json_int_t)figures->pages_zero, "postcopy_pages", (json_int_t)figures->postcopy_pages, "rounds",
+                  (int)figures->rounds, "transport", figures->over_rdma ? "rdma" : "tcp", "encryption", "source",
+                  encryption_text(figures, figures->source_encryption), "target",
+                  encryption_text(figures, figures->target_encryption), "notice", REASON_TEXT(figures, notice),
+                  "network", host_networks_kind_name(figures->network), "network_address", figures->network_ip);
     return figures_json_add(object, figures);
 }
 
@@ -443,9 +429,8 @@ static json_t *json_failures(const Drover__VmRecord *vm, const struct cluster_st
         const char *host = json_host_name(state, failure->host_id);
         if (host != NULL) { /* else it was removed since */
             (void)json_array_append_new(
-                list, json_pack("{s:s, s:s, s:I, s:I}", "host", host, "reason",
-                                LEGACY_REASON(failure->reason), "count", (json_int_t)failure->count,
-                                "unix_ms", (json_int_t)failure->unix_ms));
+                list, json_pack("{s:s, s:s, s:I, s:I}", "host", host, "reason", REASON_TEXT(failure, reason), "count",
+                                (json_int_t)failure->count, "unix_ms", (json_int_t)failure->unix_ms));
         }
     }
     return list;

@@ -8,6 +8,7 @@
 #include "base/buffer.h"
 #include "base/clock.h"
 #include "consensus/events/event.h"
+#include "consensus/events/reason.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/ups.h"
 #include "node-agent/api/core/api_call.h"
@@ -69,7 +70,8 @@ static json_t *ups_json(const Drover__UpsRecord *ups)
                      ups->reading != NULL ? ups->reading->model : "", "charge_percent",
                      figure_json(figures.charge_percent), "runtime_s", figure_json(figures.runtime_s), "load_percent",
                      figure_json(figures.load_percent), "replace_battery", ups_has_flag(ups->reading, "RB"), "fault",
-                     ups_fault(ups->reading), "problem", ups->problem, "read_unix_ms", (json_int_t)ups->read_unix_ms);
+                     REASON_SHOWN(REASON_BY_CODE(ups_fault(ups->reading))), "problem", ups->problem, "read_unix_ms",
+                     (json_int_t)ups->read_unix_ms);
 }
 
 static void answer_list(struct api_call *call, unsigned status)
@@ -97,7 +99,8 @@ void api_ups_add_alerts(json_t *alerts, const Drover__UpsList *list)
             json_alert_add(alerts, JSON_ALERT(.area = "health", .kind = "ups_unreachable"), "%s",
                            event_format(EVENT_UPS_UNREACHABLE, &arguments, line));
         }
-        const struct event_arguments fault = {.device = ups->settings->name, .reason = ups_fault(ups->reading)};
+        const struct event_arguments fault = {.device = ups->settings->name,
+                                              .reason = REASON_SHOWN(REASON_BY_CODE(ups_fault(ups->reading)))};
         if (fault.reason[0] != '\0') {
             json_alert_add(alerts, JSON_ALERT(.area = "health", .kind = "ups_fault"), "%s",
                            event_format(EVENT_UPS_FAULT, &fault, line));

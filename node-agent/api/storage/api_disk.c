@@ -6,7 +6,7 @@
 
 #include "base/id.h"
 #include "consensus/commands/storage/move_source.h"
-#include "consensus/events/legacy_reason.h"
+#include "consensus/events/reason.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/placement/replicas/replica_change.h"
 #include "consensus/state/cluster_state.h"
@@ -61,7 +61,7 @@ static const char *disk_text(const struct cluster_state *state, const Drover__Di
                        disk->backup != NULL ? "backup"
                        : disk->receiving    ? "data"
                                             : "image",
-                       LEGACY_REASON(disk->fault));
+                       REASON_TEXT(disk, fault));
         return "failed";
     }
     if (disk->backup != NULL && !lost) {
@@ -97,12 +97,12 @@ static const char *disk_text(const struct cluster_state *state, const Drover__Di
         return "ready";
     }
     if (move_source_is_stalled(disk)) {
-        (void)snprintf(ret_why, ERROR_TEXT_SIZE, MOVE_SOURCE_STALLED);
+        (void)snprintf(ret_why, ERROR_TEXT_SIZE, "%s", REASON_SHOWN(REASON(RESYNC_STALLED)));
     } else if (health.lacking >= 0) {
         const struct disk_location lacks = disk_location_at(disk, (size_t)health.lacking);
         (void)snprintf(ret_why, ERROR_TEXT_SIZE, "the replica on host '%s' %s%s%s",
                        json_host_name(state, lacks.host_id), disk_location_problem(disk, (size_t)health.lacking),
-                       lacks.why[0] != '\0' ? ": " : "", LEGACY_REASON(lacks.why));
+                       lacks.why[0] != '\0' ? ": " : "", REASON_TEXT(&lacks, why));
     } else {
         (void)snprintf(ret_why, ERROR_TEXT_SIZE,
                        "the disk has only one replica: add another with 'drover disk move %s --to NODE'",
@@ -124,11 +124,10 @@ static json_t *location_json(const struct api_call *call, const Drover__DiskReco
             : NULL;
     const Drover__DiskStatus *shown = seen != NULL ? seen : &nothing;
     return json_pack("{s:s?, s:s, s:b, s:o, s:I, s:b, s:I, s:I, s:I, s:o, s:b}", "host",
-                     json_host_name(api_state(call), location.host_id), "state", location.state,
-                     "half_filled", location.inconsistent, "why",
-                     json_text(LEGACY_REASON(location.why)), "since_unix_ms", (json_int_t)location.since_unix_ms,
-                     "seen", seen != NULL, "behind_bytes", (json_int_t)shown->behind_bytes,
-                     "bytes_per_second", (json_int_t)shown->rate, "used_bytes",
+                     json_host_name(api_state(call), location.host_id), "state", location.state, "half_filled",
+                     location.inconsistent, "why", json_text(REASON_TEXT(&location, why)), "since_unix_ms",
+                     (json_int_t)location.since_unix_ms, "seen", seen != NULL, "behind_bytes",
+                     (json_int_t)shown->behind_bytes, "bytes_per_second", (json_int_t)shown->rate, "used_bytes",
                      (json_int_t)shown->used_bytes, "text", json_text(shown->text), "kept", location.kept);
 }
 
@@ -168,9 +167,13 @@ static json_t *task_json(const struct api_call *call, const Drover__DiskRecord *
             ? core->backend->disk_observed(core->owner, disk->disk_id, task->host_id)
             : NULL;
     bool exports = task != NULL && task->kind == DROVER__DISK_TASK_KIND__DISK_TASK_KIND_EXPORT;
-    return json_pack("{s:s, s:s?, s:i, s:o}", "kind", exports ? "export" : disk->backup != NULL ? "restore" : "import", "host",
-                     task != NULL ? json_host_name(api_state(call), task->host_id) : NULL, "permille",
-                     seen != NULL ? (int)seen->task_permille : 0, "error", fault_json(call, disk, LEGACY_REASON(disk->fault)));
+    return json_pack("{s:s, s:s?, s:i, s:o}", "kind",
+                     exports                ? "export"
+                     : disk->backup != NULL ? "restore"
+                                            : "import",
+                     "host", task != NULL ? json_host_name(api_state(call), task->host_id) : NULL, "permille",
+                     seen != NULL ? (int)seen->task_permille : 0, "error",
+                     fault_json(call, disk, REASON_TEXT(disk, fault)));
 }
 
 static json_t *disk_json(const struct api_call *call, const Drover__DiskRecord *disk)

@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "base/check.h"
-#include "consensus/events/legacy_reason.h"
+#include "consensus/events/reason.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
@@ -111,12 +111,12 @@ static json_t *snapshot_json(const struct api_call *call, const struct subject *
     json_size_text(bytes, size);
     /* An automatic one goes by itself: it keeps nothing for good. */
     bool still = subject->vm != NULL && !snapshot->automatic && !snapshot->standby && snapshot->still_epoch == subject->vm->epoch_high + 1;
-    return json_pack("{s:s, s:I, s:s, s:o, s:I, s:I, s:s, s:o, s:o, s:b, s:b, s:b, s:s, s:b}", "name", snapshot->name, "id",
-                     (json_int_t)snapshot->snapshot_id, "state", state_text(snapshot), "reason",
-                     json_text(LEGACY_REASON(snapshot->why)), "asked_unix_ms", (json_int_t)snapshot->asked_unix_ms,
-                     "taken_unix_ms", (json_int_t)snapshot->taken_unix_ms, "size", size, "disks", disks,
-                     "hosts", hosts_json(call, snapshot), "present", still, "frozen", snapshot->frozen, "automatic", snapshot->automatic, "uid", snapshot->uid,
-                     "tracked", snapshot->tracked);
+    return json_pack("{s:s, s:I, s:s, s:o, s:I, s:I, s:s, s:o, s:o, s:b, s:b, s:b, s:s, s:b}", "name", snapshot->name,
+                     "id", (json_int_t)snapshot->snapshot_id, "state", state_text(snapshot), "reason",
+                     json_text(REASON_TEXT(snapshot, why)), "asked_unix_ms", (json_int_t)snapshot->asked_unix_ms,
+                     "taken_unix_ms", (json_int_t)snapshot->taken_unix_ms, "size", size, "disks", disks, "hosts",
+                     hosts_json(call, snapshot), "present", still, "frozen", snapshot->frozen, "automatic",
+                     snapshot->automatic, "uid", snapshot->uid, "tracked", snapshot->tracked);
 }
 
 static bool is_listed(const Drover__DiskSnapshot *const *found, size_t count, uint64_t snapshot_id)

@@ -7,7 +7,7 @@
 #include "base/clock.h"
 #include "base/formats/key_text.h"
 #include "base/limits.h"
-#include "consensus/events/legacy_problem.h"
+#include "consensus/events/problem.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
@@ -45,17 +45,20 @@ static json_t *storage_json(const struct api_call *call, const Drover__HostRecor
             : NULL;
     const Drover__PoolStatus *pool = seen != NULL ? seen : &unseen;
     const char *problem = pool->problem[0] != '\0' ? pool->problem : storage->problem;
+    Drover__ProblemCode code = pool->problem[0] != '\0' ? pool->problem_code : storage->problem_code;
     char filled[ERROR_TEXT_SIZE];
     if (problem[0] == '\0' && storage->filled_percent != 0) {
         (void)snprintf(filled, sizeof(filled), "more than %u %% full%s", storage->filled_percent,
                        storage->filled_metadata ? " (metadata)" : "");
         problem = filled;
     }
-    const char *kind = host->storage == NULL ? "not_reported"
-                       : problem[0] == '\0'  ? ""
-                       : storage->locked     ? "locked"
-                       : problem == filled   ? "nearly_full"
-                                             : legacy_problem_storage(problem);
+    const char *kind = host->storage == NULL                                ? "not_reported"
+                       : problem[0] == '\0'                                 ? ""
+                       : storage->locked                                    ? "locked"
+                       : problem == filled                                  ? "nearly_full"
+                       : problem_is(code, problem, PROBLEM(DISKS_DISABLED)) ? "disks_disabled"
+                       : problem_is(code, problem, PROBLEM(DEVICE_MISSING)) ? "device_missing"
+                                                                            : "other";
     json_t *devices = json_array();
     for (size_t i = 0; i < storage->n_devices; i++) {
         (void)json_array_append_new(devices, json_text(storage->devices[i]));

@@ -9,7 +9,7 @@
 
 #include "consensus/commands/command.h"
 #include "consensus/events/event.h"
-#include "consensus/events/legacy_reason.h"
+#include "consensus/events/reason.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/update/level_wait.h"
 #include "consensus/state/update/update.h"
@@ -216,7 +216,7 @@ static json_t *left_json(const struct cluster_state *state)
     if (!update_find_left(cluster_state_view(state), &left)) {
         return json_null();
     }
-    return options_into(json_pack("{s:o, s:I, s:b}", "reason", json_text(LEGACY_REASON(left.reason)), "unix_ms",
+    return options_into(json_pack("{s:o, s:I, s:b}", "reason", json_text(left.reason), "unix_ms",
                                   (json_int_t)left.unix_ms, "by_hand", left.by_hand),
                         &left.options);
 }
@@ -275,7 +275,7 @@ static void add_alerts(json_t *list, const struct cluster_state *state)
     json_decref(trouble);
     if (update_find_left(cluster_state_view(state), &left) && !left.by_hand) {
         json_alert_add(list, JSON_ALERT(.area = "update", .kind = "update_stopped"),
-                       "the rolling update has stopped: %s", LEGACY_REASON(left.reason));
+                       "the rolling update has stopped: %s", left.reason);
         json_alert_advise(list, ". Fix the cause, then resume with '%s'", update_command(&left.options, command));
     }
 }
@@ -303,7 +303,7 @@ static json_t *updates_json(struct api_call *call)
     }
     json_t *object =
         json_pack("{s:s, s:o, s:o, s:I, s:I, s:o, s:o, s:o}", "state", state_text(plan), "reason",
-                  json_text(plan != NULL ? LEGACY_REASON(plan->problem) : ""), "waits_for",
+                  json_text(plan != NULL ? REASON_TEXT(plan, problem) : ""), "waits_for",
                   json_text(plan != NULL ? plan->waits_for : ""), "begun_unix_ms",
                   (json_int_t)(plan != NULL ? plan->begun_unix_ms : 0), "ended_unix_ms",
                   (json_int_t)(plan != NULL ? plan->ended_unix_ms : 0), "nodes", hosts, "stays",

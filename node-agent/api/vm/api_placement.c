@@ -2,11 +2,12 @@
 /* /vms/VM/placement: which host a VM was given, and why no other. */
 #include <stdio.h>
 
-#include "consensus/events/legacy_reason.h"
+#include "consensus/events/reason.h"
 #include "consensus/placement/placement.h"
 #include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/host_grade.h"
+#include "consensus/state/record.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_shared.h"
@@ -73,17 +74,6 @@ static const char *refusal_text(Drover__PlacementRefusal refusal)
     }
 }
 
-/* Why it could not start or receive the VM; NULL: nothing is known (any more). */
-static const char *failure_of(const Drover__VmRecord *vm, uint64_t host_id)
-{
-    for (size_t i = 0; i < vm->n_failures; i++) {
-        if (vm->failures[i]->host_id == host_id) {
-            return vm->failures[i]->reason;
-        }
-    }
-    return NULL;
-}
-
 /* What spoke against a host that could have taken the VM, in the order in which it counts. */
 static void describe(const struct cluster_state *state, const Drover__VmRecord *vm,
                      const Drover__PlacementVerdict *verdict, bool chosen,
@@ -91,12 +81,12 @@ static void describe(const struct cluster_state *state, const Drover__VmRecord *
 {
     const Drover__VmRecord *other = cluster_state_vm(state, verdict->unmet_vm_id);
     const char *word = chosen ? "chosen" : "was eligible";
-    const char *failure = failure_of(vm, verdict->host_id);
+    const Drover__VmFailure *failure = record_failure(vm, verdict->host_id);
     if (verdict->refusal != DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_NONE) {
         (void)snprintf(ret_text, TEXT_SIZE, "%s", refusal_text(verdict->refusal));
     } else if (verdict->failures != 0 || (failure != NULL && chosen)) {
         (void)snprintf(ret_text, TEXT_SIZE, "%s, but failed: %s", word,
-                       failure != NULL ? LEGACY_REASON(failure) : "the reason is no longer known");
+                       failure != NULL ? REASON_TEXT(failure, reason) : "the reason is no longer known");
     } else if (verdict->crowded) {
         (void)snprintf(ret_text, TEXT_SIZE, "%s, but has fewer CPUs than the VM", word);
     } else if (verdict->unmet != 0) {
@@ -168,9 +158,9 @@ static void answer(struct api_call *call, const Drover__VmRecord *vm,
     }
     api_finish(call, 200,
                json_pack("{s:s, s:s?, s:I, s:s, s:o, s:b}", "vm", vm->spec->name, "host",
-                         json_host_name(state, placement->host_id), "unix_ms",
-                         (json_int_t)placement->unix_ms, "why", LEGACY_REASON(placement->why), "hosts",
-                         hosts, "stale", !api_self_of(call).leads));
+                         json_host_name(state, placement->host_id), "unix_ms", (json_int_t)placement->unix_ms, "why",
+                         REASON_SHOWN(REASON_REPORTED(placement->why)), "hosts", hosts, "stale",
+                         !api_self_of(call).leads));
 }
 
 /* As it would be judged now: nobody has it, or somebody wants to move it. */

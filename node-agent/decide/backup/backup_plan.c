@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "consensus/events/legacy_reason.h"
+#include "node-agent/decide/backup/backup_plan.h"
+#include "consensus/events/reason.h"
 #include "consensus/placement/placement.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/snapshot.h"
-#include "node-agent/decide/backup/backup_plan.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -134,7 +134,7 @@ static void fill_problem(const Drover__ClusterState *record, const Drover__Backu
         const Drover__DiskSnapshot *snapshot = snapshot_find(record->disks[i], backup->backup_id);
         if (snapshot != NULL && snapshot->why[0] != '\0') {
             (void)snprintf(task->problem, sizeof(task->problem), "its snapshot failed: %.290s",
-                           LEGACY_REASON(snapshot->why));
+                           REASON_TEXT(snapshot, why));
         }
     }
 }

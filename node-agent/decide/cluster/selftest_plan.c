@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "base/clock.h"
-#include "consensus/events/legacy_reason.h"
+#include "consensus/events/reason.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
@@ -71,8 +71,9 @@ static enum selftest_move judge_host(const struct selftest_view *view, uint64_t 
         (void)error_set(reason, 0, "host '%s' %s unreachable", host->name, loaded ? "became" : "is");
         return loaded ? SELFTEST_MOVE_FAIL : SELFTEST_MOVE_UNTESTED;
     }
-    if (selftest_host_obstacle(host) != NULL) {
-        (void)error_set(reason, 0, "host '%s' %s", host->name, selftest_host_obstacle(host));
+    const struct reason obstacle = selftest_host_obstacle(host);
+    if (reason_is_given(&obstacle)) {
+        (void)error_set(reason, 0, "%s", REASON_SHOWN(&obstacle));
         return SELFTEST_MOVE_UNTESTED;
     }
     return SELFTEST_MOVE_WAIT;
@@ -128,7 +129,7 @@ enum selftest_move selftest_plan_next(const struct selftest_view *view, struct e
         return plan_remove(view, vm, ret_reason);
     }
     if (test->problem[0] != '\0') {
-        (void)error_set(ret_reason, 0, "%s", test->problem);
+        (void)error_set(ret_reason, 0, "%s", selftest_problem_text(test, (char[ERROR_TEXT_SIZE]){0}));
         return SELFTEST_MOVE_FAIL;
     }
     enum selftest_move move = judge_host(view, check->host_id, ret_reason);
@@ -144,7 +145,7 @@ enum selftest_move selftest_plan_next(const struct selftest_view *view, struct e
     if (!is_late(view)) {
         return SELFTEST_MOVE_WAIT;
     }
-    const char *detail = vm != NULL ? LEGACY_REASON(vm->last_error) : "";
+    const char *detail = vm != NULL ? REASON_TEXT(vm, last_error) : "";
     (void)error_set(ret_reason, 0, "%s within %" PRIu64 " s%s%s", late_text(test->phase), view->waited_ms / MS_PER_S,
                     detail[0] != '\0' ? ": " : "", detail);
     return SELFTEST_MOVE_FAIL;

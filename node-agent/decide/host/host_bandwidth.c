@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The routes of this host's migrations, and their shares of its bandwidth budget. */
+#include "consensus/events/problem.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/vm/migration_rdma.h"
 #include "node-agent/decide/host/host_core_private.h"
@@ -63,7 +64,7 @@ void host_bandwidth_share(struct host_core *core, const struct cluster_state *st
         if (reports && has_ended(report)) {
             continue;
         }
-        bool over_rdma = migration_rdma_in_use(migration, reports ? report->notice : "");
+        bool over_rdma = migration_rdma_in_use(migration, reports && PROBLEM_IS(report, notice, RDMA_FALLBACK));
         core->flows[core->flow_count++] =
             (struct migration_flow){.vm_id = vm->vm_id,
                                     .target_host_id = migration->target_host_id,

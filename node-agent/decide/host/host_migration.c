@@ -26,6 +26,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "consensus/events/problem.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/vm/migration_rdma.h"
 #include "node-agent/decide/host/host_core_private.h"
@@ -92,11 +93,11 @@ static const Drover__VmMigrationStatus *report_of(const struct host_vmm *vmm,
 static bool used_rdma(const struct host_core *core, struct host_vm *vm, const Drover__VmRecord *record)
 {
     if (record->migration->source_host_id != core->identity.host_id) {
-        return migration_rdma_in_use(record->migration, "");
+        return migration_rdma_in_use(record->migration, false);
     }
     const struct host_vmm *vmm = host_vmm_find(vm, record->epoch);
     const Drover__VmMigrationStatus *report = vmm != NULL && vmm->status != NULL ? report_of(vmm, record->migration) : NULL;
-    return report != NULL && migration_rdma_in_use(record->migration, report->notice);
+    return report != NULL && migration_rdma_in_use(record->migration, PROBLEM_IS(report, notice, RDMA_FALLBACK));
 }
 
 /* The address of the target at which the migration's connection was lost; "": none that the migration could avoid. */
@@ -114,10 +115,13 @@ static const char *failed_ip(const struct host_core *core, struct host_vm *vm, c
     return connected && vm->route.to.kind != DROVER__NETWORK_KIND__NETWORK_KIND_CLUSTER ? vm->route.to.ip : "";
 }
 
-/* Whether the source's VMM gave up on the downtime limit or the deadline. In all releases, it names the option to raise. */
-static bool missed_limits(const char *reason)
+/* The report of the source's VMM, if `reason` is its error; else NULL. */
+static const Drover__VmMigrationStatus *report_behind(struct host_vm *vm, const Drover__VmRecord *record,
+                                                      const char *reason)
 {
-    return strstr(reason, "(--max-downtime") != NULL || strstr(reason, "(--deadline") != NULL;
+    const struct host_vmm *vmm = host_vmm_find(vm, record->epoch);
+    const Drover__VmMigrationStatus *report = vmm != NULL && vmm->status != NULL ? vmm->status->migration : NULL;
+    return report != NULL && report->error == reason ? report : NULL;
 }
 
 /* `unable`: the target could not take the guest, so another host shall be tried first. */
@@ -130,7 +134,14 @@ static void state_abort(struct host_core *core, struct host_vm *vm,
     abort.next_epoch = migration->next_epoch;
     abort.by = by;
     abort.reason = (char *)(uintptr_t)host_reason(core, reason, migration->target_host_id);
-    abort.unable = unable && core->level >= 1 && !migration->predict_only && !missed_limits(reason);
+    const Drover__VmMigrationStatus *report = report_behind(vm, record, reason);
+    /* A target's VMM only quotes the source's error. */
+    Drover__ProblemCode code = report != NULL ? report->error_code : PROBLEM(UNSPECIFIED);
+    abort.unable =
+        unable && core->level >= 1 && !migration->predict_only && !problem_is(code, reason, PROBLEM(LIMITS_MISSED));
+    if (report != NULL && core->level >= REASON_CODED_LEVEL) {
+        abort.prediction = report->prediction;
+    }
     char rdma_ip[INET6_ADDRSTRLEN];
     abort.failed_ip = (char *)(uintptr_t)failed_ip(core, vm, record, reason, rdma_ip);
     HOST_STATE(core, vm, migration_abort, MIGRATION_ABORT, &abort, now_ms);
@@ -313,6 +324,7 @@ static void state_notice(struct host_core *core, struct host_vm *vm,
     Drover__MigrationNotice notice = DROVER__MIGRATION_NOTICE__INIT;
     notice.next_epoch = migration->next_epoch;
     notice.text = (char *)(uintptr_t)host_reason(core, text, migration->target_host_id);
+    notice.text_code = problem_code_at(core->level, rdma ? report->notice_code : PROBLEM(OTHER));
     HOST_STATE(core, vm, migration_notice, MIGRATION_NOTICE, &notice, now_ms);
 }
 

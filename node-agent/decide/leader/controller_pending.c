@@ -3,6 +3,7 @@
  * A pending migration (consensus/commands/migration/apply_migration_pending.h) begins once its replicas have moved, and ends
  * as soon as it cannot succeed or has lost its cause. All that this needs is in the replicated state.
  */
+#include "consensus/events/reason.h"
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_health.h"
 #include "consensus/spec/vm_spec_container.h"
@@ -108,7 +109,8 @@ static enum verdict judge(const struct controller *controller, const struct clus
     }
     if (move != NULL && move->phase == REPLICA_MOVE_PHASE(FAILED)) {
         (void)error_set(err, DROVER_EWRONGSTATE,
-                        "its replicas could not move there (%.160s): fix that, or choose another host", move->reason);
+                        "its replicas could not move there (%.160s): fix that, or choose another host",
+                        REASON_TEXT(move, reason));
         return VERDICT_FAIL_TARGET;
     }
     struct error cause = {0};

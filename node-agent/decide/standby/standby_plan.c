@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "consensus/events/reason.h"
 #include "consensus/spec/vm_revision.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/standby/standby.h"
@@ -354,7 +355,8 @@ static bool of_vm(const struct look *look)
         const Drover__StandbyVersion *version = standby->versions[i];
         if (standby->leaves || standby_version_state(look->record, version) == STANDBY_VERSION_LOST) {
             const Drover__DiskSnapshot *snapshot = standby_version_snapshot(look->record, version);
-            return order_with(look, STANDBY_STEP(DROP), version->uid, snapshot != NULL ? snapshot->why : "");
+            return order_with(look, STANDBY_STEP(DROP), version->uid,
+                              snapshot != NULL ? REASON_TEXT(snapshot, why) : "");
         }
     }
     if (standby->leaves || look->site->ended) {

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "consensus/events/reason.h"
 #include "consensus/placement/placement.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/update/update.h"
@@ -85,8 +86,8 @@ bool drill_plan_next(const struct update_view *view, const Drover__UpdateHost *h
     }
     if (vm == NULL || vm->owner_host_id != host->host_id || vm->wanted != DROVER__VM_WANTED__VM_WANTED_RUNNING ||
         vm->migration != NULL || !vm->spec->ha) {
-        return give_up(turn,
-                       vm != NULL && vm->n_failures > 0 ? vm->failures[0]->reason : "the drill VM no longer exists");
+        return give_up(turn, vm != NULL && vm->n_failures > 0 ? REASON_TEXT(vm->failures[0], reason)
+                                                              : "the drill VM no longer exists");
     }
     if (there && host->drill == DROVER__DRILL_STEP__DRILL_STEP_READY && vm->started_epoch == vm->epoch) {
         turn->drill = DROVER__DRILL_STEP__DRILL_STEP_RESETS;

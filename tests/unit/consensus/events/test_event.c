@@ -73,7 +73,7 @@ static void test_the_struct_has_every_field_of_the_message(void **state)
 #define NAME(name) #name,
     static const char *const names[] = {EVENT_TEXT_ARGUMENTS(NAME) EVENT_NUMBER_ARGUMENTS(NAME)
                                             EVENT_FLAG_ARGUMENTS(NAME) "names",
-                                        "changes", "options"};
+                                        "changes", "options", "why"};
     assert_int_equal(sizeof(names) / sizeof(names[0]), drover__event_arguments__descriptor.n_fields);
 }
 

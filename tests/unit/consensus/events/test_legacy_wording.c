@@ -14,7 +14,7 @@
 
 static void assert_shown(const char *stored, const char *expected)
 {
-    assert_string_equal(LEGACY_REASON(stored), expected);
+    assert_string_equal(legacy_reason_text(stored, (char[ERROR_TEXT_SIZE]){0}), expected);
 }
 
 /* Each conversion gets another value. */
@@ -26,8 +26,7 @@ static const char *fill(const char *format, char ret_text[ERROR_TEXT_SIZE])
         const char value[] = {*conversion_end(percent) == 's' ? 'v' : '1', (char)('0' + count++)};
         put(&out, format, (size_t)(percent - format));
         put(&out, value, sizeof(value));
-        format = conversion_end(percent) + 1;
-        format += *format == '{' ? strcspn(format, "}") + 1 : 0;
+        format = conversion_rest(conversion_end(percent));
     }
     put(&out, format, strlen(format));
     assert_true(count <= VALUES_MAX);
@@ -58,20 +57,6 @@ static void test_parts_and_lists_of_hosts_are_reworded(void **state)
         "no online host has an in-sync replica of disk 'db' and the VM's other disks: see 'drover disk show db'");
     assert_shown("a replicated disk needs two hosts with storage: host 'n1' has no storage for disks",
                  "a replicated disk needs two hosts with storage: host 'n1' has no disk storage");
-}
-
-static void test_the_sentences_of_records_are_recognised(void **state)
-{
-    static const char *const causes[] = {"host_down", "host_reset", "peer_reset", "differed"};
-    char stored[ERROR_TEXT_SIZE];
-    for (uint32_t i = 0; i < 4; i++) {
-        legacy_record_vm_lost(i / 2, "n1", i % 2 == 0, stored);
-        assert_non_null(strstr(LEGACY_REASON(stored), "HA is disabled for the VM"));
-        legacy_record_replica_behind(EVENT_ARGUMENTS(.cause = causes[i], .peer = "n2"), stored);
-        assert_string_not_equal(LEGACY_REASON(stored), stored);
-    }
-    legacy_record_host_problem("n1", "", stored);
-    assert_shown(stored, "host 'n1': no reason was reported");
 }
 
 static void test_a_users_text_is_never_reworded(void **state)
@@ -212,7 +197,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_frozen_sentence_is_shown_as_its_twin),
         cmocka_unit_test(test_parts_and_lists_of_hosts_are_reworded),
-        cmocka_unit_test(test_the_sentences_of_records_are_recognised),
         cmocka_unit_test(test_a_users_text_is_never_reworded),
         cmocka_unit_test(test_an_untyped_event_reads_like_a_typed_one),
         cmocka_unit_test(test_reasons_inside_events_are_reworded),

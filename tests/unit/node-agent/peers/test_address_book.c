@@ -2,6 +2,7 @@
 /* Where hosts are looked for that are not where they were. */
 #include "tests/unit/support/unit.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "node-agent/peers/address_book.h"
@@ -50,11 +51,12 @@ static void test_each_place_has_its_turn(void **state)
     struct address_book *book = *state;
     address_book_hear(book, 2, NEW);
     assert_pick(book, OLD, OLD);
-    address_book_fail(book, 2, OLD, OLD, "connection refused", 1000);
+    address_book_fail(book, 2, OLD, OLD, -ECONNREFUSED, "connection refused", 1000);
     assert_pick(book, OLD, NEW);
-    address_book_fail(book, 2, OLD, OLD, "connection refused", 1001); /* raft's connection, begun before */
+    address_book_fail(book, 2, OLD, OLD, -ECONNREFUSED, "connection refused",
+                      1001); /* raft's connection, begun before */
     assert_pick(book, OLD, NEW);
-    address_book_fail(book, 2, OLD, NEW, "no route", 1002);
+    address_book_fail(book, 2, OLD, NEW, -ETIMEDOUT, "no route", 1002);
     assert_pick(book, OLD, OLD);
 }
 
@@ -63,15 +65,15 @@ static void test_a_silent_name_server_is_not_asked_first(void **state)
     struct address_book *book = *state;
     address_book_reach(book, 2, OLD);
     assert_pick(book, NAMED, OLD);
-    address_book_fail(book, 2, NAMED, OLD, "timed out", 1000); /* it has moved: now the name says where */
+    address_book_fail(book, 2, NAMED, OLD, -ETIMEDOUT, "timed out", 1000); /* it has moved: now the name says where */
     assert_pick(book, NAMED, NAMED);
 }
 
 static void test_the_reason_stays_until_it_is_reached(void **state)
 {
     struct address_book *book = *state;
-    address_book_fail(book, 2, OLD, OLD, "connection refused", 1000);
-    address_book_fail(book, 2, OLD, OLD, "timed out", 3000);
+    address_book_fail(book, 2, OLD, OLD, -ECONNREFUSED, "connection refused", 1000);
+    address_book_fail(book, 2, OLD, OLD, -ETIMEDOUT, "timed out", 3000);
     const struct address_book_host *host = address_book_find(book, 2);
     assert_non_null(host);
     assert_int_equal(host->failing_ms, 1000);
