@@ -5150,6 +5150,7 @@ components:
               half_filled: {type: boolean, description: "A resync is incomplete, so the replica holds a mix of old and new data"}
               kept: {type: boolean, description: "The replica may hold the only good version of a block, and is not removed"}
               why: {type: string}
+              why_code: {type: string, description: "Stable code of `why`, such as `replica_new`. Empty for free text, and below cluster level 4"}
               since_unix_ms: {type: integer, format: int64}
               seen: {type: boolean, description: "The host has reported the replica to the leader, so the following fields are valid"}
               behind_bytes: {type: integer, format: int64}
@@ -5599,6 +5600,7 @@ components:
               target: {type: string, nullable: true}
               result: {type: string, enum: [pending, running, passed, failed, skipped, untested], description: "`skipped`: the check does not apply to this cluster. `untested`: the check could not run"}
               reason: {type: string, nullable: true, description: Why the check did not pass}
+              reason_code: {type: string, description: "Stable code of `reason`, such as `selftest_one_host`. Empty for free text, and below cluster level 4"}
               kernel: {type: string, nullable: true, description: Kernel release that the guest booted}
               duration_ms: {type: integer, format: int64, nullable: true}
               downtime_us: {type: integer, format: int64, nullable: true, description: Downtime of the guest}
@@ -5831,5 +5833,5 @@ components:
         by: {type: string, nullable: true, description: "User, API token or system account (`local:ACCOUNT`) that requested the change"}
         proof: {$ref: "#/components/schemas/Proof"}
         message: {type: string, nullable: true, description: "Stable identifier of the message in `text`, such as VM_STARTED; null for events from before cluster level 3"}
-        arguments: {type: object, additionalProperties: true, description: "Values that appear in `text`, such as vm, host and reason. Empty, zero and false values are omitted. `migration.done` always has source and target, and `vm.wanted` has action"}
+        arguments: {type: object, additionalProperties: true, description: "Values that appear in `text`, such as vm, host and reason. A reason that is not free text also has a stable reason_code. Empty, zero and false values are omitted. `migration.done` always has source and target, and `vm.wanted` has action"}
         prediction: {type: string, description: "Result of a `predict_only` migration; only in its `migration.aborted` event"}

@@ -343,7 +343,15 @@
     TWIN(170, CONTAINER_DEVICES_INVALID, EBADINPUT, "container_devices_invalid", "", \
         LEGACY_REFUSAL_CONTAINER_DEVICES_INVALID) \
     TWIN(171, INIT_INVALID, EBADINPUT, "init_invalid", "", LEGACY_REFUSAL_INIT_INVALID) \
-    TWIN(172, ENV_INVALID, EBADINPUT, "env_invalid", "", LEGACY_REFUSAL_ENV_INVALID)
+    TWIN(172, ENV_INVALID, EBADINPUT, "env_invalid", "", LEGACY_REFUSAL_ENV_INVALID) \
+    ROW(173, KEPT_REPLICA_HAS_LOST_BLOCKS, EINUSE, "replica_kept", "", \
+        "a kept replica may hold lost blocks: run 'drover disk recover-blocks' or 'drover disk release-replica " \
+        "%s{disk} %s{host}'") \
+    ROW(174, KEPT_REPLICA_DISPUTED, EINUSE, "replica_kept", "", \
+        "a kept replica may have better data than its successor: check the guest's data, and then run 'drover disk " \
+        "release-replica %s{disk} %s{host}'") \
+    ROW(175, MOVED_REPLICA_DIFFERS, EINUSE, "replica_kept", "", \
+        "a moved replica differs from its source: run 'drover disk repair %s{disk}'")
 
 /* Phrases that stand for a conversion. */
 #define REFUSAL_MACHINE_TOO_OLD_PART LEGACY_REFUSAL_MACHINE_TOO_OLD_PART

@@ -9,8 +9,7 @@
  *
  * fuzz-sources: node-agent/history/history_file.c node-agent/history/event_page.c node-agent/history/event_search.c node-agent/metrics/metrics.c node-agent/metrics/metrics_year.c consensus/state/record.c consensus/state/auth/access_audit.c
  * fuzz-sources: node-agent/history/audit_filter.c node-agent/history/audit_tally.c
- * fuzz-sources: consensus/events/event.c consensus/events/event_arguments.c consensus/events/event_template.c
- * fuzz-sources: consensus/events/legacy_event.c consensus/events/legacy_template.c consensus/spec/text.c
+ * fuzz-sources: consensus/events/[elr]*.c consensus/spec/text.c
  */
 #include <stdio.h>
 #include <string.h>
@@ -19,6 +18,8 @@
 #include "base/check.h"
 #include "base/cleanup.h"
 #include "consensus/events/event_template.h"
+#include "consensus/events/reason.h"
+#include "consensus/events/refusal.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/auth/access_audit.h"
 #include "consensus/state/record.h"
@@ -122,6 +123,26 @@ static void as_typed_event(const uint8_t *data, size_t size)
     CHECK(text_line_valid(text));
 }
 
+/* The search skips no page whose only match is in the text of a coded reason. */
+static void as_coded_reason(const uint8_t *data, size_t size)
+{
+    struct event_draft draft;
+    struct reason_draft why;
+    unsigned dice = 0;
+    for (size_t i = 0; i < size; i++) {
+        dice += data[i];
+    }
+    struct error refusal = {.detail.message = dice % UINT8_MAX};
+    error_argument_add(&refusal.detail, "", "a");
+    error_argument_add(&refusal.detail, "", "is not up"); /* a frozen phrase */
+    bool refuses = refusal_row(refusal.detail.message) != NULL;
+    reason_draft_init(&why, REASON_CODED_LEVEL,
+                      refuses ? REASON_REFUSAL(&refusal) : REASON_BY_CODE(dice % REASON_COUNT));
+    event_draft_init(&draft, REASON_CODED_LEVEL, EVENT_VM_NOTICE, EVENT_ARGUMENTS(.vm = "web", .reason = why.text));
+    draft.arguments.coded_reason = (Drover__Reason *)(uintptr_t)why.coded;
+    find_by_each_word(&draft.event);
+}
+
 static void as_figures(const uint8_t *data, size_t size)
 {
     double values[METRICS_YEAR_STEPS_MAX];
@@ -170,6 +191,7 @@ static bool take(const uint8_t *data, size_t size)
     as_figures(data, size);
     as_tallies(data, size);
     as_typed_event(data, size);
+    as_coded_reason(data, size);
     return as_file(data, size, &body) ? as_page(body.data, body.size, &file) : as_page(data, size, &file);
 }
 

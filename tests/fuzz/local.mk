@@ -48,6 +48,10 @@ tests_fuzz_fuzz_strangers_LDADD = $(AGENT_UNIT_LIBS)
 check_PROGRAMS += tests/fuzz/fuzz_raft_segment
 tests_fuzz_fuzz_raft_segment_SOURCES = tests/fuzz/fuzz_raft_segment.c
 tests_fuzz_fuzz_raft_segment_LDADD = consensus/libconsensus.a base/libbase.a
+check_PROGRAMS += tests/fuzz/fuzz_reason
+tests_fuzz_fuzz_reason_SOURCES = tests/fuzz/fuzz_reason.c
+tests_fuzz_fuzz_reason_LDADD = $(STATE_TEST_LIBS)
+
 check_PROGRAMS += tests/fuzz/fuzz_history
 tests_fuzz_fuzz_history_SOURCES = tests/fuzz/fuzz_history.c
 tests_fuzz_fuzz_history_LDADD = $(AGENT_UNIT_LIBS)

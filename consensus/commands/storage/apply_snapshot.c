@@ -707,10 +707,13 @@ static void set_paths(struct apply_step *step, Drover__VmSpec *spec, uint64_t di
 static int check_none_kept(struct apply_step *step, const Drover__DiskRecord *disk, const char *verb)
 {
     struct error err = {0};
-    return replica_discard_check(step->record, disk, &err) == 0
-               ? 0
-               : step_refuse(step, DROVER_EINUSE, "replica_kept", "cannot %s disk '%s{disk}': %s", verb, disk->name,
-                             err.text);
+    if (replica_discard_check(step->record, disk, &err) == 0) {
+        return 0;
+    }
+    /* The event that stores the refusal names the operation itself. */
+    return step->stores_refusal ? step_refuse_error(step, &err)
+                                : step_refuse(step, DROVER_EINUSE, "replica_kept", "cannot %s disk '%s{disk}': %s",
+                                              verb, disk->name, err.text);
 }
 
 int apply_snapshot_renew(struct apply_step *step, Drover__VmSpec *spec, uint64_t disk_id, const Drover__DiskSnapshot *snapshot,

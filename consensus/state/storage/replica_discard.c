@@ -2,6 +2,7 @@
 #include "consensus/state/storage/replica_discard.h"
 
 #include "base/err.h"
+#include "consensus/events/refusal.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/lost_blocks.h"
 
@@ -12,15 +13,11 @@ int replica_discard_check(const Drover__ClusterState *record, const Drover__Disk
         const Drover__DiskCopy *copy = disk->copies[i];
         long at = copy->kept && (lost || copy->disputed) ? record_host_position(record, copy->host_id) : -1;
         if (at >= 0) {
-            return error_set(err, DROVER_EINUSE, "a kept replica %s 'drover disk release-replica %s %s'",
-                             lost ? "may hold lost blocks: run 'drover disk recover-blocks' or"
-                                  : "may have better data than its successor: check the guest's data, and then run",
-                             disk->name, record->hosts[at]->name);
+            const char *host = record->hosts[at]->name;
+            return lost ? refusal_set(err, REFUSAL(KEPT_REPLICA_HAS_LOST_BLOCKS), disk->name, host)
+                        : refusal_set(err, REFUSAL(KEPT_REPLICA_DISPUTED), disk->name, host);
         }
         disputed |= copy->disputed;
     }
-    return disputed && disk->differs_bytes != 0
-               ? error_set(err, DROVER_EINUSE, "a moved replica differs from its source: run 'drover disk repair %s'",
-                           disk->name)
-               : 0;
+    return disputed && disk->differs_bytes != 0 ? refusal_set(err, REFUSAL(MOVED_REPLICA_DIFFERS), disk->name) : 0;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* /cluster/selftest: start, show and cancel the self-test. */
 #include "base/clock.h"
+#include "consensus/events/reason.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
 #include "node-agent/api/cluster/cluster_handlers.h"
@@ -59,13 +60,13 @@ static json_t *check_json(const struct cluster_state *state, const Drover__Selft
     if (speed == 0 && figures->total_ms != 0) { /* an older VMM, or below cluster level 4 */
         speed = figures->bytes_sent * MS_PER_S / figures->total_ms;
     }
-    return json_pack("{s:s, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o}", "kind", NAME_OF(kinds, check->kind), "node",
+    return json_pack("{s:s, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:s}", "kind", NAME_OF(kinds, check->kind), "node",
                      host_json(state, check->host_id), "target", host_json(state, check->target_host_id), "result",
                      check == selftest_current(test) ? "running" : NAME_OF(results, check->result), "reason",
                      json_text(selftest_reason_text(check, (char[ERROR_TEXT_SIZE]){0})), "kernel",
                      json_text(check->kernel), "duration_ms", number_json(duration_ms != 0, duration_ms), "downtime_us",
                      number_json(measured, figures->downtime_us), "bytes_per_second",
-                     number_json(figures->total_ms != 0, speed));
+                     number_json(figures->total_ms != 0, speed), "reason_code", REASON_CODE(check, reason));
 }
 
 static json_t *summary_json(const Drover__ClusterState *record)

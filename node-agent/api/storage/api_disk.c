@@ -123,12 +123,13 @@ static json_t *location_json(const struct api_call *call, const Drover__DiskReco
             ? core->backend->disk_observed(core->owner, disk->disk_id, location.host_id)
             : NULL;
     const Drover__DiskStatus *shown = seen != NULL ? seen : &nothing;
-    return json_pack("{s:s?, s:s, s:b, s:o, s:I, s:b, s:I, s:I, s:I, s:o, s:b}", "host",
+    return json_pack("{s:s?, s:s, s:b, s:o, s:I, s:b, s:I, s:I, s:I, s:o, s:b, s:s}", "host",
                      json_host_name(api_state(call), location.host_id), "state", location.state, "half_filled",
                      location.inconsistent, "why", json_text(REASON_TEXT(&location, why)), "since_unix_ms",
                      (json_int_t)location.since_unix_ms, "seen", seen != NULL, "behind_bytes",
                      (json_int_t)shown->behind_bytes, "bytes_per_second", (json_int_t)shown->rate, "used_bytes",
-                     (json_int_t)shown->used_bytes, "text", json_text(shown->text), "kept", location.kept);
+                     (json_int_t)shown->used_bytes, "text", json_text(shown->text), "kept", location.kept, "why_code",
+                     REASON_CODE(&location, why));
 }
 
 /* Both copies, with each other. */

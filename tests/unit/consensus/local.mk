@@ -227,6 +227,12 @@ tests_unit_consensus_events_test_event_SOURCES = tests/unit/consensus/events/tes
 	tests/unit/support/cluster_world.h tests/unit/support/event_sample.h
 tests_unit_consensus_events_test_event_LDADD = $(STATE_TEST_LIBS)
 
+check_PROGRAMS += tests/unit/consensus/events/test_reason
+tests_unit_consensus_events_test_reason_SOURCES = \
+	tests/unit/consensus/events/test_reason.c tests/unit/support/cluster_world.c \
+	tests/unit/support/cluster_world.h
+tests_unit_consensus_events_test_reason_LDADD = $(STATE_TEST_LIBS)
+
 check_PROGRAMS += tests/unit/consensus/events/test_legacy_wording
 tests_unit_consensus_events_test_legacy_wording_SOURCES = tests/unit/consensus/events/test_legacy_wording.c
 tests_unit_consensus_events_test_legacy_wording_LDADD = $(STATE_TEST_LIBS)

@@ -281,7 +281,7 @@ static void test_death_takes_ha_vms_and_leaves_the_others(void **state)
     assert_int_equal(world_vm(world, ha)->proof_index, proof_index);
     assert_int_equal(world_vm(world, plain)->owner_host_id, 2);
     assert_int_equal(world_vm(world, plain)->proof_index, 0);
-    assert_non_null(strstr(world_vm(world, plain)->last_error, "not set for HA"));
+    assert_string_equal(world_vm(world, plain)->last_error, "vm_host_offline");
     assert_int_equal(world_vm(world, other)->owner_host_id, 3);
     assert_int_equal(world_event_count(world, "vm.taken"), 1);
     assert_int_equal(world_event_count(world, "vm.lost"), 1);

@@ -2,6 +2,7 @@
 /* What a VM's record remembers of hosts that could not start or receive it. */
 #include <string.h>
 
+#include "consensus/events/reason.h"
 #include "tests/unit/support/cluster_world.h"
 #include "tests/unit/support/unit.h"
 
@@ -83,7 +84,7 @@ static void test_all_are_tried_before_one_is_tried_again(void **state)
     /* Rounds that change nothing do not push other events out. */
     assert_int_equal(world_event_count(world, "vm.unable"), 3);
     assert_int_equal(world_event_count(world, "vm.assigned"), 3);
-    assert_non_null(strstr(world_vm(world, 1)->last_error, "host 'host3': no kernel"));
+    assert_non_null(strstr(REASON_TEXT(world_vm(world, 1), last_error), "host 'host3': no kernel"));
 }
 
 static void test_it_is_forgotten_when_something_may_have_changed(void **state)
@@ -131,7 +132,7 @@ static void test_target_that_could_not_take_it_is_remembered(void **state)
     command.migration_abort = &abort;
     assert_done(world_apply(world, &command));
     assert_int_equal(world_vm(world, vm)->owner_host_id, 1); /* which runs it all the time */
-    assert_string_equal(world_vm(world, vm)->failures[0]->reason,
+    assert_string_equal(REASON_TEXT(world_vm(world, vm)->failures[0], reason),
                         "host 'host2': disk /srv/a: no such file");
     assert_int_equal(next_host(world, vm), 3);
     assert_string_equal(world_vm(world, vm)->last_error, "");

@@ -119,7 +119,7 @@ static void test_vm_without_ha_stays_with_its_dead_host(void **state)
     assert_done(world_host_dead(world, 1, POWER));
     assert_done(world_abort(world, 1, BY_TARGET));
     assert_vm(world, 1, 1, 2, false);
-    assert_non_null(strstr(world_vm(world, 1)->last_error, "not set for HA"));
+    assert_string_equal(world_vm(world, 1)->last_error, "vm_host_offline");
 }
 
 static void test_vm_without_ha_stays_with_its_dead_host_when_both_die(void **state)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which copy of a disk counts, from its making to its end. */
+#include "consensus/events/reason.h"
 #include "consensus/placement/placement.h"
 #include "consensus/state/storage/disk.h"
 #include "tests/unit/support/unit.h"
@@ -144,8 +145,7 @@ static void test_only_the_owner_leaves_a_copy_behind(void **state)
     assert_refused(disk_world_behind(world, WEB, 3, 2), DROVER_ECONFLICT);
     assert_done(disk_world_behind(world, WEB, 1, 2));
     assert_int_equal(disk_world_state(world, WEB, 2), BEHIND);
-    assert_string_equal(disk_copy(disk_world_disk(world, WEB), 2)->why,
-                        "it did not answer");
+    assert_string_equal(REASON_TEXT(disk_copy(disk_world_disk(world, WEB), 2), why), "it did not answer");
     assert_non_null(strstr(world_event_text(world, "disk.behind"), "it did not answer"));
 }
 

@@ -244,7 +244,7 @@ static void test_a_host_that_was_lost_meanwhile_has_no_part_in_it(void **state)
     assert_done(world_host_dead(world, 1, DROVER__PROOF_KIND__PROOF_LEASE_WATCHDOG));
     assert_done(world_host_dead(world, 2, DROVER__PROOF_KIND__PROOF_LEASE_WATCHDOG));
     assert_true(snapshot_is_removed(snapshot_of(world, WEB, snapshot_id)));
-    assert_string_equal(snapshot_of(world, WEB, snapshot_id)->why, "its host was lost");
+    assert_string_equal(snapshot_of(world, WEB, snapshot_id)->why, "snapshot_host_lost");
 }
 
 static void test_below_level_2_a_lost_host_keeps_its_part(void **state)

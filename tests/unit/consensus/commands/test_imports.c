@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* VMs that come from other products: their way here and back, and that none can run at both places. */
+#include "consensus/events/reason.h"
 #include "consensus/placement/placement_import.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
@@ -319,8 +320,8 @@ static void test_who_gives_files_back_starts_the_vm_there(void **state)
     assert_done(done(world, vm_id));
     const Drover__ImportRecord *import = import_of(world, vm_id);
     assert_int_equal(import->phase, UNDONE);
-    assert_int_equal(import->n_notes, 1);
-    assert_non_null(strstr(import->notes[0], "start it where its files came from"));
+    assert_int_equal(import->n_notes, 0);
+    assert_string_equal(import->last_note->code, "import_undone_note");
     assert_non_null(strstr(world_event_text(world, "import.undone"), "(/mnt/exports)"));
 }
 
@@ -718,7 +719,7 @@ static void test_a_vm_that_no_host_can_start_is_rolled_back(void **state)
     assert_done(take(world, vm_id, 2));
     assert_done(done(world, vm_id));
     assert_int_equal(import_of(world, vm_id)->phase, UNDONE);
-    assert_non_null(strstr(import_of(world, vm_id)->rollback_cause, "br9"));
+    assert_non_null(strstr(REASON_TEXT(import_of(world, vm_id), rollback_cause), "br9"));
 }
 
 #define STATE_TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)

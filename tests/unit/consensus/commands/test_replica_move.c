@@ -408,7 +408,7 @@ static void test_the_cut_does_not_wait_for_a_snapshot_that_no_host_can_take(void
     request_snapshot(world, 1);
     assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);
     assert_int_equal(move_of(world)->phase, REPLICA_MOVE_PHASE(COPYING));
-    assert_string_equal(move_of(world)->reason, "waiting for a snapshot");
+    assert_string_equal(move_of(world)->reason, "move_awaits_snapshot");
 
     assert_int_equal(disk_world_behind(world, 2, 1, 1), 0); /* the VM's host loses its replica of the other disk */
     assert_int_equal(report(world, REPLICA_MOVE_NEWS(CAUGHT_UP), 0), 0);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The same VMs at a second site: what tests/sim/sim_standby does not pin down. */
 #include "consensus/commands/command.h"
+#include "consensus/events/reason.h"
 #include "consensus/state/cluster_state_private.h"
 #include "consensus/state/record_level.h"
 #include "tests/unit/support/standby_world.h"
@@ -1054,7 +1055,7 @@ static void test_newer_fields_do_not_stop_replication(void **state)
     container->vms[0]->offer->machine->spec->container = true;
     assert_true(hear(&pair->cellar, container));
     assert_null(web(&pair->cellar)->heard->offer);
-    assert_non_null(strstr(web(&pair->cellar)->problem, "update this site"));
+    assert_non_null(strstr(REASON_TEXT(web(&pair->cellar), problem), "update this site"));
 
     pair->cellar.state->record->level = LEVEL_NEWEST;
     assert_true(hear(&pair->cellar, news));
@@ -1241,7 +1242,7 @@ static void assert_withheld(struct pair *pair)
     }
     assert_in_range(web(&pair->office)->n_versions, 1, 4);
     assert_true(standby_status_is_withheld(web(&pair->office)));
-    assert_non_null(strstr(web(&pair->cellar)->problem, "update this site"));
+    assert_non_null(strstr(REASON_TEXT(web(&pair->cellar), problem), "update this site"));
     assert_non_null(strstr(web(&pair->office)->heard->problem, "drover disk recover-blocks"));
     assert_says(&pair->office, standby_world_turn(&pair->office, web(&pair->office), STANDBY_STEP(MOVE)),
                 DROVER_EWRONGSTATE, "lost blocks");

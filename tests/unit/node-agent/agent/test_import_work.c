@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What a host does of an import, from its first copy to the VM's way back, with a drover-import of the test's: it notes what it was asked. */
+#include "consensus/events/reason.h"
 #include "node-agent/agent/import/agent_imports.h"
 
 #include <stdio.h>
@@ -310,7 +311,7 @@ static void test_an_older_cluster_checks_before_the_shutdown(void **state)
 {
     struct fixture *f = *state;
     uint64_t vm_id = switch_over(f, "files", 7);
-    assert_non_null(strstr(import_of(f, vm_id)->problem, "more than 6 SATA disks"));
+    assert_non_null(strstr(REASON_TEXT(import_of(f, vm_id), problem), "more than 6 SATA disks"));
     assert_asked(f, 1, " --check ");
     vm_id = switch_over(f, "web", 1);
     assert_asked(f, 2, "copy --from "); /* the first one was not stopped */

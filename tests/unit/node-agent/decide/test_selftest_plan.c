@@ -284,7 +284,7 @@ static void test_a_failure_does_not_stop_the_other_checks(void **state)
     assert_true(selftest_host_unverified(test_of(world), world_host(world, 1)));
     run(world, (struct hosts){.refusing_id = 2});
     assert_checks(world, SELFTEST_STATE_FAILED, "b1+ b2+ b3+ m31+ m12- m23+ d12- d21+");
-    assert_non_null(strstr(test_of(world)->checks[4]->reason, "was not moved"));
+    assert_string_equal(test_of(world)->checks[4]->failure->kind, "migration.aborted");
     run(world, (struct hosts){.resetting_id = 3});
     assert_checks(world, SELFTEST_STATE_FAILED, "b1+ b2+ b3+ m31+ m12+ m23- d12+ d21+");
     assert_clean(world, 0);

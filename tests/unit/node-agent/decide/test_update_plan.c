@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* All hosts are updated, one after the other: whose turn it is, what that waits for, and what ends it. */
-#include "consensus/events/legacy_record.h"
+#include "consensus/events/reason.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/update/update.h"
 #include "tests/unit/support/unit.h"
@@ -410,7 +410,7 @@ static void test_what_a_host_can_not_install_ends_it_in_one_sentence(void **stat
     all_look(world, "");
     settle(world, &leader);
     assert_done(say(world, 2, "", "package foo could not be installed"));
-    assert_string_equal(plan_of(world)->problem, "host 'host2': package foo could not be installed");
+    assert_string_equal(REASON_TEXT(plan_of(world), problem), "host 'host2': package foo could not be installed");
     assert_false(world_host(world, 2)->draining);
     assert_false(lead(world, &leader));
     assert_int_equal(step_of(world, 3), WAITS);
@@ -674,7 +674,7 @@ static void test_a_host_that_installs_stays_empty_and_does_not_reboot_after_the_
 /* It comes back; it does not; its kernel has failed; somebody gives up waiting. All but the first are mailed. */
 static void test_a_host_that_reboots_stays_empty_after_the_end(void **state)
 {
-    static const char *const reasons[] = {LEGACY_UPDATE_BY_HAND, "has not come back", "kernel 7 failed",
+    static const char *const reasons[] = {"cancelled", "has not come back", "kernel 7 failed",
                                           "the drain of host 'host2' was cancelled"};
     struct world *world = *state;
     const struct leader leader = {.host_id = 1};
@@ -697,7 +697,7 @@ static void test_a_host_that_reboots_stays_empty_after_the_end(void **state)
         pass(world, &leader, i == 1 ? HOUR_MS : 0);
         assert_false(is_open(world));
         assert_false(world_host(world, 2)->draining);
-        assert_non_null(strstr(plan_of(world)->problem, reasons[i]));
+        assert_non_null(strstr(REASON_TEXT(plan_of(world), problem), reasons[i]));
         assert_int_equal(world_event_count(world, UPDATE_STOPPED), i);
         assert_int_equal(step_of(world, 3), WAITS);
     }
