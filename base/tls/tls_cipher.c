@@ -37,12 +37,16 @@ struct tls_cipher {
 static struct suite aes_128, aes_256;
 static pthread_mutex_t suites_lock = PTHREAD_MUTEX_INITIALIZER;
 
-/* The library's own choice reads only CPUID, and so would use AVX where the kernel has disabled it. */
+/*
+ * The library's own choice reads only CPUID, and so would use AVX where the kernel has disabled it.
+ * On Zen 3 it has no VAES code, and its SSE code takes 8 % less time than its AVX2 code (version 1.3).
+ */
 static void library_init(IMB_MGR *library)
 {
+    bool is_zen_3 = __builtin_cpu_is("amdfam19h") && !__builtin_cpu_supports("gfni");
     if (__builtin_cpu_supports("avx512f")) {
         init_mb_mgr_auto(library, NULL);
-    } else if (__builtin_cpu_supports("avx2") && __builtin_cpu_supports("bmi2")) {
+    } else if (__builtin_cpu_supports("avx2") && __builtin_cpu_supports("bmi2") && !is_zen_3) {
         init_mb_mgr_avx2(library);
     } else {
         init_mb_mgr_sse(library);
