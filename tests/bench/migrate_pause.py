@@ -2,11 +2,13 @@
 """The pause of an encrypted live migration as others than the VMM see it, beside QEMU (encrypted.py); and how the pause between
 two standalone VMMs, without encryption, grows with vCPUs and memory.
 
-The guest reports its longest gap between two readings of the TSC, in the 200 ms around the handover. It also prints a dot
-every PULSE_US; the observer takes the time from the last byte of the source's serial port to the first of the target's."""
+The guest reports its longest gap between two readings of the TSC, in the 200 ms around the handover (`guest_ms`). That includes
+the end of the pre-copy, when both hosts' streams compete with the vCPU for this machine's CPUs. `handover_ms` is its longest gap from the pause on.
+It also prints a dot every PULSE_US; the observer takes the time from the last byte of the source's serial port to the first of the target's."""
 import contextlib
 import functools
 import os
+import re
 import select
 import subprocess
 import tempfile
@@ -75,7 +77,10 @@ class Observer:
         before = migrate.beats(self.text["source"])[-1]
         order()
         self.watch("target", 4)
+        two_beats = b"".join(self.text["target"].splitlines()[:2])
+        stalls_us = [int(found) for found in re.findall(rb"<(\d+)>", two_beats)]
         return {"guest_ms": migrate.after(lambda: self.text["target"], before),
+                "handover_ms": max(stalls_us, default=2 * PULSE_US) / 1000,  # the guest reports no shorter stall
                 "observer_ms": (self.first["target"] - self.last["source"]) * 1000}
 
 
@@ -119,9 +124,10 @@ def measure(vm: encrypted.Vm) -> Figures:
 def ratios(table: dict[str, Any], say: Say) -> dict[str, Any]:
     """Of the medians and of the 99th percentiles."""
     for name, row in table.items():
-        if name != compare.DROVER and row["guest_ms"] < row["vmm_ms"] / 2:
-            say(f"  {name} stops its guest's TSC during the pause, so the observer's figure stands in for the guest's")
-            row["guest_ms"] = row["observer_ms"]
+        for key in ("guest_ms", "handover_ms"):
+            if name != compare.DROVER and row[key] < row["vmm_ms"] / 2:
+                say(f"  {name} stops its guest's TSC during the pause, so the observer's figure stands in for {key}")
+                row[key] = row["observer_ms"]
         row |= {key.replace("_ms", "_p99_ms"): migrate.percentile(median.values, 99) for key, median in row.items()}
     return dict(compare.ratios(table))
 
@@ -145,6 +151,6 @@ def run(runs: int, say: Say) -> dict[str, Any]:
     if not encrypted.WITH_PEERS:
         return encrypted.without_peers(table, encryption)
     result = {"runs": runs, "encryption": encryption, **ratios(table, say), **by_size(min(runs, 15), say)}
-    goals = dict.fromkeys(("guest_ms", "guest_p99_ms", "observer_ms", "observer_p99_ms"), GOAL)
+    goals = dict.fromkeys(("guest_ms", "guest_p99_ms", "handover_ms", "observer_ms", "observer_p99_ms"), GOAL)
     goals |= dict.fromkeys(("large_guest_ms", "large_observer_ms"), SCALE_GOAL)
     return dict(compare.judge(result, "guest_ms", goals, say, {"guest_ms": AIM}))

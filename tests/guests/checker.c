@@ -83,7 +83,7 @@ struct progress {
     uint32_t beats, writes, checked, errors;
 };
 
-static uint64_t longest_gap, last_look;
+static uint64_t longest_gap, pulse_gap, last_look;
 
 /* Also runs after each printed character: where VM exits are slow, most pauses begin within a line. */
 static void look(void)
@@ -92,7 +92,23 @@ static void look(void)
     if (last_look != 0 && now - last_look > longest_gap) {
         longest_gap = now - last_look;
     }
+    if (last_look != 0 && now - last_look > pulse_gap) {
+        pulse_gap = now - last_look;
+    }
     last_look = now;
+}
+
+/* A dot, or "<MICROSECONDS>" if the guest has stalled for more than two pulses since the last one. */
+static void pulse(uint32_t khz)
+{
+    uint64_t gap = pulse_gap;
+    pulse_gap = 0;
+    if (gap > 2 * pulse_ticks) {
+        print_field("<", gap * 1000 / khz);
+        print(">");
+    } else {
+        port_write8(PORT_SERIAL, '.');
+    }
 }
 
 static void beat(struct progress *progress, uint32_t khz, uint64_t late)
@@ -140,7 +156,7 @@ static void run(uint32_t used, uint32_t hot, uint32_t rate, uint32_t khz, bool r
             next_beat = now + per_beat;
         }
         if (pulse_ticks != 0 && now >= next_pulse) {
-            port_write8(PORT_SERIAL, '.');
+            pulse(khz);
             next_pulse = now + pulse_ticks;
         }
         if (hot == 0 || (rate != 0 && now < next_write)) {
