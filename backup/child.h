@@ -4,12 +4,12 @@
 #define DROVER_BACKUP_CHILD_H
 
 #include <stdio.h>
-#include <sys/types.h>
+
+#include "base/process.h"
 
 struct child {
-    pid_t pid;
-    FILE *output; /* what it prints */
-    int errors;   /* a file with what it complains about */
+    struct process_handle process; /* its standard error is captured */
+    FILE *output;                  /* what it prints */
 };
 
 /* `arguments`: its name first, up to NULL. `folder`: where it runs. It ends with this process. 0, or errno's negative value. */
@@ -19,8 +19,8 @@ int child_start_with(const char *const arguments[], const char *const variables[
                      struct child *ret_child);
 /* The same in "/", with `input` as its standard input. */
 int child_start_reading(const char *const arguments[], int input, struct child *ret_child);
-/* The drover-vmm beside this program. 0 or -errno. */
-int child_vmm_path(char *ret_path, size_t size);
+/* Loads the kernel's FUSE module. */
+bool child_load_fuse(void);
 /* Waits for it; it is ended if it goes on printing. 0, -ENOENT: there is no such program, or -EIO: it has failed. */
 int child_end(struct child *child, char *ret_said, size_t size);
 

@@ -10,10 +10,9 @@
 #include <time.h>
 
 #include "base/err.h"
+#include "storage/byte_ranges.h"
 
-#define SECTOR           512u
 #define TIME_NEW         (-1)
-#define BLOCK_SECTORS_MAX (UINT64_C(1) << 21) /* of a thin pool: 1 GiB */
 
 int chunks_init(struct chunks *chunks, uint32_t place, uint64_t size_bytes)
 {
@@ -130,73 +129,30 @@ void chunks_forget(struct chunks *chunks)
     renew(chunks, 0, chunks->size_bytes, 0);
 }
 
-/* Of one mapping in thin_dump's words; how many blocks, 0: it can't be read. */
-static uint64_t read_mapping(const char *at, uint64_t *ret_begin)
+int chunks_take_filled(struct chunks *chunks, const struct byte_ranges *allocated, uint64_t head_bytes)
 {
-    uint64_t length = 0;
-    if (sscanf(at, "<single_mapping origin_block=\"%" SCNu64, ret_begin) == 1) {
-        return 1;
-    }
-    return sscanf(at, "<range_mapping origin_begin=\"%" SCNu64 "\" data_begin=\"%*u\" length=\"%" SCNu64, ret_begin, &length) == 2
-               ? length
-               : 0;
-}
-
-int chunks_take_filled(struct chunks *chunks, const char *text, uint64_t head_bytes, struct error *err)
-{
-    uint64_t sectors = 0, wanted = 0, found = 0, begin = 0;
-    const char *size = strstr(text, "data_block_size=\""), *mapped = strstr(text, "mapped_blocks=\"");
-    if (size == NULL || mapped == NULL || sscanf(size, "data_block_size=\"%" SCNu64, &sectors) != 1 || sectors == 0 ||
-        sectors > BLOCK_SECTORS_MAX || sscanf(mapped, "mapped_blocks=\"%" SCNu64, &wanted) != 1) {
-        return error_set(err, DROVER_EMALFORMED, "cannot parse the output of thin_dump");
-    }
     uint8_t *empty = malloc(chunks->count);
     if (empty == NULL) {
-        return error_set(err, -ENOMEM, "out of memory");
+        return -ENOMEM;
     }
     memset(empty, 1, chunks->count);
-    uint64_t block = sectors * SECTOR, most = UINT64_MAX / 4 / block;
-    for (const char *at = text; (at = strchr(at, '<')) != NULL; at++) {
-        uint64_t length = read_mapping(at, &begin);
-        if (length == 0 || begin > most || length > most) {
-            continue;
-        }
-        found += length;
-        uint64_t first = begin * block, end = (begin + length) * block;
+    for (size_t k = 0; k < allocated->count; k++) {
+        uint64_t first = allocated->at[k].begin, end = allocated->at[k].end;
         first = first > head_bytes ? first - head_bytes : 0;
         end = end > head_bytes ? end - head_bytes : 0;
         for (uint64_t i = first / CHUNK_BYTES; i < chunks->count && i * CHUNK_BYTES < end; i++) {
             empty[i] = 0;
         }
     }
-    if (found != wanted) { /* then a part that has data could pass for an empty one */
-        free(empty);
-        return error_set(err, DROVER_EMALFORMED, "the output of thin_dump is incomplete");
-    }
     chunks->empty = empty;
     return 0;
 }
 
-int chunks_take_changes(struct chunks *chunks, const char *text, uint64_t head_bytes, struct error *err)
+void chunks_take_changes(struct chunks *chunks, const struct byte_ranges *changed, uint64_t head_bytes)
 {
-    static const char *const differs[] = {"<different ", "<left_only ", "<right_only "};
-    uint64_t sectors = 0, begin = 0, length = 0;
-    const char *at = strstr(text, "data_block_size=\"");
-    if (at == NULL || sscanf(at, "data_block_size=\"%" SCNu64, &sectors) != 1 || sectors == 0 ||
-        sectors > BLOCK_SECTORS_MAX || strstr(text, "</diff>") == NULL) {
-        return error_set(err, DROVER_EMALFORMED, "the output of thin_delta is incomplete");
+    for (size_t i = 0; i < changed->count; i++) {
+        renew(chunks, changed->at[i].begin, changed->at[i].end, head_bytes);
     }
-    uint64_t block = sectors * SECTOR, most = UINT64_MAX / 4 / block;
-    for (size_t i = 0; i < sizeof(differs) / sizeof(differs[0]); i++) {
-        for (at = text; (at = strstr(at, differs[i])) != NULL; at++) {
-            if (sscanf(at + strlen(differs[i]), "begin=\"%" SCNu64 "\" length=\"%" SCNu64, &begin, &length) != 2 ||
-                begin > most || length > most) {
-                return error_set(err, DROVER_EMALFORMED, "cannot parse the output of thin_delta");
-            }
-            renew(chunks, begin * block, (begin + length) * block, head_bytes);
-        }
-    }
-    return 0;
 }
 
 size_t chunks_renew(struct chunks *disks, size_t count, int64_t now)

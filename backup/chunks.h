@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct error;
+struct byte_ranges;
 
 #define CHUNK_BYTES      (UINT64_C(4) << 20)
 #define CHUNKS_A_FOLDER  256u
@@ -45,12 +45,11 @@ size_t chunks_find(const struct chunks *chunks, const char *path, size_t *ret_in
 
 /* One line of `restic ls --json`: takes the time of a file that is one of these. */
 void chunks_take_listed(struct chunks *disks, size_t count, const char *line);
-/* What `thin_delta` found between the volume then and this one, whose disk begins at `head_bytes`: what differs gets a new time,
- * whatever is listed. DROVER_EMALFORMED */
-int chunks_take_changes(struct chunks *chunks, const char *text, uint64_t head_bytes, struct error *err);
-/* What `thin_dump` says of the volume: files in which nothing was ever written are empty. DROVER_EMALFORMED, -ENOMEM */
-int chunks_take_filled(struct chunks *chunks, const char *text, uint64_t head_bytes, struct error *err);
-/* So does all of it. */
+/* Marks the files outside these ranges of the volume as empty. The disk begins at `head_bytes`. -ENOMEM */
+int chunks_take_filled(struct chunks *chunks, const struct byte_ranges *allocated, uint64_t head_bytes);
+/* The files within these ranges get a new time, whatever is listed. */
+void chunks_take_changes(struct chunks *chunks, const struct byte_ranges *changed, uint64_t head_bytes);
+/* All files get a new time. */
 void chunks_forget(struct chunks *chunks);
 /* Those without a time get this one, or a later one that no file had before. How many. */
 size_t chunks_renew(struct chunks *disks, size_t count, int64_t now);

@@ -11,6 +11,7 @@
 #include "backup/save/image_source.h"
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "proto/backup_protocol.h"
 
 #define SIZE_STEP (UINT64_C(1) << 20) /* of the cluster's disks */
@@ -58,7 +59,7 @@ static int read_own_disk(struct disks *disks, struct disk *disk, const char *wor
 int disks_read(struct disks *disks, const char *word)
 {
     struct disk *disk = &disks->list[disks->count];
-    struct changed_blocks_pair *pair = &disk->pair;
+    struct snapshot_pair *pair = &disk->pair;
     int used = 0;
     if (disks->count == DISKS_MAX || sscanf(word, "%9" SCNu32 "%n", &disk->place, &used) != 1) {
         return DROVER_EBADINPUT;
@@ -119,12 +120,9 @@ int disks_read_data(const struct disks *disks, size_t index, char *data, size_t 
     if (disks->list[index].image != NULL) {
         return image_source_read(disks->list[index].image, data, wanted, at);
     }
-    for (size_t done = 0; done < wanted;) {
-        ssize_t got = pread(disks->fds[index], data + done, wanted - done, (off_t)(at + done));
-        if (got <= 0) {
-            return got < 0 ? -errno : -EIO;
-        }
-        done += (size_t)got;
+    ssize_t got = file_read_most_at(disks->fds[index], data, wanted, at);
+    if (got != (ssize_t)wanted) {
+        return got < 0 ? (int)got : -EIO;
     }
     (void)posix_fadvise(disks->fds[index], (off_t)at, (off_t)size, POSIX_FADV_DONTNEED); /* memory is for guests */
     return 0;

@@ -8,7 +8,6 @@
 #include <stdint.h>
 
 #include "backup/chunks.h"
-#include "backup/save/changed_blocks.h"
 #include "base/limits.h"
 
 struct error;
@@ -20,7 +19,10 @@ struct disk {
     uint32_t place;
     char device[LIMIT_PATH_SIZE];
     uint64_t size_bytes;
-    struct changed_blocks_pair pair;
+    struct snapshot_pair {
+        uint32_t now, then;  /* the volume IDs of this snapshot and of the previous one; 0: none */
+        uint64_t head_bytes; /* of the volumes, before the disk begins */
+    } pair;
     char format[8];             /* of an image; "": raw */
     struct image_source *image; /* once it is open, in place of a descriptor */
 };

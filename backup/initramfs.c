@@ -116,18 +116,6 @@ int initramfs_folder(struct initramfs *archive, const char *name, struct error *
 
 /* ---- programs ---------------------------------------------------------------------- */
 
-static bool find_program(const char *name, char *ret_path, size_t size)
-{
-    static const char *const folders[] = {"/usr/bin", "/usr/sbin", "/bin", "/sbin"};
-    for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++) {
-        (void)snprintf(ret_path, size, "%s/%s", folders[i], name);
-        if (access(ret_path, X_OK) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* What `ldd` names: "libc.so.6 => /lib/x86_64-linux-gnu/libc.so.6 (0x...)", or the path alone. */
 static int add_libraries(struct initramfs *archive, const char *const programs[], struct error *err)
 {
@@ -157,7 +145,7 @@ int initramfs_programs(struct initramfs *archive, const char *const names[], str
     const char *words[WORDS_MAX + 2] = {"ldd"};
     int rv = 0;
     for (size_t i = 0; rv == 0 && names[i] != NULL && i < WORDS_MAX; i++) {
-        if (!find_program(names[i], paths[i], sizeof(paths[i]))) {
+        if (!process_find(names[i], "/usr/bin:/usr/sbin:/bin:/sbin", paths[i], sizeof(paths[i]))) {
             return error_set(err, DROVER_ENOTFOUND, "the program %s is not installed on this host", names[i]);
         }
         (void)snprintf(name, sizeof(name), "bin/%s", names[i]);

@@ -26,7 +26,6 @@ backup_libbackup_a_SOURCES = \
 	backup/restore/live_disk.c backup/restore/live_disk.h \
 	backup/restore/restore.c backup/restore/restore.h \
 	backup/save/cancel.c backup/save/cancel.h \
-	backup/save/changed_blocks.c backup/save/changed_blocks.h \
 	backup/save/chunk_view.c backup/save/chunk_view.h \
 	backup/save/copy_before_write.c backup/save/copy_before_write.h \
 	backup/save/image_source.c backup/save/image_source.h \
@@ -56,4 +55,4 @@ backup_libbackup_a_CPPFLAGS = $(AM_CPPFLAGS) $(JANSSON_CFLAGS) $(FUSE_CFLAGS) $(
 bin_PROGRAMS += drover-backup
 drover_backup_SOURCES = backup/main.c
 drover_backup_CPPFLAGS = $(AM_CPPFLAGS) $(JANSSON_CFLAGS)
-drover_backup_LDADD = backup/libbackup.a proto/libproto.a base/libbase.a $(JANSSON_LIBS) $(FUSE_LIBS) $(PROTOBUF_C_LIBS) $(ZLIB_LIBS)
+drover_backup_LDADD = backup/libbackup.a storage/libstorage.a proto/libproto.a base/libbase.a $(JANSSON_LIBS) $(FUSE_LIBS) $(PROTOBUF_C_LIBS) $(ZLIB_LIBS)

@@ -243,11 +243,8 @@ static int files(const struct order *order, struct error *err)
     const struct file_reader_order reader = {.restic = &order->repository.restic, .name = name, .disks = order->disks.chunks, .count = order->disks.count,
                                              .scratch = order->scratch, .vmm = vmm, .kernel = order->kernel, .path = order->path,
                                              .whole = order->whole};
-    int rv = child_vmm_path(vmm, sizeof(vmm));
-    if (rv != 0) {
-        return error_set(err, rv, "cannot determine the path of this program: %s", strerror(-rv));
-    }
-    rv = repository_find(&order->repository, order->id, name, err);
+    (void)process_find("drover-vmm", ".", vmm, sizeof(vmm)); /* else by PATH */
+    int rv = repository_find(&order->repository, order->id, name, err);
     return rv != 0 ? rv : file_reader_run(&reader, err);
 }
 

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/file.h"
 
 #define DATA_SIZE  4096u
 #define NAMES_SIZE (4u << 20) /* of all devices of the host */
@@ -129,8 +130,7 @@ uint64_t device_map_bytes(unsigned major, unsigned minor)
 {
     char path[64], text[32] = "";
     (void)snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/size", major, minor);
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0 || read(fd, text, sizeof(text) - 1) <= 0) {
+    if (file_read_text(path, text, sizeof(text)) <= 0) {
         return 0;
     }
     return strtoull(text, NULL, 10) * 512u;

@@ -9,8 +9,6 @@
 
 #define BACKUP_BLANK_DISK "blank" /* in place of a device: an empty disk stands in for one that the backup excludes */
 
-#define BACKUP_POOL_LOCK "/run/drover-backup.lock" /* who has it may ask the pool for a copy of its bookkeeping */
-
 /* Exit statuses of the failures on which droverd acts. Any other failure is 1, and wrong usage is 2. */
 enum backup_exit {
     BACKUP_EXIT_BUSY = 10,    /* another host has locked the repository */

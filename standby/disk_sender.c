@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "base/replica/lost_sector.h"
 #include "standby/wan_link.h"
 
@@ -65,7 +66,7 @@ static int add_block(struct sending *sending, uint64_t offset, const uint8_t *da
             return DROVER_ECONFLICT;
         }
     }
-    const uint8_t *bytes = extents_is_zero(data, size) ? NULL : data;
+    const uint8_t *bytes = file_is_zero(data, size) ? NULL : data;
     if (extents_add(&sending->runs, offset, bytes, (uint32_t)size)) {
         return 0;
     }
@@ -125,7 +126,7 @@ static int by_base(struct sending *sending, const Drover__StandbyRead *read)
     int rv = 0;
     for (size_t i = disk_sender_range_at(disk, read->offset);
          rv == 0 && i < disk->ranges->count && disk->ranges->at[i].begin < head + read->end; i++) {
-        const struct thin_range *range = &disk->ranges->at[i];
+        const struct byte_range *range = &disk->ranges->at[i];
         uint64_t begin = range->begin > head + done ? (range->begin - head) / EXTENTS_BLOCK * EXTENTS_BLOCK : done;
         done = (range->end - head + EXTENTS_BLOCK - 1) / EXTENTS_BLOCK * EXTENTS_BLOCK;
         done = done < read->end ? done : read->end;
@@ -146,7 +147,7 @@ static int by_sums(struct sending *sending, const Drover__StandbyRead *read)
         size_t at = disk_sender_range_at(disk, offset);
         bool written =
             at < disk->ranges->count && disk->ranges->at[at].begin < disk->now.head + offset + EXTENTS_SUMMED;
-        if (!written && extents_is_zero(theirs, EXTENTS_SUM_SIZE)) {
+        if (!written && file_is_zero(theirs, EXTENTS_SUM_SIZE)) {
             continue;
         }
         rv = read_once(&disk->now, offset, sending->now, EXTENTS_SUMMED);

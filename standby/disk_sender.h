@@ -5,12 +5,12 @@
 
 #include "proto/standby.pb-c.h"
 #include "standby/extents.h"
-#include "storage/lvm/thin_map.h"
+#include "storage/byte_ranges.h"
 
 struct disk_sender_disk {
     struct extents_disk now, base;
     /* Nowhere else do the two differ; counted from the beginning of their volumes. */
-    const struct thin_ranges *ranges;
+    const struct byte_ranges *ranges;
     /* Asked after the marker of a lost sector was read. False ends the answer with a refusal. NULL: all are sent. */
     bool (*may_send_marker)(const void *owner, const Drover__StandbyRead *read, uint64_t offset);
     const void *owner;

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/file.h"
 
 #define ZEROS      (UINT32_C(1) << 31)
 #define DIRECT_MIN (256u << 10) /* smaller extents would each wait for the disk */
@@ -47,27 +48,15 @@ bool extents_add(struct extents *runs, uint64_t offset, const uint8_t *data, uin
     return true;
 }
 
-static int write_all(const struct extents_disk *disk, uint64_t offset, const uint8_t *data, size_t size)
-{
-    for (size_t done = 0; done < size;) {
-        ssize_t written = pwrite(disk->fd, data + done, size - done, (off_t)(disk->head + offset + done));
-        if (written <= 0) {
-            return written < 0 ? -errno : -EIO;
-        }
-        done += (size_t)written;
-    }
-    return 0;
-}
-
 int extents_write_one(const struct extents_disk *disk, int direct_fd, uint64_t offset, const uint8_t *data, size_t size)
 {
     static _Alignas(EXTENTS_BLOCK) uint8_t aligned[EXTENTS_BYTES];
     if (direct_fd < 0 || size < DIRECT_MIN || size > sizeof(aligned) ||
         ((disk->head + offset) | size) % EXTENTS_BLOCK != 0) {
-        return write_all(disk, offset, data, size);
+        return file_write_at(disk->fd, data, size, disk->head + offset);
     }
     data = (uintptr_t)data % EXTENTS_BLOCK == 0 ? data : memcpy(aligned, data, size);
-    return write_all(&(struct extents_disk){direct_fd, disk->head, disk->size}, offset, data, size);
+    return file_write_at(direct_fd, data, size, disk->head + offset);
 }
 
 int extents_reopen_direct(int fd, int flags)
@@ -119,14 +108,9 @@ int extents_read(const struct extents_disk *disk, uint64_t offset, uint8_t *ret_
                    : disk->size - offset < size         ? (size_t)(disk->size - offset)
                                                         : size;
     memset(ret_data + there, 0, size - there);
-    for (size_t done = 0; done < there;) {
-        ssize_t got = pread(disk->fd, ret_data + done, there - done, (off_t)(disk->head + offset + done));
-        if (got <= 0) {
-            return got < 0 ? -errno : -EIO;
-        }
-        done += (size_t)got;
-    }
-    return 0;
+    /* The end of the file must not look like -ENODATA, which is a medium error. */
+    ssize_t got = file_read_most_at(disk->fd, ret_data, there, disk->head + offset);
+    return got < 0 ? (int)got : (size_t)got < there ? -EIO : 0;
 }
 
 /* A pool takes back only whole chunks, and promises nothing: so what is left is looked at. */
@@ -142,23 +126,18 @@ int extents_zero(const struct extents_disk *disk, uint64_t offset, uint64_t size
         part = sizeof(data) - (range[0] + done) % sizeof(data); /* a write into the next chunk would take that again */
         part = part < size - done ? part : size - done;
         rv = extents_read(disk, offset + done, data, part);
-        if (rv == 0 && !extents_is_zero(data, part)) {
+        if (rv == 0 && !file_is_zero(data, part)) {
             memset(data, 0, part);
-            rv = write_all(disk, offset + done, data, part);
+            rv = file_write_at(disk->fd, data, part, disk->head + offset + done);
         }
     }
     return rv;
 }
 
-bool extents_is_zero(const uint8_t *data, size_t size)
-{
-    return size == 0 || (data[0] == 0 && memcmp(data, data + 1, size - 1) == 0);
-}
-
 void extents_sum(const uint8_t data[EXTENTS_SUMMED], uint8_t ret_sum[EXTENTS_SUM_SIZE])
 {
     uint8_t sum[SHA256_DIGEST_LENGTH] = {0};
-    if (!extents_is_zero(data, EXTENTS_SUMMED) && SHA256(data, EXTENTS_SUMMED, sum) == NULL) {
+    if (!file_is_zero(data, EXTENTS_SUMMED) && SHA256(data, EXTENTS_SUMMED, sum) == NULL) {
         _exit(1); /* no memory: any sum would hide a difference */
     }
     memcpy(ret_sum, sum, EXTENTS_SUM_SIZE);

@@ -56,7 +56,6 @@ int extents_reopen_direct(int fd, int flags);
 int extents_read(const struct extents_disk *disk, uint64_t offset, uint8_t *ret_data, size_t size);
 /* Takes no room where it can. -errno */
 int extents_zero(const struct extents_disk *disk, uint64_t offset, uint64_t size);
-bool extents_is_zero(const uint8_t *data, size_t size);
 /* That of zeros is zeros. */
 void extents_sum(const uint8_t data[EXTENTS_SUMMED], uint8_t ret_sum[EXTENTS_SUM_SIZE]);
 

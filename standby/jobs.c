@@ -11,6 +11,7 @@
 
 #include "base/buffer.h"
 #include "base/cleanup.h"
+#include "base/file.h"
 #include "base/limits.h"
 #include "proto/frame.h"
 
@@ -127,12 +128,8 @@ void jobs_tell(const struct jobs *view, const Drover__StandbyTold *told)
     (void)sigemptyset(&ends);
     (void)sigaddset(&ends, SIGTERM);
     (void)sigprocmask(SIG_BLOCK, &ends, &before);
-    for (size_t done = 0; done < frame.size;) {
-        ssize_t written = write(STDOUT_FILENO, frame.data + done, frame.size - done);
-        if (written <= 0) {
-            _exit(1); /* droverd is gone */
-        }
-        done += (size_t)written;
+    if (file_write_all(STDOUT_FILENO, frame.data, frame.size) != 0) {
+        _exit(1); /* droverd is gone */
     }
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
 }

@@ -21,6 +21,7 @@ standby_libstandby_a_SOURCES = \
 	standby/replica_move/seed_send.c standby/replica_move/seed_send.h \
 	standby/send.c standby/send.h \
 	standby/serve.c standby/serve.h \
+	standby/site_volume.c standby/site_volume.h \
 	standby/status_exchange.c standby/status_exchange.h \
 	standby/transfer/channel.c standby/transfer/channel.h \
 	standby/transfer/compression.c standby/transfer/compression.h \
@@ -29,7 +30,6 @@ standby_libstandby_a_SOURCES = \
 	standby/transfer/pipeline.c standby/transfer/pipeline.h \
 	standby/transfer/scan.c standby/transfer/scan.h \
 	standby/tunnel.c standby/tunnel.h \
-	standby/volume.c standby/volume.h \
 	standby/wan_link.c standby/wan_link.h
 standby_libstandby_a_CFLAGS = $(AM_CFLAGS) $(OPENSSL_CFLAGS) $(PROTOBUF_C_CFLAGS) $(ZSTD_CFLAGS) $(SECCOMP_CFLAGS)
 STANDBY_LIBS = standby/libstandby.a storage/libstorage.a migration/libmigration.a proto/libproto.a base/libbase.a \

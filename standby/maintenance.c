@@ -8,17 +8,15 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/wait.h>
 
 #include "base/cleanup.h"
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/process.h"
 #include "proto/backup_protocol.h"
 #include "proto/standby_protocol.h"
 #include "standby/receive.h"
-#include "standby/volume.h"
-#include "storage/lvm/disk_pool.h"
+#include "standby/site_volume.h"
 
 #define TEST_UID     "test"
 #define FULL_PERCENT 85u
@@ -26,6 +24,7 @@
 
 int maintenance_remove(const struct jobs_task *task)
 {
+    const struct storage_pool *pool = pool_default();
     const Drover__StandbyVersion *version = task->job->version,
                                  *near = task->job->n_others > 0 ? task->job->others[0] : NULL;
     Drover__StandbyWord word = DROVER__STANDBY_WORD__INIT;
@@ -38,10 +37,9 @@ int maintenance_remove(const struct jobs_task *task)
     int lock = access(pattern, F_OK) == 0 ? jobs_lock(task->view, lock_name, true) : -1; /* it may still be received */
     int rv = 0;
     for (size_t i = 0; rv == 0 && i < version->n_disks; i++) {
-        char name[VOLUME_NAME_SIZE], other[VOLUME_NAME_SIZE];
         uint32_t place = version->disks[i]->place;
-        rv = disk_snapshot_volume_remove(volume_name(version->uid, place, name),
-                                         near != NULL ? volume_name(near->uid, place, other) : "", &err);
+        rv = pool->ops->remove(pool, name_of_snapshot(version->uid, place).text,
+                               near != NULL ? name_of_snapshot(near->uid, place).text : "", &err);
     }
     if (rv == 0) {
         receive_forget(task->view, version);
@@ -62,7 +60,8 @@ static const char *device_name(uint32_t place, char ret_path[64])
 /* A note has the version and how many disks it has, from before the first volume until after the last. */
 static void tidy(const struct jobs *view)
 {
-    char note[JOBS_PATH_SIZE], uid[17], path[64], name[VOLUME_NAME_SIZE], near[VOLUME_NAME_SIZE];
+    const struct storage_pool *pool = pool_default();
+    char note[JOBS_PATH_SIZE], uid[17], path[64];
     struct error err = {0};
     unsigned count = 0;
     jobs_path(view, note, "test");
@@ -76,9 +75,9 @@ static void tidy(const struct jobs *view)
         for (unsigned tries = 0; (rv = device_map_remove(device_name(place, path))) == -EBUSY && tries < 20; tries++) {
             (void)poll(NULL, 0, LOOK_MS); /* its VMM is still ending */
         }
-        rv = rv != 0
-                 ? rv
-                 : disk_snapshot_volume_remove(volume_name(TEST_UID, place, name), volume_name(uid, place, near), &err);
+        rv = rv != 0 ? rv
+                     : pool->ops->remove(pool, name_of_snapshot(TEST_UID, place).text,
+                                         name_of_snapshot(uid, place).text, &err);
     }
     if (rv == 0 || rv == DROVER_EMALFORMED) {
         (void)unlink(note);
@@ -93,12 +92,14 @@ void maintenance_tidy(const struct jobs *view)
 
 static int make_disk(const Drover__StandbyVersion *version, const Drover__BackupDisk *disk, struct error *err)
 {
-    char name[VOLUME_NAME_SIZE], from[VOLUME_NAME_SIZE], path[64], uuid[32], text[64];
+    const struct storage_pool *pool = pool_default();
+    char path[64], uuid[32], text[64];
+    const struct storage_name name = name_of_snapshot(TEST_UID, disk->place);
     struct volume volume = VOLUME_NONE;
     struct device_map_info info;
-    int rv = volume_make(volume_name(TEST_UID, disk->place, name), disk->size_bytes,
-                         volume_name(version->uid, disk->place, from), disk->size_bytes, THIN_SNAPSHOT_RECOVERY, err);
-    rv = rv != 0 ? rv : volume_open(name, O_RDONLY, &volume, err);
+    int rv = site_volume_make(pool, name.text, disk->size_bytes, name_of_snapshot(version->uid, disk->place).text,
+                              disk->size_bytes, SNAPSHOT_USE_RECOVERY, err);
+    rv = rv != 0 ? rv : volume_open(pool, name.text, O_RDONLY, &volume, err);
     if (rv != 0) {
         return rv;
     }
@@ -110,43 +111,41 @@ static int make_disk(const Drover__StandbyVersion *version, const Drover__Backup
     return rv == 0 ? 0 : error_set(err, rv, "cannot create %s: %s", path, strerror(-rv));
 }
 
-/* drover-backup is beside drover-vmm. All that it says goes into a file. */
-static pid_t start(const Drover__StandbyJob *job, int said)
+/* The job's words are the command line of drover-vmm, beside which drover-backup is installed. */
+static int start(const Drover__StandbyJob *job, struct process_handle *ret_process)
 {
-    pid_t pid = fork();
-    if (pid != 0) {
-        return pid;
-    }
     char program[JOBS_PATH_SIZE];
-    const char *end = strrchr(job->words[0], '/');
-    char **words = calloc(job->n_words + 4, sizeof(*words));
-    (void)snprintf(program, sizeof(program), "%.*sdrover-backup", end != NULL ? (int)(end + 1 - job->words[0]) : 0,
-                   job->words[0]);
-    if (words != NULL && dup2(said, STDOUT_FILENO) >= 0 && dup2(said, STDERR_FILENO) >= 0) {
-        char boot[] = "boot", rest[] = "--";
-        memcpy(words, (char *[]){program, boot, rest}, 3 * sizeof(*words));
-        memcpy(words + 3, job->words, job->n_words * sizeof(*words));
-        (void)execvp(program, words);
+    const char **words = calloc(job->n_words + 4, sizeof(*words));
+    if (words == NULL) {
+        return -ENOMEM;
     }
-    _exit(127);
+    process_beside(job->words[0], "drover-backup", program, sizeof(program));
+    memcpy(words, (const char *[]){program, "boot", "--"}, 3 * sizeof(*words));
+    memcpy(words + 3, job->words, job->n_words * sizeof(*words));
+    const struct process_command command = {.arguments = words,
+                                            .fds = {PROCESS_INHERIT, PROCESS_CAPTURE, PROCESS_MERGE},
+                                            .flags = PROCESS_KEEP_FDS | PROCESS_KEEP_SIGNALS};
+    int rv = process_spawn(&command, ret_process);
+    free(words);
+    return rv;
 }
 
 static int boot(const struct jobs_task *task, Drover__StandbyWord *word, struct error *err)
 {
     char text[ERROR_TEXT_SIZE] = "";
-    CLEANUP(cleanup_fd) int said = memfd_create("said", MFD_CLOEXEC);
-    pid_t pid = said >= 0 ? start(task->job, said) : -1;
-    int rv = pid > 0 ? 0 : error_set(err, -ENOMEM, "cannot start a process");
-    while (rv == 0 && waitpid(pid, NULL, WNOHANG) == 0) {
+    CLEANUP(process_close) struct process_handle process = {0};
+    int rv = start(task->job, &process) == 0 ? 0 : error_set(err, -ENOMEM, "cannot start a process");
+    while (rv == 0 && !process_ended(&process)) {
         (void)poll(NULL, 0, LOOK_MS);
-        rv = jobs_wants(task) ? volume_check_room(FULL_PERCENT, err) : DROVER_ECANCELLED;
+        rv = jobs_wants(task) ? site_volume_check_room(pool_default(), FULL_PERCENT, err) : DROVER_ECANCELLED;
         if (rv != 0) {
-            (void)kill(pid, SIGKILL);
-            (void)waitpid(pid, NULL, 0);
+            process_kill(&process, SIGKILL);
+            (void)process_wait(&process, 0);
         }
     }
-    const char *spoke =
-        rv == 0 && pread(said, text, sizeof(text) - 1, 0) > 0 ? strstr(text, BACKUP_PROTOCOL_SPOKE) : NULL;
+    const char *spoke = rv == 0 && pread(process.fds[STDOUT_FILENO], text, sizeof(text) - 1, 0) > 0
+                            ? strstr(text, BACKUP_PROTOCOL_SPOKE)
+                            : NULL;
     if (rv != 0 || (spoke != NULL && sscanf(spoke, BACKUP_PROTOCOL_SPOKE "%" SCNu32, &word->took_ms) == 1)) {
         return rv;
     }
@@ -165,7 +164,7 @@ int maintenance_test(const struct jobs_task *task)
     jobs_path(task->view, note, "test");
     int size = snprintf(text, sizeof(text), "%.16s %zu\n", version->uid, version->n_disks);
     int rv = task->job->n_words > 0
-                 ? volume_check_room(FULL_PERCENT, &err)
+                 ? site_volume_check_room(pool_default(), FULL_PERCENT, &err)
                  : error_set(&err, DROVER_ENOTFOUND, "the VM's boot image has not been replicated yet");
     if (rv == 0 && file_replace(note, text, (size_t)size, 0600, FILE_FOR_GOOD) != 0) {
         rv = error_set(&err, -EIO, "the host cannot write to its system disk");

@@ -53,12 +53,6 @@ bool offline_seed_has(const struct offline_seed_item *item)
     return item->folder[0] != '\0' && access(path_of(item, "whole", path), F_OK) == 0;
 }
 
-static int write_all(int fd, const void *data, size_t size)
-{
-    ssize_t written = write(fd, data, size);
-    return written == (ssize_t)size ? 0 : written < 0 ? -errno : -ENOSPC;
-}
-
 static void part_done(struct part *part)
 {
     cleanup_fd(&part->fd);
@@ -78,7 +72,7 @@ static int next_part(struct part *part, bool writes)
     rv = rv != 0 ? rv : part->fd < 0 ? -errno : wan_link_key(part->item->site, key);
     if (writes) {
         rv = rv != 0 ? rv : id_random_bytes(text + strlen(MAGIC), HEAD_BYTES - strlen(MAGIC));
-        rv = rv != 0 ? rv : write_all(part->fd, text, HEAD_BYTES);
+        rv = rv != 0 ? rv : file_write_all(part->fd, text, HEAD_BYTES);
     } else if (rv == 0 && read(part->fd, text, HEAD_BYTES) != HEAD_BYTES) {
         rv = DROVER_EMALFORMED;
     }
@@ -113,10 +107,10 @@ static int write_record(struct part *part, struct buffer *record, uint64_t file_
     int rv = part->fd < 0 || part->bytes + EXTENTS_PIECE_BYTES > file_bytes ? next_part(part, true) : 0;
     rv = rv != 0 ? rv : buffer_reserve(record, TAG_BYTES);
     rv = rv != 0                                                ? rv
-         : crypt_record(part, record->data, record->size, true) ? write_all(part->fd, &head, sizeof(head))
+         : crypt_record(part, record->data, record->size, true) ? file_write_all(part->fd, &head, sizeof(head))
                                                                 : -ENOMEM;
     part->bytes += sizeof(head) + record->size + TAG_BYTES;
-    rv = rv != 0 ? rv : write_all(part->fd, record->data, record->size + TAG_BYTES);
+    rv = rv != 0 ? rv : file_write_all(part->fd, record->data, record->size + TAG_BYTES);
     if (rv == 0 && part->bytes - part->synced_bytes >= SYNC_BYTES) {
         rv = fdatasync(part->fd) != 0 ? -errno : 0;
         (void)posix_fadvise(part->fd, 0, 0, POSIX_FADV_DONTNEED);

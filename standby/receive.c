@@ -16,13 +16,13 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/process.h"
+#include "base/process_tool.h"
 #include "proto/reason_wire.h"
 #include "standby/disk_receiver.h"
 #include "standby/offline_seed.h"
 #include "standby/sandbox.h"
-#include "standby/volume.h"
-#include "storage/disk/disk_task.h"
-#include "storage/tool_run.h"
+#include "standby/site_volume.h"
 
 #define INTERRUPTED        "transfer_interrupted"
 #define FULL_PERCENT       80u
@@ -100,12 +100,13 @@ static void forget_others(const struct jobs_task *task)
 
 static int check_room(struct receiving *receiving)
 {
+    const struct storage_pool *pool = pool_default();
     bool second = receiving->task->site->dials;
-    int rv = volume_check_room(second ? FULL_PERCENT : FIRST_FULL_PERCENT, &receiving->err);
+    int rv = site_volume_check_room(pool, second ? FULL_PERCENT : FIRST_FULL_PERCENT, &receiving->err);
     for (uint64_t until_ms = clock_now_ms() + POOL_MS;
          rv == DROVER_EWRONGSTATE && clock_now_ms() < until_ms && jobs_wants(receiving->task);) {
         (void)poll(NULL, 0, 4 * LOOK_MS);
-        rv = volume_check_room(second ? FULL_PERCENT : FIRST_FULL_PERCENT, &receiving->err);
+        rv = site_volume_check_room(pool, second ? FULL_PERCENT : FIRST_FULL_PERCENT, &receiving->err);
     }
     receiving->word.full = second && rv == DROVER_ENOSPACE;
     return rv;
@@ -228,13 +229,13 @@ static int begin_disk(struct receiving *receiving, const Drover__BackupDisk *dis
     const Drover__StandbyJob *job = receiving->task->job;
     const Drover__StandbyVersion *before = job->n_others > 0 ? job->others[0] : NULL;
     const Drover__BackupDisk *then = before != NULL ? disk_before(before, disk) : NULL;
-    char from[VOLUME_NAME_SIZE];
     item->way = (char)(then == NULL ? WAY_WHOLE : job->version->compared ? WAY_SUMS : WAY_BASE);
     item->base_place = then != NULL ? then->place : 0;
     item->done = item->changed_bytes = item->sent_bytes = 0;
     (void)snprintf(item->base_id, sizeof(item->base_id), "%s", then != NULL ? before->id : "-");
-    int rv = volume_make(name, disk->size_bytes, then != NULL ? volume_name(before->uid, then->place, from) : NULL,
-                         then != NULL ? then->size_bytes : 0, THIN_SNAPSHOT_ROUTINE, &receiving->err);
+    int rv = site_volume_make(pool_default(), name, disk->size_bytes,
+                              then != NULL ? name_of_snapshot(before->uid, then->place).text : NULL,
+                              then != NULL ? then->size_bytes : 0, SNAPSHOT_USE_ROUTINE, &receiving->err);
     if (rv == DROVER_ENOTFOUND && then != NULL) {
         Drover__StandbyWord word = DROVER__STANDBY_WORD__INIT;
         word.did = JOBS_DID(MISS);
@@ -250,16 +251,15 @@ static int receive_disk(struct receiving *receiving, const Drover__BackupDisk *d
     struct item item = {
         .what = {task->site, task->site->carried_folder, version->id, disk->place, disk->size_bytes, disk->lost}};
     CLEANUP(volume_close) struct volume volume = VOLUME_NONE;
-    char name[VOLUME_NAME_SIZE];
     jobs_path(task->view, item.note, "disk-%s-%" PRIu32, version->uid, disk->place);
-    (void)volume_name(version->uid, disk->place, name);
+    const struct storage_name name = name_of_snapshot(version->uid, disk->place);
     bool begun = read_note(&item);
     int rv = 0;
     if (!begun || item.done < disk->size_bytes) {
         rv = check_room(receiving);
-        rv = rv != 0 || begun ? rv : begin_disk(receiving, disk, name, &item);
-        rv = rv != 0 ? rv : volume_open(name, O_RDWR, &volume, &receiving->err);
-        if (rv == -EIO && begun && strstr(receiving->err.text, "Failed to find logical volume") != NULL) {
+        rv = rv != 0 || begun ? rv : begin_disk(receiving, disk, name.text, &item);
+        rv = rv != 0 ? rv : volume_open(pool_default(), name.text, O_RDWR, &volume, &receiving->err);
+        if (rv == POOL_ENOVOLUME && begun) {
             (void)unlink(item.note); /* the pool was made anew meanwhile */
         }
         rv = rv != 0 ? rv : take(receiving, &item, volume.fd);
@@ -283,15 +283,11 @@ static bool has_room(const char *folder, uint64_t size)
 
 static int add_image(const struct jobs *view, const Drover__StandbyImage *image, const char *path, struct error *err)
 {
-    char program[JOBS_PATH_SIZE] = "";
-    ssize_t size = readlink("/proc/self/exe", program, sizeof(program) - 1);
-    char *end = size > 0 ? strrchr(program, '-') : NULL;
-    if (end != NULL) {
-        *end = '\0'; /* `drover` is beside it */
-    }
+    char program[JOBS_PATH_SIZE];
+    (void)process_find("drover", ".", program, sizeof(program)); /* else by PATH */
     const char *const words[] = {program,  "--socket",  view->now->socket, "image",       "add", path,
                                  "--name", image->name, "--sha256",        image->sha256, NULL};
-    return tool_run(words, IMAGE_MS, NULL, 0, err);
+    return process_tool_run(&(struct process_tool){.arguments = words, .limit_ms = IMAGE_MS}, NULL, 0, err);
 }
 
 /* A VM is of use without its disc: only a line that broke keeps the version from counting. */

@@ -11,29 +11,25 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
+#include "base/process.h"
 #include "proto/standby_protocol.h"
 
 #define NOBODY 65534
 
 pid_t sandbox_start(const char *verb, const int fds[SANDBOX_FDS])
 {
-    pid_t pid = fork();
-    if (pid != 0) {
-        return pid < 0 ? -errno : pid;
-    }
-    int moved[SANDBOX_FDS], null = open("/dev/null", O_RDWR);
+    CLEANUP(process_close) struct process_handle process = {0};
+    struct process_command command = {.arguments = (const char *const[]){STANDBY_PROGRAM, verb, NULL},
+                                      .program = PROCESS_SELF,
+                                      .fds = {[STDERR_FILENO] = PROCESS_INHERIT},
+                                      .flags = PROCESS_KEEP_SIGNALS,
+                                      .death_signal = SIGKILL};
     for (int i = 0; i < SANDBOX_FDS; i++) {
-        moved[i] = fcntl(fds[i], F_DUPFD, SANDBOX_FD_FIRST + SANDBOX_FDS);
+        command.fds[SANDBOX_FD_FIRST + i] = fds[i];
     }
-    int failed = prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || dup2(null, STDIN_FILENO) < 0 || dup2(null, STDOUT_FILENO) < 0;
-    for (int i = 0; i < SANDBOX_FDS; i++) {
-        failed |= dup2(moved[i], SANDBOX_FD_FIRST + i) < 0;
-    }
-    if (!failed) {
-        closefrom(SANDBOX_FD_FIRST + SANDBOX_FDS);
-        (void)execl("/proc/self/exe", STANDBY_PROGRAM, verb, (char *)NULL);
-    }
-    _exit(127);
+    int rv = process_spawn(&command, &process);
+    return rv != 0 ? rv : process.pid;
 }
 
 static int filter(void)

@@ -10,14 +10,13 @@
 #include "base/cleanup.h"
 #include "standby/disk_sender.h"
 #include "standby/sandbox.h"
-#include "standby/volume.h"
-#include "storage/disk/disk_task.h"
+#include "storage/volume.h"
 
 /* The disk that was asked for last: sums ask for it again and again. */
 struct opened {
     uint32_t place; /* 0: none */
     struct volume now, base;
-    struct thin_ranges ranges;
+    struct byte_ranges ranges;
     struct disk_sender_disk disk;
 };
 
@@ -25,7 +24,7 @@ static void close_disk(struct opened *opened)
 {
     volume_close(&opened->now);
     volume_close(&opened->base);
-    thin_ranges_done(&opened->ranges);
+    byte_ranges_done(&opened->ranges);
     opened->place = 0;
 }
 
@@ -37,7 +36,7 @@ static const Drover__BackupDisk *disk_of(const Drover__StandbyVersion *version, 
 static int open_disk(const Drover__StandbyJob *job, const Drover__StandbyRead *read, struct opened *opened,
                      struct error *err)
 {
-    char name[VOLUME_NAME_SIZE];
+    const struct storage_pool *pool = pool_default();
     const Drover__StandbyVersion *base = NULL;
     for (size_t i = 0; i < job->n_others; i++) {
         base = strcmp(job->others[i]->id, read->base_id) == 0 ? job->others[i] : base;
@@ -47,11 +46,11 @@ static int open_disk(const Drover__StandbyJob *job, const Drover__StandbyRead *r
         return error_set(err, DROVER_EBADINPUT, "the recovery point has no such disk");
     }
     close_disk(opened);
-    if (read->base_id[0] != '\0' &&
-        (then == NULL || volume_open(volume_name(base->uid, then->place, name), O_RDONLY, &opened->base, err) != 0)) {
+    if (read->base_id[0] != '\0' && (then == NULL || volume_open(pool, name_of_snapshot(base->uid, then->place).text,
+                                                                 O_RDONLY, &opened->base, err) != 0)) {
         return error_set(err, DROVER_ESTALEEPOCH, "the sending host does not have the previous recovery point");
     }
-    int rv = volume_open(volume_name(job->version->uid, disk->place, name), O_RDONLY, &opened->now, err);
+    int rv = volume_open(pool, name_of_snapshot(job->version->uid, disk->place).text, O_RDONLY, &opened->now, err);
     rv = rv != 0 ? rv
                  : volume_compare(&opened->now, then != NULL ? &opened->base : NULL,
                                   then != NULL ? then->size_bytes : 0, &opened->ranges, err);
@@ -117,8 +116,8 @@ static int send_image(const struct jobs_task *task, const Drover__StandbyRead *r
         }
         (void)snprintf(path, sizeof(path), "%.1100s/%.64s", task->view->now->images, image->sha256);
         CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-        struct thin_range all = {0, image->size_bytes};
-        const struct thin_ranges ranges = {.at = &all, .count = 1};
+        struct byte_range all = {0, image->size_bytes};
+        const struct byte_ranges ranges = {.at = &all, .count = 1};
         const struct disk_sender_disk disk = {.now = {fd, 0, image->size_bytes}, .base = {.fd = -1}, .ranges = &ranges};
         return fd >= 0 ? answer_gently(line, &disk, read)
                        : disk_sender_refuse(line, false, "the sending host does not have image '%s'", image->name);

@@ -16,6 +16,7 @@
 #include "base/buffer.h"
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "base/limits.h"
 #include "standby/sandbox.h"
 
@@ -211,28 +212,16 @@ int wan_link_send(int fd, const void *message)
     return rv;
 }
 
-static bool read_all(int fd, void *data, size_t size)
-{
-    for (size_t done = 0; done < size;) {
-        ssize_t got = read(fd, (uint8_t *)data + done, size - done);
-        if (got == 0 || (got < 0 && errno != EINTR)) {
-            return false;
-        }
-        done += got > 0 ? (size_t)got : 0;
-    }
-    return true;
-}
-
 int wan_link_read_bytes(int fd, size_t limit_bytes, struct buffer *out)
 {
     uint32_t head = 0;
     out->size = 0;
-    if (!read_all(fd, &head, sizeof(head))) {
+    if (file_read_all(fd, &head, sizeof(head)) != 0) {
         return DROVER_ECLOSED;
     }
     size_t size = be32toh(head);
     int rv = size <= limit_bytes ? buffer_reserve(out, size + 1) : DROVER_ELIMIT;
-    rv = rv != 0 ? rv : read_all(fd, out->data, size) ? 0 : DROVER_ECLOSED;
+    rv = rv != 0 ? rv : file_read_all(fd, out->data, size) == 0 ? 0 : DROVER_ECLOSED;
     out->size = rv == 0 ? size : 0;
     return rv;
 }

@@ -11,6 +11,8 @@
 
 #include "base/cleanup.h"
 #include "base/device_map.h"
+#include "base/file.h"
+#include "storage/lvm/lvm.h"
 #include "storage/lvm/pool_crypt.h"
 
 #define BLOCK_BYTES 4096u
@@ -69,8 +71,7 @@ static unsigned long errors_of(const char *device)
     char path[300], text[32] = "";
     for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
         (void)snprintf(path, sizeof(path), "/sys/class/block/%s/%s/ioerr_cnt", device, places[i]);
-        CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-        if (fd >= 0 && read(fd, text, sizeof(text) - 1) > 0) {
+        if (file_read_text(path, text, sizeof(text)) > 0) {
             return strtoul(text, NULL, 16);
         }
     }
@@ -85,20 +86,20 @@ static const char *real_name(const char *device, char ret_path[POOL_CRYPT_PATH_S
     return pool_crypt_below(path, ret_path) != path ? ret_path + strlen("/dev/") : device;
 }
 
-static DIR *open_below(const char *name)
+static DIR *open_below(const struct storage_pool *pool)
 {
     char path[96];
     struct device_map_info info;
-    if (device_map_info(name, &info) != 0) {
+    if (device_map_info(lvm_device(pool, LVM_DATA).text, &info) != 0) {
         return NULL;
     }
     (void)snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/slaves", info.major, info.minor);
     return opendir(path);
 }
 
-void dead_device_suspect(const char *name, char *ret_text, size_t size)
+void dead_device_suspect(const struct storage_pool *pool, char *ret_text, size_t size)
 {
-    DIR *below = open_below(name);
+    DIR *below = open_below(pool);
     const struct dirent *entry = NULL;
     unsigned long most = 0;
     size_t used = 0;
@@ -123,10 +124,10 @@ void dead_device_suspect(const char *name, char *ret_text, size_t size)
     }
 }
 
-void dead_device_find(const char *name, char *ret_text, size_t size)
+void dead_device_find(const struct storage_pool *pool, char *ret_text, size_t size)
 {
     ret_text[0] = '\0';
-    DIR *below = open_below(name);
+    DIR *below = open_below(pool);
     const struct dirent *entry = NULL;
     while (below != NULL && ret_text[0] == '\0' && (entry = readdir(below)) != NULL) {
         if (entry->d_name[0] != '.' && is_dead(entry->d_name)) {

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which device of several is to be exchanged, in the words that are printed on it. Reads it: only in a process that may wait. */
+/* Identifies a failing drive of a pool, by the model, serial number and port that an administrator can find. Blocking. */
 #ifndef DROVER_STORAGE_DEAD_DEVICE_H
 #define DROVER_STORAGE_DEAD_DEVICE_H
 
 #include <stddef.h>
 
-/* Of those below the mapped device `name`: "/dev/sdb (ata-WDC_WD20EZRZ_WD-WCC4M1, pci-0000:00:1f.2-ata-2)"; "": all can be read. */
-void dead_device_find(const char *name, char *ret_text, size_t size);
-/* As dead_device_find(), of a device that answers: the one on which most has failed since the boot, by the kernel's count; all, if none
- * stands out. */
-void dead_device_suspect(const char *name, char *ret_text, size_t size);
-/* The name in `folder` (/dev/disk/by-id) that leads to /dev/`device`: the longest one, which has the serial number. "": none. */
+struct storage_pool;
+
+/* The first unreadable drive, as in "/dev/sdb (ata-WDC_WD20EZRZ_WD-WCC4M1, pci-0000:00:1f.2-ata-2)"; "": none. */
+void dead_device_find(const struct storage_pool *pool, char *ret_text, size_t size);
+/* The drives with the most I/O errors since the boot, in the same form. */
+void dead_device_suspect(const struct storage_pool *pool, char *ret_text, size_t size);
+/* The longest link to /dev/`device` in `folder` (/dev/disk/by-id), which has the serial number; "": none. */
 void dead_device_alias(const char *folder, const char *device, char *ret_alias, size_t size);
 
 #endif

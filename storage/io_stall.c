@@ -10,7 +10,8 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "base/cleanup.h"
+#include "base/file.h"
+#include "storage/lvm/lvm.h"
 
 #define SYSFS_SIZE 64u
 
@@ -50,19 +51,14 @@ static uint64_t sample_directory(struct io_stall *stall, const char *directory, 
     char path[PATH_MAX];
     char text[512] = "";
     (void)snprintf(path, sizeof(path), "%s/stat", directory);
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd >= 0 && read(fd, text, sizeof(text) - 1) < 0) {
-        text[0] = '\0';
-    }
+    (void)file_read_text(path, text, sizeof(text)); /* else the device counts as idle */
     return io_stall_sample(stall, text, now_ms);
 }
 
 uint64_t io_stall_disk(struct io_stall *stall, const char *uid, uint64_t now_ms)
 {
-    char name[NAME_MAX];
     char directory[SYSFS_SIZE];
-    (void)snprintf(name, sizeof(name), "drover-%s-low", uid);
-    find_sysfs(name, directory);
+    find_sysfs(name_of_layer(uid, "-low").text, directory);
     return sample_directory(stall, directory, now_ms);
 }
 
@@ -71,15 +67,15 @@ static uint64_t longer(uint64_t a_ms, uint64_t b_ms)
     return a_ms > b_ms ? a_ms : b_ms;
 }
 
-uint64_t io_stall_pool(struct io_stall_pool *pool, uint64_t now_ms)
+uint64_t io_stall_pool(struct io_stall_pool *stalls, const struct storage_pool *pool, uint64_t now_ms)
 {
     char directory[SYSFS_SIZE];
     char path[SYSFS_SIZE + NAME_MAX + 16];
     unsigned count = 0;
-    find_sysfs("drover-pool_tmeta", directory);
-    uint64_t longest_ms = sample_directory(&pool->devices[count++], directory, now_ms);
-    find_sysfs("drover-pool_tdata", directory);
-    longest_ms = longer(longest_ms, sample_directory(&pool->devices[count++], directory, now_ms));
+    find_sysfs(lvm_device(pool, LVM_METADATA).text, directory);
+    uint64_t longest_ms = sample_directory(&stalls->devices[count++], directory, now_ms);
+    find_sysfs(lvm_device(pool, LVM_DATA).text, directory);
+    longest_ms = longer(longest_ms, sample_directory(&stalls->devices[count++], directory, now_ms));
     /* One of several devices may stall while the others complete requests. */
     (void)snprintf(path, sizeof(path), "%s/slaves", directory);
     DIR *below = opendir(path);
@@ -87,14 +83,14 @@ uint64_t io_stall_pool(struct io_stall_pool *pool, uint64_t now_ms)
     while (below != NULL && count < IO_STALL_POOL_DEVICES && (entry = readdir(below)) != NULL) {
         if (entry->d_name[0] != '.') {
             (void)snprintf(path, sizeof(path), "%s/slaves/%s", directory, entry->d_name);
-            longest_ms = longer(longest_ms, sample_directory(&pool->devices[count++], path, now_ms));
+            longest_ms = longer(longest_ms, sample_directory(&stalls->devices[count++], path, now_ms));
         }
     }
     if (below != NULL) {
         (void)closedir(below);
     }
     while (count < IO_STALL_POOL_DEVICES) {
-        pool->devices[count++] = (struct io_stall){0};
+        stalls->devices[count++] = (struct io_stall){0};
     }
     return longest_ms;
 }

@@ -11,6 +11,8 @@
 
 #include "base/limits.h"
 
+struct storage_pool;
+
 /* The pool's data and metadata volumes, and the devices below the first. */
 #define IO_STALL_POOL_DEVICES (LIMIT_POOL_DEVICES + 2)
 
@@ -35,6 +37,6 @@ uint64_t io_stall_disk(struct io_stall *stall, const char *uid, uint64_t now_ms)
  * The longest stall below the thin pool. A full pool, a snapshot and a slow peer all hold requests further up, so they do not
  * show here.
  */
-uint64_t io_stall_pool(struct io_stall_pool *pool, uint64_t now_ms);
+uint64_t io_stall_pool(struct io_stall_pool *stalls, const struct storage_pool *pool, uint64_t now_ms);
 
 #endif

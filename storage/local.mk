@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 noinst_LIBRARIES += storage/libstorage.a
 storage_libstorage_a_SOURCES = \
+	storage/byte_ranges.c storage/byte_ranges.h \
 	storage/dead_device.c storage/dead_device.h \
 	storage/disk/bad_sector.c storage/disk/bad_sector.h \
 	storage/disk/change_copy.c storage/disk/change_copy.h \
@@ -19,14 +20,18 @@ storage_libstorage_a_SOURCES = \
 	storage/drbd/drbd_peer.c storage/drbd/drbd_peer.h \
 	storage/io_stall.c storage/io_stall.h \
 	storage/lvm/disk_pool.c storage/lvm/disk_pool.h \
+	storage/lvm/lvm.c storage/lvm/lvm.h \
+	storage/lvm/lvm_volume.c storage/lvm/lvm_volume.h \
 	storage/lvm/pool_crypt.c storage/lvm/pool_crypt.h \
 	storage/lvm/pool_exchange.c storage/lvm/pool_exchange.h \
 	storage/lvm/pool_file.c storage/lvm/pool_file.h \
-	storage/lvm/thin_loss.c storage/lvm/thin_loss.h \
 	storage/lvm/thin_map.c storage/lvm/thin_map.h \
-	storage/lvm/thin_parts.c storage/lvm/thin_parts.h \
+	storage/lvm/thin_metadata.c storage/lvm/thin_metadata.h \
 	storage/lvm/thin_snapshot.c storage/lvm/thin_snapshot.h \
+	storage/name.c storage/name.h \
+	storage/pool.c storage/pool.h \
 	storage/pool_forecast.c storage/pool_forecast.h \
 	storage/storage_text.c storage/storage_text.h \
-	storage/tool_run.c storage/tool_run.h
+	storage/tool_run.c storage/tool_run.h \
+	storage/volume.c storage/volume.h
 storage_libstorage_a_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS)

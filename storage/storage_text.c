@@ -6,8 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
-
 #define LINE_SIZE 512u
 
 /* The next line, cut to `size`, without blanks around it; false at the end. */
@@ -177,18 +175,6 @@ bool thin_pool_status_read(const char *text, struct thin_pool_status *ret_status
     status.full = strstr(text, " out_of_data_space ") != NULL;
     *ret_status = status;
     return true;
-}
-
-void tool_error_line(const char *text, char *line, size_t size)
-{
-    char next[LINE_SIZE], reason[LINE_SIZE] = "";
-    while (reason[0] == '\0' && next_line(&text, next, sizeof(next))) {
-        if (strncmp(next, "WARNING", 7) != 0) {
-            (void)snprintf(reason, sizeof(reason), "%s", next);
-        }
-    }
-    text_plain(reason);
-    (void)snprintf(line, size, "%s", reason);
 }
 
 /* "UUID:UUID:UUID:UUID:1:1:0:0:0:0:1": four generations, then marks, of which none is

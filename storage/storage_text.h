@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the kernel and LVM's tools say, read. Pure; bad text gives nothing. */
+/* Parses the status texts of DRBD, dm-thin and LVM. Malformed text yields no result. Pure. */
 #ifndef DROVER_STORAGE_STORAGE_TEXT_H
 #define DROVER_STORAGE_STORAGE_TEXT_H
 
@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* In the order of their worth. */
+/* From worst to best. */
 enum drbd_disk {
     DRBD_DISK_UNKNOWN,
     DRBD_DISK_DISKLESS,
@@ -20,9 +20,9 @@ enum drbd_disk {
 };
 
 enum drbd_link {
-    DRBD_LINK_ALONE,     /* it tries nothing */
+    DRBD_LINK_ALONE,     /* standalone */
     DRBD_LINK_WAITS,     /* for the other host */
-    DRBD_LINK_CONNECTED, /* also while data are copied */
+    DRBD_LINK_CONNECTED, /* also during a resync */
 };
 
 struct drbd_state {
@@ -36,21 +36,18 @@ struct drbd_state {
     uint64_t differs_bytes;
 };
 
-/* One device of /proc/drbd at a time: false at the end. `at` moves on. */
+/* Parses the next device of /proc/drbd, and advances `at`. Returns false at the end. */
 bool drbd_state_next(const char **at, struct drbd_state *ret_state);
 bool drbd_state_same(const struct drbd_state *a, const struct drbd_state *b);
 #define DRBD_MARKS_SIZE 128u
 /* For `drbdmeta set-gi`: a replica that was just created, and is neither consistent nor up to date. */
 #define DRBD_MARKS_NEW "0000000000000004:0000000000000000:0000000000000000:0000000000000000:0:0:0:0:0:0:0"
 /*
- * Both copies have the same, now that no write is under way here. Where no VM writes here (`writes`), one may on the other side: a
- * host that was called dead and is reached again still has some on their way.
+ * Whether both replicas are identical, given that no local write is in flight. Unless a VM `writes` here, the peer must not be
+ * primary: a host that was declared dead and has returned may still have writes in flight.
  */
 bool drbd_state_alike(const struct drbd_state *state, bool writes);
-/*
- * What `drbdmeta get-gi` says, changed for `set-gi`: generations as they are, the data marked as
- * incomplete. False: that is no such text.
- */
+/* Converts the output of `drbdmeta get-gi` for `set-gi`: the same generations, but inconsistent. False: malformed. */
 bool drbd_marks_incomplete(const char *text, char ret_marks[DRBD_MARKS_SIZE]);
 /* "8.4.11": whether it is that series. */
 bool drbd_version_known(const char *proc_text);
@@ -69,8 +66,5 @@ struct thin_pool_status {
     bool read_only, full, failed;
 };
 bool thin_pool_status_read(const char *text, struct thin_pool_status *ret_status);
-
-/* The first line that is no mere warning. */
-void tool_error_line(const char *text, char *line, size_t size);
 
 #endif

@@ -15,16 +15,17 @@
 
 #include "backup/child.h"
 #include "backup/chunks.h"
-#include "backup/files/file_reply.h"
 #include "backup/files/file_reader_init.h"
-#include "backup/initramfs.h"
-#include "backup/verify/overlay.h"
+#include "backup/files/file_reply.h"
 #include "backup/files/output_disk.h"
+#include "backup/initramfs.h"
 #include "backup/repository/restic.h"
+#include "backup/verify/overlay.h"
 #include "backup/verify/sandbox.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "base/limits.h"
 
 #define INITRD     SANDBOX_FOLDER "/initrd"
@@ -142,14 +143,7 @@ static int start(const struct file_reader_order *order, struct child *ret_vmm, s
 static int write_out(void *owner, const void *data, size_t size)
 {
     (void)owner;
-    for (size_t done = 0; done < size;) {
-        ssize_t wrote = write(STDOUT_FILENO, (const char *)data + done, size - done);
-        if (wrote < 0) {
-            return -errno;
-        }
-        done += (size_t)wrote;
-    }
-    return 0;
+    return file_write_all(STDOUT_FILENO, data, size);
 }
 
 struct talk {
@@ -225,7 +219,7 @@ static int talk_with(const struct file_reader_order *order, int data, struct err
         file_reply_done(&talk->answer);
         free(talk);
     }
-    (void)kill(vmm.pid, SIGKILL); /* nothing of it is kept */
+    process_kill(&vmm.process, SIGKILL); /* nothing of it is kept */
     (void)child_end(&vmm, said, sizeof(said));
     said[strcspn(said, "\r\n")] = '\0';
     return rv != 1 ? rv : error_set(err, -EIO, "the file-restore VM exited: %s", said[0] != '\0' ? said : "no output");

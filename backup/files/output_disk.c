@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/file.h"
 
 #define DISK_BYTES (UINT64_C(1) << 46) /* no more than that comes out */
 
@@ -72,12 +73,9 @@ static int on_write(const char *path, const char *data, size_t size, off_t offse
     if ((uint64_t)offset != output_disk->next) {
         return -EIO; /* our own program writes one piece after the other */
     }
-    for (size_t done = 0; done < size;) {
-        ssize_t wrote = write(output_disk->pipe[1], data + done, size - done);
-        if (wrote < 0) {
-            return -errno;
-        }
-        done += (size_t)wrote;
+    int rv = file_write_all(output_disk->pipe[1], data, size);
+    if (rv != 0) {
+        return rv;
     }
     output_disk->next += size;
     return (int)size;

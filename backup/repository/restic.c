@@ -49,7 +49,7 @@ int restic_start(const struct restic *restic, const char *const words[], const c
 
 void restic_watch(struct restic_run *run)
 {
-    run->stall = stall_watch(run->child.pid, run->restic->login == NULL ? run->restic->repository : "");
+    run->stall = stall_watch(run->child.process.pid, run->restic->login == NULL ? run->restic->repository : "");
 }
 
 static bool says_damage(const char *said)
@@ -201,7 +201,7 @@ static void mark(const struct restic *restic, const char *said)
 void restic_mark(const struct restic_run *run)
 {
     char said[SAID_SIZE];
-    ssize_t length = pread(run->child.errors, said, sizeof(said) - 1, 0);
+    ssize_t length = pread(run->child.process.fds[STDERR_FILENO], said, sizeof(said) - 1, 0);
     said[length > 0 ? length : 0] = '\0';
     mark(run->restic, said);
 }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/file.h"
 #include "base/write_through.h"
 
 #define PAGE  4096u
@@ -66,7 +67,7 @@ static int fetch(struct live_disk *disk, size_t block)
         rv = rv != 0 ? rv : write_through_sparse(&disk->device, data, size, at);
         if (rv == 0) {
             set_there(disk, block);
-            bool zeros = data[0] == 0 && memcmp(data, data + 1, size - 1) == 0;
+            bool zeros = file_is_zero(data, size);
             (void)__atomic_fetch_add(&disk->fetched_bytes, zeros ? 0 : size, __ATOMIC_RELAXED);
         }
     }
@@ -213,8 +214,7 @@ static int read_notes(struct live_disk *disk, struct error *err)
     uint8_t head[PAGE], found[PAGE];
     make_head(disk, head);
     int rv = write_through_read(&disk->device, found, PAGE, disk->notes_at);
-    bool same = rv == 0 && memcmp(head, found, PAGE) == 0,
-         none = found[0] == 0 && memcmp(found, found + 1, PAGE - 1) == 0;
+    bool same = rv == 0 && memcmp(head, found, PAGE) == 0, none = file_is_zero(found, PAGE);
     if (same) {
         rv = take_told(disk);
     } else if (rv == 0 && disk->order.used && !none) {

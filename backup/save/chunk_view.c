@@ -21,6 +21,7 @@
 #include "backup/disks.h"
 #include "backup/save/copy_before_write.h"
 #include "base/err.h"
+#include "base/file.h"
 
 #define ATTRIBUTES_S 3600.0 /* nothing changes here */
 #define THREADS_IDLE 4u
@@ -200,7 +201,7 @@ static void on_read(fuse_req_t request, fuse_ino_t number, size_t size, off_t of
         (void)fuse_reply_err(request, (int)-got);
     } else {
         (void)__atomic_add_fetch(&view->read_bytes, (uint64_t)got, __ATOMIC_RELAXED);
-        bool zeros = got == 0 || (data[0] == 0 && memcmp(data, data + 1, (size_t)got - 1) == 0);
+        bool zeros = file_is_zero(data, (size_t)got);
         (void)__atomic_add_fetch(&view->data_bytes, zeros ? 0 : (uint64_t)got, __ATOMIC_RELAXED);
         (void)fuse_reply_buf(request, data, (size_t)got);
     }

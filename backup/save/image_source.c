@@ -32,8 +32,8 @@ static int start_exporter(struct image_source *source, const char *path, const c
 {
     char vmm[LIMIT_PATH_SIZE];
     const char *const arguments[] = {vmm, "image", "export", path, format, NULL};
-    int rv = child_vmm_path(vmm, sizeof(vmm));
-    rv = rv != 0 ? rv : child_start_reading(arguments, channel, &source->exporter);
+    (void)process_find("drover-vmm", ".", vmm, sizeof(vmm)); /* else by PATH */
+    int rv = child_start_reading(arguments, channel, &source->exporter);
     return rv == 0 ? 0 : error_set(err, rv, "cannot start drover-vmm: %s", strerror(-rv));
 }
 
@@ -73,8 +73,8 @@ static void release(struct image_source *source, char ret_said[ERROR_TEXT_SIZE])
     ret_said[0] = '\0';
     cleanup_fd(&source->socket);
     cleanup_fd(&source->channel);
-    if (source->exporter.pid != 0) {
-        (void)kill(source->exporter.pid, SIGKILL); /* it may hang on a NAS; its daemon dies with it */
+    if (source->exporter.process.pid != 0) {
+        process_kill(&source->exporter.process, SIGKILL); /* it may hang on a NAS; its daemon dies with it */
         (void)child_end(&source->exporter, ret_said, ERROR_TEXT_SIZE);
     }
     ret_said[strcspn(ret_said, "\n")] = '\0';

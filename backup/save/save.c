@@ -29,30 +29,58 @@
 #include "base/err.h"
 #include "proto/backup_protocol.h"
 #include "proto/old_texts.h"
+#include "storage/pool.h"
 
 #define VIEW_FOLDER "/run/drover-backup"
 #define VARS_MOST   (UINT64_C(64) << 20)
 #define PIECE_BYTES 65536u
+/* A smaller gap between two ranges cannot hide a whole file, and merging them bounds the memory. */
+#define GAP_BYTES (CHUNK_BYTES - 1)
 
-/* Of each disk: what was ever written, and after an earlier backup what was since. What is not known is read whole. */
+static int mark_changes(const struct storage_pool *pool, const struct snapshot_pair *pair, struct chunks *chunks,
+                        struct error *err)
+{
+    CLEANUP(byte_ranges_done) struct byte_ranges ranges = {.gap_bytes = GAP_BYTES};
+    if (pair->now == 0 || pair->then == 0) {
+        return error_set(err, DROVER_ENOTFOUND, "this host does not have the snapshot of the previous backup");
+    }
+    int rv = pool->ops->changed(pool, pair->now, pair->then, &ranges);
+    if (rv != 0) {
+        return error_set(err, rv, "cannot read the changed blocks from the storage pool: %s", err_text(rv));
+    }
+    chunks_take_changes(chunks, &ranges, pair->head_bytes);
+    return 0;
+}
+
+static void mark_holes(const struct storage_pool *pool, const struct snapshot_pair *pair, struct chunks *chunks)
+{
+    CLEANUP(byte_ranges_done) struct byte_ranges ranges = {.gap_bytes = GAP_BYTES};
+    if (pair->now != 0 && pool->ops->allocated(pool, pair->now, POOL_PRECISION_EXACT, &ranges) == 0) {
+        (void)chunks_take_filled(chunks, &ranges, pair->head_bytes); /* else the holes are read too */
+    }
+}
+
+/* Finds each disk's holes and, `after` an earlier backup, its changes. If the pool cannot tell, the disk is read in full. */
 static void ask_pool(struct save_order *order, bool after)
 {
+    const struct storage_pool *pool = pool_default();
     struct disks *disks = order->disks;
     struct error why = {0};
-    int pool = disks->own ? error_set(&why, DROVER_ENOTFOUND, "not in a storage pool") : changed_blocks_open(&why);
+    CLEANUP(cleanup_fd) int lock = disks->own ? -1 : pool_lock_ranges(pool);
+    if (disks->own) {
+        (void)error_set(&why, DROVER_ENOTFOUND, "not in a storage pool");
+    } else if (lock < 0) {
+        (void)error_set(&why, lock, "cannot lock the storage pool: %s", err_text(lock));
+    }
     for (size_t i = 0; i < disks->count; i++) {
-        const struct changed_blocks_pair *pair = &disks->list[i].pair;
-        struct error err = why, unused = {0};
-        int rv = pool < 0 || !after ? pool : changed_blocks_changes(pair, &disks->chunks[i], &err);
-        if (after && rv < 0) {
+        if (after && (lock < 0 || mark_changes(pool, &disks->list[i].pair, &disks->chunks[i], &why) != 0)) {
             chunks_forget(&disks->chunks[i]);
-            (void)printf("reading %s in full: %s\n", disks->list[i].device, err.text);
+            (void)printf("reading %s in full: %s\n", disks->list[i].device, why.text);
         }
-        if (pool >= 0) {
-            (void)changed_blocks_filled(pair, &disks->chunks[i], &unused);
+        if (lock >= 0) {
+            mark_holes(pool, &disks->list[i].pair, &disks->chunks[i]);
         }
     }
-    changed_blocks_close(pool);
 }
 
 /* The times of the backup before, for what is as it was then, and restic's own name of that backup; "": there is none. restic starts
@@ -91,10 +119,10 @@ static void take_times(struct save_order *order, char ret_name[REPOSITORY_NAME_S
 /* Its mount is seen by nobody else, and ends with this process. */
 static int prepare_view(struct error *err)
 {
-    int tried = access("/dev/fuse", F_OK) != 0 ? system("modprobe -q fuse") : 0;
-    if (tried != 0 || target_own_mounts() != 0 || (mkdir(VIEW_FOLDER, 0700) != 0 && errno != EEXIST)) {
+    bool no_fuse = access("/dev/fuse", F_OK) != 0 && !child_load_fuse();
+    if (no_fuse || target_own_mounts() != 0 || (mkdir(VIEW_FOLDER, 0700) != 0 && errno != EEXIST)) {
         return error_set(err, -EIO, "cannot present the disks as files: %s",
-                         tried != 0 ? "this kernel has no module 'fuse'" : strerror(errno));
+                         no_fuse ? "this kernel has no module 'fuse'" : strerror(errno));
     }
     return 0;
 }
@@ -126,7 +154,7 @@ static int save_files(const struct save_order *order, const char *parent, const 
     int rv = restic_start(&order->repository->restic, words, VIEW_FOLDER, &run, err);
     if (rv == 0) {
         restic_watch(&run);
-        cancel_forward_to(run.child.pid);
+        cancel_forward_to(run.child.process.pid);
     }
     while (rv == 0 && getline(&line, &size, run.child.output) > 0) {
         json_t *said = json_loads(line, 0, NULL);

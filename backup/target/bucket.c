@@ -11,6 +11,7 @@
 #include "backup/child.h"
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "base/formats/share.h"
 #include "base/limits.h"
 
@@ -33,12 +34,10 @@ static int read_secret(const struct share *share, const char *key_file, char ret
 {
     char path[LIMIT_PATH_SIZE + 16];
     (void)snprintf(path, sizeof(path), "%s.login", key_file);
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t size = fd >= 0 ? read(fd, ret_secret, BUCKET_SECRET_SIZE - 1) : -1;
-    if (size < 0) {
-        return error_set(err, -errno, "cannot read the secret of key '%s': %s", share->user, strerror(errno));
+    int rv = (int)file_read_text(path, ret_secret, BUCKET_SECRET_SIZE);
+    if (rv < 0) {
+        return error_set(err, rv, "cannot read the secret of key '%s': %s", share->user, strerror(-rv));
     }
-    ret_secret[size] = '\0';
     ret_secret[strcspn(ret_secret, "\r\n")] = '\0';
     return 0;
 }

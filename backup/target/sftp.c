@@ -14,6 +14,7 @@
 #include "backup/child.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "base/formats/share.h"
 #include "base/limits.h"
 #include "proto/backup_protocol.h"
@@ -32,14 +33,11 @@
     "GlobalKnownHostsFile=/dev/null,HostKeyAlias=" BACKUP_HOST_ALIAS                                                   \
     ",NumberOfPasswordPrompts=1,dcache_timeout=2,nosuid,nodev"
 
+/* Unlike file_read_line(), this keeps trailing spaces, which a password may have. */
 static bool read_line(const char *path, char *ret_line, size_t size)
 {
-    FILE *file = fopen(path, "re");
-    bool got = file != NULL && fgets(ret_line, (int)size, file) != NULL;
-    if (file != NULL) {
-        (void)fclose(file); /* it was only read from */
-    }
-    ret_line[got ? strcspn(ret_line, "\r\n") : 0] = '\0';
+    bool got = file_read_text(path, ret_line, size) > 0;
+    ret_line[strcspn(ret_line, "\r\n")] = '\0';
     return got;
 }
 
@@ -96,7 +94,7 @@ static bool wait_mounted(const struct child *sshfs, const char *folder, const st
     while (clock_now_ms() < begun_ms + WAIT_MS) {
         struct stat now;
         siginfo_t info = {0};
-        if (waitid(P_PID, (id_t)sshfs->pid, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid != 0) {
+        if (waitid(P_PID, (id_t)sshfs->process.pid, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid != 0) {
             return false;
         }
         if (stat(folder, &now) == 0 && now.st_dev != before->st_dev) {
@@ -113,8 +111,9 @@ static int start(const char *target, const struct share *share, const char *cons
     char said[ERROR_TEXT_SIZE * 4] = "";
     struct stat before;
     struct child sshfs = {0};
-    int tried = access("/dev/fuse", F_OK) != 0 ? system("modprobe -q fuse") : 0;
-    (void)tried; /* sshfs says what is missing */
+    if (access("/dev/fuse", F_OK) != 0) {
+        (void)child_load_fuse(); /* sshfs says what is missing */
+    }
     int rv = stat(folder, &before) != 0 ? -errno : child_start(arguments, "/", &sshfs);
     if (rv != 0) {
         return error_set(err, rv, "cannot mount %s: %s", target, strerror(-rv));
@@ -122,7 +121,7 @@ static int start(const char *target, const struct share *share, const char *cons
     if (wait_mounted(&sshfs, folder, &before)) {
         return 0; /* it ends with this process */
     }
-    (void)kill(sshfs.pid, SIGKILL);
+    process_kill(&sshfs.process, SIGKILL);
     rv = child_end(&sshfs, said, sizeof(said));
     return rv == -ENOENT ? error_set(err, rv, "cannot mount %s: install the package sshfs", target)
                          : explain(target, share, said, err);
@@ -135,8 +134,7 @@ int sftp_mount(const char *target, const struct share *share, const char *key_fi
                            asked[OPTION_SIZE], port[16];
     char program[PATH_SIZE] = "SSH_ASKPASS=", source[sizeof(*share) + 8];
     size_t named = strlen(program);
-    ssize_t length = readlink("/proc/self/exe", program + named, sizeof(program) - named - 1);
-    program[named + (size_t)(length > 0 ? length : 0)] = '\0';
+    process_own_path(program + named, sizeof(program) - named);
     (void)snprintf(login, sizeof(login), "%s.login", key_file);
     (void)read_line(login, begins, sizeof(begins));
     bool key = strcmp(begins, KEY_BEGINS) == 0;

@@ -18,6 +18,7 @@
 #include "backup/restore/chunk_reader.h"
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "base/limits.h"
 #include "base/replica/lost_scan.h"
 
@@ -92,12 +93,6 @@ static ssize_t read_piece(struct overlay *layer, struct disk *disk, uint8_t *dat
     return rv != 0 ? rv : (ssize_t)size;
 }
 
-static int write_whole(int fd, const uint8_t *data, size_t size, uint64_t at)
-{
-    ssize_t wrote = pwrite(fd, data, size, (off_t)at);
-    return wrote == (ssize_t)size ? 0 : wrote < 0 ? -errno : -ENOSPC;
-}
-
 static ssize_t write_piece(struct overlay *layer, struct disk *disk, const uint8_t *data, size_t size, uint64_t at)
 {
     uint8_t block[BLOCK];
@@ -107,9 +102,9 @@ static ssize_t write_piece(struct overlay *layer, struct disk *disk, const uint8
     int rv = 0;
     if (!is_written(disk, at) && size < whole) {
         rv = read_part(layer, disk, block, (size_t)whole, begin);
-        rv = rv != 0 ? rv : write_whole(disk->fd, block, (size_t)whole, begin);
+        rv = rv != 0 ? rv : file_write_at(disk->fd, block, (size_t)whole, begin);
     }
-    rv = rv != 0 ? rv : write_whole(disk->fd, data, size, at);
+    rv = rv != 0 ? rv : file_write_at(disk->fd, data, size, at);
     if (rv == 0) {
         disk->written[at / BLOCK / 8] |= (uint8_t)(1u << at / BLOCK % 8);
     }

@@ -81,12 +81,12 @@ static int watch(const struct restore_test_order *order, const struct overlay *l
     char said[ERROR_TEXT_SIZE / 2] = "";
     bool ended = false, spoken = false;
     struct boot_detect voice = {.words = order->words};
-    while (!(ended = has_ended(vmm->pid)) && !(spoken = boot_detect_heard(&voice)) &&
+    while (!(ended = has_ended(vmm->process.pid)) && !(spoken = boot_detect_heard(&voice)) &&
            clock_now_ms() < begun_ms + order->wait_s * MS_PER_S) {
         (void)nanosleep(&pause, NULL);
     }
     uint64_t took_ms = clock_now_ms() - begun_ms;
-    (void)kill(vmm->pid, SIGKILL); /* nothing of it is kept */
+    process_kill(&vmm->process, SIGKILL); /* nothing of it is kept */
     (void)child_end(vmm, said, sizeof(said));
     if (spoken) {
         (void)printf(BACKUP_PROTOCOL_SPOKE "%" PRIu64 "\n", took_ms);

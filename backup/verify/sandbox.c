@@ -67,7 +67,7 @@ int sandbox_mount_backup(const struct restic *restic, const char *name, struct r
         return error_set(err, -ENOENT, "cannot start a VM directly from a backup: install the package fuse3");
     }
     /* Not yet, if this host has taken no backup since it booted. */
-    if (access("/sys/fs/fuse", F_OK) != 0 && system("modprobe -q fuse") != 0) {
+    if (access("/sys/fs/fuse", F_OK) != 0 && !child_load_fuse()) {
         return error_set(err, -ENOENT, "cannot start a VM directly from a backup: this kernel has no module 'fuse'");
     }
     int rv = restic_start(restic, words, "/", run, err);
@@ -87,6 +87,6 @@ int sandbox_mount_backup(const struct restic *restic, const char *name, struct r
 void sandbox_unmount_backup(struct restic_run *run)
 {
     struct error unused = {0};
-    (void)kill(run->child.pid, SIGTERM);
+    process_kill(&run->child.process, SIGTERM);
     (void)restic_end(run, &unused); /* it was told to end */
 }

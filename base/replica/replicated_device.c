@@ -24,6 +24,7 @@
 
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "base/limits.h"
 
 #define DRBD_MAJOR  147u
@@ -37,10 +38,7 @@ static enum layer layer_find(const char *sys, dev_t device, unsigned depth);
 /* Returns the first line, which is empty if the attribute is missing. */
 static const char *attribute_read(int directory, const char *name, char ret_text[PATH_MAX])
 {
-    CLEANUP(cleanup_fd) int fd = openat(directory, name, O_RDONLY | O_CLOEXEC);
-    ssize_t size = fd < 0 ? 0 : read(fd, ret_text, PATH_MAX - 1);
-
-    ret_text[size > 0 ? size : 0] = '\0';
+    (void)file_read_text_in(directory, name, ret_text, PATH_MAX); /* else it is empty */
     ret_text[strcspn(ret_text, "\n")] = '\0';
     return ret_text;
 }

@@ -13,7 +13,7 @@
 #include "node-agent/health/health_kernel.h"
 #include "node-agent/health/health_parts.h"
 #include "node-agent/metrics/metrics_read.h"
-#include "storage/lvm/pool_crypt.h"
+#include "storage/pool.h"
 
 #define GIB           (UINT64_C(1) << 30)
 #define MEMORY_LEAST  (UINT64_C(3) * GIB) /* room for a VM or two beside the host's own */
@@ -167,7 +167,7 @@ void check_encryption(struct check *check)
 {
     char folder[LIMIT_PATH_SIZE + 16], said[256], swap[32];
     (void)snprintf(folder, sizeof(folder), "%s/disks", check->config.state_dir);
-    if (access(folder, X_OK) != 0 || !pool_crypt_has_key(folder)) {
+    if (access(folder, X_OK) != 0 || !pool_has_key(folder)) {
         return;
     }
     find_value(check, "/proc/meminfo", "SwapTotal", ':', swap, sizeof(swap));

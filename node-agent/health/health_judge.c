@@ -11,7 +11,7 @@
 #include "consensus/state/monitor/health.h"
 #include "consensus/state/monitor/host_grade.h"
 #include "node-agent/health/health_kernel.h"
-#include "storage/lvm/thin_snapshot.h"
+#include "storage/pool.h"
 
 #define HOUR_S INT64_C(3600)
 #define DAY_S  (24 * HOUR_S)
@@ -613,11 +613,11 @@ static void judge_pool(struct judging *judging, const json_t *pool)
     static const char advice[] = "move its replicas to other hosts, then run 'drover storage recreate'";
     int64_t percent = number_of(pool, "percent");
     const struct finding finding = {"pool", "snapshots", pool, advice, percent >= WORN_PERCENT, 0};
-    if (percent >= THIN_SNAPSHOT_ROUTINE_PERCENT) {
+    if (percent >= POOL_WEAR_ROUTINE_PERCENT) {
         find(judging, finding, "has reached its lifetime snapshot limit, and refuses snapshots and backups");
     } else if (percent >= AGED_PERCENT) {
         find(judging, finding, "has used %d %% of its lifetime snapshot limit, and refuses snapshots at %d %%",
-             (int)percent, THIN_SNAPSHOT_ROUTINE_PERCENT);
+             (int)percent, POOL_WEAR_ROUTINE_PERCENT);
     } else if (pool != NULL) {
         end_at_once(judging, finding);
     }

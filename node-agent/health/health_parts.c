@@ -16,7 +16,7 @@
 #include "node-agent/health/health_files.h"
 #include "node-agent/health/health_kernel.h"
 #include "node-agent/health/health_sensors.h"
-#include "storage/lvm/thin_snapshot.h"
+#include "storage/pool.h"
 #include "storage/tool_run.h"
 
 #define LINE        HEALTH_FILES_LINE_SIZE
@@ -308,10 +308,10 @@ static void add_storage(const char *root, json_t *facts)
         (void)json_object_set_new(facts, "faulty_kernel",
                                   json_pack("{s:s, s:s}", "part", kernel.name, "advice", kernel.advice));
     }
-    if (health_files_line(root, THIN_SNAPSHOT_PERCENT_FILE, line)[0] != '\0') {
+    if (health_files_line(root, pool_wear_path(pool_default()).text, line)[0] != '\0') {
         (void)json_object_set_new(facts, "pool",
                                   json_pack("{s:s, s:I}", "part", "the storage pool", "percent",
-                                            health_files_number(root, THIN_SNAPSHOT_PERCENT_FILE)));
+                                            health_files_number(root, pool_wear_path(pool_default()).text)));
     }
 }
 

@@ -19,10 +19,10 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/device_map.h"
+#include "base/file.h"
 #include "node-agent/storage/disk_job.h"
 #include "storage/drbd/drbd_control.h"
 #include "storage/drbd/drbd_peer.h"
-#include "storage/lvm/disk_pool.h"
 #include "storage/storage_text.h"
 
 #define TICK_MS       250u /* whether a program has closed a disk, nobody tells */
@@ -63,7 +63,7 @@ struct disk {
     uint64_t compare_index, compared_bytes, compare_end_bytes;
     bool gave_up;        /* it was not DRBD that let go of the device below */
     uint32_t unreadable; /* how often */
-    char unreadable_device[DISK_WORK_DEVICES];
+    char unreadable_device[POOL_DEVICES_SIZE];
     struct disk_job *job;    /* an order is under way */
     uint64_t job_ms;         /* since then */
     bool hung;               /* what was told of it */
@@ -91,7 +91,7 @@ struct disk_engine {
     char look_problem[ERROR_TEXT_SIZE]; /* told already */
     struct disk *disks[DISK_WORK_DISKS];
     size_t disk_count;
-    struct disk_pool_found pool;
+    struct pool_status pool;
     struct disk_crypt_found crypt;
     struct disk_jobs *jobs;
     struct disk_job *space_job;
@@ -108,7 +108,7 @@ struct disk_engine {
     disk_engine_done pool_done; /* NULL: nobody waits for it (any more) */
     void *pool_owner;
     uint64_t pool_ms; /* since then */
-    char emptying[DISK_WORK_DEVICES], not_emptied[ERROR_TEXT_SIZE];
+    char emptying[POOL_DEVICES_SIZE], not_emptied[ERROR_TEXT_SIZE];
     uv_timer_t timer;
     uv_poll_t events;
     int events_fd; /* -1: none yet */
@@ -179,14 +179,7 @@ static void drop(struct disk *disk)
 /* /proc/drbd, which waits for nothing. */
 static bool read_states(struct disk_engine *engine)
 {
-    size_t used = 0;
-    ssize_t got;
-    CLEANUP(cleanup_fd) int fd = open("/proc/drbd", O_RDONLY | O_CLOEXEC);
-    while (fd >= 0 &&
-           (got = read(fd, engine->states + used, STATES_SIZE - 1 - used)) > 0) {
-        used += (size_t)got;
-    }
-    engine->states[used] = '\0';
+    (void)file_read_text("/proc/drbd", engine->states, STATES_SIZE); /* else there is no device */
 
     bool changed = false;
     const char *at = engine->states;
@@ -265,10 +258,8 @@ static void forget_flushes(struct disk *disk)
 
 static bool read_open(struct disk *disk)
 {
-    char name[40];
     struct device_map_info info;
-    (void)snprintf(name, sizeof(name), "drover-%s", disk->uid);
-    bool open = device_map_info(name, &info) == 0 && info.active;
+    bool open = device_map_info(name_of_layer(disk->uid, "").text, &info) == 0 && info.active;
     bool held = open && info.open_count > 0;
     uint64_t bytes = open ? device_map_bytes(info.major, info.minor) : 0;
     bool changed = open != disk->open || held != disk->held || bytes != disk->open_bytes;
@@ -350,6 +341,7 @@ static struct disk_work work_of(const struct disk_engine *engine,
                                 enum disk_work_kind kind)
 {
     return (struct disk_work){.kind = kind,
+                              .pool = pool_default(),
                               .folder = engine->folder,
                               .file_pool_bytes = engine->file_pool_bytes,
                               .makes_pool = engine->pool_used};
@@ -360,7 +352,7 @@ static void take_pool(struct disk_engine *engine, const struct disk_work_result 
     if (!result->has_pool) {
         return;
     }
-    struct disk_pool_found pool = result->pool;
+    struct pool_status pool = result->pool;
     if (pool.devices[0] == '\0') { /* what LOOK alone tells changes by orders only */
         pool.spare_bytes = engine->pool.spare_bytes;
         (void)snprintf(pool.devices, sizeof(pool.devices), "%s", engine->pool.devices);
@@ -474,8 +466,7 @@ static void say_last_time(const struct disk_engine *engine, char *text, size_t s
 {
     char path[FOLDER_SIZE + 16], said[32] = "";
     (void)snprintf(path, sizeof(path), "%s/" DISK_POOL_OPENED, engine->folder);
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t got = fd < 0 ? 0 : read(fd, said, sizeof(said) - 1);
+    ssize_t got = file_read_text(path, said, sizeof(said));
     unsigned long minutes = got > 0 ? (strtoul(said, NULL, 10) + 59) / 60 : 0;
     (void)snprintf(text, size,
                    minutes == 0   ? "which can take hours after a boot if the pool is large and has many snapshots"
@@ -486,7 +477,7 @@ static void say_last_time(const struct disk_engine *engine, char *text, size_t s
 
 static void tell_opening(struct disk_engine *engine)
 {
-    struct disk_pool_found *pool = &engine->pool;
+    struct pool_status *pool = &engine->pool;
     char since[32] = "", last[96];
     struct tm local;
     time_t at = (time_t)(engine->opening_wall_ms / 1000u);
@@ -494,7 +485,7 @@ static void tell_opening(struct disk_engine *engine)
         (void)strftime(since, sizeof(since), "%Y-%m-%d %H:%M", &local);
     }
     say_last_time(engine, last, sizeof(last));
-    *pool = (struct disk_pool_found){0};
+    *pool = (struct pool_status){0};
     memcpy(pool->devices, disk_job_result(engine->look_job)->pool.devices, sizeof(pool->devices));
     pool->devices[sizeof(pool->devices) - 1] = '\0';
     (void)snprintf(pool->problem, sizeof(pool->problem), "LVM has been checking its pool since %s, %s", since, last);
@@ -516,7 +507,7 @@ static void fill_uids(void *owner, struct disk_work_result *result)
 }
 
 /* Little is left, or will be before the next look. */
-static bool fills(const struct disk_pool_found *before, const struct disk_pool_found *now)
+static bool fills(const struct pool_status *before, const struct pool_status *now)
 {
     uint64_t bytes = now->size_bytes + now->spare_bytes;
     uint64_t left = bytes > now->used_bytes ? bytes - now->used_bytes : 0;
@@ -555,7 +546,7 @@ static void on_space(void *owner, struct disk_job *job,
     if (result->error.code != 0) {
         return; /* the next one may answer */
     }
-    const struct disk_pool_found before = engine->pool;
+    const struct pool_status before = engine->pool;
     /* While LVM changes the pool there is none for a moment: the next look, soon, is believed. The first disk's is being made. */
     bool is_made = before.devices[0] != '\0';
     engine->pool_missed = before.ready && !result->pool.ready && (!engine->pool_missed || !is_made);
@@ -968,7 +959,7 @@ bool disk_engine_at(struct disk_engine *engine, size_t index, const char **ret_u
 
 void disk_engine_pool(struct disk_engine *engine, struct disk_pool *ret_pool)
 {
-    const struct disk_pool_found *pool = &engine->pool;
+    const struct pool_status *pool = &engine->pool;
     *ret_pool = (struct disk_pool){
         .ready = pool->ready,
         .size_bytes = pool->size_bytes + pool->spare_bytes,

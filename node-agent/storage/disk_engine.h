@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A host's copies of the cluster's disks: thin volumes on its own storage, joined with the copy
- * of another host, and the device that a VM opens. It does what it is told, tells what it sees,
- * and decides nothing: which copy counts is the log's to say (node-agent/decide/storage/disk_plan.h).
- * What it has made lives on while droverd restarts, and is found again. Loop thread only; the
- * work itself is done elsewhere, so that nothing here ever waits for a device.
+ * Runs the storage commands of droverd, and reports the state of this host's replicas. It decides nothing: disk_plan.h does
+ * that, from the cluster state. Volumes and devices survive a restart of droverd, and are discovered again.
+ *
+ * Loop thread only. No call blocks, because the work is done in child processes (disk_job.h).
  */
 #ifndef DROVER_NODE_AGENT_DISK_ENGINE_H
 #define DROVER_NODE_AGENT_DISK_ENGINE_H
@@ -22,51 +21,50 @@
 struct disk_engine;
 struct disk_here;
 
-/* The storage below all disks of this host. */
+/* The state of this host's pool. */
 struct disk_pool {
-    bool ready;          /* for disks: the first one makes a pool where there is none */
-    uint64_t size_bytes; /* that it has, or will have */
+    bool ready;          /* also without a pool, which the first disk creates */
+    uint64_t size_bytes; /* actual or planned */
     uint64_t used_bytes;
     uint32_t metadata_permille;
-    uint32_t full_in_days; /* pool_plan.h */
-    uint32_t looks;      /* how often it was looked at how full it is */
-    const char *devices;  /* with blanks between them; a file where no device was given */
-    const char *emptying; /* device that is being taken out; "": none */
+    uint32_t full_in_days; /* pool_forecast.h */
+    uint32_t looks;        /* counts the usage samples */
+    const char *devices;   /* separated by spaces; a file if no device was added */
+    const char *emptying;  /* the device that is being removed; "": none */
     uint32_t emptied_permille;
-    const char *not_emptied; /* why the last one was not; "": it was */
-    const char *dead;    /* device that gives errors, with its model, serial number and port; "": none, or not known */
-    const char *problem; /* why it can keep no disks, or none any more; "" */
-    bool device_missing; /* that is the problem */
-    bool has_key;        /* devices that it gets are encrypted */
-    bool encrypted;      /* all of them are; not known while it is locked */
-    bool locked;         /* since the boot nobody has given the key: the engine is not ready */
+    const char *not_emptied; /* why the last removal failed; "": it succeeded */
+    const char *dead;        /* the failed device, with model, serial number and port; "": none is known */
+    const char *problem;     /* why it cannot store disks; "": it can */
+    bool device_missing;     /* that is the problem */
+    bool has_key;            /* new devices are encrypted */
+    bool encrypted;          /* all devices are; unknown while it is locked */
+    bool locked;             /* it needs its key after a boot, and the engine is not ready */
 };
 
 /* Called from the loop, never from inside a call. */
 struct disk_engine_ops {
-    void (*changed)(void *owner); /* something is seen differently */
+    void (*changed)(void *owner); /* the state of a disk or of the pool has changed */
     void (*note)(void *owner, const char *text);
 };
 
 struct disk_engine_config {
-    const char *folder;      /* STATE/disks: for a pool in a file */
-    uint64_t file_pool_bytes; /* its size; 0: half of what is free there */
+    const char *folder;       /* STATE/disks: for a pool in a file */
+    uint64_t file_pool_bytes; /* 0: half of the free space there */
 };
 
-int disk_engine_create(uv_loop_t *loop, const struct disk_engine_config *config,
-                       const struct disk_engine_ops *ops, void *owner,
-                       struct disk_engine **ret_engine);
-/* False until what an earlier run has left was looked at: no order before. */
+int disk_engine_create(uv_loop_t *loop, const struct disk_engine_config *config, const struct disk_engine_ops *ops,
+                       void *owner, struct disk_engine **ret_engine);
+/* False until the existing volumes have been scanned. Send no command before. */
 bool disk_engine_ready(const struct disk_engine *engine);
-/* The pool is being opened, and no disk is here until then: after a boot that may take hours, which disk_pool.problem tells. */
+/* The pool is being activated, which may take hours after a boot. disk_pool.problem reports that. */
 bool disk_engine_opening(const struct disk_engine *engine);
-/* One at a time for each disk (-EBUSY); its end is seen in disk_seen. */
+/* Starts a command, whose result appears in disk_seen. -EBUSY: the disk has one in progress. */
 int disk_engine_order(struct disk_engine *engine, const struct disk_order *order);
-/* False: nothing of this disk is here; ret_seen is zeroed then. */
+/* Returns false, and zeroes `ret_seen`, if this host has no replica of the disk. */
 bool disk_engine_seen(struct disk_engine *engine, const char *uid, struct disk_seen *ret_seen);
-/* A program that has written to the disk has ended: flushes of before count no more, whether or not it was seen to have it open. */
+/* Invalidates earlier flushes, because a writer has ended that the engine may not have seen. */
 void disk_engine_written(struct disk_engine *engine, const char *uid);
-/* All that are here, also such as the cluster does not know: numbered from 0. */
+/* Lists the local replicas from index 0, including those that the cluster does not know. */
 bool disk_engine_at(struct disk_engine *engine, size_t index, const char **ret_uid);
 void disk_engine_pool(struct disk_engine *engine, struct disk_pool *ret_pool);
 /* For the disk's resyncs and verifications from now on. */
@@ -74,25 +72,21 @@ void disk_engine_pace(struct disk_engine *engine, const char *uid, const struct 
 /* The IP addresses with which the disk's link was set up. False: it has no link. */
 bool disk_engine_link(const struct disk_engine *engine, const char *uid, const char **ret_own, const char **ret_peer);
 
-/*
- * Gives devices to the pool, and makes it if there is none. One that holds data is refused by
- * what is on it (DROVER_EINUSE). `done` once, later. Without any, the first disk makes a pool in
- * a file.
- */
+/* Reports the result of a pool change, once and after the call has returned. */
 typedef void (*disk_engine_done)(void *owner, int error, const char *text);
 struct disk_engine_change {
     const char *const *devices;
     size_t count;
-    const struct disk_here
-        *here; /* all disks with a copy here: what lay on a dead device is given up, unless it is needed */
+    const struct disk_here *here; /* all local replicas; those on a failed device are dropped, unless they are needed */
     size_t here_count;
     const char *key; /* to encrypt or unlock, as key_text_read() gives it */
 };
+/* Adds devices, and creates the pool if there is none. DROVER_EINUSE: a device contains data. */
 int disk_engine_pool_add(struct disk_engine *engine, const struct disk_engine_change *change, disk_engine_done done,
                          void *owner);
 /*
- * Empties a device and takes it out of the pool; refused when the others have no room. What takes
- * longer goes on after `done`: disk_pool tells how.
+ * Moves the data off a device, and removes it. Refused if the other devices lack the space. A long move continues after
+ * `done`, and disk_pool reports its progress.
  */
 int disk_engine_pool_remove(struct disk_engine *engine, const struct disk_engine_change *change, disk_engine_done done,
                             void *owner);
@@ -100,7 +94,10 @@ int disk_engine_pool_remove(struct disk_engine *engine, const struct disk_engine
 /* As disk_pool_encrypt(). */
 int disk_engine_pool_encrypt(struct disk_engine *engine, const struct disk_engine_change *change, disk_engine_done done,
                              void *owner);
-/* Also while the engine is not ready. `done` when the pool is open, or LVM takes long to check it. Unlocked already: the key is tried. */
+/*
+ * Works before the engine is ready. `done` is called when the pool is active, or when LVM's check takes long. If the pool is
+ * unlocked already, this only verifies the key.
+ */
 int disk_engine_pool_unlock(struct disk_engine *engine, const struct disk_engine_change *change, disk_engine_done done,
                             void *owner);
 /* See disk_pool_recreate(). */
@@ -110,14 +107,14 @@ int disk_engine_pool_recreate(struct disk_engine *engine, const struct disk_engi
 struct disk_snapshot_result {
     int error;
     const char *text;
-    const struct disk_snapshot_order *order; /* with what was filled in */
-    bool in_time;      /* PAUSE: writes stood until the release */
-    uint32_t stood_ms; /* for so long */
+    const struct disk_snapshot_order *order; /* with its output fields set */
+    bool in_time;                            /* PAUSE: writes stayed paused until the release */
+    uint32_t stood_ms;                       /* the length of that pause */
 };
 
 /*
- * One step of a snapshot (disk_snapshot.h). `told` (NULL but for PAUSE and TRACK): it waits for the release; `done` once, later, and not after
- * the engine was closed.
+ * The callbacks of one snapshot step (disk_snapshot.h). `told`, only for PAUSE and TRACK, reports that the step awaits its
+ * release. `done` is called once, unless the engine is closed first.
  */
 struct disk_snapshot_ops {
     void (*told)(void *owner, const struct disk_snapshot_order *order);
@@ -126,14 +123,14 @@ struct disk_snapshot_ops {
 struct disk_snapshot;
 int disk_engine_snapshot(struct disk_engine *engine, const struct disk_snapshot_order *order,
                          const struct disk_snapshot_ops *ops, void *owner, struct disk_snapshot **ret_snapshot);
-/* Writes that wait go on. */
+/* Resumes the paused writes. */
 void disk_engine_snapshot_release(struct disk_snapshot *snapshot);
 
-/* Disks and their devices stay as they are. `closed` once, then free. */
+/* Leaves all disks and devices active. Free the engine after `closed`. */
 void disk_engine_close(struct disk_engine *engine, void (*closed)(void *owner), void *owner);
 void disk_engine_free(struct disk_engine *engine);
 
-/* Versions of another site's VMs are in the pool, or are to be: it is made and watched also without any disk. */
+/* Creates and monitors the pool even without a disk, for the recovery points of another site. */
 void disk_engine_use_pool(struct disk_engine *engine, bool used);
 /* Resumes the devices that a killed process has left suspended. */
 void disk_engine_resume_disks(struct disk_engine *engine);

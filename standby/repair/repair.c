@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "base/file.h"
 #include "standby/extents.h"
 #include "standby/repair/repair_device.h"
 #include "standby/repair/repair_proof.h"
@@ -29,7 +30,6 @@
 #include "standby/wan_link.h"
 #include "storage/dead_device.h"
 #include "storage/disk/bad_sector.h"
-#include "storage/lvm/disk_pool.h"
 
 #define SECTOR        ((size_t)LOST_SECTOR_BYTES)
 #define VIEW_BYTES    (256u << 10)
@@ -168,7 +168,7 @@ static void add_unreadable(struct job *job)
     for (size_t begin = 0, end = 0; begin < own->bytes; begin = end + SECTOR) {
         bool empty = job->fetched;
         for (end = begin; end < own->bytes && own->unreadable[end / SECTOR]; end += SECTOR) {
-            empty = empty && !job->theirs.unreadable[end / SECTOR] && extents_is_zero(job->theirs.data + end, SECTOR);
+            empty = empty && !job->theirs.unreadable[end / SECTOR] && file_is_zero(job->theirs.data + end, SECTOR);
         }
         Drover__BlockFinding *finding = add_finding(job, FINDING(UNREADABLE), own->offset + begin, own->offset + end);
         if (finding != NULL) {
@@ -231,7 +231,7 @@ static int repair_one(struct job *job, uint64_t offset)
     for (unsigned tries = 0; tries < WRITE_TRIES; tries++) {
         CLEANUP(repair_watch_done) struct repair_watch watch = {0};
         if (job->device.live && is_to_mark(job)) {
-            repair_watch_start(&watch, job->view->uid, &job->own);
+            repair_watch_start(&watch, &job->device.volume, &job->own);
         }
         int rv = repair_chunk_read(&job->own, &job->device.reader, REPAIR_KNOWN_RETRY);
         bool bad = repair_chunk_has_unreadable(&job->own);
@@ -357,10 +357,10 @@ static void read_all(struct job *job)
 
 static void print_report(struct job *job)
 {
-    static uint8_t packed[FINDINGS_MAX * sizeof(Drover__BlockFinding) + 2 * DISK_WORK_DEVICES];
-    char device[DISK_WORK_DEVICES];
+    static uint8_t packed[FINDINGS_MAX * sizeof(Drover__BlockFinding) + 2 * POOL_DEVICES_SIZE];
+    char device[POOL_DEVICES_SIZE];
     Drover__DiskBlocksReport report = DROVER__DISK_BLOCKS_REPORT__INIT;
-    dead_device_suspect("drover-pool_tdata", device, sizeof(device));
+    dead_device_suspect(job->device.volume.pool, device, sizeof(device));
     report.device = device;
     report.findings = job->list;
     report.n_findings = job->count;

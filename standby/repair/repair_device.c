@@ -15,12 +15,10 @@
 #include "storage/disk/disk_pause.h"
 #include "storage/disk/disk_work.h"
 #include "storage/disk/volume_head.h"
-#include "storage/lvm/disk_pool.h"
 #include "storage/storage_text.h"
 
-#define LOCK_MS   4000u
-#define DRAIN_MS  2000u
-#define NAME_SIZE 64
+#define LOCK_MS  4000u
+#define DRAIN_MS 2000u
 
 static int read_volume(void *owner, uint64_t offset, uint8_t *ret_data, size_t size)
 {
@@ -31,26 +29,26 @@ static int read_volume(void *owner, uint64_t offset, uint8_t *ret_data, size_t s
 
 static bool drives_answer(void *owner)
 {
-    (void)owner;
-    return bad_sector_drives_answer();
+    const struct volume *volume = owner;
+    return bad_sector_drives_answer(volume->pool);
 }
 
 int repair_device_open(struct repair_device *device, const Drover__RepairView *view, struct error *err)
 {
-    char name[NAME_SIZE];
     unsigned sector_bytes = 0;
     *device =
         (struct repair_device){.view = view, .live = view->snapshot_volume[0] == '\0', .lock = -1, .disk_lock = -1};
-    (void)snprintf(name, sizeof(name), "drover-%.16s", view->uid);
-    int rv = device->live ? volume_open_active(name, O_RDWR | O_DIRECT, &device->volume, err)
-                          : volume_open(view->snapshot_volume, O_RDWR | O_DIRECT, &device->volume, err);
+    const struct storage_pool *pool = pool_default();
+    int rv = device->live
+                 ? volume_open_active(pool, name_of_replica(view->uid).text, O_RDWR | O_DIRECT, &device->volume, err)
+                 : volume_open(pool, view->snapshot_volume, O_RDWR | O_DIRECT, &device->volume, err);
     if (rv != 0) {
         return rv;
     }
     bool small = ioctl(device->volume.fd, BLKPBSZGET, &sector_bytes) == 0 && sector_bytes == LOST_SECTOR_BYTES;
     device->reader =
         (struct repair_reader){read_volume, &device->volume, small ? LOST_SECTOR_BYTES : EXTENTS_BLOCK, drives_answer};
-    device->chunk_bytes = disk_pool_chunk();
+    device->chunk_bytes = pool->ops->chunk_bytes(pool);
     return 0;
 }
 
@@ -63,18 +61,11 @@ void repair_device_close(struct repair_device *device)
     }
 }
 
-static const char *layer(const struct repair_device *device, const char *suffix, char ret_name[NAME_SIZE])
-{
-    (void)snprintf(ret_name, NAME_SIZE, "drover-%.16s%s", device->view->uid, suffix);
-    return ret_name;
-}
-
 /* Nobody writes through a layer that does not exist. */
 static bool drain_guest(const struct repair_device *device)
 {
-    char name[NAME_SIZE];
     disk_pause_limit(DRAIN_MS);
-    int rv = device_map_suspend(layer(device, "", name));
+    int rv = device_map_suspend(name_of_layer(device->view->uid, "").text);
     disk_pause_unlimit();
     return rv == 0 || rv == -ENXIO;
 }
@@ -118,13 +109,12 @@ int repair_device_hold(struct repair_device *device, bool drains)
 /* If this process is killed first, disk_snapshot_mend() resumes the layers. */
 void repair_device_release(struct repair_device *device)
 {
-    char name[NAME_SIZE];
     if (device->lock < 0) {
         return;
     }
     disk_pause_release(device->view->directory, device->view->uid);
     if (device->drained) {
-        (void)device_map_resume(layer(device, "", name));
+        (void)device_map_resume(name_of_layer(device->view->uid, "").text);
     }
     (void)close(take_fd(&device->lock));
     if (device->disk_lock >= 0) {
@@ -148,15 +138,16 @@ int repair_device_relocate(const struct repair_device *device, struct error *err
         return lock;
     }
     defer_end(&before);
-    int rv =
-        bad_sector_relocate(view->directory, (uint32_t)device->volume.thin_id, device->live ? view->uid : NULL, err);
+    int rv = bad_sector_relocate(device->volume.pool, view->directory, device->volume.id,
+                                 device->live ? view->uid : NULL, err);
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
     return rv;
 }
 
 int repair_device_rewrite_head(struct repair_device *device, bool *ret_was_bad)
 {
-    struct volume_head head = {.folder = device->view->directory, .disk_uid = device->view->uid};
+    struct volume_head head = {
+        .pool = device->volume.pool, .folder = device->view->directory, .disk_uid = device->view->uid};
     *ret_was_bad = !volume_head_is_readable(&head);
     if (!*ret_was_bad) {
         return 0;

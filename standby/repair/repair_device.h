@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "standby/repair/repair_chunk.h"
-#include "standby/volume.h"
+#include "storage/volume.h"
 
 struct repair_device {
     const Drover__RepairView *view;

@@ -3,27 +3,26 @@
 
 #include "base/cleanup.h"
 #include "storage/disk/disk_pause.h"
-#include "storage/lvm/disk_pool.h"
-#include "storage/lvm/thin_map.h"
 
 #define POOL_LOCK_MS 20000u
 #define UNREADABLE   DROVER__BLOCK_FINDING_KIND__BLOCK_FINDING_KIND_UNREADABLE
 
-static bool compare(const struct repair_device *device, const char *snapshot_volume, struct thin_ranges *ret_changed)
+static bool compare(const struct repair_device *device, const char *snapshot_volume, struct byte_ranges *ret_changed)
 {
+    const struct storage_pool *pool = device->volume.pool;
     struct error unused;
-    uint32_t thin_id = 0;
-    if (disk_volume_thin_id(snapshot_volume, &thin_id, &unused) != 0) {
+    uint32_t id = 0;
+    if (pool->ops->find(pool, snapshot_volume, &id, &unused) != 0) {
         return false;
     }
     disk_pause_limit(POOL_LOCK_MS);
-    CLEANUP(cleanup_fd) int lock = volume_lock_pool();
+    CLEANUP(cleanup_fd) int lock = pool_lock_ranges(pool);
     disk_pause_unlimit();
-    const struct volume snapshot = {.fd = -1, .thin_id = thin_id};
+    const struct volume snapshot = {.fd = -1, .id = id};
     return lock >= 0 && volume_compare_locked(&device->volume, &snapshot, 0, ret_changed, &unused) == 0;
 }
 
-static bool is_shared(const struct thin_ranges *changed, uint64_t offset, uint64_t bytes)
+static bool is_shared(const struct byte_ranges *changed, uint64_t offset, uint64_t bytes)
 {
     uint64_t begin = DISK_VOLUME_HEAD + offset;
     bool shared = true;
@@ -36,7 +35,7 @@ static bool is_shared(const struct thin_ranges *changed, uint64_t offset, uint64
 void repair_proof_add(const struct repair_device *device, Drover__BlockFinding *findings, size_t count)
 {
     const Drover__SeedSnapshot *proof = device->view->proof;
-    CLEANUP(thin_ranges_done) struct thin_ranges changed = {0};
+    CLEANUP(byte_ranges_done) struct byte_ranges changed = {0};
     bool needed = false;
     for (size_t i = 0; i < count; i++) {
         needed |= findings[i].kind == UNREADABLE;
@@ -62,7 +61,7 @@ bool repair_proof_holds(const struct repair_device *device, const struct repair_
     bool holds = true;
     for (size_t i = 0; holds && i < device->view->n_ranges; i++) {
         const Drover__RepairRange *range = device->view->ranges[i];
-        CLEANUP(thin_ranges_done) struct thin_ranges changed = {0};
+        CLEANUP(byte_ranges_done) struct byte_ranges changed = {0};
         holds = !relies_on_proof(range, chunk) ||
                 (compare(device, range->proof_volume, &changed) && is_shared(&changed, chunk->offset, chunk->bytes));
     }

@@ -15,7 +15,6 @@
 #include "storage/disk/disk_task.h"
 #include "storage/drbd/drbd_debug.h"
 #include "storage/drbd/drbd_metadata.h"
-#include "storage/lvm/thin_map.h"
 
 #define RECORD_SIZE  8192
 #define RECORDS_MAX  1000000u
@@ -130,7 +129,7 @@ bool repair_search_active(const struct repair_device *device, repair_search_foun
 
 bool repair_search_used(const struct repair_device *device, repair_search_found found, void *owner, struct error *err)
 {
-    CLEANUP(thin_ranges_done) struct thin_ranges used = {0};
+    CLEANUP(byte_ranges_done) struct byte_ranges used = {0};
     struct scan scan = {.device = device, .found = found, .owner = owner};
     int rv = volume_compare(&device->volume, NULL, 0, &used, err);
     if (rv != 0 && err->code == 0) {

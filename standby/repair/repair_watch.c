@@ -8,26 +8,25 @@
 
 #include "base/device_map.h"
 #include "standby/repair/repair_chunk.h"
-#include "storage/disk/disk_task.h"
 
 #define BLOCK_SECTORS ((size_t)8)
 #define TEXT_SIZE     320
 
-void repair_watch_start(struct repair_watch *watch, const char *disk_uid, const struct repair_chunk *chunk)
+void repair_watch_start(struct repair_watch *watch, const struct volume *volume, const struct repair_chunk *chunk)
 {
     char text[TEXT_SIZE];
-    (void)snprintf(watch->device, sizeof(watch->device), "drover-drover--%.16s", disk_uid);
+    watch->device = volume->pool->ops->device_name(volume->pool, volume->name.text);
     (void)snprintf(text, sizeof(text), "@stats_create %" PRIu64 "+%" PRIu32 " %zu drover",
                    (uint64_t)(DISK_VOLUME_HEAD + chunk->offset) / LOST_SECTOR_BYTES, chunk->bytes / LOST_SECTOR_BYTES,
                    BLOCK_SECTORS);
-    (void)device_map_query(watch->device, text, watch->region, sizeof(watch->region)); /* else it is empty */
+    (void)device_map_query(watch->device.text, text, watch->region, sizeof(watch->region)); /* else it is empty */
 }
 
 static bool is_written(const struct repair_watch *watch, size_t block)
 {
     char text[TEXT_SIZE], line[TEXT_SIZE], writes[24];
     (void)snprintf(text, sizeof(text), "@stats_print %s %zu 1", watch->region, block);
-    return device_map_query(watch->device, text, line, sizeof(line)) != 0 ||
+    return device_map_query(watch->device.text, text, line, sizeof(line)) != 0 ||
            sscanf(line, "%*s %*s %*s %*s %*s %23s", writes) != 1 || strcmp(writes, "0") != 0;
 }
 
@@ -45,6 +44,6 @@ void repair_watch_done(struct repair_watch *watch)
     char text[TEXT_SIZE];
     if (watch->region[0] != '\0') {
         (void)snprintf(text, sizeof(text), "@stats_delete %s", watch->region);
-        (void)device_map_message(watch->device, text); /* else it goes with the device */
+        (void)device_map_message(watch->device.text, text); /* else it goes with the device */
     }
 }

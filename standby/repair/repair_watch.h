@@ -8,15 +8,18 @@
 
 #include <stdbool.h>
 
+#include "storage/volume.h"
+
 struct repair_chunk;
 
 /* Zeroed: nothing is watched. */
 struct repair_watch {
-    char device[48], region[16];
+    struct storage_name device;
+    char region[16];
 };
 
 /* Before the chunk is read. After a failure, every block counts as written. */
-void repair_watch_start(struct repair_watch *watch, const char *disk_uid, const struct repair_chunk *chunk);
+void repair_watch_start(struct repair_watch *watch, const struct volume *volume, const struct repair_chunk *chunk);
 /* While the volume is held. Discards and failed writes count too. */
 bool repair_watch_saw_write(const struct repair_watch *watch, const struct repair_chunk *chunk);
 void repair_watch_done(struct repair_watch *watch);

@@ -16,13 +16,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/buffer.h"
 #include "base/cleanup.h"
+#include "base/file.h"
 #include "base/limits.h"
 #include "standby/sandbox.h"
 #include "standby/wan_link.h"
 #include "storage/disk/disk_pause.h"
-#include "storage/lvm/thin_map.h"
-#include "storage/lvm/thin_snapshot.h"
 
 #define HEAP_BYTES    (16 << 20)                   /* more than the buffers of one piece */
 #define MARK_MAGIC    UINT64_C(0x6472767365656431) /* "drvseed1" */
@@ -54,11 +54,7 @@ int seed_mark_write_cached(int fd, uint64_t at, const struct seed_mark *mark)
 {
     const uint64_t words[MARK_WORDS] = {htobe64(MARK_MAGIC), htobe64(mark->move_index), htobe64(mark->version),
                                         htobe64(mark->next), htobe64(mark->offset)};
-    ssize_t written = pwrite(fd, words, sizeof(words), (off_t)at);
-    if (written != (ssize_t)sizeof(words)) {
-        return written < 0 ? -errno : -EIO;
-    }
-    return 0;
+    return file_write_at(fd, words, sizeof(words), at);
 }
 
 int seed_mark_write(int fd, uint64_t at, const struct seed_mark *mark)
@@ -111,13 +107,9 @@ void seed_process_yield(bool yields)
 
 void seed_view_read(const char *path, Drover__SeedView **view)
 {
-    struct stat status;
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    size_t size = fd >= 0 && fstat(fd, &status) == 0 ? (size_t)status.st_size : 0;
-    uint8_t *data = size > 0 ? malloc(size) : NULL;
+    CLEANUP(buffer_done) struct buffer file = {0};
     Drover__SeedView *fresh =
-        data != NULL && read(fd, data, size) == (ssize_t)size ? drover__seed_view__unpack(NULL, size, data) : NULL;
-    free(data);
+        file_load(path, &file) == 0 && file.size > 0 ? drover__seed_view__unpack(NULL, file.size, file.data) : NULL;
     if (fresh != NULL) {
         wan_link_free(view);
         *view = fresh;
@@ -135,7 +127,7 @@ const Drover__SeedDisk *seed_view_disk(const Drover__SeedView *view, uint64_t di
 }
 
 /* Each discard waits for a commit of the pool, so nearby ranges go in one, with the shared blocks between them. */
-void seed_discard(int fd, const struct thin_ranges *ranges)
+void seed_discard(int fd, const struct byte_ranges *ranges)
 {
     uint64_t end = 0;
     for (size_t i = 0; i < ranges->count; i += end == ranges->at[i].end) {
@@ -166,10 +158,11 @@ int seed_lock(const char *directory, const char *prefix, const char *uid, bool w
 }
 
 /* SIGTERM waits: it would leave the origin suspended. */
-int seed_snapshot(uint32_t thin_id, uint32_t origin_id, const char *directory, const char *uid, struct error *err)
+int seed_snapshot(const struct storage_pool *pool, uint32_t id, uint32_t origin_id, const char *directory,
+                  const char *uid, struct error *err)
 {
     sigset_t ends, before;
-    int rv = thin_snapshot_prepare(thin_id, THIN_SNAPSHOT_RECOVERY, err);
+    int rv = pool->ops->snapshot_prepare(pool, id, SNAPSHOT_USE_RECOVERY, err);
     if (rv != 0) {
         return rv;
     }
@@ -180,7 +173,7 @@ int seed_snapshot(uint32_t thin_id, uint32_t origin_id, const char *directory, c
     (void)sigemptyset(&ends);
     (void)sigaddset(&ends, SIGTERM);
     (void)sigprocmask(SIG_BLOCK, &ends, &before);
-    rv = thin_snapshot_take(thin_id, origin_id, uid, err);
+    rv = pool->ops->snapshot_take(pool, id, origin_id, uid, err);
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
     return rv;
 }

@@ -79,10 +79,11 @@ const Drover__SeedDisk *seed_view_disk(const Drover__SeedView *view, uint64_t di
 /* Takes the lock file DIRECTORY/PREFIX-UID, which it creates. A descriptor, or -errno. */
 int seed_lock(const char *directory, const char *prefix, const char *uid, bool wait);
 
-struct thin_ranges;
+struct byte_ranges;
 /* Discards these ranges of a version that is no longer needed, and calls their `on_read` as a sign of life. */
-void seed_discard(int fd, const struct thin_ranges *ranges);
-/* One snapshot of the thin volume `origin_id` as the unused number `thin_id`. `uid`: the origin is that disk's volume; else NULL. */
-int seed_snapshot(uint32_t thin_id, uint32_t origin_id, const char *directory, const char *uid, struct error *err);
+void seed_discard(int fd, const struct byte_ranges *ranges);
+/* Replaces the placeholder `id` by a snapshot of `origin_id`. `uid`: the origin is that disk's volume; else NULL. */
+int seed_snapshot(const struct storage_pool *pool, uint32_t id, uint32_t origin_id, const char *directory,
+                  const char *uid, struct error *err);
 
 #endif

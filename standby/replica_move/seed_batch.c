@@ -12,6 +12,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "migration/wire/crc32c.h"
 #include "standby/transfer/channel.h"
 #include "standby/transfer/compression.h"
@@ -96,9 +97,9 @@ static int interrupted(struct error *err)
 /* ---- source -------------------------------------------------------------------------- */
 
 /* The part of a range that is on the disk, from `offset` on. False: there is none. */
-static bool clip(const struct disk_sender_disk *disk, size_t index, uint64_t offset, struct thin_range *ret_range)
+static bool clip(const struct disk_sender_disk *disk, size_t index, uint64_t offset, struct byte_range *ret_range)
 {
-    const struct thin_range *range = &disk->ranges->at[index];
+    const struct byte_range *range = &disk->ranges->at[index];
     uint64_t head = disk->now.head;
     ret_range->begin = range->begin > head + offset ? range->begin - head : offset;
     ret_range->end = range->end <= head ? 0 : range->end - head < disk->now.size ? range->end - head : disk->now.size;
@@ -108,7 +109,7 @@ static bool clip(const struct disk_sender_disk *disk, size_t index, uint64_t off
 uint64_t seed_batch_left(const struct disk_sender_disk *disk, uint64_t offset)
 {
     uint64_t bytes = 0;
-    struct thin_range range;
+    struct byte_range range;
     for (size_t i = disk_sender_range_at(disk, offset); i < disk->ranges->count; i++) {
         bytes += clip(disk, i, offset, &range) ? range.end - range.begin : 0;
     }
@@ -130,7 +131,7 @@ static void classify_part(void *owner, uint64_t position, const uint8_t *data, s
     sum_part(batch, position, data, size);
     for (size_t at = 0; at < size; at += EXTENTS_BLOCK) {
         batch->blocks[(position + at) / EXTENTS_BLOCK] =
-            extents_is_zero(data + at, EXTENTS_BLOCK) ? zeros : PIECE_BLOCK_DATA;
+            file_is_zero(data + at, EXTENTS_BLOCK) ? zeros : PIECE_BLOCK_DATA;
     }
 }
 
@@ -203,7 +204,7 @@ static void begin_batch(const struct seed_batch_source *source, uint64_t offset,
 {
     const struct disk_sender_disk *disk = source->disk;
     uint64_t most = most_bytes < SEED_BATCH_BYTES ? most_bytes : SEED_BATCH_BYTES;
-    struct thin_range range;
+    struct byte_range range;
     most = most < EXTENTS_SUMMED ? EXTENTS_SUMMED : most / EXTENTS_SUMMED * EXTENTS_SUMMED;
     *batch = (struct batch){
         .disk = &disk->now, .source = source, .crc32c = source->crc32c, .scratch = batch->scratch, .data = batch->data};

@@ -13,11 +13,10 @@
 #include "proto/standby_protocol.h"
 #include "standby/replica_move/seed.h"
 #include "standby/replica_move/seed_batch.h"
+#include "standby/site_volume.h"
 #include "standby/transfer/channel.h"
-#include "standby/volume.h"
 #include "standby/wan_link.h"
 #include "storage/disk/disk_work.h"
-#include "storage/lvm/disk_pool.h"
 
 #define FULL_PERCENT      84u /* at 85 % the pool would refuse the snapshots and backups of all its VMs */
 #define SHORT_ROUND_MS    2000u
@@ -40,6 +39,7 @@ struct target_disk {
 };
 
 struct receiver {
+    const struct storage_pool *pool;
     struct channel *channel;
     uint8_t *buffer; /* for batches, until the process ends */
     const char *view_path;
@@ -66,7 +66,7 @@ static void say_progress(const struct receiver *receiver)
 
 static int wipe(struct receiver *receiver, struct target_disk *disk)
 {
-    CLEANUP(thin_ranges_done) struct thin_ranges ranges = {0};
+    CLEANUP(byte_ranges_done) struct byte_ranges ranges = {0};
     int rv = write_mark(receiver, disk, (struct seed_mark){0});
     rv = rv != 0 ? rv : volume_compare(&disk->volume, NULL, 0, &ranges, &receiver->err);
     for (size_t i = 0; rv == 0 && i < ranges.count; i++) {
@@ -84,18 +84,18 @@ static int wipe(struct receiver *receiver, struct target_disk *disk)
 
 static int open_disk(struct receiver *receiver, const Drover__SeedDisk *spec, struct target_disk *disk)
 {
-    char name[NAME_SIZE];
+    const struct storage_pool *pool = receiver->pool;
     disk->spec = spec;
-    disk->work = (struct disk_work_seed){receiver->first->directory, spec->uid, spec->name, spec->slot};
-    (void)snprintf(name, sizeof(name), "drover-%.16s", spec->uid);
+    disk->work = (struct disk_work_seed){pool, receiver->first->directory, spec->uid, spec->name, spec->slot};
+    const struct storage_name name = name_of_replica(spec->uid);
     int rv =
         seed_lock(receiver->first->directory, DISK_WORK_SEED_FILE, spec->uid, true); /* held until this process ends */
     rv = rv < 0 ? rv : disk_work_seed_prepare(&disk->work, &receiver->err);
-    rv = rv != 0 ? rv : volume_open(name, O_RDWR, &disk->volume, &receiver->err);
-    (void)snprintf(name, sizeof(name), "/dev/dm-%u", disk->volume.device.minor);
-    disk->direct_fd = rv == 0 ? open(name, O_WRONLY | O_DIRECT | O_CLOEXEC) : -1; /* else through the page cache */
+    rv = rv != 0 ? rv : volume_open(pool, name.text, O_RDWR, &disk->volume, &receiver->err);
+    disk->direct_fd =
+        rv == 0 ? pool->ops->open(pool, name.text, O_WRONLY | O_DIRECT) : -1; /* else through the page cache */
     disk->data = (struct extents_disk){disk->volume.fd, DISK_VOLUME_HEAD,
-                                       disk_work_volume_bytes(spec->size_bytes) - DISK_VOLUME_HEAD};
+                                       volume_bytes_for_disk(spec->size_bytes) - DISK_VOLUME_HEAD};
     rv = rv != 0 ? rv : seed_mark_read(disk->volume.fd, SEED_TARGET_MARK, &disk->mark);
     return rv != 0 || disk->mark.move_index == receiver->first->move_index ? rv : wipe(receiver, disk);
 }
@@ -105,7 +105,7 @@ static int open_disk(struct receiver *receiver, const Drover__SeedDisk *spec, st
 static int check_room(struct receiver *receiver)
 {
     struct error unused;
-    if (volume_check_room(FULL_PERCENT, &unused) != DROVER_ENOSPACE) {
+    if (site_volume_check_room(receiver->pool, FULL_PERCENT, &unused) != DROVER_ENOSPACE) {
         return 0;
     }
     receiver->fatal = true;
@@ -252,19 +252,18 @@ static bool is_missing(struct receiver *receiver, const struct target_disk *disk
 
 static int take_snapshot(struct receiver *receiver, struct target_disk *disk, const Drover__SeedSnapshot *snapshot)
 {
+    const struct storage_pool *pool = receiver->pool;
     char name[NAME_SIZE];
-    uint64_t snapshot_id = snapshot->snapshot_id, bytes = disk_work_volume_bytes(snapshot->size_bytes);
-    uint32_t thin_id = 0;
+    uint64_t snapshot_id = snapshot->snapshot_id, bytes = volume_bytes_for_disk(snapshot->size_bytes);
+    uint32_t id = 0;
     (void)snprintf(name, sizeof(name), "%s", snapshot->volume);
     int rv = take_version(receiver, disk, snapshot_id, 0);
     if (rv != 0 || !is_missing(receiver, disk, snapshot_id)) {
         return rv;
     }
-    rv = disk_snapshot_volume_make(name, bytes, &receiver->err);
-    rv = rv != 0 ? rv : disk_volume_thin_id(name, &thin_id, &receiver->err);
-    rv = rv != 0 ? rv
-                 : seed_snapshot(thin_id, (uint32_t)disk->volume.thin_id, disk->work.folder, disk->work.uid,
-                                 &receiver->err);
+    rv = pool->ops->create(pool, name, bytes, &receiver->err);
+    rv = rv != 0 ? rv : pool->ops->find(pool, name, &id, &receiver->err);
+    rv = rv != 0 ? rv : seed_snapshot(pool, id, disk->volume.id, disk->work.folder, disk->work.uid, &receiver->err);
     for (uint64_t again_ms = 0; rv == 0 && is_missing(receiver, disk, snapshot_id);) {
         if (clock_now_ms() >= again_ms) {
             (void)printf(SEED_SAYS_SNAPSHOT " %" PRIu64 " %" PRIu64 "\n", disk->spec->disk_id, snapshot_id);
@@ -363,6 +362,7 @@ static int receive(struct receiver *receiver)
 int seed_receive_run(struct channel *channel, const char *view_path)
 {
     static struct receiver receiver;
+    receiver.pool = pool_default();
     receiver.channel = channel;
     receiver.view_path = view_path;
     seed_process_start();

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Each disk has two thin volumes, `seed-UID-0` and `seed-UID-1`: the target's base, and the version that is sent. LVM only
- * reserves their numbers, as it is too slow for the last round.
+ * Each disk has two thin volumes, `seed-UID-0` and `seed-UID-1`: the target's base, and the version that is sent. They are mapped
+ * directly, because activation is too slow for the last round.
  */
 #include "standby/replica_move/seed_send.h"
 
@@ -21,16 +21,13 @@
 #include "standby/repair/repair_chunk.h"
 #include "standby/replica_move/seed.h"
 #include "standby/replica_move/seed_batch.h"
+#include "standby/site_volume.h"
 #include "standby/transfer/channel.h"
 #include "standby/transfer/compression.h"
-#include "standby/volume.h"
 #include "standby/wan_link.h"
 #include "storage/disk/disk_work.h"
-#include "storage/lvm/disk_pool.h"
 
-#define POOL_DEVICE      "drover-pool-tpool"
 #define SLOTS            2u
-#define SECTOR           512u
 #define FULL_PERCENT     85u /* as for snapshots */
 #define CUT_WAIT_MS      20000u
 #define ALIVE_MS         20000u
@@ -38,7 +35,6 @@
 #define PAUSE_MAX_MS     2000u        /* a batch that was sized for a higher limit must not look like a hang */
 #define GENTLE_BYTES     (1ull << 30) /* a version with more blocks of its own is not deleted at one go */
 #define PATCHES_MAX      4096u        /* with more bad chunks, the device has failed */
-#define NAME_SIZE        64
 
 struct slot {
     struct volume volume; /* its descriptor is -1 while the pool has no such volume */
@@ -51,10 +47,11 @@ struct source_disk {
     uint64_t bytes; /* of its volume */
     uint32_t origin_id;
     struct slot slots[SLOTS];
-    struct thin_ranges ranges; /* in which the slots differ */
+    struct byte_ranges ranges; /* in which the slots differ */
 };
 
 struct sender {
+    const struct storage_pool *pool;
     struct channel *channel;
     struct compression compression;
     uint8_t *buffer; /* for batches, until the process ends */
@@ -72,34 +69,27 @@ struct sender {
     struct error err;
 };
 
-static const char *slot_name(const char *prefix, const char *uid, unsigned slot, char ret_name[NAME_SIZE])
+static struct storage_name slot_name(const char *uid, unsigned slot)
 {
-    (void)snprintf(ret_name, NAME_SIZE, "%sseed-%.16s-%u", prefix, uid, slot);
-    return ret_name;
-}
-
-static const char *origin_device(const char *uid, char ret_name[NAME_SIZE])
-{
-    (void)snprintf(ret_name, NAME_SIZE, "drover-drover--%.16s", uid);
-    return ret_name;
+    return name_format("seed-%.16s-%u", uid, slot);
 }
 
 /* ---- versions ------------------------------------------------------------------------ */
 
 static int close_slot(struct source_disk *disk, unsigned index)
 {
-    char name[NAME_SIZE];
-    cleanup_fd(&disk->slots[index].volume.fd);
-    disk->slots[index].volume.fd = -1;
+    struct volume *volume = &disk->slots[index].volume;
+    cleanup_fd(&volume->fd);
+    volume->fd = -1;
     disk->slots[index].version = 0;
-    return device_map_remove(slot_name("drover-", disk->uid, index, name));
+    return volume->pool->ops->snapshot_unmap(volume->pool, volume->name.text);
 }
 
 /* A replica that a move has created shares the chunk of the marks with its versions. A bad sector in it would fail each of them. */
-static void renew_bad_marks(int version_fd)
+static void renew_bad_marks(const struct storage_pool *pool, int version_fd)
 {
     static struct repair_chunk chunk; /* large; one thread */
-    uint32_t bytes = disk_pool_chunk();
+    uint32_t bytes = pool->ops->chunk_bytes(pool);
     CLEANUP(cleanup_fd) int fd = extents_reopen_direct(version_fd, O_RDWR);
     if (fd >= 0 && pread(fd, chunk.data, bytes, (off_t)(DISK_VOLUME_HEAD - bytes)) != (ssize_t)bytes) {
         memset(chunk.data, 0, bytes);
@@ -107,32 +97,19 @@ static void renew_bad_marks(int version_fd)
     }
 }
 
-/* A thin volume has no size of its own: a smaller snapshot reads as zeros behind its end. */
 static int open_slot(struct source_disk *disk, unsigned index)
 {
     struct volume *volume = &disk->slots[index].volume;
-    struct device_map_info pool;
+    const struct storage_pool *pool = volume->pool;
     struct seed_mark mark = {0};
-    char name[NAME_SIZE], uuid[NAME_SIZE], text[NAME_SIZE];
-    int rv = device_map_info(POOL_DEVICE, &pool);
-    if (rv != 0) {
+    int rv = pool->ops->snapshot_map(pool, volume->name.text, volume->id, disk->bytes);
+    if (rv < 0) {
         return rv;
     }
-    (void)snprintf(text, sizeof(text), "%u:%u %" PRIu64, pool.major, pool.minor, volume->thin_id);
-    const struct device_map_table table = {.target = "thin", .parameters = text, .sectors = disk->bytes / SECTOR};
-    rv = device_map_create(slot_name("drover-", disk->uid, index, name), slot_name("DROVER-", disk->uid, index, uuid),
-                           &table, &volume->device);
-    if (rv != 0) {
-        return rv;
-    }
-    (void)snprintf(text, sizeof(text), "/dev/dm-%u", volume->device.minor);
+    volume->fd = rv;
     volume->bytes = disk->bytes;
-    volume->fd = open(text, O_RDWR | O_CLOEXEC);
-    if (volume->fd < 0) {
-        return -errno;
-    }
     (void)posix_fadvise(volume->fd, 0, 0, POSIX_FADV_RANDOM); /* a hint */
-    renew_bad_marks(volume->fd);
+    renew_bad_marks(pool, volume->fd);
     rv = seed_mark_read(volume->fd, SEED_SOURCE_MARK, &mark);
     disk->slots[index].version = mark.version;
     return rv;
@@ -140,24 +117,22 @@ static int open_slot(struct source_disk *disk, unsigned index)
 
 static int open_disk(struct sender *sender, const Drover__SeedDisk *spec, struct source_disk *disk)
 {
-    char name[NAME_SIZE], table[NAME_SIZE] = "";
+    const struct storage_pool *pool = sender->pool;
     struct error unused;
-    *disk = (struct source_disk){.bytes = disk_work_volume_bytes(spec->size_bytes),
+    *disk = (struct source_disk){.bytes = volume_bytes_for_disk(spec->size_bytes),
                                  .slots = {{.volume = VOLUME_NONE}, {.volume = VOLUME_NONE}}};
     (void)snprintf(disk->uid, sizeof(disk->uid), "%s", spec->uid);
     int rv = seed_lock(sender->view->directory, SEED_VERSIONS_FILE, disk->uid, true); /* held until this process ends */
-    rv = rv < 0 ? rv : device_map_parameters(origin_device(disk->uid, name), table, sizeof(table));
-    const char *number = strchr(table, ' ');
-    if (rv != 0 || number == NULL) {
+    rv = rv < 0 ? rv : pool->ops->active_id(pool, name_of_replica(disk->uid).text, &disk->origin_id);
+    if (rv != 0) {
         return error_set(&sender->err, -EIO, "the replica of disk '%s' is not active on the sending host", spec->name);
     }
-    disk->origin_id = (uint32_t)strtoul(number, NULL, 10);
     for (unsigned i = 0; rv == 0 && i < SLOTS; i++) {
-        uint32_t thin_id = 0;
-        rv = disk_snapshot_volume_make(slot_name("", disk->uid, i, name), disk->bytes, &unused);
+        struct volume *volume = &disk->slots[i].volume;
+        *volume = (struct volume){.pool = pool, .name = slot_name(disk->uid, i), .fd = -1};
+        rv = pool->ops->create(pool, volume->name.text, disk->bytes, &unused);
         rv = rv != 0 ? error_set(&sender->err, rv, "%s", unused.text)
-                     : disk_volume_thin_id(name, &thin_id, &sender->err);
-        disk->slots[i].volume.thin_id = thin_id;
+                     : pool->ops->find(pool, volume->name.text, &volume->id, &sender->err);
         rv = rv != 0 ? rv : close_slot(disk, i);  /* an earlier process may have left it, with another size */
         if (rv == 0 && open_slot(disk, i) != 0) { /* that process ended between two versions */
             rv = close_slot(disk, i);
@@ -180,7 +155,7 @@ static struct slot *find_slot(struct source_disk *disk, uint64_t version)
 /* The pool serves no disk while it deletes a volume, so a large one returns its blocks piece by piece first. */
 static int empty_slot(const struct source_disk *disk, const struct slot *slot)
 {
-    const struct thin_ranges *ranges = &disk->ranges;
+    const struct byte_ranges *ranges = &disk->ranges;
     uint64_t bytes = 0;
     for (size_t i = 0; i < ranges->count; i++) {
         bytes += ranges->at[i].end - ranges->at[i].begin;
@@ -206,20 +181,21 @@ static int begin_last_round(struct sender *sender, const Drover__SeedAsk *ask, u
         seed_view_read(sender->view_path, &sender->view);
     }
     const Drover__SeedDisk *spec = seed_view_disk(sender->view, ask->disk_id);
-    const struct disk_work_seed seed = {sender->view->directory, spec->uid, spec->name, spec->slot};
+    const struct disk_work_seed seed = {sender->pool, sender->view->directory, spec->uid, spec->name, spec->slot};
     enum disk_work_bitmap bitmap = !spec->clears_bitmap  ? DISK_WORK_BITMAP_CONTINUE
                                    : spec->may_keep_bits ? DISK_WORK_BITMAP_RENEW
                                                          : DISK_WORK_BITMAP_CLEAR;
     return disk_work_seed_cut(&seed, bitmap, ret_generation, &sender->err);
 }
 
-static int find_snapshot(struct sender *sender, const Drover__SeedAsk *ask, uint32_t *ret_thin_id)
+static int find_snapshot(struct sender *sender, const Drover__SeedAsk *ask, uint32_t *ret_id)
 {
+    const struct storage_pool *pool = sender->pool;
     for (uint64_t until_ms = clock_now_ms() + CUT_WAIT_MS; clock_now_ms() < until_ms;) { /* the log may lag here */
         const Drover__SeedDisk *spec = seed_view_disk(sender->view, ask->disk_id);
         for (size_t i = 0; i < spec->n_snapshots; i++) {
             if (spec->snapshots[i]->snapshot_id == ask->snapshot_id) {
-                return disk_volume_thin_id(spec->snapshots[i]->volume, ret_thin_id, &sender->err);
+                return pool->ops->find(pool, spec->snapshots[i]->volume, ret_id, &sender->err);
             }
         }
         if (spec->n_snapshots > 0 && spec->snapshots[spec->n_snapshots - 1]->snapshot_id > ask->snapshot_id) {
@@ -242,7 +218,7 @@ static int take_version(struct sender *sender, const Drover__SeedAsk *ask, struc
     rv = rv != 0 ? rv : close_slot(disk, index);
     rv = rv != 0 || ask->cut_index == 0 ? rv : begin_last_round(sender, ask, &offer->generation);
     rv = rv != 0 ? rv
-                 : seed_snapshot((uint32_t)slot->volume.thin_id, origin_id, sender->view->directory,
+                 : seed_snapshot(sender->pool, slot->volume.id, origin_id, sender->view->directory,
                                  ask->snapshot_id == 0 ? disk->uid : NULL, &sender->err);
     rv = rv != 0 ? rv : open_slot(disk, index);
     rv = rv != 0 ? rv : getrandom(&mark.version, sizeof(mark.version), 0) == sizeof(mark.version) ? 0 : -EIO;
@@ -257,7 +233,7 @@ static int take_version(struct sender *sender, const Drover__SeedAsk *ask, struc
 static int check_room(struct sender *sender)
 {
     struct error unused;
-    if (volume_check_room(FULL_PERCENT, &unused) != DROVER_ENOSPACE) {
+    if (site_volume_check_room(sender->pool, FULL_PERCENT, &unused) != DROVER_ENOSPACE) {
         return 0;
     }
     sender->fatal = true;
@@ -281,12 +257,13 @@ static void say_alive(void *owner)
 
 static uint64_t later_bytes(const struct sender *sender)
 {
+    const struct storage_pool *pool = sender->pool;
     uint64_t bytes = 0;
     for (size_t i = 0; i < sender->view->n_disks; i++) {
-        char name[NAME_SIZE], status[NAME_SIZE];
+        uint64_t used_bytes = 0;
         if (sender->disks[i].disk_id == 0 &&
-            device_map_status(origin_device(sender->view->disks[i]->uid, name), status, sizeof(status)) == 0) {
-            bytes += strtoull(status, NULL, 10) * SECTOR;
+            pool->ops->used_bytes(pool, name_of_replica(sender->view->disks[i]->uid).text, &used_bytes) == 0) {
+            bytes += used_bytes;
         }
     }
     return bytes;
@@ -295,9 +272,9 @@ static uint64_t later_bytes(const struct sender *sender)
 /* The least that follows a snapshot of this disk: what has changed since. With the pool locked; 0 if that is not known. */
 static uint64_t changed_since(const struct source_disk *disk, const struct slot *slot)
 {
-    CLEANUP(thin_ranges_done)
-    struct thin_ranges ranges = {.on_read = disk->ranges.on_read, .owner = disk->ranges.owner};
-    const struct volume origin = {.fd = -1, .thin_id = disk->origin_id};
+    CLEANUP(byte_ranges_done)
+    struct byte_ranges ranges = {.on_read = disk->ranges.on_read, .owner = disk->ranges.owner};
+    const struct volume origin = {.pool = slot->volume.pool, .fd = -1, .id = disk->origin_id};
     struct error unused;
     uint64_t bytes = 0;
     int rv = volume_compare_locked(&origin, &slot->volume, disk->bytes - DISK_VOLUME_HEAD, &ranges, &unused);
@@ -315,7 +292,7 @@ static void unlock_pool(struct sender *sender)
 
 static int lock_pool(struct sender *sender)
 {
-    sender->pool_lock = sender->pool_lock >= 0 ? sender->pool_lock : volume_lock_pool();
+    sender->pool_lock = sender->pool_lock >= 0 ? sender->pool_lock : pool_lock_ranges(sender->pool);
     return sender->pool_lock >= 0 ? 0 : sender->pool_lock;
 }
 
@@ -352,8 +329,8 @@ static int make_offer(struct sender *sender, const Drover__SeedAsk *ask, Drover_
         return prepare_cut(sender, disk, slot, last_disk);
     }
     rv = ask->resume != 0 ? 0 : take_version(sender, ask, disk, slot, offer);
-    thin_ranges_done(&disk->ranges);
-    disk->ranges = (struct thin_ranges){.on_read = say_alive, .owner = sender};
+    byte_ranges_done(&disk->ranges);
+    disk->ranges = (struct byte_ranges){.on_read = say_alive, .owner = sender};
     uint64_t size = disk->bytes - DISK_VOLUME_HEAD;
     rv = rv != 0 ? rv : lock_pool(sender);
     rv = rv != 0 ? rv
@@ -396,7 +373,7 @@ static int patch(void *owner, uint64_t offset, size_t size)
 {
     static struct repair_chunk chunk; /* large; one batch is read at a time */
     struct sender *sender = owner;
-    uint32_t bytes = disk_pool_chunk();
+    uint32_t bytes = sender->pool->ops->chunk_bytes(sender->pool);
     CLEANUP(cleanup_fd) int fd = extents_reopen_direct(sender->version->fd, O_RDWR);
     for (uint64_t at = offset / bytes * bytes; fd >= 0 && at < offset + size; at += bytes) {
         if (pread(fd, chunk.data, bytes, (off_t)(DISK_VOLUME_HEAD + at)) == (ssize_t)bytes) {
@@ -461,6 +438,7 @@ static int answer(struct sender *sender, const Drover__SeedAsk *ask)
 int seed_send_run(struct channel *channel, const char *view_path)
 {
     static struct sender sender;
+    sender.pool = pool_default();
     sender.channel = channel;
     sender.view_path = view_path;
     sender.pool_lock = -1;
@@ -492,13 +470,12 @@ int seed_send_run(struct channel *channel, const char *view_path)
 
 static int tidy_disk(const char *directory, const char *path, const char *uid, struct error *err)
 {
-    char name[NAME_SIZE], near[NAME_SIZE];
+    const struct storage_pool *pool = pool_default();
     CLEANUP(cleanup_fd) int lock = seed_lock(directory, SEED_VERSIONS_FILE, uid, true);
     int rv = lock < 0 ? lock : 0;
-    (void)snprintf(near, sizeof(near), "drover-%.16s", uid);
     for (unsigned i = 0; rv == 0 && i < SLOTS; i++) {
-        rv = device_map_remove(slot_name("drover-", uid, i, name));
-        rv = rv != 0 ? rv : disk_snapshot_volume_remove(slot_name("", uid, i, name), near, err);
+        rv = pool->ops->snapshot_unmap(pool, slot_name(uid, i).text);
+        rv = rv != 0 ? rv : pool->ops->remove(pool, slot_name(uid, i).text, name_of_replica(uid).text, err);
     }
     return rv != 0 ? rv : unlink(path) != 0 ? -errno : 0;
 }

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/file.h"
 
 #define CHUNK        DISK_CHANGES_CHUNK_BYTES
 #define IN_USE       "in use" /* the label between change_copy_begin() and change_copy_commit() */
@@ -136,11 +137,6 @@ int change_copy_begin(struct change_copy *copy, const char *base, struct error *
     return check_limits(copy, err);
 }
 
-static bool is_zero(const uint8_t *data, size_t size)
-{
-    return data[0] == 0 && memcmp(data, data + 1, size - 1) == 0;
-}
-
 /* Zeros take no space where possible. A pool with larger chunks ignores the discard, so the result is read back. */
 static bool copy_range(const struct change_copy_disk *disk, uint64_t offset, size_t size)
 {
@@ -149,10 +145,10 @@ static bool copy_range(const struct change_copy_disk *disk, uint64_t offset, siz
     if (pread(disk->source, data, size, (off_t)offset) != (ssize_t)size) {
         return false;
     }
-    if (is_zero(data, size)) {
+    if (file_is_zero(data, size)) {
         uint64_t range[2] = {offset, size};
         if (ioctl(disk->target, BLKDISCARD, range) == 0 &&
-            pread(disk->target, data, size, (off_t)offset) == (ssize_t)size && is_zero(data, size)) {
+            pread(disk->target, data, size, (off_t)offset) == (ssize_t)size && file_is_zero(data, size)) {
             return true;
         }
         memset(data, 0, size);

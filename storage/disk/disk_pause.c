@@ -12,6 +12,7 @@
 
 #include "base/cleanup.h"
 #include "base/device_map.h"
+#include "storage/name.h"
 
 #define LOOK_US  500u
 #define AGAIN_MS 50u /* a signal may come just before a call that it is to end */
@@ -66,13 +67,13 @@ int disk_pause_lock_low(const char *folder, const char *disk_uid, uint64_t until
 }
 
 struct low {
-    char name[48], note[512];
+    struct storage_name name;
+    char note[512];
 };
 
 static struct low low_of(const char *folder, const char *disk_uid)
 {
-    struct low low;
-    (void)snprintf(low.name, sizeof(low.name), "drover-%.16s-low", disk_uid);
+    struct low low = {.name = name_of_layer(disk_uid, "-low")};
     (void)snprintf(low.note, sizeof(low.note), "%s/drover-%.16s.held", folder, disk_uid);
     return low;
 }
@@ -81,7 +82,7 @@ int disk_pause_hold(const char *folder, const char *disk_uid)
 {
     const struct low low = low_of(folder, disk_uid);
     CLEANUP(cleanup_fd) int note = open(low.note, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    int error = note < 0 ? -errno : device_map_hold(low.name);
+    int error = note < 0 ? -errno : device_map_hold(low.name.text);
     return error == -ENXIO ? 0 : error;
 }
 
@@ -90,8 +91,9 @@ void disk_pause_release(const char *folder, const char *disk_uid)
 {
     const struct low low = low_of(folder, disk_uid);
     struct device_map_info info;
-    if (device_map_info(low.name, &info) != 0 ||
-        (info.suspended ? device_map_resume(low.name) : device_map_message(low.name, "queue_if_no_path")) == 0) {
+    if (device_map_info(low.name.text, &info) != 0 ||
+        (info.suspended ? device_map_resume(low.name.text) : device_map_message(low.name.text, "queue_if_no_path")) ==
+            0) {
         (void)unlink(low.note); /* else it is released once more */
     }
 }

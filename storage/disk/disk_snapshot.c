@@ -1,8 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * LVM takes a second for a volume. So it makes an empty one before, and the pool then gets two messages of the kernel's
- * own: that volume's number is free again, and is a snapshot now. LVM knows nothing of what a volume began as.
- */
 #include "storage/disk/disk_snapshot.h"
 
 #include <errno.h>
@@ -17,23 +13,21 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/device_map.h"
+#include "base/file.h"
 #include "storage/disk/disk_pause.h"
 #include "storage/disk/disk_task.h"
 #include "storage/disk/tracked_snapshot.h"
-#include "storage/lvm/disk_pool.h"
-#include "storage/lvm/thin_snapshot.h"
 #include "storage/storage_text.h"
 
-#define FULL_PERMILLE  850u
-#define NAME_SIZE      64
-#define LOOK_US        500u
-#define CLOSED_US      20000u
-#define STATES_SIZE    (1u << 20)
-#define SECTOR         512u
+#define FULL_PERMILLE 850u
+#define LOOK_US       500u
+#define CLOSED_US     20000u
+#define STATES_SIZE   (1u << 20)
+#define SECTOR        512u
 
-static void volume_name(const struct disk_snapshot_order *order, size_t index, char name[NAME_SIZE])
+static struct storage_name volume_name(const struct disk_snapshot_order *order, size_t index)
 {
-    (void)snprintf(name, NAME_SIZE, "snap-%s-%" PRIu32, order->uid, order->volumes[index].place);
+    return name_of_snapshot(order->uid, order->volumes[index].place);
 }
 
 void disk_snapshot_path(const char *uid, uint32_t place, char ret_path[DISK_SNAPSHOT_PATH_SIZE])
@@ -44,33 +38,31 @@ void disk_snapshot_path(const char *uid, uint32_t place, char ret_path[DISK_SNAP
 /* ---- prepared ---- */
 
 /* A guest's write must never wait because of a snapshot. */
-static int check_room(struct error *err)
+static int check_room(const struct storage_pool *pool, struct error *err)
 {
-    struct disk_pool_found pool;
-    disk_pool_space(&pool);
-    if (!pool.ready) {
-        return error_set(err, DROVER_EWRONGSTATE, "%s", pool.problem);
+    struct pool_status space;
+    pool->ops->space(pool, &space);
+    if (!space.ready) {
+        return error_set(err, DROVER_EWRONGSTATE, "%s", space.problem);
     }
-    uint64_t used = pool.size_bytes == 0 ? 1000 : pool.used_bytes * 1000u / pool.size_bytes;
-    used = used > pool.metadata_permille ? used : pool.metadata_permille;
+    uint64_t used = space.size_bytes == 0 ? 1000 : space.used_bytes * 1000u / space.size_bytes;
+    used = used > space.metadata_permille ? used : space.metadata_permille;
     return used <= FULL_PERMILLE
                ? 0
                : error_set(err, DROVER_ENOSPACE,
                            "its disk storage is %" PRIu64 " %% full, and snapshots need 15 %% free: add a device "
-                                                          "(drover storage add), or delete disks or snapshots",
+                           "(drover storage add), or delete disks or snapshots",
                            used / 10u);
 }
 
-static int find_ids(struct disk_snapshot_order *order, bool origins, struct error *err)
+static int find_ids(const struct storage_pool *pool, struct disk_snapshot_order *order, bool origins, struct error *err)
 {
     for (size_t i = 0; i < order->count; i++) {
-        char name[NAME_SIZE];
         struct disk_snapshot_volume *volume = &order->volumes[i];
-        volume_name(order, i, name);
-        int error = disk_volume_thin_id(name, &volume->volume_id, err);
+        const struct storage_name name = volume_name(order, i);
+        int error = pool->ops->find(pool, name.text, &volume->volume_id, err);
         if (error == 0 && origins) {
-            (void)snprintf(name, sizeof(name), "drover-%s", volume->disk_uid);
-            error = disk_volume_thin_id(name, &volume->origin_id, err);
+            error = pool->ops->find(pool, name_of_replica(volume->disk_uid).text, &volume->origin_id, err);
         }
         if (error != 0) {
             return error;
@@ -79,35 +71,33 @@ static int find_ids(struct disk_snapshot_order *order, bool origins, struct erro
     return 0;
 }
 
-static int prepare(struct disk_snapshot_order *order, struct error *err)
+static int prepare(const struct storage_pool *pool, struct disk_snapshot_order *order, struct error *err)
 {
-    enum thin_snapshot_use use = order->recovery ? THIN_SNAPSHOT_RECOVERY : THIN_SNAPSHOT_ROUTINE;
-    int error = order->recovery ? 0 : check_room(err); /* its resync begins only while the pool has its reserve */
-    error = error != 0 ? error : thin_snapshot_admit(use, err); /* a refused one uses no thin IDs */
+    enum snapshot_use use = order->recovery ? SNAPSHOT_USE_RECOVERY : SNAPSHOT_USE_ROUTINE;
+    int error = order->recovery ? 0 : check_room(pool, err); /* its resync begins only while the pool has its reserve */
+    error = error != 0 ? error : pool->ops->snapshot_admit(pool, use, err); /* a refused one uses no thin IDs */
     for (size_t i = 0; error == 0 && i < order->count; i++) {
-        char name[NAME_SIZE], disk[NAME_SIZE];
         struct device_map_info info;
-        volume_name(order, i, name);
-        (void)snprintf(disk, sizeof(disk), "drover-drover--%s", order->volumes[i].disk_uid);
-        error = device_map_info(disk, &info);
+        const struct storage_name name = volume_name(order, i);
+        error = pool->ops->device(pool, name_of_replica(order->volumes[i].disk_uid).text, &info);
         error = error != 0 ? error_set(err, DROVER_ENOTFOUND, "its replica is not active")
-                           : disk_snapshot_volume_make(name, device_map_bytes(info.major, info.minor), err);
+                           : pool->ops->create(pool, name.text, device_map_bytes(info.major, info.minor), err);
     }
-    error = error != 0 ? error : find_ids(order, true, err);
+    error = error != 0 ? error : find_ids(pool, order, true, err);
     for (size_t i = 0; error == 0 && i < order->count; i++) {
-        error = thin_snapshot_prepare(order->volumes[i].volume_id, use, err);
+        error = pool->ops->snapshot_prepare(pool, order->volumes[i].volume_id, use, err);
     }
     return error;
 }
 
 /* ---- taken ---- */
 
-static int take(const struct disk_snapshot_order *order, struct error *err)
+static int take(const struct storage_pool *pool, const struct disk_snapshot_order *order, struct error *err)
 {
     int error = 0;
     for (size_t i = 0; error == 0 && i < order->count; i++) {
         const struct disk_snapshot_volume *volume = &order->volumes[i];
-        error = thin_snapshot_take(volume->volume_id, volume->origin_id, volume->disk_uid, err);
+        error = pool->ops->snapshot_take(pool, volume->volume_id, volume->origin_id, volume->disk_uid, err);
     }
     return error;
 }
@@ -116,14 +106,8 @@ static int take(const struct disk_snapshot_order *order, struct error *err)
 
 static const char *read_states(void)
 {
-    static char text[STATES_SIZE]; /* this process does nothing else */
-    size_t used = 0;
-    ssize_t got;
-    CLEANUP(cleanup_fd) int fd = open("/proc/drbd", O_RDONLY | O_CLOEXEC);
-    while (fd >= 0 && (got = read(fd, text + used, sizeof(text) - 1 - used)) > 0) {
-        used += (size_t)got;
-    }
-    text[used] = '\0';
+    static char text[STATES_SIZE];                          /* this process does nothing else */
+    (void)file_read_text("/proc/drbd", text, sizeof(text)); /* else there is no device */
     return text;
 }
 
@@ -159,19 +143,13 @@ static bool compare(struct disk_snapshot_order *order)
     return open_there;
 }
 
-static void top_name(const struct disk_snapshot_volume *volume, char name[NAME_SIZE])
-{
-    (void)snprintf(name, NAME_SIZE, "drover-%s", volume->disk_uid);
-}
-
 /* Returns how many stand; fewer than all with the reason. */
 static size_t stop_writes(const struct disk_snapshot_order *order, struct error *err)
 {
     size_t count = 0;
     for (; order->writes && count < order->count; count++) {
-        char name[NAME_SIZE];
-        top_name(&order->volumes[count], name);
-        int error = device_map_suspend(name);
+        const struct storage_name name = name_of_layer(order->volumes[count].disk_uid, "");
+        int error = device_map_suspend(name.text);
         if (error != 0 && error != -ENXIO) { /* without a device nobody writes */
             (void)error_set(err, error == -EINTR ? -ETIMEDOUT : error,
                             error == -EINTR ? "pending writes to its disks timed out"
@@ -212,37 +190,37 @@ static int pause_writes(const struct disk_work *work, struct disk_work_result *r
     size_t standing = stop_writes(order, err);
     int error = order->writes && standing < order->count ? err->code : check_in_sync(order, err);
     if (error == 0) {
-        while (compare(order) && disk_pause_now_ms() < began_ms + order->limit_ms / 2) { /* a VM has just stopped there: it closes soon */
-            (void)usleep(CLOSED_US); /* woken early: looked early */
+        while (compare(order) &&
+               disk_pause_now_ms() < began_ms + order->limit_ms / 2) { /* a VM has just stopped there: it closes soon */
+            (void)usleep(CLOSED_US);                                   /* woken early: looked early */
         }
         work->tell();
-        error = take(order, err);
+        error = take(work->pool, order, err);
         result->in_time = error == 0 && wait_for_release(result, until_ms);
     }
     disk_pause_unlimit();
     for (size_t i = 0; i < standing; i++) {
-        char name[NAME_SIZE];
-        top_name(&order->volumes[i], name);
-        int resumed = device_map_resume(name);
-        error =
-            error != 0 || resumed == 0 || resumed == -ENXIO ? error : error_set(err, resumed, "cannot resume %s", name);
+        const struct storage_name name = name_of_layer(order->volumes[i].disk_uid, "");
+        int resumed = device_map_resume(name.text);
+        error = error != 0 || resumed == 0 || resumed == -ENXIO
+                    ? error
+                    : error_set(err, resumed, "cannot resume %s", name.text);
     }
     result->stood_ms = (uint32_t)(disk_pause_now_ms() - began_ms);
     return error;
 }
 
-void disk_snapshot_mend(const char *folder, const char *disk_uid)
+void disk_snapshot_mend(const struct storage_pool *pool, const char *folder, const char *disk_uid)
 {
-    static const char *const prefixes[] = {"drover-drover--", "drover-"}; /* the thin volume, and the VM's device */
+    const struct storage_name devices[] = {pool->ops->device_name(pool, name_of_replica(disk_uid).text),
+                                           name_of_layer(disk_uid, "")};
     disk_pause_recover(folder, disk_uid);
-    for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {
-        char name[NAME_SIZE];
+    for (size_t i = 0; i < sizeof(devices) / sizeof(devices[0]); i++) {
         struct device_map_info info;
-        (void)snprintf(name, sizeof(name), "%s%s", prefixes[i], disk_uid);
-        if (device_map_info(name, &info) == 0 && info.suspended) {
+        if (device_map_info(devices[i].text, &info) == 0 && info.suspended) {
             CLEANUP(cleanup_fd) int lock = disk_pause_lock(folder, disk_uid, 0);
             if (lock >= 0) {
-                (void)device_map_resume(name); /* else the next look */
+                (void)device_map_resume(devices[i].text); /* else the next scan does */
             }
         }
     }
@@ -263,7 +241,8 @@ static uint64_t attach_stamp(const struct disk_work *work)
     for (size_t i = 0; i < work->snapshot.count; i++) {
         char path[512];
         struct stat status = {0};
-        (void)snprintf(path, sizeof(path), "%s/minor-%" PRIu32, work->folder, DISK_MINOR_FIRST + work->snapshot.volumes[i].slot);
+        (void)snprintf(path, sizeof(path), "%s/minor-%" PRIu32, work->folder,
+                       DISK_MINOR_FIRST + work->snapshot.volumes[i].slot);
         (void)stat(path, &status); /* else it was never attached */
         stamp += (uint64_t)status.st_mtim.tv_sec * NS_PER_S + (uint64_t)status.st_mtim.tv_nsec;
     }
@@ -271,14 +250,15 @@ static uint64_t attach_stamp(const struct disk_work *work)
 }
 
 /* The end of droverd must not leave the volume suspended. */
-static int take_uninterrupted(const struct disk_snapshot_order *order, struct error *err)
+static int take_uninterrupted(const struct storage_pool *pool, const struct disk_snapshot_order *order,
+                              struct error *err)
 {
     sigset_t term;
     (void)sigemptyset(&term);
     (void)sigaddset(&term, SIGTERM);
     (void)sigprocmask(SIG_BLOCK, &term, NULL);
     disk_pause_limit(order->limit_ms);
-    int error = take(order, err);
+    int error = take(pool, order, err);
     disk_pause_unlimit();
     (void)sigprocmask(SIG_UNBLOCK, &term, NULL);
     return error;
@@ -298,7 +278,7 @@ static int at_cut(void *owner, struct error *err)
     if (error == 0 && attach_stamp(cut->work) != cut->attached) {
         error = error_set(err, DROVER_ESTALEEPOCH, "a local replica was resynced during the copy");
     }
-    error = error != 0 ? error : take_uninterrupted(&cut->untracked, err);
+    error = error != 0 ? error : take_uninterrupted(cut->work->pool, &cut->untracked, err);
     for (size_t i = 0; i < count; i++) {
         cleanup_fd(&locks[i]);
     }
@@ -315,61 +295,61 @@ static int track(const struct disk_work *work, struct disk_work_result *result)
         }
     }
     int error = check_in_sync(&work->snapshot, &result->error);
-    error = error != 0 ? error : prepare(&cut.untracked, &result->error);
+    error = error != 0 ? error : prepare(work->pool, &cut.untracked, &result->error);
     return error != 0 ? error : tracked_snapshot_take(work, result, at_cut, &cut);
 }
 
 /* ---- the rest ---- */
 
-static int open_one(struct disk_snapshot_order *order, size_t index, struct error *err)
+static int open_one(const struct storage_pool *pool, struct disk_snapshot_order *order, size_t index, struct error *err)
 {
-    char name[NAME_SIZE], below_name[NAME_SIZE + 32], text[64], uuid[96], path[DISK_SNAPSHOT_PATH_SIZE];
+    char text[64], uuid[96], path[DISK_SNAPSHOT_PATH_SIZE];
     struct device_map_info below = {0}, info;
-    volume_name(order, index, name);
-    int error = disk_snapshot_volume_use(name, true, err);
-    (void)snprintf(below_name, sizeof(below_name), "drover-snap--%s--%" PRIu32, order->uid, order->volumes[index].place);
-    if (error != 0 || device_map_info(below_name, &below) != 0) {
+    const struct storage_name name = volume_name(order, index);
+    int error = pool->ops->activate(pool, name.text, true, err);
+    if (error != 0 || pool->ops->device(pool, name.text, &below) != 0) {
         return error != 0 ? error : error_set(err, DROVER_ENOTFOUND, "this host does not have the snapshot");
     }
     (void)snprintf(text, sizeof(text), "%u:%u %llu", below.major, below.minor, DISK_VOLUME_HEAD / SECTOR);
     (void)snprintf(uuid, sizeof(uuid), "DROVER-SNAP-%s-%" PRIu32, order->uid, order->volumes[index].place);
-    const struct device_map_table table = {.target = "linear",
-                                           .parameters = text,
-                                           .sectors = order->volumes[index].size_bytes / SECTOR,
-                                           .readonly = true};
+    const struct device_map_table table = {
+        .target = "linear", .parameters = text, .sectors = order->volumes[index].size_bytes / SECTOR, .readonly = true};
     disk_snapshot_path(order->uid, order->volumes[index].place, path);
     error = device_map_create(strrchr(path, '/') + 1, uuid, &table, &info);
     return error != 0 ? error_set(err, error, "cannot create %s: %s", path, strerror(-error)) : 0;
 }
 
-static int close_one(const struct disk_snapshot_order *order, size_t index, struct error *err)
+static int close_one(const struct storage_pool *pool, const struct disk_snapshot_order *order, size_t index,
+                     struct error *err)
 {
-    char name[NAME_SIZE], path[DISK_SNAPSHOT_PATH_SIZE];
-    volume_name(order, index, name);
+    char path[DISK_SNAPSHOT_PATH_SIZE];
+    const struct storage_name name = volume_name(order, index);
     disk_snapshot_path(order->uid, order->volumes[index].place, path);
     int error = device_map_remove(strrchr(path, '/') + 1);
-    return error != 0 ? error_set(err, error, "%s is in use", path) : disk_snapshot_volume_use(name, false, err);
+    return error != 0 ? error_set(err, error, "%s is in use", path) : pool->ops->activate(pool, name.text, false, err);
 }
 
-static int remove_one(const struct disk_snapshot_order *order, size_t index, struct error *err)
+static int remove_one(const struct storage_pool *pool, const struct disk_snapshot_order *order, size_t index,
+                      struct error *err)
 {
-    char name[NAME_SIZE], path[DISK_SNAPSHOT_PATH_SIZE];
-    volume_name(order, index, name);
+    char path[DISK_SNAPSHOT_PATH_SIZE];
+    const struct storage_name name = volume_name(order, index);
     disk_snapshot_path(order->uid, order->volumes[index].place, path);
     int error = device_map_remove(strrchr(path, '/') + 1);
     return error != 0 ? error_set(err, error, "%s is in use", path)
-                      : disk_snapshot_volume_remove(name, order->volumes[index].near, err);
+                      : pool->ops->remove(pool, name.text, order->volumes[index].near, err);
 }
 
 int disk_snapshot_run(const struct disk_work *work, struct disk_work_result *result)
 {
+    const struct storage_pool *pool = work->pool;
     struct disk_snapshot_order *order = &result->snapshot;
     struct error *err = &result->error;
     int error = 0;
     *order = work->snapshot;
     switch (order->step) {
     case DISK_SNAPSHOT_PREPARE:
-        error = prepare(order, err);
+        error = prepare(pool, order, err);
         if (error == 0 && order->tracking.generation != 0) {
             tracked_snapshot_restart(order);
         }
@@ -377,20 +357,20 @@ int disk_snapshot_run(const struct disk_work *work, struct disk_work_result *res
     case DISK_SNAPSHOT_TRACK:
         return track(work, result);
     case DISK_SNAPSHOT_TAKE:
-        return take(order, err);
+        return take(pool, order, err);
     case DISK_SNAPSHOT_PAUSE:
         return pause_writes(work, result);
     case DISK_SNAPSHOT_FIND:
-        return find_ids(order, false, err);
+        return find_ids(pool, order, false, err);
     case DISK_SNAPSHOT_OPEN:
     case DISK_SNAPSHOT_CLOSE:
     case DISK_SNAPSHOT_REMOVE:
         break;
     }
     for (size_t i = 0; error == 0 && i < order->count; i++) {
-        error = order->step == DISK_SNAPSHOT_OPEN    ? open_one(order, i, err)
-                : order->step == DISK_SNAPSHOT_CLOSE ? close_one(order, i, err)
-                                                     : remove_one(order, i, err);
+        error = order->step == DISK_SNAPSHOT_OPEN    ? open_one(pool, order, i, err)
+                : order->step == DISK_SNAPSHOT_CLOSE ? close_one(pool, order, i, err)
+                                                     : remove_one(pool, order, i, err);
     }
-    return error != 0 || order->step != DISK_SNAPSHOT_OPEN ? error : find_ids(order, false, err);
+    return error != 0 || order->step != DISK_SNAPSHOT_OPEN ? error : find_ids(pool, order, false, err);
 }

@@ -5,7 +5,7 @@
  *   drover-UID          what the VM opens; only while this side is primary
  *   /dev/drbdMINOR      both copies
  *   drover-UID-data     the rest of the volume
- *   drover-UID-meta     its beginning: DRBD's bookkeeping, so that what the guest writes never looks like data of this host's
+ *   drover-UID-meta     its beginning: DRBD's metadata, so that what the guest writes never looks like data of this host's
  *   drover-UID-low      turns errors into waiting (dm-multipath), so that the other side notices
  *   drover/drover-UID   thin volume
  */
@@ -40,13 +40,11 @@
 #include "storage/lvm/disk_pool.h"
 #include "storage/lvm/pool_crypt.h"
 #include "storage/lvm/pool_exchange.h"
-#include "storage/lvm/thin_parts.h"
 #include "storage/pool_forecast.h"
 #include "storage/storage_text.h"
 #include "storage/tool_run.h"
 
 #define SECTOR 512u
-#define EXTENT 4194304u
 #define META_BYTES DISK_VOLUME_HEAD
 #define DISK_MOST  (16ull << 40)
 /* Beyond what the VM sees: here the engine may write, to learn that all before is
@@ -71,8 +69,8 @@
 _Static_assert(DISK_MINOR_FIRST == REPLICATED_MINOR_FIRST, "writers recognise DRBD's devices by their minors");
 
 struct names {
-    char resource[40]; /* and the device that the VM opens */
-    char volume[64], low[48], meta[48], data[48];
+    struct storage_name resource; /* and the device that the VM opens */
+    struct storage_name volume, low, meta, data;
     uint32_t minor;
 };
 
@@ -84,18 +82,23 @@ struct step {
     struct drbd_state state;     /* by read_state() */
     struct error *err;
     char *unreadable; /* as in disk_work_result */
-    struct thin_range compared; /* on the disk */
+    struct byte_range compared; /* on the disk */
 };
 
 static void fill_names(const struct disk_order *order, struct names *names)
 {
-    const char *uid = order->uid;
-    (void)snprintf(names->resource, sizeof(names->resource), "drover-%s", uid);
-    (void)snprintf(names->volume, sizeof(names->volume), "drover-drover--%s", uid);
-    (void)snprintf(names->low, sizeof(names->low), "drover-%s-low", uid);
-    (void)snprintf(names->meta, sizeof(names->meta), "drover-%s-meta", uid);
-    (void)snprintf(names->data, sizeof(names->data), "drover-%s-data", uid);
-    names->minor = DISK_MINOR_FIRST + order->slot;
+    *names = (struct names){.resource = name_of_layer(order->uid, ""),
+                            .volume = name_of_replica(order->uid),
+                            .low = name_of_layer(order->uid, "-low"),
+                            .meta = name_of_layer(order->uid, "-meta"),
+                            .data = name_of_layer(order->uid, "-data"),
+                            .minor = DISK_MINOR_FIRST + order->slot};
+}
+
+static int find_volume(const struct step *step, struct device_map_info *ret_device)
+{
+    const struct storage_pool *pool = step->work->pool;
+    return pool->ops->device(pool, step->names.volume.text, ret_device);
 }
 
 static int fail(struct step *step, int error, const char *what)
@@ -118,13 +121,7 @@ int disk_work_read_state(uint32_t minor, struct drbd_state *ret_state)
 {
     static char text[1u << 20]; /* this process does nothing else */
     const char *at = text;
-    size_t used = 0;
-    ssize_t got;
-    CLEANUP(cleanup_fd) int fd = open("/proc/drbd", O_RDONLY | O_CLOEXEC);
-    while (fd >= 0 && (got = read(fd, text + used, sizeof(text) - 1 - used)) > 0) {
-        used += (size_t)got;
-    }
-    text[used] = '\0';
+    (void)file_read_text("/proc/drbd", text, sizeof(text)); /* else there is no device */
     struct drbd_state state;
     while (drbd_state_next(&at, &state)) {
         if (state.minor == minor) {
@@ -149,9 +146,7 @@ static int write_text(const char *path, const char *text, mode_t mode)
 static bool file_is(const char *path, const char *text)
 {
     char old[2048];
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t got = fd < 0 ? -1 : read(fd, old, sizeof(old));
-    return got == (ssize_t)strlen(text) && memcmp(old, text, (size_t)got) == 0;
+    return file_read_text(path, old, sizeof(old)) == (ssize_t)strlen(text) && strcmp(old, text) == 0;
 }
 
 /* The first disks of a host may be made at once. */
@@ -200,25 +195,8 @@ static int set_helper(struct step *step)
     if (file_is(HELPER_PARAMETER, now)) {
         return 0;
     }
-    CLEANUP(cleanup_fd) int fd = open(HELPER_PARAMETER, O_WRONLY | O_CLOEXEC);
-    if (fd < 0 || write(fd, path, strlen(path)) < 0) {
-        return error_set(step->err, -errno, "cannot set %s: %s", HELPER_PARAMETER,
-                         strerror(errno));
-    }
-    return 0;
-}
-
-/* A full pool makes writes wait. After this time they would fail, and disks be given up.
- */
-static void wait_for_space(void)
-{
-    CLEANUP(cleanup_fd)
-    int fd = open("/sys/module/dm_thin_pool/parameters/no_space_timeout",
-                  O_WRONLY | O_CLOEXEC);
-    if (fd >= 0) {
-        (void)!write(fd, "0",
-                     1); /* an older kernel's default is a minute: still no loss */
-    }
+    error = file_write_text(HELPER_PARAMETER, path);
+    return error != 0 ? error_set(step->err, error, "cannot set %s: %s", HELPER_PARAMETER, strerror(-error)) : 0;
 }
 
 static int open_drbd(struct step *step)
@@ -233,8 +211,7 @@ static int open_drbd(struct step *step)
         (void)tool_run((const char *const[]){"modprobe", "drbd", NULL}, TOOL_MS, NULL, 0,
                        &unused);
     }
-    CLEANUP(cleanup_fd) int fd = open("/proc/drbd", O_RDONLY | O_CLOEXEC);
-    if (fd < 0 || read(fd, version, sizeof(version) - 1) <= 0) {
+    if (file_read_text("/proc/drbd", version, sizeof(version)) <= 0) {
         (void)uname(&system);
         return error_set(
             step->err, DROVER_ENOTFOUND,
@@ -273,7 +250,7 @@ static bool match(void *owner, const struct drbd_device *device)
 /* `ret_device` has an empty name where the kernel has none. */
 static int find_device(struct step *step, struct drbd_device *ret_device)
 {
-    struct search search = {.resource = step->names.resource, .found = ret_device};
+    struct search search = {.resource = step->names.resource.text, .found = ret_device};
     *ret_device = (struct drbd_device){0};
     int error = open_drbd(step);
     if (error != 0) {
@@ -331,7 +308,7 @@ static int borrow_discard_limit(const struct step *step, const struct device_map
                    "3 queue_if_no_path queue_mode bio 0 2 1 round-robin 0 1 1 %u:%u 1 round-robin 0 1 1 %u:%u 1",
                    volume->major, volume->minor, lender.major, lender.minor);
     const struct device_map_table table = {.target = "multipath", .parameters = text, .sectors = bytes / SECTOR};
-    bool has = device_map_change(step->names.low, &table, false) == 0;
+    bool has = device_map_change(step->names.low.text, &table, false) == 0;
     int error = discard_lender_close(&lender);
     return error != 0 ? error : has;
 }
@@ -341,17 +318,17 @@ static int make_data(struct step *step, const struct device_map_info *volume, co
 {
     char text[128], uuid[64];
     struct device_map_table table;
-    bool is_new = device_map_info(step->names.data, ret_data) != 0 || !ret_data->active;
+    bool is_new = device_map_info(step->names.data.text, ret_data) != 0 || !ret_data->active;
     int borrowed = is_new && discard_limit_is_lacking(volume) ? borrow_discard_limit(step, volume) : 0;
     slice_table(low, META_BYTES, device_map_bytes(volume->major, volume->minor) - META_BYTES, text, sizeof(text), &table);
     (void)snprintf(uuid, sizeof(uuid), "DROVER-DATA-%s", step->order->uid);
-    int error = borrowed < 0 ? borrowed : device_map_create(step->names.data, uuid, &table, ret_data);
+    int error = borrowed < 0 ? borrowed : device_map_create(step->names.data.text, uuid, &table, ret_data);
     if (borrowed != 0) {
         low_table(volume, text, sizeof(text), &table);
-        int returned = device_map_change(step->names.low, &table, false);
+        int returned = device_map_change(step->names.low.text, &table, false);
         error = error != 0 ? error : returned;
     }
-    return error != 0 ? map_error(step, step->names.data, error) : 0;
+    return error != 0 ? map_error(step, step->names.data.text, error) : 0;
 }
 
 static int lock_low(const struct step *step)
@@ -364,19 +341,20 @@ static int stop_queueing(const struct step *step)
 {
     CLEANUP(cleanup_fd) int lock = lock_low(step);
     (void)lock; /* without it, the message may still arrive */
-    return device_map_message(step->names.low, "fail_if_no_path");
+    return device_map_message(step->names.low.text, "fail_if_no_path");
 }
 
 static int make_layers(struct step *step, struct device_map_info *ret_meta,
                        struct device_map_info *ret_data)
 {
+    const struct storage_pool *pool = step->work->pool;
     char text[128], uuid[64];
     const char *uid = step->order->uid;
     struct device_map_info volume, low;
     struct device_map_table table;
-    if (device_map_info(step->names.volume, &volume) != 0) {
-        int error = disk_volume_activate(uid, step->err);
-        error = error != 0 ? error : device_map_info(step->names.volume, &volume);
+    if (find_volume(step, &volume) != 0) {
+        int error = pool->ops->activate(pool, step->names.volume.text, true, step->err);
+        error = error != 0 ? error : find_volume(step, &volume);
         if (error != 0) {
             return error_set(step->err, DROVER_ENOTFOUND,
                              "the volume of disk %s is missing on this host",
@@ -386,21 +364,15 @@ static int make_layers(struct step *step, struct device_map_info *ret_meta,
     low_table(&volume, text, sizeof(text), &table);
     (void)snprintf(uuid, sizeof(uuid), "DROVER-LOW-%s", uid);
     CLEANUP(cleanup_fd) int lock = lock_low(step);
-    int error = lock < 0 ? lock : device_map_create(step->names.low, uuid, &table, &low);
+    int error = lock < 0 ? lock : device_map_create(step->names.low.text, uuid, &table, &low);
     if (error != 0) {
-        return map_error(step, step->names.low, error);
+        return map_error(step, step->names.low.text, error);
     }
-    (void)device_map_message(step->names.low, "queue_if_no_path"); /* as it was made, unless let_writes_fail() has changed it */
+    (void)device_map_message(step->names.low.text, "queue_if_no_path"); /* as it was made, unless let_writes_fail() has changed it */
     slice_table(&low, 0, META_BYTES, text, sizeof(text), &table);
     (void)snprintf(uuid, sizeof(uuid), "DROVER-META-%s", uid);
-    error = device_map_create(step->names.meta, uuid, &table, ret_meta);
-    return error != 0 ? map_error(step, step->names.meta, error) : make_data(step, &volume, &low, ret_data);
-}
-
-uint64_t disk_work_volume_bytes(uint64_t size_bytes)
-{
-    uint64_t bytes = META_BYTES + size_bytes + SPARE_BYTES;
-    return (bytes + EXTENT - 1) / EXTENT * EXTENT;
+    error = device_map_create(step->names.meta.text, uuid, &table, ret_meta);
+    return error != 0 ? map_error(step, step->names.meta.text, error) : make_data(step, &volume, &low, ret_data);
 }
 
 /* The device that the VM opens. */
@@ -417,8 +389,8 @@ static int open_top(struct step *step)
     slice_table(&below, 0, wanted != 0 && wanted < most ? wanted : most, text,
                 sizeof(text), &table);
     (void)snprintf(uuid, sizeof(uuid), "DROVER-%s", step->order->uid);
-    int error = device_map_create(step->names.resource, uuid, &table, &top);
-    return error != 0 ? map_error(step, step->names.resource, error) : 0;
+    int error = device_map_create(step->names.resource.text, uuid, &table, &top);
+    return error != 0 ? map_error(step, step->names.resource.text, error) : 0;
 }
 
 /* ---- orders ---- */
@@ -426,7 +398,7 @@ static int open_top(struct step *step)
 static void note_path(const struct step *step, const char *ending, char *path,
                       size_t size)
 {
-    (void)snprintf(path, size, "%s/%s%s", step->work->folder, step->names.resource,
+    (void)snprintf(path, size, "%s/%s%s", step->work->folder, step->names.resource.text,
                    ending);
 }
 
@@ -460,9 +432,9 @@ static bool match_minor(void *owner, const struct drbd_device *device)
 static int free_minor(struct step *step)
 {
     struct drbd_device found = {.minor = step->names.minor};
-    (void)snprintf(found.resource, sizeof(found.resource), "%s", step->names.resource);
+    (void)snprintf(found.resource, sizeof(found.resource), "%.39s", step->names.resource.text);
     int error = drbd_devices(&step->control, match_minor, &found);
-    if (error != 0 || strcmp(found.resource, step->names.resource) == 0) {
+    if (error != 0 || strcmp(found.resource, step->names.resource.text) == 0) {
         return error != 0 ? fail(step, error, "DRBD is not responding") : 0;
     }
     if (strncmp(found.resource, "drover-", 7) != 0) {
@@ -479,7 +451,7 @@ static int free_minor(struct step *step)
 /* Through the layers, a bad sector in the metadata would make DRBD wait for good, and with it the orders for all disks. */
 static int repair_head(struct step *step, const struct drbd_metadata_facts *facts)
 {
-    const struct volume_head head = {step->work->folder, step->order->uid, .locked = true};
+    const struct volume_head head = {step->work->pool, step->work->folder, step->order->uid, .locked = true};
     CLEANUP(cleanup_fd) int lock = lock_low(step);
     int error = lock < 0 ? lock : volume_head_rebuild(&head, facts);
     return error != 0 ? fail(step, -EIO, "this host's storage returns errors") : 0;
@@ -487,6 +459,7 @@ static int repair_head(struct step *step, const struct drbd_metadata_facts *fact
 
 static int make(struct step *step)
 {
+    const struct storage_pool *pool = step->work->pool;
     char half_made[512];
     struct device_map_info volume, meta = {0}, data = {0};
     uint64_t size = step->order->size_bytes;
@@ -498,19 +471,20 @@ static int make(struct step *step)
     if (error != 0) {
         return error;
     }
-    wait_for_space();
+    disk_pool_queue_when_full();
     note_path(step, ".half-made", half_made, sizeof(half_made));
-    if (device_map_info(step->names.volume, &volume) != 0) {
+    if (find_volume(step, &volume) != 0) {
         if (access(half_made, F_OK) == 0) { /* an lvcreate that was killed may have left a volume that the pool does not know */
             struct error unused;
-            (void)disk_volume_remove(step->order->uid, &unused);
+            (void)pool->ops->remove(pool, step->names.volume.text, "", &unused);
         }
         error = write_text(half_made, "", 0600);
         error = error != 0
                     ? error_set(step->err, error, "%s: %s", half_made, strerror(-error))
                 : step->order->made_from != NULL && step->order->made_from[0] != '\0'
-                    ? disk_volume_clone(step->order->uid, step->order->made_from, step->err)
-                    : disk_volume_make(step->order->uid, disk_work_volume_bytes(size), step->err);
+                    ? pool->ops->clone(pool, step->names.volume.text, name_format("snap-%s", step->order->made_from).text,
+                                       SNAPSHOT_USE_RECOVERY, step->err)
+                    : pool->ops->create(pool, step->names.volume.text, volume_bytes_for_disk(size), step->err);
         if (error != 0) {
             return error;
         }
@@ -530,24 +504,19 @@ static int make(struct step *step)
 
 static void read_boot(char *boot, size_t size)
 {
-    CLEANUP(cleanup_fd)
-    int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
-    ssize_t got = fd < 0 ? 0 : read(fd, boot, size - 1);
-    boot[got > 0 ? got : 0] = '\0';
+    (void)file_read_text("/proc/sys/kernel/random/boot_id", boot, size); /* else it is empty */
 }
 
 /*
  * What can't be read from the volume itself must not be tried through the layers: there it would wait for good, and with it all orders to
  * DRBD. Its beginning was written when it was made.
  */
-static int read_volume(const struct device_map_info *volume)
+static int read_volume(const struct storage_pool *pool, const char *uid)
 {
-    char path[32];
     void *block = NULL;
-    (void)snprintf(path, sizeof(path), "/dev/dm-%u", volume->minor);
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
+    CLEANUP(cleanup_fd) int fd = pool->ops->open(pool, name_of_replica(uid).text, O_RDONLY | O_DIRECT);
     if (fd < 0 || posix_memalign(&block, 4096, 4096) != 0) {
-        return fd < 0 ? -errno : -ENOMEM;
+        return fd < 0 ? fd : -ENOMEM;
     }
     ssize_t got = pread(fd, block, 4096, 0);
     int error = got == 4096 ? 0 : got < 0 ? -errno : -EIO;
@@ -587,6 +556,7 @@ static int prepare_head(struct step *step, bool was_given_up)
  */
 static int attach(struct step *step)
 {
+    const struct storage_pool *pool = step->work->pool;
     char data_path[32], meta_path[32], note[512], boot[64];
     struct device_map_info volume, meta = {0}, data = {0};
     (void)snprintf(note, sizeof(note), "%s/minor-%" PRIu32, step->work->folder,
@@ -595,9 +565,9 @@ static int attach(struct step *step)
     int error = open_drbd(step);
     bool was_given_up = read_state(step) == 0 && step->state.disk <= DRBD_DISK_FAILED &&
                         file_is(note, boot);
-    bool active = device_map_info(step->names.volume, &volume) == 0;
+    bool active = find_volume(step, &volume) == 0;
     error = error != 0 || !active ? error : prepare_head(step, was_given_up);
-    if (error == 0 && active && read_volume(&volume) != 0) {
+    if (error == 0 && active && read_volume(pool, step->order->uid) != 0) {
         return fail(step, -EIO, "this host's storage returns errors");
     }
     error = error != 0 ? error : make_layers(step, &meta, &data);
@@ -605,11 +575,11 @@ static int attach(struct step *step)
     if (error != 0) {
         return error;
     }
-    wait_for_space();
+    disk_pool_queue_when_full();
     discard_limit_set(&data);
     (void)snprintf(data_path, sizeof(data_path), "/dev/dm-%u", data.minor);
     (void)snprintf(meta_path, sizeof(meta_path), "/dev/dm-%u", meta.minor);
-    const struct drbd_disk_settings settings = {.pace = step->work->pace, .chunk_bytes = disk_pool_chunk()};
+    const struct drbd_disk_settings settings = {.pace = step->work->pace, .chunk_bytes = pool->ops->chunk_bytes(pool)};
     bool resumes = was_given_up && step->order->alone && step->state.primary;
     if (resumes) { /* else DRBD doubts the only replica, and fails every request of the guest */
         error = run_metadata(step, meta.minor, "apply-al", NULL);
@@ -618,9 +588,9 @@ static int attach(struct step *step)
             return error;
         }
     }
-    error = drbd_make(&step->control, step->names.resource, step->names.minor);
+    error = drbd_make(&step->control, step->names.resource.text, step->names.minor);
     if (error == 0) {
-        error = drbd_attach(&step->control, step->names.resource, step->names.minor,
+        error = drbd_attach(&step->control, step->names.resource.text, step->names.minor,
                             data_path, meta_path, &settings);
     }
     if (error == DRBD_NEEDS_RECOVERY) {
@@ -628,7 +598,7 @@ static int attach(struct step *step)
         if (error != 0) {
             return error;
         }
-        error = drbd_attach(&step->control, step->names.resource, step->names.minor,
+        error = drbd_attach(&step->control, step->names.resource.text, step->names.minor,
                             data_path, meta_path, &settings);
     }
     if (error == DRBD_HAS_DISK) {
@@ -638,7 +608,7 @@ static int attach(struct step *step)
         await_resumption(step);
     }
     if (error == 0 && was_given_up) {
-        dead_device_suspect("drover-pool_tdata", step->unreadable, DISK_WORK_DEVICES);
+        dead_device_suspect(pool, step->unreadable, POOL_DEVICES_SIZE);
         if (!step->order->alone) {
             (void)drbd_outdate(&step->control, step->names.minor); /* linked: they compare by themselves */
         }
@@ -729,7 +699,7 @@ static bool make_quiet(struct step *step, uint64_t until_ms)
     int error = -EINTR;
     while (error == -EINTR && is_live(step) && disk_pause_now_ms() < until_ms) {
         disk_pause_limit(QUIET_TRY_MS);
-        error = device_map_suspend(step->names.resource);
+        error = device_map_suspend(step->names.resource.text);
         disk_pause_unlimit();
     }
     return error == 0;
@@ -751,7 +721,7 @@ static int end_link(struct step *step, const struct drbd_device *device, bool yi
     int lock = writes && !has_lock ? disk_pause_lock(step->work->folder, step->order->uid, disk_pause_now_ms() + QUIET_TRY_MS) : -1;
     bool stands = writes && (has_lock || lock >= 0) && make_quiet(step, until_ms);
     int error = drbd_disconnect(&step->control, device, true);
-    int resumed = stands ? device_map_resume(step->names.resource) : 0;
+    int resumed = stands ? device_map_resume(step->names.resource.text) : 0;
     return error != 0 ? error : resumed;
 }
 
@@ -800,7 +770,7 @@ static int connect_it(struct step *step)
         error = drbd_new_generation(&step->control, step->names.minor, false);
     }
     error = error != 0 ? error
-                       : drbd_connect(&step->control, step->names.resource, &own, &peer,
+                       : drbd_connect(&step->control, step->names.resource.text, &own, &peer,
                                       &settings);
     return error != 0 ? fail(step, error, "cannot connect it") : 0;
 }
@@ -897,11 +867,11 @@ static int promote(struct step *step)
 /* Flushes this host's replica below DRBD, where the loss of the peer cannot strand the flush. */
 static int flush_own(struct step *step)
 {
-    char path[sizeof(step->names.low) + 16];
+    char path[sizeof(step->names.low.text) + 16];
     if (read_state(step) == 0 && step->state.disk <= DRBD_DISK_FAILED) {
         return 0;
     }
-    (void)snprintf(path, sizeof(path), "/dev/mapper/%s", step->names.low);
+    (void)snprintf(path, sizeof(path), "/dev/mapper/%s", step->names.low.text);
     CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
     return fd < 0 || fsync(fd) != 0 ? -errno : 0;
 }
@@ -929,8 +899,7 @@ static int flush(struct step *step)
 static int demote(struct step *step)
 {
     struct device_map_info top;
-    char live[sizeof(step->names.resource) + 8];
-    if (device_map_info(step->names.resource, &top) == 0 && top.open_count > 0) {
+    if (device_map_info(step->names.resource.text, &top) == 0 && top.open_count > 0) {
         return fail(step, DRBD_HELD_OPEN, "it is still in use");
     }
     int error = open_drbd(step);
@@ -942,13 +911,12 @@ static int demote(struct step *step)
     if (error != 0) {
         return error;
     }
-    error = device_map_remove(step->names.resource);
+    error = device_map_remove(step->names.resource.text);
     if (error != 0) {
         return error == -EBUSY ? fail(step, DRBD_HELD_OPEN, "it is still in use")
-                               : map_error(step, step->names.resource, error);
+                               : map_error(step, step->names.resource.text, error);
     }
-    (void)snprintf(live, sizeof(live), "%s-live", step->names.resource);
-    (void)device_map_remove(live); /* below the VM's, if it was being filled from a backup (backup/restore/live.h); most have none */
+    (void)device_map_remove(name_of_layer(step->order->uid, "-live").text); /* below the VM's, if it was being filled from a backup (backup/restore/live.h); most have none */
     error = primary ? drbd_secondary(&step->control, step->names.minor) : 0;
     return error != 0 ? fail(step, error, "it is still in use") : 0;
 }
@@ -959,7 +927,7 @@ static int demote(struct step *step)
  */
 static int when_quiet(struct step *step, int (*order)(struct step *step))
 {
-    const char *top = step->names.resource; /* without it nobody writes */
+    const char *top = step->names.resource.text; /* without it nobody writes */
     int error = device_map_suspend(top);
     bool stands = error == 0;
     if (!stands && error != -ENXIO) {
@@ -993,7 +961,7 @@ static int resume(struct step *step)
     if (error != 0) {
         return error;
     }
-    disk_snapshot_mend(step->work->folder, step->order->uid); /* an order that was killed may have left it standing */
+    disk_snapshot_mend(step->work->pool, step->work->folder, step->order->uid); /* an order that was killed may have left it standing */
     if (step->order->alone && read_state(step) == 0 && step->state.disk <= DRBD_DISK_FAILED) {
         return fail(step, -EAGAIN, "its only replica must be attached again");
     }
@@ -1004,7 +972,7 @@ static int resume(struct step *step)
 static int detach(struct step *step)
 {
     char note[512];
-    const char *const layers[] = {step->names.data, step->names.meta, step->names.low};
+    const char *const layers[] = {step->names.data.text, step->names.meta.text, step->names.low.text};
     struct drbd_device device;
     let_writes_fail(step);
     int error = demote(step);
@@ -1014,7 +982,7 @@ static int detach(struct step *step)
     }
     error = device.resource[0] == '\0'
                 ? 0
-                : drbd_remove(&step->control, step->names.resource);
+                : drbd_remove(&step->control, step->names.resource.text);
     if (error != 0) {
         return fail(step, error, "cannot detach it");
     }
@@ -1036,24 +1004,24 @@ static int grow_layers(struct step *step)
     char text[128];
     struct device_map_info volume, low, data;
     struct device_map_table table;
-    if (device_map_info(step->names.low, &low) != 0 ||
-        device_map_info(step->names.data, &data) != 0) {
+    if (device_map_info(step->names.low.text, &low) != 0 ||
+        device_map_info(step->names.data.text, &data) != 0) {
         return 0; /* they are made with it */
     }
-    int error = device_map_info(step->names.volume, &volume);
+    int error = find_volume(step, &volume);
     if (error == 0) {
         low_table(&volume, text, sizeof(text), &table);
         CLEANUP(cleanup_fd) int lock = lock_low(step);
-        error = lock < 0 ? lock : device_map_change(step->names.low, &table, false);
+        error = lock < 0 ? lock : device_map_change(step->names.low.text, &table, false);
     }
     if (error == 0) {
         slice_table(&low, META_BYTES, table.sectors * SECTOR - META_BYTES, text,
                     sizeof(text), &table);
         disk_pause_limit(QUIET_MS); /* a request may wait for a repair, which needs this order's lock */
-        error = device_map_change(step->names.data, &table, false);
+        error = device_map_change(step->names.data.text, &table, false);
         disk_pause_unlimit();
     }
-    return error != 0 ? map_error(step, step->names.data, error) : 0;
+    return error != 0 ? map_error(step, step->names.data.text, error) : 0;
 }
 
 static int grow_drbd(struct step *step)
@@ -1063,17 +1031,18 @@ static int grow_drbd(struct step *step)
 
 static int grow(struct step *step)
 {
+    const struct storage_pool *pool = step->work->pool;
     char text[64];
     uint64_t wanted = step->order->size_bytes;
     struct device_map_info volume, top,
         below = {.major = 147, .minor = step->names.minor};
     struct device_map_table table;
-    int error = device_map_info(step->names.volume, &volume);
+    int error = find_volume(step, &volume);
     if (error != 0) {
         return fail(step, error, "its volume is missing on this host");
     }
-    if (device_map_bytes(volume.major, volume.minor) < disk_work_volume_bytes(wanted)) {
-        error = disk_volume_grow(step->order->uid, disk_work_volume_bytes(wanted), step->err);
+    if (device_map_bytes(volume.major, volume.minor) < volume_bytes_for_disk(wanted)) {
+        error = pool->ops->grow(pool, step->names.volume.text, volume_bytes_for_disk(wanted), step->err);
     }
     error = error != 0 ? error : grow_layers(step);
     if (error != 0 || access("/proc/drbd", F_OK) != 0 || read_state(step) != 0 ||
@@ -1096,11 +1065,11 @@ static int grow(struct step *step)
             step->err, -EAGAIN, "disk %s is resized as soon as its other replica has been resized",
             step->order->name != NULL ? step->order->name : step->order->uid);
     }
-    if (error == 0 && device_map_info(step->names.resource, &top) == 0 &&
+    if (error == 0 && device_map_info(step->names.resource.text, &top) == 0 &&
         device_map_bytes(top.major, top.minor) < wanted) {
         slice_table(&below, 0, wanted, text, sizeof(text), &table);
-        error = device_map_change(step->names.resource, &table, true);
-        error = error != 0 ? map_error(step, step->names.resource, error) : 0;
+        error = device_map_change(step->names.resource.text, &table, true);
+        error = error != 0 ? map_error(step, step->names.resource.text, error) : 0;
     }
     return error;
 }
@@ -1111,14 +1080,18 @@ static int compare_drbd(struct step *step)
     return drbd_compare(&step->control, step->names.minor, from, end < drbd_bytes(step->names.minor) ? end : 0);
 }
 
-static struct thin_range next_to_compare(const struct step *step)
+static struct byte_range next_to_compare(const struct step *step)
 {
+    const struct storage_pool *pool = step->work->pool;
     const struct disk_order *order = step->order;
-    struct thin_range used = {META_BYTES + order->from_bytes, META_BYTES + order->size_bytes};
-    if (order->only_used && thin_parts_next_used(step->names.volume, DISK_COMPARE_BYTES, &used) == 0) {
-        return (struct thin_range){used.begin - META_BYTES, used.end - META_BYTES};
+    struct byte_range used = {META_BYTES + order->from_bytes, META_BYTES + order->size_bytes};
+    uint32_t id = 0;
+    if (order->only_used && pool_can(pool, POOL_CAN_LIST_RANGES) &&
+        pool->ops->active_id(pool, step->names.volume.text, &id) == 0 &&
+        pool->ops->next_allocated(pool, id, DISK_COMPARE_BYTES, &used) == 0) {
+        return (struct byte_range){used.begin - META_BYTES, used.end - META_BYTES};
     }
-    return (struct thin_range){order->from_bytes, order->from_bytes + (order->only_used ? BLIND_BYTES : DISK_COMPARE_BYTES)};
+    return (struct byte_range){order->from_bytes, order->from_bytes + (order->only_used ? BLIND_BYTES : DISK_COMPARE_BYTES)};
 }
 
 /*
@@ -1148,11 +1121,12 @@ static int compare(struct step *step)
 
 static int remove_it(struct step *step)
 {
+    const struct storage_pool *pool = step->work->pool;
     char half_made[512], lock[512], compared[512];
     struct device_map_info volume;
     int error = detach(step);
-    if (error == 0 && device_map_info(step->names.volume, &volume) == 0) {
-        error = disk_volume_remove(step->order->uid, step->err);
+    if (error == 0 && find_volume(step, &volume) == 0) {
+        error = pool->ops->remove(pool, step->names.volume.text, "", step->err);
     }
     note_path(step, ".half-made", half_made, sizeof(half_made));
     if (error == 0) {
@@ -1251,13 +1225,14 @@ static int do_order(struct step *step)
 struct seed_step {
     struct disk_work work;
     struct step step;
-    char unreadable[DISK_WORK_DEVICES];
+    char unreadable[POOL_DEVICES_SIZE];
     int lock;
 };
 
 static int seed_step_init(struct seed_step *own, const struct disk_work_seed *seed, struct error *err)
 {
-    own->work = (struct disk_work){.folder = seed->folder, .order = {.uid = seed->uid, .name = seed->name, .slot = seed->slot}};
+    own->work = (struct disk_work){
+        .pool = seed->pool, .folder = seed->folder, .order = {.uid = seed->uid, .name = seed->name, .slot = seed->slot}};
     own->step = (struct step){.work = &own->work, .order = &own->work.order, .err = err, .unreadable = own->unreadable};
     fill_names(&own->work.order, &own->step.names);
     int error = take_lock(&own->step, &own->lock);
@@ -1278,7 +1253,7 @@ static int forget_size(struct step *step)
     if (error != 0 || drbd_bytes(step->names.minor) >= device_map_bytes(data.major, data.minor)) {
         return error;
     }
-    error = drbd_remove(&step->control, step->names.resource);
+    error = drbd_remove(&step->control, step->names.resource.text);
     error = error != 0 ? fail(step, error, "cannot detach it")
                        : run_metadata(step, meta.minor, "create-md", "--initialize-bitmap=skip");
     return error != 0 ? error : attach(step);
@@ -1296,12 +1271,12 @@ int disk_work_seed_prepare(const struct disk_work_seed *seed, struct error *err)
         return error;
     }
     error = drbd_new_generation(&step->control, step->names.minor, true);
-    error = error != 0 ? error : drbd_remove(&step->control, step->names.resource);
+    error = error != 0 ? error : drbd_remove(&step->control, step->names.resource.text);
     if (error != 0) {
         return fail(step, error, "cannot prepare its DRBD metadata");
     }
     struct device_map_info meta;
-    error = device_map_info(step->names.meta, &meta);
+    error = device_map_info(step->names.meta.text, &meta);
     return error != 0 ? error : run_metadata(step, meta.minor, "apply-al", NULL); /* else the switch would wait for it */
 }
 
@@ -1313,9 +1288,9 @@ static int drain(struct step *step)
     (void)sigaddset(&ends, SIGTERM);
     (void)sigprocmask(SIG_BLOCK, &ends, &before);
     disk_pause_limit(QUIET_TRY_MS);
-    int error = device_map_suspend(step->names.resource);
+    int error = device_map_suspend(step->names.resource.text);
     disk_pause_unlimit();
-    error = error == 0 ? device_map_resume(step->names.resource) : error == -ENXIO ? 0 : error; /* no device, no writer */
+    error = error == 0 ? device_map_resume(step->names.resource.text) : error == -ENXIO ? 0 : error; /* no device, no writer */
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
     return error;
 }
@@ -1364,7 +1339,7 @@ int disk_work_seed_adopt(const struct disk_work_seed *seed, uint64_t generation,
     struct device_map_info meta;
     char marks[DRBD_MARKS_SIZE];
     int error = seed_step_init(&own, seed, err);
-    error = error != 0 ? error : device_map_info(own.step.names.meta, &meta);
+    error = error != 0 ? error : device_map_info(own.step.names.meta.text, &meta);
     /* The lowest bit only says that the source was primary. */
     (void)snprintf(marks, sizeof(marks), "%016" PRIX64 "%s", generation & ~UINT64_C(1), strchr(DRBD_MARKS_NEW, ':'));
     return error != 0 ? error : run_metadata(&own.step, meta.minor, "set-gi", marks);
@@ -1397,8 +1372,7 @@ static void read_compared(const struct disk_work *work, struct disk_found *disk)
 {
     char path[512], text[48] = "";
     (void)snprintf(path, sizeof(path), "%s/drover-%s.compared", work->folder, disk->uid);
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0 || read(fd, text, sizeof(text) - 1) <= 0 ||
+    if (file_read_text(path, text, sizeof(text)) <= 0 ||
         sscanf(text, "%" SCNu64 " %" SCNu64, &disk->compare_index, &disk->compared_bytes) != 2) {
         disk->compare_index = 0; /* it begins anew */
     }
@@ -1413,8 +1387,7 @@ static int look(const struct disk_work *work, struct disk_work_result *result)
         struct disk_found *disk = &result->disks[i];
         uint64_t extra = META_BYTES + SPARE_BYTES;
         struct device_map_info data;
-        (void)snprintf(path, sizeof(path), "drover-%s-data", disk->uid);
-        if (device_map_info(path, &data) == 0 && data.active) { /* a resize that was interrupted is repeated */
+        if (device_map_info(name_of_layer(disk->uid, "-data").text, &data) == 0 && data.active) { /* a resize that was interrupted is repeated */
             uint64_t bytes = META_BYTES + device_map_bytes(data.major, data.minor);
             disk->size_bytes = bytes < disk->size_bytes ? bytes : disk->size_bytes;
         }
@@ -1422,7 +1395,7 @@ static int look(const struct disk_work *work, struct disk_work_result *result)
         (void)snprintf(path, sizeof(path), "%s/drover-%s.half-made", work->folder,
                        disk->uid);
         disk->half_made = access(path, F_OK) == 0;
-        disk_snapshot_mend(work->folder, disk->uid);
+        disk_snapshot_mend(work->pool, work->folder, disk->uid);
         read_compared(work, disk);
     }
     if (error == 0 && access("/proc/drbd", F_OK) == 0 &&
@@ -1435,45 +1408,28 @@ static int look(const struct disk_work *work, struct disk_work_result *result)
 }
 
 /* A path that has failed is tried again when its volume can be read: what was queued goes on, or fails it anew. */
-static bool try_again(const char *uid)
+static bool try_again(const struct storage_pool *pool, const char *uid)
 {
-    char name[64], text[512], message[48];
+    char text[512], message[48];
     struct device_map_info volume;
-    (void)snprintf(name, sizeof(name), "drover-%s-low", uid);
-    if (device_map_status(name, text, sizeof(text)) != 0 || strstr(text, " F ") == NULL) {
+    const struct storage_name low = name_of_layer(uid, "-low");
+    if (device_map_status(low.text, text, sizeof(text)) != 0 || strstr(text, " F ") == NULL) {
         return false;
     }
-    (void)snprintf(text, sizeof(text), "drover-drover--%s", uid);
-    if (device_map_info(text, &volume) == 0 && read_volume(&volume) == 0) {
+    if (pool->ops->device(pool, name_of_replica(uid).text, &volume) == 0 && read_volume(pool, uid) == 0) {
         (void)snprintf(message, sizeof(message), "reinstate_path %u:%u", volume.major, volume.minor);
-        (void)device_map_message(name, message); /* else the next time */
+        (void)device_map_message(low.text, message); /* else the next time */
     }
     return true;
 }
 
-/* LVM moves what is on a device by a mirror, which counts its parts: "... DONE/ALL ...". */
-static uint32_t emptied_permille(void)
-{
-    char text[512];
-    uint64_t done = 0, all = 0;
-    const char *slash =
-        device_map_status("drover-pvmove0", text, sizeof(text)) == 0 ? strchr(text, '/') : NULL;
-    while (slash != NULL && slash > text && slash[-1] >= '0' && slash[-1] <= '9') {
-        slash--;
-    }
-    bool known = slash != NULL && sscanf(slash, "%" SCNu64 "/%" SCNu64, &done, &all) == 2 && all > 0;
-    return known ? (uint32_t)(done * 1000u / all) : 0;
-}
-
 /* The last days are kept in a file: "DAY USED..." */
-static uint32_t full_in_days(const struct disk_work *work, const struct disk_pool_found *pool)
+static uint32_t full_in_days(const struct disk_work *work, const struct pool_status *pool)
 {
     char path[512], text[256] = "", *at = text, *end;
     struct pool_days days = {0};
     (void)snprintf(path, sizeof(path), "%s/days", work->folder);
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t got = fd < 0 ? 0 : read(fd, text, sizeof(text) - 1);
-    text[got > 0 ? got : 0] = '\0';
+    (void)file_read_text(path, text, sizeof(text)); /* else it is empty */
     days.day = strtoull(at, &end, 10);
     for (at = end; days.count < POOL_DAYS; at = end) {
         uint64_t bytes = strtoull(at, &end, 10);
@@ -1494,25 +1450,21 @@ static uint32_t full_in_days(const struct disk_work *work, const struct disk_poo
 
 static void look_at_space(const struct disk_work *work, struct disk_work_result *result)
 {
-    char name[64], text[256];
+    const struct storage_pool *pool = work->pool;
     bool fails = false;
-    disk_pool_space(&result->pool);
+    pool->ops->space(pool, &result->pool);
     result->pool.full_in_days = result->pool.ready ? full_in_days(work, &result->pool) : 0;
     result->pool.used_bytes += disk_pool_lacking(work); /* others have it: VMs stand still before they miss it */
-    result->pool.emptied_permille = emptied_permille();
+    result->pool.emptied_permille = disk_pool_emptied_permille(pool);
     result->has_pool = true;
     for (size_t i = 0; i < result->count; i++) {
-        uint64_t sectors;
-        (void)snprintf(name, sizeof(name), "drover-drover--%s", result->disks[i].uid);
-        if (device_map_status(name, text, sizeof(text)) == 0 &&
-            sscanf(text, "%" SCNu64, &sectors) == 1) {
-            result->disks[i].used_bytes = sectors * SECTOR;
-        }
-        result->disks[i].failing = try_again(result->disks[i].uid);
+        /* An inactive volume has no figure. */
+        (void)pool->ops->used_bytes(pool, name_of_replica(result->disks[i].uid).text, &result->disks[i].used_bytes);
+        result->disks[i].failing = try_again(pool, result->disks[i].uid);
         fails |= result->disks[i].failing;
     }
     if (fails) {
-        dead_device_find("drover-pool_tdata", result->pool.dead, sizeof(result->pool.dead));
+        dead_device_find(pool, result->pool.dead, sizeof(result->pool.dead));
     }
 }
 
@@ -1528,13 +1480,10 @@ static const struct disk_here *find_here(const struct disk_work *work, const cha
     return NULL;
 }
 
-static void note_volume(void *owner, const char *name)
+static void note_volume(void *owner, const char *uid)
 {
-    static const char beginning[] = "drover-drover--";
     struct disk_work_result *result = owner;
-    const char *uid = name + strlen(beginning);
-    if (strncmp(name, beginning, strlen(beginning)) == 0 && strlen(uid) == DISK_UID_SIZE - 1 &&
-        result->count < DISK_WORK_DISKS) {
+    if (result->count < DISK_WORK_DISKS) {
         memcpy(result->disks[result->count++].uid, uid, DISK_UID_SIZE);
     }
 }
@@ -1545,9 +1494,7 @@ static int check_unused(const struct disk_work *work, const struct disk_work_res
     for (size_t i = 0; i < result->count; i++) {
         const struct disk_here *here = find_here(work, result->disks[i].uid);
         struct device_map_info top;
-        char name[48];
-        (void)snprintf(name, sizeof(name), "drover-%s", result->disks[i].uid);
-        if (device_map_info(name, &top) == 0 && top.open_count > 0) {
+        if (device_map_info(name_of_layer(result->disks[i].uid, "").text, &top) == 0 && top.open_count > 0) {
             return error_set(err, DROVER_EINUSE,
                              "disk '%s' is in use on this host: try again after its VM has migrated to the other "
                              "replica; a VM without another replica must be stopped",
@@ -1588,53 +1535,49 @@ static int close_volume(const struct disk_work *work, const char *uid, struct er
     return error;
 }
 
-static void note_lost(void *owner, const char *name)
-{
-    char mapped[160];
-    (void)snprintf(mapped, sizeof(mapped), "drover-drover--%s", strncmp(name, "drover-", 7) == 0 ? name + 7 : "");
-    note_volume(owner, mapped);
-}
-
 /* The disks that have lost something are in `result` then. DROVER_ENOTFOUND: all have. */
-static int find_lost(const struct disk_work *work, bool open, struct thin_loss *ret_loss,
+static int find_lost(const struct disk_work *work, bool open, struct thin_ids *ret_loss,
                      struct disk_work_result *result)
 {
+    const struct storage_pool *pool = work->pool;
     struct error *err = &result->error;
-    int error = pool_exchange_find(open, ret_loss, err);
+    int error = pool_exchange_find(pool, open, ret_loss, err);
     result->count = 0;
     if (open && error != 0 && error != DROVER_ENOTFOUND) { /* it can be read only when it is closed: any may be lost */
         *err = (struct error){0};
-        error = device_map_each("drover-drover--", note_volume, result);
+        error = disk_pool_active_disks(pool, note_volume, result);
         return error != 0 ? error : check_expendable(work, result, err);
     }
-    error = error != 0 ? error : disk_pool_lost_disks(ret_loss, note_lost, result, err);
+    error = error != 0 ? error : disk_pool_lost_disks(pool, ret_loss, note_volume, result, err);
     return error != 0 ? error : check_expendable(work, result, err);
 }
 
 /* The pool is closed. The new device takes the missing one's place, and what has lost something is gone. */
 static int exchange(const struct disk_work *work, struct disk_work_result *result)
 {
+    const struct storage_pool *pool = work->pool;
     struct error *err = &result->error;
-    struct thin_loss loss;
+    struct thin_ids loss;
     CLEANUP(cleanup_fd) int lock = -1;
     int error = disk_pool_lock(work, &lock, err);
-    if (error != 0 || !disk_pool_lacks_device()) { /* a killed run's process has done it */
+    if (error != 0 || !disk_pool_lacks_device(pool)) { /* a killed run's process has done it */
         return error;
     }
     error = find_lost(work, false, &loss, result);
-    error = error != 0 ? error : pool_exchange_run(work->devices[0], work->folder, &loss, err);
-    error = error != 0 ? error : disk_pool_open(err);
-    thin_loss_done(&loss);
+    error = error != 0 ? error : pool_exchange_run(pool, work->devices[0], work->folder, &loss, err);
+    error = error != 0 ? error : disk_pool_open(pool, err);
+    thin_ids_done(&loss);
     return error;
 }
 
 /* Once a device has died, the kernel takes no writes to the whole pool any more. */
 static int close_torn(const struct disk_work *work, struct disk_work_result *result, bool *ret_all)
 {
+    const struct storage_pool *pool = work->pool;
     struct error *err = &result->error;
-    struct thin_loss loss;
+    struct thin_ids loss;
     int error = find_lost(work, true, &loss, result);
-    thin_loss_done(&loss);
+    thin_ids_done(&loss);
     bool all = error == DROVER_ENOTFOUND;
     if (!all && error == 0 && work->kind == DISK_WORK_POOL_REMOVE) {
         error = error_set(
@@ -1643,9 +1586,9 @@ static int close_torn(const struct disk_work *work, struct disk_work_result *res
     }
     result->count = 0;
     if (error == 0 && !all) { /* before anything is closed */
-        error = pool_exchange_check(work->devices[0], work->folder, err);
+        error = pool_exchange_check(pool, work->devices[0], work->folder, err);
     }
-    error = error != 0 && !all ? error : device_map_each("drover-drover--", note_volume, result);
+    error = error != 0 && !all ? error : disk_pool_active_disks(pool, note_volume, result);
     error = error != 0 ? error : all ? check_expendable(work, result, err) : 0;
     error = error != 0 ? error : check_unused(work, result, err);
     size_t count = result->count;
@@ -1653,31 +1596,32 @@ static int close_torn(const struct disk_work *work, struct disk_work_result *res
     for (size_t i = 0; error == 0 && i < count; i++) {
         error = close_volume(work, result->disks[i].uid, err);
     }
-    error = error != 0 ? error : disk_pool_close(err);
+    error = error != 0 ? error : disk_pool_close(pool, err);
     *ret_all = all;
     return error;
 }
 
 static int change_pool(const struct disk_work *work, struct disk_work_result *result)
 {
+    const struct storage_pool *pool = work->pool;
     struct disk_work own = *work;
     bool add = work->kind == DISK_WORK_POOL_ADD;
     int opened = pool_crypt_open(work->folder, &result->error); /* what is only closed is not missing */
     if (opened != 0) {
         return opened;
     }
-    if ((add || strcmp(work->devices[0], DISK_POOL_MISSING) == 0) && disk_pool_is_torn()) {
+    if ((add || strcmp(work->devices[0], DISK_POOL_MISSING) == 0) && disk_pool_is_torn(pool)) {
         int error = add ? disk_pool_check_new(work, &result->error) : 0;
         error = error != 0 ? error : close_torn(work, result, &own.gave_up);
         if (error != 0) {
             return error;
         }
         if (own.gave_up) {
-            disk_pool_forget_missing();
+            disk_pool_forget_missing(pool);
         }
         result->error = (struct error){0};
     }
-    if (add && !own.gave_up && disk_pool_lacks_device()) {
+    if (add && !own.gave_up && disk_pool_lacks_device(pool)) {
         int error = exchange(work, result);
         if (error != 0 && error != DROVER_ENOTFOUND) { /* else all is lost, and people are told how to begin anew */
             return error;
@@ -1725,7 +1669,7 @@ static int run(const struct disk_work *work, struct disk_work_result *result)
     case DISK_WORK_POOL_UNLOCK:
         return pool_crypt_unlock(work->folder, work->key, &result->error);
     case DISK_WORK_POOL_EXTEND:
-        return disk_pool_extend(&result->error);
+        return disk_pool_extend(work->pool, &result->error);
     case DISK_WORK_SNAPSHOT:
         return disk_snapshot_run(work, result);
     case DISK_WORK_PACE:

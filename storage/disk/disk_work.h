@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The engine's work on devices, one step after the other. It runs in a process of its
- * own, which may wait for a device, and may be left behind. Each piece can be done again
- * from its start.
+ * Executes the commands for replicated disks: DRBD and device-mapper layers on the volumes of a pool. It may block on a
+ * device indefinitely, so it runs in a child process. An interrupted command can be repeated.
  */
 #ifndef DROVER_STORAGE_DISK_DISK_WORK_H
 #define DROVER_STORAGE_DISK_DISK_WORK_H
@@ -10,8 +9,6 @@
 #include "storage/disk/disk_task.h"
 
 void disk_work_run(const struct disk_work *work, struct disk_work_result *result);
-/* The size of the thin volume for a disk of this size. */
-uint64_t disk_work_volume_bytes(uint64_t size_bytes);
 struct drbd_state;
 /* From /proc/drbd. -ENOENT: the kernel has no such device. */
 int disk_work_read_state(uint32_t minor, struct drbd_state *ret_state);
@@ -21,6 +18,7 @@ int disk_work_read_state(uint32_t minor, struct drbd_state *ret_state);
 #define DISK_WORK_SEED_FILE "receiving" /* "receiving-UID" in the folder: locked by the process that fills the volume */
 
 struct disk_work_seed {
+    const struct storage_pool *pool;
     const char *folder, *uid, *name;
     uint32_t slot;
 };

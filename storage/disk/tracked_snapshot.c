@@ -12,10 +12,10 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/device_map.h"
+#include "base/file.h"
 #include "proto/control_call.h"
 #include "storage/disk/change_copy.h"
 #include "storage/disk/disk_task.h"
-#include "storage/lvm/disk_pool.h"
 
 #define NAME_SIZE       64u
 #define SECTOR_BYTES    512u
@@ -39,9 +39,8 @@ static int ask(void *owner, size_t disk, Drover__ControlChanges *order, const Dr
     Drover__ControlRequest request = DROVER__CONTROL_REQUEST__INIT;
     Drover__ControlChanges changes = *order;
     const Drover__ControlReply *reply = NULL;
-    char path[NAME_SIZE];
-    (void)snprintf(path, sizeof(path), "/dev/mapper/drover-%s", tracker->volumes[disk]->disk_uid);
-    changes.path = path;
+    struct storage_name path = name_format("/dev/mapper/%s", name_of_layer(tracker->volumes[disk]->disk_uid, "").text);
+    changes.path = path.text;
     request.order_case = DROVER__CONTROL_REQUEST__ORDER_CHANGES;
     request.changes = &changes;
     int rv =
@@ -58,17 +57,16 @@ static int ask(void *owner, size_t disk, Drover__ControlChanges *order, const Dr
 static int read_written(void *owner, size_t disk, uint64_t *ret_bytes, struct error *err)
 {
     const struct tracker *tracker = owner;
-    char name[NAME_SIZE], path[NAME_SIZE], text[512] = "";
+    char path[NAME_SIZE], text[512] = "";
     struct device_map_info info = {0};
     uint64_t written = 0, discarded = 0;
-    (void)snprintf(name, sizeof(name), "drover-%s", tracker->volumes[disk]->disk_uid);
-    (void)device_map_info(name, &info); /* else there is no such file */
+    const struct storage_name name = name_of_layer(tracker->volumes[disk]->disk_uid, "");
+    (void)device_map_info(name.text, &info); /* else there is no such file */
     (void)snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/stat", info.major, info.minor);
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0 || read(fd, text, sizeof(text) - 1) <= 0 ||
+    if (file_read_text(path, text, sizeof(text)) <= 0 ||
         sscanf(text, "%*s %*s %*s %*s %*s %*s %" SCNu64 " %*s %*s %*s %*s %*s %*s %" SCNu64, &written, &discarded) !=
             2) {
-        return error_set(err, -EIO, "cannot read the statistics of %s", name);
+        return error_set(err, -EIO, "cannot read the statistics of %s", name.text);
     }
     *ret_bytes = (written + discarded) * SECTOR_BYTES;
     return 0;
@@ -100,35 +98,21 @@ static const char *copy_name(const struct disk_snapshot_order *order, const char
     return ret_name;
 }
 
-static const char *volume_name(const char *uid, uint32_t place, char ret_name[NAME_SIZE])
-{
-    (void)snprintf(ret_name, NAME_SIZE, "snap-%s-%" PRIu32, uid, place);
-    return ret_name;
-}
-
-static const char *target_device(const struct tracker *tracker, size_t disk, char ret_name[NAME_SIZE])
-{
-    (void)snprintf(ret_name, NAME_SIZE, "drover-snap--%s--%" PRIu32, tracker->order->uid,
-                   tracker->volumes[disk]->place);
-    return ret_name;
-}
-
 /* Also removes the volumes of an earlier attempt that was killed. */
-static void tracker_done(struct tracker *tracker, bool failed)
+static void tracker_done(const struct storage_pool *pool, struct tracker *tracker, bool failed)
 {
     control_call_done(&tracker->call);
     for (size_t i = 0; i < tracker->copy.count; i++) {
-        char name[NAME_SIZE];
+        const struct storage_name name = name_of_snapshot(tracker->order->uid, tracker->volumes[i]->place);
+        const struct storage_name base =
+            name_of_snapshot(tracker->order->tracking.base_uid, tracker->volumes[i]->base_place);
         struct device_map_info info;
         struct error unused = {0};
         cleanup_fd(&tracker->copy.disks[i].source);
         cleanup_fd(&tracker->copy.disks[i].target);
-        if (device_map_info(target_device(tracker, i, name), &info) == 0) {
-            char base[NAME_SIZE];
-            (void)volume_name(tracker->order->uid, tracker->volumes[i]->place, name);
-            (void)volume_name(tracker->order->tracking.base_uid, tracker->volumes[i]->base_place, base);
-            (void)(failed ? disk_snapshot_volume_remove(name, base, &unused)
-                          : disk_snapshot_volume_use(name, false, &unused));
+        if (pool->ops->device(pool, name.text, &info) == 0) {
+            (void)(failed ? pool->ops->remove(pool, name.text, base.text, &unused)
+                          : pool->ops->activate(pool, name.text, false, &unused));
         }
     }
 }
@@ -145,47 +129,48 @@ void tracked_snapshot_restart(const struct disk_snapshot_order *order)
     control_call_done(&tracker.call);
 }
 
-static int open_device(const char *name, int flags, int *ret_fd, struct error *err)
+static int open_volume(const struct storage_pool *pool, const char *name, int flags, int *ret_fd, struct error *err)
 {
-    char path[NAME_SIZE];
-    struct device_map_info info = {0};
-    int rv = device_map_info(name, &info);
-    (void)snprintf(path, sizeof(path), "/dev/dm-%u", info.minor);
-    if (rv == 0 && (*ret_fd = open(path, flags | O_DIRECT | O_CLOEXEC)) < 0) {
-        rv = -errno;
+    int fd = pool->ops->open(pool, name, flags | O_DIRECT);
+    if (fd < 0) {
+        return error_set(err, fd, "cannot open %s: %s", name, strerror(-fd));
     }
-    return rv == 0 ? 0 : error_set(err, rv, "cannot open %s: %s", name, strerror(-rv));
+    *ret_fd = fd;
+    return 0;
 }
 
 /* The source is the thin volume: an open DRBD device could not be handed over when the VM stops or migrates. */
-static int open_disk(struct tracker *tracker, size_t index, struct error *err)
+static int open_disk(const struct storage_pool *pool, struct tracker *tracker, size_t index, struct error *err)
 {
     const struct disk_snapshot_volume *volume = tracker->volumes[index];
     struct change_copy_disk *disk = &tracker->copy.disks[index];
-    char name[NAME_SIZE], base[NAME_SIZE];
-    int rv = disk_snapshot_volume_clone(volume_name(tracker->order->uid, volume->place, name),
-                                        volume_name(tracker->order->tracking.base_uid, volume->base_place, base),
-                                        THIN_SNAPSHOT_ROUTINE, err);
-    rv = rv != 0 ? rv : disk_snapshot_volume_use(name, true, err);
-    rv = rv != 0 ? rv : open_device(target_device(tracker, index, name), O_RDWR, &disk->target, err);
-    (void)snprintf(name, sizeof(name), "drover-drover--%s", volume->disk_uid);
-    return rv != 0 ? rv : open_device(name, O_RDONLY, &disk->source, err);
+    const struct storage_name name = name_of_snapshot(tracker->order->uid, volume->place);
+    const struct storage_name base = name_of_snapshot(tracker->order->tracking.base_uid, volume->base_place);
+    int rv = pool->ops->clone(pool, name.text, base.text, SNAPSHOT_USE_ROUTINE, err);
+    rv = rv != 0 ? rv : pool->ops->activate(pool, name.text, true, err);
+    rv = rv != 0 ? rv : open_volume(pool, name.text, O_RDWR, &disk->target, err);
+    return rv != 0 ? rv : open_volume(pool, name_of_replica(volume->disk_uid).text, O_RDONLY, &disk->source, err);
 }
 
 static int copy_ahead(struct tracker *tracker, const struct disk_work *work, struct disk_work_result *result)
 {
     struct error *err = &result->error;
-    struct disk_pool_found pool;
+    const struct storage_pool *pool = work->pool;
+    struct pool_status space;
     char name[NAME_SIZE];
-    disk_pool_space(&pool);
-    uint64_t full_bytes = pool.metadata_permille < 10 * FULL_PERCENT ? pool.size_bytes / 100 * FULL_PERCENT : 0;
-    if (pool.used_bytes >= full_bytes) {
+    if (!pool_can(pool, POOL_CAN_LINK_CLONES)) {
+        return error_set(err, -EOPNOTSUPP, "the pool has no linked clones");
+    }
+    pool->ops->space(pool, &space);
+    uint64_t full_bytes = space.metadata_permille < 10 * FULL_PERCENT ? space.size_bytes / 100 * FULL_PERCENT : 0;
+    if (space.used_bytes >= full_bytes) {
         return error_set(err, DROVER_ENOSPACE, "the pool is over %u %% full", FULL_PERCENT);
     }
-    tracker->copy.most_bytes = (full_bytes - pool.used_bytes) / disk_pool_chunk() * DISK_CHANGES_CHUNK_BYTES;
+    tracker->copy.most_bytes =
+        (full_bytes - space.used_bytes) / pool->ops->chunk_bytes(pool) * DISK_CHANGES_CHUNK_BYTES;
     int rv = change_copy_begin(&tracker->copy, copy_name(tracker->order, tracker->order->tracking.base_uid, name), err);
     for (size_t i = 0; rv == 0 && i < tracker->copy.count; i++) {
-        rv = open_disk(tracker, i, err);
+        rv = open_disk(pool, tracker, i, err);
     }
     rv = rv != 0 ? rv : change_copy_converge(&tracker->copy, err);
     if (rv != 0) {
@@ -225,6 +210,6 @@ int tracked_snapshot_take(const struct disk_work *work, struct disk_work_result 
                  ? 0
                  : error_set(err, -errno, "cannot flush the snapshot: %s", strerror(errno));
     }
-    tracker_done(&tracker, rv != 0);
+    tracker_done(work->pool, &tracker, rv != 0);
     return rv;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A snapshot that is a clone of the one before it, plus the chunks that the guest has written since (change_copy.h). It
- * shares no new chunk with the disk, so the guest's later writes copy nothing. For a process that may wait (disk_work.h).
+ * shares no new chunk with the disk, so the guest's later writes copy nothing. Blocking.
  */
 #ifndef DROVER_STORAGE_DISK_TRACKED_SNAPSHOT_H
 #define DROVER_STORAGE_DISK_TRACKED_SNAPSHOT_H

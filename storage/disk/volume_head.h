@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Repairs bad sectors in the head of a replica's volume, which has DRBD's metadata (drbd_metadata.h). Only in a process that may wait. */
+/* Repairs bad sectors in the head of a replica's volume, which has DRBD's metadata (drbd_metadata.h). Blocking. */
 #ifndef DROVER_STORAGE_DISK_VOLUME_HEAD_H
 #define DROVER_STORAGE_DISK_VOLUME_HEAD_H
 
 #include <stdbool.h>
 
 struct drbd_metadata_facts;
+struct storage_pool;
 
 struct volume_head {
+    const struct storage_pool *pool;
     const char *folder, *disk_uid;
     bool locked; /* the caller has disk_pause_lock(), so a chunk that stays bad can be relocated */
 };

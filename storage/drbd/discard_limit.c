@@ -14,22 +14,21 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/file.h"
+#include "storage/name.h"
 
 #define DISCARD_MOST "1073741824"
 #define LOOP_TRIES   20u /* others take free loop devices, too */
 
-static int open_setting(const struct device_map_info *device, const char *name, int flags)
+static struct storage_name setting_path(const struct device_map_info *device, const char *name)
 {
-    char path[96];
-    (void)snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/queue/%s", device->major, device->minor, name);
-    return open(path, flags | O_CLOEXEC);
+    return name_format("/sys/dev/block/%u:%u/queue/%s", device->major, device->minor, name);
 }
 
 static uint64_t read_setting(const struct device_map_info *device, const char *name)
 {
     char text[32] = "";
-    CLEANUP(cleanup_fd) int fd = open_setting(device, name, O_RDONLY);
-    return fd >= 0 && read(fd, text, sizeof(text) - 1) > 0 ? strtoull(text, NULL, 10) : 0;
+    return file_read_text(setting_path(device, name).text, text, sizeof(text)) > 0 ? strtoull(text, NULL, 10) : 0;
 }
 
 bool discard_limit_is_lacking(const struct device_map_info *below)
@@ -42,10 +41,7 @@ void discard_limit_set(const struct device_map_info *device)
     if (read_setting(device, "discard_max_hw_bytes") == 0) {
         return; /* it would discard nothing at all from then on */
     }
-    CLEANUP(cleanup_fd) int fd = open_setting(device, "discard_max_bytes", O_WRONLY);
-    if (fd >= 0) {
-        (void)!write(fd, DISCARD_MOST, strlen(DISCARD_MOST)); /* else it takes more room */
-    }
+    (void)file_write_text(setting_path(device, "discard_max_bytes").text, DISCARD_MOST); /* else it takes more space */
 }
 
 /* Its descriptor, or -errno. */

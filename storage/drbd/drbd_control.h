@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Orders to DRBD 8.4 of the kernel, by netlink: no process starts, and no secret stands
- * in a command line. Each waits until the kernel has done it, which may be for a disk:
- * call it only in a process that may be left behind.
+ * Controls the kernel's DRBD 8.4 by netlink, so that no program is started and no secret appears in a command line.
+ * Each call may block on a device indefinitely.
  */
 #ifndef DROVER_STORAGE_DRBD_DRBD_CONTROL_H
 #define DROVER_STORAGE_DRBD_DRBD_CONTROL_H
@@ -37,13 +36,13 @@ struct drbd_address {
     size_t size;                      /* 0: no link is configured */
 };
 
-/* A device as the kernel has it. */
+/* The configuration of a DRBD device. */
 struct drbd_device {
     char resource[DRBD_NAME_SIZE];
     uint32_t minor;
     bool two_writers, patient;
     bool old_options;   /* its link has the settings of an older release */
-    bool written_alone; /* since it was last equal: it has a generation that the other can't know */
+    bool written_alone; /* it has a generation that the peer cannot know */
     uint64_t bitmap_uuid; /* the generation since which its bitmap counts; 0: none */
     struct drbd_address own, peer;
     uint64_t pair_index; /* as in drbd_link_settings */
@@ -51,14 +50,14 @@ struct drbd_device {
 
 struct drbd_disk_settings {
     struct resync_pace pace; /* zero: DRBD's defaults */
-    uint32_t chunk_bytes; /* in which the storage below gives back what is zero */
+    uint32_t chunk_bytes; /* the discard granularity of the pool */
 };
 
 struct drbd_link_settings {
     const char *secret;
     uint64_t pair_index; /* unless 0, DRBD's secret is "SECRET-INDEX" */
     bool two_writers, discard;
-    bool patient; /* a write may take the other host longer before its copy is left behind */
+    bool patient; /* the peer's writes may take longer before it is disconnected */
     bool checksums; /* with `discard` and a pair's index: only blocks whose checksums differ are resynced */
 };
 
@@ -74,16 +73,15 @@ struct drbd_control {
 /* -ENOENT: the kernel has no DRBD (yet). */
 int drbd_control_open(struct drbd_control *control);
 void drbd_control_close(struct drbd_control *control);
-/* A socket that becomes readable when anything of DRBD's changes; its text is of no
- * interest. */
+/* Returns a socket that becomes readable at each DRBD event. */
 int drbd_events_open(uint32_t events_group);
 
-/* Whether it is DRBD's own. */
+/* Whether the error is one of DRBD's own. */
 bool drbd_refused(int error);
-/* Some words for people. */
+/* Describes the error. */
 void drbd_error_text(int error, char *text, size_t size);
 
-/* All devices, others' too: `found` for each, until it returns false. */
+/* Calls `found` for each device, including foreign ones, until it returns false. */
 int drbd_devices(struct drbd_control *control,
                  bool (*found)(void *owner, const struct drbd_device *), void *owner);
 
@@ -92,7 +90,7 @@ int drbd_address_read(const char *text, uint16_t port, struct drbd_address *ret_
 void drbd_address_text(const struct drbd_address *address, char *text, size_t size);
 /* DRBD's max-buffers, in pages, for a disk that is resynced on a host with so much memory. */
 uint32_t drbd_resync_buffers(uint64_t memory_pages);
-/* A resource with one device; there already: fine. */
+/* Creates a resource with one device, unless it exists. */
 int drbd_make(struct drbd_control *control, const char *resource, uint32_t minor);
 int drbd_attach(struct drbd_control *control, const char *resource, uint32_t minor,
                 const char *data, const char *metadata, const struct drbd_disk_settings *settings);
@@ -101,22 +99,24 @@ int drbd_set_pace(struct drbd_control *control, uint32_t minor, const struct res
 int drbd_detach(struct drbd_control *control, uint32_t minor, bool force);
 int drbd_connect(struct drbd_control *control, const char *resource, const struct drbd_address *own,
                  const struct drbd_address *peer, const struct drbd_link_settings *settings);
-/* `two_writers` and `patient` of a link that is there. */
+/* Changes `two_writers` and `patient` of an existing link. */
 int drbd_change_link(struct drbd_control *control, const struct drbd_device *device,
                      const struct drbd_link_settings *settings);
 int drbd_disconnect(struct drbd_control *control, const struct drbd_device *device, bool force);
 int drbd_primary(struct drbd_control *control, uint32_t minor, bool force);
 int drbd_secondary(struct drbd_control *control, uint32_t minor);
-/* Without a link, the other side is filled from this one the next time. `equal`: nothing is copied;
- * with a link for data that were never in use only. */
+/*
+ * Starts a new data generation, which makes a disconnected peer the next resync target. `equal` also clears the bitmap;
+ * while connected, that is valid only for a new disk.
+ */
 int drbd_new_generation(struct drbd_control *control, uint32_t minor, bool equal);
 int drbd_resume(struct drbd_control *control, uint32_t minor);
 int drbd_outdate(struct drbd_control *control, uint32_t minor);
-/* Both sides compare these bytes of their copies; `end_bytes` 0: to the end. What differs is noted. */
+/* Starts an online verification, which marks differences in the bitmap. `end_bytes` 0: to the end. */
 int drbd_compare(struct drbd_control *control, uint32_t minor, uint64_t start_bytes, uint64_t end_bytes);
-/* To what both sides have room for; what is new counts as equal. */
+/* Grows to the size that both replicas allow. The new space counts as in sync. */
 int drbd_grow(struct drbd_control *control, uint32_t minor);
-/* With all that belongs to it. */
+/* Removes the resource with its device and link. */
 int drbd_remove(struct drbd_control *control, const char *resource);
 
 #endif

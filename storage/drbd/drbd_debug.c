@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/file.h"
 
 static int open_debugfs(void)
 {
@@ -22,7 +23,5 @@ void drbd_debug_read(const char *disk_uid, const char *name, char *ret_text, siz
     char path[128];
     (void)snprintf(path, sizeof(path), "drbd/resources/drover-%.16s/%s", disk_uid, name);
     CLEANUP(cleanup_fd) int root = open_debugfs();
-    CLEANUP(cleanup_fd) int fd = root >= 0 ? openat(root, path, O_RDONLY | O_CLOEXEC) : -1;
-    ssize_t got = fd >= 0 ? read(fd, ret_text, size - 1) : 0;
-    ret_text[got > 0 ? got : 0] = '\0';
+    (void)file_read_text_in(root, path, ret_text, size); /* else it is empty */
 }

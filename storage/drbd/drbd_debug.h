@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What DRBD tells only in debugfs, which need not be mounted. */
+/* Reads DRBD's files in debugfs, which need not be mounted. */
 #ifndef DROVER_STORAGE_DRBD_DRBD_DEBUG_H
 #define DROVER_STORAGE_DRBD_DRBD_DEBUG_H
 

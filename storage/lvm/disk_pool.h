@@ -1,89 +1,77 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * The storage below all disks: LVM's volume group `drover` with one thin pool, on devices
- * or on a file. Only in a process that may wait (disk_work.h).
- */
+/* Administers an LVM thin pool and its devices. A host without a dedicated device has its pool in a file. Blocking. */
 #ifndef DROVER_STORAGE_LVM_DISK_POOL_H
 #define DROVER_STORAGE_LVM_DISK_POOL_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
 #include "storage/disk/disk_task.h"
-#include "storage/lvm/thin_snapshot.h"
+#include "storage/pool.h"
 
-struct thin_loss;
+struct thin_ids;
 
-/* In the folder: how many seconds it took to open the pool the last time. */
-#define DISK_POOL_OPENED "opened"
+typedef void (*disk_pool_visit)(void *owner, const char *disk_uid);
 
-/* Makes it if there is none, in a file. */
-int disk_pool_ensure(const struct disk_work *work, struct error *err);
-/* Brings it back after a boot, and lists its volumes. Locked storage is an error, and nothing of it is looked at. */
-int disk_pool_look(const struct disk_work *work, struct disk_work_result *result);
-void disk_pool_space(struct disk_pool_found *ret_pool);
-/* Of the pool's room, what a file of its own lacks, after it took what it could (pool_file.h). */
-uint64_t disk_pool_lacking(const struct disk_work *work);
-/* What it gives out at least at a time, and takes back; without a pool the least that one has. */
-uint32_t disk_pool_chunk(void);
-int disk_pool_add(const struct disk_work *work, struct error *err);
-/* The host has the key from now on (pool_crypt.h), and a pool with nothing in it is made anew. DROVER_EINUSE: it holds something. */
-int disk_pool_encrypt(const struct disk_work *work, struct disk_work_result *result);
-/* Replaces the pool by one with fresh counters (thin_snapshot.h). DROVER_EINUSE: it holds something. */
-int disk_pool_recreate(const struct disk_work *work, struct error *err);
-/* To all that its devices have. */
-int disk_pool_extend(struct error *err);
-/* One process at a time opens or changes the pool: until the lock is closed. */
+/* Serializes activations and changes of the pool, until the descriptor is closed. */
 int disk_pool_lock(const struct disk_work *work, int *ret_lock, struct error *err);
-/* All devices that are to be added are there, and empty. */
+/* Activates the pool. If there is none, creates it in a file. */
+int disk_pool_ensure(const struct disk_work *work, struct error *err);
+/* Activates the pool after a boot, and lists its replicas. Fails without touching anything while the storage is locked. */
+int disk_pool_look(const struct disk_work *work, struct disk_work_result *result);
+/* Activates the pool and its replicas. LVM's metadata check may take hours. */
+int disk_pool_open(const struct storage_pool *pool, struct error *err);
+/* Deactivates the pool and its volumes, which must be unused. */
+int disk_pool_close(const struct storage_pool *pool, struct error *err);
+/* Lists the active replicas, without LVM. */
+int disk_pool_active_disks(const struct storage_pool *pool, disk_pool_visit each, void *owner);
+/* Sets the host's key (pool_crypt.h), and recreates an empty pool with it. DROVER_EINUSE: the pool is not empty. */
+int disk_pool_encrypt(const struct disk_work *work, struct disk_work_result *result);
+/* Recreates the pool, which resets its counters (thin_snapshot.h). DROVER_EINUSE: it is not empty. */
+int disk_pool_recreate(const struct disk_work *work, struct error *err);
+
+/* ---- Space ---- */
+
+/* `space` and `chunk_bytes` of pool.h. */
+void disk_pool_space(const struct storage_pool *pool, struct pool_status *ret_pool);
+uint32_t disk_pool_chunk(const struct storage_pool *pool);
+/* Reallocates the pool's file, and returns how many bytes it still lacks (pool_file.h). */
+uint64_t disk_pool_lacking(const struct disk_work *work);
+/* Grows the pool into the free space of its devices. */
+int disk_pool_extend(const struct storage_pool *pool, struct error *err);
+/* Makes writes to full thin pools wait without a timeout. */
+void disk_pool_queue_when_full(void);
+
+/* ---- Devices ---- */
+
+/* Checks that the devices to add exist and are empty. */
 int disk_pool_check_new(const struct disk_work *work, struct error *err);
-/* A device that the open pool is on has died: LVM changes nothing then. */
-bool disk_pool_is_torn(void);
-/* With all of its volumes, which nobody uses any more. */
-int disk_pool_close(struct error *err);
-/* With all that was on them: the closed pool. */
-void disk_pool_forget_missing(void);
-/* The pool is not open, as a device that it is on is missing. */
-bool disk_pool_lacks_device(void);
-/* Between which sectors of the pool's data the missing device has some. DROVER_ENOTFOUND: it has the bookkeeping, or was the only one. */
-int disk_pool_missing_part(uint64_t *ret_first, uint64_t *ret_end, struct error *err);
-/* To read it while the pool is not open. */
-int disk_pool_use_bookkeeping(bool use, struct error *err);
-/* Disks among those that were lost: `each` with their uids. */
-int disk_pool_lost_disks(const struct thin_loss *loss, void (*each)(void *owner, const char *name), void *owner,
-                         struct error *err);
-/* Again, with all volumes. */
-int disk_pool_open(struct error *err);
-/* LVM's text of the whole group, as a file. */
-int disk_pool_describe(const char *path, struct error *err);
-/* The group is as this file says, in which an empty device has the place of one that is missing. */
-int disk_pool_take_place(const char *folder, const char *device, const char *uuid, const char *path, struct error *err);
-/*
- * The pool forgets the volumes that were lost when it is open next: else LVM fails to make others, to which it gives the same numbers. Noted
- * before LVM forgets them.
- */
-int disk_pool_note_lost(const char *folder, const struct thin_loss *loss, struct error *err);
-void disk_pool_free_lost(const struct disk_work *work);
+int disk_pool_add(const struct disk_work *work, struct error *err);
+/* Moves a device's data to the other devices, and removes it. */
 int disk_pool_remove(const struct disk_work *work, struct error *err);
+/* The progress of that move. */
+uint32_t disk_pool_emptied_permille(const struct storage_pool *pool);
 
-/* A thin volume with these bytes, or more; there already: fine. */
-int disk_volume_make(const char *uid, uint64_t size_bytes, struct error *err);
-/* Begins as the snapshot "UID-PLACE". */
-int disk_volume_clone(const char *uid, const char *from, struct error *err);
-int disk_volume_activate(const char *uid, struct error *err);
-int disk_volume_grow(const char *uid, uint64_t size_bytes, struct error *err);
-int disk_volume_remove(const char *uid, struct error *err);
+/* ---- Failed devices (pool_exchange.h) ---- */
 
-/* Volumes of snapshots (disk_snapshot.h), by their names. An empty one that is not in use;
- * there already: fine. */
-int disk_snapshot_volume_make(const char *name, uint64_t size_bytes, struct error *err);
-/* Begins as the volume `from`. */
-int disk_snapshot_volume_clone(const char *name, const char *from, enum thin_snapshot_use use, struct error *err);
-int disk_snapshot_volume_grow(const char *name, uint64_t size_bytes, struct error *err);
-int disk_snapshot_volume_use(const char *name, bool use, struct error *err);
-/* Not there: fine. `near`: a volume that has most in common with it; "": none. */
-int disk_snapshot_volume_remove(const char *name, const char *near, struct error *err);
-/* Its number in the pool. */
-int disk_volume_thin_id(const char *name, uint32_t *ret_id, struct error *err);
+/* Whether a device has failed below the active pool. LVM then refuses all changes. */
+bool disk_pool_is_torn(const struct storage_pool *pool);
+/* Whether the pool is inactive because a device is missing. */
+bool disk_pool_lacks_device(const struct storage_pool *pool);
+/* Removes the missing devices from the volume group, and with them the inactive pool. */
+void disk_pool_forget_missing(const struct storage_pool *pool);
+/* The range of the pool's data that spans the missing device. DROVER_ENOTFOUND: it held metadata, or was the only device. */
+int disk_pool_missing_part(const struct storage_pool *pool, struct byte_range *ret_range, struct error *err);
+/* Activates or deactivates the metadata volume of the inactive pool. */
+int disk_pool_activate_metadata(const struct storage_pool *pool, bool use, struct error *err);
+/* Lists the replicas among the lost volumes. */
+int disk_pool_lost_disks(const struct storage_pool *pool, const struct thin_ids *loss, disk_pool_visit each,
+                         void *owner, struct error *err);
+/* Saves the volume group's configuration to a file. */
+int disk_pool_describe(const struct storage_pool *pool, const char *path, struct error *err);
+/* Restores the configuration from that file, in which the empty `device` replaces the missing one. */
+int disk_pool_take_place(const struct storage_pool *pool, const char *folder, const char *device, const char *uuid,
+                         const char *path, struct error *err);
+/* Records the lost volumes before LVM forgets them. LVM reuses their IDs, so the kernel must delete them too. */
+int disk_pool_note_lost(const char *folder, const struct thin_ids *loss, struct error *err);
+/* Deletes the recorded volumes, if the pool is active. */
+void disk_pool_free_lost(const struct disk_work *work);
 
 #endif

@@ -165,8 +165,7 @@ static void mapped_name(const char *kernel_name, char *ret_name, size_t size)
 {
     char path[PATH_SIZE];
     (void)snprintf(path, sizeof(path), "/sys/class/block/%s/dm/name", kernel_name);
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t got = fd < 0 ? 0 : read(fd, ret_name, size - 1);
+    ssize_t got = file_read_text(path, ret_name, size);
     ret_name[got > 0 ? got - 1 : 0] = '\0'; /* without the line's end */
 }
 

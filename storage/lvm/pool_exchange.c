@@ -17,80 +17,54 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "base/buffer.h"
 #include "base/cleanup.h"
 #include "base/device_map.h"
 #include "base/err.h"
 #include "base/file.h"
 #include "storage/lvm/disk_pool.h"
 #include "storage/lvm/pool_crypt.h"
+#include "storage/lvm/thin_metadata.h"
 
-#define BOOKKEEPING "drover-pool_tmeta"
-#define VIEW        "drover-pool_view"
-#define SECTOR      512u
-#define PATH_SIZE   512u
-#define TEXT_MOST   (64u << 20)
-#define MISSING     "flags = [\"MISSING\"]"
+#define SECTOR    512u
+#define PATH_SIZE 512u
+#define TEXT_MOST (64u << 20)
+#define MISSING   "flags = [\"MISSING\"]"
 
 /* ---- what is lost ---- */
 
-static int read_list(const char *command, struct thin_loss *loss, struct error *err)
+/* An active pool needs no metadata snapshot: the kernel stopped committing when the device failed. */
+static int read_owners(const struct storage_pool *pool, struct byte_range missing, struct thin_ids *loss,
+                       struct error *err)
 {
-    char *line = NULL, last[128] = "";
-    size_t size = 0;
-    int error = 0;
-    FILE *list = popen(command, "r"); /* NOLINT(cert-env33-c): a fixed one */
-    while (list != NULL && error == 0 && getline(&line, &size, list) >= 0) {
-        (void)snprintf(last, sizeof(last), "%s", line);
-        error = thin_loss_line(loss, line);
-    }
-    free(line);
-    int status = list != NULL ? pclose(list) : -1;
-    last[strcspn(last, "\n")] = '\0';
-    return error != 0 || status != 0 || !thin_loss_whole(loss)
-               ? error_set(err, error != 0 ? error : -EIO,
-                           "cannot determine which data was on the failed device: thin_dump: %s", last)
+    CLEANUP(cleanup_fd) int fd = thin_metadata_open(pool);
+    int error = fd < 0 ? fd : thin_map_owners(&(struct thin_map){.fd = fd}, missing, loss);
+    return error != 0
+               ? error_set(err, -EIO,
+                           "cannot determine which data was on the failed device: cannot read the pool's metadata: %s",
+                           err_text(error))
                : 0;
 }
 
-/* The tools read no bookkeeping that is in use, but another view of it: the kernel has stopped to write there when its device failed. */
-static int read_open(struct thin_loss *loss, struct error *err)
+static int read_inactive(const struct storage_pool *pool, struct byte_range missing, struct thin_ids *loss,
+                         struct error *err)
 {
-    char parameters[64];
-    struct device_map_info info, view;
-    int error = device_map_info(BOOKKEEPING, &info);
-    error = error != 0 ? error : device_map_parameters(BOOKKEEPING, parameters, sizeof(parameters));
-    if (error == 0) {
-        const struct device_map_table table = {.target = "linear",
-                                               .parameters = parameters,
-                                               .sectors = device_map_bytes(info.major, info.minor) / SECTOR,
-                                               .readonly = true};
-        error = device_map_create(VIEW, "DROVER-VIEW", &table, &view);
-    }
-    if (error != 0) {
-        return error_set(err, error, "cannot determine which data was on the failed device: %s", strerror(-error));
-    }
-    error = read_list("thin_dump /dev/mapper/" VIEW " 2>&1", loss, err);
-    (void)device_map_remove(VIEW); /* there already, the next time */
-    return error;
-}
-
-static int read_closed(struct thin_loss *loss, struct error *err)
-{
-    struct error unused;
-    int error = disk_pool_use_bookkeeping(true, err);
+    struct error why;
+    int error = disk_pool_activate_metadata(pool, true, err);
     if (error != 0) {
         return error;
     }
-    error = read_list("thin_dump /dev/mapper/" BOOKKEEPING " 2>&1", loss, err);
-    int closed = disk_pool_use_bookkeeping(false, &unused);
-    return error != 0 || closed == 0 ? error : error_set(err, closed, "%s", unused.text);
+    error = read_owners(pool, missing, loss, err);
+    int closed = disk_pool_activate_metadata(pool, false, &why);
+    return error != 0 || closed == 0 ? error : error_set(err, closed, "%s", why.text);
 }
 
-int pool_exchange_find(bool open, struct thin_loss *ret_loss, struct error *err)
+int pool_exchange_find(const struct storage_pool *pool, bool active, struct thin_ids *ret_loss, struct error *err)
 {
-    *ret_loss = (struct thin_loss){0};
-    int error = disk_pool_missing_part(&ret_loss->first, &ret_loss->end, err);
-    return error != 0 ? error : open ? read_open(ret_loss, err) : read_closed(ret_loss, err);
+    struct byte_range missing = {0};
+    *ret_loss = (struct thin_ids){0};
+    int error = disk_pool_missing_part(pool, &missing, err);
+    return error != 0 ? error : (active ? read_owners : read_inactive)(pool, missing, ret_loss, err);
 }
 
 /* ---- LVM's text ---- */
@@ -112,7 +86,7 @@ static uint64_t number_after(const char *text, const char *what)
 }
 
 /* Volumes are "\n\t\tNAME {", with their number in the pool, and end with "\n\t\t}\n". */
-static void leave_out(char *text, const struct thin_loss *loss)
+static void leave_out(char *text, const struct thin_ids *loss)
 {
     static const char begins[] = "\n\t\t", ends[] = "\n\t\t}\n";
     char *at = strstr(text, "logical_volumes {"), *end;
@@ -120,7 +94,7 @@ static void leave_out(char *text, const struct thin_loss *loss)
         const char *number = strstr(at, "device_id = ");
         char *next = end + sizeof(ends) - 2; /* at the line's end */
         if (number != NULL && number < end &&
-            thin_loss_has(loss, (uint32_t)strtoul(number + strlen("device_id = "), NULL, 10))) {
+            thin_ids_has(loss, (uint32_t)strtoul(number + strlen("device_id = "), NULL, 10))) {
             memmove(at, next + 1, strlen(next + 1) + 1);
         } else {
             at = next;
@@ -128,7 +102,7 @@ static void leave_out(char *text, const struct thin_loss *loss)
     }
 }
 
-char *pool_exchange_text(const char *text, const char uuid[POOL_EXCHANGE_UUID_SIZE], const struct thin_loss *loss,
+char *pool_exchange_text(const char *text, const char uuid[POOL_EXCHANGE_UUID_SIZE], const struct thin_ids *loss,
                          uint64_t *ret_sectors)
 {
     static const char id[] = "id = \"";
@@ -167,30 +141,17 @@ static int make_uuid(char ret_uuid[POOL_EXCHANGE_UUID_SIZE])
     return 0;
 }
 
-static char *read_text(const char *path)
-{
-    struct stat info;
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    char *text =
-        fd >= 0 && fstat(fd, &info) == 0 && info.st_size < TEXT_MOST ? calloc(1, (size_t)info.st_size + 1) : NULL;
-    if (text != NULL && read(fd, text, (size_t)info.st_size) != info.st_size) {
-        free(text);
-        return NULL;
-    }
-    return text;
-}
-
 /* The text that LVM gets, in the file too. */
-static int prepare(const char *device, const char *folder, const char *path, const struct thin_loss *loss,
-                   char uuid[POOL_EXCHANGE_UUID_SIZE], struct error *err)
+static int prepare(const struct storage_pool *pool, const char *device, const char *folder, const char *path,
+                   const struct thin_ids *loss, char uuid[POOL_EXCHANGE_UUID_SIZE], struct error *err)
 {
     struct stat info;
     uint64_t sectors = 0;
     int error = make_uuid(uuid);
-    error = error != 0 ? error : disk_pool_describe(path, err);
-    char *before = error == 0 ? read_text(path) : NULL;
-    char *text = before != NULL ? pool_exchange_text(before, uuid, loss, &sectors) : NULL;
-    free(before);
+    error = error != 0 ? error : disk_pool_describe(pool, path, err);
+    CLEANUP(buffer_done) struct buffer before = {.limit_bytes = TEXT_MOST};
+    bool loaded = error == 0 && file_load(path, &before) == 0 && buffer_append(&before, "", 1) == 0;
+    char *text = loaded ? pool_exchange_text((const char *)before.data, uuid, loss, &sectors) : NULL;
     if (text == NULL) {
         return error != 0
                    ? error
@@ -214,23 +175,24 @@ static void text_path(const char *folder, char path[PATH_SIZE])
     (void)snprintf(path, PATH_SIZE, "%s/group.text", folder);
 }
 
-int pool_exchange_check(const char *device, const char *folder, struct error *err)
+int pool_exchange_check(const struct storage_pool *pool, const char *device, const char *folder, struct error *err)
 {
-    const struct thin_loss none = {0};
+    const struct thin_ids none = {0};
     char path[PATH_SIZE], uuid[POOL_EXCHANGE_UUID_SIZE];
     text_path(folder, path);
-    int error = prepare(device, folder, path, &none, uuid, err);
+    int error = prepare(pool, device, folder, path, &none, uuid, err);
     (void)unlink(path);
     return error;
 }
 
-int pool_exchange_run(const char *device, const char *folder, const struct thin_loss *loss, struct error *err)
+int pool_exchange_run(const struct storage_pool *pool, const char *device, const char *folder,
+                      const struct thin_ids *loss, struct error *err)
 {
     char path[PATH_SIZE], uuid[POOL_EXCHANGE_UUID_SIZE];
     text_path(folder, path);
-    int error = prepare(device, folder, path, loss, uuid, err);
+    int error = prepare(pool, device, folder, path, loss, uuid, err);
     error = error != 0 ? error : disk_pool_note_lost(folder, loss, err);
-    error = error != 0 ? error : disk_pool_take_place(folder, device, uuid, path, err);
+    error = error != 0 ? error : disk_pool_take_place(pool, folder, device, uuid, path, err);
     (void)unlink(path); /* half a change is begun anew */
     return error;
 }

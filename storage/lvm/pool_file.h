@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The file that a host's pool is in. Its room is set aside for it, and its loop device gives back to the file system whatever is discarded
- * or zeroed there. Others would take that, and disks that are written to later would find none.
+ * Keeps a pool's backing file allocated. Its loop device punches holes for discarded and zeroed ranges. Other files could take
+ * that space, and later writes to the pool would fail.
  */
 #ifndef DROVER_STORAGE_LVM_POOL_FILE_H
 #define DROVER_STORAGE_LVM_POOL_FILE_H
 
 #include <stdint.h>
 
-#define POOL_FILE_KEPT (1ull << 29) /* for the host itself */
+#define POOL_FILE_KEPT (1ull << 29) /* stays free for the host */
 
-/* Takes that room again, as far as there is any. Of how much the file lacks then; 0 where there is no such file. */
+/* Reallocates the holes as far as possible. Returns how many bytes are still missing; 0 if there is no such file. */
 uint64_t pool_file_keep(const char *path);
 
 #endif

@@ -43,7 +43,7 @@ struct entry {
     bool node; /* `value` is a block, below which no key is lower */
 };
 
-/* What is left of a tree, the next one on top. */
+/* The unvisited entries of a tree, as a stack with the lowest key on top. */
 struct walk {
     struct entry entries[DEPTH_MAX * ENTRIES_MAX];
     size_t count;
@@ -51,39 +51,16 @@ struct walk {
 
 struct reader {
     _Alignas(BLOCK) uint8_t block[BLOCK];
-    int fd;
-    bool live;     /* a held copy is ignored */
-    uint64_t left; /* blocks that may still be read: a damaged tree may have circles */
+    struct thin_map map;
+    uint64_t block_count, chunk_bytes, mapping_root, details_root;
+    bool exact;           /* dense leaves are read too */
+    uint64_t found_count; /* of the chunks that differ */
+    uint64_t left;        /* blocks that may still be read: a damaged tree may have cycles */
     uint64_t read_bytes;
     void (*on_read)(void *owner);
     void *owner;
     struct walk walks[2];
 };
-
-int thin_ranges_add(struct thin_ranges *ranges, uint64_t begin, uint64_t end)
-{
-    struct thin_range *last = ranges->count > 0 ? &ranges->at[ranges->count - 1] : NULL;
-    if (last != NULL && begin <= last->end + ranges->gap_bytes) {
-        last->end = end > last->end ? end : last->end;
-        return 0;
-    }
-    if (ranges->at == NULL || ranges->count == ranges->capacity) {
-        struct thin_range *larger = reallocarray(ranges->at, 2 * ranges->capacity + 64, sizeof(*larger));
-        if (larger == NULL) {
-            return -ENOMEM;
-        }
-        ranges->at = larger;
-        ranges->capacity = 2 * ranges->capacity + 64;
-    }
-    ranges->at[ranges->count++] = (struct thin_range){begin, end};
-    return 0;
-}
-
-void thin_ranges_done(struct thin_ranges *ranges)
-{
-    free(ranges->at);
-    *ranges = (struct thin_ranges){0};
-}
 
 static uint32_t u32_at(const struct reader *reader, size_t at)
 {
@@ -124,7 +101,7 @@ static int read_block(struct reader *reader, uint64_t number, uint32_t xor)
     if (reader->on_read != NULL) {
         reader->on_read(reader->owner);
     }
-    ssize_t got = pread(reader->fd, reader->block, BLOCK, (off_t)(number * BLOCK));
+    ssize_t got = pread(reader->map.fd, reader->block, BLOCK, (off_t)(number * BLOCK));
     if (got < 0) {
         return -errno;
     }
@@ -134,22 +111,29 @@ static int read_block(struct reader *reader, uint64_t number, uint32_t xor)
                : DROVER_EMALFORMED;
 }
 
-/* The node on top makes way for what is in it. */
-static int open_node(struct reader *reader, struct walk *walk)
+/* Replaces the node on top by its entries. Of a leaf's values, which have `leaf_size` bytes, it keeps the first word. */
+static int expand(struct reader *reader, struct walk *walk, size_t leaf_size)
 {
     int rv = read_block(reader, walk->entries[--walk->count].value, NODE_XOR);
     uint32_t flags = u32_at(reader, AT_FLAGS), count = u32_at(reader, AT_COUNT), most = u32_at(reader, AT_MOST);
-    if (rv != 0 || (flags != INTERNAL && flags != LEAF) || u32_at(reader, AT_VALUE_SIZE) != sizeof(uint64_t) ||
-        most > ENTRIES_MAX || count > most || walk->count + count > sizeof(walk->entries) / sizeof(walk->entries[0])) {
+    size_t size = flags == LEAF ? leaf_size : sizeof(uint64_t);
+    if (rv != 0 || (flags != INTERNAL && flags != LEAF) || u32_at(reader, AT_VALUE_SIZE) != size ||
+        most > (BLOCK - NODE_HEAD) / (sizeof(uint64_t) + size) || count > most ||
+        walk->count + count > sizeof(walk->entries) / sizeof(walk->entries[0])) {
         return rv != 0 ? rv : DROVER_EMALFORMED;
     }
     for (size_t i = count; i > 0; i--) {
         walk->entries[walk->count++] =
             (struct entry){.key = u64_at(reader, NODE_HEAD + (i - 1) * sizeof(uint64_t)),
-                           .value = u64_at(reader, NODE_HEAD + (most + i - 1) * sizeof(uint64_t)),
+                           .value = u64_at(reader, NODE_HEAD + most * sizeof(uint64_t) + (i - 1) * size),
                            .node = flags == INTERNAL};
     }
     return 0;
+}
+
+static int open_node(struct reader *reader, struct walk *walk)
+{
+    return expand(reader, walk, sizeof(uint64_t));
 }
 
 static const struct entry *top(const struct walk *walk)
@@ -157,15 +141,15 @@ static const struct entry *top(const struct walk *walk)
     return walk->count > 0 ? &walk->entries[walk->count - 1] : NULL;
 }
 
-/* Leaves the walk with the root of that volume's tree. */
-static int find_volume(struct reader *reader, uint64_t root, uint64_t number, struct walk *walk)
+/* Leaves the walk with the volume's value as its only entry. In the mapping tree, that is the root of its own tree. */
+static int find_volume(struct reader *reader, uint64_t root, size_t leaf_size, uint64_t number, struct walk *walk)
 {
     struct entry found = {.value = root, .node = true};
     walk->count = 0;
     while (number != THIN_MAP_NONE && found.node) {
         walk->entries[0] = found;
         walk->count = 1;
-        int rv = open_node(reader, walk);
+        int rv = expand(reader, walk, leaf_size);
         if (rv != 0 || top(walk) == NULL || top(walk)->key > number) {
             return rv != 0 ? rv : DROVER_ENOTFOUND;
         }
@@ -187,18 +171,18 @@ static uint64_t dense_end(const struct walk *walk, uint64_t least)
                                                                                                                 : 0;
 }
 
-static int compare(struct reader *reader, uint64_t chunk_bytes, struct thin_ranges *ranges)
+static int compare(struct reader *reader, struct byte_ranges *ranges)
 {
     struct walk *walks = reader->walks;
-    bool alone = walks[1].count == 0;
-    uint64_t least = 0;
+    bool alone = walks[1].count == 0 && !reader->exact;
+    uint64_t least = 0, chunk_bytes = reader->chunk_bytes;
     int rv = 0;
     while (rv == 0 && walks[0].count + walks[1].count > 0) {
         const struct entry *one = top(&walks[0]), *other = top(&walks[1]);
         bool both = one != NULL && other != NULL && one->node == other->node;
         uint64_t end = alone ? dense_end(&walks[0], least) : 0;
         if (end != 0) { /* a full TB has 100,000 leaves, for which a hard disk takes ten minutes */
-            rv = thin_ranges_add(ranges, walks[0].entries[--walks[0].count].key * chunk_bytes, end * chunk_bytes);
+            rv = byte_ranges_add(ranges, walks[0].entries[--walks[0].count].key * chunk_bytes, end * chunk_bytes);
             least = end;
         } else if (both && one->node && one->value == other->value) {
             walks[0].count--;
@@ -219,18 +203,18 @@ static int compare(struct reader *reader, uint64_t chunk_bytes, struct thin_rang
             walks[side].count--;
             walks[1 - side].count -= paired;
             least = first.key + 1;
-            rv = same ? 0 : thin_ranges_add(ranges, first.key * chunk_bytes, least * chunk_bytes);
+            reader->found_count += !same;
+            rv = same ? 0 : byte_ranges_add(ranges, first.key * chunk_bytes, least * chunk_bytes);
         }
     }
     return rv;
 }
 
-static int find_next(struct reader *reader, uint64_t chunk_bytes, uint64_t gap_bytes, uint64_t most_bytes,
-                     struct thin_range *range)
+static int find_next(struct reader *reader, uint64_t gap_bytes, uint64_t most_bytes, struct byte_range *range)
 {
     struct walk *walk = &reader->walks[0];
-    struct thin_range found = {range->end, range->end};
-    uint64_t first_key = range->begin / chunk_bytes, stop = range->end;
+    struct byte_range found = {range->end, range->end};
+    uint64_t chunk_bytes = reader->chunk_bytes, first_key = range->begin / chunk_bytes, stop = range->end;
     int rv = 0;
     while (rv == 0 && walk->count > 0 && top(walk)->key < KEY_MAX && top(walk)->key * chunk_bytes < stop) {
         const struct entry *entry = top(walk);
@@ -252,69 +236,173 @@ static int find_next(struct reader *reader, uint64_t chunk_bytes, uint64_t gap_b
     return rv;
 }
 
-/* Leaves the walks with the roots of the two volumes. */
-static int open_volumes(struct reader *reader, uint64_t one, uint64_t other, uint64_t *ret_chunk_bytes)
+static int read_superblock(struct reader *reader)
 {
     int rv = read_block(reader, 0, SUPER_XOR);
-    uint64_t held = reader->live ? 0 : u64_at(reader, AT_HELD_ROOT);
-    rv = rv != 0 || held == 0 ? rv : read_block(reader, held, SUPER_XOR);
-    uint64_t root = u64_at(reader, AT_MAPPING_ROOT);
+    if (rv == 0 && reader->map.snapshot) {
+        uint64_t held = u64_at(reader, AT_HELD_ROOT);
+        rv = held != 0 ? read_block(reader, held, SUPER_XOR) : DROVER_EMALFORMED;
+    }
     uint32_t sectors = u32_at(reader, AT_CHUNK_SECTORS);
     if (rv != 0 || u64_at(reader, AT_MAGIC) != SUPER_MAGIC || sectors == 0 || sectors > SECTORS_MAX) {
         return rv != 0 ? rv : DROVER_EMALFORMED;
     }
-    *ret_chunk_bytes = sectors * UINT64_C(512);
-    rv = find_volume(reader, root, one, &reader->walks[0]);
-    return rv != 0 ? rv : find_volume(reader, root, other, &reader->walks[1]);
+    reader->chunk_bytes = sectors * UINT64_C(512);
+    reader->mapping_root = u64_at(reader, AT_MAPPING_ROOT);
+    reader->details_root = u64_at(reader, AT_DETAILS_ROOT);
+    return 0;
 }
 
-static struct reader *reader_new(int fd)
+/* Leaves the walks with the roots of the two volumes. */
+static int open_volumes(struct reader *reader, uint64_t one, uint64_t other)
+{
+    int rv = read_superblock(reader);
+    rv = rv != 0 ? rv : find_volume(reader, reader->mapping_root, sizeof(uint64_t), one, &reader->walks[0]);
+    return rv != 0 ? rv : find_volume(reader, reader->mapping_root, sizeof(uint64_t), other, &reader->walks[1]);
+}
+
+static struct reader *reader_new(const struct thin_map *map)
 {
     struct reader *reader = aligned_alloc(BLOCK, sizeof(*reader));
-    off_t size = lseek(fd, 0, SEEK_END);
+    off_t size = lseek(map->fd, 0, SEEK_END);
     if (reader != NULL) {
         memset(reader, 0, sizeof(*reader));
-        reader->fd = fd;
-        reader->left = (size > 0 ? 2 * (uint64_t)size / BLOCK : 0) + 4 * DEPTH_MAX;
+        reader->map = *map;
+        reader->chunk_bytes = 1;
+        reader->block_count = size > 0 ? (uint64_t)size / BLOCK : 0;
+        reader->left = 2 * reader->block_count + 4 * DEPTH_MAX;
     }
     return reader;
 }
 
-static int compare_volumes(int fd, bool live, uint64_t one, uint64_t other, struct thin_ranges *ret_ranges)
+static int compare_volumes(struct reader *reader, uint64_t one, uint64_t other, struct byte_ranges *ranges)
 {
-    struct reader *reader = reader_new(fd);
-    uint64_t chunk_bytes = 1;
+    reader->on_read = ranges->on_read;
+    reader->owner = ranges->owner;
+    int rv = open_volumes(reader, one, other);
+    rv = rv != 0 ? rv : compare(reader, ranges);
+    ranges->read_bytes = reader->read_bytes;
+    return rv;
+}
+
+int thin_map_compare(const struct thin_map *map, uint64_t one, uint64_t other, struct byte_ranges *ret_ranges)
+{
+    struct reader *reader = reader_new(map);
+    int rv = reader != NULL ? compare_volumes(reader, one, other, ret_ranges) : -ENOMEM;
+    free(reader);
+    return rv;
+}
+
+/* A volume's details begin with the number of its chunks. */
+int thin_map_allocated(const struct thin_map *map, uint64_t id, struct byte_ranges *ret_ranges)
+{
+    struct reader *reader = reader_new(map);
     if (reader == NULL) {
         return -ENOMEM;
     }
-    reader->live = live;
-    reader->on_read = ret_ranges->on_read;
-    reader->owner = ret_ranges->owner;
-    int rv = open_volumes(reader, one, other, &chunk_bytes);
-    rv = rv != 0 ? rv : compare(reader, chunk_bytes, ret_ranges);
-    ret_ranges->read_bytes = reader->read_bytes;
+    reader->exact = true;
+    int rv = compare_volumes(reader, id, THIN_MAP_NONE, ret_ranges);
+    rv = rv != 0 ? rv : find_volume(reader, reader->details_root, DETAIL_SIZE, id, &reader->walks[0]);
+    rv = rv != 0 || reader->walks[0].entries[0].value == reader->found_count ? rv : DROVER_EMALFORMED;
     free(reader);
     return rv;
 }
 
-int thin_map_compare(int fd, uint64_t one, uint64_t other, struct thin_ranges *ret_ranges)
+int thin_map_next(const struct thin_map *map, uint64_t one, uint64_t gap_bytes, uint64_t most_bytes,
+                  struct byte_range *range)
 {
-    return compare_volumes(fd, false, one, other, ret_ranges);
-}
-
-int thin_map_compare_live(int fd, uint64_t one, uint64_t other, struct thin_ranges *ret_ranges)
-{
-    return compare_volumes(fd, true, one, other, ret_ranges);
-}
-
-int thin_map_next(int fd, uint64_t one, uint64_t gap_bytes, uint64_t most_bytes, struct thin_range *range)
-{
-    struct reader *reader = reader_new(fd);
-    uint64_t chunk_bytes = 1;
-    int rv = reader != NULL ? open_volumes(reader, one, THIN_MAP_NONE, &chunk_bytes) : -ENOMEM;
-    rv = rv != 0 ? rv : find_next(reader, chunk_bytes, gap_bytes, most_bytes, range);
+    struct reader *reader = reader_new(map);
+    int rv = reader != NULL ? open_volumes(reader, one, THIN_MAP_NONE) : -ENOMEM;
+    rv = rv != 0 ? rv : find_next(reader, gap_bytes, most_bytes, range);
     free(reader);
     return rv;
+}
+
+enum verdict { VERDICT_UNKNOWN, VERDICT_OUTSIDE, VERDICT_INSIDE };
+
+struct search {
+    struct reader *reader;
+    uint64_t first, end; /* chunks of the data device */
+    uint8_t *verdicts;   /* for each metadata block */
+};
+
+/* Sets `*inside` if the subtree maps a chunk into the range. It reads all of it, so that damage is noticed. */
+static int search_tree(const struct search *search, uint64_t block, unsigned depth, bool *inside)
+{
+    struct walk *walk = &search->reader->walks[1];
+    if (block >= search->reader->block_count || depth == DEPTH_MAX) {
+        return DROVER_EMALFORMED;
+    }
+    int rv = 0;
+    if (search->verdicts[block] == VERDICT_UNKNOWN) {
+        size_t below = walk->count;
+        bool found = false;
+        walk->entries[walk->count++] = (struct entry){.value = block, .node = true};
+        rv = open_node(search->reader, walk);
+        while (rv == 0 && walk->count > below) {
+            const struct entry entry = walk->entries[--walk->count];
+            uint64_t chunk = entry.value >> TIME_BITS;
+            found |= !entry.node && chunk >= search->first && chunk < search->end;
+            rv = entry.node ? search_tree(search, entry.value, depth + 1, &found) : 0;
+        }
+        search->verdicts[block] = found ? VERDICT_INSIDE : VERDICT_OUTSIDE;
+    }
+    *inside |= search->verdicts[block] == VERDICT_INSIDE;
+    return rv;
+}
+
+static int search_volume(const struct search *search, struct entry volume, struct thin_ids *owners)
+{
+    bool inside = false;
+    int rv = volume.key <= UINT32_MAX ? search_tree(search, volume.value, 0, &inside) : DROVER_EMALFORMED;
+    if (rv != 0 || !inside) {
+        return rv;
+    }
+    uint32_t *larger = reallocarray(owners->ids, owners->count + 1, sizeof(*larger));
+    if (larger == NULL) {
+        return -ENOMEM;
+    }
+    owners->ids = larger;
+    owners->ids[owners->count++] = (uint32_t)volume.key;
+    return 0;
+}
+
+int thin_map_owners(const struct thin_map *map, struct byte_range data, struct thin_ids *owners)
+{
+    struct reader *reader = reader_new(map);
+    if (reader == NULL) {
+        return -ENOMEM;
+    }
+    uint8_t *verdicts = calloc(reader->block_count + 1, sizeof(*verdicts));
+    int rv = verdicts != NULL ? read_superblock(reader) : -ENOMEM;
+    const struct search search = {.reader = reader,
+                                  .first = data.begin / reader->chunk_bytes,
+                                  .end = data.end / reader->chunk_bytes + (data.end % reader->chunk_bytes != 0),
+                                  .verdicts = verdicts};
+    struct walk *volumes = &reader->walks[0];
+    volumes->entries[volumes->count++] = (struct entry){.value = reader->mapping_root, .node = true};
+    while (rv == 0 && volumes->count > 0) {
+        rv = top(volumes)->node ? open_node(reader, volumes)
+                                : search_volume(&search, volumes->entries[--volumes->count], owners);
+    }
+    free(verdicts);
+    free(reader);
+    return rv;
+}
+
+bool thin_ids_has(const struct thin_ids *list, uint32_t id)
+{
+    bool found = false;
+    for (size_t i = 0; i < list->count && !found; i++) {
+        found = list->ids[i] == id;
+    }
+    return found;
+}
+
+void thin_ids_done(struct thin_ids *list)
+{
+    free(list->ids);
+    *list = (struct thin_ids){0};
 }
 
 /* No other tree has values of DETAIL_SIZE, so a block that was reused meanwhile cannot pass off another key as an ID. */
@@ -340,7 +428,7 @@ static int find_highest_id(struct reader *reader, uint64_t block, uint64_t *ret_
 
 int thin_map_counters(int fd, struct thin_counters *ret_counters)
 {
-    struct reader *reader = reader_new(fd);
+    struct reader *reader = reader_new(&(struct thin_map){.fd = fd});
     if (reader == NULL) {
         return -ENOMEM;
     }

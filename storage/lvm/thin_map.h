@@ -1,52 +1,55 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Where two volumes of a thin pool differ, from the bookkeeping of the pool (the kernel has its format in drivers/md/dm-thin-metadata.c).
- * Each volume has a tree there, and two that began as one share all nodes below which neither was written to. These are not read, so
- * the work grows with what has changed; thin_delta reads both trees whole.
+ * The reader of dm-thin's metadata (drivers/md/dm-thin-metadata.c in Linux). Each volume has a B-tree of mappings, and a snapshot
+ * shares all unchanged nodes with its origin. A comparison skips those, so its cost follows the size of the change.
+ *
+ * The functions return DROVER_EMALFORMED for damaged metadata, DROVER_ENOTFOUND for an unknown volume ID, or -errno.
  */
 #ifndef DROVER_STORAGE_LVM_THIN_MAP_H
 #define DROVER_STORAGE_LVM_THIN_MAP_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#define THIN_MAP_NONE UINT64_MAX /* in place of a volume: an empty one */
+#include "storage/byte_ranges.h"
 
-struct thin_range {
-    uint64_t begin, end; /* bytes */
+#define THIN_MAP_NONE UINT64_MAX /* the ID of an empty volume */
+
+struct thin_map {
+    int fd; /* the metadata device */
+    /*
+     * Read the metadata snapshot, which must exist, instead of the last commit. An active pool may reuse the nodes of its last
+     * commit at any time. That mostly causes an error, but can give a wrong result, which therefore serves only as a hint.
+     */
+    bool snapshot;
 };
 
-/* Zeroed: empty. In their order, and apart. */
-struct thin_ranges {
-    struct thin_range *at;
-    size_t count, capacity;
-    uint64_t gap_bytes;           /* optional: ranges that are no further apart become one */
-    uint64_t read_bytes;          /* of the bookkeeping, to find them */
-    void (*on_read)(void *owner); /* optional: thin_map_compare() calls it for each block, as it may take minutes */
-    void *owner;
+/* Lists where two volumes differ. If `other` is THIN_MAP_NONE, dense leaves are not read, and their holes are listed too. */
+int thin_map_compare(const struct thin_map *map, uint64_t one, uint64_t other, struct byte_ranges *ret_ranges);
+/* Lists exactly the allocated chunks of a volume, and checks their number against the pool's own count. */
+int thin_map_allocated(const struct thin_map *map, uint64_t id, struct byte_ranges *ret_ranges);
+/* As `next_allocated` in pool.h. A hole of `gap_bytes` ends the part. */
+int thin_map_next(const struct thin_map *map, uint64_t one, uint64_t gap_bytes, uint64_t most_bytes,
+                  struct byte_range *range);
+
+/* Zero it to start. */
+struct thin_ids {
+    uint32_t *ids;
+    size_t count;
 };
 
-/* -ENOMEM. It may overlap the last one, but begins no earlier. */
-int thin_ranges_add(struct thin_ranges *ranges, uint64_t begin, uint64_t end);
-void thin_ranges_done(struct thin_ranges *ranges);
-
-/* `fd`: the bookkeeping; of a pool that is in use, while the kernel holds a copy of it. The volumes by their numbers.
- * Beside THIN_MAP_NONE as `other`, small gaps between what was written may count too.
- * DROVER_EMALFORMED, DROVER_ENOTFOUND, -errno */
-int thin_map_compare(int fd, uint64_t one, uint64_t other, struct thin_ranges *ret_ranges);
-/* The same from the pool's last commit, without a held copy. The kernel may reuse nodes meanwhile: that is mostly an error,
- * but can give a wrong result, so it serves only as a hint. */
-int thin_map_compare_live(int fd, uint64_t one, uint64_t other, struct thin_ranges *ret_ranges);
-/* The first written part of a volume within `*range`, up to a gap of `gap_bytes`, and of about `most_bytes` at most.
- * It replaces `*range`, which is empty at its former end if there is none. Reads only the nodes of that part. */
-int thin_map_next(int fd, uint64_t one, uint64_t gap_bytes, uint64_t most_bytes, struct thin_range *range);
+/* Lists the volumes that have a chunk in this range of the pool's data device. Shared nodes are read once. */
+int thin_map_owners(const struct thin_map *map, struct byte_range data, struct thin_ids *owners);
+bool thin_ids_has(const struct thin_ids *list, uint32_t id);
+void thin_ids_done(struct thin_ids *list);
 
 struct thin_counters {
     uint32_t time;       /* snapshots ever taken */
     uint64_t highest_id; /* of the volumes; 0 without any */
 };
 
-/* From the pool's last commit, in a few reads and without a held copy. DROVER_EMALFORMED may mean that a commit interfered. */
+/* Reads a few blocks of the last commit. DROVER_EMALFORMED may mean that another commit interfered. */
 int thin_map_counters(int fd, struct thin_counters *ret_counters);
 
 #endif

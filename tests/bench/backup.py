@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Backups of a disk beside plain restic that reads the whole disk, to the same folder: the first one, and the next with 1 % changed in a few
-places, and in many. Then a disk of 1 TB without content. These run on this machine, with a file as the disk, and programs in place of the thin
-pool's that say what has changed (tests/unit/backup/thin_disk.py): their own time is not in the figures.
+places, and in many. Then a disk of 1 TB without content. These run on this machine, with a file as the disk, and another as the thin
+pool's metadata (tests/unit/backup/thin_disk.py).
 
 What a write costs beside a backup is measured in an emulated host, on a real pool: with a snapshot there in both cases, and all places
 written to since. An emulated host has one slow processor for both: only the ratio means something, and it is worse than on real hosts."""
@@ -87,7 +87,7 @@ def anonymous_kib(pid: int) -> int:
 
 class Disk(thin_disk.ThinDisk):
     def __init__(self, work: str, size: int) -> None:
-        super().__init__(work, os.path.join(paths.build_dir(), "drover-backup"), size)
+        super().__init__(work, os.path.join(paths.build_dir(), thin_disk.PROGRAM), size)
         self.places = 0
         self.plain_environment = {**os.environ, "RESTIC_CACHE_DIR": work + "/cache", "RESTIC_PASSWORD_FILE": self.key, "RESTIC_REPOSITORY": work + "/plain"}
 

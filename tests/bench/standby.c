@@ -28,6 +28,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "standby/sandbox.h"
+#include "storage/lvm/thin_map.h"
 #include "tests/unit/standby/standby_fixture.h"
 #include "tests/unit/storage/thin_trees.h"
 
@@ -40,7 +41,7 @@
 struct volume {
     struct disk_sender_disk disk;
     struct extents_disk copy;
-    struct thin_ranges ranges;
+    struct byte_ranges ranges;
     uint8_t block[EXTENTS_BLOCK];
 };
 
@@ -66,7 +67,7 @@ static void write_as_a_guest(struct volume *volume, bool data, uint64_t writes)
     }
     volume->ranges.count = 0;
     for (uint64_t at = 0; at < volume->copy.size; at += CHUNK) {
-        CHECK(!written[at / CHUNK] || thin_ranges_add(&volume->ranges, at, at + CHUNK) == 0);
+        CHECK(!written[at / CHUNK] || byte_ranges_add(&volume->ranges, at, at + CHUNK) == 0);
     }
     free(written);
 }
@@ -192,9 +193,9 @@ static void measure_line(bool data, uint64_t writes, uint64_t span, char **mbits
 static uint64_t compare(const char *path, uint64_t one, uint64_t other)
 {
     CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
-    CLEANUP(thin_ranges_done) struct thin_ranges ranges = {0};
+    CLEANUP(byte_ranges_done) struct byte_ranges ranges = {0};
     uint64_t chunks = 0;
-    CHECK(thin_map_compare(fd, one, other, &ranges) == 0);
+    CHECK(thin_map_compare(&(struct thin_map){.fd = fd}, one, other, &ranges) == 0);
     for (size_t i = 0; i < ranges.count; i++) {
         chunks += (ranges.at[i].end - ranges.at[i].begin) / CHUNK;
     }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What other programs tell `drover-backup`: heads of a tar archive, and thin_delta's list of changes. What must hold: no crash,
+ * The input of `drover-backup`: tar headers, and a pool's lists of ranges. What must hold: no crash,
  * and a head that was read has a name and a size that fit.
  *
  * usage: fuzz_backup [COUNT [SEED]]; or with libFuzzer's main(): tests/fuzz/run SECONDS fuzz_backup
@@ -16,6 +16,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/formats/tar_header.h"
+#include "storage/byte_ranges.h"
 
 #define COUNT_DEFAULT 20000
 #define INPUT_MAX     1024u
@@ -36,17 +37,16 @@ static void read_head(const uint8_t *data, size_t size)
 static void read_changes(const uint8_t *data, size_t size)
 {
     struct chunks chunks;
-    struct error err = {0};
-    char text[INPUT_MAX + 1];
-    size = size < INPUT_MAX ? size : INPUT_MAX;
-    memcpy(text, data, size);
-    text[size] = '\0';
+    struct byte_range range = {0};
+    const struct byte_ranges ranges = {.at = &range, .count = 1};
+    memcpy(&range, data, size < sizeof(range) ? size : sizeof(range));
     CHECK(chunks_init(&chunks, 1, DISK_BYTES) == 0);
-    int rv = chunks_take_changes(&chunks, text, CHUNK_BYTES, &err);
-    CHECK(rv == 0 || err.text[0] != '\0');
-    err.text[0] = '\0';
-    rv = chunks_take_filled(&chunks, text, CHUNK_BYTES, &err);
-    CHECK(rv == 0 || err.text[0] != '\0');
+    chunks_take_changes(&chunks, &ranges, CHUNK_BYTES);
+    CHECK(chunks_take_filled(&chunks, &ranges, CHUNK_BYTES) == 0);
+    for (size_t i = 0; i < chunks.count && range.begin < range.end; i++) {
+        bool touched = range.begin < (i + 2) * CHUNK_BYTES && range.end > (i + 1) * CHUNK_BYTES;
+        CHECK(touched == (chunks.times[i] != 0) && touched == (chunks_shown_bytes(&chunks, i) != 0));
+    }
     chunks_done(&chunks);
 }
 
@@ -62,13 +62,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 }
 
 #ifndef LIBFUZZER
-/* Of both thin_delta and thin_dump. */
-static const char changes[] = "<superblock uuid=\"\" time=\"1\" transaction=\"2\" data_block_size=\"128\" nr_data_blocks=\"16384\">\n"
-                              "  <diff left=\"1\" right=\"2\">\n    <same begin=\"0\" length=\"10\"/>\n"
-                              "    <different begin=\"10\" length=\"1\"/>\n    <right_only begin=\"40\" length=\"2\"/>\n"
-                              "  </diff>\n<device mapped_blocks=\"5\"><range_mapping origin_begin=\"90\" data_begin=\"0\" length=\"4\" time=\"0\"/>\n"
-                              "<single_mapping origin_block=\"70\"/></superblock>\n";
-
 static uint64_t state;
 
 static uint64_t next(uint64_t below)
@@ -86,8 +79,9 @@ static size_t make_input(uint8_t data[INPUT_MAX])
     memset(data, 0, INPUT_MAX);
     data[0] = (uint8_t)next(2);
     if (data[0] == 1) {
-        size = sizeof(changes);
-        memcpy(data + 1, changes, sizeof(changes) - 1);
+        const struct byte_range range = {next(30) * CHUNK_BYTES / 2, next(30) * CHUNK_BYTES / 2};
+        size = 1 + sizeof(range);
+        memcpy(data + 1, &range, sizeof(range));
     } else {
         memcpy(data + 1, "1/00000/003", 12);
         memcpy(data + 1 + 124, "00020000000 ", 12);

@@ -16,6 +16,7 @@
 
 #include "base/check.h"
 #include "base/cleanup.h"
+#include "base/file.h"
 #include "migration/wire/crc32c.h"
 #include "node-agent/api/standby/site_token.h"
 #include "standby/offline_seed.h"
@@ -23,6 +24,7 @@
 #include "standby/repair/repair_search.h"
 #include "standby/replica_move/seed_batch.h"
 #include "standby/transfer/channel.h"
+#include "storage/lvm/thin_map.h"
 #include "tests/unit/standby/standby_fixture.h"
 #include "tests/unit/storage/thin_trees.h"
 
@@ -33,8 +35,8 @@
 #define CHUNKS        200u
 
 /* Both disks of the first site. */
-static struct thin_range all = {0, HEAD + SIZE + BLOCK};
-static const struct thin_ranges everywhere = {.at = &all, .count = 1};
+static struct byte_range all = {0, HEAD + SIZE + BLOCK};
+static const struct byte_ranges everywhere = {.at = &all, .count = 1};
 static struct disk_sender_disk disk = {.ranges = &everywhere};
 
 /* One time in three it stays as it is. */
@@ -212,7 +214,7 @@ static bool fuzz_repair(void)
     own.unreadable[0] = 1;
     bool repaired = answer != NULL && repair_chunk_decode(&theirs, answer) == 0 &&
                     repair_chunk_fill(&own, &theirs, &view) == REPAIR_OUTCOME_REWRITE;
-    CHECK(extents_is_zero(own.data + LOST_SECTOR_BYTES, BLOCK - LOST_SECTOR_BYTES));
+    CHECK(file_is_zero(own.data + LOST_SECTOR_BYTES, BLOCK - LOST_SECTOR_BYTES));
     return repaired;
 }
 
@@ -256,7 +258,7 @@ static void spoil_node(const struct thin_trees *trees)
 static bool fuzz_thin_map(void)
 {
     CLEANUP(cleanup_fd) int fd = standby_disk(0, 0).fd;
-    CLEANUP(thin_ranges_done) struct thin_ranges ranges = {0};
+    CLEANUP(byte_ranges_done) struct byte_ranges ranges = {0};
     struct thin_trees trees = thin_trees_format(fd);
     bool written[2 * CHUNKS] = {false}, sound = standby_random(3) == 0;
     uint64_t count = 1 + standby_random(CHUNKS), left = 0;
@@ -276,8 +278,16 @@ static bool fuzz_thin_map(void)
     struct thin_counters counters = {0};
     int counted = thin_map_counters(fd, &counters);
     CHECK(sound ? counters.time == count && counters.highest_id == 2 : counted == 0 || counted == DROVER_EMALFORMED);
+    CLEANUP(thin_ids_done) struct thin_ids owners = {0};
+    int owned = thin_map_owners(&(struct thin_map){.fd = fd}, (struct byte_range){0, 1}, &owners);
+    CHECK(sound ? owned == 0 && owners.count == 2u - written[0] : owned == 0 || owned == DROVER_EMALFORMED);
+    /* The details count no chunk, which is right only for an empty volume. */
+    int listed = thin_map_allocated(&(struct thin_map){.fd = fd}, 2, &ranges);
+    CHECK(!sound || (listed == 0) == (ranges.count == 0));
+    ranges.count = 0;
     uint64_t one = 1 + standby_random(2);
-    int rv = thin_map_compare(fd, one, sound || standby_random(3) != 0 ? 3 - one : THIN_MAP_NONE, &ranges);
+    int rv = thin_map_compare(&(struct thin_map){.fd = fd}, one,
+                              sound || standby_random(3) != 0 ? 3 - one : THIN_MAP_NONE, &ranges);
     for (size_t i = 0; rv == 0 && i < ranges.count; i++) {
         CHECK(ranges.at[i].begin < ranges.at[i].end && (i == 0 || ranges.at[i - 1].end < ranges.at[i].begin));
         for (uint64_t at = ranges.at[i].begin; sound && at < ranges.at[i].end; at += THIN_TREES_CHUNK, left--) {

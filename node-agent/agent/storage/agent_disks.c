@@ -1098,7 +1098,7 @@ uint32_t agent_disks_tick(struct agent_disks *disks, bool settled, uint64_t leas
         disks->has_pool = pool.ready && pool.devices != NULL && pool.devices[0] != '\0';
         if (now_ms >= disks->io_ms + WAITING_LOOK_MS) {
             disks->io_ms = now_ms;
-            disks->pool_stalls = disks->has_pool && io_stall_pool(&disks->io, now_ms) > 0;
+            disks->pool_stalls = disks->has_pool && io_stall_pool(&disks->io, pool_default(), now_ms) > 0;
         }
         wake_at(disks, disks->pool_stalls ? now_ms + WAITING_LOOK_MS : 0);
         for (size_t i = 0; i < view->n_disks && disks->engine != NULL; i++) {

@@ -135,7 +135,7 @@ int main(int argc, char **argv)
     bool sends = strcmp(argv[1], "send") == 0;
     int fd = inherit(argv[2]);
     const struct extents_disk disk = {fd, 0, (uint64_t)lseek(fd, 0, SEEK_END)};
-    const struct thin_ranges ranges = {.at = &(struct thin_range){0, disk.size}, .count = 1};
+    const struct byte_ranges ranges = {.at = &(struct byte_range){0, disk.size}, .count = 1};
     struct mover mover = {.taken = {.fd = inherit(argv[3]), .server = sends},
                           .peer_is_main = strcmp(argv[4], "main") == 0,
                           .disk = {.now = disk, .base = {-1, 0, disk.size}, .ranges = &ranges},

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A disk as files whose times change with their content, and what restic and thin_delta say of it. */
+/* A disk as files whose times change with their content, and what restic and the pool say of it. */
 #include "tests/unit/support/unit.h"
 
 #include <stdio.h>
@@ -8,9 +8,11 @@
 #include "backup/chunks.h"
 #include "backup/repository/restic.h"
 #include "base/err.h"
+#include "storage/byte_ranges.h"
 
 #define HEAD  (8 * CHUNK_BYTES)
 #define BLOCK 65536u
+#define RANGES(number, ...) (&(struct byte_ranges){.at = (struct byte_range[]){__VA_ARGS__}, .count = number})
 
 /* Two disks, of which the first one's last file is half as long. */
 static void make(struct chunks disks[2])
@@ -58,8 +60,6 @@ static void test_each_part_of_a_disk_has_one_path(void **state)
 static void test_only_what_was_written_gets_a_new_time(void **state)
 {
     struct chunks disks[2];
-    struct error err = {0};
-    char text[512];
     (void)state;
     make(disks);
     for (unsigned i = 0; i < 299; i++) {
@@ -70,11 +70,8 @@ static void test_only_what_was_written_gets_a_new_time(void **state)
     list(disks, "/1/00001/043", "2026-12-20T02:00:00Z", CHUNK_BYTES); /* it was longer then */
     list(disks, "/2/00000/000", "2026-12-20T02:00:05.5Z", CHUNK_BYTES);
     /* The volume's head, and the border of its files 3 and 4. */
-    (void)snprintf(text, sizeof(text),
-                   "<superblock data_block_size=\"%u\">\n<diff left=\"1\" right=\"2\">\n<different begin=\"0\" length=\"3\"/>\n"
-                   "<same begin=\"3\" length=\"700\"/>\n<right_only begin=\"%llu\" length=\"2\"/>\n</diff>\n</superblock>\n",
-                   BLOCK / 512, (unsigned long long)((HEAD + 4 * CHUNK_BYTES) / BLOCK - 1));
-    assert_int_equal(chunks_take_changes(&disks[0], text, HEAD, &err), 0);
+    const uint64_t border = HEAD + 4 * CHUNK_BYTES;
+    chunks_take_changes(&disks[0], RANGES(2, {0, 3 * BLOCK}, {border - BLOCK, border + BLOCK}), HEAD);
     assert_int_equal(chunks_renew(disks, 2, 1797818400), 3);
     assert_int_equal(disks[0].times[2], 1797732000);
     assert_int_equal(disks[0].times[3], 1797818400);
@@ -85,23 +82,13 @@ static void test_only_what_was_written_gets_a_new_time(void **state)
     done(disks);
 }
 
-/* As thin_dump 0.9 says it. */
 static void test_parts_that_were_never_written_are_empty(void **state)
 {
-    static const char head[] = "<superblock uuid=\"\" time=\"1\" data_block_size=\"128\" nr_data_blocks=\"1000\">\n"
-                               "<device dev_id=\"2\" mapped_blocks=\"%u\" transaction=\"1\" creation_time=\"1\" snap_time=\"1\">\n"
-                               "<range_mapping origin_begin=\"0\" data_begin=\"0\" length=\"513\" time=\"0\"/>\n"
-                               "<single_mapping origin_block=\"640\" data_block=\"22\" time=\"1\"/>\n</device>\n</superblock>\n";
     struct chunks disks[2];
-    struct error err = {0};
-    char text[1024];
     (void)state;
     make(disks);
-    (void)snprintf(text, sizeof(text), head, 515);
-    assert_int_equal(chunks_take_filled(&disks[0], text, HEAD, &err), DROVER_EMALFORMED);
-    assert_int_equal(chunks_shown_bytes(&disks[0], 5), CHUNK_BYTES); /* then all is read */
-    (void)snprintf(text, sizeof(text), head, 514);
-    assert_int_equal(chunks_take_filled(&disks[0], text, HEAD, &err), 0);
+    assert_int_equal(chunks_shown_bytes(&disks[0], 5), CHUNK_BYTES); /* while the holes are not known */
+    assert_int_equal(chunks_take_filled(&disks[0], RANGES(2, {0, 513 * BLOCK}, {640 * BLOCK, 641 * BLOCK}), HEAD), 0);
     assert_int_equal(chunks_shown_bytes(&disks[0], 0), CHUNK_BYTES); /* by one block behind the volume's head */
     assert_int_equal(chunks_shown_bytes(&disks[0], 1), 0);
     assert_int_equal(chunks_shown_bytes(&disks[0], 2), CHUNK_BYTES);
@@ -115,15 +102,11 @@ static void test_parts_that_were_never_written_are_empty(void **state)
 
 static void test_a_large_hole_is_one_file(void **state)
 {
-    static const char hole[] = "data_block_size=\"128\" mapped_blocks=\"1\" <single_mapping origin_block=\"%u\" data_block=\"1\"/>";
     struct chunks disks[2];
-    struct error err = {0};
-    char text[256];
     (void)state;
     make(disks);
     assert_false(chunks_is_hole(&disks[0], 0));
-    (void)snprintf(text, sizeof(text), hole, 256 * 64);
-    assert_int_equal(chunks_take_filled(&disks[0], text, 0, &err), 0);
+    assert_int_equal(chunks_take_filled(&disks[0], RANGES(1, {256 * CHUNK_BYTES, 256 * CHUNK_BYTES + BLOCK}), 0), 0);
     assert_true(chunks_is_hole(&disks[0], 0));
     assert_false(chunks_is_hole(&disks[0], 1)); /* it is not whole */
     list(disks, "/1/00000", "2026-12-20T02:00:00Z", 0);
@@ -140,29 +123,12 @@ static void test_a_large_hole_is_one_file(void **state)
 static void test_a_clock_that_went_back_gives_no_old_time(void **state)
 {
     struct chunks disks[2];
-    struct error err = {0};
     (void)state;
     make(disks);
     list(disks, "/2/00000/000", "2026-12-20T02:00:00Z", CHUNK_BYTES);
-    assert_int_equal(chunks_take_changes(&disks[1], "data_block_size=\"128\" <different begin=\"0\" length=\"64\"/></diff>", 0, &err), 0);
+    chunks_take_changes(&disks[1], RANGES(1, {0, CHUNK_BYTES}), 0);
     assert_int_equal(chunks_renew(disks, 2, 1797732000), 301);
     assert_int_equal(disks[1].times[0], 1797732001);
-    done(disks);
-}
-
-static void test_half_an_answer_is_refused(void **state)
-{
-    static const char *const texts[] = {"", "<diff>", "data_block_size=\"0\"</diff>", "data_block_size=\"128\"",
-                                        "data_block_size=\"128\"<different begin=\"x\"/></diff>",
-                                        "data_block_size=\"128\"<different begin=\"1\" length=\"18446744073709551615\"/></diff>"};
-    struct chunks disks[2];
-    (void)state;
-    make(disks);
-    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
-        struct error err = {0};
-        assert_int_equal(chunks_take_changes(&disks[0], texts[i], HEAD, &err), DROVER_EMALFORMED);
-        assert_true(err.text[0] != '\0');
-    }
     done(disks);
 }
 
@@ -193,7 +159,6 @@ int main(void)
         cmocka_unit_test(test_parts_that_were_never_written_are_empty),
         cmocka_unit_test(test_a_large_hole_is_one_file),
         cmocka_unit_test(test_a_clock_that_went_back_gives_no_old_time),
-        cmocka_unit_test(test_half_an_answer_is_refused),
         cmocka_unit_test(test_what_restic_complains_about_becomes_a_sentence),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

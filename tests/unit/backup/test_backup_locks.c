@@ -92,17 +92,18 @@ static void test_the_lock_of_a_killed_check_goes_and_that_of_a_living_one_stays(
     make(&store);
     assert_int_equal(restic_start(&store.restic, check, "/", &run, &err), 0);
     while (count_locks(&store) == 0) {
-        assert_int_equal(waitpid(run.child.pid, NULL, WNOHANG), 0);
+        assert_int_equal(waitpid(run.child.process.pid, NULL, WNOHANG), 0);
         (void)usleep(1000);
     }
-    assert_int_equal(kill(run.child.pid, SIGSTOP), 0);
+    assert_int_equal(kill(run.child.process.pid, SIGSTOP), 0);
     locks_clear(&store.restic, 0);
     assert_int_equal(count_locks(&store), 1);
     assert_int_equal(save(&store, &err), DROVER_EINUSE);
     assert_non_null(strstr(err.text, "try again"));
-    assert_int_equal(kill(run.child.pid, SIGKILL), 0);
+    assert_int_equal(kill(run.child.process.pid, SIGKILL), 0);
     siginfo_t how;
-    assert_int_equal(waitid(P_PID, (id_t)run.child.pid, &how, WEXITED | WNOWAIT), 0); /* nobody asks for its end yet */
+    assert_int_equal(waitid(P_PID, (id_t)run.child.process.pid, &how, WEXITED | WNOWAIT),
+                     0);                         /* nobody asks for its end yet */
     assert_int_not_equal(save(&store, &err), 0); /* restic would never take it away */
     locks_clear(&store.restic, 0);
     assert_int_equal(count_locks(&store), 0);

@@ -1,14 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A file as a disk in a thin pool that `drover-backup` saves, with programs in place of the pool's that say what was written. So backups can be
-tried, and timed, where the kernel has no device mapper. For tests/unit/backup/test_backup_disk and tests/bench/backup.py."""
+"""A file as a disk in a thin pool, whose metadata thin_restore writes to another file. So backups can be tested and timed on a kernel without
+the device mapper. For tests/unit/backup/test_backup_disk and tests/bench/backup.py."""
 from __future__ import annotations
 
 import os
 import shutil
 import subprocess
+from collections.abc import Iterable
 
 PART = 4 << 20  # as it is saved
 BLOCK = 65536  # of the pool
+PROGRAM = "tests/unit/backup/file_pool"  # drover-backup for such a pool, in the build directory
+THIN_RESTORE = "/usr/sbin/thin_restore"
 Blocks = tuple[int, int]  # the first one, and how many
 
 
@@ -16,27 +19,51 @@ def missing() -> str:
     """What this machine lacks for it; "": nothing."""
     if shutil.which("restic") is None:
         return "restic is missing"
+    if not os.path.exists(THIN_RESTORE):
+        return "thin-provisioning-tools is missing"
     mounts = subprocess.run(["unshare", "-m", "mount", "-t", "tmpfs", "tmpfs", "/mnt"], check=False, capture_output=True).returncode == 0
     return "" if mounts and os.access("/dev/fuse", os.W_OK) else "nothing can be mounted here"
 
 
+class Pool:
+    """The metadata of a disk's last two snapshots. The directory must allow direct I/O."""
+
+    def __init__(self, work: str) -> None:
+        self.path = os.path.join(work, "metadata")
+        self.environment = {**os.environ, "DROVER_TEST_METADATA": self.path}
+        self.mappings, self.used, self.previous = dict[int, int](), 0, ""
+
+    def snapshot(self, number: int, written: Iterable[Blocks], changed: Iterable[Blocks]) -> None:
+        """Adds the volume with that ID. It shares its unchanged blocks with the previous one."""
+        fresh = {block for first, count in changed for block in range(first, first + count)}
+        blocks = sorted(block for first, count in written for block in range(first, first + count))
+        self.mappings = {block: self.mappings[block] if block in self.mappings and block not in fresh else self.used + index
+                         for index, block in enumerate(blocks)}
+        self.used += len(blocks)
+        lines = "".join(f'<single_mapping origin_block="{block}" data_block="{data}" time="0"/>\n' for block, data in self.mappings.items())
+        device = f'<device dev_id="{number}" mapped_blocks="{len(blocks)}" transaction="0" creation_time="0" snap_time="0">\n{lines}</device>\n'
+        with open(self.path + ".xml", "w", encoding="ascii") as text, open(self.path, "wb") as metadata:
+            text.write(f'<superblock uuid="" time="0" transaction="1" flags="0" version="2" data_block_size="{BLOCK // 512}" '
+                       f'nr_data_blocks="{self.used + 1}">\n{self.previous}{device}</superblock>\n')
+            metadata.truncate(32 << 20)
+        subprocess.run([THIN_RESTORE, "-q", "-i", self.path + ".xml", "-o", self.path], check=True)
+        self.previous = device
+
+
 class ThinDisk:
-    """It, the place, and the pool's programs, in one folder."""
+    """It, the place, and the pool's metadata, in one folder."""
 
     def __init__(self, work: str, program: str, size: int) -> None:
         self.work, self.program, self.size, self.count = work, program, size, 0
         self.written = dict[int, int]()  # of the blocks that have any content: the first ones, and how many follow
         self.path, self.key, self.place = (os.path.join(work, name) for name in ("disk", "key", "place"))
         os.mkdir(self.place)
-        os.mkdir(os.path.join(work, "bin"))
-        for name, answer in (("dmsetup", "/dev/null"), ("thin_dump", work + "/dump"), ("thin_delta", work + "/delta")):
-            with open(os.path.join(work, "bin", name), "w", encoding="ascii", opener=lambda path, flags: os.open(path, flags, 0o700)) as file:
-                file.write(f"#!/bin/sh\nexec cat {answer}\n")
+        self.pool = Pool(work)
         with open(self.key, "w", encoding="ascii") as file:
             file.write("key")
         with open(self.path, "wb") as file:
             file.truncate(size)
-        self.environment = {**os.environ, "PATH": f"{work}/bin:{os.environ['PATH']}"}
+        self.environment = self.pool.environment
 
     def words(self, verb: str, *more: str) -> list[str]:
         return [self.program, verb, "--to", self.place, "--vm", "web", "--key-file", self.key, *more]
@@ -44,13 +71,7 @@ class ThinDisk:
     def save(self, changed: list[Blocks]) -> list[str]:
         """The command that saves it once more; `changed`: since the last time."""
         self.count += 1
-        head = f'<superblock data_block_size="{BLOCK // 512}">\n'
-        mapped = "".join(f'<range_mapping origin_begin="{begin}" data_begin="0" length="{count}" time="1"/>\n' for begin, count in sorted(self.written.items()))
-        with open(os.path.join(self.work, "dump"), "w", encoding="ascii") as file:
-            file.write(f'{head}<device mapped_blocks="{sum(self.written.values())}">\n{mapped}</device>\n</superblock>\n')
-        with open(os.path.join(self.work, "delta"), "w", encoding="ascii") as file:
-            differ = "".join(f'<different begin="{begin}" length="{count}"/>\n' for begin, count in changed)
-            file.write(f'{head}<diff left="1" right="2">\n{differ}</diff>\n</superblock>\n')
+        self.pool.snapshot(self.count, self.written.items(), changed)
         after = ["--after", f"id{self.count - 1}"] if self.count > 1 else []
         return self.words("save", "--id", f"id{self.count}", "--time", str(1797732000 + self.count), *after,
                           f"1,{self.path},{self.size},{self.count},{self.count - 1},0")

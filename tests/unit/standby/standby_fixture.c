@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/cleanup.h"
+#include "base/file.h"
 
 static uint64_t state = 1;
 
@@ -48,7 +49,7 @@ struct extents_disk standby_disk_copy(const struct extents_disk *from, uint64_t 
     for (uint64_t at = 0; at < size; at += sizeof(data)) {
         size_t part = size - at < sizeof(data) ? (size_t)(size - at) : sizeof(data);
         CHECK(extents_read(from, at, data, part) == 0);
-        CHECK(extents_is_zero(data, part) || pwrite(disk.fd, data, part, (off_t)(disk.head + at)) == (ssize_t)part);
+        CHECK(file_is_zero(data, part) || pwrite(disk.fd, data, part, (off_t)(disk.head + at)) == (ssize_t)part);
     }
     return disk;
 }

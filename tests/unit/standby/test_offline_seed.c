@@ -24,8 +24,8 @@ struct trip {
     Drover__SiteView site;
     struct offline_seed_item item;
     uint64_t file_bytes;
-    struct thin_range all;
-    struct thin_ranges ranges;
+    struct byte_range all;
+    struct byte_ranges ranges;
     struct disk_sender_disk disk;
     struct extents_disk copy;
     struct disk_receiver_order order;

@@ -34,7 +34,7 @@ static int slow_drive[2] = {-1, -1};
 static enum { FORMAT_RELEASED, FORMAT_RAW, FORMAT_MIXED, FORMAT_COUNT } format;
 static struct compression compression;
 static bool unlimited;
-static const struct thin_ranges whole_disk = {.at = &(struct thin_range){0, HEAD + SIZE}, .count = 1};
+static const struct byte_ranges whole_disk = {.at = &(struct byte_range){0, HEAD + SIZE}, .count = 1};
 
 /* A drive and a clock in place of the real ones. Time passes only in the reads from BAD_HEAD on, which fail. */
 #define BAD_HEAD (1024 * MIB)
@@ -133,8 +133,8 @@ static int transfer(const struct disk_sender_disk *disk, struct seed_batch_targe
 /* `damaged`: a block of the target's base. */
 static int update(uint64_t fails_at, bool damaged)
 {
-    struct thin_range changed[] = {{0, HEAD + 3 * MIB}, {HEAD + 4 * MIB, HEAD + SIZE}};
-    const struct thin_ranges ranges = {.at = changed, .count = 2};
+    struct byte_range changed[] = {{0, HEAD + 3 * MIB}, {HEAD + 4 * MIB, HEAD + SIZE}};
+    const struct byte_ranges ranges = {.at = changed, .count = 2};
     struct disk_sender_disk disk = {.base = standby_disk(HEAD, SIZE), .ranges = &ranges};
     struct progress progress = {.fails_at = fails_at};
     standby_disk_fill(&disk.base, 0, SIZE);
@@ -175,7 +175,7 @@ static void test_a_difference_in_the_last_batch_fails_the_version(void **state)
 }
 
 /* Runs of unchanged, zeroed, compressible and random blocks: short ones in the first range, then long ones. */
-static void change_blocks(const struct extents_disk *disk, const struct thin_ranges *ranges)
+static void change_blocks(const struct extents_disk *disk, const struct byte_ranges *ranges)
 {
     uint8_t block[EXTENTS_BLOCK];
     for (size_t i = 0, kind = 0; i < ranges->count; i++) {
@@ -190,10 +190,10 @@ static void change_blocks(const struct extents_disk *disk, const struct thin_ran
 
 static void test_full_batches_of_all_kinds_of_blocks_arrive(void **state)
 {
-    CLEANUP(thin_ranges_done) struct thin_ranges ranges = {0};
-    assert_int_equal(thin_ranges_add(&ranges, HEAD, 10 * MIB) | thin_ranges_add(&ranges, 11 * MIB, 38 * MIB), 0);
+    CLEANUP(byte_ranges_done) struct byte_ranges ranges = {0};
+    assert_int_equal(byte_ranges_add(&ranges, HEAD, 10 * MIB) | byte_ranges_add(&ranges, 11 * MIB, 38 * MIB), 0);
     for (uint64_t at = 39 * MIB; at < 48 * MIB; at += MIB / 128) {
-        assert_int_equal(thin_ranges_add(&ranges, at, at + EXTENTS_BLOCK), 0);
+        assert_int_equal(byte_ranges_add(&ranges, at, at + EXTENTS_BLOCK), 0);
     }
     unlimited = true;
     for (int has_base = 0; has_base < 2; has_base++) {
@@ -282,8 +282,8 @@ static void test_a_raw_piece_that_exceeds_the_buffer_is_refused(void **state)
 
 static int transfer_unreadable(bool in_base)
 {
-    struct thin_range all = {0, HEAD + SIZE};
-    const struct thin_ranges ranges = {.at = &all, .count = 1};
+    struct byte_range all = {0, HEAD + SIZE};
+    const struct byte_ranges ranges = {.at = &all, .count = 1};
     struct disk_sender_disk disk = {
         .now = standby_disk(HEAD, SIZE), .base = standby_disk(HEAD, SIZE), .ranges = &ranges};
     struct progress progress = {0};
@@ -342,11 +342,11 @@ static void count_call(void *owner)
 static void test_nearby_ranges_share_a_discard_and_each_gives_a_sign_of_life(void **state)
 {
     unsigned calls = 0;
-    CLEANUP(thin_ranges_done) struct thin_ranges ranges = {.on_read = count_call, .owner = &calls};
+    CLEANUP(byte_ranges_done) struct byte_ranges ranges = {.on_read = count_call, .owner = &calls};
     for (uint64_t i = 0; i < 640; i++) {
-        assert_int_equal(thin_ranges_add(&ranges, i * MIB, i * MIB + 65536), 0);
+        assert_int_equal(byte_ranges_add(&ranges, i * MIB, i * MIB + 65536), 0);
     }
-    assert_int_equal(thin_ranges_add(&ranges, 1000 * MIB, 1130 * MIB), 0);
+    assert_int_equal(byte_ranges_add(&ranges, 1000 * MIB, 1130 * MIB), 0);
     seed_discard(-1, &ranges);
     assert_int_equal(calls, 10 + 3);
 }

@@ -16,8 +16,8 @@
 #include "base/replica/lost_sector.h"
 #include "consensus/commands/standby/recovery_point_lost.h"
 #include "standby/send.h"
-#include "standby/volume.h"
 #include "storage/disk/disk_task.h"
+#include "storage/volume.h"
 #include "tests/unit/standby/standby_fixture.h"
 #include "tests/unit/support/unit.h"
 
@@ -30,7 +30,7 @@ enum way { WHOLE, BY_BASE, BY_SUMS };
 
 struct sites {
     struct extents_disk base, now, copy;
-    struct thin_ranges ranges;
+    struct byte_ranges ranges;
     struct disk_sender_disk disk;
     struct disk_receiver_order order;
 };
@@ -40,7 +40,7 @@ static void sites_done(struct sites *sites)
     cleanup_fd(&sites->base.fd);
     cleanup_fd(&sites->now.fd);
     cleanup_fd(&sites->copy.fd);
-    thin_ranges_done(&sites->ranges);
+    byte_ranges_done(&sites->ranges);
 }
 
 /* Both sites have the base, of which `filled` bytes are written. The disk has `size` now. */
@@ -54,14 +54,14 @@ static void sites_init(struct sites *sites, enum way way, uint64_t filled, uint6
                                             .base = way == BY_BASE ? sites->base : (struct extents_disk){.fd = -1},
                                             .ranges = &sites->ranges};
     sites->order = (struct disk_receiver_order){.place = 1, .sums = way == BY_SUMS, .head = HEAD, .size = size};
-    assert_int_equal(thin_ranges_add(&sites->ranges, 0, way == BY_BASE ? CHUNK : HEAD + filled), 0);
+    assert_int_equal(byte_ranges_add(&sites->ranges, 0, way == BY_BASE ? CHUNK : HEAD + filled), 0);
 }
 
 /* As the pool tells it: in whole chunks. In the order of the disk. */
 static void note(struct sites *sites, uint64_t offset, uint64_t size)
 {
     uint64_t end = (HEAD + offset + size + CHUNK - 1) / CHUNK * CHUNK;
-    assert_int_equal(thin_ranges_add(&sites->ranges, (HEAD + offset) / CHUNK * CHUNK, end), 0);
+    assert_int_equal(byte_ranges_add(&sites->ranges, (HEAD + offset) / CHUNK * CHUNK, end), 0);
 }
 
 static void change(struct sites *sites, uint64_t offset, uint64_t size)
@@ -162,7 +162,7 @@ static void test_a_disk_that_has_grown_from_any_size_arrives(void **state)
     sites_init(&sites, BY_BASE, MIB + 512, 5 * MIB);
     standby_disk_fill(&sites.base, MIB + 512, CHUNK);
     standby_disk_fill(&sites.now, MIB + 512, 3 * MIB);
-    assert_int_equal(thin_ranges_add(&sites.ranges, HEAD + MIB + 512, HEAD + 4 * MIB + 512), 0);
+    assert_int_equal(byte_ranges_add(&sites.ranges, HEAD + MIB + 512, HEAD + 4 * MIB + 512), 0);
     assert_arrives(&sites);
 }
 
@@ -319,8 +319,10 @@ static_assert(DISK_RECEIVER_BOUNDS_MAX == 2 * RECOVERY_POINT_LOST_RANGES_MAX, "a
 
 static struct extents_disk snapshot;
 
-int __wrap_volume_open(const char *name, int flags, struct volume *ret_volume, struct error *err);
-int __wrap_volume_open(const char *name, int flags, struct volume *ret_volume, struct error *err)
+int __wrap_volume_open(const struct storage_pool *pool, const char *name, int flags, struct volume *ret_volume,
+                       struct error *err);
+int __wrap_volume_open(const struct storage_pool *pool, const char *name, int flags, struct volume *ret_volume,
+                       struct error *err)
 {
     ret_volume->fd = snapshot.fd;
     return 0;
@@ -333,11 +335,11 @@ void __wrap_volume_close(struct volume *volume)
 }
 
 int __wrap_volume_compare(const struct volume *volume, const struct volume *base, uint64_t base_size,
-                          struct thin_ranges *ret_ranges, struct error *err);
+                          struct byte_ranges *ret_ranges, struct error *err);
 int __wrap_volume_compare(const struct volume *volume, const struct volume *base, uint64_t base_size,
-                          struct thin_ranges *ret_ranges, struct error *err)
+                          struct byte_ranges *ret_ranges, struct error *err)
 {
-    return thin_ranges_add(ret_ranges, 0, snapshot.head + snapshot.size);
+    return byte_ranges_add(ret_ranges, 0, snapshot.head + snapshot.size);
 }
 
 /* Starts a sender whose job has no lost blocks. droverd then lists `lost`, or withdraws the job (`job_count` 0). */

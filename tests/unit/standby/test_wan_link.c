@@ -79,8 +79,8 @@ static int dial(char **addresses, size_t count, uint64_t rate, struct wan_link *
 /* All in cells, as between two sites. The milliseconds. */
 static uint64_t fetch(uint64_t size, bool sums, uint64_t rate)
 {
-    struct thin_range all = {0, size};
-    const struct thin_ranges ranges = {.at = &all, .count = 1};
+    struct byte_range all = {0, size};
+    const struct byte_ranges ranges = {.at = &all, .count = 1};
     const struct disk_sender_disk disk = {.now = standby_disk(0, size), .base = {.fd = -1}, .ranges = &ranges};
     const struct extents_disk copy = standby_disk(0, size);
     CLEANUP(wan_link_close) struct wan_link line = WAN_LINK_NONE;

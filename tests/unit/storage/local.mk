@@ -35,16 +35,6 @@ tests_unit_storage_test_storage_text_SOURCES = tests/unit/storage/test_storage_t
 	tests/unit/support/unit.h
 tests_unit_storage_test_storage_text_LDADD = storage/libstorage.a base/libbase.a $(UNIT_LIBS)
 
-check_PROGRAMS += tests/unit/storage/test_thin_loss
-tests_unit_storage_test_thin_loss_SOURCES = tests/unit/storage/test_thin_loss.c \
-	tests/unit/support/unit.h
-tests_unit_storage_test_thin_loss_LDADD = storage/libstorage.a base/libbase.a $(UNIT_LIBS)
-
-check_PROGRAMS += tests/unit/storage/test_tool_run
-tests_unit_storage_test_tool_run_SOURCES = tests/unit/storage/test_tool_run.c \
-	tests/unit/support/unit.h
-tests_unit_storage_test_tool_run_LDADD = storage/libstorage.a base/libbase.a $(UNIT_LIBS)
-
 check_PROGRAMS += tests/unit/storage/test_thin_map
 tests_unit_storage_test_thin_map_SOURCES = tests/unit/storage/test_thin_map.c $(THIN_TEST_SOURCES) \
 	tests/unit/support/unit.h

@@ -36,6 +36,8 @@ static const char script[] =
     "    echo 0 > devices/drover-pool; echo 1 > devices/drover-pool-tpool\n"
     "}\n"
     "case \"$tool $*\" in\n"
+    "*snap-gone*) refuse 'Failed to find logical volume' ;;\n"
+    "lvs*seg_start*) [ ! -e segments ] || cat segments ;;\n"
     "wipefs*) [ ! -e signs ] || cat signs ;;\n"
     "lvs*lv_name!=pool*) [ ! -e volumes ] || cat volumes ;;\n"
     "lvs*thin_id*snap-b*) echo \"  9\" ;;\n"

@@ -17,9 +17,9 @@
 
 #include "base/cleanup.h"
 #include "node-agent/storage/disk_engine.h"
-#include "proto/backup_protocol.h"
 #include "storage/disk/disk_snapshot.h"
 #include "storage/lvm/disk_pool.h"
+#include "storage/lvm/lvm_volume.h"
 #include "storage/lvm/pool_exchange.h"
 #include "storage/lvm/thin_snapshot.h"
 #include "tests/unit/storage/lvm_model.h"
@@ -41,7 +41,7 @@ int __wrap_open(const char *path, int flags, ...)
     unsigned mode = (flags & O_CREAT) != 0 ? va_arg(more, unsigned) : 0;
     va_end(more);
     char own[LVM_MODEL_PATH_SIZE];
-    if (strncmp(path, "/run/drover-", 12) == 0) {
+    if (strncmp(path, "/run/", 5) == 0) {
         return __real_open(lvm_model_path(path + 5, own), flags, mode);
     }
     if (strncmp(path, "/dev/dm-", 8) == 0 && (flags & O_DIRECT) != 0 && lvm_model_has("metadata")) {
@@ -213,8 +213,9 @@ static void test_locked_storage_is_not_taken_for_missing(void **state)
         disk_engine_pool_remove(pool->engine, &(struct disk_engine_change){.devices = missing, .count = 1}, NULL, NULL),
         -EBUSY);
     stop(pool);
-    assert_int_equal(disk_pool_ensure(&(struct disk_work){.folder = lvm_model_path("disks", folder)}, &err),
-                     DROVER_EWRONGSTATE);
+    assert_int_equal(
+        disk_pool_ensure(&(struct disk_work){.pool = pool_default(), .folder = lvm_model_path("disks", folder)}, &err),
+        DROVER_EWRONGSTATE);
     assert_false(lvm_model_ran("vg") || lvm_model_ran("pvs"));
 }
 
@@ -225,24 +226,25 @@ static void test_no_pool_is_made_over_an_encrypted_file(void **state)
     struct error err;
     (void)state;
     lvm_model_write("signs", "crypto_LUKS drover-0b7e1c52\n");
-    assert_int_equal(disk_pool_ensure(&(struct disk_work){.folder = lvm_model_path("disks", folder)}, &err),
-                     DROVER_EINUSE);
+    assert_int_equal(
+        disk_pool_ensure(&(struct disk_work){.pool = pool_default(), .folder = lvm_model_path("disks", folder)}, &err),
+        DROVER_EINUSE);
     assert_false(lvm_model_ran("vgcreate"));
 }
 
 /* With its first volume LVM gives the pool's device another name. */
 static void test_a_pool_that_lvm_makes_anew_is_there(void **state)
 {
-    struct disk_pool_found found;
+    struct pool_status found;
     make_pool();
     look_once(*state);
     lvm_model_absent = 5;
-    disk_pool_space(&found);
+    lvm_volume_ops.space(pool_default(), &found);
     assert_int_equal(lvm_model_absent, 0);
     assert_string_equal(found.problem, "");
     assert_true(found.ready);
     lvm_model_absent = UINT32_MAX;
-    disk_pool_space(&found);
+    lvm_volume_ops.space(pool_default(), &found);
     lvm_model_absent = 0;
     assert_non_null(strstr(found.problem, "not active"));
 }
@@ -259,14 +261,14 @@ static void test_an_old_pool_that_comes_back_is_put_aside(void **state)
 
     lvm_model_write("twin", "Anothr-kWl6-G0qQ-lqVO-u92K-8O9j-a0X2eO"); /* while the pool is in use */
     struct error err;
-    assert_int_equal(disk_volume_make("0123456789abcdef", 1 << 20, &err), 0);
+    assert_int_equal(lvm_volume_ops.create(pool_default(), "drover-0123456789abcdef", 1 << 20, &err), 0);
     assert_false(lvm_model_has("twin"));
 }
 
 static int ensure(struct error *ret_err)
 {
     char folder[LVM_MODEL_PATH_SIZE];
-    const struct disk_work work = {.folder = lvm_model_path("disks", folder)};
+    const struct disk_work work = {.pool = pool_default(), .folder = lvm_model_path("disks", folder)};
     *ret_err = (struct error){0};
     return disk_pool_ensure(&work, ret_err);
 }
@@ -281,17 +283,17 @@ static void test_a_large_pool_has_larger_chunks(void **state)
     for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
         char text[32];
         struct error err;
-        struct disk_pool_found pool;
+        struct pool_status pool;
         (void)snprintf(text, sizeof(text), "%llu", (unsigned long long)sizes[i].tib << 40);
         lvm_model_write("free", text);
         assert_int_equal(ensure(&err), 0);
-        assert_int_equal(disk_pool_chunk(), sizes[i].chunk_kib * 1024u);
-        disk_pool_space(&pool);
+        assert_int_equal(lvm_volume_ops.chunk_bytes(pool_default()), sizes[i].chunk_kib * 1024u);
+        lvm_volume_ops.space(pool_default(), &pool);
         assert_int_equal(pool.size_bytes, 1000ull * sizes[i].chunk_kib * 1024u); /* the model's pool has 1000 */
         lvm_model_free();
         lvm_model_create();
     }
-    assert_int_equal(disk_pool_chunk(), 65536); /* there is none yet */
+    assert_int_equal(lvm_volume_ops.chunk_bytes(pool_default()), 65536); /* there is none yet */
 }
 
 static void test_devices_on_which_no_pool_can_be_made_are_given_back(void **state)
@@ -373,7 +375,7 @@ static void test_only_what_a_snapshot_does_not_share_is_given_back(void **state)
     struct error err;
     (void)state;
     CLEANUP(cleanup_fd) int fd = make_pool_metadata();
-    CLEANUP(cleanup_fd) int lock = open(BACKUP_POOL_LOCK, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    CLEANUP(cleanup_fd) int lock = open("/run/drover-backup.lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     struct thin_trees trees = thin_trees_format(fd);
     assert_int_equal(flock(lock, LOCK_EX), 0);
     thin_trees_hold(&trees);
@@ -383,7 +385,7 @@ static void test_only_what_a_snapshot_does_not_share_is_given_back(void **state)
     thin_trees_name(&trees, 9, thin_trees_put(&trees, root, 1024, THIN_TREES_HOLE));
     lvm_model_write("devices/drover-snap--a--1", "0");
 
-    assert_int_equal(disk_snapshot_volume_remove("snap-a-1", "snap-b-1", &err), 0);
+    assert_int_equal(lvm_volume_ops.remove(pool_default(), "snap-a-1", "snap-b-1", &err), 0);
 
     assert_int_equal(discarded.count, 2);
     assert_memory_equal(discarded.ranges, expected, sizeof(expected));
@@ -395,13 +397,13 @@ static void test_only_what_a_snapshot_does_not_share_is_given_back(void **state)
     thin_trees_hold(&trees);
     thin_trees_name(&trees, 9, trees.free + 100);
     discarded.count = 0;
-    assert_int_equal(disk_snapshot_volume_remove("snap-a-1", "snap-b-1", &err), 0);
+    assert_int_equal(lvm_volume_ops.remove(pool_default(), "snap-a-1", "snap-b-1", &err), 0);
     assert_int_equal(discarded.count, 2);
     assert_true(lvm_model_ran("reserve_metadata_snap"));
 
     assert_int_equal(ftruncate(fd, 0), 0);
     discarded.count = 0;
-    assert_int_equal(disk_snapshot_volume_remove("snap-a-1", "snap-b-1", &err), 0);
+    assert_int_equal(lvm_volume_ops.remove(pool_default(), "snap-a-1", "snap-b-1", &err), 0);
     assert_int_equal(discarded.count, 1);
     assert_int_equal(discarded.ranges[0][1], 1u << 30);
 }
@@ -495,7 +497,7 @@ static void test_a_new_device_takes_the_missing_ones_place(void **state)
 {
     uint64_t sectors = 0;
     uint32_t lost[] = {7, 8};
-    const struct thin_loss loss = {.ids = lost, .count = 2};
+    const struct thin_ids loss = {.ids = lost, .count = 2};
     (void)state;
     char *text = pool_exchange_text(GROUP_TEXT(OLD, "[\"MISSING\"]",
                                                VOLUME("drover-a", "1") VOLUME("drover-b", "7") VOLUME("snap-b", "8")
@@ -512,12 +514,15 @@ static void assert_snapshots(int routine, int recovery)
 {
     struct error err;
     lvm_model_write("log", "");
-    assert_int_equal(disk_snapshot_volume_clone("snap-b-1", "snap-a-1", THIN_SNAPSHOT_ROUTINE, &err), routine);
-    assert_int_equal(thin_snapshot_prepare(9, THIN_SNAPSHOT_ROUTINE, &err), routine);
+    assert_int_equal(lvm_volume_ops.clone(pool_default(), "snap-b-1", "snap-a-1", SNAPSHOT_USE_ROUTINE, &err), routine);
+    assert_int_equal(lvm_volume_ops.snapshot_prepare(pool_default(), 9, SNAPSHOT_USE_ROUTINE, &err), routine);
     assert_int_equal(lvm_model_ran("--snapshot") || lvm_model_ran("delete 9"), routine == 0);
-    assert_int_equal(disk_volume_clone("0123456789abcdef", "a-1", &err), recovery);
-    assert_int_equal(disk_snapshot_volume_clone("snap-c-1", "snap-a-1", THIN_SNAPSHOT_RECOVERY, &err), recovery);
-    assert_int_equal(thin_snapshot_prepare(9, THIN_SNAPSHOT_RECOVERY, &err), recovery);
+    assert_int_equal(
+        lvm_volume_ops.clone(pool_default(), "drover-0123456789abcdef", "snap-a-1", SNAPSHOT_USE_RECOVERY, &err),
+        recovery);
+    assert_int_equal(lvm_volume_ops.clone(pool_default(), "snap-c-1", "snap-a-1", SNAPSHOT_USE_RECOVERY, &err),
+                     recovery);
+    assert_int_equal(lvm_volume_ops.snapshot_prepare(pool_default(), 9, SNAPSHOT_USE_RECOVERY, &err), recovery);
     assert_int_equal(lvm_model_ran("--snapshot") || lvm_model_ran("delete 9"), recovery == 0);
 }
 
@@ -543,7 +548,7 @@ static void test_snapshots_end_before_a_counter_overflows(void **state)
 static void test_a_nearly_full_and_worn_pool_admits_the_snapshot_before_a_resync(void **state)
 {
     static struct disk_work_result result;
-    struct disk_work work = {.snapshot.step = DISK_SNAPSHOT_PREPARE};
+    struct disk_work work = {.pool = pool_default(), .snapshot.step = DISK_SNAPSHOT_PREPARE};
     (void)state;
     CLEANUP(cleanup_fd) int fd = make_pool_metadata();
     struct thin_trees trees = thin_trees_format(fd);
@@ -559,7 +564,8 @@ static void test_only_an_empty_pool_is_recreated(void **state)
     char folder[LVM_MODEL_PATH_SIZE];
     struct error err;
     const struct disk_here web = {.name = "web"};
-    struct disk_work work = {.folder = lvm_model_path("disks", folder), .here = &web, .here_count = 1};
+    struct disk_work work = {
+        .pool = pool_default(), .folder = lvm_model_path("disks", folder), .here = &web, .here_count = 1};
     (void)state;
     make_pool();
     lvm_model_write("log", "");
@@ -572,6 +578,80 @@ static void test_only_an_empty_pool_is_recreated(void **state)
     assert_int_equal(disk_pool_recreate(&work, &err), 0);
     assert_true(lvm_model_ran("lvremove -q --select lv_name=pool"));
     assert_true(lvm_model_has("pool"));
+}
+
+/* A second pool must never touch the first one's volumes, devices or lock. */
+static void test_all_names_follow_the_pools_name(void **state)
+{
+    const struct storage_pool pool = {.ops = &lvm_volume_ops, .name = "slow-hdd"};
+    const char *replica = "drover-0123456789abcdef";
+    CLEANUP(byte_ranges_done) struct byte_ranges ranges = {0};
+    CLEANUP(cleanup_fd) int fd = make_pool_metadata();
+    CLEANUP(cleanup_fd) int lock = pool_lock_ranges(&pool);
+    struct thin_trees trees = thin_trees_format(fd);
+    struct error err;
+    thin_trees_name(&trees, 7, thin_trees_build(&trees, 10, 126));
+    thin_trees_age(&trees, 1, 7);
+    thin_trees_hold(&trees);
+    lvm_model_write("devices/slow--hdd-pool-tpool", "0");
+    lvm_model_write("devices/slow--hdd-pool_tmeta", "0");
+    lvm_model_write("devices/slow--hdd-drover--0123456789abcdef", "0");
+
+    assert_int_equal(pool.ops->create(&pool, replica, 512, &err), 0);
+    assert_int_equal(pool.ops->grow(&pool, replica, 1024, &err), 0);
+    assert_int_equal(pool.ops->clone(&pool, "snap-a-1", replica, SNAPSHOT_USE_ROUTINE, &err), 0);
+    assert_int_equal(pool.ops->relocate(&pool, 7, name_replica_uid(replica), &err), 0);
+    assert_int_equal(pool.ops->allocated(&pool, 7, POOL_PRECISION_COARSE, &ranges), 0);
+    assert_int_equal(pool.ops->next_allocated(&pool, 7, 1, &(struct byte_range){0, 1}), -EBUSY);
+    assert_int_equal(pool.ops->remove(&pool, "snap-a-1", "", &err), 0);
+    assert_int_equal(disk_pool_close(&pool, &err), 0);
+
+    assert_true(lvm_model_ran("--virtualsize 512b --name drover-0123456789abcdef --thin slow-hdd/pool"));
+    assert_true(lvm_model_ran("lvextend -q --size 1024b slow-hdd/drover-0123456789abcdef"));
+    assert_true(lvm_model_ran("--setactivationskip y --name snap-a-1 slow-hdd/drover-0123456789abcdef"));
+    assert_true(lvm_model_ran("slow--hdd-pool-tpool: create_snap 0 7"));
+    assert_true(lock >= 0 && lvm_model_has("slow-hdd-backup.lock") && lvm_model_has("slow-hdd-pool-counter"));
+    assert_false(lvm_model_ran("drover/") || lvm_model_ran("drover-pool") || lvm_model_has("drover-backup.lock"));
+    assert_true(lvm_model_has("devices/drover-pool-tpool") && !lvm_model_has("devices/slow--hdd-pool-tpool"));
+}
+
+/* Backups and transfers of release 0.2.0 may still be running after an update. */
+static void test_the_default_pool_keeps_its_lock_file(void **state)
+{
+    CLEANUP(cleanup_fd) int lock = pool_lock_ranges(pool_default());
+    CLEANUP(cleanup_fd) int released = open("/run/drover-backup.lock", O_RDWR | O_CLOEXEC);
+    assert_true(lock >= 0 && released >= 0);
+    assert_int_equal(flock(released, LOCK_EX | LOCK_NB), -1);
+}
+
+/* The missing device held the data chunks 100 to 199. */
+static void test_only_volumes_on_the_missing_device_are_lost(void **state)
+{
+    CLEANUP(cleanup_fd) int fd = make_pool_metadata();
+    CLEANUP(thin_ids_done) struct thin_ids lost = {0};
+    struct thin_trees trees = thin_trees_format(fd);
+    struct error err;
+    lvm_model_write("segments", "  [pool_tdata]|0|12800|/dev/sdb(4)\n  [pool_tdata]|12800|12800|[unknown](0)\n");
+    thin_trees_name(&trees, 1, thin_trees_put(&trees, thin_trees_build(&trees, 100, 10), 100, 200));
+    thin_trees_name(&trees, 2, thin_trees_put(&trees, thin_trees_snapshot(&trees, 1), 5, 100));
+    thin_trees_name(&trees, 3, thin_trees_put(&trees, thin_trees_snapshot(&trees, 1), 5, 199));
+    thin_trees_name(&trees, 4, thin_trees_put(&trees, thin_trees_snapshot(&trees, 3), 50, 201));
+    assert_int_equal(pool_exchange_find(pool_default(), false, &lost, &err), 0);
+    assert_int_equal(lost.count, 3);
+    assert_false(thin_ids_has(&lost, 1));
+    assert_true(lvm_model_ran("--activate y drover/pool_tmeta") && lvm_model_ran("--activate n drover/pool_tmeta"));
+
+    thin_ids_done(&lost);
+    thin_trees_name(&trees, 5, trees.free + 100);
+    assert_int_equal(pool_exchange_find(pool_default(), true, &lost, &err), -EIO);
+}
+
+static void test_a_missing_volume_has_its_own_code(void **state)
+{
+    struct volume volume;
+    struct error err;
+    assert_int_equal(volume_open(pool_default(), "snap-gone-1", O_RDONLY, &volume, &err), POOL_ENOVOLUME);
+    assert_int_equal(lvm_volume_ops.find(pool_default(), "snap-gone-1", &volume.id, &err), POOL_ENOVOLUME);
 }
 
 int main(void)
@@ -598,6 +678,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_nearly_full_and_worn_pool_admits_the_snapshot_before_a_resync, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_only_an_empty_pool_is_recreated, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_all_names_follow_the_pools_name, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_the_default_pool_keeps_its_lock_file, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_only_volumes_on_the_missing_device_are_lost, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_missing_volume_has_its_own_code, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

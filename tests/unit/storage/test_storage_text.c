@@ -122,18 +122,6 @@ static void test_a_pool_tells_how_full_it_is(void **state)
     assert_false(thin_pool_status_read("", &status));
 }
 
-static void test_a_tools_reason_is_its_first_line_that_is_no_warning(void **state)
-{
-    char line[80];
-    (void)state;
-    tool_error_line("  WARNING: Sum of all thin volume sizes exceeds the size of thin pool.\n"
-                    "  Volume group \"drover\" has insufficient free space\n  Run `lvcreate --help'\n",
-                    line, sizeof(line));
-    assert_string_equal(line, "Volume group \"drover\" has insufficient free space");
-    tool_error_line("", line, sizeof(line));
-    assert_string_equal(line, "");
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -143,7 +131,6 @@ int main(void)
         cmocka_unit_test(test_only_version_8_4_is_known),
         cmocka_unit_test(test_volumes_are_read_without_lvms_blanks),
         cmocka_unit_test(test_a_pool_tells_how_full_it_is),
-        cmocka_unit_test(test_a_tools_reason_is_its_first_line_that_is_no_warning),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -212,6 +212,16 @@ void thin_trees_age(struct thin_trees *trees, uint32_t time, uint64_t volume)
     (void)store(trees, 0, &block);
 }
 
+void thin_trees_count(const struct thin_trees *trees, uint64_t volume, uint64_t count)
+{
+    union block block;
+    load(trees, 0, &block);
+    load(trees, block.words[WORD_DETAILS], &block);
+    CHECK(block.flags == LEAF);
+    block.words[4 + block.most + 3 * (up_to(&block, volume) - 1)] = count;
+    (void)store(trees, block.number, &block);
+}
+
 void thin_trees_hold(struct thin_trees *trees)
 {
     union block super;

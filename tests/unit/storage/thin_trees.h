@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Changes the trees in a thin pool's bookkeeping as the kernel does after a snapshot: a node is copied before it is changed, and all
+ * Changes the trees in a thin pool's metadata as the kernel does after a snapshot: a node is copied before it is changed, and all
  * others stay shared. thin_restore of Debian 12 can't make such trees. The counts of who uses a block are not kept. Failures abort.
  */
 #ifndef DROVER_TESTS_UNIT_STORAGE_THIN_TREES_H
@@ -30,6 +30,8 @@ uint64_t thin_trees_snapshot(struct thin_trees *trees, uint64_t volume);
 void thin_trees_name(struct thin_trees *trees, uint64_t volume, uint64_t root);
 /* Sets the count of snapshots, and lists one volume with this ID. */
 void thin_trees_age(struct thin_trees *trees, uint32_t time, uint64_t volume);
+/* Sets the number of chunks in a volume's details, which must fit in one node. */
+void thin_trees_count(const struct thin_trees *trees, uint64_t volume, uint64_t count);
 /* As reserve_metadata_snap. */
 void thin_trees_hold(struct thin_trees *trees);
 /* Makes the checksum of that block right again. */

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "storage/pool.h"
+
+#include "storage/lvm/lvm_volume.h"
+#include "storage/lvm/pool_crypt.h"
+
+const struct storage_pool *pool_default(void)
+{
+    static const struct storage_pool pool = {.ops = &lvm_volume_ops, .name = "drover"};
+    return &pool;
+}
+
+bool pool_can(const struct storage_pool *pool, enum pool_capability capability)
+{
+    return (pool->ops->capabilities & capability) != 0;
+}
+
+int pool_lock_ranges(const struct storage_pool *pool)
+{
+    return pool_can(pool, POOL_CAN_LIST_RANGES) ? pool->ops->lock(pool) : -EOPNOTSUPP;
+}
+
+struct storage_name pool_wear_path(const struct storage_pool *pool)
+{
+    return name_format("/run/%s-pool-counter", pool->name);
+}
+
+bool pool_has_key(const char *directory)
+{
+    return pool_crypt_has_key(directory);
+}
