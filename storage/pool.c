@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "storage/pool.h"
 
+#include "base/replica/replicated_device.h"
 #include "storage/lvm/lvm_volume.h"
 #include "storage/lvm/pool_crypt.h"
 
 const struct storage_pool *pool_default(void)
 {
-    static const struct storage_pool pool = {.ops = &lvm_volume_ops, .name = "drover"};
+    static const struct storage_pool pool = {.ops = &lvm_volume_ops, .name = REPLICATED_POOL_NAME};
     return &pool;
 }
 

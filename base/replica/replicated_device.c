@@ -105,7 +105,8 @@ static enum layer layer_find(const char *sys, dev_t device, unsigned depth)
         return rest[strspn(rest, "0123456789abcdef")] == '\0' || has_prefix(rest, "TEST-") ? LAYER_TOP : LAYER_OTHER;
     }
     const char *name = attribute_read(directory, "dm/name", text);
-    bool is_volume = has_prefix(name, "drover-drover--") || has_prefix(name, "drover-snap--");
+    bool is_volume =
+        has_prefix(name, REPLICATED_POOL_NAME "-drover--") || has_prefix(name, REPLICATED_POOL_NAME "-snap--");
 
     return is_volume || is_stacked(sys, path, directory, depth) ? LAYER_OTHER : LAYER_UNRELATED;
 }

@@ -18,6 +18,9 @@ struct error;
 #define REPLICATED_BLOCK_BYTES 4096u
 #define REPLICATED_MINOR_FIRST 10000u /* of DRBD */
 
+/* The name of pool_default() in storage/pool.h. Writers recognise its volumes without that library. */
+#define REPLICATED_POOL_NAME "drover"
+
 enum replicated_access {
     REPLICATED_ACCESS_EXTERNAL, /* a program that does not follow the rules, such as qemu-storage-daemon */
     REPLICATED_ACCESS_GUEST,    /* only the top device, where snapshots suspend writes */

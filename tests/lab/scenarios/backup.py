@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Guest, Scenario
 
-COVERS = ("backup", "node-agent/agent", "node-agent/decide", "consensus")
+COVERS = ("backup", "storage", "node-agent/agent", "node-agent/decide", "consensus")
 FRESH = True  # the NAS of a scenario before is gone with all backups, which the cluster would miss
 SPOILS = True
 

@@ -13,7 +13,7 @@ from lab import own_disks, records, sites
 if TYPE_CHECKING:
     from lab.scenario import Guest, Scenario
 
-COVERS = ("standby", "consensus")
+COVERS = ("standby", "storage", "consensus")
 CLUSTER = False
 SPOILS = True
 HOSTS = 2
