@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/file.h"
 
 int cbw_store_layout_init(struct cbw_store_layout *layout, const uint64_t *sizes, size_t count)
 {
@@ -30,17 +31,11 @@ int cbw_store_layout_init(struct cbw_store_layout *layout, const uint64_t *sizes
 /* What lies behind the end of the file is a hole, too. */
 static int read_file(int fd, uint8_t *data, size_t size, uint64_t at)
 {
-    for (size_t done = 0; done < size;) {
-        ssize_t got = pread(fd, data + done, size - done, (off_t)(at + done));
-        if (got < 0) {
-            return -errno;
-        }
-        if (got == 0) {
-            memset(data + done, 0, size - done);
-            break;
-        }
-        done += (size_t)got;
+    ssize_t got = file_read_most_at(fd, data, size, at);
+    if (got < 0) {
+        return (int)got;
     }
+    memset(data + got, 0, size - (size_t)got);
     return 0;
 }
 

@@ -13,6 +13,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -205,7 +206,8 @@ static int open_standard(int number, int wanted, struct descriptors *fds, struct
         return fds->temporary[number] = ends[!is_input];
     }
     if (wanted == PROCESS_CAPTURE) {
-        return process->fds[number] = file_in_memory(NULL, 0);
+        process->fds[number] = memfd_create("drover-output", MFD_CLOEXEC);
+        return process->fds[number] < 0 ? -errno : process->fds[number];
     }
     if (wanted == PROCESS_MERGE && number == STDERR_FILENO) {
         return fds->child[STDOUT_FILENO] >= 0 ? fds->child[STDOUT_FILENO] : STDOUT_FILENO;

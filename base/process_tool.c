@@ -2,6 +2,7 @@
 #include "base/process_tool.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 
 #include "base/cleanup.h"
@@ -30,13 +31,25 @@ static const char *first_error(char *errors)
     return "failed without an error message";
 }
 
+/* Unlike a file in memory, a pipe is never written to swap. Returns its read end, or -errno. */
+static int pipe_with(const char *text)
+{
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0) {
+        return -errno;
+    }
+    CLEANUP(cleanup_fd) int read_end = ends[0], write_end = ends[1];
+    int rv = file_write_all(write_end, text, strlen(text));
+    return rv != 0 ? rv : take_fd(&read_end);
+}
+
 int process_tool_run(const struct process_tool *tool, char *ret_text, size_t size, struct error *err)
 {
     const char *const environment[] = {"LC_ALL=C", ("PATH=" PROCESS_SYSTEM_PATH), tool->variables[0],
                                        tool->variables[1], NULL};
     const char *name = tool->arguments[0];
     char errors[ERRORS_SIZE];
-    CLEANUP(cleanup_fd) int input = tool->input != NULL ? file_in_memory(tool->input, strlen(tool->input)) : -1;
+    CLEANUP(cleanup_fd) int input = tool->input != NULL ? pipe_with(tool->input) : -1;
     const struct process_command command = {.arguments = tool->arguments,
                                             .environment = environment,
                                             .fds = {tool->input != NULL ? input : PROCESS_NONE},

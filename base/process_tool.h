@@ -11,7 +11,7 @@ struct error;
 struct process_tool {
     const char *const *arguments; /* the name first, which is looked up in the caller's PATH; NULL last */
     uint32_t limit_ms;
-    const char *input;        /* NULL: none. Unlike arguments, it is hidden from other users */
+    const char *input;        /* a short text, which may be secret; NULL: none */
     const char *variables[2]; /* besides PATH and LC_ALL, up to the first NULL */
 };
 

@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/cleanup.h"
+#include "base/file.h"
 #include "base/replica/replicated_device.h"
 
 #define MEMORY_ALIGN 4096u
@@ -142,19 +143,6 @@ static int write_all(struct write_through *writer, const uint8_t *data, size_t s
     return 0;
 }
 
-static int read_all(int fd, uint8_t *data, size_t size, uint64_t offset)
-{
-    for (size_t done = 0; done < size;) {
-        ssize_t got = pread(fd, data + done, size - done, (off_t)(offset + done));
-
-        if (got == 0 || (got < 0 && errno != EINTR)) {
-            return got < 0 ? -errno : -ENODATA;
-        }
-        done += got > 0 ? (size_t)got : 0;
-    }
-    return 0;
-}
-
 static bool is_aligned(const struct write_through *writer, const void *data, size_t size, uint64_t offset)
 {
     return !write_through_is_device(writer) || size == 0 ||
@@ -187,10 +175,10 @@ static int write_span(struct write_through *writer, const void *data, size_t siz
     size_t last = span.size - writer->sector_bytes;
 
     if (error == 0 && span.head_bytes > 0) {
-        error = read_all(writer->fd, span.data, writer->sector_bytes, span.offset);
+        error = file_read_at(writer->fd, span.data, writer->sector_bytes, span.offset);
     }
     if (error == 0 && span.head_bytes + size < span.size) {
-        error = read_all(writer->fd, span.data + last, writer->sector_bytes, span.offset + last);
+        error = file_read_at(writer->fd, span.data + last, writer->sector_bytes, span.offset + last);
     }
     if (error != 0) {
         return error == -ENODATA ? -ENOSPC : error;
@@ -222,11 +210,6 @@ static size_t chunk_part(size_t size, uint64_t offset)
     return part < size ? part : size;
 }
 
-static bool is_zero(const uint8_t *data, size_t size)
-{
-    return data[0] == 0 && memcmp(data, data + 1, size - 1) == 0;
-}
-
 int write_through_sparse(struct write_through *writer, const void *data, size_t size, uint64_t offset)
 {
     const uint8_t *bytes = data;
@@ -236,7 +219,7 @@ int write_through_sparse(struct write_through *writer, const void *data, size_t 
     for (size_t at = 0; error == 0 && at < size;) {
         size_t piece = chunk_part(size - at, offset + at);
 
-        if (is_zero(bytes + at, piece)) {
+        if (file_is_zero(bytes + at, piece)) {
             error = write_through_write(writer, bytes + first, at - first, offset + first);
             first = at + piece;
         }
@@ -254,7 +237,7 @@ int write_through_clear(struct write_through *writer, size_t size, uint64_t offs
     for (size_t at = 0; error == 0 && at < size;) {
         size_t piece = chunk_part(size - at, offset + at);
 
-        if (is_zero(span.data + at, piece)) {
+        if (file_is_zero(span.data + at, piece)) {
             error = write_through_write(writer, span.data + first, at - first, offset + first);
             first = at + piece;
         } else {
@@ -290,12 +273,12 @@ int write_through_discard(struct write_through *writer, size_t size, uint64_t of
 int write_through_read(const struct write_through *writer, void *data, size_t size, uint64_t offset)
 {
     if (is_aligned(writer, data, size, offset)) {
-        return read_all(writer->fd, data, size, offset);
+        return file_read_at(writer->fd, data, size, offset);
     }
     CLEANUP(span_done) struct span span = {0};
     int error = span_init(&span, writer, size, offset);
 
-    error = error != 0 ? error : read_all(writer->fd, span.data, span.size, span.offset);
+    error = error != 0 ? error : file_read_at(writer->fd, span.data, span.size, span.offset);
     if (error == 0) {
         memcpy(data, span.data + span.head_bytes, size);
     }

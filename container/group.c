@@ -11,6 +11,7 @@
 
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "base/limits.h"
 #include "vmm/host/cgroup.h"
 
@@ -21,18 +22,10 @@
 #define DEPTH_MAX       "32"
 #define DESCENDANTS_MAX "4096"
 
-int group_write(int fd, const char *file, const char *text)
-{
-    CLEANUP(cleanup_fd) int file_fd = openat(fd, file, O_WRONLY | O_CLOEXEC);
-    return file_fd < 0 || write(file_fd, text, strlen(text)) < 0 ? -errno : 0;
-}
-
 uint64_t group_number(int fd, const char *file, const char *key)
 {
     char text[4096];
-    CLEANUP(cleanup_fd) int file_fd = openat(fd, file, O_RDONLY | O_CLOEXEC);
-    ssize_t got = file_fd < 0 ? 0 : read(file_fd, text, sizeof(text) - 1);
-    text[got > 0 ? got : 0] = '\0';
+    (void)file_read_text_in(fd, file, text, sizeof(text)); /* empty after an error */
     size_t length = strlen(key);
     const char *line = text;
     while (line != NULL && length > 0 && (strncmp(line, key, length) != 0 || line[length] != ' ')) {
@@ -45,9 +38,9 @@ uint64_t group_number(int fd, const char *file, const char *key)
 /* The container could undo an affinity that it has merely inherited. */
 static int cpus_restrict(int fd, const char *list, struct error *err)
 {
-    int rv = group_write(fd, "../../cgroup.subtree_control", "+cpuset");
-    rv = rv != 0 ? rv : group_write(fd, "../cgroup.subtree_control", "+cpuset");
-    rv = rv != 0 ? rv : group_write(fd, "cpuset.cpus", list);
+    int rv = file_write_text_in(fd, "../../cgroup.subtree_control", "+cpuset");
+    rv = rv != 0 ? rv : file_write_text_in(fd, "../cgroup.subtree_control", "+cpuset");
+    rv = rv != 0 ? rv : file_write_text_in(fd, "cpuset.cpus", list);
     return rv == 0 ? 0
                    : error_set(err, rv, "cannot restrict the container to the CPUs %s: %s; change --cpu-affinity", list,
                                err_text(rv));
@@ -57,21 +50,21 @@ static int configure(const Drover__VmSpec *spec, int fd, struct error *err)
 {
     static const char *const controllers[] = {"+cpu", "+memory", "+pids"};
     for (size_t i = 0; i < sizeof(controllers) / sizeof(controllers[0]); i++) {
-        (void)group_write(fd, "cgroup.subtree_control",
-                          controllers[i]); /* for its own services, where the host has them */
+        (void)file_write_text_in(fd, "cgroup.subtree_control",
+                                 controllers[i]); /* for its own services, where the host has them */
     }
-    (void)group_write(fd, "memory.swap.max", "0"); /* absent without swap accounting */
+    (void)file_write_text_in(fd, "memory.swap.max", "0"); /* absent without swap accounting */
     /* Despite droverd's umask: to mount its cgroup namespace, the container's root user looks up this path. */
     int rv = fchmod(fd, 0755) == 0 && fchmodat(fd, "..", 0755, 0) == 0 ? 0 : -errno;
-    rv = rv != 0 ? rv : group_write(fd, "cgroup.max.depth", DEPTH_MAX);
-    rv = rv != 0 ? rv : group_write(fd, "cgroup.max.descendants", DESCENDANTS_MAX);
+    rv = rv != 0 ? rv : file_write_text_in(fd, "cgroup.max.depth", DEPTH_MAX);
+    rv = rv != 0 ? rv : file_write_text_in(fd, "cgroup.max.descendants", DESCENDANTS_MAX);
     rv = rv != 0 ? rv : mkdirat(fd, HELPERS, 0755) == 0 || errno == EEXIST ? 0 : -errno;
-    rv = rv != 0 ? rv : group_write(fd, HELPERS "/cgroup.procs", "0");
+    rv = rv != 0 ? rv : file_write_text_in(fd, HELPERS "/cgroup.procs", "0");
     if (rv != 0) {
         return error_set(err, rv, "cannot set up the container's cgroup: %s", err_text(rv));
     }
     /* This one group serves the leases and the disks of all containers. A host without the controller is refused earlier. */
-    (void)group_write(fd, HELPERS "/cpu.weight", "10000");
+    (void)file_write_text_in(fd, HELPERS "/cpu.weight", "10000");
     return spec->cpu_affinity[0] != '\0' ? cpus_restrict(fd, spec->cpu_affinity, err) : 0;
 }
 

@@ -33,8 +33,6 @@ int group_delegate(const struct group *group, uid_t owner, struct error *err);
 /* All of its processes have ended. Safe in a signal handler. */
 void group_remove(const struct group *group);
 
-/* A file of the directory `fd`. -errno. */
-int group_write(int fd, const char *file, const char *text);
 /* The number in a file, or after `key` in a file with one pair a line. 0 if there is none. */
 uint64_t group_number(int fd, const char *file, const char *key);
 

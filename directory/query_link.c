@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/file.h"
 #include "consensus/spec/text.h"
 #include "directory/query.h"
 
@@ -146,10 +146,9 @@ int query_link_open(struct query *query)
 {
     const char *ca = query->question.ca;
     char path[64] = HOST_AUTHORITIES, why[ERROR_TEXT_SIZE];
-    CLEANUP(cleanup_fd) int file = ca[0] != '\0' ? memfd_create("authorities", MFD_CLOEXEC) : -1;
+    CLEANUP(cleanup_fd) int file = ca[0] != '\0' ? file_in_memory(ca, strlen(ca)) : -1;
     if (ca[0] != '\0') {
-        bool whole = file >= 0 && write(file, ca, strlen(ca)) == (ssize_t)strlen(ca);
-        (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", whole ? file : -1);
+        (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", file);
     }
     int code = dial(query, path, LDAP_OPT_X_TLS_DEMAND);
     if (code == LDAP_SUCCESS) {

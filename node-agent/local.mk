@@ -220,10 +220,10 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/check/check_network.c \
 	node-agent/check/check_private.h \
 	node-agent/check/check_server.c \
-	node-agent/check/pings.c node-agent/check/pings.h \
 	node-agent/child/child_proxies.c node-agent/child/child_proxies.h \
 	node-agent/child/child_run.c node-agent/child/child_run.h \
 	node-agent/child/child_task.c node-agent/child/child_task.h \
+	node-agent/child/child_watch.c node-agent/child/child_watch.h \
 	node-agent/config/config.c node-agent/config/config.h \
 	node-agent/config/config_defaults.c \
 	node-agent/config/link_speed.c node-agent/config/link_speed.h \
@@ -372,7 +372,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/migration/move_sockets.c node-agent/migration/move_sockets.h \
 	node-agent/migration/moves.c node-agent/migration/moves.h \
 	node-agent/network/bridge_names.h \
-	node-agent/network/echo.c node-agent/network/echo.h \
+	node-agent/network/icmp.c node-agent/network/icmp.h \
 	node-agent/network/ifupdown_text.c node-agent/network/ifupdown_text.h \
 	node-agent/network/make_bridge.c node-agent/network/make_bridge.h \
 	node-agent/network/mtu_probe.c node-agent/network/mtu_probe.h \
@@ -381,6 +381,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/network/nic_owner.c node-agent/network/nic_owner.h \
 	node-agent/network/nic_state.c node-agent/network/nic_state.h \
 	node-agent/network/nics.c node-agent/network/nics.h \
+	node-agent/network/pings.c node-agent/network/pings.h \
 	node-agent/network/vlan_device.c node-agent/network/vlan_device.h \
 	node-agent/notify/full_name.c node-agent/notify/full_name.h \
 	node-agent/notify/notify_send.c node-agent/notify/notify_send.h \

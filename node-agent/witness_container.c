@@ -17,6 +17,7 @@
 #include "base/check.h"
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "node-agent/agent/core/agent.h"
 #include "node-agent/api/core/api_backend.h"
@@ -191,13 +192,9 @@ static bool read_answer(const char *run_dir, char *answer, size_t size)
         write(fd, question, sizeof(question) - 1) != (ssize_t)sizeof(question) - 1) {
         return false;
     }
-    size_t used = 0;
-    ssize_t got = 0;
-    while (used < size - 1 && (got = read(fd, answer + used, size - 1 - used)) > 0) {
-        used += (size_t)got;
-    }
-    answer[used] = '\0';
-    return got == 0;
+    ssize_t got = file_read_most(fd, answer, size - 1);
+    answer[got > 0 ? got : 0] = '\0';
+    return got >= 0 && (size_t)got < size - 1;
 }
 
 int container_healthy(int argc, char **argv)

@@ -8,7 +8,6 @@
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -20,11 +19,12 @@
 #include <sys/reboot.h>
 #include <sys/sysinfo.h>
 #include <sys/utsname.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/id.h"
+#include "base/process.h"
 #include "selftest/pattern.h"
 
 #define PAGE_BYTES       4096u
@@ -149,14 +149,13 @@ static void *verify_disk(void *owner)
 static void load_drivers(void)
 {
     static const char *const arguments[] = {"/bin/modprobe", "-a", GUEST_MODULES, NULL};
-    pid_t pid = 0;
-    int status = 0;
+    const struct process_command command = {.arguments = arguments,
+                                            .fds = {PROCESS_INHERIT, PROCESS_INHERIT, PROCESS_INHERIT}};
     if (mount("dev", "/dev", "devtmpfs", 0, NULL) != 0 || mount("proc", "/proc", "proc", 0, NULL) != 0 ||
         mount("sys", "/sys", "sysfs", 0, NULL) != 0) {
         fail("cannot mount /dev, /proc and /sys: %s", strerror(errno));
     }
-    if (posix_spawn(&pid, arguments[0], NULL, NULL, (char *const *)arguments, environ) != 0 ||
-        waitpid(pid, &status, 0) != pid || status != 0) {
+    if (process_run(&command, 0, NULL, NULL) != 0) {
         fail("modprobe cannot load the virtio drivers of the host's kernel");
     }
 }
@@ -267,12 +266,11 @@ _Noreturn void guest_run(void)
     guest.cpus = (unsigned)get_nprocs();
     guest.worker_count = guest.cpus + (disk != NULL);
     guest.workers = calloc(guest.worker_count, sizeof(*guest.workers));
-    int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY);
-    if (guest.workers == NULL || fd < 0 || read(fd, guest.boot_id, sizeof(guest.boot_id) - 1) <= 0 ||
+    if (guest.workers == NULL ||
+        !file_read_line("/proc/sys/kernel/random/boot_id", guest.boot_id, sizeof(guest.boot_id)) ||
         sysinfo(&memory) != 0 || uname(&guest.system) != 0) {
         fail("cannot read the boot ID and the memory size: %s", strerror(errno));
     }
-    guest.boot_id[strcspn(guest.boot_id, "\n")] = '\0';
     for (unsigned i = 0; i < guest.cpus; i++) {
         guest.workers[i].index = i;
         guest.workers[i].count = guest.cpus;

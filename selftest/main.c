@@ -15,6 +15,7 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "base/limits.h"
+#include "base/process.h"
 #include "selftest/guest.h"
 
 static const char usage[] = "usage: drover-selftest initramfs FILE\n"
@@ -25,7 +26,7 @@ static const char usage[] = "usage: drover-selftest initramfs FILE\n"
 static int add_init(struct initramfs *archive, struct error *err)
 {
     struct stat status;
-    CLEANUP(cleanup_fd) int fd = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
+    CLEANUP(cleanup_fd) int fd = open(PROCESS_SELF, O_RDONLY | O_CLOEXEC);
     void *data = fd >= 0 && fstat(fd, &status) == 0 ? mmap(NULL, (size_t)status.st_size, PROT_READ, MAP_PRIVATE, fd, 0)
                                                     : MAP_FAILED;
     if (data == MAP_FAILED) {

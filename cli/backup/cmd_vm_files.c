@@ -7,11 +7,13 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/limits.h"
+#include "base/process.h"
 #include "cli/vm/cmd_vm.h"
 #include "cli/backup/file_stream.h"
 #include "cli/core/table.h"
@@ -46,7 +48,7 @@ struct files_options {
 /* A file's data, or what tar unpacks. */
 struct sink {
     int fd;
-    pid_t tar; /* 0: none */
+    struct process_handle tar;
     bool terminal;
     char path[LIMIT_PATH_SIZE]; /* what was made; "": nothing */
 };
@@ -78,27 +80,21 @@ static void find_place(const struct files_options *options, struct sink *sink)
 /* A folder of its own, so that nothing which is there already is in its way. */
 static int start_tar(struct sink *sink)
 {
-    int ends[2];
     if (mkdir(sink->path, 0700) != 0) {
         int status = cli_fail("%s: %s", sink->path, strerror(errno));
         sink->path[0] = '\0';
         return status;
     }
-    if (pipe2(ends, O_CLOEXEC) != 0) {
-        return cli_fail("cannot create a pipe: %s", strerror(errno));
+    const char *const arguments[] = {"tar", "-x", "-f", "-", "-C", sink->path, "--no-same-owner", "-p", NULL};
+    const struct process_command command = {.arguments = arguments,
+                                            .fds = {PROCESS_PIPE, PROCESS_INHERIT, PROCESS_INHERIT},
+                                            .flags = PROCESS_KEEP_FDS | PROCESS_KEEP_IGNORED};
+    int rv = process_start(&command, &sink->tar);
+    if (rv != 0) {
+        return cli_fail("cannot start tar: %s", strerror(-rv));
     }
-    sink->tar = fork();
-    if (sink->tar == 0) {
-        sigset_t none;
-        (void)sigemptyset(&none); /* neither can fail */
-        (void)sigprocmask(SIG_SETMASK, &none, NULL);
-        (void)dup2(ends[0], STDIN_FILENO);
-        (void)execlp("tar", "tar", "-x", "-f", "-", "-C", sink->path, "--no-same-owner", "-p", (char *)NULL);
-        _exit(127);
-    }
-    (void)close(ends[0]);
-    sink->fd = ends[1];
-    return sink->tar > 0 ? CLI_OK : cli_fail("cannot start tar: %s", strerror(errno));
+    sink->fd = take_fd(&sink->tar.fds[STDIN_FILENO]);
+    return CLI_OK;
 }
 
 static int open_sink(const struct files_options *options, bool archive, struct sink *sink)
@@ -136,31 +132,21 @@ static int write_sink(const struct sink *sink, uint8_t *data, size_t size)
     if (sink->terminal) {
         make_plain(data, size);
     }
-    while (size > 0) {
-        ssize_t wrote = write(sink->fd, data, size);
-        if (wrote < 0 && errno != EINTR) {
-            return cli_fail("%s: %s", sink->path[0] != '\0' ? sink->path : "standard output", strerror(errno));
-        }
-        data += wrote > 0 ? wrote : 0;
-        size -= wrote > 0 ? (size_t)wrote : 0;
-    }
-    return CLI_OK;
+    int rv = file_write_all(sink->fd, data, size);
+    return rv == 0 ? CLI_OK : cli_fail("%s: %s", sink->path[0] != '\0' ? sink->path : "standard output", strerror(-rv));
 }
 
 static int close_sink(struct sink *sink, int status)
 {
-    int ended = 0;
+    bool unpacks = sink->tar.pid != 0;
     bool failed = sink->fd > STDOUT_FILENO && close(sink->fd) != 0;
-    if (sink->tar > 0) {
-        while (waitpid(sink->tar, &ended, 0) < 0 && errno == EINTR) {
-        }
-        failed |= !WIFEXITED(ended) || WEXITSTATUS(ended) != 0;
-    }
+    failed |= unpacks && process_wait(&sink->tar, 0) != 0;
+    process_close(&sink->tar);
     if (status == CLI_OK && failed) {
         status = cli_fail("%s was not written completely", sink->path);
-    } else if (status != CLI_OK && sink->tar == 0 && sink->path[0] != '\0') {
+    } else if (status != CLI_OK && !unpacks && sink->path[0] != '\0') {
         (void)unlink(sink->path); /* half of a file is worse than none */
-    } else if (status != CLI_OK && sink->tar > 0) {
+    } else if (status != CLI_OK && unpacks) {
         (void)cli_fail("%s is incomplete", sink->path);
     }
     return status;

@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/limits.h"
+#include "base/process.h"
 #include "cli/vm/cmd_vm.h"
 #include "cli/console/screen.h"
 
@@ -319,32 +320,24 @@ static pid_t viewer_start(unsigned port)
 {
     char display[32];
     char uri[32];
+    char number[32];
+    (void)snprintf(number, sizeof(number), "127.0.0.1:%u", port - PORT_FIRST);
     (void)snprintf(display, sizeof(display), "127.0.0.1::%u", port);
     (void)snprintf(uri, sizeof(uri), "vnc://127.0.0.1:%u", port);
     if (getenv("DISPLAY") == NULL && getenv("WAYLAND_DISPLAY") == NULL) {
         return 0;
     }
-    int ready[2];
-    if (pipe2(ready, O_CLOEXEC) != 0) {
-        return 0;
+    const char *const viewers[][3] = {{"vncviewer", display}, {"remote-viewer", uri}, {"gvncviewer", number}};
+    for (size_t i = 0; i < sizeof(viewers) / sizeof(viewers[0]); i++) {
+        const struct process_command command = {.arguments = viewers[i],
+                                                .fds = {PROCESS_INHERIT, PROCESS_INHERIT, PROCESS_INHERIT},
+                                                .flags = PROCESS_KEEP_FDS | PROCESS_KEEP_SIGNALS | PROCESS_CHILD_PATH};
+        CLEANUP(process_close) struct process_handle viewer = {0};
+        if (process_start(&command, &viewer) == 0) {
+            return viewer.pid;
+        }
     }
-    pid_t child = fork();
-    if (child == 0) {
-        (void)execlp("vncviewer", "vncviewer", display, (char *)NULL);
-        (void)execlp("remote-viewer", "remote-viewer", uri, (char *)NULL);
-        (void)snprintf(display, sizeof(display), "127.0.0.1:%u", port - PORT_FIRST);
-        (void)execlp("gvncviewer", "gvncviewer", display, (char *)NULL);
-        ssize_t told = write(ready[1], "", 1);
-        _exit(told == 1 ? CLI_OK : CLI_FAIL);
-    }
-    char none = 0;
-    (void)close(ready[1]);
-    bool found = child > 0 && read(ready[0], &none, 1) == 0; /* closed by exec */
-    (void)close(ready[0]);
-    if (child > 0 && !found) {
-        (void)waitpid(child, NULL, 0);
-    }
-    return found ? child : 0;
+    return 0;
 }
 
 /* Until the viewer ends, or Ctrl-C. */

@@ -4,12 +4,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <regex.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/buffer.h"
@@ -17,6 +15,7 @@
 #include "base/err.h"
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/process.h"
 #include "cli/core/file_text.h"
 
 #define FILE_BYTES_MAX (1u << 20)
@@ -90,17 +89,9 @@ static int splice_in(const struct config_file *file, const char *at, size_t size
 static void systemctl(const char *verb, const char *unit, const char *second_unit)
 {
     const char *const words[] = {"systemctl", verb, unit, second_unit, NULL};
-    posix_spawn_file_actions_t actions;
-    pid_t pid = 0;
-    if (posix_spawn_file_actions_init(&actions) != 0) {
-        return;
-    }
-    if (posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, "/dev/null", O_WRONLY, 0) == 0 &&
-        posix_spawn_file_actions_adddup2(&actions, STDOUT_FILENO, STDERR_FILENO) == 0 &&
-        posix_spawnp(&pid, words[0], &actions, NULL, (char *const *)(uintptr_t)words, environ) == 0) {
-        (void)waitpid(pid, NULL, 0);
-    }
-    (void)posix_spawn_file_actions_destroy(&actions);
+    const struct process_command command = {
+        .arguments = words, .fds = {PROCESS_INHERIT}, .flags = PROCESS_KEEP_FDS | PROCESS_KEEP_SIGNALS};
+    (void)process_run(&command, 0, NULL, NULL);
 }
 
 /* The enumerator creates and removes a unit for the driver of each section. */

@@ -13,6 +13,7 @@
 
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "cli/core/cli.h"
 #include "cli/image/image_send.h"
 #include "cli/image/web_source.h"
@@ -28,15 +29,11 @@
 /* `offset` below 0: from where the file is. */
 static int read_file(int fd, const char *name, off_t offset, uint8_t *data, size_t size, size_t *ret_size)
 {
-    size_t got = 0;
-    for (ssize_t count = 1; got < size && count != 0;) {
-        count = offset < 0 ? read(fd, data + got, size - got) : pread(fd, data + got, size - got, offset + (off_t)got);
-        if (count < 0 && errno != EINTR) {
-            return cli_fail("%s: %s", name, strerror(errno));
-        }
-        got += count > 0 ? (size_t)count : 0;
+    ssize_t got = offset < 0 ? file_read_most(fd, data, size) : file_read_most_at(fd, data, size, (uint64_t)offset);
+    if (got < 0) {
+        return cli_fail("%s: %s", name, strerror((int)-got));
     }
-    *ret_size = got;
+    *ret_size = (size_t)got;
     return CLI_OK;
 }
 

@@ -6,15 +6,14 @@
 #include <ftw.h>
 #include <limits.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/file.h"
+#include "base/process.h"
 #include "cli/core/cli.h"
 
 #define SCHEME     "docker://"
@@ -26,47 +25,22 @@ bool registry_image_is(const char *source)
     return strncmp(source, SCHEME, strlen(SCHEME)) == 0;
 }
 
-/* Returns an errno. skopeo prints its progress on stdout, which must not mix with --json. */
-static int spawn(const struct cli *cli, const char *const *words, int errors_fd, const sigset_t *mask, pid_t *ret_pid)
-{
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_t attributes;
-    (void)posix_spawn_file_actions_init(&actions); /* in glibc, neither can fail */
-    (void)posix_spawnattr_init(&attributes);
-    int error = cli_shows_progress(cli)
-                    ? posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO, STDOUT_FILENO)
-                    : posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
-    error = error != 0 ? error : posix_spawn_file_actions_adddup2(&actions, errors_fd, STDERR_FILENO);
-    error = error != 0 ? error : posix_spawnattr_setsigmask(&attributes, mask);
-    error = error != 0 ? error : posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
-    error = error != 0
-                ? error
-                : posix_spawnp(ret_pid, words[0], &actions, &attributes, (char *const *)(uintptr_t)words, environ);
-    (void)posix_spawnattr_destroy(&attributes);
-    (void)posix_spawn_file_actions_destroy(&actions);
-    return error;
-}
-
 /* skopeo's last line has the form: time="..." level=fatal msg="TEXT" */
 static int fail_with_last_line(const char *source, int errors_fd)
 {
     char text[ERROR_SIZE];
-    off_t end = lseek(errors_fd, 0, SEEK_END);
-    ssize_t size = pread(errors_fd, text, ERROR_SIZE - 1, end >= ERROR_SIZE ? end - ERROR_SIZE + 1 : 0);
-    while (size > 0 && strchr("\n\" ", text[size - 1]) != NULL) {
-        size--;
+    file_read_last_line(errors_fd, text, sizeof(text));
+    for (size_t size = strlen(text); size > 0 && strchr("\" ", text[size - 1]) != NULL; size--) {
+        text[size - 1] = '\0';
     }
-    text[size > 0 ? size : 0] = '\0';
-    const char *line = strrchr(text, '\n') != NULL ? strrchr(text, '\n') + 1 : text;
-    const char *message = strstr(line, "msg=\"");
-    line = message != NULL ? message + strlen("msg=\"") : line;
+    const char *message = strstr(text, "msg=\"");
+    const char *line = message != NULL ? message + strlen("msg=\"") : text;
     return cli_fail("cannot pull %s: %.600s; check the name, and run `skopeo login` for a private registry", source,
                     line[0] != '\0' ? line : "skopeo failed");
 }
 
-/* The signals in `caught` are blocked, and `mask` is the signal mask from before. */
-static int copy(const struct cli *cli, const char *source, const char *directory, const sigset_t *caught,
-                const sigset_t *mask, int *ret_fd)
+/* The signals in `caught` are blocked. */
+static int copy(const struct cli *cli, const char *source, const char *directory, const sigset_t *caught, int *ret_fd)
 {
     char target[sizeof(TRANSPORT) + PATH_MAX + sizeof("/image.tar")];
     (void)snprintf(target, sizeof(target), TRANSPORT "%s/image.tar", directory);
@@ -80,24 +54,27 @@ static int copy(const struct cli *cli, const char *source, const char *directory
                                  source,
                                  target,
                                  NULL};
-    CLEANUP(cleanup_fd) int errors_fd = memfd_create("skopeo", MFD_CLOEXEC);
-    pid_t pid = 0;
-    int error = errors_fd < 0 ? errno : spawn(cli, words, errors_fd, mask, &pid);
+    /* skopeo prints its progress on stdout, which must not mix with --json. */
+    const struct process_command command = {
+        .arguments = words,
+        .fds = {PROCESS_INHERIT, cli_shows_progress(cli) ? STDERR_FILENO : PROCESS_NONE, PROCESS_CAPTURE},
+        .flags = PROCESS_KEEP_FDS | PROCESS_KEEP_IGNORED};
+    CLEANUP(process_close) struct process_handle skopeo = {0};
+    int error = -process_start(&command, &skopeo);
     if (error != 0) {
         return cli_fail("cannot pull %s: cannot run skopeo: %s; install it on this machine (apt install skopeo)",
                         source, strerror(error));
     }
-    int result = 0;
-    while (waitpid(pid, &result, WNOHANG) == 0) {
+    while (!process_ended(&skopeo)) {
         int number = sigwaitinfo(caught, NULL);
         if (number > 0 && number != SIGCHLD) {
-            (void)kill(pid, SIGKILL); /* our child, so neither fails */
-            (void)waitpid(pid, NULL, 0);
+            process_kill(&skopeo, SIGKILL);
+            (void)process_wait(&skopeo, 0); /* only reaps it */
             return cli_fail("interrupted");
         }
     }
-    if (result != 0) {
-        return fail_with_last_line(source, errors_fd);
+    if (skopeo.result != 0) {
+        return fail_with_last_line(source, skopeo.fds[STDERR_FILENO]);
     }
     *ret_fd = open(target + strlen(TRANSPORT), O_RDONLY | O_CLOEXEC);
     return *ret_fd >= 0 ? CLI_OK : cli_fail("cannot pull %s: skopeo wrote no archive: %s", source, strerror(errno));
@@ -132,7 +109,7 @@ int registry_image_pull(const struct cli *cli, const char *source, int *ret_fd)
         status = cli_fail("cannot pull %s: cannot create a directory in %s: %s; set TMPDIR to another one", source,
                           parent, strerror(errno));
     } else {
-        status = copy(cli, source, directory, &caught, &mask, ret_fd);
+        status = copy(cli, source, directory, &caught, ret_fd);
         (void)nftw(directory, remove_entry, 8, FTW_DEPTH | FTW_PHYS);
     }
     (void)sigprocmask(SIG_SETMASK, &mask, NULL);

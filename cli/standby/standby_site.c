@@ -3,18 +3,17 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 
 #include "base/buffer.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/formats/size.h"
+#include "base/process.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
 #include "cli/core/file_text.h"
@@ -348,19 +347,18 @@ static int await_versions(struct cli *cli, const char *site, bool here, size_t *
 /* drover-standby is beside this program, and its view beside the socket. */
 static int run_save(const struct cli *cli, char *folder)
 {
-    char program[PATH_MAX + 16] = "", view[PATH_MAX + 16], save[] = "save";
-    const char *socket = cli->config->socket_path, *end = strrchr(socket, '/');
-    ssize_t size = readlink("/proc/self/exe", program, PATH_MAX - 1);
-    char *name = size > 0 ? strrchr(program, '/') : NULL;
-    (void)snprintf(name != NULL ? name + 1 : program, sizeof(STANDBY_PROGRAM), STANDBY_PROGRAM);
-    (void)snprintf(view, sizeof(view), "%.*s" STANDBY_VIEW_FILE, end != NULL ? (int)(end + 1 - socket) : 0, socket);
-    pid_t pid = 0;
-    int ended = 0,
-        error = posix_spawnp(&pid, program, NULL, NULL, (char *const[]){program, save, view, folder, NULL}, environ);
-    if (error != 0) {
-        return cli_fail("cannot start %s: %s", program, strerror(error));
+    char program[PATH_MAX + 16], view[PATH_MAX + 16];
+    (void)process_find(STANDBY_PROGRAM, ".", program, sizeof(program)); /* else in PATH */
+    process_beside(cli->config->socket_path, STANDBY_VIEW_FILE, view, sizeof(view));
+    const char *const arguments[] = {program, "save", view, folder, NULL};
+    const struct process_command command = {.arguments = arguments,
+                                            .fds = {PROCESS_INHERIT, PROCESS_INHERIT, PROCESS_INHERIT},
+                                            .flags = PROCESS_KEEP_FDS | PROCESS_KEEP_SIGNALS};
+    int result = process_run(&command, 0, NULL, NULL);
+    if (result < 0) {
+        return cli_fail("cannot start %s: %s", program, strerror(-result));
     }
-    return waitpid(pid, &ended, 0) == pid && ended == 0 ? CLI_OK : CLI_FAIL;
+    return result == 0 ? CLI_OK : CLI_FAIL;
 }
 
 int standby_save(struct cli *cli, int argc, char **argv)

@@ -13,6 +13,7 @@
 #include "base/buffer.h"
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "base/id.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
@@ -103,19 +104,6 @@ static void show_part(const struct cli *cli, const char *name, const char *what,
     }
 }
 
-static int write_all(int fd, const uint8_t *data, size_t size)
-{
-    while (size > 0) {
-        ssize_t count = write(fd, data, size);
-        if (count < 0 && errno != EINTR) {
-            return -errno;
-        }
-        data += count > 0 ? count : 0;
-        size -= count > 0 ? (size_t)count : 0;
-    }
-    return 0;
-}
-
 /* The disk is given to nobody for it any more. */
 static bool is_over(struct cli *cli, const char *name)
 {
@@ -171,7 +159,7 @@ static int receive(struct cli *cli, const char *node, uint64_t id, uint64_t byte
         if (piece.size == 0) {
             return cli_fail("%s: the file on the host is truncated; try again", target);
         }
-        if (write_all(fd, piece.data, piece.size) != 0) {
+        if (file_write_all(fd, piece.data, piece.size) != 0) {
             return cli_fail("%s: %s", target, strerror(errno));
         }
         got += piece.size;

@@ -21,6 +21,7 @@
 #include "base/check.h"
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "consensus/raft/raft_segment.h"
 #include "proto/frame.h"
 
@@ -98,15 +99,9 @@ static int read_file(const char *directory, const char *name, struct buffer *ret
         return -EINVAL;
     }
     int rv = buffer_reserve(ret_data, (size_t)file.st_size + 1);
-    while (rv == 0 && ret_data->size < (size_t)file.st_size) {
-        ssize_t part = read(fd, ret_data->data + ret_data->size,
-                            (size_t)file.st_size - ret_data->size);
-        if (part <= 0) {
-            return part < 0 ? -errno : -EIO;
-        }
-        ret_data->size += (size_t)part;
-    }
-    return rv;
+    rv = rv != 0 ? rv : file_read_all(fd, ret_data->data, (size_t)file.st_size);
+    ret_data->size = rv == 0 ? (size_t)file.st_size : 0;
+    return rv == -ENODATA ? -EIO : rv;
 }
 
 /* ---- the mark ---------------------------------------------------------------------- */

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base/file.h"
+
 #define FORMAT              1u
 #define WORD                8u
 #define SECTOR              512u /* a disk writes at least so much at once, or nothing of it */
@@ -54,11 +56,6 @@ uint32_t raft_segment_checksum(const void *data, size_t size)
         checksum = checksum << 8 ^ table[checksum >> 24 ^ at[i]];
     }
     return checksum;
-}
-
-static bool all_zeros(const uint8_t *at, size_t size)
-{
-    return size == 0 || (at[0] == 0 && memcmp(at, at + 1, size - 1) == 0);
 }
 
 /* A batch that does not check out, and how far it would reach. */
@@ -114,7 +111,7 @@ static bool sector_missing(const uint8_t *data, size_t size, size_t begin, size_
     for (size_t at = begin; at < end && at < size;) {
         size_t next = (at / SECTOR + 1) * SECTOR;
         next = next < size ? next : size;
-        if (all_zeros(data + at, next - at)) {
+        if (file_is_zero(data + at, next - at)) {
             return true;
         }
         at = next;
@@ -138,7 +135,7 @@ void raft_segment_read(const void *bytes, size_t size, bool open,
         segment.size += batch;
         segment.entry_count += entries;
     }
-    if (!good && !(open && all_zeros(data + segment.size, size - segment.size))) {
+    if (!good && !(open && file_is_zero(data + segment.size, size - segment.size))) {
         bool torn =
             open && sector_missing(data, size, segment.size, segment.size + bad.end);
         segment.end = torn ? RAFT_SEGMENT_TORN : RAFT_SEGMENT_DAMAGED;

@@ -15,6 +15,7 @@
 #include "base/buffer.h"
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "consensus/commands/cluster_state_load.h"
 #include "consensus/raft/raft_folder.h"
 #include "consensus/raft/raft_segment.h"
@@ -112,15 +113,8 @@ static int write_file(const char *directory, const char *name, const struct buff
         return -ENAMETOOLONG;
     }
     CLEANUP(cleanup_fd) int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    size_t done = 0;
-    while (fd >= 0 && done < data->size) {
-        ssize_t part = write(fd, data->data + done, data->size - done);
-        if (part <= 0) {
-            return part < 0 ? -errno : -ENOSPC;
-        }
-        done += (size_t)part;
-    }
-    return fd < 0 || fsync(fd) != 0 ? -errno : 0;
+    int rv = fd < 0 ? -errno : file_write_all(fd, data->data, data->size);
+    return rv == 0 && fsync(fd) != 0 ? -errno : rv;
 }
 
 static bool has_files(const char *directory)

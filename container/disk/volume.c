@@ -14,6 +14,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "container/disk/mounts.h"
 #include "container/tool.h"
 
@@ -80,12 +81,10 @@ uint64_t volume_size(const struct volume *volume)
 
 bool volume_is_blank(const struct volume *volume)
 {
-    static const uint8_t zeros[BLOCK_BYTES];
     uint8_t block[BLOCK_BYTES];
     bool blank = true;
     for (off_t at = 0; blank && at < BLANK_BYTES; at += BLOCK_BYTES) {
-        blank = pread(volume->loop_fd, block, sizeof(block), at) == sizeof(block) &&
-                memcmp(block, zeros, sizeof(block)) == 0;
+        blank = pread(volume->loop_fd, block, sizeof(block), at) == sizeof(block) && file_is_zero(block, sizeof(block));
     }
     return blank;
 }

@@ -11,6 +11,7 @@
 
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "container/group.h"
 #include "container/runner/instance.h"
 #include "container/runner/runtime.h"
@@ -50,7 +51,7 @@ static json_t *freeze(struct server *server, struct error *err)
     for (unsigned pass = 0; rv == 0 && pass < 2; pass++) { /* most data is written while the container still runs */
         if (pass == 1) {
             server->freeze = atomic_fetch_add(server->freezes, 1) + 1;
-            rv = group_write(instance->root_group_fd, "cgroup.freeze", "1");
+            rv = file_write_text_in(instance->root_group_fd, "cgroup.freeze", "1");
         }
         for (size_t i = 0; rv == 0 && i < count; i++) {
             rv = volume_sync(&instance->volumes[i]);
@@ -67,7 +68,7 @@ static bool thaw(const struct server *server)
     int fd = server->instance->root_group_fd;
     bool was_frozen = group_number(fd, "cgroup.freeze", "") != 0;
     atomic_fetch_add(server->freezes, 1);
-    return group_write(fd, "cgroup.freeze", "0") == 0 && was_frozen;
+    return file_write_text_in(fd, "cgroup.freeze", "0") == 0 && was_frozen;
 }
 
 static bool base64_write(int fd, const char *text)

@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sched.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -14,6 +13,8 @@
 #include "base/buffer.h"
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
+#include "base/process.h"
 #include "container/group.h"
 #include "container/runner/guest_file.h"
 #include "container/runner/instance.h"
@@ -25,26 +26,38 @@
 #define BOUND_FD STDOUT_FILENO     /* the script reports a lease there */
 #define SELF_FD  STDIN_FILENO      /* its program, whose path the container's user may not be able to reach */
 
-static _Noreturn void client_run(const struct instance *instance, size_t index, int bound_fd)
+static int enter_container(const void *context)
+{
+    const struct instance *instance = context;
+    (void)file_write_text("/proc/self/oom_score_adj", "0"); /* fails only if it is higher already */
+    int rv = file_write_text_in(instance->group->fd, GROUP_DHCP "/cgroup.procs", "0");
+    rv = rv != 0 ? rv : userns_enter(&instance->userns);
+    if (rv == 0 && (setns(instance->userns.net_fd, CLONE_NEWNET) != 0 || fchdir(instance->volumes[0].root_fd) != 0)) {
+        return -errno;
+    }
+    return rv;
+}
+
+/* The runner reaps it. */
+static int client_start(const struct instance *instance, size_t index, int bound_fd)
 {
     const Drover__VmSpec *spec = instance->launch->spec;
-    char nic[32], name[128], dns[] = MARK "=0", *const env[] = {dns, NULL};
-    sigset_t none;
-    (void)sigemptyset(&none); /* cannot fail */
+    char nic[32], name[128];
     (void)snprintf(nic, sizeof(nic), "eth%zu", index);
     (void)snprintf(name, sizeof(name), "hostname:%s", spec->name);
-    dns[strlen(MARK "=")] = spec->dns[0] == '\0' ? '1' : '0';
-    (void)group_write(AT_FDCWD, "/proc/self/oom_score_adj", "0"); /* fails only if it is higher already */
-    if (dup2(open("/proc/self/exe", O_PATH), SELF_FD) == SELF_FD && dup2(bound_fd, BOUND_FD) == BOUND_FD &&
-        dup2(open("/dev/null", O_WRONLY), STDERR_FILENO) == STDERR_FILENO &&
-        group_write(instance->group->fd, GROUP_DHCP "/cgroup.procs", "0") == 0 &&
-        userns_enter(&instance->userns) == 0 && setns(instance->userns.net_fd, CLONE_NEWNET) == 0 &&
-        fchdir(instance->volumes[0].root_fd) == 0 && close_range(3, ~0U, 0) == 0 &&
-        sigprocmask(SIG_SETMASK, &none, NULL) == 0) {
-        (void)execle(BUSYBOX, "udhcpc", "-f", "-T", "1", "-t", "10", "-A", "10", "-i", nic, "-x", name, "-s",
-                     "/proc/self/fd/0", NULL, env);
-    }
-    _exit(1);
+    const char *const arguments[] = {
+        "udhcpc", "-f", "-T", "1", "-t", "10", "-A", "10", "-i", nic, "-x", name, "-s", "/proc/self/fd/0", NULL};
+    const char *const environment[] = {spec->dns[0] == '\0' ? MARK "=1" : MARK "=0", NULL};
+    CLEANUP(cleanup_fd) int self_fd = open(PROCESS_SELF, O_PATH | O_CLOEXEC);
+    const struct process_command command = {.program = BUSYBOX,
+                                            .arguments = arguments,
+                                            .environment = environment,
+                                            .fds = {[SELF_FD] = self_fd, [BOUND_FD] = bound_fd},
+                                            .flags = PROCESS_KEEP_IGNORED,
+                                            .prepare = enter_container,
+                                            .context = instance};
+    CLEANUP(process_close) struct process_handle client = {0};
+    return self_fd < 0 ? -errno : process_start(&command, &client);
 }
 
 static bool has_own_client(const struct instance *instance)
@@ -64,7 +77,7 @@ static bool has_own_client(const struct instance *instance)
 int dhcp_start(const struct instance *instance, struct error *err)
 {
     const Drover__VmSpec *spec = instance->launch->spec;
-    int ends[2] = {-1, -1};
+    int ends[2] = {-1, -1}, failure = 0;
     for (size_t i = 0; i < spec->n_nics; i++) {
         if (!network_uses_dhcp(spec, i) || has_own_client(instance)) {
             continue;
@@ -77,14 +90,17 @@ int dhcp_start(const struct instance *instance, struct error *err)
             return error_set(err, -errno, "cannot start the DHCP client: %s", strerror(errno));
         }
         (void)mkdirat(instance->group->fd, GROUP_DHCP, 0755); /* it exists after a reboot */
-        if (fork() == 0) {
-            client_run(instance, i, ends[1]);
-        }
+        int rv = client_start(instance, i, ends[1]);
+        failure = failure != 0 ? failure : rv; /* the other NICs still get their clients */
     }
     bool answered = ends[0] < 0 || !instance->init.is_application ||
                     TEMP_FAILURE_RETRY(poll(&(struct pollfd){ends[0], POLLIN, 0}, 1, FIRST_MS)) > 0;
     cleanup_fd(&ends[0]);
     cleanup_fd(&ends[1]);
+    if (failure != 0) {
+        return error_set(err, failure, "cannot start the DHCP client: %s; restart the container, or give it --ip",
+                         strerror(-failure));
+    }
     return answered ? 0
                     : error_set(
                           err, -ETIMEDOUT,

@@ -16,6 +16,7 @@
 
 #include "base/check.h"
 #include "base/cleanup.h"
+#include "base/file.h"
 #include "base/netlink.h"
 #include "container/group.h"
 
@@ -144,7 +145,7 @@ static int namespace_configure(int net_fd)
         return own_fd;
     }
     /* A gratuitous ARP updates neighbours that know the address with another MAC. Without it, they take longer. */
-    (void)group_write(AT_FDCWD, "/proc/sys/net/ipv4/conf/all/arp_notify", "1");
+    (void)file_write_text("/proc/sys/net/ipv4/conf/all/arp_notify", "1");
     return link_up(if_nametoindex("lo"));
 }
 
@@ -155,7 +156,7 @@ static void neighbour_limits_raise(void)
         char path[64];
         (void)snprintf(path, sizeof(path), "/proc/sys/net/ipv%u/neigh/default/gc_thresh%u", i < 2 ? 4 : 6, 2 + i % 2);
         if (group_number(AT_FDCWD, path, "") < strtoul(NEIGHBOURS_MIN, NULL, 10)) {
-            (void)group_write(AT_FDCWD, path, NEIGHBOURS_MIN); /* the host may lack IPv6 */
+            (void)file_write_text(path, NEIGHBOURS_MIN); /* the host may lack IPv6 */
         }
     }
 }

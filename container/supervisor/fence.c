@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "container/group.h"
 #include "vmm/host/net_guard.h"
 
@@ -60,7 +61,7 @@ void fence_run_until(struct fence *fence, uint64_t deadline_ns)
         timer_set(fence, deadline_ns < UINT64_MAX - fence->grace_ns ? deadline_ns + fence->grace_ns : 0);
     }
     /* After this write, no process returns to user mode. One that waits for the gate freezes later, so nothing waits for that. */
-    CHECK(freeze == fence->frozen || group_write(fence->group_fd, "cgroup.freeze", freeze ? "1" : "0") == 0);
+    CHECK(freeze == fence->frozen || file_write_text_in(fence->group_fd, "cgroup.freeze", freeze ? "1" : "0") == 0);
     fence->frozen = freeze;
     if (freeze) {
         timer_set(fence, 0);

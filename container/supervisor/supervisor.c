@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/file.h"
 #include "container/disk/gate.h"
 #include "container/disk/shares.h"
 #include "container/supervisor/control_socket.h"
@@ -57,7 +58,7 @@ void supervisor_end(struct supervisor *supervisor, bool failed, const char *reas
     (void)snprintf(supervisor->reason, sizeof(supervisor->reason), "%s", reason);
     /* In this order, no process sees an I/O error, and none is thawed. */
     restrain(supervisor, clock_now_ns());
-    (void)group_write(supervisor->group.fd, "cgroup.kill", "1"); /* the runner kills them too */
+    (void)file_write_text_in(supervisor->group.fd, "cgroup.kill", "1"); /* the runner kills them too */
     gate_fail(supervisor->gate);
     (void)shutdown(supervisor->runner_socket, SHUT_RDWR);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "base/file.h"
 #include "container/userns.h"
 
 #define FILE_BYTES_MAX (16u << 20)
@@ -36,10 +37,8 @@ void accounts_load(struct accounts *accounts)
     for (size_t i = 0; i < ACCOUNTS_KINDS; i++) {
         CLEANUP(cleanup_fd) int fd = open(paths[i], O_RDONLY | O_NONBLOCK | O_CLOEXEC); /* It may be a FIFO. */
         struct buffer *file = fd >= 0 ? accounts_buffer(accounts, paths[i]) : NULL;
-        char block[4096];
-        for (ssize_t size = 1; file != NULL && size > 0;) {
-            size = read(fd, block, sizeof(block));
-            size = size > 0 && buffer_append(file, block, (size_t)size) == 0 ? size : 0;
+        if (file != NULL) {
+            (void)file_read_rest(fd, file); /* The accounts up to an error still count. */
         }
     }
 }

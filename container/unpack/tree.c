@@ -15,6 +15,7 @@
 
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "container/unpack/jail.h"
 #include "container/unpack/reader.h"
 #include "container/unpack/unpack.h"
@@ -114,18 +115,6 @@ static int directories_create(const char *path)
     return 0;
 }
 
-static int block_write(int fd, struct reader_block block)
-{
-    for (size_t done = 0; done < block.size;) {
-        ssize_t size = pwrite(fd, (const char *)block.data + done, block.size - done, block.offset + (off_t)done);
-        if (size <= 0) {
-            return size < 0 ? -errno : -EIO;
-        }
-        done += (size_t)size;
-    }
-    return 0;
-}
-
 static int file_create(const char *path, mode_t mode)
 {
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
@@ -137,13 +126,13 @@ static int file_unpack(struct reader *reader, const char *path, const struct buf
 {
     CLEANUP(cleanup_fd) int fd = file_create(path, 0600);
     if (fd < 0 || loaded != NULL) {
-        return fd < 0 ? fd : block_write(fd, (struct reader_block){loaded->data, loaded->size, 0});
+        return fd < 0 ? fd : file_write_at(fd, loaded->data, loaded->size, 0);
     }
     struct reader_block block;
     int64_t end = 0, size = archive_entry_size(reader->entry);
     int rv = 0;
     while (rv == 0 && (rv = reader_next_block(reader, &block, err)) > 0) {
-        rv = block_write(fd, block);
+        rv = file_write_at(fd, block.data, block.size, (uint64_t)block.offset);
         end = rv == 0 && block.size > 0 ? block.offset + (int64_t)block.size : end;
     }
     return rv != 0 || end == size || ftruncate(fd, size) == 0 ? rv : -errno;
@@ -263,7 +252,7 @@ int tree_add_file(struct tree *tree, const char *path, const void *data, size_t 
     }
     int rv = place_prepare(to, false, &parent);
     CLEANUP(cleanup_fd) int fd = rv != 0 ? rv : file_create(to, 0644);
-    return explain(tree, fd < 0 ? fd : block_write(fd, (struct reader_block){data, size, 0}), path, err);
+    return explain(tree, fd < 0 ? fd : file_write_at(fd, data, size, 0), path, err);
 }
 
 int tree_remove(struct tree *tree, const char *path, enum tree_removal removal, struct error *err)

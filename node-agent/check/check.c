@@ -12,10 +12,11 @@
 
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
+#include "base/process_tool.h"
 #include "base/text.h"
 #include "node-agent/check/check_private.h"
 #include "node-agent/peers/join_token.h"
-#include "storage/tool_run.h"
 
 #define EXIT_USAGE    2
 #define TEXT_SIZE     512u
@@ -54,18 +55,7 @@ bool check_read_line(const struct check *check, char ret_line[CHECK_LINE_SIZE], 
     (void)vsnprintf(name, sizeof(name), format, arguments);
     va_end(arguments);
     (void)snprintf(path, sizeof(path), "%s%s", check->root, name);
-    ret_line[0] = '\0';
-    FILE *file = fopen(path, "re");
-    if (file == NULL) {
-        return false;
-    }
-    bool is_read = fgets(ret_line, CHECK_LINE_SIZE, file) != NULL;
-    (void)fclose(file); /* only read */
-    ret_line[is_read ? strlen(ret_line) : 0] = '\0';
-    for (size_t length = strlen(ret_line); length > 0 && isspace((unsigned char)ret_line[length - 1]); length--) {
-        ret_line[length - 1] = '\0';
-    }
-    return is_read;
+    return file_read_line(path, ret_line, CHECK_LINE_SIZE);
 }
 
 static void close_folder(DIR **folder)
@@ -111,7 +101,8 @@ int check_ask_tool(const char *const arguments[], uint32_t limit_ms, char *ret_t
 {
     struct error err = {0};
     ret_text[0] = '\0';
-    return tool_run(arguments, limit_ms, ret_text, size, &err);
+    const struct process_tool tool = {.arguments = arguments, .limit_ms = limit_ms};
+    return process_tool_run(&tool, ret_text, size, &err);
 }
 
 static int parse(int argc, char **argv, struct order *ret_order)

@@ -14,6 +14,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/file.h"
 #include "node-agent/check/check_private.h"
 #include "node-agent/metrics/spare_devices.h"
 
@@ -144,9 +145,8 @@ void check_flushes(struct check *check)
 /* Whether the part that is written to has zeros alone. */
 static bool is_blank(int fd, void *piece)
 {
-    static const char zeros[PIECE];
     for (size_t i = 0; i < FLUSHES_MAX; i++) {
-        if (pread(fd, piece, PIECE, (off_t)(i * PIECE)) != PIECE || memcmp(piece, zeros, PIECE) != 0) {
+        if (pread(fd, piece, PIECE, (off_t)(i * PIECE)) != PIECE || !file_is_zero(piece, PIECE)) {
             return false;
         }
     }

@@ -18,9 +18,9 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "node-agent/check/check_private.h"
-#include "node-agent/check/pings.h"
 #include "node-agent/config/link_speed.h"
 #include "node-agent/config/own_ips.h"
+#include "node-agent/network/pings.h"
 
 #define LOOK_UP_MS     3000
 #define CONNECT_MS     1000u
@@ -95,6 +95,7 @@ static int look_up(const char *host, struct sockaddr_storage *ret_address, sockl
     }
     CLEANUP(cleanup_fd) int answer = ends[0];
     pid_t pid = fork();
+    int error = pid < 0 ? -errno : -ENOENT;
     if (pid == 0) {
         struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
         bool good =
@@ -110,7 +111,7 @@ static int look_up(const char *host, struct sockaddr_storage *ret_address, sockl
         (void)waitpid(pid, NULL, 0);
     }
     *ret_size = (socklen_t)(size > 0 ? size : 0);
-    return size > 0 ? 0 : polled == 0 ? -ETIMEDOUT : -ENOENT;
+    return size > 0 ? 0 : polled == 0 ? -ETIMEDOUT : error;
 }
 
 void check_own_name(struct check *check)
@@ -337,7 +338,9 @@ void check_other(struct check *check, const char *host, bool member)
     if (rv != 0) {
         check_add(check, "host", member ? CHECK_BAD : CHECK_WEAK,
                   "%s: %s: use its IP address, or add the name to /etc/hosts", host,
-                  rv == -ETIMEDOUT ? "the DNS server is not responding" : "the name does not resolve");
+                  rv == -ETIMEDOUT ? "the DNS server is not responding"
+                  : rv == -ENOENT  ? "the name does not resolve"
+                                   : strerror(-rv));
         return;
     }
     other.mtu = find_mtu(&other);

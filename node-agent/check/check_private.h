@@ -30,7 +30,7 @@ bool check_read_line(const struct check *check, char ret_line[CHECK_LINE_SIZE], 
     __attribute__((format(printf, 3, 4)));
 /* The program that has a file or socket open whose link in /proc begins with `link`: "nginx"; false: none. */
 bool check_find_holder(const char *link, char ret_name[32]);
-/* A tool's answer; as tool_run(), but -ENOENT is told by the caller. */
+/* A tool's answer; as process_tool_run(), but -ENOENT is told by the caller. */
 int check_ask_tool(const char *const arguments[], uint32_t limit_ms, char *ret_text, size_t size);
 
 /* check_server.c: what belongs to the server itself */

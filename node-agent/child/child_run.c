@@ -2,16 +2,18 @@
 #include "node-agent/child/child_run.h"
 
 #include <errno.h>
+#include <grp.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
+#include "node-agent/child/child_watch.h"
 
 #define KILL_MS 5000u /* for a killed one to be gone, where there is a limit */
 #define NOBODY  65534u
@@ -29,13 +31,13 @@ struct stream {
 struct child_run {
     const struct child_run_ops *ops;
     void *owner;
-    uv_process_t process;
+    struct child_watch *watch; /* NULL: it does not run */
     uv_timer_t timer;
     struct stream output, errors;
     struct child_run_end end;
     unsigned waits;   /* for its end, those of both streams, and child_run_resume() */
     unsigned handles; /* that are being closed */
-    bool whole_group, limited, running, paused, output_over;
+    bool whole_group, limited, paused, output_over;
 };
 
 /* ---- its end ----------------------------------------------------------------------- */
@@ -53,8 +55,8 @@ static void on_closed(uv_handle_t *handle)
 
 static void close_all(struct child_run *run)
 {
-    uv_handle_t *const handles[] = {(uv_handle_t *)&run->process, (uv_handle_t *)&run->timer,
-                                    (uv_handle_t *)&run->output.pipe, (uv_handle_t *)&run->errors.pipe};
+    uv_handle_t *const handles[] = {(uv_handle_t *)&run->timer, (uv_handle_t *)&run->output.pipe,
+                                    (uv_handle_t *)&run->errors.pipe};
     if (run->handles > 0) {
         return;
     }
@@ -73,27 +75,41 @@ static void one_less(struct child_run *run)
     }
 }
 
-static void kill_it(const struct child_run *run)
+static void send_signal(const struct child_run *run, int number)
 {
-    if (run->running) { /* else its number may be another's by now */
-        (void)kill(run->whole_group ? -run->process.pid : run->process.pid, SIGKILL);
+    if (run->watch != NULL) {
+        process_kill(&run->watch->process, number);
     }
 }
 
-static void on_exit_status(uv_process_t *process, int64_t exit_status, int signal)
+static void kill_it(const struct child_run *run)
 {
-    struct child_run *run = process->data;
-    run->end.status = signal != 0 ? 128 + signal : (int)exit_status;
-    if (run->whole_group) {
-        kill_it(run); /* what it has left behind would hold its output open */
+    send_signal(run, SIGKILL); /* it may not have created its group yet */
+    if (run->watch != NULL && run->whole_group) {
+        (void)kill(-run->watch->process.pid, SIGKILL);
     }
-    run->running = false;
+}
+
+static void on_ended(void *owner, int result)
+{
+    struct child_run *run = owner;
+    if (result >= 0) {
+        run->end.status = result;
+    } else if (run->end.error == 0) {
+        run->end.error = result;
+    }
+    kill_it(run); /* what it has left behind would hold its output open */
+    run->watch = NULL;
     one_less(run);
 }
 
 static void on_stuck(uv_timer_t *timer)
 {
-    close_all(timer->data);
+    struct child_run *run = timer->data;
+    if (run->watch != NULL) {
+        child_watch_abandon(TAKE(run->watch));
+    }
+    close_all(run);
 }
 
 static void end_by(struct child_run *run, int error)
@@ -124,10 +140,8 @@ void child_run_terminate(struct child_run *run)
 
 void child_run_interrupt(struct child_run *run)
 {
-    if (run->running) {
-        (void)uv_process_kill(&run->process, SIGTERM);
-        (void)uv_process_kill(&run->process, SIGCONT); /* it may be held */
-    }
+    send_signal(run, SIGTERM);
+    send_signal(run, SIGCONT); /* it may be held */
     child_run_resume(run);
 }
 
@@ -244,67 +258,39 @@ void child_run_resume(struct child_run *run)
 
 void child_run_hold(struct child_run *run, bool hold)
 {
-    if (run->running) {
-        (void)uv_process_kill(&run->process, hold ? SIGTSTP : SIGCONT); /* gone already: as well */
-    }
+    send_signal(run, hold ? SIGTSTP : SIGCONT);
 }
 
 /* ---- its start --------------------------------------------------------------------- */
-
-int child_run_file(const void *content, size_t size)
-{
-    const char *data = content;
-    CLEANUP(cleanup_fd) int fd = memfd_create("child", MFD_CLOEXEC);
-    if (fd < 0) {
-        return -errno;
-    }
-    for (size_t done = 0; done < size;) {
-        ssize_t written = write(fd, data + done, size - done);
-        if (written < 0) {
-            return -errno;
-        }
-        done += (size_t)written;
-    }
-    return lseek(fd, 0, SEEK_SET) < 0 ? -errno : take_fd(&fd);
-}
 
 /* In a user namespace of tests there is nobody else than root. */
 static bool has_nobody(void)
 {
     unsigned first = 0, outside = 0, count = 0;
-    FILE *map = geteuid() == 0 ? fopen("/proc/self/uid_map", "re") : NULL;
-    bool whole = map != NULL && fscanf(map, "%u %u %u", &first, &outside, &count) == 3 && count > NOBODY;
-    if (map != NULL) {
-        (void)fclose(map); /* it was only read */
-    }
-    return whole;
+    char map[64];
+    return geteuid() == 0 && file_read_line("/proc/self/uid_map", map, sizeof(map)) &&
+           sscanf(map, "%u %u %u", &first, &outside, &count) == 3 && count > NOBODY;
+}
+
+static int become_nobody(const void *context)
+{
+    (void)setgroups(0, NULL); /* a user namespace may forbid it */
+    return setgid(NOBODY) != 0 || setuid(NOBODY) != 0 ? -errno : 0;
 }
 
 static int spawn(uv_loop_t *loop, struct child_run *run, const struct child_run_order *order, int input)
 {
-    static const char *const environment[] = {"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C", NULL};
-    uv_stdio_container_t stdio[] = {
-        {.flags = input < 0 ? UV_IGNORE : UV_INHERIT_FD, .data.fd = input},
-        {.flags = UV_CREATE_PIPE | UV_WRITABLE_PIPE, .data.stream = (uv_stream_t *)&run->output.pipe},
-        {.flags = UV_CREATE_PIPE | UV_WRITABLE_PIPE, .data.stream = (uv_stream_t *)&run->errors.pipe},
-        {.flags = UV_INHERIT_FD, .data.fd = order->extra_fd},
-    };
-    unsigned group = order->whole_group ? UV_PROCESS_DETACHED : 0;
-    unsigned rights = order->as_nobody && has_nobody() ? UV_PROCESS_SETUID | UV_PROCESS_SETGID : 0;
-    const uv_process_options_t options = {
-        .exit_cb = on_exit_status,
-        .file = order->arguments[0],
-        .args = (char **)(uintptr_t)order->arguments,
-        .env = (char **)(uintptr_t)(order->environment != NULL ? order->environment : environment),
-        .cwd = "/",
-        .flags = group | rights,
-        .stdio_count = order->extra_fd > 0 ? 4 : 3,
-        .stdio = stdio,
-        .uid = NOBODY,
-        .gid = NOBODY};
-    /* A library may have opened one without O_CLOEXEC. */
-    (void)close_range(STDERR_FILENO + 1, ~0u, CLOSE_RANGE_CLOEXEC);
-    return uv_spawn(loop, &run->process, &options);
+    static const char *const environment[] = {"PATH=" PROCESS_SYSTEM_PATH, "LC_ALL=C", NULL};
+    CLEANUP(cleanup_fd) int output = child_watch_stream(&run->output.pipe);
+    CLEANUP(cleanup_fd) int errors = output < 0 ? output : child_watch_stream(&run->errors.pipe);
+    const struct process_command command = {
+        .arguments = order->arguments,
+        .environment = order->environment != NULL ? order->environment : environment,
+        .directory = "/",
+        .fds = {input < 0 ? PROCESS_NONE : input, output, errors, order->extra_fd < 0 ? PROCESS_NONE : order->extra_fd},
+        .flags = PROCESS_CHILD_PATH | (order->whole_group ? PROCESS_NEW_SESSION : 0),
+        .prepare = order->as_nobody && has_nobody() ? become_nobody : NULL};
+    return errors < 0 ? errors : child_watch_start(loop, &command, on_ended, run, &run->watch);
 }
 
 static void open_stream(uv_loop_t *loop, struct child_run *run, struct stream *stream)
@@ -317,7 +303,7 @@ static void open_stream(uv_loop_t *loop, struct child_run *run, struct stream *s
 int child_run_start(uv_loop_t *loop, const struct child_run_order *order, const struct child_run_ops *ops, void *owner,
                     struct child_run **ret_run)
 {
-    CLEANUP(cleanup_fd) int input = order->input != NULL ? child_run_file(order->input, order->input_size) : -1;
+    CLEANUP(cleanup_fd) int input = order->input != NULL ? file_in_memory(order->input, order->input_size) : -1;
     if (order->input != NULL && input < 0) {
         return input;
     }
@@ -332,14 +318,13 @@ int child_run_start(uv_loop_t *loop, const struct child_run_order *order, const 
     open_stream(loop, run, &run->output);
     open_stream(loop, run, &run->errors);
     CHECK(uv_timer_init(loop, &run->timer) == 0);
-    run->process.data = run->timer.data = run;
+    run->timer.data = run;
     run->end.error = spawn(loop, run, order, input);
     *ret_run = run;
     if (run->end.error != 0) {
         close_all(run);
         return 0;
     }
-    run->running = true;
     run->waits = 3;
     (void)uv_read_start((uv_stream_t *)&run->output.pipe, on_room, on_text);
     (void)uv_read_start((uv_stream_t *)&run->errors.pipe, on_room, on_text);

@@ -64,7 +64,4 @@ void child_run_interrupt(struct child_run *run);
 /* Why it failed, in one line for people: the first one of its errors. `program`: as they know it. */
 void child_run_explain(const struct child_run_end *end, const char *program, char ret_line[ERROR_TEXT_SIZE]);
 
-/* A file in memory, to be read from its beginning; -errno. */
-int child_run_file(const void *content, size_t size);
-
 #endif

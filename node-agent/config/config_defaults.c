@@ -10,6 +10,7 @@
 
 #include "base/err.h"
 #include "base/id.h"
+#include "base/process.h"
 #include "node-agent/config/own_ips.h"
 
 void config_name_from(const char *hostname, char ret_name[LIMIT_NAME_SIZE])
@@ -51,25 +52,9 @@ static void default_address(struct agent_config *config)
 
 static void default_vmm_path(struct agent_config *config)
 {
-    char self[PATH_MAX];
-    ssize_t size = readlink("/proc/self/exe", self, sizeof(self) - 1);
-    if (size > 0) {
-        self[size] = '\0';
-        char *slash = strrchr(self, '/');
-        static const char *const beside[] = {"drover-vmm", "../bin/drover-vmm",
-                                             "../vmm/drover-vmm"};
-        for (size_t i = 0; slash != NULL && i < sizeof(beside) / sizeof(beside[0]); i++) {
-            char path[PATH_MAX + 32];
-            slash[1] = '\0';
-            (void)snprintf(path, sizeof(path), "%s%s", self, beside[i]);
-            if (access(path, X_OK) == 0 && strlen(path) < sizeof(config->vmm_path)) {
-                (void)snprintf(config->vmm_path, sizeof(config->vmm_path), "%.1023s",
-                               path);
-                return;
-            }
-        }
+    if (!process_find("drover-vmm", ".:../bin:../vmm", config->vmm_path, sizeof(config->vmm_path))) {
+        (void)snprintf(config->vmm_path, sizeof(config->vmm_path), "/usr/bin/drover-vmm");
     }
-    (void)snprintf(config->vmm_path, sizeof(config->vmm_path), "/usr/bin/drover-vmm");
 }
 
 int config_fill_defaults(struct agent_config *config, struct error *err)

@@ -8,11 +8,13 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/err.h"
+#include "base/limits.h"
+#include "base/process_tool.h"
 #include "node-agent/health/health_bmc_read.h"
 #include "node-agent/health/health_files.h"
 #include "node-agent/health/health_redfish.h"
 #include "node-agent/power/fence_agent.h"
-#include "storage/tool_run.h"
 
 #define ANSWER_SIZE ((size_t)256 * 1024)
 #define URL_SIZE    512u
@@ -25,21 +27,21 @@ struct redfish {
     uint64_t end_ms;
 };
 
-/* tool_run() gives a tool no variables, and arguments are public: the shell takes the password from its input. */
+/* Arguments are public, so the password goes into the environment. */
 static int run_ipmitool(const Drover__HostPower *power, const char *const words[], uint64_t end_ms, char *answer,
                         size_t size, struct error *err)
 {
-    enum { SHELL_WORDS = 4 };
-    const char *arguments[SHELL_WORDS + FENCE_AGENT_ARGUMENTS] = {
-        "sh", "-c", "IFS= read -r IPMI_PASSWORD; export IPMI_PASSWORD; exec \"$@\"", "sh"};
+    char password[LIMIT_POWER_VALUE_SIZE + 32];
     struct fence_command command = {0};
     uint64_t now_ms = clock_now_ms();
     int rv = fence_command_ipmitool(power, words, &command);
     if (rv != 0) {
         return rv;
     }
-    memcpy((void *)(arguments + SHELL_WORDS), (const void *)command.arguments, sizeof(command.arguments));
-    return now_ms < end_ms ? tool_run_fed(arguments, command.password, (uint32_t)(end_ms - now_ms), answer, size, err)
+    (void)snprintf(password, sizeof(password), "IPMI_PASSWORD=%s", command.password != NULL ? command.password : "");
+    const struct process_tool tool = {
+        .arguments = command.arguments, .limit_ms = (uint32_t)(end_ms - now_ms), .variables = {password}};
+    return now_ms < end_ms ? process_tool_run(&tool, answer, size, err)
                            : error_set(err, -ETIMEDOUT, "it responds too slowly");
 }
 
@@ -124,7 +126,8 @@ static json_t *get(void *owner, const char *path, struct error *err)
         (void)error_set(err, -ENOMEM, "out of memory");
         return NULL;
     }
-    int rv = tool_run_fed(arguments, credentials, limit_ms, answer, ANSWER_SIZE, err);
+    const struct process_tool tool = {.arguments = arguments, .limit_ms = limit_ms, .input = credentials};
+    int rv = process_tool_run(&tool, answer, ANSWER_SIZE, err);
     free(credentials);
     if (rv != 0) {
         return NULL;

@@ -10,10 +10,11 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/err.h"
+#include "base/process_tool.h"
 #include "node-agent/health/health_files.h"
 #include "node-agent/health/health_smart.h"
 #include "storage/dead_device.h"
-#include "storage/tool_run.h"
 
 #define ASK_MS            20000u
 #define ANSWER_SIZE       (256u << 10)
@@ -98,7 +99,8 @@ static json_t *ask(const struct asking *asking, const char *path, const char *ty
         return json_pack("{s:s, s:s}", "state", "skipped", "why", "other disks took too long to respond");
     }
     asking->answer[0] = '\0';
-    return tool_run(arguments, ASK_MS, asking->answer, ANSWER_SIZE, &err) == -ETIMEDOUT
+    const struct process_tool tool = {.arguments = arguments, .limit_ms = ASK_MS};
+    return process_tool_run(&tool, asking->answer, ANSWER_SIZE, &err) == -ETIMEDOUT
                ? json_pack("{s:s}", "state", "silent")
                : health_smart_read(asking->answer);
 }
@@ -275,7 +277,8 @@ void health_disks_ask(const char *root, const char *state_dir, json_t *facts)
         (void)snprintf(asking.system, sizeof(asking.system), "%s/sys/dev/block/%u:%u", root, major(state.st_dev),
                        minor(state.st_dev));
     }
-    int rv = tool_run(scan, ASK_MS, answer, ANSWER_SIZE, &err);
+    const struct process_tool tool = {.arguments = scan, .limit_ms = ASK_MS};
+    int rv = process_tool_run(&tool, answer, ANSWER_SIZE, &err);
     json_t *list = rv == 0 ? json_loads(answer, 0, NULL) : NULL;
     ask_all(&asking, json_object_get(list, "devices"));
     const char *unseen = rv == -ENOENT      ? "disks: smartctl is missing ('apt install smartmontools')"

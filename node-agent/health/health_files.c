@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/file.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/monitor/health.h"
 
@@ -17,14 +18,7 @@ const char *health_files_line(const char *folder, const char *name, char ret_lin
 {
     char path[HEALTH_FILES_PATH_SIZE];
     (void)snprintf(path, sizeof(path), "%s/%s", folder, name);
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t got = fd < 0 ? 0 : read(fd, ret_line, HEALTH_FILES_LINE_SIZE - 1);
-    ret_line[got > 0 ? got : 0] = '\0';
-    size_t length = strcspn(ret_line, "\n");
-    while (length > 0 && ret_line[length - 1] == ' ') {
-        length--;
-    }
-    ret_line[length] = '\0';
+    (void)file_read_line(path, ret_line, HEALTH_FILES_LINE_SIZE); /* empty after an error */
     return ret_line;
 }
 

@@ -11,13 +11,14 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/err.h"
+#include "base/process_tool.h"
 #include "node-agent/config/link_speed.h"
 #include "node-agent/health/health_disks.h"
 #include "node-agent/health/health_files.h"
 #include "node-agent/health/health_kernel.h"
 #include "node-agent/health/health_sensors.h"
 #include "storage/pool.h"
-#include "storage/tool_run.h"
 
 #define LINE        HEALTH_FILES_LINE_SIZE
 #define RECORDS     "/var/lib/rasdaemon/ras-mc_event.db"
@@ -140,7 +141,8 @@ static json_t *read_records(const char *path)
     const char *const arguments[] = {"sqlite3", "-readonly", "-init", "/dev/null", path, query, NULL};
     char answer[ANSWER_SIZE];
     struct error err = {0};
-    return tool_run(arguments, RECORDS_MS, answer, sizeof(answer), &err) == 0 ? json_loads(answer, 0, NULL) : NULL;
+    const struct process_tool tool = {.arguments = arguments, .limit_ms = RECORDS_MS};
+    return process_tool_run(&tool, answer, sizeof(answer), &err) == 0 ? json_loads(answer, 0, NULL) : NULL;
 }
 
 /* Takes its label out of `others`. */

@@ -104,16 +104,9 @@ int history_file_body(const void *data, size_t size, struct buffer *out)
 static int read_more(int fd, uint64_t size, struct buffer *out)
 {
     int rv = size > HISTORY_FILE_BYTES_MAX ? DROVER_EMALFORMED : buffer_reserve(out, size + 1);
-    while (rv == 0 && size > 0) {
-        ssize_t got = read(fd, out->data + out->size, size);
-        if (got > 0) {
-            out->size += (size_t)got;
-            size -= (size_t)got;
-        } else if (got == 0 || errno != EINTR) {
-            rv = got == 0 ? DROVER_EMALFORMED : -errno;
-        }
-    }
-    return rv;
+    rv = rv != 0 ? rv : file_read_all(fd, out->data + out->size, size);
+    out->size += rv == 0 ? size : 0;
+    return rv == -ENODATA ? DROVER_EMALFORMED : rv;
 }
 
 int history_file_read(const char *path, struct buffer *out)

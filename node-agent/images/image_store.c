@@ -305,23 +305,17 @@ void image_upload_drop(struct image_upload *upload)
     }
 }
 
-static bool is_zero(const uint8_t *data, size_t size)
-{
-    return data[0] == 0 && memcmp(data, data + 1, size - 1) == 0;
-}
-
 /* What is zero takes no room. */
 static int write_pieces(const struct image_upload *upload)
 {
     for (size_t at = 0; at < upload->data_size;) {
         size_t size = upload->data_size - at < HOLE_BYTES ? upload->data_size - at : HOLE_BYTES;
-        ssize_t written = is_zero(upload->data + at, size)
-                              ? (ssize_t)size
-                              : pwrite(upload->fd, upload->data + at, size, (off_t)(upload->size_bytes + at));
-        if (written <= 0) {
-            return written < 0 ? -errno : -EIO;
+        const uint8_t *piece = upload->data + at;
+        int rv = file_is_zero(piece, size) ? 0 : file_write_at(upload->fd, piece, size, upload->size_bytes + at);
+        if (rv != 0) {
+            return rv;
         }
-        at += (size_t)written;
+        at += size;
     }
     return 0;
 }

@@ -4,13 +4,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/process.h"
+
 void unpack_command_init(struct unpack_command *command, const char *vmm_path, const char *archive, const char *device,
                          const Drover__VmSpec *spec, uint64_t disk_id)
 {
-    const char *slash = strrchr(vmm_path, '/');
     *command = (struct unpack_command){.arguments = {command->program, archive, device}};
-    (void)snprintf(command->program, sizeof(command->program), "%.*sdrover-unpack",
-                   slash != NULL ? (int)(slash + 1 - vmm_path) : 0, vmm_path);
+    process_beside(vmm_path, "drover-unpack", command->program, sizeof(command->program));
 
     size_t disk_count = spec == NULL ? 0 : spec->n_disks < LIMIT_VM_DISKS ? spec->n_disks : LIMIT_VM_DISKS;
     const char *own = "";

@@ -29,8 +29,6 @@ int echo_ask(struct echo *echo);
 /* Whether the last question was answered; in microseconds, at least 1. */
 bool echo_answered(struct echo *echo, uint32_t *ret_us);
 
-/* Of ICMP's messages (RFC 1071). */
-uint16_t echo_checksum(const uint8_t *data, size_t size);
 /* Whether a packet, as the socket gives it, is the answer to the question with this mark. */
 bool echo_is_answer(int family, const uint8_t *packet, size_t size, uint64_t mark);
 

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/limits.h"
 
 #define FILE_BYTES_MAX (4u << 20) /* of /proc/net/dev: some thousand cards */
@@ -22,32 +23,11 @@
 #define VM_CGROUPS     "/sys/fs/cgroup/drover"
 #define HUGE_BYTES     (UINT64_C(2) << 20)
 
-/* With a zero byte at its end. */
-static int read_file(const char *path, size_t most, struct buffer *out)
+static int load_string(const char *path, struct buffer *out)
 {
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return -errno;
-    }
     buffer_init(out, FILE_BYTES_MAX);
-    while (out->size < most) {
-        int rv = buffer_reserve(out, PIECE_BYTES + 1);
-        if (rv != 0) {
-            return rv;
-        }
-        ssize_t got = read(fd, out->data + out->size, PIECE_BYTES);
-        if (got < 0 && errno == EINTR) {
-            continue;
-        }
-        if (got < 0) {
-            return -errno;
-        }
-        if (got == 0) {
-            break;
-        }
-        out->size += (size_t)got;
-    }
-    return buffer_append(out, "", 1);
+    int rv = file_load(path, out);
+    return rv != 0 ? rv : buffer_append(out, "", 1);
 }
 
 /* ---- processors and memory ---- */
@@ -77,25 +57,23 @@ void metrics_read_host_text(const char *stat, const char *meminfo, uint64_t tick
 
 int metrics_read_host(struct metrics_host *ret_host)
 {
-    CLEANUP(buffer_done) struct buffer stat = {0};
-    CLEANUP(buffer_done) struct buffer meminfo = {0};
-    int rv = read_file("/proc/stat", 1, &stat); /* its first line is enough */
-    rv = rv != 0 ? rv : read_file("/proc/meminfo", 1, &meminfo);
-    if (rv == 0) {
-        metrics_read_host_text((const char *)stat.data, (const char *)meminfo.data, (uint64_t)sysconf(_SC_CLK_TCK),
-                               ret_host);
+    char stat[PIECE_BYTES], meminfo[PIECE_BYTES];
+    ssize_t got = file_read_text("/proc/stat", stat, sizeof(stat)); /* its first line is enough */
+    got = got < 0 ? got : file_read_text("/proc/meminfo", meminfo, sizeof(meminfo));
+    if (got < 0) {
+        return (int)got;
     }
-    return rv;
+    metrics_read_host_text(stat, meminfo, (uint64_t)sysconf(_SC_CLK_TCK), ret_host);
+    return 0;
 }
 
 /* At most 2^32: nr_overcommit_hugepages can be set to any number. */
 static uint64_t read_pages(const char *directory, const char *name)
 {
-    CLEANUP(buffer_done) struct buffer text = {0};
+    char text[PIECE_BYTES];
     char path[LIMIT_PATH_SIZE];
     (void)snprintf(path, sizeof(path), "%s/%s", directory, name); /* cut: it is not found */
-    uint64_t pages =
-        read_file(path, 1, &text) == 0 && text.data != NULL ? strtoull((const char *)text.data, NULL, 10) : 0;
+    uint64_t pages = file_read_text(path, text, sizeof(text)) > 0 ? strtoull(text, NULL, 10) : 0;
     return pages < UINT32_MAX ? pages : UINT32_MAX;
 }
 
@@ -132,7 +110,7 @@ struct metrics_reads metrics_read_replicas_text(const char *text)
 struct metrics_reads metrics_read_replicas(void)
 {
     CLEANUP(buffer_done) struct buffer text = {0};
-    bool found = read_file("/proc/diskstats", FILE_BYTES_MAX - PIECE_BYTES - 1, &text) == 0 && text.data != NULL;
+    bool found = load_string("/proc/diskstats", &text) == 0 && text.data != NULL;
     return metrics_read_replicas_text(found ? (const char *)text.data : "");
 }
 
@@ -156,11 +134,10 @@ bool metrics_read_pressure_text(const char *text, uint32_t *ret_permille)
 
 static bool read_pressure(const char *vm_name, const char *resource, uint32_t *ret_permille)
 {
-    CLEANUP(buffer_done) struct buffer text = {0};
+    char text[PIECE_BYTES];
     char path[LIMIT_PATH_SIZE];
     (void)snprintf(path, sizeof(path), VM_CGROUPS "/%s/%s.pressure", vm_name, resource); /* cut: it is not found */
-    return read_file(path, 1, &text) == 0 && text.data != NULL &&
-           metrics_read_pressure_text((const char *)text.data, ret_permille);
+    return file_read_text(path, text, sizeof(text)) > 0 && metrics_read_pressure_text(text, ret_permille);
 }
 
 bool metrics_read_pressure(const char *vm_name, struct metrics_pressure *ret_pressure)
@@ -176,8 +153,8 @@ bool metrics_read_pressure(const char *vm_name, struct metrics_pressure *ret_pre
 
 bool metrics_read_smt(void)
 {
-    CLEANUP(buffer_done) struct buffer text = {0};
-    return read_file("/sys/devices/system/cpu/smt/active", 1, &text) == 0 && text.data != NULL && text.data[0] == '1';
+    char text[PIECE_BYTES];
+    return file_read_text("/sys/devices/system/cpu/smt/active", text, sizeof(text)) > 0 && text[0] == '1';
 }
 
 /* ---- network cards ---- */
@@ -225,7 +202,7 @@ int metrics_read_cards_text(const char *text, const char *prefix, struct metrics
 int metrics_read_cards(const char *prefix, struct metrics_nics *ret_cards)
 {
     CLEANUP(buffer_done) struct buffer text = {0};
-    int rv = read_file("/proc/net/dev", FILE_BYTES_MAX - PIECE_BYTES - 1, &text);
+    int rv = load_string("/proc/net/dev", &text);
     if (rv != 0 || text.data == NULL) {
         return rv != 0 ? rv : -EIO;
     }

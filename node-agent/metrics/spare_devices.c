@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/file.h"
 #include "base/text.h"
 
 #define PATH_SIZE   768
@@ -38,16 +39,8 @@ static void close_file(FILE **file)
 static void read_line(const char *folder, const char *name, char *ret_line, size_t size)
 {
     char path[PATH_SIZE];
-    ret_line[0] = '\0';
     (void)snprintf(path, sizeof(path), "%s/%s", folder, name);
-    CLEANUP(close_file) FILE *file = fopen(path, "re");
-    if (file == NULL || fgets(ret_line, (int)size, file) == NULL) {
-        ret_line[0] = '\0';
-    }
-    size_t length = strlen(ret_line);
-    while (length > 0 && (unsigned char)ret_line[length - 1] <= ' ') {
-        ret_line[--length] = '\0';
-    }
+    (void)file_read_line(path, ret_line, size);
 }
 
 static bool has_entries(const char *folder, const char *name)

@@ -10,6 +10,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/file.h"
 
 #define THREAD_PREFIX "vcpu-" /* as vmm/kvm/kvm_vcpu.c names them */
 #define TEXT_SIZE     80
@@ -42,10 +43,7 @@ static bool read_text(DIR *tasks, long tid, const char *name, char ret_text[TEXT
 {
     char path[TEXT_SIZE];
     (void)snprintf(path, sizeof(path), "%ld/%s", tid, name);
-    CLEANUP(cleanup_fd) int fd = openat(dirfd(tasks), path, O_RDONLY | O_CLOEXEC);
-    ssize_t size = fd < 0 ? -1 : read(fd, ret_text, TEXT_SIZE - 1);
-    ret_text[size > 0 ? size : 0] = '\0';
-    return size > 0;
+    return file_read_text_in(dirfd(tasks), path, ret_text, TEXT_SIZE) > 0;
 }
 
 static int compare_threads(const void *one, const void *other)

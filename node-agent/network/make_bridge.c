@@ -17,10 +17,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/buffer.h"
@@ -29,15 +27,16 @@
 #include "base/err.h"
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/process.h"
 #include "base/text.h"
 #include "node-agent/network/bridge_names.h"
 #include "node-agent/network/nic_names.h"
 #include "node-agent/network/nic_owner.h"
 #include "node-agent/network/nic_state.h"
 #include "node-agent/network/nics.h"
-#include "node-agent/network/echo.h"
 #include "node-agent/network/ifupdown_text.h"
 #include "node-agent/network/networkd_text.h"
+#include "node-agent/network/pings.h"
 
 #define SETTLE_MS    25000u /* for the bridge to have the card's address: DHCP, and a switch's ports */
 #define STEADY_MS    3000u  /* so long without a break the bridge must have its cable */
@@ -81,62 +80,34 @@ static int tell(char sign, const char *format, ...)
     return sign == '+' ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-/* Its last line, in which such tools tell what is wrong. */
-static void last_line(int file, char *ret_text, size_t size)
-{
-    char said[4096];
-    off_t end = lseek(file, 0, SEEK_END);
-    ssize_t got = end < 0 ? -1 : pread(file, said, sizeof(said) - 1, end > (off_t)sizeof(said) - 1 ? end - (off_t)sizeof(said) + 1 : 0);
-    said[got > 0 ? got : 0] = '\0';
-    for (char *at = said + strlen(said); at > said && strchr(" \r\n", at[-1]) != NULL; at--) {
-        at[-1] = '\0';
-    }
-    const char *line = strrchr(said, '\n');
-    (void)snprintf(ret_text, size, "%s", line != NULL ? line + 1 : said);
-    text_plain(ret_text);
-}
-
 /* Its exit status. `ret_said`: what it said last; NULL: that goes nowhere. Whoever it leaves behind (dhclient) may hold its output. */
 static int run(const char *const *argv, char *ret_said, size_t size)
 {
-    CLEANUP(cleanup_fd) int output = memfd_create("said", MFD_CLOEXEC);
-    pid_t pid = fork();
-    if (pid == 0) {
-        int null = open("/dev/null", O_RDWR);
-        int out = ret_said != NULL && output >= 0 ? output : null;
-        (void)dup2(null, STDIN_FILENO);
-        (void)dup2(out, STDOUT_FILENO);
-        (void)dup2(out, STDERR_FILENO);
-        (void)execvp(argv[0], (char *const *)(uintptr_t)argv);
-        _exit(127);
+    const struct process_command command = {
+        .arguments = argv,
+        .fds = {PROCESS_NONE, ret_said != NULL ? PROCESS_CAPTURE : PROCESS_NONE, PROCESS_MERGE},
+        .flags = PROCESS_KEEP_FDS | PROCESS_KEEP_SIGNALS};
+    CLEANUP(process_close) struct process_handle process = {0};
+    char line[4096] = "";
+    int status = process_start(&command, &process);
+    if (status == 0) {
+        status = process_wait(&process, 0);
+        file_read_last_line(process.fds[STDOUT_FILENO], line, sizeof(line));
     }
-    int status = 0;
-    status = pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status) ? WEXITSTATUS(status) : 127;
     if (ret_said != NULL) {
-        last_line(output, ret_said, size);
+        (void)snprintf(ret_said, size, "%s", line);
+        text_plain(ret_said);
     }
-    return status;
+    return status < 0 || process.signal != 0 ? 127 : status;
 }
 
 #define RUN(...) run((const char *const[]){__VA_ARGS__, NULL}, NULL, 0)
-
-static int append_file(const char *path, struct buffer *text)
-{
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    char part[4096];
-    ssize_t got = fd < 0 ? -1 : 0;
-    int rv = 0;
-    while (rv == 0 && fd >= 0 && (got = read(fd, part, sizeof(part))) > 0) {
-        rv = buffer_append(text, part, (size_t)got);
-    }
-    return rv != 0 ? rv : got < 0 ? -errno : 0;
-}
 
 /* "": no file. */
 static int read_text(const char *path, struct buffer *text)
 {
     buffer_init(text, TEXT_LIMIT);
-    int rv = path[0] != '\0' ? append_file(path, text) : 0;
+    int rv = path[0] != '\0' ? file_load(path, text) : 0;
     return rv != 0 ? rv : buffer_append(text, "", 1);
 }
 
@@ -272,7 +243,7 @@ static void add_neighbour(struct work *work, const char *text)
     /* Whoever is not known to have answered is not missed later: one lost packet must not decide. */
     neighbour->answered = answers(neighbour, work->card) || answers(neighbour, work->card);
     char by[HOST_SIZE];
-    neighbour->answered_large = neighbour->answered && echo_answers(host_by(neighbour, work->card, by), work->mtu);
+    neighbour->answered_large = neighbour->answered && pings_answered(host_by(neighbour, work->card, by), work->mtu);
 }
 
 /* Whoever the host has spoken with: where there is no gateway and no cluster yet, at least them. */
@@ -356,7 +327,7 @@ static const struct neighbour *cut_off(const struct work *work)
 {
     for (size_t i = 0; i < work->neighbour_count; i++) {
         char host[HOST_SIZE];
-        if (work->neighbours[i].answered_large && !echo_answers(host_by(&work->neighbours[i], work->bridge, host), work->mtu)) {
+        if (work->neighbours[i].answered_large && !pings_answered(host_by(&work->neighbours[i], work->bridge, host), work->mtu)) {
             return &work->neighbours[i];
         }
     }
@@ -493,7 +464,7 @@ static int networkd_read(const struct work *work, struct buffer *text)
     static const char *const folders[] = {"/usr/lib", "/run", "/etc"};
     const char *name = strrchr(work->settings, '/');
     buffer_init(text, TEXT_LIMIT);
-    int rv = name != NULL ? append_file(work->settings, text) : 0;
+    int rv = name != NULL ? file_load(work->settings, text) : 0;
     for (size_t i = 0; rv == 0 && name != NULL && i < sizeof(folders) / sizeof(folders[0]); i++) {
         char pattern[LIMIT_PATH_SIZE];
         glob_t found = {0};
@@ -501,7 +472,7 @@ static int networkd_read(const struct work *work, struct buffer *text)
         (void)glob(pattern, 0, NULL, &found); /* in the order of their names */
         for (size_t j = 0; rv == 0 && j < found.gl_pathc; j++) {
             rv = buffer_append(text, "\n", 1);
-            rv = rv != 0 ? rv : append_file(found.gl_pathv[j], text);
+            rv = rv != 0 ? rv : file_load(found.gl_pathv[j], text);
         }
         globfree(&found);
     }
@@ -637,8 +608,7 @@ static void switch_ipv6_on(const char *card)
 {
     char path[96];
     (void)snprintf(path, sizeof(path), "/proc/sys/net/ipv6/conf/%.15s/disable_ipv6", card);
-    CLEANUP(cleanup_fd) int file = open(path, O_WRONLY | O_CLOEXEC);
-    (void)!write(file, "0", 1); /* put_back() looks for the addresses */
+    (void)file_write_text(path, "0"); /* put_back() looks for the addresses */
 }
 
 /* First with a file that ifup is given for this once. */

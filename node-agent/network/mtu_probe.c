@@ -15,8 +15,8 @@
 #include "base/err.h"
 #include "base/file.h"
 #include "base/limits.h"
-#include "node-agent/network/echo.h"
 #include "node-agent/network/nics.h"
+#include "node-agent/network/pings.h"
 
 #define SMALL       100u   /* whoever does not answer this is away, or answers nobody */
 #define PACKET_MAX  65535u /* the loopback takes larger ones */
@@ -91,9 +91,9 @@ int mtu_probe_main(int argc, char **argv)
     for (int i = 3; rv == 0 && i < argc; i++) {
         const char *address = argv[i];
         unsigned before = known_size(argv[2], address), now = size_to(address);
-        if (now > 0 && echo_answers(address, now)) {
+        if (now > 0 && pings_answered(address, now)) {
             before = now;
-        } else if (now > 0 && before >= now && echo_answers(address, SMALL)) {
+        } else if (now > 0 && before >= now && pings_answered(address, SMALL)) {
             (void)printf("%u %s\n", now, address);
         }
         rv = before > 0 ? buffer_printf(&known, "%u %s\n", before, address) : 0;

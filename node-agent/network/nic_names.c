@@ -2,6 +2,7 @@
 #include "node-agent/network/nic_names.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
 #include <linux/ethtool.h>
@@ -18,6 +19,7 @@
 
 #include "base/buffer.h"
 #include "base/cleanup.h"
+#include "base/err.h"
 #include "base/file.h"
 
 #define FOLDER     "/etc/systemd/network"
@@ -59,15 +61,9 @@ int nic_names_text(const char *text, const char *card, const char *own_mac, stru
 /* "": there is no such file. */
 static int read_text(const char *path, struct buffer *text)
 {
-    char part[4096];
-    ssize_t got = 0;
-    int rv = 0;
     buffer_init(text, FILE_LIMIT);
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    while (rv == 0 && fd >= 0 && (got = read(fd, part, sizeof(part))) > 0) {
-        rv = buffer_append(text, part, (size_t)got);
-    }
-    return rv != 0 ? rv : buffer_append(text, "", 1);
+    int rv = file_load(path, text);
+    return rv == DROVER_ELIMIT || rv == -ENOMEM ? rv : buffer_append(text, "", 1);
 }
 
 /* Burnt into it; false: it has none, as all that is made of software. */

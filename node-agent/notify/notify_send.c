@@ -11,7 +11,9 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "base/id.h"
+#include "base/process.h"
 #include "base/text.h"
 #include "node-agent/child/child_proxies.h"
 #include "node-agent/child/child_run.h"
@@ -364,7 +366,7 @@ int notify_send_start(uv_loop_t *loop, const Drover__NotifyTarget *target, const
     CLEANUP(buffer_done) struct buffer body = {0};
     int rv = notify_send_settings(target, message, &settings);
     rv = rv != 0 ? rv : notify_send_body(target, message, &body);
-    CLEANUP(cleanup_fd) int settings_fd = rv != 0 ? rv : child_run_file(settings.data, settings.size);
+    CLEANUP(cleanup_fd) int settings_fd = rv != 0 ? rv : file_in_memory(settings.data, settings.size);
     if (settings.data != NULL) {
         explicit_bzero(settings.data, settings.size);
     }
@@ -385,7 +387,7 @@ int notify_send_start(uv_loop_t *loop, const Drover__NotifyTarget *target, const
 int notify_send_syslog(uv_loop_t *loop, const char *server, const struct buffer *lines, notify_sent sent, void *owner,
                        struct notify_send **ret_send)
 {
-    const char *const arguments[] = {"/proc/self/exe", "--syslog", server, NULL};
+    const char *const arguments[] = {PROCESS_SELF, "--syslog", server, NULL};
     const struct child_run_order order = {.arguments = arguments, .input = lines->data, .input_size = lines->size};
     return start(loop, &order, "the sender", sent, owner, ret_send);
 }

@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/file.h"
 
 #define LIMIT_S    20u   /* for all of it */
 #define CONNECT_MS 8000  /* to one of its addresses */
@@ -255,7 +256,6 @@ int syslog_send_main(int argc, char **argv)
 {
     static char messages[INPUT_MAX + 1]; /* ends with a zero */
     struct server server = {0};
-    size_t size = 0;
     if (argc != 3 || !parse(argv[2], &server)) {
         return fail("usage: droverd --syslog udp://HOST:PORT|tcp://HOST:PORT|tls://HOST:PORT < MESSAGES", "");
     }
@@ -264,9 +264,8 @@ int syslog_send_main(int argc, char **argv)
     if (!drop_rights()) {
         return fail("cannot drop privileges", strerror(errno));
     }
-    for (ssize_t got; size < INPUT_MAX && (got = read(STDIN_FILENO, messages + size, INPUT_MAX - size)) > 0;) {
-        size += (size_t)got;
-    }
+    ssize_t got = file_read_most(STDIN_FILENO, messages, INPUT_MAX);
+    size_t size = got > 0 ? (size_t)got : 0;
     int fd = connect_any(&server);
     return fd < 0                  ? EXIT_FAILURE
            : server.way == WAY_UDP ? send_datagrams(fd, messages, size)

@@ -20,6 +20,7 @@
 #include "base/err.h"
 #include "base/file.h"
 #include "base/limits.h"
+#include "node-agent/child/child_watch.h"
 #include "node-agent/proxy/proxy_config.h"
 #include "node-agent/http/port.h"
 
@@ -36,7 +37,7 @@
 #define OWN_NAME        "drover-haproxy" /* so that whoever looks for another HAProxy on this host does not find this one */
 
 struct process {
-    uv_process_t handle;
+    struct child_watch *watch;
     uv_pipe_t output; /* what it says */
     unsigned open;    /* of these two */
     struct proxy *proxy;
@@ -74,27 +75,15 @@ static int write_file(const struct proxy *proxy, const char *name, const void *d
     return file_replace(path, data, size, 0600, FILE_UNTIL_REBOOT);
 }
 
-static int read_file(const char *path, struct buffer *out)
-{
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    uint8_t data[4096];
-    ssize_t got = -1;
-    int rv = 0;
-    while (rv == 0 && fd >= 0 && (got = read(fd, data, sizeof(data))) > 0) {
-        rv = buffer_append(out, data, (size_t)got);
-    }
-    return rv != 0 ? rv : got < 0 ? -errno : 0;
-}
-
 /* Certificate and key in one file. */
 static int copy_certificate(const struct proxy *proxy, enum proxy_port which, const struct proxy_open *open, struct error *err)
 {
     CLEANUP(buffer_done) struct buffer pem = {.limit_bytes = PEM_BYTES_MAX};
     CLEANUP(buffer_done) struct buffer ca = {.limit_bytes = PEM_BYTES_MAX};
-    int rv = read_file(open->certificate_file, &pem);
+    int rv = file_load(open->certificate_file, &pem);
     rv = rv != 0 ? rv : buffer_append(&pem, "\n", 1);
-    rv = rv != 0 || strcmp(open->key_file, open->certificate_file) == 0 ? rv : read_file(open->key_file, &pem);
-    rv = rv != 0 || open->ca_file == NULL ? rv : read_file(open->ca_file, &ca);
+    rv = rv != 0 || strcmp(open->key_file, open->certificate_file) == 0 ? rv : file_load(open->key_file, &pem);
+    rv = rv != 0 || open->ca_file == NULL ? rv : file_load(open->ca_file, &ca);
     if (rv != 0) {
         return error_set(err, DROVER_EBADINPUT, "cannot read %s or %s: %s", open->certificate_file, open->key_file,
                          err_text(rv));
@@ -116,15 +105,19 @@ static void free_if_over(struct proxy *proxy)
 
 static void follow(struct proxy *proxy);
 
-static void on_process_closed(uv_handle_t *handle)
+static void release(struct process *process)
 {
-    struct process *process = handle->data;
     struct proxy *proxy = process->proxy;
     if (--process->open == 0) {
         free(process);
     }
     proxy->handles--;
     free_if_over(proxy);
+}
+
+static void on_output_closed(uv_handle_t *handle)
+{
+    release(handle->data);
 }
 
 /* ---- what they say ----------------------------------------------------------------- */
@@ -157,7 +150,7 @@ static void on_output(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
     struct process *process = stream->data;
     (void)buf;
     if (got < 0) {
-        uv_close((uv_handle_t *)stream, on_process_closed);
+        uv_close((uv_handle_t *)stream, on_output_closed);
         return;
     }
     size_t size = process->line_size + (size_t)got;
@@ -189,13 +182,12 @@ static void start_later(struct proxy *proxy, uint64_t wait_ms)
     }
 }
 
-static void on_exit_of(uv_process_t *handle, int64_t status, int signal_number)
+static void on_exit_of(void *owner, int result)
 {
-    struct process *process = handle->data;
+    struct process *process = owner;
     struct proxy *proxy = process->proxy;
     bool current = proxy->count > 0 && proxy->processes[proxy->count - 1] == process;
-    (void)status; /* it has told the journal why */
-    (void)signal_number;
+    (void)result; /* it has told the journal why */
     size_t kept = 0;
     for (size_t i = 0; i < proxy->count; i++) {
         if (proxy->processes[i] != process) {
@@ -210,19 +202,15 @@ static void on_exit_of(uv_process_t *handle, int64_t status, int signal_number)
         proxy->due = true;
         start_later(proxy, wait_ms < AGAIN_MS_MOST ? wait_ms : AGAIN_MS_MOST);
     }
-    uv_close((uv_handle_t *)handle, on_process_closed);
+    release(process);
 }
 
 /* What it inherits of droverd is too much for it. */
-static void set_priority(pid_t pid)
+static int lower_priority(const void *context)
 {
-    char path[64];
-    (void)setpriority(PRIO_PROCESS, (id_t)pid, NICE); /* both only help */
-    (void)snprintf(path, sizeof(path), "/proc/%d/oom_score_adj", (int)pid);
-    CLEANUP(cleanup_fd) int fd = open(path, O_WRONLY | O_CLOEXEC);
-    if (fd >= 0) {
-        (void)!write(fd, OOM_SCORE, strlen(OOM_SCORE));
-    }
+    (void)setpriority(PRIO_PROCESS, 0, NICE); /* both only help */
+    (void)file_write_text("/proc/self/oom_score_adj", OOM_SCORE);
+    return 0;
 }
 
 #define WORDS_MAX (16 + PROCESSES_MAX)
@@ -242,7 +230,7 @@ static void fill_words(const struct proxy *proxy, const char *config, const char
     if (proxy->count > 0) {
         words[count++] = "-sf"; /* those finish what they have begun, once this one is ready */
         for (size_t i = 0; i < proxy->count; i++) {
-            (void)snprintf(numbers[i], 16, "%d", (int)proxy->processes[i]->handle.pid);
+            (void)snprintf(numbers[i], 16, "%d", (int)proxy->processes[i]->watch->process.pid);
             words[count++] = numbers[i];
         }
     }
@@ -253,12 +241,14 @@ static int start(struct proxy *proxy)
 {
     char name[32], numbers[PROCESSES_MAX][16];
     const char *words[WORDS_MAX + 1] = {NULL};
-    uv_stdio_container_t files[OWN_FD_FIRST + PROXY_PORTS] = {{.flags = UV_IGNORE}, {.flags = UV_IGNORE}};
+    struct process_command command = {.arguments = words,
+                                      .directory = proxy->folder, /* it may not search the directories above */
+                                      .prepare = lower_priority};
     int inherited[PROXY_PORTS] = {-1, -1};
     int used = OWN_FD_FIRST;
     for (unsigned i = 0; i < PROXY_PORTS; i++) {
         if (proxy->fds[i] >= 0) {
-            files[used] = (uv_stdio_container_t){.flags = UV_INHERIT_FD, .data.fd = proxy->fds[i]};
+            command.fds[used] = proxy->fds[i];
             inherited[i] = used++;
         }
     }
@@ -275,28 +265,21 @@ static int start(struct proxy *proxy)
         return rv != 0 ? rv : -ENOMEM;
     }
     fill_words(proxy, name, words, numbers);
-    const uv_process_options_t options = {.file = words[0],
-                                          .args = (char **)(uintptr_t)words,
-                                          .cwd = proxy->folder, /* it may not search the folders above */
-                                          .exit_cb = on_exit_of,
-                                          .stdio = files,
-                                          .stdio_count = used};
     process->proxy = proxy;
     process->begun_ms = uv_now(proxy->loop);
-    process->handle.data = process->output.data = process;
+    process->output.data = process;
     process->open = 2;
     proxy->handles += 2;
     CHECK(uv_pipe_init(proxy->loop, &process->output, 0) == 0);
-    files[STDERR_FILENO] =
-        (uv_stdio_container_t){.flags = UV_CREATE_PIPE | UV_WRITABLE_PIPE, .data.stream = (uv_stream_t *)&process->output};
-    rv = uv_spawn(proxy->loop, &process->handle, &options);
+    CLEANUP(cleanup_fd) int errors = child_watch_stream(&process->output);
+    command.fds[STDERR_FILENO] = errors;
+    rv = errors < 0 ? errors : child_watch_start(proxy->loop, &command, on_exit_of, process, &process->watch);
     if (rv != 0) {
-        uv_close((uv_handle_t *)&process->handle, on_process_closed);
-        uv_close((uv_handle_t *)&process->output, on_process_closed);
+        uv_close((uv_handle_t *)&process->output, on_output_closed);
+        release(process);
         return rv;
     }
     CHECK(uv_read_start((uv_stream_t *)&process->output, on_output_alloc, on_output) == 0);
-    set_priority(process->handle.pid);
     proxy->processes[proxy->count++] = process;
     return 0;
 }
@@ -309,12 +292,12 @@ static void follow(struct proxy *proxy)
     if (proxy->fds[PROXY_PORT_WEB] < 0 && proxy->fds[PROXY_PORT_MEMBERS] < 0) {
         proxy->due = false;
         for (size_t i = 0; i < proxy->count; i++) {
-            (void)uv_process_kill(&proxy->processes[i]->handle, SIGTERM); /* it may be gone */
+            process_kill(&proxy->processes[i]->watch->process, SIGTERM);
         }
         return;
     }
     if (proxy->count == PROCESSES_MAX) {
-        (void)uv_process_kill(&proxy->processes[0]->handle, SIGTERM);
+        process_kill(&proxy->processes[0]->watch->process, SIGTERM);
         start_later(proxy, AGAIN_MS_FIRST);
         return;
     }
@@ -354,7 +337,7 @@ static bool is_outdated(pid_t pid)
 static void on_updated(uv_timer_t *timer)
 {
     struct proxy *proxy = timer->data;
-    if (proxy->count > 0 && is_outdated(proxy->processes[proxy->count - 1]->handle.pid)) {
+    if (proxy->count > 0 && is_outdated(proxy->processes[proxy->count - 1]->watch->process.pid)) {
         change(proxy);
     }
 }
@@ -467,9 +450,7 @@ static pid_t parent_of(pid_t pid)
     char path[64], text[512];
     int parent = 0;
     (void)snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
-    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t got = fd >= 0 ? read(fd, text, sizeof(text) - 1) : 0;
-    text[got > 0 ? got : 0] = '\0';
+    (void)file_read_text(path, text, sizeof(text)); /* empty if it is gone */
     const char *rest = strrchr(text, ')'); /* behind its name */
     return rest != NULL && sscanf(rest, ") %*c %d", &parent) == 1 ? parent : 0;
 }
@@ -478,7 +459,7 @@ bool proxy_is(const struct proxy *proxy, pid_t pid)
 {
     pid_t parent = parent_of(pid);
     for (size_t i = 0; i < proxy->count; i++) {
-        if (parent != 0 && proxy->processes[i]->handle.pid == parent) {
+        if (parent != 0 && proxy->processes[i]->watch->process.pid == parent) {
             return true;
         }
     }
@@ -501,7 +482,7 @@ void proxy_close(struct proxy *proxy)
     proxy_shut(proxy, PROXY_PORT_MEMBERS);
     proxy->closing = true;
     for (size_t i = 0; i < proxy->count; i++) {
-        (void)uv_process_kill(&proxy->processes[i]->handle, SIGTERM); /* it may be gone */
+        process_kill(&proxy->processes[i]->watch->process, SIGTERM);
     }
     uv_close((uv_handle_t *)&proxy->again, on_timer_closed);
     uv_close((uv_handle_t *)&proxy->updated, on_timer_closed);

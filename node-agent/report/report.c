@@ -3,6 +3,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -13,9 +14,11 @@
 #include "base/buffer.h"
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
+#include "base/process.h"
+#include "base/process_tool.h"
 #include "base/text.h"
 #include "node-agent/config/config.h"
-#include "storage/tool_run.h"
 
 #define TEXTS_BYTES   (6u << 20) /* of all files; as JSON they are a little longer */
 #define JOURNAL_BYTES (3u << 20)
@@ -55,7 +58,7 @@ static const struct part {
       "cryptsetup-bin", "linux-image-*", "qemu-utils", "restic", "fence-agents*", "ovmf", "seabios", "libuv1*",
       "systemd"}},
     {"system.txt", 0, FILTER_NONE, {"uname", "--all"}},
-    {"check.json", 0, FILTER_NONE, {"/proc/self/exe", "--check", "--quick"}},
+    {"check.json", 0, FILTER_NONE, {PROCESS_SELF, "--check", "--quick"}},
     {"uptime.txt", 0, FILTER_NONE, {"uptime"}},
     {"processor.txt", 0, FILTER_NONE, {"lscpu"}},
     {"memory.txt", 0, FILTER_NONE, {"free", "--mebi", "--wide"}},
@@ -220,7 +223,9 @@ static void add_part(struct files *files, const struct part *part)
     if (text == NULL) {
         return;
     }
-    int rv = tool_run(part->words, TOOL_MS, text, size, &err);
+    const struct process_tool tool = {
+        .arguments = part->words, .limit_ms = TOOL_MS, .variables = {"LVM_SUPPRESS_FD_WARNINGS=1"}};
+    int rv = process_tool_run(&tool, text, size, &err);
     if (strlen(text) == size - 1) {
         text[strrchr(text, '\n') != NULL ? strrchr(text, '\n') + 1 - text : 0] = '\0'; /* the last line was cut */
     }
@@ -239,15 +244,12 @@ static void add_part(struct files *files, const struct part *part)
 static char *read_file(const char *path, size_t most, bool from_end)
 {
     char *text = calloc(1, most + 1);
-    FILE *file = fopen(path, "re");
-    if (text != NULL && file != NULL) {
-        if (from_end && fseek(file, -(long)most, SEEK_END) != 0) {
-            rewind(file); /* it is shorter */
+    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (text != NULL && fd >= 0) {
+        if (from_end) {
+            (void)lseek(fd, -(off_t)most, SEEK_END); /* fails if it is shorter */
         }
-        text[fread(text, 1, most, file)] = '\0';
-    }
-    if (file != NULL) {
-        (void)fclose(file); /* only read */
+        (void)file_read_most(fd, text, most); /* the rest stays zero */
     }
     return text;
 }
@@ -312,8 +314,9 @@ int report_main(int argc, char **argv)
         settings[count] = argv[i];
         count += strcmp(argv[i], "--background") != 0;
     }
-    if (background && fork() != 0) {
-        return EXIT_SUCCESS;
+    pid_t pid = background ? fork() : 0;
+    if (pid != 0) {
+        return pid > 0 ? EXIT_SUCCESS : EXIT_FAILURE;
     }
     (void)config_load(count, (char **)(uintptr_t)settings, &config, &action, NULL);
     json_t *report = gather(&config, path);

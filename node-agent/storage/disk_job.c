@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/cleanup.h"
+#include "base/process.h"
 #include "storage/disk/disk_work.h"
 
 #define WORD_FD       3
@@ -179,29 +180,21 @@ static void tell(void)
     (void)!write(WORD_FD, "", 1); /* nobody is there any more: a limit ends it */
 }
 
-/* It has the memory of droverd, and nothing else of it: no socket, no lock, no handler.
- */
-static void __attribute__((noreturn))
-run(const struct disk_work *work, struct disk_work_result *result, int fd)
+struct child {
+    struct disk_work work;
+    struct disk_work_result *result;
+};
+
+/* It has the memory of droverd, and nothing else of it: no socket, no lock, no handler. */
+static int run(const void *context)
 {
-    sigset_t none;
+    const struct child *child = context;
     (void)setpgid(0, 0);
-    for (int number = 1; number < NSIG; number++) {
-        (void)signal(number, number == SIGPIPE ? SIG_IGN : SIG_DFL);
-    }
-    (void)sigemptyset(&none);
-    (void)sigprocmask(SIG_SETMASK, &none, NULL);
+    (void)signal(SIGPIPE, SIG_IGN);
     (void)prctl(PR_SET_NAME, "drover-disk");
-    if (work->kind == DISK_WORK_SNAPSHOT && work->snapshot.step == DISK_SNAPSHOT_TRACK) {
-        (void)prctl(PR_SET_PDEATHSIG, SIGTERM); /* it must not write to a snapshot that the next droverd takes again */
-    }
-    if (dup3(fd, WORD_FD, O_CLOEXEC) == WORD_FD || fd == WORD_FD) {
-        (void)close_range(WORD_FD + 1, ~0u, 0);
-    }
-    struct disk_work own = *work;
-    own.tell = tell;
-    disk_work_run(&own, result);
-    _exit(0);
+    (void)fcntl(WORD_FD, F_SETFD, FD_CLOEXEC);
+    disk_work_run(&child->work, child->result);
+    return 0;
 }
 
 static int fork_it(struct disk_job *job, const struct disk_work *work)
@@ -215,13 +208,21 @@ static int fork_it(struct disk_job *job, const struct disk_work *work)
     if (fcntl(read_end, F_SETFL, O_NONBLOCK) != 0) {
         return -errno;
     }
-    job->pid = fork();
-    if (job->pid < 0) {
-        return -errno;
+    struct child child = {*work, job->result};
+    child.work.tell = tell;
+    /* Such a job must not write to a snapshot that the next droverd takes again. */
+    bool tracks = work->kind == DISK_WORK_SNAPSHOT && work->snapshot.step == DISK_SNAPSHOT_TRACK;
+    const struct process_command command = {
+        .function = run,
+        .context = &child,
+        .fds = {PROCESS_INHERIT, PROCESS_INHERIT, PROCESS_INHERIT, [WORD_FD] = write_end},
+        .death_signal = tracks ? SIGTERM : 0};
+    CLEANUP(process_close) struct process_handle process = {0};
+    int rv = process_spawn(&command, &process);
+    if (rv != 0) {
+        return rv;
     }
-    if (job->pid == 0) {
-        run(work, job->result, write_end);
-    }
+    job->pid = process.pid;
     (void)setpgid(job->pid, job->pid); /* whoever is first */
     job->fd = take_fd(&read_end);
     return 0;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/file.h"
 #include "consensus/spec/text.h"
 #include "consensus/spec/vm_spec_usb.h"
 #include "consensus/state/vm/usb_identity.h"
@@ -18,15 +19,10 @@ static void line_read(const char *folder, const char *device, const char *file, 
     char path[512], line[256] = "";
     ret_text[0] = '\0';
     (void)snprintf(path, sizeof(path), "%s/%s/%s", folder, device, file); /* the kernel's names are short */
-    FILE *from = fopen(path, "re");
-    if (from == NULL) {
-        return;
-    }
-    if (fgets(line, sizeof(line), from) != NULL) {
+    if (file_read_text(path, line, sizeof(line)) > 0) {
         line[strcspn(line, "\n")] = '\0';
         text_for_people(line, ret_text, USB_LIST_TEXT_SIZE);
     }
-    (void)fclose(from); /* only read */
 }
 
 static unsigned number_read(const char *folder, const char *device, const char *file, int base)

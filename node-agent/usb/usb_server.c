@@ -20,13 +20,13 @@
 #include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <sys/wait.h>
 #include <syslog.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/process.h"
 #include "node-agent/usb/usb_list.h"
 #include "node-agent/usb/usb_pipe.h"
 #include "proto/unix_files.h"
@@ -44,7 +44,7 @@ struct server {
     uid_t uid;
     int listen_fd; /* for usbredirect */
     char address[32];
-    pid_t child;             /* usbredirect; 0: none */
+    struct process_handle usbredirect;
     int device_fd, guest_fd; /* -1: none */
     int said_fd;             /* what usbredirect says */
     uint64_t idle_ms;        /* since when there is no guest */
@@ -120,20 +120,14 @@ static int rights_drop(uid_t uid)
 
 static void device_end(struct server *server)
 {
-    uint64_t until_ms = clock_now_ms() + END_MS;
     if (server->device_fd >= 0) {
         (void)close(server->device_fd); /* usbredirect ends by it, and gives the device back */
     }
     server->device_fd = -1;
-    while (server->child > 0 && waitpid(server->child, NULL, WNOHANG) == 0) {
-        if (clock_now_ms() > until_ms) {
-            (void)kill(server->child, SIGKILL);
-            (void)waitpid(server->child, NULL, 0);
-            break;
-        }
-        (void)poll(NULL, 0, 10);
+    if (process_wait(&server->usbredirect, END_MS) == -ETIMEDOUT) {
+        (void)process_wait(&server->usbredirect, 0); /* it holds the device until it has ended */
     }
-    server->child = 0;
+    process_close(&server->usbredirect);
     said_pass(server);
     cleanup_fd(&server->said_fd);
     server->said_fd = -1;
@@ -147,18 +141,16 @@ static int device_begin(struct server *server)
         return -errno;
     }
     server->said_fd = said[0];
-    server->child = fork();
-    if (server->child == 0) {
-        (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
-        (void)dup2(said[1], STDOUT_FILENO);
-        (void)dup2(said[1], STDERR_FILENO);
-        (void)execlp("usbredirect", "usbredirect", "--device", server->device, "--to", server->address, (char *)NULL);
-        _exit(127);
-    }
+    const char *const arguments[] = {"usbredirect", "--device", server->device, "--to", server->address, NULL};
+    const struct process_command command = {.arguments = arguments,
+                                            .fds = {PROCESS_NONE, said[1], said[1]},
+                                            .flags = PROCESS_KEEP_SIGNALS,
+                                            .death_signal = SIGTERM};
+    int rv = process_start(&command, &server->usbredirect);
     (void)close(said[1]);
     struct pollfd listening = {.fd = server->listen_fd, .events = POLLIN};
-    if (server->child < 0 || poll(&listening, 1, CONNECT_MS) <= 0) {
-        return -ETIMEDOUT;
+    if (rv != 0 || poll(&listening, 1, CONNECT_MS) <= 0) {
+        return rv != 0 ? rv : -ETIMEDOUT;
     }
     server->device_fd = accept4(server->listen_fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (server->device_fd < 0) {
@@ -326,7 +318,6 @@ int usb_server_main(int argc, char **argv)
         return pid < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
     }
     (void)setsid();
-    (void)fcntl(CONTROL_FD, F_SETFD, FD_CLOEXEC); /* not usbredirect's */
     int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
         (void)dup2(nothing, fd); /* else it would hold droverd's pipes open */

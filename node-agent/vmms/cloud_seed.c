@@ -10,6 +10,7 @@
 #include "base/buffer.h"
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "base/text.h"
 #include "consensus/spec/vm_spec.h"
 #include "consensus/spec/vm_static_ip.h"
@@ -262,8 +263,6 @@ int cloud_seed_save(const Drover__VmSpec *spec, const char *path, struct error *
     if (rv == 0 && fd < 0) {
         rv = -errno;
     }
-    if (rv == 0 && write(fd, volume.data, volume.size) != (ssize_t)volume.size) {
-        rv = -ENOSPC;
-    }
+    rv = rv != 0 ? rv : file_write_all(fd, volume.data, volume.size);
     return rv == 0 ? 0 : error_set(err, rv, "cannot write the cloud-init disk %s: %s", path, err_text(rv));
 }

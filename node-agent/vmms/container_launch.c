@@ -9,12 +9,11 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "base/file.h"
+#include "base/process.h"
 
 void container_launch_program(const char *vmm_program, char ret_path[LIMIT_PATH_SIZE])
 {
-    const char *slash = strrchr(vmm_program, '/');
-    (void)snprintf(ret_path, LIMIT_PATH_SIZE, "%.*sdrover-container",
-                   slash != NULL ? (int)(slash + 1 - vmm_program) : 0, vmm_program);
+    process_beside(vmm_program, "drover-container", ret_path, LIMIT_PATH_SIZE);
 }
 
 void container_launch_peer(uint64_t vm_id, uint64_t epoch, unsigned nic_index, char ret_name[TAP_NAME_SIZE])

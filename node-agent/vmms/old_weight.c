@@ -7,17 +7,16 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/file.h"
 #include "base/limits.h"
 #include "proto/cpu_weight.h"
 
 /* The path of the process's cgroup v2, within `text`; NULL: it has none. */
 static const char *find_cgroup(const char *root, int pid, char text[LIMIT_PATH_SIZE])
 {
-    (void)snprintf(text, LIMIT_PATH_SIZE, "%s/proc/%d/cgroup", root, pid);
-    CLEANUP(cleanup_fd) int fd = open(text, O_RDONLY | O_CLOEXEC);
-    ssize_t size = fd < 0 ? -1 : read(fd, text, LIMIT_PATH_SIZE - 1);
-    text[size > 0 ? size : 0] = '\0';
-    text[strcspn(text, "\n")] = '\0';
+    char path[LIMIT_PATH_SIZE];
+    (void)snprintf(path, sizeof(path), "%s/proc/%d/cgroup", root, pid);
+    (void)file_read_line(path, text, LIMIT_PATH_SIZE); /* empty after an error */
     return strncmp(text, "0::/", 4) == 0 ? text + 3 : NULL;
 }
 

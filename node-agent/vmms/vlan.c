@@ -15,6 +15,7 @@
 
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "node-agent/network/nic_state.h"
 #include "node-agent/network/nics.h"
 #include "node-agent/network/vlan_device.h"
@@ -41,10 +42,7 @@ static void leave_host_out(const char *name)
 {
     char path[PATH_SIZE];
     (void)snprintf(path, sizeof(path), "/proc/sys/net/ipv6/conf/%.15s/disable_ipv6", name);
-    CLEANUP(cleanup_fd) int file = open(path, O_WRONLY | O_CLOEXEC);
-    if (file >= 0) {
-        (void)!write(file, "1", 1); /* a kernel without IPv6 has none */
-    }
+    (void)file_write_text(path, "1"); /* a kernel without IPv6 has none */
 }
 
 static int set_up(int control, const char *name)

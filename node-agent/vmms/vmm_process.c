@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -15,6 +14,7 @@
 
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/process.h"
 #include "node-agent/vmms/vmm_folder.h"
 
 /* glibc 2.36 has these; the numbers are the kernel's for all architectures. */
@@ -24,85 +24,55 @@ static int pidfd_of(int pid)
     return fd < 0 ? -errno : fd;
 }
 
-static int set_actions(posix_spawn_file_actions_t *actions, int lock_fd, int log_fd)
+int vmm_process_error(const char *program, int code, struct error *err)
 {
-    /* dup2 clears close-on-exec. The log goes first: descriptor 3 may be the log's. */
-    int rv = posix_spawn_file_actions_addopen(actions, 0, "/dev/null", O_RDONLY, 0);
-    rv = rv != 0 ? rv : posix_spawn_file_actions_adddup2(actions, log_fd, 1);
-    rv = rv != 0 ? rv : posix_spawn_file_actions_adddup2(actions, log_fd, 2);
-    if (rv == 0 && lock_fd >= 0) {
-        rv = posix_spawn_file_actions_adddup2(actions, lock_fd, VMM_PROCESS_LOCK_FD);
+    if (code == -ENOENT || code == -EACCES) {
+        return error_set(err, code,
+                         "cannot run %s: %s: install it, or set its path in droverd.conf",
+                         program, strerror(-code));
     }
-    int first_free = lock_fd >= 0 ? VMM_PROCESS_LOCK_FD + 1 : VMM_PROCESS_LOCK_FD;
-    return rv != 0 ? rv : posix_spawn_file_actions_addclosefrom_np(actions, first_free);
+    return error_set(err, code, "cannot run %s: %s", program, strerror(-code));
 }
 
-static int set_attributes(posix_spawnattr_t *attributes)
+static int spawn(int (*start)(const struct process_command *, struct process_handle *),
+                 char *const argv[], int lock_fd, const char *log_path,
+                 struct process_handle *ret_process, struct error *err)
 {
-    sigset_t none;
-    sigset_t all;
-    (void)sigemptyset(&none); /* neither can fail */
-    (void)sigfillset(&all);
-    int rv = posix_spawnattr_setflags(
-        attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-    rv = rv != 0 ? rv : posix_spawnattr_setsigmask(attributes, &none);
-    return rv != 0 ? rv : posix_spawnattr_setsigdefault(attributes, &all);
+    CLEANUP(cleanup_fd)
+    int log_fd = open(log_path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    if (log_fd < 0) {
+        return error_set(err, -errno, "cannot write %s: %s", log_path, strerror(errno));
+    }
+    const struct process_command command = {
+        .arguments = (const char *const *)argv,
+        .fds = {PROCESS_NONE, log_fd, log_fd,
+                [VMM_PROCESS_LOCK_FD] = lock_fd >= 0 ? lock_fd : PROCESS_NONE},
+        .flags = PROCESS_NEW_SESSION};
+    int rv = start(&command, ret_process);
+    return rv != 0 ? vmm_process_error(argv[0], rv, err) : 0;
 }
 
-static int spawn(char *const argv[], int lock_fd, int log_fd, int *ret_pid)
+int vmm_process_begin(char *const argv[], const char *log_path,
+                      struct process_handle *ret_process, struct error *err)
 {
-    extern char **environ;
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_t attributes;
-    pid_t pid = 0;
-    int rv = posix_spawn_file_actions_init(&actions);
-    if (rv != 0) {
-        return -rv;
-    }
-    rv = posix_spawnattr_init(&attributes);
-    if (rv != 0) {
-        (void)posix_spawn_file_actions_destroy(&actions);
-        return -rv;
-    }
-    rv = set_actions(&actions, lock_fd, log_fd);
-    rv = rv != 0 ? rv : set_attributes(&attributes);
-    rv = rv != 0 ? rv : posix_spawnp(&pid, argv[0], &actions, &attributes, argv, environ);
-    (void)posix_spawnattr_destroy(&attributes); /* neither can fail */
-    (void)posix_spawn_file_actions_destroy(&actions);
-    if (rv == 0) {
-        *ret_pid = pid;
-    }
-    return -rv;
+    return spawn(process_spawn, argv, -1, log_path, ret_process, err);
 }
 
 int vmm_process_spawn(char *const argv[], int lock_fd, const char *log_path, int *ret_pid,
                       int *ret_pidfd, struct error *err)
 {
-    int pid = 0;
-    /* Neither may be one of the descriptors that the child's own take the place of. */
-    CLEANUP(cleanup_fd)
-    int low = open(log_path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-    CLEANUP(cleanup_fd) int log_fd = low < 0 ? -1 : fcntl(low, F_DUPFD_CLOEXEC, 10);
-    if (log_fd < 0) {
-        return error_set(err, -errno, "cannot write %s: %s", log_path, strerror(errno));
-    }
-    int rv = spawn(argv, lock_fd, log_fd, &pid);
-    if (rv == -ENOENT || rv == -EACCES) {
-        return error_set(
-            err, rv,
-            "cannot run %s: %s: install it, or set its path in droverd.conf",
-            argv[0], strerror(-rv));
-    }
+    CLEANUP(process_close) struct process_handle process = {0};
+    int rv = spawn(process_start, argv, lock_fd, log_path, &process, err);
     if (rv != 0) {
-        return error_set(err, rv, "cannot run %s: %s", argv[0], strerror(-rv));
+        return rv;
     }
-    int pidfd = pidfd_of(pid); /* our child, not reaped yet: the pid is its own */
+    int pidfd = pidfd_of(process.pid); /* our child, not reaped yet: the pid is its own */
     if (pidfd < 0) {
-        (void)kill(pid, SIGKILL);
-        (void)waitpid(pid, NULL, 0);
+        process_kill(&process, SIGKILL);
+        (void)process_wait(&process, 0);
         return error_set(err, pidfd, "cannot watch %s: %s", argv[0], strerror(-pidfd));
     }
-    *ret_pid = pid;
+    *ret_pid = process.pid;
     *ret_pidfd = pidfd;
     return 0;
 }

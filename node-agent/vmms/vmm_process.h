@@ -11,14 +11,20 @@
 #include <stdint.h>
 
 struct error;
+struct process_handle;
 
 #define VMM_PROCESS_LOCK_FD 3 /* where the process finds its lock */
 
 /* Runs argv[0] (looked up in PATH) with no input, output and errors appended to
  * `log_path`, `lock_fd` (-1: none) as descriptor 3 and no other one. Sets pid and pidfd.
- */
+ * Blocks until the program is loaded. */
 int vmm_process_spawn(char *const argv[], int lock_fd, const char *log_path, int *ret_pid,
                       int *ret_pidfd, struct error *err);
+/* The same without a lock, for the event loop: see process_spawn(). */
+int vmm_process_begin(char *const argv[], const char *log_path,
+                      struct process_handle *ret_process, struct error *err);
+/* Describes why `program` could not be run, and returns `code`. */
+int vmm_process_error(const char *program, int code, struct error *err);
 /* A pidfd for the process that had this pid since `start_ticks`; -ESRCH if it is gone. */
 int vmm_process_adopt(int pid, uint64_t start_ticks);
 /* Whether another program is at `path` by now than the one that the process runs. False

@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/process.h"
 #include "node-agent/vmms/container_launch.h"
 #include "node-agent/vmms/vmm_client.h"
 #include "node-agent/vmms/vmm_supervisor_internal.h"
@@ -63,27 +64,6 @@ static int lock_run_directory(const char *run, struct error *err)
     return take_fd(&fd);
 }
 
-/* Beside droverd itself, as in a build tree, before PATH. */
-static void default_program(char *ret_path, size_t size)
-{
-    char own[LIMIT_PATH_SIZE];
-    static const char *const places[] = {"drover-vmm", "../bin/drover-vmm"};
-    ssize_t length = readlink("/proc/self/exe", own, sizeof(own) - 32);
-    if (length > 0) {
-        own[length] = '\0';
-        char *slash = strrchr(own, '/');
-        for (size_t i = 0; slash != NULL && i < 2; i++) {
-            (void)snprintf(slash + 1, sizeof(own) - (size_t)(slash + 1 - own), "%s",
-                           places[i]);
-            if (access(own, X_OK) == 0) {
-                (void)snprintf(ret_path, size, "%s", own);
-                return;
-            }
-        }
-    }
-    (void)snprintf(ret_path, size, "drover-vmm");
-}
-
 static int copy_text(char *to, size_t size, const char *from, const char *what,
                      struct error *err)
 {
@@ -119,7 +99,8 @@ static int set_up(struct vmm_supervisor *supervisor,
         return rv;
     }
     if (supervisor->vmm_program[0] == '\0') {
-        default_program(supervisor->vmm_program, sizeof(supervisor->vmm_program));
+        /* Beside droverd itself, as in a build tree, or else in PATH. */
+        (void)process_find("drover-vmm", ".:../bin", supervisor->vmm_program, sizeof(supervisor->vmm_program));
     }
     container_launch_program(supervisor->vmm_program, supervisor->container_program);
     rv = lock_run_directory(supervisor->run_directory, err);

@@ -11,6 +11,7 @@
 #include "base/buffer.h"
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/file.h"
 
 /* ---- what it says ------------------------------------------------------------------------ */
 
@@ -205,8 +206,6 @@ int windows_answers_save(const char *path, struct error *err)
     if (rv == 0 && fd < 0) {
         rv = -errno;
     }
-    if (rv == 0 && write(fd, image.data, image.size) != (ssize_t)image.size) {
-        rv = -ENOSPC;
-    }
+    rv = rv != 0 ? rv : file_write_all(fd, image.data, image.size);
     return rv == 0 ? 0 : error_set(err, rv, "cannot write the Windows Setup answer disc %s: %s", path, err_text(rv));
 }

@@ -2,7 +2,6 @@
 /* droverd's side of the watchdog's keeper: finds it or starts it, and tells it the lease.
  */
 #include <errno.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +11,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/limits.h"
+#include "base/process.h"
 #include "node-agent/watchdog/keeper.h"
 #include "node-agent/vmms/frame_link.h"
 #include "node-agent/vmms/vmm_folder.h"
@@ -38,7 +38,7 @@ struct keeper_client {
     uint32_t watchdog_ms;
     uint64_t deadline_ns;
     uint64_t started_ms; /* when a keeper was last started; 0: never */
-    int pidfd;           /* of the last one that we started; -1 */
+    struct process_handle keeper; /* the last one that we started */
     int lock_fd;         /* there is no keeper, and none is needed; else -1 */
     const struct keeper_client_ops *ops;
     void *owner;
@@ -204,28 +204,24 @@ static void start_keeper(struct keeper_client *client)
 {
     char log_path[VMM_FOLDER_PATH_SIZE];
     char watchdog[16];
-    char ended[64];
     char text[ERROR_TEXT_SIZE + 64];
     struct error err = {0};
-    int pid = 0;
     static char option[] = "--keeper";
-    if (client->pidfd >= 0) {
-        struct pollfd last = {.fd = client->pidfd, .events = POLLIN};
-        if (poll(&last, 1, 0) == 0) {
-            return; /* it still starts, on a busy host: more of them would only slow it down */
-        }
-        vmm_process_reap(client->pidfd, ended, sizeof(ended));
-        (void)close(client->pidfd);
-        client->pidfd = -1;
+    if (!process_ended(&client->keeper)) {
+        return; /* it still starts, on a busy host: more of them would only slow it down */
     }
+    int last_result = client->keeper.result;
+    process_close(&client->keeper);
     (void)snprintf(log_path, sizeof(log_path), "%s/keeper.log", client->run_directory);
     (void)snprintf(watchdog, sizeof(watchdog), "%u", client->watchdog_ms);
     char *argv[] = {client->program, option,   client->run_directory,
                     client->device,  watchdog, NULL};
     client->started_ms = clock_now_ms();
-    int rv = vmm_process_spawn(argv, -1, log_path, &pid, &client->pidfd, &err);
+    int rv = vmm_process_begin(argv, log_path, &client->keeper, &err);
+    if (rv == 0 && last_result < 0) {
+        rv = vmm_process_error(client->program, last_result, &err);
+    }
     if (rv != 0) {
-        client->pidfd = -1;
         (void)snprintf(text, sizeof(text), "cannot start the watchdog daemon: %s",
                        err.text);
         client->ops->lost(client->owner, text);
@@ -318,14 +314,10 @@ int keeper_client_create(const struct keeper_client_config *config,
     client->ops = config->ops;
     client->owner = config->owner;
     client->watchdog_ms = config->options.watchdog_ms;
-    client->pidfd = -1;
     client->lock_fd = -1;
     char own[LIMIT_PATH_SIZE];
-    ssize_t length = readlink("/proc/self/exe", own, sizeof(own) - 1);
-    own[length > 0 ? length : 0] = '\0';
-    /* Replaced by an upgrade, it has no path any more, but still its link. */
-    const char *self = access(own, X_OK) == 0 ? own : "/proc/self/exe";
-    const char *program = config->program == NULL ? self : config->program;
+    process_own_path(own, sizeof(own));
+    const char *program = config->program == NULL ? own : config->program;
     size_t room = sizeof(client->run_directory) - sizeof("/keeper.sock");
     if (strlen(config->options.run_directory) >= room ||
         strlen(config->options.device) >= sizeof(client->device) ||
@@ -404,9 +396,7 @@ void keeper_client_free(struct keeper_client *client)
     if (client == NULL) {
         return;
     }
-    if (client->pidfd >= 0) {
-        (void)close(client->pidfd);
-    }
+    process_close(&client->keeper);
     if (client->lock_fd >= 0) {
         (void)close(client->lock_fd);
     }

@@ -14,7 +14,7 @@ POISONED_HEAP = ("env", "MALLOC_PERTURB_=165", "GLIBC_TUNABLES=glibc.malloc.tcac
 
 def collects_report(host: Host) -> bool:
     files = subprocess.run(["ls", "-l", os.path.join("/proc", str(host.process.pid), "fd")], capture_output=True, text=True, check=False)
-    return "memfd:drover-report" in files.stdout
+    return "memfd:drover-output" in files.stdout
 
 
 def case_host_stops_while_it_serves_forwarded_requests(c: Any) -> None:

@@ -71,6 +71,10 @@ tests_fuzz_fuzz_standby_LDADD = $(STANDBY_LIBS) $(AGENT_UNIT_LIBS)
 check_PROGRAMS += tests/fuzz/fuzz_backup
 tests_fuzz_fuzz_backup_SOURCES = tests/fuzz/fuzz_backup.c
 tests_fuzz_fuzz_backup_LDADD = backup/libbackup.a proto/libproto.a base/libbase.a $(PROTOBUF_C_LIBS) $(ZLIB_LIBS) $(JANSSON_LIBS)
+check_PROGRAMS += tests/fuzz/fuzz_icmp
+tests_fuzz_fuzz_icmp_SOURCES = tests/fuzz/fuzz_icmp.c
+tests_fuzz_fuzz_icmp_LDADD = node-agent/libagent.a base/libbase.a
+
 check_PROGRAMS += tests/fuzz/fuzz_web_answer
 tests_fuzz_fuzz_web_answer_SOURCES = tests/fuzz/fuzz_web_answer.c
 tests_fuzz_fuzz_web_answer_LDADD = node-agent/libagent.a base/libbase.a

@@ -40,6 +40,7 @@ include tests/unit/backup/local.mk
 include tests/unit/base/local.mk
 include tests/unit/cli/local.mk
 include tests/unit/consensus/local.mk
+include tests/unit/container/runner/local.mk
 include tests/unit/container/unpack/local.mk
 include tests/unit/deploy/local.mk
 include tests/unit/fencing/local.mk

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/process.h"
 #include "consensus/events/event.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/certificate_events.h"
@@ -174,26 +175,19 @@ static void on_done(void *owner, const struct child_run_end *end)
     agent_turn_wake(acme->config.context->turn);
 }
 
-/* Debian's lego lacks some providers, so one that the administrator has installed comes first. */
-static const char *find_lego(void)
-{
-    return access("/usr/local/bin/lego", X_OK) == 0 ? "/usr/local/bin/lego"
-           : access("/usr/bin/lego", X_OK) == 0     ? "/usr/bin/lego"
-                                                    : NULL;
-}
-
 static int start(struct agent_acme *acme, struct error *err)
 {
     static const struct child_run_ops ops = {.done = on_done};
     CLEANUP(acme_settings_done) struct acme_settings settings;
     struct acme_lego_command command;
     char directory[PATH_SIZE];
-    const char *program = find_lego();
+    char program[PATH_SIZE];
     int rv = read_settings(acme->requested, &settings, err);
     if (rv != 0) {
         return rv;
     }
-    if (program == NULL) {
+    /* Debian's lego lacks some providers, so one that the administrator has installed comes first. */
+    if (!process_find("lego", "/usr/local/bin:/usr/bin", program, sizeof(program))) {
         return error_refuse(err, DROVER_EWRONGSTATE, "acme_client_missing",
                             "the ACME client is not installed on this host: run 'apt install lego'");
     }

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/id.h"
 #include "base/log.h"
+#include "base/process.h"
 #include "consensus/state/auth/users.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
@@ -48,9 +49,9 @@ struct job {
     size_t first, tried;         /* servers */
     struct child_run *run;       /* NULL: no server is being asked */
     struct directory_answer answer;
-    char name[LIMIT_NAME_SIZE]; /* of the person here */
-    json_t *results;            /* of a test */
-    uint64_t index, until_ms;   /* of its command, while this host waits to apply it; 0: it does not */
+    char name[LIMIT_NAME_SIZE];  /* of the person here */
+    json_t *results;             /* of a test */
+    uint64_t index, until_ms;    /* of its command, while this host waits to apply it; 0: it does not */
     api_directory_answered done; /* NULL: of a round */
     void *request;
     const char *reason; /* of a refusal by the state, until finish() has returned */
@@ -320,9 +321,8 @@ static int ask_server(struct job *job)
 {
     static const struct child_run_ops ops = {.done = on_answered};
     const struct member_context *context = job->directory->context;
-    const char *vmm = context->config->vmm_path, *end = strrchr(vmm, '/');
     char program[LIMIT_PATH_SIZE + 32];
-    (void)snprintf(program, sizeof(program), "%.*sdrover-directory", end != NULL ? (int)(end + 1 - vmm) : 0, vmm);
+    process_beside(context->config->vmm_path, "drover-directory", program, sizeof(program));
     const char *const arguments[] = {program, NULL};
     CLEANUP(cleanup_free) char *text = question_of(job);
     if (text == NULL) {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "base/process.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
 #include "node-agent/agent/backup/agent_backups.h"
@@ -118,8 +119,7 @@ static int write_secret(const char *path, const char *text)
 
 void agent_backups_program_path(const struct agent_config *config, char *ret_program, size_t size)
 {
-    const char *vmm = config->vmm_path, *end = strrchr(vmm, '/');
-    (void)snprintf(ret_program, size, "%.*sdrover-backup", end != NULL ? (int)(end + 1 - vmm) : 0, vmm);
+    process_beside(config->vmm_path, "drover-backup", ret_program, size);
 }
 
 /* FILE.login and FILE.host, as `drover-backup` looks for them. */

@@ -16,6 +16,7 @@
 #include "base/id.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/process.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
@@ -85,14 +86,13 @@ static void on_built(void *owner, const struct child_run_end *end)
 static void prepare(struct agent_selftest *selftest)
 {
     static const struct child_run_ops ops = {.done = on_built};
-    const char *vmm = selftest->context->config->vmm_path, *end = strrchr(vmm, '/');
     struct job *job = &selftest->job;
     char program[LIMIT_PATH_SIZE];
     job->done = selftest->built_index == record_of(selftest)->index;
     if (job->done || selftest->build != NULL) {
         return;
     }
-    (void)snprintf(program, sizeof(program), "%.*sdrover-selftest", end != NULL ? (int)(end + 1 - vmm) : 0, vmm);
+    process_beside(selftest->context->config->vmm_path, "drover-selftest", program, sizeof(program));
     const char *const arguments[] = {program, "initramfs", selftest->initrd, NULL};
     const struct child_run_order order = {.arguments = arguments};
     int rv = child_run_start(selftest->context->loop, &order, &ops, selftest, &selftest->build);

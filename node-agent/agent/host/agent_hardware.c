@@ -14,24 +14,10 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/file.h"
 
 #define CARDS_MAX 64u
 #define LINE_SIZE 64u
-
-/* The first line; "": there is none. */
-static void read_line(const char *path, char ret_line[LINE_SIZE])
-{
-    ret_line[0] = '\0';
-    FILE *file = fopen(path, "re");
-    if (file == NULL) {
-        return;
-    }
-    if (fgets(ret_line, LINE_SIZE, file) == NULL) {
-        ret_line[0] = '\0';
-    }
-    ret_line[strcspn(ret_line, "\n")] = '\0';
-    (void)fclose(file); /* only read */
-}
 
 static int compare_lines(const void *a, const void *b)
 {
@@ -59,7 +45,7 @@ static size_t read_cards(const char *root, char cards[CARDS_MAX][LINE_SIZE])
         }
         (void)snprintf(path, sizeof(path), "%s/sys/class/net/%s/address", root,
                        entry->d_name);
-        read_line(path, cards[count]);
+        (void)file_read_line(path, cards[count], LINE_SIZE);
         count += cards[count][0] != '\0';
     }
     if (folder != NULL) {
@@ -73,7 +59,7 @@ void agent_hardware_text(const char *root, char *ret_text, size_t size)
 {
     char path[PATH_MAX], board[LINE_SIZE], cards[CARDS_MAX][LINE_SIZE];
     (void)snprintf(path, sizeof(path), "%s/sys/class/dmi/id/product_uuid", root);
-    read_line(path, board);
+    (void)file_read_line(path, board, LINE_SIZE);
     size_t count = read_cards(root, cards);
     ret_text[0] = '\0';
     if (board[0] == '\0' && count == 0) {

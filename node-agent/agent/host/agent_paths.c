@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node-agent/agent/host/agent_paths.h"
+#include "base/file.h"
 #include "consensus/state/cluster_state.h"
 
 #include <arpa/inet.h>
@@ -163,9 +164,7 @@ static void allow_detours(const struct agent_paths *paths, const char *card)
         return;
     }
     (void)snprintf(path, sizeof(path), "/proc/sys/net/ipv4/conf/%s/rp_filter", card);
-    FILE *file = fopen(path, "we");
-    bool done = file != NULL && fputs("2\n", file) >= 0;
-    if ((file != NULL && fclose(file) != 0) || !done) {
+    if (file_write_text(path, "2\n") != 0) {
         log_warn(paths->context->log, "cannot set %s to 2: if the other NIC fails, this one drops its traffic", path);
     }
 }

@@ -14,6 +14,7 @@
 
 #include "base/buffer.h"
 #include "base/cleanup.h"
+#include "base/process.h"
 #include "node-agent/agent/core/member_context.h"
 #include "node-agent/config/config.h"
 #include "node-agent/secret_ring.h"
@@ -23,8 +24,7 @@
 
 void import_files_program(const struct member_context *context, char ret_program[IMPORT_PATH_SIZE])
 {
-    const char *vmm = context->config->vmm_path, *end = strrchr(vmm, '/');
-    (void)snprintf(ret_program, IMPORT_PATH_SIZE, "%.*sdrover-import", end != NULL ? (int)(end + 1 - vmm) : 0, vmm);
+    process_beside(context->config->vmm_path, "drover-import", ret_program, IMPORT_PATH_SIZE);
 }
 
 /* ---- logins ------------------------------------------------------------------------ */

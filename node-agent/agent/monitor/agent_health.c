@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/process.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/health.h"
@@ -198,7 +199,7 @@ static bool start_look(struct agent_health *health, const Drover__HostRecord *ho
         (void)snprintf(cleared, sizeof(cleared), "cleared=%llu", (unsigned long long)host->cleared_index);
     }
     bool bmc = look != LOOK_QUICK && pack_power(health->context, host, &power);
-    const char *const arguments[] = {"/proc/self/exe",
+    const char *const arguments[] = {PROCESS_SELF,
                                      "--look-health",
                                      config->state_dir,
                                      config->run_dir,

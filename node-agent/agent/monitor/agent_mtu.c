@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node-agent/agent/monitor/agent_mtu.h"
+#include "base/process.h"
 #include "consensus/events/event.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/host_paths.h"
@@ -141,7 +142,7 @@ static size_t count_up(const struct agent_mtu *packets)
 static void look(struct agent_mtu *packets)
 {
     static const struct child_run_ops ops = {.done = on_done};
-    const char *arguments[LIMIT_HOSTS + 4] = {"/proc/self/exe", "--look-packets", packets->path};
+    const char *arguments[LIMIT_HOSTS + 4] = {PROCESS_SELF, "--look-packets", packets->path};
     const struct child_run_order order = {.arguments = arguments, .limit_ms = LIMIT_MS};
     const Drover__ClusterState *view = view_of(packets);
     packets->count = 0;

@@ -14,6 +14,7 @@
 #include "base/file.h"
 #include "base/id.h"
 #include "base/log.h"
+#include "base/process.h"
 #include "consensus/events/problem.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
@@ -269,9 +270,8 @@ static void on_done(void *owner, const struct child_run_end *end)
 static int start(struct agent_standby *standby, const char *path)
 {
     static const struct child_run_ops ops = {.data = on_data, .done = on_done};
-    const char *vmm = standby->context->config->vmm_path, *end = strrchr(vmm, '/');
     char program[PATH_SIZE];
-    (void)snprintf(program, sizeof(program), "%.*s" STANDBY_PROGRAM, end != NULL ? (int)(end + 1 - vmm) : 0, vmm);
+    process_beside(standby->context->config->vmm_path, STANDBY_PROGRAM, program, sizeof(program));
     const char *const arguments[] = {program, "serve", path, NULL};
     const struct child_run_order order = {.arguments = arguments, .whole_group = true};
     standby->start_ms = clock_now_ms() + RESTART_MS;

@@ -7,6 +7,7 @@
 
 #include "base/cleanup.h"
 #include "base/log.h"
+#include "base/process.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
@@ -75,10 +76,8 @@ static int start(struct repair_process *process, const char *verb, Drover__Repai
     const struct agent_config *settings = process->context->config;
     const Drover__DiskRecord *disk = repair_process_volume(process).disk;
     const Drover__DiskSnapshot *snapshot = snapshot_find(disk, process->snapshot_id);
-    const char *slash = strrchr(settings->vmm_path, '/');
     char program[PATH_SIZE], directory[PATH_SIZE], volume[VOLUME_SIZE] = "";
-    (void)snprintf(program, sizeof(program), "%.*s" STANDBY_PROGRAM,
-                   slash != NULL ? (int)(slash + 1 - settings->vmm_path) : 0, settings->vmm_path);
+    process_beside(settings->vmm_path, STANDBY_PROGRAM, program, sizeof(program));
     (void)snprintf(directory, sizeof(directory), "%s/disks", settings->state_dir);
     view.directory = directory;
     view.uid = disk->uid;

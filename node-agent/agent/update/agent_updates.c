@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/process.h"
 #include "consensus/events/event.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/update/update.h"
@@ -136,8 +137,7 @@ static const char *choice_of(const Drover__UpdateOptions *options)
 
 const char *agent_updates_program(const struct member_context *context, char ret_path[LIMIT_PATH_SIZE])
 {
-    const char *vmm = context->config->vmm_path, *end = strrchr(vmm, '/');
-    (void)snprintf(ret_path, LIMIT_PATH_SIZE, "%.*sdrover-update", end != NULL ? (int)(end + 1 - vmm) : 0, vmm);
+    process_beside(context->config->vmm_path, "drover-update", ret_path, LIMIT_PATH_SIZE);
     return ret_path;
 }
 

@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/process.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/vm/usb_identity.h"
@@ -204,7 +205,7 @@ static int server_start(struct agent_usb *usb, const struct usb_list_device *dev
     if (bind(fd, (const struct sockaddr *)&at, sizeof(at)) != 0 || listen(fd, 4) != 0) {
         return -errno;
     }
-    const char *const arguments[] = {"/proc/self/exe", "--usb", device->port, NULL};
+    const char *const arguments[] = {PROCESS_SELF, "--usb", device->port, NULL};
     const struct child_run_order order = {.arguments = arguments, .extra_fd = fd, .limit_ms = START_MS};
     int rv = child_run_start(usb->context->loop, &order, &ops, usb, &run);
     usb->starting += rv == 0 ? 1 : 0;

@@ -12,6 +12,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "consensus/state/auth/users.h"
 #include "consensus/state/cluster_state.h"
 #include "node-agent/api/core/api_call.h"
@@ -30,12 +31,7 @@ static uid_t login_uid(pid_t pid, uid_t fallback)
     char path[40];
     char text[16] = "";
     (void)snprintf(path, sizeof(path), "/proc/%d/loginuid", (int)pid);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return fallback;
-    }
-    ssize_t size = read(fd, text, sizeof(text) - 1);
-    (void)close(fd);
+    ssize_t size = file_read_text(path, text, sizeof(text));
     unsigned long value = strtoul(text, NULL, 10);
     return size > 0 && value < UINT32_MAX ? (uid_t)value : fallback;
 }

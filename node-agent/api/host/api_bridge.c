@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* /bridge: how VMs on the host that is asked reach its network. */
 #include <errno.h>
-#include <fcntl.h>
-#include <spawn.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -17,7 +14,6 @@
 
 #define POLL_MS      200u
 #define NAME_DEFAULT "br0"
-#define SELF         "/proc/self/exe"
 
 static json_t *shown(const char *text)
 {
@@ -34,7 +30,7 @@ void api_bridge_show(struct api_call *call)
 }
 
 /* The program that makes it, which goes to the background at once; its words come by the pipe. */
-static int start(struct api_call *call, struct api_child *child, const char *bridge, const char *card)
+static void start(struct api_call *call, struct api_child *child, const char *bridge, const char *card)
 {
     const char *argv[5 + LIMIT_HOSTS] = {"droverd", "--make-bridge", bridge, card};
     size_t count = 4;
@@ -45,30 +41,18 @@ static int start(struct api_call *call, struct api_child *child, const char *bri
             argv[count++] = view->hosts[i]->address;
         }
     }
-    int ends[2];
-    if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0) {
-        return -errno;
-    }
-    posix_spawn_file_actions_t actions;
-    pid_t pid = 0;
-    int rv = posix_spawn_file_actions_init(&actions);
-    rv = rv != 0 ? rv : posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-    rv = rv != 0 ? rv : posix_spawn(&pid, SELF, &actions, NULL, (char *const *)(uintptr_t)argv, environ);
-    (void)posix_spawn_file_actions_destroy(&actions);
-    (void)close(ends[1]);
-    if (rv != 0 || waitpid(pid, NULL, 0) != pid) {
-        (void)close(ends[0]);
-        return rv != 0 ? -rv : -ECHILD;
-    }
-    child->fd = ends[0];
-    return 0;
+    api_child_start(call, child, argv, PROCESS_PIPE);
 }
 
 static void read_word(struct api_call *call, const struct api_child *child)
 {
     char text[ERROR_TEXT_SIZE * 2] = "";
-    ssize_t got = read(child->fd, text, sizeof(text) - 1);
-    if (got < 0 && errno == EAGAIN) {
+    if (child->error != 0) {
+        api_refuse(call, child->error, "program_start_failed", "cannot start the bridge setup");
+        return;
+    }
+    ssize_t got = child->starting != NULL ? 0 : read(child->fd, text, sizeof(text) - 1);
+    if (child->starting != NULL || (got < 0 && errno == EAGAIN)) {
         api_wait(call, clock_now_ms() + POLL_MS);
     } else if (got > 0 && text[0] == '+') {
         api_finish(call, 200, shown(text + 1));
@@ -110,10 +94,6 @@ void api_bridge_make(struct api_call *call)
                          "card: specify the NIC that connects this host (see 'ip address')");
         return;
     }
-    int rv = start(call, child, name, given[0] != '\0' ? given : card);
-    if (rv != 0) {
-        api_refuse(call, rv, "program_start_failed", "cannot start the bridge setup");
-        return;
-    }
-    api_wait(call, clock_now_ms() + POLL_MS);
+    start(call, child, name, given[0] != '\0' ? given : card);
+    read_word(call, child);
 }

@@ -1,12 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* /nodes/X/report: `droverd --report` of the host that is asked, for `drover report` on another one. */
-#include <errno.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -17,29 +13,6 @@
 #define POLL_MS        200u
 #define LIMIT_MS       60000u
 #define SIZE_MAX_BYTES (LIMIT_FRAME_BYTES - 65536u) /* as the answer goes to another host */
-#define SELF           "/proc/self/exe"
-
-/* The program goes to the background at once, and writes into memory, so that it never waits for this loop. */
-static int start(struct api_child *child)
-{
-    static const char *const argv[] = {"droverd", "--report", "--background", NULL};
-    posix_spawn_file_actions_t actions;
-    pid_t pid = 0;
-    int file = memfd_create("drover-report", MFD_CLOEXEC);
-    if (file < 0) {
-        return -errno;
-    }
-    int rv = posix_spawn_file_actions_init(&actions);
-    rv = rv != 0 ? rv : posix_spawn_file_actions_adddup2(&actions, file, STDOUT_FILENO);
-    rv = rv != 0 ? rv : posix_spawn(&pid, SELF, &actions, NULL, (char *const *)(uintptr_t)argv, environ);
-    (void)posix_spawn_file_actions_destroy(&actions);
-    if (rv != 0 || waitpid(pid, NULL, 0) != pid) {
-        (void)close(file);
-        return rv != 0 ? -rv : -ECHILD;
-    }
-    child->fd = file;
-    return 0;
-}
 
 /* A line break is the last thing that it writes. */
 static bool is_whole(int file, size_t *ret_size)
@@ -54,15 +27,18 @@ static bool is_whole(int file, size_t *ret_size)
 
 void api_report_show(struct api_call *call)
 {
+    static const char *const arguments[] = {"droverd", "--report", "--background", NULL};
     size_t size;
     struct api_child *child = api_child_of(call);
     if (child == NULL) {
         return;
     }
-    int rv = child->fd == 0 ? start(child) : 0;
+    if (child->fd == 0) {
+        api_child_start(call, child, arguments, PROCESS_CAPTURE); /* so it never waits for this loop */
+    }
     uint64_t until_ms = api_wait_began_ms(call, clock_now_ms()) + LIMIT_MS;
-    if (rv != 0) {
-        api_refuse(call, rv, "program_start_failed", "cannot start the log collector on this host");
+    if (child->error != 0) {
+        api_refuse(call, child->error, "program_start_failed", "cannot start the log collector on this host");
     } else if (is_whole(child->fd, &size)) {
         char *text = calloc(1, size + 1);
         if (text != NULL && pread(child->fd, text, size, 0) != (ssize_t)size) {

@@ -17,6 +17,10 @@ tests_unit_base_test_file_LDADD = base/libbase.a $(UNIT_LIBS)
 tests_unit_base_test_file_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=open,--wrap=fchmod,--wrap=write,--wrap=fsync,--wrap=rename
 
+check_PROGRAMS += tests/unit/base/test_process
+tests_unit_base_test_process_SOURCES = tests/unit/base/test_process.c tests/unit/support/unit.h
+tests_unit_base_test_process_LDADD = base/libbase.a $(UNIT_LIBS)
+
 check_PROGRAMS += tests/unit/base/test_nbd_reader
 tests_unit_base_test_nbd_reader_SOURCES = tests/unit/base/test_nbd_reader.c tests/unit/support/unit.h
 tests_unit_base_test_nbd_reader_LDADD = base/libbase.a $(UNIT_LIBS)

@@ -8,10 +8,14 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/buffer.h"
+#include "base/cleanup.h"
+#include "base/err.h"
 #include "base/file.h"
 
 #define STEPS_MAX 30u
@@ -176,6 +180,50 @@ static void test_the_mode_is_what_was_asked_for(void **state)
     assert_int_equal(access(elsewhere, F_OK), -1);
 }
 
+/* Each read of this socket returns one message. */
+static void test_short_reads_are_resumed_until_the_end(void **state)
+{
+    char data[8] = "";
+    int ends[2];
+    assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends), 0);
+    for (const char *at = "abc"; *at != '\0'; at++) {
+        assert_int_equal(send(ends[1], at, 1, 0), 1);
+    }
+    assert_int_equal(close(ends[1]), 0);
+    assert_int_equal(file_read_all(ends[0], data, 2), 0);
+    assert_int_equal(file_read_most(ends[0], data + 2, 5), 1);
+    assert_string_equal(data, "abc");
+    assert_int_equal(file_read_all(ends[0], data, 1), -ENODATA);
+    assert_int_equal(close(ends[0]), 0);
+}
+
+static void test_offsets_reach_beyond_8_tib_and_buffers_keep_their_limit(void **state)
+{
+    const uint64_t far = UINT64_C(1) << 43;
+    CLEANUP(cleanup_fd) int fd = file_in_memory("a", 1);
+    CLEANUP(buffer_done) struct buffer all = {.limit_bytes = 10000};
+    char data[4];
+    assert_int_equal(file_write_at(fd, "z", 1, far + 3), 0);
+    assert_int_equal(file_read_at(fd, data, 4, far), 0);
+    assert_true(file_is_zero(data, 3) && !file_is_zero(data, 4) && !file_is_zero("aa", 2) && file_is_zero(NULL, 0));
+    assert_int_equal(file_read_at(fd, data, 4, far + 1), -ENODATA);
+    assert_int_equal(file_read_rest(fd, &all), DROVER_ELIMIT);
+    assert_int_equal(all.data[0], 'a');
+}
+
+static void test_text_is_always_terminated(void **state)
+{
+    char text[8];
+    assert_int_equal(replace("one \nand two\n", FILE_UNTIL_REBOOT, NEVER, FAILS), 0);
+    assert_int_equal(file_read_text(path, text, sizeof(text)), 7);
+    assert_string_equal(text, "one \nan");
+    assert_true(file_read_line(path, text, sizeof(text)));
+    assert_string_equal(text, "one");
+    assert_int_equal(file_write_text(fresh, "1"), -ENOENT);
+    assert_false(file_read_line(fresh, text, sizeof(text)));
+    assert_string_equal(text, "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -183,6 +231,9 @@ int main(void)
         cmocka_unit_test(test_a_step_that_fails_leaves_the_old_file_and_nothing_beside_it),
         cmocka_unit_test(test_a_host_that_dies_leaves_one_of_both_and_the_next_write_succeeds),
         cmocka_unit_test(test_the_mode_is_what_was_asked_for),
+        cmocka_unit_test(test_short_reads_are_resumed_until_the_end),
+        cmocka_unit_test(test_offsets_reach_beyond_8_tib_and_buffers_keep_their_limit),
+        cmocka_unit_test(test_text_is_always_terminated),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
 }

@@ -203,6 +203,12 @@ tests_unit_node_agent_child_test_child_run_SOURCES = tests/unit/node-agent/child
 tests_unit_node_agent_child_test_child_run_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=calloc
 tests_unit_node_agent_child_test_child_run_LDADD = node-agent/libagent.a base/libbase.a $(UV_LIBS) $(UNIT_LIBS)
 
+check_PROGRAMS += tests/unit/node-agent/child/test_stalled_start
+tests_unit_node_agent_child_test_stalled_start_SOURCES = tests/unit/node-agent/child/test_stalled_start.c \
+	$(API_TEST_SOURCES)
+tests_unit_node_agent_child_test_stalled_start_CPPFLAGS = $(AM_CPPFLAGS) $(JANSSON_CFLAGS)
+tests_unit_node_agent_child_test_stalled_start_LDADD = $(API_TEST_LIBS)
+
 check_PROGRAMS += tests/unit/node-agent/child/test_child_task
 tests_unit_node_agent_child_test_child_task_SOURCES = tests/unit/node-agent/child/test_child_task.c \
 	tests/unit/support/unit.h
@@ -595,6 +601,10 @@ tests_unit_node_agent_migration_test_moves_opening_SOURCES = tests/unit/node-age
 	tests/unit/node-agent/migration/moves_fixture.c tests/unit/node-agent/migration/moves_fixture.h \
 	tests/unit/node-agent/peers/pki_fixture.h tests/unit/support/unit.h
 tests_unit_node_agent_migration_test_moves_opening_LDADD = $(AGENT_UNIT_LIBS)
+
+check_PROGRAMS += tests/unit/node-agent/network/test_icmp
+tests_unit_node_agent_network_test_icmp_SOURCES = tests/unit/node-agent/network/test_icmp.c tests/unit/support/unit.h
+tests_unit_node_agent_network_test_icmp_LDADD = node-agent/libagent.a base/libbase.a $(UNIT_LIBS)
 
 check_PROGRAMS += tests/unit/node-agent/network/test_ifupdown_text
 tests_unit_node_agent_network_test_ifupdown_text_SOURCES = tests/unit/node-agent/network/test_ifupdown_text.c \

@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "tests/unit/support/unit.h"
 
 struct fixture {
@@ -185,7 +186,7 @@ static void test_it_gets_no_other_descriptor(void **state)
     run(f, "exec ls /proc/self/fd");
     assert_string_equal(f->output, "0\n1\n2\n3\n"); /* the last one is the folder */
     f->ends = 0;
-    f->order.extra_fd = child_run_file("extra", 5);
+    f->order.extra_fd = file_in_memory("extra", 5);
     assert_true(f->order.extra_fd > 0);
     run(f, "cat <&3; exec ls /proc/self/fd");
     assert_string_equal(f->output, "extra0\n1\n2\n3\n4\n");

@@ -7,6 +7,7 @@
 
 #include "node-agent/links/echo.h"
 #include "node-agent/links/link_meter.h"
+#include "node-agent/network/icmp.h"
 
 static void add(struct link_meter *meter, unsigned count, bool answered)
 {
@@ -82,7 +83,7 @@ static void test_the_checksum_is_that_of_rfc_1071(void **state)
 {
     (void)state;
     static const uint8_t example[] = {0x00, 0x01, 0xf2, 0x03, 0xf4, 0xf5, 0xf6, 0xf7}; /* its section 3 */
-    assert_int_equal(echo_checksum(example, sizeof(example)), (uint16_t)~0xddf2);
+    assert_int_equal(icmp_checksum(example, sizeof(example)), (uint16_t)~0xddf2);
 }
 
 int main(void)

@@ -23,6 +23,8 @@ struct pings {
  */
 int pings_send(const struct sockaddr *to, socklen_t to_size, size_t size, unsigned most, unsigned at_once,
                uint64_t limit_ns, struct pings *ret_pings);
+/* Whether a host name or address answers such a packet, within three tries and some seconds. */
+bool pings_answered(const char *address, size_t size);
 /* The other server's clock less this one's, within half a round trip. IPv4 alone can ask; false: no answer. */
 bool pings_clock(const struct sockaddr *to, socklen_t to_size, int64_t *ret_ms);
 
