@@ -62,7 +62,7 @@ export async function ask(method, path, body, options = {}) {
         throw new Refusal(answer.status, code, 'your session expired and nothing was changed: repeat the action');
     }
     if (code === 'role') readMe().catch(() => {});
-    throw Object.assign(new Refusal(answer.status, code, message, path, reason, field), { vm: object?.error?.arguments?.vm });
+    throw new Refusal(answer.status, code, message, path, reason, field);
 }
 
 // While somebody changes their password, their session ends and a new one begins: that is no news.

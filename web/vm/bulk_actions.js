@@ -45,7 +45,7 @@ async function inTurn(vms, doing, run) {
             await run(vm);
             done++;
         } catch (error) {
-            refused.push(error.vm === vm.name ? plain(error.message) : `${vm.name}: ${plain(error.message)}`);
+            refused.push(error.namesVm || ['revision_mismatch', 'vm_deleted'].includes(error.reason) ? plain(error.message) : `${vm.name}: ${plain(error.message)}`);
             if (!OF_ONE.includes(error.code)) break;
         }
         left--;
@@ -76,7 +76,7 @@ async function move(vm, target) {
     if ((await settled(vm, (now) => !now.migration)).host !== before.host) return;
     const { events } = await ask('GET', `events?limit=20&vm=${vm.name}`);
     const ended = events.filter(({ kind, index }) => kind === 'migration.aborted' && index > before.applied_index).at(-1);
-    throw Object.assign(new Refusal(409, 'wrong_state', ended?.text ?? `it stays on ${before.host}`), { vm: ended?.vm });
+    throw Object.assign(new Refusal(409, 'wrong_state', ended?.text ?? `it stays on ${before.host}`), { namesVm: ended !== undefined });
 }
 
 // Somebody else may change the VM in the same moment: then it is read again.

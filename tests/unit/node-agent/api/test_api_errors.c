@@ -76,7 +76,7 @@ static void test_bad_input_names_its_field(void **state)
         {"PUT", "/vms/db", SPEC("\"disks\":[{\"path\":\"/a\"}],\"nics\":[{},{\"place\":\"x\"}]"), 400,
          "pci_slot_invalid", "nics[1].place"},
         {"PUT", "/vms/db", SPEC("\"nics\":[{},{\"ip\":\"x\"}]"), 400, "ip_invalid", "nics[1]"},
-        {"PUT", "/vms/db", SPEC("\"disks\":[{}]"), 400, "disk_source_missing", "disks[0]"},
+        {"PUT", "/vms/db", SPEC("\"disks\":[{\"path\":\"\"}]"), 400, "disk_source_missing", "disks[0]"},
         {"PUT", "/vms/db", SPEC("\"dns\":\"10.0.0.1\",\"dns_search\":\"a b\""), 400, "dns_invalid", "dns_search"},
         {"GET", "/vms?state=happy", NULL, 400, "parameter_invalid", "state"},
         {"GET", "/vms?colour=red", NULL, 400, "parameter_unknown", "colour"},
