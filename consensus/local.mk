@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 noinst_LIBRARIES += consensus/libconsensus.a
 consensus_libconsensus_a_SOURCES = \
+	consensus/commands/apply_result.c \
 	consensus/commands/cluster_state_apply.c consensus/commands/cluster_state_apply.h \
 	consensus/commands/cluster_state_load.c consensus/commands/cluster_state_load.h \
 	consensus/commands/cluster_state_valid.c consensus/commands/cluster_state_valid.h \

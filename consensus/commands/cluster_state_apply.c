@@ -2,7 +2,6 @@
 #include "consensus/commands/cluster_state_apply.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "base/check.h"
 #include "base/cleanup.h"
@@ -146,11 +145,4 @@ int cluster_state_apply(struct cluster_state *state, uint64_t index, const void 
 int cluster_state_apply_try(struct cluster_state *state, const void *data, size_t size, struct apply_result *ret_result)
 {
     return run(state, state->record->applied_index + 1, data, size, false, ret_result);
-}
-
-struct error apply_result_error(const struct apply_result *result)
-{
-    struct error err = {.code = result->error, .reason = result->reason, .detail = result->detail};
-    memcpy(err.text, result->text, sizeof(err.text));
-    return err;
 }

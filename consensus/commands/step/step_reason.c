@@ -24,7 +24,8 @@ void step_reason_clear(char **text, Drover__Reason **coded)
 
 struct error step_reason_take_refusal(struct apply_step *step)
 {
-    struct error refusal = apply_result_error(step->result);
+    struct error refusal = error_of_text(step->result->error, step->result->reason, step->result->text);
+    refusal.detail = step->result->detail;
     step->result->text[0] = '\0';
     return refusal;
 }
