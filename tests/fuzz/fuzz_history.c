@@ -133,8 +133,10 @@ static void as_coded_reason(const uint8_t *data, size_t size)
         dice += data[i];
     }
     struct error refusal = {.detail.message = dice % UINT8_MAX};
-    error_argument_add(&refusal.detail, "", "a");
-    error_argument_add(&refusal.detail, "", "is not up"); /* a frozen phrase */
+    /* Real arguments are whole words, too: one that precedes a word of the format ends with a space. */
+    bool has_phrase = refusal.detail.message == REFUSAL_NUMBER_HOST_UNAVAILABLE;
+    error_argument_add(&refusal.detail, "", "a ");
+    error_argument_add(&refusal.detail, "", has_phrase ? LEGACY_REFUSAL_HOST_UNAVAILABLE_PART : "b ");
     bool refuses = refusal_row(refusal.detail.message) != NULL;
     reason_draft_init(&why, REASON_CODED_LEVEL,
                       refuses ? REASON_REFUSAL(&refusal) : REASON_BY_CODE(dice % REASON_COUNT));

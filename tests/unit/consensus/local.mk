@@ -91,7 +91,7 @@ tests_unit_consensus_commands_test_cluster_state_power_LDADD = $(STATE_TEST_LIBS
 check_PROGRAMS += tests/unit/consensus/commands/test_cluster_state_random
 tests_unit_consensus_commands_test_cluster_state_random_SOURCES = \
 	tests/unit/consensus/commands/test_cluster_state_random.c tests/unit/support/cluster_scribe.c \
-	tests/unit/support/cluster_scribe.h
+	tests/unit/support/cluster_scribe.h tests/unit/support/stored_reasons.h
 tests_unit_consensus_commands_test_cluster_state_random_LDADD = $(STATE_TEST_LIBS)
 
 check_PROGRAMS += tests/unit/consensus/commands/test_cluster_state_restart

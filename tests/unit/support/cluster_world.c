@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/unit/support/stored_reasons.h"
 #include "tests/unit/support/unit.h"
 
 #include "base/buffer.h"
@@ -96,6 +97,7 @@ int world_apply(struct world *world, const Drover__Command *command)
     if (!cluster_state_valid(world->state, &err)) {
         fail_msg("after command %d: %s", command->what_case, err.text);
     }
+    assert_stored_reasons(&cluster_state_view(world->state)->base, cluster_state_view(world->state)->level);
     return world->result.error;
 }
 

@@ -14,6 +14,7 @@
 #include "consensus/commands/cluster_state_valid.h"
 #include "consensus/commands/command.h"
 #include "consensus/state/cluster_state.h"
+#include "tests/unit/support/stored_reasons.h"
 #include "tests/unit/support/unit.h"
 
 #include "base/buffer.h"
@@ -22,6 +23,7 @@
 #include "base/limits.h"
 #include "tests/unit/support/cluster_scribe.h"
 
+#define REASONS_EVERY 100u /* entries: that check visits the whole state */
 #define COMMAND_COUNT 30000u
 #define KINDS         512 /* more than members of Command.what */
 
@@ -143,6 +145,9 @@ static void step(struct run *run, uint64_t index)
     if (result.error == 0 && what != 0) {
         run->done_counts[what]++;
         const Drover__ClusterState *view = cluster_state_view(run->one);
+        if (index % REASONS_EVERY == 0) {
+            assert_stored_reasons(&view->base, view->level);
+        }
         for (size_t i = 0; i < view->n_vms && view->vms[i]->vm_id < ids; i++) {
             check_right(&run->rights[view->vms[i]->vm_id], view->vms[i], what, view);
         }
