@@ -91,6 +91,7 @@ def case_standby_sites(c):
         office.ok("standby", "end", "cellar", "--yes")
         until("the office has closed its port", lambda: sites(office) == {} and not listens(office), step=0.2)
         is_told(cellar, "cannot reach")
+        until("the refused connection is classified", lambda: sites(cellar)["office"]["reason_kind"] == "connection_refused", 60, 0.2)
         cellar.ok("standby", "end", "office", "--yes")
         until("the cellar has given it up", lambda: sites(cellar) == {}, step=0.2)
 
