@@ -20,6 +20,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/cbw_store.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/nbd_reader.h"
 #include "vmm/host/event_loop.h"
@@ -80,35 +81,6 @@ static bool has_bit(const struct block_keep *keep, uint64_t part)
     return (atomic_load(&keep->bits[part / 8]) & 1u << part % 8) != 0;
 }
 
-static int write_all(int fd, const uint8_t *data, size_t size, uint64_t at)
-{
-    for (size_t done = 0; done < size;) {
-        ssize_t wrote = pwrite(fd, data + done, size - done, (off_t)(at + done));
-        if (wrote <= 0) {
-            return wrote < 0 ? -errno : -EIO;
-        }
-        done += (size_t)wrote;
-    }
-    return 0;
-}
-
-static int read_all(int fd, uint8_t *data, size_t size, uint64_t at)
-{
-    for (size_t done = 0; done < size;) {
-        ssize_t got = pread(fd, data + done, size - done, (off_t)(at + done));
-        if (got <= 0) {
-            return got < 0 ? -errno : -EIO;
-        }
-        done += (size_t)got;
-    }
-    return 0;
-}
-
-static bool is_zero(const uint8_t *data, size_t size)
-{
-    return data[0] == 0 && memcmp(data, data + 1, size - 1) == 0;
-}
-
 static int keep_part(const struct block_keep *keep, int disk_fd, uint64_t part)
 {
     struct block_cbw_state *whole = keep->whole;
@@ -117,19 +89,19 @@ static int keep_part(const struct block_keep *keep, int disk_fd, uint64_t part)
     size_t size = left < CBW_STORE_PART_BYTES ? (size_t)left : CBW_STORE_PART_BYTES;
     uint32_t slot = CBW_STORE_ZEROS;
     int rv = keep->image_fd >= 0 ? nbd_reader_read(keep->image_fd, keep->piece, size, at)
-                                 : read_all(disk_fd, keep->piece, size, at);
-    if (rv == 0 && !is_zero(keep->piece, size)) {
+                                 : file_read_at(disk_fd, keep->piece, size, at);
+    if (rv == 0 && !file_is_zero(keep->piece, size)) {
         slot = atomic_fetch_add(&whole->slot_count, 1);
         rv = (slot + UINT64_C(1)) * CBW_STORE_PART_BYTES > whole->room_bytes
                  ? -ENOSPC
-                 : write_all(whole->fd, keep->piece, size, layout->data_at + (uint64_t)slot * CBW_STORE_PART_BYTES);
+                 : file_write_at(whole->fd, keep->piece, size, layout->data_at + (uint64_t)slot * CBW_STORE_PART_BYTES);
     }
-    rv = rv != 0 ? rv : write_all(whole->fd, (const uint8_t *)&slot, sizeof(slot), cbw_store_slot_at(layout, keep->index, part));
+    rv = rv != 0 ? rv : file_write_at(whole->fd, (const uint8_t *)&slot, sizeof(slot), cbw_store_slot_at(layout, keep->index, part));
     if (rv != 0) {
         return rv;
     }
     uint8_t bits = (uint8_t)(atomic_load(&keep->bits[part / 8]) | 1u << part % 8);
-    rv = write_all(whole->fd, &bits, 1, cbw_store_bits_at(layout, keep->index, part));
+    rv = file_write_at(whole->fd, &bits, 1, cbw_store_bits_at(layout, keep->index, part));
     if (rv == 0) {
         atomic_store(&keep->bits[part / 8], bits);
     }
@@ -153,7 +125,7 @@ void block_cbw_work(struct virtio_block *block, const struct block_request *requ
     for (parts_of(request->keep, request, &part, &end); part < end && atomic_load(&whole->error) == 0; part++) {
         int rv = has_bit(request->keep, part) ? 0 : keep_part(request->keep, block->disk.fd, part);
         if (rv != 0 && atomic_compare_exchange_strong(&whole->error, &none, rv)) {
-            (void)write_all(whole->fd, &ended, 1, 0); /* who reads learns it at the end, too */
+            (void)file_write_at(whole->fd, &ended, 1, 0); /* who reads learns it at the end, too */
             log_warn(vm_log(block->virtio.vm), "disk %s: copy-before-write stopped, so the current backup fails: %s",
                      block->disk.path, err_text(rv));
         }
