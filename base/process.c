@@ -155,7 +155,7 @@ static int execute(const struct process_command *command)
 }
 
 static _Noreturn void child_main(const struct process_command *command, int fds[PROCESS_FDS], int report_fd,
-                                 sigset_t *mask)
+                                 sigset_t *mask, pid_t parent)
 {
     int rv = command->prepare != NULL ? command->prepare(command->context) : 0;
     rv = rv != 0 ? rv : set_descriptors(fds, (command->flags & PROCESS_KEEP_FDS) != 0, &report_fd);
@@ -163,6 +163,10 @@ static _Noreturn void child_main(const struct process_command *command, int fds[
                     (command->death_signal != 0 && prctl(PR_SET_PDEATHSIG, command->death_signal) != 0) ||
                     (command->directory != NULL && chdir(command->directory) != 0))) {
         rv = -errno;
+    }
+    /* The parent may have ended before the death signal was set. In another PID namespace, its number is 0. */
+    if (command->death_signal != 0 && getppid() != parent && getppid() != 0) {
+        rv = -ESRCH;
     }
     set_signals(command, mask);
     if (rv == 0 && command->function != NULL) {
@@ -245,9 +249,10 @@ int process_spawn(const struct process_command *command, struct process_handle *
     sigset_t all, mask;
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &mask);
+    pid_t parent = getpid();
     process.pid = fork();
     if (process.pid == 0) {
-        child_main(command, fds.child, report[1], &mask);
+        child_main(command, fds.child, report[1], &mask, parent);
     }
     rv = process.pid < 0 ? -errno : 0;
     (void)pthread_sigmask(SIG_SETMASK, &mask, NULL);

@@ -220,9 +220,6 @@ static int lower_priority(const void *context)
 static void fill_words(const struct proxy *proxy, const char *config, const char **words, char (*numbers)[16])
 {
     size_t count = 0;
-    words[count++] = "setpriv";
-    words[count++] = "--pdeathsig=TERM";
-    words[count++] = "--";
     words[count++] = proxy->program;
     words[count++] = "-W";
     words[count++] = "-f";
@@ -243,6 +240,7 @@ static int start(struct proxy *proxy)
     const char *words[WORDS_MAX + 1] = {NULL};
     struct process_command command = {.arguments = words,
                                       .directory = proxy->folder, /* it may not search the directories above */
+                                      .death_signal = SIGTERM,
                                       .prepare = lower_priority};
     int inherited[PROXY_PORTS] = {-1, -1};
     int used = OWN_FD_FIRST;

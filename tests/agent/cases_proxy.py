@@ -37,6 +37,11 @@ def workers(host: Any) -> list[int]:
     return [int(pid) for pid in found + [pid for pids in under for pid in pids]]
 
 
+def has_ended(pid: int) -> bool:
+    """Nothing reaps orphans in the suite's PID namespace."""
+    return subprocess.run(["ps", "-o", "state=", str(pid)], capture_output=True, text=True, check=False).stdout.strip() in ("", "Z")
+
+
 def link_to(host: Any, source: str = "127.0.0.9") -> ssl.SSLSocket:
     context = ssl.create_default_context()
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
@@ -60,9 +65,10 @@ def case_the_door_fails(c: Any) -> None:
         os.kill(workers(one)[which], signal.SIGKILL)
         until("the page answers again", lambda: served(one), 10)
     need(one.status()["term"] == term, "the leader has changed")
+    until("HAProxy has its two processes again", lambda: len(workers(one)) == 2, 20)
     left = workers(one)
     one.kill()
-    until("HAProxy ends with droverd", lambda: not any(os.path.exists(f"/proc/{pid}") for pid in left), 10)
+    until("HAProxy ends with droverd", lambda: all(map(has_ended, left)), 10)
     one.start()
     c.whole()
     until("the page answers again", lambda: served(one), 20)

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/process.h"
 #include "base/replica/replicated_device.h"
 #include "base/tls/tls_socket.h"
 #include "consensus/state/cluster_state.h"
@@ -609,13 +610,11 @@ int agent_replica_moves_create(const struct agent_replica_moves_config *config, 
         return -ENOMEM;
     }
     const struct agent_config *settings = config->context->config;
-    const char *end = strrchr(settings->vmm_path, '/');
     moves->config = *config;
     moves->context = config->context;
     moves->tidy_due = true;
     (void)snprintf(moves->directory, sizeof(moves->directory), "%s/disks", settings->state_dir);
-    (void)snprintf(moves->program, sizeof(moves->program), "%.*s" STANDBY_PROGRAM,
-                   end != NULL ? (int)(end + 1 - settings->vmm_path) : 0, settings->vmm_path);
+    process_beside(settings->vmm_path, STANDBY_PROGRAM, moves->program, sizeof(moves->program));
     agent_move_serve_replicas(config->connections, &service, moves);
     *ret_moves = moves;
     return 0;

@@ -111,6 +111,34 @@ static void test_functions_run_in_the_child(void **state)
         RUN(NULL, .function = get_leaders_death_signal, .flags = PROCESS_NEW_SESSION, .death_signal = SIGINT), SIGINT);
 }
 
+static int outlive(const void *parent)
+{
+    while (getppid() == *(const pid_t *)parent) {
+        (void)usleep(1000);
+    }
+    return 0;
+}
+
+static int spawn_and_end(const void *context)
+{
+    pid_t self = getpid();
+    const struct process_command command = {.arguments = WORDS("echo"),
+                                            .fds = {[1] = PROCESS_INHERIT},
+                                            .death_signal = SIGTERM,
+                                            .prepare = outlive,
+                                            .context = &self};
+    return process_spawn(&command, &(struct process_handle){0});
+}
+
+static void test_a_program_that_has_missed_its_death_signal_does_not_run(void **state)
+{
+    const struct process_command command = {.function = spawn_and_end, .fds = {[1] = PROCESS_PIPE}};
+    CLEANUP(process_close) struct process_handle parent = {0};
+    assert_int_equal(process_start(&command, &parent), 0);
+    assert_int_equal(process_wait(&parent, 0), 0);
+    assert_int_equal(file_read_most(parent.fds[1], output, 1), 0);
+}
+
 static void test_programs_are_found_where_the_caller_says(void **state)
 {
     char own[PATH_MAX], path[PATH_MAX];
@@ -200,6 +228,7 @@ int main(void)
         cmocka_unit_test(test_a_pipe_feeds_it_and_both_outputs_are_captured),
         cmocka_unit_test(test_signals_are_inherited_only_on_request),
         cmocka_unit_test(test_functions_run_in_the_child),
+        cmocka_unit_test(test_a_program_that_has_missed_its_death_signal_does_not_run),
         cmocka_unit_test(test_programs_are_found_where_the_caller_says),
         cmocka_unit_test(test_output_is_cut_and_does_not_delay_the_timeout),
         cmocka_unit_test(test_a_timeout_kills_the_descendants),

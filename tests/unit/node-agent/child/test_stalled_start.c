@@ -153,20 +153,22 @@ static void test_a_reboot_waits_beside_the_loop(void **state)
 
 static void on_text(void *owner, const char *text)
 {
-    result = strstr(text, program) != NULL;
+    result = strstr(text, directory) != NULL;
 }
 
 static void test_the_proxy_starts_beside_the_loop(void **state)
 {
     struct fixture *f = *state;
-    char folder[64];
+    char folder[64], alias[96];
     (void)snprintf(folder, sizeof(folder), "%s/proxy", directory);
     const struct proxy_settings settings = {.loop = &f->loop, .folder = folder, .trusted_proxies = "", .said = on_text};
     const struct proxy_open port = {.host = "127.0.0.1", .certificate_file = "/dev/null", .key_file = "/dev/null"};
     struct proxy *proxy = NULL;
     struct error err = {0};
-    stall("setpriv", "#!/bin/sh\necho \"[ALERT] (1) : $0\" >&2");
+    stall("haproxy", "#!/bin/sh\necho \"[ALERT] (1) : $0\" >&2");
     assert_int_equal(proxy_create(&settings, &proxy, &err), 0);
+    (void)snprintf(alias, sizeof(alias), "%s/drover-haproxy", folder);
+    assert_true(unlink(alias) != 0 || symlink(program, alias) == 0); /* without HAProxy, PATH is searched */
     assert_int_equal(proxy_open(proxy, PROXY_PORT_WEB, &port, &err), 0);
     assert_loop_runs_during_stall(f);
     end_stall();
