@@ -159,7 +159,7 @@ static void begin(uint64_t host_id)
 {
     Drover__ReplicaMove order = DROVER__REPLICA_MOVE__INIT;
     Drover__Command command = DROVER__COMMAND__INIT;
-    rig = (struct rig){.now_ms = 1000000, .config.state_dir = "replica-moves-XXXXXX"};
+    rig = (struct rig){.now_ms = 1000000, .config.state_dir = "/tmp/replica-moves-XXXXXX"};
     world_init(&rig.world);
     disk_world_hosts(&rig.world, 3);
     order.disk_id = disk_world_whole(&rig.world, "web");
