@@ -5491,8 +5491,8 @@ components:
         encryption:
           type: object
           description: >-
-            Component that encrypted each host's end of the connections (TLS 1.3). `unknown`: the host's agent is of an
-            older release or restarted during the migration, or an upgrade is unfinished
+            Component that encrypted each host's end of the connections (TLS 1.3). `unknown`: an agent or VMM is of an
+            older release, or an upgrade is unfinished
           properties:
             source: {type: string, enum: [vmm, kernel, relay, none, unknown]}
             target: {type: string, enum: [vmm, kernel, relay, none, unknown]}

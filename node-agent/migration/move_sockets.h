@@ -20,6 +20,13 @@ struct tls_stream;
 
 #define MOVE_SOCKETS_RELAYS_MAX 128 /* threads */
 
+/* Which failures of the handshake moves_dial() answers with a new connection. */
+enum move_redial {
+    MOVE_REDIAL_NEVER,
+    MOVE_REDIAL_IF_RESET, /* an overloaded host closes handshakes that take too long */
+    MOVE_REDIAL_IF_RESET_OR_LATE,
+};
+
 /* What the other side is told first: MoveOpen. */
 struct move_wish {
     uint64_t vm_id;
@@ -31,6 +38,7 @@ struct move_wish {
     Drover__MoveEncryption encryption; /* at the source; moves_dial() fills it in */
     char network_ip[INET6_ADDRSTRLEN]; /* of the target, as the source has chosen it; "": on the cluster network */
     bool takes_secrets; /* not sent: the process that gets this end can encrypt by itself (base/tls/tls_socket.h) */
+    enum move_redial redial; /* not sent */
 };
 
 /* One that stands. */

@@ -18,10 +18,13 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "base/host_text.h"
+#include "base/limits.h"
 #include "node-agent/migration/move_sockets.h"
 #include "node-agent/peers/tls/tls_stream.h"
 
 #define ANSWER_TEXT_MAX 256
+#define REDIALS_MAX     2u
+#define REDIAL_MS       100u
 
 /*
  * A connection until it is handed over, or refused.
@@ -33,6 +36,9 @@ struct move_dial {
     struct moves *moves;
     struct move_dial *next;
     struct peer_channel *channel; /* dialled, before its hello */
+    uv_timer_t *pause;            /* before a redial */
+    unsigned redial_count;
+    char address[LIMIT_ADDRESS_SIZE];
     struct tls_stream *stream;
     struct buffer in;
     uint64_t host_id;
@@ -367,15 +373,70 @@ static void on_channel_opened(void *owner, struct peer_channel *channel,
     }
 }
 
+static int channel_dial(struct move_dial *dial, struct error *err);
+
+static void on_pause_closed(uv_handle_t *handle)
+{
+    struct move_dial *dial = handle->data;
+    struct error err = {0};
+    free(TAKE(dial->pause));
+    int rv = dial->ops == NULL ? DROVER_ECANCELLED : channel_dial(dial, &err);
+    if (rv != 0) {
+        fail(dial, rv, err.text);
+    }
+}
+
+static void on_pause_over(uv_timer_t *timer)
+{
+    uv_close((uv_handle_t *)timer, on_pause_closed);
+}
+
+static bool may_redial(const struct move_dial *dial, int error)
+{
+    bool is_reset = error == -ECONNRESET || error == -EPIPE || error == DROVER_ECLOSED;
+    return dial->ops != NULL && dial->redial_count < REDIALS_MAX &&
+           ((is_reset && dial->wish.redial != MOVE_REDIAL_NEVER) ||
+            (error == DROVER_ETIMEDOUT2 && dial->wish.redial == MOVE_REDIAL_IF_RESET_OR_LATE));
+}
+
+/* Only here is a redial safe: after MoveOpen, the target's VMM may have the connection. */
 static void on_channel_failed(void *owner, struct peer_channel *channel, int error,
                               const char *text)
 {
+    struct move_dial *dial = owner;
+    char line[ERROR_TEXT_SIZE];
     (void)channel;
-    fail(owner, error, text);
+    dial->channel = NULL;
+    dial->pause = may_redial(dial, error) ? malloc(sizeof(*dial->pause)) : NULL;
+    if (dial->pause == NULL) {
+        fail(dial, error, text);
+        return;
+    }
+    CHECK(uv_timer_init(dial->moves->config.loop, dial->pause) == 0);
+    dial->pause->data = dial;
+    dial->redial_count++;
+    CHECK(uv_timer_start(dial->pause, on_pause_over, REDIAL_MS, 0) == 0);
+    (void)snprintf(line, sizeof(line), "retrying a migration connection: %.200s", text);
+    note(dial->moves, &dial->wish, line);
 }
 
 static const struct peer_channel_ops channel_ops = {.opened = on_channel_opened,
                                                     .failed = on_channel_failed};
+
+static int channel_dial(struct move_dial *dial, struct error *err)
+{
+    const struct moves *moves = dial->moves;
+    const struct peer_channel_config config = {
+        .loop = moves->config.loop,
+        .context = moves->config.context,
+        .self = moves->config.self,
+        .open_ms = moves->config.open_ms,
+        .ops = &channel_ops,
+        .owner = dial,
+    };
+    return peer_channel_dial(&config, dial->address, dial->host_id, DROVER__PEER_CHANNEL__PEER_CHANNEL_MOVE,
+                             &dial->channel, err);
+}
 
 int moves_dial(struct moves *moves, uint64_t host_id, const char *address,
                const struct move_wish *wish, const struct move_dial_ops *ops, void *owner,
@@ -390,17 +451,8 @@ int moves_dial(struct moves *moves, uint64_t host_id, const char *address,
     dial->wish = *wish;
     dial->ops = ops;
     dial->owner = owner;
-    const struct peer_channel_config config = {
-        .loop = moves->config.loop,
-        .context = moves->config.context,
-        .self = moves->config.self,
-        .open_ms = moves->config.open_ms,
-        .ops = &channel_ops,
-        .owner = dial,
-    };
-    int rv = peer_channel_dial(&config, address, host_id,
-                               DROVER__PEER_CHANNEL__PEER_CHANNEL_MOVE, &dial->channel,
-                               err);
+    (void)snprintf(dial->address, sizeof(dial->address), "%s", address);
+    int rv = channel_dial(dial, err);
     if (rv != 0) {
         dial_free(dial);
         return rv;

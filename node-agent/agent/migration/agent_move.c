@@ -341,6 +341,12 @@ static int slot_dial(struct waiting *order, unsigned index, struct error *err)
 {
     struct move_wish wish = {.vm_id = order->vm_id, .epoch = order->next_epoch, .stream = index};
     wish.takes_secrets = order->takes_secrets;
+    /* A dead network must not delay the fallback to the next. A resume is ordered again in any case. */
+    bool has_fallback = index == 0 && (order->route_index + 1 < order->route_count ||
+                                       (on_cluster_network(order) && strcmp(order->address, order->told) != 0));
+    if (!order->resumes) {
+        wish.redial = has_fallback ? MOVE_REDIAL_IF_RESET : MOVE_REDIAL_IF_RESET_OR_LATE;
+    }
     if (!on_cluster_network(order)) {
         memcpy(wish.network_ip, route_of(order)->to.ip, sizeof(wish.network_ip));
     }

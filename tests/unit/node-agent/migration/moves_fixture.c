@@ -64,6 +64,7 @@ static void op_arrived(void *owner, uint64_t host_id, const struct move_wish *wi
 
 static void op_note(void *owner, const char *text)
 {
+    ((struct moves_host *)owner)->notes++;
 }
 
 static const struct moves_ops moves_ops = {
@@ -101,7 +102,9 @@ struct moves_host *moves_fixture_host(struct moves_fixture *f, uint64_t host_id,
                                     .boot_id = "boot",
                                     .incarnation = "run",
                                     .address = ""};
-    free_address(host->listen);
+    if (host->listen[0] == '\0') {
+        free_address(host->listen);
+    }
     const struct peers_config config = {.loop = &f->loop,
                                         .context = host->context,
                                         .self = &host->self,
@@ -198,7 +201,7 @@ struct move_dial *moves_fixture_dial(struct moves_host *from, const struct moves
                                      uint64_t host_id)
 {
     const struct move_wish wish = {.vm_id = 7, .epoch = 3, .stream = 1, .replica_move = from->replica_move,
-                                   .takes_secrets = from->takes_secrets};
+                                   .takes_secrets = from->takes_secrets, .redial = from->redial};
     struct move_dial *made = NULL;
     struct error err = {0};
     assert_int_equal(

@@ -30,6 +30,8 @@ struct moves_host {
     struct move_wish wish;
     uint64_t replica_move; /* that it dials for */
     bool takes_secrets;
+    enum move_redial redial;
+    unsigned notes;
     struct move_socket socket;
     int error;
     char text[256];

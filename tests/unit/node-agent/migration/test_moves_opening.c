@@ -4,6 +4,7 @@
 #include "tests/unit/support/unit.h"
 
 #include <arpa/inet.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -13,6 +14,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "tests/unit/node-agent/migration/moves_fixture.h"
+#include "tests/unit/support/free_address.h"
 
 static void test_vm_that_does_not_wait_is_refused_with_the_reason(void **state)
 {
@@ -74,27 +76,73 @@ static void test_cancelled_dial_is_silent(void **state)
     assert_int_equal(two->arrived, 0);
 }
 
+static int mute_listen(struct moves_host *host)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET};
+    char ip[INET_ADDRSTRLEN];
+    uint16_t port;
+    free_address(host->listen);
+    assert_int_equal(sscanf(host->listen, "%15[^:]:%hu", ip, &port), 2);
+    address.sin_addr.s_addr = inet_addr(ip);
+    address.sin_port = htons(port);
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+    assert_int_equal(bind(fd, (struct sockaddr *)&address, sizeof(address)), 0);
+    assert_int_equal(listen(fd, 8), 0);
+    return fd;
+}
+
 static void test_who_never_answers_is_left_in_time(void **state)
 {
     struct moves_fixture *f = *state;
     f->open_ms = 500;
     struct moves_host *one = moves_fixture_host(f, 1, &f->pki);
     struct moves_host mute = {0};
-    int fd = socket(AF_INET, SOCK_STREAM, 0);
-    struct sockaddr_in address = {.sin_family = AF_INET,
-                                  .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t size = sizeof(address);
-    assert_int_equal(bind(fd, (struct sockaddr *)&address, size), 0);
-    assert_int_equal(listen(fd, 1), 0);
-    assert_int_equal(getsockname(fd, (struct sockaddr *)&address, &size), 0);
-    (void)snprintf(mute.listen, sizeof(mute.listen), "127.0.0.1:%u",
-                   ntohs(address.sin_port));
+    int fd = mute_listen(&mute);
     uint64_t from_ms = clock_now_ms();
+    one->redial = MOVE_REDIAL_IF_RESET;
     (void)moves_fixture_dial(one, &mute, 2);
     moves_fixture_run(f, &one->failed, 1, MOVES_WAIT_MS);
     assert_int_equal(one->error, DROVER_ETIMEDOUT2);
     assert_true(clock_now_ms() - from_ms < MOVES_OPEN_MS);
+    assert_int_equal(one->notes, 0);
+    one->redial = MOVE_REDIAL_IF_RESET_OR_LATE;
+    (void)moves_fixture_dial(one, &mute, 2);
+    moves_fixture_run(f, &one->failed, 2, MOVES_WAIT_MS);
+    assert_int_equal(one->failed, 2);
+    assert_int_equal(one->notes, 2);
     (void)close(fd);
+}
+
+/* The target resets the first handshake. Returns while the redial is pending. */
+static struct move_dial *dial_until_reset(struct moves_fixture *f)
+{
+    struct moves_host *one = moves_fixture_host(f, 1, &f->pki);
+    int fd = mute_listen(&f->hosts[1]);
+    one->redial = MOVE_REDIAL_IF_RESET;
+    struct move_dial *dial = moves_fixture_dial(one, &f->hosts[1], 2);
+    assert_soon(poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 1) == 1, (void)uv_run(&f->loop, UV_RUN_NOWAIT));
+    (void)close(fd);
+    (void)moves_fixture_host(f, 2, &f->pki);
+    moves_fixture_run(f, &one->notes, 1, MOVES_WAIT_MS);
+    assert_int_equal(one->failed, 0);
+    return dial;
+}
+
+static void test_reset_handshake_is_redialled(void **state)
+{
+    struct moves_fixture *f = *state;
+    (void)dial_until_reset(f);
+    moves_fixture_run(f, &f->hosts[0].opened, 1, MOVES_WAIT_MS);
+    assert_int_equal(f->hosts[0].opened, 1);
+    assert_int_equal(f->hosts[1].judged, 1);
+}
+
+static void test_pending_redial_can_be_cancelled(void **state)
+{
+    struct moves_fixture *f = *state;
+    moves_dial_cancel(dial_until_reset(f));
+    moves_fixture_run(f, &f->hosts[1].judged, 1, 300);
+    assert_int_equal(f->hosts[0].failed + f->hosts[0].opened + f->hosts[1].judged, 0);
 }
 
 /* A member that says something else than it should. */
@@ -212,6 +260,8 @@ int main(void)
         TEST(test_wrong_host_is_not_spoken_to),
         TEST(test_cancelled_dial_is_silent),
         TEST(test_who_never_answers_is_left_in_time),
+        TEST(test_reset_handshake_is_redialled),
+        TEST(test_pending_redial_can_be_cancelled),
         TEST(test_nonsense_instead_of_an_opening_is_refused),
         TEST(test_bytes_before_the_answer_are_refused),
         TEST(test_the_request_has_a_time_limit_of_its_own),
