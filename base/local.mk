@@ -8,11 +8,11 @@ base_libbase_a_SOURCES = \
 	base/cleanup.h \
 	base/clock.c base/clock.h \
 	base/device_map.c base/device_map.h \
+	base/ebpf.c base/ebpf.h \
 	base/err.c base/err.h \
 	base/file.c base/file.h \
 	base/host_text.c base/host_text.h \
 	base/id.c base/id.h \
-	base/ingress.c base/ingress.h \
 	base/limits.h \
 	base/log.c base/log.h \
 	base/nbd_reader.c base/nbd_reader.h \

@@ -446,6 +446,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/vmms/tap.c node-agent/vmms/tap.h \
 	node-agent/vmms/vlan.c node-agent/vmms/vlan.h \
 	node-agent/vmms/vmm_client.c node-agent/vmms/vmm_client.h \
+	node-agent/vmms/late_frames.c node-agent/vmms/late_frames.h \
 	node-agent/vmms/old_weight.c node-agent/vmms/old_weight.h \
 	node-agent/vmms/vmm_command.c node-agent/vmms/vmm_command.h \
 	node-agent/vmms/vmm_folder.c node-agent/vmms/vmm_folder.h \

@@ -212,7 +212,7 @@ static int nic_add(struct plug_job *job, struct vm *vm, struct migrate *migrate,
     int result = machine_judge_plug(vm, err);
     result = result < 0 ? result : nics_judge(vm_devices(vm), err);
     result = result < 0 ? result : slot_find(vm, add->place, &config.slot, err);
-    result = result < 0 ? result : net_handed_take(add, &order->files, &tap, &config.speaker_fd, err);
+    result = result < 0 ? result : net_handed_take(add, &order->files, &tap, err);
     result = result < 0 ? result : virtio_net_create(vm, &config, err);
     if (result == 0) {
         struct device *device = last_of(vm);

@@ -17,7 +17,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/ingress.h"
+#include "base/ebpf.h"
 
 #define PRIORITY    0xd206u /* behind the gate of drover-vmm, which has 0xd205 */
 #define TAGS_MAX    4u
@@ -69,8 +69,6 @@ bool port_rules_equal(const struct port_rules *a, const struct port_rules *b)
 
 #define CODE_MAX   4608u
 #define LABELS_MAX 512u
-
-enum { R0, R1, R2, R3, R4, R5, R6, R7, R8, R9, R10 };
 
 struct code {
     struct bpf_insn insns[CODE_MAX];
@@ -347,17 +345,17 @@ int port_guard_load(const struct port_rules *rules)
     calculate(code, BPF_MOV, R0, TC_ACT_SHOT);
     put(code, BPF_JMP | BPF_EXIT, 0, 0, 0, 0);
     jumps_resolve(code);
-    return ingress_load(code->insns, code->count, "drover_ports");
+    return ebpf_load(BPF_PROG_TYPE_SCHED_CLS, code->insns, code->count, "drover_ports");
 }
 
 /* ---- its place --------------------------------------------------------------------------------------------------- */
 
 int port_guard_put(const char *tap, int program_fd)
 {
-    return ingress_put(tap, PRIORITY, program_fd, "drover-ports");
+    return ebpf_ingress_put(tap, PRIORITY, program_fd, "drover-ports");
 }
 
 void port_guard_remove(const char *tap)
 {
-    (void)ingress_remove(tap, PRIORITY);
+    (void)ebpf_ingress_remove(tap, PRIORITY);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Keeps a guest's TCP from some ports of some addresses: a program in the kernel that judges what
- * comes out of the VM's tap, whoever writes it (base/ingress.h). It stays on the tap without droverd.
+ * comes out of the VM's tap, whoever writes it (base/ebpf.h). It stays on the tap without droverd.
  */
 #ifndef DROVER_NODE_AGENT_PORT_GUARD_H
 #define DROVER_NODE_AGENT_PORT_GUARD_H

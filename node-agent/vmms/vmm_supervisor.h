@@ -80,6 +80,10 @@ void vmm_supervisor_allow_invariant_tsc(struct vmm_supervisor *supervisor, bool 
 /* What guests may not connect to, but for network cards with `cluster_ports`: of VMMs that are started from now on, and of those that
  * are there within some calls. True: call again soon. Cheap if nothing has changed. */
 bool vmm_supervisor_guard_ports(struct vmm_supervisor *supervisor, const struct port_rules *rules);
+/* Runs late_frames.h for exactly those VMMs whose guest is migrating away, or has left. */
+void vmm_supervisor_rescue_frames(struct vmm_supervisor *supervisor,
+                                  bool (*is_leaving)(const void *context, uint64_t vm_id, uint64_t epoch),
+                                  const void *context);
 /* For `incoming`, it waits for a guest at the config's `incoming`; where exactly is told by its
  * status. All failures come by gone(). A VMM that is there already is not started again:
  * its status is reported. Borrows `vm`. */

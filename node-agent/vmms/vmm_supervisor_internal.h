@@ -57,6 +57,8 @@ struct vmm {
     char taps[LIMIT_VM_NICS][TAP_NAME_SIZE];
     bool open_taps[LIMIT_VM_NICS]; /* that reach the ports of the cluster's own traffic */
     unsigned ports_round;          /* that its taps have the rules of */
+    int late_fds[LIMIT_VM_NICS];   /* of late_frames_start(), while the guest leaves */
+    unsigned late_count;
     struct guest_agent_call *system_call, *shutdown_call, *asked_call; /* under way; NULL: none */
     guest_agent_answered asked_answered; /* of asked_call: somebody else's */
     void *asked_owner;
@@ -140,6 +142,7 @@ void vmm_close(struct vmm *vmm);
 
 /* vmm_supervisor_ports.c. Before the guest can send by this tap. */
 void vmm_guard_tap(struct vmm *vmm, unsigned index);
+void vmm_late_frames_set(struct vmm *vmm, bool is_wanted);
 
 /* vmm_supervisor_guest.c: the agent inside the guest. Adds to a new status what is known of it, and asks it. */
 void vmm_guest_status(struct vmm *vmm, Drover__VmStatus *status);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Guests and the ports of the cluster's own traffic: each tap has the program of port_guard.h, from before its VMM starts. */
+/* Keeps the filters of the VMMs' taps up to date: port_guard.h from before the start, late_frames.h in a migration. */
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 
+#include "node-agent/vmms/late_frames.h"
 #include "node-agent/vmms/vmm_supervisor_internal.h"
 
 #define VMS_PER_TURN 4u /* whose taps get new rules: the kernel takes a while for each */
@@ -61,4 +62,30 @@ bool vmm_supervisor_guard_ports(struct vmm_supervisor *supervisor, const struct 
         vmm->ports_round = supervisor->ports_round;
     }
     return false;
+}
+
+void vmm_late_frames_set(struct vmm *vmm, bool is_wanted)
+{
+    for (; is_wanted && vmm->late_count < vmm->tap_count; vmm->late_count++) {
+        vmm->late_fds[vmm->late_count] = late_frames_start(vmm->taps[vmm->late_count]);
+    }
+    while (!is_wanted && vmm->late_count > 0) {
+        int fd = vmm->late_fds[--vmm->late_count];
+        int rv = fd < 0 ? fd : late_frames_stop(fd);
+        if (rv != 0 && vmm->supervisor->closed == NULL) {
+            char text[128];
+            (void)snprintf(text, sizeof(text), "could not forward frames from slow switches to %s: %s",
+                           vmm->taps[vmm->late_count], err_text(rv));
+            vmm->supervisor->ops->note(vmm->supervisor->owner, text);
+        }
+    }
+}
+
+void vmm_supervisor_rescue_frames(struct vmm_supervisor *supervisor,
+                                  bool (*is_leaving)(const void *context, uint64_t vm_id, uint64_t epoch),
+                                  const void *context)
+{
+    for (struct vmm *vmm = supervisor->vmms; vmm != NULL; vmm = vmm->next) {
+        vmm_late_frames_set(vmm, !vmm->launching && !vmm->container && is_leaving(context, vmm->vm_id, vmm->epoch));
+    }
 }

@@ -105,6 +105,7 @@ void vmm_close(struct vmm *vmm)
     }
     *at = vmm->next;
     poll_close(vmm);
+    vmm_late_frames_set(vmm, false);
     vmm_guest_drop(vmm);
     if (vmm->client != NULL) {
         vmm_client_close(TAKE(vmm->client), client_closed, vmm);

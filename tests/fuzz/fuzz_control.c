@@ -55,15 +55,11 @@ static void take_card(const Drover__ControlAddNic *message, struct unix_files *f
 {
     struct net_tap tap;
     struct error err = {0};
-    int speaker = 0;
-    if (net_handed_take(message, files, &tap, &speaker, &err) != 0) {
+    if (net_handed_take(message, files, &tap, &err) != 0) {
         check_refusal(&err);
         return;
     }
     CHECK(tap.count == message->queues);
-    if (speaker > 0) {
-        (void)close(speaker);
-    }
     net_tap_close(&tap);
     seen.cards++;
 }

@@ -49,7 +49,7 @@ static int nic_add(struct target *target, struct input *input)
         .has_mac = true,
         .mac = {0x52, 0x54, 0, 1, 2, 3},
         .mtu = (shape & 2) != 0 ? 1400 : 0,
-        .any_mac = true, /* else a filter would be put on a real tap */
+        .any_mac = true, /* else it needs a filter, and so a real tap */
         .bytes_per_s = (shape & 0x38) == 0x38 ? 1 << 20 : 0,
         .vhost = (shape & 4) != 0 ? VIRTIO_NET_VHOST_AUTO : VIRTIO_NET_VHOST_ON,
         .opened = &tap,

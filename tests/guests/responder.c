@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Answers pings on all virtio-net and e1000e NICs: on every queue and VLAN, for any IP address, and also to broadcasts.
+ * A NIC also answers for, and from, each MAC address xx:00:5e:00:xx:NN, where NN is its own last byte.
  * It polls on a timer, and never announces itself. It prints "ready", and "REFLECTED" if it receives a frame of its own.
  */
 #include "guest.h"
@@ -29,7 +30,7 @@ enum {
     RING_TAIL = 0x18,
     RAL = 0x5400
 };
-enum { RCTL_VALUE = 0x04038002 /* 256 bytes, broadcasts, no CRC */, TCTL_VALUE = 2, SEND_AND_REPORT = 0x0b000000 };
+enum { RCTL_VALUE = 0x0403800a /* 256 bytes, promiscuous, no CRC */, TCTL_VALUE = 2, SEND_AND_REPORT = 0x0b000000 };
 
 /* Both models have descriptors of this shape. An e1000e has its status in `flags`, and uses nothing else here. */
 struct ring {
@@ -172,23 +173,28 @@ static void virtio_set_up(struct virtio nic)
     REG(uint8_t, nic.common + STATUS) = 3 | 8 | 4;
 }
 
+static bool has_address(const struct port *port, uint64_t mac)
+{
+    return mac == port->mac || ((mac & 0xffffff01) == 0x005e0000 && mac >> 40 == port->mac >> 40);
+}
+
 /* False: `in` is no ping for this port. */
 static bool reply_make(const struct port *port, const uint8_t *in, uint8_t *out, size_t size)
 {
     uint64_t destination = 0, source = 0;
     copy(&destination, in, 6);
     copy(&source, in + 6, 6);
-    if (source == port->mac) {
+    if (has_address(port, source)) {
         print("REFLECTED\n");
     }
     unsigned ip = in[12] == 0x81 ? 18 : 14, icmp = ip + 20;
-    if ((destination != port->mac && in[0] != 0xff) || in[ip - 2] != 8 || in[ip - 1] != 0 || in[ip + 9] != 1 ||
+    if ((!has_address(port, destination) && in[0] != 0xff) || in[ip - 2] != 8 || in[ip - 1] != 0 || in[ip + 9] != 1 ||
         in[icmp] != 8) {
         return false;
     }
     copy(out, in, size);
     copy(out, &source, 6);
-    copy(out + 6, &port->mac, 6);
+    copy(out + 6, in[0] == 0xff ? &port->mac : &destination, 6);
     copy(out + ip + 12, in + ip + 16, 4);
     copy(out + ip + 16, in + ip + 12, 4);
     unsigned sum = (unsigned)(in[icmp + 2] << 8 | in[icmp + 3]) + 0x800;

@@ -19,7 +19,7 @@ from lab import pings
 
 CLONE_NEWNET = 0x40000000
 ONE, MANY, INTEL = (f"52:54:00:00:00:0{number}" for number in (1, 2, 3))
-NICS = {ONE: "queues=1", MANY: "queues=3", INTEL: "model=e1000e"}
+NICS = {ONE: "queues=1", MANY: "queues=3,any-mac", INTEL: "model=e1000e"}
 PATHS = [pings.Path("one queue", ONE), pings.Path("multiqueue", MANY), pings.Path("e1000e", INTEL),
          pings.Path("VLAN", MANY, vlan=10), pings.Path("high VLAN", MANY, vlan=4094), pings.Path("e1000e VLAN", INTEL, vlan=33)]
 WAIT_S = 20 * process.SLOWER
@@ -100,6 +100,24 @@ def test_frames_follow_a_paused_guest_through_two_migrations() -> None:
         net.guest.control("resume")
         expect(net.pinger.lost(WAIT_S), {}, "lost pings")
         expect(net.pinger.duplicates(), 0, "duplicates")
+
+
+def test_frames_reach_the_other_addresses_of_a_guest() -> None:
+    routers = [pings.Path("VRRP", "00:00:5e:00:01:01"), pings.Path("e1000e VRRP", "00:00:5e:00:02:03", vlan=33)]
+    with network([*routers, pings.Path("nested", "06:00:5e:00:00:02", vlan=10)]) as net:
+        net.pinger.start(50)
+        for _ in range(2):
+            net.migrate()
+        expect(net.pinger.lost(WAIT_S), {}, "lost pings")
+
+
+def test_frames_are_snooped_without_a_packet_socket() -> None:
+    """With one, a jailed VMM could send on every interface of the host."""
+    with network(PATHS) as net:
+        ip("tuntap add added mode tap")
+        net.guest.control("add-net", "tap=added")
+        with open("/proc/thread-self/net/packet", encoding="ascii") as sockets:
+            expect(len(sockets.readlines()[1:]), 1, "packet sockets, including the pinger's")
 
 
 def test_frames_stay_at_the_source_when_the_handover_fails() -> None:

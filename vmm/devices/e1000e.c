@@ -322,7 +322,7 @@ static void card_free(struct device *device)
     event_loop_remove(card->timer);
     event_loop_remove(card->link_timer);
     net_nic_done(&card->nic);
-    net_snoop_close(&card->speaker);
+    net_snoop_done(&card->speaker);
     net_tap_close(&card->tap);
     if (card->event_fd >= 0) {
         (void)close(card->event_fd);
@@ -361,8 +361,7 @@ int e1000e_listen(struct device *devices, void (*changed)(void *owner), void *ow
 {
     int result = 0;
     for (struct e1000e *card = next_card(devices); card != NULL && result == 0; card = next_card(card->device.next)) {
-        result = net_snoop_listen(&card->speaker, vm_main_loop(card->vm),
-                                  card->filter.any_mac ? NULL : card->filter.own, changed, owner);
+        result = net_snoop_listen(&card->speaker, vm_main_loop(card->vm), changed, owner);
     }
     return result;
 }
@@ -448,7 +447,6 @@ static int start(struct e1000e *card, const struct e1000e_config *config, struct
     if (result < 0) {
         return result;
     }
-    net_snoop_open(&card->speaker, card->tap.name);
     rate_limit_init(&card->receive_limit, config->bytes_per_s, clock_now_ns());
     rate_limit_init(&card->transmit_limit, config->bytes_per_s, clock_now_ns());
     card->filter.any_mac = config->any_mac;
@@ -470,7 +468,7 @@ int e1000e_create(struct vm *vm, const struct e1000e_config *config, struct erro
     card->device.ops = &e1000e_device_ops;
     card->vm = vm;
     card->event_fd = -1;
-    card->speaker.fd = -1;
+    net_snoop_init(&card->speaker, &card->filter);
     card->nic = (struct net_nic){.vm = vm,
                                  .tap = &card->tap,
                                  .filter = &card->filter,

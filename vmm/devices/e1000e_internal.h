@@ -125,7 +125,7 @@ struct e1000e {
     struct e1000e_frame frames[E1000E_TRANSMIT_QUEUES];
     size_t received_size; /* of the frame that waits for the guest's buffers; 0: none */
     uint8_t received[NET_HEADER_SIZE + E1000E_FRAME_MAX];
-    struct net_snoop speaker; /* main thread */
+    struct net_snoop speaker; /* has its own lock */
 };
 
 static inline uint32_t *e1000e_reg(struct e1000e *card, unsigned offset)

@@ -19,7 +19,7 @@ static int pack(struct e1000e *card, const struct buffer *pci, struct buffer *ou
 {
     CLEANUP(cleanup_free) uint32_t *pairs = calloc(2 * REGS, sizeof(*pairs));
     Drover__E1000eState state = DROVER__E1000E_STATE__INIT;
-    uint32_t phy[E1000E_PHY_REGS], vlans[NET_SNOOP_VLAN_WORDS];
+    uint32_t phy[E1000E_PHY_REGS], vlans[NET_SENDERS_WORDS];
     uint8_t contexts[E1000E_TRANSMIT_QUEUES * E1000E_DESC_BYTES];
     if (pairs == NULL) {
         return -ENOMEM;
@@ -40,7 +40,7 @@ static int pack(struct e1000e *card, const struct buffer *pci, struct buffer *ou
     state.phy = phy;
     state.n_phy = E1000E_PHY_REGS;
     state.port_register = card->port_register;
-    state.n_vlans = net_snoop_vlans_save(&card->speaker, vlans);
+    state.n_vlans = net_snoop_save(&card->speaker, vlans);
     state.vlans = vlans;
     state.contexts = (ProtobufCBinaryData){.len = sizeof(contexts), .data = contexts};
     state.mac = (ProtobufCBinaryData){.len = NET_MAC_SIZE, .data = card->filter.own};
@@ -97,7 +97,7 @@ static void take(struct e1000e *card, const Drover__E1000eState *state)
     /* The guest has had its messages for these. */
     card->asserted = *e1000e_reg(card, E1000E_ICR) & *e1000e_reg(card, E1000E_IMS);
     e1000e_interrupt(card, 0);
-    net_snoop_vlans_load(&card->speaker, state->vlans, state->n_vlans);
+    net_snoop_load(&card->speaker, state->vlans, state->n_vlans);
     net_nic_drop_stale(&card->nic);
 }
 

@@ -16,7 +16,6 @@
 #include "base/log.h"
 #include "vmm/devices/e1000e_internal.h"
 #include "vmm/memory/guest_ram.h"
-#include "vmm/virtio/net/net_inbox.h"
 #include "vmm/vm.h"
 
 #define DESC_BYTES       E1000E_DESC_BYTES
@@ -171,12 +170,13 @@ static void frame_send(struct e1000e *card, struct e1000e_frame *frame)
     }
     put_u16(tag, *e1000e_reg(card, E1000E_VET));
     put_u16(tag + 2, frame->tag);
-    if (net_inbox_active(card->nic.inbox)) {
-        uint8_t head[NET_INBOX_HEAD_SIZE];
-        memcpy(head, frame->data, ADDRESSES);
-        memcpy(head + ADDRESSES, frame->tagged ? tag : frame->data + ADDRESSES, TAG_BYTES);
-        net_inbox_sent(card->nic.inbox, head);
-    }
+    uint8_t head[NET_SNOOP_HEAD_SIZE];
+    size_t rest_at = ADDRESSES + (frame->tagged ? TAG_BYTES : 0), rest_size = frame->size - ADDRESSES;
+    rest_size = rest_size < sizeof(head) - rest_at ? rest_size : sizeof(head) - rest_at;
+    memcpy(head, frame->data, ADDRESSES);
+    memcpy(head + ADDRESSES, tag, TAG_BYTES);
+    memcpy(head + rest_at, frame->data + ADDRESSES, rest_size);
+    net_nic_sent(&card->nic, head, rest_at + rest_size);
     const struct iovec parts[] = {{&header, sizeof(header)},
                                   {frame->data, ADDRESSES},
                                   {tag, frame->tagged ? TAG_BYTES : 0},

@@ -13,10 +13,15 @@
 
 struct error;
 struct net_guard;
+struct net_samples;
 
 /* Closed: nothing passes before net_guard_deadline_set(). Takes the place of one that an
  * earlier VMM left. One line in `err`. */
 int net_guard_create(const char *tap, struct net_guard **ret_guard, struct error *err);
+/* The same; unless `tap_fd`, a queue of the tap, is -1, frames to the guest are sampled too. */
+int net_guard_create_with(const char *tap, int tap_fd, struct net_guard **ret_guard, struct error *err);
+/* Of the frames that pass. Valid as long as the guard. */
+struct net_samples *net_guard_samples(struct net_guard *guard);
 /* It stays on the tap, closed: a jailed VMM can't take it off. NULL is fine. */
 void net_guard_free(struct net_guard *guard);
 /* The same, but it stays open, for all sources: the VMM writes the frames by itself from

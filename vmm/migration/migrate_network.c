@@ -16,6 +16,7 @@
 #include "vmm/virtio/net/net_filter.h"
 #include "vmm/virtio/net/net_inbox.h"
 #include "vmm/virtio/net/net_nic.h"
+#include "vmm/virtio/net/net_snoop.h"
 #include "vmm/virtio/net/net_tap.h"
 #include "vmm/virtio/net/virtio_net.h"
 #include "vmm/vm.h"
@@ -136,8 +137,8 @@ static enum migration_taken classify(const struct migrate_network *self, const s
         return MIGRATION_TAKEN_ECHO; /* a duplicate from the previous migration, which is skipped likewise */
     }
     const uint8_t *destination = frame->data + NET_HEADER_SIZE, *source = destination + NET_MAC_SIZE;
-    if (net_announce_is_querier(source)) {
-        return MIGRATION_TAKEN_ECHO; /* the target sends its own */
+    if (net_announce_is_own(destination, frame->size - NET_HEADER_SIZE)) {
+        return MIGRATION_TAKEN_ECHO; /* the target sends its own, and receives those of others */
     }
     bool is_group = (destination[0] & 1) != 0;
     for (unsigned i = 0; i < self->nic_count; i++) {
@@ -258,6 +259,9 @@ void migrate_network_announce(struct vm *vm, struct migration_network *network)
     struct migrate_network *self = self_of(network);
     for (struct device *device = vm_devices(vm); device != NULL; device = device->next) {
         const struct net_nic *nic = nic_of(device);
+        if (nic != NULL && self == NULL) {
+            net_snoop_forget_others(nic->snoop); /* they may have moved since the snapshot */
+        }
         if (nic != NULL && (!vm_config(vm)->ha || clock_now_ns() < vm_lease_deadline_ns(vm))) {
             net_announce_send(nic);
         }

@@ -22,6 +22,7 @@ vmm_libvmm_a_SOURCES += \
 	vmm/virtio/net/net_inbox.c vmm/virtio/net/net_inbox.h \
 	vmm/virtio/net/net_io.c vmm/virtio/net/net_io.h \
 	vmm/virtio/net/net_nic.c vmm/virtio/net/net_nic.h \
+	vmm/virtio/net/net_senders.c vmm/virtio/net/net_senders.h \
 	vmm/virtio/net/net_snoop.c vmm/virtio/net/net_snoop.h \
 	vmm/virtio/net/net_state.c \
 	vmm/virtio/net/net_tap.c vmm/virtio/net/net_tap.h \

@@ -79,12 +79,20 @@ void agent_ports_rules(const Drover__ClusterState *record, struct port_rules *re
     }
 }
 
+/* The VMM's own status would come too late: a small guest leaves within milliseconds. */
+static bool is_leaving(const void *state, uint64_t vm_id, uint64_t epoch)
+{
+    const Drover__VmRecord *vm = cluster_state_vm(state, vm_id);
+    return vm != NULL && (epoch < vm->epoch || (epoch == vm->epoch && vm->migration != NULL));
+}
+
 uint32_t agent_ports_tick(const struct member_context *context, struct vmm_supervisor *supervisor, uint64_t *index)
 {
     uint64_t applied = cluster_state_applied_index(context->state);
     if (applied == *index) {
         return UINT32_MAX;
     }
+    vmm_supervisor_rescue_frames(supervisor, is_leaving, context->state);
     struct port_rules rules;
     agent_ports_rules(cluster_state_view(context->state), &rules);
     if (vmm_supervisor_guard_ports(supervisor, &rules)) {

@@ -13,7 +13,7 @@ struct vmm_supervisor;
 
 /* Pure. As the hosts are configured: agents, their API for each other, and copies of the disks that there are. */
 void agent_ports_rules(const Drover__ClusterState *record, struct port_rules *ret_rules);
-/* Has the supervisor's VMs follow the log; `index`: how far they do. ms until it wants to be called again. */
+/* Has the supervisor's tap filters follow the log; `index`: how far they do. ms until it wants to be called again. */
 uint32_t agent_ports_tick(const struct member_context *context, struct vmm_supervisor *supervisor, uint64_t *index);
 
 #endif

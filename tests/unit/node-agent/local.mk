@@ -749,6 +749,10 @@ check_PROGRAMS += tests/unit/node-agent/vmms/test_vlan
 tests_unit_node_agent_vmms_test_vlan_SOURCES = tests/unit/node-agent/vmms/test_vlan.c tests/unit/support/unit.h
 tests_unit_node_agent_vmms_test_vlan_LDADD = node-agent/libagent.a vmm/libvmm.a base/libbase.a $(UNIT_LIBS)
 
+check_PROGRAMS += tests/unit/node-agent/vmms/test_late_frames
+tests_unit_node_agent_vmms_test_late_frames_SOURCES = tests/unit/node-agent/vmms/test_late_frames.c tests/unit/support/unit.h
+tests_unit_node_agent_vmms_test_late_frames_LDADD = node-agent/libagent.a vmm/libvmm.a base/libbase.a $(UNIT_LIBS)
+
 check_PROGRAMS += tests/unit/node-agent/vmms/test_old_weight
 tests_unit_node_agent_vmms_test_old_weight_SOURCES = tests/unit/node-agent/vmms/test_old_weight.c
 tests_unit_node_agent_vmms_test_old_weight_LDADD = node-agent/libagent.a proto/libproto.a base/libbase.a \

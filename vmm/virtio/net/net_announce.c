@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "vmm/host/event_loop.h"
+#include "vmm/host/net_samples.h"
 #include "vmm/virtio/net/net_filter.h"
 #include "vmm/virtio/net/net_inbox.h"
 #include "vmm/virtio/net/net_nic.h"
@@ -54,15 +55,20 @@ void net_announce_query_groups(struct net_inbox *inbox)
     query_put(inbox, mld_query, sizeof(mld_query) - 1);
 }
 
-bool net_announce_is_querier(const uint8_t *mac)
+bool net_announce_is_own(const uint8_t *frame, size_t size)
 {
-    return memcmp(mac, igmp_query + NET_MAC_SIZE, NET_MAC_SIZE) == 0;
+    unsigned type = (unsigned)frame[12] << 8 | frame[13];
+    if ((type == ETH_P_8021Q || type == ETH_P_8021AD) && size >= FRAME_SIZE) {
+        type = (unsigned)frame[16] << 8 | frame[17];
+    }
+    return (type == ETH_P_RARP && frame[0] == 0xff) ||
+           memcmp(frame + NET_MAC_SIZE, igmp_query + NET_MAC_SIZE, NET_MAC_SIZE) == 0;
 }
 
-static void frame_send(const struct net_nic *nic, unsigned vlan)
+static void frame_send(const struct net_nic *nic, const uint8_t *mac, unsigned vlan)
 {
     uint8_t header[NET_HEADER_SIZE] = {0};
-    unsigned type = (vlan & NET_SNOOP_8021AD) != 0 ? ETH_P_8021AD : ETH_P_8021Q;
+    unsigned type = (vlan & NET_VLAN_8021AD) != 0 ? ETH_P_8021AD : ETH_P_8021Q;
     uint8_t tag[] = {(uint8_t)(type >> 8), (uint8_t)type, (uint8_t)(vlan >> 8 & 0xf), (uint8_t)vlan};
     uint8_t frame[FRAME_SIZE] = {
         [12] = 0x80, [13] = 0x35, /* RARP */
@@ -72,9 +78,9 @@ static void frame_send(const struct net_nic *nic, unsigned vlan)
         [21] = 3,                 /* request */
     };
     memset(frame, 0xff, NET_MAC_SIZE);
-    memcpy(frame + 6, nic->mac, NET_MAC_SIZE);
-    memcpy(frame + 22, nic->mac, NET_MAC_SIZE);
-    memcpy(frame + 32, nic->mac, NET_MAC_SIZE);
+    memcpy(frame + 6, mac, NET_MAC_SIZE);
+    memcpy(frame + 22, mac, NET_MAC_SIZE);
+    memcpy(frame + 32, mac, NET_MAC_SIZE);
     const struct iovec parts[] = {{header, sizeof(header)},
                                   {frame, ADDRESSES_SIZE},
                                   {tag, vlan != 0 ? sizeof(tag) : 0},
@@ -82,15 +88,23 @@ static void frame_send(const struct net_nic *nic, unsigned vlan)
     (void)!writev(nic->tap->fds[0], parts, sizeof(parts) / sizeof(parts[0])); /* others follow */
 }
 
-/* Begins with `vlan`, and returns the one that is next, or 0 after the last. */
-static unsigned burst_send(const struct net_nic *nic, unsigned vlan)
+/* Continues after `position`. Returns the last position that it has sent, or 0 at the end of the round. */
+static unsigned burst_send(const struct net_nic *nic, unsigned position)
 {
+    struct net_sender sender;
     unsigned count = 0;
-    do {
-        frame_send(nic, vlan);
-        vlan = net_snoop_next_vlan(nic->snoop, vlan);
-    } while (vlan != 0 && ++count < BURST_FRAMES);
-    return vlan;
+    if (position == 0) {
+        frame_send(nic, nic->mac, 0);
+        count++;
+    }
+    for (; count < BURST_FRAMES && (position = net_snoop_next(nic->snoop, position, &sender)) != 0; count++) {
+        if (!sender.is_other) {
+            frame_send(nic, nic->mac, sender.vlan);
+        } else if (net_filter_may_send(nic->filter, sender.mac) && memcmp(sender.mac, nic->mac, NET_MAC_SIZE) != 0) {
+            frame_send(nic, sender.mac, sender.vlan);
+        }
+    }
+    return position;
 }
 
 void net_announce_send(const struct net_nic *nic)
@@ -104,10 +118,9 @@ static void repeat(void *owner)
     if (nic->announce_left == 0 || !vm_io_allowed(nic->vm)) {
         return;
     }
-    nic->announce_vlan = burst_send(nic, nic->announce_vlan);
-    uint64_t delay_ms =
-        nic->announce_vlan != 0 ? BURST_GAP_MS : FIRST_MS + (SERIES_COUNT - nic->announce_left) * STEP_MS;
-    if (nic->announce_vlan != 0 || --nic->announce_left > 0) {
+    nic->announced = burst_send(nic, nic->announced);
+    uint64_t delay_ms = nic->announced != 0 ? BURST_GAP_MS : FIRST_MS + (SERIES_COUNT - nic->announce_left) * STEP_MS;
+    if (nic->announced != 0 || --nic->announce_left > 0) {
         (void)event_loop_timer_set(nic->announce_timer, clock_now_ns() + delay_ms * NS_PER_MS); /* one was sent */
     }
 }

@@ -4,6 +4,7 @@
 #define DROVER_VMM_VIRTIO_NET_ANNOUNCE_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct net_inbox;
@@ -11,7 +12,7 @@ struct net_nic;
 
 /* I/O loop, or before it runs. 0 or -errno. */
 int net_announce_attach(struct net_nic *nic);
-/* Sends one announcement without a tag, and one on each of the first 63 VLANs. The caller checks the lease. Any thread. */
+/* Sends the first 64 announcements: untagged, on each VLAN, for other addresses. The caller checks the lease. Any thread. */
 void net_announce_send(const struct net_nic *nic);
 /* I/O loop: begins a series, because switches may be slow to listen, and frames get lost. */
 void net_announce_begin(struct net_nic *nic);
@@ -19,7 +20,7 @@ void net_announce_begin(struct net_nic *nic);
 void net_announce_resume(struct net_nic *nic);
 /* Makes the guest report its multicast groups, from which snooping switches learn their new port. */
 void net_announce_query_groups(struct net_inbox *inbox);
-/* Whether this is the source address of those queries. */
-bool net_announce_is_querier(const uint8_t *mac);
+/* Whether a frame, of at least an Ethernet header, is such a query or looks like an announcement. */
+bool net_announce_is_own(const uint8_t *frame, size_t size);
 
 #endif

@@ -54,7 +54,7 @@ static bool is_own(const struct net_filter *filter, const uint8_t mac[NET_MAC_SI
 
 /* Of VRRP (RFC 9568, 7.3), and of CARP, which has taken the same: two firewalls share one, and the one that is in charge
  * sends from it. */
-static bool is_virtual_router(const uint8_t mac[NET_MAC_SIZE])
+bool net_filter_is_virtual_router(const uint8_t mac[NET_MAC_SIZE])
 {
     static const uint8_t prefix[] = {0x00, 0x00, 0x5e, 0x00};
     return memcmp(mac, prefix, sizeof(prefix)) == 0 && (mac[4] == 1 || mac[4] == 2);
@@ -63,7 +63,7 @@ static bool is_virtual_router(const uint8_t mac[NET_MAC_SIZE])
 bool net_filter_may_send(const struct net_filter *filter,
                          const uint8_t source[NET_MAC_SIZE])
 {
-    return is_own(filter, source) || is_virtual_router(source);
+    return is_own(filter, source) || net_filter_is_virtual_router(source);
 }
 
 bool net_filter_mac_set(struct net_filter *filter, const uint8_t mac[NET_MAC_SIZE])

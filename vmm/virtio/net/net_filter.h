@@ -51,5 +51,7 @@ bool net_filter_may_send(const struct net_filter *filter,
                          const uint8_t source[NET_MAC_SIZE]);
 /* The guest wants another address: false if it may not have it. */
 bool net_filter_mac_set(struct net_filter *filter, const uint8_t mac[NET_MAC_SIZE]);
+/* Whether it is an address of VRRP or CARP. */
+bool net_filter_is_virtual_router(const uint8_t mac[NET_MAC_SIZE]);
 
 #endif

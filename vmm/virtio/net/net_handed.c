@@ -4,21 +4,20 @@
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/err.h"
 #include "proto/unix_files.h"
 #include "vmm/machine.h"
-#include "vmm/virtio/net/net_snoop.h"
 #include "vmm/virtio/net/net_tap.h"
 
-#define OTHERS 2u /* lock, speaker */
+#define OTHERS 2u /* the lock, and a released client's packet socket */
 
 static_assert(MACHINE_NIC_QUEUES + OTHERS <= UNIX_FILES_MAX, "a NIC with the default queues can be hot-plugged");
 
 int net_handed_open(Drover__ControlAddNic *message, bool queues_by_default, struct unix_files *ret_files, struct error *err)
 {
     struct unix_files files = {0};
-    struct net_snoop speaker;
     struct net_tap tap;
     if (message->queues > UNIX_FILES_MAX - OTHERS) {
         return error_set(err, DROVER_EBADINPUT, "tap %s: queues=%u: a hot-plugged NIC supports at most %u", message->tap,
@@ -38,18 +37,13 @@ int net_handed_open(Drover__ControlAddNic *message, bool queues_by_default, stru
         files.fds[files.count++] = tap.lock_fd;
         message->locked = true;
     }
-    net_snoop_open(&speaker, message->tap);
-    if (speaker.fd >= 0) {
-        files.fds[files.count++] = speaker.fd;
-        message->speaker = true;
-    }
     message->tap_mtu = tap.mtu;
     *ret_files = files;
     return 0;
 }
 
 int net_handed_take(const Drover__ControlAddNic *message, struct unix_files *files, struct net_tap *ret_tap,
-                    int *ret_speaker_fd, struct error *err)
+                    struct error *err)
 {
     unsigned others = (message->locked ? 1 : 0) + (message->speaker ? 1 : 0);
     if (message->queues < 1 || message->queues > UNIX_FILES_MAX || files->count != message->queues + others ||
@@ -67,6 +61,8 @@ int net_handed_take(const Drover__ControlAddNic *message, struct unix_files *fil
     if (message->locked) {
         ret_tap->lock_fd = unix_files_take(files, next++);
     }
-    *ret_speaker_fd = message->speaker ? unix_files_take(files, next) : 0;
+    if (message->speaker) {
+        (void)close(unix_files_take(files, next)); /* it could send on any interface of the host */
+    }
     return 0;
 }

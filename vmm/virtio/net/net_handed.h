@@ -17,8 +17,8 @@ struct unix_files;
 /* Opens the tap that `message` names, and fills in the rest. One line in `err`, and then `ret_files` is untouched. */
 int net_handed_open(Drover__ControlAddNic *message, bool queues_by_default, struct unix_files *ret_files,
                     struct error *err);
-/* Takes all of `files`; `*ret_speaker_fd` is 0 if there is none. DROVER_EBADINPUT. */
+/* Takes all of `files`. DROVER_EBADINPUT. */
 int net_handed_take(const Drover__ControlAddNic *message, struct unix_files *files, struct net_tap *ret_tap,
-                    int *ret_speaker_fd, struct error *err);
+                    struct error *err);
 
 #endif

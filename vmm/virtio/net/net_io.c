@@ -13,7 +13,6 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "vmm/host/event_loop.h"
-#include "vmm/virtio/net/net_inbox.h"
 #include "vmm/vm.h"
 
 #define NUM_BUFFERS_OFFSET 10 /* in the header */
@@ -253,11 +252,12 @@ static void packet_send(struct virtio_net *net, unsigned pair)
         spoofed(net, head + NET_HEADER_SIZE + NET_MAC_SIZE);
         return;
     }
-    uint8_t tagged[NET_INBOX_HEAD_SIZE];
-    if (net_inbox_active(net->nic.inbox) &&
-        virtqueue_chain_read(ring, &net->chain, NET_HEADER_SIZE, tagged, sizeof(tagged)) == 0) {
-        net_inbox_sent(net->nic.inbox, tagged);
-    }
+    uint8_t seen[NET_SNOOP_HEAD_SIZE];
+    size_t seen_size = size - NET_HEADER_SIZE < sizeof(seen) ? size - NET_HEADER_SIZE : sizeof(seen);
+    count = virtqueue_chain_read(ring, &net->chain, NET_HEADER_SIZE, seen, seen_size);
+    CHECK(count == 0);
+    memcpy(seen, head + NET_HEADER_SIZE, NET_ETHERNET_SIZE);
+    net_nic_sent(&net->nic, seen, seen_size);
     vectors[0] = (struct iovec){.iov_base = head, .iov_len = sizeof(head)};
     count = virtqueue_chain_vectors(ring, &net->chain, false, sizeof(head),
                                     size - sizeof(head), vectors + 1);

@@ -76,7 +76,7 @@ struct virtio_net {
     struct virtqueue_chain chain;
     struct virtqueue_chain first_chain;
     struct net_port *ports;  /* pair_count of them */
-    struct net_snoop speaker; /* main thread */
+    struct net_snoop speaker; /* has its own lock */
     struct net_vhost *vhost; /* NULL: packets go through here */
     /* That `vhost` stays: for the main thread, which must not wait for the device's lock
      * (a page of the guest's may be missing). Taken after it, and shortly. */

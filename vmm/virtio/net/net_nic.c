@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "vmm/host/event_loop.h"
 #include "vmm/virtio/net/net_inbox.h"
+#include "vmm/virtio/net/net_snoop.h"
 #include "vmm/virtio/net/net_tap.h"
 
 #define STALE_PACKETS 4096u /* of each queue */
@@ -29,10 +30,22 @@ enum net_read net_nic_read(struct net_nic *nic, unsigned queue, struct event_sou
     if (size <= 0) {
         return NET_READ_EMPTY;
     }
+    /* While frames are forwarded, the guest's own broadcasts from the source may still be on their way. */
+    if (inbox == NULL && size > NET_HEADER_SIZE) {
+        net_snoop_received(nic->snoop, packet->data + NET_HEADER_SIZE, (size_t)size - NET_HEADER_SIZE);
+    }
     if (inbox == NULL || !net_inbox_is_duplicate(inbox, packet->data, (size_t)size)) {
         packet->size = (size_t)size;
     }
     return NET_READ_PACKET;
+}
+
+void net_nic_sent(struct net_nic *nic, const uint8_t *head, size_t size)
+{
+    if (net_inbox_active(nic->inbox) && size >= NET_INBOX_HEAD_SIZE) {
+        net_inbox_sent(nic->inbox, head);
+    }
+    net_snoop_sent(nic->snoop, head, size);
 }
 
 void net_nic_yield(struct net_nic *nic)

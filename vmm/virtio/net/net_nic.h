@@ -33,7 +33,7 @@ struct net_nic {
     /* private to net_announce.c */
     struct event_source *announce_timer;
     atomic_uint announce_left;
-    unsigned announce_vlan; /* where the current round continues */
+    unsigned announced; /* the position after which the current round continues; 0: at its beginning */
 };
 
 enum net_read {
@@ -49,6 +49,8 @@ struct net_packet {
 
 /* Reads the guest's next packet: forwarded ones first, then the tap's. Without a `retry` timer, nothing is held. */
 enum net_read net_nic_read(struct net_nic *nic, unsigned queue, struct event_source *retry, struct net_packet *packet);
+/* The guest is about to send a frame. `head` has its first NET_SNOOP_HEAD_SIZE bytes, or all of a shorter one. */
+void net_nic_sent(struct net_nic *nic, const uint8_t *head, size_t size);
 /* The device has ended its turn before it found the queue empty. */
 void net_nic_yield(struct net_nic *nic);
 /* Drops what was flooded to the tap before the guest came. The source has received the same frames. */

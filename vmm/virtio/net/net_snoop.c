@@ -2,174 +2,35 @@
 #include "vmm/virtio/net/net_snoop.h"
 
 #include <arpa/inet.h>
-#include <linux/filter.h>
 #include <linux/if_ether.h>
-#include <linux/if_packet.h>
-#include <net/if.h>
+#include <stdatomic.h>
 #include <string.h>
-#include <sys/epoll.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
-#include "base/cleanup.h"
+#include "base/check.h"
 #include "base/clock.h"
 #include "vmm/host/event_loop.h"
+#include "vmm/host/net_samples.h"
+#include "vmm/virtio/net/net_filter.h"
 
-#define FRAME_MAX   128u /* what is longer is cut: nothing behind it counts */
-#define READ_FRAMES 64u
-#define MAC_SIZE    6u
 #define REST_NS     NS_PER_S
-#define VLAN_MASK   0xfffu
+#define TYPE_OFFSET 12u
+#define TAG_SIZE    4u
 
-/* RFC 826, for Ethernet and IPv4 */
-#define ARP_SIZE   (ETH_HLEN + 28u)
-#define ARP_SENDER (ETH_HLEN + 14u)
-/* RFC 4861, 4.3 and 4.4 */
+#define ARP_SENDER     (ETH_HLEN + 14u)
 #define IPV6_SOURCE    (ETH_HLEN + 8u)
 #define ICMP_TYPE      (ETH_HLEN + 40u)
 #define ICMP_TARGET    (ICMP_TYPE + 8u)
-#define ICMP_SIZE      (ICMP_TARGET + 16u)
 #define ICMP_SOLICIT   135
 #define ICMP_ADVERTISE 136
 
-#ifndef PACKET_IGNORE_OUTGOING
-#define PACKET_IGNORE_OUTGOING 23
-#endif
-
-/* Accepts a tagged frame whose VLAN is not in `known`, and otherwise continues behind its last instruction. */
-#define VLAN_CODE_MAX (16u + 3u * NET_SNOOP_VLAN_WORDS)
-static unsigned vlan_code(const uint32_t known[NET_SNOOP_VLAN_WORDS], struct sock_filter ret_code[VLAN_CODE_MAX])
+static void lock(struct net_snoop *snoop)
 {
-    unsigned words = 0;
-    for (unsigned i = 0; i < NET_SNOOP_VLAN_WORDS; i++) {
-        words += known[i] != 0;
-    }
-    /* Leaves the word's index in A, and the bit's in X. */
-    const struct sock_filter head[] = {
-        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_VLAN_TAG_PRESENT)),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0, 0, 1),
-        BPF_STMT(BPF_JMP | BPF_JA, 6 + 3 * words + 4), /* the rest of the head, the words and the tail */
-        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_VLAN_TAG)),
-        BPF_STMT(BPF_ALU | BPF_AND | BPF_K, 31),
-        BPF_STMT(BPF_MISC | BPF_TAX, 0),
-        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_VLAN_TAG)),
-        BPF_STMT(BPF_ALU | BPF_AND | BPF_K, VLAN_MASK),
-        BPF_STMT(BPF_ALU | BPF_RSH | BPF_K, 5),
-    };
-    /* A word that was found skips the first instruction. */
-    const struct sock_filter tail[] = {
-        BPF_STMT(BPF_LD | BPF_IMM, 0),
-        BPF_STMT(BPF_ALU | BPF_RSH | BPF_X, 0),
-        BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, 1, 1, 0),
-        BPF_STMT(BPF_RET | BPF_K, FRAME_MAX),
-    };
-    unsigned count = sizeof(head) / sizeof(head[0]);
-    memcpy(ret_code, head, sizeof(head));
-    for (unsigned i = 0; i < NET_SNOOP_VLAN_WORDS; i++) {
-        if (known[i] != 0) {
-            words--;
-            ret_code[count++] = (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, i, 0, 2);
-            ret_code[count++] = (struct sock_filter)BPF_STMT(BPF_LD | BPF_IMM, known[i]);
-            ret_code[count++] = (struct sock_filter)BPF_STMT(BPF_JMP | BPF_JA, 3 * words + 1);
-        }
-    }
-    memcpy(ret_code + count, tail, sizeof(tail));
-    return count + (unsigned)(sizeof(tail) / sizeof(tail[0]));
+    CHECK(pthread_mutex_lock(&snoop->lock) == 0);
 }
 
-static int filter_set(int fd, const uint32_t vlans[NET_SNOOP_VLAN_WORDS])
+static void unlock(struct net_snoop *snoop)
 {
-    static const struct sock_filter addresses[] = {
-        BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 2 * ETH_ALEN),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ETH_P_ARP, 6, 0),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ETH_P_IPV6, 0, 6),
-        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ETH_HLEN + 6),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_ICMPV6, 0, 4),
-        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ICMP_TYPE),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ICMP_SOLICIT, 1, 0),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ICMP_ADVERTISE, 0, 1),
-        BPF_STMT(BPF_RET | BPF_K, FRAME_MAX),
-        BPF_STMT(BPF_RET | BPF_K, 0),
-    };
-    enum { ADDRESSES_COUNT = sizeof(addresses) / sizeof(addresses[0]) };
-    struct sock_filter code[VLAN_CODE_MAX + ADDRESSES_COUNT];
-    unsigned count = vlan_code(vlans, code);
-    memcpy(code + count, addresses, sizeof(addresses));
-    const struct sock_fprog program = {.len = (unsigned short)(count + ADDRESSES_COUNT), .filter = code};
-    return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program));
-}
-
-void net_snoop_open(struct net_snoop *speaker, const char *tap)
-{
-    *speaker = (struct net_snoop){.fd = -1};
-    /* Without a protocol nothing comes in until it is bound, with its filter. */
-    CLEANUP(cleanup_fd)
-    int fd = socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    struct sockaddr_ll at = {.sll_family = AF_PACKET,
-                             .sll_protocol = htons(ETH_P_ALL),
-                             .sll_ifindex = (int)if_nametoindex(tap)};
-    int on = 1, small = 16384;
-    if (fd < 0 || at.sll_ifindex == 0 || filter_set(fd, speaker->vlans_filtered) != 0) {
-        return;
-    }
-    (void)setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &on, sizeof(on)); /* cheaper */
-    (void)setsockopt(fd, SOL_PACKET, PACKET_AUXDATA, &on, sizeof(on)); /* else no VLAN is learned */
-    (void)setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &small, sizeof(small));
-    if (bind(fd, (const struct sockaddr *)&at, sizeof(at)) == 0) {
-        speaker->fd = take_fd(&fd);
-    }
-}
-
-static void rested(void *owner)
-{
-    struct net_snoop *speaker = owner;
-
-    (void)event_loop_modify(speaker->source, EPOLLIN); /* it is in the loop */
-}
-
-/* Then it rests: a guest that changes its address all the time costs no more than that. */
-static void heard(void *owner, uint32_t epoll_events)
-{
-    struct net_snoop *speaker = owner;
-
-    (void)epoll_events;
-    if (net_snoop_read(speaker, speaker->own)) {
-        speaker->changed(speaker->owner);
-    }
-    if (speaker->filter_is_stale) {
-        /* No rest, because other new VLANs may follow. This happens at most once for each. */
-        speaker->filter_is_stale = false;
-        (void)filter_set(speaker->fd, speaker->vlans_filtered); /* the previous filter only accepts more */
-        return;
-    }
-    (void)event_loop_modify(speaker->source, 0);
-    (void)event_loop_timer_set(speaker->timer, clock_now_ns() + REST_NS);
-}
-
-int net_snoop_listen(struct net_snoop *speaker, struct event_loop *loop, const uint8_t *own,
-                       void (*changed)(void *owner), void *owner)
-{
-    int ret = 0;
-
-    if (speaker->fd < 0) {
-        return 0;
-    }
-    speaker->own = own;
-    speaker->changed = changed;
-    speaker->owner = owner;
-    ret = event_loop_timer_create(loop, rested, speaker, &speaker->timer);
-    return ret < 0 ? ret : event_loop_add(loop, speaker->fd, EPOLLIN, heard, speaker, &speaker->source);
-}
-
-void net_snoop_close(struct net_snoop *speaker)
-{
-    event_loop_remove(speaker->source);
-    event_loop_remove(speaker->timer);
-    speaker->source = speaker->timer = NULL;
-    if (speaker->fd >= 0) {
-        (void)close(speaker->fd);
-        speaker->fd = -1;
-    }
+    CHECK(pthread_mutex_unlock(&snoop->lock) == 0);
 }
 
 static bool all_zero(const uint8_t *at, size_t size)
@@ -182,8 +43,7 @@ static bool parse_arp(const uint8_t *frame, size_t size, char *ret_text)
 {
     static const uint8_t ethernet_ipv4[] = {0, 1, 8, 0, 6, 4};
     /* A probe (RFC 5227) asks whether somebody has the address. */
-    return size >= ARP_SIZE &&
-           memcmp(frame + ETH_HLEN, ethernet_ipv4, sizeof(ethernet_ipv4)) == 0 &&
+    return size >= NET_ARP_SIZE && memcmp(frame + ETH_HLEN, ethernet_ipv4, sizeof(ethernet_ipv4)) == 0 &&
            !all_zero(frame + ARP_SENDER, 4) &&
            inet_ntop(AF_INET, frame + ARP_SENDER, ret_text, NET_SNOOP_TEXT_SIZE) != NULL;
 }
@@ -192,12 +52,11 @@ static bool parse_arp(const uint8_t *frame, size_t size, char *ret_text)
  * use to others. */
 static bool parse_neighbour(const uint8_t *frame, size_t size, char *ret_text)
 {
-    if (size < ICMP_SIZE || frame[ETH_HLEN + 6] != IPPROTO_ICMPV6 ||
+    if (size < NET_NEIGHBOUR_SIZE || frame[ETH_HLEN + 6] != IPPROTO_ICMPV6 ||
         (frame[ICMP_TYPE] != ICMP_SOLICIT && frame[ICMP_TYPE] != ICMP_ADVERTISE)) {
         return false;
     }
-    const uint8_t *address =
-        frame + (frame[ICMP_TYPE] == ICMP_ADVERTISE ? ICMP_TARGET : IPV6_SOURCE);
+    const uint8_t *address = frame + (frame[ICMP_TYPE] == ICMP_ADVERTISE ? ICMP_TARGET : IPV6_SOURCE);
     bool link_local = address[0] == 0xfe && (address[1] & 0xc0) == 0x80;
     return !link_local && !all_zero(address, 16) && address[0] != 0xff &&
            inet_ntop(AF_INET6, address, ret_text, NET_SNOOP_TEXT_SIZE) != NULL;
@@ -214,90 +73,176 @@ bool net_snoop_parse(const uint8_t *frame, size_t size, char ret_text[NET_SNOOP_
                                 : false;
 }
 
-/* The last one goes first; true if it is new. */
-static bool note(struct net_snoop *speaker, const char *text)
+/* Locked. The rest bounds the cost of a guest that changes its address all the time. */
+static void publish_soon(struct net_snoop *snoop)
 {
+    if (!snoop->is_due && snoop->timer != NULL) {
+        snoop->is_due = event_loop_timer_set(snoop->timer, snoop->rested_ns) == 0;
+    }
+}
+
+/* Locked. */
+static void address_note(struct net_snoop *snoop, const uint8_t *source, const uint8_t *frame, size_t size)
+{
+    char text[NET_SNOOP_TEXT_SIZE] = "";
+    bool is_own = snoop->filter->any_mac || memcmp(source, snoop->filter->own, ETH_ALEN) == 0;
+    if (!is_own || !net_snoop_parse(frame, size, text)) {
+        return;
+    }
     unsigned at = 0;
-    while (at < speaker->count && strcmp(speaker->addresses[at], text) != 0) {
+    while (at < snoop->heard_count && strcmp(snoop->heard[at], text) != 0) {
         at++;
     }
-    bool news = at == speaker->count;
-    if (news && speaker->count < NET_SNOOP_COUNT) {
-        speaker->count++;
+    if (at == snoop->heard_count) {
+        snoop->has_news = true;
+        at = at < NET_SNOOP_COUNT ? snoop->heard_count++ : NET_SNOOP_COUNT - 1;
     }
-    at = at < NET_SNOOP_COUNT ? at : NET_SNOOP_COUNT - 1;
-    char first[NET_SNOOP_TEXT_SIZE];
-    memcpy(first, text, sizeof(first));
-    memmove(speaker->addresses[1], speaker->addresses[0], at * sizeof(speaker->addresses[0]));
-    memcpy(speaker->addresses[0], first, sizeof(first));
-    return news;
+    memmove(snoop->heard + 1, snoop->heard, at * sizeof(text));
+    memcpy(snoop->heard[0], text, sizeof(text));
+    publish_soon(snoop);
 }
 
-/* Reads one frame, and notes the VLAN whose tag the kernel has removed from it. */
-static ssize_t frame_read(struct net_snoop *speaker, uint8_t ret_frame[FRAME_MAX])
+/* Locked. A sender that was seen on both sides is forgotten, since a wrong announcement is worse than none. */
+static void samples_take(struct net_snoop *snoop)
 {
-    struct tpacket_auxdata data = {0};
-    _Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(data))];
-    struct iovec vector = {.iov_base = ret_frame, .iov_len = FRAME_MAX};
-    struct msghdr message = {.msg_iov = &vector, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof(control)};
-    ssize_t size = recvmsg(speaker->fd, &message, 0);
-    struct cmsghdr *header = size >= 0 ? CMSG_FIRSTHDR(&message) : NULL;
-    if (header != NULL && header->cmsg_level == SOL_PACKET && header->cmsg_type == PACKET_AUXDATA) {
-        memcpy(&data, CMSG_DATA(header), sizeof(data));
+    struct net_samples *samples = snoop->samples;
+    if (samples == NULL) {
+        return;
     }
-    unsigned vlan = data.tp_vlan_tci & VLAN_MASK;
-    uint32_t bit = UINT32_C(1) << vlan % 32;
-    if ((data.tp_status & TP_STATUS_VLAN_VALID) != 0 && (speaker->vlans_filtered[vlan / 32] & bit) == 0) {
-        speaker->vlans[(vlan + (data.tp_vlan_tpid == ETH_P_8021AD ? NET_SNOOP_8021AD : 0)) / 32] |= bit;
-        speaker->vlans_filtered[vlan / 32] |= bit;
-        speaker->filter_is_stale = true;
-    }
-    return size;
-}
-
-bool net_snoop_read(struct net_snoop *speaker, const uint8_t *own)
-{
-    uint8_t frame[FRAME_MAX];
-    char text[NET_SNOOP_TEXT_SIZE] = "";
-    bool news = false;
-    for (unsigned i = 0; i < READ_FRAMES && speaker->fd >= 0; i++) {
-        ssize_t got = frame_read(speaker, frame);
-        if (got < 0) {
-            break;
-        }
-        bool is_own = got >= ETH_HLEN &&
-                      (own == NULL || memcmp(frame + MAC_SIZE, own, MAC_SIZE) == 0);
-        if (is_own && net_snoop_parse(frame, (size_t)got, text)) {
-            news |= note(speaker, text);
+    for (unsigned i = 0; i < NET_SAMPLES_FRAMES; i++) {
+        struct net_sample_frame *frame = &samples->frames[i];
+        if (frame->size != 0) {
+            address_note(snoop, frame->data + ETH_ALEN, frame->data, frame->size);
+            frame->size = 0;
         }
     }
-    return news;
-}
-
-unsigned net_snoop_next_vlan(const struct net_snoop *speaker, unsigned after)
-{
-    for (unsigned vlan = after + 1; vlan < 32 * NET_SNOOP_VLAN_WORDS; vlan = (vlan | 31) + 1) {
-        uint32_t bits = speaker->vlans[vlan / 32] >> vlan % 32;
-        if (bits != 0) {
-            return vlan + (unsigned)__builtin_ctz(bits);
+    for (unsigned i = 0; i < NET_SAMPLES_SLOTS(NET_SAMPLES_SENT_BITS); i++) {
+        if (samples->sent[i] != 0) {
+            net_senders_note(&snoop->senders, atomic_exchange(&samples->sent[i], 0), snoop->filter->own,
+                             clock_now_ms());
         }
     }
-    return 0;
+    for (unsigned i = 0; i < NET_SAMPLES_SLOTS(NET_SAMPLES_RECEIVED_BITS); i++) {
+        if (samples->received[i] != 0) {
+            net_senders_forget(&snoop->senders, atomic_exchange(&samples->received[i], 0));
+        }
+    }
 }
 
-size_t net_snoop_vlans_save(const struct net_snoop *speaker, uint32_t ret_words[NET_SNOOP_VLAN_WORDS])
+static void publish(void *owner)
 {
-    size_t count = 0;
-    for (size_t i = 0; i < NET_SNOOP_VLAN_WORDS; i++) {
-        ret_words[i] = speaker->vlans[i];
-        count = ret_words[i] != 0 ? i + 1 : count;
+    struct net_snoop *snoop = owner;
+    lock(snoop);
+    samples_take(snoop);
+    bool has_news = snoop->has_news;
+    snoop->count = snoop->heard_count;
+    memcpy(snoop->addresses, snoop->heard, sizeof(snoop->addresses));
+    snoop->is_due = snoop->has_news = false;
+    snoop->rested_ns = clock_now_ns() + REST_NS;
+    if (snoop->samples != NULL) {
+        publish_soon(snoop);
     }
+    unlock(snoop);
+    if (has_news) {
+        snoop->changed(snoop->owner);
+    }
+}
+
+void net_snoop_init(struct net_snoop *snoop, const struct net_filter *filter)
+{
+    *snoop = (struct net_snoop){.filter = filter, .rested_ns = clock_now_ns()};
+    CHECK(pthread_mutex_init(&snoop->lock, NULL) == 0);
+}
+
+void net_snoop_done(struct net_snoop *snoop)
+{
+    event_loop_remove(snoop->timer);
+    CHECK(pthread_mutex_destroy(&snoop->lock) == 0);
+}
+
+int net_snoop_listen(struct net_snoop *snoop, struct event_loop *loop, void (*changed)(void *owner), void *owner)
+{
+    snoop->changed = changed;
+    snoop->owner = owner;
+    lock(snoop);
+    int rv = event_loop_timer_create(loop, publish, snoop, &snoop->timer);
+    if (snoop->has_news || snoop->samples != NULL) {
+        publish_soon(snoop);
+    }
+    unlock(snoop);
+    return rv;
+}
+
+void net_snoop_samples_set(struct net_snoop *snoop, struct net_samples *samples)
+{
+    lock(snoop);
+    samples_take(snoop);
+    snoop->samples = samples;
+    unlock(snoop);
+}
+
+static uint64_t sender_of(const uint8_t *frame, size_t *ret_tag_size)
+{
+    unsigned type = (unsigned)frame[TYPE_OFFSET] << 8 | frame[TYPE_OFFSET + 1];
+    uint64_t vlan = ((unsigned)frame[ETH_HLEN] << 8 | frame[ETH_HLEN + 1]) & NET_VLAN_MASK;
+    uint64_t sender = (type == ETH_P_8021Q    ? vlan
+                       : type == ETH_P_8021AD ? vlan + NET_VLAN_8021AD
+                                              : 0)
+                      << NET_SENDER_VLAN_SHIFT;
+    memcpy(&sender, frame + ETH_ALEN, ETH_ALEN);
+    *ret_tag_size = type == ETH_P_8021Q || type == ETH_P_8021AD ? TAG_SIZE : 0;
+    return sender;
+}
+
+void net_snoop_sent(struct net_snoop *snoop, const uint8_t *head, size_t size)
+{
+    size_t tag_size;
+    if (size >= ETH_HLEN + TAG_SIZE) {
+        lock(snoop);
+        net_senders_note(&snoop->senders, sender_of(head, &tag_size), snoop->filter->own, clock_now_ms());
+        address_note(snoop, head + ETH_ALEN, head + tag_size, size - tag_size); /* the parser skips the MAC addresses */
+        unlock(snoop);
+    }
+}
+
+void net_snoop_received(struct net_snoop *snoop, const uint8_t *frame, size_t size)
+{
+    size_t tag_size;
+    if (size >= ETH_HLEN + TAG_SIZE && (frame[0] & 1) != 0) {
+        lock(snoop);
+        net_senders_forget(&snoop->senders, sender_of(frame, &tag_size));
+        unlock(snoop);
+    }
+}
+
+unsigned net_snoop_next(struct net_snoop *snoop, unsigned after, struct net_sender *ret_sender)
+{
+    lock(snoop);
+    unsigned position = net_senders_next(&snoop->senders, after, clock_now_ms(), ret_sender);
+    unlock(snoop);
+    return position;
+}
+
+size_t net_snoop_save(struct net_snoop *snoop, uint32_t ret_words[NET_SENDERS_WORDS])
+{
+    lock(snoop);
+    samples_take(snoop);
+    size_t count = net_senders_save(&snoop->senders, clock_now_ms(), ret_words);
+    unlock(snoop);
     return count;
 }
 
-void net_snoop_vlans_load(struct net_snoop *speaker, const uint32_t *words, size_t count)
+void net_snoop_load(struct net_snoop *snoop, const uint32_t *words, size_t count)
 {
-    for (size_t i = 0; i < count && i < NET_SNOOP_VLAN_WORDS; i++) {
-        speaker->vlans[i] = words[i];
-    }
+    lock(snoop);
+    samples_take(snoop); /* they show the guest's broadcasts from the source as received */
+    net_senders_load(&snoop->senders, words, count, clock_now_ms());
+    unlock(snoop);
+}
+
+void net_snoop_forget_others(struct net_snoop *snoop)
+{
+    lock(snoop);
+    snoop->senders.other_count = 0;
+    unlock(snoop);
 }

@@ -20,7 +20,7 @@ int net_state_save(struct device *device, struct buffer *out)
     struct virtio_net *net = (struct virtio_net *)device;
     Drover__VirtioNetState message = DROVER__VIRTIO_NET_STATE__INIT;
     Drover__VirtioNetTable unicast, multicast;
-    uint32_t vlans[NET_SNOOP_VLAN_WORDS];
+    uint32_t vlans[NET_SENDERS_WORDS];
 
     message.mac.data = net->filter.mac;
     message.mac.len = NET_MAC_SIZE;
@@ -35,7 +35,7 @@ int net_state_save(struct device *device, struct buffer *out)
     table_fill(&net->filter.multicast, &multicast);
     message.unicast = &unicast;
     message.multicast = &multicast;
-    message.n_vlans = net_snoop_vlans_save(&net->speaker, vlans);
+    message.n_vlans = net_snoop_save(&net->speaker, vlans);
     message.vlans = vlans;
     return virtio_state_save(&net->virtio, &message.base, &message.virtio, out);
 }
@@ -141,7 +141,7 @@ static int message_load(struct virtio_device *virtio, const ProtobufCMessage *ba
         table_load(&net->filter.multicast, message->multicast);
     }
     net->status = (uint16_t)message->status;
-    net_snoop_vlans_load(&net->speaker, message->vlans, message->n_vlans);
+    net_snoop_load(&net->speaker, message->vlans, message->n_vlans);
     net_nic_drop_stale(&net->nic);
     for (unsigned i = 0; i < net->pair_count; i++) {
         net->ports[i].packet_size = 0;

@@ -155,14 +155,14 @@ static int queues_init(struct net_vhost *vhost)
 
 static int guard_make(struct net_vhost *vhost, struct error *err)
 {
-    const struct virtio_net *net = vhost->net;
+    struct virtio_net *net = vhost->net;
     bool leased = vm_config(net->virtio.vm)->ha;
     int ret;
 
-    if (net->filter.any_mac && !leased) {
-        return 0; /* nothing to hold it to */
+    ret = net_guard_create_with(net->tap.name, net->filter.any_mac ? net->tap.fds[0] : -1, &vhost->guard, err);
+    if (ret < 0 && net->filter.any_mac && !leased) {
+        return 0; /* nothing to hold it to; only snooping is lost */
     }
-    ret = net_guard_create(net->tap.name, &vhost->guard, err);
     if (ret == 0) {
         struct broker *broker = vm_broker(net->virtio.vm);
         unsigned id;
@@ -172,6 +172,7 @@ static int guard_make(struct net_vhost *vhost, struct error *err)
                broker_allow(broker, BROKER_TAP_AT_END, net->tap.name, &id) < 0);
         net_guard_mac_set(vhost->guard, net->filter.any_mac ? NULL : net->filter.own);
         net_guard_deadline_set(vhost->guard, leased ? 0 : UINT64_MAX);
+        net_snoop_samples_set(&net->speaker, net_guard_samples(vhost->guard));
     }
     return ret;
 }
@@ -237,6 +238,7 @@ void net_vhost_free(struct net_vhost *vhost)
     if (vhost->error_fd >= 0) {
         (void)close(vhost->error_fd);
     }
+    net_snoop_samples_set(&vhost->net->speaker, NULL);
     net_guard_free(vhost->guard);
     free((void *)vhost->log);
     free(vhost);

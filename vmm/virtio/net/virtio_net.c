@@ -301,9 +301,9 @@ static void net_free(struct device *device)
     }
     net_nic_done(&net->nic);
     event_loop_remove(net->limit_timer);
-    net_snoop_close(&net->speaker);
     net_vhost_free(net->vhost);
     virtio_done(&net->virtio);
+    net_snoop_done(&net->speaker);
     net_tap_close(&net->tap);
     pthread_mutex_destroy(&net->vhost_lock);
     free(net->ports);
@@ -518,8 +518,7 @@ int virtio_net_listen(struct device *devices, void (*changed)(void *owner), void
         struct virtio_net *net = from_device(device);
 
         if (device->ops == &net_device_ops) {
-            ret = net_snoop_listen(&net->speaker, vm_main_loop(net->virtio.vm),
-                                     net->filter.any_mac ? NULL : net->filter.own, changed, owner);
+            ret = net_snoop_listen(&net->speaker, vm_main_loop(net->virtio.vm), changed, owner);
         }
     }
     return ret;
@@ -623,7 +622,7 @@ int virtio_net_create(struct vm *vm, const struct virtio_net_config *config,
         return error_set(err, -ENOMEM, "out of memory for a NIC");
     }
     net_tap_init(&net->tap);
-    net->speaker.fd = -1;
+    net_snoop_init(&net->speaker, &net->filter);
     net->nic = (struct net_nic){.vm = vm, .tap = &net->tap, .filter = &net->filter, .mac = net->filter.mac,
                                 .snoop = &net->speaker, .wake = wake, .surrender = surrender,
                                 .has_driver = has_driver, .owner = net};
@@ -641,11 +640,6 @@ int virtio_net_create(struct vm *vm, const struct virtio_net_config *config,
                            config->queues != 0 ? config->queues : 1, err);
     }
     net->virtio.pci.slot = config->slot;
-    if (config->speaker_fd > 0) {
-        net->speaker.fd = config->speaker_fd;
-    } else if (ret == 0 && config->opened == NULL) {
-        net_snoop_open(&net->speaker, net->tap.name);
-    }
     ret = ret < 0 ? ret : net_start(net, vm, config, err);
     if (ret < 0) {
         net_free(&net->virtio.device);

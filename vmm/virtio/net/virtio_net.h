@@ -39,7 +39,6 @@ struct virtio_net_config {
     uint64_t bytes_per_s; /* each way; 0: no limit */
     enum virtio_net_vhost vhost;
     struct net_tap *opened; /* instead of `tap`: taken over, on failure too, as the next */
-    int speaker_fd;         /* with `opened`: of net_snoop_open(); 0: none */
     unsigned slot;          /* on PCI; 0: the VM's next */
 };
 

@@ -2,6 +2,8 @@
 /* Both ends of frame forwarding, at a virtio-net device on a real tap. The tests tell frames apart by their size. */
 #include "migration/network.h"
 #include "tests/unit/vmm/virtio/net_fixture.h"
+#include "vmm/host/net_guard.h"
+#include "vmm/host/net_samples.h"
 #include "vmm/migration/migrate_network.h"
 #include "vmm/virtio/net/net_announce.h"
 #include "vmm/virtio/net/net_inbox.h"
@@ -208,22 +210,90 @@ static void test_bad_frames_and_a_removed_nic_do_no_harm(void **state)
     migrate_network_free(network);
 }
 
-static void test_known_vlans_no_longer_pass_the_snooping_filter(void **state)
+/* Snoops a tap as for vhost. */
+struct witness {
+    struct net_filter filter;
+    struct net_snoop snoop;
+    struct net_guard *guard;
+};
+
+static void witness_init(struct witness *witness, const struct net_nic *nic)
 {
-    struct fixture *f = *state;
-    migrate_network_free(network_add(f));
-    struct net_snoop *snoop = virtio_net_nic(vm_devices(f->vm))->snoop;
-    assert_int_equal(virtio_net_listen(vm_devices(f->vm), NULL, NULL), 0);
-    for (unsigned vlan = 1, previous = 0; vlan < 4095; previous = vlan, vlan += 31) {
-        struct packet packet = packet_of(peer, guest_mac, 100);
-        memcpy(packet.data + HEADER + 12, (uint8_t[]){0x81, 0, (uint8_t)(0xe0 | vlan >> 8), (uint8_t)vlan}, 4);
-        from_guest(f, packet);
-        assert_soon(net_snoop_next_vlan(snoop, previous) == vlan, fake_vm_run_ms(f->vm, 1));
-        from_guest(f, packet);
+    witness->filter = *nic->filter;
+    int rv = net_guard_create_with("tap0", nic->tap->fds[0], &witness->guard, NULL);
+    if (rv == -EPERM || rv == -ENOSYS || rv == -ENOENT) {
+        skip(); /* but not if the verifier rejects the program */
     }
-    struct tpacket_stats passed;
-    assert_int_equal(getsockopt(snoop->fd, SOL_PACKET, PACKET_STATISTICS, &passed, &(socklen_t){sizeof(passed)}), 0);
-    assert_int_equal(passed.tp_packets, 133);
+    assert_int_equal(rv, 0);
+    net_guard_deadline_set(witness->guard, UINT64_MAX);
+    net_snoop_init(&witness->snoop, &witness->filter);
+    net_snoop_samples_set(&witness->snoop, net_guard_samples(witness->guard));
+}
+
+static void on_address(void *owner)
+{
+    ++*(unsigned *)owner;
+}
+
+static struct packet tagged_from(const uint8_t *source, unsigned type, unsigned vlan)
+{
+    struct packet packet = packet_of(everybody, source, 100);
+    memcpy(packet.data + HEADER + 12, (uint16_t[]){htons((uint16_t)type), htons((uint16_t)(0xe000 | vlan))}, 4);
+    return packet;
+}
+
+static void assert_snooped(struct fixture *f, struct net_snoop *snoop)
+{
+    const uint8_t arp[] = {8, 6, 0, 1, 8, 0, 6, 4, 0, 1, [16] = 192, 0, 2, 5};
+    const uint8_t neighbour[43] = {0x86, 0xdd, 0x60, [8] = 58, [10] = 0xfd, [25] = 7, [42] = 135};
+    uint32_t words[NET_SENDERS_WORDS];
+    unsigned changes = 0;
+    assert_int_equal(net_snoop_listen(snoop, vm_main_loop(f->vm), on_address, &changes), 0);
+    for (unsigned vlan = 1; vlan <= 100; vlan++) {
+        from_guest(f, tagged_from(guest_mac, ETH_P_8021Q, vlan));
+    }
+    struct packet packet = tagged_from(guest_mac, ETH_P_8021Q, 1);
+    memcpy(packet.data + HEADER + 16, neighbour, sizeof(neighbour));
+    from_guest(f, packet);
+    memcpy(packet.data + HEADER + 12, arp, sizeof(arp));
+    from_guest(f, packet);
+    assert_soon(snoop->count == 2 && changes > 0, fake_vm_run_ms(f->vm, 1));
+    assert_string_equal(snoop->addresses[0], "192.0.2.5");
+    assert_string_equal(snoop->addresses[1], "fd00::7");
+    assert_int_equal(net_snoop_save(snoop, words), 4);
+    assert_memory_equal(words, ((uint32_t[]){~1u, ~0u, ~0u, 0x1f}), 16);
+
+    from_guest(f, tagged_from(peer, ETH_P_8021AD, 7));
+    assert_int_equal(net_snoop_save(snoop, words), NET_SENDERS_VLAN_WORDS + 3);
+    assert_int_equal(words[NET_SENDERS_VLAN_WORDS + 1], (NET_VLAN_8021AD + 7) << 16 | 0x900);
+    from_guest(f, packet_of(everybody, peer, 100));
+    assert_int_equal(net_snoop_save(snoop, words), NET_SENDERS_VLAN_WORDS + 6);
+    receive_buffers_add(f, 1, 2048);
+    to_tap(f, packet_of(everybody, peer, 100)); /* that nested guest has left */
+    assert_received(f, 100);
+    assert_int_equal(net_snoop_save(snoop, words), NET_SENDERS_VLAN_WORDS + 3);
+}
+
+static struct net_nic *any_mac_add(struct fixture *f)
+{
+    migrate_network_free(network_add(f));
+    struct virtio_net *net = virtio_net_nic(vm_devices(f->vm))->owner;
+    net->filter.any_mac = true;
+    return &net->nic;
+}
+
+static void test_device_snoops_its_frames(void **state)
+{
+    assert_snooped(*state, any_mac_add(*state)->snoop);
+}
+
+static void test_kernel_snoops_the_same_for_vhost(void **state)
+{
+    struct witness witness;
+    witness_init(&witness, any_mac_add(*state));
+    assert_snooped(*state, &witness.snoop);
+    net_snoop_done(&witness.snoop);
+    net_guard_free(witness.guard);
 }
 
 static void test_drops_of_the_targets_tap_count(void **state)
@@ -314,7 +384,7 @@ static void test_many_vlans_are_announced_in_bursts(void **state)
     struct fixture *f = *state;
     migrate_network_free(network_add(f));
     struct net_nic *nic = virtio_net_nic(vm_devices(f->vm));
-    net_snoop_vlans_load(nic->snoop, (uint32_t[]){UINT32_MAX, UINT32_MAX, UINT32_MAX}, 3);
+    net_snoop_load(nic->snoop, (uint32_t[]){UINT32_MAX, UINT32_MAX, UINT32_MAX}, 3);
     unsigned count = 0;
     net_announce_begin(nic);
     assert_soon((count += announcements_seen(f)) >= 64, (void)usleep(1000));
@@ -327,16 +397,18 @@ static void test_service_vlan_is_announced_with_its_tag_type(void **state)
 {
     struct fixture *f = *state;
     migrate_network_free(network_add(f));
-    struct net_nic *nic = virtio_net_nic(vm_devices(f->vm));
-    struct packet packet = packet_of(peer, guest_mac, 100);
-    memcpy(packet.data + HEADER + 12, (uint8_t[]){0x88, 0xa8, 0, 7}, 4);
-    from_guest(f, packet);
-    assert_soon(net_snoop_next_vlan(nic->snoop, 0) != 0, (void)net_snoop_read(nic->snoop, NULL));
-    struct net_snoop witness;
-    net_snoop_open(&witness, "tap0");
+    struct tpacket_auxdata extra = {0};
+    assert_int_equal(setsockopt(f->socket, SOL_PACKET, PACKET_AUXDATA, &(int){1}, sizeof(int)), 0);
+    from_guest(f, tagged_from(guest_mac, ETH_P_8021AD, 7));
     migrate_network_announce(f->vm, NULL);
-    assert_soon(net_snoop_next_vlan(&witness, 0) == NET_SNOOP_8021AD + 7, (void)net_snoop_read(&witness, NULL));
-    net_snoop_close(&witness);
+    uint8_t frame[64];
+    (void)frame_await(f, frame, sizeof(frame), ETH_P_RARP); /* the untagged one */
+    _Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(extra))];
+    struct msghdr message = {.msg_control = control, .msg_controllen = sizeof(control)};
+    assert_soon(recvmsg(f->socket, &message, 0) == 0, (void)usleep(1000));
+    memcpy(&extra, control + CMSG_LEN(0), sizeof(extra));
+    assert_int_equal(extra.tp_vlan_tpid, ETH_P_8021AD);
+    assert_int_equal(extra.tp_vlan_tci, 7);
 }
 
 /* Passes the guest's next frame to this kernel. Only a query makes it send a record of type MODE_IS_EXCLUDE. */
@@ -388,7 +460,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_broadcast_to_both_hosts_arrives_once, setup, teardown),
         cmocka_unit_test_setup_teardown(test_frames_from_a_virtual_router_address_are_not_reflected, setup, teardown),
         cmocka_unit_test_setup_teardown(test_bad_frames_and_a_removed_nic_do_no_harm, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_known_vlans_no_longer_pass_the_snooping_filter, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_device_snoops_its_frames, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_kernel_snoops_the_same_for_vhost, setup, teardown),
         cmocka_unit_test_setup_teardown(test_drops_of_the_targets_tap_count, setup, teardown),
         cmocka_unit_test_setup_teardown(test_unwanted_frames_do_not_count, setup, teardown),
         cmocka_unit_test_setup_teardown(test_backlog_stays_in_the_tap_for_vhost, setup, teardown),
