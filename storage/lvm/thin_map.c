@@ -9,8 +9,9 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "storage/lvm/read_ahead.h"
 
-#define BLOCK       4096u
+#define BLOCK       READ_AHEAD_BLOCK_BYTES
 #define SUPER_MAGIC 27022010u
 #define SUPER_XOR   160774u
 #define NODE_XOR    121107u
@@ -24,6 +25,7 @@
 #define KEY_MAX     (UINT64_C(1) << 33)
 #define SECTORS_MAX (UINT32_C(1) << 21) /* of a chunk */
 #define DENSE_KEYS  512u /* a node that spans no more is mostly written: nodes are a third full, or more */
+#define AHEAD_BYTES (UINT64_C(1) << 20) /* a query that reads less is faster without reading ahead */
 
 /* Of the superblock. */
 enum {
@@ -41,6 +43,7 @@ enum { AT_FLAGS = 4, AT_COUNT = 16, AT_MOST = 20, AT_VALUE_SIZE = 24 };
 struct entry {
     uint64_t key, value;
     bool node; /* `value` is a block, below which no key is lower */
+    unsigned depth;
 };
 
 /* The unvisited entries of a tree, as a stack with the lowest key on top. */
@@ -49,17 +52,21 @@ struct walk {
     size_t count;
 };
 
+enum verdict { VERDICT_UNKNOWN, VERDICT_OUTSIDE, VERDICT_INSIDE };
+
 struct reader {
     _Alignas(BLOCK) uint8_t block[BLOCK];
     struct thin_map map;
     uint64_t block_count, chunk_bytes, mapping_root, details_root;
-    bool exact;           /* dense leaves are read too */
+    bool coarse;          /* dense leaves are not read */
+    uint8_t *verdicts;    /* of a search, for each metadata block; else NULL */
     uint64_t found_count; /* of the chunks that differ */
     uint64_t left;        /* blocks that may still be read: a damaged tree may have cycles */
     uint64_t read_bytes;
     void (*on_read)(void *owner);
     void *owner;
     struct walk walks[2];
+    struct read_ahead *ahead; /* has a batch for each walk and depth; may be NULL */
 };
 
 static uint32_t u32_at(const struct reader *reader, size_t at)
@@ -91,7 +98,8 @@ static uint32_t checksum(const uint8_t *data, size_t size)
     return sum;
 }
 
-static int read_block(struct reader *reader, uint64_t number, uint32_t xor)
+/* `cached` is the block if it has been read ahead, or NULL. */
+static int load_block(struct reader *reader, uint64_t number, uint32_t xor, const uint8_t *cached)
 {
     if (number >= KEY_MAX || reader->left == 0) {
         return DROVER_EMALFORMED;
@@ -101,7 +109,11 @@ static int read_block(struct reader *reader, uint64_t number, uint32_t xor)
     if (reader->on_read != NULL) {
         reader->on_read(reader->owner);
     }
-    ssize_t got = pread(reader->map.fd, reader->block, BLOCK, (off_t)(number * BLOCK));
+    if (cached != NULL) {
+        memcpy(reader->block, cached, BLOCK);
+    }
+    ssize_t got =
+        cached != NULL ? (ssize_t)BLOCK : pread(reader->map.fd, reader->block, BLOCK, (off_t)(number * BLOCK));
     if (got < 0) {
         return -errno;
     }
@@ -111,10 +123,66 @@ static int read_block(struct reader *reader, uint64_t number, uint32_t xor)
                : DROVER_EMALFORMED;
 }
 
+static int read_block(struct reader *reader, uint64_t number, uint32_t xor)
+{
+    return load_block(reader, number, xor, NULL);
+}
+
+/* Where the node at this index ends, if that is near; else 0. */
+static uint64_t dense_end(const struct walk *walk, size_t index, uint64_t least)
+{
+    const struct entry *node = &walk->entries[index];
+    uint64_t end = index > 0 && node->node ? node[-1].key : 0;
+    return end != 0 && least <= node->key && node->key < end && end - node->key <= DENSE_KEYS && end <= KEY_MAX ? end
+                                                                                                                : 0;
+}
+
+/* Whether the query will probably open the node at this index. A wrong guess only costs time. */
+static bool is_wanted(const struct reader *reader, size_t side, size_t index)
+{
+    const struct walk *other = &reader->walks[1 - side];
+    uint64_t block = reader->walks[side].entries[index].value;
+    bool skipped = block >= reader->block_count ||
+                   (reader->verdicts != NULL && reader->verdicts[block] != VERDICT_UNKNOWN) ||
+                   (reader->coarse && dense_end(&reader->walks[side], index, 0) != 0);
+    for (size_t i = 0; !skipped && i < other->count; i++) {
+        skipped = other->entries[i].node && other->entries[i].value == block;
+    }
+    return !skipped;
+}
+
+/* Reads the node on top together with its siblings: 8 TB have a million leaves. NULL: it must be read alone. */
+static const uint8_t *read_with_siblings(struct reader *reader, const struct walk *walk)
+{
+    const struct entry *node = &walk->entries[walk->count - 1];
+    if (reader->ahead == NULL && reader->read_bytes == AHEAD_BYTES) { /* it is tried only once */
+        reader->ahead = read_ahead_create(reader->map.fd, (size_t)2 * DEPTH_MAX);
+    }
+    if (reader->ahead == NULL || node->depth == 0 || node->depth >= DEPTH_MAX) {
+        return NULL;
+    }
+    size_t side = (size_t)(walk - reader->walks), batch = side * DEPTH_MAX + node->depth, count = 1;
+    const uint8_t *cached = read_ahead_find(reader->ahead, batch, node->value);
+    if (cached != NULL) {
+        return cached;
+    }
+    uint64_t numbers[READ_AHEAD_BLOCKS] = {node->value};
+    for (size_t i = walk->count - 1; i > 0 && walk->entries[i - 1].depth == node->depth && count < READ_AHEAD_BLOCKS;
+         i--) {
+        if (is_wanted(reader, side, i - 1)) {
+            numbers[count++] = walk->entries[i - 1].value;
+        }
+    }
+    read_ahead_fill(reader->ahead, batch, numbers, count);
+    return read_ahead_find(reader->ahead, batch, node->value);
+}
+
 /* Replaces the node on top by its entries. Of a leaf's values, which have `leaf_size` bytes, it keeps the first word. */
 static int expand(struct reader *reader, struct walk *walk, size_t leaf_size)
 {
-    int rv = read_block(reader, walk->entries[--walk->count].value, NODE_XOR);
+    const uint8_t *cached = read_with_siblings(reader, walk);
+    const struct entry node = walk->entries[--walk->count];
+    int rv = load_block(reader, node.value, NODE_XOR, cached);
     uint32_t flags = u32_at(reader, AT_FLAGS), count = u32_at(reader, AT_COUNT), most = u32_at(reader, AT_MOST);
     size_t size = flags == LEAF ? leaf_size : sizeof(uint64_t);
     if (rv != 0 || (flags != INTERNAL && flags != LEAF) || u32_at(reader, AT_VALUE_SIZE) != size ||
@@ -126,7 +194,8 @@ static int expand(struct reader *reader, struct walk *walk, size_t leaf_size)
         walk->entries[walk->count++] =
             (struct entry){.key = u64_at(reader, NODE_HEAD + (i - 1) * sizeof(uint64_t)),
                            .value = u64_at(reader, NODE_HEAD + most * sizeof(uint64_t) + (i - 1) * size),
-                           .node = flags == INTERNAL};
+                           .node = flags == INTERNAL,
+                           .depth = node.depth + 1};
     }
     return 0;
 }
@@ -162,25 +231,15 @@ static int find_volume(struct reader *reader, uint64_t root, size_t leaf_size, u
     return number == THIN_MAP_NONE || found.key == number ? 0 : DROVER_ENOTFOUND;
 }
 
-/* Where the node on top ends, if that is near; else 0. */
-static uint64_t dense_end(const struct walk *walk, uint64_t least)
-{
-    const struct entry *node = top(walk);
-    uint64_t end = walk->count > 1 && node->node ? node[-1].key : 0;
-    return end != 0 && least <= node->key && node->key < end && end - node->key <= DENSE_KEYS && end <= KEY_MAX ? end
-                                                                                                                : 0;
-}
-
 static int compare(struct reader *reader, struct byte_ranges *ranges)
 {
     struct walk *walks = reader->walks;
-    bool alone = walks[1].count == 0 && !reader->exact;
     uint64_t least = 0, chunk_bytes = reader->chunk_bytes;
     int rv = 0;
     while (rv == 0 && walks[0].count + walks[1].count > 0) {
         const struct entry *one = top(&walks[0]), *other = top(&walks[1]);
         bool both = one != NULL && other != NULL && one->node == other->node;
-        uint64_t end = alone ? dense_end(&walks[0], least) : 0;
+        uint64_t end = reader->coarse ? dense_end(&walks[0], walks[0].count - 1, least) : 0;
         if (end != 0) { /* a full TB has 100,000 leaves, for which a hard disk takes ten minutes */
             rv = byte_ranges_add(ranges, walks[0].entries[--walks[0].count].key * chunk_bytes, end * chunk_bytes);
             least = end;
@@ -275,6 +334,15 @@ static struct reader *reader_new(const struct thin_map *map)
     return reader;
 }
 
+static void reader_free(struct reader *reader)
+{
+    if (reader != NULL) {
+        read_ahead_free(reader->ahead);
+        free(reader->verdicts);
+        free(reader);
+    }
+}
+
 static int compare_volumes(struct reader *reader, uint64_t one, uint64_t other, struct byte_ranges *ranges)
 {
     reader->on_read = ranges->on_read;
@@ -288,8 +356,12 @@ static int compare_volumes(struct reader *reader, uint64_t one, uint64_t other, 
 int thin_map_compare(const struct thin_map *map, uint64_t one, uint64_t other, struct byte_ranges *ret_ranges)
 {
     struct reader *reader = reader_new(map);
-    int rv = reader != NULL ? compare_volumes(reader, one, other, ret_ranges) : -ENOMEM;
-    free(reader);
+    if (reader == NULL) {
+        return -ENOMEM;
+    }
+    reader->coarse = other == THIN_MAP_NONE;
+    int rv = compare_volumes(reader, one, other, ret_ranges);
+    reader_free(reader);
     return rv;
 }
 
@@ -300,11 +372,10 @@ int thin_map_allocated(const struct thin_map *map, uint64_t id, struct byte_rang
     if (reader == NULL) {
         return -ENOMEM;
     }
-    reader->exact = true;
     int rv = compare_volumes(reader, id, THIN_MAP_NONE, ret_ranges);
     rv = rv != 0 ? rv : find_volume(reader, reader->details_root, DETAIL_SIZE, id, &reader->walks[0]);
     rv = rv != 0 || reader->walks[0].entries[0].value == reader->found_count ? rv : DROVER_EMALFORMED;
-    free(reader);
+    reader_free(reader);
     return rv;
 }
 
@@ -314,16 +385,13 @@ int thin_map_next(const struct thin_map *map, uint64_t one, uint64_t gap_bytes, 
     struct reader *reader = reader_new(map);
     int rv = reader != NULL ? open_volumes(reader, one, THIN_MAP_NONE) : -ENOMEM;
     rv = rv != 0 ? rv : find_next(reader, gap_bytes, most_bytes, range);
-    free(reader);
+    reader_free(reader);
     return rv;
 }
-
-enum verdict { VERDICT_UNKNOWN, VERDICT_OUTSIDE, VERDICT_INSIDE };
 
 struct search {
     struct reader *reader;
     uint64_t first, end; /* chunks of the data device */
-    uint8_t *verdicts;   /* for each metadata block */
 };
 
 /* Sets `*inside` if the subtree maps a chunk into the range. It reads all of it, so that damage is noticed. */
@@ -334,10 +402,10 @@ static int search_tree(const struct search *search, uint64_t block, unsigned dep
         return DROVER_EMALFORMED;
     }
     int rv = 0;
-    if (search->verdicts[block] == VERDICT_UNKNOWN) {
+    if (search->reader->verdicts[block] == VERDICT_UNKNOWN) {
         size_t below = walk->count;
         bool found = false;
-        walk->entries[walk->count++] = (struct entry){.value = block, .node = true};
+        walk->entries[walk->count++] = (struct entry){.value = block, .node = true, .depth = depth};
         rv = open_node(search->reader, walk);
         while (rv == 0 && walk->count > below) {
             const struct entry entry = walk->entries[--walk->count];
@@ -345,9 +413,9 @@ static int search_tree(const struct search *search, uint64_t block, unsigned dep
             found |= !entry.node && chunk >= search->first && chunk < search->end;
             rv = entry.node ? search_tree(search, entry.value, depth + 1, &found) : 0;
         }
-        search->verdicts[block] = found ? VERDICT_INSIDE : VERDICT_OUTSIDE;
+        search->reader->verdicts[block] = found ? VERDICT_INSIDE : VERDICT_OUTSIDE;
     }
-    *inside |= search->verdicts[block] == VERDICT_INSIDE;
+    *inside |= search->reader->verdicts[block] == VERDICT_INSIDE;
     return rv;
 }
 
@@ -373,20 +441,18 @@ int thin_map_owners(const struct thin_map *map, struct byte_range data, struct t
     if (reader == NULL) {
         return -ENOMEM;
     }
-    uint8_t *verdicts = calloc(reader->block_count + 1, sizeof(*verdicts));
-    int rv = verdicts != NULL ? read_superblock(reader) : -ENOMEM;
+    reader->verdicts = calloc(reader->block_count + 1, sizeof(*reader->verdicts));
+    int rv = reader->verdicts != NULL ? read_superblock(reader) : -ENOMEM;
     const struct search search = {.reader = reader,
                                   .first = data.begin / reader->chunk_bytes,
-                                  .end = data.end / reader->chunk_bytes + (data.end % reader->chunk_bytes != 0),
-                                  .verdicts = verdicts};
+                                  .end = data.end / reader->chunk_bytes + (data.end % reader->chunk_bytes != 0)};
     struct walk *volumes = &reader->walks[0];
     volumes->entries[volumes->count++] = (struct entry){.value = reader->mapping_root, .node = true};
     while (rv == 0 && volumes->count > 0) {
         rv = top(volumes)->node ? open_node(reader, volumes)
                                 : search_volume(&search, volumes->entries[--volumes->count], owners);
     }
-    free(verdicts);
-    free(reader);
+    reader_free(reader);
     return rv;
 }
 
@@ -436,7 +502,7 @@ int thin_map_counters(int fd, struct thin_counters *ret_counters)
     struct thin_counters counters = {.time = u32_at(reader, AT_TIME)};
     rv = rv != 0 || u64_at(reader, AT_MAGIC) == SUPER_MAGIC ? rv : DROVER_EMALFORMED;
     rv = rv != 0 ? rv : find_highest_id(reader, u64_at(reader, AT_DETAILS_ROOT), &counters.highest_id);
-    free(reader);
+    reader_free(reader);
     if (rv == 0) {
         *ret_counters = counters;
     }

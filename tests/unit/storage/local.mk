@@ -38,4 +38,5 @@ tests_unit_storage_test_storage_text_LDADD = storage/libstorage.a base/libbase.a
 check_PROGRAMS += tests/unit/storage/test_thin_map
 tests_unit_storage_test_thin_map_SOURCES = tests/unit/storage/test_thin_map.c $(THIN_TEST_SOURCES) \
 	tests/unit/support/unit.h
+tests_unit_storage_test_thin_map_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=read_ahead_fill
 tests_unit_storage_test_thin_map_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)

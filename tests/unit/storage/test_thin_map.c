@@ -10,6 +10,7 @@
 
 #include "base/cleanup.h"
 #include "base/file.h"
+#include "storage/lvm/read_ahead.h"
 #include "storage/lvm/thin_map.h"
 #include "tests/unit/standby/standby_fixture.h"
 #include "tests/unit/storage/thin_trees.h"
@@ -408,6 +409,78 @@ static void test_a_miscounted_volume_is_refused(void **state)
     assert_int_equal(thin_map_allocated(&map, 1, &ranges), DROVER_EMALFORMED);
 }
 
+/* ---- Reading ahead ---- */
+
+#define EACH   126u
+#define LEAVES (UINT64_C(16) * EACH)
+#define ALONE  256u /* blocks that a query reads before it reads ahead */
+
+static uint64_t batch_count, batched_blocks;
+
+void __real_read_ahead_fill(struct read_ahead *ahead, size_t batch_index, uint64_t *numbers, size_t count);
+void __wrap_read_ahead_fill(struct read_ahead *ahead, size_t batch_index, uint64_t *numbers, size_t count);
+void __wrap_read_ahead_fill(struct read_ahead *ahead, size_t batch_index, uint64_t *numbers, size_t count)
+{
+    batch_count++;
+    batched_blocks += count;
+    __real_read_ahead_fill(ahead, batch_index, numbers, count);
+}
+
+static void assert_batched(uint64_t leaves)
+{
+    assert_in_range(batched_blocks, leaves - ALONE, leaves);
+    assert_in_range(batch_count, 1, 2 * (LEAVES / EACH + 1));
+    batch_count = batched_blocks = 0;
+}
+
+/* Volume 2 differs from volume 1 in every fourth leaf. */
+static void make_large_pair(void)
+{
+    struct thin_trees trees = restore(2, 10, 7);
+    thin_trees_name(&trees, 1, thin_trees_build(&trees, LEAVES * EACH, EACH));
+    uint64_t root = thin_trees_snapshot(&trees, 1);
+    for (uint64_t leaf = 0; leaf < LEAVES; leaf += 4) {
+        root = thin_trees_put(&trees, root, leaf * EACH + 1, 900000 + leaf);
+    }
+    thin_trees_name(&trees, 2, root);
+    thin_trees_count(&trees, 2, LEAVES * EACH);
+    batch_count = batched_blocks = 0;
+}
+
+static void test_large_queries_read_batches_of_only_the_nodes_that_they_need(void **state)
+{
+    CLEANUP(byte_ranges_done) struct byte_ranges ranges = {0};
+    CLEANUP(thin_ids_done) struct thin_ids owners = {0};
+    make_large_pair();
+    CLEANUP(cleanup_fd) int fd = open(pool_path, O_RDONLY | O_DIRECT | O_CLOEXEC);
+    const struct thin_map direct = {.fd = fd};
+    (void)assert_as_thin_delta(1, 2);
+    assert_batched(2 * LEAVES / 4);
+    assert_int_equal(thin_map_allocated(&direct, 2, &ranges), 0);
+    assert_true(ranges.count == 1 && ranges.at[0].begin == 0 && ranges.at[0].end == LEAVES * EACH * CHUNK);
+    assert_batched(LEAVES);
+    assert_int_equal(thin_map_owners(&direct, (struct byte_range){902000 * CHUNK, 903000 * CHUNK}, &owners), 0);
+    assert_true(owners.count == 1 && owners.ids[0] == 2);
+    assert_batched(LEAVES + LEAVES / 4);
+}
+
+static void test_damage_in_a_batch_is_refused(void **state)
+{
+    CLEANUP(byte_ranges_done) struct byte_ranges ranges = {0};
+    const uint64_t last_leaf = TOOL_BLOCKS + LEAVES - 4; /* of those that differ */
+    make_large_pair();
+    assert_int_equal(file_write_at(pool, "x", 1, last_leaf * BLOCK + BLOCK - 1), 0);
+    assert_int_equal(thin_map_compare(&map, 1, 2, &ranges), DROVER_EMALFORMED);
+    assert_true(batch_count > 0);
+
+    struct read_ahead *ahead = read_ahead_create(pool, 1);
+    read_ahead_fill(ahead, 0, (uint64_t[]){1, 0}, 2);
+    read_ahead_fill(ahead, 0, (uint64_t[]){BLOCKS, last_leaf}, 2); /* the first is beyond the end */
+    assert_int_equal(read_ahead_find(ahead, 0, last_leaf)[BLOCK - 1], 'x');
+    assert_true(read_ahead_find(ahead, 0, BLOCKS) == NULL && read_ahead_find(ahead, 0, 1) == NULL);
+    read_ahead_free(ahead);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -422,6 +495,8 @@ int main(void)
         cmocka_unit_test(test_random_histories_read_as_the_tools_say),
         cmocka_unit_test(test_damage_never_changes_an_answer),
         cmocka_unit_test(test_a_miscounted_volume_is_refused),
+        cmocka_unit_test(test_large_queries_read_batches_of_only_the_nodes_that_they_need),
+        cmocka_unit_test(test_damage_in_a_batch_is_refused),
         cmocka_unit_test(test_the_counters_are_those_that_thin_restore_has_written),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
