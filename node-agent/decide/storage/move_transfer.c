@@ -87,7 +87,9 @@ bool move_transfer_fail(struct move_transfer *transfer, const char *text, bool f
         state_table_move(&outcomes, &transfer->outcome, MOVE_TRANSFER_FAILED);
     }
     transfer->retry.limit_ms = MOVE_TRANSFER_GIVE_UP_MS;
-    transfer->retry.at_ms = now_ms + MOVE_TRANSFER_RETRY_MS + failing_for_ms / 8;
+    /* During a long repair, a wait of MOVE_TRANSFER_STEADY_MS would count as a transfer that does not start. */
+    uint64_t backoff_ms = (failing_for_ms < MOVE_TRANSFER_GIVE_UP_MS ? failing_for_ms : MOVE_TRANSFER_GIVE_UP_MS) / 8;
+    transfer->retry.at_ms = now_ms + MOVE_TRANSFER_RETRY_MS + backoff_ms;
     return is_new;
 }
 

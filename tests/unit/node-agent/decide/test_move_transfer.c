@@ -154,6 +154,22 @@ static void test_a_repair_extends_the_limit_for_one_attempt(void **state)
     assert_int_equal(t.transfer.outcome, MOVE_TRANSFER_FAILED);
 }
 
+static void test_a_long_repair_is_not_taken_for_a_transfer_that_does_not_start(void **state)
+{
+    struct target t;
+    init(&t);
+    uint64_t begun_ms = t.now_ms;
+    while (t.transfer.outcome == MOVE_TRANSFER_OPEN) {
+        if (after(&t, MOVE_TRANSFER_POLL_MS).dial) {
+            enter(&t, MOVE_TRANSFER_RUNNING);
+            move_transfer_repairing(&t.transfer);
+            enter(&t, MOVE_TRANSFER_IDLE);
+            (void)move_transfer_fail(&t.transfer, "repairing", false, t.now_ms);
+        }
+    }
+    assert_in_range(t.now_ms - begun_ms, MOVE_TRANSFER_REPAIR_MS, MOVE_TRANSFER_REPAIR_MS + MOVE_TRANSFER_STEADY_MS);
+}
+
 static void test_a_fatal_failure_is_final_and_keeps_its_reason(void **state)
 {
     struct target t;
@@ -209,6 +225,7 @@ int main(void)
         cmocka_unit_test(test_a_silent_process_fails_the_move_whatever_its_job_file),
         cmocka_unit_test(test_only_steady_progress_forgives_failures),
         cmocka_unit_test(test_a_repair_extends_the_limit_for_one_attempt),
+        cmocka_unit_test(test_a_long_repair_is_not_taken_for_a_transfer_that_does_not_start),
         cmocka_unit_test(test_a_fatal_failure_is_final_and_keeps_its_reason),
         cmocka_unit_test(test_progress_adds_up_over_processes_and_is_paced),
         cmocka_unit_test(test_news_waits_for_the_previous_report_and_after_a_refusal),
