@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
@@ -30,6 +31,12 @@
 
 /* ---- program lookup ---- */
 
+static bool is_program(const char *path)
+{
+    struct stat file;
+    return stat(path, &file) == 0 && S_ISREG(file.st_mode) && access(path, X_OK) == 0;
+}
+
 /* `base` precedes relative directories. */
 static bool search(const char *name, const char *directories, const char *base, char *ret_path, size_t size)
 {
@@ -38,7 +45,7 @@ static bool search(const char *name, const char *directories, const char *base, 
         int used = length == 0 || (length == 1 && at[0] == '.')
                        ? snprintf(ret_path, size, "%s%s", base, name)
                        : snprintf(ret_path, size, "%s%.*s/%s", at[0] == '/' ? "" : base, length, at, name);
-        if ((size_t)used < size && access(ret_path, X_OK) == 0) {
+        if ((size_t)used < size && is_program(ret_path)) {
             return true;
         }
         at += length;

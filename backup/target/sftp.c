@@ -134,7 +134,8 @@ int sftp_mount(const char *target, const struct share *share, const char *key_fi
                            asked[OPTION_SIZE], port[16];
     char program[PATH_SIZE] = "SSH_ASKPASS=", source[sizeof(*share) + 8];
     size_t named = strlen(program);
-    process_own_path(program + named, sizeof(program) - named);
+    /* After an update, process_own_path() would be PROCESS_SELF, and ssh would run itself. */
+    (void)process_find("drover-backup", ".", program + named, sizeof(program) - named); /* else by PATH */
     (void)snprintf(login, sizeof(login), "%s.login", key_file);
     (void)read_line(login, begins, sizeof(begins));
     bool key = strcmp(begins, KEY_BEGINS) == 0;

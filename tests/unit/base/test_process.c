@@ -150,6 +150,7 @@ static void test_programs_are_found_where_the_caller_says(void **state)
     assert_string_equal(path, own);
     assert_false(process_find("sh", ".", path, sizeof(path)));
     assert_string_equal(path, "sh");
+    assert_false(process_find("bin", "/usr", path, sizeof(path)));
     process_beside("/a/b", "c", path, sizeof(path));
     assert_string_equal(path, "/a/c");
     process_beside("b", "c", path, sizeof(path));
