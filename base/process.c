@@ -31,21 +31,22 @@
 
 /* ---- program lookup ---- */
 
-static bool is_program(const char *path)
+static bool is_file(const char *path, int access_mode)
 {
     struct stat file;
-    return stat(path, &file) == 0 && S_ISREG(file.st_mode) && access(path, X_OK) == 0;
+    return stat(path, &file) == 0 && S_ISREG(file.st_mode) && access(path, access_mode) == 0;
 }
 
 /* `base` precedes relative directories. */
-static bool search(const char *name, const char *directories, const char *base, char *ret_path, size_t size)
+static bool search(const char *name, const char *directories, const char *base, int access_mode, char *ret_path,
+                   size_t size)
 {
     for (const char *at = directories; *at != '\0'; at += strspn(at, ":")) {
         int length = (int)strcspn(at, ":");
         int used = length == 0 || (length == 1 && at[0] == '.')
                        ? snprintf(ret_path, size, "%s%s", base, name)
                        : snprintf(ret_path, size, "%s%.*s/%s", at[0] == '/' ? "" : base, length, at, name);
-        if ((size_t)used < size && is_program(ret_path)) {
+        if ((size_t)used < size && is_file(ret_path, access_mode)) {
             return true;
         }
         at += length;
@@ -68,7 +69,7 @@ bool process_find(const char *name, const char *directories, char *ret_path, siz
     if (slash != NULL) {
         slash[1] = '\0';
     }
-    return search(name, directories, slash != NULL ? own : "/", ret_path, size);
+    return search(name, directories, slash != NULL ? own : "/", X_OK, ret_path, size);
 }
 
 void process_beside(const char *program, const char *name, char *ret_path, size_t size)
@@ -143,7 +144,7 @@ static void set_signals(const struct process_command *command, sigset_t *mask)
 static int execute(const struct process_command *command)
 {
     const char *program = command->program != NULL ? command->program : command->arguments[0];
-    const char *directories = getenv("PATH");
+    const char *variable = getenv("PATH"), *directories = variable != NULL ? variable : PROCESS_SYSTEM_PATH;
     char *const *arguments = (char *const *)(uintptr_t)command->arguments; /* exec only reads them */
     char path[PATH_MAX];
     if (command->environment != NULL) {
@@ -153,10 +154,10 @@ static int execute(const struct process_command *command)
         (void)execvp(program, arguments);
     } else if (strchr(program, '/') != NULL) {
         (void)execv(program, arguments);
-    } else if (search(program, directories != NULL ? directories : PROCESS_SYSTEM_PATH, "", path, sizeof(path))) {
+    } else if (search(program, directories, "", X_OK, path, sizeof(path))) {
         (void)execv(path, arguments);
     } else {
-        return -ENOENT;
+        return search(program, directories, "", F_OK, path, sizeof(path)) ? -EACCES : -ENOENT;
     }
     return -errno;
 }
@@ -243,6 +244,15 @@ static int open_descriptors(const int wanted[PROCESS_FDS], struct descriptors *f
     return 0;
 }
 
+/*
+ * _Fork() skips the libraries' fork handlers. That of libuv reopens two descriptors by number, and a disk job has reused
+ * those numbers, for example for a tool's input. Only the caller's own code needs fork(), which resets libc's locks.
+ */
+static pid_t fork_for(const struct process_command *command)
+{
+    return command->function != NULL || command->prepare != NULL ? fork() : _Fork();
+}
+
 int process_spawn(const struct process_command *command, struct process_handle *ret_process)
 {
     CLEANUP(descriptors_done) struct descriptors fds = {.temporary = {-1, -1, -1}};
@@ -257,7 +267,7 @@ int process_spawn(const struct process_command *command, struct process_handle *
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &mask);
     pid_t parent = getpid();
-    process.pid = fork();
+    process.pid = fork_for(command);
     if (process.pid == 0) {
         child_main(command, fds.child, report[1], &mask, parent);
     }

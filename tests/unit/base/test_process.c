@@ -157,6 +157,17 @@ static void test_programs_are_found_where_the_caller_says(void **state)
     assert_string_equal(path, "c");
 }
 
+static int set_path(const void *directories)
+{
+    return setenv("PATH", directories, 1);
+}
+
+static void test_a_file_without_execute_permission_is_not_reported_as_missing(void **state)
+{
+    assert_int_equal(RUN(WORDS("stat"), .prepare = set_path, .context = "/proc"), -EACCES);
+    assert_int_equal(RUN(WORDS("stat", "/"), .prepare = set_path, .context = "/proc:" PROCESS_SYSTEM_PATH), 0);
+}
+
 static void test_output_is_cut_and_does_not_delay_the_timeout(void **state)
 {
     struct error err = {0};
@@ -231,6 +242,7 @@ int main(void)
         cmocka_unit_test(test_functions_run_in_the_child),
         cmocka_unit_test(test_a_program_that_has_missed_its_death_signal_does_not_run),
         cmocka_unit_test(test_programs_are_found_where_the_caller_says),
+        cmocka_unit_test(test_a_file_without_execute_permission_is_not_reported_as_missing),
         cmocka_unit_test(test_output_is_cut_and_does_not_delay_the_timeout),
         cmocka_unit_test(test_a_timeout_kills_the_descendants),
         cmocka_unit_test(test_a_failed_tool_gives_its_output_and_first_error),

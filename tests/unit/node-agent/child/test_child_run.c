@@ -12,6 +12,8 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/file.h"
+#include "base/process.h"
+#include "base/process_tool.h"
 #include "tests/unit/support/unit.h"
 
 struct fixture {
@@ -316,6 +318,25 @@ static void test_without_memory_nothing_begins(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+/* Each round moves the tool's descriptors up by one, so they meet the numbers that libuv had in the parent. */
+static int feed_tools(const void *context)
+{
+    const struct process_tool tool = {.arguments = (const char *const[]){"cat", NULL}, .input = "key"};
+    char output[8];
+    for (int i = 0; i < 16; i++) {
+        if (process_tool_run(&tool, output, sizeof(output), NULL) != 0 || strcmp(output, "key") != 0 ||
+            dup(STDIN_FILENO) < 0) {
+            return 1;
+        }
+    }
+    return 0;
+}
+
+static void test_a_job_forked_from_the_loop_gives_tools_their_input(void **state)
+{
+    assert_int_equal(process_run(&(struct process_command){.function = feed_tools}, 0, NULL, NULL), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -335,6 +356,7 @@ int main(void)
         TEST(test_a_paused_one_waits_and_loses_nothing),
         TEST(test_a_paused_one_can_be_stopped),
         TEST(test_without_memory_nothing_begins),
+        TEST(test_a_job_forked_from_the_loop_gives_tools_their_input),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
