@@ -65,12 +65,17 @@ struct server {
     int listener;
     uint32_t port;
     uint64_t listen_ms;
+    bool fork_failed; /* the last time, which was logged */
 };
 
 /* In the child: 0. */
-static pid_t start_process(const struct server *server)
+static pid_t start_process(struct server *server)
 {
     pid_t pid = fork();
+    if (pid < 0 && !server->fork_failed) {
+        (void)fprintf(stderr, "cannot start a process: %s; check the host's memory and task limit\n", err_text(-errno));
+    }
+    server->fork_failed = pid < 0;
     if (pid == 0) {
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
         cleanup_fd(&server->listener);
