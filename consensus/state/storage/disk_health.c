@@ -56,7 +56,7 @@ struct disk_redundancy disk_health_redundancy(const Drover__ClusterState *record
     const Drover__ReplicaMoveRecord *move = replica_move_of_disk(disk);
     bool switches = move != NULL && move->phase != REPLICA_MOVE_PHASE(COPYING) && !move->rebuild &&
                     found.available > 0 && found.offline_host_id == 0;
-    found.transient = creating == disk->n_copies || switches;
+    found.transient = (creating > 0 && creating == disk->n_copies) || switches;
     found.recovering = found.available > 0 && (resyncs || creating > 0);
     return found;
 }

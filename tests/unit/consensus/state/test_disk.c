@@ -27,6 +27,9 @@ static void test_a_new_disk_takes_space_but_is_not_usable(void **state)
     assert_int_equal(disk_space_on(DISK, 3), 0);
     assert_int_equal(disk_health_of(RECORD, DISK).state, DISK_HEALTH_CREATING);
     assert_true(disk_health_redundancy(RECORD, DISK, 0).transient);
+    Drover__DiskRecord without_replicas = *DISK; /* as after the removal of its hosts */
+    without_replicas.n_copies = 0;
+    assert_false(disk_health_redundancy(RECORD, &without_replicas, 0).transient);
 }
 
 static void test_a_disk_in_sync_survives_the_loss_of_either_host(void **state)
