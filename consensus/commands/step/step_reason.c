@@ -3,6 +3,7 @@
 
 #include "base/cleanup.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/spec/text.h"
 #include "consensus/state/record.h"
 
 void step_reason_set(struct apply_step *step, char **text, Drover__Reason **coded, const struct reason *reason)
@@ -11,7 +12,9 @@ void step_reason_set(struct apply_step *step, char **text, Drover__Reason **code
     reason_draft_init(&draft, step->record->level, reason);
     Drover__Reason *copy = draft.coded != NULL ? record_copy(draft.coded) : NULL;
     step->no_memory |= draft.coded != NULL && copy == NULL;
-    step_set_text(step, text, draft.text);
+    char printable[ERROR_TEXT_SIZE];
+    text_for_people(draft.text, printable, sizeof(printable));
+    step->no_memory |= record_set_string(text, printable) != 0;
     record_free(*coded);
     *coded = copy;
 }
