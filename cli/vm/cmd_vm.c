@@ -103,6 +103,11 @@ static int run_list(struct cli *cli, int argc, char **argv)
 
 int cli_vm_check_name(const char *verb, int argc, char **argv, int index)
 {
+    for (int i = index; i < argc; i++) {
+        if (strncmp(argv[i], "--", 2) == 0) {
+            return cli_usage(verb, "unknown option %s", argv[i]);
+        }
+    }
     if (index + 1 != argc || !id_name_typed(argv[index])) {
         return cli_usage(verb, "specify one VM (see `drover vm list`)");
     }

@@ -147,9 +147,9 @@ static int control_open(const char *bridge, struct error *err)
 {
     if (strlen(bridge) >= IFNAMSIZ || if_nametoindex(bridge) == 0) {
         return error_set(err, DROVER_ENOTFOUND,
-                         "bridge %s does not exist on this host: create it (ip link add %s type bridge; ip link set %s "
-                         "up), or specify another for the NIC",
-                         bridge, bridge, bridge);
+                         "bridge %s does not exist on this host: create it ('drover node bridge'), or specify "
+                         "another for the NIC",
+                         bridge);
     }
     int control = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     return control >= 0 ? control : error_set(err, -errno, "cannot open a socket: %s", strerror(errno));

@@ -46,7 +46,7 @@ static int open_failed(const struct block_disk *disk, int ret, struct error *err
     switch (-ret) {
     case ENOENT:
         return error_set(err, ret,
-                         "disk %s does not exist: create it, or correct the path",
+                         "disk %s does not exist: mount its storage, or correct the path",
                          disk->path);
     case EACCES:
     case EPERM:

@@ -107,7 +107,7 @@ static int place_judge(struct storage_daemon *daemon, struct error *err)
         return 0;
     }
     if (stat(daemon->disk.path, &st) < 0) {
-        return error_set(err, -errno, "disk %s: %s: create it, or correct the path",
+        return error_set(err, -errno, "disk %s: %s: mount its storage, or correct the path",
                          daemon->disk.path, err_text(-errno));
     }
     if (!S_ISREG(st.st_mode) && !S_ISBLK(st.st_mode)) {
