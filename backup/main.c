@@ -16,28 +16,28 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "backup/backpressure.h"
 #include "backup/child.h"
-#include "backup/repository/offsite_copy.h"
 #include "backup/disks.h"
 #include "backup/failure.h"
 #include "backup/files/file_reader.h"
-#include "backup/backpressure.h"
-#include "backup/save/copy_before_write.h"
-#include "backup/restore/live.h"
+#include "backup/repository/cluster_backup.h"
 #include "backup/repository/locks.h"
-#include "backup/target/target.h"
+#include "backup/repository/offsite_copy.h"
 #include "backup/repository/repository.h"
+#include "backup/restore/live.h"
 #include "backup/restore/restore.h"
-#include "backup/verify/sandbox.h"
+#include "backup/save/copy_before_write.h"
 #include "backup/save/save.h"
 #include "backup/target/sftp.h"
-#include "backup/repository/cluster_backup.h"
+#include "backup/target/target.h"
 #include "backup/verify/restore_test.h"
+#include "backup/verify/sandbox.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/limits.h"
 #include "proto/backup_protocol.h"
-#include "proto/old_texts.h"
+#include "proto/legacy_texts.h"
 
 #define NICE        10
 #define TRY_WAIT_S  600u

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "migration/failure.h"
 #include "migration/source_internal.h"
 
 #define NS_PER_US UINT64_C(1000)
@@ -47,9 +48,9 @@ static int stop(struct migration_source *source, uint64_t *ret_stopped_ns)
             return error_set(&source->err, rv, "cannot stop the guest: %s", err_text(rv));
         }
         if (clock_now_ms() >= until_ms) {
-            return error_set(&source->err, DROVER_ETIMEDOUT2,
-                             "the guest's disk and network I/O did not complete within %u ms",
-                             source->config.times.drain_ms);
+            return error_refuse(&source->err, DROVER_ETIMEDOUT2, MIGRATION_HANDOVER_FAILED,
+                                "the guest's disk and network I/O did not complete within %u ms",
+                                source->config.times.drain_ms);
         }
         rv = source_tick(source);
         if (rv != 0) {
@@ -119,8 +120,8 @@ static int may_go(struct migration_source *source, uint64_t until_ms)
     /* Later the target may have given up already, and then nobody would run the guest for
      * a while. */
     if (clock_now_ms() >= until_ms) {
-        return error_set(&source->err, DROVER_ETIMEDOUT2,
-                         "the target was not ready in time");
+        return error_refuse(&source->err, DROVER_ETIMEDOUT2, MIGRATION_HANDOVER_FAILED,
+                            "the target was not ready in time");
     }
     if (!gate_decide(&source->gate, GATE_GO)) {
         return source_link_error(source, DROVER_ECANCELLED, "");

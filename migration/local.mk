@@ -33,7 +33,7 @@ migration_libmigration_a_SOURCES = \
 	migration/snapshot/snapshot_save.c migration/snapshot/snapshot_save.h \
 	migration/source.c migration/source.h migration/source_internal.h \
 	migration/source_links.c \
-	migration/status.c migration/status.h \
+	migration/failure.h migration/status.c migration/status.h \
 	migration/wire/stream.c migration/wire/stream.h \
 	migration/memory/streams.c migration/memory/streams.h \
 	migration/target.c migration/target.h migration/target_internal.h \

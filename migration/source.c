@@ -16,6 +16,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/host_text.h"
+#include "migration/failure.h"
 #include "migration/source_internal.h"
 #include "migration/wire/placing.h"
 #include "proto/vmm_end.h"
@@ -52,8 +53,7 @@ static int peer_reason(struct migration_source *source, uint32_t wait_ms)
                          "unexpected message from the target: check that both run compatible versions");
     }
     source->peer_ended = true;
-    return error_set(&source->err, refusal.code, HOST_TEXT_TARGET_ABORTED "%s",
-                     refusal.reason);
+    return failure_quote(&source->err, refusal.code, HOST_TEXT_TARGET_ABORTED, refusal.reason);
 }
 
 uint64_t source_bytes_placed(const struct migration_source *source)
@@ -187,10 +187,8 @@ int source_expect(struct migration_source *source, enum wire_type type, uint32_t
     if ((got == WIRE_ABORT || got == WIRE_REFUSE) &&
         wire_refusal_decode(*ret_payload, *ret_size, &refusal) == 0) {
         source->peer_ended = true;
-        return error_set(&source->err, refusal.code,
-                         got == WIRE_REFUSE ? HOST_TEXT_TARGET_REFUSED "%s"
-                                            : HOST_TEXT_TARGET_ABORTED "%s",
-                         refusal.reason);
+        return failure_quote(&source->err, refusal.code,
+                             got == WIRE_REFUSE ? HOST_TEXT_TARGET_REFUSED : HOST_TEXT_TARGET_ABORTED, refusal.reason);
     }
     return error_set(&source->err, DROVER_EPEER,
                      "%s: unexpected message from the target: check that both run compatible versions",
@@ -222,7 +220,7 @@ static void say_why(struct migration_source *source)
     }
     source->link->ops->set_cancel(source->link, -1);
     stream_out_drop(&source->out);
-    struct wire_refusal refusal = {.code = source->err.code};
+    struct wire_refusal refusal = {.code = failure_wire_code(&source->err)};
     CLEANUP(buffer_done) struct buffer frame = {0};
     memcpy(refusal.reason, source->err.text, WIRE_REASON_BYTES_MAX);
     source->out.idle_ms = source->stopping ? 0 : SAY_WHY_MS;

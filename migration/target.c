@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "migration/failure.h"
 #include "migration/target_internal.h"
 #include "migration/target_start.h"
 #include "migration/wire/placing.h"
@@ -111,8 +112,7 @@ static int out_of_turn(struct migration_target *target, enum wire_type type,
 {
     struct wire_refusal refusal;
     if (type == WIRE_ABORT && wire_refusal_decode(payload, size, &refusal) == 0) {
-        return error_set(&target->err, refusal.code, "the source aborted: %s",
-                         refusal.reason);
+        return failure_quote(&target->err, refusal.code, "the source aborted: ", refusal.reason);
     }
     return error_set(&target->err, DROVER_EMALFORMED,
                      "unexpected message from the source");
@@ -242,7 +242,8 @@ static int wait_for_go(struct migration_target *target, struct wire_go *ret_go,
              ? rv
              : stream_in_message(&target->in, go_ms, until_ms, &type, &payload, &size);
     if (rv != 0) {
-        return error_set(&target->err, rv, "no start command from the source: %s", err_text(rv));
+        return error_refuse(&target->err, rv, MIGRATION_HANDOVER_FAILED, "no start command from the source: %s",
+                            err_text(rv));
     }
     *ret_received_ns = clock_now_ns();
     target->waited_us = (*ret_received_ns - ready_ns) / NS_PER_US;
@@ -251,7 +252,8 @@ static int wait_for_go(struct migration_target *target, struct wire_go *ret_go,
     }
     /* It may have lain here while this process did not run. */
     if (clock_now_ms() >= until_ms) {
-        return error_set(&target->err, DROVER_ETIMEDOUT2, "the start command arrived too late");
+        return error_refuse(&target->err, DROVER_ETIMEDOUT2, MIGRATION_HANDOVER_FAILED,
+                            "the start command arrived too late");
     }
     if (!gate_decide(&target->gate, GATE_GO)) {
         return error_set(&target->err, DROVER_ECANCELLED,

@@ -6,6 +6,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "migration/failure.h"
 #include "migration/target_internal.h"
 #include "migration/wire/placing.h"
 
@@ -43,7 +44,7 @@ static int compare(struct migration_target *target, const struct wire_hello *hel
 
 void target_say(struct migration_target *target, enum wire_type type)
 {
-    struct wire_refusal refusal = {.code = target->err.code};
+    struct wire_refusal refusal = {.code = failure_wire_code(&target->err)};
     CLEANUP(buffer_done) struct buffer frame = {0};
     memcpy(refusal.reason, target->err.text, WIRE_REASON_BYTES_MAX);
     target->link->ops->set_cancel(target->link, -1);

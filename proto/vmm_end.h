@@ -13,8 +13,9 @@
 #define VMM_END_REASON      "\nreason="
 #define VMM_END_SIZE        320 /* the limit of the whole record */
 
-/* droverd grades its host by a VMM's last line that begins like this, so it is never reworded. */
-#define VMM_END_POISONED "drover-vmm: the host's RAM has an uncorrectable error in this VM's memory"
+/* A VMM that dies of a poisoned page writes this byte at offset VMM_END_SIZE. droverd grades its host by it. */
+#define VMM_END_POISONED 'P'
+
 /* About a VM that still runs. */
 #define VMM_END_UNREADABLE     "a page of the VM's memory is unreadable, as after an uncorrectable RAM error"
 #define VMM_END_POISONED_STAYS "cannot migrate: " VMM_END_UNREADABLE ". Restart it soon ('drover vm reboot')"

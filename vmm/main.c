@@ -23,7 +23,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "proto/old_texts.h"
+#include "proto/legacy_texts.h"
 #include "proto/vmm_end.h"
 #include "vmm/cd_key.h"
 #include "vmm/control/control.h"
@@ -48,9 +48,9 @@
 #include "vmm/options/options.h"
 #include "vmm/plug.h"
 #include "vmm/process.h"
+#include "vmm/storage/daemon/storage_broker.h"
 #include "vmm/storage/image_tool.h"
 #include "vmm/storage/storage.h"
-#include "vmm/storage/daemon/storage_broker.h"
 #include "vmm/tpm/swtpm.h"
 #include "vmm/tpm/tpm.h"
 #include "vmm/virtio/block/block_front.h"
@@ -606,7 +606,7 @@ static int run(struct program *program)
 {
     struct error err = {0};
     int status = EXIT_FAILURE;
-    memory_failure_watch();
+    memory_failure_watch(program->process.has_lock ? PROCESS_LOCK_FD : -1);
     if (program_start(program, &err) < 0) {
         (void)fprintf(stderr, "drover-vmm: %s\n", err.text);
     } else {

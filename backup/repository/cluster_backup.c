@@ -16,7 +16,7 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "base/limits.h"
-#include "proto/old_texts.h"
+#include "proto/legacy_texts.h"
 
 #define NAME_SIZE 80u /* of a state, as restic calls it */
 #define DAY_S     86400

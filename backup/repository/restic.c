@@ -12,11 +12,11 @@
 
 #include "backup/failure.h"
 #include "backup/repository/damage_mark.h"
-#include "backup/target/reserve.h"
 #include "backup/stall.h"
+#include "backup/target/reserve.h"
 #include "base/err.h"
 #include "base/limits.h"
-#include "proto/old_texts.h"
+#include "proto/legacy_texts.h"
 
 #define WORDS_MAX  64u
 #define SAID_SIZE  8192u

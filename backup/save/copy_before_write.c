@@ -11,12 +11,12 @@
 #include <unistd.h>
 
 #include "backup/failure.h"
-#include "base/err.h"
 #include "base/cbw_store.h"
+#include "base/err.h"
 #include "base/limits.h"
 #include "proto/control.pb-c.h"
 #include "proto/control_call.h"
-#include "proto/old_texts.h"
+#include "proto/legacy_texts.h"
 #include "proto/unix_files.h"
 
 #define WAIT_S     5 /* the guest stands until its last write is over: if that hangs, there is no backup */

@@ -28,7 +28,7 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "proto/backup_protocol.h"
-#include "proto/old_texts.h"
+#include "proto/legacy_texts.h"
 #include "storage/pool.h"
 
 #define VIEW_FOLDER "/run/drover-backup"

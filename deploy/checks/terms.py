@@ -39,7 +39,7 @@ COMMANDS = {
     "standby end": "standby disconnect",
 }
 # Texts of released versions, aliases, third-party code, and this table.
-SKIPPED = ("consensus/events/legacy_*", "proto/old_texts.h", "cli/core/legacy_answers.c", "cli/core/aliases.c", "web/vendor/*", "tests/*",
+SKIPPED = ("consensus/events/legacy_*", "proto/legacy_texts.h", "cli/core/legacy_answers.c", "cli/core/aliases.c", "web/vendor/*", "tests/*",
            "deploy/checks/*")
 
 PHRASE = re.compile(r"(?<![\w./$-])(?:" + "|".join(f"({phrase})" for phrase in PHRASES) + r")(?![\w/=-])", re.IGNORECASE)

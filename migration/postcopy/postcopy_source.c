@@ -12,6 +12,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "migration/failure.h"
 #include "migration/postcopy/postcopy_source_internal.h"
 #include "migration/wire/wire_postcopy.h"
 
@@ -213,8 +214,8 @@ void postcopy_source_unknown(struct migration_source *source, bool lost)
         return;
     }
     struct error err;
-    (void)error_set(&err, DROVER_ETIMEDOUT2,
-                    "waiting for confirmation that the guest runs: timed out");
+    (void)error_refuse(&err, DROVER_ETIMEDOUT2, MIGRATION_HANDOVER_FAILED,
+                       "waiting for confirmation that the guest runs: timed out");
     status_board_move(&source->board, MIGRATION_STATE_UNKNOWN, &err);
 }
 

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "migration/failure.h"
 #include "migration/forward/forward_target.h"
 #include "migration/gate.h"
 #include "migration/postcopy/postcopy_target_internal.h"
@@ -191,11 +192,9 @@ static void lost(struct postcopy_target *postcopy)
     postcopy_runner_join(postcopy);
     postcopy_faults_stop(postcopy);
     /* Who waits for memory waits on: nothing may run with other memory than its own. */
-    (void)error_set(
-        &err, DROVER_ECLOSED,
-        "the source is gone, with %" PRIu64 " MiB of the guest's memory: start the VM again",
-        (postcopy_missing_left(postcopy) * MIGRATION_PAGE_SIZE + MEBIBYTE - 1) /
-            MEBIBYTE);
+    (void)error_refuse(&err, DROVER_ECLOSED, MIGRATION_HANDOVER_FAILED,
+                       "the source is gone, with %" PRIu64 " MiB of the guest's memory: start the VM again",
+                       (postcopy_missing_left(postcopy) * MIGRATION_PAGE_SIZE + MEBIBYTE - 1) / MEBIBYTE);
     status_board_move(postcopy->config.board, MIGRATION_STATE_FAILED, &err);
 }
 

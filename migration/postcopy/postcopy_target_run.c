@@ -13,6 +13,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "migration/failure.h"
 #include "migration/gate.h"
 #include "migration/status.h"
 #include "migration/target_start.h"
@@ -117,7 +118,7 @@ static int go_take(struct postcopy_target *postcopy, const uint8_t *payload, siz
     }
     /* It may have lain here while this process did not run. */
     if (clock_now_ms() >= ready_ms + postcopy->config.times->go_ms) {
-        return error_set(err, DROVER_ETIMEDOUT2, "the start command arrived too late");
+        return error_refuse(err, DROVER_ETIMEDOUT2, MIGRATION_HANDOVER_FAILED, "the start command arrived too late");
     }
     if (!gate_decide(postcopy->config.gate, GATE_GO)) {
         return error_set(err, DROVER_ECANCELLED,
@@ -142,7 +143,7 @@ static int before_go_take(struct postcopy_target *postcopy, enum wire_type type,
         return go_take(postcopy, payload, size, ready_ms);
     case WIRE_ABORT:
         if (wire_refusal_decode(payload, size, &refusal) == 0) {
-            return error_set(err, refusal.code, "the source aborted: %s", refusal.reason);
+            return failure_quote(err, refusal.code, "the source aborted: ", refusal.reason);
         }
         break;
     default:
@@ -164,8 +165,8 @@ static int runner_look(struct postcopy_target *postcopy, uint64_t *ret_ready_ms)
     }
     if (*ret_ready_ms != 0 &&
         clock_now_ms() >= *ret_ready_ms + postcopy->config.times->go_ms) {
-        return error_set(postcopy->config.err, DROVER_ETIMEDOUT2,
-                         "no start command from the source: %s", err_text(DROVER_ETIMEDOUT2));
+        return error_refuse(postcopy->config.err, DROVER_ETIMEDOUT2, MIGRATION_HANDOVER_FAILED,
+                            "no start command from the source: %s", err_text(DROVER_ETIMEDOUT2));
     }
     return 0;
 }
@@ -188,8 +189,8 @@ static int go_wait(struct postcopy_target *postcopy)
         if (message == 0) {
             rv = before_go_take(postcopy, type, payload, size, ready_ms);
         } else if (message != DROVER_ETIMEDOUT2 || postcopy_link_silent(postcopy)) {
-            rv = error_set(postcopy->config.err, message, "no start command from the source: %s",
-                           err_text(message));
+            rv = error_refuse(postcopy->config.err, message, MIGRATION_HANDOVER_FAILED,
+                              "no start command from the source: %s", err_text(message));
         }
         if (rv != 0) {
             return rv;

@@ -207,6 +207,9 @@ static void take_answer(struct move_dial *dial, const Drover__PeerMessage *messa
     if (answer->error != 0) {
         char text[ANSWER_TEXT_MAX];
         (void)snprintf(text, sizeof(text), HOST_TEXT_TARGET_REFUSED "%.200s", answer->message);
+        if (dial->ops != NULL && dial->ops->refused != NULL) {
+            dial->ops->refused(dial->owner);
+        }
         fail_stream(dial, answer->error, text);
         return;
     }

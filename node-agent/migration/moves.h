@@ -50,11 +50,13 @@ bool moves_probed(const struct moves *moves, bool *ret_by_kernel);
 void moves_close(struct moves *moves, void (*closed)(void *owner), void *owner);
 void moves_free(struct moves *moves);
 
-/* Source. Exactly one of the two, once; the dial is gone then. */
+/* Source. Exactly one of the first two, once; the dial is gone then. */
 struct move_dial_ops {
     /* Takes socket->fd. */
     void (*opened)(void *owner, const struct move_socket *socket);
     void (*failed)(void *owner, int error, const char *text);
+    /* Optional: precedes failed() if the target has answered with a refusal, so its network works. */
+    void (*refused)(void *owner);
 };
 /* `address` is of host `host_id`, and nobody else may answer there. */
 int moves_dial(struct moves *moves, uint64_t host_id, const char *address,

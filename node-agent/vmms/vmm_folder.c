@@ -239,6 +239,16 @@ bool vmm_folder_end_load(const char *run_directory, uint64_t vm_id, uint64_t epo
     return true;
 }
 
+bool vmm_folder_end_is_poisoned(const char *run_directory, uint64_t vm_id, uint64_t epoch)
+{
+    char path[VMM_FOLDER_PATH_SIZE], mark = '\0';
+    if (vmm_folder_path(run_directory, vm_id, epoch, "lock", path, sizeof(path)) != 0) {
+        return false;
+    }
+    CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC);
+    return fd >= 0 && pread(fd, &mark, 1, VMM_END_SIZE) == 1 && mark == VMM_END_POISONED;
+}
+
 /* What base/log.h puts in front of a line, with and without the journal, says nothing to
  * who reads the reason. */
 static const char *without_log_prefix(const char *line)

@@ -56,6 +56,7 @@ int vmm_folder_record_load(const char *run_directory, uint64_t vm_id, uint64_t e
 /* Reads the end record (proto/vmm_end.h). False: the VMM wrote none, as it crashed or is of an older release. */
 bool vmm_folder_end_load(const char *run_directory, uint64_t vm_id, uint64_t epoch, bool *ret_powered_off,
                          char ret_reason[VMM_FOLDER_REASON_SIZE]);
+bool vmm_folder_end_is_poisoned(const char *run_directory, uint64_t vm_id, uint64_t epoch);
 /* The last line of vmm.log that says something, cut to size; empty if there is none. */
 void vmm_folder_last_words(const char *run_directory, uint64_t vm_id, uint64_t epoch,
                            char *ret_text, size_t size);

@@ -108,6 +108,8 @@ size_t vmm_supervisor_count(const struct vmm_supervisor *supervisor);
  * loop turn. */
 const Drover__VmStatus *vmm_supervisor_status(const struct vmm_supervisor *supervisor,
                                               uint64_t vm_id, uint64_t epoch);
+/* How many VMMs have died of an uncorrectable memory error. */
+uint64_t vmm_supervisor_poisoned_exits(const struct vmm_supervisor *supervisor);
 /* `drover-vmm control` that gives a VM a disk (vmm_command.h); DROVER_ENOTFOUND. */
 int vmm_supervisor_disk_command(const struct vmm_supervisor *supervisor, uint64_t vm_id, uint64_t epoch,
                                 const Drover__DiskSpec *disk, unsigned followers, struct vmm_command *ret_command);

@@ -87,6 +87,7 @@ struct vmm_supervisor {
     char default_bridge[TAP_NAME_SIZE];
     char incoming[LIMIT_ADDRESS_SIZE + 16];
     char incoming_rdma[LIMIT_ADDRESS_SIZE + 16];
+    uint64_t poisoned_exits;
     uint32_t start_silence_ms;
     bool rdma; /* VMMs are started so that moves may go over it */
     bool no_invariant_tsc;

@@ -15,7 +15,7 @@
 #include "node-agent/vmms/vmm_process.h"
 #include "node-agent/vmms/vmm_supervisor_internal.h"
 #include "proto/container_spec.h"
-#include "proto/old_texts.h"
+#include "proto/legacy_texts.h"
 
 #define LOCK_POLL_MS  50
 
@@ -153,6 +153,8 @@ static void vmm_finish(struct vmm *vmm)
 {
     struct vmm_supervisor *supervisor = vmm->supervisor;
     compose_reason(vmm);
+    supervisor->poisoned_exits += vmm_folder_end_is_poisoned(supervisor->run_directory, vmm->vm_id, vmm->epoch) ||
+                                  old_text_vmm_is_poisoned(vmm->reason);
     for (unsigned i = 0; i < vmm->tap_count; i++) {
         int rv = tap_delete(vmm->taps[i]);
         if (rv != 0) {
@@ -176,6 +178,11 @@ static void vmm_finish(struct vmm *vmm)
         supervisor->scan_waits--;
         vmm_supervisor_scan_step(supervisor);
     }
+}
+
+uint64_t vmm_supervisor_poisoned_exits(const struct vmm_supervisor *supervisor)
+{
+    return supervisor->poisoned_exits;
 }
 
 void vmm_ended(struct vmm *vmm)

@@ -12,11 +12,11 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/process.h"
-#include "node-agent/watchdog/keeper.h"
 #include "node-agent/vmms/frame_link.h"
 #include "node-agent/vmms/vmm_folder.h"
 #include "node-agent/vmms/vmm_process.h"
-#include "proto/old_texts.h"
+#include "node-agent/watchdog/keeper.h"
+#include "proto/legacy_texts.h"
 #include "proto/run.pb-c.h"
 
 #define RETRY_MS 20

@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/tls/tls_socket.h"
+#include "migration/failure.h"
 #include "proto/reason_wire.h"
 #include "proto/unix_files.h"
 #include "proto/vmm_end.h"
@@ -111,7 +112,9 @@ static void impact_fill(const struct migration_status *engine, struct control_st
 static void classify_migration(struct control_status *status, const struct migration_status *engine)
 {
     struct error_argument prediction = {0};
-    if (engine->error.text[0] != '\0') {
+    if (failure_is_link_lost(&engine->error)) {
+        status->migration.error_code = LINK_LOSS_PROBLEM;
+    } else if (engine->error.text[0] != '\0' && !error_is(&engine->error, MIGRATION_UNCLASSIFIED)) {
         status->migration.error_code =
             error_is(&engine->error, MIGRATION_LIMITS_MISSED) ? PROBLEM(LIMITS_MISSED) : PROBLEM(OTHER);
     }

@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "proto/device_state.pb-c.h"
-#include "proto/old_texts.h"
+#include "proto/legacy_texts.h"
 #include "vmm/bus/bus.h"
 #include "vmm/bus/pci.h"
 #include "vmm/device.h"

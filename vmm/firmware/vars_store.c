@@ -148,21 +148,6 @@ static void store_close_scope(struct vars_store **store)
     vars_store_close(*store);
 }
 
-/* The store is opened as disks are, whose errors speak of one. */
-static int speak_of_vars(const char *path, struct error *err)
-{
-    char disk[LIMIT_PATH_SIZE + sizeof("disk ")];
-    char text[ERROR_TEXT_SIZE];
-    (void)snprintf(disk, sizeof(disk), "disk %s", path);
-    const char *at = strstr(err->text, disk);
-    if (at != NULL) {
-        (void)snprintf(text, sizeof(text), "%.*s--vars %s", (int)(at - err->text),
-                       err->text, at + strlen("disk "));
-        memcpy(err->text, text, sizeof(text));
-    }
-    return err->code;
-}
-
 static int extent_judge(const struct vars_store *store, const struct stat *status,
                         uint64_t size, struct error *err)
 {
@@ -253,9 +238,9 @@ int vars_store_open(const char *path, const uint8_t *initial, uint64_t size,
     }
     store->disk.fd = store->disk.lock_fd = -1;
     store->incoming = unlocked;
-    result = block_disk_open(&store->disk, path, false, false, err);
+    result = block_disk_open_as(&store->disk, "--vars", path, false, false, err);
     if (result < 0) {
-        return speak_of_vars(path, err);
+        return result;
     }
     write_through_init_known(&store->writer, store->disk.fd, store->disk.is_device ? FLASH_SECTOR_SIZE : 0);
     result = extent_judge(store, &status, size, err);

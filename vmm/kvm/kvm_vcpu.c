@@ -21,7 +21,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "proto/old_texts.h"
+#include "proto/legacy_texts.h"
 #include "proto/vmm_end.h"
 #include "vmm/bus/bus.h"
 #include "vmm/kvm/affinity.h"

@@ -17,10 +17,12 @@
 
 #include "base/check.h"
 #include "base/read_guard.h"
+#include "proto/legacy_texts.h"
 #include "proto/vmm_end.h"
 
 /* A signal handler has no owner to keep it in. */
 static atomic_bool poisoned, lost;
+static atomic_int end_record_fd;
 
 static void on_bus_error(int number, siginfo_t *info, void *context)
 {
@@ -33,19 +35,24 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
         atomic_store(&poisoned, true);
         read_guard_abort();
     }
+    if (info->si_code == BUS_MCEERR_AR && atomic_load(&end_record_fd) >= 0) {
+        const char mark = VMM_END_POISONED;
+        (void)!pwrite(atomic_load(&end_record_fd), &mark, 1, VMM_END_SIZE);
+    }
     /* The agent reports the last line as the reason. */
     const char *line =
         info->si_code == BUS_MCEERR_AR
-            ? VMM_END_POISONED ": see 'drover node health', and replace the module\n"
+            ? OLD_TEXT_VMM_POISONED ": see 'drover node health', and replace the module\n"
             : "drover-vmm: the host could not provide a page of this VM's memory (SIGBUS): see the kernel log\n";
     (void)!write(STDERR_FILENO, line, strlen(line));
     _exit(EXIT_FAILURE);
 }
 
-void memory_failure_watch(void)
+void memory_failure_watch(int lock_fd)
 {
     struct sigaction action = {.sa_sigaction = on_bus_error, .sa_flags = SA_SIGINFO | SA_RESTART | SA_NODEFER};
     sigset_t signals;
+    atomic_store(&end_record_fd, lock_fd);
     CHECK(sigaction(SIGBUS, &action, NULL) == 0);
     CHECK(sigemptyset(&signals) == 0 && sigaddset(&signals, SIGBUS) == 0);
     CHECK(sigprocmask(SIG_UNBLOCK, &signals, NULL) == 0);

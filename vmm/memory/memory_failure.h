@@ -6,8 +6,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Call it before the first thread starts. */
-void memory_failure_watch(void);
+/* Call it before the first thread starts. `lock_fd` takes the end record (proto/vmm_end.h); -1: none. */
+void memory_failure_watch(int lock_fd);
 /* Whether a migration or a snapshot has failed for a poisoned page, or a page is lost. Any thread. */
 bool memory_failure_seen(void);
 /* Makes every access fail to guest memory whose content another host has lost. Any thread. */

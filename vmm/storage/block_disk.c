@@ -45,28 +45,21 @@ static int open_failed(const struct block_disk *disk, int ret, struct error *err
 {
     switch (-ret) {
     case ENOENT:
-        return error_set(err, ret,
-                         "disk %s does not exist: mount its storage, or correct the path",
+        return error_set(err, ret, "%s %s does not exist: mount its storage, or correct the path", disk->noun,
                          disk->path);
     case EACCES:
     case EPERM:
-        return error_set(
-            err, ret, "no permission to open disk %s for %s: change its owner or mode%s",
-            disk->path, disk->read_only ? "reading" : "writing",
-            disk->read_only ? "" : ", or add ,ro");
+        return error_set(err, ret, "no permission to open %s %s for %s: change its owner or mode%s", disk->noun,
+                         disk->path, disk->read_only ? "reading" : "writing", disk->read_only ? "" : ", or add ,ro");
     case EROFS:
-        return error_set(err, ret, "disk %s is on a read-only file system: add ,ro",
-                         disk->path);
+        return error_set(err, ret, "%s %s is on a read-only file system: add ,ro", disk->noun, disk->path);
     case EINVAL:
-        return error_set(err, ret,
-                         "disk %s: its file system does not support direct I/O: omit ,direct",
+        return error_set(err, ret, "%s %s: its file system does not support direct I/O: omit ,direct", disk->noun,
                          disk->path);
     case EBUSY:
-        return error_set(err, ret,
-                         "disk %s is mounted or in use by the host: release it first",
-                         disk->path);
+        return error_set(err, ret, "%s %s is mounted or in use by the host: release it first", disk->noun, disk->path);
     default:
-        return error_set(err, ret, "cannot open disk %s: %s", disk->path, err_text(ret));
+        return error_set(err, ret, "cannot open %s %s: %s", disk->noun, disk->path, err_text(ret));
     }
 }
 
@@ -77,13 +70,9 @@ static int kind_judge(const struct block_disk *disk, const struct stat *st,
         return 0;
     }
     if (S_ISDIR(st->st_mode)) {
-        return error_set(err, -EISDIR,
-                         "disk %s is a directory: specify a file or block device",
-                         disk->path);
+        return error_set(err, -EISDIR, "%s %s is a directory: specify a file or block device", disk->noun, disk->path);
     }
-    return error_set(err, DROVER_EBADINPUT,
-                     "disk %s is neither a file nor a block device",
-                     disk->path);
+    return error_set(err, DROVER_EBADINPUT, "%s %s is neither a file nor a block device", disk->noun, disk->path);
 }
 
 static int block_device_measure(struct block_disk *disk, struct error *err)
@@ -93,8 +82,7 @@ static int block_device_measure(struct block_disk *disk, struct error *err)
     if (ioctl(disk->fd, BLKGETSIZE64, &disk->size_bytes) < 0 ||
         ioctl(disk->fd, BLKSSZGET, &block_size) < 0 ||
         block_size < (int)BLOCK_SECTOR_SIZE) {
-        return error_set(err, -EIO, "cannot determine the size of disk %s: check the device",
-                         disk->path);
+        return error_set(err, -EIO, "cannot determine the size of %s %s: check the device", disk->noun, disk->path);
     }
     disk->offset_align = disk->memory_align = (uint32_t)block_size;
     return 0;
@@ -120,20 +108,18 @@ static void file_measure(struct block_disk *disk, const struct stat *st)
 static int size_judge(const struct block_disk *disk, struct error *err)
 {
     if (disk->size_bytes == 0) {
-        return error_set(err, DROVER_EBADINPUT,
-                         "disk %s is empty: set its size (truncate -s)", disk->path);
+        return error_set(err, DROVER_EBADINPUT, "%s %s is empty: set its size (truncate -s)", disk->noun, disk->path);
     }
     if (disk->offset_align > BLOCK_DISK_ALIGN_MAX) {
-        return error_set(err, DROVER_ELIMIT,
-                         "disk %s has blocks of %" PRIu32 " bytes; the limit is %u",
+        return error_set(err, DROVER_ELIMIT, "%s %s has blocks of %" PRIu32 " bytes; the limit is %u", disk->noun,
                          disk->path, disk->offset_align, BLOCK_DISK_ALIGN_MAX);
     }
     if (disk->size_bytes % disk->offset_align != 0) {
-        return error_set(
-            err, DROVER_EBADINPUT,
-            "disk %s has %" PRIu64 " bytes, not a multiple of %" PRIu32 ": if it is a raw image, extend it (truncate "
-            "-s %%%" PRIu32 ")",
-            disk->path, disk->size_bytes, disk->offset_align, disk->offset_align);
+        return error_set(err, DROVER_EBADINPUT,
+                         "%s %s has %" PRIu64 " bytes, not a multiple of %" PRIu32
+                         ": if it is a raw image, extend it (truncate "
+                         "-s %%%" PRIu32 ")",
+                         disk->noun, disk->path, disk->size_bytes, disk->offset_align, disk->offset_align);
     }
     return 0;
 }
@@ -144,8 +130,7 @@ static int measure(struct block_disk *disk, struct error *err)
     int ret;
 
     if (fstat(disk->fd, &st) < 0) {
-        return error_set(err, -errno, "cannot stat disk %s: %s", disk->path,
-                         err_text(-errno));
+        return error_set(err, -errno, "cannot stat %s %s: %s", disk->noun, disk->path, err_text(-errno));
     }
     ret = kind_judge(disk, &st, err);
     if (ret < 0) {
@@ -219,7 +204,7 @@ static int lock_prepare(struct block_disk *disk, const struct stat *st, struct e
     if (asprintf(&disk->lock_path, "%s/drover-disk-%u-%u-%ju", folder, major(st->st_dev),
                  minor(st->st_dev), (uintmax_t)st->st_ino) < 0) {
         disk->lock_path = NULL;
-        return error_set(err, -ENOMEM, "out of memory for disk %s", disk->path);
+        return error_set(err, -ENOMEM, "out of memory for %s %s", disk->noun, disk->path);
     }
     return 0;
 }
@@ -248,11 +233,16 @@ static int fd_open(struct block_disk *disk, bool direct, bool shared, struct err
 int block_disk_open(struct block_disk *disk, const char *path, bool read_only,
                     bool direct, struct error *err)
 {
+    return block_disk_open_as(disk, "disk", path, read_only, direct, err);
+}
+
+int block_disk_open_as(struct block_disk *disk, const char *noun, const char *path, bool read_only, bool direct,
+                       struct error *err)
+{
     struct stat st;
     int ret;
 
-    *disk = (struct block_disk){
-        .path = path, .fd = -1, .lock_fd = -1, .read_only = read_only};
+    *disk = (struct block_disk){.path = path, .noun = noun, .fd = -1, .lock_fd = -1, .read_only = read_only};
     /* Before the open, which would wait for ever on a pipe. */
     if (stat(path, &st) < 0) {
         return open_failed(disk, -errno, err);
@@ -281,6 +271,7 @@ int block_disk_guard(struct block_disk *disk, const char *path, bool read_only,
     struct stat st;
 
     *disk = (struct block_disk){.path = path,
+                                .noun = "disk",
                                 .fd = -1,
                                 .lock_fd = -1,
                                 .read_only = read_only,

@@ -23,6 +23,7 @@ struct error;
 /* Embedded by its device. Read only after open. */
 struct block_disk {
     const char *path;
+    const char *noun; /* what errors call it while it is being opened */
     int fd;
     int lock_fd; /* fd itself, or the host's lock file for disks on network file systems
                   */
@@ -45,6 +46,8 @@ struct block_disk {
 /* `path` is borrowed. Takes no lock. After an error nothing is open. */
 int block_disk_open(struct block_disk *disk, const char *path, bool read_only,
                     bool direct, struct error *err);
+int block_disk_open_as(struct block_disk *disk, const char *noun, const char *path, bool read_only, bool direct,
+                       struct error *err);
 /*
  * Only the lock of a file on a network file system, for who has it opened by another
  * process: block_disk_lock(), block_disk_unlock() and block_disk_close() are for it.

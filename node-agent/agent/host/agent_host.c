@@ -17,34 +17,34 @@
 #include "base/id.h"
 #include "base/limits.h"
 #include "base/log.h"
-#include "node-agent/agent/host/agent_address.h"
-#include "node-agent/agent/storage/agent_disks.h"
-#include "node-agent/agent/host/agent_hardware.h"
-#include "node-agent/agent/backup/agent_backup_restore.h"
+#include "node-agent/agent/auth/agent_session_key.h"
 #include "node-agent/agent/backup/agent_backup_files.h"
-#include "node-agent/agent/backup/agent_restore_tests.h"
+#include "node-agent/agent/backup/agent_backup_restore.h"
 #include "node-agent/agent/backup/agent_backup_state.h"
 #include "node-agent/agent/backup/agent_backups.h"
 #include "node-agent/agent/backup/agent_offsite.h"
+#include "node-agent/agent/backup/agent_restore_tests.h"
+#include "node-agent/agent/cluster/agent_selftest.h"
+#include "node-agent/agent/cluster/agent_time.h"
+#include "node-agent/agent/core/agent_parts.h"
+#include "node-agent/agent/core/agent_peers.h"
+#include "node-agent/agent/core/agent_raft.h"
+#include "node-agent/agent/core/agent_turn.h"
+#include "node-agent/agent/core/member_context.h"
+#include "node-agent/agent/host/agent_address.h"
+#include "node-agent/agent/host/agent_hardware.h"
+#include "node-agent/agent/host/agent_ports.h"
 #include "node-agent/agent/image/agent_downloads.h"
 #include "node-agent/agent/image/agent_images.h"
 #include "node-agent/agent/image/agent_readers.h"
+#include "node-agent/agent/image/image_context.h"
 #include "node-agent/agent/import/agent_imports.h"
 #include "node-agent/agent/migration/agent_networks.h"
-#include "node-agent/agent/core/agent_parts.h"
-#include "node-agent/agent/core/agent_peers.h"
-#include "node-agent/agent/vm/agent_hotplug.h"
-#include "node-agent/agent/host/agent_ports.h"
-#include "node-agent/agent/core/agent_raft.h"
-#include "node-agent/agent/auth/agent_session_key.h"
-#include "node-agent/agent/cluster/agent_selftest.h"
+#include "node-agent/agent/storage/agent_disks.h"
 #include "node-agent/agent/storage/agent_snapshots.h"
-#include "node-agent/agent/cluster/agent_time.h"
-#include "node-agent/agent/core/agent_turn.h"
 #include "node-agent/agent/update/agent_update_check.h"
 #include "node-agent/agent/update/agent_updates.h"
-#include "node-agent/agent/image/image_context.h"
-#include "node-agent/agent/core/member_context.h"
+#include "node-agent/agent/vm/agent_hotplug.h"
 #include "node-agent/config/config.h"
 #include "node-agent/config/own_ips.h"
 #include "node-agent/config/own_name.h"
@@ -52,15 +52,14 @@
 #include "node-agent/decide/host/host_core.h"
 #include "node-agent/decide/host/migration_budget.h"
 #include "node-agent/guests/port_probe.h"
-#include "node-agent/watchdog/keeper.h"
+#include "node-agent/metrics/metrics_read.h"
 #include "node-agent/peers/propose.h"
 #include "node-agent/storage/disk_engine.h"
-#include "node-agent/metrics/metrics_read.h"
 #include "node-agent/vmms/old_weight.h"
 #include "node-agent/vmms/vmm_processor.h"
 #include "node-agent/vmms/vmm_supervisor.h"
+#include "node-agent/watchdog/keeper.h"
 #include "proto/unix_files.h"
-#include "proto/vmm_end.h"
 
 /* For the watchdog's keeper to say what it has; a lease where that is longer: slow hosts have long ones. */
 #define KEEPER_WAIT_MS 5000u
@@ -109,7 +108,6 @@ struct agent_host {
     uint64_t keeper_lost_at_ms; /* 0: it is there */
     char machine_guid[ID_TEXT_SIZE]; /* empty: it has none */
     char log_stall[ERROR_TEXT_SIZE]; /* as last logged; empty: none */
-    uint64_t poisoned_exits; /* VMMs that have ended for an uncorrected memory error */
     struct metrics_huge_pages huge_pages;
     uint64_t kernel_look_ms; /* when they are read next */
     struct disc_order disc;
@@ -143,10 +141,7 @@ static void on_vmm_gone(void *owner, uint64_t vm_id, uint64_t epoch, const char 
                         bool guest_powered_off)
 {
     struct agent_host *host = owner;
-    log_notice(host->context->log,
-               "a VMM has exited vm=%" PRIu64 " epoch=%" PRIu64 " why=%s", vm_id, epoch,
-               reason);
-    host->poisoned_exits += strncmp(reason, VMM_END_POISONED, strlen(VMM_END_POISONED)) == 0;
+    log_notice(host->context->log, "a VMM has exited vm=%" PRIu64 " epoch=%" PRIu64 " why=%s", vm_id, epoch, reason);
     if (has_core(host)) {
         host_core_vmm_gone(host->core, vm_id, epoch, reason, guest_powered_off,
                            clock_now_ms());
@@ -835,7 +830,7 @@ bool agent_host_vmm_at(const struct agent_host *host, size_t index,
 
 uint64_t agent_host_poisoned_count(const struct agent_host *host)
 {
-    uint64_t count = host->poisoned_exits;
+    uint64_t count = host->supervisor != NULL ? vmm_supervisor_poisoned_exits(host->supervisor) : 0;
     const Drover__VmStatus *status = NULL;
     for (size_t i = 0; agent_host_vmm_at(host, i, &status); i++) {
         count += status != NULL && status->memory_poisoned;

@@ -12,17 +12,17 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/host_text.h"
 #include "base/limits.h"
 #include "base/log.h"
-#include "node-agent/agent/host/agent_host.h"
 #include "node-agent/agent/core/agent_turn.h"
 #include "node-agent/agent/core/member_context.h"
+#include "node-agent/agent/host/agent_host.h"
 #include "node-agent/agent/migration/agent_networks.h"
 #include "node-agent/config/config.h"
 #include "node-agent/decide/host/migration_route.h"
 #include "node-agent/migration/moves.h"
 #include "node-agent/peers/address_book.h"
+#include "proto/link_loss.h"
 #include "proto/link_secrets.h"
 #include "proto/move_link.h"
 #include "proto/unix_files.h"
@@ -74,6 +74,7 @@ struct slot {
     struct move_dial *dial; /* NULL: not yet, or over */
     int fd;                 /* -1: not yet */
     struct tls_traffic traffic;
+    bool refused; /* the dial that is about to fail */
 };
 
 /* The same while it waits. */
@@ -303,15 +304,21 @@ static void on_opened(void *owner, const struct move_socket *socket)
     }
 }
 
+static void on_refused(void *owner)
+{
+    struct slot *slot = owner;
+    slot->refused = true;
+}
+
 static void on_failed(void *owner, int error, const char *text)
 {
     struct slot *slot = owner;
     struct waiting *order = slot->order;
     struct error err = {0};
-    (void)error;
     slot->dial = NULL;
     bool first = slot == &order->slots[0]; /* else the target's VMM has a connection, and takes no other for control */
-    bool answered = strncmp(text, HOST_TEXT_TARGET_REFUSED, strlen(HOST_TEXT_TARGET_REFUSED)) == 0;
+    bool answered = slot->refused;
+    slot->refused = false;
     if (first && on_cluster_network(order) && strcmp(order->address, order->told) != 0) {
         (void)snprintf(order->address, sizeof(order->address), "%s", order->told);
         if (slot_dial(order, 0, &err) == 0) {
@@ -329,13 +336,13 @@ static void on_failed(void *owner, int error, const char *text)
         if (route_dial(order, &err) == 0) {
             return;
         }
-    } else if (!first && !order->resumes) { /* so that the migration starts over on another network */
+    } else if (!first && !order->resumes && link_loss_is(error)) { /* so that it starts over on another network */
         agent_host_move_routed(order->move->host, order->vm_id, order->next_epoch, route_of(order));
     }
     order_fail(order, text);
 }
 
-static const struct move_dial_ops dial_ops = {.opened = on_opened, .failed = on_failed};
+static const struct move_dial_ops dial_ops = {.opened = on_opened, .failed = on_failed, .refused = on_refused};
 
 static int slot_dial(struct waiting *order, unsigned index, struct error *err)
 {

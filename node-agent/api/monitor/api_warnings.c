@@ -3,10 +3,8 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "consensus/placement/affinity.h"
-#include "consensus/state/cluster_state.h"
-#include "consensus/state/vm/migration_tries.h"
 #include "consensus/events/event.h"
+#include "consensus/placement/affinity.h"
 #include "consensus/placement/placement_health.h"
 #include "consensus/placement/placement_map.h"
 #include "consensus/placement/placement_processor.h"
@@ -21,13 +19,14 @@
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_location.h"
+#include "consensus/state/vm/migration_tries.h"
 #include "node-agent/api/cluster/api_status.h"
 #include "node-agent/api/json/json_alert.h"
 #include "node-agent/api/json/json_encryption.h"
 #include "node-agent/api/json/json_standby.h"
 #include "node-agent/api/monitor/api_ups.h"
+#include "proto/legacy_texts.h"
 #include "proto/machine.h"
-#include "proto/old_texts.h"
 
 static bool keeps_disks(const Drover__ClusterState *view, uint64_t host_id)
 {

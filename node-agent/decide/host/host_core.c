@@ -218,6 +218,7 @@ void host_core_vmm_gone(struct host_core *core, uint64_t vm_id, uint64_t epoch,
             .powered_off = off && !asked,
             .shut_down = off,
             .cut = !off && vmm->cut_ms != 0,
+            .migration_problem = host_migration_problem(vmm->status != NULL ? vmm->status->migration : NULL),
         };
         if (vm->gone.had_guest && vmm->status != NULL && vmm->status->clock != NULL) {
             vm->gone.clock_known = true;

@@ -85,6 +85,7 @@ struct host_gone {
     bool unable;      /* it ended by itself before it had a guest */
     bool clock_known;
     int64_t clock_offset_s; /* of its guest's clock chip */
+    Drover__ProblemCode migration_problem;
     char reason[ERROR_TEXT_SIZE];
 };
 
@@ -324,6 +325,8 @@ void host_source_reconcile(struct host_core *core, struct host_vm *vm,
 void host_target_reconcile(struct host_core *core, struct host_vm *vm,
                            struct host_vmm *vmm, const Drover__VmRecord *record,
                            uint64_t now_ms);
+/* Classifies the error in a VMM's report, which may be NULL. Never UNSPECIFIED. */
+Drover__ProblemCode host_migration_problem(const Drover__VmMigrationStatus *report);
 
 /* host_postcopy.c */
 /* What the owner's guest still needs of the VMM that it came from. */

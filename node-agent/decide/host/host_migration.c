@@ -30,6 +30,8 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/vm/migration_rdma.h"
 #include "node-agent/decide/host/host_core_private.h"
+#include "proto/legacy_texts.h"
+#include "proto/link_loss.h"
 #include "proto/old_vmm.h"
 
 /* Nobody has connected this many leases after the source was told where: nobody will. */
@@ -102,9 +104,9 @@ static bool used_rdma(const struct host_core *core, struct host_vm *vm, const Dr
 
 /* The address of the target at which the migration's connection was lost; "": none that the migration could avoid. */
 static const char *failed_ip(const struct host_core *core, struct host_vm *vm, const Drover__VmRecord *record,
-                             const char *reason, char rdma_ip[INET6_ADDRSTRLEN])
+                             Drover__ProblemCode problem, char rdma_ip[INET6_ADDRSTRLEN])
 {
-    if (core->level < 3 || !migration_route_blamed(reason)) {
+    if (core->level < 3 || problem != LINK_LOSS_PROBLEM) {
         return "";
     }
     if (used_rdma(core, vm, record)) {
@@ -124,6 +126,29 @@ static const Drover__VmMigrationStatus *report_behind(struct host_vm *vm, const 
     return report != NULL && report->error == reason ? report : NULL;
 }
 
+Drover__ProblemCode host_migration_problem(const Drover__VmMigrationStatus *report)
+{
+    if (report == NULL) {
+        return PROBLEM(OTHER);
+    }
+    if (report->error_code != PROBLEM(UNSPECIFIED)) {
+        return report->error_code;
+    }
+    if (PROBLEM_IS(report, error, LIMITS_MISSED)) {
+        return PROBLEM(LIMITS_MISSED);
+    }
+    return old_text_link_is_lost(report->error) ? LINK_LOSS_PROBLEM : PROBLEM(OTHER);
+}
+
+static Drover__ProblemCode problem_behind(const struct host_vm *vm, const Drover__VmMigrationStatus *report,
+                                          const char *reason)
+{
+    if (reason == vm->unsent_reason) {
+        return LINK_LOSS_PROBLEM; /* an unsent migration has a route only if that route has failed */
+    }
+    return reason == vm->gone.reason ? vm->gone.migration_problem : host_migration_problem(report);
+}
+
 /* `unable`: the target could not take the guest, so another host shall be tried first. */
 static void state_abort(struct host_core *core, struct host_vm *vm,
                         const Drover__VmRecord *record, Drover__MigrationAbortBy by,
@@ -135,15 +160,13 @@ static void state_abort(struct host_core *core, struct host_vm *vm,
     abort.by = by;
     abort.reason = (char *)(uintptr_t)host_reason(core, reason, migration->target_host_id);
     const Drover__VmMigrationStatus *report = report_behind(vm, record, reason);
-    /* A target's VMM only quotes the source's error. */
-    Drover__ProblemCode code = report != NULL ? report->error_code : PROBLEM(UNSPECIFIED);
-    abort.unable =
-        unable && core->level >= 1 && !migration->predict_only && !problem_is(code, reason, PROBLEM(LIMITS_MISSED));
+    Drover__ProblemCode problem = problem_behind(vm, report, reason);
+    abort.unable = unable && core->level >= 1 && !migration->predict_only && problem != PROBLEM(LIMITS_MISSED);
     if (report != NULL && core->level >= REASON_CODED_LEVEL) {
         abort.prediction = report->prediction;
     }
     char rdma_ip[INET6_ADDRSTRLEN];
-    abort.failed_ip = (char *)(uintptr_t)failed_ip(core, vm, record, reason, rdma_ip);
+    abort.failed_ip = (char *)(uintptr_t)failed_ip(core, vm, record, problem, rdma_ip);
     HOST_STATE(core, vm, migration_abort, MIGRATION_ABORT, &abort, now_ms);
 }
 

@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node-agent/decide/host/migration_route.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "base/err.h"
 #include "proto/move_link.h"
 #include "proto/unix_files.h"
 
@@ -155,16 +153,4 @@ unsigned migration_route_streams(const struct migration_route *route, const stru
     streams = streams < affordable ? streams : affordable;
     streams = streams < UNIX_FILES_MAX ? streams : UNIX_FILES_MAX;
     return streams > MOVE_LINK_STREAMS ? (unsigned)streams : MOVE_LINK_STREAMS;
-}
-
-/* VMMs of all releases end their reason with the text of the error. A relay shows a timeout as a closed connection. */
-bool migration_route_blamed(const char *reason)
-{
-    static const int errors[] = {DROVER_ETIMEDOUT2, DROVER_ECLOSED, -EHOSTUNREACH, -ENETUNREACH};
-    bool blamed = false;
-    for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++) {
-        blamed = blamed || strstr(reason, err_text(errors[i])) != NULL;
-    }
-    /* Then the source may have handed the guest over, and reclaims it only once the VM has no migration. */
-    return blamed && strstr(reason, "no start command") == NULL;
 }

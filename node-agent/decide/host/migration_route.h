@@ -46,7 +46,5 @@ struct migration_route_hosts {
 
 /* Each stream has a thread in both VMMs. */
 unsigned migration_route_streams(const struct migration_route *route, const struct migration_route_hosts *hosts);
-/* Whether a VMM's reason for a failed migration blames the connection, before the handover. */
-bool migration_route_blamed(const char *reason);
 
 #endif

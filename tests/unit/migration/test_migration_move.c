@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/read_guard.h"
+#include "migration/failure.h"
 #include "migration/source_internal.h"
 #include "migration/target.h"
 #include "migration/wire/compress.h"
@@ -229,6 +230,7 @@ test_a_guest_that_writes_too_fast_is_not_harmed_and_the_reason_is_given(void **s
     move_wait(&move);
     assert_int_equal(move.left.state, MIGRATION_STATE_FAILED);
     assert_names_a_goal(move.left.error.text);
+    assert_true(error_is(&move.arrived.error, MIGRATION_LIMITS_MISSED));
     /* In the source's words, as far as they fit. */
     assert_says(move.arrived.error.text, "the source aborted: ");
     char reason[80];

@@ -5,6 +5,7 @@
 
 #include "base/buffer.h"
 #include "base/err.h"
+#include "migration/failure.h"
 #include "migration/wire/wire.h"
 #include "proto/frame.h"
 #include "tests/unit/support/unit.h"
@@ -302,6 +303,21 @@ static void test_unknown_messages_are_refused(void **state)
     assert_int_equal(type, WIRE_GO);
 }
 
+static void test_the_class_of_a_failure_reaches_the_peer(void **state)
+{
+    const char *const reasons[] = {NULL, MIGRATION_LIMITS_MISSED, MIGRATION_HANDOVER_FAILED};
+    struct error quoted = {0};
+    for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++) {
+        const struct error err = error_of_text(DROVER_ETIMEDOUT2, reasons[i], "any wording");
+        (void)failure_quote(&quoted, failure_wire_code(&err), "", err.text);
+        assert_int_equal(failure_is_link_lost(&quoted), reasons[i] == NULL);
+        assert_int_equal(error_is(&quoted, MIGRATION_LIMITS_MISSED), error_is(&err, MIGRATION_LIMITS_MISSED));
+        assert_false(error_is(&quoted, MIGRATION_UNCLASSIFIED));
+    }
+    (void)failure_quote(&quoted, DROVER_ETIMEDOUT2, "", "from an older VMM");
+    assert_true(error_is(&quoted, MIGRATION_UNCLASSIFIED));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -315,6 +331,7 @@ int main(void)
         cmocka_unit_test(test_a_peers_reason_is_made_harmless),
         cmocka_unit_test(test_go_and_done_come_back_as_they_went),
         cmocka_unit_test(test_unknown_messages_are_refused),
+        cmocka_unit_test(test_the_class_of_a_failure_reaches_the_peer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -198,6 +198,10 @@ check_PROGRAMS += tests/unit/vmm/kvm/test_kvm_offer
 tests_unit_vmm_kvm_test_kvm_offer_SOURCES = tests/unit/vmm/kvm/test_kvm_offer.c tests/unit/support/unit.h
 tests_unit_vmm_kvm_test_kvm_offer_LDADD = $(VMM_TEST_LIBS)
 
+check_PROGRAMS += tests/unit/vmm/memory/test_memory_failure
+tests_unit_vmm_memory_test_memory_failure_SOURCES = tests/unit/vmm/memory/test_memory_failure.c tests/unit/support/unit.h
+tests_unit_vmm_memory_test_memory_failure_LDADD = $(VMM_TEST_LIBS)
+
 check_PROGRAMS += tests/unit/vmm/memory/test_guest_ram
 tests_unit_vmm_memory_test_guest_ram_SOURCES = tests/unit/vmm/memory/test_guest_ram.c tests/unit/support/unit.h
 tests_unit_vmm_memory_test_guest_ram_LDADD = $(VMM_TEST_LIBS)

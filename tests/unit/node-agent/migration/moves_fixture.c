@@ -85,7 +85,13 @@ static void op_failed(void *owner, int error, const char *text)
     (void)snprintf(host->text, sizeof(host->text), "%s", text);
 }
 
-static const struct move_dial_ops dial_ops = {.opened = op_opened, .failed = op_failed};
+static void op_dial_refused(void *owner)
+{
+    struct moves_host *host = owner;
+    host->dials_refused++;
+}
+
+static const struct move_dial_ops dial_ops = {.opened = op_opened, .failed = op_failed, .refused = op_dial_refused};
 
 /* ---- fixture ---- */
 

@@ -26,7 +26,7 @@ struct moves_host {
     char listen[32];
     uint64_t refuses; /* a host that is no member */
     int judgement;
-    unsigned judged, arrived, opened, failed, refused;
+    unsigned judged, arrived, opened, failed, refused, dials_refused;
     struct move_wish wish;
     uint64_t replica_move; /* that it dials for */
     bool takes_secrets;

@@ -26,6 +26,7 @@ static void test_vm_that_does_not_wait_is_refused_with_the_reason(void **state)
     moves_fixture_run(f, &one->failed, 1, MOVES_WAIT_MS);
     assert_int_equal(one->error, DROVER_ENOTFOUND);
     assert_non_null(strstr(one->text, "VM 7 does not wait here"));
+    assert_int_equal(one->dials_refused, 1);
     assert_int_equal(two->arrived, 0);
 }
 
@@ -50,6 +51,7 @@ static void test_removed_host_is_not_judged(void **state)
     moves_fixture_run(f, &one->failed, 1, MOVES_WAIT_MS);
     assert_int_equal(one->failed, 1);
     assert_int_equal(two->refused, 1);
+    assert_int_equal(one->dials_refused, 0);
     assert_int_equal(two->judged, 0);
 }
 

@@ -22,6 +22,7 @@
 #include "base/limits.h"
 #include "proto/control.pb-c.h"
 #include "proto/frame.h"
+#include "proto/legacy_texts.h"
 
 struct fake {
     const char *name;
@@ -195,6 +196,15 @@ int main(int argc, char **argv)
     if (strcmp(fake.name, "off") == 0 || strcmp(fake.name, "quit") == 0) {
         (void)dprintf(3, "powered_off=%d\nreason=any wording\n", strcmp(fake.name, "off") == 0); /* its lock */
         return 0;
+    }
+    if (strcmp(fake.name, "poisoned") == 0) {
+        (void)fputs("any wording\n", stderr);
+        (void)!pwrite(3, "P", 1, 320);
+        return 1;
+    }
+    if (strcmp(fake.name, "old-poisoned") == 0) {
+        (void)fputs(OLD_TEXT_VMM_POISONED "\n", stderr);
+        return 1;
     }
     if (strncmp(fake.name, "old-", 4) == 0) {
         (void)fprintf(stderr, "12:00:00.000 drover-vmm notice: the VM has ended: %s vm=%s\n",

@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "node-agent/vmms/vmm_folder.h"
 #include "node-agent/vmms/vmm_supervisor.h"
+#include "proto/legacy_texts.h"
 
 struct seen {
     unsigned status_count, gone_count, failed_count, scan_count;
@@ -266,6 +267,17 @@ static void test_unseen_end_is_read_from_the_record_or_an_old_log(void **state)
     assert_end(*state, "quit", false, "any wording");
     assert_end(*state, "old-off", true, "the guest powered off");
     assert_end(*state, "old-quit", false, "told to quit");
+}
+
+static void test_deaths_of_poisoned_memory_are_counted(void **state)
+{
+    struct fixture *f = *state;
+    assert_end(f, "quit", false, "any wording");
+    assert_int_equal(vmm_supervisor_poisoned_exits(f->supervisor), 0);
+    assert_end(f, "poisoned", false, "any wording");
+    assert_int_equal(vmm_supervisor_poisoned_exits(f->supervisor), 1);
+    assert_end(f, "old-poisoned", false, OLD_TEXT_VMM_POISONED);
+    assert_int_equal(vmm_supervisor_poisoned_exits(f->supervisor), 2);
 }
 
 static void test_vmm_that_dies_at_start_is_gone_with_its_last_line(void **state)
@@ -536,6 +548,7 @@ int main(void)
         CASE(test_stalled_launch_does_not_block_the_loop),
         CASE(test_guest_that_powers_off_is_told_as_such),
         CASE(test_unseen_end_is_read_from_the_record_or_an_old_log),
+        CASE(test_deaths_of_poisoned_memory_are_counted),
         CASE(test_vmm_that_dies_at_start_is_gone_with_its_last_line),
         CASE(test_missing_program_is_told_in_one_line),
         CASE(test_killed_vmm_is_gone),

@@ -249,6 +249,7 @@ void says_move_of(struct host_fixture *f, uint64_t vm_id, uint64_t epoch,
     figures.frames = f->says_frames;
     migration.uri = (char *)(uintptr_t)(f->says_frames != NULL ? "" : SMALL_CLUSTER_URI);
     migration.notice = (char *)(uintptr_t)(f->says_notice != NULL ? f->says_notice : "");
+    migration.error_code = f->says_error_code;
     migration.error = (char *)(uintptr_t)(f->says_error != NULL ? f->says_error : "");
     status.incoming_rdma = (char *)(uintptr_t)(f->says_rdma != NULL ? f->says_rdma : "");
     if (move != DROVER__VM_MIGRATION_STATE__VM_MIGRATION_NONE) {

@@ -48,6 +48,7 @@ struct host_fixture {
     char reason[80]; /* of a VmStopped or MigrationAbort */
     /* Of VMMs from now on: */
     const char *says_notice, *says_rdma, *says_error;
+    Drover__ProblemCode says_error_code;
     bool says_interrupted;
     Drover__MoveEncryption says_encryption; /* at the target */
     Drover__ForwardedFrames *says_frames; /* of an arrival */

@@ -4,6 +4,9 @@
 #include "node-agent/decide/host/host_core.h"
 
 #include "base/err.h"
+#include "node-agent/decide/host/host_core_private.h"
+#include "proto/link_loss.h"
+#include "proto/reason_wire.h"
 #include "tests/unit/node-agent/decide/host/host_fixture.h"
 #include "tests/unit/support/unit.h"
 
@@ -176,7 +179,7 @@ static void test_source_blames_its_route_after_a_fallback_from_rdma(void **state
 static void test_source_blames_its_route_if_rdma_was_never_tried(void **state)
 {
     struct host_fixture *f = *state;
-    host_core_move_unsent(f->core, source_with_rdma(f), 2, "no answer in time", f->now_ms);
+    host_core_move_unsent(f->core, source_with_rdma(f), 2, "any wording", f->now_ms);
     f->now_ms += 100;
     tick(f);
     assert_string_equal(f->failed_ip, "10.2.0.9");
@@ -479,6 +482,38 @@ static void test_target_that_failed_before_the_go_states_it_when_gone(void **sta
     assert_int_equal(f->starts, 1);
 }
 
+static Drover__ProblemCode classified(Drover__ProblemCode code, const char *error)
+{
+    Drover__VmMigrationStatus report = DROVER__VM_MIGRATION_STATUS__INIT;
+    report.error_code = code;
+    report.error = (char *)(uintptr_t)error;
+    return host_migration_problem(&report);
+}
+
+static void test_only_an_error_without_a_code_is_read(void **state)
+{
+    const Drover__ProblemCode none = PROBLEM(UNSPECIFIED), other = PROBLEM(OTHER);
+    assert_int_equal(classified(other, "receiving: no answer in time"), other);
+    assert_int_equal(classified(none, "receiving: no answer in time"), LINK_LOSS_PROBLEM);
+    assert_int_equal(classified(none, "sending: the connection is closed"), LINK_LOSS_PROBLEM);
+    assert_int_equal(classified(none, "the target refused: not enough memory"), other);
+    assert_int_equal(classified(none, "the migration was cancelled"), other);
+    assert_int_equal(classified(none, "no start command from the source: no answer in time"), other);
+}
+
+static void test_target_blames_its_route_by_the_code(void **state)
+{
+    const struct migration_route route = {.to = {.kind = DROVER__NETWORK_KIND__NETWORK_KIND_STORAGE, .ip = "10.2.0.9"}};
+    struct host_fixture *f = *state;
+    uint64_t vm = target(f);
+    host_core_move_routed(f->core, vm, 2, &route);
+    f->says_error_code = LINK_LOSS_PROBLEM;
+    says_move(f, vm, 2, DROVER__VM_RUN_STATE__VM_RUN_FAILED, DROVER__VM_MIGRATION_STATE__VM_MIGRATION_FAILED);
+    host_core_vmm_gone(f->core, vm, 2, "any wording", false, f->now_ms);
+    tick(f);
+    assert_string_equal(f->failed_ip, "10.2.0.9");
+}
+
 static void test_target_whose_guest_failed_after_the_go_states_done(void **state)
 {
     struct host_fixture *f = *state;
@@ -567,11 +602,12 @@ int main(void)
         HOST_TEST(test_target_states_newer_figures_only_at_level_4),
         HOST_TEST(test_target_states_who_encrypted_and_a_relay_counts_for_all),
         HOST_TEST(test_target_states_only_of_itself_what_an_older_source_does_not_tell),
-        HOST_TEST(
-            test_target_that_was_started_since_does_not_claim_to_know_who_encrypted),
+        HOST_TEST(test_target_that_was_started_since_does_not_claim_to_know_who_encrypted),
         HOST_TEST(test_target_that_waits_in_vain_is_ended_unless_its_guest_arrived),
         HOST_TEST(test_target_that_waits_and_answers_nothing_is_ended_for_certain),
         HOST_TEST(test_target_that_failed_before_the_go_states_it_when_gone),
+        HOST_TEST(test_only_an_error_without_a_code_is_read),
+        HOST_TEST(test_target_blames_its_route_by_the_code),
         HOST_TEST(test_target_whose_guest_failed_after_the_go_states_done),
         HOST_TEST(test_target_that_failed_in_the_handover_does_not_claim_to_know),
         HOST_TEST(test_target_that_vanished_does_not_claim_to_know),

@@ -117,15 +117,6 @@ static void test_streams_follow_link_and_cpus(void **state)
     assert_int_equal(streams(100000, 32, false, 100000000), 2);
 }
 
-static void test_only_a_lost_connection_blames_the_route(void **state)
-{
-    assert_true(migration_route_blamed("receiving: no answer in time"));
-    assert_true(migration_route_blamed("sending: the connection to handed:h:1: the connection is closed"));
-    assert_false(migration_route_blamed("the target refused: not enough memory"));
-    assert_false(migration_route_blamed("the migration was cancelled"));
-    assert_false(migration_route_blamed("no start command from the source: no answer in time"));
-}
-
 /* If the migration takes the networks at that position. */
 static const char *detour(const struct migration_route_view *view, unsigned index)
 {
@@ -162,7 +153,6 @@ int main(void)
         cmocka_unit_test(test_only_the_own_direct_cable_is_preferred),
         cmocka_unit_test(test_a_target_of_an_older_release_has_the_cluster_network),
         cmocka_unit_test(test_streams_follow_link_and_cpus),
-        cmocka_unit_test(test_only_a_lost_connection_blames_the_route),
         cmocka_unit_test(test_a_fallback_is_explained),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
