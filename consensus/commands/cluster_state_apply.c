@@ -33,11 +33,11 @@ static int check_level(struct apply_step *step, const Drover__Command *command)
     if (command->what_case == DROVER__COMMAND__WHAT_CLUSTER_INIT || command_level(command) <= step->record->level) {
         return 0;
     }
-    /* An older leader has passed on another site's fields without knowing them. Its release drops them, as this one does. */
-    if (command->what_case == DROVER__COMMAND__WHAT_SITE_HEARD && command->level <= step->record->level) {
-        return 0;
-    }
-    if (passed_figures_of(command) != NULL && command->level <= step->record->level) {
+    /* An older leader has logged the fields of another site or of a newer program without knowing them. Its hosts
+     * accept the entry, so the handlers must arrive at the same state. */
+    bool passed_on = command->what_case == DROVER__COMMAND__WHAT_SITE_HEARD ||
+                     command->what_case == DROVER__COMMAND__WHAT_STANDBY_WORD || passed_figures_of(command) != NULL;
+    if (passed_on && command->level <= step->record->level) {
         return 0;
     }
     if (level_wait_end(step->record) != 0) {

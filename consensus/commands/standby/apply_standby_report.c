@@ -8,6 +8,7 @@
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/standby/recovery_point.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/events/problem.h"
 #include "consensus/events/reason.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/spec/text.h"
@@ -111,7 +112,7 @@ static void receiving(struct apply_step *step, const Drover__Site *site, Drover_
     }
     standby->full = word->full;
     step_standby_problem(step, standby, REASON_REPORTED(word->problem));
-    standby->problem_code = word->problem_code;
+    standby->problem_code = problem_code_at(step->record->level, word->problem_code);
     if (word->problem[0] != '\0') {
         return;
     }

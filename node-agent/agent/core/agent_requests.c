@@ -137,6 +137,10 @@ static void serve_propose(const struct agent_requests *requests, uint64_t host_i
     if (figures != NULL) {
         record_level_trim(&figures->base, cluster_state_view(requests->context->state)->level);
     }
+    if (request->command != NULL && request->command->what_case == DROVER__COMMAND__WHAT_STANDBY_WORD) {
+        /* An older agent may have it from a newer drover-standby. */
+        record_level_trim(&request->command->standby_word->base, cluster_state_view(requests->context->state)->level);
+    }
     struct served *served = served_create(requests, host_id, request->request_id);
     reply.error = served == NULL ? -ENOMEM
                   : request->command == NULL

@@ -4,6 +4,7 @@
 #include "consensus/events/reason.h"
 #include "consensus/state/cluster_state_private.h"
 #include "consensus/state/record_level.h"
+#include "proto/reason_wire.h"
 #include "tests/unit/support/standby_world.h"
 #include "tests/unit/support/unit.h"
 
@@ -1043,6 +1044,32 @@ static void test_newer_fields_in_an_older_leaders_entry_are_dropped(void **state
     record_free(news);
 }
 
+/* During a package upgrade, the old droverd may start the new drover-standby, and passes its reports on whole. */
+static void test_a_problem_code_in_an_older_leaders_entry_is_dropped(void **state)
+{
+    struct pair *pair = *state;
+    struct world *cellar = &pair->cellar;
+    Drover__StandbyWord word = DROVER__STANDBY_WORD__INIT;
+    uint8_t entry[512];
+    assert_true(hear(cellar, newer_news(pair)));
+    while (web(cellar)->incoming == NULL) {
+        assert_true(plan(cellar));
+    }
+    word.did = STANDBY_DID(RECEIVE);
+    word.site_id = web(cellar)->site_id;
+    word.key = web(cellar)->key;
+    word.uid = web(cellar)->incoming->uid;
+    word.problem = TEXT("any wording");
+    word.problem_code = PROBLEM(INTERRUPTED);
+    COMMAND(standby_word, STANDBY_WORD, &word);
+    command.level = 2;
+    size_t size = drover__command__pack(&command, entry);
+    assert_done(cluster_state_apply(cellar->state, ++cellar->index, entry, size, &cellar->result));
+    assert_done(cellar->result.error);
+    assert_string_equal(web(cellar)->problem, "any wording");
+    assert_int_equal(web(cellar)->problem_code, PROBLEM(UNSPECIFIED));
+}
+
 static void test_newer_fields_do_not_stop_replication(void **state)
 {
     struct pair *pair = *state;
@@ -1372,6 +1399,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         PAIR_TEST(test_versions_stay_of_an_hour_of_a_day_and_of_two_weeks),
         PAIR_TEST(test_every_field_of_a_status_is_trimmed_to_every_level),
+        PAIR_TEST(test_a_problem_code_in_an_older_leaders_entry_is_dropped),
         PAIR_TEST(test_newer_fields_do_not_stop_replication),
         PAIR_TEST(test_newer_fields_in_an_older_leaders_entry_are_dropped),
         PAIR_TEST(test_neither_a_flood_nor_a_clock_that_jumps_takes_old_versions),
