@@ -105,7 +105,7 @@ static void test_missing_bridge_is_told_with_what_to_do(void **state)
     struct error err = {0};
     (void)state;
     assert_int_equal(tap_create("dr7e3n0", "br9", &err), DROVER_ENOTFOUND);
-    assert_non_null(strstr(err.text, "ip link add br9 type bridge"));
+    assert_non_null(strstr(err.text, "drover node bridge"));
     assert_int_equal(if_nametoindex("dr7e3n0"), 0);
     assert_true(tap_create("dr7e3n0", "lo", &err) < 0);
     assert_non_null(strstr(err.text, "lo is not a bridge"));
