@@ -25,7 +25,7 @@ struct disk_receiver_order {
     bool no_base;
     char problem[ERROR_TEXT_SIZE];
     bool interrupted; /* `problem` is only that */
-    bool refused; /* `problem` comes from the other site */
+    bool refused;     /* `problem` comes from the other site */
 };
 
 void disk_receiver_run(int line, int disk, struct disk_receiver_order *order);

@@ -21,10 +21,10 @@ json_t *api_unreachable(struct api_call *call)
     for (size_t i = 0; i < view->n_hosts && core->backend->host_silent != NULL; i++) {
         struct api_silence silence = {0};
         if (core->backend->host_silent(core->owner, view->hosts[i]->host_id, &silence)) {
-            (void)json_array_append_new(
-                list, json_pack("{s:s, s:s, s:I, s:o, s:b}", "node", view->hosts[i]->name, "address", silence.address,
-                                "seconds", (json_int_t)(silence.lasts_ms / 1000), "error", json_text(silence.why),
-                                "refuses", silence.refused));
+            (void)json_array_append_new(list,
+                                        json_pack("{s:s, s:s, s:I, s:o, s:b}", "node", view->hosts[i]->name, "address",
+                                                  silence.address, "seconds", (json_int_t)(silence.lasts_ms / 1000),
+                                                  "error", json_text(silence.why), "refuses", silence.refused));
         }
     }
     return list;

@@ -44,7 +44,7 @@ def run(s):
         totals.append(float(vm["last_migration"]["total_ms"]))
         gaps.append(stream.largest_gap_s * 1000)
         s.say(f"move {number + 1} to {here.name}: {totals[-1]:.0f} ms, pause {downtimes[-1]:.1f} ms, "
-              f"stream silent for {gaps[-1]:.0f} ms, throttled for {vm['last_migration'].get('throttled_ms', 0)} ms")
+              f"stream silent for {gaps[-1]:.0f} ms, throttled for {vm['last_migration']['throttled_ms']} ms")
         here, there = there, here
     guest_call(s, guest, "CHECK")
     for name, values in (("downtime_ms", downtimes), ("total_ms", totals), ("stream_gap_ms", gaps)):

@@ -113,7 +113,7 @@ static void test_each_frame_for_the_guest_reaches_its_tap_once(void **state)
 {
     struct host *host = *state;
     from_switch(host, packet_of(0, STRANGER), 60);
-    for (uint8_t address = GUEST; address <= NESTED; address++) {
+    for (uint8_t address = GUEST; address <= (uint8_t)NESTED; address++) {
         from_switch(host, packet_of(address, CLIENT), 100);
         assert_next(host, 100);
         from_switch(host, packet_of(0, address), 60); /* the announcement */
