@@ -39,8 +39,10 @@ static void close_file(FILE **file)
 static void read_line(const char *folder, const char *name, char *ret_line, size_t size)
 {
     char path[PATH_SIZE];
-    (void)snprintf(path, sizeof(path), "%s/%s", folder, name);
-    (void)file_read_line(path, ret_line, size);
+    ret_line[0] = '\0';
+    if (snprintf(path, sizeof(path), "%s/%s", folder, name) < (int)sizeof(path)) {
+        (void)file_read_line(path, ret_line, size);
+    }
 }
 
 static bool has_entries(const char *folder, const char *name)

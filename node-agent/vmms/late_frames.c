@@ -209,10 +209,10 @@ static void *rescue_main(void *owner)
 {
     struct rescue *rescue = owner;
     int rv = set_up(rescue);
+    bool has_uplinks = rescue->poll_count > 1;
     (void)send(rescue->polls[0].fd, &rv, sizeof(rv), MSG_NOSIGNAL); /* the owner may have left */
     uint64_t refreshed_ms = clock_now_ms();
-    while (rescue->poll_count > 1 && poll(rescue->polls, rescue->poll_count, REFRESH_MS) >= 0 &&
-           rescue->polls[0].revents == 0) {
+    while (has_uplinks && poll(rescue->polls, rescue->poll_count, REFRESH_MS) >= 0 && rescue->polls[0].revents == 0) {
         for (unsigned i = 1; i < rescue->poll_count; i++) {
             if (rescue->polls[i].revents != 0) {
                 frame_copy(rescue->polls[i].fd, rescue->tap_index);
