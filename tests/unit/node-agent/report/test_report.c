@@ -7,6 +7,7 @@
 
 #include "cli/monitor/cmd_report.h"
 #include "consensus/state/cluster_state_private.h"
+#include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
 #include "node-agent/report/report.h"
 
@@ -22,7 +23,9 @@ static const char *const told[] = {
     "BackupTarget.folder",
     "BackupTarget.state_problem",
     "ClusterState.cluster_id",
+    "DiskCopy.coded_why",
     "DiskCopy.why",
+    "DiskRecord.coded_fault",
     "DiskRecord.fault",
     "DiskRecord.name",
     "DiskRecord.uid",
@@ -40,6 +43,7 @@ static const char *const told[] = {
     "SelftestCheck.reason",
     "UpsRecord.problem",
     "UpsSettings.name",
+    "VmFailure.coded_reason",
     "VmFailure.reason",
     "VmRecord.addresses",
     "VmSpec.name",
@@ -58,6 +62,14 @@ static void *fill_message(const ProtobufCFieldDescriptor *field, unsigned depth)
     return inner;
 }
 
+/* Many records have coded reasons. Their arguments get the name of the record's field, so that each is judged alone. */
+static void mark_arguments(Drover__Reason *reason, const char *name)
+{
+    for (size_t i = 0; i < reason->n_arguments; i++) {
+        assert_int_equal(record_set_string(&reason->arguments[i]->value, name), 0);
+    }
+}
+
 static void fill_one(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field, void *at, unsigned depth)
 {
     char name[128];
@@ -72,6 +84,9 @@ static void fill_one(const ProtobufCMessage *message, const ProtobufCFieldDescri
         break;
     case PROTOBUF_C_TYPE_MESSAGE:
         *(void **)at = fill_message(field, depth);
+        if (field->descriptor == &drover__reason__descriptor) {
+            mark_arguments(*(void **)at, name);
+        }
         break;
     case PROTOBUF_C_TYPE_ENUM:
         *(int *)at = values->values[values->n_values > 1].value;
