@@ -41,6 +41,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/migration/apply_postcopy.c consensus/commands/migration/apply_postcopy.h \
 	consensus/commands/migration/passed_figures.h \
 	consensus/commands/monitor/apply_event.c \
+	consensus/commands/monitor/apply_bridges.c \
 	consensus/commands/monitor/apply_grade.c consensus/commands/monitor/apply_grade.h \
 	consensus/commands/monitor/apply_health.c \
 	consensus/commands/monitor/apply_notify.c \
@@ -188,6 +189,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/monitor/certificate_events.c consensus/state/monitor/certificate_events.h \
 	consensus/state/monitor/clock_events.c consensus/state/monitor/clock_events.h \
 	consensus/state/monitor/health.c consensus/state/monitor/health.h \
+	consensus/state/monitor/bridges.c consensus/state/monitor/bridges.h \
 	consensus/state/monitor/host_grade.c consensus/state/monitor/host_grade.h \
 	consensus/state/monitor/host_networks.c consensus/state/monitor/host_networks.h \
 	consensus/state/monitor/host_paths.c consensus/state/monitor/host_paths.h \

@@ -101,6 +101,8 @@
     ROW(43, API_TOKEN_ADDED, "token.added", \
         "API token '{token}' was created {role?with the role {role}|without a role}") \
     ROW(44, API_TOKEN_REMOVED, "token.removed", "API token '{token}' was revoked") \
+    ROW(1060, API_TOKEN_EXPIRES, "token.expiring", \
+        "API token '{token}' expires on {unix_ms:date}: give its clients a new token, and revoke this one") \
     ROW(45, ROLE_BINDING_ADDED, "right.added", \
         "{user?user '{user}'|{group?group '{group}'|token '{token}'}} was granted the role {role} for VMs with the " \
         "tag '{tag}'") \
