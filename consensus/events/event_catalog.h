@@ -415,7 +415,7 @@
         "copying {vm?the disks of VM '{vm}'|disk '{disk}'} to host '{host}' cannot catch up with the guest's writes: " \
         "raise fill-limit, or limit the VM's disk throughput") \
     ROW(154, REPLICA_REMOVED, "disk.removed", \
-        "host '{host}' has removed its replica of disk '{disk}'{last?, the last one}") \
+        "host '{host}' has removed its replica of disk '{disk}'{last?, which was deleted or replaced}") \
     ROW(155, DISK_READY, "disk.ready", "disk '{disk}' is ready") \
     ROW(156, DISK_READY_SINGLE, "disk.ready", "disk '{disk}' is ready, for now only on host '{host}'") \
     ROW(157, REPLICA_CURRENT, "disk.current", "the replica of disk '{disk}' on host '{host}' is in sync again") \
@@ -451,6 +451,7 @@
     ROW(165, STORAGE_FAILED, "host.storage_failed", \
         "host '{host}' cannot store disks: {reason}. Until it is repaired, these VMs have only one replica: " \
         "{names*{}|, }{more? and {more} more}") \
+    ROW(780, STORAGE_CHECKING, "host.storage_checking", "the disk storage of host '{host}' is starting: {reason}") \
     ROW(166, STORAGE_SIZE, "host.storage", "host '{host}' has {bytes:size} of disk storage") \
     ROW(167, REPLICA_BEHIND, "disk.behind", \
         "the replica of disk '{disk}' on host '{host}' is out of date{reason?: {reason}}{cause?: " \
@@ -633,6 +634,9 @@
     /* Rolling updates */ \
     ROW(252, UPDATE_BEGUN, "update.begun", "a rolling update has started: '{options:command}'") \
     ROW(253, UPDATE_CHECK_FAILED, "update.stopped", "the check for updates failed: {host?host '{host}': }{reason}") \
+    ROW(781, UPDATE_CHECKS_FAILING, "update.checks_failing", \
+        "host '{host}' cannot check for updates, so it may lack security fixes: {reason}") \
+    ROW(782, UPDATE_CHECKS_WORK, "update.checks_work", "host '{host}' can check for updates again") \
     ROW(254, UPDATE_STOPPED, "update.stopped", "the rolling update has stopped: {host?host '{host}': }{reason}") \
     ROW(255, UPDATE_RESUMABLE, "update.left", "fix the cause, then resume the update with '{options:command}'") \
     ROW(256, UPDATE_NOT_NEEDED, "update.done", "all hosts are up to date: there was nothing to install") \

@@ -18,6 +18,8 @@
     TWIN(IMPORT_UNDONE_NOTE, "The VM no longer starts here: start it where its files came from.") \
     TWIN(MIGRATION_NO_RDMA, "over TCP: the target does not support RDMA (host %s)") \
     TWIN(PLACEMENT_BALANCE, "load balancing evens out the hosts") \
+    ROW(UPS_FSD_STUCK, "still reports a forced shutdown (FSD), which a restart of its NUT server clears") \
+    ROW(UPS_TEST_FAILED, "has failed its last self-test") \
     TWIN(PROBLEM_UNKNOWN, "no reason was reported") \
     TWIN(PROOF_HOST_LEFT, "it was shut down after reporting that it had no VMs left") \
     TWIN(REPLICA_CHOSEN, "an operator chose it as authoritative") \

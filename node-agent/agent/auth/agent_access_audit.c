@@ -30,8 +30,8 @@ static uint64_t find_vm(const Drover__ClusterState *record, const char *name)
     return 0;
 }
 
-void agent_access_audit_note(const struct member_context *context, struct agent_audit *audit, const char *who, enum api_look look,
-                      const char *vm_name)
+void agent_access_audit_note(const struct member_context *context, struct agent_audit *audit, const char *who,
+                             const char *source, enum api_look look, const char *vm_name)
 {
     const Drover__ClusterState *record = cluster_state_view(context->state);
     struct event_draft draft;
@@ -48,5 +48,5 @@ void agent_access_audit_note(const struct member_context *context, struct agent_
     }
     Drover__Command command = event_draft_command(&draft);
     command.by = (char *)(uintptr_t)who;
-    agent_audit_access(audit, &command);
+    agent_audit_access(audit, &command, source);
 }

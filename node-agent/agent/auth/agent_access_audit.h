@@ -9,7 +9,7 @@ struct agent_audit;
 struct member_context;
 
 /* As api_backend.looked. */
-void agent_access_audit_note(const struct member_context *context, struct agent_audit *audit, const char *who, enum api_look look,
-                      const char *vm_name);
+void agent_access_audit_note(const struct member_context *context, struct agent_audit *audit, const char *who,
+                             const char *source, enum api_look look, const char *vm_name);
 
 #endif

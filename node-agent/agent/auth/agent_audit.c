@@ -255,7 +255,7 @@ void agent_audit_record(struct agent_audit *audit, const char *by, const Drover_
     enqueue(audit, &command);
 }
 
-void agent_audit_access(struct agent_audit *audit, const Drover__Command *command)
+void agent_audit_access(struct agent_audit *audit, const Drover__Command *command, const char *source)
 {
     const Drover__Event *event = command->event_add->event;
     for (size_t i = 0; i < audit->log->n_pending; i++) {
@@ -268,6 +268,7 @@ void agent_audit_access(struct agent_audit *audit, const Drover__Command *comman
     Drover__Audit entry = DROVER__AUDIT__INIT;
     Drover__Command numbered = *command;
     entry.action = event->kind;
+    entry.source = (char *)(uintptr_t)source; /* only copied */
     numbered.audit = &entry;
     enqueue(audit, &numbered);
 }

@@ -26,7 +26,7 @@ uint32_t agent_audit_tick(struct agent_audit *audit);
 /* Proposes an entry, until the cluster has it. Below ACCESS_AUDIT_LEVEL it is dropped. */
 void agent_audit_record(struct agent_audit *audit, const char *by, const Drover__Audit *entry);
 /* The same for an EventAdd about an access to a VM, whose event has its time. At most one an hour waits. */
-void agent_audit_access(struct agent_audit *audit, const Drover__Command *command);
+void agent_audit_access(struct agent_audit *audit, const Drover__Command *command, const char *source);
 /* See audit_tally_count(). Returns the tally if it is new, else NULL. */
 const Drover__AuditTally *agent_audit_count(struct agent_audit *audit, const char *by, const Drover__Audit *entry);
 /* Valid until the loop's next turn. */

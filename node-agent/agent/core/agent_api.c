@@ -761,11 +761,11 @@ static void backend_logged_in(void *owner, const char *name, const char *from)
     }
 }
 
-static void backend_looked(void *owner, const char *who, enum api_look look, const char *vm_name)
+static void backend_looked(void *owner, const char *who, const char *source, enum api_look look, const char *vm_name)
 {
     const struct agent_member_parts *member = member_of(owner);
     if (member != NULL) {
-        agent_access_audit_note(member->context, member->audit, who, look, vm_name);
+        agent_access_audit_note(member->context, member->audit, who, source, look, vm_name);
     }
 }
 

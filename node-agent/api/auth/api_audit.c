@@ -219,6 +219,16 @@ void api_audit_login_failed(const struct api_call *call, const char *user)
     count(call, user, &draft.audit);
 }
 
+void api_audit_access(const struct api_core *core, const char *by, const char *from, enum api_look look,
+                      const char *vm_name)
+{
+    char source[LIMIT_NAME_SIZE];
+    find_source(from, source);
+    if (core->backend->looked != NULL) {
+        core->backend->looked(core->owner, by, source, look, vm_name);
+    }
+}
+
 void api_audit_exec(const struct api_core *core, const char *by, const char *from, const char *vm_name)
 {
     struct api_audit_draft draft = {.audit = DROVER__AUDIT__INIT};

@@ -13,6 +13,7 @@
 
 #include <stdbool.h>
 
+#include "node-agent/api/core/api_backend.h"
 #include "node-agent/history/audit_filter.h"
 #include "proto/cluster.pb-c.h"
 
@@ -36,6 +37,9 @@ void api_audit_abandoned(struct api_call *call);
 void api_audit_login(const struct api_call *call, const char *user);
 /* `user`: "" unless a user has the name that was typed. Users do type their password into that field. */
 void api_audit_login_failed(const struct api_call *call, const char *user);
+/* A console, a screen or the files of a backup were opened. */
+void api_audit_access(const struct api_core *core, const char *by, const char *from, enum api_look look,
+                      const char *vm_name);
 /* A connection for a command in a container was opened. Unlike a console, each one is recorded. */
 void api_audit_exec(const struct api_core *core, const char *by, const char *from, const char *vm_name);
 

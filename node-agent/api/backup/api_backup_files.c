@@ -5,6 +5,7 @@
 
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
+#include "node-agent/api/auth/api_audit.h"
 #include "node-agent/api/auth/local_actor.h"
 #include "node-agent/api/backup/backup_handlers.h"
 #include "node-agent/api/core/api_call.h"
@@ -39,9 +40,7 @@ void api_backup_files(struct api_call *call)
     } else if (call->core->backend->files_begin(call->core->owner, backup->backup_id, path, whole, &id, &err) != 0) {
         api_fail_err(call, &err);
     } else {
-        if (call->core->backend->looked != NULL) {
-            call->core->backend->looked(call->core->owner, local_actor_or_user(call), API_LOOK_FILES, backup->spec->name);
-        }
+        api_audit_access(call->core, local_actor_or_user(call), call->from, API_LOOK_FILES, backup->spec->name);
         api_finish(call, 202,
                    json_pack("{s:I, s:s?}", "id", (json_int_t)id, "node", json_host_name(api_state(call), api_self_of(call).host_id)));
     }

@@ -417,8 +417,8 @@ static void note_look(const struct request *request)
     const char *by = request->port == PORT_LOCAL ? local_actor_in(request->from) : local_actor_of_who(view, &request->who, actor);
     if (strstr(way, "/exec") != NULL) {
         api_audit_exec(core, by, request->from, name);
-    } else if (core->backend->looked != NULL) {
-        core->backend->looked(core->owner, by, strstr(way, "/screen") != NULL ? API_LOOK_SCREEN : API_LOOK_CONSOLE, name);
+    } else {
+        api_audit_access(core, by, request->from, strstr(way, "/screen") != NULL ? API_LOOK_SCREEN : API_LOOK_CONSOLE, name);
     }
 }
 

@@ -72,6 +72,7 @@ struct api_upload {
     bool passing;              /* as in ImageRecord, as the next */
     const char *origin;
     bool sha512;               /* BEGIN: `sha256` will be a SHA-512 */
+    Drover__Audit *audit; /* as in Command; NULL: none */
 };
 
 /* For a reader of OVF, OVA and VMDK: agent_readers.h. Valid during the call. */
@@ -195,6 +196,7 @@ struct api_removal {
     bool lose_disks; /* also those whose data it alone has */
     bool lose_majority; /* also if those that are up can decide nothing without it */
     const char *by;  /* as in Command */
+    Drover__Audit *audit; /* as in Command; NULL: none */
 };
 
 /* What 'drover cluster backup' wrote, and which other hosts an operator says are off. Valid
@@ -376,7 +378,7 @@ struct api_backend {
     /* Signs what a session says with this host's own key (HostRecord.session_key). DROVER_EWRONGSTATE: it has none. NULL: as that. */
     int (*session_sign)(void *owner, const void *data, size_t size, uint8_t ret_signature[API_SIGNATURE_SIZE]);
     /* Somebody looks into a VM: an event, at most one an hour for each person, VM and way. `who` is as in Command.by. NULL: nobody notes it. */
-    void (*looked)(void *owner, const char *who, enum api_look look, const char *vm_name);
+    void (*looked)(void *owner, const char *who, const char *source, enum api_look look, const char *vm_name);
     /* A user asked for a change, and this was the answer: for the journal. NULL: nobody notes it. */
     void (*asked)(void *owner, const char *who, const char *method, const char *path, unsigned status, const char *from);
     /* A wrong password or code came from that address, for the journal. `name`: of a user, or "". NULL: nobody notes it. */
