@@ -685,6 +685,6 @@ enum event_message {
 #undef ROW
 };
 
-#define EVENT_MESSAGES_MAX 1024u /* above every number */
+#define EVENT_MESSAGES_MAX 1280u /* above every number */
 
 #endif
