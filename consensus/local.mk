@@ -101,6 +101,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/vm/vm_changed.c consensus/commands/vm/vm_changed.h \
 	consensus/commands/vm/vm_container.c consensus/commands/vm/vm_container.h \
 	consensus/commands/vm/vm_description.c consensus/commands/vm/vm_description.h \
+	consensus/commands/vm/vm_gate.c consensus/commands/vm/vm_gate.h \
 	consensus/commands/vm/vm_hardware.c consensus/commands/vm/vm_hardware.h \
 	consensus/placement/affinity.c consensus/placement/affinity.h \
 	consensus/placement/placement_plan.c consensus/placement/placement_plan.h \

@@ -35,6 +35,7 @@
 #include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/commands/vm/vm_changed.h"
 #include "consensus/commands/vm/vm_description.h"
+#include "consensus/commands/vm/vm_gate.h"
 #include "consensus/commands/vm/vm_hardware.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/placement/placement_loss.h"
@@ -268,7 +269,7 @@ int apply_vm_update(struct apply_step *step, const Drover__VmUpdate *order)
         return refuse_unknown_vm(step, order->vm_id);
     }
     if (order->spec == NULL) {
-        return vm_description_check(step, before, NULL, order->revision); /* refuses it */
+        return vm_gate_check(step, before, NULL, order->revision); /* refuses it */
     }
     bool runs = before->owner_host_id != 0 || before->migration != NULL;
     bool in_place = false;
@@ -291,7 +292,7 @@ int apply_vm_update(struct apply_step *step, const Drover__VmUpdate *order)
                            before->started_epoch == before->epoch || before->migration != NULL ? "runs" : "is starting",
                            before->spec->name);
     }
-    int rv = vm_description_check(step, before, order->spec, order->revision);
+    int rv = vm_gate_check(step, before, order->spec, order->revision);
     rv = rv == 0 && order->start ? apply_import_start(step, before, false) : rv;
     rv = rv == 0 && order->start && order->standby == NULL ? apply_standby_start_check(step, before) : rv;
     if (rv != 0) {

@@ -14,9 +14,9 @@
 #include "consensus/commands/vm/apply_vm_failure.h"
 #include "consensus/commands/vm/apply_vm_rollback.h"
 #include "consensus/commands/vm/vm_description.h"
+#include "consensus/commands/vm/vm_gate.h"
 #include "consensus/events/reason.h"
 #include "consensus/state/record.h"
-#include "consensus/state/vm/spec_conflicts.h"
 
 static struct step_subject subject_of(const Drover__VmRecord *vm)
 {
@@ -45,7 +45,7 @@ static int check(struct apply_step *step, const Drover__VmRestart *order,
     if (order->back != NULL) {
         return apply_vm_rollback_check(step, order, vm);
     }
-    return order->spec == NULL ? 0 : vm_description_check(step, vm, order->spec, order->revision);
+    return order->spec == NULL ? 0 : vm_gate_check(step, vm, order->spec, order->revision);
 }
 
 int apply_vm_restart(struct apply_step *step, const Drover__VmRestart *order)
@@ -95,8 +95,7 @@ int apply_vm_restart_next(struct apply_step *step, Drover__VmRecord *vm)
     vm->wanted = DROVER__VM_WANTED__VM_WANTED_RUNNING;
     int rv = 0;
     struct error err = {.stored = true};
-    if (next->spec != NULL &&
-        spec_conflicts_check(step->record, step->state_index, vm->vm_id, next->spec, &err) != 0) {
+    if (next->spec != NULL && vm_gate_recheck(step, vm, next->spec, &err) != 0) {
         /* Another VM has taken a disk meanwhile: it starts as it was. */
         step_event(step, EVENT_VM_SPEC_KEPT, subject_of(vm), .vm = vm->spec->name, .why = REASON_REFUSAL(&err));
     } else if (next->spec != NULL) {

@@ -14,8 +14,6 @@ struct apply_step;
 bool vm_description_fits(const struct apply_step *step, const Drover__VmSpec *spec);
 /* `revision` is that of the specification that the client has seen; 0: any. Both return 0 or the refusal. */
 int vm_description_check_revision(struct apply_step *step, const Drover__VmRecord *vm, uint64_t revision);
-int vm_description_check(struct apply_step *step, const Drover__VmRecord *vm, const Drover__VmSpec *spec,
-                         uint64_t revision);
 
 /* Applies the values that waited for the VM's next start. */
 void vm_description_take_next(Drover__VmRecord *vm, Drover__VmSpec *spec);
