@@ -198,6 +198,8 @@
     ROW(453, HOST_HEALTHY, "host.healthy", "host '{host}' is graded healthy") \
     ROW(454, HOST_GRADE_ACKNOWLEDGED, "host.grade_acknowledged", \
         "the faults of host '{host}' are acknowledged: they no longer count for its grade") \
+    ROW(1015, HOST_GRADE_UNACKNOWLEDGED, "host.grade_unacknowledged", \
+        "the faults of host '{host}' count for its grade again") \
     ROW(455, HOST_GRADE_CLEARED, "host.grade_cleared", \
         "the faults of host '{host}' are cleared: it checks its hardware again") \
     ROW(456, HOST_EVACUATING, "host.evacuating", "host '{host}' is being evacuated: {reason}") \
@@ -329,8 +331,8 @@
         "reset}{cause=vmm_lost?has lost its VMM}; the source decides the outcome") \
     /* Live migration */ \
     ROW(135, MIGRATION_BEGUN, "migration.begun", \
-        "VM '{vm}' is migrating from host '{source}' to host '{target}'{rdma?, over RDMA (not encrypted) if both " \
-        "support it}") \
+        "VM '{vm}' is {task=predict?being measured to predict its migration|migrating} from host '{source}' to host " \
+        "'{target}'{rdma?, over RDMA (not encrypted) if both support it}") \
     ROW(136, MIGRATION_NOTICE, "migration.notice", \
         "VM '{vm}' is migrating {reason?{reason:200}|over TCP: the target does not support RDMA} (host '{host}')") \
     ROW(137, MIGRATION_READY, "migration.ready", "host '{host}' is ready to receive VM '{vm}'") \
@@ -339,7 +341,7 @@
     ROW(138, MIGRATION_CANCEL_WANTED, "migration.cancel", "the migration of VM '{vm}' is being cancelled") \
     ROW(139, MIGRATION_DONE, "migration.done", \
         "VM '{vm}' migrated from host '{source}' to host '{target}'{address? ({address})} in {duration_ms} ms, with a " \
-        "downtime of {downtime_us:thousandths} ms{percent? after throttling by up to {percent} %}" \
+        "downtime of {downtime_us:ms_rounded} ms{percent? after throttling by up to {percent} %}" \
         "{rdma?, over RDMA: this migration was not encrypted|" \
         "{source_encryption=vmm?, encrypted by the VMM {target_encryption=vmm?on both sides|at its " \
         "source{target_encryption? and by {target_encryption=kernel?the kernel|a relay} at its target}}}" \
@@ -349,7 +351,7 @@
         "source{target_encryption? and by {target_encryption=vmm?the VMM|the kernel} at its target}}}" \
         "{source_encryption?|{target_encryption?, encrypted by {target_encryption=vmm?the " \
         "VMM|{target_encryption=kernel?the kernel|a relay}} at its target}}}" \
-        "{postcopy?; post-copy transfers the remaining memory}") \
+        "{postcopy?; post-copy transfers the remaining memory, if any}") \
     ROW(450, MIGRATION_AUTOMATIC, "migration.automatic", \
         "the cluster migrates VM '{vm}' from host '{source}' to host '{target}': {reason}") \
     ROW(870, MIGRATION_PENDING, "migration.pending", \
@@ -368,7 +370,7 @@
         "container '{vm}' is migrating from host '{source}' to host '{target}', which restarts it") \
     ROW(941, CONTAINER_MIGRATION_DONE, "migration.done", \
         "container '{vm}' migrated by restart from host '{source}' to host '{target}', with a downtime of " \
-        "{downtime_us:thousandths} ms") \
+        "{downtime_us:ms_rounded} ms") \
     ROW(942, CONTAINER_MIGRATION_GAVE_UP, "migration.gave_up", \
         "container '{vm}' cannot leave host '{source}': its migration failed {count} times. Stop it, or run 'drover " \
         "node drain {source}' to retry") \
@@ -384,7 +386,7 @@
         "VM '{vm}' ended before post-copy from host {source?'{source}'|{source_id}} had completed, and restarts if " \
         "its desired state is running{reason?: {reason}}") \
     ROW(144, POSTCOPY_COMPLETE, "migration.complete", \
-        "post-copy of VM '{vm}' from host {source?'{source}'|{source_id}} is complete") \
+        "post-copy of VM '{vm}' from host {source?'{source}'|{source_id}} {cause=unneeded?was not needed|is complete}") \
     /* Storage */ \
     ROW(145, DISK_CREATED_SINGLE, "disk.created", \
         "disk '{disk}' of {bytes:size} was created on host '{host}'{degraded? only: no other host can store it now}") \

@@ -113,6 +113,11 @@ static void put_formatted(struct output *out, const struct value *value, const c
         put_number(out, number / 1000);
         put_text(out, ".");
         put_number(out, number % 1000 / 100);
+    } else if (strcmp(formatter, "ms_rounded") == 0) { /* 12360 microseconds: "12.4" */
+        uint64_t tenths = number / 100 + (number % 100 >= 50);
+        put_number(out, tenths / 10);
+        put_text(out, ".");
+        put_number(out, tenths % 10);
     } else if (strcmp(formatter, "some_size") == 0 && number < (1u << 20)) { /* old events store whole MiB */
         put_text(out, "less than 1 MiB");
     } else if (strcmp(formatter, "size") == 0 || strcmp(formatter, "some_size") == 0) {

@@ -98,6 +98,7 @@ static void test_syntax_and_formatters_never_change(void **state)
                    "01:05 1970-01-02 00:01:01 UTC 1970-01-02");
     assert_renders("{options:command}", EVENT_ARGUMENTS(.options = &options),
                    "drover cluster update --security --debian 13 --try-days 3 --stop-vms --no-drill --two-hosts");
+    assert_renders("{count:ms_rounded} {bytes:ms_rounded}", EVENT_ARGUMENTS(.count = 9960, .bytes = 149), "10.0 0.1");
     assert_renders("{reason} {reason:2}", EVENT_ARGUMENTS(.reason = "\n\xc3\xa9"), " \xc3\xa9  ?");
 }
 

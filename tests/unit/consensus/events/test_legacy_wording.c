@@ -95,6 +95,7 @@ static void sample_fill(struct event_sample *sample, uint64_t *seed)
     arguments->part = "sda";
     arguments->unix_ms -= arguments->unix_ms % 1000;
     arguments->weekday %= 8;
+    arguments->downtime_us -= arguments->downtime_us % 100; /* an untyped event stores tenths of a millisecond */
 }
 
 static void test_an_untyped_event_reads_like_a_typed_one(void **state)
