@@ -41,10 +41,10 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/migration/apply_postcopy.c consensus/commands/migration/apply_postcopy.h \
 	consensus/commands/migration/passed_figures.h \
 	consensus/commands/monitor/apply_event.c \
-	consensus/commands/monitor/apply_bridges.c \
 	consensus/commands/monitor/apply_grade.c consensus/commands/monitor/apply_grade.h \
 	consensus/commands/monitor/apply_health.c \
 	consensus/commands/monitor/apply_notify.c \
+	consensus/commands/monitor/apply_inventory.c \
 	consensus/commands/monitor/apply_quorum.c \
 	consensus/commands/monitor/apply_uplinks.c \
 	consensus/commands/monitor/apply_ups.c \
@@ -191,6 +191,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/monitor/clock_events.c consensus/state/monitor/clock_events.h \
 	consensus/state/monitor/health.c consensus/state/monitor/health.h \
 	consensus/state/monitor/bridges.c consensus/state/monitor/bridges.h \
+	consensus/state/monitor/host_files.c consensus/state/monitor/host_files.h \
 	consensus/state/monitor/host_grade.c consensus/state/monitor/host_grade.h \
 	consensus/state/monitor/host_networks.c consensus/state/monitor/host_networks.h \
 	consensus/state/monitor/host_paths.c consensus/state/monitor/host_paths.h \

@@ -35,7 +35,8 @@ struct apply_step;
     ROW(HOST_HEALTH,           host_health,           HostHealth,          2, apply_health)               \
     ROW(HOST_REGRADE,          host_regrade,          HostRegrade,         3, apply_grade_regrade)        \
     ROW(HOST_UPLINKS,          host_uplinks,          HostUplinks,         3, apply_uplinks)              \
-    ROW(HOST_BRIDGES,          host_bridges,          HostBridges,         4, apply_bridges)              \
+    ROW(HOST_BRIDGES,          host_bridges,          HostBridges,         4, apply_inventory_bridges)    \
+    ROW(HOST_FILES,            host_files,            HostFiles,           4, apply_inventory_files)      \
     ROW(UPS_SET,               ups_set,               UpsSet,              3, apply_ups_set)              \
     ROW(UPS_REMOVE,            ups_remove,            UpsRemove,           3, apply_ups_remove)           \
     ROW(UPS_REPORT,            ups_report,            UpsReport,           3, apply_ups_report)           \

@@ -32,6 +32,7 @@ struct placement_map {
     const struct placement_change *change; /* of the copies of one VM's disks; NULL: none */
     uint32_t moved_replicas; /* bit i: the judged VM's replicas are supposed to be on the host at position i */
     bool reserves;           /* pending migrations count for their targets */
+    bool needs_bridges;      /* a missing bridge refuses a host for a start, too, and not only for a migration */
 };
 
 void placement_map_init(struct placement_map *map, const struct cluster_state *state,

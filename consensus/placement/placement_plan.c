@@ -87,14 +87,20 @@ void placement_plan_add(struct placement_plan *plan, struct placement_request re
     plan->requests[plan->count++] = request;
 }
 
+bool placement_plan_needs_start(const Drover__ClusterState *record, const Drover__VmRecord *vm)
+{
+    return vm->owner_host_id == 0 &&
+           (vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING || vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED) &&
+           !standby_bars(record, vm->vm_id) && !selftest_owns_vm(record->selftest, vm->vm_id);
+}
+
 void placement_plan_add_starts(struct placement_plan *plan, const struct cluster_state *state)
 {
     const Drover__ClusterState *record = cluster_state_view(state);
     const struct cluster_vms *vms = cluster_state_vms(state, CLUSTER_VMS_STARTING);
     for (size_t i = 0; i < vms->count; i++) {
         uint64_t vm_id = vms->at[i]->vm_id;
-        if (vms->at[i]->owner_host_id == 0 && !standby_bars(record, vm_id) &&
-            !selftest_owns_vm(record->selftest, vm_id)) {
+        if (placement_plan_needs_start(record, vms->at[i])) {
             placement_plan_add(plan, (struct placement_request){.vm_id = vm_id, .need = PLACEMENT_NEED_START});
         }
     }

@@ -36,6 +36,7 @@ struct placement_request {
     enum placement_need need;
     uint32_t excluded_hosts; /* bit i: the host at position i of the state is no target */
     uint64_t host_id;        /* the result; 0: no host can take the VM; its owner: it stays */
+    bool deferred;           /* the VM gets only the capacity that all others leave */
     uint32_t rank;           /* private */
 };
 
@@ -43,6 +44,8 @@ struct placement_request {
 struct placement_plan {
     struct placement_request *requests; /* after placement_plan_solve(): the most important first */
     size_t count, capacity;
+    bool any_hosts;     /* only whether the VMs get hosts matters, and not which */
+    bool without_rules; /* affinity rules, which refuse no host, are left out to save time */
     bool no_memory;
 };
 
@@ -51,6 +54,8 @@ uint32_t placement_plan_priority(const Drover__VmSpec *spec);
 
 /* Of several requests for one VM, the first one counts. A failed allocation makes placement_plan_solve() fail. */
 void placement_plan_add(struct placement_plan *plan, struct placement_request request);
+/* Whether the leader has to find a host for this VM. */
+bool placement_plan_needs_start(const Drover__ClusterState *record, const Drover__VmRecord *vm);
 /* Adds the VMs that are wanted and that no host owns. */
 void placement_plan_add_starts(struct placement_plan *plan, const struct cluster_state *state);
 /* Adds the VMs of a host that are not migrating yet, as VMs that must leave. */

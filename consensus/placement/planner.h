@@ -54,6 +54,7 @@ struct planner_problem {
     size_t vm_count;
     const struct planner_rule *rules;
     size_t rule_count;
+    uint32_t good_cost; /* a plan that gives each VM a host of a lower cost is not improved; 0: find the best one */
 };
 
 /* Sets `host` of every VM. Returns 0 or -ENOMEM. */

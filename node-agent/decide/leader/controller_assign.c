@@ -7,8 +7,6 @@
 #include "base/err.h"
 #include "consensus/placement/placement.h"
 #include "consensus/state/cluster_state.h"
-#include "consensus/state/cluster/selftest.h"
-#include "consensus/state/standby/standby.h"
 #include "node-agent/decide/leader/controller_private.h"
 
 /* VMs that wait leave so many entries of the table of tries to those that get a host. */
@@ -239,9 +237,7 @@ static void drop_old_tries(struct controller *controller, const struct cluster_s
 
 static bool needs_start(const struct cluster_state *state, const Drover__VmRecord *vm)
 {
-    return vm != NULL && vm->owner_host_id == 0 && controller_wants_host(vm) &&
-           !standby_bars(cluster_state_view(state), vm->vm_id) &&
-           !selftest_owns_vm(cluster_state_view(state)->selftest, vm->vm_id);
+    return vm != NULL && placement_plan_needs_start(cluster_state_view(state), vm);
 }
 
 /* VMs without a host first: they stand. */
