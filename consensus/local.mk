@@ -66,6 +66,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/step/step_setting.c \
 	consensus/commands/step/step_standby.c consensus/commands/step/step_standby.h \
 	consensus/commands/step/step_task.c consensus/commands/step/step_task.h \
+	consensus/commands/step/step_tasks.c consensus/commands/step/step_tasks.h \
 	consensus/commands/storage/apply_bin.c consensus/commands/storage/apply_bin.h \
 	consensus/commands/storage/apply_bin_evict.c consensus/commands/storage/apply_bin_evict.h \
 	consensus/commands/storage/apply_bin_restore.c \
@@ -214,6 +215,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/storage/replica_discard.c consensus/state/storage/replica_discard.h \
 	consensus/state/storage/replica_move.c consensus/state/storage/replica_move.h \
 	consensus/state/storage/snapshot.c consensus/state/storage/snapshot.h \
+	consensus/state/task/task_record.c consensus/state/task/task_record.h \
 	consensus/state/update/level_wait.c consensus/state/update/level_wait.h \
 	consensus/state/update/update.c consensus/state/update/update.h \
 	consensus/state/vm/guest_clock.c consensus/state/vm/guest_clock.h \

@@ -13,6 +13,17 @@
 /* clang-format off */
 #define REASON_CATALOG(ROW, TWIN, SAME) \
     ROW(MIGRATION_PREDICTED, "predicted only: %s") \
+    ROW(TASK_CANCELLED_BY, "at the request of %s")                                                                     \
+    ROW(TASK_OVERTAKEN, "superseded by a later request (%s) from %s")                                                  \
+    ROW(TASK_POWER_RETURNED, "the UPS no longer requires it")                                                          \
+    ROW(TASK_HOST_FAILED, "host '%s' failed while it still had VM '%s'")                                               \
+    ROW(TASK_HOST_OFFLINE, "host '%s' went offline before it had shut down")                                           \
+    ROW(TASK_HOST_REMOVED, "host '%s' was removed from the cluster")                                                   \
+    ROW(TASK_HOST_NOT_BACK, "host '%s' has not booted again in time: check its console")                               \
+    ROW(TASK_HOST_NOT_DONE, "host '%s' has not confirmed that its VMs have stopped: see 'drover node show %s'")        \
+    ROW(TASK_VM_NOT_STOPPED, "host '%s' has not confirmed that VM '%s' has stopped: see 'drover status'")              \
+    ROW(TASK_VM_NOT_STARTED, "VM '%s' has not started again in time: see 'drover vm show %s'")                         \
+    ROW(TASK_VM_SHUT_DOWN, "VM '%s' was shut down with host '%s' instead of migrating")                                \
     TWIN(DISK_TASK_HOST_LOST, "the host was restarted or has failed") \
     TWIN(HOST_PROBLEM_UNKNOWN, "host '%s': no reason was reported") \
     TWIN(IMPORT_UNDONE_NOTE, "The VM no longer starts here: start it where its files came from.") \

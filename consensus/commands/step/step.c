@@ -292,6 +292,7 @@ static void note_growth(const struct apply_step *step)
                               size_of(step->notify) + size_of(step->updates) + size_of(step->selftest) + size_of(step->ups) + size_of(step->backups.changed) + size_of(step->backups.search) +
                               size_of(step->backups.store) + size_of(step->backups.copy) + size_of(step->bin.added) + size_of(step->imports.changed) + size_of(step->images) +
                               size_of(step->people) + size_of(step->directory) + size_of(step->new_vm) + size_of(step->new_token) +
+                              size_of_all(step->tasks.at, step->tasks.count) +
                               size_of(step->new_request) + size_of_all(step->events, step->event_count) +
                               size_of(step->standbys.site) + size_of_all(step->standbys.at, step->standbys.count);
     }
@@ -491,6 +492,7 @@ int step_commit(struct apply_step *step)
         !reserve_one(&record->tokens, record->n_tokens) || !reserve_one(&record->requests, record->n_requests) ||
         !step_disks_reserve(&step->disks, record) || !step_backup_reserve(&step->backups, record) ||
         !step_bin_reserve(&step->bin, record) || !step_imports_reserve(&step->imports, record) ||
+        !step_tasks_reserve(&step->tasks, record) ||
         !step_standbys_reserve(&step->standbys, record) || !reserve_events(record, step->event_count) ||
         state_index_reserve(step->state_index, step->vms, step->vm_count, record->n_vms + 1) != 0 ||
         (step->new_vm != NULL && state_index_reserve(step->state_index, &step->new_vm, 1, record->n_vms + 1) != 0)) {
@@ -525,6 +527,7 @@ int step_commit(struct apply_step *step)
     step_bin_take(&step->bin, record);
     step_imports_take(&step->imports, record);
     step_standbys_take(&step->standbys, record);
+    step_tasks_take(&step->tasks, record);
     if (step->notify != NULL) {
         record_free(record->notify);
         record->notify = TAKE(step->notify);
@@ -592,6 +595,7 @@ void step_done(struct apply_step *step)
     step_bin_done(&step->bin);
     step_imports_done(&step->imports);
     step_standbys_done(&step->standbys);
+    step_tasks_done(&step->tasks);
     record_free(step->notify);
     record_free(step->directory);
     record_free(step->updates);

@@ -18,6 +18,7 @@
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/step/step_import.h"
 #include "consensus/commands/step/step_standby.h"
+#include "consensus/commands/step/step_tasks.h"
 #include "consensus/events/event.h"
 #include "consensus/events/refusal.h"
 #include "proto/cluster.pb-c.h"
@@ -49,6 +50,7 @@ struct apply_step {
     struct step_bin bin;
     struct step_imports imports;
     struct step_standbys standbys;
+    struct step_tasks tasks;
     Drover__NotifyTarget *notify; /* NULL: as before */
     Drover__Directory *directory; /* the same; without servers: there is none any more */
     Drover__Updates *updates;     /* the same */

@@ -33,6 +33,7 @@ struct api_self {
     uint32_t watchdog_ms;
     const char *watchdog_text; /* why there is none; may be NULL */
     uint32_t shutdown_move_s, shutdown_stop_s; /* as configured */
+    bool can_reboot; /* systemd runs the agent */
     uint64_t without_vote[LIMIT_HOSTS]; /* hosts that gave up their votes until they are back */
     uint64_t gives_up_vote;             /* a host that is about to; 0: none */
     const char *notice;  /* what is wrong with this host's settings or network, and only it knows; NULL: nothing */

@@ -94,6 +94,7 @@ struct controller_host {
     uint64_t proof_index;           /* of its last death that this leader has seen */
     uint64_t up_ms;                 /* when this leader first saw that run up: a sign of life */
     uint64_t drained_ms;            /* since when this leader sees it draining; 0: it is not */
+    uint64_t stuck_ms;              /* since when none of the VMs that its shutdown waits for can migrate; 0: some can */
     uint64_t away_ms;               /* since when it has no lease, as controller_disks.c has seen; 0: it has one */
     uint64_t overloaded_ms;         /* since when it is overloaded without relief; 0: it is not */
     char overload[ERROR_TEXT_SIZE]; /* what was measured, while `overloaded_ms` is set */
@@ -159,6 +160,7 @@ struct controller {
     uint64_t images_ms;      /* nor for images */
     uint64_t backups_ms;     /* nor for backups */
     uint64_t imports_ms;     /* nor for imports */
+    uint64_t tasks_ms;       /* nor for tasks */
     uint64_t updates_ms;     /* nor for updates of hosts */
     struct {
         uint64_t step_index, since_ms; /* the phase of the self-test, and when this leader first saw it */
@@ -332,5 +334,8 @@ uint32_t controller_return(struct controller *controller, const struct cluster_s
  * froze or thawed. */
 void controller_report(struct controller *controller, struct controller_host *host,
                        const Drover__LeaseRequest *request);
+
+/* controller_tasks.c: ends the phases of tasks, and proposes their actions. */
+uint32_t controller_tasks(struct controller *controller, const struct cluster_state *state, uint64_t now_ms);
 
 #endif

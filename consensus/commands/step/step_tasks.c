@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "consensus/commands/step/step_tasks.h"
+
+#include <stdlib.h>
+
+#include "base/cleanup.h"
+#include "consensus/state/record.h"
+#include "consensus/state/task/task_record.h"
+
+#define ENDED_MAX 1024u /* of each type */
+
+bool step_tasks_reserve(const struct step_tasks *tasks, Drover__ClusterState *record)
+{
+    if (tasks->added == 0) {
+        return true;
+    }
+    Drover__TaskRecord **larger = reallocarray(record->tasks, record->n_tasks + tasks->added, sizeof(*larger));
+    if (larger != NULL) {
+        record->tasks = larger;
+    }
+    return larger != NULL;
+}
+
+/* The last task of each type stays, so that no id is used twice and a cluster shutdown is known while it lasts. */
+static void drop_old(Drover__ClusterState *record)
+{
+    uint64_t now_unix_ms = record->tasks[record->n_tasks - 1]->run->begun_unix_ms;
+    size_t ended[TASK_TYPE(BATCH) + 1] = {0}, kept = 0;
+    for (size_t i = 0; i < record->n_tasks; i++) {
+        ended[record->tasks[i]->type] += !task_record_is_active(record->tasks[i]);
+    }
+    for (size_t i = 0; i < record->n_tasks; i++) {
+        Drover__TaskRecord *task = record->tasks[i];
+        size_t newer = task_record_is_active(task) ? 0 : --ended[task->type];
+        if (newer >= ENDED_MAX || (newer > 0 && task->run->ended_unix_ms + TASK_RECORD_KEEP_MS < now_unix_ms)) {
+            record_free(task);
+        } else {
+            record->tasks[kept++] = task;
+        }
+    }
+    record->n_tasks = kept;
+}
+
+void step_tasks_take(struct step_tasks *tasks, Drover__ClusterState *record)
+{
+    for (size_t i = 0; i < tasks->count; i++) {
+        long at = task_record_position(record, tasks->at[i]->task_id);
+        if (at >= 0) {
+            record_free(record->tasks[at]);
+        }
+        record->tasks[at >= 0 ? (size_t)at : record->n_tasks++] = TAKE(tasks->at[i]);
+    }
+    if (tasks->added > 0) {
+        drop_old(record);
+    }
+}
+
+void step_tasks_done(struct step_tasks *tasks)
+{
+    for (size_t i = 0; i < tasks->count; i++) {
+        record_free(tasks->at[i]);
+    }
+    free(tasks->at);
+}
