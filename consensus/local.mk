@@ -93,6 +93,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/vm/apply_vm.c consensus/commands/vm/apply_vm.h \
 	consensus/commands/vm/apply_vm_clock.c consensus/commands/vm/apply_vm_clock.h \
 	consensus/commands/vm/apply_vm_defaults.c consensus/commands/vm/apply_vm_defaults.h \
+	consensus/commands/vm/apply_vm_device.c consensus/commands/vm/apply_vm_device.h \
 	consensus/commands/vm/apply_vm_disks.c consensus/commands/vm/apply_vm_disks.h \
 	consensus/commands/vm/apply_vm_failure.c consensus/commands/vm/apply_vm_failure.h \
 	consensus/commands/vm/apply_vm_rename.c consensus/commands/vm/apply_vm_rename.h \
@@ -218,6 +219,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/task/task_record.c consensus/state/task/task_record.h \
 	consensus/state/update/level_wait.c consensus/state/update/level_wait.h \
 	consensus/state/update/update.c consensus/state/update/update.h \
+	consensus/state/vm/device_checks.c consensus/state/vm/device_checks.h \
 	consensus/state/vm/guest_clock.c consensus/state/vm/guest_clock.h \
 	consensus/state/vm/migration_defaults.c consensus/state/vm/migration_defaults.h \
 	consensus/state/vm/migration_rdma.c consensus/state/vm/migration_rdma.h \

@@ -77,6 +77,7 @@ struct apply_step;
     ROW(VM_LATE_WRITES,        vm_late_writes,        VmLateWrites,        4, apply_vm_disks_late_writes) \
     ROW(VM_PANICKED,           vm_panicked,           VmPanicked,          0, apply_vm_panicked)          \
     ROW(VM_HANG,               vm_hang,               VmHang,              3, apply_vm_hang)              \
+    ROW(VM_DEVICE_CHECKED,     vm_device_checked,     VmDeviceChecked,     4, apply_vm_device_checked)    \
     ROW(VM_DEVICE_CAME,        vm_device_came,        VmDeviceCame,        1, apply_vm_device_came)       \
     ROW(VM_DEVICE_LEFT,        vm_device_left,        VmDeviceLeft,        1, apply_vm_device_left)       \
     ROW(VM_BACK,               vm_back,               VmBack,              1, apply_snapshot_back)        \

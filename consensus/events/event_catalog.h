@@ -308,6 +308,17 @@
         "the specification of VM '{vm}' was changed{changes?: }{changes*{field=boot_order?boot " \
         "order|{field=next_boot_order?boot order from its next start|{field=nics?NICs|{field}}}}{from? from {from} " \
         "to {to}}|; }") \
+    ROW(1040, VM_CHANGE_REQUESTED, "vm.change_requested", \
+        "VM '{vm}' restarts with a changed specification{changes?: }{changes*{field=boot_order?boot " \
+        "order|{field=nics?NICs|{field}}}{from? from {from} to {to}}|; }") \
+    ROW(1041, VM_ADAPTED, "vm.adapted", \
+        "VM '{vm}' has lost settings that name a removed host, or an address or device in use: " \
+        "{changes*{field=nics?NICs|{field}}{from? from {from} to {to}}|; }") \
+    ROW(1042, VM_DEVICE_WITHDRAWN, "vm.device_withdrawn", \
+        "device {device:120} was not added to VM '{vm}': {reason?{reason}|its host failed before checking it}") \
+    ROW(1043, HOST_REMOVED_IS_NAMED, "host.still_named", \
+        "the removed host '{host}' remains in the host rules or USB devices of these VMs: {names*{}|, }{more? and " \
+        "{more} more}") \
     ROW(123, VM_START_FAILED, "vm.unable", \
         "VM '{vm}' could not be started: {host?host '{host}': }{reason?{reason}|no reason was reported}") \
     ROW(124, VM_RENAMED, "vm.renamed", "VM '{vm}' was renamed from {previous}") \

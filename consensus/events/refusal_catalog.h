@@ -344,6 +344,8 @@
         LEGACY_REFUSAL_CONTAINER_DEVICES_INVALID) \
     TWIN(171, INIT_INVALID, EBADINPUT, "init_invalid", "", LEGACY_REFUSAL_INIT_INVALID) \
     TWIN(172, ENV_INVALID, EBADINPUT, "env_invalid", "", LEGACY_REFUSAL_ENV_INVALID) \
+    ROW(176, VM_DISK_UNCHECKED, EWRONGSTATE, "devices_pending", "", \
+        "a new disk of VM '%s{vm}' is still being checked: try again, or detach the disk") \
     ROW(173, KEPT_REPLICA_HAS_LOST_BLOCKS, EINUSE, "replica_kept", "", \
         "a kept replica may hold lost blocks: run 'drover disk recover-blocks' or 'drover disk release-replica " \
         "%s{disk} %s{host}'") \

@@ -19,11 +19,12 @@
 #include "consensus/spec/vm_spec.h"
 #include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
+#include "consensus/state/vm/device_checks.h"
 
 #define ONE_HOSTS "host:"
 
-static int check_owner(struct apply_step *step, uint64_t vm_id, uint64_t epoch, uint64_t host_id,
-                       const char *incarnation)
+int apply_vm_disks_check_owner(struct apply_step *step, uint64_t vm_id, uint64_t epoch, uint64_t host_id,
+                               const char *incarnation)
 {
     const Drover__VmRecord *vm = step_vm(step, vm_id);
     int rv = host_check_speaker(step, host_id, incarnation);
@@ -37,7 +38,7 @@ static int check_owner(struct apply_step *step, uint64_t vm_id, uint64_t epoch, 
 
 static int check_report(struct apply_step *step, const Drover__VmDisks *order)
 {
-    int rv = check_owner(step, order->vm_id, order->epoch, order->host_id, order->incarnation);
+    int rv = apply_vm_disks_check_owner(step, order->vm_id, order->epoch, order->host_id, order->incarnation);
     for (size_t i = 0; rv == 0 && i < order->n_disks; i++) {
         if (order->disks[i]->identity[0] == '\0' ||
             !text_line_valid(order->disks[i]->identity) ||
@@ -86,11 +87,16 @@ static bool may_be_shared(const struct apply_step *step, const Drover__VmDisks *
     return false;
 }
 
+static bool holds_disks(const Drover__VmRecord *vm)
+{
+    return vm->owner_host_id != 0 && vm->disks_epoch == vm->epoch;
+}
+
 static int check_others(struct apply_step *step, const Drover__VmDisks *order)
 {
     for (size_t i = 0; i < step->record->n_vms; i++) {
         const Drover__VmRecord *vm = step_vm_at(step, i);
-        bool runs = vm->owner_host_id != 0 && vm->disks_epoch == vm->epoch;
+        bool runs = holds_disks(vm);
         for (size_t j = 0; runs && vm->vm_id != order->vm_id && j < order->n_disks; j++) {
             const Drover__FoundDisk *other = shared_disk(vm, order->disks[j]);
             char name[STEP_NAME_SIZE];
@@ -144,6 +150,49 @@ void apply_vm_disks_clear(Drover__VmRecord *vm)
     vm->n_disks = 0;
     vm->disks_epoch = 0;
     vm->disks_host_id = 0;
+}
+
+static bool has_path(const Drover__VmSpec *spec, const char *path)
+{
+    return strcmp(spec->vars, path) == 0 || device_checks_lookup(spec, path).disk != NULL;
+}
+
+void apply_vm_disks_forget_detached(Drover__VmRecord *vm, const Drover__VmSpec *before)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < vm->n_disks; i++) {
+        if (!has_path(vm->spec, vm->disks[i]->path) && has_path(before, vm->disks[i]->path)) {
+            record_free(vm->disks[i]);
+        } else {
+            vm->disks[kept++] = vm->disks[i];
+        }
+    }
+    vm->n_disks = kept;
+}
+
+int apply_vm_disks_add(struct apply_step *step, Drover__VmRecord *vm, const Drover__FoundDisk *disk, struct error *err)
+{
+    if (vm->disks_epoch != vm->epoch) {
+        apply_vm_disks_clear(vm); /* its VMM has started without a disk that has an identity */
+    }
+    for (size_t i = 0; i < step->record->n_vms; i++) {
+        const Drover__VmRecord *user = step_vm_at(step, i);
+        const Drover__FoundDisk *other = holds_disks(user) ? shared_disk(user, disk) : NULL;
+        if (other != NULL) {
+            bool is_known = user->vm_id == vm->vm_id && strcmp(other->path, disk->path) == 0;
+            return is_known ? 0 : refusal_set(err, REFUSAL(DISK_IN_USE), other->path, user->spec->name);
+        }
+    }
+    Drover__FoundDisk **larger = realloc(vm->disks, (vm->n_disks + 1) * sizeof(void *));
+    vm->disks = larger != NULL ? larger : vm->disks;
+    Drover__FoundDisk *copy = larger != NULL ? record_copy(disk) : NULL;
+    if (copy == NULL) {
+        return -ENOMEM;
+    }
+    vm->disks[vm->n_disks++] = copy;
+    vm->disks_epoch = vm->epoch;
+    vm->disks_host_id = vm->owner_host_id;
+    return 0;
 }
 
 /* The order counts disks as the VMM does, without CD-ROM drives. 0: it has no size for this path. */
@@ -207,7 +256,7 @@ void apply_vm_disks_set_late_writes(struct apply_step *step, Drover__LateWrites 
 
 int apply_vm_disks_late_writes(struct apply_step *step, const Drover__VmLateWrites *order)
 {
-    int rv = check_owner(step, order->vm_id, order->epoch, order->host_id, order->incarnation);
+    int rv = apply_vm_disks_check_owner(step, order->vm_id, order->epoch, order->host_id, order->incarnation);
     if (rv != 0) {
         return rv;
     }
