@@ -333,17 +333,19 @@ static const char *update_step(Drover__UpdateStep step)
 
 static void describe_update(const struct subject *subject, struct task_status *status)
 {
-    const Drover__UpdatePlan *plan = cluster_state_view(subject->state)->updates->plan;
+    const Drover__ClusterState *record = cluster_state_view(subject->state);
+    const Drover__UpdatePlan *plan = record->updates->plan;
     const Drover__UpdateHost *busy = update_busy_host(plan);
     const uint64_t steps = DROVER__UPDATE_STEP__UPDATE_STEP_DONE - DROVER__UPDATE_STEP__UPDATE_STEP_WAITS;
     uint64_t left = 0;
     size_t done = 0;
-    for (size_t i = 0; i < plan->n_hosts; i++) {
-        Drover__UpdateStep step = plan->hosts[i]->step;
+    for (size_t i = 0; i < record->n_hosts; i++) {
+        const Drover__UpdateHost *host = update_host(plan, record->hosts[i]->host_id);
+        Drover__UpdateStep step = host != NULL ? host->step : DROVER__UPDATE_STEP__UPDATE_STEP_LOOKS;
         left += step == DROVER__UPDATE_STEP__UPDATE_STEP_LOOKS ? steps : DROVER__UPDATE_STEP__UPDATE_STEP_DONE - step;
         done += step == DROVER__UPDATE_STEP__UPDATE_STEP_DONE;
     }
-    set_share(status, left, steps * plan->n_hosts);
+    set_share(status, left, steps * record->n_hosts);
     status->cancelling = update_is_ending(plan);
     if (plan->waits_for[0] != '\0') {
         status->waiting = true;
@@ -352,9 +354,9 @@ static void describe_update(const struct subject *subject, struct task_status *s
         wait_for(status, "the end of the trial");
     } else if (busy != NULL) {
         set_detail(status, "%s %s; %zu of %zu hosts done", update_step(busy->step),
-                   or_unknown(host_name(subject, busy->host_id)), done, plan->n_hosts);
+                   or_unknown(host_name(subject, busy->host_id)), done, record->n_hosts);
     } else {
-        set_detail(status, "%zu of %zu hosts done", done, plan->n_hosts);
+        set_detail(status, "%zu of %zu hosts done", done, record->n_hosts);
     }
 }
 

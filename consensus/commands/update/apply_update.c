@@ -159,17 +159,51 @@ static void add_kept_back(const struct apply_step *step, const Drover__UpdatePla
     }
 }
 
+/* Adds the cluster's hosts that the plan lacks. */
+static int add_hosts(const struct apply_step *step, Drover__UpdatePlan *plan)
+{
+    for (size_t i = 0; i < step->record->n_hosts; i++) {
+        Drover__UpdateHost host = DROVER__UPDATE_HOST__INIT;
+        host.host_id = step->record->hosts[i]->host_id;
+        host.step_index = step->index;
+        host.step_unix_ms = step->command->at_unix_ms;
+        if (update_host(plan, host.host_id) != NULL) {
+            continue;
+        }
+        Drover__UpdateHost **grown = reallocarray(plan->hosts, plan->n_hosts + 1, sizeof(Drover__UpdateHost *));
+        if (grown == NULL) {
+            return -ENOMEM;
+        }
+        plan->hosts = grown;
+        grown[plan->n_hosts] = record_copy(&host);
+        if (grown[plan->n_hosts] == NULL) {
+            return -ENOMEM;
+        }
+        plan->n_hosts++;
+    }
+    return 0;
+}
+
 static int finish(struct apply_step *step, Drover__UpdatePlan *plan)
 {
-    unsigned updated = 0, packages = 0;
+    unsigned updated = 0, packages = 0, total = 0;
+    bool follows_members = step->record->level >= 4;
+    /* New hosts join between two turns: a failed check ends the plan, which would undrain a host that installs. */
+    if (follows_members && update_busy_host(plan) == NULL && add_hosts(step, plan) != 0) {
+        return -ENOMEM;
+    }
     if (plan->look_only || !all_done(plan)) {
         return update_is_ending(plan) ? end(step, plan, REASON_OF(plan, problem)) : 0;
     }
     for (size_t i = 0; i < plan->n_hosts; i++) {
+        if (follows_members && step_host(step, plan->hosts[i]->host_id) == NULL) {
+            continue;
+        }
+        total++;
         updated += plan->hosts[i]->package_count > 0 || plan->hosts[i]->reboot[0] != '\0';
         packages += plan->hosts[i]->package_count;
     }
-    struct event_arguments arguments = {.count = updated, .total = plan->n_hosts, .packages = packages};
+    struct event_arguments arguments = {.count = updated, .total = total, .packages = packages};
     add_kept_back(step, plan, &arguments);
     step_event_add(step, updated == 0 && arguments.host == NULL ? EVENT_UPDATE_NOT_NEEDED : EVENT_UPDATE_DONE,
                    STEP_CLUSTER, &arguments);
@@ -241,7 +275,6 @@ static int check_begin(struct apply_step *step, const Drover__UpdateBegin *order
 static Drover__UpdatePlan *plan_new(struct apply_step *step, const Drover__UpdateBegin *order)
 {
     static const Drover__UpdateOptions none = DROVER__UPDATE_OPTIONS__INIT;
-    const Drover__ClusterState *record = step->record;
     Drover__UpdatePlan *plan = malloc(sizeof(*plan));
     if (plan == NULL) {
         return NULL;
@@ -252,20 +285,7 @@ static Drover__UpdatePlan *plan_new(struct apply_step *step, const Drover__Updat
     plan->look_only = order->look_only;
     plan->ahead = order->look_only && order->by_time;
     plan->options = record_copy(order->options != NULL ? order->options : &none);
-    plan->hosts = calloc(record->n_hosts, sizeof(Drover__UpdateHost *));
-    bool whole = plan->options != NULL && plan->hosts != NULL;
-    for (size_t i = 0; whole && i < record->n_hosts; i++) {
-        Drover__UpdateHost *host = malloc(sizeof(*host));
-        whole = host != NULL;
-        if (whole) {
-            drover__update_host__init(host);
-            host->host_id = record->hosts[i]->host_id;
-            host->step_index = step->index;
-            host->step_unix_ms = step->command->at_unix_ms;
-            plan->hosts[plan->n_hosts++] = host;
-        }
-    }
-    if (!whole) {
+    if (plan->options == NULL || add_hosts(step, plan) != 0) {
         record_free(plan);
         return NULL;
     }

@@ -10,6 +10,7 @@
 #include "consensus/commands/command.h"
 #include "consensus/events/event.h"
 #include "consensus/events/reason.h"
+#include "consensus/placement/placement.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/update/level_wait.h"
 #include "consensus/state/update/update.h"
@@ -19,6 +20,7 @@
 #include "node-agent/api/json/json_alert.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/update/update_handlers.h"
+#include "node-agent/decide/cluster/preflight.h"
 
 #define SHORT_DAY 3u /* letters: "sat" */
 #define WHEN_SIZE 64u
@@ -210,6 +212,28 @@ static json_t *trouble_json(const struct cluster_state *state)
     return failed != NULL ? json_text(event_text(failed, (char[ERROR_TEXT_SIZE]){0})) : json_null();
 }
 
+static bool assume_usable(const void *owner, uint64_t host_id)
+{
+    return true;
+}
+
+/* What would block the update that this dry run describes. Running backups and replica moves only delay it. */
+static json_t *obstacle_json(const struct cluster_state *state, const Drover__UpdatePlan *plan)
+{
+    const struct placement_view hosts = {assume_usable, NULL};
+    char why[ERROR_TEXT_SIZE];
+    bool needed = false;
+    for (size_t i = 0; i < plan->n_hosts; i++) {
+        needed |= plan->hosts[i]->step == DROVER__UPDATE_STEP__UPDATE_STEP_WAITS;
+    }
+    if (needed && (!preflight_hosts(state, &hosts, 0, why) || !preflight_possible_replicas(state, why))) {
+        return json_text(why);
+    }
+    return needed && cluster_state_view(state)->n_hosts == 2 && !plan->options->two_hosts
+               ? json_string("VMs cannot fail over while one of two hosts is updated: accept this with --two-hosts")
+               : json_null();
+}
+
 static json_t *left_json(const struct cluster_state *state)
 {
     struct update_left left;
@@ -256,11 +280,12 @@ static json_t *summary_json(const struct cluster_state *state)
                             first->drover, name != NULL ? name : "?", when_text(update_trial_end(plan), when));
     }
     for (size_t i = 0; i < plan->n_hosts; i++) {
-        done += plan->hosts[i]->step == DROVER__UPDATE_STEP__UPDATE_STEP_DONE;
+        done += plan->hosts[i]->step == DROVER__UPDATE_STEP__UPDATE_STEP_DONE &&
+                cluster_state_host(state, plan->hosts[i]->host_id) != NULL;
     }
     return json_sprintf("%s, %zu of %zu hosts done%s%s",
                         update_is_ending(plan) ? "the update was cancelled" : "a rolling update is running", done,
-                        plan->n_hosts, plan->waits_for[0] != '\0' ? ": " : "", plan->waits_for);
+                        cluster_state_view(state)->n_hosts, plan->waits_for[0] != '\0' ? ": " : "", plan->waits_for);
 }
 
 static void add_alerts(json_t *list, const struct cluster_state *state)
@@ -299,7 +324,9 @@ static json_t *updates_json(struct api_call *call)
     const Drover__UpdatePlan *plan = updates != NULL ? updates->plan : NULL;
     json_t *hosts = json_array();
     for (size_t i = 0; plan != NULL && i < plan->n_hosts; i++) {
-        (void)json_array_append_new(hosts, host_json(state, plan, plan->hosts[i]));
+        if (cluster_state_host(state, plan->hosts[i]->host_id) != NULL) {
+            (void)json_array_append_new(hosts, host_json(state, plan, plan->hosts[i]));
+        }
     }
     json_t *object =
         json_pack("{s:s, s:o, s:o, s:I, s:I, s:o, s:o, s:o}", "state", state_text(plan), "reason",
@@ -312,7 +339,8 @@ static json_t *updates_json(struct api_call *call)
     uint64_t trial_ms = plan != NULL ? update_trial_end(plan) : 0;
     (void)json_object_set_new(object, "trial_end_unix_ms", json_integer((json_int_t)trial_ms));
     (void)json_object_set_new(object, "order", order_json(call, plan));
-    (void)json_object_set_new(object, "trouble", trouble_json(state));
+    bool looked = plan != NULL && plan->look_only && plan->ended_unix_ms != 0;
+    (void)json_object_set_new(object, "trouble", looked ? obstacle_json(state, plan) : trouble_json(state));
     (void)json_object_set_new(object, "left", left_json(state));
     (void)json_object_set_new(object, "drill", drill_json(state, json_object_get(cluster, "ha")));
     (void)json_object_set_new(object, "not_drilled", not_drilled_json(state));

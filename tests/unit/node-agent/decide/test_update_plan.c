@@ -1286,9 +1286,32 @@ static void test_an_update_keeps_a_maintenance_mode_requested_meanwhile(void **s
     assert_int_equal(step_of(world, 2), DROVER__UPDATE_STEP__UPDATE_STEP_DONE);
 }
 
+static void test_a_host_that_joins_is_updated_and_a_removed_one_is_not_counted(void **state)
+{
+    struct world *world = *state;
+    const struct leader leader = {.host_id = 1};
+    world_hosts(world, 4);
+    assert_done(begin(world, false, false, false));
+    all_look(world, "kernel 7 needs it");
+    settle(world, &leader);
+    assert_done(world_host_remove(world, 4));
+    update_one(world, &leader, 2);
+    update_one(world, &leader, 3);
+    assert_done(world_token(world, "host5", world->now_unix_ms + 1000));
+    assert_done(world_host_add(world, "host5", "host5", "10.0.0.5:7000"));
+    reboot(world, 5);
+    update_one(world, &leader, 1);
+    assert_true(is_open(world));
+    assert_done(say(world, 5, "kernel 7 needs it", ""));
+    settle(world, &leader);
+    update_one(world, &leader, 5);
+    assert_string_equal(world_event_text(world, "update.done"), "4 of 4 hosts were updated, with 4 packages");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        STATE_TEST(test_a_host_that_joins_is_updated_and_a_removed_one_is_not_counted),
         STATE_TEST(test_an_update_does_not_wait_for_a_look),
         STATE_TEST(test_an_update_keeps_a_maintenance_mode_requested_meanwhile),
         STATE_TEST(test_one_host_after_the_other_and_the_leader_last),
