@@ -36,6 +36,14 @@ static int32_t find_number(const char *text, const char *key)
     return end != value && (*end == '\0' || *end == '.') && number >= 0 && number <= NUMBER_MAX ? (int32_t)number : -1;
 }
 
+/* Each driver has its own words. APC's serial ones report BT for a weak battery. */
+static bool has_failed_test(const char *text)
+{
+    char result[UPS_TEXT_SIZE];
+    find(text, "ups.test.result: ", result);
+    return strcasestr(result, "fail") != NULL || strcasestr(result, "and error") != NULL || strcmp(result, "BT") == 0;
+}
+
 static const char *remedy_for(const char *error)
 {
     if (strstr(error, "Unknown UPS") != NULL) {
@@ -72,6 +80,7 @@ bool upsc_parse(const struct child_run_end *end, struct upsc_result *ret_result)
     reading->charge_percent = find_number(end->output, "battery.charge: ");
     reading->runtime_s = find_number(end->output, "battery.runtime: ");
     reading->load_percent = find_number(end->output, "ups.load: ");
+    reading->test_failed = has_failed_test(end->output);
     ret_result->problem[0] = '\0';
     /* WAIT: the driver has not finished its first poll. */
     if (end->error != 0 || end->status != 0 || !ups_reading_valid(reading) || ups_has_flag(reading, "WAIT")) {

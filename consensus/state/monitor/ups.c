@@ -204,11 +204,14 @@ bool ups_has_flag(const Drover__UpsReading *reading, const char *flag)
 enum reason_code ups_fault(const Drover__UpsReading *reading)
 {
     bool alarm = ups_has_flag(reading, "ALARM") && !ups_has_flag(reading, "RB"); /* drivers raise both for a battery */
-    return ups_has_flag(reading, "OVER")     ? REASON_UPS_OVERLOADED
-           : ups_has_flag(reading, "BYPASS") ? REASON_UPS_ON_BYPASS
-           : ups_has_flag(reading, "OFF")    ? REASON_UPS_OUTPUT_OFF
-           : alarm                           ? REASON_UPS_ALARM
-                                             : REASON_NONE;
+    bool test_failed = reading != NULL && reading->test_failed && !ups_has_flag(reading, "RB");
+    return ups_has_flag(reading, "OVER")           ? REASON_UPS_OVERLOADED
+           : ups_has_flag(reading, "BYPASS")       ? REASON_UPS_ON_BYPASS
+           : ups_has_flag(reading, "OFF")          ? REASON_UPS_OUTPUT_OFF
+           : alarm                                 ? REASON_UPS_ALARM
+           : reading != NULL && reading->fsd_stuck ? REASON_UPS_FSD_STUCK
+           : test_failed                           ? REASON_UPS_TEST_FAILED
+                                                   : REASON_NONE;
 }
 
 bool ups_is_on_battery(const Drover__UpsReading *reading)

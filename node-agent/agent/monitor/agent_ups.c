@@ -137,6 +137,14 @@ static int start_upsc(const struct agent_ups *ups, const char *address, const st
     return child_run_start(ups->config.context->loop, &order, ops, owner, ret_run);
 }
 
+/* A cluster below level 4 would refuse a reading with these fields. */
+static void fit_to_level(const struct member_context *context, Drover__UpsReading *reading)
+{
+    if (cluster_state_view(context->state)->level < 4) {
+        reading->test_failed = reading->fsd_stuck = false;
+    }
+}
+
 static void on_polled(void *owner, const struct child_run_end *end)
 {
     struct slot *slot = owner;
@@ -151,6 +159,7 @@ static void on_polled(void *owner, const struct child_run_end *end)
         struct upsc_result result;
         (void)upsc_parse(end, &result); /* judge() looks at its problem */
         ups_watch_filter(&slot->watch, record, clock_now_ms(), &result);
+        fit_to_level(context, &result.reading);
         judge(slot, record, &result);
     }
 }
@@ -262,6 +271,7 @@ static void on_probed(void *owner, const struct child_run_end *end)
     struct agent_ups *ups = owner;
     ups->probe.run = NULL;
     (void)upsc_parse(end, ups->probe.result); /* the caller looks at its problem */
+    fit_to_level(ups->config.context, &ups->probe.result->reading);
     ups->probe.done(ups->probe.request);
     finish_close(ups);
 }

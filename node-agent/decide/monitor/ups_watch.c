@@ -42,6 +42,10 @@ void ups_watch_filter(struct ups_watch *watch, const Drover__UpsRecord *record, 
             remove_flag(result, flags[i]);
         }
     }
+    bool was_stuck = record->reading != NULL && record->reading->fsd_stuck;
+    bool outlasts = watch->has_fsd && record->state == UPS_ONLINE &&
+                    (watch->forced_ms == 0 || now_ms - watch->forced_ms >= FORCED_MS);
+    result->reading.fsd_stuck = ups_has_flag(&result->reading, "FSD") && (was_stuck || outlasts);
 }
 
 /* FSD stays set until the NUT server restarts, and some UPSes always report it, so only its appearance counts. */

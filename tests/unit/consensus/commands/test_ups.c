@@ -20,7 +20,7 @@
 /* One UPS, and one host's watch of it. */
 struct rig {
     struct world *world;
-    const char *name;
+    const char *name, *test_result;
     struct ups_watch watch;
     uint64_t now_ms;
 };
@@ -59,8 +59,9 @@ static void run(struct rig *rig, unsigned seconds, const char *status, int charg
     char output[200];
     char errors[] = "Init SSL without certificate database\nError: Data stale\n";
     struct upsc_result result;
-    (void)snprintf(output, sizeof(output), "battery.charge: %d\nbattery.runtime: %d.0\nups.status: %s\n", charge,
-                   runtime_s, status != NULL ? status : "");
+    (void)snprintf(output, sizeof(output),
+                   "battery.charge: %d\nbattery.runtime: %d.0\nups.status: %s\nups.test.result: %s\n", charge,
+                   runtime_s, status != NULL ? status : "", rig->test_result != NULL ? rig->test_result : "");
     const struct child_run_end end = {.output = output, .errors = errors, .status = status == NULL};
     for (unsigned i = 0; i < seconds; i++) {
         assert_int_equal(upsc_parse(&end, &result), status != NULL);
@@ -351,10 +352,47 @@ static void test_any_output_of_upsc_is_a_valid_reading_or_a_problem(void **state
     assert_non_null(strstr(result.problem, "apt install nut-client"));
 }
 
+static enum reason_code fault_of(const struct rig *rig)
+{
+    return ups_fault(ups_find(cluster_state_view(rig->world->state)->ups, rig->name)->reading);
+}
+
+static void test_a_lasting_forced_shutdown_is_one_fault(void **state)
+{
+    struct rig rig = add(*state, "rack", "");
+    run(&rig, 10, "OL", 100, 1800);
+    run(&rig, 1, "FSD OL", 100, 1800);
+    leave(*state, 1, 3);
+    run(&rig, 200, "FSD OL", 100, 1800);
+    assert_int_equal(fault_of(&rig), REASON_NONE);
+    run(&rig, 700, "FSD OL", 100, 1800);
+    assert_int_equal(fault_of(&rig), REASON_UPS_FSD_STUCK);
+    rig.watch = (struct ups_watch){0};
+    run(&rig, 100, "FSD OL", 100, 1800);
+    run(&rig, 1, "OL", 100, 1800);
+    assert_int_equal(world_event_count(*state, "ups.fault"), 1);
+    assert_int_equal(world_event_count(*state, "ups.fault_cleared"), 1);
+}
+
+static void test_a_failed_self_test_is_a_fault(void **state)
+{
+    static const char *const results[] = {
+        "No test initiated", "Done and error", "Done and passed", "Failed", "Aborted", "BT", "OK"};
+    struct rig rig = add(*state, "rack", "");
+    for (size_t i = 0; i < sizeof(results) / sizeof(results[0]); i++) {
+        rig.test_result = results[i];
+        run(&rig, 70, "OL", 100, 1800);
+        assert_int_equal(fault_of(&rig), i % 2 == 1 ? REASON_UPS_TEST_FAILED : REASON_NONE);
+    }
+    assert_int_equal(world_event_count(*state, "ups.fault"), 3);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, world_teardown)
     const struct CMUnitTest tests[] = {
+        TEST(test_a_lasting_forced_shutdown_is_one_fault),
+        TEST(test_a_failed_self_test_is_a_fault),
         TEST(test_self_tests_and_short_outages_stop_nothing),
         TEST(test_only_a_lasting_flag_means_a_worn_battery),
         TEST(test_a_lasting_fault_raises_an_event),
