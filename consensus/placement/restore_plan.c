@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/state/backup/backup.h"
+#include "consensus/state/backup/backup_excluded.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
@@ -140,37 +141,42 @@ static int compare(const void *a, const void *b)
 
 /* ---- room -------------------------------------------------------------------------- */
 
-static uint64_t disks_bytes(const Drover__BackupRecord *backup)
+/* Of the disks that a restore creates: excluded ones are created empty, unless `vm` (may be NULL) still has them. */
+static uint64_t disks_bytes(const Drover__BackupRecord *backup, const Drover__VmRecord *vm)
 {
+    struct backup_excluded_kept kept;
     uint64_t bytes = 0;
-    for (size_t i = 0; i < backup->n_disks; i++) {
-        bytes += backup->disks[i]->size_bytes;
+    backup_excluded_match(backup, vm != NULL ? vm->spec : NULL, &kept);
+    for (size_t i = 0; i < backup->n_disks + backup->n_excluded; i++) {
+        const Drover__BackupDisk *disk = i < backup->n_disks ? backup->disks[i] : backup->excluded[i - backup->n_disks];
+        bool stays = disk->vm_disk != 0 && disk->vm_disk <= LIMIT_VM_DISKS && kept.in_place[disk->vm_disk - 1] != NULL;
+        bytes += stays ? 0 : disk->size_bytes;
     }
     return bytes;
 }
 
 /* As the cluster will choose them: all disks of a VM together, two copies where that is possible. */
-static unsigned choose_hosts(struct disk_capacity *room, const Drover__BackupRecord *backup,
+static unsigned choose_hosts(struct disk_capacity *room, const Drover__BackupRecord *backup, uint64_t size_bytes,
                              uint64_t ret_host_ids[DISK_COPIES_MAX])
 {
     room->spec = backup->vm_id != 0 ? backup->spec : NULL; /* another cluster's hosts had other names */
-    return disk_capacity_choose(room, disks_bytes(backup), DISK_COPIES_MAX, ret_host_ids);
+    return disk_capacity_choose(room, size_bytes, DISK_COPIES_MAX, ret_host_ids);
 }
 
 unsigned restore_plan_hosts(const Drover__ClusterState *record, const Drover__BackupRecord *backup,
-                            uint64_t ret_host_ids[DISK_COPIES_MAX])
+                            const Drover__VmRecord *vm, uint64_t ret_host_ids[DISK_COPIES_MAX])
 {
     struct disk_capacity room;
     disk_capacity_init(&room, record);
     disk_capacity_weigh_pairs(&room);
-    return choose_hosts(&room, backup, ret_host_ids);
+    return choose_hosts(&room, backup, disks_bytes(backup, vm), ret_host_ids);
 }
 
 static void place(struct restore_plan *plan, struct disk_capacity *room, struct restore_plan_vm *entry)
 {
-    uint64_t host_ids[DISK_COPIES_MAX], size_bytes = disks_bytes(entry->backup),
+    uint64_t host_ids[DISK_COPIES_MAX], size_bytes = disks_bytes(entry->backup, entry->vm),
                                         data_bytes = restore_plan_data(entry->backup);
-    unsigned count = choose_hosts(room, entry->backup, host_ids);
+    unsigned count = choose_hosts(room, entry->backup, size_bytes, host_ids);
     entry->fits = count > 0;
     if (!entry->fits) {
         disk_capacity_why(room, size_bytes, entry->why, sizeof(entry->why));

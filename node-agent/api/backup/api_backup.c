@@ -469,13 +469,14 @@ static void propose(struct api_call *call, Drover__VmSpec *spec, struct api_new_
 }
 
 /* Disks may promise more than a host has. What a restore brings is there at once, and would stand still half-way. */
-static int check_room(const struct api_call *call, const Drover__BackupRecord *backup, struct error *err)
+static int check_room(const struct api_call *call, const Drover__BackupRecord *backup, const Drover__VmRecord *vm,
+                      struct error *err)
 {
     const struct api_core *core = call->core;
     const Drover__ClusterState *record = cluster_state_view(api_state(call));
     uint64_t host_ids[DISK_COPIES_MAX];
     bool known = backup->data_bytes != 0 && api_self_of(call).leads && core->backend->pool_observed != NULL;
-    unsigned count = known ? restore_plan_hosts(record, backup, host_ids) : 0;
+    unsigned count = known ? restore_plan_hosts(record, backup, vm, host_ids) : 0;
     for (unsigned i = 0; i < count; i++) {
         char needs[DISK_SIZE_TEXT_SIZE], left[DISK_SIZE_TEXT_SIZE];
         const Drover__PoolStatus *pool = core->backend->pool_observed(core->owner, host_ids[i]);
@@ -536,7 +537,7 @@ void api_backup_restore(struct api_call *call)
         api_fail_err(call, &err);
         return;
     }
-    if (check_room(call, backup, &err) != 0) {
+    if (check_room(call, backup, vm, &err) != 0) {
         api_fail_err(call, &err);
         return;
     }

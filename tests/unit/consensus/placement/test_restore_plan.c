@@ -42,12 +42,12 @@ struct kept {
 };
 
 /* A backup that another cluster has left there; its id. */
-static uint64_t find(struct world *world, struct kept kept)
+static uint64_t find_excluding(struct world *world, struct kept kept, uint64_t excluded_bytes)
 {
     char uid[17];
-    Drover__DiskSpec disk = DROVER__DISK_SPEC__INIT, *disks[] = {&disk};
+    Drover__DiskSpec disk = DROVER__DISK_SPEC__INIT, scratch = disk, *disks[] = {&disk, &scratch};
     Drover__VmSpec spec = DROVER__VM_SPEC__INIT;
-    Drover__BackupDisk part = DROVER__BACKUP_DISK__INIT, *parts[] = {&part};
+    Drover__BackupDisk part = DROVER__BACKUP_DISK__INIT, gap = part, *parts[] = {&part, &gap};
     Drover__BackupRecord backup = DROVER__BACKUP_RECORD__INIT;
     Drover__BackupAdd add = DROVER__BACKUP_ADD__INIT;
     Drover__Command command = DROVER__COMMAND__INIT;
@@ -68,12 +68,25 @@ static uint64_t find(struct world *world, struct kept kept)
     backup.n_disks = 1;
     backup.unix_ms = kept.unix_ms;
     backup.data_bytes = kept.data_bytes;
+    if (excluded_bytes != 0) {
+        scratch.disk = text_of("scratch");
+        scratch.no_backup = true;
+        spec.n_disks = gap.vm_disk = 2;
+        gap.size_bytes = excluded_bytes;
+        backup.excluded = parts + 1;
+        backup.n_excluded = 1;
+    }
     add.index = view(world)->backup_search->index;
     add.backup = &backup;
     command.what_case = DROVER__COMMAND__WHAT_BACKUP_ADD;
     command.backup_add = &add;
     assert_done(world_apply(world, &command));
     return view(world)->backups[view(world)->n_backups - 1]->backup_id;
+}
+
+static uint64_t find(struct world *world, struct kept kept)
+{
+    return find_excluding(world, kept, 0);
 }
 
 /* As the API restores it, while the VM is not there or stands still. */
@@ -218,11 +231,26 @@ static void test_time_comes_from_what_was_measured(void **state)
     assert_false(read);
 }
 
+static void test_excluded_disks_need_space_too(void **state)
+{
+    struct world *world = *state;
+    struct restore_plan plan;
+    disk_world_hosts(world, 2);
+    set(world, true);
+    (void)find_excluding(world, (struct kept){"db", FRIDAY, 10 * GIB, GIB, 1}, 60 * GIB);
+    (void)find(world, (struct kept){"web", FRIDAY, 40 * GIB, GIB, 2});
+    assert_done(restore_plan_make(world->state, 0, &plan));
+    assert_true(plan.vms[0].fits);
+    assert_false(plan.vms[1].fits);
+    restore_plan_done(&plan);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_last_backups_before_a_time_come_in_start_order, world_setup,
                                         world_teardown),
+        cmocka_unit_test_setup_teardown(test_excluded_disks_need_space_too, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_what_is_back_is_left_alone, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_room_is_counted_for_all_together, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_time_comes_from_what_was_measured, world_setup, world_teardown),
