@@ -45,6 +45,13 @@ def disks_in_order(vm: Properties, frozen: Properties | None = None) -> list[Ele
     return sorted((device for device in found if kind_of(device) == "VirtualDisk"), key=order)
 
 
+def nics_in_order(hardware: Element | None) -> list[Element]:
+    """By unit number, which an OVF export calls AddressOnParent. The API promises no order."""
+    nics = [device for device in devices(hardware) if device.find("macAddress") is not None]
+    addressed = all(text_of(nic, "unitNumber").isdecimal() for nic in nics)
+    return sorted(nics, key=lambda nic: whole_number(text_of(nic, "unitNumber"))) if addressed else nics
+
+
 def disk_size(disk: Element) -> int:
     return whole_number(text_of(disk, "capacityInBytes")) or whole_number(text_of(disk, "capacityInKB")) << 10
 
@@ -175,9 +182,8 @@ def describe(vm: Properties, site: Site, free: bool) -> Hardware:
         left -= told["data_bytes"]
     for device in devices(inside):
         hardware.tpm |= kind_of(device) == "VirtualTPM"
-        if device.find("macAddress") is not None:
-            hardware.cards.append(site.card(vm, device))
         judge_device(hardware, device)
+    hardware.cards += [site.card(vm, nic) for nic in nics_in_order(inside)]
     if vm.reference.name in site.started:
         hardware.problem("The VM starts automatically when its source host boots.", "Remove it from that host's autostart before the cutover.")
     judge_state(vm, hardware, free)
