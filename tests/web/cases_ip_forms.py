@@ -33,4 +33,21 @@ def case_static_ip_in_forms(c: Cluster) -> None:
         need(clone == {"name": "shop", "start": True, "snapshot": TAKEN["name"], "dns": "10.0.0.1,10.0.0.2", **nic}, f"{clone}")
 
 
-CASES = [case_static_ip_in_forms]
+def case_a_vm_without_media(c: Cluster) -> None:
+    """The form needs no image, and offers no static IP address."""
+    one = c.hosts[0]
+    with Page(one) as page:
+        page.first_login(one.ok("user", "add", "anna", "--role", "admin"))
+        page.driver.execute_script(STAND_IN, {"POST vms": {}})
+        go(page, "new")
+        page.fill("name", "blank")
+        page.driver.find_element(By.XPATH, "//label[contains(., 'No media')]").click()
+        page.shows("an empty disk")
+        need(not page.driver.find_elements(By.ID, "ip"), "nothing would apply a static IP address")
+        page.press("Create blank")
+        page.until("the form is left", lambda: not page.driver.current_url.endswith("#/new"))
+        spec = sent(page, "POST vms")
+        need(spec["disks"] == [{"size": "20G"}], f"{spec}")
+
+
+CASES = [case_static_ip_in_forms, case_a_vm_without_media]

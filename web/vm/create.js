@@ -10,7 +10,7 @@ import { NoBridge } from '../host/no_bridge.js';
 import { SizeField, readSize } from '../sizes.js';
 import { IpFields, NO_IP, ipFrom, ipOptions } from './static_ip.js';
 
-const SOURCES = [['installer', 'Installer ISO'], ['image', 'Disk image'], ['disk', 'Existing disk'], ['vm', 'Template VM'], ['container', 'Container']];
+const SOURCES = [['installer', 'Installer ISO'], ['image', 'Disk image'], ['disk', 'Existing disk'], ['vm', 'Template VM'], ['container', 'Container'], ['none', 'No media']];
 
 const ISO = 'iso';
 const ARCHIVES = ['tar', 'archive'];               // what containers are created from
@@ -24,7 +24,7 @@ const guessed = (name) => ({ name, format: /\.iso$/i.test(name) ? ISO : isContai
 const fits = (image, from) => (from === 'installer' ? image.format === ISO : from === 'container' ? ARCHIVES.includes(image.format) : image.format !== ISO && !NO_DISKS.includes(image.format));
 
 // An installer asks for the address itself.
-const offersIp = (form) => form.net && form.from !== 'installer';
+const offersIp = (form) => form.net && form.from !== 'installer' && form.from !== 'none';
 
 // The API's description, and the same as options of `drover vm create`.
 function describe(typed, images) {
@@ -134,7 +134,7 @@ export function Create() {
         for (const name of names) if (!await whenAdded(name)) return null;
         const { images: now } = await ask('GET', 'images');
         takeImages(Promise.resolve({ images: now }));
-        if (form.from !== 'disk' && !now.some((one) => one.name === image && fits(one, form.from))) throw new Error(`${image} is not ${form.from === 'installer' ? 'an installer ISO' : container ? 'a container archive' : 'a disk image'}: check the source`);
+        if (form.from !== 'disk' && form.from !== 'none' && !now.some((one) => one.name === image && fits(one, form.from))) throw new Error(`${image} is not ${form.from === 'installer' ? 'an installer ISO' : container ? 'a container archive' : 'a disk image'}: check the source`);
         return describe(chosen, now).spec;
     };
     const create = async (event) => {
@@ -160,7 +160,7 @@ export function Create() {
         }
     };
     const busy = making.has(spec.name);
-    const missing = form.from === 'vm' ? !model : form.from === 'disk' ? disks.length === 0 : fitting.length === 0;
+    const missing = form.from === 'vm' ? !model : form.from === 'disk' ? disks.length === 0 : form.from !== 'none' && fitting.length === 0;
     return html`<div class="head"><div><h1>Create VM</h1></div><div class="row"><a class="btn" href="#/ova" data-cmd="drover vm import NAME FILE.ova">Import OVA…</a></div></div><div class="grid"><form class="card form span2" onSubmit=${create}>
         <fieldset><legend class="sr">General</legend>
             ${field('name', 'Name', { pattern: NAME_PATTERN, title: NAME, autofocus: true, onInput: setName }, NAME)}
@@ -169,6 +169,7 @@ export function Create() {
                 ${form.from === 'vm' ? missing ? html`<p class="muted">No VM has a cluster disk to clone.</p>`
                     : html`<select aria-label="Template" value=${model.name} onChange=${set('model')}>${models.map((vm) => html`<option value=${vm.name}>${vm.name}, ${size(vm.spec.memory)}</option>`)}</select>
                         <small>The new VM gets the template’s current disks, memory and CPUs.${isTwin(model) && ` The guest has the host name and static IP addresses of ${model.name}: change them after the first boot.`}</small>`
+                    : form.from === 'none' ? html`<p class="muted">The VM gets an empty disk. Attach an ISO later, or boot from the network.</p>`
                     : form.from === 'disk' ? missing ? html`<p class="muted">No unattached disks.</p>`
                     : html`<select aria-label="Disk" value=${chosen.disk} onChange=${set('disk')}>${disks.map((disk) => html`<option value=${disk.name}>${disk.name}, ${disk.size}</option>`)}</select>`
                     : html`${missing ? html`<p class="muted">${form.from === 'installer' ? 'Upload an ISO file from the operating system’s vendor.' : container ? 'Upload a root file system archive, such as an LXC template, or an OCI image archive.' : 'Upload a disk image with an installed system: qcow2, VMDK, VHD, VHDX, VDI or raw.'}</p>`
