@@ -29,13 +29,13 @@ static bool is_for_vm(const json_t *right)
     return json_object_get(right, "vm") != NULL;
 }
 
-/* Into `body`, whose fields are named as the options are. */
+/* Into `body`, whose fields are named as the options are, except for --user. */
 static int parse(const char *verb, bool gives, int argc, char **argv, json_t *body)
 {
     static const struct option known[] = {
-        {"person", required_argument, NULL, OPTION_PERSON}, {"group", required_argument, NULL, OPTION_GROUP},
-        {"token", required_argument, NULL, OPTION_TOKEN},   {"role", required_argument, NULL, OPTION_ROLE},
-        {"vm", required_argument, NULL, OPTION_VM},         {NULL, 0, NULL, 0}};
+        {"user", required_argument, NULL, OPTION_PERSON}, {"group", required_argument, NULL, OPTION_GROUP},
+        {"token", required_argument, NULL, OPTION_TOKEN}, {"role", required_argument, NULL, OPTION_ROLE},
+        {"vm", required_argument, NULL, OPTION_VM},       {NULL, 0, NULL, 0}};
     unsigned holders = 0;
     int option;
     while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
@@ -45,7 +45,7 @@ static int parse(const char *verb, bool gives, int argc, char **argv, json_t *bo
         }
         id_name_tidy(optarg, name);
         holders += option < OPTION_ROLE;
-        if (json_object_set_new(body, known[option - OPTION_PERSON].name,
+        if (json_object_set_new(body, option == OPTION_PERSON ? "person" : known[option - OPTION_PERSON].name,
                                 json_string(option == OPTION_GROUP ? optarg : name)) != 0) {
             return cli_usage(verb, "names must be valid UTF-8");
         }
@@ -59,7 +59,7 @@ static int parse(const char *verb, bool gives, int argc, char **argv, json_t *bo
     int tags = json_object_get(body, "vm") != NULL ? 0 : 1;
     if (argc - optind != tags || holders != 1 ||
         (tags == 1 && json_object_set_new(body, "tag", json_string(argv[optind])) != 0)) {
-        return cli_usage(verb, "specify one tag or --vm, and one of --person, --group and --token");
+        return cli_usage(verb, "specify one tag or --vm, and one of --user, --group and --token");
     }
     if (gives != (json_object_get(body, "role") != NULL)) {
         return cli_usage(verb, gives ? "specify --role viewer or --role operator" : "omit --role");
@@ -154,7 +154,7 @@ static int run_list(struct cli *cli, int argc, char **argv)
 static const struct cli_command commands[] = {
     {"add", run_add, "Grant a role on one VM, or on the VMs with a tag",
      "usage: drover permission add TAG|--vm NAME --role viewer|operator\n"
-     "                             --person NAME|--group NAME|--token NAME\n"
+     "                             --user NAME|--group NAME|--token NAME\n"
      "\n"
      "  viewer    Sees these VMs, with their events, metrics and backups.\n"
      "  operator  Also starts and stops them, opens their consoles, and takes snapshots and backups.\n"
@@ -162,21 +162,21 @@ static const struct cli_command commands[] = {
      "A permission on one VM stays with that VM when it is renamed. It does not apply to a new VM of the\n"
      "same name.\n"
      "\n"
-     "--person names a user. A user with the cluster-wide role `none` sees only the permitted VMs. Once a\n"
+     "A user with the cluster-wide role `none` sees only the permitted VMs. Once a\n"
      "permission uses a tag, only administrators can add that tag to a VM or remove it from a VM.\n"
      "\n"
      "--group matches both the local group (see `drover user groups`) and the directory group of that\n"
-     "name. You can give a directory user a permission with --person once that user has signed in. That\n"
+     "name. You can give a directory user a permission with --user once that user has signed in. That\n"
      "permission applies only while one of the user's groups has a role or a permission.\n"
      "\n"
      "examples:\n"
      "  drover user add anna --role none\n"
-     "  drover permission add --vm web --role operator --person anna\n"
+     "  drover permission add --vm web --role operator --user anna\n"
      "  drover vm set erp --add-tag accounting\n"
-     "  drover permission add accounting --role operator --person anna\n"},
+     "  drover permission add accounting --role operator --user anna\n"},
     {"list", run_list, "List permissions", "usage: drover permission list [--json]\n"},
     {"remove", run_remove, "Remove a permission and close consoles that depend on it",
-     "usage: drover permission remove TAG|--vm NAME --person NAME|--group NAME|--token NAME\n"},
+     "usage: drover permission remove TAG|--vm NAME --user NAME|--group NAME|--token NAME\n"},
     {NULL, NULL, NULL, NULL},
 };
 

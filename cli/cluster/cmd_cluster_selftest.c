@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* drover cluster selftest: starts the self-test in the cluster, follows it, and prints its result. */
+#include <errno.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -67,6 +69,14 @@ static int parse_options(int argc, char **argv, struct options *options)
     }
     if (options->report != NULL && access(options->report, F_OK) == 0) {
         return cli_fail("cannot write the report: %s already exists; choose another file", options->report);
+    }
+    if (options->report != NULL) {
+        char path[LIMIT_PATH_SIZE];
+        (void)snprintf(path, sizeof(path), "%s", options->report);
+        const char *directory = dirname(path);
+        if (access(directory, W_OK | X_OK) != 0) {
+            return cli_fail("cannot write the report to %s: %s; choose another directory", directory, strerror(errno));
+        }
     }
     return CLI_OK;
 }

@@ -274,7 +274,7 @@ static const struct option_alias options[] = {
     {"backup schedule", "--keep-daily", "--days", NULL},
     {"backup schedule", "--keep-weekly", "--weeks", NULL},
     {"backup schedule", "--keep-monthly", "--months", NULL},
-    {"permission add,permission remove", "--user", "--person", NULL},
+    {"permission add,permission remove", "--person", "--user", NULL},
     {"directory set", "--user-filter", "--people-filter", NULL},
     {"events", "--host", "--node", NULL},
     {"events", "--user", "--by", NULL},

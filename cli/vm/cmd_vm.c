@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "cli/storage/cmd_bin.h"
+#include "cli/core/client.h"
 #include "cli/core/table.h"
 #include "cli/monitor/incidents.h"
 #include "cli/vm/ip_options.h"
@@ -114,6 +115,23 @@ int cli_vm_check_name(const char *verb, int argc, char **argv, int index)
     return CLI_OK;
 }
 
+/* Prints nothing until the host has metrics of the VM. Their first two columns are CPU and memory. */
+static void print_usage(struct cli *cli, const char *name)
+{
+    json_t *stats = NULL;
+    struct error err = {0};
+    char memory[CLI_SIZE_SIZE];
+    if (client_call(cli->client, "GET", "/stats", NULL, &stats, NULL, &err) != 0) {
+        return;
+    }
+    const json_t *values = json_object_get(json_object_get(stats, "vms"), name);
+    if (values != NULL) {
+        (void)printf("usage     CPU %.1f %%, memory %s\n", json_number_value(json_array_get(values, 0)),
+                     cli_size((uint64_t)json_number_value(json_array_get(values, 1)), memory));
+    }
+    json_decref(stats);
+}
+
 static int run_show(struct cli *cli, int argc, char **argv)
 {
     bool why = argc > 2 && (strcmp(argv[1], "--why") == 0 || strcmp(argv[2], "--why") == 0);
@@ -130,6 +148,9 @@ static int run_show(struct cli *cli, int argc, char **argv)
     }
     if (status == CLI_OK) {
         status = cli_vm_show_answer(cli, vm);
+    }
+    if (status == CLI_OK && !cli->json && strcmp(cli_text(vm, "state"), "running") == 0) {
+        print_usage(cli, cli_text(vm, "name"));
     }
     json_decref(vm);
     return status;

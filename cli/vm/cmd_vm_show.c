@@ -212,8 +212,11 @@ static void print_spec(const json_t *vm, const json_t *spec)
         (void)printf("%s%s\n", strcmp(cli_text(spec, "ssh_keys"), "-") != 0 ? ", SSH key" : "",
                      strcmp(cli_text(spec, "user_data"), "-") != 0 ? ", user data" : "");
     }
-    if (cli_number(spec, "machine") != 0) {
-        (void)printf("machine   version %" PRIu64 "\n", cli_number(spec, "machine"));
+    uint64_t machine = cli_number(cli_number(vm, "machine") != 0 ? vm : spec, "machine");
+    if (machine != 0) {
+        (void)printf("machine   version %" PRIu64, machine);
+        print_number(cli_number(spec, "machine") != machine ? spec : NULL, ", at next start ", "machine");
+        (void)printf("\n");
     }
     if (cli_number(spec, "vsock_cid") != 0) {
         (void)printf("vsock     CID %" PRIu64 "\n", cli_number(spec, "vsock_cid"));

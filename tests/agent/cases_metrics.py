@@ -32,6 +32,8 @@ def case_any_host_tells_what_vms_use(c):
         return busy and len(answer["nodes"]) == 3 and all(node["memory_bytes"] > 0 for node in answer["nodes"].values())
     for host in c.hosts:
         until(f"{host.name} tells what the VM and all hosts use", lambda host=host: told(host))
+    shown = one.drover("vm", "show", "web").stdout
+    need("usage     CPU" in shown and f"machine   version {one.vm('web')['machine']}\n" in shown, shown)
     past = stats(c.hosts[2], "vms/web/stats")
     known = [value for value in past["memory_bytes"] if value is not None]
     need(len(past["cpu_percent"]) == 180 and known and all(abs(value / (16 << 20) - 1) < 0.001 for value in known), f"{known}")

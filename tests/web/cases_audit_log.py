@@ -66,7 +66,7 @@ def case_permission_is_granted_on_one_vm(c: Cluster) -> None:
             page.driver.find_element(By.CSS_SELECTOR, f"dialog input[value={role}]").click()
             if place == "people":
                 page.fill("vm", vm)
-            page.shows(f"drover permission add --vm {vm} --role {role} --person anna")
+            page.shows(f"drover permission add --vm {vm} --role {role} --user anna")
             page.picture(f"permission-{vm}")
             page.press("Grant permission")
             page.until("the dialog is gone", lambda: not page.driver.find_elements(By.ID, "who"))

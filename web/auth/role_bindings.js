@@ -10,7 +10,7 @@ const ROLES = [['viewer', 'Views the VMs'], ['operator', 'Starts and stops the V
 
 const kindOf = (right) => ['person', 'group', 'token'].find((kind) => right[kind]);
 const holderOf = (right) => (right.person ?? `${kindOf(right)} ${right[kindOf(right)]}`);
-const optionOf = (right) => `--${kindOf(right)} ${quoted(right[kindOf(right)])}`;
+const optionOf = (right) => `--${right.person ? 'user' : kindOf(right)} ${quoted(right[kindOf(right)])}`;
 const scopeOf = (right) => (right.vm ? `--vm ${right.vm}` : right.tag);
 
 function vmsWith(tag) {

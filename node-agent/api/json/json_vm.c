@@ -548,7 +548,7 @@ json_t *json_vm(const Drover__VmRecord *vm, const struct cluster_state *state,
                    balloon);
     return json_pack(
         "{s:s, s:I, s:s, s:o, s:s, s:s, s:s?, s:I, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:I, "
-        "s:b, s:b, s:I, "
+        "s:b, s:b, s:I, s:i, "
         "s:I, s:o, s:b, s:o, s:I, s:b, s:b, s:o, s:s, s:s, s:s, s:o, s:b, s:o, s:o, s:b}",
         "name", vm->spec->name, "id", (json_int_t)vm->vm_id, "state", text, "reason", json_text(reason), "reason_kind",
         reason[0] != '\0' ? kind : "", "wanted", wanted_text(vm), "host", json_host_name(state, vm->owner_host_id),
@@ -558,7 +558,8 @@ json_t *json_vm(const Drover__VmRecord *vm, const struct cluster_state *state,
         "postcopy", json_postcopy(vm, state, current ? seen->status : NULL), "last_migration",
         json_figures(vm->last_migration), "proof_index", (json_int_t)vm->proof_index, "guest_panicked",
         current && seen->status->guest_panicked, "guest_hung", vm->hung && vm->owner_host_id != 0, "hang_resets",
-        (json_int_t)vm->hang_resets, "panics", (json_int_t)vm->panics, "failures", json_failures(vm, state),
+        (json_int_t)vm->hang_resets, "machine", vm->spec->container ? 0 : (int)placement_machine(state, vm),
+        "panics", (json_int_t)vm->panics, "failures", json_failures(vm, state),
         "vmm_outdated", current && seen->status->outdated, "addresses",
         json_addresses(vm, current ? seen->status : NULL), "applied_index",
         (json_int_t)cluster_state_applied_index(state), "stale", !seen->leads, "agent_answers",
