@@ -44,6 +44,8 @@ def case_consoles_that_were_opened_are_told(c):
         return [line for line in one.drover("--json", "events", "--vm", "web").stdout.splitlines() if '"vm.console"' in line]
     until("the event is there", looks)
     need(len(looks()) == 1 and '"by":"looker"' in looks()[0], f"{looks()}")
+    entry = one.ok("audit", "list", "--user", "looker", "--action", "vm.console")
+    need(entry["source"] == "127.0.0.1", f"{entry}")
 
 
 def case_local_changes_name_the_system_account(c):

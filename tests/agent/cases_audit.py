@@ -59,6 +59,14 @@ def case_audit_log_names_every_actor(c: Cluster) -> None:
                    check=True, capture_output=True, stdin=subprocess.DEVNULL)
     need(summary(leader, "--action", "vm.delete", "--object", "shop") == [f"host:{third.name} 127.0.0.1 vm.delete vm/shop success"], f"{summary(leader)}")
 
+    image = os.path.join(c.work, "audited.raw")
+    with open(image, "wb") as file:
+        file.write(b"x" * 65536)
+    other.ok("image", "add", image)
+    other.ok("image", "remove", "audited.raw")
+    found = entries(leader, "--object", "audited.raw")
+    need([(entry["action"], entry["source"]) for entry in found] == [("image.remove", other.name), ("image.add", other.name)], f"{found}")
+
     leader.ok("user", "groups", "anna", "a;@sum(1+1)")
     rows = list(csv.DictReader(io.StringIO(leader.drover("audit", "list", "--csv").stdout)))
     need(len(rows) == len(entries(leader, "--limit", "100000")) and rows[0]["details"].endswith("'a;'@sum(1+1)'"), f"{rows[0]}")
@@ -193,7 +201,7 @@ def case_permission_on_one_vm(c: Cluster) -> None:
     need(sees() == [] and "books (in the recycle bin)" in two.drover("permission", "list").stdout, two.drover("permission", "list").stdout)
     one.ok("vm", "undelete", "books")
     need(sees() == ["books"], f"{sees()}")
-    said = two.drover("permission", "remove", "--vm", "books", "--person", "carl").stdout
+    said = two.drover("permission", "remove", "--vm", "books", "--user", "carl").stdout
     need(said == "user carl no longer has a permission on VM books\n" and sees() == [], said)
     for name in ("books", "ledger", "untagged"):
         one.ok("vm", "delete", name)

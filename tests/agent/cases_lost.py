@@ -36,6 +36,8 @@ def case_lost_host_is_given_up(c):
     leader.ok("vm", "kill", "stays")
     leader.ok("vm", "delete", "stays")
     leader.ok("cluster", "remove", lost.name)
+    entry = leader.ok("audit", "list", "--object", lost.name, "--action", "host.remove", "--limit", "1")
+    need(entry["source"] == leader.name and not leader.drover("--json", "audit", "list", "--action", "host.removed").stdout, f"two entries: {entry}")
     need(len(leader.ok("node", "list")["nodes"]) == 2, "it is still listed")
     # A new server takes its name and its address.
     shutil.rmtree(lost.state)

@@ -99,6 +99,7 @@ int agent_remove_host(struct agent_remove *remove, const struct api_removal *ord
     command.request_id = (char *)order->request_id;
     command.request_digest = order->request_digest;
     command.by = (char *)(uintptr_t)order->by;
+    command.audit = order->audit;
     buffer_done(&remove->judged);
     int rv = order->lose_majority ? agent_cluster_propose(remove->cluster, &command, on_committed, remove)
                                   : command_encode(&command, &remove->judged);

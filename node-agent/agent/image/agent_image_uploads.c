@@ -10,6 +10,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "consensus/state/record.h"
 #include "node-agent/agent/image/agent_image_bin.h"
 #include "node-agent/agent/image/image_context.h"
 #include "node-agent/images/image_store.h"
@@ -29,6 +30,7 @@ struct upload {
     uint64_t image_id; /* that it has become; 0: none yet. It is kept for who asks again. */
     char name[LIMIT_IMAGE_NAME_SIZE], origin[IMAGE_SHA256_SIZE];
     char by[LIMIT_NAME_SIZE]; /* who asked for it; "": somebody on a host */
+    Drover__Audit *audit;     /* of the request that finishes it; NULL: none */
 };
 
 struct agent_image_uploads {
@@ -44,6 +46,7 @@ static void upload_end(struct upload *upload)
         at = &(*at)->next;
     }
     *at = upload->next;
+    record_free(upload->audit);
     free(upload);
 }
 
@@ -97,6 +100,7 @@ static void on_whole(void *owner, int error, const char *text, const struct imag
     command.what_case = DROVER__COMMAND__WHAT_IMAGE_ADD;
     command.image_add = &add;
     command.by = upload->by;
+    command.audit = upload->audit;
     int rv = propose_command(images->propose, &command, clock_now_ms(), 4 * images->member->timing.lease_ms, on_added,
                              upload);
     if (rv != 0) {
@@ -181,6 +185,8 @@ static int go_on_upload(struct upload *upload, const struct api_upload *order)
     upload->passing = order->passing;
     (void)snprintf(upload->origin, sizeof(upload->origin), "%s", order->origin != NULL ? order->origin : "");
     upload->finishing = true;
+    record_free(upload->audit);
+    upload->audit = order->audit != NULL ? record_copy(order->audit) : NULL; /* without it, the event names the user */
     return image_upload_finish(upload->file, order->sha256, NULL, on_whole, upload);
 }
 
@@ -288,6 +294,7 @@ void agent_image_uploads_free(struct agent_image_uploads *uploads)
         struct upload *upload = uploads->first;
         uploads->first = upload->next;
         CHECK(upload->done == NULL); /* whoever waited may be gone */
+        record_free(upload->audit);
         free(upload);
     }
     free(uploads);

@@ -18,6 +18,7 @@
 #include "consensus/state/storage/snapshot.h"
 #include "consensus/state/vm/migration_defaults.h"
 #include "fencing/timing.h"
+#include "node-agent/api/auth/api_audit.h"
 #include "node-agent/api/auth/local_actor.h"
 #include "node-agent/api/cluster/api_status.h"
 #include "node-agent/api/cluster/cluster_handlers.h"
@@ -291,8 +292,42 @@ static const struct {
     {"migration_downtime_ms", DROVER__CLUSTER_SETTING__CLUSTER_SETTING_MIGRATION_DOWNTIME_MS, 1, MIGRATION_DEFAULTS_DOWNTIME_MS_MAX},
 };
 
+/* Each setting's own reader would call all the others unknown. */
+static int check_setting_names(const struct api_call *call, struct error *err)
+{
+    json_t *known = json_settings(cluster_state_view(api_state(call))), *value;
+    char names[ERROR_TEXT_SIZE] = "";
+    const char *name, *unknown = NULL, *single = NULL;
+    (void)json_object_del(known, "balance"); /* it has a route of its own */
+    json_object_foreach(known, name, value)
+    {
+        size_t used = strlen(names);
+        (void)snprintf(names + used, sizeof(names) - used, "%s%s", used > 0 ? ", " : "", name);
+    }
+    json_object_foreach(call->body, name, value)
+    {
+        unknown = json_object_get(known, name) == NULL ? name : unknown;
+        single = strcmp(name, SETTING_RDMA) != 0 && strcmp(name, SETTING_STRICT) != 0 ? name : single;
+    }
+    json_decref(known);
+    if (unknown != NULL) {
+        return error_blame(err, error_refuse(err, DROVER_EBADINPUT, "field_unknown", "unknown field; valid fields: %s", names), unknown);
+    }
+    if (json_object_size(call->body) == 0) {
+        return error_refuse(err, DROVER_EBADINPUT, "field_missing", "specify a setting: %s", names);
+    }
+    return single != NULL && json_object_size(call->body) > 1
+               ? error_blame(err, error_refuse(err, DROVER_EBADINPUT, "field_unknown", "%s: change this setting in a separate request", single), single)
+               : 0;
+}
+
 void api_cluster_set(struct api_call *call)
 {
+    struct error err = {0};
+    if (check_setting_names(call, &err) != 0) {
+        api_fail_err(call, &err);
+        return;
+    }
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
         if (json_object_get(call->body, numbers[i].name) != NULL) {
             set_number(call, numbers[i].setting, numbers[i].name, numbers[i].least, numbers[i].most);
@@ -335,15 +370,11 @@ void api_cluster_set(struct api_call *call)
         set_number(call, DROVER__CLUSTER_SETTING__CLUSTER_SETTING_PROMISE_PERCENT, SETTING_PROMISE, 100, 1000); /* alone */
         return;
     }
-    struct error err = {0};
     struct json_reader reader;
     Drover__Command command = DROVER__COMMAND__INIT;
     Drover__ClusterSet order = DROVER__CLUSTER_SET__INIT;
     const Drover__ClusterState *view = cluster_state_view(api_state(call));
     api_reader_init(&reader, call, &err);
-    if (json_object_get(call->body, SETTING_STRICT) == NULL) {
-        json_reader_require(&reader, SETTING_RDMA);
-    }
     bool rdma = json_reader_bool(&reader, SETTING_RDMA, false);
     bool strict = json_reader_bool(&reader, SETTING_STRICT, false);
     if (json_reader_end(&reader) != 0) {
@@ -717,7 +748,6 @@ static void removed_member_done(void *context)
 
 static void removed(struct api_call *call, uint64_t result_id)
 {
-    call->audit_begun = true; /* the agent has proposed the command, without the request's entry */
     (void)result_id;
     const struct removed_member *member = call->context;
     const Drover__ClusterState *view = cluster_state_view(api_state(call));
@@ -763,7 +793,11 @@ void api_member_remove(struct api_call *call)
     member->host = last;
     call->then = removed;
     call->lent = true;
+    struct api_audit_draft draft;
+    Drover__Command audited = DROVER__COMMAND__INIT;
+    api_audit_attach(call, &audited, &draft);
     const struct api_removal removal = {
+        .audit = audited.audit,
         .host_id = host->host_id,
         .request_id = call->key,
         .request_digest = call->digest,

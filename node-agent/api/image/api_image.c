@@ -6,6 +6,7 @@
 #include "consensus/spec/image_name.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/image/image.h"
+#include "node-agent/api/auth/api_audit.h"
 #include "node-agent/api/auth/local_actor.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_route.h"
@@ -145,6 +146,7 @@ void api_upload_write(struct api_call *call)
 
 static void answer_image(struct api_call *call, uint64_t result_id)
 {
+    call->audit_settled = true;
     /* The record may come to this host a moment later. */
     api_finish(call, 201, json_pack("{s:I, s:O}", "id", (json_int_t)result_id, "name", json_object_get(call->body, "name")));
 }
@@ -171,6 +173,11 @@ void api_upload_finish(struct api_call *call)
             "an image name must consist of letters, digits, '.', '_', '+' and '-', and start with a letter or digit");
         return;
     }
+    struct api_audit_draft draft;
+    Drover__Command audited = DROVER__COMMAND__INIT;
+    api_audit_attach(call, &audited, &draft);
+    order.audit = audited.audit;
+    call->audit_settled = false; /* a rejected file gets no command, and so needs an entry of its own */
     upload(call, &order, answer_image);
 }
 

@@ -236,6 +236,10 @@ static void test_rdma_goes_once_the_setting_allows_it(void **state)
     assign(f);
     report_started(f);
     (void)ask(f, "POST", "/vms/web1/migrate", order, 409);
+    (void)ask(f, "PUT", "/cluster/settings", "{\"migration_post_copy\":\"auto\"}", 400);
+    assert_error(f, "bad_input", "migration_postcopy");
+    (void)ask(f, "PUT", "/cluster/settings", "{\"strict\":true,\"heal_minutes\":9}", 400);
+    assert_error(f, "bad_input", "separate request");
     (void)ask(f, "PUT", "/cluster/settings", "{}", 400);
     assert_error(f, "bad_input", "allow_unencrypted_rdma");
     (void)ask(f, "PUT", "/cluster/settings", "{\"allow_unencrypted_rdma\":1}", 400);
