@@ -18,7 +18,7 @@ needrestart_conf = $(sysconfdir)/needrestart/conf.d/drover.conf
 dist_doc_DATA = README.md CHANGELOG.md deploy/droverd.conf.example deploy/prometheus-rules.yml deploy/zabbix-template.yaml
 # The manual keeps its directories, so that the links between its pages hold. Every page in them is installed.
 manualdir = $(docdir)/docs
-dist_manual_DATA = docs/openapi.yaml docs/page.png
+dist_manual_DATA = docs/known-issues.md docs/openapi.yaml docs/page.png
 EXTRA_DIST += $(MANUAL_DIRECTORIES)
 install-data-local: install-ansible
 	$(INSTALL_DATA) -D $(srcdir)/deploy/needrestart.conf "$(DESTDIR)$(needrestart_conf)"

@@ -4381,7 +4381,7 @@ components:
                 enum: [affinity_broken, backup_late, backup_limit, backup_state_failed, bridge_missing, certificate_expiring, certificate_renewal_failed, clock_wrong, cpu_blocks_migration, cpu_unsupported, guest_hung, hardware_failing,
                        host_overloaded, host_stalled, import_stalled, migration_failing, mtu_mismatch, uplink_down, encryption_failed, notify_failed, offsite_late, ransomware_suspected, replicas_differ,
                        site_awaited, split_brain, standby_late, standby_not_running, standby_start_failed, standby_test_failed, storage_failed,
-                       storage_filling, storage_full, storage_locked, update_held, update_stopped, ups_battery_worn, ups_fault, ups_unreachable]
+                       storage_filling, storage_full, storage_locked, update_checks_failing, update_held, update_stopped, ups_battery_worn, ups_fault, ups_unreachable]
               node: {type: string, nullable: true, description: The affected host}
               summary: {type: string, description: "`text` without the command-line advice"}
               text: {type: string}
@@ -5125,7 +5125,7 @@ components:
         encrypted: {type: boolean, description: All devices of the pool are encrypted}
         locked: {type: boolean, description: The storage has not been unlocked since the host booted}
         problem: {type: string}
-        problem_kind: {type: string, enum: ["", not_reported, disks_disabled, device_missing, locked, nearly_full, other], description: "Category of `problem`"}
+        problem_kind: {type: string, enum: ["", not_reported, disks_disabled, device_missing, locked, checking, nearly_full, other], description: "Category of `problem`"}
     Disk:
       type: object
       required: [name, id, state]
@@ -5215,7 +5215,7 @@ components:
         waits_for: {type: string, nullable: true, description: The step in progress}
         begun_unix_ms: {type: integer, format: int64}
         ended_unix_ms: {type: integer, format: int64, description: "End time; 0 while the update runs, or while a host is still installing or rebooting after it stopped"}
-        trouble: {type: string, nullable: true, description: "What is delaying the update, such as a failed migration"}
+        trouble: {type: string, nullable: true, description: "What is delaying the update, such as a failed migration. After a dry run, what would block it"}
         trial_end_unix_ms: {type: integer, format: int64, description: "Time until which a new Drover release runs on one host only; 0 if there is no trial"}
         nodes: {type: array, items: {$ref: "#/components/schemas/UpdateNode"}}
         order: {type: array, items: {type: string}, description: "Hosts that are waiting, in update order"}
@@ -5722,6 +5722,7 @@ components:
             state: {type: string, enum: ["off", enabled, active, inactive], description: "`enabled`: the VM is stopped, or has no host"}
             reason: {type: string, description: "Why HA is inactive, or what a failover has to wait for"}
             reason_kind: {type: string, enum: ["", quorum, fencing, local_disk, replica, placement, late_writes]}
+        machine: {type: integer, description: "The machine version that the VM runs with, or would start with; 0 for a container"}
         needs_restart_to_migrate: {type: boolean, description: The VM has more than 8 vCPUs and runs an older drover-vmm that would crash during a migration}
         agent_answers: {type: boolean, description: "qemu-guest-agent in the guest has responded"}
         guest_system: {type: string, description: "Operating system that the guest agent reports; empty if unknown"}

@@ -30,10 +30,11 @@
 #define SPACE_SOON_MS 1000u /* where little is left */
 #define STATES_SIZE   (1u << 20)
 #define LOOK_AGAIN_MS 10000u
-#define OPENED_MS     5000u  /* then people are told that the pool is being checked */
-#define RESUME_MS     5000u /* for writes to go on */
-#define EMPTIED_MS    5000u /* then nobody waits for a device to be emptied */
-#define ABORTED_MS    15000u /* for the repair of a bad sector that has ended a comparison; doubles each time */
+#define OPENED_MS     5000u   /* then people are told that the pool is being checked */
+#define OVERDUE_MS    900000u /* for that check, beyond twice its last duration */
+#define RESUME_MS     5000u   /* for writes to go on */
+#define EMPTIED_MS    5000u   /* then nobody waits for a device to be emptied */
+#define ABORTED_MS    15000u  /* for the repair of a bad sector that has ended a comparison; doubles each time */
 #define ABORTS_MOST   8u
 #define FOLDER_SIZE   512u
 #define DEVICES_MOST  64u
@@ -86,6 +87,7 @@ struct disk_engine {
     uint64_t opening_ms; /* the pool is opened since then, which may take hours; 0: it is not */
     uint64_t opening_wall_ms;
     bool opening_told;
+    uint64_t overdue_ms; /* from then on, the opening counts as a failure */
     bool missed; /* somebody has asked for a disk that was not found: its device may be there later than this run */
     uint64_t look_ms;
     char look_problem[ERROR_TEXT_SIZE]; /* told already */
@@ -461,8 +463,8 @@ static void look(struct disk_engine *engine)
     }
 }
 
-/* "; it took 25 minutes the last time". */
-static void say_last_time(const struct disk_engine *engine, char *text, size_t size)
+/* "; it took 25 minutes the last time". Returns those minutes. */
+static uint64_t say_last_time(const struct disk_engine *engine, char *text, size_t size)
 {
     char path[FOLDER_SIZE + 16], said[32] = "";
     (void)snprintf(path, sizeof(path), "%s/" DISK_POOL_OPENED, engine->folder);
@@ -473,6 +475,7 @@ static void say_last_time(const struct disk_engine *engine, char *text, size_t s
                    : minutes == 1 ? "which took a minute at the last boot"
                                   : "which took %lu minutes at the last boot",
                    minutes);
+    return minutes;
 }
 
 static void tell_opening(struct disk_engine *engine)
@@ -484,7 +487,8 @@ static void tell_opening(struct disk_engine *engine)
     if (localtime_r(&at, &local) != NULL) {
         (void)strftime(since, sizeof(since), "%Y-%m-%d %H:%M", &local);
     }
-    say_last_time(engine, last, sizeof(last));
+    uint64_t last_ms = say_last_time(engine, last, sizeof(last)) * 60 * MS_PER_S;
+    engine->overdue_ms = engine->opening_ms + 2 * last_ms + OVERDUE_MS;
     *pool = (struct pool_status){0};
     memcpy(pool->devices, disk_job_result(engine->look_job)->pool.devices, sizeof(pool->devices));
     pool->devices[sizeof(pool->devices) - 1] = '\0';
@@ -974,6 +978,7 @@ void disk_engine_pool(struct disk_engine *engine, struct disk_pool *ret_pool)
         .dead = pool->dead,
         .problem = pool->problem,
         .device_missing = pool->device_missing,
+        .checking = engine->opening_told && uv_now(engine->loop) < engine->overdue_ms,
         .has_key = engine->crypt.has_key,
         .encrypted = engine->crypt.encrypted,
         .locked = engine->crypt.locked,

@@ -36,6 +36,7 @@ struct disk_pool {
     const char *dead;        /* the failed device, with model, serial number and port; "": none is known */
     const char *problem;     /* why it cannot store disks; "": it can */
     bool device_missing;     /* that is the problem */
+    bool checking;           /* the problem is LVM's check after a boot, which is not overdue yet */
     bool has_key;            /* new devices are encrypted */
     bool encrypted;          /* all devices are; unknown while it is locked */
     bool locked;             /* it needs its key after a boot, and the engine is not ready */

@@ -148,10 +148,24 @@ def case_pending_updates_are_shown(c: Cluster) -> None:
         says(one, "node show n2", "updates   none; checked 2026-09-2")
         need("\x1b" not in says(one, "node show n3", "the last check failed: apt cannot read"), "apt steers the terminal")
         world.write("pending-n1", "checked 1790000100\ncount 0\n")
+        world.write("pending-n2", "checked 1700000000\ncount 0\n")
         world.write("pending-n3", "problem apt cannot read the package lists\ncount 3\n")
         says(one, "cluster update --dry-run")
         until("the next check counts", lambda: one.ok("node", "show", "n1")["updates"]["package_count"] == 0)
         until("an old count is marked", lambda: "3, check failed" in one.drover("node", "list").stdout)
+        until("n2 has reported", lambda: one.ok("node", "show", "n2")["updates"]["checked_unix_ms"] == 1700000000000)
+        world.write("pending-n2", "problem the mirror is gone\n")
+        need(not state(c)["trouble"], f"{state(c)}")
+        one.ok("node", "maintenance", "n3")
+        says(one, "cluster update --dry-run", "blocked: host 'n3'")
+        one.ok("node", "undrain", "n3")
+
+        def failing() -> list[str]:
+            return [alert["node"] for alert in one.status()["alerts"] if alert["kind"] == "update_checks_failing"]
+        until("only the host whose checks once worked raises an alert", lambda: failing() == ["n2"])
+        world.write("pending-n2", "count 0\n")
+        says(one, "cluster update --dry-run")
+        until("the alert ends", lambda: not failing())
 
 
 def case_what_is_kept_back_is_not_up_to_date(c: Cluster) -> str:

@@ -120,7 +120,7 @@ const askNoDevice = (host, device, read) => question({
 
 function Devices({ host, read }) {
     const canGo = may('admin') && host.devices.length > 0 && !host.locked, isMissing = host.problem_kind === 'device_missing';
-    return html`${host.problem_kind === 'disks_disabled' ? html`<${Status} kind="off">Disabled by no-disks<//> ` : host.problem && html`<${Status} kind="crit">${capital(plain(host.problem))}<//> `}
+    return html`${host.problem_kind === 'disks_disabled' ? html`<${Status} kind="off">Disabled by no-disks<//> ` : host.problem && html`<${Status} kind=${host.problem_kind === 'checking' ? 'busy' : 'crit'}>${capital(plain(host.problem))}<//> `}
         ${isMissing && may('admin') && html`<button class="btn" data-cmd=${`drover storage remove ${host.node} missing`} onClick=${() => askNoDevice(host, 'missing', read)}>Remove missing device…</button>`}
         ${isMissing && host.devices.length > 0 && html`<span class="muted"> Remaining devices:</span>`}
         ${host.devices.length > 0 ? host.devices.map((device) => html`<span class="device">${device}${host.emptying === device ? html` <${Status} kind="busy">Evacuating<//> <${Use} percent=${host.emptied_percent} label=${`Evacuation of ${device}`}/>` : canGo && html`

@@ -453,20 +453,29 @@ static size_t find_single(const struct apply_step *step, uint64_t host_id, char 
     return count;
 }
 
+/* Only from level 4 does a report have a code. */
+static bool is_checking(const Drover__HostStorage *storage)
+{
+    return storage->problem_code == DROVER__PROBLEM_CODE__PROBLEM_POOL_CHECKING;
+}
+
 static void tell_storage(struct apply_step *step, const Drover__HostRecord *host, const Drover__HostStorage *before)
 {
     const Drover__HostStorage *storage = host->storage;
     const struct step_subject subject = {.host_id = host->host_id};
     bool same = before != NULL && before->pool_bytes == storage->pool_bytes &&
-                strcmp(before->problem, storage->problem) == 0;
+                strcmp(before->problem, storage->problem) == 0 && is_checking(before) == is_checking(storage);
     if (same) {
         return;
     }
     if (storage->locked && step->record->level >= 2) {
         step_event(step, EVENT_STORAGE_LOCKED, subject, .host = host->name);
+    } else if (is_checking(storage)) {
+        step_event(step, EVENT_STORAGE_CHECKING, subject, .host = host->name, .reason = storage->problem);
     } else if (storage->problem[0] != '\0') {
         char *names[SINGLE_MAX] = {NULL};
-        bool failed = step->record->level >= 2 && before != NULL && before->pool_bytes != 0;
+        bool failed = step->record->level >= 2 && before != NULL &&
+                      (before->pool_bytes != 0 || is_checking(before) || (before->locked && step->record->level >= 4));
         size_t count = failed ? find_single(step, host->host_id, names) : 0,
                named = count < SINGLE_MAX ? count : SINGLE_MAX;
         step_event(step, count > 0 ? EVENT_STORAGE_FAILED : EVENT_STORAGE_UNUSABLE, subject, .host = host->name,

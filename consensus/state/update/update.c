@@ -205,6 +205,12 @@ uint64_t update_next_time(const Drover__UpdateTimes *times, uint64_t now_unix_ms
     return 0;
 }
 
+bool update_checks_are_failing(const Drover__HostRecord *host, uint64_t now_unix_ms)
+{
+    return host->updates != NULL && host->updates->problem[0] != '\0' && host->updates->checked_unix_ms != 0 &&
+           host->updates->checked_unix_ms + 3 * DAY_MS <= now_unix_ms;
+}
+
 /* ---- drills -------------------------------------------------------------------------------- */
 
 const Drover__UpdateHost *update_drilled_host(const Drover__ClusterState *record)

@@ -94,6 +94,9 @@ bool update_schedule_is_suspended(const Drover__ClusterState *record);
 /* When these times order the next update, in the host's time zone: for people, never for what is applied. 0: that is not known. */
 uint64_t update_next_time(const Drover__UpdateTimes *times, uint64_t now_unix_ms);
 
+/* Its update checks last worked three days ago. If they never did, the host may have no mirror on purpose. */
+bool update_checks_are_failing(const Drover__HostRecord *host, uint64_t now_unix_ms);
+
 /* The one that has a drill now; NULL: none has. */
 const Drover__UpdateHost *update_drilled_host(const Drover__ClusterState *record);
 /* 0: there is none. */

@@ -541,6 +541,11 @@ static const char *tell_locked(const Drover__HostRecord *host, char ret_text[DEV
     return ret_text;
 }
 
+static Drover__ProblemCode code_of(const struct disk_pool *pool)
+{
+    return pool->checking ? PROBLEM(POOL_CHECKING) : pool->device_missing ? PROBLEM(DEVICE_MISSING) : PROBLEM(OTHER);
+}
+
 /* Why this host can store no disks; "": it can. */
 static const char *find_problem(struct agent_disks *disks, const struct disk_pool *pool, uint64_t now_ms,
                                 char buffer[DEVICES_SIZE], Drover__ProblemCode *ret_code)
@@ -561,7 +566,7 @@ static const char *find_problem(struct agent_disks *disks, const struct disk_poo
         return tell_lost(pool, buffer);
     }
     if (pool->problem[0] != '\0') {
-        *ret_code = pool->device_missing ? PROBLEM(DEVICE_MISSING) : PROBLEM(OTHER);
+        *ret_code = code_of(pool);
         return pool->problem;
     }
     if (has_no_device(disks) && disk_loss_any(context->state, context->self.host_id)) {
@@ -1264,7 +1269,7 @@ void agent_disks_report(struct agent_disks *disks, Drover__LeaseRequest *request
         disks->pool.metadata_permille = pool.metadata_permille;
         disks->pool.full_in_days = pool.full_in_days;
         disks->pool.problem = disks->pool_problem;
-        disks->pool.problem_code = disks->pool_problem[0] != '\0' ? PROBLEM(OTHER) : PROBLEM(UNSPECIFIED);
+        disks->pool.problem_code = disks->pool_problem[0] != '\0' ? code_of(&pool) : PROBLEM(UNSPECIFIED);
         (void)snprintf(disks->pool_emptying, sizeof(disks->pool_emptying), "%s", pool.emptying);
         (void)snprintf(disks->pool_not_emptied, sizeof(disks->pool_not_emptied), "%s", pool.not_emptied);
         disks->pool.emptying = disks->pool_emptying;

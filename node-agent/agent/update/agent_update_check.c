@@ -111,7 +111,11 @@ static void on_done(void *owner, const struct child_run_end *end)
     }
     if (end->error != -ENOENT) { /* a witness in a container has no drover-update */
         read_result(&check->result, end);
-        check->unsent = is_news(&check->result.report, self_of(check));
+        const Drover__HostRecord *self = self_of(check);
+        if (check->result.report.checked_unix_ms == 0 && self != NULL && self->updates != NULL) {
+            check->result.report.checked_unix_ms = self->updates->checked_unix_ms; /* one failure is no alert */
+        }
+        check->unsent = is_news(&check->result.report, self);
     }
     agent_turn_wake(check->context->turn);
 }

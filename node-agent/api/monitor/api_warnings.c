@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "consensus/events/event.h"
+#include "consensus/events/problem.h"
 #include "consensus/placement/affinity.h"
 #include "consensus/placement/placement_health.h"
 #include "consensus/placement/placement_map.h"
@@ -19,6 +20,7 @@
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_location.h"
+#include "consensus/state/update/update.h"
 #include "consensus/state/vm/migration_tries.h"
 #include "node-agent/api/cluster/api_status.h"
 #include "node-agent/api/json/json_alert.h"
@@ -44,7 +46,8 @@ static void add_storage(json_t *list, const Drover__ClusterState *view, const Dr
         json_alert_add(list, JSON_ALERT(.area = "storage", .kind = "storage_locked", .node = host->name),
                        "the disk storage of host '%s' is locked after a reboot and needs its key", host->name);
         json_alert_advise(list, ": drover storage unlock %s", host->name);
-    } else if (storage != NULL && storage->problem[0] != '\0' && keeps_disks(view, host->host_id)) {
+    } else if (storage != NULL && storage->problem[0] != '\0' && storage->problem_code != PROBLEM(POOL_CHECKING) &&
+               keeps_disks(view, host->host_id)) {
         json_alert_add(list, JSON_ALERT(.area = "storage", .kind = "storage_failed", .node = host->name),
                        "the disk storage of host '%s' has failed: %s", host->name, storage->problem);
     }
@@ -227,6 +230,16 @@ static void add_certificate(json_t *list, const Drover__ClusterState *view, cons
     }
 }
 
+static void add_update_checks(json_t *list, const Drover__HostRecord *host, uint64_t now_unix_ms)
+{
+    char text[ERROR_TEXT_SIZE];
+    if (update_checks_are_failing(host, now_unix_ms)) {
+        json_alert_add(list, JSON_ALERT(.area = "update", .kind = "update_checks_failing", .node = host->name), "%s",
+                       event_format(EVENT_UPDATE_CHECKS_FAILING,
+                                    EVENT_ARGUMENTS(.host = host->name, .reason = host->updates->problem), text));
+    }
+}
+
 static void add_health(json_t *list, const Drover__HostRecord *host)
 {
     char line[HEALTH_LINE_SIZE];
@@ -327,6 +340,7 @@ json_t *api_alerts(const struct cluster_state *state, uint64_t now_unix_ms)
         add_packets(list, view, view->hosts[i]);
         add_clock(list, view, view->hosts[i]);
         add_certificate(list, view, view->hosts[i]);
+        add_update_checks(list, view->hosts[i], now_unix_ms);
         add_health(list, view->hosts[i]);
         add_sole_uplink(list, state, view->hosts[i]);
     }

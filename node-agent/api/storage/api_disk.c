@@ -89,7 +89,7 @@ static const char *disk_text(const struct cluster_state *state, const Drover__Di
     }
     if (health.state == DISK_HEALTH_STORAGE_FAILED) {
         (void)snprintf(ret_why, ERROR_TEXT_SIZE,
-                       "it has a replica on host '%s', whose storage has failed: see 'drover storage list'",
+                       "it has a replica on host '%s', whose storage is unavailable: see 'drover storage list'",
                        disk_unsound_host(cluster_state_view(state), disk)->name);
         return "degraded";
     }

@@ -58,6 +58,7 @@ static json_t *storage_json(const struct api_call *call, const Drover__HostRecor
                        : problem == filled                                  ? "nearly_full"
                        : problem_is(code, problem, PROBLEM(DISKS_DISABLED)) ? "disks_disabled"
                        : problem_is(code, problem, PROBLEM(DEVICE_MISSING)) ? "device_missing"
+                       : code == PROBLEM(POOL_CHECKING)                     ? "checking"
                                                                             : "other";
     json_t *devices = json_array();
     for (size_t i = 0; i < storage->n_devices; i++) {

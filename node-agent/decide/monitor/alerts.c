@@ -6,6 +6,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/backup/offsite.h"
 #include "consensus/state/cluster/selftest.h"
+#include "consensus/state/update/update.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -123,6 +124,21 @@ static bool look_clock(const Drover__ClusterState *view, const Drover__HostRecor
     return true;
 }
 
+static bool look_update_checks(const Drover__ClusterState *view, const Drover__HostRecord *host, uint64_t now_unix_ms,
+                               struct alerts_event *ret_event)
+{
+    bool told = last_told(view, "update.checks_failing", "update.checks_work", host->host_id) == TOLD_BEGIN;
+    bool failing = update_checks_are_failing(host, now_unix_ms);
+    if (view->level < 4 || failing == told) {
+        return false;
+    }
+    ret_event->host_id = host->host_id;
+    ret_event->message = failing ? EVENT_UPDATE_CHECKS_FAILING : EVENT_UPDATE_CHECKS_WORK;
+    ret_event->arguments.host = host->name;
+    ret_event->arguments.reason = failing ? host->updates->problem : NULL;
+    return true;
+}
+
 /* Only what was there can be lost: a cluster of two hosts is no trouble. */
 static bool look_ha(struct alerts_memory *memory, const Drover__ClusterState *view, const struct alerts_facts *facts,
                     struct alerts_event *ret_event)
@@ -153,7 +169,8 @@ bool alerts_next(struct alerts_memory *memory, const struct cluster_state *state
         if (look_certificate(view, i, facts, ret_event)) {
             return true;
         }
-        if (look_clock(view, view->hosts[i], facts->clock_off_ms[i], ret_event)) {
+        if (look_clock(view, view->hosts[i], facts->clock_off_ms[i], ret_event) ||
+            look_update_checks(view, view->hosts[i], facts->now_unix_ms, ret_event)) {
             return true;
         }
     }

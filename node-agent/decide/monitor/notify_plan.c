@@ -86,6 +86,7 @@ static const struct trouble {
     {"migration.gave_up", {"migration.done"}, false},
     {"migration.lost", {NULL}, false},
     {UPDATE_STOPPED, {NULL}, false},
+    {"update.checks_failing", {"update.checks_work"}, false},
     {"update.left", {NULL}, false},
     {"update.tomorrow", {NULL}, false},
     {"update.first", {NULL}, false},

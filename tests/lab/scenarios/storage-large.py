@@ -6,7 +6,7 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from lab import dying_disk, own_disks, settings
+from lab import own_disks, settings
 
 if TYPE_CHECKING:
     from lab.host import Host
@@ -60,12 +60,15 @@ def run(s: Scenario) -> None:
     large.run(SLOW.format(seconds=CHECK_S))
     began = time.monotonic()
     give(large, False)
-    dying_disk.wait_warning(s, "LVM has been checking its pool since")
+    while not any(one["problem_kind"] == "checking" for one in s.cluster.read("/storage")["storage"]):
+        s.check(time.monotonic() < began + 120 * settings.slack(), "no storage is shown as being checked")
+        time.sleep(1)
     s.figure("told_s", time.monotonic() - began)
     s.cluster.wait_vm(guest.name, lambda vm: vm["host"] == others[0].name, 120)
     s.check(guest.writer.wait_count(20, 60), "the VM takes no records")
     own_disks.wait_copies(s, guest, CHECK_S + 60 * settings.slack())
     s.figure("open_again_s", time.monotonic() - began)
+    s.check(not s.cluster.read("/events?kind=host.storage_failed")["events"], "the check was reported as a failure")
     s.check(time.monotonic() - began > CHECK_S, "nothing was checked")
     own_disks.wait(s, "big", "the large disk is not there", lambda disk: disk["state"] == "ready")
     own_disks.check_copies(s, guest)

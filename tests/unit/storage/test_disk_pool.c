@@ -149,6 +149,7 @@ static void test_a_pool_that_is_checked_for_long_is_opened_in_the_end(void **sta
     start(pool);
     assert_soon(look(pool).problem[0] != '\0', turn(pool));
     assert_non_null(strstr(look(pool).problem, "LVM has been checking its pool since 20"));
+    assert_true(look(pool).checking);
     assert_string_equal(look(pool).devices, "/dev/sdb");
     assert_true(disk_engine_opening(pool->engine));
     assert_false(disk_engine_ready(pool->engine));
@@ -157,6 +158,7 @@ static void test_a_pool_that_is_checked_for_long_is_opened_in_the_end(void **sta
     assert_soon(disk_engine_ready(pool->engine), turn(pool));
     assert_true(look(pool).ready);
     assert_string_equal(look(pool).problem, "");
+    assert_false(look(pool).checking);
     stop(pool);
 
     lvm_model_write("disks/opened", "1450\n");

@@ -19,7 +19,7 @@ static char *run_of(struct fixture *f, uint64_t host_id)
     return cluster_state_host(f->backend.state, host_id)->incarnation;
 }
 
-static void tell_storage(struct fixture *f, uint64_t host_id, const char *problem)
+static void tell_coded(struct fixture *f, uint64_t host_id, const char *problem, Drover__ProblemCode code)
 {
     static char address[] = "10.0.0.1";
     Drover__Command command = DROVER__COMMAND__INIT;
@@ -28,12 +28,18 @@ static void tell_storage(struct fixture *f, uint64_t host_id, const char *proble
     storage.address = address;
     storage.pool_bytes = problem[0] == '\0' ? UINT64_C(100) << 30 : 0;
     storage.problem = (char *)(uintptr_t)problem;
+    storage.problem_code = code;
     set.host_id = host_id;
     set.incarnation = run_of(f, host_id);
     set.storage = &storage;
     command.what_case = DROVER__COMMAND__WHAT_HOST_STORAGE_SET;
     command.host_storage_set = &set;
     apply(f, &command);
+}
+
+static void tell_storage(struct fixture *f, uint64_t host_id, const char *problem)
+{
+    tell_coded(f, host_id, problem, DROVER__PROBLEM_CODE__PROBLEM_UNSPECIFIED);
 }
 
 static int setup_storage(void **state)
@@ -686,10 +692,37 @@ static void test_a_replaced_replica_is_kept_until_it_is_released(void **state)
     assert_string_equal(text_of(json_array_get(json_object_get(f->body, "copies"), 1), "state"), "removing");
 }
 
+static unsigned count_kind(struct fixture *f, const char *path, const char *list, const char *kind)
+{
+    json_t *items = json_object_get(ask(f, "GET", path, NULL, 200), list);
+    unsigned count = 0;
+    for (size_t i = 0; i < json_array_size(items); i++) {
+        count += strcmp(text_of(json_array_get(items, i), "kind"), kind) == 0;
+    }
+    return count;
+}
+
+static void test_a_pool_check_is_a_failure_only_when_overdue(void **state)
+{
+    struct fixture *f = *state;
+    (void)ask(f, "POST", "/disks", "{\"name\":\"db\",\"size\":\"1G\",\"hosts\":\"n3\"}", 201);
+    make_whole(f, 1);
+    (void)ask(f, "POST", "/vms", "{\"name\":\"db\",\"memory\":\"64M\",\"kernel\":\"/k\",\"disks\":[{\"disk\":\"db\"}]}",
+              201);
+    tell_coded(f, 3, "checking", DROVER__PROBLEM_CODE__PROBLEM_POOL_CHECKING);
+    assert_string_equal(text_of(ask(f, "GET", "/nodes/n3/storage", NULL, 200), "problem_kind"), "checking");
+    assert_int_equal(count_kind(f, "/events", "events", "host.storage_failed"), 0);
+    assert_int_equal(count_kind(f, "/cluster", "alerts", "storage_failed"), 0);
+    tell_coded(f, 3, "checking", DROVER__PROBLEM_CODE__PROBLEM_OTHER);
+    assert_int_equal(count_kind(f, "/events", "events", "host.storage_failed"), 1);
+    assert_int_equal(count_kind(f, "/cluster", "alerts", "storage_failed"), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_disk_is_made_shown_and_deleted, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_a_pool_check_is_a_failure_only_when_overdue, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_vm_migrates_to_a_host_without_a_replica, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_the_size_of_a_move_includes_snapshots, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_drain_of_replicas_lists_those_that_remain, setup_storage, teardown),

@@ -162,9 +162,35 @@ static void test_the_backup_limit_is_announced(void **state)
     assert_int_equal(f->event.message, EVENT_BACKUPS_BELOW_LIMIT);
 }
 
+static void report_update_check(struct fixture *f, const char *problem)
+{
+    const Drover__HostRecord *host = cluster_state_view(f->cluster.state)->hosts[0];
+    Drover__HostUpdates report = DROVER__HOST_UPDATES__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    report.host_id = host->host_id;
+    report.incarnation = host->incarnation;
+    report.checked_unix_ms = (NOW_S - 2 * DAY_S) * 1000;
+    report.problem = (char *)problem;
+    command.what_case = DROVER__COMMAND__WHAT_HOST_UPDATES;
+    command.host_updates = &report;
+    assert_int_equal(small_cluster_apply(&f->cluster, &command), 0);
+}
+
+static void test_update_checks_that_fail_for_days_are_told_once(void **state)
+{
+    struct fixture *f = *state;
+    report_update_check(f, "no mirror");
+    assert_false(look(f));
+    f->facts.now_unix_ms += DAY_S * 1000;
+    assert_told(f, "update.checks_failing", "no mirror");
+    report_update_check(f, "");
+    assert_told(f, "update.checks_work", "'h1'");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_update_checks_that_fail_for_days_are_told_once, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_certificate_that_ends_is_told_once, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_backup_limit_is_announced, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_short_lifetime_is_no_alert_while_acme_works, setup, teardown),
