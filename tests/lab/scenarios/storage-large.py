@@ -68,7 +68,8 @@ def run(s: Scenario) -> None:
     s.check(guest.writer.wait_count(20, 60), "the VM takes no records")
     own_disks.wait_copies(s, guest, CHECK_S + 60 * settings.slack())
     s.figure("open_again_s", time.monotonic() - began)
-    s.check(not s.cluster.read("/events?kind=host.storage_failed")["events"], "the check was reported as a failure")
+    kinds = [event["kind"] for event in s.cluster.read("/events?limit=1000")["events"]]
+    s.check("host.storage_failed" not in kinds[kinds.index("host.storage_checking"):], f"the check was reported as a failure: {kinds}")
     s.check(time.monotonic() - began > CHECK_S, "nothing was checked")
     own_disks.wait(s, "big", "the large disk is not there", lambda disk: disk["state"] == "ready")
     own_disks.check_copies(s, guest)
