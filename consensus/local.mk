@@ -140,6 +140,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/placement/placement_processor.c consensus/placement/placement_processor.h \
 	consensus/placement/replicas/placement_replicas.c consensus/placement/replicas/placement_replicas.h \
 	consensus/placement/placement_rules.c \
+	consensus/placement/preflight.c consensus/placement/preflight.h \
 	consensus/placement/restore_plan.c consensus/placement/restore_plan.h \
 	consensus/raft/raft_connect.c \
 	consensus/raft/raft_entry.c \

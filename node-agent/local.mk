@@ -240,7 +240,6 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/leader/controller_relief.c \
 	node-agent/decide/cluster/cluster_clock.c node-agent/decide/cluster/cluster_clock.h \
 	node-agent/decide/cluster/daily_schedule.c node-agent/decide/cluster/daily_schedule.h \
-	node-agent/decide/cluster/preflight.c node-agent/decide/cluster/preflight.h \
 	node-agent/decide/cluster/selftest_plan.c node-agent/decide/cluster/selftest_plan.h \
 	node-agent/decide/cluster/votes.c node-agent/decide/cluster/votes.h \
 	node-agent/decide/host/host_addresses.c \

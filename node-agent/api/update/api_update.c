@@ -11,6 +11,7 @@
 #include "consensus/events/event.h"
 #include "consensus/events/reason.h"
 #include "consensus/placement/placement.h"
+#include "consensus/placement/preflight.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/update/level_wait.h"
 #include "consensus/state/update/update.h"
@@ -20,7 +21,6 @@
 #include "node-agent/api/json/json_alert.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/update/update_handlers.h"
-#include "node-agent/decide/cluster/preflight.h"
 
 #define SHORT_DAY 3u /* letters: "sat" */
 #define WHEN_SIZE 64u

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node-agent/decide/backup/backup_schedule.h"
+#include "base/err.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/storage/bin.h"
 #include "consensus/state/cluster_state.h"
 #include "node-agent/decide/backup/backup_dates.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
 
+#include <stdio.h>
 #include <stdbool.h>
 #include <string.h>
 #include <time.h>
@@ -390,4 +392,24 @@ size_t backup_schedule_over(const Drover__ClusterState *record, uint64_t after_i
 {
     size_t count = find_over(record, NULL, after_id, now_unix_ms, ret_ids);
     return count == 0 ? 0 : find_over(record, backup_find(record, ret_ids[0]), after_id, now_unix_ms, ret_ids);
+}
+
+bool backup_schedule_is_idle(const struct cluster_state *state, const struct daily_schedule_clock *clock, char *ret_why)
+{
+    const Drover__ClusterState *record = cluster_state_view(state);
+    for (size_t i = 0; i < record->n_backups; i++) {
+        if (backup_is_open(record->backups[i])) {
+            (void)snprintf(ret_why, ERROR_TEXT_SIZE, "VM '%s' is being backed up", record->backups[i]->spec->name);
+            return false;
+        }
+    }
+    for (size_t i = 0; i < record->n_hosts; i++) {
+        const Drover__VmRecord *vm =
+            cluster_state_vm(state, backup_schedule_next(state, record->hosts[i]->host_id, clock));
+        if (vm != NULL) {
+            (void)snprintf(ret_why, ERROR_TEXT_SIZE, "VM '%s' is waiting for its backup", vm->spec->name);
+            return false;
+        }
+    }
+    return true;
 }

@@ -3,6 +3,7 @@
 #ifndef DROVER_NODE_AGENT_DECIDE_BACKUP_BACKUP_SCHEDULE_H
 #define DROVER_NODE_AGENT_DECIDE_BACKUP_BACKUP_SCHEDULE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -35,5 +36,9 @@ size_t backup_schedule_gone(const Drover__ClusterState *record, const Drover__Ba
  */
 size_t backup_schedule_over(const Drover__ClusterState *record, uint64_t after_id, uint64_t now_unix_ms,
                             uint64_t ret_ids[BACKUP_GONE_MAX]);
+
+/* No backup is running or due. False comes with the reason, of ERROR_TEXT_SIZE. */
+bool backup_schedule_is_idle(const struct cluster_state *state, const struct daily_schedule_clock *clock,
+                             char *ret_why);
 
 #endif

@@ -5,12 +5,13 @@
 #include <string.h>
 
 #include "consensus/events/legacy_record.h"
+#include "consensus/placement/preflight.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk_health.h"
 #include "consensus/state/update/update.h"
+#include "node-agent/decide/backup/backup_schedule.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
-#include "node-agent/decide/cluster/preflight.h"
 
 #define HOUR_MS        (UINT64_C(60) * 60 * 1000)
 #define SETTLE_MS      (2 * HOUR_MS) /* in which a new host gets its devices and networks */
@@ -104,7 +105,7 @@ static bool is_calm(const struct cluster_state *state, const struct placement_vi
             return false;
         }
     }
-    return preflight_backups(state, clock, ret_why);
+    return backup_schedule_is_idle(state, clock, ret_why);
 }
 
 static bool is_its_time(const Drover__ClusterState *record, const Drover__HostRecord *host,

@@ -6,10 +6,10 @@
 
 #include "consensus/events/reason.h"
 #include "consensus/placement/placement.h"
+#include "consensus/placement/preflight.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/update/update.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
-#include "node-agent/decide/cluster/preflight.h"
 #include "node-agent/decide/update/update_decision.h"
 
 #define PREPARE_MS (UINT64_C(5) * 60 * 1000) /* for each of its steps before the reset */

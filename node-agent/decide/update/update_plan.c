@@ -8,14 +8,15 @@
 #include "base/cleanup.h"
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_plan.h"
+#include "consensus/placement/preflight.h"
 #include "consensus/spec/vm_spec_container.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/move_progress.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/update/update.h"
 #include "consensus/state/vm/migration_tries.h"
+#include "node-agent/decide/backup/backup_schedule.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
-#include "node-agent/decide/cluster/preflight.h"
 #include "node-agent/decide/update/drill_plan.h"
 
 #define MINUTE_MS (UINT64_C(60) * 1000)
@@ -432,7 +433,7 @@ bool update_plan_next(const struct update_view *view, struct update_decision *re
     if (!preflight_possible_replicas(view->state, text)) {
         return hold(view, DISK_MS, text, NULL, ret_turn);
     }
-    if (!preflight_backups(view->state, view->clock, text)) {
+    if (!backup_schedule_is_idle(view->state, view->clock, text)) {
         return hold(view, BACKUP_MS, text, NULL, ret_turn);
     }
     return go_on(host, DROVER__UPDATE_STEP__UPDATE_STEP_EMPTIES, ret_turn);

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Disks of the cluster's in the API, alone and with VMs. */
+#include "consensus/placement/preflight.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "node-agent/api/auth/api_access.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_shared.h"
-#include "node-agent/decide/cluster/preflight.h"
 #include "tests/unit/node-agent/api/api_fixture.h"
 
 static void apply(struct fixture *f, Drover__Command *command)

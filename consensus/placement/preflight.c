@@ -1,15 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "node-agent/decide/cluster/preflight.h"
+#include "consensus/placement/preflight.h"
 
 #include <stdio.h>
 
 #include "base/err.h"
 #include "consensus/placement/placement.h"
-#include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_health.h"
-#include "node-agent/decide/backup/backup_schedule.h"
 
 #define SAY(text, ...) (void)snprintf(text, ERROR_TEXT_SIZE, __VA_ARGS__)
 
@@ -67,24 +65,4 @@ bool preflight_possible_replicas(const struct cluster_state *state, char *ret_wh
         pools += record->hosts[i]->storage != NULL && record->hosts[i]->storage->pool_bytes != 0;
     }
     return disks_in_sync(record, pools == 1, ret_why);
-}
-
-bool preflight_backups(const struct cluster_state *state, const struct daily_schedule_clock *clock, char *ret_why)
-{
-    const Drover__ClusterState *record = cluster_state_view(state);
-    for (size_t i = 0; i < record->n_backups; i++) {
-        if (backup_is_open(record->backups[i])) {
-            SAY(ret_why, "VM '%s' is being backed up", record->backups[i]->spec->name);
-            return false;
-        }
-    }
-    for (size_t i = 0; i < record->n_hosts; i++) {
-        const Drover__VmRecord *vm =
-            cluster_state_vm(state, backup_schedule_next(state, record->hosts[i]->host_id, clock));
-        if (vm != NULL) {
-            SAY(ret_why, "VM '%s' is waiting for its backup", vm->spec->name);
-            return false;
-        }
-    }
-    return true;
 }

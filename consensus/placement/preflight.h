@@ -3,8 +3,8 @@
  * Checks that the cluster is healthy enough for planned work that reduces its redundancy. Pure. False comes with the
  * reason, of ERROR_TEXT_SIZE.
  */
-#ifndef DROVER_NODE_AGENT_DECIDE_CLUSTER_PREFLIGHT_H
-#define DROVER_NODE_AGENT_DECIDE_CLUSTER_PREFLIGHT_H
+#ifndef DROVER_CONSENSUS_PLACEMENT_PREFLIGHT_H
+#define DROVER_CONSENSUS_PLACEMENT_PREFLIGHT_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -12,7 +12,6 @@
 #include "proto/cluster.pb-c.h"
 
 struct cluster_state;
-struct daily_schedule_clock;
 struct placement_view;
 
 /* It answers, and takes VMs. */
@@ -23,7 +22,5 @@ bool preflight_hosts(const struct cluster_state *state, const struct placement_v
 bool preflight_disks(const struct cluster_state *state, char *ret_why);
 /* The same, but if only one host has storage, one replica is enough: a second one would never come. */
 bool preflight_possible_replicas(const struct cluster_state *state, char *ret_why);
-/* None is being made, or due. */
-bool preflight_backups(const struct cluster_state *state, const struct daily_schedule_clock *clock, char *ret_why);
 
 #endif
