@@ -34,6 +34,7 @@ struct api_self {
     const char *watchdog_text; /* why there is none; may be NULL */
     uint32_t shutdown_move_s, shutdown_stop_s; /* as configured */
     bool can_reboot; /* systemd runs the agent */
+    bool leaving;    /* this host is shutting down, even if the cluster does not know it */
     uint64_t without_vote[LIMIT_HOSTS]; /* hosts that gave up their votes until they are back */
     uint64_t gives_up_vote;             /* a host that is about to; 0: none */
     const char *notice;  /* what is wrong with this host's settings or network, and only it knows; NULL: nothing */

@@ -134,6 +134,7 @@ void host_core_scan_done(struct host_core *core, uint64_t now_ms);
  * shut down (STOP) or ended (KILL) all the same, and none starts. It is told as soon as it
  * can be. NO: the host stays. */
 void host_core_leave_alone(struct host_core *core, Drover__HostLeaving leaving);
+bool host_core_is_leaving(const struct host_core *core);
 /* The VMMs of this host, numbered from 0; false: there are no more. `*ret_status` is NULL
  * until it has said something, and valid until the next call into the core. */
 bool host_core_vmm_at(const struct host_core *core, size_t index,

@@ -115,6 +115,12 @@ void host_core_leave_alone(struct host_core *core, Drover__HostLeaving leaving)
     core->alone_index = 0;
 }
 
+bool host_core_is_leaving(const struct host_core *core)
+{
+    return core->alone != DROVER__HOST_LEAVING__HOST_LEAVING_NO ||
+           core->leaving != DROVER__HOST_LEAVING__HOST_LEAVING_NO;
+}
+
 bool host_core_vmm_at(const struct host_core *core, size_t index,
                       const Drover__VmStatus **ret_status)
 {

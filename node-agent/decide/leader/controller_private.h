@@ -94,7 +94,7 @@ struct controller_host {
     uint64_t proof_index;           /* of its last death that this leader has seen */
     uint64_t up_ms;                 /* when this leader first saw that run up: a sign of life */
     uint64_t drained_ms;            /* since when this leader sees it draining; 0: it is not */
-    uint64_t stuck_ms;              /* since when none of the VMs that its shutdown waits for can migrate; 0: some can */
+    uint64_t stuck_ms;              /* since when the phase of its shutdown has nothing to wait for; 0: it has */
     uint64_t away_ms;               /* since when it has no lease, as controller_disks.c has seen; 0: it has one */
     uint64_t overloaded_ms;         /* since when it is overloaded without relief; 0: it is not */
     char overload[ERROR_TEXT_SIZE]; /* what was measured, while `overloaded_ms` is set */
