@@ -97,6 +97,8 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/vm/apply_vm_disks.c consensus/commands/vm/apply_vm_disks.h \
 	consensus/commands/vm/apply_vm_failure.c consensus/commands/vm/apply_vm_failure.h \
 	consensus/commands/vm/apply_vm_rename.c consensus/commands/vm/apply_vm_rename.h \
+	consensus/commands/vm/apply_vm_hold.c consensus/commands/vm/apply_vm_hold.h \
+	consensus/commands/vm/restart_task.c consensus/commands/vm/restart_task.h \
 	consensus/commands/vm/apply_vm_restart.c consensus/commands/vm/apply_vm_restart.h \
 	consensus/commands/vm/apply_vm_rollback.c consensus/commands/vm/apply_vm_rollback.h \
 	consensus/commands/vm/vm_affinity.c consensus/commands/vm/vm_affinity.h \
@@ -225,6 +227,8 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/vm/migration_defaults.c consensus/state/vm/migration_defaults.h \
 	consensus/state/vm/migration_rdma.c consensus/state/vm/migration_rdma.h \
 	consensus/state/vm/migration_tries.c consensus/state/vm/migration_tries.h \
+	consensus/state/vm/spec_access.c consensus/state/vm/spec_access.h \
+	consensus/state/vm/vm_hold.c consensus/state/vm/vm_hold.h \
 	consensus/state/vm/spec_conflicts.c consensus/state/vm/spec_conflicts.h \
 	consensus/state/vm/ip_conflicts.c consensus/state/vm/ip_conflicts.h \
 	consensus/state/vm/late_writes.c consensus/state/vm/late_writes.h \

@@ -287,6 +287,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/leader/controller_private.h \
 	node-agent/decide/leader/controller_remove.c \
 	node-agent/decide/leader/controller_report.c \
+	node-agent/decide/leader/controller_restart.c node-agent/decide/leader/controller_restart.h \
 	node-agent/decide/leader/controller_return.c \
 	node-agent/decide/leader/controller_selftest.c \
 	node-agent/decide/leader/controller_stall.c \

@@ -23,6 +23,7 @@
 #include "consensus/spec/vm_spec.h"
 #include "consensus/state/cluster_state_private.h"
 #include "consensus/state/record.h"
+#include "consensus/state/task/task_record.h"
 #include "consensus/state/vm/spec_conflicts.h"
 #include "consensus/state/monitor/ups.h"
 #include "consensus/state/state_index.h"
@@ -207,6 +208,13 @@ static bool vm_valid(const struct cluster_state *state, size_t at, struct error 
     if (state_index_conflicts(state->state_index, vm->spec, vm) &&
         !others_valid(record, at, err)) {
         return false;
+    }
+    if (vm->hold != NULL && vm->hold->previous != NULL && vm_spec_check(vm->hold->previous->spec, err) != 0) {
+        return false;
+    }
+    const Drover__TaskRecord *task = task_record_find(record, vm->task_id);
+    if (task_record_is_active(task) && task->type == TASK_TYPE(RESTART) && vm->hold == NULL) {
+        return BROKEN("VM '%s' is restarting, but holds nothing", vm->spec->name);
     }
     if (vm->n_failures > LIMIT_HOSTS) {
         return BROKEN("VM '%s' has too many start failure records",

@@ -66,6 +66,7 @@ struct apply_step;
     ROW(VM_ASSIGN,             vm_assign,             VmAssign,            0, apply_vm_assign)            \
     ROW(VM_STARTED,            vm_started,            VmStarted,           0, apply_vm_started)           \
     ROW(VM_STOPPED,            vm_stopped,            VmStopped,           0, apply_vm_stopped)           \
+    ROW(VM_RESTART_FAILED,     vm_restart_failed,     VmRestartFailed,     4, restart_task_failed)        \
     ROW(VM_RESTART,            vm_restart,            VmRestart,           1, apply_vm_restart)           \
     ROW(VM_RENAME,             vm_rename,             VmRename,            2, apply_vm_rename)            \
     ROW(VM_SET_BALLOON,        vm_set_balloon,        VmSetBalloon,        0, apply_vm_set_balloon)       \

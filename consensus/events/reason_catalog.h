@@ -24,6 +24,11 @@
     ROW(TASK_VM_NOT_STOPPED, "host '%s' has not confirmed that VM '%s' has stopped: see 'drover status'")              \
     ROW(TASK_VM_NOT_STARTED, "VM '%s' has not started again in time: see 'drover vm show %s'")                         \
     ROW(TASK_VM_SHUT_DOWN, "VM '%s' was shut down with host '%s' instead of migrating")                                \
+    ROW(RESTART_FELL_BACK, "the change was reverted, because VM '%s' could not start with it: %s") \
+    ROW(RESTART_NOT_STARTED, "VM '%s' cannot start: %s") \
+    ROW(RESTART_NO_FALLBACK, "VM '%s' is down, because reverting the change would restore revoked access (%s): %s") \
+    ROW(RESTART_TIMED_OUT, "the change was reverted, because VM '%s' did not start with it in time") \
+    ROW(RESTART_PENDING, "VM '%s' has not stopped in time; it still restarts once it has: see 'drover status'") \
     TWIN(DISK_TASK_HOST_LOST, "the host was restarted or has failed") \
     TWIN(HOST_PROBLEM_UNKNOWN, "host '%s': no reason was reported") \
     TWIN(IMPORT_UNDONE_NOTE, "The VM no longer starts here: start it where its files came from.") \

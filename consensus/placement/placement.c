@@ -16,6 +16,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/vm/vm_hold.h"
 #include "proto/machine.h"
 #include "proto/old_vmm.h"
 
@@ -104,7 +105,8 @@ void placement_map_init(struct placement_map *map, const struct cluster_state *s
     for (size_t i = 0; i < record->n_hosts && i < LIMIT_HOSTS; i++) {
         const struct cluster_vms *vms = cluster_state_host_vms(state, record->hosts[i]->host_id);
         for (size_t v = 0; v < vms->count; v++) {
-            placement_map_add(map, i, vms->at[v]->spec);
+            Drover__VmSpec buffer;
+            placement_map_add(map, i, vm_hold_footprint(vms->at[v], record->hosts[i]->host_id, &buffer));
         }
     }
     const struct cluster_vms *pending = cluster_state_vms(state, CLUSTER_VMS_PENDING);
@@ -138,7 +140,7 @@ void placement_map_unreserve(struct placement_map *map)
 
 bool placement_map_overrides(const Drover__VmRecord *vm)
 {
-    return vm->owner_host_id == 0 && (vm->proof_index != 0 || vm->restart_host_id != 0);
+    return vm->owner_host_id == 0 && (vm->proof_index != 0 || vm->restart_host_id != 0 || vm->hold != NULL);
 }
 
 static uint32_t newest_of(const Drover__HostRecord *host)
@@ -213,7 +215,7 @@ static Drover__PlacementRefusal refusal(const struct placement_map *map,
     if (host->state != DROVER__HOST_STATE__HOST_STATE_UP) {
         return DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_NOT_UP;
     }
-    if (cluster_state_host_empties(host)) {
+    if (cluster_state_host_empties(host) && !vm_hold_admits(vm, host)) {
         return DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_DRAINING;
     }
     if (!view->usable(view->owner, host->host_id)) {
@@ -228,7 +230,7 @@ static Drover__PlacementRefusal refusal(const struct placement_map *map,
     if (!has_disks(map, vm, host->host_id)) {
         return DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_DISK;
     }
-    return left_bytes < vm->spec->memory_bytes
+    return left_bytes < vm->spec->memory_bytes && !vm_hold_covers(vm, host->host_id)
                ? DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_MEMORY
                : DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_NONE;
 }
@@ -303,14 +305,33 @@ static void judge(const struct placement_map *map, const Drover__VmRecord *vm, u
     ret_choice->host_id = best != NULL ? best->host_id : 0;
 }
 
+/* Stops counting a VM of the state on a host that lists it. */
+static void release_footprint(struct placement_map *map, const Drover__VmRecord *vm, uint64_t host_id)
+{
+    const Drover__ClusterState *record = cluster_state_view(map->state);
+    long at = record_host_position(record, host_id);
+    Drover__VmSpec buffer;
+    const Drover__VmSpec *footprint = vm_hold_footprint(vm, host_id, &buffer);
+    if (at >= 0) {
+        placement_map_release(map, (size_t)at, footprint);
+        map->overhead_bytes[at] -= memory_budget_overhead(record->hosts[at], footprint);
+    }
+}
+
 void placement_map_judge(const struct placement_map *map, const Drover__VmRecord *vm,
                          uint64_t except_host_id, struct placement_choice *ret_choice)
 {
-    if (!map->reserves || (vm->pending_migration == NULL && !placement_map_overrides(vm))) {
+    /* `vm` may be a supposed record, while the map counts the real one. */
+    const Drover__VmRecord *real = vm->hold != NULL ? cluster_state_vm(map->state, vm->vm_id) : NULL;
+    bool held = real != NULL && real->hold != NULL && real->owner_host_id == 0 && vm->owner_host_id == 0;
+    if (!held && (!map->reserves || (vm->pending_migration == NULL && !placement_map_overrides(vm)))) {
         judge(map, vm, except_host_id, ret_choice);
         return;
     }
     struct placement_map own = *map;
+    if (held) {
+        release_footprint(&own, real, real->hold->host_id);
+    }
     if (placement_map_overrides(vm)) {
         placement_map_unreserve(&own);
     } else {
@@ -601,7 +622,7 @@ int placement_check_restart(const struct cluster_state *state, const struct plac
     stopped.migration = NULL;
     placement_map_init(&map, state, view);
     placement_map_unreserve(&map);
-    placement_map_release(&map, (size_t)record_host_position(record, vm->owner_host_id), vm->spec);
+    release_footprint(&map, cluster_state_vm(state, vm->vm_id), vm->owner_host_id);
     placement_map_judge(&map, &stopped, 0, &choice);
     struct error cause = {0};
     for (unsigned i = 0; i < choice.count; i++) {

@@ -20,9 +20,11 @@
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/update/update.h"
+#include "consensus/state/vm/vm_hold.h"
 
 /* What speaks against a host, the gravest first. A broken affinity rule, PLANNER_RULE_COST, follows COST_EVACUATE. */
 #define COST_FAILURE   (UINT32_C(1) << 25) /* each time that the host failed to start or receive the VM */
+#define COST_DRAINING  (UINT32_C(1) << 24) /* it is in maintenance mode, and only holds the place of a restarting VM */
 #define COST_CROWDED   (UINT32_C(1) << 22) /* it has fewer CPUs than the VM, or no memory but its huge pages */
 #define COST_EVACUATE  (UINT32_C(1) << 21) /* it is graded evacuate, or an uplink that the VM needs is down */
 #define COST_REPLICAS  (UINT32_C(1) << 14) /* the VM's replicas must move there first, and one more for each GiB */
@@ -183,7 +185,7 @@ static uint32_t host_cost(const Drover__VmRecord *vm, const struct placement_req
 {
     char reason[CPU_TRAITS_REASON_SIZE];
     uint64_t home = home_of(vm, request->need);
-    uint32_t away = home != 0 && home != host->host_id ? COST_AWAY : 0;
+    uint32_t away = home != 0 && home != host->host_id && !vm_hold_is_on(vm, host->host_id) ? COST_AWAY : 0;
     if (may_stay(request) && host->host_id == vm->owner_host_id) {
         return away + (placement_rules_host_allowed(vm->spec, host->name) ? 0 : PLANNER_RULE_COST);
     }
@@ -202,6 +204,7 @@ static uint32_t host_cost(const Drover__VmRecord *vm, const struct placement_req
         return suits ? away + migration_cost(vm) : PLANNER_NEVER;
     }
     return (verdict->failures < FAILURES_MAX ? verdict->failures : FAILURES_MAX) * COST_FAILURE +
+           (cluster_state_host_empties(host) ? COST_DRAINING : 0) +
            (crowded || verdict->in_pool ? COST_CROWDED : 0) + graded + away + (verdict->unlike ? COST_UNLIKE : 0);
 }
 
@@ -252,6 +255,10 @@ static void describe_vm(const struct builder *builder, const struct placement_re
         if ((map.moved_replicas >> i & 1) != 0 && ret_vm->cost[i] != PLANNER_NEVER && !may_stay(request)) {
             ret_vm->cost[i] += COST_REPLICAS + (uint32_t)(gib < REPLICAS_MAX ? gib : REPLICAS_MAX);
         }
+    }
+    if (request->need == PLACEMENT_NEED_START && vm.hold != NULL) {
+        /* Its memory is held there, and its cost there says whether any more that it needs is free. */
+        ret_vm->current = (int)record_host_position(builder->record, vm.hold->host_id);
     }
     if (request->need == PLACEMENT_NEED_LEAVE && vm.pending_migration != NULL && map.reserves) {
         /* Its memory is reserved there, so it needs none that is free. */
@@ -312,7 +319,8 @@ static void describe_hosts(struct builder *builder)
         const struct placement_request *promise = &builder->plan->requests[i];
         const Drover__VmRecord *vm = cluster_state_vm(builder->map.state, promise->vm_id);
         long at = record_host_position(record, promise->host_id);
-        if (at >= 0 && placement_place(vm) != promise->host_id && vm->owner_host_id != promise->host_id) {
+        if (at >= 0 && placement_place(vm) != promise->host_id && vm->owner_host_id != promise->host_id &&
+            !vm_hold_covers(vm, promise->host_id)) {
             placement_map_add(&builder->map, (size_t)at, vm->spec);
         }
     }

@@ -61,7 +61,7 @@ enum cluster_vm_group {
 };
 const struct cluster_vms *cluster_state_vms(const struct cluster_state *state,
                                             enum cluster_vm_group group);
-/* Those that the host owns, is to receive, or still has memory of. */
+/* Those that the host owns, is to receive, still has memory of, or holds memory for (vm/vm_hold.h). */
 const struct cluster_vms *cluster_state_host_vms(const struct cluster_state *state,
                                                  uint64_t host_id);
 

@@ -214,7 +214,7 @@ uint64_t state_index_named(const struct state_index *index, const char *name)
 /* ---- lists ------------------------------------------------------------------------- */
 
 #define GROUPS   (CLUSTER_VMS_AWAITED + 1)
-#define KEYS_MAX (GROUPS + 3)
+#define KEYS_MAX (GROUPS + 4)
 
 static uint64_t group_key(enum cluster_vm_group group)
 {
@@ -251,6 +251,7 @@ static unsigned keys_of(const Drover__VmRecord *vm, uint64_t keys[KEYS_MAX])
     add_host(keys, &count, vm->owner_host_id);
     add_host(keys, &count, vm->migration != NULL ? vm->migration->target_host_id : 0);
     add_host(keys, &count, vm->dependence != NULL ? vm->dependence->host_id : 0);
+    add_host(keys, &count, vm->hold != NULL ? vm->hold->host_id : 0);
     if (wanted && (vm->owner_host_id == 0 || vm->started_epoch != vm->epoch)) {
         keys[count++] = group_key(CLUSTER_VMS_STARTING);
     }

@@ -9,6 +9,7 @@
 #include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
+#include "consensus/state/vm/vm_hold.h"
 
 void apply_drain_tell_end(struct apply_step *step, enum event_message message, const Drover__HostRecord *host)
 {
@@ -56,7 +57,7 @@ static bool is_empty(const struct apply_step *step, const Drover__HostRecord *ho
         const Drover__VmRecord *vm = vms->at[i] != step->gone_vm ? step_vm(step, vms->at[i]->vm_id) : NULL;
         if (vm != NULL &&
             (vm->owner_host_id == host_id || (vm->migration != NULL && vm->migration->target_host_id == host_id) ||
-             (vm->dependence != NULL && vm->dependence->host_id == host_id))) {
+             (vm->dependence != NULL && vm->dependence->host_id == host_id) || vm_hold_is_on(vm, host_id))) {
             return false;
         }
     }

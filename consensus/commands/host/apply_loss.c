@@ -29,6 +29,7 @@
 #include "consensus/commands/migration/apply_postcopy.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_reason.h"
+#include "consensus/commands/vm/apply_vm_hold.h"
 #include "consensus/commands/vm/apply_vm_restart.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
@@ -63,6 +64,7 @@ void apply_loss_take(struct apply_step *step, Drover__VmRecord *vm,
     }
     if (death_takes(step, host, vm)) {
         CHECK(host->proof_index != 0 && host_check_proof_covers(host->proof, vm));
+        apply_vm_hold_leave_owner(step, vm);
         vm->owner_host_id = 0;
         vm->proof_index = host->proof_index;
         apply_postcopy_clear(vm);

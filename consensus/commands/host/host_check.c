@@ -9,6 +9,7 @@
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/placement/placement_map.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/vm/vm_hold.h"
 
 static bool is_up(const Drover__HostRecord *host)
 {
@@ -44,7 +45,7 @@ int host_check_memory(struct apply_step *step, uint64_t host_id, const Drover__V
     if (host == NULL) {
         return host_check_refuse_unknown(step, host_id);
     }
-    if (!is_up(host) || host->witness || cluster_state_host_empties(host)) {
+    if (!is_up(host) || host->witness || (cluster_state_host_empties(host) && !vm_hold_admits(vm, host))) {
         return step_refusal(step, REFUSAL(HOST_UNAVAILABLE), host->name,
                             !is_up(host)    ? STEP_WORDING(step, HOST_UNAVAILABLE_PART)
                             : host->witness ? STEP_WORDING(step, HOST_UNAVAILABLE_PART_2)
@@ -57,7 +58,7 @@ int host_check_memory(struct apply_step *step, uint64_t host_id, const Drover__V
     char needed[DISK_SIZE_TEXT_SIZE], left[DISK_SIZE_TEXT_SIZE];
     uint64_t used = step_host_memory_used(step, host_id, vm->vm_id);
     uint64_t free_bytes = host->memory_bytes > used ? host->memory_bytes - used : 0;
-    if (vm->spec->memory_bytes > free_bytes) {
+    if (vm->spec->memory_bytes > free_bytes && !vm_hold_covers(vm, host_id)) {
         return step_refusal(step, REFUSAL(HOST_MEMORY_INSUFFICIENT), vm->spec->name,
                             disk_capacity_size_text(vm->spec->memory_bytes, needed), host->name,
                             disk_capacity_size_text(free_bytes, left));

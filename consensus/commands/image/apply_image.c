@@ -23,6 +23,7 @@
 #include "consensus/spec/text.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/record.h"
+#include "consensus/state/vm/vm_hold.h"
 
 #define BROKEN(...) (error_set(err, DROVER_EMALFORMED, __VA_ARGS__), false)
 
@@ -256,7 +257,8 @@ static int check_delete(struct apply_step *step, const Drover__ImageRecord *imag
     for (size_t i = 0; i < step->record->n_vms; i++) {
         const Drover__VmRecord *vm = step_vm_at(step, i);
         const Drover__VmSpec *next = vm->next_start != NULL ? vm->next_start->spec : NULL;
-        if (spec_names(vm->spec, image->name) || spec_names(next, image->name)) {
+        if (spec_names(vm->spec, image->name) || spec_names(next, image->name) ||
+            spec_names(vm_hold_previous(vm), image->name)) {
             bool disc = strcmp(vm->spec->kernel, image->name) != 0 && strcmp(vm->spec->initrd, image->name) != 0;
             return step_refuse(
                 step, DROVER_EINUSE, "image_in_use",

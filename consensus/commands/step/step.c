@@ -23,6 +23,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
+#include "consensus/state/vm/vm_hold.h"
 
 /* ---- records ----------------------------------------------------------------------- */
 
@@ -135,13 +136,8 @@ const Drover__Selftest *step_selftest(const struct apply_step *step)
 uint64_t step_host_memory_used(const struct apply_step *step, uint64_t host_id,
                                uint64_t except_vm_id)
 {
-    uint64_t used = 0;
     CHECK(step->vm_count == 0); /* what the step changes would not count */
-    const struct cluster_vms *vms = state_index_host(step->state_index, host_id);
-    for (size_t i = 0; i < vms->count; i++) {
-        used += vms->at[i]->vm_id != except_vm_id ? vms->at[i]->spec->memory_bytes : 0;
-    }
-    return used;
+    return vm_hold_memory_used(state_index_host(step->state_index, host_id), host_id, except_vm_id);
 }
 
 /* ---- writing ----------------------------------------------------------------------- */

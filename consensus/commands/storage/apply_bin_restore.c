@@ -215,6 +215,8 @@ static void settle(struct apply_step *step, Drover__VmRecord *vm)
     vm->wanted = DROVER__VM_WANTED__VM_WANTED_STOPPED;
     vm->home_host_id = 0;
     vm->restart_host_id = 0;
+    record_free(vm->hold);
+    vm->hold = NULL;
     record_free(vm->next_start);
     vm->next_start = NULL;
     record_free(vm->placement);

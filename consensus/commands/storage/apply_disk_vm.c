@@ -29,6 +29,7 @@
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/lost_blocks.h"
+#include "consensus/state/vm/vm_hold.h"
 
 #define DEVICE_SIZE (sizeof(DISK_DEVICE_PREFIX) + 64)
 #define FORMAT_RAW  "raw"
@@ -267,12 +268,13 @@ static int follow_description(struct apply_step *step, const Drover__VmRecord *b
                               const Drover__VmRecord *now)
 {
     const Drover__VmSpec *old[] = {before != NULL ? before->spec : NULL,
-                                   next_spec(before)};
-    const Drover__VmSpec *new[] = {now != NULL ? now->spec : NULL, next_spec(now)};
+                                   next_spec(before), before != NULL ? vm_hold_previous(before) : NULL};
+    const Drover__VmSpec *new[] = {now != NULL ? now->spec : NULL, next_spec(now),
+                                   now != NULL ? vm_hold_previous(now) : NULL};
     int rv = 0;
-    for (size_t i = 0; rv == 0 && i < 2 * SPEC_DISKS_MAX; i++) {
-        uint64_t disk_id = disk_id_at(old[i % 2], i / 2);
-        if (disk_id != 0 && !spec_has(new[0], disk_id) && !spec_has(new[1], disk_id)) {
+    for (size_t i = 0; rv == 0 && i < 3 * SPEC_DISKS_MAX; i++) {
+        uint64_t disk_id = disk_id_at(old[i % 3], i / 3);
+        if (disk_id != 0 && !spec_has(new[0], disk_id) && !spec_has(new[1], disk_id) && !spec_has(new[2], disk_id)) {
             rv = set_vm(step, disk_id, before->vm_id, 0);
         }
     }

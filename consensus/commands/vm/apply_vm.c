@@ -31,6 +31,7 @@
 #include "consensus/commands/vm/apply_vm_defaults.h"
 #include "consensus/commands/vm/apply_vm_disks.h"
 #include "consensus/commands/vm/apply_vm_failure.h"
+#include "consensus/commands/vm/apply_vm_hold.h"
 #include "consensus/commands/vm/apply_vm_restart.h"
 #include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/commands/vm/vm_changed.h"
@@ -359,7 +360,7 @@ int apply_vm_set_wanted(struct apply_step *step, const Drover__VmSetWanted *orde
     if (wanted == before->wanted && !anew && before->next_start == NULL) {
         return 0;
     }
-    if (before->next_start != NULL && before->owner_host_id != 0 &&
+    if (before->next_start != NULL && (before->owner_host_id != 0 || before->hold != NULL) &&
         wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING) {
         return 0; /* that is what it is stopped for */
     }
@@ -588,7 +589,11 @@ int apply_vm_stopped(struct apply_step *step, const Drover__VmStopped *order)
     if (order->guest_powered_off || vm->wanted == DROVER__VM_WANTED__VM_WANTED_KILLED) {
         vm->wanted = DROVER__VM_WANTED__VM_WANTED_STOPPED;
     }
-    if (wants_a_host(vm)) {
+    apply_vm_clock_set(step, &vm->clock, order->clock);
+    apply_vm_hold_leave_owner(step, vm);
+    if (vm->hold != NULL && (wants_a_host(vm) || vm->next_start != NULL)) {
+        apply_home_leave(step, vm, vm->home_host_id);
+    } else if (wants_a_host(vm)) {
         apply_home_leave(step, vm, 0);
     } else {
         vm->home_host_id = 0;
@@ -599,7 +604,6 @@ int apply_vm_stopped(struct apply_step *step, const Drover__VmStopped *order)
     vm->proof_index = 0;
     vm->restart_host_id = vm->next_start != NULL ? order->host_id : 0;
     vm_answer_disc_drop(vm, ran && order->shut_down);
-    apply_vm_clock_set(step, &vm->clock, order->clock);
     apply_postcopy_clear(vm);
     return apply_vm_restart_next(step, vm);
 }

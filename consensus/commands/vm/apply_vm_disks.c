@@ -20,6 +20,7 @@
 #include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
 #include "consensus/state/vm/device_checks.h"
+#include "consensus/state/vm/vm_hold.h"
 
 #define ONE_HOSTS "host:"
 
@@ -89,7 +90,7 @@ static bool may_be_shared(const struct apply_step *step, const Drover__VmDisks *
 
 static bool holds_disks(const Drover__VmRecord *vm)
 {
-    return vm->owner_host_id != 0 && vm->disks_epoch == vm->epoch;
+    return (vm->owner_host_id != 0 && vm->disks_epoch == vm->epoch) || vm_hold_is_on(vm, vm->disks_host_id);
 }
 
 static int check_others(struct apply_step *step, const Drover__VmDisks *order)
@@ -106,7 +107,7 @@ static int check_others(struct apply_step *step, const Drover__VmDisks *order)
                                          "%.64s: stop that VM, or "
                                          "make it read-only in both",
                                          order->disks[j]->path, vm->spec->name,
-                                         step_host_name(step, vm->owner_host_id, name), other->path);
+                                         step_host_name(step, vm->hold != NULL ? vm->disks_host_id : vm->owner_host_id, name), other->path);
             }
         }
     }

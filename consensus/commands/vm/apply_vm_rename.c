@@ -17,6 +17,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/cluster_state_private.h"
 #include "consensus/state/import/import.h"
+#include "consensus/state/vm/vm_hold.h"
 
 struct renaming {
     const char *before, *name;
@@ -130,17 +131,20 @@ static int follow_in_vms(struct apply_step *step, const struct renaming *renamin
 {
     for (size_t i = 0; i < step->record->n_vms; i++) {
         const Drover__VmRecord *other = step->record->vms[i];
-        if (contradicts(other->spec, renaming) || contradicts(next_spec(other), renaming)) {
+        if (contradicts(other->spec, renaming) || contradicts(next_spec(other), renaming) ||
+            contradicts(vm_hold_previous(other), renaming)) {
             return step_refuse(
                 step, DROVER_ECONFLICT, "affinity_conflict",
                 "VM '%s{vm}' would have to run both apart from and together with '%s': change its affinity rules first",
                 other->spec->name, renaming->name);
         }
-        bool named = has_rule(other->spec, renaming->before) || has_rule(next_spec(other), renaming->before);
+        bool named = has_rule(other->spec, renaming->before) || has_rule(next_spec(other), renaming->before) ||
+                     has_rule(vm_hold_previous(other), renaming->before);
         Drover__VmRecord *edited = named ? step_edit_vm_at(step, i) : NULL;
         if (edited != NULL) {
             follow(step, edited->spec, renaming);
             follow(step, next_spec(edited), renaming);
+            follow(step, vm_hold_previous(edited), renaming);
         }
     }
     return 0;

@@ -7,7 +7,7 @@
 
 struct apply_step;
 
-/* Nobody has the VM any more: whether it was stopped only to start again. */
+/* The VM has just lost its owner. If it was stopped only to start again, its pending change applies now. */
 int apply_vm_restart_next(struct apply_step *step, Drover__VmRecord *vm);
 
 #endif

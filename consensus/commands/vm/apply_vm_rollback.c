@@ -11,6 +11,7 @@
 #include "consensus/commands/step/step_reason.h"
 #include "consensus/commands/storage/apply_snapshot.h"
 #include "consensus/commands/vm/apply_vm_restart.h"
+#include "consensus/commands/vm/restart_task.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/snapshot.h"
@@ -51,6 +52,7 @@ static void tell(struct apply_step *step, const Drover__VmRecord *vm)
     const struct error refusal = step_reason_take_refusal(step);
     step_event(step, EVENT_VM_ROLLBACK_FAILED, STEP_SUBJECT(.vm_id = vm->vm_id), .vm = vm->spec->name,
                .why = REASON_REFUSAL(&refusal));
+    restart_task_spoil(step, vm, REASON_REFUSAL(&refusal));
 }
 
 int apply_vm_rollback_go(struct apply_step *step, Drover__VmRecord *vm, bool *ret_waits)

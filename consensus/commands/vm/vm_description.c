@@ -105,3 +105,14 @@ int vm_description_set(struct apply_step *step, Drover__VmRecord *vm, const Drov
     apply_vm_failure_forget(vm, 0);
     return 0;
 }
+
+void vm_description_revert(struct apply_step *step, Drover__VmRecord *vm, Drover__VmSpec *previous)
+{
+    Drover__VmSpec *failed = vm->spec;
+    vm->spec = previous;
+    vm_changed_tell(step, vm, failed);
+    record_free(failed);
+    apply_usb_describe(vm);
+    STEP_CLEAR_REASON(vm, last_error);
+    apply_vm_failure_forget(vm, 0);
+}

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "consensus/events/refusal.h"
 #include "consensus/spec/vm_static_ip.h"
+#include "consensus/state/vm/vm_hold.h"
 
 /* An address that a NIC asks for. */
 struct claim {
@@ -69,6 +70,7 @@ static int check_claim(const Drover__ClusterState *record, const Drover__VmRecor
     for (size_t i = 0; i < record->n_vms; i++) {
         const Drover__VmRecord *vm = record->vms[i];
         if (vm != own && (is_configured(vm->spec, claim) || is_seen(vm, claim) ||
+                          (vm_hold_previous(vm) != NULL && is_configured(vm_hold_previous(vm), claim)) ||
                           (vm->next_start != NULL && is_configured(vm->next_start->spec, claim)))) {
             return refusal_set(err, REFUSAL(IP_USED_BY_VM), vm->spec->name, address);
         }

@@ -10,6 +10,7 @@
 #include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
 #include "consensus/state/vm/ip_conflicts.h"
+#include "consensus/state/vm/vm_hold.h"
 
 static bool disk_agrees(const Drover__DiskSpec *disk, const Drover__VmSpec *other)
 {
@@ -96,6 +97,39 @@ static int find_conflict(const Drover__ClusterState *record, const struct state_
     return 0;
 }
 
+/* `held` may be NULL. */
+static int check_held_spec(const Drover__VmSpec *spec, const Drover__VmSpec *held, struct error *err)
+{
+    const char *path;
+    if (held != NULL && !spec_conflicts_disks_agree(spec, held, &path)) {
+        return error_at(err, refusal_set(err, REFUSAL(DISK_IN_USE), path, held->name), disk_index(spec, path));
+    }
+    for (size_t i = 0; held != NULL && i < spec->n_nics; i++) {
+        const char *mac = spec->nics[i]->mac;
+        for (size_t k = 0; mac[0] != '\0' && k < held->n_nics; k++) {
+            if (strcmp(mac, held->nics[k]->mac) == 0) {
+                return error_at(err, refusal_set(err, REFUSAL(MAC_IN_USE), mac, held->name), i);
+            }
+        }
+    }
+    return 0;
+}
+
+/* A restarting VM also claims what it is about to get, and what it would fall back to. */
+static int check_held(const Drover__ClusterState *record, uint64_t own_id, const Drover__VmSpec *spec,
+                      struct error *err)
+{
+    int rv = 0;
+    for (size_t i = 0; rv == 0 && i < record->n_vms; i++) {
+        const Drover__VmRecord *vm = record->vms[i];
+        if (vm->hold != NULL && vm->vm_id != own_id) {
+            rv = check_held_spec(spec, vm_hold_previous(vm), err);
+            rv = rv == 0 && vm->next_start != NULL ? check_held_spec(spec, vm->next_start->spec, err) : rv;
+        }
+    }
+    return rv;
+}
+
 int spec_conflicts_check(const Drover__ClusterState *record, const struct state_index *index, uint64_t own_id,
                          const Drover__VmSpec *spec, struct error *err)
 {
@@ -103,6 +137,7 @@ int spec_conflicts_check(const Drover__ClusterState *record, const struct state_
     int rv = state_index_conflicts(index, spec, own < 0 ? NULL : record->vms[own])
                  ? find_conflict(record, index, own_id, spec, err)
                  : 0;
+    rv = rv != 0 ? rv : check_held(record, own_id, spec, err);
     rv = rv != 0 ? rv : ip_conflicts_check(record, own < 0 ? NULL : record->vms[own], spec, err);
     rv = rv != 0 ? rv : vm_spec_affinity_check_hosts(record, spec, err);
     return rv != 0 ? rv : vm_spec_usb_check_use(record, own_id, spec->usb, err);

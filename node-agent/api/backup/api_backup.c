@@ -453,9 +453,7 @@ static void propose(struct api_call *call, Drover__VmSpec *spec, struct api_new_
         restart.spec = spec;
         restart.new_disks = new_disks->list;
         restart.n_new_disks = new_disks->count;
-        command.what_case = DROVER__COMMAND__WHAT_VM_RESTART;
-        command.vm_restart = &restart;
-        api_propose(call, &command, api_vm_answer_200);
+        api_vm_restart_propose(call, &restart);
         return;
     }
     update.vm_id = vm->vm_id;

@@ -14,6 +14,7 @@
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/replica_move.h"
+#include "consensus/state/vm/vm_hold.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/host/host_handlers.h"
@@ -51,7 +52,7 @@ static bool explain_owned(struct api_call *call, const struct placement_plan *pl
         (void)snprintf(ret_why, size, "it is shutting down");
         return true;
     }
-    if (strcmp(state, "starting") == 0) {
+    if (strcmp(state, "starting") == 0 && !vm_hold_is_on(vm, host->host_id)) {
         (void)snprintf(ret_why, size, "it is being released, so that another host can start it");
         return true;
     }
@@ -122,6 +123,10 @@ static bool explain(struct api_call *call, const struct placement_plan *plan, co
         (void)snprintf(ret_why, size,
                        "it runs on %s, and post-copy is still transferring its memory from here",
                        json_host_name(state, vm->owner_host_id));
+    } else if (vm_hold_is_on(vm, host->host_id) && vm->owner_host_id != host->host_id && !host->leaving) {
+        *ret_stuck = record_failure(vm, host->host_id) != NULL && vm_hold_previous(vm) == NULL;
+        (void)snprintf(ret_why, size, *ret_stuck ? "it keeps its place here, but cannot start: repair it, or shut it down"
+                                                 : "it is restarting, and keeps its place here until it runs");
     } else if (vm->owner_host_id != host->host_id || waits_there(call, host, vm)) {
         return false;
     } else if (explain_silent(call, host, vm, ret_why, size, ret_stuck)) {

@@ -361,7 +361,6 @@ static void propose_restart(struct api_call *call, Drover__VmBack *back)
     struct api_disk_names names;
     Drover__SnapshotTake keep = DROVER__SNAPSHOT_TAKE__INIT;
     Drover__VmRestart order = DROVER__VM_RESTART__INIT;
-    Drover__Command command = DROVER__COMMAND__INIT;
     int rv = api_disk_order(&unused, &names);
     if (rv != 0) {
         api_refuse(call, rv, "random_unavailable", "cannot generate random numbers");
@@ -373,9 +372,7 @@ static void propose_restart(struct api_call *call, Drover__VmBack *back)
     keep.uid = names.uid;
     order.back = back;
     order.keep = &keep;
-    command.what_case = DROVER__COMMAND__WHAT_VM_RESTART;
-    command.vm_restart = &order;
-    api_propose(call, &command, api_vm_answer_200);
+    api_vm_restart_propose(call, &order);
 }
 
 void api_vm_back(struct api_call *call)

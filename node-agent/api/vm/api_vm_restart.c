@@ -3,6 +3,7 @@
  * description. The cluster sees to it, whatever becomes of who asked. */
 #include "consensus/placement/placement.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/vm/vm_hold.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_reader.h"
@@ -19,9 +20,7 @@ static int read_body(struct api_call *call, Drover__VmRestart *order, struct err
     int rv = json_reader_end(&reader);
     bool start = true;
     rv = rv != 0 ? rv : api_revision_read(call, &order->revision, err);
-    return rv != 0 || spec == NULL
-               ? rv
-               : api_describe_read(call, spec, call->segments[1], &order->spec, &start, err);
+    return rv != 0 || spec == NULL ? rv : api_describe_read(call, spec, call->segments[1], &order->spec, &start, err);
 }
 
 static bool is_expected(const void *owner, uint64_t host_id)
@@ -30,15 +29,47 @@ static bool is_expected(const void *owner, uint64_t host_id)
     return core->backend->host_expected(core->owner, host_id);
 }
 
-/* A running VM is not stopped for a change that no host could start. */
-static int check_next_start(const struct api_call *call, const Drover__VmRecord *vm, const Drover__VmSpec *spec,
-                            struct error *err)
+/* A running VM is not stopped if no host could start it again. */
+static int check_next_start(const struct api_call *call, const Drover__VmRestart *order, struct error *err)
 {
+    const struct cluster_state *state = api_state(call);
+    Drover__VmRecord vm = *cluster_state_vm(state, order->vm_id);
+    bool holds = cluster_state_view(state)->level >= VM_HOLD_LEVEL;
+    bool plain = order->spec == NULL && order->back == NULL;
+    if (!holds && vm.next_start != NULL && (vm.next_start->spec != NULL || vm.next_start->back != NULL)) {
+        return error_refuse(
+            err, DROVER_EWRONGSTATE, "task_conflict",
+            "VM '%s{vm}' is restarting for a change that this would discard: wait, or run 'drover vm kill %s'",
+            vm.spec->name, vm.spec->name);
+    }
+    if (vm.owner_host_id == 0 || vm.started_epoch != vm.epoch || (plain && vm.next_start != NULL)) {
+        return 0;
+    }
+    if (order->spec == NULL && vm.spec->next_memory_bytes == 0 && vm.spec->hosts[0] == '\0' &&
+        vm.spec->not_hosts[0] == '\0' && !cluster_state_host_empties(cluster_state_host(state, vm.owner_host_id))) {
+        return 0;
+    }
+    Drover__VmHold hold = DROVER__VM_HOLD__INIT;
+    hold.host_id = vm.owner_host_id;
+    hold.memory_bytes = vm.spec->memory_bytes;
+    hold.huge_pages = vm.spec->huge_pages;
+    vm.hold = holds && order->n_new_disks == 0 ? &hold : NULL; /* a host in maintenance mode gets no new disks */
     const struct placement_view view = {is_expected, call->core};
-    bool changes = spec != NULL || vm->spec->next_memory_bytes != 0 || vm->spec->hosts[0] != '\0' || vm->spec->not_hosts[0] != '\0';
-    return vm->owner_host_id != 0 && vm->started_epoch == vm->epoch && changes
-               ? placement_check_restart(api_state(call), &view, vm, spec != NULL ? spec : vm->spec, err)
-               : 0;
+    return placement_check_restart(state, &view, &vm, order->spec != NULL ? order->spec : vm.spec, err);
+}
+
+void api_vm_restart_propose(struct api_call *call, Drover__VmRestart *order)
+{
+    struct error err = {0};
+    if (check_next_start(call, order, &err) != 0) {
+        api_fail_err(call, &err);
+        return;
+    }
+    Drover__Command command = DROVER__COMMAND__INIT;
+    command.what_case = DROVER__COMMAND__WHAT_VM_RESTART;
+    command.vm_restart = order;
+    call->subject_id = order->vm_id;
+    api_propose(call, &command, api_vm_answer_200);
 }
 
 void api_vm_restart(struct api_call *call)
@@ -52,23 +83,19 @@ void api_vm_restart(struct api_call *call)
     Drover__VmRestart order = DROVER__VM_RESTART__INIT;
     struct api_new_disks new_disks = {.count = 0};
     if (read_body(call, &order, &err) != 0 ||
-        (order.spec != NULL && api_disks_of(call, vm, order.spec, &new_disks, &err) != 0) ||
-        check_next_start(call, vm, order.spec, &err) != 0) {
+        (order.spec != NULL && api_disks_of(call, vm, order.spec, &new_disks, &err) != 0)) {
         json_vm_spec_free(order.spec);
         api_fail_err(call, &err);
         return;
     }
     if (order.spec != NULL && order.revision == 0 && call->who.role != DROVER__USER_ROLE__USER_ROLE_ADMIN &&
         cluster_state_view(api_state(call))->n_rights > 0) {
-        order.revision = vm_revision(vm->spec); /* its tags were judged by this one: an administrator's change may be on its way */
+        order.revision =
+            vm_revision(vm->spec); /* its tags were judged by this one: an administrator's change may be on its way */
     }
     order.new_disks = new_disks.list;
     order.n_new_disks = new_disks.count;
-    Drover__Command command = DROVER__COMMAND__INIT;
-    call->subject_id = vm->vm_id;
     order.vm_id = vm->vm_id;
-    command.what_case = DROVER__COMMAND__WHAT_VM_RESTART;
-    command.vm_restart = &order;
-    api_propose(call, &command, api_vm_answer_200);
+    api_vm_restart_propose(call, &order);
     json_vm_spec_free(order.spec);
 }

@@ -58,5 +58,7 @@ void api_vm_list(struct api_call *call);
 
 /* api_vm_restart.c */
 void api_vm_restart(struct api_call *call);
+/* Answers with the VM, which must exist, or with a refusal if no host could start it again. */
+void api_vm_restart_propose(struct api_call *call, Drover__VmRestart *order);
 
 #endif

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "consensus/state/vm/guest_clock.h"
+#include "consensus/state/vm/vm_hold.h"
 #include "node-agent/decide/host/host_core_private.h"
 
 /* A lease that did not reach its VMM is sent again after this part of its time. */
@@ -313,8 +314,9 @@ static void without_vmm(struct host_core *core, struct host_vm *vm,
     if (!over && core->leaving && (!record->spec->ha || !core->draining)) {
         return; /* it waits for this host's next boot, or for a proof that the host is off */
     }
-    /* A host that is to be emptied starts nothing: another one may. */
-    if (over || (core->draining && (core->leaving || record->vm_id != core->drill_vm_id)) || is_unable(core, vm, record)) {
+    /* A drained host gives its VMs up. The leader sends one back if no other host can start it. */
+    bool sent_here = record->vm_id == core->drill_vm_id || vm_hold_is_on(record, core->identity.host_id);
+    if (over || (core->draining && (core->leaving || !sent_here)) || is_unable(core, vm, record)) {
         state_stopped(core, vm, record, now_ms);
         return;
     }

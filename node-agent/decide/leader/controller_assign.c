@@ -7,7 +7,9 @@
 #include "base/err.h"
 #include "consensus/placement/placement.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/vm/vm_hold.h"
 #include "node-agent/decide/leader/controller_private.h"
+#include "node-agent/decide/leader/controller_restart.h"
 
 /* VMs that wait leave so many entries of the table of tries to those that get a host. */
 #define TRIES_KEPT_FREE (CONTROLLER_TRIES_MAX / 2)
@@ -191,6 +193,24 @@ static uint32_t wait_for_try(struct controller *controller, const Drover__VmReco
     return now_ms < attempt->next_ms ? (uint32_t)(attempt->next_ms - now_ms) : 0;
 }
 
+/* `host_id` 0: none fits. */
+static bool gives_up(struct controller *controller, const struct cluster_state *state, struct controller_try *attempt,
+                     const Drover__VmRecord *vm, uint64_t host_id, uint64_t now_ms)
+{
+    if (vm->hold != NULL && vm_hold_awaits_disk(cluster_state_view(state), vm)) {
+        attempt->waits_ms = 0;
+        return false;
+    }
+    if (host_id == 0 && (attempt->waits_ms == 0 || now_ms - attempt->waits_ms < controller->timing.suspect_ms)) {
+        return false;
+    }
+    uint64_t proposal_id = controller_restart_give_up(controller, state, vm, host_id, now_ms);
+    if (proposal_id != 0) {
+        *attempt = (struct controller_try){.vm_id = vm->vm_id, .proposal_id = proposal_id, .failures = attempt->failures};
+    }
+    return proposal_id != 0;
+}
+
 /* Gives a VM without a host the one of the plan (0: none); returns ms until it wants another look. */
 static uint32_t place(struct controller *controller, const struct cluster_state *state,
                       const Drover__VmRecord *vm, uint64_t host_id, uint64_t now_ms)
@@ -200,6 +220,9 @@ static uint32_t place(struct controller *controller, const struct cluster_state 
     struct controller_try *attempt = fits || controller->try_count < CONTROLLER_TRIES_MAX - TRIES_KEPT_FREE
                                          ? controller_try_get(controller, vm->vm_id)
                                          : controller_try_find(controller, vm->vm_id);
+    if (attempt != NULL && gives_up(controller, state, attempt, vm, fits ? host_id : 0, now_ms)) {
+        return controller->timing.renew_ms;
+    }
     if (attempt != NULL && !fits) {
         tell_waiting(controller, state, attempt, vm, now_ms);
         attempt->next_ms = now_ms + controller->timing.confirm_retry_ms;

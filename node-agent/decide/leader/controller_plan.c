@@ -6,6 +6,7 @@
 #include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
+#include "consensus/state/vm/vm_hold.h"
 #include "node-agent/decide/leader/controller_private.h"
 
 struct lease_view {
@@ -133,7 +134,7 @@ bool controller_plan_confirm(const struct controller *controller, const struct c
         const struct controller_try *attempt = &controller->tries[i];
         const Drover__VmRecord *promised = attempt->proposal_id != 0 ? cluster_state_vm(state, attempt->vm_id) : NULL;
         long to = promised != NULL ? record_host_position(record, attempt->host_id) : -1;
-        if (to >= 0 && placement_place(promised) != attempt->host_id) {
+        if (to >= 0 && placement_place(promised) != attempt->host_id && !vm_hold_covers(promised, attempt->host_id)) {
             placement_map_add(&map, (size_t)to, promised->spec);
             arrivals += to == at && attempt->move;
         }
