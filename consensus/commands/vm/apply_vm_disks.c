@@ -20,7 +20,6 @@
 #include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
 #include "consensus/state/vm/device_checks.h"
-#include "consensus/state/vm/vm_hold.h"
 
 #define ONE_HOSTS "host:"
 
@@ -90,7 +89,7 @@ static bool may_be_shared(const struct apply_step *step, const Drover__VmDisks *
 
 static bool holds_disks(const Drover__VmRecord *vm)
 {
-    return (vm->owner_host_id != 0 && vm->disks_epoch == vm->epoch) || vm_hold_is_on(vm, vm->disks_host_id);
+    return (vm->owner_host_id != 0 && vm->disks_epoch == vm->epoch) || (vm->hold != NULL && vm->hold->has_disks);
 }
 
 static int check_others(struct apply_step *step, const Drover__VmDisks *order)

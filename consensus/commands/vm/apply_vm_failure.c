@@ -15,6 +15,7 @@
 #include "consensus/commands/migration/apply_postcopy.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_reason.h"
+#include "consensus/commands/vm/apply_vm_hold.h"
 #include "consensus/events/legacy_record.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/record.h"
@@ -112,6 +113,9 @@ int apply_vm_failure_unable(struct apply_step *step, const Drover__VmStopped *or
                    .host = apply_vm_failure_host(step, order->host_id, order->reason), .reason = order->reason);
     }
     STEP_SET_REASON(step, vm, last_error, REASON_OF(failure, reason));
+    if (vm->started_epoch == vm->epoch) { /* its VMM has crashed, and the next attempt may succeed */
+        apply_vm_hold_begin(step, vm, vm->spec);
+    }
     vm->owner_host_id = 0;
     vm->proof_index = 0;
     apply_postcopy_clear(vm);

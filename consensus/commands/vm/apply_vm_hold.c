@@ -19,6 +19,7 @@ void apply_vm_hold_begin(struct apply_step *step, Drover__VmRecord *vm, const Dr
         begun.host_id = vm->owner_host_id;
         begun.memory_bytes = vm->spec->memory_bytes;
         begun.huge_pages = vm->spec->huge_pages;
+        begun.has_disks = vm->owner_host_id != 0 && vm->disks_epoch == vm->epoch;
         vm->hold = record_copy(&begun);
         step->no_memory |= vm->hold == NULL;
     }

@@ -102,7 +102,7 @@ static bool is_held_up(const struct apply_step *step, const Drover__VmRecord *vm
             return true;
         }
     }
-    return vm_hold_awaits_disk(step->record, vm);
+    return vm_hold_disk_wait(step->record, vm) == VM_HOLD_WAIT_DATA;
 }
 
 int restart_task_expire(struct apply_step *step, const Drover__TaskRecord *task)

@@ -3,6 +3,8 @@
 
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_health.h"
+#include "consensus/state/storage/disk_location.h"
 #include "consensus/state/vm/spec_access.h"
 
 bool vm_hold_admits(const Drover__VmRecord *vm, const Drover__HostRecord *host)
@@ -45,14 +47,30 @@ const Drover__VmSpec *vm_hold_fallback(const Drover__ClusterState *record, const
     return previous != NULL && spec_access_revoked(record, previous, vm->spec) == NULL ? previous : NULL;
 }
 
-bool vm_hold_awaits_disk(const Drover__ClusterState *record, const Drover__VmRecord *vm)
+static enum vm_hold_wait wait_of(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t host_id)
 {
-    for (size_t i = 0; i <= vm->spec->n_disks; i++) {
-        const Drover__DiskRecord *disk =
-            disk_find(record, i < vm->spec->n_disks ? vm->spec->disks[i]->disk_id : vm->spec->vars_disk_id);
-        if (disk != NULL && disk->fault[0] == '\0' && (disk_is_being_created(disk) || disk_is_awaited(disk))) {
-            return true;
+    if (disk == NULL || disk->fault[0] != '\0') {
+        return VM_HOLD_WAIT_NONE;
+    }
+    bool lacks = disk_is_stored_on(disk, host_id) && !disk_is_usable(record, disk, host_id);
+    if (disk_is_awaited(disk) || (lacks && disk_health_resyncs_on(disk, host_id))) {
+        return VM_HOLD_WAIT_DATA;
+    }
+    for (size_t i = 0; lacks && i < disk_host_count(disk); i++) {
+        if (disk_location_at(disk, i).creating) {
+            return VM_HOLD_WAIT_VOLUME;
         }
     }
-    return false;
+    return disk_is_being_created(disk) ? VM_HOLD_WAIT_VOLUME : VM_HOLD_WAIT_NONE;
+}
+
+enum vm_hold_wait vm_hold_disk_wait(const Drover__ClusterState *record, const Drover__VmRecord *vm)
+{
+    enum vm_hold_wait longest = VM_HOLD_WAIT_NONE;
+    for (size_t i = 0; i <= vm->spec->n_disks; i++) {
+        uint64_t disk_id = i < vm->spec->n_disks ? vm->spec->disks[i]->disk_id : vm->spec->vars_disk_id;
+        enum vm_hold_wait wait = wait_of(record, disk_find(record, disk_id), vm->hold->host_id);
+        longest = wait > longest ? wait : longest;
+    }
+    return longest;
 }

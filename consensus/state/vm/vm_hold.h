@@ -38,7 +38,13 @@ uint64_t vm_hold_memory_used(const struct cluster_vms *vms, uint64_t host_id, ui
 
 /* The specification that starts if the current one cannot; NULL: there is no fallback. */
 const Drover__VmSpec *vm_hold_fallback(const Drover__ClusterState *record, const Drover__VmRecord *vm);
-/* One of its disks is being created or filled, which ends by itself but may take hours. */
-bool vm_hold_awaits_disk(const Drover__ClusterState *record, const Drover__VmRecord *vm);
+
+/* What the disks of a VM with a hold still need, which ends by itself. */
+enum vm_hold_wait {
+    VM_HOLD_WAIT_NONE,
+    VM_HOLD_WAIT_VOLUME, /* takes seconds */
+    VM_HOLD_WAIT_DATA,   /* may take hours */
+};
+enum vm_hold_wait vm_hold_disk_wait(const Drover__ClusterState *record, const Drover__VmRecord *vm);
 
 #endif

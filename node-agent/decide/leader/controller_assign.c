@@ -197,7 +197,7 @@ static uint32_t wait_for_try(struct controller *controller, const Drover__VmReco
 static bool gives_up(struct controller *controller, const struct cluster_state *state, struct controller_try *attempt,
                      const Drover__VmRecord *vm, uint64_t host_id, uint64_t now_ms)
 {
-    if (vm->hold != NULL && vm_hold_awaits_disk(cluster_state_view(state), vm)) {
+    if (vm->hold != NULL && vm_hold_disk_wait(cluster_state_view(state), vm) != VM_HOLD_WAIT_NONE) {
         attempt->waits_ms = 0;
         return false;
     }
