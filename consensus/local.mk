@@ -104,9 +104,11 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/vm/vm_affinity.c consensus/commands/vm/vm_affinity.h \
 	consensus/commands/vm/vm_changed.c consensus/commands/vm/vm_changed.h \
 	consensus/commands/vm/vm_container.c consensus/commands/vm/vm_container.h \
+	consensus/commands/vm/vm_copy.c consensus/commands/vm/vm_copy.h \
 	consensus/commands/vm/vm_description.c consensus/commands/vm/vm_description.h \
 	consensus/commands/vm/vm_gate.c consensus/commands/vm/vm_gate.h \
 	consensus/commands/vm/vm_hardware.c consensus/commands/vm/vm_hardware.h \
+	consensus/placement/admission.c consensus/placement/admission.h \
 	consensus/placement/affinity.c consensus/placement/affinity.h \
 	consensus/placement/placement_plan.c consensus/placement/placement_plan.h \
 	consensus/placement/planner.c consensus/placement/planner.h \
@@ -229,6 +231,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/vm/migration_tries.c consensus/state/vm/migration_tries.h \
 	consensus/state/vm/spec_access.c consensus/state/vm/spec_access.h \
 	consensus/state/vm/vm_hold.c consensus/state/vm/vm_hold.h \
+	consensus/state/vm/named_hosts.c consensus/state/vm/named_hosts.h \
 	consensus/state/vm/spec_conflicts.c consensus/state/vm/spec_conflicts.h \
 	consensus/state/vm/ip_conflicts.c consensus/state/vm/ip_conflicts.h \
 	consensus/state/vm/late_writes.c consensus/state/vm/late_writes.h \

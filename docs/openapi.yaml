@@ -1167,6 +1167,7 @@ paths:
                         of: {type: string, description: The account that the password belongs to}
                         command: {type: string, description: Command that stores the new password in Drover}
                   backups_key: {type: boolean, description: "Whether the host knew the backup encryption key, which does not change"}
+                  named_by: {type: array, items: {type: string}, description: VMs whose host rules or USB devices still name the host}
         4XX: {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
   /nodes:
@@ -5658,7 +5659,7 @@ components:
         reason_kind: {type: string, enum: ["", memory, no_host, disk, devices_pending, guest_panic, guest_hung, host_unreachable, lease_lost, no_leader, import, standby, other], description: "Category of `reason`"}
         wanted: {type: string, enum: [running, paused, stopped]}
         host_warning: {type: string, description: "The VM's host is failing, or has lost an uplink that the VM uses. Absent otherwise, and in lists"}
-        rule_warnings: {type: array, items: {type: string}, description: "Affinity rules of the VM that are violated or name no other VM. Absent if there are none, and in lists"}
+        rule_warnings: {type: array, items: {type: string}, description: "Rules of the VM that are violated, and VMs, hosts or bridges that it names but that do not exist. Absent if there are none, and in lists"}
         host: {type: string, nullable: true, description: "Host that owns the VM and may run it; null if there is none"}
         epoch: {type: integer, format: int64, description: Number that increases with each change of owner}
         since_ms: {type: integer, format: int64, nullable: true, description: "Uptime of the VMM process; null if unknown"}
@@ -5810,6 +5811,7 @@ components:
         object: {type: string, nullable: true, example: vm/web}
         result: {type: string, enum: [success, failed, denied, unknown], description: "`unknown`: the client left during the operation"}
         text: {type: string}
+        fields: {type: array, items: {type: string}, description: The fields of a VM's specification that the request has set or changed}
     AccessToken:
       type: object
       properties:

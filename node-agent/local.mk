@@ -202,6 +202,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/api/update/update_handlers.h \
 	node-agent/api/vm/api_console.c node-agent/api/vm/api_console.h \
 	node-agent/api/vm/api_describe.c node-agent/api/vm/api_describe.h \
+	node-agent/api/vm/api_hotplug.c node-agent/api/vm/api_hotplug.h \
 	node-agent/api/vm/api_placement.c \
 	node-agent/api/vm/api_vm.c \
 	node-agent/api/vm/api_vm_action.c \

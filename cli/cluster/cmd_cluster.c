@@ -663,6 +663,22 @@ static int run_set(struct cli *cli, int argc, char **argv)
     return CLI_OK;
 }
 
+static void tell_naming_vms(const json_t *names, const char *host)
+{
+    size_t count = json_array_size(names);
+    if (count == 0) {
+        return;
+    }
+    (void)printf("\nThe host rules or USB devices of these VMs still name %s:", host);
+    for (size_t i = 0; i < count; i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+        (void)printf("%s %s", i > 0 ? "," : "", name != NULL ? name : "?");
+    }
+    (void)printf("\nA VM that is pinned to %s cannot start. Unless that host joins again, run `drover vm set VM` with\n"
+                 "--hosts, --not-hosts or --no-usb.\n",
+                 host);
+}
+
 static int run_remove(struct cli *cli, int argc, char **argv)
 {
     static const struct option options[] = {
@@ -695,6 +711,7 @@ static int run_remove(struct cli *cli, int argc, char **argv)
         cli_print_json(answer);
     } else {
         (void)printf("removed host %s\n", name);
+        tell_naming_vms(json_object_get(answer, "named_by"), name);
         removed_passwords_tell(answer);
     }
     json_decref(answer);

@@ -198,25 +198,32 @@ static void tell_pin(const struct vm_options *options, const json_t *before)
                   options->name);
 }
 
-static int change(struct cli *cli, const struct vm_options *options, bool restart)
+static int change(struct cli *cli, const struct vm_options *options, const json_t *compared, bool restart)
 {
     json_t *vm = NULL;
     client_expect(cli->client, options->revision);
-    if (!restart) {
-        int status = cli_call(cli, "PUT", json_incref(options->body), &vm, "/vms/%s", options->name);
-        if (status == CLI_OK && options->wait && strcmp(cli_text(vm, "wanted"), "running") == 0) {
-            status = vm_wait_state(cli, options->name, "running", (unsigned)options->timeout_s, &vm);
-        }
-        status = status != CLI_OK ? status : cli_vm_show_answer(cli, vm);
-        if (status == CLI_OK && !cli->json) {
-            tell_wrong_host(vm);
-        }
-        json_decref(vm);
+    int status = restart ? cli_call(cli, "POST", json_pack("{s:O}", "spec", options->body), &vm, "/vms/%s/restart",
+                                    options->name)
+                         : cli_call(cli, "PUT", json_incref(options->body), &vm, "/vms/%s", options->name);
+    if (status != CLI_OK) {
         return status;
     }
-    int status = cli_call(cli, "POST", json_pack("{s:O}", "spec", options->body), &vm,
-                          "/vms/%s/restart", options->name);
-    return status != CLI_OK ? status : finish(cli, options, vm);
+    if (!cli->json) {
+        cli_vm_print_changes(compared);
+        (void)fflush(stdout);
+    }
+    if (restart) {
+        return finish(cli, options, vm);
+    }
+    if (options->wait && strcmp(cli_text(vm, "wanted"), "running") == 0) {
+        status = vm_wait_state(cli, options->name, "running", (unsigned)options->timeout_s, &vm);
+    }
+    status = status != CLI_OK ? status : cli_vm_show_answer(cli, vm);
+    if (status == CLI_OK && !cli->json) {
+        tell_wrong_host(vm);
+    }
+    json_decref(vm);
+    return status;
 }
 
 /* The fields that differ, once each: "memory, disks". */
@@ -272,10 +279,7 @@ static int compare_and_change(struct cli *cli, const struct vm_options *options)
         status = cli_fail("%s is running, and changing %s requires a restart; add --restart, or shut it down first%s",
                           options->name, fields, what_waits(changes));
     } else {
-        if (!cli->json) {
-            cli_vm_print_changes(compared);
-        }
-        status = change(cli, options, runs && options->restart);
+        status = change(cli, options, compared, runs && options->restart);
     }
     json_decref(compared);
     return status;

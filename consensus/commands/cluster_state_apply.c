@@ -22,9 +22,12 @@
 #include "consensus/commands/storage/apply_disk_vm.h"
 #include "consensus/commands/storage/apply_replica_move.h"
 #include "consensus/commands/storage/lost_record.h"
+#include "consensus/commands/vm/apply_vm_device.h"
 #include "consensus/commands/vm/restart_task.h"
 #include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/commands/vm/vm_container.h"
+#include "consensus/commands/vm/vm_copy.h"
+#include "consensus/commands/vm/vm_gate.h"
 #include "consensus/state/cluster_state_private.h"
 #include "consensus/state/record.h"
 #include "consensus/state/update/level_wait.h"
@@ -70,10 +73,13 @@ static int judge(struct apply_step *step, Drover__Command *command)
     rv = rv != 0 ? rv : vm_container_guard(step, command);
     rv = rv != 0 ? rv : apply_image_describe(step, command);
     rv = rv != 0 ? rv : apply_disk_vm_describe(step, command);
+    rv = rv != 0 ? rv : vm_copy_prepare(step, command);
     rv = rv != 0 ? rv : command_apply(step, command);
     rv = rv != 0 ? rv : restart_task_follow(step);
     if (rv == 0) {
         vm_affinity_follow(step);
+        apply_vm_device_follow(step);
+        rv = vm_gate_follow(step);
     }
     rv = rv != 0 ? rv : apply_disk_vm_follow(step, command);
     rv = rv != 0 ? rv : apply_disk_task_follow(step);

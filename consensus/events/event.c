@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "consensus/events/event.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "consensus/events/event_template.h"
@@ -169,10 +170,33 @@ static bool reason_names_only(const Drover__Reason *coded, bool (*allowed)(const
     return true;
 }
 
+static bool rule_names_only(const char *list, bool (*allowed)(const void *owner, const char *vm_name),
+                            const void *owner)
+{
+    char name[LEGACY_EVENT_NAME_SIZE];
+    for (const char *at = strcmp(list, "none") != 0 ? list : ""; *at != '\0'; at += *at == ',') {
+        size_t length = strcspn(at, ",");
+        (void)snprintf(name, sizeof(name), "%.*s", (int)length, at);
+        if (!allowed(owner, name)) {
+            return false;
+        }
+        at += length;
+    }
+    return true;
+}
+
 bool event_names_only(const Drover__Event *event, bool (*allowed)(const void *owner, const char *vm_name),
                       const void *owner)
 {
     const Drover__EventArguments *arguments = arguments_of(event);
+    for (size_t i = 0; i < arguments->n_changes; i++) {
+        const Drover__EventChange *change = arguments->changes[i];
+        bool names_vms = strcmp(change->field, "apart_from") == 0 || strcmp(change->field, "together_with") == 0;
+        if (names_vms &&
+            !(rule_names_only(change->from, allowed, owner) && rule_names_only(change->to, allowed, owner))) {
+            return false;
+        }
+    }
     /* A reason is free text, such as the leader's explanation of a placement. Events with lists of VMs belong to no VM. */
     return text_names_only(event->text, allowed, owner) && text_names_only(arguments->reason, allowed, owner) &&
            reason_names_only(arguments->coded_reason, allowed, owner) &&

@@ -2,6 +2,7 @@
 #include "consensus/placement/placement_import.h"
 
 #include "base/err.h"
+#include "consensus/placement/admission.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_map.h"
@@ -67,6 +68,17 @@ static bool is_ahead(const Drover__ImportRecord *other, const Drover__VmRecord *
     }
 }
 
+/* The switchover itself is never refused, because the source is off by then. */
+static int check_admission(const struct cluster_state *state, const Drover__VmRecord *vm, struct error *err)
+{
+    Drover__VmSpec spec = *vm->spec;
+    Drover__VmRecord diskless = *vm;
+    spec.n_disks = 0;
+    spec.vars_disk_id = 0;
+    diskless.spec = &spec;
+    return admission_check_start(state, &diskless, err);
+}
+
 int placement_import_check(const struct cluster_state *state, uint64_t vm_id, struct error *err)
 {
     static const struct import_drivers worst = {.bus = "sata", .nic_model = "e1000e"};
@@ -92,7 +104,7 @@ int placement_import_check(const struct cluster_state *state, uint64_t vm_id, st
         }
     }
     char memory[DISK_SIZE_TEXT_SIZE];
-    return reserve(&map, vm) ? 0
+    return reserve(&map, vm) ? check_admission(state, vm, err)
                              : error_set(err, DROVER_ENOCAPACITY,
                                          "no host with a replica of its disks could start it with %s of memory: stop "
                                          "another VM, reduce its memory, or see 'drover node list'",

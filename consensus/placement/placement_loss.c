@@ -14,6 +14,7 @@
 #include "consensus/spec/text.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
+#include "consensus/state/vm/vm_hold.h"
 
 bool placement_loss_provable(const Drover__HostRecord *host)
 {
@@ -30,6 +31,8 @@ struct supposition {
     uint64_t *given;                   /* the same of VMs that have no host yet; NULL: they don't count */
     const Drover__VmRecord *guest;     /* one more VM, NULL: none; it is on `guest_host_id` */
     uint64_t guest_host_id;
+    const Drover__VmRecord *replaced; /* the state's record of a guest that runs already, which then does not count */
+    const Drover__VmRecord *admitted; /* what such a guest is compared with; NULL: its absence */
     const struct placement_change *migrated; /* NULL: each VM is where it is */
     bool *stranded;                          /* by position: plan() marks the VMs without a place; NULL: not wanted */
 };
@@ -91,9 +94,31 @@ static bool is_changed(const struct placement_change *change, uint64_t vm_id)
 static uint64_t place_of(const struct supposition *supposed, size_t position)
 {
     const Drover__VmRecord *vm = cluster_state_view(supposed->state)->vms[position];
+    if (vm == supposed->replaced) {
+        return 0;
+    }
     const struct placement_change *migrated = supposed->migrated;
     uint64_t place = migrated != NULL && is_changed(migrated, vm->vm_id) ? migrated->to_host_id : placement_place(vm);
     return place == 0 && supposed->given != NULL ? supposed->given[position] : place;
+}
+
+struct restarted {
+    Drover__VmRecord vm;
+    Drover__VmSpec spec;
+};
+
+/* A VM that is stopping for a restart has been admitted with its new size. */
+static const Drover__VmRecord *as_admitted(const Drover__VmRecord *vm, struct restarted *buffer)
+{
+    if (vm->hold == NULL || vm->next_start == NULL) {
+        return vm;
+    }
+    buffer->spec = *vm->spec;
+    buffer->spec.memory_bytes = vm->hold->memory_bytes;
+    buffer->vm = *vm;
+    buffer->vm.spec = &buffer->spec;
+    buffer->vm.wanted = DROVER__VM_WANTED__VM_WANTED_RUNNING;
+    return &buffer->vm;
 }
 
 /* Starts what was lost, one VM after the other. Returns how many have no place; `ret_vm`: the last. */
@@ -112,14 +137,15 @@ static unsigned play(struct supposition *supposed, const struct placement_map *n
         supposed->places[i] = is_lost(supposed, place) ? 0 : place;
     }
     for (size_t i = 0; i < record->n_vms; i++) {
-        const Drover__VmRecord *vm = record->vms[i];
+        struct restarted buffer;
+        const Drover__VmRecord *vm = as_admitted(record->vms[i], &buffer);
         if (place_of(supposed, i) == 0 || supposed->places[i] != 0 || !vm->spec->ha ||
             !wants_to_run(vm)) {
             continue;
         }
         uint64_t host_id = restart(&map, vm);
         if (host_id == 0) {
-            *ret_vm = vm;
+            *ret_vm = record->vms[i];
             count++;
             continue;
         }
@@ -347,12 +373,25 @@ static bool any_host(const void *owner, uint64_t host_id)
     return host_id != 0;
 }
 
+/* `guest` may be NULL. */
+static unsigned play_with(const struct supposition *supposed, const struct placement_map *now,
+                          const Drover__VmRecord *guest, uint64_t host_id, const Drover__VmRecord **ret_vm)
+{
+    struct supposition with = *supposed;
+    struct placement_map map = *now;
+    with.guest = guest;
+    with.guest_host_id = host_id;
+    if (guest != NULL) {
+        placement_map_take(&map, (size_t)host_position(cluster_state_view(supposed->state), host_id), guest->spec);
+    }
+    return play(&with, &map, ret_vm);
+}
+
 /* Each host is lost once: has one VM more no place, now that the guest is there? */
 static int judge_guest(struct supposition *supposed, struct placement_map *now, struct error *err)
 {
     const Drover__ClusterState *record = cluster_state_view(supposed->state);
-    const Drover__VmRecord *guest = supposed->guest;
-    long at = host_position(record, supposed->guest_host_id);
+    uint64_t old_host_id = supposed->admitted != NULL ? placement_place(supposed->admitted) : 0;
     uint32_t hosts = hosts_with_vms(record);
     for (size_t i = 0; i < record->n_hosts && i < LIMIT_HOSTS; i++) {
         const Drover__VmRecord *vm = NULL;
@@ -360,12 +399,8 @@ static int judge_guest(struct supposition *supposed, struct placement_map *now, 
         if (supposed->lost == 0) {
             continue;
         }
-        supposed->guest = NULL;
-        unsigned before = play(supposed, now, &vm);
-        supposed->guest = guest;
-        placement_map_take(now, (size_t)at, guest->spec);
-        unsigned after = play(supposed, now, &vm);
-        placement_map_release(now, (size_t)at, guest->spec);
+        unsigned before = play_with(supposed, now, supposed->admitted, old_host_id, &vm);
+        unsigned after = play_with(supposed, now, supposed->guest, supposed->guest_host_id, &vm);
         if (after > before) {
             return error_refuse(
                 err, DROVER_ENOCAPACITY, "failover_capacity_insufficient",
@@ -395,6 +430,27 @@ static void give_places(struct supposition *supposed, struct placement_map *now)
     }
 }
 
+/* A running VM stays on its host, unless it outgrows it. */
+static uint64_t find_changed_host(const struct supposition *supposed, struct placement_map *now)
+{
+    const Drover__ClusterState *record = cluster_state_view(supposed->state);
+    const Drover__VmRecord *running = supposed->replaced;
+    Drover__VmRecord stopped = *supposed->guest;
+    Drover__VmSpec footprint;
+    struct placement_choice choice;
+    size_t at = (size_t)host_position(record, placement_place(running));
+    stopped.owner_host_id = 0;
+    stopped.migration = NULL;
+    placement_map_release(now, at, vm_hold_footprint(running, placement_place(running), &footprint));
+    if (running->migration != NULL) {
+        placement_map_release(now, (size_t)host_position(record, running->owner_host_id), running->spec);
+    }
+    placement_map_judge(now, &stopped, 0, &choice);
+    bool outgrows = supposed->admitted == NULL &&
+                    choice.verdicts[at].refusal == DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_MEMORY;
+    return outgrows && choice.host_id != 0 ? choice.host_id : placement_place(running);
+}
+
 /* Where it would run now, and whether that is good enough. */
 static int admit(struct supposition *supposed, struct error *err)
 {
@@ -403,7 +459,11 @@ static int admit(struct supposition *supposed, struct error *err)
     struct placement_choice choice;
     placement_map_init(&now, supposed->state, supposed->view);
     give_places(supposed, &now);
-    placement_map_judge(&now, vm, 0, &choice);
+    if (supposed->replaced != NULL) {
+        choice.host_id = find_changed_host(supposed, &now);
+    } else {
+        placement_map_judge(&now, vm, 0, &choice);
+    }
     supposed->guest_host_id = choice.host_id;
     const Drover__HostRecord *host = cluster_state_host(supposed->state, choice.host_id);
     if (host == NULL) {
@@ -415,7 +475,7 @@ static int admit(struct supposition *supposed, struct error *err)
                          "is on: stop a VM, or run 'drover cluster set strict off'",
                          vm->spec->name);
     }
-    if (vm->spec->ha && !placement_loss_provable(host)) {
+    if (supposed->admitted == NULL && vm->spec->ha && !placement_loss_provable(host)) {
         return error_refuse(
             err, DROVER_ENOCAPACITY, "host_cannot_be_fenced",
             "VM '%s{vm}' would run on host '%s{host}', which cannot be fenced, and strict admission is on: see "
@@ -425,17 +485,23 @@ static int admit(struct supposition *supposed, struct error *err)
     return judge_guest(supposed, &now, err);
 }
 
-int placement_loss_admit(const struct cluster_state *state, const Drover__VmRecord *vm,
-                    struct error *err)
+int placement_loss_admit_change(const struct cluster_state *state, const Drover__VmRecord *admitted,
+                                const Drover__VmRecord *vm, struct error *err)
 {
     const struct placement_view view = {.usable = any_host};
     size_t count = cluster_state_view(state)->n_vms + 1;
     uint64_t *places = calloc(count, sizeof(*places));
     uint64_t *given = calloc(count, sizeof(*given));
     struct supposition supposed = {
-        .state = state, .view = &view, .places = places, .given = given, .guest = vm};
+        .state = state, .view = &view, .places = places, .given = given, .guest = vm, .admitted = admitted};
+    supposed.replaced = vm->owner_host_id != 0 ? cluster_state_vm(state, vm->vm_id) : NULL;
     int rv = places != NULL && given != NULL ? admit(&supposed, err) : -ENOMEM;
     free(places);
     free(given);
     return rv;
+}
+
+int placement_loss_admit(const struct cluster_state *state, const Drover__VmRecord *vm, struct error *err)
+{
+    return placement_loss_admit_change(state, NULL, vm, err);
 }

@@ -48,5 +48,8 @@ bool placement_loss_allows(const struct cluster_state *state, const struct place
  */
 int placement_loss_admit(const struct cluster_state *state, const Drover__VmRecord *vm,
                     struct error *err);
+/* The same for a changed copy of a running VM's record. A shortage that `admitted` (may be NULL) has too is accepted. */
+int placement_loss_admit_change(const struct cluster_state *state, const Drover__VmRecord *admitted,
+                                const Drover__VmRecord *vm, struct error *err);
 
 #endif

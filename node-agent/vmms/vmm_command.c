@@ -127,6 +127,16 @@ static void put_disk(struct words *words, const Drover__DiskSpec *disk)
     }
 }
 
+/* A VM that has run with a disc has no typing error in its path. */
+static bool may_be_empty(const Drover__VmRecord *vm, const Drover__DiskSpec *disc)
+{
+    unsigned drive = 0;
+    for (size_t i = 0; vm->spec->disks[i] != disc; i++) {
+        drive += vm->spec->disks[i]->cdrom ? 1 : 0;
+    }
+    return (vm->disks_epoch != 0 || vm->discs_optional) && (vm->untried_discs >> drive & 1) == 0;
+}
+
 static void add_disk(struct vmm_command *command, int *rv, const Drover__VmRecord *vm,
                      const Drover__DiskSpec *disk, const char *answers_path)
 {
@@ -136,8 +146,8 @@ static void add_disk(struct vmm_command *command, int *rv, const Drover__VmRecor
         whole.path = (char *)answers_path;
     }
     put_disk(&words, &whole);
-    if (disk->cdrom && vm->disks_epoch != 0) {
-        put(&words, ",or-empty"); /* it ran with this description: then no path is mistyped */
+    if (disk->cdrom && may_be_empty(vm, disk)) {
+        put(&words, ",or-empty");
     }
     add_words(command, rv, disk->cdrom ? "--cdrom" : "--disk", &words);
 }
@@ -491,6 +501,14 @@ int vmm_command_add_disk(const char *program, const char *control_path, const Dr
     struct words words = {0};
     put_disk(&words, disk);
     return add_device(program, control_path, "add-disk", &words, disk->place, followers, ret_command);
+}
+
+int vmm_command_check_disk(const char *program, const char *control_path, const Drover__DiskSpec *disk,
+                           struct vmm_command *ret_command)
+{
+    struct words words = {0};
+    put_disk(&words, disk);
+    return add_device(program, control_path, "check-disk", &words, disk->place, 0, ret_command);
 }
 
 int vmm_command_add_nic(const char *program, const char *control_path, const Drover__NicSpec *nic, const char *tap,

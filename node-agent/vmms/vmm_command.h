@@ -39,6 +39,9 @@ int vmm_command_build(const Drover__VmRecord *vm,
 /* The one by which a VMM that runs gets a disk; `followers` of its disks come behind it. -ENOMEM. */
 int vmm_command_add_disk(const char *program, const char *control_path, const Drover__DiskSpec *disk,
                          unsigned followers, struct vmm_command *ret_command);
+/* The same for a check, which prints the disk's size, a space and its identity. */
+int vmm_command_check_disk(const char *program, const char *control_path, const Drover__DiskSpec *disk,
+                           struct vmm_command *ret_command);
 /* The same for a network card. */
 int vmm_command_add_nic(const char *program, const char *control_path, const Drover__NicSpec *nic, const char *tap,
                         struct vmm_command *ret_command);

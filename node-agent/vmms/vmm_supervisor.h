@@ -113,7 +113,10 @@ uint64_t vmm_supervisor_poisoned_exits(const struct vmm_supervisor *supervisor);
 /* `drover-vmm control` that gives a VM a disk (vmm_command.h); DROVER_ENOTFOUND. */
 int vmm_supervisor_disk_command(const struct vmm_supervisor *supervisor, uint64_t vm_id, uint64_t epoch,
                                 const Drover__DiskSpec *disk, unsigned followers, struct vmm_command *ret_command);
-/* The same for a network card, whose tap it makes. */
+int vmm_supervisor_check_command(const struct vmm_supervisor *supervisor, uint64_t vm_id, uint64_t epoch,
+                                 const Drover__DiskSpec *disk, struct vmm_command *ret_command);
+/* The same for a network card, whose tap it makes.
+ * DROVER_EBADINPUT: this host cannot create the tap. */
 int vmm_supervisor_nic_command(struct vmm_supervisor *supervisor, const Drover__VmRecord *vm, const Drover__NicSpec *nic,
                                struct vmm_command *ret_command, struct error *err);
 /* Path of the serial port's unix socket; DROVER_ENOTFOUND or DROVER_ELIMIT. */

@@ -23,6 +23,14 @@ int vmm_supervisor_disk_command(const struct vmm_supervisor *supervisor, uint64_
     return rv != 0 ? rv : vmm_command_add_disk(supervisor->vmm_program, control, disk, followers, ret_command);
 }
 
+int vmm_supervisor_check_command(const struct vmm_supervisor *supervisor, uint64_t vm_id, uint64_t epoch,
+                                 const Drover__DiskSpec *disk, struct vmm_command *ret_command)
+{
+    char control[VMM_FOLDER_SOCKET_SIZE];
+    int rv = control_path(vmm_supervisor_find(supervisor, vm_id, epoch), control, sizeof(control));
+    return rv != 0 ? rv : vmm_command_check_disk(supervisor->vmm_program, control, disk, ret_command);
+}
+
 /* One that no card of the guest's has: cards come and go, so that a card's number is not its tap's. LIMIT_VM_NICS: none. */
 static unsigned free_tap(struct vmm *vmm)
 {
@@ -62,8 +70,10 @@ int vmm_supervisor_nic_command(struct vmm_supervisor *supervisor, const Drover__
     if (rv != 0) {
         return error_set(err, rv, "cannot write the VMM's record: %s", err_text(rv));
     }
-    rv = vmm_make_tap(vmm, tap, nic, err);
-    if (rv == 0 && (rv = vmm_command_add_nic(supervisor->vmm_program, control, nic, vmm->taps[tap], ret_command)) != 0) {
+    if (vmm_make_tap(vmm, tap, nic, err) != 0) {
+        return DROVER_EBADINPUT;
+    }
+    if ((rv = vmm_command_add_nic(supervisor->vmm_program, control, nic, vmm->taps[tap], ret_command)) != 0) {
         (void)error_set(err, rv, "%s", err_text(rv));
     }
     return rv;

@@ -32,6 +32,7 @@ def case_correction_of_a_failed_vm(c):
     host.refused("vm", "create", "web", *WEB, "--net", "default", says="a NIC has no bridge")
     subprocess.run(["ip", "link", "add", "br7", "type", "bridge"], check=True)
     host.refused("vm", "create", "web", *WEB, "--net", "bridge=br8", says="bridge br8 does not exist")
+    host.refused("vm", "create", "web", *WEB, "--cmdline", "fails", says="cannot start")
     path = write(c, "name: web\nmemory: 32M\nkernel: /fake\nnics: [{bridge: br9}]\n")
     need("runs" not in host.refused("vm", "apply", "-f", path, says="bridge br9 does not exist"), "it is said to run")
     vm = host.ok("vm", "create", "web", *WEB, "--net", "bridge=br7")
@@ -135,7 +136,9 @@ def case_new_devices_come_with_a_migration(c):
     vm = host.ok("vm", "create", "web", *WEB, "--disk", "/srv/a.img")
     host.refused("vm", "set", "web", "--disk", "/srv/b.qcow2", says="changing disks requires a restart")
     host.refused("vm", "set", "web", "--disk", "/srv/b.img,bus=sata", says="changing disks requires a restart")
-    now = host.ok("vm", "set", "web", "--disk", "/srv/b.img")
+    path = write(c, "\0" * 4096, "b.img")
+    host.ok("vm", "pause", "web")  # so that it is not hot-plugged
+    now = host.ok("vm", "set", "web", "--disk", path)
     need(now["epoch"] == vm["epoch"] and "waiting to be attached or detached" in now["reason"], f"{now}")
     place = now["spec"]["disks"][1]["place"]
 
@@ -150,21 +153,22 @@ def case_new_devices_come_with_a_migration(c):
         """Again when the hosts were too busy for each other."""
         until(f"web is on {target}", lambda: host.vm("web")["host"] == target or host.ok("vm", "migrate", "web", "--to", target) and False)
 
-    need("/srv/b.img" not in " ".join(command_line()), "its VMM was changed")
+    need(path not in " ".join(command_line()), "its VMM was changed")
     first, second = [h.name for h in c.hosts if h.name != vm["host"]][:2]
     move(first)
     words = command_line()
     need(words[words.index("--new-places") + 1] == place, f"{words}")
     until("nothing is waited for", lambda: host.vm("web")["reason"] == "")
+    host.ok("vm", "resume", "web")
     move(second)
     words = command_line()
-    need("--new-places" not in words and any(word.startswith("/srv/b.img") for word in words), f"{words}")
-    now = host.ok("vm", "set", "web", "--no-disk", "/srv/b.img")
+    need("--new-places" not in words and any(word.startswith(path) for word in words), f"{words}")
+    now = host.ok("vm", "set", "web", "--no-disk", path)
     need(len(now["spec"]["disks"]) == 1, f"{now}")
     until("it has gone", lambda: host.vm("web")["reason"] == "")
     move(first)
     need("--leaving-places" not in command_line(), "it is still to go")
-    need("/srv/b.img" not in " ".join(command_line()), "the disk is still there")
+    need(path not in " ".join(command_line()), "the disk is still there")
 
 
 def case_a_disk_comes_and_goes_at_once(c):
@@ -172,14 +176,10 @@ def case_a_disk_comes_and_goes_at_once(c):
     host = with_fakes(c)
     vm = host.ok("vm", "create", "web", *WEB)
     path = os.path.join(c.work, "more.img")
-    now = host.ok("vm", "set", "web", "--disk", path)
-    need("waiting to be attached or detached" in now["reason"], f"{now}")
-    time.sleep(1)  # it is tried, and refused
-    need("waiting to be attached or detached" in host.vm("web")["reason"], "a disk that is not there has come")
+    host.refused("vm", "set", "web", "--disk", path, says=path)
     other = os.path.join(c.work, "other.img")
     with open(other, "wb") as file:
         file.truncate(1 << 20)
-    host.ok("vm", "set", "web", "--no-disk", path)
     host.ok("vm", "set", "web", "--disk", other)
     now = until("it has come", lambda: (lambda now: now if now["reason"] == "" else None)(host.vm("web")))
     need(now["epoch"] == vm["epoch"] and [disk["path"] for disk in now["spec"]["disks"]] == [other], f"{now}")

@@ -462,8 +462,11 @@ static uint64_t time_of(const char *cmdline, const char *word, uint64_t otherwis
 int main(int argc, char **argv)
 {
     if (argc > 1 && strcmp(argv[1], "control") == 0) { /* the real one's client */
-        char program[512];
-        (void)snprintf(program, sizeof(program), "%.*s/../../drover-vmm", (int)(strrchr(argv[0], '/') - argv[0]), argv[0]);
+        char self[4096], program[sizeof(self) + 32];
+        if (realpath("/proc/self/exe", self) == NULL) {
+            return 1;
+        }
+        (void)snprintf(program, sizeof(program), "%.*s/../../drover-vmm", (int)(strrchr(self, '/') - self), self);
         (void)execv(program, argv);
         perror(program);
         return 1;

@@ -452,6 +452,16 @@ static int snapshot_run(const char *path, struct control_request *request,
     return result;
 }
 
+static int check_run(struct control_request *request, struct error *err)
+{
+    uint64_t size_bytes = 0;
+    int result = disk_handed_check(request->add_disk.disk, &size_bytes, request->disk_identity, err);
+    if (result == 0) {
+        (void)printf("%llu %s\n", (unsigned long long)size_bytes, request->disk_identity);
+    }
+    return result;
+}
+
 int control_client_main(int argc, char **argv)
 {
     if (argc == 2 && strcmp(argv[1], "--help") == 0) {
@@ -473,9 +483,10 @@ int control_client_main(int argc, char **argv)
     }
     bool snapshots = follow_of(&request) == FOLLOW_SNAPSHOT;
     result = descriptors_open(&request, &err);
-    result = result < 0  ? result
-             : snapshots ? snapshot_run(argv[1], &request, &err)
-                         : client_run(argv[1], &request, &err);
+    result = result < 0            ? result
+             : request.only_checks ? check_run(&request, &err)
+             : snapshots           ? snapshot_run(argv[1], &request, &err)
+                                   : client_run(argv[1], &request, &err);
     unix_files_done(&request.files);
     if (result < 0) {
         (void)fprintf(stderr, "drover-vmm control: %s\n", err.text);

@@ -48,6 +48,7 @@ static const char help[] =
     "                        Hot-plug a local raw disk, with the options of --disk. ADDRESS is a PCI\n"
     "                        address such as 00:05.0 (default: the next free one). N is the number\n"
     "                        of disks that follow it on a migration target's command line\n"
+    "  check-disk FILE[,OPTION]...   Print the size and identity of a raw disk, or why it is unusable\n"
     "  add-net tap=NAME[,OPTION]... [ADDRESS]\n"
     "                        Hot-plug a NIC, with the options of --net. vhost= takes effect after\n"
     "                        the next migration or start\n"
@@ -369,7 +370,8 @@ int control_request_parse(int count, char **words, struct control_request *reque
     if (strcmp(words[0], "cdrom") == 0) {
         return cdrom_parse(count - 1, words + 1, request, err);
     }
-    if (strcmp(words[0], "add-disk") == 0) {
+    request->only_checks = strcmp(words[0], "check-disk") == 0;
+    if (strcmp(words[0], "add-disk") == 0 || request->only_checks) {
         return add_disk_parse(count - 1, words + 1, request, err);
     }
     if (strcmp(words[0], "add-net") == 0) {

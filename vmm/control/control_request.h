@@ -23,6 +23,7 @@ struct control_request {
     Drover__ControlDisc disc;
     Drover__ControlAddDisk add_disk;
     struct options_disk new_disk; /* its words */
+    bool only_checks;             /* that disk is not added */
     Drover__ControlAddNic add_nic;
     Drover__ControlRemoveDevice remove_device;
     Drover__ControlUsb usb;

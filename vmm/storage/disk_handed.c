@@ -69,6 +69,24 @@ int disk_handed_open(Drover__ControlAddDisk *message, char identity[DISK_IDENTIT
     return 0;
 }
 
+int disk_handed_check(const Drover__DiskSpec *spec, uint64_t *ret_size_bytes, char ret_identity[DISK_IDENTITY_SIZE],
+                      struct error *err)
+{
+    struct block_disk disk = {.fd = -1, .lock_fd = -1};
+    int result = raw_judge(spec, err);
+    result = result < 0 ? result : block_disk_open(&disk, spec->path, spec->readonly, spec->direct, err);
+    if (result < 0) {
+        return result;
+    }
+    result = block_disk_lock(&disk, err);
+    *ret_size_bytes = disk.size_bytes;
+    block_disk_close(&disk);
+    if (disk_identity_find(spec->path, ret_identity) == DISK_IDENTITY_UNKNOWN) {
+        ret_identity[0] = '\0';
+    }
+    return result;
+}
+
 static bool is_alignment(uint32_t bytes)
 {
     return bytes != 0 && bytes <= BLOCK_DISK_ALIGN_MAX && (bytes & (bytes - 1)) == 0;

@@ -20,6 +20,9 @@ struct unix_files;
  */
 int disk_handed_open(Drover__ControlAddDisk *message, char identity[DISK_IDENTITY_SIZE],
                      struct unix_files *ret_files, struct error *err);
+/* Whether a VMM could start with the disk. It may wait for the disk, and leaves nothing open. An unknown identity is "". */
+int disk_handed_check(const Drover__DiskSpec *spec, uint64_t *ret_size_bytes, char ret_identity[DISK_IDENTITY_SIZE],
+                      struct error *err);
 /* Fills `ret_disk` but for its path, with the first of `files`. DROVER_EBADINPUT. */
 int disk_handed_take(const Drover__ControlAddDisk *message, struct unix_files *files,
                      struct block_disk *ret_disk, struct error *err);

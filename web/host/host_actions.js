@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What can be done with one host: maintenance mode, reboot, manual fencing and removal.
 import { may, state } from '../api.js';
-import { capital, count, html, order, question, refuses, staying } from '../components.js';
+import {capital, count, html, order, question, refuses, say, staying} from '../components.js';
 
 // Why the host must stay on, if it must. Of an even number of voters, the one that shuts down gives up its vote first.
 export function quorumWarning({ name, vote }) {
@@ -43,6 +43,10 @@ const askOut = (node) => question({
     run: async () => {
         const stays = staying();
         const done = await order('DELETE', `cluster/members/${node.name}`, undefined, `${node.name} was removed from the cluster.`);
+        if (done?.named_by?.length)
+            say(`${node.name} was removed, but remains in the host rules or USB devices of ${
+                    done.named_by.join(', ')}. A VM that is pinned to it cannot start.`,
+                false, true);
         if (done && stays()) location.hash = '#/hosts';
         return done;
     },

@@ -34,6 +34,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/host_networks.h"
 #include "consensus/state/record.h"
+#include "consensus/state/vm/named_hosts.h"
 
 #define VERSION_TEXT_SIZE 64
 /* Takes the host's name. */
@@ -519,6 +520,27 @@ int apply_host_check_removal(struct apply_step *step, const Drover__HostRecord *
     return apply_disk_vm_check_removal(step, host);
 }
 
+static void tell_naming_vms(struct apply_step *step, const Drover__HostRecord *host)
+{
+    char *names[8];
+    size_t count = 0, more = 0;
+    for (size_t i = 0; step->record->level >= 4 && i < step->record->n_vms; i++) {
+        const Drover__VmSpec *spec = step_vm_at(step, i)->spec;
+        if (!named_hosts_has(spec, host->name)) {
+            continue;
+        }
+        if (count < sizeof(names) / sizeof(names[0])) {
+            names[count++] = spec->name;
+        } else {
+            more++;
+        }
+    }
+    if (count > 0) {
+        step_event(step, EVENT_HOST_REMOVED_IS_NAMED, STEP_SUBJECT(.host_id = host->host_id), .host = host->name,
+                   .names = names, .name_count = count, .more = more);
+    }
+}
+
 int apply_host_removal(struct apply_step *step, const Drover__HostRecord *host)
 {
     for (size_t i = 0; i < step->record->n_vms; i++) {
@@ -531,6 +553,7 @@ int apply_host_removal(struct apply_step *step, const Drover__HostRecord *host)
     }
     step->gone = host;
     apply_drain_tell_end(step, EVENT_HOST_REMOVED, host);
+    tell_naming_vms(step, host);
     return apply_disk_vm_removal(step, host);
 }
 

@@ -25,6 +25,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/host_networks.h"
 #include "consensus/state/record.h"
+#include "consensus/state/vm/device_checks.h"
 #include "consensus/state/vm/migration_defaults.h"
 #include "consensus/state/vm/migration_rdma.h"
 
@@ -83,6 +84,9 @@ static int check_begin(struct apply_step *step, const Drover__MigrationBegin *or
     if (vm->wanted != DROVER__VM_WANTED__VM_WANTED_RUNNING &&
         vm->wanted != DROVER__VM_WANTED__VM_WANTED_PAUSED) {
         return step_refusal(step, REFUSAL(VM_STOPPING), name);
+    }
+    if (step->record->level >= DEVICE_CHECKS_LEVEL && device_checks_due(vm) != NULL) {
+        return step_refusal(step, REFUSAL(VM_DISK_UNCHECKED), name); /* the target would attach it */
     }
     const Drover__HostRecord *source = step_host(step, vm->owner_host_id);
     if (source->state != DROVER__HOST_STATE__HOST_STATE_UP) {

@@ -15,16 +15,15 @@
 #include "consensus/commands/vm/apply_vm_defaults.h"
 #include "consensus/commands/vm/apply_vm_failure.h"
 #include "consensus/commands/vm/apply_vm_rename.h"
+#include "consensus/commands/vm/vm_copy.h"
+#include "consensus/commands/vm/vm_gate.h"
 #include "consensus/spec/image_name.h"
 #include "consensus/spec/vm_spec.h"
-#include "consensus/spec/vm_static_ip.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
 #include "consensus/state/storage/bin.h"
 #include "consensus/state/storage/disk.h"
-#include "consensus/state/vm/ip_conflicts.h"
-#include "consensus/state/vm/spec_conflicts.h"
 
 /* ---- a disk -------------------------------------------------------------------------- */
 
@@ -191,7 +190,6 @@ static int bring_images(struct apply_step *step, Drover__VmSpec *spec)
 
 static int check_vm(struct apply_step *step, const Drover__VmSpec *spec, const char *old_name)
 {
-    struct error err = {0};
     if (step->record->n_vms >= LIMIT_VMS) {
         return step_refuse(step, DROVER_ELIMIT, "vm_limit",
                            "the cluster has reached its limit of %zu VMs: delete one first", step->record->n_vms);
@@ -204,9 +202,7 @@ static int check_vm(struct apply_step *step, const Drover__VmSpec *spec, const c
                 spec->name, old_name);
         }
     }
-    int rv = vm_spec_check(spec, &err);
-    rv = rv != 0 ? rv : spec_conflicts_check(step->record, step->state_index, 0, spec, &err);
-    return rv != 0 ? step_refuse_error(step, &err) : 0;
+    return vm_gate_check_deleted(step, spec);
 }
 
 /* It is stopped, and no host that it knew need be there any more. */
@@ -225,35 +221,6 @@ static void settle(struct apply_step *step, Drover__VmRecord *vm)
     STEP_CLEAR_REASON(vm, last_error);
 }
 
-/* A VM that was restored from a backup of this one has the same addresses: then this one gets others, as a clone does. */
-static int renew_macs(struct apply_step *step, const Drover__VmRecord *vm)
-{
-    for (size_t i = 0; i < vm->spec->n_nics; i++) {
-        if (spec_conflicts_mac_user(step->record, step->state_index, vm->spec->nics[i]->mac) != NULL) {
-            record_clear_string(&vm->spec->nics[i]->mac);
-        }
-    }
-    return apply_vm_defaults_macs(step, vm->vm_id, vm->spec);
-}
-
-/* DHCP replaces an address that is in use by now, and keeps the cloud-init disk that tells the guest so. */
-static int release_taken_ips(struct apply_step *step, const Drover__VmSpec *spec)
-{
-    for (size_t i = 0; i < spec->n_nics; i++) {
-        Drover__NicSpec *nic = spec->nics[i];
-        bool loses_ip6 = ip_conflicts_is_taken(step->record, nic, nic->ip6);
-        if (loses_ip6) {
-            record_clear_string(&nic->ip6);
-            record_clear_string(&nic->gateway6);
-        }
-        if (ip_conflicts_is_taken(step->record, nic, nic->ip) || (loses_ip6 && nic->ip[0] == '\0')) {
-            step_set_string(step, &nic->ip, VM_STATIC_IP_DHCP);
-            record_clear_string(&nic->gateway);
-        }
-    }
-    return step->no_memory ? -ENOMEM : 0;
-}
-
 static int back_vm(struct apply_step *step, const Drover__BinItem *item, const char *name)
 {
     Drover__VmRecord *vm = record_copy(item->vm);
@@ -263,8 +230,8 @@ static int back_vm(struct apply_step *step, const Drover__BinItem *item, const c
     }
     settle(step, vm);
     int rv = apply_vm_rename_own(step, vm, name);
-    rv = rv != 0 ? rv : renew_macs(step, vm);
-    rv = rv != 0 ? rv : release_taken_ips(step, vm->spec);
+    rv = rv != 0 ? rv : vm_copy_adapt_deleted(step, vm);
+    rv = rv != 0 ? rv : apply_vm_defaults_macs(step, vm->vm_id, vm->spec);
     rv = rv != 0 ? rv : check_vm(step, vm->spec, item->vm->spec->name);
     rv = rv != 0 ? rv : bring_disks(step, vm->spec);
     rv = rv != 0 ? rv : bring_images(step, vm->spec);

@@ -28,6 +28,7 @@
 #include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/replica_discard.h"
 #include "consensus/state/storage/snapshot.h"
+#include "consensus/state/vm/device_checks.h"
 
 #define UID_CHARACTERS 16u
 #define DISKS_MAX      (LIMIT_VM_DISKS + 1)
@@ -810,7 +811,9 @@ int apply_snapshot_back(struct apply_step *step, const Drover__VmBack *order)
     if (step->record->level >= 3) {
         mark_present(step, vm, order->snapshot_id, used == group.count);
     }
-    apply_vm_disks_clear(vm);
+    if (step->record->level < DEVICE_CHECKS_LEVEL) {
+        apply_vm_disks_clear(vm);
+    }
     apply_vm_clock_set(step, &vm->clock, snapshot->clock);
     vm_hardware_renew_generation(step, vm);
     step->result->result_id = vm->vm_id;

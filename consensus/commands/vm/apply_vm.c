@@ -39,15 +39,12 @@
 #include "consensus/commands/vm/vm_gate.h"
 #include "consensus/commands/vm/vm_hardware.h"
 #include "consensus/placement/disk_capacity.h"
-#include "consensus/placement/placement_loss.h"
 #include "consensus/placement/placement_processor.h"
 #include "consensus/spec/text.h"
 #include "consensus/spec/vm_revision.h"
 #include "consensus/spec/vm_spec.h"
-#include "consensus/state/cluster_state_private.h"
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby.h"
-#include "consensus/state/vm/spec_conflicts.h"
 #include "consensus/state/vm/vm_answer_disc.h"
 #include "proto/machine.h"
 
@@ -89,27 +86,13 @@ static struct step_subject subject_of(const Drover__VmRecord *vm)
         .host_id = vm->owner_host_id, .vm_id = vm->vm_id, .epoch = vm->epoch};
 }
 
-/* Whether a VM may be started by what the setting `strict` says. */
-static int check_admission(struct apply_step *step, const Drover__VmRecord *vm)
-{
-    struct error err = {0};
-    const struct cluster_state state = {.record = step->record, .state_index = step->state_index};
-    int rv = step->record->strict ? placement_loss_admit(&state, vm, &err) : 0;
-    return rv == 0 || rv == -ENOMEM ? rv : step_refuse_error(step, &err);
-}
-
 /* ---- described --------------------------------------------------------------------- */
 
 static int check_vm_create(struct apply_step *step, const Drover__VmCreate *order)
 {
-    struct error err = {.stored = step->stores_refusal};
-    int rv = vm_spec_check(order->spec, &err);
-    rv = rv != 0 ? rv : vm_spec_options_new(order->spec, &err);
-    if (rv == 0) {
-        rv = spec_conflicts_check(step->record, step->state_index, 0, order->spec, &err);
-    }
+    int rv = vm_gate_check_new(step, order->spec);
     if (rv != 0) {
-        return step_refuse_error(step, &err);
+        return rv;
     }
     if (action_keyword(order->wanted) == NULL || order->wanted == DROVER__VM_WANTED__VM_WANTED_KILLED) {
         return step_refusal(step, REFUSAL(DESIRED_STATE_INVALID));
@@ -192,12 +175,12 @@ int apply_vm_create(struct apply_step *step, const Drover__VmCreate *order)
     if (rv != 0) {
         return rv;
     }
-    rv = wants_a_host(vm) ? check_admission(step, vm) : 0;
+    rv = wants_a_host(vm) ? vm_gate_admit(step, vm) : 0;
     if (rv != 0) {
         return rv;
     }
     step->result->result_id = vm->vm_id;
-    step_event(step, EVENT_VM_CREATED, subject_of(vm), .vm = vm->spec->name, .action = action_keyword(vm->wanted));
+    vm_changed_tell_created(step, vm, order->spec, action_keyword(vm->wanted));
     if (order->standby != NULL) {
         return apply_standby_start(step, vm, order->standby);
     }
@@ -309,7 +292,7 @@ int apply_vm_update(struct apply_step *step, const Drover__VmUpdate *order)
     vm->wanted = order->start ? DROVER__VM_WANTED__VM_WANTED_RUNNING : vm->wanted;
     rv = vm_description_set(step, vm, order->spec);
     rv = rv == 0 && order->standby != NULL ? apply_standby_start(step, vm, order->standby) : rv;
-    return rv == 0 && order->start ? check_admission(step, vm) : rv;
+    return rv == 0 && order->start ? vm_gate_admit(step, vm) : rv;
 }
 
 int apply_vm_set_balloon(struct apply_step *step, const Drover__VmSetBalloon *order)
@@ -370,7 +353,7 @@ int apply_vm_set_wanted(struct apply_step *step, const Drover__VmSetWanted *orde
     bool wants = wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING || wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED;
     int rv = wants ? apply_import_start(step, before, order->anyway) : 0;
     rv = rv == 0 && wants ? apply_standby_start_check(step, before) : rv;
-    rv = rv == 0 && starts ? check_admission(step, before) : rv;
+    rv = rv == 0 && starts ? vm_gate_admit(step, before) : rv;
     if (rv != 0) {
         return rv;
     }
@@ -680,52 +663,6 @@ int apply_vm_hang(struct apply_step *step, const Drover__VmHang *order)
         vm->hung = false;
         step_event(step, EVENT_VM_HANG_ENDED, subject_of(vm), .vm = vm->spec->name);
     }
-    return 0;
-}
-
-/* Its `since_epoch`; NULL: nobody waits for a device there. */
-static uint64_t *awaited_at(const Drover__VmRecord *vm, const char *place)
-{
-    for (size_t i = 0; i < vm->spec->n_disks; i++) {
-        if (vm->spec->disks[i]->since_epoch == vm->epoch && strcmp(vm->spec->disks[i]->place, place) == 0) {
-            return &vm->spec->disks[i]->since_epoch;
-        }
-    }
-    for (size_t i = 0; i < vm->spec->n_nics; i++) {
-        if (vm->spec->nics[i]->since_epoch == vm->epoch && strcmp(vm->spec->nics[i]->place, place) == 0) {
-            return &vm->spec->nics[i]->since_epoch;
-        }
-    }
-    return NULL;
-}
-
-int apply_vm_device_came(struct apply_step *step, const Drover__VmDeviceCame *order)
-{
-    int rv =
-        check_owner(step, order->vm_id, order->epoch, order->host_id, order->incarnation);
-    if (rv != 0 || awaited_at(step_vm(step, order->vm_id), order->place) == NULL) {
-        return rv; /* told again, or taken out of the description meanwhile */
-    }
-    Drover__VmRecord *vm = step_edit_vm(step, order->vm_id);
-    if (vm == NULL) {
-        return -ENOMEM;
-    }
-    *awaited_at(vm, order->place) = 0;
-    return 0;
-}
-
-int apply_vm_device_left(struct apply_step *step, const Drover__VmDeviceLeft *order)
-{
-    int rv =
-        check_owner(step, order->vm_id, order->epoch, order->host_id, order->incarnation);
-    if (rv != 0) {
-        return rv;
-    }
-    Drover__VmRecord *vm = step_edit_vm(step, order->vm_id);
-    if (vm == NULL) {
-        return -ENOMEM;
-    }
-    vm_affinity_drop(vm->spec, order->place); /* told again: nothing is there any more */
     return 0;
 }
 

@@ -99,6 +99,50 @@ int apply_vm_device_checked(struct apply_step *step, const Drover__VmDeviceCheck
     return rv != 0 ? rv : record_check(step, vm, order);
 }
 
+/* Its `since_epoch`; NULL: nobody waits for a device there. */
+static uint64_t *awaited_at(const Drover__VmRecord *vm, const char *place)
+{
+    for (size_t i = 0; i < vm->spec->n_disks; i++) {
+        if (vm->spec->disks[i]->since_epoch == vm->epoch && strcmp(vm->spec->disks[i]->place, place) == 0) {
+            return &vm->spec->disks[i]->since_epoch;
+        }
+    }
+    for (size_t i = 0; i < vm->spec->n_nics; i++) {
+        if (vm->spec->nics[i]->since_epoch == vm->epoch && strcmp(vm->spec->nics[i]->place, place) == 0) {
+            return &vm->spec->nics[i]->since_epoch;
+        }
+    }
+    return NULL;
+}
+
+int apply_vm_device_came(struct apply_step *step, const Drover__VmDeviceCame *order)
+{
+    int rv = apply_vm_disks_check_owner(step, order->vm_id, order->epoch, order->host_id, order->incarnation);
+    if (rv != 0 || awaited_at(step_vm(step, order->vm_id), order->place) == NULL) {
+        return rv; /* told again, or taken out of the description meanwhile */
+    }
+    Drover__VmRecord *vm = step_edit_vm(step, order->vm_id);
+    if (vm == NULL) {
+        return -ENOMEM;
+    }
+    *awaited_at(vm, order->place) = 0;
+    return 0;
+}
+
+int apply_vm_device_left(struct apply_step *step, const Drover__VmDeviceLeft *order)
+{
+    int rv = apply_vm_disks_check_owner(step, order->vm_id, order->epoch, order->host_id, order->incarnation);
+    if (rv != 0) {
+        return rv;
+    }
+    Drover__VmRecord *vm = step_edit_vm(step, order->vm_id);
+    if (vm == NULL) {
+        return -ENOMEM;
+    }
+    vm_affinity_drop(vm->spec, order->place); /* told again: nothing is there any more */
+    return 0;
+}
+
 /* ---- after each command ---- */
 
 static void forget_checks(Drover__VmRecord *vm, bool all)

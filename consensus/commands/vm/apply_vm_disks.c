@@ -131,7 +131,7 @@ static int check_last_run(struct apply_step *step, const Drover__VmDisks *order)
                 strcmp(vm->disks[j]->identity, disk->identity) != 0) {
                 return step_refuse(step, DROVER_EINUSE, "disk_local_to_host",
                                    "disk %.90s is a local file of host %s, but the VM last ran on host %s: put it on "
-                                   "storage that all hosts share",
+                                   "storage that all hosts share, or detach and attach it to use this copy",
                                    disk->path, step_host_name(step, order->host_id, here),
                                    step_host_name(step, vm->disks_host_id, there));
             }

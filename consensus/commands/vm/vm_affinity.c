@@ -9,6 +9,7 @@
 #include "base/cleanup.h"
 #include "base/limits.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/spec/vm_revision.h"
 #include "consensus/spec/vm_spec.h"
 #include "consensus/spec/vm_static_ip.h"
 #include "consensus/state/record.h"
@@ -205,6 +206,25 @@ const Drover__VmSpec *vm_affinity_staying(const Drover__VmSpec *spec, struct vm_
     return &view->spec;
 }
 
+uint64_t vm_affinity_revision(const Drover__VmSpec *spec)
+{
+    struct vm_affinity_view view;
+    Drover__DiskSpec disks[LIMIT_VM_DISKS];
+    Drover__NicSpec nics[LIMIT_VM_NICS];
+    const Drover__VmSpec *staying = vm_affinity_staying(spec, &view);
+    for (size_t i = 0; i < staying->n_disks; i++) {
+        disks[i] = *view.disks[i];
+        disks[i].since_epoch = 0;
+        view.disks[i] = &disks[i];
+    }
+    for (size_t i = 0; i < staying->n_nics; i++) {
+        nics[i] = *view.nics[i];
+        nics[i].since_epoch = 0;
+        view.nics[i] = &nics[i];
+    }
+    return vm_revision(staying);
+}
+
 void vm_affinity_drop(Drover__VmSpec *spec, const char *place)
 {
     size_t count = 0;
@@ -270,6 +290,18 @@ static void take_device_options(Drover__VmSpec *spec, const Drover__VmSpec *want
     }
 }
 
+/* A client's specification omits the disks that are being detached. */
+static int take_discs(Drover__VmSpec *all, const Drover__VmSpec *wanted)
+{
+    struct vm_affinity_view view;
+    const Drover__VmSpec *spec = all->n_disks == wanted->n_disks ? all : vm_affinity_staying(all, &view);
+    int rv = 0;
+    for (size_t i = 0; rv == 0 && i < spec->n_disks; i++) {
+        rv = same_drive(spec, wanted, i) ? take_text(&spec->disks[i]->path, wanted->disks[i]->path) : 0;
+    }
+    return rv;
+}
+
 Drover__VmSpec *vm_affinity_take(const Drover__VmRecord *vm, const Drover__VmSpec *wanted)
 {
     Drover__VmSpec *spec = copy_with_devices(vm, wanted);
@@ -286,11 +318,7 @@ Drover__VmSpec *vm_affinity_take(const Drover__VmRecord *vm, const Drover__VmSpe
             spec_number_set(spec, field, spec_number(wanted, field));
         }
     }
-    for (size_t i = 0; rv == 0 && i < spec->n_disks; i++) {
-        if (same_drive(spec, wanted, i)) {
-            rv = take_text(&spec->disks[i]->path, wanted->disks[i]->path);
-        }
-    }
+    rv = rv != 0 ? rv : take_discs(spec, wanted);
     if (rv != 0) {
         record_free(spec);
         return NULL;

@@ -27,6 +27,8 @@ struct vm_affinity_view {
     Drover__NicSpec *nics[LIMIT_VM_NICS];
 };
 const Drover__VmSpec *vm_affinity_staying(const Drover__VmSpec *spec, struct vm_affinity_view *view);
+/* The revision that clients see. It stays the same when a host attaches or detaches a device. */
+uint64_t vm_affinity_revision(const Drover__VmSpec *spec);
 /* After each command: what was to go has gone with a VM's epoch, or its end. */
 void vm_affinity_follow(struct apply_step *step);
 /* Whether a VM that runs has not got a device of its description yet: its guest will have it with the VM's next epoch. */

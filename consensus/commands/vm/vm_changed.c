@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Names the fields that differ. Of texts only tags are quoted: others may hold passwords, or the names of other VMs. */
+/* Names the fields that differ. Of texts only tags and rules are quoted: others may hold passwords. */
 #include "consensus/commands/vm/vm_changed.h"
 
 #include <inttypes.h>
@@ -9,7 +9,9 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/placement/disk_capacity.h"
+#include "consensus/spec/text.h"
 #include "proto/spec_fields.h"
 
 #define CHANGES_MAX 96u /* the fields of a specification, and three for its devices */
@@ -18,6 +20,7 @@ struct changes {
     Drover__EventChange items[CHANGES_MAX], *at[CHANGES_MAX];
     char values[CHANGES_MAX][2][DISK_SIZE_TEXT_SIZE];
     size_t count;
+    const char *quoted; /* the names of the text fields whose values are told */
 };
 
 static bool differs(const void *one, const void *other, const struct spec_field *field)
@@ -43,10 +46,12 @@ static void compare_device(const void *one, const void *other, struct spec_table
 }
 
 /* NULL: it is not told. */
-static const char *value_of(const Drover__VmSpec *spec, const struct spec_field *field, char text[DISK_SIZE_TEXT_SIZE])
+static const char *value_of(const Drover__VmSpec *spec, const struct spec_field *field, const char *quoted,
+                            char text[DISK_SIZE_TEXT_SIZE])
 {
     if (field->kind == SPEC_TEXT) {
-        return strcmp(field->name, "tags") != 0 ? NULL : spec->tags[0] != '\0' ? spec->tags : "none";
+        const char *value = spec_text(spec, field);
+        return !text_list_has(quoted, field->name) ? NULL : value[0] != '\0' ? value : "none";
     }
     uint64_t number = spec_number(spec, field);
     if (field->kind == SPEC_FLAG) {
@@ -79,7 +84,8 @@ static void list_changes(const Drover__VmSpec *before, const Drover__VmSpec *spe
         const struct spec_field *field = &table.fields[i];
         char *from = list->values[list->count][0], *to = list->values[list->count][1];
         if (differs(before, spec, field)) {
-            append(list, field->name, value_of(before, field, from), value_of(spec, field, to));
+            append(list, field->name, value_of(before, field, list->quoted, from),
+                   value_of(spec, field, list->quoted, to));
         }
     }
     struct device_changes changes = {.disks = before->n_disks != spec->n_disks, .nics = before->n_nics != spec->n_nics};
@@ -100,11 +106,37 @@ static void list_changes(const Drover__VmSpec *before, const Drover__VmSpec *spe
     }
 }
 
+void vm_changed_tell_as(struct apply_step *step, enum event_message message, const Drover__VmRecord *vm,
+                        const Drover__VmSpec *before)
+{
+    struct changes changes = {.quoted = "tags"};
+    struct vm_affinity_view old_view, new_view;
+    if (step->record->level >= 4) {
+        changes.quoted = "tags,hosts,not_hosts,apart_from,together_with,usb";
+        list_changes(vm_affinity_staying(before, &old_view), vm_affinity_staying(vm->spec, &new_view), &changes);
+    } else {
+        list_changes(before, vm->spec, &changes);
+    }
+    if (changes.count > 0 || message == EVENT_VM_CHANGED) {
+        step_event(step, message, step_subject_of(vm, vm->owner_host_id, vm->epoch), .vm = vm->spec->name,
+                   .changes = changes.at, .change_count = changes.count);
+    }
+}
+
 void vm_changed_tell(struct apply_step *step, const Drover__VmRecord *vm, const Drover__VmSpec *before)
 {
-    const struct step_subject subject = {.host_id = vm->owner_host_id, .vm_id = vm->vm_id, .epoch = vm->epoch};
-    struct changes changes = {.count = 0};
-    list_changes(before, vm->spec, &changes);
-    step_event(step, EVENT_VM_CHANGED, subject, .vm = vm->spec->name, .changes = changes.at,
-               .change_count = changes.count);
+    vm_changed_tell_as(step, EVENT_VM_CHANGED, vm, before);
+}
+
+void vm_changed_tell_created(struct apply_step *step, const Drover__VmRecord *vm, const Drover__VmSpec *requested,
+                             const char *action)
+{
+    struct changes changes = {.quoted = "tags,hosts,not_hosts,usb"};
+    Drover__VmSpec nothing = DROVER__VM_SPEC__INIT;
+    nothing.name = requested->name;
+    if (step->record->level >= 4) {
+        list_changes(&nothing, requested, &changes);
+    }
+    step_event(step, EVENT_VM_CREATED, step_subject_of(vm, vm->owner_host_id, vm->epoch), .vm = vm->spec->name,
+               .action = action, .changes = changes.at, .change_count = changes.count);
 }

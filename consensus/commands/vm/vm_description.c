@@ -12,11 +12,13 @@
 #include "consensus/commands/vm/apply_vm_defaults.h"
 #include "consensus/commands/vm/apply_vm_disks.h"
 #include "consensus/commands/vm/apply_vm_failure.h"
+#include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/commands/vm/vm_changed.h"
 #include "consensus/commands/vm/vm_hardware.h"
 #include "consensus/spec/vm_revision.h"
 #include "consensus/spec/vm_spec.h"
 #include "consensus/state/record.h"
+#include "consensus/state/vm/device_checks.h"
 #include "proto/machine.h"
 
 /* Half of a snapshot is left for what grows without a VmCreate: events, errors,
@@ -66,12 +68,23 @@ static int keep_filled_in(struct apply_step *step, const Drover__VmSpec *before,
 
 int vm_description_check_revision(struct apply_step *step, const Drover__VmRecord *vm, uint64_t revision)
 {
-    return revision == 0 || revision == vm_revision(vm->spec)
+    return revision == 0 || revision == vm_revision(vm->spec) ||
+                   (step->record->level >= 4 && revision == vm_affinity_revision(vm->spec))
                ? 0
                : step_refuse_field(
                      step, DROVER_ECONFLICT, "revision_mismatch", "revision",
                      "VM '%s{vm}' was changed by another user: review it (drover vm show %s), then try again",
                      vm->spec->name, vm->spec->name);
+}
+
+int vm_description_fill(struct apply_step *step, Drover__VmRecord *vm, Drover__VmSpec *spec)
+{
+    vm_description_take_next(vm, spec);
+    int rv = keep_filled_in(step, vm->spec, spec);
+    if (rv == 0 && step->record->level >= 1) {
+        rv = vm_hardware_fill(step, vm, vm->spec, spec);
+    }
+    return rv;
 }
 
 int vm_description_set(struct apply_step *step, Drover__VmRecord *vm, const Drover__VmSpec *wanted)
@@ -80,11 +93,7 @@ int vm_description_set(struct apply_step *step, Drover__VmRecord *vm, const Drov
     if (spec == NULL) {
         return -ENOMEM;
     }
-    vm_description_take_next(vm, spec);
-    int rv = keep_filled_in(step, vm->spec, spec);
-    if (rv == 0 && step->record->level >= 1) {
-        rv = vm_hardware_fill(step, vm, vm->spec, spec);
-    }
+    int rv = vm_description_fill(step, vm, spec);
     if (vm_hardware_generation_differs(vm->spec, spec)) {
         vm_hardware_renew_generation(step, vm);
     }
@@ -94,7 +103,9 @@ int vm_description_set(struct apply_step *step, Drover__VmRecord *vm, const Drov
     vm_changed_tell(step, vm, before);
     record_free(before);
     apply_usb_describe(vm);
-    apply_vm_disks_clear(vm);
+    if (step->record->level < DEVICE_CHECKS_LEVEL) {
+        apply_vm_disks_clear(vm);
+    }
     rv = rv != 0 ? rv : apply_vm_defaults_macs(step, vm->vm_id, spec);
     rv = rv != 0 ? rv : apply_vm_defaults_vars(step, spec);
     rv = rv != 0 ? rv : apply_vm_defaults_instance(step, vm->vm_id, spec);

@@ -17,6 +17,8 @@ int vm_description_check_revision(struct apply_step *step, const Drover__VmRecor
 
 /* Applies the values that waited for the VM's next start. */
 void vm_description_take_next(Drover__VmRecord *vm, Drover__VmSpec *spec);
+/* Fills in what the VM's next specification leaves open. 0 or -ENOMEM. */
+int vm_description_fill(struct apply_step *step, Drover__VmRecord *vm, Drover__VmSpec *spec);
 /* Gives a stopped VM a specification that was checked. 0 or -ENOMEM. */
 int vm_description_set(struct apply_step *step, Drover__VmRecord *vm, const Drover__VmSpec *wanted);
 /* Takes `previous`, which the VM has run with, exactly as it is: values for the next start stay pending. */

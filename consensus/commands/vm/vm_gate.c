@@ -1,13 +1,48 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "consensus/commands/vm/vm_gate.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/vm/vm_changed.h"
+#include "consensus/commands/vm/vm_copy.h"
 #include "consensus/commands/vm/vm_description.h"
+#include "consensus/placement/admission.h"
+#include "consensus/spec/vm_revision.h"
 #include "consensus/spec/vm_spec.h"
+#include "consensus/state/cluster_state.h"
+#include "consensus/state/cluster_state_private.h"
+#include "consensus/state/record.h"
 #include "consensus/state/vm/spec_conflicts.h"
+
+/* ---- before a handler uses a specification ---- */
+
+static struct cluster_state state_of(const struct apply_step *step)
+{
+    return (struct cluster_state){.record = step->record, .state_index = step->state_index};
+}
+
+static int refuse_unless_passed(struct apply_step *step, int rv, const struct error *err)
+{
+    return rv == 0 || rv == -ENOMEM ? rv : step_refuse_error(step, err);
+}
+
+int vm_gate_check_new(struct apply_step *step, const Drover__VmSpec *spec)
+{
+    const struct cluster_state state = state_of(step);
+    struct error err = {.stored = step->stores_refusal};
+    return refuse_unless_passed(step, cluster_state_check_spec(&state, 0, spec, &err), &err);
+}
+
+int vm_gate_check_deleted(struct apply_step *step, const Drover__VmSpec *spec)
+{
+    struct error err = {0};
+    int rv = vm_spec_check(spec, &err);
+    rv = rv != 0 ? rv : spec_conflicts_check(step->record, step->state_index, 0, spec, &err);
+    return refuse_unless_passed(step, rv, &err);
+}
 
 static bool has_own_disk(const Drover__VmSpec *spec, uint64_t disk_id)
 {
@@ -84,4 +119,171 @@ int vm_gate_recheck(const struct apply_step *step, const Drover__VmRecord *vm, c
                     struct error *err)
 {
     return spec_conflicts_check(step->record, step->state_index, vm->vm_id, spec, err);
+}
+
+/* ---- after each handler ---- */
+
+/* All other commands report facts, or carry out what has passed the gate. */
+static bool is_request(const Drover__Command *command)
+{
+    switch (command->what_case) {
+    case DROVER__COMMAND__WHAT_VM_CREATE:
+    case DROVER__COMMAND__WHAT_VM_UPDATE:
+    case DROVER__COMMAND__WHAT_VM_RESTART:
+    case DROVER__COMMAND__WHAT_VM_SET_WANTED:
+    case DROVER__COMMAND__WHAT_BIN_BACK:
+        return true;
+    default:
+        return false;
+    }
+}
+
+int vm_gate_admit(struct apply_step *step, const Drover__VmRecord *vm)
+{
+    const struct cluster_state state = state_of(step);
+    struct error err = {0};
+    if (step->record->level >= VM_GATE_LEVEL && is_request(step->command)) {
+        return 0;
+    }
+    return refuse_unless_passed(step, admission_check_start(&state, vm, &err), &err);
+}
+
+static bool is_to_run(const Drover__VmRecord *vm)
+{
+    return vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING || vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED ||
+           vm->next_start != NULL;
+}
+
+/* NULL: no restart has one. */
+static const Drover__VmSpec *next_spec(const Drover__VmRecord *vm)
+{
+    return vm->next_start != NULL ? vm->next_start->spec : NULL;
+}
+
+static const Drover__VmSpec *target_spec(const Drover__VmRecord *vm)
+{
+    return next_spec(vm) != NULL ? next_spec(vm) : vm->spec;
+}
+
+/* `before` is NULL for a new VM. */
+static int admit(struct apply_step *step, const Drover__VmRecord *before, const Drover__VmRecord *vm, bool changed)
+{
+    const struct cluster_state state = state_of(step);
+    struct error err = {0};
+    int rv = 0;
+    if (!is_to_run(vm) || vm_copy_fails_over(step->command)) {
+        return 0;
+    }
+    if (before == NULL || (before->owner_host_id == 0 && !is_to_run(before))) {
+        rv = admission_check_start(&state, vm, &err);
+    } else if (changed || (vm->next_start != NULL && before->next_start == NULL)) {
+        rv = admission_check_change(&state, before, target_spec(vm), vm->next_start != NULL, &err);
+    }
+    return refuse_unless_passed(step, rv, &err);
+}
+
+/* A host's command will apply the change, so only this event is part of the user's request. */
+static int tell_requested(struct apply_step *step, const Drover__VmRecord *vm)
+{
+    Drover__VmRecord *copy = record_copy(vm);
+    int rv = copy != NULL ? vm_description_fill(step, copy, copy->next_start->spec) : -ENOMEM;
+    if (rv == 0) {
+        Drover__VmRecord restarted = *vm;
+        restarted.spec = copy->next_start->spec;
+        vm_changed_tell_as(step, EVENT_VM_CHANGE_REQUESTED, &restarted, vm->spec);
+    }
+    record_free(copy);
+    return rv;
+}
+
+static bool has_waiting_change(const Drover__VmRecord *vm)
+{
+    return next_spec(vm) != NULL || vm_spec_waits(vm->spec);
+}
+
+static int follow_request(struct apply_step *step, const Drover__VmRecord *before, Drover__VmRecord *vm)
+{
+    bool changed = vm_revision(target_spec(before)) != vm_revision(target_spec(vm));
+    int rv = admit(step, before, vm, changed);
+    if (rv != 0 || !changed) {
+        return rv;
+    }
+    if (next_spec(vm) != NULL || !has_waiting_change(before) ||
+        vm->spec->next_memory_bytes != before->spec->next_memory_bytes ||
+        vm->spec->next_cpus != before->spec->next_cpus) {
+        step_set_text(step, &vm->changed_by, step->command->by);
+    }
+    return next_spec(vm) != NULL ? tell_requested(step, vm) : 0;
+}
+
+static void name_requester(struct apply_step *step, const Drover__VmRecord *vm)
+{
+    for (size_t i = 0; vm->changed_by[0] != '\0' && i < step->event_count; i++) {
+        if (step->events[i]->message == EVENT_VM_CHANGED && step->events[i]->vm_id == vm->vm_id) {
+            step_set_string(step, &step->events[i]->by, vm->changed_by);
+        }
+    }
+}
+
+static bool has_tried_disc(const Drover__VmRecord *vm, const char *path)
+{
+    for (size_t i = 0, drive = 0; i < vm->spec->n_disks; i++) {
+        const Drover__DiskSpec *disk = vm->spec->disks[i];
+        if (disk->cdrom && (vm->untried_discs >> drive++ & 1) == 0 && strcmp(disk->path, path) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A disc that has been deleted must not prevent a start, but a mistyped one must. */
+static uint32_t find_untried_discs(const Drover__VmRecord *before, const Drover__VmSpec *spec)
+{
+    uint32_t untried = 0;
+    for (size_t i = 0, drive = 0; i < spec->n_disks; i++) {
+        if (spec->disks[i]->cdrom) {
+            untried |= (uint32_t)!has_tried_disc(before, spec->disks[i]->path) << drive++;
+        }
+    }
+    return untried;
+}
+
+static void follow_discs(const struct apply_step *step, const Drover__VmRecord *before, Drover__VmRecord *vm)
+{
+    bool stopped_for_change = step->command->what_case == DROVER__COMMAND__WHAT_VM_STOPPED &&
+                              next_spec(before) != NULL &&
+                              strcmp(vm->generation, before->generation) == 0; /* a restore renews it */
+    bool edited = is_request(step->command) && !vm_copy_is_made_by(step->command) && vm->owner_host_id == 0;
+    if (edited || stopped_for_change) {
+        vm->untried_discs = find_untried_discs(before, vm->spec);
+    } else if (vm->untried_discs != 0 && vm_revision(vm->spec) != vm_revision(before->spec)) {
+        vm->untried_discs = 0;
+    }
+}
+
+int vm_gate_follow(struct apply_step *step)
+{
+    bool requested = is_request(step->command);
+    int rv = 0;
+    if (step->record->level < VM_GATE_LEVEL) {
+        return 0;
+    }
+    if (requested && step->new_vm != NULL) {
+        step->new_vm->discs_optional |= vm_copy_is_made_by(step->command);
+        rv = admit(step, NULL, step->new_vm, true);
+    }
+    for (size_t i = 0; rv == 0 && i < step->vm_count; i++) {
+        const Drover__VmRecord *before = step->record->vms[step->vm_positions[i]];
+        Drover__VmRecord *vm = step->vms[i];
+        if (requested) {
+            rv = follow_request(step, before, vm);
+        } else {
+            name_requester(step, vm);
+        }
+        if (!has_waiting_change(vm)) {
+            record_clear_string(&vm->changed_by);
+        }
+        follow_discs(step, before, vm);
+    }
+    return rv;
 }

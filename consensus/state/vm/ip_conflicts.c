@@ -100,8 +100,10 @@ int ip_conflicts_check(const Drover__ClusterState *record, const Drover__VmRecor
     return rv;
 }
 
-bool ip_conflicts_is_taken(const Drover__ClusterState *record, const Drover__NicSpec *nic, const char *address)
+bool ip_conflicts_is_taken(const Drover__ClusterState *record, const Drover__VmRecord *own, const Drover__NicSpec *nic,
+                           const char *address)
 {
     struct claim claim = {.nic = nic, .text = address};
-    return vm_static_ip_parse(address, &claim.ip) && check_claim(record, NULL, &claim, &(struct error){0}) != 0;
+    return vm_static_ip_parse(address, &claim.ip) && (own == NULL || !is_configured(own->spec, &claim)) &&
+           check_claim(record, own, &claim, &(struct error){0}) != 0;
 }

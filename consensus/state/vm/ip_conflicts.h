@@ -13,6 +13,7 @@ struct error;
 int ip_conflicts_check(const Drover__ClusterState *record, const Drover__VmRecord *own, const Drover__VmSpec *spec,
                        struct error *err);
 /* `address` is the `ip` or `ip6` of a NIC of a VM that is not in the record. */
-bool ip_conflicts_is_taken(const Drover__ClusterState *record, const Drover__NicSpec *nic, const char *address);
+bool ip_conflicts_is_taken(const Drover__ClusterState *record, const Drover__VmRecord *own, const Drover__NicSpec *nic,
+                           const char *address);
 
 #endif

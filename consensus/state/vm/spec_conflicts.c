@@ -6,10 +6,10 @@
 #include "base/err.h"
 #include "consensus/events/refusal.h"
 #include "consensus/spec/vm_spec.h"
-#include "consensus/spec/vm_spec_usb.h"
 #include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
 #include "consensus/state/vm/ip_conflicts.h"
+#include "consensus/state/vm/named_hosts.h"
 #include "consensus/state/vm/vm_hold.h"
 
 static bool disk_agrees(const Drover__DiskSpec *disk, const Drover__VmSpec *other)
@@ -139,6 +139,6 @@ int spec_conflicts_check(const Drover__ClusterState *record, const struct state_
                  : 0;
     rv = rv != 0 ? rv : check_held(record, own_id, spec, err);
     rv = rv != 0 ? rv : ip_conflicts_check(record, own < 0 ? NULL : record->vms[own], spec, err);
-    rv = rv != 0 ? rv : vm_spec_affinity_check_hosts(record, spec, err);
-    return rv != 0 ? rv : vm_spec_usb_check_use(record, own_id, spec->usb, err);
+    const Drover__VmSpec *before = own >= 0 && record->level >= 4 ? record->vms[own]->spec : NULL;
+    return rv != 0 ? rv : named_hosts_check(record, own_id, before, spec, err);
 }

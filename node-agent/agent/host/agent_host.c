@@ -215,7 +215,8 @@ static void disc_opened(void *owner, struct unix_files *files)
     Drover__ControlDisc disc = DROVER__CONTROL_DISC__INIT;
     Drover__ControlRequest request = DROVER__CONTROL_REQUEST__INIT;
     host->disc.is_out = false;
-    if (agent_parts_closing(&host->all)) {
+    if (agent_parts_closing(&host->all) ||
+        !agent_hotplug_disc(host->plug, host->disc.vm_id, host->disc.epoch, host->disc.path, files->count > 0)) {
         unix_files_done(files);
         return;
     }
@@ -1075,7 +1076,7 @@ static int networks_create(void *owner)
 static int plug_create(void *owner)
 {
     struct agent_host *host = owner;
-    return agent_hotplug_create(host->context, &host->plug);
+    return agent_hotplug_create(host->context, host->config.propose, &host->plug);
 }
 
 static void supervisor_close(void *owner, void (*closed)(void *closed_owner), void *closed_owner)

@@ -11,8 +11,10 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "consensus/state/vm/device_checks.h"
 #include "node-agent/agent/core/member_context.h"
 #include "node-agent/child/child_task.h"
+#include "node-agent/peers/propose.h"
 #include "node-agent/vmms/cloud_seed.h"
 #include "node-agent/vmms/vmm_command.h"
 #include "node-agent/vmms/vmm_supervisor.h"
@@ -28,6 +30,8 @@ struct refused {
 
 struct agent_hotplug {
     const struct member_context *context;
+    struct propose *propose;
+    bool checks;             /* `run` only checks its disk */
     struct child_task *run;  /* NULL: none */
     struct refused under_way;
     struct refused refused[REFUSED_MAX]; /* the oldest makes room */
@@ -50,8 +54,59 @@ static struct refused *find_refused(struct agent_hotplug *plug, const struct ref
     return oldest;
 }
 
+static bool reports(const struct agent_hotplug *plug)
+{
+    return cluster_state_view(plug->context->state)->level >= DEVICE_CHECKS_LEVEL;
+}
+
+/* If a report is lost, the host core asks for the device again. */
+static void on_reported(void *owner, const struct propose_answer *answer)
+{
+    (void)owner;
+    (void)answer;
+}
+
+static void report(const struct agent_hotplug *plug, struct refused *device, Drover__VmDeviceChecked *checked)
+{
+    const struct member_context *context = plug->context;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    checked->vm_id = device->vm_id;
+    checked->epoch = device->epoch;
+    checked->device = device->name;
+    checked->host_id = context->self.host_id;
+    checked->incarnation = (char *)(uintptr_t)context->self.incarnation; /* only packed from */
+    command.what_case = DROVER__COMMAND__WHAT_VM_DEVICE_CHECKED;
+    command.vm_device_checked = checked;
+    (void)propose_command(plug->propose, &command, clock_now_ms(), 2 * context->timing.lease_ms, on_reported, NULL);
+}
+
+static void report_problem(const struct agent_hotplug *plug, struct refused *device, const char *text, bool unusable)
+{
+    Drover__VmDeviceChecked checked = DROVER__VM_DEVICE_CHECKED__INIT;
+    checked.problem = (char *)(uintptr_t)text; /* only packed from */
+    checked.unusable = unusable;
+    report(plug, device, &checked);
+}
+
+/* `output` is "SIZE IDENTITY". */
+static void report_identity(struct agent_hotplug *plug, const char *output)
+{
+    Drover__VmDeviceChecked checked = DROVER__VM_DEVICE_CHECKED__INIT;
+    char identity[ERROR_TEXT_SIZE];
+    char *rest = NULL;
+    checked.size_bytes = strtoull(output, &rest, 10);
+    rest += *rest == ' ';
+    (void)snprintf(identity, sizeof(identity), "%.*s", (int)strcspn(rest, "\n"), rest);
+    checked.identity = identity;
+    report(plug, &plug->under_way, &checked);
+}
+
 static void answered(struct agent_hotplug *plug, int error, const char *text)
 {
+    const Drover__VmRecord *vm = cluster_state_vm(plug->context->state, plug->under_way.vm_id);
+    if (error != 0 && reports(plug) && vm != NULL && device_checks_problem(vm, plug->under_way.name) == NULL) {
+        report_problem(plug, &plug->under_way, text, false);
+    }
     struct refused *refused = find_refused(plug, &plug->under_way);
     if (error != 0 && refused->at_ms == 0) {
         log_notice(plug->context->log,
@@ -70,20 +125,28 @@ static void done(void *owner, int error, const char *text)
         plug->closed(plug->closed_owner);
         return;
     }
-    answered(plug, error, text);
+    if (!plug->checks) {
+        answered(plug, error, text);
+    } else if (error != 0) {
+        report_problem(plug, &plug->under_way, text, true);
+    } else {
+        report_identity(plug, text);
+    }
 }
 
 /* False: not now. */
-static bool begins(struct agent_hotplug *plug, uint64_t vm_id, uint64_t epoch, const char *name)
+static bool begins(struct agent_hotplug *plug, const Drover__VmRecord *vm, uint64_t epoch, const char *name)
 {
-    struct refused order = {.vm_id = vm_id, .epoch = epoch};
+    struct refused order = {.vm_id = vm->vm_id, .epoch = epoch};
     (void)snprintf(order.name, sizeof(order.name), "%s", name); /* fits */
     if (plug->run != NULL || plug->closed != NULL) {
         return false;
     }
     const struct refused *refused = find_refused(plug, &order);
     plug->under_way = order;
-    return refused->at_ms == 0 || clock_now_ms() >= refused->at_ms + AGAIN_MS;
+    plug->checks = false;
+    return (reports(plug) && device_checks_problem(vm, name) == NULL) || refused->at_ms == 0 ||
+           clock_now_ms() >= refused->at_ms + AGAIN_MS;
 }
 
 static void run(struct agent_hotplug *plug, struct vmm_command *command)
@@ -94,16 +157,44 @@ static void run(struct agent_hotplug *plug, struct vmm_command *command)
     vmm_command_done(command);
 }
 
+/* The attached disks that come after this one in a migration's target. The disk for cloud-init is the last of all. */
+static unsigned count_followers(const Drover__VmRecord *vm, const Drover__DiskSpec *disk)
+{
+    unsigned count = cloud_seed_wanted(vm->spec) ? 1 : 0;
+    for (size_t i = vm->spec->n_disks; i > 0 && strcmp(vm->spec->disks[i - 1]->path, disk->path) != 0; i--) {
+        count += device_checks_awaits(vm, vm->spec->disks[i - 1]->path) ? 0 : 1;
+    }
+    return count;
+}
+
 void agent_hotplug_disk(struct agent_hotplug *plug, const struct vmm_supervisor *supervisor, uint64_t vm_id, uint64_t epoch,
                      const Drover__DiskSpec *disk)
 {
     const Drover__VmRecord *vm = cluster_state_vm(plug->context->state, vm_id);
     struct vmm_command command = {0};
-    /* The disk for cloud-init is the last one. */
-    if (vm != NULL && begins(plug, vm_id, epoch, disk->path) &&
-        vmm_supervisor_disk_command(supervisor, vm_id, epoch, disk, cloud_seed_wanted(vm->spec) ? 1 : 0, &command) == 0) {
+    if (vm == NULL || !begins(plug, vm, epoch, disk->path)) {
+        return;
+    }
+    plug->checks = reports(plug) && disk->disk_id == 0 && device_checks_find(vm, disk->path) == NULL;
+    int rv = plug->checks
+                 ? vmm_supervisor_check_command(supervisor, vm_id, epoch, disk, &command)
+                 : vmm_supervisor_disk_command(supervisor, vm_id, epoch, disk, count_followers(vm, disk), &command);
+    if (rv == 0) {
         run(plug, &command);
     }
+}
+
+bool agent_hotplug_disc(struct agent_hotplug *plug, uint64_t vm_id, uint64_t epoch, const char *path, bool opened)
+{
+    const Drover__VmRecord *vm = cluster_state_vm(plug->context->state, vm_id);
+    struct refused disc = {.vm_id = vm_id, .epoch = epoch};
+    if (!reports(plug) || vm == NULL || device_checks_lookup(vm->spec, path).disk == NULL ||
+        device_checks_find(vm, path) != NULL) {
+        return true;
+    }
+    (void)snprintf(disc.name, sizeof(disc.name), "%s", path);
+    report_problem(plug, &disc, opened ? "" : "its host cannot open this file: check the path", !opened);
+    return opened;
 }
 
 static const Drover__NicSpec *find_nic(const Drover__VmSpec *spec, const char *place)
@@ -123,24 +214,27 @@ void agent_hotplug_nic(struct agent_hotplug *plug, struct vmm_supervisor *superv
     const Drover__NicSpec *nic = vm != NULL && vm->epoch == epoch ? find_nic(vm->spec, place) : NULL;
     struct vmm_command command = {0};
     struct error err = {0};
-    if (nic == NULL || !begins(plug, vm_id, epoch, nic->mac)) {
+    if (nic == NULL || !begins(plug, vm, epoch, nic->mac)) {
         return;
     }
     int rv = vmm_supervisor_nic_command(supervisor, vm, nic, &command, &err);
-    if (rv != 0) {
+    if (rv == DROVER_EBADINPUT && reports(plug)) {
+        report_problem(plug, &plug->under_way, err.text, true);
+    } else if (rv != 0) {
         answered(plug, rv, err.text);
     } else {
         run(plug, &command);
     }
 }
 
-int agent_hotplug_create(const struct member_context *context, struct agent_hotplug **ret_plug)
+int agent_hotplug_create(const struct member_context *context, struct propose *propose, struct agent_hotplug **ret_plug)
 {
     struct agent_hotplug *plug = calloc(1, sizeof(*plug));
     if (plug == NULL) {
         return -ENOMEM;
     }
     plug->context = context;
+    plug->propose = propose;
     *ret_plug = plug;
     return 0;
 }

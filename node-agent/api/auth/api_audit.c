@@ -82,13 +82,20 @@ static void find_source(const char *from, char ret_source[LIMIT_NAME_SIZE])
     (void)snprintf(ret_source, LIMIT_NAME_SIZE, "%.*s", (int)strcspn(source, " "), source);
 }
 
+/* A restart that brings a specification is a change, and must be found as one. */
+static const char *action_of(const struct api_call *call)
+{
+    bool changes = call->route->handle == api_vm_restart && json_is_object(json_object_get(call->body, "spec"));
+    return changes ? "vm.set" : call->route->audit;
+}
+
 static void draft_init(struct api_audit_draft *draft, const struct api_call *call, Drover__AuditResult result)
 {
     *draft = (struct api_audit_draft){.audit = DROVER__AUDIT__INIT};
     find_object(call, draft->object);
     find_source(call->from, draft->source);
     (void)snprintf(draft->request, sizeof(draft->request), "%s %.190s", call->method, call->path);
-    draft->audit.action = (char *)(uintptr_t)call->route->audit; /* only read */
+    draft->audit.action = (char *)(uintptr_t)action_of(call); /* only read */
     draft->audit.object = draft->object;
     draft->audit.source = draft->source;
     draft->audit.request = draft->request;

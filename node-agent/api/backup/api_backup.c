@@ -10,6 +10,7 @@
 #include "base/cleanup.h"
 #include "base/formats/share.h"
 #include "base/id.h"
+#include "consensus/commands/vm/vm_gate.h"
 #include "consensus/events/reason.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/placement/placement.h"
@@ -21,6 +22,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/record.h"
+#include "consensus/state/vm/named_hosts.h"
 #include "node-agent/api/auth/api_permissions.h"
 #include "node-agent/api/backup/api_excluded_disks.h"
 #include "node-agent/api/backup/api_offsite.h"
@@ -364,23 +366,6 @@ static int empty_drives(const Drover__ClusterState *record, Drover__VmSpec *spec
     return rv;
 }
 
-/* "n1,n2" without those that this cluster does not have: another one's hosts had other names. */
-static int keep_known_hosts(const struct cluster_state *state, char **list)
-{
-    char kept[LIMIT_HOSTS * LIMIT_NAME_SIZE] = "";
-    size_t used = 0;
-    for (const char *at = *list; *at != '\0';) {
-        char name[LIMIT_NAME_SIZE];
-        size_t length = strcspn(at, ",");
-        (void)snprintf(name, sizeof(name), "%.*s", (int)length, at);
-        if (cluster_state_host_by_name(state, name) != NULL && used + length + 2 < sizeof(kept)) {
-            used += (size_t)snprintf(kept + used, sizeof(kept) - used, "%s%s", used > 0 ? "," : "", name);
-        }
-        at += length + (at[length] == ',');
-    }
-    return record_set_string(list, kept);
-}
-
 /* The VM as it was described, with new disks in place of those that the backup has. */
 static int describe(const Drover__BackupRecord *backup, const Drover__VmRecord *vm, const char *name, Drover__VmSpec *spec,
                     Drover__DiskBackup *from, struct api_new_disks *ret_new)
@@ -541,9 +526,8 @@ void api_backup_restore(struct api_call *call)
     }
     Drover__VmSpec *spec = api_spec_copy(backup->spec);
     int rv = spec != NULL ? empty_drives(cluster_state_view(api_state(call)), spec) : -ENOMEM;
-    if (rv == 0 && backup->vm_id == 0) {
-        rv = keep_known_hosts(api_state(call), &spec->hosts);
-        rv = rv != 0 ? rv : keep_known_hosts(api_state(call), &spec->not_hosts);
+    if (rv == 0 && cluster_state_view(api_state(call))->level < VM_GATE_LEVEL) {
+        rv = named_hosts_drop_unavailable(cluster_state_view(api_state(call)), vm != NULL ? vm->vm_id : 0, spec);
     }
     rv = rv != 0 || vm == NULL ? rv : api_describe_keep_rights(call, vm->spec->tags, spec); /* who has lost the VM since does not get it back */
     rv = rv != 0 || vm == NULL ? rv : backup_policy_keep_tags(cluster_state_view(api_state(call)), vm->spec->tags, spec);

@@ -17,6 +17,7 @@
 #include "consensus/state/import/import.h"
 #include "consensus/state/storage/snapshot.h"
 #include "consensus/state/vm/migration_defaults.h"
+#include "consensus/state/vm/named_hosts.h"
 #include "fencing/timing.h"
 #include "node-agent/api/auth/api_audit.h"
 #include "node-agent/api/auth/local_actor.h"
@@ -746,6 +747,18 @@ static void removed_member_done(void *context)
     json_decref(((struct removed_member *)context)->host);
 }
 
+static json_t *naming_vms(const struct api_call *call)
+{
+    const Drover__ClusterState *view = cluster_state_view(api_state(call));
+    json_t *names = json_array();
+    for (size_t i = 0; i < view->n_vms; i++) {
+        if (named_hosts_has(view->vms[i]->spec, call->segments[2])) {
+            (void)json_array_append_new(names, json_string(view->vms[i]->spec->name));
+        }
+    }
+    return names;
+}
+
 static void removed(struct api_call *call, uint64_t result_id)
 {
     (void)result_id;
@@ -755,14 +768,15 @@ static void removed(struct api_call *call, uint64_t result_id)
     bool knew = member->knew_secrets;
     (void)json_object_set_new(last, "passwords", knew ? json_passwords(view) : json_array()); /* fails for NULL, too */
     (void)json_object_set_new(last, "backups_key", json_boolean(knew && view->backup_target != NULL));
+    (void)json_object_set_new(last, "named_by", naming_vms(call));
     api_finish(call, 200, last);
 }
 
 void api_member_removed_before(struct api_call *call, uint64_t host_id)
 {
     api_finish(call, 200,
-               json_pack("{s:s, s:I, s:s}", "name", call->segments[2], "id",
-                         (json_int_t)host_id, "state", "removed"));
+               json_pack("{s:s, s:I, s:s, s:o}", "name", call->segments[2], "id", (json_int_t)host_id, "state",
+                         "removed", "named_by", naming_vms(call)));
 }
 
 void api_member_remove(struct api_call *call)

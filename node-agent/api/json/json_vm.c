@@ -21,6 +21,7 @@
 #include "base/host_text.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/storage/move_progress.h"
+#include "consensus/state/vm/device_checks.h"
 #include "node-agent/api/json/json_move.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/json/json_view.h"
@@ -134,6 +135,20 @@ static const char *state_without_owner(const Drover__VmRecord *vm,
                                                                              : "unowned";
 }
 
+static void tell_devices(const Drover__VmRecord *vm, char *ret_reason, size_t size)
+{
+    for (size_t i = 0; i < vm->n_device_checks; i++) {
+        const char *problem = device_checks_problem(vm, vm->device_checks[i]->device);
+        if (problem != NULL) {
+            (void)snprintf(ret_reason, size, "a device is waiting for the next live migration or restart: %s", problem);
+            return;
+        }
+    }
+    (void)snprintf(ret_reason, size,
+                   "disks or NICs are waiting to be attached or detached: if this persists, a live migration "
+                   "applies the change");
+}
+
 /* Its host reports it. */
 static const char *state_as_seen(const Drover__VmRecord *vm,
                                  const struct json_vm_seen *seen, const char *owner,
@@ -153,9 +168,7 @@ static const char *state_as_seen(const Drover__VmRecord *vm,
         (void)snprintf(ret_reason, size, "%s", line);
     } else if (vm_affinity_devices_wait(vm)) {
         *ret_kind = "devices_pending";
-        (void)snprintf(ret_reason, size,
-                       "disks or NICs are waiting to be attached or detached: if this persists, a live migration "
-                       "applies the change");
+        tell_devices(vm, ret_reason, size);
     }
     if (ret_reason[0] == '\0' && seen->filled != NULL) {
         *ret_kind = "disk";
@@ -502,7 +515,7 @@ static json_t *json_described(const Drover__VmSpec *all, const struct cluster_st
     json_t *object = json_vm_spec(spec);
     tell_disks(object, spec, state);
     if (cluster_state_view(state)->level > 0) {
-        vm_revision_text(vm_revision(spec), revision);
+        vm_revision_text(vm_affinity_revision(all), revision);
         (void)json_object_set_new(object, "revision", json_string(revision));
     }
     return object;

@@ -4,11 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "consensus/placement/admission.h"
 #include "consensus/placement/affinity.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/host_grade.h"
 #include "consensus/state/monitor/uplinks.h"
 #include "consensus/state/storage/bin.h"
+#include "consensus/state/vm/named_hosts.h"
 #include "node-agent/api/auth/api_permissions.h"
 #include "node-agent/api/cluster/api_status.h"
 #include "node-agent/api/core/api_call.h"
@@ -70,6 +72,12 @@ static void add_rule_warnings(const struct api_call *call, const Drover__VmRecor
     if (affinity_find_unknown(warnings.state, vm, name)) {
         (void)json_array_append_new(warnings.list,
                                     json_sprintf("its affinity rules name '%s', but no other VM has that name", name));
+    }
+    const Drover__ClusterState *view = cluster_state_view(warnings.state);
+    struct error err = {0};
+    if (named_hosts_check(view, vm->vm_id, NULL, vm->spec, &err) != 0 ||
+        admission_check_bridges(view, vm->spec, &err) != 0) {
+        (void)json_array_append_new(warnings.list, json_string(err.text));
     }
     if (json_array_size(warnings.list) > 0 && !api_permissions_limited(call)) {
         (void)json_object_set(object, "rule_warnings", warnings.list);

@@ -6,30 +6,38 @@
 #include "base/clock.h"
 #include "consensus/commands/command.h"
 #include "consensus/commands/vm/vm_affinity.h"
+#include "consensus/commands/vm/vm_gate.h"
+#include "consensus/placement/admission.h"
 #include "consensus/placement/placement.h"
 #include "consensus/spec/vm_revision.h"
 #include "consensus/spec/vm_spec.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/monitor/bridges.h"
+#include "consensus/state/record.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/storage/api_disk.h"
 #include "node-agent/api/vm/api_describe.h"
+#include "node-agent/api/vm/api_hotplug.h"
 #include "node-agent/api/vm/vm_handlers.h"
 #include "proto/machine.h"
 
 /* So long a host may take to start a VM, or to give it up, before that is the answer. */
 #define UNDECIDED_MAX_MS 20000u
 #define UNDECIDED_POLL_MS 200u
+#define BRIDGE_REPORT_MS  2000u
 
-/* The context of POST /vms; PUT has none. */
-struct creation {
-    bool replaces; /* a VM of that name exists, and has never run */
+/* The context of POST /vms and PUT. */
+struct change {
+    struct api_hotplug plug;
+    uint64_t revision, stored_revision; /* of the specification that is being replaced */
+    bool replaces;                      /* POST: a VM of that name exists, and has never run */
 };
 
 static bool replaces(const struct api_call *call)
 {
-    const struct creation *creation = call->context;
-    return creation != NULL && creation->replaces;
+    const struct change *change = call->context;
+    return change != NULL && change->replaces;
 }
 
 static bool wanted_up(const Drover__VmRecord *vm)
@@ -74,9 +82,27 @@ static bool gets_watchdog(const struct api_call *call, const Drover__VmSpec *spe
     return !spec->container && spec->watchdog[0] == '\0' && vm_spec_has_watchdog(spec, "default", machine);
 }
 
+/* A script may have created the bridge just now, so its host gets time to report it. The handler is called again then. */
+static bool waits_for_bridge(struct api_call *call, uint64_t owner_id, const Drover__VmSpec *spec)
+{
+    const Drover__HostRecord *owner = cluster_state_host(api_state(call), owner_id);
+    uint64_t now_ms = clock_now_ms();
+    bool missing = owner != NULL
+                       ? bridges_missing(owner, spec) != NULL
+                       : admission_check_bridges(cluster_state_view(api_state(call)), spec, &(struct error){0}) != 0;
+    if (!missing || now_ms >= api_wait_began_ms(call, now_ms) + BRIDGE_REPORT_MS) {
+        return false;
+    }
+    api_wait(call, now_ms + UNDECIDED_POLL_MS);
+    return true;
+}
+
 static void propose_new(struct api_call *call, Drover__VmSpec *spec,
                         struct api_new_disks *new_disks, bool start)
 {
+    if (start && waits_for_bridge(call, 0, spec)) {
+        return;
+    }
     Drover__Command command = DROVER__COMMAND__INIT;
     Drover__VmCreate create = DROVER__VM_CREATE__INIT;
     Drover__VmSpec filled = *spec;
@@ -135,7 +161,9 @@ static void updated(struct api_call *call, uint64_t result_id)
         api_refuse(call, DROVER_ENOTFOUND, "vm_not_found", "the VM has just been deleted");
         return;
     }
-    start_if_wanted(call, vm);
+    if (api_hotplug_settled(&((struct change *)call->context)->plug, call, vm)) {
+        start_if_wanted(call, vm);
+    }
 }
 
 /* ---- it has another description -------------------------------------------------------- */
@@ -151,6 +179,12 @@ int api_revision_read(const struct api_call *call, uint64_t *ret_revision, struc
     if (text[0] != '\0' && strcmp(text, "*") != 0 && !vm_revision_parse(text, ret_revision)) {
         return error_refuse_field(err, DROVER_EBADINPUT, "revision_invalid", "revision",
                                   "revision: specify the revision that you read, or omit it (If-Match)");
+    }
+    /* Below this level, commands know only the stored revision. */
+    const Drover__VmRecord *vm = cluster_state_vm_by_name(api_state(call), call->segments[1]);
+    if (vm != NULL && cluster_state_view(api_state(call))->level < VM_GATE_LEVEL &&
+        *ret_revision == vm_affinity_revision(vm->spec)) {
+        *ret_revision = vm_revision(vm->spec);
     }
     return 0;
 }
@@ -195,12 +229,18 @@ static bool is_free(struct api_call *call, const Drover__VmRecord *vm, const cha
     return false;
 }
 
-/* The next host was given the VM in the same moment: its attempt is waited for, too. */
+/* In the same moment, the next host was given the VM, or its host has attached or detached a device. */
 static bool taken_meanwhile(struct api_call *call, int error)
 {
     const Drover__VmRecord *vm = cluster_state_vm(api_state(call), call->subject_id);
-    if (error != DROVER_EWRONGSTATE || vm == NULL || vm->owner_host_id == 0 ||
-        vm->started_epoch == vm->epoch) {
+    const struct change *change = call->context;
+    if (vm == NULL) {
+        return false;
+    }
+    bool taken = error == DROVER_EWRONGSTATE && vm->owner_host_id != 0 && vm->started_epoch != vm->epoch;
+    bool plugged = error == DROVER_ECONFLICT && vm_revision(vm->spec) != change->stored_revision &&
+                   vm_affinity_revision(vm->spec) == change->revision;
+    if (!taken && !plugged) {
         return false;
     }
     api_wait(call, clock_now_ms() + UNDECIDED_POLL_MS);
@@ -227,23 +267,63 @@ static bool runs(const Drover__VmRecord *vm)
     return vm != NULL && (vm->owner_host_id != 0 || vm->migration != NULL);
 }
 
+/* Its host keeps it, but no guest runs that a restart could interrupt. A host that cannot start it gives it up instead. */
+static bool has_failed_in_place(const struct api_call *call, const Drover__VmRecord *vm)
+{
+    char reason[ERROR_TEXT_SIZE];
+    const struct json_vm_seen seen = api_vm_seen(call, vm);
+    return vm->owner_host_id != 0 && wanted_up(vm) && record_failure(vm, vm->owner_host_id) == NULL &&
+           strcmp(json_vm_state(vm, api_state(call), &seen, reason, sizeof(reason)), "failed") == 0;
+}
+
+static void propose_restart(struct api_call *call, const Drover__VmRecord *vm, Drover__VmSpec *spec,
+                            struct api_new_disks *new_disks)
+{
+    Drover__Command command = DROVER__COMMAND__INIT;
+    Drover__VmRestart restart = DROVER__VM_RESTART__INIT;
+    restart.vm_id = vm->vm_id;
+    restart.spec = spec;
+    restart.revision = vm_revision(vm->spec);
+    restart.new_disks = new_disks->list;
+    restart.n_new_disks = new_disks->count;
+    command.what_case = DROVER__COMMAND__WHAT_VM_RESTART;
+    command.vm_restart = &restart;
+    call->partly = false;
+    call->refused = NULL;
+    api_propose(call, &command, api_vm_answer_200);
+}
+
 static void apply_existing(struct api_call *call, const Drover__VmRecord *vm,
                            Drover__VmSpec *spec, struct api_new_disks *new_disks,
                            uint64_t revision)
 {
+    struct change *change = call->context;
     call->subject_id = vm->vm_id;
+    change->revision = vm_affinity_revision(vm->spec);
+    change->stored_revision = vm_revision(vm->spec);
+    change->plug.count = 0;
     const char *field = json_vm_spec_difference(vm->spec, spec);
     if (field == NULL) {
         start_if_wanted(call, vm);
         return;
     }
-    if (revision != 0 && revision != vm_revision(vm->spec)) {
+    if (revision != 0 && revision != change->revision && revision != change->stored_revision) {
         fail_changed(call, vm->spec->name, false);
         return;
     }
+    if (wanted_up(vm) && waits_for_bridge(call, vm->owner_host_id, spec)) {
+        return;
+    }
     Drover__VmSpec *at_once = runs(vm) ? changed_at_once(call, vm, spec) : NULL;
+    if (at_once == NULL && !replaces(call) && has_failed_in_place(call, vm)) {
+        propose_restart(call, vm, spec, new_disks);
+        return;
+    }
     if (at_once == NULL && !is_free(call, vm, field)) {
         return;
+    }
+    if (at_once != NULL && !replaces(call) && vm->started_epoch == vm->epoch) {
+        api_hotplug_note(&change->plug, call, vm, at_once);
     }
     Drover__Command command = DROVER__COMMAND__INIT;
     Drover__VmUpdate update = DROVER__VM_UPDATE__INIT;
@@ -251,7 +331,7 @@ static void apply_existing(struct api_call *call, const Drover__VmRecord *vm,
     update.spec = at_once != NULL ? at_once : spec;
     update.new_disks = new_disks->list;
     update.n_new_disks = new_disks->count;
-    update.revision = vm_revision(vm->spec); /* other changes may be on their way already */
+    update.revision = change->stored_revision; /* other changes may be on their way already */
     command.what_case = DROVER__COMMAND__WHAT_VM_UPDATE;
     command.vm_update = &update;
     if (command_level(&command) > cluster_state_view(api_state(call))->level) {
@@ -268,8 +348,8 @@ void api_vm_create(struct api_call *call)
     struct error err = {0};
     Drover__VmSpec *spec = NULL;
     bool start = true;
-    struct creation *creation = api_context(call, sizeof(*creation), NULL);
-    if (creation == NULL) {
+    struct change *change = api_context(call, sizeof(*change), NULL);
+    if (change == NULL) {
         return;
     }
     if (api_describe_read(call, call->body, NULL, &spec, &start, &err) != 0) {
@@ -280,11 +360,11 @@ void api_vm_create(struct api_call *call)
     struct api_new_disks new_disks;
     /* On request, a VM that could never start is corrected. */
     char asked[4];
-    creation->replaces = vm != NULL && api_query_get(call, "replace", asked, sizeof(asked)) &&
-                         (creation->replaces || never_came_up(call, vm));
-    if (api_disks_of(call, creation->replaces ? vm : NULL, spec, &new_disks, &err) != 0) {
+    change->replaces = vm != NULL && api_query_get(call, "replace", asked, sizeof(asked)) &&
+                       (change->replaces || never_came_up(call, vm));
+    if (api_disks_of(call, change->replaces ? vm : NULL, spec, &new_disks, &err) != 0) {
         api_fail_err(call, &err);
-    } else if (vm != NULL && creation->replaces) {
+    } else if (vm != NULL && change->replaces) {
         apply_existing(call, vm, spec, &new_disks, 0);
     } else {
         propose_new(call, spec, &new_disks, start);
@@ -298,6 +378,14 @@ void api_vm_apply(struct api_call *call)
     Drover__VmSpec *spec = NULL;
     bool start = true;
     uint64_t revision = 0;
+    const struct change *change = api_context(call, sizeof(*change), NULL);
+    if (change == NULL) {
+        return;
+    }
+    if (change->plug.until_ms != 0) {
+        updated(call, 0);
+        return;
+    }
     if (api_revision_read(call, &revision, &err) != 0 ||
         api_describe_read(call, call->body, call->segments[1], &spec, &start, &err) != 0) {
         api_fail_err(call, &err);
@@ -324,12 +412,12 @@ static json_t *compared(const struct api_call *call, const Drover__VmRecord *vm,
     static const Drover__VmSpec nothing = DROVER__VM_SPEC__INIT;
     char revision[VM_REVISION_TEXT_SIZE] = "";
     if (vm != NULL) {
-        vm_revision_text(vm_revision(vm->spec), revision);
+        vm_revision_text(vm_affinity_revision(vm->spec), revision);
     }
     /* One that hosts fail to start is free again soon: PUT waits for that. */
     bool fails = runs(vm) && vm->migration == NULL && vm->started_epoch != vm->epoch &&
                  (vm->n_failures > 0 || vm->last_error[0] != '\0');
-    bool up = runs(vm) && !fails;
+    bool up = runs(vm) && !fails && !has_failed_in_place(call, vm);
     Drover__VmSpec *at_once = up ? changed_at_once(call, vm, spec) : NULL;
     json_t *answer = json_pack("{s:s, s:b, s:b, s:b, s:s, s:o}", "name", spec->name, "exists", vm != NULL,
                                "runs", up, "restart", up && at_once == NULL, "revision", revision,

@@ -8,9 +8,10 @@
 #include <string.h>
 
 #include "base/limits.h"
+#include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
-#include "consensus/commands/vm/vm_affinity.h"
+#include "consensus/state/vm/device_checks.h"
 #include "node-agent/decide/host/host_core_private.h"
 #include "proto/pci_place.h"
 
@@ -62,6 +63,33 @@ static bool may_give(const struct host_core *core, const struct host_vmm *vmm, c
         return false; /* an older VMM would pass the markers to its guest */
     }
     return (spec->disk_id == 0 || (disk != NULL && disk->given_epoch == record->epoch)) && host_disks_open(core, record);
+}
+
+/* Guests name their devices in the order of arrival, so only one that is stuck is overtaken. No member: all are stuck. */
+static struct awaited find_next(const struct host_core *core, const struct host_vmm *vmm,
+                                const Drover__VmRecord *record)
+{
+    for (size_t i = 0; i < record->spec->n_nics; i++) {
+        Drover__NicSpec *nic = record->spec->nics[i];
+        if (vm_affinity_is_awaited(record, nic->since_epoch) && !nic->leaves &&
+            device_checks_problem(record, nic->mac) == NULL) {
+            return (struct awaited){.nic = nic};
+        }
+    }
+    for (size_t i = 0; i < record->spec->n_disks; i++) {
+        Drover__DiskSpec *spec = record->spec->disks[i];
+        if (!vm_affinity_is_awaited(record, spec->since_epoch) || spec->leaves ||
+            device_checks_problem(record, spec->path) != NULL) {
+            continue;
+        }
+        const Drover__DiskRecord *disk =
+            core->state != NULL ? disk_find(cluster_state_view(core->state), spec->disk_id) : NULL;
+        if (disk == NULL || disk_is_being_created(disk) || (disk_is_unfilled(disk) && disk->fault[0] == '\0') ||
+            may_give(core, vmm, record, spec)) {
+            return (struct awaited){.disk = spec};
+        }
+    }
+    return (struct awaited){.disk = NULL};
 }
 
 /* The place of one that is to go; NULL: none. */
@@ -168,13 +196,25 @@ static void give(struct host_core *core, struct host_vm *vm, struct host_vmm *vm
 void host_devices_reconcile(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
                             const Drover__VmRecord *record, uint64_t now_ms)
 {
-    if (record->started_epoch != record->epoch || record->migration != NULL ||
-        host_vmm_state(vmm) != DROVER__VM_RUN_STATE__VM_RUN_RUNNING) {
+    if (record->started_epoch != record->epoch || record->migration != NULL) {
         return;
+    }
+    bool runs = host_vmm_state(vmm) == DROVER__VM_RUN_STATE__VM_RUN_RUNNING;
+    bool checks = core->level >= DEVICE_CHECKS_LEVEL;
+    /* For such a disk, the agent answers the order with a check, which a paused guest does not hinder. */
+    struct awaited device = {.disk = checks ? device_checks_due(record) : NULL};
+    if (!runs) {
+        if (device.disk != NULL && host_vmm_state(vmm) == DROVER__VM_RUN_STATE__VM_RUN_PAUSED) {
+            give(core, vm, vmm, record, &device, now_ms);
+        }
+        return;
+    }
+    device = checks && device.disk == NULL ? find_next(core, vmm, record) : device;
+    if (device.disk == NULL && device.nic == NULL) {
+        device = find_awaited(record, now_ms / core->timing.retry_ms);
     }
     char *unwanted = find_unwanted(vmm, record);
     char *leaving = find_leaving(record);
-    struct awaited device = find_awaited(record, now_ms / core->timing.retry_ms);
     if (unwanted != NULL) {
         take_away(core, vm, vmm, unwanted, now_ms);
     } else if (leaving != NULL) {

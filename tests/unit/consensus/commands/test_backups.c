@@ -696,6 +696,30 @@ static void test_a_disk_comes_back_from_a_backup(void **state)
     assert_false(disk_is_unfilled(disk_world_disk(world, disk_id)));
 }
 
+static void test_a_restore_that_starts_nothing_drops_what_is_unavailable(void **state)
+{
+    struct world *world = *state;
+    uint64_t vm_id = running_web(world);
+    assert_done(set(world, "/srv/backup", "abc"));
+    uint64_t backup_id = whole(world, vm_id);
+    assert_done(world_vm_create(world, "other", NULL, true));
+    uint64_t other_id = world->result.result_id;
+    Drover__BackupRecord *backup = (Drover__BackupRecord *)(uintptr_t)backup_find(view(world), backup_id);
+    Drover__VmSpec *stored = backup->spec, then = *stored;
+    then.hosts = text_of("removed");
+    then.nics = world_vm(world, other_id)->spec->nics;
+    then.n_nics = 1;
+    backup->spec = record_copy(&then);
+    record_free(stored);
+    record_clear_string(&backup->spec->nics[0]->place);
+    backup->spec->disks[0]->since_epoch = 1;
+    const Drover__VmSpec *spec = world_vm(world, bring_back(world, backup_id, "copy"))->spec;
+    assert_string_equal(spec->hosts, "");
+    assert_string_not_equal(spec->nics[0]->mac, world_vm(world, other_id)->spec->nics[0]->mac);
+    assert_int_equal(spec->disks[0]->since_epoch, 0);
+    assert_int_equal(world_event_count(world, "vm.adapted"), 1);
+}
+
 /* A VM with a disk that host `ret_host_id` fills from a backup; the other copy is on another host. */
 static uint64_t restored_vm(struct world *world, uint64_t *ret_disk_id, uint64_t *ret_host_id, uint64_t *ret_other_id)
 {
@@ -1069,7 +1093,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_what_a_deleted_vm_has_left_takes_no_room, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_vm_that_comes_back_has_its_backups, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_renamed_vm_stays_with_its_repository, world_setup, world_teardown),
-        cmocka_unit_test_setup_teardown(test_backups_follow_a_vm_that_leaves_the_bin_under_another_name, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_backups_follow_a_vm_that_leaves_the_bin_under_another_name, world_setup,
+                                        world_teardown),
         cmocka_unit_test_setup_teardown(test_what_a_full_place_made_go_is_gone, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_snapshot_that_was_not_taken_ends_it, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_the_host_that_runs_a_vm_reads_its_own_disks, world_setup, world_teardown),
@@ -1078,8 +1103,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_without_a_disk_there_is_nothing_to_back_up, world_setup, world_teardown),
         cmocka_unit_test(test_raw_disks_and_plain_images_are_read_beside_their_vm),
         cmocka_unit_test_setup_teardown(test_a_disk_comes_back_from_a_backup, world_setup, world_teardown),
-        cmocka_unit_test_setup_teardown(test_a_vm_runs_while_its_disk_is_restored_and_only_there, world_setup, world_teardown),
-        cmocka_unit_test_setup_teardown(test_a_vm_whose_host_is_lost_goes_on_with_what_was_filled, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_a_vm_runs_while_its_disk_is_restored_and_only_there, world_setup,
+                                        world_teardown),
+        cmocka_unit_test_setup_teardown(test_a_vm_whose_host_is_lost_goes_on_with_what_was_filled, world_setup,
+                                        world_teardown),
         cmocka_unit_test_setup_teardown(test_a_restore_under_a_vm_goes_on_where_the_vm_is, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_backup_is_started_to_prove_it, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_another_clusters_backups_become_this_ones, world_setup, world_teardown),
@@ -1088,7 +1115,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_shared_target_is_stored_as_a_field, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_shared_target_has_no_field_below_level_3, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_only_what_goes_wrong_is_told, world_setup, world_teardown),
-        cmocka_unit_test_setup_teardown(test_incremental_backups_and_restored_disks_have_the_lost_blocks, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_a_restore_that_starts_nothing_drops_what_is_unavailable, world_setup,
+                                        world_teardown),
+        cmocka_unit_test_setup_teardown(test_incremental_backups_and_restored_disks_have_the_lost_blocks, world_setup,
+                                        world_teardown),
         cmocka_unit_test_setup_teardown(test_a_repair_during_a_backup_hides_no_marker, world_setup, world_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

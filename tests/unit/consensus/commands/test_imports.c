@@ -577,6 +577,17 @@ static void test_the_cluster_must_be_able_to_start_the_vm(void **state)
     }
     assert_done(placement_import_check(world->state, vm_ids[1], &err));
     assert_int_equal(placement_import_check(world->state, vm_ids[2], &err), DROVER_ENOCAPACITY);
+    for (uint64_t host_id = 1; host_id <= 2; host_id++) {
+        Drover__HostBridges none = DROVER__HOST_BRIDGES__INIT;
+        Drover__Command command = DROVER__COMMAND__INIT;
+        none.host_id = host_id;
+        none.incarnation = world_host(world, host_id)->incarnation;
+        command.what_case = DROVER__COMMAND__WHAT_HOST_BRIDGES;
+        command.host_bridges = &none;
+        assert_done(world_apply(world, &command));
+    }
+    assert_int_equal(placement_import_check(world->state, vm_ids[0], &err), DROVER_ENOCAPACITY);
+    assert_string_equal(err.reason, "bridge_missing");
     Drover__VmSpec spec = *world_vm(world, vm_ids[0])->spec;
     Drover__NicSpec nic = *spec.nics[0], *nics[] = {&nic};
     nic.mtu = 9000; /* which e1000e lacks */

@@ -535,6 +535,15 @@ static void test_a_vm_that_is_back_from_the_bin_is_known_again_whatever_its_numb
 }
 
 /* A leader that has booted takes all hosts for off. */
+static void test_strict_admission_does_not_block_a_failover(void **state)
+{
+    struct pair *pair = *state;
+    begin(pair, 1, NULL);
+    standby_world_record(&pair->cellar)->strict = true; /* with one host */
+    assert_done(start(&pair->cellar, STANDBY_WHY(ANYWAY), ""));
+    assert_int_equal(web_vm(&pair->cellar)->wanted, WANTED(RUNNING));
+}
+
 static void test_a_vm_whose_host_was_never_off_is_told_to_run_twice(void **state)
 {
     struct pair *pair = *state;
@@ -1412,6 +1421,7 @@ int main(void)
         PAIR_TEST(test_both_sites_know_at_once_that_the_storage_is_locked),
         PAIR_TEST(test_a_vm_that_neither_site_has_stays_with_its_disks_as_they_are),
         PAIR_TEST(test_a_vm_that_is_back_from_the_bin_is_known_again_whatever_its_number),
+        PAIR_TEST(test_strict_admission_does_not_block_a_failover),
         PAIR_TEST(test_a_vm_whose_host_was_never_off_is_told_to_run_twice),
         PAIR_TEST(test_nothing_of_a_hosts_own_comes_with_a_description),
         PAIR_TEST(test_a_description_that_boots_from_a_hosts_file_or_lacks_a_disk_is_refused),
