@@ -47,7 +47,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/monitor/apply_inventory.c \
 	consensus/commands/monitor/apply_quorum.c \
 	consensus/commands/monitor/apply_uplinks.c \
-	consensus/commands/monitor/apply_ups.c \
+	consensus/commands/monitor/apply_ups.c consensus/commands/monitor/apply_ups.h \
 	consensus/commands/standby/apply_site.c consensus/commands/standby/apply_site.h \
 	consensus/commands/standby/apply_standby.c \
 	consensus/commands/standby/apply_standby_report.c \
@@ -85,6 +85,11 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/storage/disk_container.c consensus/commands/storage/disk_container.h \
 	consensus/commands/storage/disk_valid.c consensus/commands/storage/disk_valid.h \
 	consensus/commands/storage/move_source.c consensus/commands/storage/move_source.h \
+	consensus/commands/task/apply_batch.c consensus/commands/task/apply_batch.h \
+	consensus/commands/task/apply_shutdown.c consensus/commands/task/apply_shutdown.h \
+	consensus/commands/task/apply_task.c consensus/commands/task/apply_task.h \
+	consensus/commands/task/apply_vm_shutdown.c consensus/commands/task/apply_vm_shutdown.h \
+	consensus/commands/task/task_conflicts.c consensus/commands/task/task_conflicts.h \
 	consensus/commands/update/apply_drill.c consensus/commands/update/apply_drill.h \
 	consensus/commands/update/apply_host_updates.c \
 	consensus/commands/update/apply_update.c consensus/commands/update/apply_update.h \
@@ -111,6 +116,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/placement/admission.c consensus/placement/admission.h \
 	consensus/placement/affinity.c consensus/placement/affinity.h \
 	consensus/placement/placement_plan.c consensus/placement/placement_plan.h \
+	consensus/placement/placement_target.c consensus/placement/placement_target.h \
 	consensus/placement/planner.c consensus/placement/planner.h \
 	consensus/events/event.c consensus/events/event.h \
 	consensus/events/event_arguments.c consensus/events/event_arguments.h \
@@ -221,6 +227,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/storage/replica_discard.c consensus/state/storage/replica_discard.h \
 	consensus/state/storage/replica_move.c consensus/state/storage/replica_move.h \
 	consensus/state/storage/snapshot.c consensus/state/storage/snapshot.h \
+	consensus/state/task/shutdown.c consensus/state/task/shutdown.h \
 	consensus/state/task/task_record.c consensus/state/task/task_record.h \
 	consensus/state/update/level_wait.c consensus/state/update/level_wait.h \
 	consensus/state/update/update.c consensus/state/update/update.h \

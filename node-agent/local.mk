@@ -292,6 +292,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/leader/controller_return.c \
 	node-agent/decide/leader/controller_selftest.c \
 	node-agent/decide/leader/controller_stall.c \
+	node-agent/decide/leader/controller_tasks.c \
 	node-agent/decide/leader/controller_updates.c \
 	node-agent/decide/auth/acme_plan.c node-agent/decide/auth/acme_plan.h \
 	node-agent/decide/monitor/alerts.c node-agent/decide/monitor/alerts.h \
@@ -431,6 +432,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/status/protection.c node-agent/status/protection.h \
 	node-agent/status/status.c node-agent/status/status.h \
 	node-agent/status/status_view.c node-agent/status/status_view.h \
+	node-agent/status/task_record_status.c node-agent/status/task_record_status.h \
 	node-agent/status/task_status.c node-agent/status/task_status.h \
 	node-agent/status/tasks.c node-agent/status/tasks.h \
 	node-agent/storage/disk_engine.c node-agent/storage/disk_engine.h \

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "cli/core/cli.h"
 #include "cli/cluster/cmd_cluster.h"
+#include "cli/core/task_wait.h"
 
 #define POLL_MS 500u
 /* For VMMs that are told to end. */
@@ -18,7 +19,8 @@ const char cli_cluster_shutdown_help[] =
     "usage: drover cluster shutdown [--stop SECONDS] [--undo]\n"
     "\n"
     "Shuts down all VMs, and prevents VMs from starting or migrating. When the command returns, power off\n"
-    "the hosts in any order. The VMs start again automatically after the hosts boot.\n"
+    "the hosts in any order. The VMs start again automatically when a quorum of hosts has booted.\n"
+    "Ctrl-C only stops waiting.\n"
     "\n"
     "  --stop SECONDS  Power off VMs that have not shut down after this long (default: 600, or\n"
     "                  shutdown-stop in droverd.conf).\n"
@@ -57,6 +59,20 @@ static int look(struct cli *cli, char *ret_names, size_t size, size_t *ret_count
     return status;
 }
 
+static int check_not_cancelled(struct cli *cli)
+{
+    json_t *answer = NULL, *node;
+    size_t index;
+    bool leaves = false;
+    int status = cli_call(cli, "GET", NULL, &answer, "/nodes");
+    json_array_foreach(json_object_get(answer, "nodes"), index, node)
+    {
+        leaves |= json_is_true(json_object_get(node, "leaving"));
+    }
+    json_decref(answer);
+    return status != CLI_OK || leaves ? status : cli_fail("the cluster shutdown was cancelled by another request");
+}
+
 /* `*ret_count`: those that run when the time is over. */
 static int wait_stopped(struct cli *cli, uint64_t limit_s, size_t *ret_count)
 {
@@ -65,6 +81,7 @@ static int wait_stopped(struct cli *cli, uint64_t limit_s, size_t *ret_count)
     size_t before = 0;
     for (;;) {
         int status = look(cli, names, sizeof(names), ret_count);
+        status = status != CLI_OK ? status : check_not_cancelled(cli);
         if (status != CLI_OK || *ret_count == 0 ||
             clock_now_ms() - start_ms >= limit_s * MS_PER_S) {
             return status;
@@ -76,6 +93,34 @@ static int wait_stopped(struct cli *cli, uint64_t limit_s, size_t *ret_count)
         before = *ret_count;
         (void)cli_sleep_ms(POLL_MS);
     }
+}
+
+/* Below cluster level 4, the client keeps the time. */
+static int run_steps(struct cli *cli, uint64_t stop_s)
+{
+    size_t left = 0;
+    int status = order(cli, "stop");
+    status = status != CLI_OK ? status : wait_stopped(cli, stop_s, &left);
+    if (status == CLI_OK && left > 0) {
+        (void)fprintf(stderr, "%zu VM%s did not shut down within %" PRIu64 " s; powering off\n",
+                      left, left == 1 ? "" : "s", stop_s);
+        status = order(cli, "kill");
+        status = status != CLI_OK ? status : wait_stopped(cli, END_S, &left);
+    }
+    if (status == CLI_OK && left > 0) {
+        return cli_fail("%zu VMs are still running; see `drover vm list`", left);
+    }
+    return status;
+}
+
+static int run_task(struct cli *cli, uint64_t stop_s)
+{
+    json_t *answer = NULL;
+    int status = cli_call(cli, "POST", json_pack("{s:s, s:I}", "vms", "stop", "stop_s", (json_int_t)stop_s), &answer,
+                          "/cluster/shutdown");
+    status = status != CLI_OK ? status : task_wait(cli, cli_text(answer, "task"), 0);
+    json_decref(answer);
+    return status;
 }
 
 static int parse(int argc, char **argv, uint64_t *ret_stop_s, bool *ret_undo)
@@ -110,21 +155,11 @@ int cli_cluster_shutdown(struct cli *cli, int argc, char **argv)
         return status != CLI_OK ? status : order(cli, "keep");
     }
     json_t *defaults = NULL;
-    size_t left = 0;
     status = cli_call(cli, "GET", NULL, &defaults, "/shutdown");
     stop_s = stop_s == UINT64_MAX ? cli_number(defaults, "stop_s") : stop_s;
+    bool tasks = json_is_true(json_object_get(defaults, "tasks"));
     json_decref(defaults);
-    status = status != CLI_OK ? status : order(cli, "stop");
-    status = status != CLI_OK ? status : wait_stopped(cli, stop_s, &left);
-    if (status == CLI_OK && left > 0) {
-        (void)fprintf(stderr, "%zu VM%s did not shut down within %" PRIu64 " s; powering off\n",
-                      left, left == 1 ? "" : "s", stop_s);
-        status = order(cli, "kill");
-        status = status != CLI_OK ? status : wait_stopped(cli, END_S, &left);
-    }
-    if (status == CLI_OK && left > 0) {
-        return cli_fail("%zu VMs are still running; see `drover vm list`", left);
-    }
+    status = status != CLI_OK ? status : tasks ? run_task(cli, stop_s) : run_steps(cli, stop_s);
     if (status == CLI_OK && !cli->json) {
         (void)printf("all VMs have stopped; the hosts can be powered off\n");
     }

@@ -26,6 +26,9 @@ static const struct {
 const char *state_name(enum state_subject subject, const json_t *object)
 {
     const char *value = cli_text(object, "state");
+    if (subject == STATE_OF_HOST && strcmp(value, "off") == 0 && json_is_true(json_object_get(object, "ups_held"))) {
+        return "Drained by UPS";
+    }
     if (subject == STATE_OF_HOST && strcmp(value, "up") == 0) {
         if (json_is_true(json_object_get(object, "leaving"))) {
             return "Shutting down";

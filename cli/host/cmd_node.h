@@ -40,6 +40,8 @@ int cli_node_shutdown(struct cli *cli, int argc, char **argv);
 int cli_shutdown_alone(struct cli *cli, const char *name, uint64_t stop_s, bool answers);
 /* Warns on stderr, unless with --json, if the cluster has no quorum without the host. */
 void cli_node_warn_of_quorum(const struct cli *cli, const char *name);
+/* Fails if VMs could not run without that host. */
+int cli_node_check_quorum(struct cli *cli, const char *name);
 /* Waits as long as an election may take. */
 bool cli_has_leader(struct cli *cli);
 /* Prints a host, as JSON or for people. Takes `node`. Returns CLI_OK. */

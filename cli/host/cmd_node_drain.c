@@ -162,12 +162,17 @@ static int wait_empty(struct cli *cli, const char *name, uint64_t timeout_s, jso
         if (only_replicas) {
             read_replicas(node, &left);
         }
-        if (is_empty(node, &left)) {
+        if (json_is_string(json_object_get(node, "drain_problem"))) {
+            int status = cli_fail("the drain of %s has failed: %s", name, cli_text(node, "drain_problem"));
+            json_decref(node);
+            return status;
+        }
+        bool draining = json_is_true(json_object_get(node, "draining"));
+        if (draining && is_empty(node, &left)) {
             disk_protection_tell(cli, name);
             cli_node_warn_of_quorum(cli, name);
             return cli_node_show_answer(cli, node);
         }
-        bool draining = json_is_true(json_object_get(node, "draining"));
         uint64_t now_ms = clock_now_ms();
         bool moved = follow_moves(cli, node, &moves, now_ms);
         json_decref(node);

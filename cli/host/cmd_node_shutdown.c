@@ -12,6 +12,7 @@
 #include "base/limits.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
+#include "cli/core/task_wait.h"
 #include "cli/host/cmd_node.h"
 #include "cli/host/shutdown_judge.h"
 
@@ -24,9 +25,11 @@
 #define STOP_S_DEFAULT LIMIT_STOP_S
 /* For the host's word that it has left: its disks are closed then, and the others need not wait for a proof. */
 #define LEFT_S 30u
+/* Beside the CLI_ values: the cluster has ended the shutdown, so this host must not continue alone. */
+#define ENDED (-1)
 
 const char cli_node_shutdown_help[] =
-    "usage: drover node shutdown [HOST] [--move SECONDS] [--stop SECONDS] [--lose-majority]\n"
+    "usage: drover node shutdown [HOST] [--move SECONDS] [--stop SECONDS] [--lose-majority] [--final]\n"
     "       drover node shutdown [HOST] --undo\n"
     "\n"
     "Migrates the VMs off HOST (default: this host). A VM is shut down if no other host can take it, or\n"
@@ -43,6 +46,7 @@ const char cli_node_shutdown_help[] =
     "  --stop SECONDS   Allow this long for guest shutdowns (default: 600, or shutdown-stop in\n"
     "                   droverd.conf).\n"
     "  --lose-majority  Proceed even if quorum is lost.\n"
+    "  --final          Refuse to be cancelled, because the system is already going down.\n"
     "  --undo           Cancel the preparation and return the host to service.\n";
 
 struct shutdown {
@@ -51,17 +55,20 @@ struct shutdown {
     uint64_t move_s, stop_s;
     bool undo;
     bool lose_majority;
+    bool final;
+    bool tasks; /* the cluster keeps the time */
     bool self; /* it is the host that is asked */
 };
 
 static int parse(struct shutdown *shutdown, int argc, char **argv)
 {
-    enum { OPTION_MOVE = 1, OPTION_STOP, OPTION_UNDO, OPTION_LOSE_MAJORITY };
+    enum { OPTION_MOVE = 1, OPTION_STOP, OPTION_UNDO, OPTION_LOSE_MAJORITY, OPTION_FINAL };
     static const struct option options[] = {
         {"move", required_argument, NULL, OPTION_MOVE},
         {"stop", required_argument, NULL, OPTION_STOP},
         {"undo", no_argument, NULL, OPTION_UNDO},
         {"lose-majority", no_argument, NULL, OPTION_LOSE_MAJORITY},
+        {"final", no_argument, NULL, OPTION_FINAL},
         {NULL, 0, NULL, 0},
     };
     int option;
@@ -77,6 +84,8 @@ static int parse(struct shutdown *shutdown, int argc, char **argv)
             shutdown->undo = true;
         } else if (option == OPTION_LOSE_MAJORITY) {
             shutdown->lose_majority = true;
+        } else if (option == OPTION_FINAL) {
+            shutdown->final = true;
         } else {
             status = cli_bad_option("node shutdown", argv, option);
         }
@@ -107,6 +116,7 @@ static int ask_defaults(struct shutdown *shutdown)
         (void)snprintf(shutdown->name, sizeof(shutdown->name), "%s", asked);
     }
     shutdown->self = asked != NULL && strcmp(shutdown->name, asked) == 0;
+    shutdown->tasks = json_is_true(json_object_get(answer, "tasks"));
     if (shutdown->move_s == UINT64_MAX) {
         shutdown->move_s = cli_number(answer, "move_s");
     }
@@ -137,6 +147,12 @@ static int run_step(const struct shutdown *shutdown, const char *vms, uint64_t l
             json_decref(node);
             return CLI_FAIL;
         }
+        if (json_is_false(json_object_get(node, "leaving")) && json_is_false(json_object_get(node, "stale")) &&
+            !json_is_true(json_object_get(node, "witness"))) {
+            json_decref(node);
+            (void)cli_fail("the shutdown of %s was cancelled by another request", shutdown->name);
+            return ENDED;
+        }
         cli_remainder_read(node, ret_left);
         json_decref(node);
         node = NULL;
@@ -155,15 +171,11 @@ static int run_step(const struct shutdown *shutdown, const char *vms, uint64_t l
     return status;
 }
 
-/* `*ret_alone`: without the cluster, which could not be told. */
-static int empty_host(const struct shutdown *shutdown, bool *ret_alone)
+/* Below cluster level 4, the client keeps the time. */
+static int run_steps(const struct shutdown *shutdown)
 {
     struct cli_remainder left = {.count = 1};
     int status = CLI_OK;
-    if (shutdown->self && !cli_has_leader(shutdown->cli)) {
-        *ret_alone = true;
-        return cli_shutdown_alone(shutdown->cli, shutdown->name, shutdown->stop_s, true);
-    }
     if (shutdown->move_s > 0) {
         status = run_step(shutdown, "move", shutdown->move_s, &left);
     }
@@ -176,13 +188,75 @@ static int empty_host(const struct shutdown *shutdown, bool *ret_alone)
                       shutdown->name, (unsigned long long)shutdown->stop_s, left.text);
         status = run_step(shutdown, "kill", END_S, &left);
     }
-    if (status != CLI_OK && shutdown->self) {
+    return status == CLI_OK && left.count > 0 ? cli_fail("%s still has VMs: %s", shutdown->name, left.text) : status;
+}
+
+static void tell_progress(const struct shutdown *shutdown, const json_t *task, struct cli_remainder *told)
+{
+    struct cli_remainder left = {0};
+    json_t *node = NULL;
+    if (strcmp(cli_text(task, "phase"), "prepare") == 0) {
+        (void)snprintf(left.text, sizeof(left.text), "%s", cli_text(task, "detail"));
+        if (!shutdown->cli->quiet && strcmp(left.text, told->text) != 0) {
+            (void)fprintf(stderr, "%s: %s\n", shutdown->name, left.text);
+        }
+    } else if (cli_call(shutdown->cli, "GET", NULL, &node, "/nodes/%s", shutdown->name) == CLI_OK) {
+        cli_remainder_read(node, &left);
+        cli_remainder_tell(shutdown->cli, shutdown->name, &left, told);
+    }
+    json_decref(node);
+    *told = left;
+}
+
+/* The task of a reboot lasts until the host is back, and the host's shutdown waits for this command. */
+static bool is_emptied(const json_t *task)
+{
+    return strcmp(cli_text(task, "phase"), "act") == 0 || strcmp(cli_text(task, "phase"), "start") == 0;
+}
+
+static int run_task(const struct shutdown *shutdown)
+{
+    struct cli *cli = shutdown->cli;
+    struct cli_remainder told = {0};
+    json_t *node = NULL, *task = NULL;
+    json_t *body = json_pack("{s:s, s:I, s:I, s:b}", "vms", shutdown->move_s > 0 ? "move" : "stop", "move_s",
+                             (json_int_t)shutdown->move_s, "stop_s", (json_int_t)shutdown->stop_s, "final", shutdown->final);
+    int status = cli_call(cli, "POST", body, &node, "/nodes/%s/shutdown", shutdown->name);
+    while (status == CLI_OK) {
+        json_decref(task);
+        task = NULL;
+        status = cli_call(cli, "GET", NULL, &task, "/tasks/%s", cli_text(node, "task"));
+        if (status != CLI_OK || is_emptied(task)) {
+            break;
+        }
+        if (task_is_finished(task)) {
+            status = task_result(task) == CLI_OK ? CLI_OK : ENDED;
+            break;
+        }
+        if (json_is_true(json_object_get(task, "stale")) && !cli_has_leader(cli)) {
+            status = shutdown->self ? CLI_FAIL : cli_fail("the cluster has lost quorum; run this command on %s", shutdown->name);
+            break;
+        }
+        tell_progress(shutdown, task, &told);
+        (void)cli_sleep_ms(POLL_MS);
+    }
+    json_decref(node);
+    json_decref(task);
+    return status;
+}
+
+/* `*ret_alone`: without the cluster, which could not be told. */
+static int empty_host(const struct shutdown *shutdown, bool *ret_alone)
+{
+    int status = CLI_FAIL;
+    if (!shutdown->self || cli_has_leader(shutdown->cli)) {
+        status = shutdown->tasks ? run_task(shutdown) : run_steps(shutdown);
+    }
+    if (status != CLI_OK && shutdown->self && (status != ENDED || shutdown->final)) {
         *ret_alone = true;
         return cli_shutdown_alone(shutdown->cli, shutdown->name, shutdown->stop_s, true);
     }
-    return status == CLI_OK && left.count > 0
-               ? cli_fail("%s still has VMs: %s", shutdown->name, left.text)
-               : status;
+    return status == ENDED ? CLI_FAIL : status;
 }
 
 /* The host that was rebooted before this one may still miss what was written meanwhile: VMs can't move there yet. */
@@ -274,6 +348,13 @@ static int check_majority(const struct shutdown *shutdown)
                                                                                                                 : status;
 }
 
+int cli_node_check_quorum(struct cli *cli, const char *name)
+{
+    struct shutdown shutdown = {.cli = cli};
+    (void)snprintf(shutdown.name, sizeof(shutdown.name), "%s", name);
+    return check_majority(&shutdown);
+}
+
 /* Other hosts may be off for repair, or there are only two. Returns whether quorum is lost without this host. */
 static bool warn_of_majority(const struct shutdown *shutdown)
 {
@@ -343,7 +424,9 @@ int cli_node_shutdown(struct cli *cli, int argc, char **argv)
     if (status != CLI_OK) {
         return status;
     }
-    wait_for_disks(&shutdown);
+    if (!shutdown.tasks) {
+        wait_for_disks(&shutdown);
+    }
     status = empty_host(&shutdown, &alone);
     if (status != CLI_OK) {
         return status;

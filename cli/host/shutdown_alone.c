@@ -24,6 +24,7 @@
 
 struct guests {
     size_t count, frozen, used;
+    bool cancelled;
     char names[ERROR_TEXT_SIZE];
 };
 
@@ -81,6 +82,7 @@ static int ask_droverd(struct cli *cli, const char *vms, bool first, struct gues
         add(guests, cli_text(guest, "name"),
             json_is_true(json_object_get(guest, "frozen")));
     }
+    guests->cancelled = !first && json_is_false(json_object_get(answer, "leaving"));
     json_decref(answer);
     return status;
 }
@@ -102,7 +104,7 @@ static void run_step(struct alone *alone, const char *vms, uint64_t limit_s,
             (void)fprintf(stderr, "cannot migrate VMs now, so shutting down:%s\n", left.names);
         }
         *ret_left = left;
-        if (left.count <= (kills ? 0 : left.frozen) ||
+        if (left.cancelled || left.count <= (kills ? 0 : left.frozen) ||
             clock_now_ms() - start_ms >= limit_s * MS_PER_S) {
             return;
         }
@@ -115,6 +117,9 @@ int cli_shutdown_alone(struct cli *cli, const char *name, uint64_t stop_s, bool 
     struct alone alone = {.cli = cli, .direct = !answers};
     struct guests left = {0};
     run_step(&alone, "stop", stop_s, &left);
+    if (left.cancelled) {
+        return cli_fail("the shutdown of %s was cancelled by another request", name);
+    }
     if (left.count > 0) {
         (void)fprintf(stderr, "%s: powering off the VMs that did not shut down%s:%s\n", name,
                       left.frozen == left.count ? " (frozen by quorum loss)"

@@ -9,6 +9,7 @@
 #include "base/id.h"
 #include "cli/core/cli.h"
 #include "cli/core/table.h"
+#include "cli/core/task_wait.h"
 #include "cli/core/time_text.h"
 
 #define EXIT_CANCELLED 3
@@ -16,7 +17,7 @@
 #define POLL_MS        500u
 #define LIST_MAX       500u
 #define TIMEOUT_MAX_S  (UINT64_C(366) * 24 * 3600)
-#define ID_LETTERS     "abcdefghijklmnopqrstuvwxyz0123456789-"
+#define ID_LETTERS     "abcdefghijklmnopqrstuvwxyz0123456789-_"
 #define ID_MAX         55u
 #define TEXT_SIZE      96
 
@@ -32,11 +33,6 @@ static bool is_in_state(const json_t *task, const char *state)
     return strcmp(cli_text(task, "state"), state) == 0;
 }
 
-static bool is_finished(const json_t *task)
-{
-    return has(task, "ended_unix_ms");
-}
-
 /* "42 s", "3 min 5 s", "2 h 10 min"; "-" if it is not known. */
 static const char *duration_text(const json_t *task, const char *key, char text[TEXT_SIZE])
 {
@@ -48,7 +44,7 @@ static const char *status_text(const json_t *task, char text[TEXT_SIZE])
 {
     char percent[32] = "", left[TEXT_SIZE];
     bool estimated = has(task, "remaining_ms");
-    if (has(task, "percent") && !is_finished(task)) {
+    if (has(task, "percent") && !task_is_finished(task)) {
         (void)snprintf(percent, sizeof(percent), ", %" PRIu64 " %%", cli_number(task, "percent"));
     }
     (void)snprintf(text, TEXT_SIZE, "%.16s%s%s%.32s%s", cli_text(task, "state"), percent, estimated ? ", " : "",
@@ -191,7 +187,10 @@ static void print_task(const json_t *task)
     }
     (void)printf("started   %s\n", time_of(task, "started_unix_ms", time));
     (void)printf("duration  %s\n", duration_text(task, "duration_ms", text));
-    if (is_finished(task)) {
+    if (has(task, "deadline_unix_ms")) {
+        (void)printf("deadline  %s\n", time_of(task, "deadline_unix_ms", time));
+    }
+    if (task_is_finished(task)) {
         (void)printf("ended     %s\n", time_of(task, "ended_unix_ms", time));
     } else if (json_is_true(json_object_get(task, "cancellable"))) {
         (void)printf("cancel    drover task cancel %s\n", cli_text(task, "id"));
@@ -222,7 +221,7 @@ static int run_cancel(struct cli *cli, int argc, char **argv)
     status = status != CLI_OK ? status : cli_call(cli, "POST", NULL, &task, "/tasks/%s/cancel", argv[1]);
     if (status == CLI_OK && cli->json) {
         cli_print_json(task);
-    } else if (status == CLI_OK && is_finished(task)) {
+    } else if (status == CLI_OK && task_is_finished(task)) {
         (void)printf("%s: %s%s%s\n", cli_text(task, "title"), cli_text(task, "state"), separator_of(task),
                      reason_of(task));
     } else if (status == CLI_OK) {
@@ -240,7 +239,7 @@ static int follow(struct cli *cli, const char *id, uint64_t until_ms, json_t **r
     char told[ERROR_TEXT_SIZE] = "";
     bool shown = false;
     int status;
-    while ((status = cli_call(cli, "GET", NULL, ret_task, "/tasks/%s", id)) == CLI_OK && !is_finished(*ret_task) &&
+    while ((status = cli_call(cli, "GET", NULL, ret_task, "/tasks/%s", id)) == CLI_OK && !task_is_finished(*ret_task) &&
            clock_now_ms() < until_ms) {
         char text[TEXT_SIZE];
         if (cli_shows_progress(cli)) {
@@ -269,7 +268,7 @@ static int tell_result(const struct cli *cli, const json_t *task)
     if (cli->json) {
         cli_print_json(task);
     }
-    if (!is_finished(task)) {
+    if (!task_is_finished(task)) {
         (void)cli_fail("%s: timed out, and the task continues (%s)%s%s", title, status_text(task, text),
                        separator_of(task), reason_of(task));
         return EXIT_TIMEOUT;
@@ -312,7 +311,8 @@ static const struct cli_command commands[] = {
      "Active tasks come first, then those that finished in the last 24 hours.\n"
      "\n"
      "  --active     Omit finished tasks.\n"
-     "  --kind KIND  migration, drain, backup, restore, import, resync, move or update.\n"
+     "  --kind KIND  migration, drain, backup, restore, import, resync, move, update, shutdown, restart,\n"
+     "               host_shutdown, cluster_shutdown or batch.\n"
      "  --vm VM      Only the tasks of this VM, even if it was deleted.\n"
      "  --limit N    Show up to N tasks (default 50, at most 500).\n"},
     {"show", run_show, "Show a task's progress or result", "usage: drover task show ID [--json]\n"},

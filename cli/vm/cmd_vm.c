@@ -10,10 +10,11 @@
 
 #include "base/err.h"
 #include "base/id.h"
-#include "cli/storage/cmd_bin.h"
 #include "cli/core/client.h"
 #include "cli/core/table.h"
+#include "cli/core/task_wait.h"
 #include "cli/monitor/incidents.h"
+#include "cli/storage/cmd_bin.h"
 #include "cli/vm/ip_options.h"
 #include "cli/vm/vm_wait.h"
 
@@ -47,8 +48,17 @@ static bool has_container(const json_t *vms)
 static int table_vms(const json_t *answer)
 {
     bool typed = has_container(json_object_get(answer, "vms"));
-    const char *const titles[] = {"NAME", "STATE", "HOST", "EPOCH", "CPUS", "MEMORY", "HA", "ADDRESS",
-                                  typed ? "TYPE" : "REASON", typed ? "REASON" : NULL, NULL};
+    const char *const titles[] = {"NAME",
+                                  "STATE",
+                                  "HOST",
+                                  "EPOCH",
+                                  "CPUS",
+                                  "MEMORY",
+                                  "HA",
+                                  "ADDRESS",
+                                  typed ? "TYPE" : "REASON",
+                                  typed ? "REASON" : NULL,
+                                  NULL};
     struct table *table = table_create(titles);
     if (table == NULL) {
         return cli_fail("out of memory");
@@ -67,8 +77,7 @@ static int table_vms(const json_t *answer)
         failed |= table_cell(table, "%" PRIu64, cli_number(spec, "cpus"));
         failed |= table_cell(table, "%s", cli_size_field(spec, "memory", memory));
         failed |= table_cell(table, "%s", incidents_vm_ha(vm));
-        const char *address =
-            json_string_value(json_array_get(json_object_get(vm, "addresses"), 0));
+        const char *address = json_string_value(json_array_get(json_object_get(vm, "addresses"), 0));
         address = address != NULL ? address : ip_options_static_address(json_object_get(spec, "nics"));
         failed |= table_cell(table, "%.*s", (int)strcspn(address, "/"), address);
         failed |= typed ? table_cell(table, "%s", cli_vm_is_container(vm) ? "container" : "VM") : 0;
@@ -260,8 +269,7 @@ static int act_on_all(struct cli *cli, const struct action *action, json_t *answ
 }
 
 /* One of the actions without a body: posts it, waits for `state`, shows the VM. */
-static int act(struct cli *cli, int argc, char **argv, const char *name,
-               const char *state)
+static int act(struct cli *cli, int argc, char **argv, const char *name, const char *state)
 {
     char verb[32];
     const char *tag = NULL;
@@ -321,23 +329,6 @@ static int run_resume(struct cli *cli, int argc, char **argv)
     return act(cli, argc, argv, "resume", "running");
 }
 
-static int simple(struct cli *cli, int argc, char **argv, const char *verb,
-                  const char *method, const char *action, const char *done)
-{
-    int status = cli_vm_check_name(verb, argc, argv, 1);
-    json_t *vm = NULL;
-    if (status == CLI_OK) {
-        status = cli_call(cli, method, NULL, &vm, "/vms/%s%s", argv[1], action);
-    }
-    if (status == CLI_OK && cli->json) {
-        cli_print_json(vm);
-    } else if (status == CLI_OK) {
-        (void)printf("%s %s\n", done, argv[1]);
-    }
-    json_decref(vm);
-    return status;
-}
-
 static int run_balloon(struct cli *cli, int argc, char **argv)
 {
     static const char verb[] = "vm balloon";
@@ -360,11 +351,26 @@ static int run_balloon(struct cli *cli, int argc, char **argv)
 
 static int run_rename(struct cli *cli, int argc, char **argv)
 {
-    if (argc != 3 || !id_name_typed(argv[1]) || !id_name_typed(argv[2])) {
+    static const struct option known[] = {{"restart", no_argument, NULL, 'r'}, {NULL, 0, NULL, 0}};
+    bool restart = false;
+    int option;
+    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+        if (option != 'r') {
+            return cli_bad_option("vm rename", argv, option);
+        }
+        restart = true;
+    }
+    if (argc - optind != 2 || !id_name_typed(argv[optind]) || !id_name_typed(argv[optind + 1])) {
         return cli_usage("vm rename", "specify the VM and a new name of lowercase letters, digits and hyphens");
     }
+    const char *name = argv[optind + 1];
     json_t *vm = NULL;
-    int status = cli_call(cli, "POST", json_pack("{s:s}", "name", argv[2]), &vm, "/vms/%s/rename", argv[1]);
+    int status = cli_call(cli, "POST", json_pack("{s:s, s:o*}", "name", name, "restart", restart ? json_true() : NULL),
+                          &vm, "/vms/%s/rename", argv[optind]);
+    if (status == CLI_OK && restart && strcmp(cli_text(vm, "name"), name) != 0) {
+        status = task_wait(cli, cli_text(vm, "task"), 0);
+        status = status != CLI_OK ? status : vm_wait_state(cli, name, "running", CLI_WAIT_S_DEFAULT, &vm);
+    }
     if (status == CLI_OK) {
         status = cli_vm_show_answer(cli, vm);
     }
@@ -374,8 +380,26 @@ static int run_rename(struct cli *cli, int argc, char **argv)
 
 static int run_cancel(struct cli *cli, int argc, char **argv)
 {
-    return simple(cli, argc, argv, "vm cancel", "POST", "/cancel",
-                  "cancelling the migration of");
+    json_t *vm = NULL, *node = NULL;
+    int status = cli_vm_check_name("vm cancel", argc, argv, 1);
+    status = status != CLI_OK ? status : cli_call(cli, "POST", NULL, &vm, "/vms/%s/cancel", argv[1]);
+    if (status == CLI_OK && cli->json) {
+        cli_print_json(vm);
+    } else if (status == CLI_OK) {
+        const char *host = cli_text(vm, "host");
+        (void)printf("cancelling the migration of %s\n", argv[1]);
+        (void)cli_call(cli, "GET", NULL, &node, "/nodes/%s", host); /* only for the note */
+        if (json_is_true(json_object_get(node, "leaving"))) {
+            (void)printf("%s is shutting down, so it tries again; `drover node shutdown %s --undo` ends that\n", host,
+                         host);
+        } else if (json_is_true(json_object_get(node, "draining"))) {
+            (void)printf("%s blocks the drain of %s while it stays there; `drover node drain %s` migrates it again\n",
+                         argv[1], host, host);
+        }
+    }
+    json_decref(vm);
+    json_decref(node);
+    return status;
 }
 
 /* "web,web-2" */
@@ -386,8 +410,7 @@ static void tell_disks(const char *names, bool deleted)
         if (deleted) {
             (void)printf("deleted disk %.*s\n", size, names);
         } else {
-            (void)printf("disk %.*s is kept; to delete it, run `drover disk delete %.*s`\n", size, names, size,
-                         names);
+            (void)printf("disk %.*s is kept; to delete it, run `drover disk delete %.*s`\n", size, names, size, names);
         }
         names += size + (names[size] == ',');
     }
@@ -395,61 +418,77 @@ static void tell_disks(const char *names, bool deleted)
 
 static int run_delete(struct cli *cli, int argc, char **argv)
 {
-    bool disks = argc == 3 && (strcmp(argv[1], "--disks") == 0 || strcmp(argv[2], "--disks") == 0);
-    if (disks) {
-        argv[1] = strcmp(argv[1], "--disks") == 0 ? argv[2] : argv[1];
-        argc = 2;
+    static const struct option known[] = {{"disks", no_argument, NULL, 'd'},
+                                          {"shutdown", no_argument, NULL, 's'},
+                                          {"kill", no_argument, NULL, 'k'},
+                                          {NULL, 0, NULL, 0}};
+    const char *stop = "";
+    bool disks = false;
+    int option;
+    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+        if (option == 'd') {
+            disks = true;
+        } else if (option != 's' && option != 'k') {
+            return cli_bad_option("vm delete", argv, option);
+        } else if (stop[0] != '\0') {
+            return cli_usage("vm delete", "specify either --shutdown or --kill");
+        } else {
+            stop = option == 'k' ? "?stop=kill" : "?stop=shutdown";
+        }
     }
-    int status = cli_vm_check_name("vm delete", argc, argv, 1);
+    int status = cli_vm_check_name("vm delete", argc, argv, optind);
+    const char *name = argv[optind], *more = !disks ? "" : stop[0] != '\0' ? "&disks=1" : "?disks=1";
     json_t *answer = NULL;
-    status = status != CLI_OK ? status
-                              : cli_call(cli, "DELETE", NULL, &answer, "/vms/%s%s", argv[1],
-                                         disks ? "?disks=1" : "");
+    status = status != CLI_OK ? status : cli_call(cli, "DELETE", NULL, &answer, "/vms/%s%s%s", name, stop, more);
+    if (status == CLI_OK && json_is_string(json_object_get(answer, "task"))) {
+        status = task_wait(cli, cli_text(answer, "task"), 0);
+        (void)json_object_set_new(answer, "state", json_string("deleted"));
+    }
     if (status == CLI_OK && cli->json) {
         cli_print_json(answer);
     } else if (status == CLI_OK) {
-        (void)printf("deleted %s\n", argv[1]);
+        (void)printf("deleted %s\n", name);
         tell_disks(json_string_value(json_object_get(answer, "disks")), disks);
         if (json_is_true(json_object_get(answer, "bin"))) {
-            (void)printf("`drover vm undelete %s` recovers it within a week\n", argv[1]);
+            (void)printf("`drover vm undelete %s` recovers it within a week\n", name);
         }
     }
     json_decref(answer);
     return status;
 }
 
-#define WAIT_HELP                                                                        \
-    "\n" \
-    "  --no-wait          Return without waiting for the result.\n" \
-    "  --timeout SECONDS  Wait this long (default: 120). If a shutdown is in progress, the default is\n" \
+#define WAIT_HELP                                                                                                      \
+    "\n"                                                                                                               \
+    "  --no-wait          Return without waiting for the result.\n"                                                    \
+    "  --timeout SECONDS  Wait this long (default: 120). If a shutdown is in progress, the default is\n"               \
     "                     120 seconds plus the VM's --stop-timeout.\n"
 
 static const struct cli_command commands[] = {
     {"create", cli_vm_create, "Create and start a VM", NULL},
     {"import", cli_vm_import, "Import a VM from an OVA or a disk image", cli_vm_import_help},
-    {"apply", cli_vm_apply, "Create or update VMs from a YAML file",
-     cli_vm_apply_help},
+    {"apply", cli_vm_apply, "Create or update VMs from a YAML file", cli_vm_apply_help},
     {"set", cli_vm_set, "Change a VM's configuration", NULL},
     {"rename", run_rename, "Rename a stopped VM",
-     "usage: drover vm rename VM NAME\n"
+     "usage: drover vm rename VM NAME [--restart]\n"
      "\n"
      "The VM keeps its disks, snapshots, backups, events and metrics. Affinity rules that name the VM are\n"
-     "updated. The disks are not renamed. A guest with cloud-init gets the new name as its hostname.\n"},
+     "updated. The disks are not renamed. A guest with cloud-init gets the new name as its hostname.\n"
+     "\n"
+     "  --restart  Shut down a running VM first, and start it again afterwards.\n"},
     {"list", run_list, "List VMs",
      "usage: drover vm list [--tag TAG] [--json]\n"
      "\n"
      "  --tag TAG  List only VMs with this tag (see `drover vm set VM --add-tag TAG`).\n"},
     {"show", run_show, "Show a VM's state and configuration",
-        "usage: drover vm show [--why] VM [--json]\n"
-        "\n"
-        "  --why  Explain the last placement decision: the chosen host, and why the others were rejected.\n"},
+     "usage: drover vm show [--why] VM [--json]\n"
+     "\n"
+     "  --why  Explain the last placement decision: the chosen host, and why the others were rejected.\n"},
     {"start", run_start, "Start a VM",
      "usage: drover vm start VM...|--tag TAG [--anyway] [--no-wait] [--timeout SECONDS]\n"
      "\n"
      "  --tag TAG          Start all VMs with this tag.\n"
      "  --anyway           Start a VM whose import was rolled back. Make sure that it is off at the source." WAIT_HELP},
-    {"shutdown", run_stop,
-     "Shut down a VM gracefully",
+    {"shutdown", run_stop, "Shut down a VM gracefully",
      "usage: drover vm shutdown VM...|--tag TAG [--no-wait] [--timeout SECONDS]\n"
      "\n"
      "Presses the ACPI power button and asks the guest agent to shut down. If the guest is still running\n"
@@ -463,8 +502,7 @@ static const struct cli_command commands[] = {
      "usage: drover vm kill VM [--no-wait] [--timeout SECONDS]\n" WAIT_HELP},
     {"reboot", cli_vm_restart, "Shut down a VM and start it again", cli_vm_restart_help},
     {"reset", cli_vm_reset, "Reset a VM without shutting down the guest", cli_vm_reset_help},
-    {"pause", run_pause, "Pause a VM",
-     "usage: drover vm pause VM [--no-wait] [--timeout SECONDS]\n" WAIT_HELP},
+    {"pause", run_pause, "Pause a VM", "usage: drover vm pause VM [--no-wait] [--timeout SECONDS]\n" WAIT_HELP},
     {"resume", run_resume, "Resume a paused VM",
      "usage: drover vm resume VM [--no-wait] [--timeout SECONDS]\n" WAIT_HELP},
     {"migrate", cli_vm_migrate, "Live-migrate a VM to another host", cli_vm_migrate_help},
@@ -474,8 +512,7 @@ static const struct cli_command commands[] = {
      "Asks the guest to reduce its memory to SIZE, such as 512M; `all` restores the configured size, which\n"
      "is the maximum. The guest needs the virtio_balloon driver, and takes memory back if it runs short.\n"
      "`drover vm show VM` shows the current size.\n"},
-    {"cancel", run_cancel, "Cancel a live migration",
-     "usage: drover vm cancel VM\n"},
+    {"cancel", run_cancel, "Cancel a live migration", "usage: drover vm cancel VM\n"},
     {"console", cli_vm_console, "Connect to a VM's serial console",
      "usage: drover vm console [--lines N | --no-history] VM\n"
      "\n"
@@ -491,18 +528,20 @@ static const struct cli_command commands[] = {
     {"files", cli_vm_files, "Restore individual files from a backup", cli_vm_files_help},
     {"clone", cli_vm_clone, "Clone a VM", cli_vm_clone_help},
     {"screen", cli_vm_screen, "Open a VM's screen in a VNC viewer", cli_vm_screen_help},
-    {"screenshot", cli_vm_screenshot, "Save a screenshot of a VM",
-     cli_vm_screenshot_help},
+    {"screenshot", cli_vm_screenshot, "Save a screenshot of a VM", cli_vm_screenshot_help},
     {"type", cli_vm_type, "Send text and keystrokes to a VM", cli_vm_type_help},
-    {"certificates", cli_vm_certificates, "Add Microsoft's 2023 Secure Boot certificates to a VM", cli_vm_certificates_help},
+    {"certificates", cli_vm_certificates, "Add Microsoft's 2023 Secure Boot certificates to a VM",
+     cli_vm_certificates_help},
     {"password", cli_vm_password, "Reset a password inside the guest", cli_vm_password_help},
     {"delete", run_delete, "Delete a stopped VM, keeping its disks by default",
-     "usage: drover vm delete VM [--disks]\n"
+     "usage: drover vm delete VM [--disks] [--shutdown|--kill]\n"
      "\n"
      "The VM moves to the recycle bin. For one week, `drover vm undelete VM` can recover the VM and any\n"
      "disks that were deleted with it.\n"
      "\n"
-     "  --disks  Also delete the VM's cluster disks.\n"},
+     "  --disks     Also delete the VM's cluster disks.\n"
+     "  --shutdown  Shut down a running VM first.\n"
+     "  --kill      Power off a running VM first.\n"},
     {"undelete", cli_vm_undelete, "Recover a deleted VM from the recycle bin", cli_vm_undelete_help},
     {NULL, NULL, NULL, NULL},
 };

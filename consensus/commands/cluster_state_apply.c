@@ -22,6 +22,7 @@
 #include "consensus/commands/storage/apply_disk_vm.h"
 #include "consensus/commands/storage/apply_replica_move.h"
 #include "consensus/commands/storage/lost_record.h"
+#include "consensus/commands/task/apply_task.h"
 #include "consensus/commands/vm/apply_vm_device.h"
 #include "consensus/commands/vm/restart_task.h"
 #include "consensus/commands/vm/vm_affinity.h"
@@ -74,7 +75,9 @@ static int judge(struct apply_step *step, Drover__Command *command)
     rv = rv != 0 ? rv : apply_image_describe(step, command);
     rv = rv != 0 ? rv : apply_disk_vm_describe(step, command);
     rv = rv != 0 ? rv : vm_copy_prepare(step, command);
+    rv = rv != 0 ? rv : apply_task_guard(step);
     rv = rv != 0 ? rv : command_apply(step, command);
+    rv = rv != 0 ? rv : apply_task_follow(step);
     rv = rv != 0 ? rv : restart_task_follow(step);
     if (rv == 0) {
         vm_affinity_follow(step);

@@ -17,14 +17,14 @@ struct apply_step;
     ROW(CLUSTER_INIT,          cluster_init,          ClusterInit,         0, apply_join_begin)           \
     ROW(CLUSTER_LEVEL,         cluster_level,         ClusterLevel,        0, apply_setting_level)        \
     ROW(CLUSTER_SET,           cluster_set,           ClusterSet,          0, apply_setting_set)          \
-    ROW(CLUSTER_SHUTDOWN,      cluster_shutdown,      ClusterShutdown,     1, apply_leave_all)            \
+    ROW(CLUSTER_SHUTDOWN,      cluster_shutdown,      ClusterShutdown,     1, apply_shutdown_cluster)      \
     ROW(TOKEN_CREATE,          token_create,          TokenCreate,         0, apply_join_token)           \
     ROW(HOST_ADD,              host_add,              HostAdd,             0, apply_join_host)            \
     ROW(HOST_UP,               host_up,               HostUp,              0, apply_host_up)              \
     ROW(HOST_DEAD,             host_dead,             HostDead,            0, apply_host_dead)            \
     ROW(HOST_REMOVE,           host_remove,           HostRemove,          0, apply_host_remove)          \
     ROW(HOST_DRAIN,            host_drain,            HostDrain,           0, apply_host_drain)           \
-    ROW(HOST_LEAVE,            host_leave,            HostLeave,           1, apply_leave_host)           \
+    ROW(HOST_LEAVE,            host_leave,            HostLeave,           1, apply_shutdown_host)        \
     ROW(HOST_LEFT,             host_left,             HostLeft,            1, apply_leave_done)           \
     ROW(HOST_SET_POWER,        host_set_power,        HostSetPower,        1, apply_power_set)            \
     ROW(HOST_POWER_PROVEN,     host_power_proven,     HostPowerProven,     1, apply_power_proven)         \
@@ -157,6 +157,11 @@ struct apply_step;
     ROW(UPDATE_TURN,           update_turn,           UpdateTurn,          2, apply_update_turn)          \
     ROW(UPDATE_WORD,           update_word,           UpdateWord,          2, apply_update_word)          \
     ROW(HOST_UPDATES,          host_updates,          HostUpdates,         3, apply_host_updates)         \
+    /* Tasks */                                                                                           \
+    ROW(TASK_ADVANCE,          task_advance,          TaskAdvance,         4, apply_task_advance)         \
+    ROW(TASK_CANCEL,           task_cancel,           TaskCancel,          4, apply_task_cancel)          \
+    ROW(TASK_BATCH,            task_batch,            TaskBatch,           4, apply_batch_begin)          \
+    ROW(VM_SHUTDOWN,           vm_shutdown,           VmShutdown,          4, apply_vm_shutdown)          \
     /* The self-test */                                                                                   \
     ROW(SELFTEST_BEGIN,        selftest_begin,        SelftestBegin,       3, apply_selftest_begin)       \
     ROW(SELFTEST_CANCEL,       selftest_cancel,       SelftestCancel,      3, apply_selftest_cancel)      \

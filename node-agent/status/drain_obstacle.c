@@ -56,6 +56,10 @@ bool drain_obstacle_find(const struct placement_plan *plan, const struct cluster
         (void)snprintf(ret_why, size, "no other host could receive it: %s", REASON_TEXT(failure, reason));
         return true;
     }
+    if (migration_tries_cancelled(vm)) {
+        (void)snprintf(ret_why, size, "its migration was cancelled: migrate it, stop it, or repeat the drain");
+        return true;
+    }
     if (migration_tries_exhausted(vm)) {
         (void)snprintf(
             ret_why, size,

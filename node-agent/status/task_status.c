@@ -17,6 +17,7 @@
 #include "consensus/state/storage/move_progress.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/update/update.h"
+#include "node-agent/status/task_record_status.h"
 #include "node-agent/status/tasks.h"
 
 #define PERMILLE_ALL      1000u
@@ -422,6 +423,10 @@ void task_status(const struct cluster_state *state, const struct task *task, con
     const struct subject subject = {state, task, observer, now_unix_ms};
     *ret_status =
         (struct task_status){.percent = -1, .vm = task_vm_name(state, task), .host = task_host_name(state, task)};
+    if (task->record != NULL) {
+        task_record_status(state, task->record, observer, ret_status);
+        return;
+    }
     set_title(task, ret_status);
     if (task->result != TASK_ACTIVE) {
         describe_finished(task, ret_status);

@@ -18,6 +18,7 @@
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_location.h"
 #include "consensus/state/storage/replica_move.h"
+#include "consensus/state/task/task_record.h"
 #include "consensus/state/update/update.h"
 
 #define FIRST_CAPACITY 64u
@@ -218,6 +219,19 @@ static struct task task_of_last_event(enum task_kind kind, const Drover__Event *
                          .by = arguments->user};
 }
 
+static void add_failed_drain(const struct search *search, const Drover__Event *event)
+{
+    const Drover__HostRecord *host = cluster_state_host(search->state, event->host_id);
+    struct task task = task_of_last_event(TASK_DRAIN, event);
+    task.host_id = event->host_id;
+    task.host_name = arguments_of(event)->host;
+    task.problem = *REASON_OF(arguments_of(event), reason);
+    end(&task, TASK_FAILED, event->unix_ms);
+    if (host == NULL || host->drain == NULL || host->drain->index != task.key) {
+        add(search, &task);
+    }
+}
+
 static void find_drains(const struct search *search)
 {
     const Drover__ClusterState *record = search->record;
@@ -226,12 +240,20 @@ static void find_drains(const struct search *search)
         if (run != NULL) {
             struct task task = {.kind = TASK_DRAIN, .key = run->index, .host_id = record->hosts[i]->host_id};
             take_beginning(&task, run);
-            end(&task, run->complete ? TASK_COMPLETED : TASK_ACTIVE, run->ended_unix_ms);
+            task.problem = *REASON_OF(run, problem);
+            end(&task,
+                run->complete             ? TASK_COMPLETED
+                : run->problem[0] != '\0' ? TASK_FAILED
+                                          : TASK_ACTIVE,
+                run->ended_unix_ms);
             add(search, &task);
         }
     }
     for (size_t i = 0; i < record->n_events; i++) {
         const Drover__Event *event = record->events[i];
+        if (event->message == EVENT_TASK_FAILED && arguments_of(event)->index != 0) {
+            add_failed_drain(search, event);
+        }
         bool ends = event->message == EVENT_HOST_UNDRAINED || event->message == EVENT_HOST_REMOVED;
         if (ends && arguments_of(event)->index != 0) {
             struct task task = task_of_last_event(TASK_DRAIN, event);
@@ -504,16 +526,50 @@ static void find_updates(const struct search *search)
     }
 }
 
+/* ---- shutdowns, restarts and batches ----------------------------------------------- */
+
+static void find_recorded(const struct search *search)
+{
+    static const enum task_result results[] = {
+        [TASK_OUTCOME(ACTIVE)] = TASK_ACTIVE,
+        [TASK_OUTCOME(COMPLETED)] = TASK_COMPLETED,
+        [TASK_OUTCOME(FAILED)] = TASK_FAILED,
+        [TASK_OUTCOME(CANCELLED)] = TASK_CANCELLED,
+    };
+    for (size_t i = 0; i < search->record->n_tasks; i++) {
+        const Drover__TaskRecord *record = search->record->tasks[i];
+        struct task task = {.kind = (enum task_kind)(TASK_SHUTDOWN + (record->type - TASK_TYPE(SHUTDOWN))),
+                            .key = record->task_id,
+                            .vm_id = record->vm_id,
+                            .host_id = record->host_id,
+                            .problem = *REASON_OF(record->run, problem),
+                            .record = record};
+        *(record->vm_id != 0 ? &task.name : &task.host_name) = record->name;
+        take_beginning(&task, record->run);
+        end(&task, results[record->outcome], record->run->ended_unix_ms);
+        add(search, &task);
+    }
+}
+
 /* ---- the list ---------------------------------------------------------------------- */
 
 static const struct {
     const char *name;
     void (*find)(const struct search *search);
 } kinds[TASK_KIND_COUNT] = {
-    [TASK_MIGRATION] = {"migration", find_migrations}, [TASK_DRAIN] = {"drain", find_drains},
-    [TASK_BACKUP] = {"backup", find_backups},          [TASK_RESTORE] = {"restore", find_restores},
-    [TASK_IMPORT] = {"import", find_imports},          [TASK_RESYNC] = {"resync", find_resyncs},
-    [TASK_UPDATE] = {"update", find_updates},          [TASK_MOVE] = {"move", find_moves},
+    [TASK_MIGRATION] = {"migration", find_migrations},
+    [TASK_DRAIN] = {"drain", find_drains},
+    [TASK_BACKUP] = {"backup", find_backups},
+    [TASK_RESTORE] = {"restore", find_restores},
+    [TASK_IMPORT] = {"import", find_imports},
+    [TASK_RESYNC] = {"resync", find_resyncs},
+    [TASK_UPDATE] = {"update", find_updates},
+    [TASK_MOVE] = {"move", find_moves},
+    [TASK_SHUTDOWN] = {"shutdown", find_recorded},
+    [TASK_RESTART] = {"restart", find_recorded},
+    [TASK_HOST_SHUTDOWN] = {"host_shutdown", find_recorded},
+    [TASK_CLUSTER_SHUTDOWN] = {"cluster_shutdown", find_recorded},
+    [TASK_BATCH] = {"batch", find_recorded},
 };
 
 static int order_of(uint64_t one, uint64_t other)
@@ -537,7 +593,7 @@ int tasks_list(const struct cluster_state *state, uint64_t since_unix_ms, struct
 {
     const struct search search = {state, cluster_state_view(state), since_unix_ms, ret_list};
     *ret_list = (struct task_list){0};
-    for (size_t i = 0; i < TASK_KIND_COUNT; i++) {
+    for (size_t i = 0; i <= TASK_SHUTDOWN; i++) { /* the last one finds the remaining kinds too */
         kinds[i].find(&search);
     }
     if (ret_list->count > 0) {

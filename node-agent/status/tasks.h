@@ -6,7 +6,7 @@
  * An id is the kind and numbers that the operation's own record has from start to finish:
  *
  *     migration-VM-EPOCH   drain-INDEX   backup-ID   restore-DISK   import-VM   resync-DISK-INDEX   update-INDEX
- *     move-INDEX
+ *     move-INDEX, and KIND-ID for those with a task record (task_record.h)
  */
 #ifndef DROVER_NODE_AGENT_STATUS_TASKS_H
 #define DROVER_NODE_AGENT_STATUS_TASKS_H
@@ -32,6 +32,11 @@ enum task_kind {
     TASK_RESYNC,
     TASK_UPDATE,
     TASK_MOVE,
+    TASK_SHUTDOWN, /* from here on in the order of TaskType */
+    TASK_RESTART,
+    TASK_HOST_SHUTDOWN,
+    TASK_CLUSTER_SHUTDOWN,
+    TASK_BATCH,
     TASK_KIND_COUNT
 };
 
@@ -50,6 +55,7 @@ struct task {
     const char *host_name; /* the same of its host */
     struct reason problem; /* why it has failed, or what a cancelled backup has left behind */
     const Drover__DiskRecord *disk;
+    const Drover__TaskRecord *record;
     const Drover__Event *end; /* that explains its result, where `problem` does not */
 };
 

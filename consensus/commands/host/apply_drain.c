@@ -2,11 +2,17 @@
 #include "consensus/commands/host/apply_drain.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "base/cleanup.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_reason.h"
 #include "consensus/commands/step/step_task.h"
+#include "consensus/commands/update/apply_update.h"
 #include "consensus/placement/replicas/placement_replicas.h"
+#include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
 #include "consensus/state/vm/vm_hold.h"
@@ -15,7 +21,7 @@ void apply_drain_tell_end(struct apply_step *step, enum event_message message, c
 {
     const Drover__TaskRun *run = host->drain;
     struct event_arguments arguments = {.host = host->name};
-    if (run != NULL) {
+    if (run != NULL && run->problem[0] == '\0') { /* a failure has its own event */
         uint64_t ended_unix_ms = run->complete ? run->ended_unix_ms : step->command->at_unix_ms;
         arguments.index = run->index;
         arguments.unix_ms = run->begun_unix_ms;
@@ -34,7 +40,7 @@ void apply_drain_changed(struct apply_step *step, Drover__HostRecord *host)
     }
     step_event(step, host->drains_replicas ? EVENT_HOST_DRAINING_REPLICAS : EVENT_HOST_DRAINING,
                STEP_SUBJECT(.host_id = host->host_id), .host = host->name);
-    if (host->drain != NULL && host->drains_replicas) { /* the task of a drain under way goes on */
+    if (host->drain != NULL && host->drain->problem[0] == '\0' && host->drains_replicas) { /* its task goes on */
         host->drain->complete = false;
         host->drain->ended_unix_ms = 0;
     } else {
@@ -70,12 +76,70 @@ static bool is_empty(const struct apply_step *step, const Drover__HostRecord *ho
     return true;
 }
 
+/* A VM that should have migrated away, and that this step finds down instead; NULL: there is none. */
+static const Drover__VmRecord *find_victim(const struct apply_step *step, const Drover__HostRecord *host, bool offline)
+{
+    const struct cluster_vms *vms = state_index_host(step->state_index, host->host_id);
+    for (size_t i = 0; i < vms->count; i++) {
+        const Drover__VmRecord *before = vms->at[i], *vm = step_vm(step, before->vm_id);
+        bool wanted =
+            vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING || vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED;
+        bool stopped = before->started_epoch == before->epoch && vm->owner_host_id == 0;
+        if (before->owner_host_id == host->host_id && wanted && (offline || stopped)) {
+            return vm;
+        }
+    }
+    return NULL;
+}
+
+static int fail(struct apply_step *step, uint64_t host_id, const struct reason *why)
+{
+    char id[TASK_RECORD_ID_SIZE];
+    Drover__HostRecord *host = step_edit_host(step, host_id);
+    if (host == NULL) {
+        return -ENOMEM;
+    }
+    Drover__TaskRun *run = host->drain;
+    step_task_end(step, run, false);
+    STEP_SET_REASON(step, run, problem, why);
+    (void)snprintf(id, sizeof(id), "drain-%" PRIu64, run->index); /* fits */
+    step_event(step, EVENT_TASK_FAILED, STEP_SUBJECT(.host_id = host_id), .task = id, .why = why, .host = host->name,
+               .index = run->index, .unix_ms = run->begun_unix_ms, .user = run->by);
+    return 0;
+}
+
+/* A host that goes down is empty too, but its drain has not succeeded. Neither has that of a rolling update. */
+static int fail_if_down(struct apply_step *step, const Drover__HostRecord *before)
+{
+    const Drover__HostRecord *host = step_host(step, before->host_id);
+    bool offline = before->state == DROVER__HOST_STATE__HOST_STATE_UP &&
+                   (host->state != before->state || strcmp(host->boot_id, before->boot_id) != 0);
+    bool ended = host->drain != NULL && (host->drain->complete || host->drain->problem[0] != '\0');
+    if (step->record->level < TASK_RECORD_LEVEL || !host->draining || ended || before == step->gone ||
+        (!offline && host->leaving == DROVER__HOST_LEAVING__HOST_LEAVING_NO)) {
+        return 0;
+    }
+    const Drover__VmRecord *vm = find_victim(step, host, offline);
+    if (vm == NULL) {
+        return 0;
+    }
+    const struct reason *why = offline && !cluster_state_host_left(host)
+                                   ? REASON_WITH(TASK_HOST_FAILED, host->name, vm->spec->name)
+                                   : REASON_WITH(TASK_VM_SHUT_DOWN, vm->spec->name, host->name);
+    int rv = host->drain != NULL ? fail(step, host->host_id, why) : 0;
+    return rv != 0 ? rv : apply_update_drain_failed(step, host->host_id, why);
+}
+
 int apply_drain_follow(struct apply_step *step)
 {
     for (size_t i = 0; i < step->record->n_hosts; i++) {
+        int rv = fail_if_down(step, step->record->hosts[i]);
+        if (rv != 0) {
+            return rv;
+        }
         const Drover__HostRecord *now = step->hosts[i] != NULL ? step->hosts[i] : step->record->hosts[i];
         if (now->drain == NULL || step->record->hosts[i] == step->gone ||
-            (now->draining && (now->drain->complete || !is_empty(step, now)))) {
+            (now->draining && (now->drain->complete || now->drain->problem[0] != '\0' || !is_empty(step, now)))) {
             continue;
         }
         Drover__HostRecord *host = step_edit_host(step, now->host_id);

@@ -50,34 +50,26 @@ static bool is_dead(const Drover__HostRecord *host)
 static int check_host_up(struct apply_step *step, const Drover__HostUp *order)
 {
     if (step_host(step, order->host_id) == NULL) {
-        return step_refuse(
-            step, DROVER_ENOTFOUND, "host_not_member",
-            "host %llu is not a member of this cluster: join again with 'drover cluster join'",
-            (unsigned long long)order->host_id);
-    }
-    if (!text_word_valid(order->boot_id, ID_TEXT_SIZE) ||
-        !text_word_valid(order->incarnation, ID_TEXT_SIZE)) {
-        return step_refuse(
-            step, DROVER_EBADINPUT, "host_report_invalid",
-            "a host must register with its boot ID and the instance ID of its agent");
-    }
-    if (step->record->level >= 1 && order->hardware[0] != '\0' &&
-        !text_word_valid(order->hardware, ID_TEXT_SIZE)) {
-        return step_refuse(step, DROVER_EBADINPUT, "host_hardware_invalid",
-                           "the hardware report of host %llu is malformed",
+        return step_refuse(step, DROVER_ENOTFOUND, "host_not_member",
+                           "host %llu is not a member of this cluster: join again with 'drover cluster join'",
                            (unsigned long long)order->host_id);
     }
-    if (order->version[0] != '\0' &&
-        !text_word_valid(order->version, VERSION_TEXT_SIZE)) {
-        return step_refuse(step, DROVER_EBADINPUT, "host_version_invalid",
-                           "the version of host %llu is malformed",
+    if (!text_word_valid(order->boot_id, ID_TEXT_SIZE) || !text_word_valid(order->incarnation, ID_TEXT_SIZE)) {
+        return step_refuse(step, DROVER_EBADINPUT, "host_report_invalid",
+                           "a host must register with its boot ID and the instance ID of its agent");
+    }
+    if (step->record->level >= 1 && order->hardware[0] != '\0' && !text_word_valid(order->hardware, ID_TEXT_SIZE)) {
+        return step_refuse(step, DROVER_EBADINPUT, "host_hardware_invalid",
+                           "the hardware report of host %llu is malformed", (unsigned long long)order->host_id);
+    }
+    if (order->version[0] != '\0' && !text_word_valid(order->version, VERSION_TEXT_SIZE)) {
+        return step_refuse(step, DROVER_EBADINPUT, "host_version_invalid", "the version of host %llu is malformed",
                            (unsigned long long)order->host_id);
     }
     return 0;
 }
 
-static void tell_host_up(struct apply_step *step, const Drover__HostRecord *before,
-                         const Drover__HostUp *order)
+static void tell_host_up(struct apply_step *step, const Drover__HostRecord *before, const Drover__HostUp *order)
 {
     struct step_subject subject = {.host_id = before->host_id};
     bool same_boot = strcmp(before->boot_id, order->boot_id) == 0;
@@ -97,11 +89,9 @@ static void tell_host_up(struct apply_step *step, const Drover__HostRecord *befo
 }
 
 /* What the reset, or the return, means for the VMs of the host. */
-static int host_up_vms(struct apply_step *step, const Drover__HostRecord *before,
-                       const Drover__HostUp *order)
+static int host_up_vms(struct apply_step *step, const Drover__HostRecord *before, const Drover__HostUp *order)
 {
-    bool rebooted =
-        before->boot_id[0] != '\0' && strcmp(before->boot_id, order->boot_id) != 0;
+    bool rebooted = before->boot_id[0] != '\0' && strcmp(before->boot_id, order->boot_id) != 0;
     for (size_t i = 0; i < step->record->n_vms; i++) {
         const Drover__VmRecord *vm = step_vm_at(step, i);
         if (rebooted && vm->migration != NULL) {
@@ -117,8 +107,8 @@ static int host_up_vms(struct apply_step *step, const Drover__HostRecord *before
             }
         }
         /* A member of an older release would go on taking it for started. */
-        if (rebooted && step->record->level >= 1 && vm->owner_host_id == order->host_id &&
-            vm->started_epoch != 0 && step_vm_at(step, i)->migration == NULL) {
+        if (rebooted && step->record->level >= 1 && vm->owner_host_id == order->host_id && vm->started_epoch != 0 &&
+            step_vm_at(step, i)->migration == NULL) {
             Drover__VmRecord *edited = step_edit_vm_at(step, i);
             if (edited == NULL) {
                 return -ENOMEM;
@@ -258,13 +248,13 @@ int apply_host_up(struct apply_step *step, const Drover__HostUp *order)
         step_set_string(step, &host->listen, order->listen);
     }
     apply_leave_over(before, order, host);
-    if (host->level > 0 && host->key_sha256.len == 0 &&
-        order->key_sha256.len == HOST_KEY_SHA256_SIZE) {
+    if (host->level > 0 && host->key_sha256.len == 0 && order->key_sha256.len == HOST_KEY_SHA256_SIZE) {
         step_set_bytes(step, &host->key_sha256, &order->key_sha256);
     }
     if (step->record->level >= 2) {
         const ProtobufCBinaryData none = {0};
-        step_set_bytes(step, &host->session_key, order->session_key.len == USERS_KEY_SIZE ? &order->session_key : &none);
+        step_set_bytes(step, &host->session_key,
+                       order->session_key.len == USERS_KEY_SIZE ? &order->session_key : &none);
         rv = take_processor(host, order->processor);
     }
     if (rv == 0 && step->record->level >= 3) {
@@ -308,8 +298,7 @@ static int strength(const struct apply_step *step, const Drover__Proof *proof)
     }
 }
 
-static int check_lease_proof(struct apply_step *step, const Drover__HostRecord *host,
-                             const Drover__Proof *proof)
+static int check_lease_proof(struct apply_step *step, const Drover__HostRecord *host, const Drover__Proof *proof)
 {
     if (host->watchdog_ms == 0) {
         return step_refuse(
@@ -318,11 +307,9 @@ static int check_lease_proof(struct apply_step *step, const Drover__HostRecord *
             host->name);
     }
     uint64_t needed;
-    if (proof->lease_ms < step->record->lease_ms ||
-        proof->watchdog_ms < host->watchdog_ms || proof->term == 0 ||
+    if (proof->lease_ms < step->record->lease_ms || proof->watchdog_ms < host->watchdog_ms || proof->term == 0 ||
         __builtin_add_overflow(proof->lease_ms, proof->watchdog_ms, &needed) ||
-        __builtin_add_overflow(needed, proof->margin_ms, &needed) ||
-        proof->silent_ms < needed) {
+        __builtin_add_overflow(needed, proof->margin_ms, &needed) || proof->silent_ms < needed) {
         return step_refuse(
             step, DROVER_EBADINPUT, "death_not_proven",
             "host '%s{host}' is not fenced yet: its lease, watchdog timeout and safety margin must all have expired",
@@ -332,8 +319,7 @@ static int check_lease_proof(struct apply_step *step, const Drover__HostRecord *
 }
 
 /* "Unknown" means "still alive": each kind of proof must hold by its own figures. */
-static int check_proof(struct apply_step *step, const Drover__HostRecord *host,
-                       const Drover__Proof *proof)
+static int check_proof(struct apply_step *step, const Drover__HostRecord *host, const Drover__Proof *proof)
 {
     if (proof == NULL) {
         return step_refuse(step, DROVER_EBADINPUT, "proof_missing",
@@ -341,9 +327,8 @@ static int check_proof(struct apply_step *step, const Drover__HostRecord *host,
     }
     const Drover__HostRecord *judge = step_host(step, proof->leader_host_id);
     if (judge == NULL || judge == host) {
-        return step_refuse(
-            step, DROVER_EBADINPUT, "proof_judge_invalid",
-            "a fencing confirmation must name the other host that issued it");
+        return step_refuse(step, DROVER_EBADINPUT, "proof_judge_invalid",
+                           "a fencing confirmation must name the other host that issued it");
     }
     switch (proof->kind) {
     case DROVER__PROOF_KIND__PROOF_LEASE_WATCHDOG:
@@ -356,8 +341,7 @@ static int check_proof(struct apply_step *step, const Drover__HostRecord *host,
         return step_refuse(step, DROVER_EBADINPUT, "proof_detail_missing",
                            "this kind of fencing confirmation must name who or what confirmed it");
     default:
-        return step_refuse(step, DROVER_EBADINPUT, "proof_kind_unknown",
-                           "unknown kind of fencing confirmation");
+        return step_refuse(step, DROVER_EBADINPUT, "proof_kind_unknown", "unknown kind of fencing confirmation");
     }
 }
 
@@ -372,14 +356,12 @@ static int check_host_dead(struct apply_step *step, const Drover__HostDead *orde
                            "host '%s{host}' has never been online: remove it ('drover cluster remove %s')", host->name,
                            host->name);
     }
-    if (strcmp(host->boot_id, order->boot_id) != 0 ||
-        strcmp(host->incarnation, order->incarnation) != 0) {
+    if (strcmp(host->boot_id, order->boot_id) != 0 || strcmp(host->incarnation, order->incarnation) != 0) {
         return step_refuse(step, DROVER_ECONFLICT, "host_returned",
                            "host '%s{host}' came back online before it was fenced", host->name);
     }
     int rv = check_proof(step, host, order->proof);
-    if (rv == 0 && is_dead(host) &&
-        strength(step, order->proof) <= strength(step, host->proof)) {
+    if (rv == 0 && is_dead(host) && strength(step, order->proof) <= strength(step, host->proof)) {
         return step_refuse(step, DROVER_EWRONGSTATE, "host_already_dead", "host '%s{host}' is already marked offline",
                            host->name);
     }
@@ -427,8 +409,9 @@ int apply_host_drain(struct apply_step *step, const Drover__HostDrain *order)
         return -ENOMEM;
     }
     bool replicas = order->draining && order->replicas;
-    /* A rolling update would end its own drain by itself. */
-    bool adopts = step->record->level >= 4 && order->draining && before->drain == NULL;
+    /* A rolling update would end its own drain by itself. A failed drain starts over. */
+    bool adopts =
+        step->record->level >= 4 && order->draining && (before->drain == NULL || before->drain->problem[0] != '\0');
     if (!adopts && !!before->draining == !!order->draining && (!replicas || before->drains_replicas)) {
         return 0;
     }
@@ -443,12 +426,11 @@ int apply_host_drain(struct apply_step *step, const Drover__HostDrain *order)
 }
 
 /* A VM that stands against the removal, with what to do about it. */
-static int check_removal_for_vm(struct apply_step *step, const Drover__HostRecord *host,
-                                const Drover__VmRecord *vm)
+static int check_removal_for_vm(struct apply_step *step, const Drover__HostRecord *host, const Drover__VmRecord *vm)
 {
     const Drover__Migration *migration = vm->migration;
-    bool migrates = migration != NULL && (migration->target_host_id == host->host_id ||
-                                          migration->source_host_id == host->host_id);
+    bool migrates =
+        migration != NULL && (migration->target_host_id == host->host_id || migration->source_host_id == host->host_id);
     if (migrates) {
         return step_refuse(
             step, DROVER_EINUSE, "vm_migrating",
@@ -487,8 +469,7 @@ static int check_removal_for_vm(struct apply_step *step, const Drover__HostRecor
 
 /* A VM that was not set for HA loses its dead host for good; starting it is for a
  * person to say. */
-static int free_vm_of_removed(struct apply_step *step, const Drover__HostRecord *host,
-                              size_t position)
+static int free_vm_of_removed(struct apply_step *step, const Drover__HostRecord *host, size_t position)
 {
     Drover__VmRecord *vm = step_edit_vm_at(step, position);
     if (vm == NULL) {

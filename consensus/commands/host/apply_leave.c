@@ -3,7 +3,7 @@
  * Hosts that are shut down on purpose. A host leaves step by step (HostLeaving); when
  * nothing of it runs any more it says so itself (HostLeft), which is a proof like others:
  * nobody has to wait until its lease and its watchdog are over. Its next boot, or a new
- * run of its agent after that word, ends its leave, unless a UPS holds it.
+ * run of its agent after that word, ends its leave, unless a UPS or a cluster shutdown holds it.
  *
  * A host sends HostLeft after its last VMM has exited and its disks are closed. An open disk would wait forever for
  * peers that disconnect. HostLeft is refused if the host owns an HA VM, takes part in a migration, or has cancelled
@@ -63,7 +63,7 @@ static int set_leaving(struct apply_step *step, uint64_t host_id,
     return 0;
 }
 
-static int check_leaving(struct apply_step *step, Drover__HostLeaving leaving)
+int apply_leave_check(struct apply_step *step, Drover__HostLeaving leaving)
 {
     return leaving_message(leaving) != EVENT_UNTYPED
                ? 0
@@ -104,42 +104,19 @@ int apply_leave_for_ups(struct apply_step *step, uint64_t host_id, Drover__HostL
     }
     bool begins = host->leaving == DROVER__HOST_LEAVING__HOST_LEAVING_NO;
     int rv = begins || ends ? set_ups_held(step, host_id, !ends) : 0;
-    rv = rv != 0 ? rv : set_leaving(step, host_id, leaving);
-    return rv == 0 && ends ? note_stays(step, host_id) : rv;
+    return rv != 0 ? rv : apply_leave_set(step, host_id, leaving);
 }
 
-int apply_leave_host(struct apply_step *step, const Drover__HostLeave *order)
+int apply_leave_set(struct apply_step *step, uint64_t host_id, Drover__HostLeaving leaving)
 {
-    const Drover__HostRecord *host = step_host(step, order->host_id);
-    if (host == NULL) {
-        return step_refuse(
-            step, DROVER_ENOTFOUND, "host_not_found",
-            "no host in this cluster has the ID %llu: see 'drover node list'",
-            (unsigned long long)order->host_id);
-    }
-    if (order->since_index != 0 && host->stays_index > order->since_index) {
-        return 0;
-    }
-    int rv = check_leaving(step, order->leaving);
-    rv = rv != 0 ? rv : set_leaving(step, order->host_id, order->leaving);
-    rv = rv != 0 || order->since_index != 0 ? rv : set_ups_held(step, order->host_id, false); /* a user takes over */
-    return rv != 0 || order->leaving != DROVER__HOST_LEAVING__HOST_LEAVING_NO
-               ? rv
-               : note_stays(step, order->host_id);
+    int rv = set_leaving(step, host_id, leaving);
+    return rv == 0 && leaving == DROVER__HOST_LEAVING__HOST_LEAVING_NO ? note_stays(step, host_id) : rv;
 }
 
-int apply_leave_all(struct apply_step *step, const Drover__ClusterShutdown *order)
+int apply_leave_for_user(struct apply_step *step, uint64_t host_id, Drover__HostLeaving leaving)
 {
-    int rv = check_leaving(step, order->leaving);
-    for (size_t i = 0; rv == 0 && i < step->record->n_hosts; i++) {
-        uint64_t host_id = step->record->hosts[i]->host_id;
-        rv = set_leaving(step, host_id, order->leaving);
-        rv = rv != 0 ? rv : set_ups_held(step, host_id, false);
-        if (rv == 0 && order->leaving == DROVER__HOST_LEAVING__HOST_LEAVING_NO) {
-            rv = note_stays(step, host_id);
-        }
-    }
-    return rv;
+    int rv = set_ups_held(step, host_id, false);
+    return rv != 0 ? rv : apply_leave_set(step, host_id, leaving);
 }
 
 /* What stands against a host's word that nothing of it runs any more. */
@@ -222,7 +199,8 @@ void apply_leave_over(const Drover__HostRecord *before, const Drover__HostUp *or
 {
     bool booted = strcmp(before->boot_id, order->boot_id) != 0;
     bool runs_anew = strcmp(before->incarnation, order->incarnation) != 0;
-    if (!before->ups_held && (booted || (runs_anew && cluster_state_host_left(before)))) {
+    bool held = before->ups_held || before->shutdown_hold != DROVER__SHUTDOWN_HOLD__SHUTDOWN_HOLD_NONE;
+    if (!held && (booted || (runs_anew && cluster_state_host_left(before)))) {
         host->leaving = DROVER__HOST_LEAVING__HOST_LEAVING_NO;
     }
 }

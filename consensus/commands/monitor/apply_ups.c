@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* UPSes are configured, and hosts report their states. After each change, the hosts' shutdowns follow these states. */
+#include "consensus/commands/monitor/apply_ups.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,6 +32,35 @@ static Drover__HostLeaving leaving_for(Drover__UpsState state, Drover__HostLeavi
     return own > least ? own : least;
 }
 
+static Drover__HostLeaving least_leaving(const Drover__UpsList *list, const Drover__ClusterState *record)
+{
+    if (!ups_stops_cluster(list, record)) {
+        return DROVER__HOST_LEAVING__HOST_LEAVING_NO;
+    }
+    Drover__HostLeaving least = DROVER__HOST_LEAVING__HOST_LEAVING_STOP;
+    for (size_t i = 0; i < record->n_hosts; i++) {
+        least = leaving_for(ups_state_of_host(list, record->hosts[i]), least);
+    }
+    return least;
+}
+
+int apply_ups_host_up(struct apply_step *step)
+{
+    const Drover__UpsList *list = step->record->ups;
+    int rv = 0;
+    if (list == NULL || step->command->what_case != DROVER__COMMAND__WHAT_HOST_UP) {
+        return 0;
+    }
+    for (size_t i = 0; rv == 0 && i < step->record->n_hosts; i++) {
+        const Drover__HostRecord *host = step->hosts[i];
+        Drover__UpsState state = host != NULL ? ups_state_of_host(list, host) : UPS_ONLINE;
+        if (state >= UPS_LOW) {
+            rv = apply_leave_for_ups(step, host->host_id, leaving_for(state, least_leaving(list, step->record)));
+        }
+    }
+    return rv;
+}
+
 /*
  * A guest that powers off after its host has returned to service counts as stopped by its user, and stays off. So a host
  * first finishes stopping its VMs, unless `at_once`.
@@ -37,13 +68,7 @@ static Drover__HostLeaving leaving_for(Drover__UpsState state, Drover__HostLeavi
 static int follow(struct apply_step *step, bool at_once)
 {
     const Drover__ClusterState *record = step->record;
-    Drover__HostLeaving least = DROVER__HOST_LEAVING__HOST_LEAVING_NO;
-    if (ups_stops_cluster(step->ups, record)) {
-        least = DROVER__HOST_LEAVING__HOST_LEAVING_STOP;
-        for (size_t i = 0; i < record->n_hosts; i++) {
-            least = leaving_for(ups_state_of_host(step->ups, record->hosts[i]), least);
-        }
-    }
+    Drover__HostLeaving least = least_leaving(step->ups, record);
     int rv = 0;
     for (size_t i = 0; rv == 0 && i < record->n_hosts; i++) {
         const Drover__HostRecord *host = record->hosts[i];

@@ -328,6 +328,24 @@ static bool is_under_way(const struct apply_step *step, const Drover__UpdateHost
     return record != NULL && record->draining && (goes || host->step == DROVER__UPDATE_STEP__UPDATE_STEP_INSTALLS);
 }
 
+int apply_update_drain_failed(struct apply_step *step, uint64_t host_id, const struct reason *why)
+{
+    const Drover__UpdatePlan *open = update_plan_open(step->record);
+    const Drover__UpdateHost *busy = open != NULL ? update_busy_host(open) : NULL;
+    if (busy == NULL || busy->host_id != host_id || busy->step != DROVER__UPDATE_STEP__UPDATE_STEP_EMPTIES) {
+        return 0;
+    }
+    Drover__UpdatePlan *plan = edit_plan(step);
+    if (plan == NULL) {
+        return -ENOMEM;
+    }
+    int rv = end(step, plan, why);
+    const Drover__UpdateOptions left = update_options_left(plan);
+    step_event(step, EVENT_UPDATE_STOPPED, STEP_SUBJECT(.host_id = host_id), .why = why, .options = &left);
+    step_event(step, EVENT_UPDATE_RESUMABLE, STEP_CLUSTER, .options = &left);
+    return rv;
+}
+
 int apply_update_end(struct apply_step *step, const Drover__UpdateEnd *order)
 {
     const Drover__UpdatePlan *open = update_plan_open(step->record);

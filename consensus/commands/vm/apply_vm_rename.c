@@ -166,7 +166,7 @@ static void follow_in_backups(struct apply_step *step, const struct renaming *re
 
 /* ---- the command --------------------------------------------------------------------- */
 
-static int check(struct apply_step *step, const Drover__VmRecord *vm, const char *name)
+int apply_vm_rename_check(struct apply_step *step, const Drover__VmRecord *vm, const char *name)
 {
     const struct cluster_state state = {.record = step->record, .state_index = step->state_index};
     const char *own = vm->spec->name;
@@ -186,6 +186,16 @@ static int check(struct apply_step *step, const Drover__VmRecord *vm, const char
             step, DROVER_EWRONGSTATE, "import_in_progress",
             "VM '%s{vm}' is being imported: rename it after the import is committed (drover import commit %s)", own,
             own);
+    }
+    return 0;
+}
+
+static int check(struct apply_step *step, const Drover__VmRecord *vm, const char *name)
+{
+    const char *own = vm->spec->name;
+    int rv = apply_vm_rename_check(step, vm, name);
+    if (rv != 0) {
+        return rv;
     }
     /* Its VMM and its cgroup have the name that it was started with. */
     if (vm->owner_host_id != 0 || vm->next_start != NULL) {

@@ -4,6 +4,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "consensus/state/record.h"
+#include "consensus/state/task/shutdown.h"
+
 long task_record_position(const Drover__ClusterState *record, uint64_t task_id)
 {
     size_t low = 0, high = record->n_tasks;
@@ -53,6 +56,55 @@ const char *task_record_id(const Drover__TaskRecord *task, char ret_id[TASK_RECO
     }
     (void)snprintf(ret_id, TASK_RECORD_ID_SIZE, "%s-%" PRIu64, names[task->type], task->task_id); /* fits */
     return ret_id;
+}
+
+const char *task_record_cancel_refusal(const Drover__ClusterState *record, const Drover__TaskRecord *task)
+{
+    if (task->type == TASK_TYPE(SHUTDOWN) && task->phase != TASK_PHASE(STOP)) {
+        return "the VM has already been powered off";
+    }
+    if (task->type != TASK_TYPE(HOST_SHUTDOWN)) {
+        return NULL;
+    }
+    if (record->hosts[record_host_position(record, task->host_id)]->ups_held) {
+        return "a UPS requires it: see 'drover ups list'";
+    }
+    return shutdown_is_final(task) ? "the host's system is already going down" : NULL;
+}
+
+bool task_record_vm_is_busy(const Drover__ClusterState *record, const Drover__VmRecord *vm)
+{
+    return vm->migration != NULL || vm->pending_migration != NULL ||
+           task_record_is_active(task_record_find(record, vm->task_id));
+}
+
+static bool has_subject(const Drover__ClusterState *record, const Drover__TaskRecord *task)
+{
+    bool ended = !task_record_is_active(task);
+    switch (task->type) {
+    case TASK_TYPE(SHUTDOWN):
+    case TASK_TYPE(RESTART):
+        return ended || record_vm_position(record, task->vm_id) >= 0;
+    case TASK_TYPE(HOST_SHUTDOWN):
+        return ended || record_host_position(record, task->host_id) >= 0;
+    case TASK_TYPE(BATCH):
+        return task->batch != NULL && (ended || task->position < task->batch->n_vm_ids);
+    default:
+        return task->type == TASK_TYPE(CLUSTER_SHUTDOWN);
+    }
+}
+
+bool task_record_all_valid(const Drover__ClusterState *record)
+{
+    for (size_t i = 0; i < record->n_tasks; i++) {
+        const Drover__TaskRecord *task = record->tasks[i];
+        if (task->run == NULL || task->task_id <= (i > 0 ? record->tasks[i - 1]->task_id : 0) ||
+            (unsigned)task->phase > TASK_PHASE(START) || (unsigned)task->outcome > TASK_OUTCOME(CANCELLED) ||
+            !has_subject(record, task)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool task_record_cluster_is_held(const Drover__ClusterState *record)

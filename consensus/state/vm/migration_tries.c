@@ -13,6 +13,11 @@ bool migration_tries_exhausted(const Drover__VmRecord *vm)
     return vm->migration == NULL && vm->pending_migration == NULL && migration_tries_made(vm) >= MIGRATION_TRIES_MAX;
 }
 
+bool migration_tries_cancelled(const Drover__VmRecord *vm)
+{
+    return migration_tries_made(vm) > 0 && vm->placement->cancelled;
+}
+
 uint32_t migration_tries_pause_ms(const Drover__VmRecord *vm)
 {
     static const uint32_t pauses_ms[] = {0, 600, 1200, 2500};

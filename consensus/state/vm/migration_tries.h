@@ -20,6 +20,8 @@
 uint32_t migration_tries_made(const Drover__VmRecord *vm);
 /* All tries have failed: the cluster does not migrate the VM by itself until they are started over. */
 bool migration_tries_exhausted(const Drover__VmRecord *vm);
+/* A user has cancelled the migration of a drain, with the same effect. */
+bool migration_tries_cancelled(const Drover__VmRecord *vm);
 /* The longest pause of the next try; 0: the default. */
 uint32_t migration_tries_pause_ms(const Drover__VmRecord *vm);
 

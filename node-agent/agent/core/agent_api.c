@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "consensus/raft/raft_node.h"
 #include "node-agent/agent/core/agent_api.h"
+#include "consensus/raft/raft_node.h"
 
 #include <errno.h>
 #include <jansson.h>
@@ -94,6 +94,7 @@ static void backend_self(void *owner, struct api_self *ret_self)
         .host_id = identity != NULL ? identity->host_id : 0,
         .shutdown_move_s = agent_cluster_settings(cluster)->shutdown_move_s,
         .shutdown_stop_s = agent_cluster_settings(cluster)->shutdown_stop_s,
+        .can_reboot = agent_reboot_is_possible(),
         .watchdog_ms = watchdog->armed_ms,
         .watchdog_text = watchdog->text[0] != '\0' ? watchdog->text : NULL,
         .notice = agent_cluster_notice(cluster)[0] != '\0' ? agent_cluster_notice(cluster) : NULL,
@@ -102,6 +103,7 @@ static void backend_self(void *owner, struct api_self *ret_self)
         ret_self->leader_host_id = agent_raft_leader(member->raft, NULL);
         ret_self->term = raft_status_term(agent_raft_node(member->raft));
         ret_self->leads = agent_leader_leads(member->leader);
+        ret_self->leaving = agent_host_is_leaving(member->host);
         ret_self->lease_deadline_ms = agent_host_lease_deadline_ms(member->host);
         ret_self->quorum_lost_unix_ms = agent_quorum_lost_unix_ms(member->quorum);
         agent_voters_tell(member->voters, ret_self);
@@ -111,20 +113,16 @@ static void backend_self(void *owner, struct api_self *ret_self)
     }
 }
 
-static const Drover__VmStatus *
-backend_observed(void *owner, uint64_t vm_id, uint64_t *ret_host_id, uint64_t *ret_at_ms)
+static const Drover__VmStatus *backend_observed(void *owner, uint64_t vm_id, uint64_t *ret_host_id, uint64_t *ret_at_ms)
 {
     const struct controller *controller = controller_of(owner);
-    return controller == NULL
-               ? NULL
-               : controller_observed(controller, vm_id, ret_host_id, ret_at_ms);
+    return controller == NULL ? NULL : controller_observed(controller, vm_id, ret_host_id, ret_at_ms);
 }
 
 static bool backend_host_usable(void *owner, uint64_t host_id)
 {
     const struct controller *controller = controller_of(owner);
-    return controller != NULL &&
-           controller_host_usable(controller, host_id, clock_now_ms());
+    return controller != NULL && controller_host_usable(controller, host_id, clock_now_ms());
 }
 
 static bool backend_host_expected(void *owner, uint64_t host_id)
@@ -136,9 +134,7 @@ static bool backend_host_expected(void *owner, uint64_t host_id)
 static uint64_t backend_host_silent_ms(void *owner, uint64_t host_id)
 {
     const struct controller *controller = controller_of(owner);
-    return controller == NULL
-               ? UINT64_MAX
-               : controller_host_silent_ms(controller, host_id, clock_now_ms());
+    return controller == NULL ? UINT64_MAX : controller_host_silent_ms(controller, host_id, clock_now_ms());
 }
 
 static uint64_t backend_host_unleased_ms(void *owner, uint64_t host_id)
@@ -159,8 +155,7 @@ static const char *backend_host_overload(void *owner, uint64_t host_id)
     return controller != NULL ? controller_relief_overload(controller, host_id) : NULL;
 }
 
-static const Drover__DiskStatus *backend_disk_observed(void *owner, uint64_t disk_id,
-                                                       uint64_t host_id)
+static const Drover__DiskStatus *backend_disk_observed(void *owner, uint64_t disk_id, uint64_t host_id)
 {
     const struct controller *controller = controller_of(owner);
     return controller == NULL ? NULL : controller_disk_observed(controller, disk_id, host_id);
@@ -179,8 +174,7 @@ static bool backend_power_busy(void *owner, uint64_t host_id, const char **ret_t
     return controller != NULL && controller_power_busy(controller, host_id, ret_text);
 }
 
-static int backend_power(void *owner, uint64_t host_id, enum api_power_order order,
-                         struct error *err)
+static int backend_power(void *owner, uint64_t host_id, enum api_power_order order, struct error *err)
 {
     static const enum agent_power_order orders[] = {
         [API_POWER_FENCE] = AGENT_POWER_FENCE,
@@ -188,9 +182,8 @@ static int backend_power(void *owner, uint64_t host_id, enum api_power_order ord
         [API_POWER_TEST_CYCLE] = AGENT_POWER_TEST_CYCLE,
     };
     const struct agent_member_parts *member = member_of(owner);
-    return member == NULL
-               ? error_set(err, DROVER_ENOTLEADER, "%s", err_text(DROVER_ENOTLEADER))
-               : agent_leader_power(member->leader, host_id, orders[order], err);
+    return member == NULL ? error_set(err, DROVER_ENOTLEADER, "%s", err_text(DROVER_ENOTLEADER))
+                          : agent_leader_power(member->leader, host_id, orders[order], err);
 }
 
 /* ---- requests ---- */
@@ -201,13 +194,11 @@ struct backend_call {
     void *request;
 };
 
-static struct backend_call *call_create(api_committed done, api_forwarded forwarded,
-                                        void *request)
+static struct backend_call *call_create(api_committed done, api_forwarded forwarded, void *request)
 {
     struct backend_call *call = malloc(sizeof(*call));
     if (call != NULL) {
-        *call = (struct backend_call){
-            .done = done, .forwarded = forwarded, .request = request};
+        *call = (struct backend_call){.done = done, .forwarded = forwarded, .request = request};
     }
     return call;
 }
@@ -240,13 +231,20 @@ static int relay(const struct agent_api *api, const Drover__Command *command, st
                            call);
 }
 
-static int backend_propose(void *owner, const Drover__Command *command, api_committed done,
-                           void *request, struct error *err)
+static bool is_relayed(const Drover__Command *command)
+{
+    return (command->what_case == DROVER__COMMAND__WHAT_UPS_SET && command->ups_set->add) ||
+           (command->what_case == DROVER__COMMAND__WHAT_HOST_LEAVE && command->host_leave->plan != NULL &&
+            command->host_leave->plan->action != DROVER__TASK_ACTION__TASK_ACTION_NONE);
+}
+
+static int backend_propose(void *owner, const Drover__Command *command, api_committed done, void *request,
+                           struct error *err)
 {
     const struct agent_api *api = owner;
     struct backend_call *call = call_create(done, NULL, request);
-    int rv = call == NULL ? -ENOMEM
-             : command->what_case == DROVER__COMMAND__WHAT_UPS_SET && command->ups_set->add ? relay(api, command, call)
+    int rv = call == NULL          ? -ENOMEM
+             : is_relayed(command) ? relay(api, command, call)
              : agent_backup_target_is_new(api->cluster, command)
                  ? agent_backup_target_propose(api->cluster, command, on_committed, call)
                  : agent_cluster_propose(api->cluster, command, on_committed, call);
@@ -260,15 +258,13 @@ static int backend_propose(void *owner, const Drover__Command *command, api_comm
 static void on_forwarded(void *owner, const struct propose_answer *answer)
 {
     struct backend_call *call = owner;
-    call->forwarded(call->request, answer->error, answer->text, answer->status,
-                    answer->body, answer->body_size);
+    call->forwarded(call->request, answer->error, answer->text, answer->status, answer->body, answer->body_size);
     free(call);
 }
 
 /* Who reads gets an older answer rather than a late one. An election takes up to twice its
  * time-out, and now and then a second one. */
-static uint32_t forward_ms(const struct agent_member_parts *member,
-                           const Drover__ApiForward *message, uint64_t now_ms)
+static uint32_t forward_ms(const struct agent_member_parts *member, const Drover__ApiForward *message, uint64_t now_ms)
 {
     const struct timing *timing = &member->context->timing;
     uint64_t absent_ms = agent_leader_absent_ms(member->leader, now_ms);
@@ -276,21 +272,18 @@ static uint32_t forward_ms(const struct agent_member_parts *member,
     if (strcmp(message->method, "GET") != 0) {
         return FORWARD_MS;
     }
-    return absent_ms == 0            ? timing->lease_ms
-           : absent_ms < election_ms ? (uint32_t)(election_ms - absent_ms)
-                                     : 0;
+    return absent_ms == 0 ? timing->lease_ms : absent_ms < election_ms ? (uint32_t)(election_ms - absent_ms) : 0;
 }
 
 static int backend_confirm(void *owner, api_done done, void *request, struct error *err)
 {
     const struct agent_member_parts *member = member_of(owner);
-    int rv = member == NULL ? DROVER_ENOTLEADER
-                            : agent_reads_confirm(member->reads, done, request);
+    int rv = member == NULL ? DROVER_ENOTLEADER : agent_reads_confirm(member->reads, done, request);
     return rv == 0 ? 0 : error_set(err, rv, "%s", err_text(rv));
 }
 
-static int backend_forward(void *owner, const Drover__ApiForward *message,
-                           api_forwarded forwarded, void *request, struct error *err)
+static int backend_forward(void *owner, const Drover__ApiForward *message, api_forwarded forwarded, void *request,
+                           struct error *err)
 {
     const struct agent_api *api = owner;
     const struct agent_member_parts *member = agent_cluster_member(api->cluster);
@@ -307,9 +300,7 @@ static int backend_forward(void *owner, const Drover__ApiForward *message,
         return error_set(err, DROVER_ENOLEADER, "%s", err_text(DROVER_ENOLEADER));
     }
     struct backend_call *call = call_create(NULL, forwarded, request);
-    int rv = call == NULL ? -ENOMEM
-                          : propose_forward(member->propose, message, now_ms, limit_ms,
-                                            on_forwarded, call);
+    int rv = call == NULL ? -ENOMEM : propose_forward(member->propose, message, now_ms, limit_ms, on_forwarded, call);
     if (rv != 0) {
         free(call);
         return error_set(err, rv, "%s", err_text(rv));
@@ -318,29 +309,28 @@ static int backend_forward(void *owner, const Drover__ApiForward *message,
     return 0;
 }
 
-static int backend_cluster_init(void *owner, const struct api_init *init, api_done done,
-                                void *request, struct error *err)
+static int backend_cluster_init(void *owner, const struct api_init *init, api_done done, void *request,
+                                struct error *err)
 {
     const struct agent_api *api = owner;
     return agent_init_join_init(api->form, init, done, request, err);
 }
 
-static int backend_cluster_join(void *owner, const struct api_join *join, api_done done,
-                                void *request, struct error *err)
+static int backend_cluster_join(void *owner, const struct api_join *join, api_done done, void *request,
+                                struct error *err)
 {
     const struct agent_api *api = owner;
     return agent_init_join_join(api->form, join, done, request, err);
 }
 
-static int backend_member_remove(void *owner, const struct api_removal *removal,
-                                 api_committed done, void *request, struct error *err)
+static int backend_member_remove(void *owner, const struct api_removal *removal, api_committed done, void *request,
+                                 struct error *err)
 {
     const struct agent_api *api = owner;
     return agent_remove_host(api->remove, removal, done, request, err);
 }
 
-static int backend_cluster_refill(void *owner, api_done done, void *request,
-                                  struct error *err)
+static int backend_cluster_refill(void *owner, api_done done, void *request, struct error *err)
 {
     const struct agent_api *api = owner;
     return agent_quorum_recovery_refill(api->rescue, done, request, err);
@@ -366,34 +356,32 @@ static int backend_secret_open(void *owner, const char *use, const void *data, s
     return secret_open(member == NULL ? &none : member->context->secrets, use, data, size, out);
 }
 
-static int backend_cluster_restore(void *owner, const struct api_restore *restore, api_done done,
-                                   void *request, struct error *err)
+static int backend_cluster_restore(void *owner, const struct api_restore *restore, api_done done, void *request,
+                                   struct error *err)
 {
     const struct agent_api *api = owner;
     return agent_state_restore_start(api->restore, restore, done, request, err);
 }
 
-static int backend_cluster_leave(void *owner, bool force, api_done done, void *request,
-                                 struct error *err)
+static int backend_cluster_leave(void *owner, bool force, api_done done, void *request, struct error *err)
 {
     const struct agent_api *api = owner;
     return agent_leave_start(api->leave, force, done, request, err);
 }
 
-static int backend_operator_off(void *owner, const struct api_statement *statement,
-                                uint32_t *ret_wait_ms, struct error *err)
+static int backend_operator_off(void *owner, const struct api_statement *statement, uint32_t *ret_wait_ms,
+                                struct error *err)
 {
     const struct agent_member_parts *member = member_of(owner);
-    const struct controller_statement said = {.host_id = statement->host_id,
-                                              .asked_ms = statement->asked_ms,
-                                              .detail = statement->detail};
+    const struct controller_statement said = {
+        .host_id = statement->host_id, .asked_ms = statement->asked_ms, .detail = statement->detail};
     return member == NULL
                ? error_refuse(err, DROVER_ENOLEADER, "agent_stopping", "droverd is stopping: use another host")
                : agent_leader_operator_off(member->leader, &said, ret_wait_ms, err);
 }
 
-static int backend_cluster_recover(void *owner, const uint64_t *lost_ids, size_t count,
-                                   api_done done, void *request, struct error *err)
+static int backend_cluster_recover(void *owner, const uint64_t *lost_ids, size_t count, api_done done, void *request,
+                                   struct error *err)
 {
     const struct agent_api *api = owner;
     return agent_quorum_recovery_recover(api->rescue, lost_ids, count, done, request, err);
@@ -523,13 +511,10 @@ static void backend_leave_alone(void *owner, Drover__HostLeaving leaving)
     }
 }
 
-static int backend_serial_path(void *owner, uint64_t vm_id, uint64_t epoch,
-                               char *ret_path, size_t size)
+static int backend_serial_path(void *owner, uint64_t vm_id, uint64_t epoch, char *ret_path, size_t size)
 {
     const struct agent_member_parts *member = member_of(owner);
-    return member == NULL
-               ? DROVER_ENOTFOUND
-               : agent_host_serial_path(member->host, vm_id, epoch, ret_path, size);
+    return member == NULL ? DROVER_ENOTFOUND : agent_host_serial_path(member->host, vm_id, epoch, ret_path, size);
 }
 
 /* For operations that report no id, which the API's callback wants. */
@@ -545,8 +530,8 @@ static void plain_done(void *owner, int error, const char *text)
     request.done(request.request, error, text, 0);
 }
 
-static int backend_storage(void *owner, const struct api_storage_order *order, api_done done,
-                           void *request, struct error *err)
+static int backend_storage(void *owner, const struct api_storage_order *order, api_done done, void *request,
+                           struct error *err)
 {
     const struct agent_member_parts *member = member_of(owner);
     struct plain_request *storage = calloc(1, sizeof(*storage));
@@ -556,9 +541,12 @@ static int backend_storage(void *owner, const struct api_storage_order *order, a
                          member == NULL ? "this host is not in a cluster" : "out of memory");
     }
     *storage = (struct plain_request){done, request};
-    const struct agent_disks_change change = {
-        .devices = order->devices, .count = order->count, .remove = order->remove, .key = order->key, .unlock = order->unlock,
-        .recreate = order->recreate};
+    const struct agent_disks_change change = {.devices = order->devices,
+                                              .count = order->count,
+                                              .remove = order->remove,
+                                              .key = order->key,
+                                              .unlock = order->unlock,
+                                              .recreate = order->recreate};
     int rv = agent_disks_change_pool(agent_host_storage(member->host), &change, plain_done, storage, err);
     if (rv != 0) {
         free(storage);
@@ -579,8 +567,7 @@ static struct agent_images *images_of(void *owner)
     return member == NULL ? NULL : agent_host_images(member->host);
 }
 
-static int backend_upload(void *owner, const struct api_upload *order, api_done done, void *request,
-                          struct error *err)
+static int backend_upload(void *owner, const struct api_upload *order, api_done done, void *request, struct error *err)
 {
     struct agent_images *images = images_of(owner);
     return images == NULL ? error_refuse(err, DROVER_EWRONGSTATE, "no_cluster", "this host is not in a cluster")
@@ -652,7 +639,8 @@ static struct agent_backup_files *files_of(void *owner)
     return member == NULL ? NULL : agent_host_backup_files(member->host);
 }
 
-static int backend_files_begin(void *owner, uint64_t backup_id, const char *path, bool whole, uint64_t *ret_id, struct error *err)
+static int backend_files_begin(void *owner, uint64_t backup_id, const char *path, bool whole, uint64_t *ret_id,
+                               struct error *err)
 {
     struct agent_backup_files *files = files_of(owner);
     return files == NULL ? error_refuse(err, DROVER_EWRONGSTATE, "no_cluster", "this host is not in a cluster")
@@ -699,7 +687,8 @@ static int backend_password(void *owner, const char *password, const char *hash,
 static int backend_session_sign(void *owner, const void *data, size_t size, uint8_t ret_signature[API_SIGNATURE_SIZE])
 {
     const struct agent_member_parts *member = member_of(owner);
-    return member == NULL ? DROVER_EWRONGSTATE : agent_session_key_sign(member->context->session_key, data, size, ret_signature);
+    return member == NULL ? DROVER_EWRONGSTATE
+                          : agent_session_key_sign(member->context->session_key, data, size, ret_signature);
 }
 
 static void backend_web(void *owner, struct api_web *ret_web)
@@ -732,7 +721,8 @@ static int backend_acme_change(void *owner, enum api_acme_order order, const jso
                                  : agent_acme_request(member->acme, order == API_ACME_SET ? settings : NULL, err);
 }
 
-static void backend_asked(void *owner, const char *who, const char *method, const char *path, unsigned status, const char *from)
+static void backend_asked(void *owner, const char *who, const char *method, const char *path, unsigned status,
+                          const char *from)
 {
     const struct agent_api *api = owner;
     char plain[LIMIT_PATH_SIZE];
@@ -776,7 +766,8 @@ static void backend_audit_record(void *owner, const char *by, const Drover__Audi
     if (member != NULL) {
         agent_audit_record(member->audit, by, audit);
     } else {
-        log_notice(agent_cluster_parts(api->cluster)->log, "request outside a cluster user=%s action=%s", by, audit->action);
+        log_notice(agent_cluster_parts(api->cluster)->log, "request outside a cluster user=%s action=%s", by,
+                   audit->action);
     }
 }
 
@@ -827,10 +818,10 @@ static int backend_guest_password(void *owner, const struct api_guest_password *
     json_t *arguments = call != NULL && member != NULL ? password_arguments(order) : NULL;
     const struct guest_agent_question question = {
         .command = "guest-set-user-password", .arguments = arguments, .limit_ms = GUEST_PASSWORD_MS};
-    int rv = member == NULL      ? DROVER_ENOTFOUND
-             : arguments == NULL ? -ENOMEM
-                                 : agent_host_ask_guest(member->host, order->vm_id, order->epoch, &question,
-                                                        on_guest_answer, call);
+    int rv = member == NULL ? DROVER_ENOTFOUND
+             : arguments == NULL
+                 ? -ENOMEM
+                 : agent_host_ask_guest(member->host, order->vm_id, order->epoch, &question, on_guest_answer, call);
     if (rv == 0) {
         return 0;
     }
@@ -891,7 +882,7 @@ const struct api_backend *agent_api_backend(void)
         .reboot = backend_reboot,
         .leave_alone = backend_leave_alone,
         .storage = backend_storage,
-    .storage_has_key = backend_storage_has_key,
+        .storage_has_key = backend_storage_has_key,
         .upload = backend_upload,
         .reader = backend_reader,
         .download = backend_download,

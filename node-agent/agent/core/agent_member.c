@@ -14,43 +14,44 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/log.h"
+#include "node-agent/agent/auth/agent_acme.h"
 #include "node-agent/agent/auth/agent_audit.h"
 #include "node-agent/agent/auth/agent_directory.h"
-#include "node-agent/agent/monitor/agent_metrics.h"
-#include "node-agent/agent/monitor/agent_history.h"
-#include "node-agent/agent/monitor/agent_health.h"
-#include "node-agent/agent/monitor/agent_uplinks.h"
-#include "node-agent/agent/monitor/agent_ups.h"
-#include "node-agent/agent/host/agent_host.h"
+#include "node-agent/agent/auth/agent_secrets.h"
+#include "node-agent/agent/auth/agent_session_key.h"
+#include "node-agent/agent/cluster/agent_balance.h"
+#include "node-agent/agent/cluster/agent_time.h"
+#include "node-agent/agent/cluster/agent_voters.h"
 #include "node-agent/agent/core/agent_leader.h"
-#include "node-agent/agent/migration/agent_move.h"
-#include "node-agent/agent/monitor/agent_notify.h"
-#include "node-agent/agent/monitor/agent_quorum.h"
-#include "node-agent/agent/monitor/agent_status.h"
 #include "node-agent/agent/core/agent_parts.h"
-#include "node-agent/agent/monitor/agent_links.h"
-#include "node-agent/agent/host/agent_paths.h"
 #include "node-agent/agent/core/agent_peers.h"
 #include "node-agent/agent/core/agent_raft.h"
 #include "node-agent/agent/core/agent_reads.h"
 #include "node-agent/agent/core/agent_requests.h"
-#include "node-agent/agent/auth/agent_session_key.h"
-#include "node-agent/agent/auth/agent_secrets.h"
+#include "node-agent/agent/core/agent_turn.h"
+#include "node-agent/agent/core/member_context.h"
+#include "node-agent/agent/host/agent_host.h"
+#include "node-agent/agent/host/agent_paths.h"
+#include "node-agent/agent/host/agent_reboot.h"
+#include "node-agent/agent/migration/agent_move.h"
+#include "node-agent/agent/monitor/agent_alerts.h"
+#include "node-agent/agent/monitor/agent_health.h"
+#include "node-agent/agent/monitor/agent_history.h"
+#include "node-agent/agent/monitor/agent_links.h"
+#include "node-agent/agent/monitor/agent_metrics.h"
+#include "node-agent/agent/monitor/agent_mtu.h"
+#include "node-agent/agent/monitor/agent_notify.h"
+#include "node-agent/agent/monitor/agent_quorum.h"
+#include "node-agent/agent/monitor/agent_status.h"
+#include "node-agent/agent/monitor/agent_syslog.h"
+#include "node-agent/agent/monitor/agent_uplinks.h"
+#include "node-agent/agent/monitor/agent_ups.h"
+#include "node-agent/agent/standby/agent_standby.h"
 #include "node-agent/agent/storage/agent_ipsec.h"
 #include "node-agent/agent/storage/agent_repairs.h"
 #include "node-agent/agent/storage/agent_replica_moves.h"
 #include "node-agent/agent/storage/agent_snapshot_schedule.h"
-#include "node-agent/agent/cluster/agent_balance.h"
-#include "node-agent/agent/monitor/agent_mtu.h"
-#include "node-agent/agent/standby/agent_standby.h"
-#include "node-agent/agent/monitor/agent_syslog.h"
-#include "node-agent/agent/cluster/agent_time.h"
-#include "node-agent/agent/auth/agent_acme.h"
-#include "node-agent/agent/monitor/agent_alerts.h"
-#include "node-agent/agent/core/agent_turn.h"
 #include "node-agent/agent/vm/agent_usb.h"
-#include "node-agent/agent/cluster/agent_voters.h"
-#include "node-agent/agent/core/member_context.h"
 #include "node-agent/peers/propose.h"
 #include "node-agent/peers/tls/tls_context.h"
 #include "node-agent/secret_ring.h"
@@ -77,9 +78,10 @@ struct agent_member {
     struct secret_ring ring;
     struct agent_alerts trouble;
     struct agent_quorum quorum;
-    bool bootstraps;  /* it is the first one of a new cluster */
-    bool leaving;     /* this host is no member any more, or does not want to be */
-    bool left;        /* and none of its VMMs is there any more */
+    struct agent_reboot_task reboot;
+    bool bootstraps; /* it is the first one of a new cluster */
+    bool leaving;    /* this host is no member any more, or does not want to be */
+    bool left;       /* and none of its VMMs is there any more */
     struct agent_parts all;
 };
 
@@ -122,13 +124,11 @@ static const struct agent_raft_ops raft_ops = {.address = raft_address,
                                                .applied = raft_applied,
                                                .full = raft_full};
 
-static void peers_received(void *owner, uint64_t host_id,
-                           const Drover__PeerMessage *message)
+static void peers_received(void *owner, uint64_t host_id, const Drover__PeerMessage *message)
 {
     struct agent_member *member = owner;
     if (message->what_case == DROVER__PEER_MESSAGE__WHAT_REMOVED) {
-        log_notice(member->context.log, "host=%" PRIu64 " reports that this host was removed",
-                   host_id);
+        log_notice(member->context.log, "host=%" PRIu64 " reports that this host was removed", host_id);
         agent_member_leave(member);
         agent_turn_wake(member->context.turn);
         return;
@@ -141,7 +141,8 @@ static void peers_received(void *owner, uint64_t host_id,
         agent_secrets_received(member->secrets, host_id, message->secrets_key);
         return;
     }
-    if (message->what_case == DROVER__PEER_MESSAGE__WHAT_HISTORY_ASK || message->what_case == DROVER__PEER_MESSAGE__WHAT_HISTORY_ANSWER) {
+    if (message->what_case == DROVER__PEER_MESSAGE__WHAT_HISTORY_ASK ||
+        message->what_case == DROVER__PEER_MESSAGE__WHAT_HISTORY_ANSWER) {
         agent_history_received(member->parts.history, host_id, message);
         return;
     }
@@ -192,11 +193,9 @@ static int propose_send(void *owner, uint64_t host_id, const Drover__PeerMessage
     return agent_peers_send(member->parts.peers, host_id, message);
 }
 
-static const struct propose_ops propose_ops = {.leader = propose_leader,
-                                               .send = propose_send};
+static const struct propose_ops propose_ops = {.leader = propose_leader, .send = propose_send};
 
-static bool host_take_order(void *owner, uint64_t vm_id, uint64_t epoch,
-                            const Drover__ControlRequest *request)
+static bool host_take_order(void *owner, uint64_t vm_id, uint64_t epoch, const Drover__ControlRequest *request)
 {
     const struct agent_member *member = owner;
     return agent_move_take_order(member->move, vm_id, epoch, request);
@@ -208,10 +207,8 @@ static int read_own_key(struct agent_member *member, struct error *err)
 {
     CLEANUP(buffer_done) struct buffer certificate = {0};
     struct pki_identity identity = {0};
-    int rv = state_dir_read(member->config.dir, STATE_DIR_CERTIFICATE, PKI_PEM_SIZE_MAX,
-                            &certificate, err);
-    rv = rv != 0 ? rv
-                 : pki_identity_pem(certificate.data, certificate.size, &identity, err);
+    int rv = state_dir_read(member->config.dir, STATE_DIR_CERTIFICATE, PKI_PEM_SIZE_MAX, &certificate, err);
+    rv = rv != 0 ? rv : pki_identity_pem(certificate.data, certificate.size, &identity, err);
     memcpy(member->context.key_sha256, identity.key_sha256, sizeof(identity.key_sha256));
     return rv;
 }
@@ -220,9 +217,8 @@ static int keys_start(void *owner, struct error *err)
 {
     struct agent_member *member = owner;
     const struct state_dir *dir = member->config.dir;
-    const struct tls_files files = {.ca_path = dir->ca_path,
-                                    .certificate_path = dir->certificate_path,
-                                    .key_path = dir->key_path};
+    const struct tls_files files = {
+        .ca_path = dir->ca_path, .certificate_path = dir->certificate_path, .key_path = dir->key_path};
     int rv = tls_context_create_member(&files, &member->context.tls, err);
     rv = rv != 0 ? rv : read_own_key(member, err);
     return rv != 0 ? rv : agent_session_key_open(dir, &member->context.session_key, err);
@@ -343,14 +339,16 @@ static int figures_create(void *owner)
 {
     struct agent_member *member = owner;
     struct agent_member_parts *parts = &member->parts;
-    return agent_metrics_create(&member->context, member->config.dir, parts->peers, parts->host, parts->links, &parts->figures);
+    return agent_metrics_create(&member->context, member->config.dir, parts->peers, parts->host, parts->links,
+                                &parts->figures);
 }
 
 static int history_create(void *owner)
 {
     struct agent_member *member = owner;
     struct agent_member_parts *parts = &member->parts;
-    return agent_history_create(&member->context, member->config.dir, parts->peers, agent_metrics_year(parts->figures), &parts->history);
+    return agent_history_create(&member->context, member->config.dir, parts->peers, agent_metrics_year(parts->figures),
+                                &parts->history);
 }
 
 static int history_start(void *owner, struct error *err)
@@ -421,7 +419,8 @@ static int packets_create(void *owner)
 static int move_create(void *owner)
 {
     struct agent_member *member = owner;
-    return agent_move_create(&member->context, member->parts.host, agent_peers_book(member->parts.peers), &member->move);
+    return agent_move_create(&member->context, member->parts.host, agent_peers_book(member->parts.peers),
+                             &member->move);
 }
 
 static int move_start(void *owner, struct error *err)
@@ -447,7 +446,8 @@ static int usb_start(void *owner, struct error *err)
 static int repairs_create(void *owner)
 {
     struct agent_member *member = owner;
-    const struct agent_repairs_config config = {&member->context, member->parts.host, member->move, member->parts.propose};
+    const struct agent_repairs_config config = {&member->context, member->parts.host, member->move,
+                                                member->parts.propose};
     return agent_repairs_create(&config, &member->repairs);
 }
 
@@ -637,8 +637,7 @@ static const struct agent_part all_parts[] = {
 
 /* ---- its life ---- */
 
-int agent_member_create(const struct agent_member_config *config,
-                        struct agent_member **ret_member, struct error *err)
+int agent_member_create(const struct agent_member_config *config, struct agent_member **ret_member, struct error *err)
 {
     struct agent_member *member = calloc(1, sizeof(*member));
     if (member == NULL) {
@@ -697,6 +696,7 @@ void agent_member_free(struct agent_member *member)
     if (member == NULL) {
         return;
     }
+    agent_reboot_done(&member->reboot);
     agent_parts_free(&member->all);
     cluster_state_free(member->context.state);
     cluster_state_free(member->context.known);
@@ -713,16 +713,14 @@ int agent_member_start(struct agent_member *member, bool bootstrap, struct error
         return rv;
     }
     member->context.active = true;
-    log_notice(context->log,
-               "member of cluster=%s as host=%" PRIu64 " name=%s address=%s lease_ms=%u",
-               context->self.cluster_id, context->self.host_id, context->identity->name,
-               context->self.address, context->timing.lease_ms);
+    log_notice(context->log, "member of cluster=%s as host=%" PRIu64 " name=%s address=%s lease_ms=%u",
+               context->self.cluster_id, context->self.host_id, context->identity->name, context->self.address,
+               context->timing.lease_ms);
     agent_turn_wake(context->turn);
     return 0;
 }
 
-void agent_member_stop(struct agent_member *member, void (*stopped)(void *owner),
-                       void *owner)
+void agent_member_stop(struct agent_member *member, void (*stopped)(void *owner), void *owner)
 {
     member->context.active = false;
     agent_parts_close(&member->all, stopped, owner);
@@ -733,8 +731,8 @@ void agent_member_stop(struct agent_member *member, void (*stopped)(void *owner)
 static void forget_known(struct agent_member *member)
 {
     struct member_context *context = &member->context;
-    if (context->known != NULL && cluster_state_applied_index(context->state) >=
-                                      cluster_state_applied_index(context->known)) {
+    if (context->known != NULL &&
+        cluster_state_applied_index(context->state) >= cluster_state_applied_index(context->known)) {
         cluster_state_free(context->known);
         context->known = NULL;
     }
@@ -752,11 +750,9 @@ uint32_t agent_member_tick(struct agent_member *member)
     }
     uint32_t wait_ms = agent_leader_look(parts->leader);
     forget_known(member);
+    wait_ms = agent_turn_sooner(wait_ms, agent_reads_tick(parts->reads, agent_leader_leads(parts->leader)));
     wait_ms = agent_turn_sooner(
-        wait_ms, agent_reads_tick(parts->reads, agent_leader_leads(parts->leader)));
-    wait_ms = agent_turn_sooner(
-        wait_ms, agent_voters_tick(member->parts.voters, agent_leader_leads(parts->leader),
-                                   clock_now_ms()));
+        wait_ms, agent_voters_tick(member->parts.voters, agent_leader_leads(parts->leader), clock_now_ms()));
     wait_ms = agent_turn_sooner(wait_ms, agent_secrets_tick(member->secrets, agent_leader_leads(parts->leader)));
     wait_ms = agent_turn_sooner(wait_ms, agent_host_tick(parts->host));
     /* DR transfers learn of a lost block before a repair marks it. */
@@ -768,7 +764,8 @@ uint32_t agent_member_tick(struct agent_member *member)
     wait_ms = agent_turn_sooner(wait_ms, agent_history_tick(parts->history));
     wait_ms = agent_turn_sooner(wait_ms, agent_audit_tick(parts->audit));
     const struct agent_status_parts status = {parts->context, parts->leader, parts->voters, parts->peers};
-    wait_ms = agent_turn_sooner(wait_ms, agent_notify_tick(parts->notify, &status, agent_raft_leader(parts->raft, NULL) != 0));
+    wait_ms = agent_turn_sooner(wait_ms,
+                                agent_notify_tick(parts->notify, &status, agent_raft_leader(parts->raft, NULL) != 0));
     wait_ms = agent_turn_sooner(wait_ms, agent_directory_tick(parts->directory, agent_leader_leads(parts->leader)));
     wait_ms = agent_turn_sooner(wait_ms, agent_acme_tick(parts->acme));
     wait_ms = agent_turn_sooner(wait_ms, agent_syslog_tick(parts->syslog, agent_leader_leads(parts->leader)));
@@ -777,9 +774,11 @@ uint32_t agent_member_tick(struct agent_member *member)
     wait_ms = agent_turn_sooner(wait_ms, agent_leader_relieve(parts->leader, agent_metrics_load(parts->figures)));
     wait_ms = agent_turn_sooner(wait_ms, agent_balance_tick(parts->balance, agent_leader_controller(parts->leader)));
     wait_ms = agent_turn_sooner(wait_ms, agent_alerts_tick(&member->trouble, &member->context));
-    const struct agent_quorum_parts watched = {parts->context, parts->raft, parts->peers, parts->leader, parts->propose};
+    const struct agent_quorum_parts watched = {parts->context, parts->raft, parts->peers, parts->leader,
+                                               parts->propose};
     wait_ms = agent_turn_sooner(wait_ms, agent_quorum_tick(&member->quorum, &watched));
     wait_ms = agent_turn_sooner(wait_ms, agent_mtu_tick(parts->packets));
+    wait_ms = agent_turn_sooner(wait_ms, agent_reboot_tick(&member->reboot, parts->context, parts->propose));
     /* After the decisions: what they ask for goes out in this turn. */
     return agent_turn_sooner(wait_ms, propose_tick(parts->propose, clock_now_ms()));
 }

@@ -18,6 +18,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "consensus/state/task/task_record.h"
 #include "node-agent/agent/auth/agent_seal.h"
 #include "node-agent/agent/cluster/agent_time.h"
 #include "node-agent/agent/core/agent_turn.h"
@@ -35,8 +36,7 @@ struct agent_raft {
     void *closed_owner;
 };
 
-int agent_raft_create(const struct member_context *context,
-                      const struct agent_raft_ops *ops, void *owner,
+int agent_raft_create(const struct member_context *context, const struct agent_raft_ops *ops, void *owner,
                       struct agent_raft **ret_raft)
 {
     struct agent_raft *raft = calloc(1, sizeof(*raft));
@@ -65,8 +65,7 @@ struct commit {
     void *owner;
 };
 
-static void on_committed(void *owner, int error, uint64_t index,
-                         const struct apply_result *result)
+static void on_committed(void *owner, int error, uint64_t index, const struct apply_result *result)
 {
     struct commit *commit = owner;
     struct error outcome = error == 0 ? apply_result_error(result) : (struct error){0};
@@ -117,8 +116,7 @@ bool agent_raft_exceeds_level(const struct agent_raft *raft, const Drover__Comma
            command_level(command) > cluster_state_view(raft->context->state)->level;
 }
 
-int agent_raft_propose(struct agent_raft *raft, const Drover__Command *command,
-                       agent_committed done, void *owner)
+int agent_raft_propose(struct agent_raft *raft, const Drover__Command *command, agent_committed done, void *owner)
 {
     if (!raft->context->active || raft_status_role(raft->node) != RAFT_NODE_ROLE_LEADER) {
         return DROVER_ENOTLEADER;
@@ -126,9 +124,16 @@ int agent_raft_propose(struct agent_raft *raft, const Drover__Command *command,
     Drover__Command stamped = *command;
     stamped.at_unix_ms = agent_time_ms(raft->context->time);
     Drover__HostUp up;
+    uint64_t voter_ids[LIMIT_HOSTS];
     if (command->what_case == DROVER__COMMAND__WHAT_HOST_UP) {
         up = *command->host_up;
-        up.cold = standby_is_cold(cluster_state_view(raft->context->state), raft->context->self.host_id, raft->context->self.boot_id);
+        up.cold = standby_is_cold(cluster_state_view(raft->context->state), raft->context->self.host_id,
+                                  raft->context->self.boot_id);
+        if (task_record_cluster_is_held(cluster_state_view(raft->context->state))) {
+            unsigned count = raft_status_voters(raft->node, voter_ids, LIMIT_HOSTS);
+            up.n_voter_ids = count < LIMIT_HOSTS ? count : LIMIT_HOSTS;
+            up.voter_ids = voter_ids;
+        }
         stamped.host_up = &up;
     }
     CLEANUP(buffer_done) struct buffer data = {0};
@@ -181,8 +186,7 @@ void agent_raft_accept(struct agent_raft *raft, const struct peer_opened *opened
     char address[LIMIT_ADDRESS_SIZE];
     uint64_t host_id = opened->host_id;
     uv_stream_t *stream = NULL;
-    (void)snprintf(address, sizeof(address), "%s",
-                   opened->address); /* goes with `opened` */
+    (void)snprintf(address, sizeof(address), "%s", opened->address); /* goes with `opened` */
     if (raft_transport_accept(raft->transport, opened, &stream) == 0) {
         raft_connect_accept(raft->node, host_id, address, stream);
     }
@@ -194,8 +198,7 @@ static void on_applied(void *owner, uint64_t index, const struct apply_result *r
 {
     struct agent_raft *raft = owner;
     if (result->error != 0) {
-        log_debug(raft->context->log, "a command was refused index=%" PRIu64 " err=%s",
-                  index, result->text);
+        log_debug(raft->context->log, "a command was refused index=%" PRIu64 " err=%s", index, result->text);
     }
     agent_turn_changed(raft->context->turn);
     raft->ops->applied(raft->owner);
@@ -221,8 +224,7 @@ static void on_failed(void *owner, int error, const char *text)
 
 /* ---- start and end ---- */
 
-int agent_raft_start(struct agent_raft *raft, const struct state_dir *dir, bool bootstrap,
-                     struct error *err)
+int agent_raft_start(struct agent_raft *raft, const struct state_dir *dir, bool bootstrap, struct error *err)
 {
     const struct member_context *context = raft->context;
     struct raft_transport_config transport = {.loop = context->loop,

@@ -103,9 +103,9 @@ struct agent_host {
     char hardware[ID_TEXT_SIZE];
     struct vmm_processor processor;
     char listen[LIMIT_ADDRESS_SIZE]; /* empty: not known */
-    uint64_t ports_index; /* of the log: what guests' taps were told is as of then */
-    bool unwanted;          /* a watchdog is armed still, and none is configured */
-    uint64_t keeper_lost_at_ms; /* 0: it is there */
+    uint64_t ports_index;            /* of the log: what guests' taps were told is as of then */
+    bool unwanted;                   /* a watchdog is armed still, and none is configured */
+    uint64_t keeper_lost_at_ms;      /* 0: it is there */
     char machine_guid[ID_TEXT_SIZE]; /* empty: it has none */
     char log_stall[ERROR_TEXT_SIZE]; /* as last logged; empty: none */
     struct metrics_huge_pages huge_pages;
@@ -137,20 +137,17 @@ static void on_vmm_status(void *owner, const Drover__VmStatus *status)
     }
 }
 
-static void on_vmm_gone(void *owner, uint64_t vm_id, uint64_t epoch, const char *reason,
-                        bool guest_powered_off)
+static void on_vmm_gone(void *owner, uint64_t vm_id, uint64_t epoch, const char *reason, bool guest_powered_off)
 {
     struct agent_host *host = owner;
     log_notice(host->context->log, "a VMM has exited vm=%" PRIu64 " epoch=%" PRIu64 " why=%s", vm_id, epoch, reason);
     if (has_core(host)) {
-        host_core_vmm_gone(host->core, vm_id, epoch, reason, guest_powered_off,
-                           clock_now_ms());
+        host_core_vmm_gone(host->core, vm_id, epoch, reason, guest_powered_off, clock_now_ms());
         agent_turn_wake(host->context->turn);
     }
 }
 
-static void on_vmm_order_failed(void *owner, uint64_t vm_id, uint64_t epoch, int error,
-                                const char *text)
+static void on_vmm_order_failed(void *owner, uint64_t vm_id, uint64_t epoch, int error, const char *text)
 {
     struct agent_host *host = owner;
     if (has_core(host)) {
@@ -163,8 +160,7 @@ static void on_vmm_scan_done(void *owner)
 {
     struct agent_host *host = owner;
     if (has_core(host)) {
-        log_info(host->context->log, "VMMs found running count=%zu",
-                 vmm_supervisor_count(host->supervisor));
+        log_info(host->context->log, "VMMs found running count=%zu", vmm_supervisor_count(host->supervisor));
         host_core_scan_done(host->core, clock_now_ms());
         agent_turn_wake(host->context->turn);
     }
@@ -186,19 +182,15 @@ static const struct vmm_supervisor_ops supervisor_ops = {
 
 /* ---- what the host's decisions ask for ---- */
 
-static void op_start_vmm(void *owner, const Drover__VmRecord *vm, uint64_t epoch,
-                         bool incoming)
+static void op_start_vmm(void *owner, const Drover__VmRecord *vm, uint64_t epoch, bool incoming)
 {
     struct agent_host *host = owner;
-    log_notice(host->context->log,
-               "starting a VMM vm=%" PRIu64 " name=%s epoch=%" PRIu64 "%s", vm->vm_id,
-               vm->spec != NULL ? vm->spec->name : "?", epoch,
-               incoming ? " incoming" : "");
+    log_notice(host->context->log, "starting a VMM vm=%" PRIu64 " name=%s epoch=%" PRIu64 "%s", vm->vm_id,
+               vm->spec != NULL ? vm->spec->name : "?", epoch, incoming ? " incoming" : "");
     CHECK(host->supervisor != NULL); /* witnesses own no VMs */
     const Drover__ClusterState *state = cluster_state_view(host->context->state);
     vmm_supervisor_allow_rdma(host->supervisor, state->allow_unencrypted_rdma);
-    vmm_supervisor_allow_invariant_tsc(
-        host->supervisor, host_clock_is_common(state, host->context->self.host_id));
+    vmm_supervisor_allow_invariant_tsc(host->supervisor, host_clock_is_common(state, host->context->self.host_id));
     Drover__VmRecord *local = agent_images_resolve(host->images, vm);
     if (local == NULL || agent_selftest_resolve(host->selftest, local) != 0) {
         drover__vm_record__free_unpacked(local, NULL);
@@ -237,12 +229,10 @@ static void order_disc(struct agent_host *host, uint64_t vm_id, uint64_t epoch, 
     host->disc.vm_id = vm_id;
     host->disc.epoch = epoch;
     host->disc.drive = disc->drive;
-    host->disc.is_out =
-        agent_images_open_disc(host->images, disc->path, host->disc.path, disc_opened, host) == 0;
+    host->disc.is_out = agent_images_open_disc(host->images, disc->path, host->disc.path, disc_opened, host) == 0;
 }
 
-static void op_order_vmm(void *owner, uint64_t vm_id, uint64_t epoch,
-                         const Drover__ControlRequest *request)
+static void op_order_vmm(void *owner, uint64_t vm_id, uint64_t epoch, const Drover__ControlRequest *request)
 {
     struct agent_host *host = owner;
     CHECK(host->supervisor != NULL);
@@ -323,8 +313,7 @@ static void op_send_lease_request(void *owner, const Drover__LeaseRequest *reque
     agent_backup_restore_report(host->backup_disks, &full_request);
     message.lease_request = &full_request;
     if (leader != 0) {
-        (void)agent_peers_send(host->config.peers, leader,
-                               &message); /* asked again soon */
+        (void)agent_peers_send(host->config.peers, leader, &message); /* asked again soon */
     }
 }
 
@@ -340,8 +329,7 @@ static void proposal_end(struct host_proposal *proposal, int error, const char *
 {
     const struct agent_host *host = proposal->host;
     if (has_core(host)) {
-        host_core_proposal_done(host->core, proposal->proposal_id, error, text,
-                                clock_now_ms());
+        host_core_proposal_done(host->core, proposal->proposal_id, error, text, clock_now_ms());
     }
     agent_turn_wake(host->context->turn);
     free(proposal);
@@ -368,8 +356,8 @@ static void op_propose(void *owner, uint64_t proposal_id, const Drover__Command 
     }
     proposal->host = host;
     proposal->proposal_id = proposal_id;
-    int rv = propose_command(host->config.propose, command, clock_now_ms(),
-                             2 * host->context->timing.lease_ms, on_proposed, proposal);
+    int rv = propose_command(host->config.propose, command, clock_now_ms(), 2 * host->context->timing.lease_ms,
+                             on_proposed, proposal);
     if (rv != 0) {
         proposal->error = rv;
         proposal->deferred.run = run_proposal_failed;
@@ -412,9 +400,10 @@ static bool op_disks_closed(void *owner)
 static bool op_port_answers(void *owner, const Drover__VmRecord *vm)
 {
     struct agent_host *host = owner;
-    const Drover__VmStatus *status = vmm_supervisor_status(host->supervisor, vm->vm_id, vm->epoch); /* newer than the record */
-    return status != NULL &&
-           port_probe_ask(&host->probes, vm->vm_id, status->addresses, status->n_addresses, (uint16_t)vm->spec->ready_port, clock_now_ms());
+    const Drover__VmStatus *status =
+        vmm_supervisor_status(host->supervisor, vm->vm_id, vm->epoch); /* newer than the record */
+    return status != NULL && port_probe_ask(&host->probes, vm->vm_id, status->addresses, status->n_addresses,
+                                            (uint16_t)vm->spec->ready_port, clock_now_ms());
 }
 
 static const char *op_log_stall(void *owner)
@@ -462,12 +451,14 @@ static int make_core(struct agent_host *host, struct error *err)
     const struct member_context *context = host->context;
     long cpus = sysconf(_SC_NPROCESSORS_ONLN);
     agent_hardware_text("", host->hardware, sizeof(host->hardware));
-    (void)agent_address_listen(context->config->listen, context->identity->address, host->listen, NULL); /* it listens there by now */
+    (void)agent_address_listen(context->config->listen, context->identity->address, host->listen,
+                               NULL); /* it listens there by now */
     struct agent_clock clock = {0};
     if (!context->identity->witness) {
         clock = agent_hardware_clock();
     }
-    bool known = host->supervisor != NULL && vmm_processor_ask(vmm_supervisor_program(host->supervisor), &host->processor);
+    bool known =
+        host->supervisor != NULL && vmm_processor_ask(vmm_supervisor_program(host->supervisor), &host->processor);
     const struct config_memory memory = memory_for_vms(host);
     struct host_core_identity identity = {
         .host_id = context->self.host_id,
@@ -499,8 +490,7 @@ static int make_core(struct agent_host *host, struct error *err)
     host->watchdog_told = host->config.watchdog->armed_ms;
     int rv = host_core_create(&context->timing, &identity, &core_ops, host, &host->core);
     if (rv != 0) {
-        return error_set(err, rv, "cannot initialize the host controller: %s",
-                         err_text(rv));
+        return error_set(err, rv, "cannot initialize the host controller: %s", err_text(rv));
     }
     host_core_networks(host->core, agent_networks_tick(host->networks, clock_now_ms()));
     if (host->supervisor == NULL) {
@@ -529,8 +519,7 @@ static void on_keeper_ready(void *owner, uint32_t watchdog_ms, const char *text)
         return;
     }
     /* VMs run under it: the cluster must know first that it goes. */
-    host->unwanted =
-        watchdog_ms != 0 && strcmp(host->context->config->watchdog, "none") == 0;
+    host->unwanted = watchdog_ms != 0 && strcmp(host->context->config->watchdog, "none") == 0;
     if (host->unwanted) {
         watchdog_ms = 0;
         text = "it is disabled in the configuration";
@@ -543,8 +532,7 @@ static void on_keeper_ready(void *owner, uint32_t watchdog_ms, const char *text)
                  "no watchdog: if this host fails, its VMs fail over only after it is confirmed powered off why=%s",
                  text);
     } else {
-        log_notice(host->context->log, "the watchdog is armed timeout_ms=%u",
-                   watchdog_ms);
+        log_notice(host->context->log, "the watchdog is armed timeout_ms=%u", watchdog_ms);
     }
     if (host->core != NULL && host->watchdog_told != watchdog_ms) {
         fail(host, "the watchdog differs from the one that was reported to the cluster");
@@ -563,8 +551,7 @@ static void on_keeper_lost(void *owner, const char *text)
     }
 }
 
-static const struct keeper_client_ops keeper_ops = {.ready = on_keeper_ready,
-                                                    .lost = on_keeper_lost};
+static const struct keeper_client_ops keeper_ops = {.ready = on_keeper_ready, .lost = on_keeper_lost};
 
 static int take_rdma_address(struct agent_host *host, const char *ip, struct error *err)
 {
@@ -612,8 +599,7 @@ static int supervisor_start(void *owner, struct error *err)
     char name[LIMIT_ADDRESS_SIZE], address[LIMIT_ADDRESS_SIZE];
     char incoming[LIMIT_ADDRESS_SIZE + 16];
     unsigned port = 0;
-    int rv = config_split_address(host->context->identity->address,
-                                  CONFIG_PEER_PORT_DEFAULT, name, &port, err);
+    int rv = config_split_address(host->context->identity->address, CONFIG_PEER_PORT_DEFAULT, name, &port, err);
     rv = rv != 0 ? rv : config_join_address(name, port, address, sizeof(address));
     if (rv != 0) {
         return rv;
@@ -624,9 +610,7 @@ static int supervisor_start(void *owner, struct error *err)
         .loop = host->context->loop,
         .run_directory = host->context->config->run_dir,
         .vmm_program = host->context->config->vmm_path,
-        .default_bridge = host->context->config->bridge[0] != '\0'
-                              ? host->context->config->bridge
-                              : NULL,
+        .default_bridge = host->context->config->bridge[0] != '\0' ? host->context->config->bridge : NULL,
         .incoming = incoming,
         .migration_patience_ms = host->context->timing.migration_idle_ms,
         .ops = &supervisor_ops,
@@ -650,8 +634,7 @@ static int keeper_start(void *owner, struct error *err)
         .ops = &keeper_ops,
         .owner = host,
     };
-    host->config.watchdog->armed_ms =
-        0; /* what an earlier keeper said is no word of this one's */
+    host->config.watchdog->armed_ms = 0; /* what an earlier keeper said is no word of this one's */
     uint32_t lease_ms = host->context->timing.lease_ms;
     host->core_at_ms = clock_now_ms() + (lease_ms > KEEPER_WAIT_MS ? lease_ms : KEEPER_WAIT_MS);
     return keeper_client_create(&config, &host->keeper, err);
@@ -667,8 +650,7 @@ static int core_start(void *owner, struct error *err)
 /* Only once nobody takes this host's silence for the death of its VMs. */
 static void drop_unwanted_watchdog(struct agent_host *host)
 {
-    const Drover__HostRecord *record =
-        cluster_state_host(host->context->state, host->context->self.host_id);
+    const Drover__HostRecord *record = cluster_state_host(host->context->state, host->context->self.host_id);
     if (host->unwanted && record != NULL && record->watchdog_ms == 0 &&
         record->state == DROVER__HOST_STATE__HOST_STATE_UP &&
         strcmp(record->incarnation, host->context->self.incarnation) == 0) {
@@ -684,8 +666,7 @@ static uint32_t watch_keeper(struct agent_host *host, uint64_t now_ms)
     if (!is_unguarded(host)) {
         return UINT32_MAX;
     }
-    uint64_t until_ms =
-        host->keeper_lost_at_ms + host->watchdog_told + host->context->timing.lease_ms;
+    uint64_t until_ms = host->keeper_lost_at_ms + host->watchdog_told + host->context->timing.lease_ms;
     if (now_ms < until_ms) {
         return (uint32_t)(until_ms - now_ms);
     }
@@ -703,8 +684,7 @@ static uint32_t look_after_core(struct agent_host *host)
     if (now_ms < host->core_at_ms) {
         return (uint32_t)(host->core_at_ms - now_ms);
     }
-    log_warn(host->context->log,
-             "the watchdog daemon is not responding: this host runs without a watchdog");
+    log_warn(host->context->log, "the watchdog daemon is not responding: this host runs without a watchdog");
     make_core_or_fail(host);
     return UINT32_MAX;
 }
@@ -743,15 +723,14 @@ uint32_t agent_host_tick(struct agent_host *host)
         look_at_kernel(host, clock_now_ms());
         host_core_networks(host->core, agent_networks_tick(host->networks, clock_now_ms()));
     }
-    wait_ms = agent_turn_sooner(
-        wait_ms, host_core_tick(host->core, host->context->state, clock_now_ms()));
+    wait_ms = agent_turn_sooner(wait_ms, host_core_tick(host->core, host->context->state, clock_now_ms()));
     bool settled = host_core_settled(host->core, clock_now_ms());
     wait_ms = agent_turn_sooner(wait_ms, agent_disks_tick(host->disks, settled, agent_host_lease_deadline_ms(host)));
     if (agent_disks_want_lease(host->disks)) {
         agent_host_renew(host);
     }
-    wait_ms = agent_turn_sooner(
-        wait_ms, agent_snapshots_tick(host->snapshots, agent_disks_engine(host->disks), settled));
+    wait_ms =
+        agent_turn_sooner(wait_ms, agent_snapshots_tick(host->snapshots, agent_disks_engine(host->disks), settled));
     wait_ms = agent_turn_sooner(wait_ms, agent_images_tick(host->images));
     wait_ms = agent_turn_sooner(wait_ms, agent_backups_tick(host->backups, agent_disks_engine(host->disks)));
     wait_ms = agent_turn_sooner(wait_ms, agent_backup_state_tick(host->backup_state));
@@ -813,6 +792,11 @@ bool agent_host_renewed(const struct agent_host *host, uint64_t since_ms)
            host_core_lease_deadline_ms(host->core) >= since_ms + host->context->timing.holder_ms;
 }
 
+bool agent_host_is_leaving(const struct agent_host *host)
+{
+    return host->core != NULL && host_core_is_leaving(host->core);
+}
+
 void agent_host_leave_alone(struct agent_host *host, Drover__HostLeaving leaving)
 {
     if (host->core != NULL) {
@@ -821,8 +805,7 @@ void agent_host_leave_alone(struct agent_host *host, Drover__HostLeaving leaving
     }
 }
 
-bool agent_host_vmm_at(const struct agent_host *host, size_t index,
-                       const Drover__VmStatus **ret_status)
+bool agent_host_vmm_at(const struct agent_host *host, size_t index, const Drover__VmStatus **ret_status)
 {
     return host->core != NULL && host_core_vmm_at(host->core, index, ret_status);
 }
@@ -839,16 +822,14 @@ uint64_t agent_host_poisoned_count(const struct agent_host *host)
     return count;
 }
 
-const Drover__VmStatus *agent_host_vmm(const struct agent_host *host, uint64_t vm_id,
-                                       uint64_t epoch)
+const Drover__VmStatus *agent_host_vmm(const struct agent_host *host, uint64_t vm_id, uint64_t epoch)
 {
-    return host->supervisor != NULL && host->context->active
-               ? vmm_supervisor_status(host->supervisor, vm_id, epoch)
-               : NULL;
+    return host->supervisor != NULL && host->context->active ? vmm_supervisor_status(host->supervisor, vm_id, epoch)
+                                                             : NULL;
 }
 
-void agent_host_order(struct agent_host *host, uint64_t vm_id, uint64_t epoch,
-                      const Drover__ControlRequest *request, struct unix_files *files)
+void agent_host_order(struct agent_host *host, uint64_t vm_id, uint64_t epoch, const Drover__ControlRequest *request,
+                      struct unix_files *files)
 {
     if (host->supervisor != NULL && host->context->active) {
         vmm_supervisor_order_with(host->supervisor, vm_id, epoch, request, files);
@@ -857,16 +838,14 @@ void agent_host_order(struct agent_host *host, uint64_t vm_id, uint64_t epoch,
     }
 }
 
-void agent_host_move_unsent(struct agent_host *host, uint64_t vm_id, uint64_t next_epoch,
-                            const char *reason)
+void agent_host_move_unsent(struct agent_host *host, uint64_t vm_id, uint64_t next_epoch, const char *reason)
 {
     if (has_core(host)) {
         host_core_move_unsent(host->core, vm_id, next_epoch, reason, clock_now_ms());
     }
 }
 
-void agent_host_move_encrypted(struct agent_host *host, uint64_t vm_id, uint64_t epoch,
-                               Drover__MoveEncryption source,
+void agent_host_move_encrypted(struct agent_host *host, uint64_t vm_id, uint64_t epoch, Drover__MoveEncryption source,
                                Drover__MoveEncryption target)
 {
     if (has_core(host)) {
@@ -927,12 +906,10 @@ struct agent_readers *agent_host_readers(struct agent_host *host)
     return host->supervisor != NULL ? host->readers : NULL;
 }
 
-int agent_host_serial_path(const struct agent_host *host, uint64_t vm_id, uint64_t epoch,
-                           char *ret_path, size_t size)
+int agent_host_serial_path(const struct agent_host *host, uint64_t vm_id, uint64_t epoch, char *ret_path, size_t size)
 {
     return host->supervisor == NULL ? DROVER_ENOTFOUND
-                                    : vmm_supervisor_serial_path(host->supervisor, vm_id,
-                                                                 epoch, ret_path, size);
+                                    : vmm_supervisor_serial_path(host->supervisor, vm_id, epoch, ret_path, size);
 }
 
 int agent_host_ask_guest(struct agent_host *host, uint64_t vm_id, uint64_t epoch,
@@ -945,12 +922,10 @@ int agent_host_ask_guest(struct agent_host *host, uint64_t vm_id, uint64_t epoch
     return vmm_supervisor_ask_guest(host->supervisor, vm_id, epoch, question, answered, owner);
 }
 
-int agent_host_agent_path(const struct agent_host *host, uint64_t vm_id, uint64_t epoch, char *ret_path,
-                          size_t size)
+int agent_host_agent_path(const struct agent_host *host, uint64_t vm_id, uint64_t epoch, char *ret_path, size_t size)
 {
-    return host->supervisor == NULL
-               ? DROVER_ENOTFOUND
-               : vmm_supervisor_agent_path(host->supervisor, vm_id, epoch, ret_path, size);
+    return host->supervisor == NULL ? DROVER_ENOTFOUND
+                                    : vmm_supervisor_agent_path(host->supervisor, vm_id, epoch, ret_path, size);
 }
 
 /* ---- its life ---- */
@@ -1161,8 +1136,7 @@ static const struct agent_part parts[] = {
     {NULL, core_start, NULL, core_free},
 };
 
-int agent_host_create(const struct agent_host_config *config,
-                      struct agent_host **ret_host)
+int agent_host_create(const struct agent_host_config *config, struct agent_host **ret_host)
 {
     struct agent_host *host = calloc(1, sizeof(*host));
     if (host == NULL) {

@@ -70,6 +70,7 @@ bool agent_host_renewed(const struct agent_host *host, uint64_t since_ms);
 
 /* As host_core_leave_alone() and host_core_vmm_at(). */
 void agent_host_leave_alone(struct agent_host *host, Drover__HostLeaving leaving);
+bool agent_host_is_leaving(const struct agent_host *host);
 bool agent_host_vmm_at(const struct agent_host *host, size_t index,
                        const Drover__VmStatus **ret_status);
 /* The VMs with an uncorrected memory error: those that still run, and those that it has ended since the agent's start. */

@@ -75,8 +75,10 @@ static const struct api_route routes[] = {
     {"POST", "directory/groups", api_directory_group, .role = ADMIN, .audit = "directory.group"},
     {"POST", "directory/test", api_directory_test, .role = ADMIN, .flags = API_ROUTE_LOCAL, .audit = "directory.test"},
     {"GET", "stats", api_stats_show, .role = VIEWER, .scope = API_SCOPE_OWN, .flags = API_ROUTE_LOCAL},
-    {"GET", "vms/@/stats", api_stats_vm, .role = VIEWER, .scope = API_SCOPE_VM, .flags = API_ROUTE_LOCAL, .query = "last=hour|day|week|month|year"},
-    {"GET", "nodes/@/stats", api_stats_node, .role = VIEWER, .flags = API_ROUTE_LOCAL, .query = "last=hour|day|week|month|year"},
+    {"GET", "vms/@/stats", api_stats_vm, .role = VIEWER, .scope = API_SCOPE_VM, .flags = API_ROUTE_LOCAL,
+     .query = "last=hour|day|week|month|year"},
+    {"GET", "nodes/@/stats", api_stats_node, .role = VIEWER, .flags = API_ROUTE_LOCAL,
+     .query = "last=hour|day|week|month|year"},
     {"GET", "session", api_session_show, .role = VIEWER, .scope = API_SCOPE_OWN, .flags = API_ROUTE_LOCAL},
     {"POST", "session", api_session_begin, .flags = API_ROUTE_LOCAL | API_ROUTE_OPEN, .audit = "session.login"},
     {"DELETE", "session", api_session_end, .role = VIEWER, .scope = API_SCOPE_OWN, .flags = API_ROUTE_LOCAL,
@@ -197,15 +199,16 @@ static const struct api_route routes[] = {
     {"PUT", "readers/@", api_reader_step, .role = OPERATOR, .flags = API_ROUTE_LOCAL | API_ROUTE_DATA,
      .query = "step,upload,node,task", .audit = API_NO_AUDIT},
     {"DELETE", "readers/@", api_reader_close, .role = OPERATOR, .flags = API_ROUTE_LOCAL, .audit = API_NO_AUDIT},
-    {"GET", "vms", api_vm_list, .role = VIEWER, .scope = API_SCOPE_OWN, .query = "state=" VM_STATES ",host,tag,names,after,limit"},
+    {"GET", "vms", api_vm_list, .role = VIEWER, .scope = API_SCOPE_OWN,
+     .query = "state=" VM_STATES ",host,tag,names,after,limit"},
     {"POST", "vms", api_vm_create, .role = OPERATOR, .repeat = api_vm_created, .query = "replace=yes",
      .audit = "vm.create"},
     {"GET", "vms/@", api_vm_show, .role = VIEWER, .scope = API_SCOPE_VM},
     {"GET", "vms/@/placement", api_vm_placement, .role = VIEWER, .query = "now=yes"},
-    {"PUT", "vms/@", api_vm_apply, .role = OPERATOR, .scope = API_SCOPE_VM, .flags = API_ROUTE_REVISION, .repeat = api_vm_answer_200,
-     .audit = "vm.set"},
+    {"PUT", "vms/@", api_vm_apply, .role = OPERATOR, .scope = API_SCOPE_VM, .flags = API_ROUTE_REVISION,
+     .repeat = api_vm_answer_200, .audit = "vm.set"},
     {"DELETE", "vms/@", api_vm_delete, .role = OPERATOR, .flags = API_ROUTE_REVISION, .repeat = api_vm_deleted,
-     .query = "disks", .audit = "vm.delete"},
+     .query = "disks,stop=shutdown|kill", .audit = "vm.delete"},
     {"POST", "vms/@/compare", api_vm_compare, .role = OPERATOR, .scope = API_SCOPE_VM, .audit = API_NO_AUDIT},
     {"POST", "vms/@/start", api_vm_wanted, .role = OPERATOR, .scope = API_SCOPE_VM, .repeat = api_vm_answer_200,
      .audit = "vm.start"},
@@ -229,8 +232,8 @@ static const struct api_route routes[] = {
     {"GET", "vms/@/console", api_vm_console, .role = OPERATOR, .scope = API_SCOPE_VM, .flags = API_ROUTE_LOCAL},
     {"GET", "vms/@/exec", api_vm_exec, .role = ADMIN, .flags = API_ROUTE_LOCAL},
     {"GET", "vms/@/snapshots", api_snapshot_list, .role = VIEWER, .scope = API_SCOPE_VM},
-    {"POST", "vms/@/snapshots", api_snapshot_take, .role = OPERATOR, .scope = API_SCOPE_VM, .repeat = api_snapshot_answer,
-     .audit = "snapshot.create"},
+    {"POST", "vms/@/snapshots", api_snapshot_take, .role = OPERATOR, .scope = API_SCOPE_VM,
+     .repeat = api_snapshot_answer, .audit = "snapshot.create"},
     {"GET", "vms/@/snapshots/@", api_snapshot_show, .role = VIEWER, .scope = API_SCOPE_VM},
     {"DELETE", "vms/@/snapshots/@", api_snapshot_delete, .role = OPERATOR, .scope = API_SCOPE_VM,
      .audit = "snapshot.delete"},
@@ -248,7 +251,8 @@ static const struct api_route routes[] = {
     {"DELETE", "bin/@", api_bin_empty, .role = ADMIN, .audit = "recycle-bin.empty"},
     {"POST", "bin/@/undelete", api_bin_back, .role = OPERATOR, .repeat = api_bin_came_back,
      .audit = "recycle-bin.undelete"},
-    {"GET", "backups", api_backup_list, .role = VIEWER, .scope = API_SCOPE_OWN, .query = "state=waiting|running|done|failed,vm,deleted=yes,last=yes"},
+    {"GET", "backups", api_backup_list, .role = VIEWER, .scope = API_SCOPE_OWN,
+     .query = "state=waiting|running|done|failed,vm,deleted=yes,last=yes"},
     {"PUT", "backups", api_backup_set, .role = ADMIN, .audit = "backup.target"},
     {"PUT", "backups/copies", api_offsite_set, .role = ADMIN, .audit = "offsite.set"},
     {"POST", "backups/copies/now", api_offsite_now, .role = OPERATOR, .audit = "offsite.run"},
@@ -314,10 +318,12 @@ static const struct api_route routes[] = {
     {"PUT", "updates/times", api_update_times, .role = ADMIN, .repeat = api_update_answer, .audit = "update.schedule"},
     {"GET", "vms/@/screen", api_vm_screen, .role = OPERATOR, .scope = API_SCOPE_VM, .flags = API_ROUTE_LOCAL},
     {"GET", "tasks", api_task_list, .role = VIEWER, .scope = API_SCOPE_OWN,
-     .query = "state=active|finished,kind=migration|drain|backup|restore|import|resync|update|move,vm,limit"},
+     .query = "state=active|finished,kind=migration|drain|backup|restore|import|resync|update|move|shutdown|restart|"
+              "host_shutdown|cluster_shutdown|batch,vm,limit"},
+    {"POST", "tasks", api_task_batch, .role = OPERATOR, .repeat = api_task_begun, .audit = "task.batch"},
     {"GET", "tasks/@", api_task_show, .role = VIEWER, .scope = API_SCOPE_TASK},
-    {"POST", "tasks/@/cancel", api_task_cancel, .role = OPERATOR, .scope = API_SCOPE_TASK,
-     .repeat = api_task_cancelled, .audit = "task.cancel"},
+    {"POST", "tasks/@/cancel", api_task_cancel, .role = OPERATOR, .scope = API_SCOPE_TASK, .repeat = api_task_cancelled,
+     .audit = "task.cancel"},
     {"GET", "events", api_event_list, .role = VIEWER, .scope = API_SCOPE_OWN, .flags = API_ROUTE_LOCAL,
      .query = "after,before,limit,wait_ms,vm,node,by,text,applied_index,since_unix_ms,until_unix_ms"},
 };
@@ -329,8 +335,7 @@ static bool matches(const struct api_call *call, const char *pattern)
     for (unsigned i = 0; i < call->segment_count; i++) {
         size_t length = strcspn(pattern, "/");
         bool any = length == 1 && pattern[0] == '@';
-        if (!any && (strlen(call->segments[i]) != length ||
-                     strncmp(call->segments[i], pattern, length) != 0)) {
+        if (!any && (strlen(call->segments[i]) != length || strncmp(call->segments[i], pattern, length) != 0)) {
             return false;
         }
         pattern += length;
@@ -353,8 +358,7 @@ const struct api_route *api_route_find(const struct api_call *call, struct error
             return &routes[i];
         }
         size_t used = strlen(methods);
-        (void)snprintf(methods + used, sizeof(methods) - used, "%s%s",
-                       used == 0 ? "" : ", ", routes[i].method);
+        (void)snprintf(methods + used, sizeof(methods) - used, "%s%s", used == 0 ? "" : ", ", routes[i].method);
     }
     if (methods[0] != '\0') {
         (void)error_refuse(err, -EOPNOTSUPP, "method_not_allowed", "this path supports only %s", methods);
@@ -409,8 +413,8 @@ int api_route_cut(struct api_call *call, struct error *err)
 }
 
 /* The next "name=value" of a query; false at its end. */
-static bool next_parameter(const char **at, const char **ret_name, size_t *ret_name_size,
-                           const char **ret_value, size_t *ret_value_size)
+static bool next_parameter(const char **at, const char **ret_name, size_t *ret_name_size, const char **ret_value,
+                           size_t *ret_value_size)
 {
     while (**at == '&') {
         (*at)++;
@@ -428,8 +432,7 @@ static bool next_parameter(const char **at, const char **ret_name, size_t *ret_n
     return true;
 }
 
-bool api_query_get(const struct api_call *call, const char *name, char *ret_text,
-                   size_t size)
+bool api_query_get(const struct api_call *call, const char *name, char *ret_text, size_t size)
 {
     const char *at = call->query;
     const char *key = NULL;
@@ -509,7 +512,8 @@ bool api_query_fits(const struct api_call *call, const json_t *entry)
     while (next_parameter(&at, &key, &key_size, &value, &value_size)) {
         const json_t *field = json_object_getn(entry, key, key_size);
         const char *text = json_string_value(field);
-        if (value_size > 0 && field != NULL && (text == NULL || strlen(text) != value_size || strncmp(text, value, value_size) != 0)) {
+        if (value_size > 0 && field != NULL &&
+            (text == NULL || strlen(text) != value_size || strncmp(text, value, value_size) != 0)) {
             return false;
         }
     }
@@ -524,8 +528,8 @@ void api_query_append(const struct api_call *call, json_t *list, json_t *entry)
     json_decref(entry);
 }
 
-int api_query_number(const struct api_call *call, const char *name, uint64_t most,
-                     uint64_t *ret_value, struct error *err)
+int api_query_number(const struct api_call *call, const char *name, uint64_t most, uint64_t *ret_value,
+                     struct error *err)
 {
     char text[32];
     if (!api_query_get(call, name, text, sizeof(text))) {

@@ -29,12 +29,11 @@ static json_t *node_json(const struct api_call *call, const Drover__HostRecord *
     return object;
 }
 
-void api_node_list(struct api_call *call)
+json_t *api_node_list_json(struct api_call *call)
 {
     const struct cluster_state *state = api_state(call);
     const Drover__ClusterState *view = cluster_state_view(state);
-    const Drover__HostRecord **hosts =
-        calloc(view->n_hosts + 1, sizeof(const Drover__HostRecord *));
+    const Drover__HostRecord **hosts = calloc(view->n_hosts + 1, sizeof(const Drover__HostRecord *));
     json_t *list = hosts == NULL ? NULL : json_array();
     for (size_t i = 0; list != NULL && i < view->n_hosts; i++) {
         hosts[i] = view->hosts[i];
@@ -46,10 +45,12 @@ void api_node_list(struct api_call *call)
         api_query_append(call, list, node_json(call, hosts[i]));
     }
     free(hosts);
-    api_finish(call, 200,
-               list == NULL ? NULL
-                            : json_pack("{s:o, s:b}", "nodes", list, "stale",
-                                        !api_self_of(call).leads));
+    return list == NULL ? NULL : json_pack("{s:o, s:b}", "nodes", list, "stale", !api_self_of(call).leads);
+}
+
+void api_node_list(struct api_call *call)
+{
+    api_finish(call, 200, api_node_list_json(call));
 }
 
 void api_host_answer(struct api_call *call, unsigned status)
@@ -69,8 +70,7 @@ void api_host_answer(struct api_call *call, unsigned status)
 
 const Drover__HostRecord *api_node_named(struct api_call *call)
 {
-    const Drover__HostRecord *host =
-        cluster_state_host_by_name(api_state(call), call->segments[1]);
+    const Drover__HostRecord *host = cluster_state_host_by_name(api_state(call), call->segments[1]);
     if (host == NULL) {
         api_refuse_late(call, DROVER_ENOTFOUND, "host_not_found", "no such host: see 'drover node list'");
     } else {

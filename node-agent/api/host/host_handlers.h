@@ -25,6 +25,7 @@ json_t *api_drain_remaining_replicas(struct api_call *call, const Drover__HostRe
 const Drover__HostRecord *api_node_named(struct api_call *call);
 void api_node_drained(struct api_call *call, uint64_t result_id);
 void api_node_list(struct api_call *call);
+json_t *api_node_list_json(struct api_call *call);
 void api_node_show(struct api_call *call);
 void api_node_drain(struct api_call *call);
 void api_host_answer(struct api_call *call, unsigned status);

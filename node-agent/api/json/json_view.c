@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "consensus/state/task/task_record.h"
 #include "node-agent/api/json/json_event.h"
 #include "node-agent/api/json/json_reader.h"
 
@@ -33,8 +34,7 @@ json_t *json_text(const char *text)
 
 const char *json_host_name(const struct cluster_state *state, uint64_t host_id)
 {
-    const Drover__HostRecord *host =
-        host_id == 0 ? NULL : cluster_state_host(state, host_id);
+    const Drover__HostRecord *host = host_id == 0 ? NULL : cluster_state_host(state, host_id);
     return host == NULL ? NULL : host->name;
 }
 
@@ -66,8 +66,7 @@ json_t *json_proof(const Drover__Proof *proof, const struct cluster_state *state
                      (json_int_t)proof->term);
 }
 
-static const char *host_state_text(const Drover__HostRecord *host,
-                                   const struct json_host_seen *seen)
+static const char *host_state_text(const Drover__HostRecord *host, const struct json_host_seen *seen)
 {
     if (host->state == DROVER__HOST_STATE__HOST_STATE_JOINING) {
         return "joining";
@@ -82,8 +81,7 @@ static const char *host_state_text(const Drover__HostRecord *host,
 }
 
 /* The names of the VMs that it owns, and their memory. */
-static json_t *owned_vms(const Drover__HostRecord *host,
-                         const struct cluster_state *state, uint64_t *ret_memory_bytes)
+static json_t *owned_vms(const Drover__HostRecord *host, const struct cluster_state *state, uint64_t *ret_memory_bytes)
 {
     const Drover__ClusterState *view = cluster_state_view(state);
     json_t *names = json_array();
@@ -99,8 +97,7 @@ static json_t *owned_vms(const Drover__HostRecord *host,
 }
 
 /* The names of the VMs that have left it, and still have memory there. */
-static json_t *dependent_vms(const Drover__HostRecord *host,
-                             const struct cluster_state *state)
+static json_t *dependent_vms(const Drover__HostRecord *host, const struct cluster_state *state)
 {
     const Drover__ClusterState *view = cluster_state_view(state);
     json_t *names = json_array();
@@ -114,8 +111,7 @@ static json_t *dependent_vms(const Drover__HostRecord *host,
 }
 
 /* Without its secrets. */
-static json_t *json_power(const Drover__HostPower *power,
-                          const struct json_host_seen *seen)
+static json_t *json_power(const Drover__HostPower *power, const struct json_host_seen *seen)
 {
     if (power == NULL) {
         return json_null();
@@ -123,16 +119,14 @@ static json_t *json_power(const Drover__HostPower *power,
     json_t *options = json_array();
     for (size_t i = 0; i < power->n_options; i++) {
         const Drover__PowerOption *option = power->options[i];
-        (void)json_array_append_new(
-            options, json_pack("{s:s, s:s?, s:b}", "name", option->name, "value",
-                               option->secret ? NULL : option->value, "secret",
-                               (int)option->secret));
+        (void)json_array_append_new(options,
+                                    json_pack("{s:s, s:s?, s:b}", "name", option->name, "value",
+                                              option->secret ? NULL : option->value, "secret", (int)option->secret));
     }
     const char *text = seen->power_text;
-    return json_pack("{s:s, s:o, s:b, s:s, s:b, s:o}", "agent", power->agent, "options",
-                     options, "proven", (int)(power->proven_by[0] != '\0'), "proven_by",
-                     power->proven_by, "busy", (int)seen->power_busy, "text",
-                     text == NULL || text[0] == '\0' ? json_null() : json_text(text));
+    return json_pack("{s:s, s:o, s:b, s:s, s:b, s:o}", "agent", power->agent, "options", options, "proven",
+                     (int)(power->proven_by[0] != '\0'), "proven_by", power->proven_by, "busy", (int)seen->power_busy,
+                     "text", text == NULL || text[0] == '\0' ? json_null() : json_text(text));
 }
 
 static json_t *json_updates(const Drover__HostUpdates *updates)
@@ -150,44 +144,43 @@ static json_t *json_updates(const Drover__HostUpdates *updates)
                      "problem", json_text(updates->problem));
 }
 
-json_t *json_host(const Drover__HostRecord *host, const struct cluster_state *state,
-                  const struct json_host_seen *seen)
+json_t *json_host(const Drover__HostRecord *host, const struct cluster_state *state, const struct json_host_seen *seen)
 {
     char memory[JSON_SIZE_TEXT_SIZE];
     uint64_t used_bytes = 0;
     json_t *vms = owned_vms(host, state, &used_bytes);
     json_size_text(host->memory_bytes, memory);
-    json_t *silent = seen->leads && seen->silent_ms != UINT64_MAX
-                         ? json_integer((json_int_t)seen->silent_ms)
-                         : json_null();
-    json_t *object = json_pack(
-        "{s:s, s:I, s:s, s:b, s:b, s:b, s:s, s:s, s:i, s:s, s:I, s:I}", "name",
-        host->name, "id", (json_int_t)host->host_id, "state", host_state_text(host, seen),
-        "leader", host->host_id == seen->leader_host_id, "witness", host->witness,
-        "draining", host->draining, "address", host->address, "api_address",
-        host->api_address, "cpus", (int)host->cpus, "memory", memory, "memory_bytes",
-        (json_int_t)host->memory_bytes, "memory_used_bytes", (json_int_t)used_bytes);
-    json_t *rest = json_pack("{s:b, s:o, s:o, s:I, s:o, s:o, s:o, s:b}", "leaving",
-                             host->leaving != DROVER__HOST_LEAVING__HOST_LEAVING_NO,
-                             "vms", vms,
-                             "memory_of", dependent_vms(host, state), "watchdog_ms",
-                             (json_int_t)host->watchdog_ms, "silent_ms", silent, "proof",
-                             json_proof(host->proof, state), "version",
-                             json_text(host->version), "stale", !seen->leads);
+    json_t *silent =
+        seen->leads && seen->silent_ms != UINT64_MAX ? json_integer((json_int_t)seen->silent_ms) : json_null();
+    json_t *object =
+        json_pack("{s:s, s:I, s:s, s:b, s:b, s:b, s:s, s:s, s:i, s:s, s:I, s:I}", "name", host->name, "id",
+                  (json_int_t)host->host_id, "state", host_state_text(host, seen), "leader",
+                  host->host_id == seen->leader_host_id, "witness", host->witness, "draining", host->draining,
+                  "address", host->address, "api_address", host->api_address, "cpus", (int)host->cpus, "memory", memory,
+                  "memory_bytes", (json_int_t)host->memory_bytes, "memory_used_bytes", (json_int_t)used_bytes);
+    json_t *rest = json_pack(
+        "{s:b, s:o, s:o, s:I, s:o, s:o, s:o, s:b}", "leaving", host->leaving != DROVER__HOST_LEAVING__HOST_LEAVING_NO,
+        "vms", vms, "memory_of", dependent_vms(host, state), "watchdog_ms", (json_int_t)host->watchdog_ms, "silent_ms",
+        silent, "proof", json_proof(host->proof, state), "version", json_text(host->version), "stale", !seen->leads);
     (void)json_object_update(object, rest);
     json_decref(rest);
     (void)json_object_set_new(object, "updates", json_updates(host->updates));
     (void)json_object_set_new(object, "power", json_power(host->power, seen));
     (void)json_object_set_new(object, "address2",
-                              host->paths != NULL && host->paths->n_ips == 2 ? json_string(host->paths->ips[1]) : json_null());
+                              host->paths != NULL && host->paths->n_ips == 2 ? json_string(host->paths->ips[1])
+                                                                             : json_null());
     (void)json_object_set_new(object, "vote", json_string(seen->vote != NULL ? seen->vote : "yes"));
+    const Drover__TaskRecord *task = task_record_find(cluster_state_view(state), host->task_id);
+    (void)json_object_set_new(object, "task", task != NULL ? json_string(TASK_RECORD_ID(task)) : json_null());
+    (void)json_object_set_new(object, "ups_held", json_boolean(host->ups_held));
+    (void)json_object_set_new(object, "drain_problem",
+                              json_text(host->drain != NULL ? REASON_TEXT(host->drain, problem) : ""));
     return object;
 }
 
 json_t *json_event(const Drover__Event *event, const struct cluster_state *state)
 {
-    const Drover__VmRecord *vm =
-        event->vm_id == 0 ? NULL : cluster_state_vm(state, event->vm_id);
+    const Drover__VmRecord *vm = event->vm_id == 0 ? NULL : cluster_state_vm(state, event->vm_id);
     const struct event_row *row = event_row(event->message);
     const char *prediction = event_prediction(event);
     char text[ERROR_TEXT_SIZE];
@@ -197,6 +190,6 @@ json_t *json_event(const Drover__Event *event, const struct cluster_state *state
                      vm == NULL ? NULL : vm->spec->name, "node_id", (json_int_t)event->host_id, "vm_id",
                      (json_int_t)event->vm_id, "epoch", (json_int_t)event_epoch(event), "by",
                      event->by[0] == '\0' ? NULL : event->by, "proof", json_proof(event->proof, state), "message",
-                     row != NULL ? row->name : NULL, "arguments", json_event_arguments(event),
-                     "prediction", prediction != NULL ? json_text(prediction) : NULL);
+                     row != NULL ? row->name : NULL, "arguments", json_event_arguments(event), "prediction",
+                     prediction != NULL ? json_text(prediction) : NULL);
 }

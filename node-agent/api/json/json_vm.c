@@ -21,6 +21,7 @@
 #include "base/host_text.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/storage/move_progress.h"
+#include "consensus/state/task/task_record.h"
 #include "consensus/state/vm/device_checks.h"
 #include "node-agent/api/json/json_move.h"
 #include "node-agent/api/json/json_reader.h"
@@ -42,8 +43,7 @@ static const char *wanted_text(const Drover__VmRecord *vm)
 
 static bool wanted_up(const Drover__VmRecord *vm)
 {
-    return vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING ||
-           vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED;
+    return vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING || vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED;
 }
 
 static bool any_host(const void *owner, uint64_t host_id)
@@ -52,14 +52,11 @@ static bool any_host(const void *owner, uint64_t host_id)
 }
 
 /* A disk of the cluster's that its hosts are still making, filling or exporting; NULL: none. */
-static const Drover__DiskRecord *disk_in_the_making(const Drover__VmRecord *vm,
-                                                    const struct cluster_state *state)
+static const Drover__DiskRecord *disk_in_the_making(const Drover__VmRecord *vm, const struct cluster_state *state)
 {
     for (size_t i = 0; i <= vm->spec->n_disks; i++) {
-        uint64_t disk_id =
-            i < vm->spec->n_disks ? vm->spec->disks[i]->disk_id : vm->spec->vars_disk_id;
-        const Drover__DiskRecord *disk =
-            disk_id != 0 ? disk_find(cluster_state_view(state), disk_id) : NULL;
+        uint64_t disk_id = i < vm->spec->n_disks ? vm->spec->disks[i]->disk_id : vm->spec->vars_disk_id;
+        const Drover__DiskRecord *disk = disk_id != 0 ? disk_find(cluster_state_view(state), disk_id) : NULL;
         bool making = disk != NULL && disk_is_being_created(disk);
         bool waits = disk != NULL && disk->fault[0] == '\0' && disk_is_awaited(disk);
         if (making || waits) {
@@ -80,9 +77,8 @@ static const char *kind_of_refusal(const char *reason)
 }
 
 /* Nobody has the right to run it. Leases aside, is there room for it at all? */
-static const char *state_without_owner(const Drover__VmRecord *vm,
-                                       const struct cluster_state *state,
-                                       char *ret_reason, size_t size, const char **ret_kind)
+static const char *state_without_owner(const Drover__VmRecord *vm, const struct cluster_state *state, char *ret_reason,
+                                       size_t size, const char **ret_kind)
 {
     const Drover__Standby *standby = standby_of_vm(cluster_state_view(state), vm->vm_id);
     if (standby != NULL && standby_bars(cluster_state_view(state), vm->vm_id) && (wanted_up(vm) || !standby->ours)) {
@@ -131,8 +127,7 @@ static const char *state_without_owner(const Drover__VmRecord *vm,
         return "failed"; /* its archive is unusable, and no other host would change that */
     }
     /* The next one has failed already: so have all that could take it. */
-    return placement_failures(vm, host_id) != 0 && vm->last_error[0] != '\0' ? "failed"
-                                                                             : "unowned";
+    return placement_failures(vm, host_id) != 0 && vm->last_error[0] != '\0' ? "failed" : "unowned";
 }
 
 static void tell_devices(const Drover__VmRecord *vm, char *ret_reason, size_t size)
@@ -150,8 +145,7 @@ static void tell_devices(const Drover__VmRecord *vm, char *ret_reason, size_t si
 }
 
 /* Its host reports it. */
-static const char *state_as_seen(const Drover__VmRecord *vm,
-                                 const struct json_vm_seen *seen, const char *owner,
+static const char *state_as_seen(const Drover__VmRecord *vm, const struct json_vm_seen *seen, const char *owner,
                                  char *ret_reason, size_t size, const char **ret_kind)
 {
     const Drover__VmStatus *status = seen->status;
@@ -163,8 +157,7 @@ static const char *state_as_seen(const Drover__VmRecord *vm,
         (void)snprintf(ret_reason, size, "the guest hangs, and has reached its reset limit");
     } else if (status->storage_trouble[0] != '\0' || status->notice[0] != '\0') {
         *ret_kind = status->storage_trouble[0] != '\0' ? "disk" : "other";
-        const char *line = status->storage_trouble[0] != '\0' ? status->storage_trouble
-                                                              : status->notice;
+        const char *line = status->storage_trouble[0] != '\0' ? status->storage_trouble : status->notice;
         (void)snprintf(ret_reason, size, "%s", line);
     } else if (vm_affinity_devices_wait(vm)) {
         *ret_kind = "devices_pending";
@@ -179,8 +172,7 @@ static const char *state_as_seen(const Drover__VmRecord *vm,
     case DROVER__VM_RUN_STATE__VM_RUN_RUNNING:
         return wanted_up(vm) ? "running" : "stopping";
     case DROVER__VM_RUN_STATE__VM_RUN_PAUSED:
-        if (vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING &&
-            vm->started_epoch != vm->epoch) {
+        if (vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING && vm->started_epoch != vm->epoch) {
             /* It waits for the cluster's word about its disks. */
             (void)snprintf(ret_reason, size, "%s", REASON_TEXT(vm, last_error));
             return vm->last_error[0] != '\0' ? "failed" : "starting";
@@ -206,8 +198,8 @@ static const char *state_as_seen(const Drover__VmRecord *vm,
 }
 
 /* Its host is silent. What no proof will ever free waits for a person. */
-static void tell_silence(const Drover__VmRecord *vm, const Drover__HostRecord *host,
-                         const struct json_vm_seen *seen, char *ret_reason, size_t size)
+static void tell_silence(const Drover__VmRecord *vm, const Drover__HostRecord *host, const struct json_vm_seen *seen,
+                         char *ret_reason, size_t size)
 {
     char since[80] = "has not responded since the leader changed";
     if (seen->owner_silent_ms != UINT64_MAX) {
@@ -219,8 +211,7 @@ static void tell_silence(const Drover__VmRecord *vm, const Drover__HostRecord *h
     bool waits = !vm->spec->ha || host->watchdog_ms == 0 || vm->late_writes != NULL;
     if (waits && used > 0 && (size_t)used < size) {
         (void)snprintf(ret_reason + used, size - (size_t)used,
-                       ": if it is powered off, confirm it ('drover node fence %s --confirm-off')",
-                       host->name);
+                       ": if it is powered off, confirm it ('drover node fence %s --confirm-off')", host->name);
     }
 }
 
@@ -257,23 +248,20 @@ static const char *state_of(const Drover__VmRecord *vm, const struct cluster_sta
     }
     if (seen->owner_silent) {
         *ret_kind = "host_unreachable";
-        tell_silence(vm, cluster_state_host(state, vm->owner_host_id), seen, ret_reason,
-                     size);
+        tell_silence(vm, cluster_state_host(state, vm->owner_host_id), seen, ret_reason, size);
         return "unknown";
     }
     if (vm->migration != NULL) {
         return "migrating";
     }
-    bool current = seen->status != NULL && seen->status->epoch == vm->epoch &&
-                   seen->host_id == vm->owner_host_id;
+    bool current = seen->status != NULL && seen->status->epoch == vm->epoch && seen->host_id == vm->owner_host_id;
     /* Until its start is in the log, a migration would be refused as that of a VM that does not run. */
     if (current && seen->status->run_state == DROVER__VM_RUN_STATE__VM_RUN_RUNNING &&
         vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING && vm->started_epoch != vm->epoch) {
         return "starting";
     }
     if (current) {
-        return state_as_seen(vm, seen, json_host_name(state, vm->owner_host_id),
-                             ret_reason, size, ret_kind);
+        return state_as_seen(vm, seen, json_host_name(state, vm->owner_host_id), ret_reason, size, ret_kind);
     }
     if (!wanted_up(vm)) {
         return "stopping";
@@ -289,8 +277,7 @@ const char *json_vm_state(const Drover__VmRecord *vm, const struct cluster_state
     return state_of(vm, state, seen, ret_reason, size, &kind);
 }
 
-static const char *phase_text(const Drover__Migration *migration,
-                              const Drover__VmStatus *source)
+static const char *phase_text(const Drover__Migration *migration, const Drover__VmStatus *source)
 {
     if (migration->phase != DROVER__MIGRATION_PHASE__MIGRATION_PHASE_READY) {
         return "preparing";
@@ -322,24 +309,18 @@ static json_t *json_migration(const Drover__VmRecord *vm, const Drover__Migratio
     if (migration == NULL) {
         return json_null();
     }
-    const Drover__VmStatus *source =
-        seen->status != NULL && seen->status->epoch == vm->epoch ? seen->status : NULL;
+    const Drover__VmStatus *source = seen->status != NULL && seen->status->epoch == vm->epoch ? seen->status : NULL;
     const Drover__VmMigrationStatus *progress =
         source != NULL && source->migration != NULL ? source->migration : &nothing;
-    uint64_t done = progress->bytes_total > progress->bytes_remaining
-                        ? progress->bytes_total - progress->bytes_remaining
-                        : 0;
-    uint64_t percent =
-        progress->bytes_total == 0 ? 0 : done / (progress->bytes_total / 100 + 1);
-    json_t *object = json_pack("{s:s?, s:s?, s:I, s:s, s:b, s:i, s:I, s:I, s:I}", "source",
-                               json_host_name(state, migration->source_host_id), "target",
-                               json_host_name(state, migration->target_host_id), "epoch",
-                               (json_int_t)migration->next_epoch, "phase",
-                               phase_text(migration, source), "cancel_wanted",
-                               migration->cancel_wanted, "round", (int)progress->round,
-                               "bytes_total", (json_int_t)progress->bytes_total,
-                               "bytes_remaining", (json_int_t)progress->bytes_remaining,
-                               "progress_percent", (json_int_t)percent);
+    uint64_t done =
+        progress->bytes_total > progress->bytes_remaining ? progress->bytes_total - progress->bytes_remaining : 0;
+    uint64_t percent = progress->bytes_total == 0 ? 0 : done / (progress->bytes_total / 100 + 1);
+    json_t *object = json_pack(
+        "{s:s?, s:s?, s:I, s:s, s:b, s:i, s:I, s:I, s:I}", "source", json_host_name(state, migration->source_host_id),
+        "target", json_host_name(state, migration->target_host_id), "epoch", (json_int_t)migration->next_epoch, "phase",
+        phase_text(migration, source), "cancel_wanted", migration->cancel_wanted, "round", (int)progress->round,
+        "bytes_total", (json_int_t)progress->bytes_total, "bytes_remaining", (json_int_t)progress->bytes_remaining,
+        "progress_percent", (json_int_t)percent);
     json_t *rest = json_pack(
         "{s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:i, s:i, s:f, s:I, s:s, s:s}", "bytes_per_second",
         (json_int_t)progress->bytes_per_second, "dirty_bytes_per_second", (json_int_t)progress->dirty_bytes_per_second,
@@ -372,18 +353,18 @@ static json_t *json_pending(const Drover__VmRecord *vm, const struct cluster_sta
     migration.begun_unix_ms = pending->run->begun_unix_ms;
     json_t *object = json_migration(vm, &migration, state, &(struct json_vm_seen){0});
     if (disk != NULL) {
-        (void)json_object_update_new(
-            object, json_pack("{s:s, s:I, s:I, s:i, s:I}", "phase", "moving_replicas", "bytes_total",
-                              (json_int_t)disk->move->total_bytes, "bytes_remaining",
-                              (json_int_t)move_progress_left_bytes(disk->move), "progress_percent",
-                              (int)move_progress_percent(disk->move), "bytes_per_second", (json_int_t)disk->move->rate));
+        (void)json_object_update_new(object,
+                                     json_pack("{s:s, s:I, s:I, s:i, s:I}", "phase", "moving_replicas", "bytes_total",
+                                               (json_int_t)disk->move->total_bytes, "bytes_remaining",
+                                               (json_int_t)move_progress_left_bytes(disk->move), "progress_percent",
+                                               (int)move_progress_percent(disk->move), "bytes_per_second",
+                                               (json_int_t)disk->move->rate));
     }
     return object;
 }
 
 /* What its owner still needs of the host that it has left; null: nothing. */
-static json_t *json_postcopy(const Drover__VmRecord *vm,
-                             const struct cluster_state *state,
+static json_t *json_postcopy(const Drover__VmRecord *vm, const struct cluster_state *state,
                              const Drover__VmStatus *status)
 {
     const Drover__Dependence *dependence = vm->dependence;
@@ -391,14 +372,12 @@ static json_t *json_postcopy(const Drover__VmRecord *vm,
     if (dependence == NULL) {
         return json_null();
     }
-    return json_pack("{s:s?, s:b, s:b, s:I}", "source",
-                     json_host_name(state, dependence->host_id), "lost", dependence->lost,
-                     "interrupted", move != NULL && move->interrupted, "bytes_remaining",
+    return json_pack("{s:s?, s:b, s:b, s:I}", "source", json_host_name(state, dependence->host_id), "lost",
+                     dependence->lost, "interrupted", move != NULL && move->interrupted, "bytes_remaining",
                      (json_int_t)(move != NULL ? move->bytes_remaining : 0));
 }
 
-static const char *encryption_text(const Drover__MigrationFigures *figures,
-                                   Drover__MoveEncryption encryption)
+static const char *encryption_text(const Drover__MigrationFigures *figures, Drover__MoveEncryption encryption)
 {
     if (figures->over_rdma) {
         return "none";
@@ -468,16 +447,13 @@ static json_t *json_guest_memory(const Drover__VmStatus *status)
     if (balloon == NULL || !balloon->has_driver) {
         return json_null();
     }
-    json_t *object =
-        json_pack("{s:I, s:I}", "actual_bytes", (json_int_t)balloon->actual_bytes,
-                  "reported_bytes", (json_int_t)balloon->reported_bytes);
+    json_t *object = json_pack("{s:I, s:I}", "actual_bytes", (json_int_t)balloon->actual_bytes, "reported_bytes",
+                               (json_int_t)balloon->reported_bytes);
     if (object != NULL && balloon->has_stats) {
-        json_t *told = json_pack("{s:I, s:I, s:I, s:I, s:I}", "stats_age_ms",
-                                 (json_int_t)balloon->stats_age_ms, "total_bytes",
-                                 (json_int_t)balloon->total_bytes, "free_bytes",
+        json_t *told = json_pack("{s:I, s:I, s:I, s:I, s:I}", "stats_age_ms", (json_int_t)balloon->stats_age_ms,
+                                 "total_bytes", (json_int_t)balloon->total_bytes, "free_bytes",
                                  (json_int_t)balloon->free_bytes, "available_bytes",
-                                 (json_int_t)balloon->available_bytes, "cache_bytes",
-                                 (json_int_t)balloon->cache_bytes);
+                                 (json_int_t)balloon->available_bytes, "cache_bytes", (json_int_t)balloon->cache_bytes);
         (void)json_object_update(object, told);
         json_decref(told);
     }
@@ -491,9 +467,7 @@ static void tell_disks(json_t *object, const Drover__VmSpec *spec, const struct 
     for (size_t i = 0; i < spec->n_disks; i++) {
         json_t *shown = json_array_get(json_object_get(object, "disks"), i);
         const Drover__DiskRecord *disk =
-            spec->disks[i]->disk_id != 0
-                ? disk_find(cluster_state_view(state), spec->disks[i]->disk_id)
-                : NULL;
+            spec->disks[i]->disk_id != 0 ? disk_find(cluster_state_view(state), spec->disks[i]->disk_id) : NULL;
         char size[JSON_SIZE_TEXT_SIZE];
         (void)json_object_del(shown, "copies");
         if (disk == NULL) {
@@ -544,22 +518,18 @@ static bool fills_disk(const Drover__VmRecord *vm, const struct cluster_state *s
                                     (disk->backup != NULL || disk->image_id != 0));
 }
 
-json_t *json_vm(const Drover__VmRecord *vm, const struct cluster_state *state,
-                const struct json_vm_seen *seen)
+json_t *json_vm(const Drover__VmRecord *vm, const struct cluster_state *state, const struct json_vm_seen *seen)
 {
     char reason[400];
     const char *kind = NULL;
     const char *text = state_of(vm, state, seen, reason, sizeof(reason), &kind);
-    bool current =
-        seen->leads && seen->status != NULL && seen->status->epoch == vm->epoch;
-    json_t *since =
-        current ? json_integer((json_int_t)seen->status->uptime_ms) : json_null();
+    bool current = seen->leads && seen->status != NULL && seen->status->epoch == vm->epoch;
+    json_t *since = current ? json_integer((json_int_t)seen->status->uptime_ms) : json_null();
     bool has_started = vm->owner_host_id != 0 && vm->started_epoch == vm->epoch && vm->started_unix_ms != 0;
     char balloon[JSON_SIZE_TEXT_SIZE], processor[PLACEMENT_PROCESSOR_NAME_SIZE], hidden[CPU_TRAITS_NAMES_SIZE];
     placement_processor_hidden_from(cluster_state_view(state), vm, hidden);
-    json_size_text(vm->balloon_bytes != 0 ? vm->balloon_bytes : vm->spec->memory_bytes,
-                   balloon);
-    return json_pack(
+    json_size_text(vm->balloon_bytes != 0 ? vm->balloon_bytes : vm->spec->memory_bytes, balloon);
+    json_t *object = json_pack(
         "{s:s, s:I, s:s, s:o, s:s, s:s, s:s?, s:I, s:o, s:o, s:s, s:o, s:o, s:o, s:o, s:I, "
         "s:b, s:b, s:I, s:i, "
         "s:I, s:o, s:b, s:o, s:I, s:b, s:b, s:o, s:s, s:s, s:s, s:o, s:b, s:o, s:o, s:b}",
@@ -571,10 +541,9 @@ json_t *json_vm(const Drover__VmRecord *vm, const struct cluster_state *state,
         "postcopy", json_postcopy(vm, state, current ? seen->status : NULL), "last_migration",
         json_figures(vm->last_migration), "proof_index", (json_int_t)vm->proof_index, "guest_panicked",
         current && seen->status->guest_panicked, "guest_hung", vm->hung && vm->owner_host_id != 0, "hang_resets",
-        (json_int_t)vm->hang_resets, "machine", vm->spec->container ? 0 : (int)placement_machine(state, vm),
-        "panics", (json_int_t)vm->panics, "failures", json_failures(vm, state),
-        "vmm_outdated", current && seen->status->outdated, "addresses",
-        json_addresses(vm, current ? seen->status : NULL), "applied_index",
+        (json_int_t)vm->hang_resets, "machine", vm->spec->container ? 0 : (int)placement_machine(state, vm), "panics",
+        (json_int_t)vm->panics, "failures", json_failures(vm, state), "vmm_outdated", current && seen->status->outdated,
+        "addresses", json_addresses(vm, current ? seen->status : NULL), "applied_index",
         (json_int_t)cluster_state_applied_index(state), "stale", !seen->leads, "agent_answers",
         current && seen->status->agent_answers, "guest_system", json_text(current ? seen->status->guest_system : ""),
         "cpu_model", placement_processor_name(placement_processor_of(vm), processor), "cpu_hidden", hidden, "usb",
@@ -583,4 +552,7 @@ json_t *json_vm(const Drover__VmRecord *vm, const struct cluster_state *state,
         current && old_vmm_needs_restart(seen->status), "hang_detection",
         json_hang_detection(vm, state, current ? seen->status : NULL), "replica_move",
         json_move(json_move_disk(vm, state), state), "fills_disk", fills_disk(vm, state, seen));
+    const Drover__TaskRecord *task = task_record_find(cluster_state_view(state), vm->task_id);
+    (void)json_object_set_new(object, "task", task != NULL ? json_string(TASK_RECORD_ID(task)) : json_null());
+    return object;
 }

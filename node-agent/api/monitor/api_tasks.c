@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/cleanup.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/task/task_record.h"
 #include "node-agent/api/auth/api_permissions.h"
 #include "node-agent/api/auth/local_actor.h"
 #include "node-agent/api/cluster/api_status.h"
@@ -36,10 +37,14 @@ static bool sees(const struct api_call *call, const struct task *task)
  */
 static const char *role_refusal(const struct api_call *call, const struct task *task)
 {
-    if (task->kind == TASK_IMPORT || task->kind == TASK_UPDATE) {
+    if (task->kind == TASK_IMPORT || task->kind == TASK_UPDATE || task->kind == TASK_HOST_SHUTDOWN ||
+        task->kind == TASK_CLUSTER_SHUTDOWN) {
         return call->who.role >= DROVER__USER_ROLE__USER_ROLE_ADMIN ? NULL : "this requires the role admin";
     }
-    if (task->kind != TASK_BACKUP || task->by == NULL || strcmp(task->by, local_actor_or_user(call)) != 0) {
+    bool own = task->by != NULL && strcmp(task->by, local_actor_or_user(call)) == 0;
+    bool of_vm =
+        task->kind == TASK_RESTART || (task->kind == TASK_SHUTDOWN && task->record->action == TASK_ACTION(NONE));
+    if (!of_vm && !(task->kind == TASK_BACKUP && own)) {
         return call->who.role >= DROVER__USER_ROLE__USER_ROLE_OPERATOR
                    ? NULL
                    : "this requires the role operator for the whole cluster";
@@ -123,7 +128,7 @@ static const char *state_name(const struct task *task, const struct task_status 
 
 static const char *target_name(const struct task *task, const struct task_status *status)
 {
-    if (task->kind == TASK_DRAIN) {
+    if (task->kind == TASK_DRAIN || task->kind == TASK_HOST_SHUTDOWN) {
         return status->host;
     }
     return status->vm != NULL ? status->vm : task->disk != NULL ? task->disk->name : NULL;
@@ -149,7 +154,9 @@ static json_t *task_json(struct api_call *call, const struct task *task)
     struct task_status status;
     read_status(call, task, &status);
     const char *refusal = status.cancel_refusal != NULL ? status.cancel_refusal : role_refusal(call, task);
-    bool may_name_target = task->result == TASK_FAILED && (task->kind == TASK_BACKUP || task->kind == TASK_RESTORE);
+    bool may_name_target =
+        task->result == TASK_FAILED && (task->kind == TASK_BACKUP || task->kind == TASK_RESTORE ||
+                                        (task->record != NULL && task->record->action == TASK_ACTION(RESTORE)));
     const char *detail =
         may_name_target ? api_permissions_backup_text(call, status.detail) : api_permissions_text(call, status.detail);
     uint64_t until_unix_ms = task->result == TASK_ACTIVE ? api_now_ms(call->core) : task->ended_unix_ms;
@@ -160,6 +167,10 @@ static json_t *task_json(struct api_call *call, const struct task *task)
                                "detail", json_text(detail), "cancellable", refusal == NULL, "cancel_refusal", refusal);
     set_number(object, "started_unix_ms", task->begun_unix_ms, task->begun_unix_ms != 0);
     set_number(object, "ended_unix_ms", task->ended_unix_ms, task->result != TASK_ACTIVE);
+    static const char *const phases[] = {"prepare", "migrate", "shutdown", "power_off", "act", "start"}; /* TaskPhase */
+    bool has_phase = task->record != NULL && task->result == TASK_ACTIVE;
+    set_number(object, "deadline_unix_ms", has_phase ? task->record->deadline_unix_ms : 0, has_phase);
+    (void)json_object_set_new(object, "phase", has_phase ? json_string(phases[task->record->phase]) : json_null());
     set_number(object, "duration_ms", until_unix_ms > task->begun_unix_ms ? until_unix_ms - task->begun_unix_ms : 0,
                task->begun_unix_ms != 0);
     set_number(object, "percent", (uint64_t)status.percent, status.percent >= 0);
@@ -201,7 +212,7 @@ void api_task_show(struct api_call *call)
 /* ---- the list ---------------------------------------------------------------------- */
 
 struct filter {
-    char state[16], kind[16], vm[LIMIT_NAME_SIZE + 1]; /* "": any */
+    char state[16], kind[24], vm[LIMIT_NAME_SIZE + 1]; /* "": any */
 };
 
 /* By the name that the list shows, which a deleted VM has too. */
@@ -263,6 +274,71 @@ void api_task_list(struct api_call *call)
            json_pack("{s:o, s:I, s:I, s:I}", "tasks", tasks, "total", total, "active", active, "failed", failed));
 }
 
+/* ---- batches ----------------------------------------------------------------------- */
+
+void api_task_begun(struct api_call *call, uint64_t record_id)
+{
+    struct task task;
+    const Drover__TaskRecord *record = task_record_find(cluster_state_view(api_state(call)), record_id);
+    if (record == NULL || tasks_find(api_state(call), TASK_RECORD_ID(record), &task) != 0) {
+        api_refuse(call, DROVER_ENOTFOUND, "task_not_found", API_NO_TASK);
+    } else {
+        finish(call, 202, task_json(call, &task));
+    }
+}
+
+static int read_batch_vms(const struct api_call *call, const json_t *vms, Drover__TaskBatch *batch, struct error *err)
+{
+    for (size_t i = 0; i < json_array_size(vms); i++) {
+        struct json_reader reader;
+        json_reader_init(&reader, json_array_get(vms, i), "vms[].", err);
+        json_reader_require(&reader, "name");
+        const char *name = json_reader_text(&reader, "name", "");
+        const Drover__VmRecord *vm = cluster_state_vm_by_name(api_state(call), name);
+        if (json_reader_end(&reader) != 0) {
+            return err->code;
+        }
+        if (vm == NULL) {
+            return error_refuse_field(err, DROVER_ENOTFOUND, "vm_not_found", "vms",
+                                      "VM '%.63s{vm}' does not exist: see 'drover vm list'", name);
+        }
+        batch->vm_ids[batch->n_vm_ids++] = vm->vm_id;
+    }
+    return 0;
+}
+
+void api_task_batch(struct api_call *call)
+{
+    struct error err = {0};
+    struct json_reader reader;
+    uint64_t vm_ids[TASK_BATCH_VMS_MAX];
+    Drover__TaskBatch batch = DROVER__TASK_BATCH__INIT;
+    batch.vm_ids = vm_ids;
+    api_reader_init(&reader, call, &err);
+    json_reader_require(&reader, "action");
+    json_reader_require(&reader, "vms");
+    const char *action = json_reader_text(&reader, "action", ""), *target = json_reader_text(&reader, "target", "");
+    const json_t *vms = json_reader_array(&reader, "vms", TASK_BATCH_VMS_MAX);
+    if (json_reader_end(&reader) != 0 || read_batch_vms(call, vms, &batch, &err) != 0) {
+        api_fail_err(call, &err);
+        return;
+    }
+    batch.action = strcmp(action, "reboot") == 0    ? TASK_ACTION(REBOOT)
+                   : strcmp(action, "migrate") == 0 ? TASK_ACTION(MIGRATE)
+                                                    : TASK_ACTION(NONE);
+    const Drover__HostRecord *host = cluster_state_host_by_name(api_state(call), target);
+    if (target[0] != '\0' && (host == NULL || batch.action != TASK_ACTION(MIGRATE))) {
+        api_refuse_field(call, DROVER_EBADINPUT, "batch_invalid", "target",
+                         "target: specify a host from 'drover node list', and only for migrations");
+        return;
+    }
+    batch.target_host_id = host != NULL ? host->host_id : 0;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    command.what_case = DROVER__COMMAND__WHAT_TASK_BATCH;
+    command.task_batch = &batch;
+    api_propose(call, &command, api_task_begun);
+}
+
 /* ---- cancellation ------------------------------------------------------------------ */
 
 void api_task_cancelled(struct api_call *call, uint64_t result_id)
@@ -283,7 +359,12 @@ static void propose_cancel(struct api_call *call, const struct task *task)
     Drover__ImportSet import = DROVER__IMPORT_SET__INIT;
     Drover__UpdateEnd update = DROVER__UPDATE_END__INIT;
     Drover__ReplicaMoveCancel move = DROVER__REPLICA_MOVE_CANCEL__INIT;
-    if (task->kind == TASK_MOVE) {
+    Drover__TaskCancel recorded = DROVER__TASK_CANCEL__INIT;
+    if (task->record != NULL) {
+        recorded.task_id = task->key;
+        command.what_case = DROVER__COMMAND__WHAT_TASK_CANCEL;
+        command.task_cancel = &recorded;
+    } else if (task->kind == TASK_MOVE) {
         move.disk_id = task->disk->disk_id;
         move.move_index = task->key;
         command.what_case = DROVER__COMMAND__WHAT_REPLICA_MOVE_CANCEL;

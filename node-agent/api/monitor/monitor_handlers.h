@@ -41,6 +41,8 @@ void api_task_list(struct api_call *call);
 void api_task_show(struct api_call *call);
 void api_task_cancel(struct api_call *call);
 void api_task_cancelled(struct api_call *call, uint64_t result_id);
+void api_task_batch(struct api_call *call);
+void api_task_begun(struct api_call *call, uint64_t record_id);
 /* The VM that the task of "tasks/@" is about, if the client may see that task; else NULL. */
 const Drover__VmRecord *api_task_vm(const struct api_call *call);
 

@@ -4,12 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "consensus/placement/admission.h"
 #include "consensus/placement/affinity.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/host_grade.h"
 #include "consensus/state/monitor/uplinks.h"
 #include "consensus/state/storage/bin.h"
+#include "consensus/state/task/task_record.h"
 #include "consensus/state/vm/named_hosts.h"
 #include "node-agent/api/auth/api_permissions.h"
 #include "node-agent/api/cluster/api_status.h"
@@ -25,7 +27,8 @@ static void hide_others(const struct api_call *call, json_t *vm)
     (void)json_object_del(json_object_get(vm, "spec"), "apart_from");
     (void)json_object_del(json_object_get(vm, "spec"), "together_with");
     api_permissions_hide(call, vm, "reason");
-    json_array_foreach(json_object_get(vm, "failures"), index, failure) {
+    json_array_foreach(json_object_get(vm, "failures"), index, failure)
+    {
         api_permissions_hide(call, failure, "reason");
     }
 }
@@ -116,8 +119,7 @@ void api_vm_answer(struct api_call *call, unsigned status)
 
 void api_vm_show(struct api_call *call)
 {
-    const Drover__VmRecord *vm =
-        cluster_state_vm_by_name(api_state(call), call->segments[1]);
+    const Drover__VmRecord *vm = cluster_state_vm_by_name(api_state(call), call->segments[1]);
     if (vm == NULL) {
         api_refuse(call, DROVER_ENOTFOUND, "vm_not_found", "no such VM: see 'drover vm list'");
         return;
@@ -138,11 +140,16 @@ void api_vm_deleted(struct api_call *call, uint64_t result_id)
 {
     const struct deletion *deletion = call->context;
     (void)result_id;
+    const Drover__ClusterState *record = cluster_state_view(api_state(call));
+    const Drover__VmRecord *vm = cluster_state_vm(api_state(call), call->subject_id);
+    const Drover__TaskRecord *task = vm != NULL ? task_record_find(record, vm->task_id) : NULL;
+    bool later = task != NULL && task->action == TASK_ACTION(DELETE);
     json_t *name = json_string(call->segments[1]);
-    api_finish(call, 200,
-               json_pack("{s:o, s:I, s:s, s:s, s:b}", "name", name, "id", (json_int_t)call->subject_id, "state",
-                         "deleted", "disks", deletion != NULL ? deletion->disks : "", "bin",
-                         bin_find_vm(cluster_state_view(api_state(call)), call->subject_id) != NULL));
+    api_finish(call, later ? 202 : 200,
+               json_pack("{s:o, s:I, s:s, s:s, s:b, s:s*}", "name", name, "id", (json_int_t)call->subject_id, "state",
+                         later ? "deleting" : "deleted", "disks", deletion != NULL ? deletion->disks : "", "bin",
+                         later || bin_find_vm(record, call->subject_id) != NULL, "task",
+                         later ? TASK_RECORD_ID(task) : NULL));
 }
 
 /* Those of the cluster's that it had, which nobody else remembers: "web,web-2". */
@@ -158,10 +165,24 @@ static void note_disks(struct api_call *call, const Drover__VmRecord *vm, struct
     }
 }
 
+#define KILL_WAIT_MS 5000u
+
+/* A VM that was powered off a moment ago is about to be released. True: the call waits for that. */
+static bool awaits_release(struct api_call *call, const Drover__VmRecord *vm)
+{
+    if (vm->wanted != DROVER__VM_WANTED__VM_WANTED_KILLED || vm->next_start != NULL) {
+        return false;
+    }
+    uint64_t now_ms = clock_now_ms(), until_ms = api_wait_began_ms(call, now_ms) + KILL_WAIT_MS;
+    if (now_ms < until_ms) {
+        api_wait(call, until_ms);
+    }
+    return now_ms < until_ms;
+}
+
 void api_vm_delete(struct api_call *call)
 {
-    const Drover__VmRecord *vm =
-        cluster_state_vm_by_name(api_state(call), call->segments[1]);
+    const Drover__VmRecord *vm = cluster_state_vm_by_name(api_state(call), call->segments[1]);
     if (vm == NULL) {
         api_refuse(call, DROVER_ENOTFOUND, "vm_not_found", "no such VM: see 'drover vm list'");
         return;
@@ -171,6 +192,11 @@ void api_vm_delete(struct api_call *call)
     Drover__VmDelete order = DROVER__VM_DELETE__INIT;
     if (api_query_number(call, "disks", 1, &disks, &err) != 0 || api_revision_read(call, &order.revision, &err) != 0) {
         api_fail_err(call, &err);
+        return;
+    }
+    char stop[16] = "";
+    bool stops = api_query_get(call, "stop", stop, sizeof(stop));
+    if (!stops && awaits_release(call, vm)) {
         return;
     }
     call->subject_id = vm->vm_id;
@@ -184,5 +210,15 @@ void api_vm_delete(struct api_call *call)
     note_disks(call, vm, deletion);
     command.what_case = DROVER__COMMAND__WHAT_VM_DELETE;
     command.vm_delete = &order;
+    Drover__VmShutdown shutdown = DROVER__VM_SHUTDOWN__INIT;
+    if (stops && vm->owner_host_id != 0) {
+        shutdown.vm_id = vm->vm_id;
+        shutdown.kill = strcmp(stop, "kill") == 0;
+        shutdown.action = TASK_ACTION(DELETE);
+        shutdown.with_disks = order.disks;
+        shutdown.revision = order.revision;
+        command.what_case = DROVER__COMMAND__WHAT_VM_SHUTDOWN;
+        command.vm_shutdown = &shutdown;
+    }
     api_propose(call, &command, api_vm_deleted);
 }

@@ -3,11 +3,12 @@
 #include <string.h>
 
 #include "consensus/placement/placement.h"
+#include "consensus/placement/placement_target.h"
 #include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
-#include "consensus/state/record.h"
 #include "consensus/state/storage/replica_move.h"
+#include "consensus/state/task/task_record.h"
 #include "consensus/state/vm/migration_defaults.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_core.h"
@@ -23,8 +24,7 @@
 
 static const Drover__VmRecord *named(struct api_call *call)
 {
-    const Drover__VmRecord *vm =
-        cluster_state_vm_by_name(api_state(call), call->segments[1]);
+    const Drover__VmRecord *vm = cluster_state_vm_by_name(api_state(call), call->segments[1]);
     if (vm == NULL) {
         api_refuse(call, DROVER_ENOTFOUND, "vm_not_found", "no such VM: see 'drover vm list'");
     } else {
@@ -70,10 +70,8 @@ static Drover__VmWanted wanted_of(const char *action)
         const char *action;
         Drover__VmWanted wanted;
     } rows[] = {
-        {"start", DROVER__VM_WANTED__VM_WANTED_RUNNING},
-        {"resume", DROVER__VM_WANTED__VM_WANTED_RUNNING},
-        {"pause", DROVER__VM_WANTED__VM_WANTED_PAUSED},
-        {"stop", DROVER__VM_WANTED__VM_WANTED_STOPPED},
+        {"start", DROVER__VM_WANTED__VM_WANTED_RUNNING}, {"resume", DROVER__VM_WANTED__VM_WANTED_RUNNING},
+        {"pause", DROVER__VM_WANTED__VM_WANTED_PAUSED},  {"stop", DROVER__VM_WANTED__VM_WANTED_STOPPED},
         {"kill", DROVER__VM_WANTED__VM_WANTED_KILLED},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
@@ -105,7 +103,8 @@ void api_vm_wanted(struct api_call *call)
 {
     const char *action = call->segments[2];
     bool anyway = false;
-    const Drover__VmRecord *vm = body_is_empty(call, strcmp(action, "start") == 0 ? &anyway : NULL) ? named(call) : NULL;
+    const Drover__VmRecord *vm =
+        body_is_empty(call, strcmp(action, "start") == 0 ? &anyway : NULL) ? named(call) : NULL;
     if (vm == NULL) {
         return;
     }
@@ -113,7 +112,7 @@ void api_vm_wanted(struct api_call *call)
                           ? "this VM belongs to the self-test: end that with 'drover cluster selftest --cancel'"
                           : objection(vm, action);
     if (why != NULL) {
-        const char *reason = objection(vm, action) != why                      ? "vm_belongs_to_selftest"
+        const char *reason = objection(vm, action) != why                        ? "vm_belongs_to_selftest"
                              : vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED ? "vm_paused"
                                                                                  : "vm_stopped";
         api_refuse(call, DROVER_EWRONGSTATE, reason, "%s", why);
@@ -122,7 +121,9 @@ void api_vm_wanted(struct api_call *call)
     Drover__VmWanted wanted = wanted_of(action);
     /* One that no host could start is tried anew. */
     bool anew = vm->owner_host_id == 0 && vm->n_failures > 0;
-    if (vm->wanted == wanted && !anew) {
+    const Drover__TaskRecord *task = task_record_find(cluster_state_view(api_state(call)), vm->task_id);
+    bool meets_task = vm->next_start != NULL || task_record_is_active(task);
+    if (vm->wanted == wanted && !anew && !meets_task) {
         api_vm_answer(call, 200); /* recorded long since */
         return;
     }
@@ -149,55 +150,8 @@ static bool host_usable(const void *owner, uint64_t host_id)
     return view->core->backend->host_usable(view->core->owner, host_id);
 }
 
-/* Also a host to which the VM's replicas must move first. */
-static int check_target(const struct cluster_state *state, const struct placement_view *view,
-                        const Drover__VmRecord *vm, uint64_t host_id, struct error *err)
-{
-    const Drover__ClusterState *record = cluster_state_view(state);
-    if (!placement_replicas_are_missing(record, vm, host_id)) {
-        return placement_check(state, view, vm, host_id, err);
-    }
-    int rv = placement_check_moved(state, view, vm, host_id, err);
-    return rv != 0 ? rv : placement_replicas_check(record, vm, host_id, err);
-}
-
-static int choose_target(struct api_call *call, const Drover__VmRecord *vm,
-                         const char *target, struct placement_choice *ret_choice,
-                         struct error *err)
-{
-    const struct cluster_state *state = api_state(call);
-    const struct view_owner owner = {call->core};
-    const struct placement_view view = {host_usable, &owner};
-    if (target[0] == '\0') {
-        placement_judge(state, &view, vm, vm->owner_host_id, ret_choice);
-        if (ret_choice->host_id == 0) {
-            struct placement_replicas replicas;
-            placement_replicas_init(&replicas, state);
-            placement_judge_moved(state, &view, vm, placement_replicas_targets(&replicas, vm), ret_choice);
-        }
-        if (ret_choice->host_id == 0 && !placement_replicas_explain(state, &view, vm, err)) {
-            (void)placement_choose(state, &view, vm, vm->owner_host_id, err); /* tells why */
-        }
-        return ret_choice->host_id == 0 ? err->code : check_target(state, &view, vm, ret_choice->host_id, err);
-    }
-    const Drover__HostRecord *host = cluster_state_host_by_name(state, target);
-    if (host == NULL) {
-        return error_refuse_field(err, DROVER_ENOTFOUND, "target_not_found", "target",
-                                  "target: host '%.63s{host}' does not exist: see 'drover node list'", target);
-    }
-    if (host->host_id == vm->owner_host_id) {
-        return error_refuse_field(err, DROVER_EWRONGSTATE, "vm_already_on_host", "target",
-                                  "VM '%s{vm}' is already on %s: choose another host", vm->spec->name, target);
-    }
-    bool missing = placement_replicas_are_missing(cluster_state_view(state), vm, host->host_id);
-    placement_judge_moved(state, &view, vm,
-                          (uint32_t)missing << record_host_position(cluster_state_view(state), host->host_id), ret_choice);
-    ret_choice->host_id = host->host_id;
-    return check_target(state, &view, vm, host->host_id, err);
-}
-
-static int transport_of(const struct api_call *call, const char *text,
-                        Drover__MigrationTransport *ret_transport, struct error *err)
+static int transport_of(const struct api_call *call, const char *text, Drover__MigrationTransport *ret_transport,
+                        struct error *err)
 {
     static const char *const names[] = {"tcp", "rdma", "auto"}; /* by number */
     /* Its release came with the same one's (proto/cluster/vm.proto). */
@@ -220,8 +174,8 @@ static int transport_of(const struct api_call *call, const char *text,
 }
 
 /* What the guest may do before all of its memory is there. */
-static int read_postcopy(const struct api_call *call, const char *text,
-                         Drover__MigrationPostcopy *ret_postcopy, struct error *err)
+static int read_postcopy(const struct api_call *call, const char *text, Drover__MigrationPostcopy *ret_postcopy,
+                         struct error *err)
 {
     static const char *const names[] = {
         [DROVER__MIGRATION_POSTCOPY__MIGRATION_POSTCOPY_NEVER] = "never",
@@ -257,18 +211,15 @@ void api_vm_migrate(struct api_call *call)
     Drover__MigrationBegin begin = DROVER__MIGRATION_BEGIN__INIT;
     api_reader_init(&reader, call, &err);
     const char *target = json_reader_text(&reader, "target", "");
-    begin.max_downtime_ms = (uint32_t)json_reader_number(&reader, "max_downtime_ms", 1,
-                                                         MAX_DOWNTIME_MS_MAX, 0);
-    begin.deadline_s =
-        (uint32_t)json_reader_number(&reader, "deadline_s", 1, DEADLINE_S_MAX, 0);
+    begin.max_downtime_ms = (uint32_t)json_reader_number(&reader, "max_downtime_ms", 1, MAX_DOWNTIME_MS_MAX, 0);
+    begin.deadline_s = (uint32_t)json_reader_number(&reader, "deadline_s", 1, DEADLINE_S_MAX, 0);
     begin.predict_only = json_reader_bool(&reader, "predict_only", false);
     const char *transport = json_reader_text(&reader, "transport", "tcp");
     const char *postcopy = json_reader_text(&reader, "postcopy", "never");
     bool has_defaults = cluster_state_view(api_state(call))->level >= MIGRATION_DEFAULTS_LEVEL;
     begin.transport_given = has_defaults && json_is_string(json_object_get(call->body, "transport"));
     begin.postcopy_given = has_defaults && json_is_string(json_object_get(call->body, "postcopy"));
-    if (json_reader_end(&reader) != 0 ||
-        transport_of(call, transport, &begin.transport, &err) != 0 ||
+    if (json_reader_end(&reader) != 0 || transport_of(call, transport, &begin.transport, &err) != 0 ||
         read_postcopy(call, postcopy, &begin.postcopy, &err) != 0) {
         api_fail_err(call, &err);
         return;
@@ -312,7 +263,9 @@ void api_vm_migrate(struct api_call *call)
     }
     struct placement_choice choice;
     struct placement_record placement;
-    int rv = choose_target(call, vm, target, &choice, &err);
+    const struct view_owner owner = {call->core};
+    const struct placement_view view = {host_usable, &owner};
+    int rv = placement_target_choose(api_state(call), &view, vm, target, &choice, &err);
     if (rv != 0) {
         api_fail_as(call, rv, &err);
         return;
@@ -332,9 +285,8 @@ void api_vm_migrate(struct api_call *call)
         placement.placement.cause = DROVER__PLACEMENT_CAUSE__PLACEMENT_CAUSE_NAMED;
     }
     begin.target_host_id = choice.host_id;
-    begin.placement = cluster_state_view(api_state(call))->level >= 1 && !begin.predict_only
-                          ? &placement.placement
-                          : NULL;
+    begin.placement =
+        cluster_state_view(api_state(call))->level >= 1 && !begin.predict_only ? &placement.placement : NULL;
     begin.vm_id = vm->vm_id;
     begin.expected_epoch = vm->epoch;
     command.what_case = DROVER__COMMAND__WHAT_MIGRATION_BEGIN;
@@ -399,6 +351,7 @@ void api_vm_rename(struct api_call *call)
     api_reader_init(&reader, call, &err);
     json_reader_require(&reader, "name");
     order.name = (char *)(uintptr_t)json_reader_text(&reader, "name", ""); /* only packed from */
+    bool restart = json_reader_bool(&reader, "restart", false);
     if (json_reader_end(&reader) != 0) {
         api_fail_err(call, &err);
         return;
@@ -410,6 +363,14 @@ void api_vm_rename(struct api_call *call)
     order.vm_id = vm->vm_id;
     command.what_case = DROVER__COMMAND__WHAT_VM_RENAME;
     command.vm_rename = &order;
+    Drover__VmShutdown shutdown = DROVER__VM_SHUTDOWN__INIT;
+    if (restart && vm->owner_host_id != 0 && strcmp(order.name, vm->spec->name) != 0) {
+        shutdown.vm_id = vm->vm_id;
+        shutdown.action = TASK_ACTION(RENAME);
+        shutdown.new_name = order.name;
+        command.what_case = DROVER__COMMAND__WHAT_VM_SHUTDOWN;
+        command.vm_shutdown = &shutdown;
+    }
     api_propose(call, &command, api_vm_answer_200);
 }
 
@@ -434,9 +395,9 @@ static int check_stream(const struct cluster_state *state, const Drover__VmRecor
 {
     const char *name = vm->spec->name;
     if (handle == api_vm_exec && !vm->spec->container) {
-        return error_refuse(err, DROVER_EWRONGSTATE, "vm_not_container",
-                            "cannot run a command in '%s': it is a VM, not a container; use SSH or 'drover vm console %s'",
-                            name, name);
+        return error_refuse(
+            err, DROVER_EWRONGSTATE, "vm_not_container",
+            "cannot run a command in '%s': it is a VM, not a container; use SSH or 'drover vm console %s'", name, name);
     }
     if (handle == api_vm_screen && vm->spec->container) {
         return error_refuse(err, DROVER_EWRONGSTATE, "vm_has_no_screen",
@@ -472,8 +433,7 @@ bool api_vm_route_is_stream(const struct api_route *route)
 
 /* The VM whose console, screen or command this is, and the host that it runs on. `ret_socket`: NULL for the serial one. */
 static int console_find(struct api_call *call, const char *path, const char **ret_socket,
-                        const Drover__VmRecord **ret_vm, const Drover__HostRecord **ret_host,
-                        struct error *err)
+                        const Drover__VmRecord **ret_vm, const Drover__HostRecord **ret_host, struct error *err)
 {
     if (strlen(path) >= sizeof(call->path)) {
         return error_refuse(err, DROVER_EBADINPUT, "path_too_long", "the path is too long");
@@ -506,13 +466,12 @@ static int console_find(struct api_call *call, const char *path, const char **re
 static uint64_t console_epoch(const Drover__VmRecord *vm, uint64_t self_id)
 {
     const Drover__Migration *migration = vm->migration;
-    return vm->owner_host_id == self_id                              ? vm->epoch
+    return vm->owner_host_id == self_id                                ? vm->epoch
            : migration != NULL && migration->target_host_id == self_id ? migration->next_epoch
-                                                                     : 0;
+                                                                       : 0;
 }
 
-int api_core_console(struct api_core *core, const char *path, char *ret_socket_path,
-                     size_t size, struct error *err)
+int api_core_console(struct api_core *core, const char *path, char *ret_socket_path, size_t size, struct error *err)
 {
     struct api_call call = {.core = core, .method = "GET"};
     struct api_self self = {0};
@@ -530,8 +489,7 @@ int api_core_console(struct api_core *core, const char *path, char *ret_socket_p
                             "VM '%s{vm}' is on host '%s{host}': connect to that host at %s", vm->spec->name,
                             owner->name, owner->api_address);
     }
-    rv = core->backend->serial_path(core->owner, vm->vm_id, epoch, ret_socket_path,
-                                    size);
+    rv = core->backend->serial_path(core->owner, vm->vm_id, epoch, ret_socket_path, size);
     char *name = rv == 0 ? strrchr(ret_socket_path, '/') : NULL;
     if (rv == 0 && socket_name != NULL) {
         size_t room = name == NULL ? 0 : size - (size_t)(name + 1 - ret_socket_path);
@@ -547,8 +505,7 @@ int api_core_console(struct api_core *core, const char *path, char *ret_socket_p
     return 0;
 }
 
-bool api_core_screen_elsewhere(struct api_core *core, const char *path, char *ret_address,
-                               size_t size)
+bool api_core_screen_elsewhere(struct api_core *core, const char *path, char *ret_address, size_t size)
 {
     struct api_call call = {.core = core, .method = "GET"};
     struct api_self self = {0};
@@ -560,6 +517,5 @@ bool api_core_screen_elsewhere(struct api_core *core, const char *path, char *re
         return false;
     }
     core->backend->self(core->owner, &self);
-    return owner->host_id != self.host_id &&
-           (size_t)snprintf(ret_address, size, "%s", owner->api_address) < size;
+    return owner->host_id != self.host_id && (size_t)snprintf(ret_address, size, "%s", owner->api_address) < size;
 }

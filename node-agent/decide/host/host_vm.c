@@ -27,8 +27,8 @@
 /* ---- orders --------------------------------------------------------------------------
  */
 
-void host_order(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
-                enum host_order kind, Drover__ControlRequest *request, uint64_t now_ms)
+void host_order(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm, enum host_order kind,
+                Drover__ControlRequest *request, uint64_t now_ms)
 {
     uint64_t again_ms = vmm->ordered_ms[kind] + core->timing.retry_ms;
     if (vmm->ordered_ms[kind] != 0 && now_ms < again_ms && kind != HOST_ORDER_LEASE) {
@@ -41,22 +41,19 @@ void host_order(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm
     core->ops->order_vmm(core->owner, vm->vm_id, vmm->epoch, request);
 }
 
-void host_order_quit(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
-                     uint64_t now_ms)
+void host_order_quit(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm, uint64_t now_ms)
 {
     Drover__ControlQuit quit = DROVER__CONTROL_QUIT__INIT;
     HOST_ORDER(core, vm, vmm, quit, QUIT, &quit, now_ms);
 }
 
-void host_order_cancel(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
-                       uint64_t now_ms)
+void host_order_cancel(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm, uint64_t now_ms)
 {
     Drover__ControlMigrateCancel cancel = DROVER__CONTROL_MIGRATE_CANCEL__INIT;
     HOST_ORDER(core, vm, vmm, migrate_cancel, MIGRATE_CANCEL, &cancel, now_ms);
 }
 
-static void order_pause(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
-                        bool pause, uint64_t now_ms)
+static void order_pause(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm, bool pause, uint64_t now_ms)
 {
     Drover__ControlPause pausing = DROVER__CONTROL_PAUSE__INIT;
     Drover__ControlResume resuming = DROVER__CONTROL_RESUME__INIT;
@@ -68,13 +65,11 @@ static void order_pause(struct host_core *core, struct host_vm *vm, struct host_
         request.order_case = DROVER__CONTROL_REQUEST__ORDER_RESUME;
         request.resume = &resuming;
     }
-    host_order(core, vm, vmm, pause ? HOST_ORDER_PAUSE : HOST_ORDER_RESUME, &request,
-               now_ms);
+    host_order(core, vm, vmm, pause ? HOST_ORDER_PAUSE : HOST_ORDER_RESUME, &request, now_ms);
 }
 
-static void order_reclaim(struct host_core *core, struct host_vm *vm,
-                          struct host_vmm *vmm, const Drover__VmRecord *record,
-                          uint64_t now_ms)
+static void order_reclaim(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
+                          const Drover__VmRecord *record, uint64_t now_ms)
 {
     /* Rule: only when the migration is over, and owner and epoch are still ours. */
     CHECK(record->migration == NULL && record->epoch == vmm->epoch);
@@ -84,19 +79,18 @@ static void order_reclaim(struct host_core *core, struct host_vm *vm,
 }
 
 /* This VMM's epoch has the right to run here, by the record. */
-static bool entitled(const struct host_core *core, const Drover__VmRecord *record,
-                     uint64_t epoch)
+static bool entitled(const struct host_core *core, const Drover__VmRecord *record, uint64_t epoch)
 {
     uint64_t self = core->identity.host_id;
     const Drover__Migration *migration = record->migration;
     bool owns = record->owner_host_id == self && record->epoch == epoch;
-    bool receives = migration != NULL && migration->target_host_id == self &&
-                    migration->next_epoch == epoch && !migration->target_dead;
+    bool receives = migration != NULL && migration->target_host_id == self && migration->next_epoch == epoch &&
+                    !migration->target_dead;
     return owns || receives;
 }
 
-void host_extend(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
-                 const Drover__VmRecord *record, uint64_t now_ms)
+void host_extend(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm, const Drover__VmRecord *record,
+                 uint64_t now_ms)
 {
     /* A VM that is not set for HA any more still has the VMM that needs leases. */
     if (vmm->status == NULL || (!record->spec->ha && vmm->status->lease_deadline_ns == 0) ||
@@ -129,8 +123,7 @@ void host_extend(struct host_core *core, struct host_vm *vm, struct host_vmm *vm
  * is started again. Counted too, as time alone passes while this agent itself was
  * stopped.
  */
-static bool end_if_silent(struct host_core *core, struct host_vm *vm,
-                          struct host_vmm *vmm, uint64_t now_ms)
+static bool end_if_silent(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm, uint64_t now_ms)
 {
     uint64_t patience_ms = (uint64_t)SILENT_LEASES * core->timing.lease_ms;
     if (patience_ms < SILENT_MS_MIN) {
@@ -150,8 +143,7 @@ static bool end_if_silent(struct host_core *core, struct host_vm *vm,
     return true;
 }
 
-void host_order_decline(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
-                        uint64_t now_ms)
+void host_order_decline(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm, uint64_t now_ms)
 {
     if (end_if_silent(core, vm, vmm, now_ms)) {
         return; /* it hangs: no guest of it runs */
@@ -169,8 +161,8 @@ void host_order_decline(struct host_core *core, struct host_vm *vm, struct host_
     }
 }
 
-void host_start(struct host_core *core, struct host_vm *vm,
-                const Drover__VmRecord *record, uint64_t epoch, uint64_t now_ms)
+void host_start(struct host_core *core, struct host_vm *vm, const Drover__VmRecord *record, uint64_t epoch,
+                uint64_t now_ms)
 {
     if (now_ms < vm->start_again_ms) {
         host_wake_at(core, vm->start_again_ms);
@@ -192,8 +184,7 @@ void host_start(struct host_core *core, struct host_vm *vm,
 /* ---- statements of an owner ----------------------------------------------------------
  */
 
-static void state_started(struct host_core *core, struct host_vm *vm,
-                          const Drover__VmRecord *record, uint64_t now_ms)
+static void state_started(struct host_core *core, struct host_vm *vm, const Drover__VmRecord *record, uint64_t now_ms)
 {
     Drover__VmStarted started = DROVER__VM_STARTED__INIT;
     started.epoch = record->epoch;
@@ -201,14 +192,12 @@ static void state_started(struct host_core *core, struct host_vm *vm,
 }
 
 /* It can't be started here, and another host may: only what all members know is said. */
-static bool is_unable(const struct host_core *core, const struct host_vm *vm,
-                      const Drover__VmRecord *record)
+static bool is_unable(const struct host_core *core, const struct host_vm *vm, const Drover__VmRecord *record)
 {
     return core->level >= 1 && vm->gone.epoch == record->epoch && vm->gone.unable;
 }
 
-static void state_stopped(struct host_core *core, struct host_vm *vm,
-                          const Drover__VmRecord *record, uint64_t now_ms)
+static void state_stopped(struct host_core *core, struct host_vm *vm, const Drover__VmRecord *record, uint64_t now_ms)
 {
     CHECK(vm->vmm_count == 0 && record->migration == NULL);
     bool known = vm->gone.epoch == record->epoch;
@@ -219,11 +208,8 @@ static void state_stopped(struct host_core *core, struct host_vm *vm,
     /* One that ran here until now has no fault. */
     bool ran = core->leaving && record->started_epoch == record->epoch && !vm->gone.cut;
     stopped.cut = known && vm->gone.cut && core->level >= 2;
-    const char *why = core->leaving    ? "the host is shutting down"
-                      : core->draining ? "the host is being drained"
-                                       : "";
-    stopped.reason =
-        (char *)(uintptr_t)(known && !ran ? host_reason(core, vm->gone.reason, 0) : why);
+    const char *why = core->leaving ? "the host is shutting down" : core->draining ? "the host is being drained" : "";
+    stopped.reason = (char *)(uintptr_t)(known && !ran ? host_reason(core, vm->gone.reason, 0) : why);
     stopped.unable = is_unable(core, vm, record);
     if (stopped.unable) {
         vm->problem = false;
@@ -243,8 +229,7 @@ static void state_stopped(struct host_core *core, struct host_vm *vm,
     HOST_STATE(core, vm, vm_stopped, VM_STOPPED, &stopped, now_ms);
 }
 
-static void state_problem(struct host_core *core, struct host_vm *vm,
-                          const Drover__VmRecord *record, uint64_t now_ms)
+static void state_problem(struct host_core *core, struct host_vm *vm, const Drover__VmRecord *record, uint64_t now_ms)
 {
     const char *reason = host_reason(core, vm->gone.reason, 0);
     if (strcmp(record->last_error, reason) == 0 || reason[0] == '\0') {
@@ -255,8 +240,7 @@ static void state_problem(struct host_core *core, struct host_vm *vm,
     problem.epoch = record->epoch;
     problem.text = (char *)(uintptr_t)reason; /* only packed from */
     if (vm->proposal_id == 0 && now_ms >= vm->state_again_ms) {
-        vm->problem =
-            false; /* told once: a lost one is told again with the next failure */
+        vm->problem = false; /* told once: a lost one is told again with the next failure */
     }
     HOST_STATE(core, vm, vm_problem, VM_PROBLEM, &problem, now_ms);
 }
@@ -266,11 +250,9 @@ static void state_problem(struct host_core *core, struct host_vm *vm,
  * under way: the VM is not given up, nor started again, before it is told. Each minute
  * once: a guest that crashes all the time must not fill the log.
  */
-static bool state_panicked(struct host_core *core, struct host_vm *vm,
-                           const Drover__VmRecord *record, uint64_t now_ms)
+static bool state_panicked(struct host_core *core, struct host_vm *vm, const Drover__VmRecord *record, uint64_t now_ms)
 {
-    if (vm->panic_unix_ms == 0 || vm->panic_epoch != record->epoch ||
-        vm->panic_unix_ms == record->last_panic_unix_ms) {
+    if (vm->panic_unix_ms == 0 || vm->panic_epoch != record->epoch || vm->panic_unix_ms == record->last_panic_unix_ms) {
         return false;
     }
     if (now_ms < vm->panic_again_ms) {
@@ -303,8 +285,7 @@ static bool wants_to_run(const Drover__VmRecord *record)
            record->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED;
 }
 
-static void without_vmm(struct host_core *core, struct host_vm *vm,
-                        const Drover__VmRecord *record, uint64_t now_ms)
+static void without_vmm(struct host_core *core, struct host_vm *vm, const Drover__VmRecord *record, uint64_t now_ms)
 {
     if (vm->gone.unattended && core->leaving) {
         vm->gone.powered_off = false; /* the host's shutdown may have pressed the button */
@@ -321,8 +302,7 @@ static void without_vmm(struct host_core *core, struct host_vm *vm,
         return;
     }
     if (vm->gone.epoch == 0 && record->started_epoch == record->epoch) {
-        (void)snprintf(vm->gone.reason, sizeof(vm->gone.reason),
-                       "its VMM exited while droverd was not running");
+        (void)snprintf(vm->gone.reason, sizeof(vm->gone.reason), "its VMM exited while droverd was not running");
         vm->problem = true;
     }
     if (vm->problem) {
@@ -369,8 +349,8 @@ static void cut(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm
  * press is lost on a guest that has not come so far yet, or begins anew, and an order may
  * fail.
  */
-void host_stop_softly(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
-                      const Drover__VmRecord *record, uint64_t now_ms)
+void host_stop_softly(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm, const Drover__VmRecord *record,
+                      uint64_t now_ms)
 {
     if (vmm->stopping_ms == 0) {
         vmm->stopping_ms = now_ms;
@@ -386,8 +366,7 @@ void host_stop_softly(struct host_core *core, struct host_vm *vm, struct host_vm
     host_pool_full_reconcile(core, vm, vmm, NULL, now_ms); /* nor does one that is held */
     if (now_ms >= vmm->press_again_ms) {
         if (vmm->status->paused_wanted) {
-            order_pause(core, vm, vmm, false,
-                        now_ms); /* a paused guest feels no button */
+            order_pause(core, vm, vmm, false, now_ms); /* a paused guest feels no button */
         }
         Drover__ControlPowerButton button = DROVER__CONTROL_POWER_BUTTON__INIT;
         vmm->pressed_ms = now_ms;
@@ -398,13 +377,11 @@ void host_stop_softly(struct host_core *core, struct host_vm *vm, struct host_vm
 }
 
 /* How much memory the guest shall have, against what its VMM was told last. */
-static void order_balloon(struct host_core *core, struct host_vm *vm,
-                          struct host_vmm *vmm, const Drover__VmRecord *record,
-                          uint64_t now_ms)
+static void order_balloon(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
+                          const Drover__VmRecord *record, uint64_t now_ms)
 {
     const Drover__VmBalloonStatus *balloon = vmm->status->balloon;
-    uint64_t wanted =
-        record->balloon_bytes != 0 ? record->balloon_bytes : record->spec->memory_bytes;
+    uint64_t wanted = record->balloon_bytes != 0 ? record->balloon_bytes : record->spec->memory_bytes;
     if (balloon == NULL || balloon->target_bytes == wanted) {
         return;
     }
@@ -418,8 +395,7 @@ static void order_balloon(struct host_core *core, struct host_vm *vm,
  * half of that. Asked once: a VMM of an older version refuses, and the leader waits for no
  * more than a moment.
  */
-static void order_measure(struct host_core *core, struct host_vm *vm,
-                          struct host_vmm *vmm, uint64_t now_ms)
+static void order_measure(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm, uint64_t now_ms)
 {
     bool runs = host_vmm_state(vmm) == DROVER__VM_RUN_STATE__VM_RUN_RUNNING;
     if (core->draining && runs && !vmm->measured) {
@@ -430,8 +406,8 @@ static void order_measure(struct host_core *core, struct host_vm *vm,
 }
 
 /* A VMM that has the guest, against what is wanted of it. */
-static void steer(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
-                  const Drover__VmRecord *record, uint64_t now_ms)
+static void steer(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm, const Drover__VmRecord *record,
+                  uint64_t now_ms)
 {
     bool paused = record->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED;
     bool runs = host_vmm_state(vmm) == DROVER__VM_RUN_STATE__VM_RUN_RUNNING ||
@@ -440,8 +416,7 @@ static void steer(struct host_core *core, struct host_vm *vm, struct host_vmm *v
         !host_late_writes_settled(core, vm, vmm, record, now_ms)) {
         return;
     }
-    if (runs &&
-        (record->started_epoch != record->epoch || record->last_error[0] != '\0')) {
+    if (runs && (record->started_epoch != record->epoch || record->last_error[0] != '\0')) {
         state_started(core, vm, record, now_ms);
     }
     host_readiness_reconcile(core, vm, vmm, record, now_ms);
@@ -451,7 +426,11 @@ static void steer(struct host_core *core, struct host_vm *vm, struct host_vmm *v
         host_order_quit(core, vm, vmm, now_ms);
         break;
     case DROVER__VM_WANTED__VM_WANTED_STOPPED:
-        host_stop_softly(core, vm, vmm, record, now_ms);
+        if (core->leaving == DROVER__HOST_LEAVING__HOST_LEAVING_KILL) {
+            cut(core, vm, vmm, now_ms);
+        } else {
+            host_stop_softly(core, vm, vmm, record, now_ms);
+        }
         break;
     case DROVER__VM_WANTED__VM_WANTED_RUNNING:
     case DROVER__VM_WANTED__VM_WANTED_PAUSED: {
@@ -483,9 +462,8 @@ static void steer(struct host_core *core, struct host_vm *vm, struct host_vmm *v
     }
 }
 
-static void owner_reconcile(struct host_core *core, struct host_vm *vm,
-                            struct host_vmm *vmm, const Drover__VmRecord *record,
-                            uint64_t now_ms)
+static void owner_reconcile(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
+                            const Drover__VmRecord *record, uint64_t now_ms)
 {
     panic_told(core, vm, record, now_ms);
     host_need_reconcile(core, vm, vmm, record, now_ms);
@@ -493,8 +471,7 @@ static void owner_reconcile(struct host_core *core, struct host_vm *vm,
         return;
     }
     if (vmm == NULL) {
-        if (vm->vmm_count ==
-            0) { /* else old ones are on their way out: their I/O first */
+        if (vm->vmm_count == 0) { /* else old ones are on their way out: their I/O first */
             without_vmm(core, vm, record, now_ms);
         }
         return;
@@ -524,8 +501,7 @@ static void owner_reconcile(struct host_core *core, struct host_vm *vm,
     }
 }
 
-void host_vm_reconcile(struct host_core *core, struct host_vm *vm,
-                       const Drover__VmRecord *record, uint64_t now_ms)
+void host_vm_reconcile(struct host_core *core, struct host_vm *vm, const Drover__VmRecord *record, uint64_t now_ms)
 {
     CHECK(core->settled);
     uint64_t self = core->identity.host_id;
@@ -535,8 +511,7 @@ void host_vm_reconcile(struct host_core *core, struct host_vm *vm,
     CHECK(!(owns && receives));
     uint64_t epoch = owns ? record->epoch : receives ? migration->next_epoch : 0;
     for (unsigned i = 0; i < vm->vmm_count; i++) {
-        if (vm->vmms[i].epoch != epoch &&
-            !host_memory_kept(core, record, &vm->vmms[i])) {
+        if (vm->vmms[i].epoch != epoch && !host_memory_kept(core, record, &vm->vmms[i])) {
             host_order_quit(core, vm, &vm->vmms[i], now_ms);
         }
     }

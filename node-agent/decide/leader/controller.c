@@ -13,8 +13,7 @@
 #include "base/err.h"
 #include "node-agent/decide/leader/controller_private.h"
 
-int controller_create(const struct timing *timing, uint64_t own_host_id,
-                      const struct controller_ops *ops, void *owner,
+int controller_create(const struct timing *timing, uint64_t own_host_id, const struct controller_ops *ops, void *owner,
                       struct controller **ret_controller)
 {
     struct controller *controller = calloc(1, sizeof(*controller));
@@ -83,8 +82,7 @@ const struct controller_host *controller_host_find(const struct controller *cont
     return NULL;
 }
 
-struct controller_host *controller_host_get(struct controller *controller,
-                                            uint64_t host_id)
+struct controller_host *controller_host_get(struct controller *controller, uint64_t host_id)
 {
     for (unsigned i = 0; i < controller->host_count; i++) {
         if (controller->hosts[i].host_id == host_id) {
@@ -145,8 +143,7 @@ bool controller_is_told(const struct cluster_state *state, const char *kind, str
  */
 
 /* Why this host gets no lease by what the state says; NULL: it may. */
-static const char *refusal(struct controller *controller,
-                           const struct cluster_state *state, uint64_t host_id,
+static const char *refusal(struct controller *controller, const struct cluster_state *state, uint64_t host_id,
                            const char *boot_id, const char *incarnation)
 {
     const Drover__HostRecord *record = cluster_state_host(state, host_id);
@@ -156,8 +153,7 @@ static const char *refusal(struct controller *controller,
     if (record->state != DROVER__HOST_STATE__HOST_STATE_UP) {
         return "this host is not online in the cluster: it must register first";
     }
-    if (strcmp(record->boot_id, boot_id) != 0 ||
-        strcmp(record->incarnation, incarnation) != 0) {
+    if (strcmp(record->boot_id, boot_id) != 0 || strcmp(record->incarnation, incarnation) != 0) {
         return "this instance of the agent is unknown to the cluster: it must register first";
     }
     struct controller_host *host = controller_host_get(controller, host_id);
@@ -191,8 +187,8 @@ static void refuse(struct controller *controller, const Drover__LeaseRequest *re
     reply(controller, request->host_id, reason, &answer);
 }
 
-static void send_round_if_due(struct controller *controller, const uint64_t *voters,
-                              unsigned voter_count, uint64_t now_ms)
+static void send_round_if_due(struct controller *controller, const uint64_t *voters, unsigned voter_count,
+                              uint64_t now_ms)
 {
     Drover__ConfirmRequest request = DROVER__CONFIRM_REQUEST__INIT;
     if (!lease_grantor_round_due(&controller->grantor, now_ms, &request.round)) {
@@ -211,18 +207,16 @@ static unsigned voters_now(struct controller *controller, uint64_t voters[LIMIT_
     return count;
 }
 
-void controller_lease_request(struct controller *controller,
-                              const struct cluster_state *state,
+void controller_lease_request(struct controller *controller, const struct cluster_state *state,
                               const Drover__LeaseRequest *request, uint64_t now_ms)
 {
     if (!controller_leads(controller)) {
         return; /* the host asks again, whoever leads then */
     }
-    const char *reason = refusal(controller, state, request->host_id, request->boot_id,
-                                 request->incarnation);
+    const char *reason = refusal(controller, state, request->host_id, request->boot_id, request->incarnation);
     struct lease_ask ask = {.host_id = request->host_id, .sequence = request->sequence};
-    if (reason == NULL && (strlen(request->boot_id) >= sizeof(ask.boot_id) ||
-                           strlen(request->incarnation) >= sizeof(ask.incarnation))) {
+    if (reason == NULL &&
+        (strlen(request->boot_id) >= sizeof(ask.boot_id) || strlen(request->incarnation) >= sizeof(ask.incarnation))) {
         reason = "malformed request";
     }
     if (reason == NULL && request->level < cluster_state_view(state)->level) {
@@ -247,15 +241,13 @@ void controller_lease_request(struct controller *controller,
 
 /* Rule: a grant follows a majority's yes, asked for after the request came, and the
  * state's word at this moment. */
-static void answer_waiting(struct controller *controller,
-                           const struct cluster_state *state, uint64_t now_ms)
+static void answer_waiting(struct controller *controller, const struct cluster_state *state, uint64_t now_ms)
 {
     uint64_t voters[LIMIT_HOSTS];
     unsigned voter_count = voters_now(controller, voters);
     struct lease_ask ask;
     while (lease_grantor_next(&controller->grantor, voters, voter_count, now_ms, &ask)) {
-        const char *reason =
-            refusal(controller, state, ask.host_id, ask.boot_id, ask.incarnation);
+        const char *reason = refusal(controller, state, ask.host_id, ask.boot_id, ask.incarnation);
         if (reason == NULL && controller_stall_withholds(controller, controller_host_find(controller, ask.host_id))) {
             reason = "this host is stalled, and its VMs will fail over";
         }
@@ -271,27 +263,23 @@ static void answer_waiting(struct controller *controller,
     send_round_if_due(controller, voters, voter_count, now_ms);
 }
 
-void controller_confirm_reply(struct controller *controller,
-                              const struct cluster_state *state,
+void controller_confirm_reply(struct controller *controller, const struct cluster_state *state,
                               const Drover__ConfirmReply *answer, uint64_t now_ms)
 {
     if (!controller_leads(controller) || !answer->confirmed) {
         return;
     }
-    lease_grantor_confirmed(&controller->grantor, answer->term, answer->round,
-                            answer->voter_id, now_ms);
+    lease_grantor_confirmed(&controller->grantor, answer->term, answer->round, answer->voter_id, now_ms);
     answer_waiting(controller, state, now_ms);
 }
 
 /* ---- the rest ------------------------------------------------------------------------
  */
 
-void controller_proposal_done(struct controller *controller, uint64_t proposal_id,
-                              int error, uint64_t now_ms)
+void controller_proposal_done(struct controller *controller, uint64_t proposal_id, int error, uint64_t now_ms)
 {
     if (!controller_death_done(controller, proposal_id, error, now_ms)) {
-        (void)controller_assign_done(controller, proposal_id, error,
-                                     now_ms); /* or an event */
+        (void)controller_assign_done(controller, proposal_id, error, now_ms); /* or an event */
     }
 }
 
@@ -311,8 +299,7 @@ static void tell_elected(struct controller *controller, const struct cluster_sta
                      EVENT_ARGUMENTS(.host = self != NULL ? self->name : "?"));
 }
 
-uint32_t controller_tick(struct controller *controller, const struct cluster_state *state,
-                         uint64_t now_ms)
+uint32_t controller_tick(struct controller *controller, const struct cluster_state *state, uint64_t now_ms)
 {
     if (!controller_leads(controller)) {
         return controller->timing.lease_ms;
@@ -331,12 +318,12 @@ uint32_t controller_tick(struct controller *controller, const struct cluster_sta
     wait_ms = smaller(wait_ms, controller_imports(controller, state, now_ms));
     wait_ms = smaller(wait_ms, controller_updates(controller, state, now_ms));
     wait_ms = smaller(wait_ms, controller_selftest(controller, state, now_ms));
+    wait_ms = smaller(wait_ms, controller_tasks(controller, state, now_ms));
     wait_ms = smaller(wait_ms, controller_bin(controller, state, now_ms));
     return smaller(wait_ms, controller->timing.lease_ms);
 }
 
-bool controller_host_usable(const struct controller *controller, uint64_t host_id,
-                            uint64_t now_ms)
+bool controller_host_usable(const struct controller *controller, uint64_t host_id, uint64_t now_ms)
 {
     const struct lease_host *host = lease_grantor_host(&controller->grantor, host_id);
     const struct controller_host *known = controller_host_find(controller, host_id);
@@ -351,8 +338,7 @@ bool controller_host_expected(const struct controller *controller, uint64_t host
            lease_grantor_silent_ms(&controller->grantor, host_id, now_ms) <= controller->timing.lease_ms;
 }
 
-uint64_t controller_host_silent_ms(const struct controller *controller, uint64_t host_id,
-                                   uint64_t now_ms)
+uint64_t controller_host_silent_ms(const struct controller *controller, uint64_t host_id, uint64_t now_ms)
 {
     const struct lease_host *host = lease_grantor_host(&controller->grantor, host_id);
     return host != NULL && host->heard_ms != 0 ? now_ms - host->heard_ms : UINT64_MAX;

@@ -9,9 +9,9 @@
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_health.h"
 #include "consensus/placement/replicas/placement_replicas.h"
+#include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
-#include "consensus/state/cluster/selftest.h"
 #include "consensus/state/update/update.h"
 #include "consensus/state/vm/migration_tries.h"
 #include "node-agent/decide/leader/controller_private.h"
@@ -41,7 +41,8 @@ static bool may_move_replicas(const struct controller *controller, const struct 
         attempt->remote_ms = now_ms;
     }
     attempt->remote_last_ms = now_ms;
-    return count < CONTROLLER_PENDING_PER_HOST && vm->pending_migration == NULL && controller_flights(controller) == 0 &&
+    return count < CONTROLLER_PENDING_PER_HOST && vm->pending_migration == NULL &&
+           controller_flights(controller) == 0 &&
            (now_ms - attempt->remote_ms >= controller->timing.lease_ms || !controller_must_move(controller, state, vm));
 }
 
@@ -87,8 +88,7 @@ bool controller_migrate(struct controller *controller, const struct cluster_stat
 static bool seen_running(const struct controller *controller, const Drover__VmRecord *vm)
 {
     uint64_t host_id = 0, at_ms = 0;
-    const Drover__VmStatus *status =
-        controller_observed(controller, vm->vm_id, &host_id, &at_ms);
+    const Drover__VmStatus *status = controller_observed(controller, vm->vm_id, &host_id, &at_ms);
     return status != NULL && host_id == vm->owner_host_id && status->epoch == vm->epoch &&
            (status->run_state == DROVER__VM_RUN_STATE__VM_RUN_RUNNING ||
             status->run_state == DROVER__VM_RUN_STATE__VM_RUN_PAUSED);
@@ -115,9 +115,8 @@ bool controller_needs_restart(const struct controller *controller, const Drover_
 bool controller_may_move(const struct controller *controller, const Drover__VmRecord *vm)
 {
     return vm->owner_host_id != 0 && vm->migration == NULL && !controller_needs_restart(controller, vm) &&
-           !vm->spec->no_restart && !is_silent(controller, vm->owner_host_id) &&
-           vm->started_epoch == vm->epoch && controller_wants_host(vm) &&
-           seen_running(controller, vm);
+           !vm->spec->no_restart && !is_silent(controller, vm->owner_host_id) && vm->started_epoch == vm->epoch &&
+           controller_wants_host(vm) && seen_running(controller, vm);
 }
 
 /* One of its disks is read and written on another host alone. */
@@ -161,7 +160,8 @@ bool controller_departure(const struct controller *controller, const struct clus
     return owner != NULL && find_cause(view, vm, owner, ret_departure) &&
            owner->leaving <= DROVER__HOST_LEAVING__HOST_LEAVING_MOVE &&
            owner->state == DROVER__HOST_STATE__HOST_STATE_UP && !selftest_owns_vm(view->selftest, vm->vm_id) &&
-           vm->vm_id != update_drill_vm(view) && !migration_tries_exhausted(vm) && controller_may_move(controller, vm);
+           vm->vm_id != update_drill_vm(view) && !migration_tries_exhausted(vm) && !migration_tries_cancelled(vm) &&
+           controller_may_move(controller, vm);
 }
 
 /* A running VM whose host is being drained, or has lost its disk, and that is not on its way yet. */
@@ -196,14 +196,12 @@ static void departure_add(struct departures departures[LIMIT_HOSTS], uint64_t ho
 }
 
 /* Of each host of the cluster. */
-static void departures_count(struct controller *controller,
-                             const struct cluster_state *state,
+static void departures_count(struct controller *controller, const struct cluster_state *state,
                              struct departures departures[LIMIT_HOSTS])
 {
     const Drover__ClusterState *view = cluster_state_view(state);
     for (size_t i = 0; i < LIMIT_HOSTS; i++) {
-        departures[i] = (struct departures){
-            .host_id = i < view->n_hosts ? view->hosts[i]->host_id : 0};
+        departures[i] = (struct departures){.host_id = i < view->n_hosts ? view->hosts[i]->host_id : 0};
     }
     const struct cluster_vms *vms = cluster_state_vms(state, CLUSTER_VMS_MOVING);
     for (size_t i = 0; i < vms->count; i++) {
@@ -222,39 +220,34 @@ static bool may_leave(const struct departures departures[LIMIT_HOSTS], uint64_t 
 {
     for (size_t i = 0; i < LIMIT_HOSTS; i++) {
         if (departures[i].host_id == host_id) {
-            return departures[i].count < CONTROLLER_MOVES_PER_HOST &&
-                   !departures[i].waits;
+            return departures[i].count < CONTROLLER_MOVES_PER_HOST && !departures[i].waits;
         }
     }
     return false;
 }
 
 /* It shall move, and its host has not said yet how fast it writes. */
-static bool is_unweighed(const struct controller *controller,
-                         const struct cluster_state *state, const Drover__VmRecord *vm)
+static bool is_unweighed(const struct controller *controller, const struct cluster_state *state,
+                         const Drover__VmRecord *vm)
 {
     uint64_t host_id = 0, at_ms = 0;
     if (vm->spec->container || !controller_must_move(controller, state, vm)) {
         return false;
     }
-    const Drover__VmStatus *status =
-        controller_observed(controller, vm->vm_id, &host_id, &at_ms);
-    return status->run_state == DROVER__VM_RUN_STATE__VM_RUN_RUNNING &&
-           status->dirty_bytes_per_second == 0;
+    const Drover__VmStatus *status = controller_observed(controller, vm->vm_id, &host_id, &at_ms);
+    return status->run_state == DROVER__VM_RUN_STATE__VM_RUN_RUNNING && status->dirty_bytes_per_second == 0;
 }
 
 /*
  * A host that has just begun to drain is given a moment to measure its guests (host_vm.c
  * orders that): whoever went first before that would go in any order.
  */
-static void departures_wait(struct controller *controller,
-                            const struct cluster_state *state, uint64_t now_ms,
+static void departures_wait(struct controller *controller, const struct cluster_state *state, uint64_t now_ms,
                             struct departures departures[LIMIT_HOSTS], uint32_t *wait_ms)
 {
     const Drover__ClusterState *view = cluster_state_view(state);
     for (size_t i = 0; i < view->n_hosts && i < LIMIT_HOSTS; i++) {
-        struct controller_host *host =
-            controller_host_get(controller, view->hosts[i]->host_id);
+        struct controller_host *host = controller_host_get(controller, view->hosts[i]->host_id);
         if (host == NULL || !cluster_state_host_empties(view->hosts[i])) {
             if (host != NULL) {
                 host->drained_ms = 0;
@@ -262,12 +255,11 @@ static void departures_wait(struct controller *controller,
             continue;
         }
         host->drained_ms = host->drained_ms != 0 ? host->drained_ms : now_ms;
-        uint64_t until_ms =
-            host->drained_ms + MEASURE_RENEWALS * (uint64_t)controller->timing.renew_ms;
+        uint64_t until_ms = host->drained_ms + MEASURE_RENEWALS * (uint64_t)controller->timing.renew_ms;
         const struct cluster_vms *vms = cluster_state_host_vms(state, host->host_id);
         for (size_t v = 0; now_ms < until_ms && v < vms->count; v++) {
-            departures[i].waits |= vms->at[v]->owner_host_id == host->host_id &&
-                                   is_unweighed(controller, state, vms->at[v]);
+            departures[i].waits |=
+                vms->at[v]->owner_host_id == host->host_id && is_unweighed(controller, state, vms->at[v]);
         }
         if (departures[i].waits && until_ms - now_ms < *wait_ms) {
             *wait_ms = (uint32_t)(until_ms - now_ms);
@@ -286,8 +278,7 @@ uint64_t controller_move_cost(const Drover__VmRecord *vm, const Drover__VmStatus
         dirty = status->dirty_bytes_per_second;
     }
     /* Round after round it sends 1 + q + q^2 + ... of what it holds. */
-    uint64_t left =
-        dirty < ASSUMED_BYTES_PER_SECOND ? ASSUMED_BYTES_PER_SECOND - dirty : 0;
+    uint64_t left = dirty < ASSUMED_BYTES_PER_SECOND ? ASSUMED_BYTES_PER_SECOND - dirty : 0;
     double factor = left * BUSY_FACTOR_MAX <= ASSUMED_BYTES_PER_SECOND
                         ? BUSY_FACTOR_MAX
                         : (double)ASSUMED_BYTES_PER_SECOND / (double)left;
@@ -295,12 +286,11 @@ uint64_t controller_move_cost(const Drover__VmRecord *vm, const Drover__VmStatus
 }
 
 /* Of a VM that could begin to move now; UINT64_MAX: it can't. */
-static uint64_t cost_now(struct controller *controller, const struct cluster_state *state,
-                         const Drover__VmRecord *vm, uint64_t now_ms, uint32_t *wait_ms)
+static uint64_t cost_now(struct controller *controller, const struct cluster_state *state, const Drover__VmRecord *vm,
+                         uint64_t now_ms, uint32_t *wait_ms)
 {
     const struct controller_try *attempt = controller_try_find(controller, vm->vm_id);
-    if (!controller_must_move(controller, state, vm) ||
-        (attempt != NULL && attempt->proposal_id != 0)) {
+    if (!controller_must_move(controller, state, vm) || (attempt != NULL && attempt->proposal_id != 0)) {
         return UINT64_MAX;
     }
     if (attempt != NULL && now_ms < attempt->next_ms) {
@@ -310,12 +300,10 @@ static uint64_t cost_now(struct controller *controller, const struct cluster_sta
     }
     uint64_t host_id = 0;
     uint64_t at_ms = 0;
-    return controller_move_cost(
-        vm, controller_observed(controller, vm->vm_id, &host_id, &at_ms));
+    return controller_move_cost(vm, controller_observed(controller, vm->vm_id, &host_id, &at_ms));
 }
 
-const Drover__VmRecord *controller_evacuate_next(struct controller *controller,
-                                                 const struct cluster_state *state,
+const Drover__VmRecord *controller_evacuate_next(struct controller *controller, const struct cluster_state *state,
                                                  uint64_t now_ms, uint32_t *wait_ms)
 {
     const Drover__ClusterState *view = cluster_state_view(state);

@@ -95,6 +95,10 @@ static bool is_stuck(const struct update_view *view, const struct placement_plan
         (void)error_set(err, DROVER_EWRONGSTATE, "its running drover-vmm cannot migrate it: restart the VM once");
         return true;
     }
+    if (migration_tries_cancelled(vm)) {
+        (void)error_set(err, DROVER_EWRONGSTATE, "its migration was cancelled");
+        return true;
+    }
     if (migration_tries_exhausted(vm) && cluster_state_host(view->state, host_id)->draining) {
         (void)error_set(err, DROVER_EWRONGSTATE, "its %smigration failed %u times", vm->spec->container ? "" : "live ",
                         MIGRATION_TRIES_MAX);

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/core/task_wait.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "cli/core/cli.h"
+
+#define POLL_MS  200u
+#define QUIET_MS 5000u  /* then users want to know what they wait for */
+#define STALE_MS 60000u /* without quorum, no task makes progress */
+
+bool task_is_finished(const json_t *task)
+{
+    return json_is_integer(json_object_get(task, "ended_unix_ms"));
+}
+
+int task_result(const json_t *task)
+{
+    const char *detail = json_string_value(json_object_get(task, "detail"));
+    if (strcmp(cli_text(task, "state"), "completed") != 0) {
+        return cli_fail("%s: %s%s%s", cli_text(task, "title"), cli_text(task, "state"), detail != NULL ? ": " : "",
+                        detail != NULL ? detail : "");
+    }
+    if (detail != NULL) {
+        (void)fprintf(stderr, "%s: %s\n", cli_text(task, "title"), detail);
+    }
+    return CLI_OK;
+}
+
+int task_wait(struct cli *cli, const char *id, unsigned timeout_s)
+{
+    char told[ERROR_TEXT_SIZE] = "";
+    uint64_t start_ms = clock_now_ms(), fresh_ms = start_ms;
+    json_t *task = NULL;
+    int status;
+    while ((status = cli_call(cli, "GET", NULL, &task, "/tasks/%s", id)) == CLI_OK && !task_is_finished(task)) {
+        const char *title = cli_text(task, "title"), *detail = cli_text(task, "detail");
+        uint64_t now_ms = clock_now_ms();
+        fresh_ms = json_is_true(json_object_get(task, "stale")) ? fresh_ms : now_ms;
+        if (now_ms - fresh_ms > STALE_MS) {
+            status = cli_fail("%s: the cluster has no quorum; task %s continues when it has", title, id);
+            break;
+        }
+        if (timeout_s != 0 && now_ms - start_ms > timeout_s * MS_PER_S) {
+            status =
+                cli_fail("%s: not finished (%s) after %u s; see `drover task wait %s`", title, detail, timeout_s, id);
+            break;
+        }
+        if (now_ms - start_ms > QUIET_MS && cli_shows_progress(cli) && strcmp(told, detail) != 0) {
+            (void)snprintf(told, sizeof(told), "%s", detail);
+            (void)fprintf(stderr, "%s (task %s): %s\n", title, id, detail);
+        }
+        json_decref(task);
+        task = NULL;
+        (void)cli_sleep_ms(POLL_MS);
+    }
+    status = status != CLI_OK ? status : task_result(task);
+    json_decref(task);
+    return status;
+}

@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "consensus/commands/task/task_conflicts.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/err.h"
+#include "consensus/commands/command_table.h"
+#include "consensus/commands/step/step.h"
+#include "consensus/commands/step/step_task.h"
+#include "consensus/state/task/shutdown.h"
+#include "consensus/state/update/update.h"
+
+enum request {
+    REQUEST_OTHER,
+    REQUEST_START,
+    REQUEST_PAUSE,
+    REQUEST_SHUTDOWN, /* or a power-off */
+    REQUEST_REBOOT,   /* or a reset */
+    REQUEST_CHANGE,   /* with a restart; also a rollback or a restore */
+    REQUEST_EDIT,
+    REQUEST_MIGRATE,
+    REQUEST_RENAME,
+    REQUEST_DELETE,
+    REQUEST_BATCH,
+    REQUEST_HOST_SHUTDOWN,
+    REQUEST_HOST_REBOOT,
+    REQUEST_HOST_UNDO,
+    REQUEST_CLUSTER_SHUTDOWN,
+    REQUEST_CLUSTER_UNDO,
+    REQUEST_UPDATE,
+    REQUEST_COUNT
+};
+
+enum operation {
+    DURING_SHUTDOWN, /* these four: of the request's VM */
+    DURING_DELETE,
+    DURING_RENAME,
+    DURING_RESTART,
+    DURING_BATCH,
+    DURING_HOST_SHUTDOWN,    /* of the request's host; of any host for a request about the cluster */
+    DURING_HOST_POWER_OFF,   /* the same, once the host's system is going down */
+    DURING_CLUSTER_SHUTDOWN, /* until the hosts have booted */
+    DURING_UPDATE,
+    DURING_COUNT
+};
+
+enum verdict {
+    PASS,  /* they are independent */
+    MERGE, /* the task continues, and the handler adds the request to it */
+    REFUSE,
+    CANCEL,
+};
+
+/* docs/how-to/tasks.md has the short form. The names are stored in reasons, so they never change. */
+/* clang-format off */
+static const struct {
+    const char *name;
+    enum verdict during[DURING_COUNT];
+} table[REQUEST_COUNT] = {
+    /*                                                  ------------- VM -------------          ---- host ----
+     *                                                  shutdown delete rename  restart batch   shutdown off    cluster update */
+    [REQUEST_START]            = {"start",            {CANCEL, REFUSE, REFUSE, MERGE,  PASS,   PASS,   PASS,   MERGE,  PASS}},
+    [REQUEST_PAUSE]            = {"pause",            {CANCEL, REFUSE, REFUSE, REFUSE, PASS,   PASS,   PASS,   REFUSE, PASS}},
+    [REQUEST_SHUTDOWN]         = {"shutdown",         {MERGE,  MERGE,  CANCEL, CANCEL, PASS,   PASS,   PASS,   PASS,   PASS}},
+    [REQUEST_REBOOT]           = {"reboot",           {REFUSE, REFUSE, REFUSE, MERGE,  PASS,   PASS,   PASS,   REFUSE, PASS}},
+    [REQUEST_CHANGE]           = {"restart",          {REFUSE, REFUSE, REFUSE, MERGE,  PASS,   PASS,   PASS,   REFUSE, PASS}},
+    [REQUEST_EDIT]             = {"change",           {PASS,   REFUSE, REFUSE, REFUSE, PASS,   PASS,   PASS,   PASS,   PASS}},
+    [REQUEST_MIGRATE]          = {"migration",        {REFUSE, REFUSE, REFUSE, REFUSE, PASS,   PASS,   PASS,   REFUSE, PASS}},
+    [REQUEST_RENAME]           = {"rename",           {REFUSE, REFUSE, REFUSE, REFUSE, PASS,   PASS,   PASS,   PASS,   PASS}},
+    [REQUEST_DELETE]           = {"deletion",         {MERGE,  MERGE,  CANCEL, CANCEL, PASS,   PASS,   PASS,   PASS,   PASS}},
+    [REQUEST_BATCH]            = {"batch",            {PASS,   PASS,   PASS,   PASS,   PASS,   PASS,   PASS,   REFUSE, PASS}},
+    [REQUEST_HOST_SHUTDOWN]    = {"host shutdown",    {PASS,   PASS,   PASS,   PASS,   PASS,   MERGE,  MERGE,  PASS,   PASS}},
+    [REQUEST_HOST_REBOOT]      = {"host reboot",      {PASS,   PASS,   PASS,   PASS,   PASS,   MERGE,  MERGE,  PASS,   REFUSE}},
+    [REQUEST_HOST_UNDO]        = {"undo",             {PASS,   PASS,   PASS,   PASS,   PASS,   CANCEL, REFUSE, REFUSE, PASS}},
+    [REQUEST_CLUSTER_SHUTDOWN] = {"cluster shutdown", {PASS,   PASS,   PASS,   PASS,   CANCEL, MERGE,  MERGE,  MERGE,  CANCEL}},
+    [REQUEST_CLUSTER_UNDO]     = {"undo",             {PASS,   PASS,   PASS,   PASS,   PASS,   CANCEL, PASS,   CANCEL, PASS}},
+    [REQUEST_UPDATE]           = {"rolling update",   {PASS,   PASS,   PASS,   PASS,   PASS,   PASS,   PASS,   REFUSE, PASS}},
+};
+/* clang-format on */
+
+struct asked {
+    enum request request;
+    uint64_t vm_id, host_id; /* 0: it names none */
+};
+
+static struct asked read_wanted(const Drover__VmSetWanted *order)
+{
+    enum request request = order->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING  ? REQUEST_START
+                           : order->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED ? REQUEST_PAUSE
+                                                                                  : REQUEST_SHUTDOWN;
+    return (struct asked){request, .vm_id = order->vm_id};
+}
+
+static struct asked read_leave(const Drover__HostLeave *order)
+{
+    bool reboots = order->plan != NULL && order->plan->action != TASK_ACTION(NONE);
+    enum request request = reboots ? REQUEST_HOST_REBOOT : REQUEST_HOST_SHUTDOWN;
+    return (struct asked){order->leaving == LEAVING(NO) ? REQUEST_HOST_UNDO : request, .host_id = order->host_id};
+}
+
+static struct asked read_command(const Drover__Command *command)
+{
+    switch (command->what_case) {
+    case DROVER__COMMAND__WHAT_VM_SET_WANTED:
+        return read_wanted(command->vm_set_wanted);
+    case DROVER__COMMAND__WHAT_VM_RESTART: {
+        const Drover__VmRestart *order = command->vm_restart;
+        return (struct asked){order->spec != NULL || order->back != NULL ? REQUEST_CHANGE : REQUEST_REBOOT,
+                              .vm_id = order->vm_id};
+    }
+    case DROVER__COMMAND__WHAT_VM_UPDATE:
+        return (struct asked){REQUEST_EDIT, .vm_id = command->vm_update->vm_id};
+    case DROVER__COMMAND__WHAT_VM_BACK:
+        return (struct asked){REQUEST_EDIT, .vm_id = command->vm_back->vm_id};
+    case DROVER__COMMAND__WHAT_MIGRATION_BEGIN:
+        return (struct asked){REQUEST_MIGRATE, .vm_id = command->migration_begin->vm_id};
+    case DROVER__COMMAND__WHAT_VM_RENAME:
+        return (struct asked){REQUEST_RENAME, .vm_id = command->vm_rename->vm_id};
+    case DROVER__COMMAND__WHAT_VM_DELETE:
+        return (struct asked){REQUEST_DELETE, .vm_id = command->vm_delete->vm_id};
+    case DROVER__COMMAND__WHAT_VM_SHUTDOWN:
+        return (struct asked){command->vm_shutdown->action == TASK_ACTION(RENAME) ? REQUEST_RENAME : REQUEST_DELETE,
+                              .vm_id = command->vm_shutdown->vm_id};
+    case DROVER__COMMAND__WHAT_TASK_BATCH:
+        return (struct asked){.request = REQUEST_BATCH};
+    case DROVER__COMMAND__WHAT_HOST_LEAVE:
+        return read_leave(command->host_leave);
+    case DROVER__COMMAND__WHAT_CLUSTER_SHUTDOWN:
+        return (struct asked){.request = command->cluster_shutdown->leaving == LEAVING(NO) ? REQUEST_CLUSTER_UNDO
+                                                                                           : REQUEST_CLUSTER_SHUTDOWN};
+    case DROVER__COMMAND__WHAT_UPDATE_BEGIN:
+        return (struct asked){.request = command->update_begin->look_only ? REQUEST_OTHER : REQUEST_UPDATE};
+    default:
+        return (struct asked){.request = REQUEST_OTHER};
+    }
+}
+
+static enum operation operation_of(const Drover__TaskRecord *task)
+{
+    switch (task->type) {
+    case TASK_TYPE(SHUTDOWN):
+        return task->action == TASK_ACTION(DELETE)   ? DURING_DELETE
+               : task->action == TASK_ACTION(RENAME) ? DURING_RENAME
+                                                     : DURING_SHUTDOWN;
+    case TASK_TYPE(RESTART):
+        return DURING_RESTART;
+    case TASK_TYPE(HOST_SHUTDOWN):
+        return shutdown_is_final(task) ? DURING_HOST_POWER_OFF : DURING_HOST_SHUTDOWN;
+    case TASK_TYPE(CLUSTER_SHUTDOWN):
+        return DURING_CLUSTER_SHUTDOWN;
+    default:
+        return DURING_BATCH;
+    }
+}
+
+static enum verdict verdict_for(const struct apply_step *step, const struct asked *asked,
+                                const Drover__TaskRecord *task)
+{
+    bool other_vm = task->vm_id != 0 && task->vm_id != asked->vm_id;
+    bool other_host = task->type == TASK_TYPE(HOST_SHUTDOWN) && asked->host_id != 0 && task->host_id != asked->host_id;
+    if (!task_record_is_active(task) || task->task_id == step->command->task_id || other_vm || other_host) {
+        return PASS;
+    }
+    return table[asked->request].during[operation_of(task)];
+}
+
+static enum verdict verdict_for_update(const struct apply_step *step, const struct asked *asked)
+{
+    const Drover__UpdatePlan *plan = update_plan_open(step->record);
+    bool runs = step->record->level >= TASK_RECORD_LEVEL && plan != NULL && !plan->look_only && !update_is_ending(plan);
+    return runs ? table[asked->request].during[DURING_UPDATE] : PASS;
+}
+
+int task_conflicts_cancel(struct apply_step *step)
+{
+    const struct asked asked = read_command(step->command);
+    for (size_t i = 0; asked.request != REQUEST_OTHER && i < step->record->n_tasks; i++) {
+        if (verdict_for(step, &asked, step->record->tasks[i]) == CANCEL) {
+            step_task_cancel(step, step->record->tasks[i]->task_id, table[asked.request].name);
+        }
+    }
+    const Drover__UpdateEnd end = DROVER__UPDATE_END__INIT;
+    return verdict_for_update(step, &asked) == CANCEL ? apply_update_end(step, &end) : 0;
+}
+
+static int refuse(struct apply_step *step, const struct asked *asked, const char *id)
+{
+    return step_refuse(step, DROVER_EWRONGSTATE, "task_conflict",
+                       "the %s is not possible during task %s: wait for it (drover task wait %s)",
+                       table[asked->request].name, id, id);
+}
+
+int task_conflicts_refuse(struct apply_step *step)
+{
+    const struct asked asked = read_command(step->command);
+    if (table[asked.request].during[DURING_CLUSTER_SHUTDOWN] == REFUSE && task_record_cluster_is_held(step->record)) {
+        return step_refuse(
+            step, DROVER_EWRONGSTATE, "task_conflict",
+            "the %s is not possible during a cluster shutdown: cancel that first (drover cluster shutdown --undo)",
+            table[asked.request].name);
+    }
+    for (size_t i = 0; asked.request != REQUEST_OTHER && i < step->record->n_tasks; i++) {
+        if (verdict_for(step, &asked, step->record->tasks[i]) == REFUSE) {
+            return refuse(step, &asked, TASK_RECORD_ID(step->record->tasks[i]));
+        }
+    }
+    if (verdict_for_update(step, &asked) == REFUSE) {
+        char id[TASK_RECORD_ID_SIZE];
+        (void)snprintf(id, sizeof(id), "update-%" PRIu64, update_plan_open(step->record)->index); /* fits */
+        return refuse(step, &asked, id);
+    }
+    return 0;
+}
