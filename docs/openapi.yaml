@@ -1388,7 +1388,7 @@ paths:
         boot, and the desired state of its VMs is unchanged. The preparation is complete when the host's `state` is
         `off`.
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
-      requestBody: {$ref: "#/components/requestBodies/Leaving"}
+      requestBody: {$ref: "#/components/requestBodies/Shutdown"}
       responses:
         "200": {$ref: "#/components/responses/Node"}
         4XX: {$ref: "#/components/responses/Error"}
@@ -1408,6 +1408,7 @@ paths:
               additionalProperties: false
               properties:
                 off: {type: boolean, default: false, description: Power off instead of rebooting}
+                lose_majority: {type: boolean, default: false, description: Proceed even if quorum is lost}
       responses:
         "202":
           description: The operation has started
@@ -1418,6 +1419,7 @@ paths:
                 properties:
                   node: {type: string}
                   state: {type: string, enum: [leaves]}
+                  task: {type: string, description: Absent if the host acts without the cluster}
         4XX: {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
   /cluster/shutdown:
@@ -1426,9 +1428,9 @@ paths:
       x-role: admin
       summary: Prepare the VMs of all hosts for a cluster shutdown
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
-      requestBody: {$ref: "#/components/requestBodies/Leaving"}
+      requestBody: {$ref: "#/components/requestBodies/Shutdown"}
       responses:
-        "200": {description: "All hosts, as in `GET /nodes`"}
+        "200": {description: "All hosts, as in `GET /nodes`, and the ID of the `task`"}
         4XX: {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
   /shutdown:
@@ -1448,6 +1450,8 @@ paths:
                   node: {type: string, nullable: true}
                   move_s: {type: integer}
                   stop_s: {type: integer}
+                  leaving: {type: boolean, description: This host is shutting down}
+                  tasks: {type: boolean, description: The cluster runs shutdowns as tasks}
                   guests: {type: array, items: {type: object, properties: {name: {type: string}, frozen: {type: boolean}}}}
         4XX: {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
@@ -3638,6 +3642,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/IdempotencyKey"}
         - {name: disks, in: query, schema: {type: integer, enum: [0, 1]}, description: "1: also delete the VM's cluster disks"}
+        - {name: stop, in: query, schema: {type: string, enum: [shutdown, kill]}, description: Stop a running VM first}
         - {$ref: "#/components/parameters/IfMatch"}
       responses:
         "200":
@@ -3652,6 +3657,19 @@ paths:
                   state: {type: string, enum: [deleted]}
                   disks: {type: string, description: The cluster disks that were attached to the VM}
                   bin: {type: boolean, description: The VM can be restored from the recycle bin}
+        "202":
+          description: The VM is being stopped, and is deleted afterwards
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  name: {type: string}
+                  id: {type: integer, format: int64}
+                  state: {type: string, enum: [deleting]}
+                  disks: {type: string}
+                  bin: {type: boolean}
+                  task: {type: string}
         4XX: {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
   /vms/{name}/compare:
@@ -3881,6 +3899,7 @@ paths:
               required: [name]
               properties:
                 name: {type: string, description: The new name, example: shop}
+                restart: {type: boolean, default: false, description: "Shut down a running VM, rename it and start it again, as its `task`"}
       responses:
         "200": {$ref: "#/components/responses/Vm"}
         4XX: {$ref: "#/components/responses/Error"}
@@ -3980,7 +3999,7 @@ paths:
       summary: List active tasks, oldest first, then those that finished in the last 24 hours, newest first
       parameters:
         - {name: state, in: query, schema: {type: string, enum: [active, finished]}}
-        - {name: kind, in: query, schema: {type: string, enum: [migration, drain, backup, restore, import, resync, update, move]}}
+        - {name: kind, in: query, schema: {type: string, enum: [migration, drain, backup, restore, import, resync, update, move, shutdown, restart, host_shutdown, cluster_shutdown, batch]}}
         - {name: vm, in: query, schema: {$ref: "#/components/schemas/Name"}}
         - {name: limit, in: query, schema: {type: integer, minimum: 0, maximum: 500, default: 100}}
       responses:
@@ -3997,6 +4016,30 @@ paths:
                   active: {type: integer, description: How many of these have not finished}
                   failed: {type: integer, description: How many of these have failed}
                   stale: {type: boolean, description: "The responding host is not the leader, so the data may be out of date"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      operationId: startBatch
+      x-role: operator
+      summary: Reboot or migrate VMs one at a time
+      description: A VM that is refused is skipped. One that does not return from its reboot ends the task.
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [action, vms]
+              properties:
+                action: {type: string, enum: [reboot, migrate]}
+                vms: {type: array, minItems: 1, maxItems: 1000, items: {type: object, additionalProperties: false, required: [name], properties: {name: {type: string, example: web}}}}
+                target: {type: string, description: "The host to migrate to; by default, the best one for each VM"}
+      responses:
+        "202":
+          description: The task
+          content: {application/json: {schema: {$ref: "#/components/schemas/Task"}}}
         4XX: {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
   /tasks/{name}:
@@ -4018,7 +4061,7 @@ paths:
       x-by-right: true
       summary: Request the cancellation of a task
       description: >-
-        A permission on the VM suffices only for a backup. An import or an update requires the role admin. Returns 409
+        A permission on the VM suffices only for a backup, shutdown or restart. An import, an update, or a host or cluster shutdown requires the role admin. Returns 409
         with the reason `task_not_cancellable` if the task has finished or cannot be cancelled safely.
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
       responses:
@@ -4092,6 +4135,19 @@ components:
             required: [vms]
             properties:
               vms: {type: string, enum: [move, stop, kill, keep]}
+    Shutdown:
+      required: true
+      content:
+        application/json:
+          schema:
+            type: object
+            additionalProperties: false
+            required: [vms]
+            properties:
+              vms: {type: string, enum: [move, stop, kill, keep]}
+              move_s: {type: integer, minimum: 0, maximum: 86400, description: Time limit for migrations}
+              stop_s: {type: integer, minimum: 0, maximum: 86400, description: "Time limit for guest shutdowns. With only `vms`, both are 24 hours"}
+              final: {type: boolean, description: "Only for a host: its system is already going down, so the task cannot be cancelled"}
     VmSpec:
       required: true
       content: {application/json: {schema: {$ref: "#/components/schemas/VmSpec"}}}
@@ -4455,6 +4511,9 @@ components:
         id: {type: integer, format: int64}
         state: {type: string, enum: [joining, up, suspect, dead, "off", unknown], description: "`suspect`: not responding, but not yet fenced. `off`: shut down. `unknown`: there is no leader"}
         leaving: {type: boolean, description: The host is about to be powered off}
+        task: {type: string, nullable: true, description: The ID of its last shutdown or reboot}
+        ups_held: {type: boolean, description: "A UPS keeps the host drained. It may be powered on, although its `state` is `off`"}
+        drain_problem: {type: string, nullable: true, description: Why its drain has failed}
         vote: {type: string, enum: ["yes", leaves, "no"], description: "`leaves`: the host was shut down and is giving up its vote; keep it running until that is complete"}
         leader: {type: boolean}
         witness: {type: boolean}
@@ -5276,7 +5335,7 @@ components:
       required: [id, kind, title, state]
       properties:
         id: {type: string, example: backup-4181, description: Stable from start to finish}
-        kind: {type: string, enum: [migration, drain, backup, restore, import, resync, update, move]}
+        kind: {type: string, enum: [migration, drain, backup, restore, import, resync, update, move, shutdown, restart, host_shutdown, cluster_shutdown, batch]}
         title: {type: string, example: Back up web}
         state: {type: string, enum: [waiting, running, cancelling, completed, failed, cancelled]}
         target: {type: string, nullable: true, description: "Name of the VM, host or disk; null for the whole cluster"}
@@ -5286,6 +5345,8 @@ components:
         user: {type: string, nullable: true, description: "Who started the task; null for the cluster itself"}
         started_unix_ms: {type: integer, format: int64, nullable: true}
         ended_unix_ms: {type: integer, format: int64, nullable: true, description: Null while the task is active}
+        phase: {type: string, nullable: true, description: "Of an active shutdown, restart or batch: prepare, migrate, shutdown, power_off, act or start"}
+        deadline_unix_ms: {type: integer, format: int64, nullable: true, description: When that phase escalates or fails}
         duration_ms: {type: integer, format: int64, nullable: true}
         percent: {type: integer, minimum: 0, maximum: 100, nullable: true, description: "Null if unknown, as the next two"}
         remaining_ms: {type: integer, format: int64, nullable: true}
@@ -5656,6 +5717,7 @@ components:
         state: {type: string, enum: [running, starting, paused, frozen, migrating, stopping, stopped, failed, unowned, unknown], description: "See [VM states](reference/states.md#vm-states)"}
         reason: {type: string, description: One line on why the VM is not in its desired state}
         fills_disk: {type: boolean, description: A disk is being filled from an image or a backup}
+        task: {type: string, nullable: true, description: The ID of its last shutdown or restart}
         reason_kind: {type: string, enum: ["", memory, no_host, disk, devices_pending, guest_panic, guest_hung, host_unreachable, lease_lost, no_leader, import, standby, other], description: "Category of `reason`"}
         wanted: {type: string, enum: [running, paused, stopped]}
         host_warning: {type: string, description: "The VM's host is failing, or has lost an uplink that the VM uses. Absent otherwise, and in lists"}

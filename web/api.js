@@ -325,3 +325,11 @@ export function follow() {
     followEvents(isOver);
     followFigures(isOver);
 }
+
+// The task once it has finished. The cluster runs it, whatever becomes of this page.
+export async function taskResult(id) {
+    for (;; await pause(500)) {
+        const task = await ask('GET', `tasks/${id}`).catch((error) => { if (error.code !== 'away') throw error; });
+        if (task?.ended_unix_ms) return task;
+    }
+}

@@ -154,6 +154,7 @@ export function statusOfHost(node) {
     if (node.state === 'suspect' || (node.state === 'unknown' && silentOf(node))) return ['crit', 'crit', 'Not responding'];
     if (node.state === 'unknown') return ['warn', 'warn', node.name === state.cluster?.node ? 'No quorum' : 'Unknown'];
     if (node.state === 'joining') return ['busy', 'busy', 'Joining'];
+    if (node.state === 'off' && node.ups_held) return ['warn', 'warn', 'Drained by UPS'];
     if (node.state === 'off' && areAllLeaving()) return ['off', 'off', 'Shutdown pending']; // the cluster cannot know whether it is off yet
     if (node.draining) return node.vms.length === 0 ? ['warn', 'wrench', 'Maintenance'] : ['busy', 'move', 'Draining'];
     if (node.state === 'off') return ['off', 'off', 'Shut down'];

@@ -20,6 +20,7 @@ bool task_is_finished(const json_t *task)
 int task_result(const json_t *task)
 {
     const char *detail = json_string_value(json_object_get(task, "detail"));
+    detail = detail != NULL && detail[0] != '\0' ? detail : NULL;
     if (strcmp(cli_text(task, "state"), "completed") != 0) {
         return cli_fail("%s: %s%s%s", cli_text(task, "title"), cli_text(task, "state"), detail != NULL ? ": " : "",
                         detail != NULL ? detail : "");

@@ -48,7 +48,7 @@ static void describe_finished(const Drover__TaskRecord *task, struct task_status
     status->cancel_refusal = "the task has already finished";
     status->percent = task->run->complete ? 100 : -1;
     if (task->type == TASK_TYPE(BATCH) && !task->run->complete) {
-        SAY(status->detail, "%" PRIu32 " of %zu done; %.200s", task->position - task->failures, task->batch->n_vm_ids,
+        SAY(status->detail, "%" PRIu32 " of %zu done. %.270s", task->position - task->failures, task->batch->n_vm_ids,
             REASON_TEXT(task->run, problem));
     } else if (task->run->complete && task->forced) {
         SAY(status->detail, "%s",
@@ -78,6 +78,9 @@ static void describe_vm(const struct cluster_state *state, const Drover__TaskRec
         : task->phase == TASK_PHASE(ACT)  ? "applying the change"
                                           : "starting");
     note_silence(cluster_state_host(state, vm->owner_host_id), observer, status);
+    if (task->phase == TASK_PHASE(START)) {
+        status->cancel_refusal = "the VM is already starting";
+    }
 }
 
 static void describe_hosts(const struct cluster_state *state, const Drover__TaskRecord *task,

@@ -129,6 +129,7 @@ def case_majority_ends_with_a_host(c):
         off.kill()
         until("it counts as silent", lambda: leader.status()["voters_up"] == 2)
         leaver.refused("node", "shutdown", says="VMs on other hosts would freeze. Start the other hosts first, or add --lose-majority")
+        leader.refused("node", "reboot", leaver.name, says="--lose-majority")
         need(leader.vm("mover")["host"] == leaver.name, "its VM has moved all the same")
         done = leaver.drover("node", "shutdown", "--lose-majority")
         need(done.returncode == 0 and "freeze while it is off: only 1 of 3 hosts would be online" in done.stderr, f"{done.returncode}: {done.stderr}")
@@ -142,7 +143,7 @@ def case_majority_ends_with_a_host(c):
 def start_again(c):
     """All hosts are off: they come back, and their VMs start by themselves."""
     for host in reversed(c.hosts):
-        host.start("--vmm-path", FAKE)
+        host.boot("--vmm-path", FAKE)
     c.whole()
 
 
@@ -295,8 +296,11 @@ def case_a_host_is_told_to_reboot(c):
     c.whole()
     two.refused("node", "reboot", one.name, says="droverd was started manually on this host: run 'systemctl reboot' there")
     need(not os.path.exists(told), "it was told all the same")
-    one.ok("node", "reboot", two.name)
-    one.ok("node", "reboot", "--off", two.name)
+    task = one.ok("node", "reboot", two.name)["task"]
+    until("systemd is told", lambda: one.ok("task", "show", task)["phase"] == "start")
+    two.ok("node", "shutdown", "--lose-majority", "--final")  # as its unit does
+    one.refused("node", "shutdown", two.name, "--undo", says=task)
+    one.ok("task", "wait", one.ok("node", "reboot", "--off", two.name)["task"])
     with open(told, encoding="ascii") as file:
         need(file.read() == "--no-block reboot\n--no-block poweroff\n", "it was told something else")
     one.refused("node", "reboot", "n9", says="no such host")

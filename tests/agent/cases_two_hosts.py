@@ -100,7 +100,7 @@ def case_two_hosts(c: Any) -> str:
             host.ok("node", "shutdown")
             host.stop()
         for host in reversed(hosts):
-            start(host)
+            host.boot("--vmm-path", FAKE)
         whole(hosts)
         until("the VM runs once", lambda: running(hosts) == 1, 40)
         names = {vm["name"] for vm in two.ok("vm", "list")["vms"]}

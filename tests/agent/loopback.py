@@ -10,6 +10,7 @@ import subprocess
 import sys
 import threading
 import time
+import uuid
 import zlib
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -98,6 +99,13 @@ class Host:
         until(f"{self.name} serves its API",
               lambda: self.process.poll() is not None or self.serves(), 10)
         return self
+
+    def boot(self, *options):
+        """Starts with a new boot ID."""
+        path = os.path.join(self.folder, "boot_id")
+        with open(path, "w", encoding="ascii") as file:
+            print(uuid.uuid4(), file=file)
+        return self.start(*options, inside=("unshare", "-m", "sh", "-c", 'mount --bind "$0" /proc/sys/kernel/random/boot_id && exec "$@"', path))
 
     def serves(self):
         with socket.socket(socket.AF_UNIX) as s:

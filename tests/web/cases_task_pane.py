@@ -91,7 +91,7 @@ def case_a_migration_of_a_drain_is_cancelled(c: Cluster) -> None:
         need(abs(button.rect["y"] - top) < 1, f"the button has moved from {top} to {button.rect['y']}")
         page.picture("task-pane-steady")
         button.click()
-        page.shows(f"{source} is entering maintenance mode, so it retries the migration")
+        page.shows(f"stays on {source}, and blocks its maintenance mode")
         one.ok("task", "cancel", task)
         page.shows("The task has already finished: cancelled")
         offered = [found.text for found in page.driver.find_elements(By.CSS_SELECTOR, "dialog footer button")]

@@ -120,7 +120,7 @@ def case_a_running_vm_is_renamed(c: Cluster) -> None:
         page.shows("VM db already exists")
         need((one.vm("web")["state"], one.vm("web")["epoch"]) == ("running", epoch), "it was stopped for nothing")
         page.fill("name", "shop")
-        page.shows("drover vm shutdown web && drover vm rename web shop && drover vm start shop")
+        page.shows("drover vm rename web shop --restart")
         page.press("Shut down and rename")
         page.until("its page is shown", lambda: page.driver.current_url.endswith("#/vms/shop"))
         page.until("it runs", lambda: one.vm("shop")["state"] == "running")

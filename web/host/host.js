@@ -21,6 +21,7 @@ function situationOf(node) {
     if (node.state === 'suspect') return [`${name} is not responding${vms.length > 0 ? `: ${count(vms.length, 'VM')} unavailable` : ''}`, `${silent} ${check('Check its power and network.')} ${ifSilent(node)}`];
     if (node.state === 'dead') return [`${name} is offline`, `The host is fenced. ${silent} ${check('Repair it and power it on.')} It rejoins automatically.`];
     if (silent) return [`${name} is not responding`, `${silent} ${check('Check its power and network.')}`];
+    if (node.ups_held) return [`${name} is drained by its UPS`, 'The host runs no VMs until mains power is back.'];
     if (node.leaving && !areAllLeaving()) {
         return node.state === 'off' ? [`${name} is shut down`, 'The host was shut down or is rebooting. It rejoins automatically after booting.'] : ['Reboot or shutdown pending', 'The host is about to reboot or shut down.'];
     }

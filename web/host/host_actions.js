@@ -25,9 +25,10 @@ export const askDrain = (node) => question({
 const askReboot = (node) => question({
     rests: true, title: `Reboot ${node.name}?`, harm: true, does: `Reboot ${node.name}`,
     text: warned(quorumWarning(node), node.vms.length === 0 ? 'The host runs no VMs.' : `${capital(count(node.vms.length, 'VM'))} ${node.vms.length === 1 ? 'migrates' : 'migrate'} to other hosts first. VMs that cannot migrate are shut down and restarted.`),
-    cmd: (form) => `drover node reboot ${node.name}${form.get('off') ? ' --off' : ''}`,
-    fields: () => html`<label class="tick"><input type="checkbox" name="off"/><span>Power off instead of rebooting<small>The host must be powered on manually.</small></span></label>`,
-    run: (form) => order('POST', `nodes/${node.name}/reboot`, { off: Boolean(form.get('off')) }, form.get('off') ? `${node.name} powers off after it is drained.` : `${node.name} reboots after it is drained.`),
+    cmd: (form) => `drover node reboot ${node.name}${form.get('off') ? ' --off' : ''}${form.get('lose') ? ' --lose-majority' : ''}`,
+    fields: () => html`<label class="tick"><input type="checkbox" name="off"/><span>Power off instead of rebooting<small>The host must be powered on manually.</small></span></label>
+        ${quorumWarning(node) && html`<label class="tick"><input type="checkbox" name="lose" required/><span>Proceed although quorum is lost</span></label>`}`,
+    run: (form) => order('POST', `nodes/${node.name}/reboot`, { off: Boolean(form.get('off')), ...(form.get('lose') && { lose_majority: true }) }, form.get('off') ? `${node.name} powers off after it is drained.` : `${node.name} reboots after it is drained.`),
 });
 
 const askOff = (node) => question({

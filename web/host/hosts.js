@@ -32,10 +32,13 @@ function addHost() {
 }
 
 // Before a power cut: VMs that are only stopped would stay so afterwards.
-const allVms = (vms, done) => order('POST', 'cluster/shutdown', { vms }, done);
+async function allVms(vms, done) {
+    const limits = vms === 'stop' ? await order('GET', 'shutdown') : {};
+    return limits && order('POST', 'cluster/shutdown', limits.tasks ? { vms, stop_s: limits.stop_s } : { vms }, done);
+}
 const askAllOff = (running) => question({
     title: 'Shut down all VMs?', harm: true, does: 'Start cluster shutdown', cmd: 'drover cluster shutdown',
-    text: `${capital(count(running, 'VM'))} ${running === 1 ? 'is' : 'are'} running. No VM starts or migrates afterwards, so you can power off the hosts. The VMs start automatically when the hosts are powered on again.`,
+    text: `${capital(count(running, 'VM'))} ${running === 1 ? 'is' : 'are'} running. Guests that do not shut down in time are powered off. No VM starts or migrates afterwards, so you can power off the hosts. The VMs start automatically when the hosts are powered on again.`,
     run: () => allVms('stop', 'Cluster shutdown started.'),
 });
 const askAllKilled = () => question({

@@ -15,7 +15,7 @@ const STATES = {                   // kind, icon, name
 };
 function ifMigrationIsCancelled({ vm }) {
     const source = state.nodes.find(({ name }) => name === state.vms.get(vm)?.host);
-    if (source?.draining) return `${source.name} is entering maintenance mode, so it retries the migration at once. To keep ${vm} there, cancel the task “Drain ${source.name}” instead.`;
+    if (source?.draining && !source.leaving) return `${vm} stays on ${source.name}, and blocks its maintenance mode until you migrate or stop it.`;
     if (source?.leaving || source?.grade?.in_force === 'evacuate') return `${source.name} is being evacuated, so it retries the migration of ${vm}.`;
     return `${vm} keeps running on its current host.`;
 }
@@ -26,6 +26,11 @@ const CONSEQUENCES = {
     backup: () => 'The partial backup is removed. Earlier backups are kept. A scheduled backup is not repeated until the next day.',
     import: ({ vm }) => `${vm} and its copied disks are deleted from this cluster. The source VM is unchanged.`,
     update: () => 'A host that is installing or rebooting finishes that step. The remaining hosts are not updated.',
+    shutdown: ({ vm }) => `${vm} keeps running. If its guest has begun to shut down, it starts again afterwards.`,
+    restart: ({ vm }) => `${vm} keeps its current settings and disks. If its guest has begun to shut down, it starts again afterwards.`,
+    host_shutdown: ({ host }) => `${host} returns to service.`,
+    cluster_shutdown: () => 'All hosts return to service, and the stopped VMs start again.',
+    batch: () => 'The current VM finishes. The remaining VMs are left as they are.',
 };
 
 const isActive = (task) => task.ended_unix_ms === null;
@@ -62,7 +67,7 @@ function askToCancel(task, again) {
     const request = { isSent: false };
     question({
         title: `Cancel task: ${task.title}`, text: html`<${Consequence} task=${task} request=${request}/>`, cmd: `drover task cancel ${task.id}`,
-        does: `Cancel ${task.kind}`, keep: 'Keep running', harm: task.kind === 'import',
+        does: `Cancel ${task.kind.replace('_', ' ')}`, keep: 'Keep running', harm: task.kind === 'import',
         run: () => {
             request.isSent = true;
             return order('POST', `tasks/${task.id}/cancel`, undefined, `${task.title}: cancellation requested.`, () => { request.isSent = false; }).finally(again);
@@ -79,10 +84,11 @@ function useSteady(tasks) {
 }
 
 // "1.1 GiB/s, 11 s left"
-const paceOf = (task) => [task.bytes_per_second && `${bytes(task.bytes_per_second)}/s`, task.remaining_ms && `${duration(task.remaining_ms)} left`].filter(Boolean).join(', ');
+const paceOf = (task) => [task.bytes_per_second && `${bytes(task.bytes_per_second)}/s`, task.remaining_ms && `${duration(task.remaining_ms)} left`,
+    task.deadline_unix_ms > now() && `deadline in ${duration(task.deadline_unix_ms - now())}`].filter(Boolean).join(', ');
 
 function Target({ task: { kind, target, vm } }) {
-    if (kind === 'drain' && state.nodes.some(({ name }) => name === target)) return html`<a href=${`#/hosts/${target}`}>${target}</a>`;
+    if (['drain', 'host_shutdown'].includes(kind) && state.nodes.some(({ name }) => name === target)) return html`<a href=${`#/hosts/${target}`}>${target}</a>`;
     if (kind === 'update') return html`<a href="#/updates">Cluster</a>`;
     return state.vms.has(vm) ? html`<a href=${`#/vms/${vm}`}>${vm}</a>` : target;
 }

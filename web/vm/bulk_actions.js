@@ -2,7 +2,7 @@
 // The same for several VMs: one question says which of them can't, before anything begins.
 import { useState } from '../vendor/hooks.js';
 import { ACTIONS, whereTo } from './actions.js';
-import { Refusal, ask, pause, readVm, state } from '../api.js';
+import { Refusal, ask, may, pause, readVm, state, taskResult } from '../api.js';
 import { sizeOf } from '../monitor/metrics.js';
 import { NAME_PATTERN, bytes, html, plain, question, say, staying, statusOfVm, tidyName } from '../components.js';
 
@@ -54,6 +54,22 @@ async function inTurn(vms, doing, run) {
     if (refused.length > 0) say(`${done} of ${vms.length} done. ${refused.slice(0, 3).join('. ')}${refused.length > 3 ? `. And ${refused.length - 3} more` : ''}.`, true);
     else if (doing) say(`${vms.length === 1 ? vms[0].name : `All ${vms.length}`} done.`);
     vms.forEach((vm) => readVm(vm.name).catch(() => {}));
+    return true;
+}
+
+// The cluster does it as one task. This tab steps in for users with permissions only on specific VMs, and during an upgrade.
+async function inBatch(vms, doing, body, run) {
+    if (!may('operator') || vms.length === 0) return inTurn(vms, doing, run);
+    try {
+        const { id } = await ask('POST', 'tasks', { ...body, vms: vms.map(({ name }) => ({ name })) });
+        say(`${doing} ${listed(vms.map(({ name }) => name))}.`, false, true);
+        const task = await taskResult(id);
+        if (task.state === 'completed') say(`${vms.length === 1 ? vms[0].name : `All ${vms.length}`} done.`);
+        else say(`${task.title}: ${task.state}. ${plain(task.detail)}.`, true);
+    } catch (error) {
+        if (error.reason === 'level_too_low' || error.status === 405) return inTurn(vms, doing, run);
+        say(plain(error.message), true);
+    }
     return true;
 }
 
@@ -124,13 +140,13 @@ async function askMove(vms) {
     const going = (form) => { const left = new Set(stays(judged, form.get('target')).map(([vm]) => vm)); return vms.filter((vm) => !left.has(vm)); };
     return {
         title: 'Migrate', text: `The VMs keep running, and migrate one at a time.${vms.some((vm) => vm.spec.container) ? ' Containers are shut down and restarted.' : ''}`, fields: () => html`<${Targets} judged=${judged}/>`, going,
-        option: (form) => (form.get('target') ? ` --to ${form.get('target')}` : ''), run: (form) => inTurn(going(form), 'Migrating', (vm) => move(vm, form.get('target'))),
+        option: (form) => (form.get('target') ? ` --to ${form.get('target')}` : ''), run: (form) => inBatch(going(form), 'Migrating', { action: 'migrate', target: form.get('target') }, (vm) => move(vm, form.get('target'))),
     };
 }
 
 const QUESTIONS = {
     migrate: askMove,
-    reboot: () => ({ title: 'Reboot', text: 'The VMs reboot one at a time. Each waits until the previous one is running again.', harm: true, run: (vms) => inTurn(vms, 'Rebooting', restart) }),
+    reboot: () => ({ title: 'Reboot', text: 'The VMs reboot one at a time. Each waits until the previous one is running again.', harm: true, run: (vms) => inBatch(vms, 'Rebooting', { action: 'reboot' }, restart) }),
     snapshot: () => ({
         title: 'Take a snapshot', does: 'Create snapshots', text: 'A snapshot contains the disks, not the memory.', option: (form) => (form.get('name') ? ` ${form.get('name')}` : ''),
         fields: () => html`<div class="field"><label for="name">Name</label><input id="name" name="name" pattern=${NAME_PATTERN} onInput=${tidyName} placeholder="before-update" autocomplete="off" spellcheck="false"/><small>Leave empty to use the current time</small></div>`,

@@ -28,7 +28,7 @@ static bool read_leaving(struct api_call *call, Drover__HostLeaving *ret_leaving
         const struct api_self self = api_self_of(call);
         ret_plan->move_s = (uint32_t)json_reader_number(&reader, "move_s", 0, SHUTDOWN_LIMIT_MAX_S, self.shutdown_move_s);
         ret_plan->stop_s = (uint32_t)json_reader_number(&reader, "stop_s", 0, SHUTDOWN_LIMIT_MAX_S, self.shutdown_stop_s);
-        ret_plan->final = strcmp(call->segments[0], "nodes") == 0 && json_reader_bool(&reader, "final", false);
+        ret_plan->final = json_reader_bool(&reader, "final", false);
     }
     if (json_reader_end(&reader) != 0) {
         api_fail_err(call, &err);

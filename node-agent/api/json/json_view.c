@@ -173,8 +173,9 @@ json_t *json_host(const Drover__HostRecord *host, const struct cluster_state *st
     const Drover__TaskRecord *task = task_record_find(cluster_state_view(state), host->task_id);
     (void)json_object_set_new(object, "task", task != NULL ? json_string(TASK_RECORD_ID(task)) : json_null());
     (void)json_object_set_new(object, "ups_held", json_boolean(host->ups_held));
+    bool failed = host->drain != NULL && host->drain->problem[0] != '\0';
     (void)json_object_set_new(object, "drain_problem",
-                              json_text(host->drain != NULL ? REASON_TEXT(host->drain, problem) : ""));
+                              failed ? json_text(REASON_TEXT(host->drain, problem)) : json_null());
     return object;
 }
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Ends the phases of tasks, and proposes their actions. A new leader continues from the records alone. */
+#include <string.h>
+
 #include "base/buffer.h"
 #include "base/cleanup.h"
 #include "consensus/commands/cluster_state_apply.h"
@@ -253,6 +255,19 @@ static void reboot(const struct look *look, const Drover__TaskRecord *task, cons
     act(look, task, &command);
 }
 
+static void fail_migration(const struct look *look, const Drover__TaskRecord *task, const Drover__VmRecord *vm)
+{
+    char text[ERROR_TEXT_SIZE];
+    for (size_t i = look->record->n_events; i > 0 && look->record->events[i - 1]->index > task->step_index; i--) {
+        const Drover__Event *event = look->record->events[i - 1];
+        if (event->vm_id == vm->vm_id && strcmp(event->kind, "migration.aborted") == 0) {
+            advance(look, task, event_text(event, text));
+            return;
+        }
+    }
+    fail_vm(look, task, vm, "it is not on the target host: see 'drover task list'");
+}
+
 static void look_at_result(const struct look *look, const Drover__TaskRecord *task, const Drover__VmRecord *vm)
 {
     const Drover__TaskRecord *restart = task_record_find(look->record, vm->task_id);
@@ -260,7 +275,7 @@ static void look_at_result(const struct look *look, const Drover__TaskRecord *ta
         uint64_t target_id = task->batch->target_host_id;
         if (vm->owner_host_id == task->host_id || vm->owner_host_id == 0 ||
             (target_id != 0 && vm->owner_host_id != target_id)) {
-            fail_vm(look, task, vm, "its migration has failed or was cancelled: see 'drover task list'");
+            fail_migration(look, task, vm);
         } else {
             advance(look, task, "");
         }

@@ -71,6 +71,11 @@ tests_unit_consensus_commands_test_cluster_state_migration_SOURCES = \
 	tests/unit/support/cluster_world.h
 tests_unit_consensus_commands_test_cluster_state_migration_LDADD = $(STATE_TEST_LIBS)
 
+check_PROGRAMS += tests/unit/consensus/commands/test_shutdown_tasks
+tests_unit_consensus_commands_test_shutdown_tasks_SOURCES = tests/unit/consensus/commands/test_shutdown_tasks.c \
+	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h
+tests_unit_consensus_commands_test_shutdown_tasks_LDADD = $(STATE_TEST_LIBS)
+
 check_PROGRAMS += tests/unit/consensus/commands/test_cluster_state_off
 tests_unit_consensus_commands_test_cluster_state_off_SOURCES = tests/unit/consensus/commands/test_cluster_state_off.c \
 	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h

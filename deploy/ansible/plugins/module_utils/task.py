@@ -67,6 +67,14 @@ class Task:
                 raise DroverError(f"after {self.params['timeout']} s, {text}: raise timeout, or see 'drover events'")
             time.sleep(POLL_S)
 
+    def wait_for_result(self, task_id: str) -> None:
+        """Until that task of the cluster has completed."""
+        def obstacle(found: Any) -> str:
+            if found is not None and found["state"] in ("failed", "cancelled"):
+                raise DroverError(f"{found['title']}: {found['state']}: {found['detail']}")
+            return "" if found is not None and found["state"] == "completed" else f"task {task_id} has not finished"
+        self.wait(f"/tasks/{task_id}", obstacle)
+
 
 def run(work: Callable[[Task], dict[str, Any]], arguments: dict[str, Any], **rules: Any) -> None:
     module = AnsibleModule(argument_spec={**CONNECTION, **arguments}, supports_check_mode=True, **rules)

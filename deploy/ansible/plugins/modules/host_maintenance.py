@@ -58,6 +58,8 @@ def wait_until_empty(task: Task, path: str) -> Any:
         nonlocal progressed
         if host is None or not host["draining"]:
             raise DroverError("another user has ended maintenance mode, or removed the host: see 'drover events'")
+        if host.get("drain_problem"):
+            raise DroverError(f"the drain has failed: {host['drain_problem']}")
         remaining = host.get("remaining") or host.get("remaining_replicas") or []
         text = "; ".join(f"{entry.get('vm') or entry['disk']}: {entry['why']}" for entry in remaining[:5])
         progressed = progressed if remaining and all(entry["stuck"] for entry in remaining) else time.monotonic()
@@ -71,7 +73,7 @@ def work(task: Task) -> dict[str, Any]:
     name, enters = check_name("name", task.params["name"]), task.params["state"] == "present"
     path = path_of("nodes", name)
     host = task.api.call("GET", path)
-    task.change("maintenance", host["draining"], enters)
+    task.change("maintenance", host["draining"] and not (enters and host.get("drain_problem")), enters)
     if not enters:
         return {"host": task.api.call("POST", path + "/undrain", {"no_return": not task.params["return_vms"]}) if task.acts else host}
     task.change("vms", host["vms"] if not host["draining"] else [entry["vm"] for entry in host.get("remaining", [])], [])

@@ -171,7 +171,12 @@ def existing(vm: Any) -> Any:
 
 def stop(task: Task, path: str) -> Any:
     task.api.call("POST", path + ("/kill" if task.params["force"] else "/stop"))
-    return task.wait(path, lambda vm: "" if existing(vm)["state"] == "stopped" else f"the VM is {vm['state']}")
+
+    def obstacle(vm: Any) -> str:
+        if existing(vm)["wanted"] in ("running", "paused") and not vm["stale"]:
+            raise DroverError(f"another request has cancelled the shutdown of VM '{vm['name']}': see 'drover task list'")
+        return "" if vm["state"] == "stopped" else f"the VM is {vm['state']}"
+    return task.wait(path, obstacle)
 
 
 def wait_until_running(task: Task, path: str, old_epoch: int = -1) -> Any:
@@ -187,14 +192,33 @@ def wait_until_running(task: Task, path: str, old_epoch: int = -1) -> Any:
     return task.wait(path, obstacle)
 
 
+def stop_and_delete(task: Task, request: str, vm: Any) -> bool:
+    """As one task of the cluster. False: its release or level has no such task."""
+    if "task" not in vm:
+        return False
+    try:
+        answer = task.api.call("DELETE", request + ("&stop=kill" if task.params["force"] else "&stop=shutdown"))
+    except DroverError as error:
+        if error.reason == "level_too_low":
+            return False
+        raise
+    if "task" in answer:
+        task.wait_for_result(answer["task"])
+    return True
+
+
 def delete(task: Task, path: str, vm: Any) -> None:
     if vm["spec"].get("protected"):
         raise DroverError(f"VM '{vm['name']}' is protected against deletion: first set protected to false in settings")
     task.change("state", "present", "absent")
-    if task.acts:
-        if vm["state"] != "stopped":
-            stop(task, path)
-        task.api.call("DELETE", path + ("?disks=1" if task.params["delete_disks"] else ""))
+    if not task.acts:
+        return
+    request = f"{path}?disks={int(task.params['delete_disks'])}"
+    if vm["state"] != "stopped" and not stop_and_delete(task, request, vm):
+        stop(task, path)
+        task.api.call("DELETE", request)
+    elif vm["state"] == "stopped":
+        task.api.call("DELETE", request)
 
 
 def create(task: Task, path: str) -> Any:

@@ -387,10 +387,22 @@ static void test_a_failed_self_test_is_a_fault(void **state)
     assert_int_equal(world_event_count(*state, "ups.fault"), 3);
 }
 
+static void test_a_host_that_boots_on_a_low_battery_gets_no_vms(void **state)
+{
+    struct world *world = *state;
+    struct rig rig = add(world, "rack", "");
+    assert_done(world_host_dead(world, 2, DROVER__PROOF_KIND__PROOF_OPERATOR));
+    run(&rig, 20, "OB LB", 10, 200);
+    assert_done(world_host_up(world, 2, "second", "a"));
+    assert_int_equal(world_host(world, 2)->leaving, STOPS);
+    assert_true(world_host(world, 2)->ups_held);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, world_teardown)
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_host_that_boots_on_a_low_battery_gets_no_vms, setup, world_teardown),
         TEST(test_a_lasting_forced_shutdown_is_one_fault),
         TEST(test_a_failed_self_test_is_a_fault),
         TEST(test_self_tests_and_short_outages_stop_nothing),

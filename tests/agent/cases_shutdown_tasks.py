@@ -1,0 +1,102 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Shutdowns, drains and batches that meet a later request, or lose their client, their leader or their host."""
+from typing import Any
+
+from cases_reboot import FAKE, restart
+from cases_upgrade import Api
+from loopback import Host, need, until
+
+SLOW = "stops=600000 moves=600000"
+
+
+def create(host: Host, name: str, cmdline: str) -> None:
+    host.ok("vm", "create", name, "--memory", "32M", "--kernel", "/fake", "--cmdline", cmdline, "--hosts", host.name)
+    host.ok("vm", "set", name, "--hosts", "")
+
+
+def active(host: Host, kind: str) -> Any:
+    return until(f"a {kind} runs", lambda: host.ok("task", "list", "--active", "--kind", kind)["tasks"])[0]
+
+
+def case_cancelled_shutdowns_end_their_commands(c: Any) -> None:
+    """Each waiting command fails, its task says that it was cancelled, and the guest runs on."""
+    restart(c, "--vmm-path", FAKE)
+    one = c.hosts[0]
+    create(one, "web", SLOW)
+    for kind, command, undo in (("cluster_shutdown", "cluster shutdown", "cluster shutdown --undo"),
+                                ("host_shutdown", "node shutdown --move 0", "node shutdown --undo"),
+                                ("shutdown", "vm shutdown web", "vm start web"),
+                                ("shutdown", "vm delete web --shutdown", "task cancel {}")):
+        client = one.popen(*command.split())
+        task = active(one, kind)
+        need(task["user"] and task["deadline_unix_ms"] > task["started_unix_ms"], f"{task}")
+        one.ok(*undo.format(task["id"]).split())
+        need(client.wait(60) == 1, f"{command} exits with {client.returncode}")
+        need(one.ok("task", "show", task["id"])["state"] == "cancelled", f"{command} is not cancelled")
+        c.whole()
+        need((one.vm("web")["wanted"], one.vm("web")["epoch"]) == ("running", 1), f"{command} has stopped the VM")
+    one.ok("vm", "kill", "web", "--no-wait")
+    one.ok("vm", "delete", "web")
+
+
+def case_cluster_shutdown_outlives_client_and_leader(c: Any) -> None:
+    """The next leader powers the guest off. It starts again with the second boot, not with the first."""
+    restart(c, "--vmm-path", FAKE)
+    leader, (owner, other) = c.leader()
+    create(owner, "web", SLOW)
+    task = Api(other).ask("POST", "/cluster/shutdown", {"vms": "stop", "stop_s": 3})["task"]
+    leader.kill()
+    other.ok("task", "wait", task)
+    need(not owner.vmms(), "the guest still runs")
+    after = other.vm("web")["applied_index"]
+    leader.boot("--vmm-path", FAKE)
+    until("it has left again", lambda: any(event["kind"] == "host.left" for event in Api(other).ask("GET", f"/events?after={after}")["events"]))
+    need(other.vm("web")["host"] is None, "the VM has started with one host booted")
+    other.stop()
+    other.boot("--vmm-path", FAKE)
+    until("it runs", lambda: owner.vm("web")["state"] == "running")
+
+
+def case_drain_meets_a_cancellation_and_a_failure(c: Any) -> None:
+    """A cancelled migration blocks the drain until that is repeated. The host's failure fails the drain."""
+    restart(c, "--vmm-path", FAKE)
+    leader, (host, _) = c.leader()
+    create(host, "db", SLOW)
+    Api(leader).ask("POST", f"/nodes/{host.name}/drain")
+    task = active(leader, "drain")["id"]
+    active(leader, "migration")
+    need(f"drover node drain {host.name}" in leader.drover("vm", "cancel", "db").stdout, "vm cancel does not mention the drain")
+    until("the drain is blocked", lambda: leader.ok("node", "show", host.name)["remaining"][0]["stuck"])
+    need(leader.ok("task", "list", "--kind", "migration")["total"] == 1, "the migration was repeated")
+    client = leader.popen("node", "maintenance", host.name)
+    active(leader, "migration")
+    host.kill()
+    until("it is fenced", lambda: leader.drover("node", "fence", host.name, "--confirm-off", "--yes").returncode == 0, 60)
+    need(client.wait(60) == 1, f"the drain exits with {client.returncode}")
+    leader.refused("task", "wait", task, says="'db'")
+    leader.ok("node", "undrain", host.name)
+    need(leader.ok("task", "show", task)["state"] == "failed", "the failure is forgotten")
+
+
+def case_cluster_runs_sequences(c: Any) -> None:
+    """Batches go one VM at a time and skip a stopped one. A running VM is renamed, or deleted, by one request."""
+    restart(c, "--vmm-path", FAKE)
+    one, two = c.hosts[:2]
+    for name in ("a", "off", "b"):
+        create(one, name, "stops=100 moves=100")
+    one.ok("vm", "shutdown", "off")
+    batch = Api(one).ask("POST", "/tasks", {"action": "reboot", "vms": [{"name": "a"}, {"name": "b"}]})
+    one.ok("task", "wait", batch["id"])
+    second, first = one.ok("task", "list", "--kind", "restart")["tasks"]
+    need(first["ended_unix_ms"] <= second["started_unix_ms"] and second["user"] == batch["user"], f"{first} {second}")
+    batch = Api(one).ask("POST", "/tasks", {"action": "migrate", "target": two.name, "vms": [{"name": name} for name in ("a", "off", "b")]})
+    one.refused("task", "wait", batch["id"], says="2 of 3")
+    need([one.vm(name)["host"] for name in "ab"] == [two.name] * 2, "not both have migrated")
+    one.refused("vm", "rename", "a", "b", "--restart", says="exists")
+    need(one.ok("vm", "rename", "a", "shop", "--restart")["state"] == "running", "it does not run under its new name")
+    one.ok("vm", "delete", "b", "--shutdown")
+    need([vm["name"] for vm in one.ok("vm", "list")["vms"]] == ["off", "shop"], "b is not deleted")
+
+
+CASES = [case_cancelled_shutdowns_end_their_commands, case_cluster_shutdown_outlives_client_and_leader,
+         case_drain_meets_a_cancellation_and_a_failure, case_cluster_runs_sequences]
