@@ -57,8 +57,10 @@ bool block_full_waits(struct virtio_block *block, struct block_request *request,
     if (request->kind == BLOCK_READ || (ret != -ENOSPC && ret != -EDQUOT)) {
         bool took =
             ret >= 0 && request->kind != BLOCK_READ && request->kind != BLOCK_FLUSH;
+        /* A write that was in flight may succeed after the one that stopped the VM. */
+        bool others_wait = !vm_io_allowed(vm) && block->pending.first != NULL;
 
-        if (took && atomic_load(&block->no_room)) {
+        if (took && !others_wait && atomic_load(&block->no_room)) {
             atomic_store(&block->no_room, false);
             vm_state_changed(vm);
             log_notice(vm_log(vm), "disk %s: its storage has free space again", block->disk.path);

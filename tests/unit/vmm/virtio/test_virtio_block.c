@@ -3,6 +3,7 @@
  * guest would. */
 #include "tests/unit/support/unit.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
 #include <stdio.h>
@@ -27,6 +28,23 @@ static void test_data_that_was_written_is_on_the_disk(void **state)
     block_driver_write_and_read(f, BLOCK_DRIVER_PAYLOAD_GPA, 65536, 100);
     block_driver_write_and_read(f, BLOCK_DRIVER_PAYLOAD_GPA + 3, 4096,
                                 BLOCK_DRIVER_DISK_BYTES / 512 - 8);
+}
+
+static void test_a_full_disk_is_reported_until_the_failed_write_succeeds(void **state)
+{
+    struct block_driver *f = *state;
+    static struct block_request failed = {.kind = BLOCK_WRITE}, in_flight = {.kind = BLOCK_WRITE};
+
+    block_driver_add(f, false, false);
+    block_driver_write_and_read(f, BLOCK_DRIVER_PAYLOAD_GPA, 512, 0);
+    struct virtio_block *block = virtio_block_next(vm_devices(f->vm), NULL);
+    assert_true(block_full_waits(block, &failed, -ENOSPC));
+    assert_false(block_full_waits(block, &in_flight, 4096));
+    assert_ptr_equal(block_list_take(&block->pending), &failed);
+    assert_true(atomic_load(&block->no_room));
+    vm_hold_clear(f->vm, VM_HOLD_STORAGE);
+    assert_false(block_full_waits(block, &failed, 4096));
+    assert_false(atomic_load(&block->no_room));
 }
 
 static void test_direct_disk_takes_misaligned_memory(void **state)
@@ -488,6 +506,7 @@ int main(void)
         BLOCK_TEST(test_direct_disk_takes_misaligned_memory),
         BLOCK_TEST(test_many_misaligned_requests_share_the_bounce_buffers),
         BLOCK_TEST(test_what_is_read_and_written_is_counted),
+        BLOCK_TEST(test_a_full_disk_is_reported_until_the_failed_write_succeeds),
         BLOCK_TEST(test_flush_completes),
         BLOCK_TEST(test_serial_is_told),
         BLOCK_TEST(test_capacity_is_in_the_configuration),
