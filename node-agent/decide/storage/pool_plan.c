@@ -12,6 +12,7 @@
 #define METADATA_TIGHT 950u
 #define METADATA_ROOM  930u
 #define SOON_DAYS      14u
+#define TIGHT_STEP     50u
 #define STEP_BACK      30u /* parts of 1000 below a step, before it is taken back */
 
 static uint64_t kept_bytes(const struct pool_seen *seen)
@@ -69,11 +70,13 @@ static void warn(struct pool_memory *memory, const struct pool_seen *seen)
                         ? 0
                         : (uint32_t)(seen->used_bytes * 1000u / seen->size_bytes);
     uint32_t filled = data > seen->metadata_permille ? data : seen->metadata_permille;
-    uint32_t step = 0;
+    /* A fast writer makes a small pool tight before the first step, and no VM may pause without a warning. */
+    uint32_t step = memory->tight ? filled - filled % TIGHT_STEP : 0;
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
         step = filled >= steps[i] ? steps[i] : step;
     }
-    if (step > memory->filled_percent * 10 ||
+    bool only_tight = memory->filled_percent * 10 < steps[0];
+    if (step > memory->filled_percent * 10 || (only_tight && !memory->tight) ||
         filled + STEP_BACK < memory->filled_percent * 10) {
         memory->filled_percent = step / 10;
         memory->filled_metadata = step > 0 && filled > data;

@@ -133,6 +133,19 @@ static void test_warnings_come_by_steps_and_go_later(void **state)
     assert_int_equal(world.memory.filled_percent, 0);
 }
 
+static void test_no_vm_pauses_without_a_warning(void **state)
+{
+    (void)state;
+    struct world world = begin(20 * MIB);
+    world.seen.size_bytes = 460 * MIB;
+    change(&world, 0, (int64_t)(360 * MIB));
+    assert_true(world.disks[0].held);
+    assert_int_equal(world.memory.filled_percent, 80);
+    change(&world, 0, -(int64_t)(30 * MIB));
+    assert_false(world.disks[0].held);
+    assert_int_equal(world.memory.filled_percent, 0);
+}
+
 static void test_a_pool_that_is_full_within_two_weeks_is_told(void **state)
 {
     (void)state;
@@ -193,6 +206,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_with_room_nobody_stands),
+        cmocka_unit_test(test_no_vm_pauses_without_a_warning),
         cmocka_unit_test(test_who_fills_the_pool_stands_before_it_is_full),
         cmocka_unit_test(test_others_run_on_and_make_room_by_trimming),
         cmocka_unit_test(test_slow_writers_stand_too_before_it_is_full),
