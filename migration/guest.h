@@ -83,6 +83,8 @@ struct migration_guest_ops {
     int (*dirty_peek)(struct migration_guest *guest, unsigned region, uint64_t *bitmap);
     int (*dirty_forget)(struct migration_guest *guest, unsigned region,
                         const uint64_t *bitmap, uint64_t first_page, uint64_t page_count);
+    /* The CPU time of all vCPUs so far, and how many CPUs they share with the engine. NULL, or 0 CPUs: unknown. */
+    uint64_t (*vcpu_time_ns)(struct migration_guest *guest, unsigned *ret_cpus);
     /* How many can be throttled. NULL, or 0: none; then the next one is not called. */
     unsigned (*vcpu_count)(struct migration_guest *guest);
     /*

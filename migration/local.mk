@@ -27,6 +27,7 @@ migration_libmigration_a_SOURCES = \
 	migration/postcopy/postcopy_target_link.c migration/postcopy/postcopy_target_pages.c migration/postcopy/postcopy_target_run.c \
 	migration/postcopy/postcopy_window.c migration/postcopy/postcopy_window.h \
 	migration/plan/predict.c migration/plan/predict.h \
+	migration/plan/tail.c migration/plan/tail.h \
 	migration/probe.c migration/probe.h \
 	migration/rounds.c \
 	migration/snapshot/snapshot_map.c migration/snapshot/snapshot_map.h \

@@ -6,6 +6,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "migration/plan/tail.h"
 #include "migration/source_internal.h"
 
 #define NS_PER_US UINT64_C(1000)
@@ -83,6 +84,21 @@ static int data_streams_wait(struct migration_source *source, bool prepares)
     }
 }
 
+static uint64_t vcpu_time_ns(struct migration_guest *guest, unsigned *ret_cpus)
+{
+    *ret_cpus = 0;
+    return guest->ops->vcpu_time_ns != NULL ? guest->ops->vcpu_time_ns(guest, ret_cpus) : 0;
+}
+
+static uint64_t tail_pages(const struct migration_source *source)
+{
+    struct tail_facts facts = {.streams = source->streams.count + 1,
+                               .elapsed_ns = clock_now_ns() - source->vcpu_read_ns,
+                               .needs_speed = source->needs_speed || source->cut};
+    facts.vcpu_ns = vcpu_time_ns(source->config.guest, &facts.cpus) - source->vcpu_ns;
+    return tail_bytes(&facts) / MIGRATION_PAGE_SIZE;
+}
+
 /* Over all streams: what is pending, and the end of the round on each. */
 static int round_send(struct migration_source *source)
 {
@@ -92,7 +108,7 @@ static int round_send(struct migration_source *source)
         source->link->ops->expect(source->link, place_is_needed, &source->pages);
     }
     pages_deal_begin(&source->pages);
-    streams_round(&source->streams, source->round, source->out.idle_ms);
+    streams_round(&source->streams, source->round, source->out.idle_ms, prepares ? 0 : tail_pages(source));
     int rv = prepares ? data_streams_wait(source, true)
                       : pages_deal(&source->pages, &source->out, false, round_tick, source);
     struct wire_round round = {.round = source->round};
@@ -246,6 +262,9 @@ int source_rounds(struct migration_source *source)
     if (rv != 0) {
         return rv;
     }
+    unsigned cpus;
+    source->vcpu_ns = vcpu_time_ns(guest, &cpus);
+    source->vcpu_read_ns = clock_now_ns();
     /* First the log, then what is populated: a page that is touched in between is in the
      * log. */
     rv = guest->ops->dirty_start(guest);
@@ -277,6 +296,8 @@ int source_rounds(struct migration_source *source)
         }
         measure.cut = source->cut;
         plan_decide(&source->plan, &measure, &decision);
+        source->needs_speed = decision.throttle_percent != 0 ||
+                              measure.remaining_bytes * MS_PER_S > source->bytes_per_second * source->plan.goals.max_downtime_ms;
         publish(source, &measure);
         tell(source, &measure, &decision, &round);
         rv = goals_apply(source, &decision);

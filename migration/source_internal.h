@@ -46,6 +46,9 @@ struct migration_source {
     bool cut;               /* it, or an earlier one, was ended for the deadline */
     uint64_t look_ms; /* when it is looked for what was written again */
     uint64_t fetched_ns;    /* when the dirty log was last fetched */
+    uint64_t vcpu_ns;       /* the vCPUs' CPU time before the first round ... */
+    uint64_t vcpu_read_ns;  /* ... and when it was read */
+    bool needs_speed;       /* see tail.h */
     uint64_t round_trip_us; /* shortest seen */
     uint64_t bytes_per_second;
     struct goals goals;

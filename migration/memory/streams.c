@@ -19,7 +19,8 @@
 #include "migration/memory/pages.h"
 #include "migration/wire/placing.h"
 
-#define STACK_BYTES (256u * 1024u)
+#define STACK_BYTES  (256u * 1024u)
+#define TAIL_REACHED 1
 
 int streams_init(struct streams *set, struct pages *pages, int cancel_fd,
                  uint32_t keepalive_ms)
@@ -78,13 +79,17 @@ static int round_end_say(struct stream_out *out, uint32_t number)
     return rv != 0 ? rv : stream_out_frames(out, &frame, NULL);
 }
 
-/* Between extents: whether it is still wanted. */
+/* Before each extent: 0 if it is still wanted, TAIL_REACHED, or an error. */
 static int still_wanted(void *owner)
 {
     struct streams_data *data = owner;
     monitor_lock(&data->set->monitor);
     bool wanted = data->set->error == 0 && data->set->order != STREAMS_QUIT;
+    uint64_t tail_pages = data->set->tail_pages;
     monitor_unlock(&data->set->monitor);
+    if (wanted && atomic_load(&data->set->pages->pending_count) < tail_pages) {
+        return TAIL_REACHED;
+    }
     return wanted ? stream_out_keepalive(&data->out, data->set->keepalive_ms / 2)
                   : DROVER_ECANCELLED;
 }
@@ -95,8 +100,9 @@ static int carry_out(struct streams_data *data, enum streams_order order, uint32
     if (order == STREAMS_END) {
         return stream_out_plain(&data->out, WIRE_STREAM_END);
     }
-    int rv = pages_deal(set->pages, &data->out, false, still_wanted, data);
-    return rv != 0 ? rv : round_end_say(&data->out, round);
+    int rv = still_wanted(data);
+    rv = rv != 0 ? rv : pages_deal(set->pages, &data->out, false, still_wanted, data);
+    return rv != 0 && rv != TAIL_REACHED ? rv : round_end_say(&data->out, round);
 }
 
 /* Locked; unlocked while it is carried out. True if more may come. */
@@ -188,11 +194,12 @@ static void order_give(struct streams *set, enum streams_order order)
     monitor_tell(&set->monitor);
 }
 
-void streams_round(struct streams *set, uint32_t round, uint32_t idle_ms)
+void streams_round(struct streams *set, uint32_t round, uint32_t idle_ms, uint64_t tail_pages)
 {
     monitor_lock(&set->monitor);
     set->round = round;
     set->idle_ms = idle_ms;
+    set->tail_pages = tail_pages;
     order_give(set, STREAMS_ROUND);
     monitor_unlock(&set->monitor);
 }

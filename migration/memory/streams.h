@@ -44,6 +44,7 @@ struct streams {
     enum streams_order order;
     uint32_t round;
     uint32_t idle_ms;
+    uint64_t tail_pages;
     uint64_t order_number; /* grows with each order */
     unsigned busy;         /* threads that have not done it yet */
     int error;             /* the first one */
@@ -66,8 +67,9 @@ int streams_start(struct streams *set, unsigned count);
 /* Before start: those of the links that can put data straight into the target's memory
  * do; how many. */
 unsigned streams_place(struct streams *set, struct migration_guest *guest);
-/* The threads take part in what pages_deal_begin() has begun, and end the round. */
-void streams_round(struct streams *set, uint32_t round, uint32_t idle_ms);
+/* The threads take part in what pages_deal_begin() has begun, and end the round. They leave the last `tail_pages` to the
+ * control stream. */
+void streams_round(struct streams *set, uint32_t round, uint32_t idle_ms, uint64_t tail_pages);
 /* Waits up to `wait_ms`: 0 when all have sent the end of the round, -EAGAIN, or the first
  * error of any. */
 int streams_wait(struct streams *set, uint32_t wait_ms);

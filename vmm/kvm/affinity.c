@@ -5,8 +5,11 @@
 #include <errno.h>
 #include <sched.h>
 
+#include "base/clock.h"
 #include "base/err.h"
+#include "vmm/kvm/vcpu.h"
 #include "vmm/options/options_cpu.h"
+#include "vmm/vm.h"
 
 _Static_assert(OPTIONS_HOST_CPUS_MAX <= CPU_SETSIZE, "a set fits");
 
@@ -39,4 +42,21 @@ int affinity_apply(const struct options_cpu_set *set, pthread_attr_t *attributes
         }
     }
     return -pthread_attr_setaffinity_np(attributes, sizeof(wanted), &wanted);
+}
+
+uint64_t affinity_vcpu_time_ns(struct vm *vm, unsigned *ret_cpus)
+{
+    cpu_set_t allowed;
+    *ret_cpus = sched_getaffinity(0, sizeof(allowed), &allowed) == 0 ? (unsigned)CPU_COUNT(&allowed) : 0;
+    uint64_t sum_ns = 0;
+    for (unsigned i = 0; i < vm_vcpu_count(vm); i++) {
+        const struct vcpu *vcpu = vm_vcpu(vm, i);
+        struct timespec used;
+        if (vcpu->cpu_clock == 0 || clock_gettime(vcpu->cpu_clock, &used) != 0) {
+            *ret_cpus = 0;
+            return 0;
+        }
+        sum_ns += (uint64_t)used.tv_sec * NS_PER_S + (uint64_t)used.tv_nsec;
+    }
+    return sum_ns;
 }

@@ -397,6 +397,7 @@ int kvm_vcpus_start(struct vm *vm, struct error *err)
                              err_text(result));
         }
         vcpu->thread_started = true;
+        (void)pthread_getcpuclockid(vcpu->thread, &vcpu->cpu_clock); /* else it stays 0 */
     }
     return 0;
 }

@@ -34,6 +34,7 @@ struct vcpu {
     struct kvm_run *run;
     bool thread_started;
     pthread_t thread;
+    clockid_t cpu_clock; /* of that thread; 0: none */
     timer_t deadline_timer; /* its signal puts this vCPU out of the guest */
     bool has_deadline_timer;
     struct vcpu_throttle throttle;

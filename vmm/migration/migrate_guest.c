@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "vmm/firmware/flash.h"
 #include "vmm/host/event_loop.h"
+#include "vmm/kvm/affinity.h"
 #include "vmm/memory/guest_ram.h"
 #include "vmm/migration/migrate_machine.h"
 #include "vmm/migration/migrate_missing.h"
@@ -109,6 +110,11 @@ static int dirty_start(struct migration_guest *guest)
     int rv = vm_dirty_log_start(vm_of(guest));
     self_of(guest)->tracking = rv == 0;
     return rv;
+}
+
+static uint64_t vcpu_time_ns(struct migration_guest *guest, unsigned *ret_cpus)
+{
+    return affinity_vcpu_time_ns(vm_of(guest), ret_cpus);
 }
 
 static unsigned vcpu_count(struct migration_guest *guest)
@@ -418,6 +424,7 @@ static const struct migration_guest_ops ops = {
     .dirty_fetch = dirty_fetch,
     .dirty_peek = dirty_peek,
     .dirty_forget = dirty_forget,
+    .vcpu_time_ns = vcpu_time_ns,
     .vcpu_count = vcpu_count,
     .throttle = throttle,
     .rehearse = rehearse,

@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "base/read_guard.h"
 #include "migration/failure.h"
+#include "migration/plan/tail.h"
 #include "migration/source_internal.h"
 #include "migration/target.h"
 #include "migration/wire/compress.h"
@@ -207,6 +208,31 @@ static void test_no_write_is_lost_under_load(void **state)
         assert_true(move.left.figures.pages_zero > 0);
         move_end(&move);
     }
+}
+
+static uint64_t two_busy_vcpus(struct migration_guest *guest, unsigned *ret_cpus)
+{
+    *ret_cpus = 2;
+    return 2 * clock_now_ns();
+}
+
+static void test_the_control_stream_sends_the_tail_alone_beside_busy_vcpus(void **state)
+{
+    const uint64_t head_bytes = TAIL_BYTES / 8;
+    const uint64_t pages = (head_bytes + TAIL_BYTES) / MIGRATION_PAGE_SIZE;
+    const struct fake_guest_config config = {.page_count = 2 * pages, .used_pages = pages};
+    struct move move = {.streams = 2, .compress = COMPRESS_NEVER};
+    guests_make(&move, &config);
+    struct migration_guest_ops ops = *move.from.guest.ops;
+    ops.vcpu_time_ns = two_busy_vcpus;
+    move.from.guest.ops = &ops;
+    move_begin_with(&move, &config, PATIENCE_MS, 0, 0);
+    move_wait(&move);
+    assert_int_equal(move.left.state, MIGRATION_STATE_DONE);
+    assert_runs_unharmed_on_exactly_one_side(&move);
+    assert_int_equal(move.arrived.figures.pages_sent, pages);
+    assert_in_range(atomic_load(&move.source->streams.data[0].out.bytes_sent), 1, 2 * head_bytes);
+    move_end(&move);
 }
 
 /* Which of the two fails first is up to the machine: a busy one looks at the pause while
@@ -620,6 +646,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(
             test_a_target_that_cannot_take_the_disk_says_so_and_the_source_goes_on),
         cmocka_unit_test(test_a_target_that_cannot_load_the_state_says_so),
+        cmocka_unit_test(test_the_control_stream_sends_the_tail_alone_beside_busy_vcpus),
         cmocka_unit_test(test_no_go_without_a_lease),
         cmocka_unit_test(test_no_go_when_ready_comes_too_late),
         cmocka_unit_test(test_io_that_never_ends_fails_the_move_and_not_the_guest),

@@ -8,6 +8,7 @@
 
 #include "migration/guest.h"
 #include "migration/plan/plan.h"
+#include "migration/plan/tail.h"
 #include "migration/times.h"
 #include "tests/unit/support/unit.h"
 
@@ -729,11 +730,30 @@ test_the_source_stops_sending_the_go_before_the_target_stops_waiting(void **stat
     }
 }
 
+static void test_streams_give_way_only_to_vcpus_without_a_spare_cpu(void **state)
+{
+    static const struct {
+        struct tail_facts facts;
+        uint64_t bytes;
+    } cases[] = {
+        {{.cpus = 2, .streams = 2, .vcpu_ns = 100, .elapsed_ns = 100}, TAIL_BYTES},
+        {{.cpus = 2, .streams = 2, .vcpu_ns = 5, .elapsed_ns = 100}, 0},
+        {{.cpus = 2, .streams = 2, .vcpu_ns = 100, .elapsed_ns = 100, .needs_speed = true}, 0},
+        {{.cpus = 0, .streams = 2, .vcpu_ns = 100, .elapsed_ns = 100}, 0},
+        {{.cpus = 16, .streams = 4, .vcpu_ns = 1200, .elapsed_ns = 100}, 0},
+        {{.cpus = 16, .streams = 4, .vcpu_ns = 1400, .elapsed_ns = 100}, TAIL_BYTES},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        assert_int_equal(tail_bytes(&cases[i].facts), cases[i].bytes);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_hands_over_at_once_when_hardly_anything_remains),
         cmocka_unit_test(test_goes_on_as_long_as_rounds_make_the_pause_shorter),
+        cmocka_unit_test(test_streams_give_way_only_to_vcpus_without_a_spare_cpu),
         cmocka_unit_test(test_a_hot_set_is_recognised_at_once),
         cmocka_unit_test(test_throttles_no_more_than_the_goal_needs),
         cmocka_unit_test(test_a_throttle_that_does_not_help_is_raised_and_then_given_up),
