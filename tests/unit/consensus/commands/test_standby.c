@@ -539,7 +539,7 @@ static void test_strict_admission_does_not_block_a_failover(void **state)
 {
     struct pair *pair = *state;
     begin(pair, 1, NULL);
-    standby_world_record(&pair->cellar)->strict = true; /* with one host */
+    ((Drover__ClusterState *)(uintptr_t)standby_world_record(&pair->cellar))->strict = true; /* with one host */
     assert_done(start(&pair->cellar, STANDBY_WHY(ANYWAY), ""));
     assert_int_equal(web_vm(&pair->cellar)->wanted, WANTED(RUNNING));
 }
