@@ -3853,7 +3853,8 @@ paths:
       summary: Reboot a running VM
       description: >-
         The VM is shut down as by `stop` and then started again. Once the request is acknowledged, the cluster completes
-        the reboot by itself. If `spec` is given, the VM starts with that specification.
+        the reboot by itself. If `spec` is given, the VM starts with that specification, or falls back to the previous one.
+        The task that the response names has the outcome.
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}, {$ref: "#/components/parameters/IfMatch"}]
       requestBody:
         content:

@@ -385,7 +385,7 @@ static int go_back_running(struct cli *cli, const struct snapshot_subject *subje
         return go_back_by_steps(cli, subject, to);
     }
     status = status == CLI_OK ? status : cli_fail("%s", err.text);
-    status = status != CLI_OK ? status : vm_wait_state(cli, name, "running", WAIT_S, &answer);
+    status = status != CLI_OK ? status : vm_wait_restart(cli, name, CLI_WAIT_S_DEFAULT, &answer);
     if (status == CLI_OK && strcmp(path_of(vm, before), path_of(answer, now)) == 0) {
         status = cli_fail("%s was not rolled back and is running unchanged; see `drover events --vm %s`", name, name);
     }

@@ -87,9 +87,7 @@ const char cli_vm_reset_help[] =
 /* Waits for the VM's next life, and shows it. Takes `vm`, which is to be restarted. */
 static int finish(struct cli *cli, const struct vm_options *options, json_t *vm)
 {
-    int status = options->wait ? vm_wait_state(cli, options->name, "running",
-                                               (unsigned)options->timeout_s, &vm)
-                               : CLI_OK;
+    int status = options->wait ? vm_wait_restart(cli, options->name, (unsigned)options->timeout_s, &vm) : CLI_OK;
     if (status == CLI_OK) {
         status = cli_vm_show_answer(cli, vm);
     }

@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "cli/core/cli.h"
 #include "cli/core/legacy_answers.h"
+#include "cli/core/task_wait.h"
 #include "cli/storage/move_text.h"
 
 #define POLL_MS     200u
@@ -106,6 +107,16 @@ int vm_wait_state(struct cli *cli, const char *name, const char *state,
         }
         (void)cli_sleep_ms(POLL_MS);
     }
+}
+
+int vm_wait_restart(struct cli *cli, const char *name, unsigned timeout_s, json_t **vm)
+{
+    const char *task = json_string_value(json_object_get(*vm, "task"));
+    if (task != NULL && strncmp(task, "restart-", strlen("restart-")) != 0) {
+        return cli_fail("the restart of %s was superseded by task %s; see `drover task list`", name, task);
+    }
+    int status = task != NULL ? task_wait(cli, task, timeout_s) : CLI_OK; /* there is none below cluster level 4 */
+    return status != CLI_OK ? status : vm_wait_state(cli, name, "running", timeout_s, vm);
 }
 
 static void show_progress(const json_t *migration)

@@ -16,6 +16,9 @@ struct cli;
 int vm_wait_state(struct cli *cli, const char *name, const char *state,
                   unsigned timeout_s, json_t **ret_vm);
 
+/* The same for the outcome of a restart. On entry, `*vm` is the answer to its request. */
+int vm_wait_restart(struct cli *cli, const char *name, unsigned timeout_s, json_t **vm);
+
 /*
  * Waits until the migration is over, showing its progress; SIGINT cancels it. `before` is
  * the VM as it was answered to the request. CLI_OK only when the VM runs on the other

@@ -130,6 +130,8 @@ def case_ansible_changes_and_removes(c):
             need(re.search(r'^- +"memory": "32M"', diff, re.M) and re.search(r'^\+ +"memory": "48M"', diff, re.M) and "user_data" in diff, diff)
             web = one.vm("web")
             need((web["state"], web["spec"]["memory"], web["spec"]["start_order"], web["spec"]["nics"][0]["mac"]) == ("running", "48M", 7, mac), f"{web}")
+            failed = ansible.tasks("office", "--tags", "vm", status=2, web_cmdline="fails", may_restart=True)["Web"]
+            need("not to start" in failed.partition("FAILED!")[2] and one.vm("web")["spec"] == web["spec"], failed)
             ansible.changes("Web", "office", "--tags", "vm", presence="absent")
             ansible.changes("", "office", "--tags", "vm", presence="absent")
 

@@ -16,6 +16,7 @@ tests_sim_sim_cluster_SOURCES = tests/sim/sim.h \
 	tests/sim/sim_place.c \
 	tests/sim/sim_raft.c \
 	tests/sim/sim_refill.c \
+	tests/sim/sim_restart.c tests/sim/sim_restart.h \
 	tests/sim/sim_stall.c \
 	tests/sim/sim_updates.c \
 	tests/sim/sim_vmm.c \

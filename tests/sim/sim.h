@@ -21,6 +21,7 @@
  * - in half of the clusters BMCs that answer late or not at all, die with their host, or belong to another one, and
  *   hosts without a watchdog
  * - users, who take HA from VMs that run, and ask some things twice, of different hosts, under one key
+ * - in some clusters restarts, also with changes that cannot start (sim_restart.h)
  * - hosts that are shut down, and told to stay after all
  * - an operator who says that hosts are off, and is sometimes wrong
  * - hosts that have lost their log or its end, and get it anew from the others; at worst the hosts of a majority
@@ -60,6 +61,7 @@
 #include "node-agent/decide/leader/controller.h"
 #include "node-agent/decide/host/host_core.h"
 #include "node-agent/decide/cluster/votes.h"
+#include "tests/sim/sim_restart.h"
 
 #define SIM_HOSTS_MAX   5
 #define SIM_VMS_MAX     6
@@ -148,6 +150,7 @@ struct sim_vm {
     bool powered_off;
     Drover__VmWanted wanted; /* last acknowledged */
     bool deleted;
+    struct sim_restart restart;
     uint64_t place, placed_ms; /* the host that has it or is to have it, and since when */
     uint64_t ran_ms;        /* when it last ran, while it is watched (sim_stall.c); 0: it is not watched */
     uint64_t excused_epoch; /* went to a target that had been called dead: its source may

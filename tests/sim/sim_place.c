@@ -76,6 +76,7 @@ void sim_check_place(struct sim *sim, const Drover__Command *command)
     for (size_t i = 0; chosen != NULL && i < assign->placement->n_verdicts; i++) {
         const Drover__PlacementVerdict *other = assign->placement->verdicts[i];
         if (other->refusal == DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_NONE &&
+            !(vm->hold != NULL && vm->hold->host_id == other->host_id) && /* it may have been draining */
             other->failures <= chosen->failures && other->crowded <= chosen->crowded &&
             unmet(sim, vm, other->host_id) < unmet(sim, vm, chosen->host_id)) {
             sim_fail(

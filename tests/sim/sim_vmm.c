@@ -248,7 +248,7 @@ static void on_born(struct sim *sim, struct sim_event *event)
     if (vmm == NULL || vmm->state != SIM_VMM_STARTING) {
         return;
     }
-    if (!sim->healed && sim_chance(sim, 5)) {
+    if ((!sim->healed && sim_chance(sim, 5)) || sim_restart_is_unbootable(cluster_state_vm(sim->truth, vmm->vm_id))) {
         sim_vmm_gone(sim, vmm, "its kernel is missing: copy it to this host");
         return;
     }

@@ -658,7 +658,9 @@ void sim_user_action(struct sim *sim)
         sim_operator_says(sim);
         break;
     default:
-        migrate(sim, host, vm);
+        if (!sim_restart_request(sim, host, vm)) {
+            migrate(sim, host, vm);
+        }
         break;
     }
 }

@@ -81,6 +81,13 @@ def case_more_memory_from_the_next_start(c):
         one.ok("vm", "restart", "web")
         until("it has it", lambda: one.vm("web")["spec"]["memory"] == "64M")
         page.until("nothing waits any more", lambda: "from its next start" not in page.driver.find_element(By.CSS_SELECTOR, ".facts").text)
+        one.ok("vm", "set", "web", "--cmdline", "stops=never", "--restart")
+        page.open("vms/web/settings")
+        page.fill("memory", "96 MB")
+        page.press("Save and reboot web")
+        until("it shuts down", lambda: one.vm("web")["state"] == "stopping")
+        one.ok("vm", "kill", "web")
+        page.shows("The restart of web was cancelled")
 
 
 def find(page, words):

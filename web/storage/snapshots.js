@@ -2,6 +2,7 @@
 // The Snapshots tab of a VM.
 import { ask, may, pause, readVm } from '../api.js';
 import { hasClusterDisk } from '../vm/protection.js';
+import { watchRestart } from '../vm/restart.js';
 import { Card, NAME_PATTERN, Reading, Status, capital, exact, html, order, question, say, tidyName } from '../components.js';
 
 const TAKE_MS = 180000;            // a busy machine
@@ -27,6 +28,7 @@ async function goBack(vm, to, runs) {
         return false;
     }
     const done = await order('POST', `vms/${vm.name}/back`, runs ? { to, restart: true } : { to }, runs ? `${vm.name} is shutting down, and restarts from ${to}.` : `${vm.name} was reverted to ${to}.`);
+    if (runs) watchRestart(done);
     readVm(vm.name).catch(() => {});
     return done;
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What can be done with a VM: when, the command that does the same, and what is asked before.
 import { ask, may, readVm, state } from '../api.js';
+import { watchRestart } from './restart.js';
 import { later } from '../lazy.js';
 import { hasClusterDisk } from './protection.js';
 import { bytes, duration, html, order, question, say, staying } from '../components.js';
@@ -14,6 +15,7 @@ const isWaiting = (vm) => ['unowned', 'failed'].includes(vm.state);   // it runs
 
 async function simple(vm, verb, done, body) {
     const answer = await order('POST', `vms/${vm.name}/${verb}`, body, done);
+    if (verb === 'restart') watchRestart(answer);
     if (answer) readVm(vm.name).catch(() => {});
     return answer;
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The Hardware tab of a VM. Disks, CD-ROM drives, NICs and USB devices can be added and removed while it runs.
 import { ask, may, readVm, state } from '../api.js';
+import { watchRestart } from './restart.js';
 import { Card, Facts, Status, bytes, capital, html, lookUp, order, question, quoted, say, size } from '../components.js';
 import { readSize } from '../sizes.js';
 
@@ -35,6 +36,7 @@ async function changeWithStart(name, devices, done, cmd) {
         run: async () => {
             const { spec: now } = state.vms.get(name) ?? { spec }; // with its revision: somebody else may have changed it meanwhile
             const answer = await order('POST', `vms/${name}/restart`, { spec: { ...now, ...devices(now) } }, `${name} is rebooting. ${done}`);
+            watchRestart(answer);
             await readVm(name).catch(() => {});
             return answer;
         },
@@ -160,6 +162,7 @@ export function askBoot(name, spec) {
             }
             const done = `${name} boots from ${first[0].title} first${field === 'next_boot' && !isAsNow ? ', from its next start' : ''}.`;
             const answer = await (form.get('restart') ? order('POST', `vms/${name}/restart`, { spec: { ...wanted, revision } }, `${name} is rebooting. ${done}`) : order('PUT', `vms/${name}`, { ...wanted, revision }, done));
+            if (form.get('restart')) watchRestart(answer);
             await readVm(name).catch(() => {});
             return answer;
         },

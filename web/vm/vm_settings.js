@@ -2,6 +2,7 @@
 // A VM's settings, to be changed. What somebody else changes meanwhile is shown, and nothing typed is lost.
 import { useEffect, useRef, useState } from '../vendor/hooks.js';
 import { ask, may, readVm } from '../api.js';
+import { watchRestart } from './restart.js';
 import { Cmd, Note, capital, count, html, nameFrom, quoted, say, size, staying, useCluster } from '../components.js';
 import { SizeField, readSize } from '../sizes.js';
 
@@ -108,9 +109,10 @@ export function VmSettings({ vm: name }) {
         try {
             const { restart: isNeeded, runs } = await ask('POST', `vms/${name}/compare`, fromNextStart(wanted, vm.spec));
             if (isNeeded && !isNow) { setBusy(false); return; } // Enter was quicker than the question: the button says it in a moment
-            await (isNow && runs ? ask('POST', `vms/${name}/restart`, { spec: wanted }, { headers }) : ask('PUT', `vms/${name}`, runs ? fromNextStart(wanted, vm.spec) : wanted, { headers }));
+            const answer = await (isNow && runs ? ask('POST', `vms/${name}/restart`, { spec: wanted }, { headers }) : ask('PUT', `vms/${name}`, runs ? fromNextStart(wanted, vm.spec) : wanted, { headers }));
             await readVm(name).catch(() => {});
             say(isNow && runs ? `${name} is rebooting with the new settings.` : `Settings of ${name} saved${later ? ' for its next start' : ''}.`);
+            if (isNow && runs) watchRestart(answer);
             if (stays()) location.hash = `#/vms/${name}`;
         } catch (error) {
             await readVm(name).catch(() => {});

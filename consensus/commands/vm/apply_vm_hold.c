@@ -59,7 +59,8 @@ void apply_vm_hold_leave_owner(struct apply_step *step, Drover__VmRecord *vm)
         owner->state == DROVER__HOST_STATE__HOST_STATE_UP && owner->leaving <= DROVER__HOST_LEAVING__HOST_LEAVING_MOVE;
     bool wanted = vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING ||
                   vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED || vm->next_start != NULL;
-    bool works = vm->started_epoch == vm->epoch || vm->n_failures == 0;
+    bool works = vm->started_epoch == vm->epoch || record_failure(vm, owner->host_id) == NULL;
+    bool has_run = vm->started_epoch != 0 || vm->started_unix_ms != 0; /* a reset of its host clears the epoch */
     bool changes = (vm->next_start != NULL && vm->next_start->spec != NULL) ||
                    (vm_spec_waits(vm->spec) && owner->state == DROVER__HOST_STATE__HOST_STATE_UP);
     if (vm->hold == NULL && wanted && works && (stays || changes)) {
@@ -71,7 +72,7 @@ void apply_vm_hold_leave_owner(struct apply_step *step, Drover__VmRecord *vm)
     if (!stays && vm->hold->host_id == owner->host_id) {
         vm->hold->host_id = 0;
     }
-    if (changes && works && vm->started_epoch != 0 && vm->hold->previous == NULL && !vm->hold->irreversible) {
+    if (changes && works && has_run && vm->hold->previous == NULL && !vm->hold->irreversible) {
         keep_previous(step, vm, vm->spec);
     }
 }

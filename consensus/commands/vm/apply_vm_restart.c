@@ -29,9 +29,13 @@ static struct step_subject subject_of(const Drover__VmRecord *vm)
     return step_subject_of(vm, vm->owner_host_id, vm->epoch);
 }
 
-/* It may have outlived its task, while the VM's host is unreachable. */
-static bool has_pending_change(const Drover__VmRecord *vm)
+/* A task has one outcome, so it carries one change. That may outlive the task while the VM's host is unreachable. */
+static bool has_pending_change(const struct apply_step *step, const Drover__VmRecord *vm)
 {
+    const Drover__TaskRecord *task = restart_task_of(step, vm);
+    if (task != NULL && (task->action >= TASK_ACTION(CHANGE) || task->run->problem[0] != '\0')) {
+        return true;
+    }
     const Drover__NextStart *next = vm->next_start;
     return next != NULL && (next->spec != NULL || next->back != NULL || (vm->hold != NULL && vm->hold->falls_back));
 }
@@ -54,7 +58,7 @@ static int check(struct apply_step *step, const Drover__VmRestart *order, const 
                            vm->spec->name, vm->spec->name);
     }
     if ((order->spec != NULL || order->back != NULL) && step->record->level >= VM_HOLD_LEVEL &&
-        has_pending_change(vm)) {
+        has_pending_change(step, vm)) {
         return step_refuse(
             step, DROVER_EWRONGSTATE, "task_conflict",
             "VM '%s{vm}' is restarting for another change: wait, or discard that one ('drover vm shutdown %s')",

@@ -11,6 +11,7 @@
 #include "consensus/commands/step/step_reason.h"
 #include "consensus/commands/step/step_task.h"
 #include "consensus/commands/vm/apply_vm_hold.h"
+#include "consensus/commands/vm/vm_description.h"
 #include "consensus/commands/vm/vm_gate.h"
 #include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
@@ -186,16 +187,34 @@ static void follow_start(struct apply_step *step, const Drover__VmRecord *before
     }
 }
 
+/* A change that has never run is cancelled with its task, once no host is trying it any more. */
+static void follow_stop(struct apply_step *step, Drover__VmRecord *vm)
+{
+    const Drover__Command *command = step->command;
+    bool ran = vm->owner_host_id != 0
+                   ? vm->started_epoch == vm->epoch
+                   : command->what_case == DROVER__COMMAND__WHAT_VM_STOPPED && command->vm_stopped->guest_powered_off;
+    cancel(step, vm, "shutdown");
+    if (!ran && command->what_case != DROVER__COMMAND__WHAT_VM_UPDATE && can_fall_back(step, vm)) {
+        if (vm->owner_host_id != 0) {
+            vm->hold->falls_back = false;
+            return;
+        }
+        apply_vm_hold_revert(step, vm);
+        vm_description_take_next(vm, vm->spec);
+    }
+    record_free(TAKE(vm->hold));
+}
+
 static void follow_vm(struct apply_step *step, const Drover__VmRecord *before, Drover__VmRecord *vm)
 {
     bool paused = vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED;
     if (vm->next_start != NULL) {
-        if (vm->started_epoch != before->started_epoch && !vm->hold->falls_back) {
+        if (vm->started_epoch > before->started_epoch && !vm->hold->falls_back) {
             record_free(TAKE(vm->hold->previous)); /* the current specification has run after all */
         }
     } else if (!paused && vm->wanted != DROVER__VM_WANTED__VM_WANTED_RUNNING) {
-        cancel(step, vm, "shutdown");
-        record_free(TAKE(vm->hold));
+        follow_stop(step, vm);
     } else {
         if (before->next_start != NULL && vm->owner_host_id != 0) { /* it has not stopped */
             cancel(step, vm, paused ? "pause" : "start");

@@ -41,7 +41,7 @@
         tags: [shop-eu, production]
         user_data: "#cloud-config\npassword: {{ web_secret }}\n"
         restart: "{{ may_restart | default(false) }}"
-        settings: {kernel: /fake, cmdline: moves=100 stops=100, cpu_weight: "{{ weight }}", hosts: [n1, n3], screen: false}
+        settings: {kernel: /fake, cmdline: "{{ web_cmdline | default('moves=100 stops=100') }}", cpu_weight: "{{ weight }}", hosts: [n1, n3], screen: false}
     - name: Maintenance
       tags: host
       drover.cluster.host_maintenance:

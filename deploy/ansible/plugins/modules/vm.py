@@ -261,7 +261,9 @@ def update(task: Task, path: str, vm: Any) -> Any:
         vm = stop(task, path)
         spec = {**vm["spec"], **requested_fields(task)}
     if reboots:
-        task.api.call("POST", path + "/restart", {"spec": spec, "kill": task.params["force"]})
+        restart = task.api.call("POST", path + "/restart", {"spec": spec, "kill": task.params["force"]}).get("task")
+        if restart:  # the VM also runs again after a failed change
+            task.wait_for_result(restart)
         return wait_until_running(task, path, vm["epoch"])
     if changes:
         vm = task.api.call("PUT", path, spec)

@@ -74,6 +74,7 @@ static void test_who_stops_it_meanwhile_wins(void **state)
 static void test_a_disk_that_another_vm_has_taken_meanwhile_stays_there(void **state)
 {
     struct world *world = *state;
+    world->level = 3; /* later levels keep the disk for the restarting VM */
     world_hosts(world, 2);
     uint64_t vm = world_running_vm(world, "web", 1, true);
     assert_done(restart(world, vm, 256, "/srv/new.img"));

@@ -2,6 +2,7 @@
 /* Snapshots of disks in the log, what their hosts do for them, and disks that begin as one. */
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/snapshot.h"
+#include "consensus/state/task/task_record.h"
 #include "tests/unit/support/unit.h"
 
 #include <stdio.h>
@@ -500,6 +501,29 @@ static void test_a_vm_that_can_not_go_back_runs_again(void **state)
     assert_string_equal(disk_world_disk(world, WEB)->uid, uid);
     assert_non_null(strstr(world_event_text(world, "vm.problem"), "failed, and the VM starts unchanged"));
     assert_done(world_assign(world, vm_id, 1));
+    assert_done(world_started(world, vm_id, world_vm(world, vm_id)->epoch, 1));
+    assert_int_equal(task_record_last(cluster_state_view(world->state), TASK_TYPE(RESTART))->outcome, TASK_OUTCOME(FAILED));
+}
+
+static void test_a_reset_or_start_keeps_a_pending_rollback(void **state)
+{
+    struct world *world = *state;
+    uint64_t vm_id = running_web(world), monday = taken_web(world, vm_id, "monday");
+    Drover__VmRestart reset = DROVER__VM_RESTART__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    reset.vm_id = vm_id;
+    reset.kill = true;
+    command.what_case = DROVER__COMMAND__WHAT_VM_RESTART;
+    command.vm_restart = &reset;
+
+    assert_done(back_running(world, vm_id, monday));
+    assert_done(world_apply(world, &command));
+    assert_done(world_stopped(world, vm_id, 1, 1, false));
+    assert_done(world_apply(world, &command));
+    assert_done(world_wanted(world, vm_id, DROVER__VM_WANTED__VM_WANTED_RUNNING));
+    assert_done(taken(world, last_of(world)->snapshot_id, 1, world_vm(world, vm_id)->epoch_high, true, true, ""));
+    assert_string_equal(disk_world_disk(world, WEB)->uid, "00000000000000dd");
+    assert_true(world_vm(world, vm_id)->hold->irreversible);
 }
 
 static void test_a_vm_whose_snapshot_is_deleted_meanwhile_runs_again(void **state)
@@ -572,6 +596,7 @@ int main(void)
         STATE_TEST(test_a_vm_goes_back_only_while_its_present_is_kept),
         STATE_TEST(test_a_vm_that_runs_goes_back_by_one_command),
         STATE_TEST(test_a_vm_that_can_not_go_back_runs_again),
+        STATE_TEST(test_a_reset_or_start_keeps_a_pending_rollback),
         STATE_TEST(test_a_vm_whose_snapshot_is_deleted_meanwhile_runs_again),
         STATE_TEST(test_a_snapshot_stays_until_clones_are_made_of_it),
         STATE_TEST(test_a_deleted_disk_takes_its_snapshots_along),

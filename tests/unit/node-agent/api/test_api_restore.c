@@ -119,6 +119,7 @@ static void test_a_vm_that_runs_is_shut_down_and_comes_back(void **state)
     const Drover__VmRecord *vm = cluster_state_vm_by_name(f->backend.state, "web1");
     assert_int_equal(vm->wanted, DROVER__VM_WANTED__VM_WANTED_STOPPED);
     assert_non_null(vm->next_start);
+    assert_true(vm->hold->irreversible);
     assert_string_equal(
         disk_find(cluster_state_view(f->backend.state), vm->next_start->spec->disks[0]->disk_id)->restored_uid,
         "00000000000000a1");

@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A restart never costs a VM its place, and its command reports what became of the change."""
+import os
+import signal
+
+from loopback import BUILD, Cluster, Host, need, until
+
+
+def unequal_hosts(c: Cluster) -> Host:
+    """n1 has 1 GiB for fake VMs, and the others half of that."""
+    total_mib = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 20
+    for host, mib in zip(c.hosts, (1024, 512, 512), strict=True):
+        host.stop()
+        host.start("--vmm-path", os.path.join(BUILD, "tests/agent/fake_vm"), "--memory-reserve", f"{total_mib - mib}M")
+    c.whole()
+    return c.hosts[0]
+
+
+def create(one: Host, name: str, memory: str, stops_ms: int = 5) -> None:
+    one.ok("vm", "create", name, "--memory", memory, "--kernel", "/fake", "--cmdline", f"moves=50 stops={stops_ms}", "--hosts", "n1")
+    one.ok("vm", "set", name, "--hosts", "")
+
+
+def place(one: Host, name: str, after_epoch: int = 0) -> str:
+    """Its host, if it runs."""
+    vm = one.vm(name)
+    return str(vm["host"]) if vm["state"] == "running" and vm["epoch"] > after_epoch else ""
+
+
+def case_a_restart_reports_what_became_of_its_change(c: Cluster) -> None:
+    one = unequal_hosts(c)
+    create(one, "web", "64M", stops_ms=600000)
+    for verb, memory, status in (("reset", "128M", 0), ("kill", "256M", 1)):
+        with one.popen("vm", "set", "web", "--memory", memory, "--restart") as change:
+            until("the guest shuts down", lambda: one.vm("web")["state"] == "stopping")
+            one.ok("vm", verb, "web")
+            need(change.wait(60) == status and one.vm("web")["spec"]["memory"] == "128M", f"{verb}: {change.returncode} {one.vm('web')}")
+
+    create(one, "db", "64M")
+    before = one.vm("db")["spec"]
+    one.refused("vm", "set", "db", "--cmdline", "fails", "--cpus", "2", "--restart", says="not to start")
+    need(until("db runs", lambda: place(one, "db")) == "n1" and one.vm("db")["spec"] == before, f"{one.vm('db')}")
+
+    one.ok("vm", "set", "db", "--disk", "/srv/secret.img", "--restart")
+    one.refused("vm", "set", "db", "--cmdline", "fails", "--no-disk", "/srv/secret.img", "--restart", says="not to start")
+    need(not one.vm("db")["spec"]["disks"], "the detached disk is back")
+    one.ok("vm", "set", "db", "--cmdline", "stops=5", "--restart")
+
+
+def case_a_restart_keeps_its_place(c: Cluster) -> None:
+    one = unequal_hosts(c)
+    create(one, "db", "768M")
+    create(one, "web", "64M")
+    one.ok("vm", "create", "rival", "--memory", "700M", "--kernel", "/fake", "--ha-priority", "1", "--no-wait")
+    need(one.ok("vm", "reboot", "db")["host"] == "n1" and not place(one, "rival"), "the waiting VM has taken the place")
+    one.ok("vm", "kill", "rival")
+
+    one.drover("node", "maintenance", "n1", "--timeout", "1")
+    away = until("web has left", lambda: place(one, "web").replace("n1", ""))
+    need(one.ok("vm", "reboot", "web")["host"] == away, "web has changed hosts")
+    epoch = one.ok("vm", "reboot", "db")["epoch"]
+    until("only db's VMM is left", lambda: len(one.vmms()) == 1)
+    os.kill(one.vmm_status(one.vmms()[0])["pid"], signal.SIGKILL)
+    until("db runs again after its crash", lambda: place(one, "db", epoch) == "n1")
+    need(one.ok("task", "list", "--kind", "drain")["tasks"][0]["ended_unix_ms"] is None, "the drain has ended")
+    one.ok("node", "undrain", "n1")
+    until("web returns", lambda: place(one, "web") == "n1")
+
+    one.ok("vm", "kill", "db")
+    one.ok("vm", "set", "web", "--next-memory", "768M")
+    one.drover("node", "shutdown", "--move", "0")
+    two = c.hosts[1]
+    until("web runs on another host", lambda: place(two, "web") in ("n2", "n3"))
+    spec = two.vm("web")["spec"]
+    need((spec["memory"], spec["next_memory"]) == ("64M", "768M") and "vm.reverted" in two.drover("events", "--vm", "web").stdout, f"{spec}")
+
+
+CASES = [case_a_restart_reports_what_became_of_its_change, case_a_restart_keeps_its_place]
