@@ -32,6 +32,7 @@ base_libbase_a_SOURCES = \
 	base/formats/encoding.c base/formats/encoding.h \
 	base/formats/http_response.c base/formats/http_response.h \
 	base/formats/key_text.c base/formats/key_text.h \
+	base/formats/loss_report.h \
 	base/formats/share.c base/formats/share.h \
 	base/formats/size.c base/formats/size.h \
 	base/formats/tar_header.c base/formats/tar_header.h

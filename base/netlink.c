@@ -7,6 +7,8 @@
 
 #include "base/check.h"
 
+#define DUMP_SIZE 32768 /* the most that the kernel puts into one datagram of a dump */
+
 void netlink_request_init(struct netlink_request *request, uint16_t type, uint16_t flags, const void *header,
                           size_t header_size)
 {
@@ -91,4 +93,23 @@ int netlink_route_call(struct netlink_request *request)
     rv = rv != 0 ? rv : netlink_receive(socket, reply, sizeof(reply));
     (void)mnl_socket_close(socket); /* nothing is buffered */
     return rv < 0 ? rv : netlink_ack_result((const void *)reply, rv);
+}
+
+int netlink_dump(int bus, const struct netlink_request *request, mnl_cb_t found, void *owner)
+{
+    alignas(struct nlmsghdr) uint8_t reply[DUMP_SIZE];
+    struct mnl_socket *socket = mnl_socket_open2(bus, SOCK_CLOEXEC);
+    if (socket == NULL) {
+        return -errno;
+    }
+    int rv = netlink_send(socket, request);
+    for (int result = MNL_CB_OK; rv == 0 && result == MNL_CB_OK;) {
+        rv = netlink_receive(socket, reply, sizeof(reply));
+        if (rv >= 0) {
+            result = mnl_cb_run(reply, (size_t)rv, 0, 0, found, owner);
+            rv = result == MNL_CB_ERROR ? -errno : 0;
+        }
+    }
+    (void)mnl_socket_close(socket); /* nothing is buffered */
+    return rv;
 }

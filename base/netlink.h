@@ -38,5 +38,7 @@ int netlink_ack_result(const struct nlmsghdr *reply, int size);
 
 /* Sends an rtnetlink(7) request on a socket of its own, and returns the kernel's result. */
 int netlink_route_call(struct netlink_request *request);
+/* Likewise for a request with NLM_F_DUMP on any bus. Calls `found` for each message, until it returns MNL_CB_STOP. */
+int netlink_dump(int bus, const struct netlink_request *request, mnl_cb_t found, void *owner);
 
 #endif

@@ -383,6 +383,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/network/nic_owner.c node-agent/network/nic_owner.h \
 	node-agent/network/nic_state.c node-agent/network/nic_state.h \
 	node-agent/network/nics.c node-agent/network/nics.h \
+	node-agent/network/bridge_filter.c node-agent/network/bridge_filter.h \
 	node-agent/network/pings.c node-agent/network/pings.h \
 	node-agent/network/vlan_device.c node-agent/network/vlan_device.h \
 	node-agent/notify/full_name.c node-agent/notify/full_name.h \

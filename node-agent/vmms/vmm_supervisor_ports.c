@@ -75,7 +75,8 @@ void vmm_late_frames_set(struct vmm *vmm, bool is_wanted)
         if (rv != 0 && vmm->supervisor->closed == NULL) {
             char text[128];
             (void)snprintf(text, sizeof(text), "could not forward frames from slow switches to %s: %s",
-                           vmm->taps[vmm->late_count], err_text(rv));
+                           vmm->taps[vmm->late_count],
+                           rv == DROVER_EWRONGSTATE ? "they would bypass the host's bridge firewall" : err_text(rv));
             vmm->supervisor->ops->note(vmm->supervisor->owner, text);
         }
     }

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/formats/loss_report.h"
 #include "migration/network.h"
 #include "vmm/bus/pci.h"
 #include "vmm/device.h"
@@ -29,6 +30,7 @@
 struct source_nic {
     struct net_nic *nic;
     uint16_t slot;
+    uint32_t lost_count;              /* before the tap, as droverd reports */
     unsigned backlogs[NET_PAIRS_MAX]; /* frames since each queue was last empty */
 };
 
@@ -151,6 +153,15 @@ static enum migration_taken classify(const struct migrate_network *self, const s
                                                                       : MIGRATION_TAKEN_FLOODED;
 }
 
+static bool report_take(struct source_nic *nic, const struct migration_frame *frame)
+{
+    uint32_t total = frame->size > NET_HEADER_SIZE
+                         ? loss_report_decode(frame->data + NET_HEADER_SIZE, frame->size - NET_HEADER_SIZE)
+                         : 0;
+    nic->lost_count = total > nic->lost_count ? total : nic->lost_count;
+    return total > 0;
+}
+
 static bool queue_read(struct migrate_network *self, struct net_nic *nic, struct migration_frame *frame)
 {
     frame->size = nic->surrender(nic->owner, frame->queue, &frame->data);
@@ -189,7 +200,7 @@ static enum migration_taken take(struct migration_network *network, struct migra
             turn_pass(self);
         }
         *ret_frame = frame;
-        return classify(self, nic->nic, &frame);
+        return report_take(nic, &frame) ? MIGRATION_TAKEN_ECHO : classify(self, nic->nic, &frame);
     }
     return MIGRATION_TAKEN_NOTHING;
 }
@@ -197,7 +208,11 @@ static enum migration_taken take(struct migration_network *network, struct migra
 static uint64_t overflow(struct migration_network *network)
 {
     struct migrate_network *self = self_of(network);
-    return drops_read(self->statistics, self->source_drops);
+    uint64_t count = drops_read(self->statistics, self->source_drops);
+    for (unsigned i = 0; i < self->nic_count; i++) {
+        count += self->nics[i].lost_count;
+    }
+    return count;
 }
 
 static void counted(struct migration_network *network)
@@ -267,7 +282,7 @@ void migrate_network_announce(struct vm *vm, struct migration_network *network)
         }
         /* A bridge in the guest would conclude that the network has a querier, and stop flooding. */
         if (nic != NULL && !nic->filter->any_mac && self != NULL && self->inboxes[device->slot] != NULL) {
-            net_announce_query_groups(self->inboxes[device->slot]);
+            net_announce_query_groups(nic, self->inboxes[device->slot]);
         }
     }
     if (self != NULL) {

@@ -26,7 +26,8 @@ static void add(struct port_rules *rules, const char *address, unsigned default_
 {
     char host[LIMIT_ADDRESS_SIZE];
     unsigned port = 0;
-    if (address[0] != '\0' && config_split_address(address, default_port, host, &port, NULL) == 0 && (names || is_ip(host))) {
+    if (address[0] != '\0' && config_split_address(address, default_port, host, &port, NULL) == 0 &&
+        (names || is_ip(host))) {
         port_rules_add(rules, host, port, port);
     }
 }
@@ -80,10 +81,14 @@ void agent_ports_rules(const Drover__ClusterState *record, struct port_rules *re
 }
 
 /* The VMM's own status would come too late: a small guest leaves within milliseconds. */
+bool agent_ports_is_leaving(const Drover__VmRecord *vm, uint64_t epoch)
+{
+    return vm != NULL && (epoch < vm->epoch || (epoch == vm->epoch && vm->migration != NULL));
+}
+
 static bool is_leaving(const void *state, uint64_t vm_id, uint64_t epoch)
 {
-    const Drover__VmRecord *vm = cluster_state_vm(state, vm_id);
-    return vm != NULL && (epoch < vm->epoch || (epoch == vm->epoch && vm->migration != NULL));
+    return agent_ports_is_leaving(cluster_state_vm(state, vm_id), epoch);
 }
 
 uint32_t agent_ports_tick(const struct member_context *context, struct vmm_supervisor *supervisor, uint64_t *index)

@@ -18,12 +18,15 @@
 
 #define FRAME_SIZE     60u
 #define ADDRESSES_SIZE 12u
+#define TAG_SIZE       4u
 #define SERIES_COUNT   5u
 #define FIRST_MS       50u
 #define STEP_MS        100u
 /* The bridge floods each frame within the write, and switches limit bursts of broadcasts. */
 #define BURST_FRAMES 64u
 #define BURST_GAP_MS 20u
+/* The queries wait in front of the forwarded frames, and the guest answers all at once. */
+#define QUERY_VLANS_MAX 256u
 
 /* General queries, to be answered within 100 ms. Their senders cannot win a querier election (RFC 4541, 2.1.1). */
 static const uint8_t igmp_query[] =
@@ -41,18 +44,35 @@ static const uint8_t mld_query[] =
     "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00" /* any group */
     "\x02\x7d\x00\x00";                                                /* default robustness and interval */
 
-static void query_put(struct net_inbox *inbox, const uint8_t *frame, size_t size)
+/* Returns the size of the tag, which VLAN 0 lacks. */
+static size_t tag_make(unsigned vlan, uint8_t ret_tag[TAG_SIZE])
 {
-    uint8_t packet[NET_HEADER_SIZE + sizeof(mld_query)] = {0};
-    memcpy(packet + NET_HEADER_SIZE, frame, size);
-    size = size < FRAME_SIZE ? FRAME_SIZE : size;
+    unsigned type = (vlan & NET_VLAN_8021AD) != 0 ? ETH_P_8021AD : ETH_P_8021Q;
+    const uint8_t tag[] = {(uint8_t)(type >> 8), (uint8_t)type, (uint8_t)(vlan >> 8 & 0xf), (uint8_t)vlan};
+    memcpy(ret_tag, tag, TAG_SIZE);
+    return vlan != 0 ? TAG_SIZE : 0;
+}
+
+static void query_put(struct net_inbox *inbox, unsigned vlan, const uint8_t *query, size_t size)
+{
+    uint8_t packet[NET_HEADER_SIZE + TAG_SIZE + sizeof(mld_query)] = {0};
+    uint8_t *frame = packet + NET_HEADER_SIZE;
+    size_t tag_size = tag_make(vlan, frame + ADDRESSES_SIZE);
+    memcpy(frame, query, ADDRESSES_SIZE);
+    memcpy(frame + ADDRESSES_SIZE + tag_size, query + ADDRESSES_SIZE, size - ADDRESSES_SIZE);
+    size = tag_size + (size < FRAME_SIZE ? FRAME_SIZE : size);
     (void)net_inbox_put(inbox, 0, packet, NET_HEADER_SIZE + size); /* else the network's querier asks later */
 }
 
-void net_announce_query_groups(struct net_inbox *inbox)
+void net_announce_query_groups(const struct net_nic *nic, struct net_inbox *inbox)
 {
-    query_put(inbox, igmp_query, sizeof(igmp_query) - 1);
-    query_put(inbox, mld_query, sizeof(mld_query) - 1);
+    struct net_sender sender = {0};
+    unsigned position = 0, count = 0;
+    do {
+        query_put(inbox, sender.vlan, igmp_query, sizeof(igmp_query) - 1);
+        query_put(inbox, sender.vlan, mld_query, sizeof(mld_query) - 1);
+        position = net_snoop_next(nic->snoop, position, &sender);
+    } while (position != 0 && !sender.is_other && count++ < QUERY_VLANS_MAX);
 }
 
 bool net_announce_is_own(const uint8_t *frame, size_t size)
@@ -67,9 +87,7 @@ bool net_announce_is_own(const uint8_t *frame, size_t size)
 
 static void frame_send(const struct net_nic *nic, const uint8_t *mac, unsigned vlan)
 {
-    uint8_t header[NET_HEADER_SIZE] = {0};
-    unsigned type = (vlan & NET_VLAN_8021AD) != 0 ? ETH_P_8021AD : ETH_P_8021Q;
-    uint8_t tag[] = {(uint8_t)(type >> 8), (uint8_t)type, (uint8_t)(vlan >> 8 & 0xf), (uint8_t)vlan};
+    uint8_t header[NET_HEADER_SIZE] = {0}, tag[TAG_SIZE];
     uint8_t frame[FRAME_SIZE] = {
         [12] = 0x80, [13] = 0x35, /* RARP */
         [15] = 1,                 /* Ethernet */
@@ -83,7 +101,7 @@ static void frame_send(const struct net_nic *nic, const uint8_t *mac, unsigned v
     memcpy(frame + 32, mac, NET_MAC_SIZE);
     const struct iovec parts[] = {{header, sizeof(header)},
                                   {frame, ADDRESSES_SIZE},
-                                  {tag, vlan != 0 ? sizeof(tag) : 0},
+                                  {tag, tag_make(vlan, tag)},
                                   {frame + ADDRESSES_SIZE, FRAME_SIZE - ADDRESSES_SIZE}};
     (void)!writev(nic->tap->fds[0], parts, sizeof(parts) / sizeof(parts[0])); /* others follow */
 }

@@ -18,8 +18,8 @@ void net_announce_send(const struct net_nic *nic);
 void net_announce_begin(struct net_nic *nic);
 /* I/O is allowed again: continues a series that a pause or freeze has interrupted. Any thread. */
 void net_announce_resume(struct net_nic *nic);
-/* Makes the guest report its multicast groups, from which snooping switches learn their new port. */
-void net_announce_query_groups(struct net_inbox *inbox);
+/* Makes the guest report its multicast groups on each VLAN, from which snooping switches learn their new port. */
+void net_announce_query_groups(const struct net_nic *nic, struct net_inbox *inbox);
 /* Whether a frame, of at least an Ethernet header, is such a query or looks like an announcement. */
 bool net_announce_is_own(const uint8_t *frame, size_t size);
 

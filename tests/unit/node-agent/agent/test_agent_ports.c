@@ -98,6 +98,17 @@ static void test_where_the_host_says_that_it_listens_counts(void **state)
     assert_rules(&c, &everywhere);
 }
 
+static void test_frames_are_rescued_beyond_the_end_of_a_migration(void **state)
+{
+    Drover__VmRecord vm = {.epoch = 3};
+    assert_false(agent_ports_is_leaving(&vm, 3));
+    vm.migration = &(Drover__Migration){0};
+    assert_true(agent_ports_is_leaving(&vm, 3));
+    assert_false(agent_ports_is_leaving(&vm, 4));
+    vm = (Drover__VmRecord){.epoch = 4};
+    assert_true(agent_ports_is_leaving(&vm, 3));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -105,6 +116,7 @@ int main(void)
         cmocka_unit_test(test_copies_have_as_many_ports_as_disks_need),
         cmocka_unit_test(test_host_with_a_name_is_guarded_at_all_addresses),
         cmocka_unit_test(test_where_the_host_says_that_it_listens_counts),
+        cmocka_unit_test(test_frames_are_rescued_beyond_the_end_of_a_migration),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

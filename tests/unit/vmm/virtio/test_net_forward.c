@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Both ends of frame forwarding, at a virtio-net device on a real tap. The tests tell frames apart by their size. */
+#include "base/formats/loss_report.h"
 #include "migration/network.h"
 #include "tests/unit/vmm/virtio/net_fixture.h"
 #include "vmm/host/net_guard.h"
@@ -411,6 +412,48 @@ static void test_service_vlan_is_announced_with_its_tag_type(void **state)
     assert_int_equal(extra.tp_vlan_tci, 7);
 }
 
+static void test_losses_that_the_agent_reports_count_once(void **state)
+{
+    struct fixture *f = *state;
+    struct migration_network *network = network_add(f);
+    struct packet report = {.size = HEADER + LOSS_REPORT_SIZE};
+    assert_true(network->ops->prepare(network));
+    for (unsigned i = 0; i < 3; i++) {
+        loss_report_encode(i == 0 ? 5 : 70000, report.data + HEADER);
+        to_tap(f, report);
+        assert_taken(network, MIGRATION_TAKEN_ECHO, LOSS_REPORT_SIZE);
+    }
+    loss_report_encode(80000, report.data + HEADER);
+    memcpy(report.data + HEADER + ETH_ALEN, peer, ETH_ALEN);
+    to_tap(f, report);
+    assert_taken(network, MIGRATION_TAKEN_FLOODED, LOSS_REPORT_SIZE);
+    assert_int_equal(network->ops->overflow(network), 70000);
+    network_end(network);
+}
+
+static void test_multicast_queries_are_repeated_on_each_vlan(void **state)
+{
+    struct fixture *f = *state;
+    struct migration_network *network = network_add(f);
+    struct net_nic *nic = virtio_net_nic(vm_devices(f->vm));
+    struct packet queries[5];
+    from_guest(f, tagged_from(router, ETH_P_8021Q, 0x107));
+    network->ops->expect(network);
+    migrate_network_announce(f->vm, network);
+    for (unsigned i = 0; i < 5; i++) {
+        queries[i].size = net_inbox_take(nic->inbox, 0, queries[i].data, sizeof(queries[i].data));
+    }
+    for (unsigned i = 0; i < 2; i++) {
+        const uint8_t *plain = queries[i].data + HEADER, *tagged = queries[2 + i].data + HEADER;
+        assert_int_equal(queries[2 + i].size, queries[i].size + 4);
+        assert_memory_equal(tagged, plain, 12);
+        assert_memory_equal(tagged + 12, "\x81\x00\x01\x07", 4);
+        assert_memory_equal(tagged + 16, plain + 12, queries[i].size - HEADER - 12);
+    }
+    assert_int_equal(queries[4].size, 0);
+    network_end(network);
+}
+
 /* Passes the guest's next frame to this kernel. Only a query makes it send a record of type MODE_IS_EXCLUDE. */
 static void assert_query_answered(struct net_nic *nic, size_t report_offset, uint8_t report_type)
 {
@@ -468,6 +511,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_lock_of_a_tap_carries_no_messages, setup, teardown),
         cmocka_unit_test_setup_teardown(test_many_vlans_are_announced_in_bursts, setup, teardown),
         cmocka_unit_test_setup_teardown(test_service_vlan_is_announced_with_its_tag_type, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_losses_that_the_agent_reports_count_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_multicast_queries_are_repeated_on_each_vlan, setup, teardown),
         /* Last, because the kernel keeps sending on the tap afterwards. */
         cmocka_unit_test_setup_teardown(test_linux_answers_the_multicast_queries, setup, teardown),
     };
