@@ -3735,7 +3735,7 @@ paths:
                       type: object
                       properties:
                         host: {type: string}
-                        refusal: {type: string, enum: [none, has_it, witness, rule, not_up, draining, no_lease, machine, memory, disk, processor, other]}
+                        refusal: {type: string, enum: [none, has_it, witness, rule, not_up, draining, no_lease, machine, memory, disk, processor, bridge, other]}
                         text: {type: string}
                         memory_left_bytes: {type: integer, format: int64}
                         replica_move:
@@ -5785,7 +5785,7 @@ components:
           properties:
             state: {type: string, enum: ["off", enabled, active, inactive], description: "`enabled`: the VM is stopped, or has no host"}
             reason: {type: string, description: "Why HA is inactive, or what a failover has to wait for"}
-            reason_kind: {type: string, enum: ["", quorum, fencing, local_disk, replica, placement, late_writes]}
+            reason_kind: {type: string, enum: ["", quorum, fencing, local_disk, replica, placement, late_writes, bridge, file, device, site]}
         machine: {type: integer, description: "The machine version that the VM runs with, or would start with; 0 for a container"}
         needs_restart_to_migrate: {type: boolean, description: The VM has more than 8 vCPUs and runs an older drover-vmm that would crash during a migration}
         agent_answers: {type: boolean, description: "qemu-guest-agent in the guest has responded"}

@@ -71,9 +71,11 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/agent/migration/agent_move.c node-agent/agent/migration/agent_move.h \
 	node-agent/agent/migration/agent_networks.c node-agent/agent/migration/agent_networks.h \
 	node-agent/agent/monitor/agent_alerts.c node-agent/agent/monitor/agent_alerts.h \
+	node-agent/agent/monitor/agent_bridges.c node-agent/agent/monitor/agent_bridges.h \
 	node-agent/agent/monitor/agent_health.c node-agent/agent/monitor/agent_health.h \
 	node-agent/agent/monitor/agent_history.c node-agent/agent/monitor/agent_history.h \
 	node-agent/agent/monitor/agent_links.c node-agent/agent/monitor/agent_links.h \
+	node-agent/agent/monitor/agent_host_files.c node-agent/agent/monitor/agent_host_files.h \
 	node-agent/agent/monitor/agent_metrics.c node-agent/agent/monitor/agent_metrics.h \
 	node-agent/agent/monitor/agent_mtu.c node-agent/agent/monitor/agent_mtu.h \
 	node-agent/agent/monitor/agent_notify.c node-agent/agent/monitor/agent_notify.h \

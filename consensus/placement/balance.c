@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "consensus/placement/disk_capacity.h"
-#include "consensus/placement/placement_loss.h"
+#include "consensus/placement/failover.h"
 #include "consensus/placement/placement_map.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
@@ -323,7 +323,7 @@ static bool choose(struct scales *scales, uint32_t targets,
             continue;
         }
         plays++;
-        if (placement_loss_allows(scales->state, &scales->view->hosts, change)) {
+        if (failover_allows(scales->state, &scales->view->hosts, change)) {
             *ret_change = *change;
             return true;
         }

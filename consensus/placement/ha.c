@@ -1,128 +1,85 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "consensus/placement/ha.h"
 
-#include <stdio.h>
 #include <string.h>
 
-#include "consensus/placement/placement.h"
-#include "consensus/placement/placement_loss.h"
-#include "consensus/state/cluster_state.h"
+#include "consensus/placement/placement_map.h"
+#include "consensus/state/monitor/bridges.h"
+#include "consensus/state/monitor/host_files.h"
+#include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
-#include "consensus/state/vm/late_writes.h"
 
 #define LOCAL_IDENTITY "host:" /* FoundDisk in proto/cluster/vm.proto */
-#define WORK_MAX 500000u /* VMs that are placed to play losses through, about: some 50 ms */
 
-/* Why a majority could not go on, or does not; NULL: it would. */
-static const char *majority(const struct ha_votes *votes)
+const Drover__VmRecord *ha_release(const Drover__VmRecord *vm, struct ha_released *copy)
 {
-    if (votes->voters == 1) {
-        return "the cluster has only one host: add two more, or one host and a witness";
+    if (vm->owner_host_id == 0) {
+        return vm;
     }
-    if (votes->voters == 2) {
-        return "two hosts lose quorum when one fails: add a third host or a witness";
+    copy->vm = *vm;
+    copy->vm.owner_host_id = 0;
+    copy->vm.migration = NULL;
+    copy->vm.proof_index = UINT64_MAX;
+    if (vm->next_start != NULL) {
+        copy->vm.wanted = DROVER__VM_WANTED__VM_WANTED_RUNNING;
     }
-    if (!votes->leads) {
-        return "the cluster currently has no leader";
+    if (vm->next_start != NULL && vm->next_start->spec != NULL) {
+        const Drover__VmSpec *next = vm->next_start->spec;
+        copy->spec = *next;
+        copy->spec.memory_bytes = next->next_memory_bytes != 0 ? next->next_memory_bytes : next->memory_bytes;
+        copy->spec.cpus = next->next_cpus != 0 ? next->next_cpus : next->cpus;
+        copy->vm.spec = &copy->spec;
     }
-    if (votes->voters_up <= votes->voters / 2 + 1 && votes->voters_up < votes->voters) {
-        return "one more host failure would lose quorum: bring the offline hosts back";
-    }
-    return NULL;
+    return &copy->vm;
 }
 
-static const char *host_name(const struct cluster_state *state, uint64_t host_id)
+static const Drover__FoundDisk *find_local_disk(const Drover__VmRecord *vm)
 {
-    const Drover__HostRecord *host = cluster_state_host(state, host_id);
-    return host != NULL ? host->name : "?";
-}
-
-/* "VM 'db' has no place if n1 and n2 are lost" */
-static void tell_loss(const struct cluster_state *state, const struct placement_loss *loss,
-                      char ret_why[HA_WHY_SIZE])
-{
-    const Drover__VmRecord *vm = cluster_state_vm(state, loss->vm_id);
-    char hosts[100] = "";
-    unsigned count = 0;
-    ret_why[0] = '\0';
-    if (vm == NULL) {
-        return;
-    }
-    for (unsigned i = 0; i < PLACEMENT_LOSS_MAX && loss->lost_host_ids[i] != 0; i++) {
-        size_t used = strlen(hosts);
-        (void)snprintf(hosts + used, sizeof(hosts) - used, "%s%.63s", i == 0 ? "" : " and ",
-                       host_name(state, loss->lost_host_ids[i]));
-        count++;
-    }
-    (void)snprintf(ret_why, HA_WHY_SIZE, "no host could restart VM '%s' if %s %s lost", vm->spec->name, hosts,
-                   count == 1 ? "is" : "are");
-}
-
-/* How many hosts are lost at once, at most: each one more multiplies the work. */
-static unsigned losses_to_play(const Drover__ClusterState *view, unsigned most)
-{
-    uint64_t work = view->n_vms;
-    unsigned count = 0;
-    while (count < most && (work = work * (view->n_hosts - count) / (count + 1)) <= WORK_MAX) {
-        count++;
-    }
-    return count > 0 || most == 0 ? count : 1;
-}
-
-/* A host whose death nobody could prove; NULL: none. */
-static const Drover__HostRecord *unprovable(const Drover__ClusterState *view)
-{
-    for (size_t i = 0; i < view->n_hosts; i++) {
-        const Drover__HostRecord *host = view->hosts[i];
-        if (!host->witness && host->state == DROVER__HOST_STATE__HOST_STATE_UP && !placement_loss_provable(host)) {
-            return host;
+    for (size_t i = 0; i < vm->n_disks; i++) {
+        if (vm->disks[i]->writable && strncmp(vm->disks[i]->identity, LOCAL_IDENTITY, strlen(LOCAL_IDENTITY)) == 0) {
+            return vm->disks[i];
         }
     }
     return NULL;
 }
 
-/* Placement counts a copy as long as it is current, also on a device that has died. False: no VM with HA has such a one. */
-static bool tell_unsound(const struct cluster_state *state, char ret_why[HA_WHY_SIZE])
+/* The VM's disks, and then its UEFI variables; NULL: this one is no replicated disk. */
+static const Drover__DiskRecord *disk_at(const Drover__ClusterState *record, const Drover__VmSpec *spec, size_t index)
 {
-    const Drover__ClusterState *record = cluster_state_view(state);
-    for (size_t i = 0; i < record->n_disks; i++) {
-        const Drover__HostRecord *host = disk_unsound_host(record, record->disks[i]);
-        const Drover__VmRecord *vm = host != NULL ? cluster_state_vm(state, record->disks[i]->vm_id) : NULL;
-        if (vm != NULL && vm->spec->ha && vm->owner_host_id != 0) {
-            (void)snprintf(ret_why, HA_WHY_SIZE,
-                           "VM '%.63s' lacks a replica of its disks: the storage of host %.63s has failed",
-                           vm->spec->name, host->name);
+    uint64_t disk_id = index < spec->n_disks ? spec->disks[index]->disk_id : spec->vars_disk_id;
+    return disk_id != 0 ? disk_find(record, disk_id) : NULL;
+}
+
+/* Placement counts a replica as long as it is in sync, also on a device that has died. */
+static bool has_failed_replica(const Drover__ClusterState *record, const Drover__VmSpec *spec,
+                               const Drover__HostRecord *host)
+{
+    for (size_t i = 0; i <= spec->n_disks; i++) {
+        const Drover__DiskRecord *disk = disk_at(record, spec, i);
+        if (disk != NULL && disk_unsound_host(record, disk) == host) {
             return true;
         }
     }
     return false;
 }
 
-/* Placement does not know where files are. False: no VM with HA has such a one. */
-static bool tell_local(const Drover__ClusterState *record, char ret_why[HA_WHY_SIZE])
+enum ha_cause ha_obstacle(const Drover__ClusterState *record, const Drover__VmRecord *vm,
+                          const Drover__HostRecord *host)
 {
-    for (size_t i = 0; i < record->n_vms; i++) {
-        const Drover__VmRecord *vm = record->vms[i];
-        if (vm->spec->ha && ha_local_disk(vm) != NULL) {
-            (void)snprintf(ret_why, HA_WHY_SIZE, "a disk of VM '%.63s' is a local file on its host", vm->spec->name);
-            return true;
-        }
+    if (host->host_id != vm->disks_host_id && find_local_disk(vm) != NULL &&
+        record_host_position(record, vm->disks_host_id) >= 0) {
+        return HA_CAUSE_LOCAL_DISK;
     }
-    return false;
-}
-
-/* False: no VM with HA needs a fence agent that its host lacks. */
-static bool tell_late_writes(const struct cluster_state *state, char ret_why[HA_WHY_SIZE])
-{
-    const Drover__ClusterState *record = cluster_state_view(state);
-    for (size_t i = 0; i < record->n_vms; i++) {
-        if (late_writes_block_failover(record, record->vms[i])) {
-            (void)snprintf(ret_why, HA_WHY_SIZE, "the storage of VM '%.63s' requires a fence agent for host %.63s",
-                           record->vms[i]->spec->name, host_name(state, record->vms[i]->owner_host_id));
-            return true;
-        }
+    if (has_failed_replica(record, vm->spec, host)) {
+        return HA_CAUSE_NO_REPLICA;
     }
-    return false;
+    if (!placement_rules_processors_there(vm->spec, host)) {
+        return HA_CAUSE_CPU_AFFINITY;
+    }
+    if (bridges_missing(host, vm->spec) != NULL) {
+        return HA_CAUSE_BRIDGE;
+    }
+    return host_files_missing(record, host, vm->spec, NULL) ? HA_CAUSE_FILE : HA_CAUSE_NONE;
 }
 
 static bool survives_any_loss(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t owner_id)
@@ -137,8 +94,7 @@ static bool survives_any_loss(const Drover__ClusterState *record, const Drover__
 const Drover__DiskRecord *ha_single_disk(const Drover__ClusterState *record, const Drover__VmRecord *vm)
 {
     for (size_t i = 0; i <= vm->spec->n_disks; i++) {
-        uint64_t disk_id = i < vm->spec->n_disks ? vm->spec->disks[i]->disk_id : vm->spec->vars_disk_id;
-        const Drover__DiskRecord *disk = disk_id != 0 ? disk_find(record, disk_id) : NULL;
+        const Drover__DiskRecord *disk = disk_at(record, vm->spec, i);
         if (disk != NULL && !survives_any_loss(record, disk, vm->owner_host_id)) {
             return disk;
         }
@@ -148,39 +104,21 @@ const Drover__DiskRecord *ha_single_disk(const Drover__ClusterState *record, con
 
 const Drover__FoundDisk *ha_local_disk(const Drover__VmRecord *vm)
 {
-    for (size_t i = 0; vm->owner_host_id != 0 && i < vm->n_disks; i++) {
-        if (vm->disks[i]->writable && strncmp(vm->disks[i]->identity, LOCAL_IDENTITY, strlen(LOCAL_IDENTITY)) == 0) {
-            return vm->disks[i];
+    return vm->owner_host_id != 0 ? find_local_disk(vm) : NULL;
+}
+
+const char *ha_untried_device(const Drover__VmRecord *vm, const Drover__HostRecord *owner)
+{
+    for (size_t i = 0; i < vm->spec->n_disks; i++) {
+        const Drover__DiskSpec *disk = vm->spec->disks[i];
+        if (disk->since_epoch == vm->epoch && disk->disk_id == 0 && !disk->leaves) {
+            return disk->path;
+        }
+    }
+    for (size_t i = 0; owner->bridges == NULL && i < vm->spec->n_nics; i++) {
+        if (vm->spec->nics[i]->since_epoch == vm->epoch && !vm->spec->nics[i]->leaves) {
+            return vm->spec->nics[i]->mac;
         }
     }
     return NULL;
-}
-
-void ha_judge(const struct cluster_state *state, const struct placement_view *view, const struct ha_votes *votes,
-              struct ha_verdict *ret_verdict)
-{
-    const Drover__ClusterState *record = cluster_state_view(state);
-    const char *no_majority = majority(votes);
-    const Drover__HostRecord *host = unprovable(record);
-    struct placement_loss loss = {0};
-    unsigned spare = votes->voters_up - (votes->voters / 2 + 1); /* counts if there is a majority */
-    *ret_verdict = (struct ha_verdict){.why_kind = ""};
-    if (no_majority != NULL) {
-        ret_verdict->why_kind = "quorum";
-        (void)snprintf(ret_verdict->why, HA_WHY_SIZE, "%s", no_majority);
-        return;
-    }
-    bool late = tell_late_writes(state, ret_verdict->limit);
-    if (!late && !tell_unsound(state, ret_verdict->limit) && !tell_local(record, ret_verdict->limit) &&
-        placement_loss(state, view, losses_to_play(record, spare), &loss) == 0) {
-        tell_loss(state, &loss, ret_verdict->limit);
-    }
-    ret_verdict->losses = loss.count;
-    if (host != NULL) {
-        ret_verdict->why_kind = "fencing";
-        (void)snprintf(ret_verdict->why, HA_WHY_SIZE, "host %s: " HA_UNPROVABLE, host->name);
-    } else if (loss.count == 0) {
-        ret_verdict->why_kind = late ? "fencing" : ret_verdict->limit[0] != '\0' ? "placement" : "";
-        (void)snprintf(ret_verdict->why, HA_WHY_SIZE, "%s", ret_verdict->limit);
-    }
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Whether the cluster would go on, and start its VMs elsewhere, if any one host were lost. Pure. */
+/* What the failure of its host leaves of a VM, and what would then keep another host from starting it. Pure. */
 #ifndef DROVER_CONSENSUS_PLACEMENT_HA_H
 #define DROVER_CONSENSUS_PLACEMENT_HA_H
 
@@ -7,31 +7,49 @@
 
 #include "proto/cluster.pb-c.h"
 
-struct cluster_state;
-struct placement_view;
-
-#define HA_WHY_SIZE 240
-#define HA_UNPROVABLE \
-    "fencing is not configured: it has no armed watchdog and no tested fence agent"
-
-struct ha_votes {
-    unsigned voters, voters_up;
-    bool leads; /* whoever judges knows how things stand now */
+/* Why a VM would not fail over. Where hosts differ, the last cause is reported: that host came closest. */
+enum ha_cause {
+    HA_CAUSE_NONE,
+    HA_CAUSE_NO_HOST,
+    HA_CAUSE_RULE,
+    HA_CAUSE_NO_REPLICA,
+    HA_CAUSE_OFFLINE,
+    HA_CAUSE_MAINTENANCE,
+    HA_CAUSE_MACHINE,
+    HA_CAUSE_CPU_MODEL,
+    HA_CAUSE_CPU_AFFINITY,
+    HA_CAUSE_FILE,
+    HA_CAUSE_BRIDGE,
+    HA_CAUSE_START_FAILED,
+    HA_CAUSE_MEMORY,
+    /* These hold whichever host is chosen. */
+    HA_CAUSE_DEVICE,
+    HA_CAUSE_SITE,
+    HA_CAUSE_SINGLE_REPLICA,
+    HA_CAUSE_LOCAL_DISK,
+    HA_CAUSE_LATE_WRITES,
 };
 
-struct ha_verdict {
-    char why[HA_WHY_SIZE];   /* it would not, for people; "": it would */
-    const char *why_kind;    /* of `why`, for programs: "quorum", "fencing", "placement", or "" */
-    char limit[HA_WHY_SIZE]; /* which loss would be too much for which VM; "": none that was tried */
-    unsigned losses;         /* so many hosts may be lost at once, whichever they are */
+/* A shallow copy of a VM's record, which may point into itself. */
+struct ha_released {
+    Drover__VmRecord vm;
+    Drover__VmSpec spec;
 };
 
-/* Plays losses through: some 50 ms at most, with thousands of VMs. */
-void ha_judge(const struct cluster_state *state, const struct placement_view *view, const struct ha_votes *votes,
-              struct ha_verdict *ret_verdict);
+/* The record as HostDead would leave it if it took the VM: `vm` itself if it has no owner, else one in `copy`. */
+const Drover__VmRecord *ha_release(const Drover__VmRecord *vm, struct ha_released *copy);
+/*
+ * Why the host would fail to start the VM although placement allows it there. The leader tries such a host only if no
+ * other is left, and only with capacity that no other VM needs.
+ */
+enum ha_cause ha_obstacle(const Drover__ClusterState *record, const Drover__VmRecord *vm,
+                          const Drover__HostRecord *host);
+
 /* A disk of the VM with fewer than two replicas that it could start from; NULL: none. */
 const Drover__DiskRecord *ha_single_disk(const Drover__ClusterState *record, const Drover__VmRecord *vm);
 /* A file that the VM writes to, and that only its present host has; NULL: none. */
 const Drover__FoundDisk *ha_local_disk(const Drover__VmRecord *vm);
+/* The path or MAC address of a hot-plugged device that may not exist, as no host has opened it yet; NULL: none. */
+const char *ha_untried_device(const Drover__VmRecord *vm, const Drover__HostRecord *owner);
 
 #endif

@@ -14,6 +14,7 @@
 #include "consensus/placement/placement_processor.h"
 #include "consensus/spec/vm_spec.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/monitor/bridges.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/vm/vm_hold.h"
@@ -226,6 +227,10 @@ static Drover__PlacementRefusal refusal(const struct placement_map *map,
     }
     if (placement_processor_judge(cluster_state_view(map->state), vm, host) == PLACEMENT_PROCESSOR_NEVER) {
         return DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_PROCESSOR;
+    }
+    bool migrates = vm->owner_host_id != 0 && vm->owner_host_id != host->host_id;
+    if ((migrates || map->needs_bridges) && bridges_missing(host, vm->spec) != NULL) {
+        return DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_BRIDGE;
     }
     if (!has_disks(map, vm, host->host_id)) {
         return DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_DISK;
@@ -441,6 +446,15 @@ static int tell_unavailable(const Drover__VmSpec *spec, const struct placement_c
                         away ? "check 'drover node list'" : "shut the VM down");
 }
 
+static int tell_bridge(const Drover__VmSpec *spec, const Drover__HostRecord *host, struct error *err)
+{
+    const char *name = bridges_of_nic(host, bridges_missing(host, spec));
+    return error_refuse(err, DROVER_ENOCAPACITY, "host_lacks_bridge",
+                        "VM '%s{vm}' needs %s%s, which does not exist on host '%s{host}': create it there ('drover "
+                        "node bridge')",
+                        spec->name, name[0] != '\0' ? "bridge " : "a default bridge", name, host->name);
+}
+
 static int tell_none(const struct cluster_state *state, const Drover__VmSpec *spec,
                      const struct placement_choice *choice, struct error *err)
 {
@@ -456,6 +470,11 @@ static int tell_none(const struct cluster_state *state, const Drover__VmSpec *sp
         barred |= verdict->refusal == DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_RULE;
         if (verdict->refusal == DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_DISK) {
             lacks_disk_id = verdict->host_id;
+        }
+    }
+    for (unsigned i = 0; !small && i < choice->count; i++) {
+        if (choice->verdicts[i].refusal == DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_BRIDGE) {
+            return tell_bridge(spec, cluster_state_host(state, choice->verdicts[i].host_id), err);
         }
     }
     if (!small && lacks_disk_id != 0 && tell_live(state, spec, lacks_disk_id, err)) {
@@ -542,6 +561,8 @@ static int tell_refused(const struct cluster_state *state, const Drover__VmRecor
         return 0;
     case DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_HAS_IT:
         return 0;
+    case DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_BRIDGE:
+        return tell_bridge(spec, host, err);
     case DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_RULE:
         return error_refuse(err, DROVER_EWRONGSTATE, "host_not_allowed",
                             "the host rules of VM '%s{vm}' exclude host '%s{host}': choose another host, or change its "

@@ -10,8 +10,6 @@
 #include "base/limits.h"
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_map.h"
-#include "consensus/placement/placement_plan.h"
-#include "consensus/spec/text.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/vm/vm_hold.h"
@@ -33,8 +31,6 @@ struct supposition {
     uint64_t guest_host_id;
     const Drover__VmRecord *replaced; /* the state's record of a guest that runs already, which then does not count */
     const Drover__VmRecord *admitted; /* what such a guest is compared with; NULL: its absence */
-    const struct placement_change *migrated; /* NULL: each VM is where it is */
-    bool *stranded;                          /* by position: plan() marks the VMs without a place; NULL: not wanted */
 };
 
 static long host_position(const Drover__ClusterState *record, uint64_t host_id)
@@ -82,23 +78,13 @@ static uint64_t restart(const struct placement_map *map, const Drover__VmRecord 
     return host != NULL && placement_rules_processors_there(vm->spec, host) ? choice.host_id : 0;
 }
 
-static bool is_changed(const struct placement_change *change, uint64_t vm_id)
-{
-    bool changed = change->vm_id == vm_id;
-    for (unsigned i = 0; i < PLACEMENT_GROUP_MAX - 1; i++) {
-        changed = changed || change->partner_ids[i] == vm_id;
-    }
-    return changed;
-}
-
 static uint64_t place_of(const struct supposition *supposed, size_t position)
 {
     const Drover__VmRecord *vm = cluster_state_view(supposed->state)->vms[position];
     if (vm == supposed->replaced) {
         return 0;
     }
-    const struct placement_change *migrated = supposed->migrated;
-    uint64_t place = migrated != NULL && is_changed(migrated, vm->vm_id) ? migrated->to_host_id : placement_place(vm);
+    uint64_t place = placement_place(vm);
     return place == 0 && supposed->given != NULL ? supposed->given[position] : place;
 }
 
@@ -132,6 +118,7 @@ static unsigned play(struct supposition *supposed, const struct placement_map *n
     placement_map_unreserve(&map);
     map.view = &left;
     map.places = supposed->places;
+    map.needs_bridges = true;
     for (size_t i = 0; i < record->n_vms; i++) {
         uint64_t place = place_of(supposed, i);
         supposed->places[i] = is_lost(supposed, place) ? 0 : place;
@@ -161,60 +148,6 @@ static unsigned play(struct supposition *supposed, const struct placement_map *n
     return count;
 }
 
-/*
- * The same, as the leader plans it: all VMs at once. That takes longer, and is only needed where play() finds no fit.
- * Admission is a replicated rule, and stays with play().
- */
-static unsigned plan(struct supposition *supposed, const struct placement_map *now, const Drover__VmRecord **ret_vm)
-{
-    unsigned count = play(supposed, now, ret_vm), planned_count = 0;
-    if (count == 0) {
-        return 0;
-    }
-    const Drover__ClusterState *record = cluster_state_view(supposed->state);
-    const struct placement_view left = {is_left, supposed};
-    struct placement_map map = *now;
-    struct placement_plan plan = {0};
-    placement_map_unreserve(&map);
-    map.view = &left;
-    map.places = supposed->places;
-    for (size_t i = 0; i < record->n_vms; i++) {
-        const Drover__VmRecord *vm = record->vms[i];
-        bool lost = is_lost(supposed, place_of(supposed, i));
-        supposed->places[i] = lost ? 0 : place_of(supposed, i);
-        if (lost && vm->spec->ha && wants_to_run(vm)) {
-            placement_plan_add(&plan, (struct placement_request){.vm_id = vm->vm_id, .need = PLACEMENT_NEED_START});
-        }
-    }
-    int rv = placement_plan_solve_map(&plan, &map);
-    for (size_t i = 0; i < plan.count; i++) {
-        const Drover__VmRecord *vm = cluster_state_vm(supposed->state, plan.requests[i].vm_id);
-        const Drover__HostRecord *host = cluster_state_host(supposed->state, plan.requests[i].host_id);
-        if (host == NULL || placement_failures(vm, host->host_id) != 0 || !placement_rules_processors_there(vm->spec, host)) {
-            *ret_vm = vm;
-            planned_count++;
-            if (supposed->stranded != NULL) {
-                supposed->stranded[record_vm_position(record, vm->vm_id)] = true;
-            }
-        }
-    }
-    placement_plan_done(&plan);
-    return rv == 0 ? planned_count : count;
-}
-
-static void tell(const struct supposition *supposed, const Drover__VmRecord *vm,
-                 struct placement_loss *loss)
-{
-    const Drover__ClusterState *record = cluster_state_view(supposed->state);
-    unsigned count = 0;
-    loss->vm_id = vm->vm_id;
-    for (size_t i = 0; i < record->n_hosts && i < LIMIT_HOSTS; i++) {
-        if ((supposed->lost >> i & 1) != 0 && count < PLACEMENT_LOSS_MAX) {
-            loss->lost_host_ids[count++] = record->hosts[i]->host_id;
-        }
-    }
-}
-
 /* Hosts that can be lost, with VMs. */
 static uint32_t hosts_with_vms(const Drover__ClusterState *record)
 {
@@ -226,145 +159,6 @@ static uint32_t hosts_with_vms(const Drover__ClusterState *record)
         }
     }
     return mask;
-}
-
-/* Every wish names its VMs: only these are looked at for company, in each of thousands of placements. */
-static size_t find_companions(const Drover__ClusterState *record, uint32_t *companions)
-{
-    size_t count = 0;
-    bool wishes = false;
-    for (size_t i = 0; i < record->n_vms; i++) {
-        const Drover__VmSpec *spec = record->vms[i]->spec;
-        wishes |= spec->apart_from[0] != '\0' || spec->together_with[0] != '\0';
-    }
-    for (size_t i = 0; wishes && i < record->n_vms; i++) {
-        const Drover__VmSpec *spec = record->vms[i]->spec;
-        bool named = spec->apart_from[0] != '\0' || spec->together_with[0] != '\0';
-        for (size_t j = 0; !named && j < record->n_vms; j++) {
-            const Drover__VmSpec *other = record->vms[j]->spec;
-            named = text_list_has(other->apart_from, spec->name) ||
-                    text_list_has(other->together_with, spec->name);
-        }
-        if (named) {
-            companions[count++] = (uint32_t)i;
-        }
-    }
-    return count;
-}
-
-/* One loss more each time, until one is too many. `supposed` has all but what is lost. */
-static void play_all(struct supposition *supposed, const struct placement_map *now,
-                     unsigned most, struct placement_loss *ret_loss)
-{
-    uint32_t hosts = hosts_with_vms(cluster_state_view(supposed->state));
-    *ret_loss = (struct placement_loss){0};
-    for (unsigned count = 1; count <= most && count <= PLACEMENT_LOSS_MAX; count++) {
-        for (uint32_t lost = 1; lost <= hosts; lost++) {
-            const Drover__VmRecord *vm = NULL;
-            if ((lost & ~hosts) != 0 || (unsigned)__builtin_popcount(lost) != count) {
-                continue;
-            }
-            supposed->lost = lost;
-            if (plan(supposed, now, &vm) != 0) {
-                tell(supposed, vm, ret_loss);
-                return;
-            }
-        }
-        ret_loss->count = count;
-    }
-}
-
-int placement_loss(const struct cluster_state *state, const struct placement_view *view,
-                   unsigned most, struct placement_loss *ret_loss)
-{
-    const Drover__ClusterState *record = cluster_state_view(state);
-    uint64_t *places = calloc(record->n_vms + 1, sizeof(*places));
-    uint32_t *companions = calloc(record->n_vms + 1, sizeof(*companions));
-    bool whole = places != NULL && companions != NULL;
-    if (whole) {
-        struct supposition supposed = {.state = state, .view = view, .places = places};
-        struct placement_map now;
-        placement_map_init(&now, state, view);
-        now.companions = companions;
-        now.companion_count = find_companions(record, companions);
-        play_all(&supposed, &now, most, ret_loss);
-    }
-    free(places);
-    free(companions);
-    return whole ? 0 : -ENOMEM;
-}
-
-int placement_loss_stranded(const struct cluster_state *state, const struct placement_view *view, uint64_t *ret_ids,
-                            size_t *ret_count)
-{
-    const Drover__ClusterState *record = cluster_state_view(state);
-    uint64_t *places = calloc(record->n_vms + 1, sizeof(*places));
-    bool *stranded = calloc(record->n_vms + 1, sizeof(*stranded));
-    const uint32_t nobody = 0;
-    int rv = places != NULL && stranded != NULL ? 0 : -ENOMEM;
-    struct supposition supposed = {.state = state, .view = view, .places = places, .stranded = stranded};
-    struct placement_map now;
-    placement_map_init(&now, state, view);
-    now.companions = &nobody; /* a wish for company refuses no host */
-    for (uint32_t hosts = rv == 0 ? hosts_with_vms(record) : 0; hosts != 0; hosts &= hosts - 1) {
-        const Drover__VmRecord *last = NULL;
-        supposed.lost = hosts & -hosts;
-        (void)plan(&supposed, &now, &last); /* `stranded` has the result */
-    }
-    *ret_count = 0;
-    for (size_t i = 0; rv == 0 && i < record->n_vms; i++) {
-        if (stranded[i]) {
-            ret_ids[(*ret_count)++] = record->vms[i]->vm_id;
-        }
-    }
-    free(places);
-    free(stranded);
-    return rv;
-}
-
-/* Each host is lost once, before the change and after it. */
-static bool is_harmless(struct supposition *supposed, const struct placement_map *now, const struct placement_change *change)
-{
-    const Drover__ClusterState *record = cluster_state_view(supposed->state);
-    const Drover__VmRecord *homeless = NULL;
-    bool migrates = change->from_host_id == 0 || change->follows;
-    struct placement_map then = *now;
-    then.change = change;
-    for (size_t i = 0; migrates && i < record->n_vms; i++) {
-        const Drover__VmRecord *vm = record->vms[i];
-        if (is_changed(change, vm->vm_id)) {
-            placement_map_release(&then, (size_t)record_host_position(record, vm->owner_host_id), vm->spec);
-            placement_map_take(&then, (size_t)record_host_position(record, change->to_host_id), vm->spec);
-        }
-    }
-    for (uint32_t hosts = hosts_with_vms(record); hosts != 0; hosts &= hosts - 1) {
-        supposed->lost = hosts & -hosts;
-        supposed->migrated = migrates ? change : NULL;
-        unsigned after = plan(supposed, &then, &homeless);
-        supposed->migrated = NULL;
-        if (after > 0 && after > plan(supposed, now, &homeless)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-bool placement_loss_allows(const struct cluster_state *state, const struct placement_view *view,
-                           const struct placement_change *change)
-{
-    const Drover__ClusterState *record = cluster_state_view(state);
-    uint64_t *places = calloc(record->n_vms + 1, sizeof(*places));
-    const uint32_t nobody = 0;
-    bool allows = places != NULL;
-    if (allows) {
-        struct supposition supposed = {.state = state, .view = view, .places = places};
-        struct placement_map now;
-        placement_map_init(&now, state, view);
-        now.companions = &nobody; /* a wish for company refuses no host */
-        allows = is_harmless(&supposed, &now, change);
-    }
-    free(places);
-    return allows;
 }
 
 static bool any_host(const void *owner, uint64_t host_id)

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "consensus/placement/affinity.h"
 #include "consensus/placement/disk_capacity.h"
+#include "consensus/placement/ha.h"
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_health.h"
 #include "consensus/placement/placement_map.h"
@@ -38,6 +39,7 @@
 #define REPLICAS_MAX   (COST_REPLICAS - 1)
 #define FAILURES_FEW   2u /* so often a host with a replica may fail before the replicas move */
 
+#define RANK_DEFERRED (UINT32_C(1) << 20) /* behind all needs */
 #define PRIORITY_NONE UINT16_MAX
 #define NOT_PLANNED   UINT32_MAX
 
@@ -133,6 +135,12 @@ static int compare_requests(const void *one, const void *other)
     return (a->vm_id > b->vm_id) - (a->vm_id < b->vm_id);
 }
 
+static const Drover__VmRecord *as_planned(const struct placement_request *request, const Drover__VmRecord *vm,
+                                          struct ha_released *copy)
+{
+    return request->need == PLACEMENT_NEED_START ? ha_release(vm, copy) : vm;
+}
+
 /* Drops the requests for VMs that are gone or named twice, and sorts the others. */
 static void sort_requests(struct builder *builder)
 {
@@ -149,7 +157,9 @@ static void sort_requests(struct builder *builder)
         }
         builder->numbers[at] = 0;
         builder->first += request.need == PLACEMENT_NEED_PROMISED;
-        request.rank = (uint32_t)request.need << 16 | placement_plan_priority(builder->record->vms[at]->spec);
+        struct ha_released copy;
+        request.rank = (request.deferred ? RANK_DEFERRED : 0) | (uint32_t)request.need << 16 |
+                       placement_plan_priority(as_planned(&request, builder->record->vms[at], &copy)->spec);
         plan->requests[kept++] = request;
     }
     plan->count = kept;
@@ -229,15 +239,31 @@ static uint32_t find_replica_targets(const struct builder *builder, const struct
     return failures == 0 || failures > FAILURES_FEW ? placement_replicas_targets(builder->replicas, vm) : 0;
 }
 
+/* With no other host, the start is tried anyway: a report may be out of date, and the host names the exact cause. */
+static void avoid_obstacles(const struct builder *builder, const Drover__VmRecord *vm, struct planner_vm *planned)
+{
+    uint32_t possible = 0, obstructed = 0;
+    for (size_t i = 0; i < builder->record->n_hosts; i++) {
+        if (planned->cost[i] != PLANNER_NEVER) {
+            possible |= UINT32_C(1) << i;
+            obstructed |= (uint32_t)(ha_obstacle(builder->record, vm, builder->record->hosts[i]) != HA_CAUSE_NONE) << i;
+        }
+    }
+    if (obstructed == possible) {
+        planned->priority |= RANK_DEFERRED << 1;
+        return;
+    }
+    for (; obstructed != 0; obstructed &= obstructed - 1) {
+        planned->cost[__builtin_ctz(obstructed)] = PLANNER_NEVER;
+    }
+}
+
 static void describe_vm(const struct builder *builder, const struct placement_request *request,
                         struct planner_vm *ret_vm)
 {
-    Drover__VmRecord vm = *cluster_state_vm(builder->map.state, request->vm_id);
+    struct ha_released copy;
+    Drover__VmRecord vm = *as_planned(request, cluster_state_vm(builder->map.state, request->vm_id), &copy);
     struct placement_choice choice;
-    if (request->need == PLACEMENT_NEED_START) {
-        vm.owner_host_id = 0; /* as the loss of its host would leave it */
-        vm.migration = NULL;
-    }
     struct placement_map map = builder->map;
     map.moved_replicas = find_replica_targets(builder, request, &vm);
     placement_map_judge(&map, &vm, vm.owner_host_id, &choice);
@@ -259,6 +285,9 @@ static void describe_vm(const struct builder *builder, const struct placement_re
     if (request->need == PLACEMENT_NEED_START && vm.hold != NULL) {
         /* Its memory is held there, and its cost there says whether any more that it needs is free. */
         ret_vm->current = (int)record_host_position(builder->record, vm.hold->host_id);
+    }
+    if (request->need == PLACEMENT_NEED_START) {
+        avoid_obstacles(builder, &vm, ret_vm);
     }
     if (request->need == PLACEMENT_NEED_LEAVE && vm.pending_migration != NULL && map.reserves) {
         /* Its memory is reserved there, so it needs none that is free. */
@@ -391,7 +420,10 @@ static int solve_once(struct builder *builder)
     for (size_t i = 0; i < problem->vm_count; i++) {
         describe_vm(builder, &plan->requests[builder->first + i], &problem->vms[i]);
     }
-    affinity_each_pair(builder->map.state, add_rule, builder);
+    if (!plan->without_rules) {
+        affinity_each_pair(builder->map.state, add_rule, builder);
+    }
+    problem->good_cost = plan->any_hosts ? COST_FAILURE : 0;
     int rv = builder->no_memory ? -ENOMEM : planner_solve(problem);
     if (rv != 0) {
         return rv;

@@ -189,6 +189,16 @@ static bool best_places_all(const struct solver *solver)
     return all;
 }
 
+static bool best_is_good(const struct solver *solver)
+{
+    bool good = true;
+    for (size_t i = 0; good && i < solver->order_count; i++) {
+        const struct planner_vm *vm = solver->order[i]->vm;
+        good = vm->host != PLANNER_NO_HOST && vm->cost[vm->host] < solver->problem->good_cost;
+    }
+    return good;
+}
+
 static uint64_t total_cost(const struct solver *solver)
 {
     uint64_t own = 0, rules = 0;
@@ -466,7 +476,7 @@ int planner_solve(const struct planner_problem *problem)
         plan_greedily(&solver, strategy);
     }
     bool optimal = best_places_all(&solver) && solver.best_cost == solver.least_cost;
-    if (!optimal && solver.order_count <= PLANNER_SEARCH_VMS_MAX) {
+    if (!optimal && !best_is_good(&solver) && solver.order_count <= PLANNER_SEARCH_VMS_MAX) {
         start_over(&solver, STRATEGY_SPREAD, SEARCH_STEPS_MAX);
         search(&solver, 0, 0, solver.least_cost);
     }

@@ -6,8 +6,8 @@
 
 #include "base/cleanup.h"
 #include "consensus/placement/affinity.h"
+#include "consensus/placement/failover.h"
 #include "consensus/placement/placement_health.h"
-#include "consensus/placement/placement_loss.h"
 #include "consensus/placement/placement_map.h"
 #include "consensus/placement/placement_plan.h"
 #include "consensus/placement/replicas/placement_replicas.h"
@@ -553,7 +553,7 @@ static bool strike_harmful(struct search *search)
         for (unsigned k = 1; k < candidate->count; k++) {
             change.partner_ids[k - 1] = model->record->vms[candidate->positions[k]]->vm_id;
         }
-        if (!placement_loss_allows(model->map.state, &model->view->hosts, &change)) {
+        if (!failover_allows(model->map.state, &model->view->hosts, &change)) {
             candidate->targets &= ~(UINT32_C(1) << to);
             return true;
         }

@@ -2,7 +2,11 @@
 #include "node-agent/network/nics.h"
 
 #include <dirent.h>
+#include <errno.h>
+#include <linux/if_bridge.h>
+#include <linux/sockios.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -22,6 +26,29 @@ static bool exists(const char *name, const char *what)
 bool nics_is_bridge(const char *name)
 {
     return exists(name, "bridge");
+}
+
+static int compare_names(const void *one, const void *other)
+{
+    return strcmp(one, other);
+}
+
+/* Unlike /sys, the ioctl always shows the network namespace in which taps are created. */
+int nics_bridges(char (*ret_names)[IFNAMSIZ], unsigned most)
+{
+    CLEANUP(cleanup_fd) int control = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    int *indexes = control >= 0 ? calloc(most, sizeof(*indexes)) : NULL;
+    if (indexes == NULL) {
+        return -errno;
+    }
+    unsigned long request[3] = {BRCTL_GET_BRIDGES, (unsigned long)indexes, most};
+    int count = ioctl(control, SIOCGIFBR, request), rv = count < 0 ? -errno : count;
+    for (int i = 0; rv >= 0 && i < count; i++) {
+        rv = if_indextoname((unsigned)indexes[i], ret_names[i]) != NULL ? rv : -errno;
+    }
+    free(indexes);
+    qsort(ret_names, rv > 0 ? (size_t)rv : 0, IFNAMSIZ, compare_names);
+    return rv;
 }
 
 /* Of the machine's own, or several of them. */

@@ -12,6 +12,8 @@ bool nics_bridge_find(char ret_name[IFNAMSIZ]);
  * to say. */
 bool nics_default(char ret_name[IFNAMSIZ]);
 bool nics_is_bridge(const char *name);
+/* The names of up to `most` bridges, sorted. Returns their number, or -errno. It may wait for a lock of the kernel. */
+int nics_bridges(char (*ret_names)[IFNAMSIZ], unsigned most);
 /* It is up, and something is at the other end; of a bridge: of one of its ports. */
 bool nics_has_cable(const char *name);
 /* The bridge or bond that it belongs to; false: none. */

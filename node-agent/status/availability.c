@@ -95,7 +95,9 @@ static enum availability_fault fault_before_start(struct availability *availabil
     if (vm->owner_host_id == 0 && lacks_host(availability, vm)) {
         return AVAILABILITY_NO_HOST;
     }
-    return availability_failed_host(availability, vm) != NULL ? AVAILABILITY_RESTARTING : AVAILABILITY_FINE;
+    /* The host may be back before its VMs are, whether it was fenced or only reset. */
+    bool taken = vm->proof_index != 0, reset = vm->started_epoch == 0 && vm->started_unix_ms != 0;
+    return taken || reset ? AVAILABILITY_RESTARTING : AVAILABILITY_FINE;
 }
 
 static enum availability_fault fault_as_reported(const Drover__VmStatus *report)
@@ -129,7 +131,8 @@ static bool is_lost_in_switchover(const struct availability *availability, const
 
 bool availability_is_wanted(const Drover__VmRecord *vm)
 {
-    return vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING || vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED;
+    return vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING || vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED ||
+           (vm->next_start != NULL && vm->owner_host_id != 0);
 }
 
 enum availability_fault availability_of_vm(struct availability *availability, const Drover__VmRecord *vm)
@@ -181,6 +184,9 @@ void availability_explain(const struct availability *availability, const Drover_
     case AVAILABILITY_START_FAILED:
         cause = vm->last_error[0] == '\0' && report != NULL ? report->reason
                                                             : reason_text(REASON_OF(vm, last_error), err.text);
+        break;
+    case AVAILABILITY_RESTARTING:
+        cause = "it went down with its host, and is starting again";
         break;
     case AVAILABILITY_SITE:
         cause = "the other site may be running it";

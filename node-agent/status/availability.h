@@ -14,7 +14,7 @@ struct status_view;
 enum availability_fault {
     AVAILABILITY_FINE,       /* it runs, starts in the ordinary way, or is stopped on purpose */
     AVAILABILITY_HOST_DOWN,  /* its owner has failed */
-    AVAILABILITY_RESTARTING, /* it was taken from a fenced host, and another one is starting it */
+    AVAILABILITY_RESTARTING, /* it went down with its host, and is starting again */
     AVAILABILITY_NO_HOST,    /* no host can take it */
     AVAILABILITY_START_FAILED,
     AVAILABILITY_HOST_OFF, /* it has no HA, and its owner is shut down */

@@ -43,7 +43,7 @@ static void count_failover(struct census *census, struct census_host *host, cons
         incident_names_add(&host->without_ha, vm->spec->name);
     } else if (waits && vm->late_writes != NULL) {
         incident_names_add(&host->held, vm->spec->name);
-    } else if (waits ? protection_is_stranded(census->forecast, vm->vm_id) || ha_local_disk(vm) != NULL
+    } else if (waits ? failover_find(&census->forecast->failover, vm->vm_id) != NULL
                      : fault != AVAILABILITY_RESTARTING) {
         host->first_stranded = host->first_stranded != NULL ? host->first_stranded : vm;
         incident_names_add(&host->stranded, vm->spec->name);

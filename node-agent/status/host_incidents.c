@@ -123,13 +123,13 @@ static void add_stranded(const struct outage *outage, struct incident *incident)
     struct availability *availability = &outage->census->availability;
     enum availability_fault fault = availability_of_vm(availability, vm);
     char cause[INCIDENT_TEXT_SIZE];
-    if (fault != AVAILABILITY_HOST_DOWN) {
-        availability_explain(availability, vm, fault, cause, sizeof(cause));
-    } else if (ha_local_disk(vm) != NULL) {
-        incident_set(cause, "a disk of %s is a local file on %s", vm->spec->name, outage->host->name);
+    struct protection protection;
+    if (fault == AVAILABILITY_HOST_DOWN &&
+        protection_is_stranded(availability->state, outage->census->forecast, vm, &protection)) {
+        bool alone = outage->counted->stranded.count == 1;
+        incident_set(cause, "%s%s%s", alone ? "" : vm->spec->name, alone ? "" : ": ", protection.reason);
     } else {
-        incident_set(cause, "no other host has the capacity, the replicas and the permission to run %s",
-                     vm->spec->name);
+        availability_explain(availability, vm, fault, cause, sizeof(cause));
     }
     incident_add_line(&incident->steps, INCIDENT_MARK_CRITICAL, "Cannot restart %s: %s",
                       INCIDENT_NAMES(&outage->counted->stranded), cause);

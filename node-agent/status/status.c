@@ -7,7 +7,6 @@
 
 #include "base/check.h"
 #include "consensus/events/reason.h"
-#include "consensus/placement/placement_loss.h"
 #include "consensus/placement/replicas/kept_replica.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
@@ -143,6 +142,7 @@ static bool find_unavailable(struct census *census, size_t fault, struct inciden
     static const struct {
         const char *outlook, *step, *action;
     } texts[AVAILABILITY_FAULTS] = {
+        [AVAILABILITY_RESTARTING] = {"Restarting", "Start the guest", "None, unless the VM does not start."},
         [AVAILABILITY_NO_HOST] = {"No suitable host: action required", "Start as soon as a host is suitable",
                                   "Fix the cause, or stop the VM if it is not needed."},
         [AVAILABILITY_START_FAILED] = {"Cannot start", "Retry the start", "Fix the cause, or stop the VM."},
@@ -275,12 +275,13 @@ static bool find_backup_failed(struct census *census, size_t which, struct incid
 
 /* ---- HA ---- */
 
-static struct incident_names hosts_without_fencing(const Drover__ClusterState *record)
+static struct incident_names hosts_without_fencing(const struct census *census)
 {
+    const Drover__ClusterState *record = record_of(census);
     struct incident_names names = {0};
     for (size_t i = 0; i < record->n_hosts; i++) {
         const Drover__HostRecord *host = record->hosts[i];
-        if (!host->witness && host->state == DROVER__HOST_STATE__HOST_STATE_UP && !placement_loss_provable(host)) {
+        if (protection_lacks_fencing(census->availability.state, host)) {
             incident_names_add(&names, host->name);
         }
     }
@@ -291,7 +292,7 @@ static struct incident_names hosts_without_fencing(const Drover__ClusterState *r
 static bool summarize_inactive(const struct census *census, char ret_summary[INCIDENT_TEXT_SIZE])
 {
     const char *quorum = protection_quorum_reason(census->availability.state, census->forecast);
-    struct incident_names unfenced = hosts_without_fencing(record_of(census));
+    struct incident_names unfenced = hosts_without_fencing(census);
     if (quorum != NULL) {
         incident_set(ret_summary, "%s", quorum);
     } else if (unfenced.count > 0) {
@@ -310,7 +311,7 @@ static bool summarize_inactive(const struct census *census, char ret_summary[INC
 static bool find_ha_inactive(struct census *census, size_t which, struct incident *incident)
 {
     const Drover__ClusterState *record = record_of(census);
-    struct incident_names unfenced = hosts_without_fencing(record);
+    struct incident_names unfenced = hosts_without_fencing(census);
     bool no_quorum = protection_quorum_reason(census->availability.state, census->forecast) != NULL;
     char summary[INCIDENT_TEXT_SIZE];
     bool is_told = false; /* the incident of a failed host mentions the quorum */
@@ -334,14 +335,13 @@ static bool find_ha_inactive(struct census *census, size_t which, struct inciden
         incident_set(incident->action, "Enable a watchdog on %s, or configure and test a fence agent.",
                      INCIDENT_NAMES(&unfenced));
         incident_set(incident->command, "drover node check");
-    } else if (strcmp(census->first_inactive.reason_kind, "late_writes") == 0) {
+    } else if (census->first_inactive.remedy == NULL) {
         incident_set(incident->action, "%s %s.", census->inactive.first[0], census->first_inactive.reason);
         incident_set(incident->command, "drover vm show %s", census->inactive.first[0]);
     } else {
         incident_add_line(&incident->impact, INCIDENT_MARK_WARNING, "%s: %s.", census->inactive.first[0],
                           census->first_inactive.reason);
-        incident_set(incident->action,
-                     "Give each VM replicated or shared disks, and a second host with enough memory.");
+        incident_set(incident->action, "%s", census->first_inactive.remedy);
         incident_set(incident->command, "drover vm list");
     }
     return true;

@@ -17,11 +17,12 @@ const RESYNC_MS = 5000;
 const isUnavailable = (vm) => statusOfVm(vm)[0] === 'crit';
 const isRunning = (vm) => ['running', 'migrating'].includes(vm.state) && !isUnavailable(vm);
 const isAtRisk = (vm, { disks, backups }) => disks?.get(vm.name)?.some((disk) => ['degraded', 'lost', 'failed'].includes(disk.state)) || isOverdue(vm, backups?.get(vm.id));
+const cannotFailOver = (vm) => vm.ha?.state === 'inactive' && state.nodes.length > 1;     // nobody expects HA of a single host
 const FILTERS = [
     { title: 'All', fits: () => true },
     { title: 'Running', fits: isRunning },
     { title: 'Stopped', fits: (vm) => vm.state === 'stopped' },
-    { title: 'Needs attention', fits: (vm, known) => isUnavailable(vm) || vm.state === 'unknown' || isAtRisk(vm, known) },
+    { title: 'Needs attention', fits: (vm, known) => isUnavailable(vm) || vm.state === 'unknown' || cannotFailOver(vm) || isAtRisk(vm, known) },
 ];
 
 const { compare } = new Intl.Collator(undefined, { numeric: true });       // much quicker than localeCompare()

@@ -35,8 +35,10 @@
 #include "node-agent/agent/host/agent_reboot.h"
 #include "node-agent/agent/migration/agent_move.h"
 #include "node-agent/agent/monitor/agent_alerts.h"
+#include "node-agent/agent/monitor/agent_bridges.h"
 #include "node-agent/agent/monitor/agent_health.h"
 #include "node-agent/agent/monitor/agent_history.h"
+#include "node-agent/agent/monitor/agent_host_files.h"
 #include "node-agent/agent/monitor/agent_links.h"
 #include "node-agent/agent/monitor/agent_metrics.h"
 #include "node-agent/agent/monitor/agent_mtu.h"
@@ -70,6 +72,8 @@ struct agent_member {
     struct agent_repairs *repairs;
     struct agent_replica_moves *replica_moves;
     struct agent_health *health;
+    struct agent_bridges *bridges;
+    struct agent_host_files *host_files;
     struct agent_uplinks *uplinks;
     struct agent_ipsec *ipsec;
     struct agent_paths *paths;
@@ -495,6 +499,34 @@ static int ups_start(void *owner, struct error *err)
     return 0;
 }
 
+static int bridges_create(void *owner)
+{
+    struct agent_member *member = owner;
+    return agent_bridges_create(&member->context, member->parts.propose, &member->bridges);
+}
+
+static int bridges_start(void *owner, struct error *err)
+{
+    const struct agent_member *member = owner;
+    (void)err;
+    agent_bridges_start(member->bridges);
+    return 0;
+}
+
+static int host_files_create(void *owner)
+{
+    struct agent_member *member = owner;
+    return agent_host_files_create(&member->context, member->parts.propose, &member->host_files);
+}
+
+static int host_files_start(void *owner, struct error *err)
+{
+    const struct agent_member *member = owner;
+    (void)err;
+    agent_host_files_start(member->host_files);
+    return 0;
+}
+
 static int uplinks_create(void *owner)
 {
     struct agent_member *member = owner;
@@ -561,6 +593,8 @@ AGENT_PART_CLOSE(usb_close, struct agent_member, usb, agent_usb_close)
 AGENT_PART_CLOSE(repairs_close, struct agent_member, repairs, agent_repairs_close)
 AGENT_PART_CLOSE(replica_moves_close, struct agent_member, replica_moves, agent_replica_moves_close)
 AGENT_PART_CLOSE(health_close, struct agent_member, health, agent_health_close)
+AGENT_PART_CLOSE(bridges_close, struct agent_member, bridges, agent_bridges_close)
+AGENT_PART_CLOSE(host_files_close, struct agent_member, host_files, agent_host_files_close)
 AGENT_PART_CLOSE(uplinks_close, struct agent_member, uplinks, agent_uplinks_close)
 AGENT_PART_CLOSE(ups_close, struct agent_member, parts.ups, agent_ups_close)
 AGENT_PART_CLOSE(ipsec_close, struct agent_member, ipsec, agent_ipsec_close)
@@ -592,6 +626,8 @@ AGENT_PART_FREE(usb_free, struct agent_member, usb, agent_usb_free)
 AGENT_PART_FREE(repairs_free, struct agent_member, repairs, agent_repairs_free)
 AGENT_PART_FREE(replica_moves_free, struct agent_member, replica_moves, agent_replica_moves_free)
 AGENT_PART_FREE(health_free, struct agent_member, health, agent_health_free)
+AGENT_PART_FREE(bridges_free, struct agent_member, bridges, agent_bridges_free)
+AGENT_PART_FREE(host_files_free, struct agent_member, host_files, agent_host_files_free)
 AGENT_PART_FREE(uplinks_free, struct agent_member, uplinks, agent_uplinks_free)
 AGENT_PART_FREE(ups_free, struct agent_member, parts.ups, agent_ups_free)
 AGENT_PART_FREE(ipsec_free, struct agent_member, ipsec, agent_ipsec_free)
@@ -627,6 +663,8 @@ static const struct agent_part all_parts[] = {
     {repairs_create, NULL, repairs_close, repairs_free},
     {replica_moves_create, NULL, replica_moves_close, replica_moves_free},
     {health_create, health_start, health_close, health_free},
+    {bridges_create, bridges_start, bridges_close, bridges_free},
+    {host_files_create, host_files_start, host_files_close, host_files_free},
     {uplinks_create, uplinks_start, uplinks_close, uplinks_free},
     {ups_create, ups_start, ups_close, ups_free},
     {ipsec_create, ipsec_start, ipsec_close, ipsec_free},

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node-agent/agent/monitor/agent_alerts.h"
-#include "consensus/placement/ha.h"
-#include "consensus/placement/placement.h"
 #include "consensus/state/cluster_state.h"
 
 #include <stddef.h>
@@ -14,24 +12,23 @@
 #include "node-agent/decide/leader/controller.h"
 #include "node-agent/metrics/metrics.h"
 #include "node-agent/peers/propose.h"
+#include "node-agent/status/protection.h"
+#include "node-agent/status/status_view.h"
 
 #define LOOK_MS 60000u
 
-static bool usable(const void *owner, uint64_t host_id)
-{
-    return controller_host_usable(owner, host_id, clock_now_ms());
-}
-
-static void judge_ha(const struct agent_alerts *trouble, const struct cluster_state *state, struct ha_verdict *ret_verdict)
+static int judge_ha(const struct agent_alerts *trouble, const struct cluster_state *state,
+                    struct protection_forecast *ret_forecast)
 {
     const struct controller *controller = agent_leader_controller(trouble->leader);
-    const Drover__ClusterState *view = cluster_state_view(state);
-    const struct placement_view hosts = {usable, controller};
-    struct ha_votes votes = {.voters = (unsigned)view->n_hosts, .leads = true};
-    for (size_t i = 0; i < view->n_hosts; i++) {
-        votes.voters_up += view->hosts[i]->state == DROVER__HOST_STATE__HOST_STATE_UP && usable(controller, view->hosts[i]->host_id);
+    const Drover__ClusterState *record = cluster_state_view(state);
+    struct status_view view = {.leads = true};
+    for (size_t i = 0; i < record->n_hosts; i++) {
+        uint64_t host_id = record->hosts[i]->host_id;
+        view.hosts[i] = (struct status_host_view){
+            .host_id = host_id, .votes = true, .usable = controller_host_usable(controller, host_id, clock_now_ms())};
     }
-    ha_judge(state, &hosts, &votes, ret_verdict);
+    return protection_forecast(state, &view, ret_forecast);
 }
 
 static void on_added(void *owner, const struct propose_answer *answer)
@@ -66,10 +63,12 @@ uint32_t agent_alerts_tick(struct agent_alerts *trouble, const struct member_con
     trouble->look_ms = now_ms + LOOK_MS;
     const Drover__ClusterState *view = cluster_state_view(context->state);
     const struct metrics *figures = agent_metrics_kept(trouble->figures);
-    struct ha_verdict verdict;
+    struct protection_forecast forecast;
     struct alerts_event event;
-    judge_ha(trouble, context->state, &verdict);
-    struct alerts_facts facts = {.now_ms = now_ms, .now_unix_ms = agent_time_ms(context->time), .no_ha = verdict.why};
+    if (judge_ha(trouble, context->state, &forecast) != 0) {
+        return LOOK_MS;
+    }
+    struct alerts_facts facts = {.now_ms = now_ms, .now_unix_ms = agent_time_ms(context->time), .no_ha = forecast.verdict.why};
     for (size_t i = 0; i < view->n_hosts && i < LIMIT_HOSTS; i++) {
         struct metrics_latest latest;
         facts.clock_off_ms[i] = controller_clock_off_ms(agent_leader_controller(trouble->leader), context->state,

@@ -7,10 +7,8 @@
 #include <time.h>
 
 #include "base/clock.h"
-#include "consensus/placement/placement_loss.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
-#include "consensus/state/vm/late_writes.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/host/host_handlers.h"
@@ -219,12 +217,14 @@ static void add_exception(json_t *list, const char *kind, const char *name, json
 }
 
 /* Hosts that cannot be fenced, and VMs that by themselves would not fail over. */
-static json_t *exceptions_json(const Drover__ClusterState *record)
+static json_t *exceptions_json(const struct census *census)
 {
+    const struct cluster_state *state = census->availability.state;
+    const Drover__ClusterState *record = cluster_state_view(state);
     json_t *list = json_array();
     for (size_t i = 0; i < record->n_hosts; i++) {
         const Drover__HostRecord *host = record->hosts[i];
-        if (!host->witness && host->state == DROVER__HOST_STATE__HOST_STATE_UP && !placement_loss_provable(host)) {
+        if (protection_lacks_fencing(state, host)) {
             add_exception(list, "host", host->name, json_string(HA_UNPROVABLE));
         }
     }
@@ -233,19 +233,13 @@ static json_t *exceptions_json(const Drover__ClusterState *record)
         if (vm->owner_host_id == 0 || !availability_is_wanted(vm)) {
             continue;
         }
-        const Drover__DiskRecord *disk = ha_single_disk(record, vm);
+        const struct failover_stranded *stranded = failover_find(&census->forecast->failover, vm->vm_id);
+        struct protection protection;
         if (!vm->spec->ha) {
             add_exception(list, "vm", vm->spec->name, json_string("HA is disabled for it"));
-        } else if (disk != NULL) {
-            add_exception(list, "vm", vm->spec->name,
-                          json_sprintf("its disk '%s' has only one in-sync replica: see 'drover disk show %s'",
-                                       disk->name, disk->name));
-        } else if (ha_local_disk(vm) != NULL) {
-            add_exception(list, "vm", vm->spec->name, json_string("one of its disks is a local file on its host"));
-        } else if (late_writes_block_failover(record, vm)) {
-            char why[LATE_WRITES_TEXT_SIZE];
-            late_writes_explain(record, vm, why, sizeof(why));
-            add_exception(list, "vm", vm->spec->name, json_text(why));
+        } else if (stranded != NULL && stranded->cause != HA_CAUSE_NO_HOST && /* that holds for all VMs alike */
+                   protection_is_stranded(state, census->forecast, vm, &protection)) {
+            add_exception(list, "vm", vm->spec->name, json_text(protection.reason));
         }
     }
     return list;
@@ -263,7 +257,7 @@ static json_t *ha_json(const Drover__ClusterState *record, const struct status *
     }
     return json_pack("{s:b, s:s, s:i, s:s, s:o, s:s, s:s, s:o, s:o, s:o}", "on", verdict->why[0] == '\0', "why",
                      verdict->why, "losses_survived", (int)verdict->losses, "limit", verdict->limit, "not_for",
-                     exceptions_json(record), "why_kind", verdict->why_kind, "state", status_ha_name(status->ha),
+                     exceptions_json(&status->census), "why_kind", verdict->why_kind, "state", status_ha_name(status->ha),
                      "summary", json_text(status->ha_summary), "fencing_ms", number_or_null(status->fencing_ms),
                      "nodes", hosts);
 }

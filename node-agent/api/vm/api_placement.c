@@ -41,6 +41,8 @@ static const char *refusal_word(Drover__PlacementRefusal refusal)
         return "disk";
     case DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_PROCESSOR:
         return "processor";
+    case DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_BRIDGE:
+        return "bridge";
     default:
         return "other"; /* of a newer release */
     }
@@ -69,6 +71,8 @@ static const char *refusal_text(Drover__PlacementRefusal refusal)
         return "had no in-sync replica of the VM's disks";
     case DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_PROCESSOR:
         return "has a CPU that lacks features of the VM's CPU model";
+    case DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_BRIDGE:
+        return "lacked a bridge of the VM";
     default:
         return "was rejected";
     }

@@ -7,8 +7,8 @@
 
 #include "base/cleanup.h"
 #include "consensus/placement/affinity.h"
+#include "consensus/placement/failover.h"
 #include "consensus/placement/placement.h"
-#include "consensus/placement/placement_loss.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/update/update.h"
@@ -81,7 +81,7 @@ static void repair(struct sweep *sweep, const struct placement_request *request)
     const struct placement_change change = {.vm_id = request->vm_id, .to_host_id = request->host_id};
     sweep->subject = cluster_state_vm(sweep->state, request->vm_id);
     if (request->need != PLACEMENT_NEED_REPAIR || request->host_id == sweep->subject->owner_host_id ||
-        !placement_loss_allows(sweep->state, &view, &change)) {
+        !failover_allows(sweep->state, &view, &change)) {
         return;
     }
     affinity_each_broken(sweep->state, find_cause, sweep);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The leader's one plan for all VMs that need a host (consensus/placement/placement_plan.h), and when it is renewed. */
+#include "consensus/placement/failover.h"
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_map.h"
 #include "consensus/placement/planner.h"
@@ -63,6 +64,46 @@ void controller_plan_add_all(const struct controller *controller, const struct c
     }
 }
 
+static void expect_failovers(const struct cluster_state *state, uint32_t leased, struct placement_plan *plan)
+{
+    const Drover__ClusterState *record = cluster_state_view(state);
+    const struct cluster_vms *vms = cluster_state_vms(state, CLUSTER_VMS_STARTING);
+    bool begun = false;
+    for (size_t i = 0; !begun && i < vms->count; i++) {
+        begun = vms->at[i]->proof_index != 0 && placement_plan_needs_start(record, vms->at[i]);
+    }
+    for (size_t i = 0; begun && i < record->n_hosts && i < LIMIT_HOSTS; i++) {
+        if ((leased >> i & 1) == 0) {
+            failover_expect(plan, state, record->hosts[i]->host_id);
+        }
+    }
+}
+
+/*
+ * The plan has a failover left to do, and knows all VMs that wait. It is then followed to its end, because it is what
+ * the forecast has promised: a new plan for the remaining VMs may leave other ones down.
+ */
+static bool is_in_failover(const struct placement_plan *plan, const struct cluster_state *state)
+{
+    const Drover__ClusterState *record = cluster_state_view(state);
+    const struct cluster_vms *vms = cluster_state_vms(state, CLUSTER_VMS_STARTING);
+    size_t waiting = 0, known = 0;
+    bool unfinished = false;
+    for (size_t i = 0; i < vms->count; i++) {
+        waiting += placement_plan_needs_start(record, vms->at[i]);
+    }
+    for (size_t i = 0; waiting > 0 && i < plan->count; i++) {
+        const struct placement_request *request = &plan->requests[i];
+        const Drover__VmRecord *vm = cluster_state_vm(state, request->vm_id);
+        if (vm != NULL && request->need == PLACEMENT_NEED_START && !request->deferred &&
+            placement_plan_needs_start(record, vm)) {
+            known++;
+            unfinished |= request->host_id != 0 && vm->proof_index != 0 && placement_failures(vm, request->host_id) == 0;
+        }
+    }
+    return unfinished && known == waiting;
+}
+
 /*
  * A small plan is renewed after every change. A large one is carried out for a while although the state changes with
  * each of its steps: planning thousands of starts again after each would take longer than the starts.
@@ -73,6 +114,9 @@ static bool is_valid(const struct controller *controller, const struct cluster_s
     const struct controller_plan *plan = &controller->plan;
     if (plan->made_ms == 0 || plan->hosts != hosts) {
         return false;
+    }
+    if (now_ms - plan->made_ms < controller->timing.lease_ms && is_in_failover(&plan->vms, state)) {
+        return true;
     }
     if (plan->vms.count > PLANNER_SEARCH_VMS_MAX) {
         return now_ms - plan->made_ms < controller->timing.renew_ms;
@@ -95,6 +139,7 @@ const struct placement_plan *controller_plan(struct controller *controller, cons
     }
     placement_plan_done(&plan->vms);
     controller_plan_add_all(controller, state, now_ms, &plan->vms);
+    expect_failovers(state, hosts, &plan->vms);
     (void)placement_plan_solve(&plan->vms, state, &view); /* without memory the plan is empty, and is made again */
     plan->made_ms = now_ms;
     plan->applied_index = cluster_state_applied_index(state);

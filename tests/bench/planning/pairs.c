@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * How much VM memory a cluster can protect against the loss of any one host. VMs of random sizes are created and started
- * by the real commands and the real planner, until placement_loss() finds the first VM that could not fail over. Prints
+ * by the real commands and the real planner, until failover_forecast() finds the first VM that could not fail over. Prints
  * one JSON object with the mean over the seeds, in GiB.
  *
  * usage: pairs HOSTS SEEDS
@@ -10,8 +10,8 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "consensus/placement/failover.h"
 #include "consensus/placement/placement.h"
-#include "consensus/placement/placement_loss.h"
 #include "consensus/placement/placement_plan.h"
 #include "tests/unit/support/disk_world.h"
 
@@ -77,15 +77,15 @@ static uint64_t create_vm(struct world *world, uint64_t memory_bytes, uint64_t d
 static bool start_protected(struct world *world, uint64_t vm_id)
 {
     struct placement_plan plan = {0};
-    struct placement_loss loss = {0};
+    struct failover_forecast loss = {0};
     placement_plan_add_starts(&plan, world->state);
     CHECK(placement_plan_solve(&plan, world->state, &view) == 0);
     uint64_t host_id = placement_plan_find(&plan, vm_id)->host_id;
     placement_plan_done(&plan);
     if (host_id != 0) {
-        CHECK(world_assign(world, vm_id, host_id) == 0 && placement_loss(world->state, &view, 1, &loss) == 0);
+        CHECK(world_assign(world, vm_id, host_id) == 0 && failover_forecast(world->state, &view, 1, &loss) == 0);
     }
-    return loss.count == 1;
+    return loss.losses == 1;
 }
 
 static unsigned protected_gib(unsigned hosts, unsigned seed, enum layout layout)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A new host gets its share, and VMs leave busy hosts. The test is the leader's clock and all hosts: what is ordered, they do. */
 #include "consensus/placement/balance.h"
+#include "consensus/placement/failover.h"
 #include "tests/unit/support/unit.h"
 
 #include <stdio.h>
@@ -8,7 +9,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "consensus/placement/placement_loss.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/replica_move.h"
 #include "node-agent/decide/cluster/balance_plan.h"
@@ -184,9 +184,9 @@ static void order(struct office *office)
 static unsigned losses(struct office *office)
 {
     const struct placement_view view = {is_usable, office};
-    struct placement_loss loss;
-    assert_done(placement_loss(office->world->state, &view, 1, &loss));
-    return loss.count;
+    struct failover_forecast loss;
+    assert_done(failover_forecast(office->world->state, &view, 1, &loss));
+    return loss.losses;
 }
 
 /* Each move takes ten minutes, beside it there is no other, and after it any host may still be lost. */

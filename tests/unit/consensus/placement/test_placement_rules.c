@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "consensus/placement/failover.h"
 #include "consensus/placement/ha.h"
 #include "consensus/placement/placement.h"
-#include "consensus/placement/placement_loss.h"
 #include "tests/unit/support/cluster_world.h"
 #include "tests/unit/support/late_report.h"
 #include "tests/unit/support/unit.h"
@@ -116,10 +116,10 @@ static void test_descriptions_that_make_no_sense_are_refused(void **state)
 
 /* ---- losses ------------------------------------------------------------------------ */
 
-static struct placement_loss losses(const struct world *world, unsigned most)
+static struct failover_forecast losses(const struct world *world, unsigned most)
 {
-    struct placement_loss loss;
-    assert_int_equal(placement_loss(world->state, &view, most, &loss), 0);
+    struct failover_forecast loss;
+    assert_int_equal(failover_forecast(world->state, &view, most, &loss), 0);
     return loss;
 }
 
@@ -130,21 +130,21 @@ static void test_losses_are_counted_until_a_vm_has_no_place(void **state)
     for (unsigned i = 0; i < 5; i++) {
         (void)place(world, (struct plan){names[i], .mib = 384});
     }
-    struct placement_loss loss = losses(world, 3);
-    assert_int_equal(loss.count, 2); /* two fit on a host: the three that are left take all five */
-    assert_true(loss.vm_id != 0 && loss.lost_host_ids[2] != 0);
-    assert_int_equal(losses(world, 1).count, 1);
-    assert_int_equal(losses(world, 1).vm_id, 0); /* more was not asked */
+    struct failover_forecast loss = losses(world, 3);
+    assert_int_equal(loss.losses, 2); /* two fit on a host: the three that are left take all five */
+    assert_true(loss.limit.vm_id != 0 && loss.limit_host_ids[2] != 0);
+    assert_int_equal(losses(world, 1).losses, 1);
+    assert_int_equal(losses(world, 1).limit.vm_id, 0); /* more was not asked */
 }
 
 static void test_vm_that_is_bound_to_a_host_does_not_survive_it(void **state)
 {
     struct world *world = hosts(state, 3);
     (void)place(world, (struct plan){"a", .hosts = "host2"});
-    struct placement_loss loss = losses(world, 3);
-    assert_int_equal(loss.count, 0);
-    assert_int_equal(loss.vm_id, 1);
-    assert_int_equal(loss.lost_host_ids[0], 2);
+    struct failover_forecast loss = losses(world, 3);
+    assert_int_equal(loss.losses, 0);
+    assert_int_equal(loss.limit.vm_id, 1);
+    assert_int_equal(loss.limit_host_ids[0], 2);
 }
 
 static void test_vm_that_is_bound_to_processors_needs_them_elsewhere(void **state)
@@ -155,9 +155,9 @@ static void test_vm_that_is_bound_to_processors_needs_them_elsewhere(void **stat
     (void)snprintf(last, sizeof(last), "0-%u", cpus - 1);
     (void)snprintf(none, sizeof(none), "0,%u", cpus);
     assert_int_equal(place(world, (struct plan){"a", .cpu_affinity = last, .cpus = 64}), 1);
-    assert_int_equal(losses(world, 1).count, 1); /* slow, but it runs */
+    assert_int_equal(losses(world, 1).losses, 1); /* slow, but it runs */
     assert_int_not_equal(place(world, (struct plan){"b", .cpu_affinity = none}), 0);
-    assert_int_equal(losses(world, 1).count, 0);
+    assert_int_equal(losses(world, 1).losses, 0);
 }
 
 /* The target says that it can't take the VM. */
@@ -182,16 +182,16 @@ static void test_host_that_could_not_take_a_vm_is_no_place_for_it(void **state)
     struct world *world = hosts(state, 3);
     assert_int_equal(place(world, (struct plan){"a", .cpus = 1}), 1);
     fail_on(world, 1, 2);
-    assert_int_equal(losses(world, 1).count, 1);
+    assert_int_equal(losses(world, 1).losses, 1);
     fail_on(world, 1, 3);
-    assert_int_equal(losses(world, 1).count, 0);
+    assert_int_equal(losses(world, 1).losses, 0);
 }
 
 static void test_vm_without_ha_is_no_loss(void **state)
 {
     struct world *world = hosts(state, 3);
     (void)place(world, (struct plan){"a", .hosts = "host2", .no_ha = true});
-    assert_int_equal(losses(world, 1).count, 1);
+    assert_int_equal(losses(world, 1).losses, 1);
 }
 
 /* ---- strict ------------------------------------------------------------------------ */
@@ -229,8 +229,7 @@ static void test_strict_starts_only_what_could_be_restarted(void **state)
 static void test_strict_admits_late_writes_but_ha_is_inactive(void **state)
 {
     struct world *world = hosts(state, 3);
-    const struct ha_votes votes = {.voters = 3, .voters_up = 3, .leads = true};
-    struct ha_verdict verdict;
+    struct failover_forecast forecast;
     set_strict(world, 1);
     uint64_t host_id = place(world, (struct plan){.name = "a"});
     assert_done(world_apply(world, late_report(world->state, 1, DROVER__LATE_CAUSE__LATE_SOFT_NFS)));
@@ -238,12 +237,12 @@ static void test_strict_admits_late_writes_but_ha_is_inactive(void **state)
     assert_done(world_stopped(world, 1, 1, host_id, true));
     assert_done(world_wanted(world, 1, DROVER__VM_WANTED__VM_WANTED_RUNNING));
     assert_done(world_assign(world, 1, host_id));
-    ha_judge(world->state, &view, &votes, &verdict);
-    assert_int_equal(verdict.losses, 0);
-    assert_non_null(strstr(verdict.why, "requires a fence agent"));
+    assert_done(failover_forecast(world->state, &view, 1, &forecast));
+    assert_int_equal(forecast.losses, 0);
+    assert_int_equal(forecast.limit.cause, HA_CAUSE_LATE_WRITES);
     assert_done(world_apply(world, late_report(world->state, 1, DROVER__LATE_CAUSE__LATE_NONE)));
-    ha_judge(world->state, &view, &votes, &verdict);
-    assert_string_equal(verdict.why, "");
+    assert_done(failover_forecast(world->state, &view, 1, &forecast));
+    assert_int_equal(forecast.losses, 1);
 }
 
 /* A file with many VMs is admitted before the leader gives the first one a host. */

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "consensus/commands/command.h"
+#include "consensus/placement/failover.h"
 #include "consensus/placement/placement.h"
-#include "consensus/placement/placement_loss.h"
 #include "consensus/state/record.h"
 #include "consensus/state/vm/migration_tries.h"
 #include "fencing/timing.h"
@@ -266,14 +266,14 @@ static void test_a_drain_finds_the_only_fit(void **state)
 static void test_failover_capacity_is_judged_as_the_leader_plans(void **state)
 {
     struct fixture *f = *state;
-    struct placement_loss loss;
+    struct failover_forecast loss;
     uint64_t web = create(f, (struct vm){"web", .mib = 350, .on = 1});
     uint64_t db = create(f, (struct vm){"db", .mib = 650, .on = 1});
     (void)create(f, (struct vm){"small", .mib = 20, .on = 2});
     (void)create(f, (struct vm){"medium", .mib = 600, .on = 3});
     (void)create(f, (struct vm){"other", .mib = 300, .on = 2});
-    assert_int_equal(placement_loss(f->world.state, &(struct placement_view){.usable = any_host}, 1, &loss), 0);
-    assert_int_equal(loss.count, 1);
+    assert_int_equal(failover_forecast(f->world.state, &(struct placement_view){.usable = any_host}, 1, &loss), 0);
+    assert_int_equal(loss.losses, 1);
     lose(f, 1);
     pass(f, 2000);
     assert_true(host_of(f, db) == 2 && host_of(f, web) == 3);
