@@ -43,6 +43,7 @@ cli_libcli_a_SOURCES = \
 	cli/core/legacy_answers.c cli/core/legacy_answers.h \
 	cli/core/file_text.c cli/core/file_text.h \
 	cli/core/local_agent.c cli/core/local_agent.h \
+	cli/core/options.c cli/core/options.h \
 	cli/core/secret.c cli/core/secret.h \
 	cli/core/state_names.c cli/core/state_names.h \
 	cli/core/suggest.c cli/core/suggest.h \
@@ -131,6 +132,7 @@ cli_libcli_a_SOURCES = \
 	cli/vm/vm_sizes.c cli/vm/vm_sizes.h \
 	cli/vm/vm_spec.c cli/vm/vm_spec.h \
 	cli/vm/vm_wait.c cli/vm/vm_wait.h \
+	cli/vm/yaml_size.c cli/vm/yaml_size.h \
 	cli/vm/vm_windows.c cli/vm/vm_windows.h
 cli_libcli_a_CPPFLAGS = $(AM_CPPFLAGS) $(JANSSON_CFLAGS) $(CURL_CFLAGS) $(FYAML_CFLAGS) $(LWS_CFLAGS) $(ARCHIVE_CFLAGS)
 

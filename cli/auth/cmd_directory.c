@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "cli/auth/cmd_web.h"
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 #include "cli/core/secret.h"
 
 #define PASSWORD_SIZE 1026u
@@ -126,7 +127,7 @@ static int run_set(struct cli *cli, int argc, char **argv)
     struct error err = {0};
     json_t *body = json_object();
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next_of(argc, argv, ":", known, NULL, "server")) != -1) {
         if (option < 1 || (size_t)option > sizeof(fields) / sizeof(fields[0])) {
             json_decref(body);
             return cli_bad_option("directory set", argv, option);
@@ -147,7 +148,7 @@ static int run_set(struct cli *cli, int argc, char **argv)
 static int take_no_options(const char *verb, int argc, char **argv, int *ret_words)
 {
     static const struct option none[] = {{NULL, 0, NULL, 0}};
-    int option = getopt_long(argc, argv, ":", none, NULL);
+    int option = options_next(argc, argv, ":", none, NULL);
     *ret_words = argc - optind;
     return option != -1 ? cli_bad_option(verb, argv, option) : CLI_OK;
 }

@@ -6,6 +6,7 @@
 #include "base/id.h"
 #include "base/limits.h"
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 #include "cli/core/table.h"
 
 enum { OPTION_PERSON = 1, OPTION_GROUP, OPTION_TOKEN, OPTION_ROLE, OPTION_VM };
@@ -38,7 +39,7 @@ static int parse(const char *verb, bool gives, int argc, char **argv, json_t *bo
         {"vm", required_argument, NULL, OPTION_VM},       {NULL, 0, NULL, 0}};
     unsigned holders = 0;
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         char name[LIMIT_NAME_SIZE + 1];
         if (option < OPTION_PERSON || option > OPTION_VM) {
             return cli_bad_option(verb, argv, option);

@@ -9,6 +9,7 @@
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
 #include "cli/auth/cmd_user.h"
+#include "cli/core/options.h"
 #include "cli/core/table.h"
 #include "cli/core/time_text.h"
 
@@ -58,7 +59,7 @@ static int parse_role(const char *verb, const struct option *known, int argc, ch
                       uint64_t *ret_days)
 {
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option == OPTION_ROLE) {
             *ret_role = optarg;
         } else if (option != OPTION_VALID_DAYS) {
@@ -133,7 +134,7 @@ static int run_user_groups(struct cli *cli, int argc, char **argv)
     static const struct option known[] = {{"none", no_argument, NULL, OPTION_NONE}, {NULL, 0, NULL, 0}};
     bool none = false;
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option != OPTION_NONE) {
             return cli_bad_option("user groups", argv, option);
         }
@@ -232,7 +233,7 @@ static int run_user_factor(struct cli *cli, int argc, char **argv)
     bool remove = false;
     json_t *answer = NULL;
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option != OPTION_REMOVE) {
             return cli_bad_option("user two-factor", argv, option);
         }

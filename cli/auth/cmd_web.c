@@ -3,6 +3,7 @@
 #include <libwebsockets.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/buffer.h"
 #include "base/cleanup.h"
@@ -10,6 +11,7 @@
 #include "cli/core/cli.h"
 #include "cli/auth/cmd_web.h"
 #include "cli/core/file_text.h"
+#include "cli/core/options.h"
 #include "cli/core/time_text.h"
 
 #define FILE_LIMIT_BYTES 131072u
@@ -41,7 +43,9 @@ static int run_web_show(struct cli *cli, int argc, char **argv)
 static bool is_der(const char *path)
 {
     unsigned char head[2] = {0};
-    FILE *file = strcmp(path, "-") == 0 ? NULL : fopen(path, "re");
+    struct stat facts;
+    bool regular = strcmp(path, "-") != 0 && stat(path, &facts) == 0 && S_ISREG(facts.st_mode);
+    FILE *file = regular ? fopen(path, "re") : NULL; /* a pipe can be read only once */
     bool der = file != NULL && fread(head, 1, sizeof(head), file) == sizeof(head) && head[0] == 0x30 && head[1] >= 0x80;
     if (file != NULL) {
         (void)fclose(file); /* was only read */
@@ -94,7 +98,7 @@ static int run_web_certificate(struct cli *cli, int argc, char **argv)
     struct error err = {0};
     bool remove = false;
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option != OPTION_REMOVE) {
             return cli_bad_option("web certificate", argv, option);
         }

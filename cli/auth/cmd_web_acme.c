@@ -9,6 +9,7 @@
 #include "cli/auth/cmd_web.h"
 #include "cli/core/cli.h"
 #include "cli/core/file_text.h"
+#include "cli/core/options.h"
 #include "cli/core/time_text.h"
 
 #define VERB                  "web acme"
@@ -72,7 +73,7 @@ static int parse_options(struct request *request, int argc, char **argv)
         {NULL, 0, NULL, 0},
     };
     int option, index = 0, status = CLI_OK;
-    while (status == CLI_OK && (option = getopt_long(argc, argv, ":", known, &index)) != -1) {
+    while (status == CLI_OK && (option = options_next(argc, argv, ":", known, &index)) != -1) {
         if (option == OPTION_TEXT) {
             status = set(request, known[index].name, json_string(optarg));
         } else if (option == OPTION_CREDENTIALS) {

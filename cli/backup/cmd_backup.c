@@ -16,6 +16,7 @@
 #include "cli/backup/cmd_backup_copy.h"
 #include "cli/backup/cmd_backup_delete.h"
 #include "cli/backup/cmd_backup_schedule.h"
+#include "cli/core/options.h"
 #include "cli/storage/lost_text.h"
 #include "cli/vm/cmd_vm.h"
 #include "cli/vm/new_tpm.h"
@@ -126,7 +127,7 @@ static int run_to(struct cli *cli, int argc, char **argv)
     struct target_login login = {0};
     json_t *answer = NULL;
     int option, status = CLI_OK;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option == '?' || option == ':') {
             return cli_bad_option("backup target", argv, option);
         }
@@ -601,7 +602,7 @@ static int parse_restore(int argc, char **argv, struct restore_options *options)
                                           {"yes", no_argument, NULL, OPTION_YES},
                                           {NULL, 0, NULL, 0}};
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option == '?' || option == ':') {
             return cli_bad_option("vm restore", argv, option);
         }

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "cli/backup/target_login.h"
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 #include "cli/core/time_text.h"
 
 #define POLL_MS  500u
@@ -81,7 +82,7 @@ static int run_to(struct cli *cli, int argc, char **argv)
     struct target_login login = {0};
     json_t *body = json_object(), *answer = NULL;
     int option, status = CLI_OK;
-    while (status == CLI_OK && (option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while (status == CLI_OK && (option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option == '?' || option == ':') {
             status = cli_bad_option("backup offsite", argv, option);
         } else if (option == OPTION_LIMIT) {

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/core/options.h"
 #include "cli/core/table.h"
 #include "cli/core/time_text.h"
 #include "cli/vm/cmd_vm.h"
@@ -135,7 +136,7 @@ int cli_backup_delete(struct cli *cli, int argc, char **argv)
     bool all = false, now = false;
     json_t *backup = NULL;
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option == '?' || option == ':') {
             return cli_bad_option("backup delete", argv, option);
         }

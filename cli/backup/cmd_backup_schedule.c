@@ -8,6 +8,7 @@
 #include "base/id.h"
 #include "cli/backup/backup_policies.h"
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 
 #define VERB "backup schedule"
 
@@ -169,7 +170,7 @@ static int parse(int argc, char **argv, struct options *options)
     for (size_t i = 0; i < SETTING_COUNT; i++) {
         known[i] = (struct option){settings[i].option + strlen("--"), required_argument, NULL, (int)i + 1};
     }
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option < 1 || option > OPTION_REMOVE) {
             return cli_bad_option(VERB, argv, option);
         }

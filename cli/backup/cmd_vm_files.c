@@ -14,6 +14,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/process.h"
+#include "cli/core/options.h"
 #include "cli/vm/cmd_vm.h"
 #include "cli/backup/file_stream.h"
 #include "cli/core/table.h"
@@ -278,7 +279,7 @@ static int parse(int argc, char **argv, struct files_options *options)
                                           {"tar", no_argument, NULL, OPTION_TAR},
                                           {NULL, 0, NULL, 0}};
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option == '?' || option == ':') {
             return cli_bad_option("vm files", argv, option);
         }

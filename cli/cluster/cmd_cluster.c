@@ -8,6 +8,7 @@
 #include "base/id.h"
 #include "base/formats/size.h"
 #include "cli/backup/cmd_backup_schedule.h"
+#include "cli/core/options.h"
 #include "cli/monitor/broken_paths.h"
 #include "cli/monitor/incidents.h"
 #include "cli/core/cli.h"
@@ -53,7 +54,7 @@ static int parse_member(const char *verb, int argc, char **argv, json_t *body, b
 {
     uint64_t number = 0;
     int option;
-    while ((option = getopt_long(argc, argv, ":", member_options, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", member_options, NULL)) != -1) {
         int rv = 0;
         switch (option) {
         case OPTION_NAME:
@@ -197,7 +198,7 @@ static int run_token(struct cli *cli, int argc, char **argv)
     };
     uint64_t valid_s = 3600;
     int option;
-    while ((option = getopt_long(argc, argv, ":", options, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", options, NULL)) != -1) {
         if (option != OPTION_VALID) {
             return cli_bad_option("cluster token", argv, option);
         }
@@ -688,7 +689,7 @@ static int run_remove(struct cli *cli, int argc, char **argv)
     };
     bool disks = false, majority = false;
     int option;
-    while ((option = getopt_long(argc, argv, ":", options, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", options, NULL)) != -1) {
         if (option != OPTION_LOSE_DISKS && option != OPTION_LOSE_MAJORITY) {
             return cli_bad_option("cluster remove", argv, option);
         }

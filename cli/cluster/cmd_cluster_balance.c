@@ -7,6 +7,7 @@
 
 #include "cli/cluster/cmd_cluster.h"
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 #include "cli/core/table.h"
 
 #define VERB "cluster balance"
@@ -149,7 +150,7 @@ static int read_words(int argc, char **argv, json_t **ret_body)
                                             {NULL, 0, NULL, 0}};
     int option, given = 0;
     char *mode = NULL;
-    while ((option = getopt_long(argc, argv, ":", options, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", options, NULL)) != -1) {
         if (option == '?' || option == ':') {
             return cli_bad_option(VERB, argv, option);
         }

@@ -12,6 +12,7 @@
 #include "cli/cluster/cmd_cluster.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
+#include "cli/core/options.h"
 #include "cli/core/table.h"
 #include "cli/monitor/cmd_report.h"
 
@@ -50,7 +51,7 @@ static int parse_options(int argc, char **argv, struct options *options)
                                           {"report", required_argument, NULL, OPTION_REPORT},
                                           {NULL, 0, NULL, 0}};
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option == '?' || option == ':') {
             return cli_bad_option(VERB, argv, option);
         }

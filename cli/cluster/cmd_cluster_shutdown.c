@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "cli/core/cli.h"
 #include "cli/cluster/cmd_cluster.h"
+#include "cli/core/options.h"
 #include "cli/core/task_wait.h"
 
 #define POLL_MS 500u
@@ -132,7 +133,7 @@ static int parse(int argc, char **argv, uint64_t *ret_stop_s, bool *ret_undo)
         {NULL, 0, NULL, 0},
     };
     int option;
-    while ((option = getopt_long(argc, argv, ":", options, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", options, NULL)) != -1) {
         if (option == OPTION_UNDO) {
             *ret_undo = true;
         } else if (option != OPTION_STOP) {

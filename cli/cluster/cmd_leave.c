@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 
 enum { OPTION_FORCE = 1 };
 
@@ -26,7 +27,7 @@ int cli_leave(struct cli *cli, int argc, char **argv)
     };
     int force = 0;
     int option;
-    while ((option = getopt_long(argc, argv, ":", options, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", options, NULL)) != -1) {
         if (option != OPTION_FORCE) {
             return cli_bad_option("cluster leave", argv, option);
         }

@@ -11,6 +11,7 @@
 
 #include "base/id.h"
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 #include "cli/core/time_text.h"
 
 const char cli_refill_help[] =
@@ -98,7 +99,7 @@ int cli_recover(struct cli *cli, int argc, char **argv)
     json_t *names = json_array();
     int option, status = CLI_OK;
     while (status == CLI_OK &&
-           (option = getopt_long(argc, argv, ":", options, NULL)) != -1) {
+           (option = options_next_of(argc, argv, ":", options, NULL, "confirm-off")) != -1) {
         if (option != 1) {
             status = cli_bad_option("cluster recover", argv, option);
         } else if (!id_name_typed(optarg) ||

@@ -6,6 +6,7 @@
 
 #include "base/id.h"
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 
 const char cli_restore_help[] =
     "usage: drover cluster restore FILE [--confirm-off HOST]...\n"
@@ -49,7 +50,7 @@ int cli_restore(struct cli *cli, int argc, char **argv)
     json_t *body = NULL;
     json_t *answer = NULL;
     int option, status = CLI_OK;
-    while (status == CLI_OK && (option = getopt_long(argc, argv, ":", options, NULL)) != -1) {
+    while (status == CLI_OK && (option = options_next_of(argc, argv, ":", options, NULL, "confirm-off")) != -1) {
         if (option != 1) {
             status = cli_bad_option("cluster restore", argv, option);
         } else if (!id_name_typed(optarg) || json_array_append_new(names, json_string(optarg)) != 0) {

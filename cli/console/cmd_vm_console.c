@@ -11,6 +11,7 @@
 #include "base/id.h"
 #include "base/limits.h"
 #include "cli/core/client.h"
+#include "cli/core/options.h"
 #include "cli/vm/cmd_vm.h"
 #include "cli/console/console.h"
 
@@ -65,7 +66,7 @@ static int parse(int argc, char **argv, struct console_options *ret_options)
     *ret_options = (struct console_options){.lines = CONSOLE_ALL_LINES};
     optind = 0;
     while (status == CLI_OK &&
-           (option = getopt_long(argc, argv, ":", options, NULL)) != -1) {
+           (option = options_next(argc, argv, ":", options, NULL)) != -1) {
         switch (option) {
         case OPTION_LINES:
             status = cli_parse_number(VERB, "--lines", optarg, 0, LINES_MAX, &lines);

@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "cli/console/exec.h"
 #include "cli/core/client.h"
+#include "cli/core/options.h"
 #include "cli/vm/cmd_vm.h"
 #include "proto/container_exec.h"
 
@@ -39,7 +40,7 @@ static int parse(int argc, char **argv, struct container_exec_start *start)
         own++;
     }
     int option;
-    while ((option = getopt_long(own, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(own, argv, ":", known, NULL)) != -1) {
         if (option != OPTION_TTY && option != OPTION_NO_TTY) {
             return cli_usage(VERB, "the options are --tty and --no-tty; write -- before the command");
         }

@@ -18,6 +18,7 @@
 #include "base/id.h"
 #include "base/limits.h"
 #include "base/process.h"
+#include "cli/core/options.h"
 #include "cli/vm/cmd_vm.h"
 #include "cli/console/screen.h"
 
@@ -101,7 +102,7 @@ int cli_vm_screenshot(struct cli *cli, int argc, char **argv)
     struct screen screen;
     struct error err = {0};
     optind = 0;
-    int option = getopt_long(argc, argv, ":", options, NULL);
+    int option = options_next(argc, argv, ":", options, NULL);
     if (option != -1) {
         return cli_bad_option("vm screenshot", argv, option);
     }
@@ -229,7 +230,7 @@ int cli_vm_type(struct cli *cli, int argc, char **argv)
     unsigned key_count = 0;
     int option;
     optind = 0;
-    while ((option = getopt_long(argc, argv, ":", options, NULL)) != -1) {
+    while ((option = options_next_of(argc, argv, ":", options, NULL, "key")) != -1) {
         if (option != 'k') {
             return cli_bad_option("vm type", argv, option);
         }
@@ -371,7 +372,7 @@ int cli_vm_screen(struct cli *cli, int argc, char **argv)
     int option;
     int status = CLI_OK;
     optind = 0;
-    while (status == CLI_OK && (option = getopt_long(argc, argv, ":", options, NULL)) != -1) {
+    while (status == CLI_OK && (option = options_next(argc, argv, ":", options, NULL)) != -1) {
         status = option == 'p' ? cli_parse_number("vm screen", "--port", optarg, 1, UINT16_MAX,
                                                   &wanted)
                                : cli_bad_option("vm screen", argv, option);

@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "cli/core/client.h"
 #include "cli/core/legacy_answers.h"
+#include "cli/core/options.h"
 
 static void print_error(const char *format, va_list arguments)
 {
@@ -62,6 +63,9 @@ bool cli_asks_help(int argc, char **argv)
 
 int cli_bad_option(const char *verb, char **argv, int option)
 {
+    if (option == '?' && optopt == OPTIONS_REPEATED) {
+        return cli_usage(verb, "--%s takes one value; specify it only once", optarg);
+    }
     if (option == ':') {
         return cli_usage(verb, "%s needs a value", argv[optind - 1]);
     }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/core/file_text.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -26,7 +27,7 @@ static int read_all(const char *path, const char *option, struct buffer *text,
         rv = buffer_append(text, part, got);
     }
     if (rv == 0 && ferror(file)) {
-        rv = -EIO;
+        rv = errno != 0 ? -errno : -EIO;
     }
     if (file != stdin) {
         (void)fclose(file); /* was only read */
@@ -36,18 +37,24 @@ static int read_all(const char *path, const char *option, struct buffer *text,
                                err_text(rv));
 }
 
-int file_text_read(const char *path, const char *option, struct buffer *text, struct error *err)
+int file_text_read_any(const char *path, const char *option, struct buffer *text, struct error *err)
 {
     CLEANUP(buffer_done) struct buffer raw;
-    buffer_init(&raw, 2 * text->limit_bytes); /* UTF-16 takes twice as much */
+    buffer_init(&raw, 4 * text->limit_bytes); /* UTF-16 takes twice as much, and a byte order mark */
     int rv = read_all(path, option, &raw, err);
-    if (rv != 0) {
+    if (rv != 0 && rv != DROVER_ELIMIT) {
         return rv;
     }
-    rv = encoding_to_utf8(raw.data, raw.size, text);
+    rv = rv != 0 ? rv : encoding_to_utf8(raw.data, raw.size, text);
+    if (rv == DROVER_ELIMIT) {
+        return error_set(err, rv, "%s is too large: the limit for %s is %zu bytes; shorten it, or specify another file",
+                         path, option, text->limit_bytes);
+    }
     if (rv != 0) {
-        return error_set(err, DROVER_EBADINPUT, "cannot read %s: %s; save it as UTF-8", path,
-                         err_text(rv));
+        return error_set(err, DROVER_EBADINPUT, "cannot read %s: %s; save it as UTF-8", path, err_text(rv));
+    }
+    if (text->size > 0 && memchr(text->data, '\0', text->size) != NULL) {
+        return error_set(err, DROVER_EBADINPUT, "%s contains a NUL byte; specify a text file, saved as UTF-8", path);
     }
     unsigned line = encoding_bad_line(text->data, text->size);
     if (line != 0) {
@@ -56,4 +63,18 @@ int file_text_read(const char *path, const char *option, struct buffer *text, st
                          line);
     }
     return 0;
+}
+
+int file_text_read(const char *path, const char *option, struct buffer *text, struct error *err)
+{
+    size_t at = text->size;
+    int rv = file_text_read_any(path, option, text, err);
+    while (at < text->size && isspace(text->data[at])) {
+        at++;
+    }
+    if (rv == 0 && at == text->size && strcmp(path, "/dev/null") != 0) {
+        return error_set(err, DROVER_EBADINPUT, "%s is empty; specify another file for %s",
+                         strcmp(path, "-") == 0 ? "standard input" : path, option);
+    }
+    return rv;
 }

@@ -10,6 +10,7 @@
 #include "cli/core/commands.h"
 #include "cli/core/dispatch.h"
 #include "cli/core/help.h"
+#include "cli/core/options.h"
 #include "cli/core/secret.h"
 #include "cli/monitor/cmd_check.h"
 
@@ -71,7 +72,8 @@ static bool read_token(const char *path, char ret_token[TOKEN_SIZE])
 static int parse_global(struct client_config *config, char token[TOKEN_SIZE], int argc, char **argv)
 {
     int option;
-    while ((option = getopt_long(argc, argv, "+:h", options, NULL)) != -1) {
+    optind = 0;
+    while ((option = options_next(argc, argv, "+:h", options, NULL)) != -1) {
         switch (option) {
         case OPTION_SOCKET:
             config->socket_path = optarg;

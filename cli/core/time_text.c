@@ -40,29 +40,30 @@ struct rest {
     bool zoned;
 };
 
-/* What may follow the minute: ":05", ".123", "+01:00". */
+/* "", "Z", "+01:00", "+0100", "+01". */
+static bool read_zone(const char *text, struct rest *ret_rest)
+{
+    ret_rest->zoned = text[0] != '\0';
+    text += text[0] == ' ';
+    if (!ret_rest->zoned || strcasecmp(text, "Z") == 0 || strcasecmp(text, "UTC") == 0) {
+        return true;
+    }
+    struct tm parts = {0};
+    const char *end = strptime(text, "%z", &parts);
+    ret_rest->offset_s = parts.tm_gmtoff;
+    return end != NULL && end[0] == '\0' && end[-1] != ':' && labs(parts.tm_gmtoff) < 15L * 3600;
+}
+
+/* What may follow the minute: ":05", ".123", and a zone. */
 static bool read_rest(const char *text, struct rest *ret_rest)
 {
-    unsigned thousandths = 0, hours = 0, minutes = 0;
-    char sign = '+';
     int used = 0;
-    if (text[0] == ':') {
-        if (sscanf(text, ":%2u%n", &ret_rest->second, &used) != 1) {
-            return false;
-        }
-        text += used;
+    if (text[0] == ':' && sscanf(text, ":%2u%n", &ret_rest->second, &used) != 1) {
+        return false;
     }
-    used = 0;
-    if (text[0] == '.' && sscanf(text, ".%3u%n", &thousandths, &used) == 1) {
-        text += used;
-    }
-    used = 0;
-    if ((text[0] == '+' || text[0] == '-') && sscanf(text, "%c%2u:%2u%n", &sign, &hours, &minutes, &used) == 3) {
-        ret_rest->zoned = true;
-        ret_rest->offset_s = (sign == '-' ? -60L : 60L) * (long)(hours * 60 + minutes);
-        text += used;
-    }
-    return text[0] == '\0' && ret_rest->second <= 59 && hours <= 14 && minutes <= 59;
+    text += used;
+    size_t digits = text[0] == '.' || text[0] == ',' ? strspn(text + 1, "0123456789") : 0;
+    return read_zone(digits > 0 ? text + 1 + digits : text, ret_rest) && ret_rest->second <= 59;
 }
 
 /* Days that have names: how many days before today. A weekday is the last one, which may be today. */
@@ -85,10 +86,10 @@ static bool read_day(const char *text, int today, int *ret_back, int *ret_used)
     return false;
 }
 
-/* "", "18:00", "18:00:05": a day without a time is meant to its end. */
+/* "", "18:00", "18:00:05": what is left out is as early or as late as the second in `ret_rest`. */
 static bool read_clock(const char *text, struct tm *parts, struct rest *ret_rest)
 {
-    unsigned hour = 23, minute = 59;
+    unsigned hour = ret_rest->second == 0 ? 0 : 23, minute = ret_rest->second;
     int used = 0;
     if (text[0] != '\0' &&
         (sscanf(text, "%2u:%2u%n", &hour, &minute, &used) != 2 || !read_rest(text + used, ret_rest))) {
@@ -123,11 +124,12 @@ static time_t read_ago(const char *text)
     return 0;
 }
 
-uint64_t time_text_read(const char *text)
+/* In seconds. `second` is 0 for the start of what the text names, and 59 for its end. */
+static uint64_t read_time(const char *text, unsigned second)
 {
     time_t now = time(NULL);
     struct tm parts = {0};
-    struct rest rest = {.second = 59};
+    struct rest rest = {.second = second};
     unsigned year = 0, month = 0, day = 0;
     int used = 0, back = 0;
     bool dated = sscanf(text, "%4u-%2u-%2u%n", &year, &month, &day, &used) == 3;
@@ -136,12 +138,13 @@ uint64_t time_text_read(const char *text)
     }
     time_t ago = read_ago(text);
     if (strcasecmp(text, "now") == 0 || (ago != 0 && ago < now)) {
-        return (uint64_t)(now - ago) * MS_PER_S + MS_PER_S - 1;
+        return (uint64_t)(now - ago);
     }
     bool named = !dated && read_day(text, parts.tm_wday, &back, &used);
     used = dated || named ? used : 0;
-    bool spaced = !dated || text[used] == '\0' || text[used] == ' ';
-    used += dated && text[used] == ' ';
+    bool separated = text[used] == ' ' || (strncasecmp(text + used, "T", 1) == 0 && text[used + 1] != '\0');
+    bool spaced = !dated || text[used] == '\0' || separated;
+    used += dated && separated;
     if (dated) {
         parts.tm_year = (int)year - 1900;
         parts.tm_mon = (int)month - 1;
@@ -156,13 +159,19 @@ uint64_t time_text_read(const char *text)
     struct tm made = wanted;
     time_t at = rest.zoned ? timegm(&made) - rest.offset_s : mktime(&made);
     bool weekday = named && strncasecmp(text, "today", 5) != 0 && back == 0, alone = !dated && !named;
-    if ((weekday || alone) && text[used] != '\0' && at > now + 59) { /* it is still to come: the one before is meant */
+    if ((weekday || alone) && text[used] != '\0' && at > now + second) { /* it is still to come: the one before is meant */
         made = wanted;
         made.tm_mday -= weekday ? 7 : 1;
         at = mktime(&made);
     }
     bool other = dated && (made.tm_mon != (int)month - 1 || made.tm_mday != (int)day); /* 2026-02-30 */
-    return at <= 0 || other ? 0 : (uint64_t)at * MS_PER_S + MS_PER_S - 1;
+    return at <= 0 || other ? 0 : (uint64_t)at;
+}
+
+uint64_t time_text_read(const char *text)
+{
+    uint64_t unix_s = read_time(text, 59);
+    return unix_s != 0 ? unix_s * MS_PER_S + MS_PER_S - 1 : 0;
 }
 
 uint64_t time_text_next(const char *text)
@@ -181,13 +190,7 @@ uint64_t time_text_next(const char *text)
 
 uint64_t time_text_read_start(const char *text)
 {
-    uint64_t end_unix_ms = time_text_read(text);
-    unsigned colons = 0;
-    for (const char *at = text; *at != '\0' && *at != '+'; at++) {
-        colons += *at == ':';
-    }
-    uint64_t length_ms = colons == 0 ? UINT64_C(86400000) : colons == 1 ? 60000 : 1000;
-    return end_unix_ms >= length_ms ? end_unix_ms - length_ms + 1 : 0;
+    return read_time(text, 0) * MS_PER_S;
 }
 
 const char *time_text_duration(uint64_t ms, char text[TIME_TEXT_SIZE])

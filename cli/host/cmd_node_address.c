@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/core/client.h"
+#include "cli/core/options.h"
 #include "cli/host/cmd_node.h"
 
 const char cli_node_address_help[] =
@@ -16,7 +17,7 @@ const char cli_node_address_help[] =
 int cli_node_address(struct cli *cli, int argc, char **argv)
 {
     static const struct option none[] = {{NULL, 0, NULL, 0}};
-    int option = getopt_long(argc, argv, ":", none, NULL);
+    int option = options_next(argc, argv, ":", none, NULL);
     if (option != -1) {
         return cli_bad_option("node address", argv, option);
     }
@@ -46,7 +47,7 @@ const char cli_node_address2_help[] =
 int cli_node_address2(struct cli *cli, int argc, char **argv)
 {
     static const struct option none[] = {{NULL, 0, NULL, 0}};
-    int option = getopt_long(argc, argv, ":", none, NULL);
+    int option = options_next(argc, argv, ":", none, NULL);
     if (option != -1) {
         return cli_bad_option("node address2", argv, option);
     }

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "cli/core/client.h"
+#include "cli/core/options.h"
 #include "cli/host/cmd_node.h"
 
 enum { OPTION_CARD = 1, OPTION_NAME };
@@ -43,7 +44,7 @@ int cli_node_bridge(struct cli *cli, int argc, char **argv)
     };
     json_t *body = json_object();
     int option, status = CLI_OK;
-    while (status == CLI_OK && (option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while (status == CLI_OK && (option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option != OPTION_CARD && option != OPTION_NAME) {
             status = cli_bad_option("node bridge", argv, option);
         } else if (json_object_set_new(body, option == OPTION_CARD ? "card" : "name",

@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "cli/core/client.h"
 #include "cli/core/local_agent.h"
+#include "cli/core/options.h"
 #include "cli/host/cmd_node.h"
 
 #define EXIT_HINDERED 3
@@ -117,7 +118,7 @@ int cli_node_check(struct cli *cli, int argc, char **argv)
     size_t with_count = 0, device_count = 0, count = 1;
     bool witness = false;
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next_of(argc, argv, ":", known, NULL, "with,device")) != -1) {
         size_t *ret_count = option == OPTION_WITH ? &with_count : &device_count;
         if (option == OPTION_WITNESS) {
             witness = true;

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 #include "cli/host/cmd_node.h"
 #include "cli/storage/disk_protection.h"
 #include "cli/storage/move_text.h"
@@ -211,7 +212,7 @@ static int parse(const char *verb, const struct option *known, int argc, char **
 {
     int option;
     maintenance->timeout_s = DRAIN_TIMEOUT_S;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option == '?' || option == ':') {
             return cli_bad_option(verb, argv, option);
         }

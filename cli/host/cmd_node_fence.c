@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* drover node fence: a host is off, and its VMs may start elsewhere. */
+#include "cli/core/options.h"
 #include "cli/host/cmd_node.h"
 
 #include <limits.h>
@@ -114,7 +115,7 @@ int cli_node_fence(struct cli *cli, int argc, char **argv)
     bool off = false;
     bool yes = false;
     int option;
-    while ((option = getopt_long(argc, argv, ":", options, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", options, NULL)) != -1) {
         if (option == OPTION_CONFIRM_OFF) {
             off = true;
         } else if (option == OPTION_YES) {

@@ -8,6 +8,7 @@
 #include "base/id.h"
 #include "base/limits.h"
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 #include "cli/core/secret.h"
 
 #define POLL_MS 500u
@@ -189,7 +190,7 @@ static int parse(int argc, char **argv, struct power_options *options)
         {"none", no_argument, NULL, OPTION_NONE},
         {NULL, 0, NULL, 0},
     };
-    for (int option; (option = getopt_long(argc, argv, ":", known, NULL)) != -1;) {
+    for (int option; (option = options_next_of(argc, argv, ":", known, NULL, "option")) != -1;) {
         int status = option == '?' || option == ':' ? cli_bad_option(verb, argv, option)
                                                     : take(option, options);
         if (status != CLI_OK) {

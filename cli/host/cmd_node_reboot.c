@@ -4,6 +4,7 @@
 
 #include "base/id.h"
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 #include "cli/host/cmd_node.h"
 
 const char cli_node_reboot_help[] =
@@ -35,7 +36,7 @@ int cli_node_reboot(struct cli *cli, int argc, char **argv)
                                           {NULL, 0, NULL, 0}};
     bool off = false, lose_majority = false;
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option != OPTION_OFF && option != OPTION_LOSE_MAJORITY) {
             return cli_bad_option("node reboot", argv, option);
         }

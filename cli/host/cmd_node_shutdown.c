@@ -12,6 +12,7 @@
 #include "base/limits.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
+#include "cli/core/options.h"
 #include "cli/core/task_wait.h"
 #include "cli/host/cmd_node.h"
 #include "cli/host/shutdown_judge.h"
@@ -72,7 +73,7 @@ static int parse(struct shutdown *shutdown, int argc, char **argv)
         {NULL, 0, NULL, 0},
     };
     int option;
-    while ((option = getopt_long(argc, argv, ":", options, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", options, NULL)) != -1) {
         int status = CLI_OK;
         if (option == OPTION_MOVE) {
             status = cli_parse_number("node shutdown", "--move", optarg, 0, 86400,

@@ -12,6 +12,7 @@
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
 #include "cli/core/file_text.h"
+#include "cli/core/options.h"
 #include "cli/core/table.h"
 #include "cli/host/nut_config.h"
 
@@ -57,7 +58,12 @@ static int take_option(struct ups_options *options, int option, const char *name
         return CLI_OK;
     }
     if (option == OPTION_FEEDS) {
-        json_t *hosts = optarg[0] != '\0' ? json_string(strcmp(optarg, "all") == 0 ? "" : optarg) : NULL;
+        const char *before = json_string_value(json_object_get(options->body, "feeds"));
+        bool all = strcmp(optarg, "all") == 0 || (before != NULL && before[0] == '\0');
+        json_t *hosts = NULL;
+        if (optarg[0] != '\0') {
+            hosts = all || before == NULL ? json_string(all ? "" : optarg) : json_sprintf("%s,%s", before, optarg);
+        }
         return json_object_set_new(options->body, "feeds", hosts) == 0
                    ? CLI_OK
                    : cli_usage(options->verb, "--feeds: specify hosts, such as n1,n2, or all");
@@ -88,7 +94,7 @@ static int parse(struct ups_options *options, size_t skip, int argc, char **argv
     };
     int option = 0;
     int index = 0;
-    while ((option = getopt_long(argc, argv, ":", known + skip, &index)) != -1) {
+    while ((option = options_next_of(argc, argv, ":", known + skip, &index, "feeds")) != -1) {
         int status = option == '?' || option == ':' ? cli_bad_option(options->verb, argv, option)
                                                     : take_option(options, option, known[skip + (size_t)index].name);
         if (status != CLI_OK) {

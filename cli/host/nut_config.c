@@ -42,7 +42,7 @@ static int load(struct config_file *file, const char *name, struct error *err)
     const char *directory = getenv("NUT_CONFPATH"); /* as NUT's own programs do */
     (void)snprintf(file->path, sizeof(file->path), "%s/%s", directory != NULL ? directory : "/etc/nut", name);
     buffer_init(&file->text, FILE_BYTES_MAX);
-    int rv = file_text_read(file->path, "NUT", &file->text, err);
+    int rv = file_text_read_any(file->path, "NUT", &file->text, err);
     if (rv == 0 && buffer_append(&file->text, "", 1) != 0) {
         return error_set(err, -ENOMEM, "out of memory");
     }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 #include "cli/storage/cmd_bin.h"
 #include "cli/image/image_packed.h"
 #include "cli/image/image_send.h"
@@ -163,7 +164,7 @@ static int run_add(struct cli *cli, int argc, char **argv)
     char name[LIMIT_IMAGE_NAME_SIZE];
     int option;
     bool by_host = false;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option == '?' || option == ':') {
             return cli_bad_option("image add", argv, option);
         }

@@ -6,6 +6,7 @@
 
 #include "base/formats/size.h"
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 #include "cli/core/state_names.h"
 #include "cli/core/table.h"
 #include "cli/core/time_text.h"
@@ -33,7 +34,7 @@ static int read_words(const char *verb, int argc, char **argv, const char *allow
         {"at", required_argument, NULL, OPTION_AT},       {"limit", required_argument, NULL, OPTION_LIMIT},
         {"all", no_argument, NULL, OPTION_ALL},           {NULL, 0, NULL, 0}};
     int option, place = 0;
-    while ((option = getopt_long(argc, argv, ":", known, &place)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, &place)) != -1) {
         if (option == '?' || option == ':') {
             return cli_bad_option(verb, argv, option);
         }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* drover vm migrate: what a move shall be like, and its report. */
+#include "cli/core/options.h"
 #include "cli/vm/cmd_vm.h"
 
 #include <inttypes.h>
@@ -72,6 +73,10 @@ static int parse_target(json_t *body, char *name)
     if (!id_name_typed(name)) {
         return cli_usage("vm migrate", "the target must be the name of a host (see `drover node list`)");
     }
+    const char *before = json_string_value(json_object_get(body, "target"));
+    if (before != NULL && strcmp(before, name) != 0) {
+        return cli_usage("vm migrate", "specify one target host");
+    }
     return json_object_set_new(body, "target", json_string(name)) == 0 ? CLI_OK : cli_fail("out of memory");
 }
 
@@ -129,7 +134,7 @@ static int parse_migrate(int argc, char **argv, struct migrate_options *options)
     int status = CLI_OK;
     int option;
     while (status == CLI_OK &&
-           (option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+           (option = options_next(argc, argv, ":", known, NULL)) != -1) {
         switch (option) {
         case OPTION_TO:
             status = parse_target(options->body, optarg);

@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "cli/core/cli.h"
 #include "cli/core/csv.h"
+#include "cli/core/options.h"
 #include "cli/core/table.h"
 #include "cli/core/time_text.h"
 
@@ -81,7 +82,7 @@ static int parse_option(int option, char **argv, struct listing *listing)
 static int parse(const struct cli *cli, int argc, char **argv, struct listing *listing)
 {
     int option = 0;
-    while ((option = getopt_long(argc, argv, ":", options, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", options, NULL)) != -1) {
         int status = parse_option(option, argv, listing);
         if (status != CLI_OK) {
             return status;

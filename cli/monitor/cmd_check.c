@@ -14,6 +14,7 @@
 #include "base/limits.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
+#include "cli/core/options.h"
 #include "cli/monitor/plugin_output.h"
 
 #define TIMEOUT_S       10u
@@ -359,7 +360,7 @@ static int parse(struct check *check, int argc, char **argv)
         {NULL, 0, NULL, 0},
     };
     int option, status = CLI_OK;
-    while (status == CLI_OK && (option = getopt_long(argc, argv, ":w:c:t:", known, NULL)) != -1) {
+    while (status == CLI_OK && (option = options_next_of(argc, argv, ":w:c:t:", known, NULL, "ignore")) != -1) {
         status = option == OPTION_NODE     ? take_name("--node", &check->node)
                  : option == OPTION_VM     ? take_name("--vm", &check->vm)
                  : option == OPTION_IGNORE ? take_ignored(check)

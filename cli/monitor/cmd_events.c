@@ -6,6 +6,7 @@
 
 #include "base/id.h"
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 #include "cli/core/time_text.h"
 
 #define FOLLOW_WAIT_MS 30000u
@@ -60,7 +61,7 @@ static int parse(int argc, char **argv, struct query *query)
     int status = CLI_OK;
     int option;
     while (status == CLI_OK &&
-           (option = getopt_long(argc, argv, ":f", options, NULL)) != -1) {
+           (option = options_next(argc, argv, ":f", options, NULL)) != -1) {
         switch (option) {
         case 'f':
         case OPTION_FOLLOW:

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "cli/core/cli.h"
 #include "cli/core/file_text.h"
+#include "cli/core/options.h"
 
 #define PASSWORD_LIMIT_BYTES 512u
 
@@ -47,14 +48,18 @@ static json_t *read_password(const char *path, struct error *err)
 {
     CLEANUP(buffer_done) struct buffer text;
     buffer_init(&text, PASSWORD_LIMIT_BYTES);
-    if (file_text_read(path, "the password", &text, err) != 0) {
+    if (file_text_read(path, "--mail-password-file", &text, err) != 0) {
         return NULL;
     }
     size_t length = 0;
     while (length < text.size && text.data[length] != '\n' && text.data[length] != '\r') {
         length++;
     }
-    return json_stringn((const char *)text.data, length);
+    if (length == 0 && text.size > 0) {
+        (void)error_set(err, DROVER_EBADINPUT, "%s has no password on its first line", path);
+        return NULL;
+    }
+    return json_stringn(length > 0 ? (const char *)text.data : "", length);
 }
 
 static int run_notify_set(struct cli *cli, int argc, char **argv)
@@ -66,7 +71,7 @@ static int run_notify_set(struct cli *cli, int argc, char **argv)
     struct error err = {0};
     json_t *body = json_object();
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next_of(argc, argv, ":", known, NULL, "mail-to")) != -1) {
         const char *field = option == 's'   ? "mail_server"
                             : option == 'u' ? "mail_user"
                             : option == 'f' ? "mail_from"
@@ -79,7 +84,10 @@ static int run_notify_set(struct cli *cli, int argc, char **argv)
             json_decref(body);
             return cli_bad_option("notify set", argv, option);
         }
-        json_t *value = option == 'p' ? read_password(optarg, &err) : json_string(optarg);
+        bool adds = option == 't' && json_string_length(json_object_get(body, field)) > 0;
+        json_t *value = option == 'p' ? read_password(optarg, &err)
+                        : adds        ? json_sprintf("%s,%s", cli_text(body, field), optarg)
+                                      : json_string(optarg);
         if (value == NULL) {
             json_decref(body);
             return cli_fail("%s", err.text[0] != '\0' ? err.text : "an option is not valid UTF-8");
@@ -124,7 +132,7 @@ static void print_tested(const json_t *notify)
 static int run_notify_test(struct cli *cli, int argc, char **argv)
 {
     static const struct option known[] = {{NULL, 0, NULL, 0}};
-    int option = getopt_long(argc, argv, ":", known, NULL);
+    int option = options_next(argc, argv, ":", known, NULL);
     if (option != -1) {
         return cli_bad_option("notify test", argv, option);
     }

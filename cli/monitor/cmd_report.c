@@ -20,6 +20,7 @@
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
 #include "cli/core/local_agent.h"
+#include "cli/core/options.h"
 #include "cli/monitor/cmd_report.h"
 
 #define ANSWER_S    30u /* a host that is in trouble may not answer at all */
@@ -383,7 +384,7 @@ int cli_report(struct cli *cli, int argc, char **argv)
     char path[LIMIT_PATH_SIZE] = "";
     bool here = false;
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option != OPTION_OUTPUT && option != OPTION_HERE) {
             return cli_bad_option("report", argv, option);
         }

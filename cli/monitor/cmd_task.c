@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 #include "cli/core/table.h"
 #include "cli/core/task_wait.h"
 #include "cli/core/time_text.h"
@@ -135,7 +136,7 @@ static int run_list(struct cli *cli, int argc, char **argv)
     const char *state = "", *kind = "", *vm = "";
     uint64_t limit = 50;
     int option, status = CLI_OK;
-    while (status == CLI_OK && (option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while (status == CLI_OK && (option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option == OPTION_ACTIVE) {
             state = "&state=active";
         } else if (option == OPTION_KIND) {
@@ -291,7 +292,7 @@ static int run_wait(struct cli *cli, int argc, char **argv)
     static const struct option known[] = {{"timeout", required_argument, NULL, OPTION_TIMEOUT}, {NULL, 0, NULL, 0}};
     uint64_t timeout_s = TIMEOUT_MAX_S;
     int option, status = CLI_OK;
-    while (status == CLI_OK && (option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while (status == CLI_OK && (option = options_next(argc, argv, ":", known, NULL)) != -1) {
         status = option == OPTION_TIMEOUT
                      ? cli_parse_number("task wait", "--timeout", optarg, 0, TIMEOUT_MAX_S, &timeout_s)
                      : cli_bad_option("task wait", argv, option);

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 #include "cli/standby/standby.h"
 
 #define LOOK_MS 1000u
@@ -52,11 +53,17 @@ int standby_read_words(const char *verb, const char *allowed, int argc, char **a
                 (struct option){rows[i].name, rows[i].text != NULL ? required_argument : no_argument, NULL, (int)i + 1};
         }
     }
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next_of(argc, argv, ":", known, NULL, "networks")) != -1) {
         if (option == '?' || option == ':') {
             return cli_bad_option(verb, argv, option);
         }
-        if (rows[option - 1].text != NULL) {
+        if (rows[option - 1].text == &w->networks) {
+            size_t used = strlen(w->network_list), left = sizeof(w->network_list) - used;
+            if ((size_t)snprintf(w->network_list + used, left, "%s%s", used > 0 ? "," : "", optarg) >= left) {
+                return cli_usage(verb, "--networks is too long; map fewer networks");
+            }
+            w->networks = w->network_list;
+        } else if (rows[option - 1].text != NULL) {
             *rows[option - 1].text = optarg;
         } else if (rows[option - 1].flag != NULL) {
             *rows[option - 1].flag = true;

@@ -18,6 +18,7 @@ struct standby_words {
     bool all, yes, anyway, stopped, fresh, plain, take_new, no_take_new, moves, no_moves, no_wait;
     char **rest;
     int count;
+    char network_list[4096]; /* of all --networks */
 };
 
 /* cmd_standby.c */

@@ -8,6 +8,7 @@
 
 #include "base/id.h"
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 #include "cli/core/table.h"
 #include "cli/core/time_text.h"
 #include "cli/vm/cloud_notes.h"
@@ -138,7 +139,7 @@ static int undelete(struct cli *cli, const char *kind, int argc, char **argv)
     char verb[32];
     int option, status = CLI_OK;
     (void)snprintf(verb, sizeof(verb), "%s undelete", kind);
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option != OPTION_AS) {
             return cli_bad_option(verb, argv, option);
         }

@@ -8,6 +8,7 @@
 #include "base/id.h"
 #include "cli/core/cli.h"
 #include "cli/core/confirm.h"
+#include "cli/core/options.h"
 #include "cli/storage/cmd_bin.h"
 #include "cli/storage/lost_text.h"
 #include "cli/storage/snapshots.h"
@@ -177,7 +178,7 @@ static int read_options(const char *verb, int argc, char **argv, const struct op
                         const char *const *fields, json_t *body, bool *ret_yes)
 {
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next_of(argc, argv, ":", known, NULL, "on")) != -1) {
         if (option == '?' || option == ':') {
             return cli_bad_option(verb, argv, option);
         }

@@ -17,6 +17,7 @@
 #include "base/id.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
+#include "cli/core/options.h"
 #include "cli/import/disk_import.h"
 
 #define POLL_MS      300u
@@ -53,7 +54,7 @@ static int read_options(int argc, char **argv, json_t *options)
                                           {"on", required_argument, NULL, OPTION_ON},
                                           {NULL, 0, NULL, 0}};
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next_of(argc, argv, ":", known, NULL, "on")) != -1) {
         uint64_t copies = 0;
         const char *before = json_string_value(json_object_get(options, "hosts"));
         if (option == '?' || option == ':') {
@@ -214,7 +215,7 @@ int cli_disk_export(struct cli *cli, int argc, char **argv)
     static const struct option known[] = {{"format", required_argument, NULL, OPTION_FORMAT}, {NULL, 0, NULL, 0}};
     const char *format = NULL;
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option != OPTION_FORMAT) {
             return cli_bad_option("disk export", argv, option);
         }

@@ -9,6 +9,7 @@
 #include "base/id.h"
 #include "base/limits.h"
 #include "cli/core/client.h"
+#include "cli/core/options.h"
 #include "cli/vm/cmd_vm.h"
 #include "cli/storage/snapshots.h"
 #include "cli/core/table.h"
@@ -122,7 +123,7 @@ int snapshots_run_take(struct cli *cli, const char *verb, const char *path, int 
                                           {NULL, 0, NULL, 0}};
     const char *name = "", *gone = NULL;
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option == '?' || option == ':') {
             return cli_bad_option(verb, argv, option);
         }
@@ -466,7 +467,7 @@ int cli_vm_back(struct cli *cli, int argc, char **argv)
     const char *to = NULL;
     bool restart = false;
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option == '?' || option == ':') {
             return cli_bad_option("vm rollback", argv, option);
         }

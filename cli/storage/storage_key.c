@@ -12,6 +12,7 @@
 #include "base/formats/key_text.h"
 #include "base/id.h"
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 #include "cli/core/secret.h"
 
 #define LINE_SIZE 512
@@ -228,7 +229,7 @@ static int read_wish(const char *verb, int argc, char **argv, struct wish *ret_w
         {"key", required_argument, NULL, 'k'}, {"ask", no_argument, NULL, 'a'}, {NULL, 0, NULL, 0}};
     int option = 0;
     optind = 0;
-    while ((option = getopt_long(argc, argv, ":", options, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", options, NULL)) != -1) {
         if (option == 'k') {
             ret_wish->key_file = optarg;
         } else if (option == 'a') {

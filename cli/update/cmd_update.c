@@ -8,6 +8,7 @@
 
 #include "cli/cluster/cmd_cluster.h"
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 #include "cli/core/state_names.h"
 #include "cli/core/table.h"
 #include "cli/core/time_text.h"
@@ -101,7 +102,7 @@ static int read_words(int argc, char **argv, struct words *ret_words)
                                             {"anew", no_argument, NULL, OPTION_ANEW},
                                             {NULL, 0, NULL, 0}};
     int option;
-    while ((option = getopt_long(argc, argv, ":", options, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", options, NULL)) != -1) {
         if (option == '?' || option == ':') {
             return cli_bad_option("cluster update", argv, option);
         }

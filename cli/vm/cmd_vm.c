@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "cli/core/client.h"
+#include "cli/core/options.h"
 #include "cli/core/table.h"
 #include "cli/core/task_wait.h"
 #include "cli/monitor/incidents.h"
@@ -95,7 +96,7 @@ static int run_list(struct cli *cli, int argc, char **argv)
     static const struct option known[] = {{"tag", required_argument, NULL, OPTION_TAG}, {NULL, 0, NULL, 0}};
     char path[sizeof("/vms?tag=") + LIMIT_NAME_SIZE] = "/vms";
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option != OPTION_TAG) {
             return cli_bad_option("vm list", argv, option);
         }
@@ -177,7 +178,7 @@ static int parse_options(const char *verb, int argc, char **argv, struct cli_vm_
     };
     *ret_wait = (struct cli_vm_wait){.wait = true, .timeout_s = CLI_WAIT_S_DEFAULT};
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option == OPTION_NO_WAIT) {
             ret_wait->wait = false;
         } else if (option == OPTION_ANYWAY) {
@@ -354,7 +355,7 @@ static int run_rename(struct cli *cli, int argc, char **argv)
     static const struct option known[] = {{"restart", no_argument, NULL, 'r'}, {NULL, 0, NULL, 0}};
     bool restart = false;
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option != 'r') {
             return cli_bad_option("vm rename", argv, option);
         }
@@ -425,7 +426,7 @@ static int run_delete(struct cli *cli, int argc, char **argv)
     const char *stop = "";
     bool disks = false;
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option == 'd') {
             disks = true;
         } else if (option != 's' && option != 'k') {

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/limits.h"
+#include "cli/core/options.h"
 #include "cli/vm/boot_change.h"
 #include "cli/core/client.h"
 #include "cli/vm/cmd_vm.h"
@@ -278,7 +279,7 @@ int cli_vm_apply(struct cli *cli, int argc, char **argv)
     };
     struct apply apply = {.cli = cli, .wait = true, .timeout_s = CLI_WAIT_S_DEFAULT};
     int option;
-    while ((option = getopt_long(argc, argv, ":f:", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":f:", known, NULL)) != -1) {
         if (option == 'f') {
             apply.path = optarg;
         } else if (option == OPTION_DRY_RUN) {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/core/client.h"
+#include "cli/core/options.h"
 #include "cli/vm/cmd_vm.h"
 
 #define SUSPEND "manage-bde -protectors -disable C: -RebootCount 0"
@@ -76,7 +77,7 @@ int cli_vm_certificates(struct cli *cli, int argc, char **argv)
     bool undo = false, suspended = false;
     json_t *vm = NULL;
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option != 'u' && option != 's') {
             return cli_bad_option("vm certificates", argv, option);
         }

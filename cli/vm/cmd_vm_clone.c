@@ -5,6 +5,7 @@
 
 #include "base/id.h"
 #include "base/limits.h"
+#include "cli/core/options.h"
 #include "cli/vm/cloud_notes.h"
 #include "cli/vm/cmd_vm.h"
 #include "cli/vm/ip_options.h"
@@ -90,7 +91,7 @@ static int parse(struct clone_options *options, int argc, char **argv)
         {"gateway", required_argument, NULL, OPTION_IP},        {"dns", required_argument, NULL, OPTION_IP},
         {"dns-search", required_argument, NULL, OPTION_IP},     {NULL, 0, NULL, 0}};
     int option, index = 0, status = CLI_OK;
-    while (status == CLI_OK && (option = getopt_long(argc, argv, ":", known, &index)) != -1) {
+    while (status == CLI_OK && (option = options_next_of(argc, argv, ":", known, &index, "ip,gateway,dns,dns-search")) != -1) {
         status = option == '?' || option == ':' ? cli_bad_option(options->verb, argv, option)
                  : option == OPTION_IP          ? ip_options_take(&options->ip, options->verb, known[index].name, optarg)
                                                 : set_option(options, option);

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/id.h"
+#include "cli/core/options.h"
 #include "cli/vm/cmd_vm.h"
 #include "cli/core/secret.h"
 
@@ -42,7 +43,7 @@ int cli_vm_password(struct cli *cli, int argc, char **argv)
     static const struct option known[] = {{"user", required_argument, NULL, OPTION_USER}, {NULL, 0, NULL, 0}};
     const char *user = "root";
     int option;
-    while ((option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option != OPTION_USER) {
             return cli_bad_option(verb, argv, option);
         }

@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "cli/core/file_text.h"
+#include "cli/vm/yaml_size.h"
 #include "proto/spec_fields.h"
 
 #define DEPTH_MAX 8
@@ -315,6 +316,12 @@ static int convert(struct reader *reader, struct fy_node *node, const char *name
         return convert_mapping(reader, node, name, depth, ret_value);
     }
     if (type == FYNT_SCALAR) {
+        size_t size = 0;
+        const char *text = node != NULL ? fy_node_get_scalar(node, &size) : NULL;
+        if (text != NULL && memchr(text, '\0', size) != NULL) {
+            return error_set(reader->err, DROVER_EBADINPUT, "%s:%d: %s contains a NUL byte; write a backslash as \\\\",
+                             reader->path, line_of(node), name);
+        }
         return convert_scalar(node, field, ret_value);
     }
     return field != NULL && field->joint != NULL &&
@@ -376,22 +383,30 @@ static int parse_error(const char *path, struct fy_diag *diag, struct error *err
     return error_set(err, DROVER_EBADINPUT, "%s:%d: %s", path, first->line, first->msg);
 }
 
-static int parse(struct vm_file *file, const struct buffer *text, struct fy_diag *diag,
+static int add_documents(struct vm_file *file, struct fy_parser *parser, struct error *err)
+{
+    int rv = 0;
+    struct fy_document *document = NULL;
+    while (rv == 0 && (document = fy_parse_load_document(parser)) != NULL) {
+        rv = add_document(file, fy_document_root(document), err);
+        fy_parse_document_destroy(parser, document);
+    }
+    return rv;
+}
+
+enum pass { PASS_MEASURE, PASS_READ };
+
+static int parse(struct vm_file *file, const struct buffer *text, struct fy_diag *diag, enum pass pass,
                  struct error *err)
 {
-    struct fy_parse_cfg config = {.diag = diag, .flags = FYPCF_RESOLVE_DOCUMENT};
+    struct fy_parse_cfg config = {.diag = diag, .flags = pass == PASS_READ ? FYPCF_RESOLVE_DOCUMENT : 0};
     struct fy_parser *parser = fy_parser_create(&config);
     if (parser == NULL ||
         fy_parser_set_string(parser, (const char *)text->data, text->size) != 0) {
         fy_parser_destroy(parser);
         return error_set(err, -ENOMEM, "out of memory");
     }
-    int rv = 0;
-    struct fy_document *document;
-    while (rv == 0 && (document = fy_parse_load_document(parser)) != NULL) {
-        rv = add_document(file, fy_document_root(document), err);
-        fy_parse_document_destroy(parser, document);
-    }
+    int rv = pass == PASS_READ ? add_documents(file, parser, err) : yaml_size_check(parser, file->path, err);
     void *at = NULL;
     if (rv == 0 && (fy_parser_get_stream_error(parser) || fy_diag_errors_iterate(diag, &at) != NULL)) {
         rv = parse_error(file->path, diag, err);
@@ -414,7 +429,8 @@ int vm_file_load(const char *path, struct vm_file *ret_file, struct error *err)
     diag_config.fp = NULL;
     struct fy_diag *diag = fy_diag_create(&diag_config);
     fy_diag_set_collect_errors(diag, true);
-    rv = text.size != 0 ? parse(&file, &text, diag, err) : 0;
+    rv = text.size != 0 ? parse(&file, &text, diag, PASS_MEASURE, err) : 0;
+    rv = text.size != 0 && rv == 0 ? parse(&file, &text, diag, PASS_READ, err) : rv;
     fy_diag_destroy(diag);
     int line = rv != 0 && buffer_append(&text, "", 1) == 0 ? no_break_space_line((const char *)text.data) : 0;
     if (line != 0) {

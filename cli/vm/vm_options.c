@@ -15,6 +15,7 @@
 #include "base/limits.h"
 #include "cli/core/cli.h"
 #include "cli/core/file_text.h"
+#include "cli/core/options.h"
 #include "cli/image/image_described.h"
 #include "cli/vm/ip_options.h"
 #include "cli/vm/user_data.h"
@@ -33,13 +34,13 @@ enum kind {
     KIND_NO_DISK,
     KIND_EJECT,
     KIND_NO_NIC,
-    KIND_TAGS, /* and USB devices, which are such a list, too */
+    KIND_TAGS, /* and other sets of names */
     KIND_ADD_TAG,
     KIND_NO_TAG,
     KIND_KEY_FILE,
     KIND_TEXT_FILE,
     KIND_IP,
-    KIND_LIST, /* of a container: each option adds one item */
+    KIND_LIST, /* each option adds one item */
     KIND_CONTAINER,
     /* Of the command, not of the VM. */
     KIND_WINDOWS,
@@ -57,6 +58,7 @@ struct row {
     enum kind kind;
     enum where where;
     uint64_t most;
+    bool adds; /* an earlier option has set its field */
 };
 
 /* For numbers whose bare limits would mislead; else NULL. */
@@ -76,40 +78,41 @@ static bool is_number_up_to(const char *text, uint64_t most)
 
 /* Beside those of the rows in proto/spec_fields.c. */
 static const struct row others[] = {
-    {"name", "name", KIND_TEXT, CREATE_ONLY, 0},
-    {"cdrom", "disks", KIND_CDROM, ANYWHERE, 0},
-    {"disk", "disks", KIND_DISK, ANYWHERE, 0},
-    {"no-disk", "disks", KIND_NO_DISK, SET_ONLY, 0},
-    {"eject", "disks", KIND_EJECT, SET_ONLY, 0},
-    {"net", "nics", KIND_NIC, ANYWHERE, 0},
-    {"no-net", "nics", KIND_NO_NIC, SET_ONLY, 0},
-    {"ip", "nics", KIND_IP, ANYWHERE, 0},
-    {"gateway", "nics", KIND_IP, ANYWHERE, 0},
-    {"add-tag", "tags", KIND_ADD_TAG, SET_ONLY, 0},
-    {"no-tag", "tags", KIND_NO_TAG, SET_ONLY, 0},
-    {"add-usb", "usb", KIND_ADD_TAG, SET_ONLY, 0},
-    {"no-usb", "usb", KIND_NO_TAG, SET_ONLY, 0},
-    {"container", "container", KIND_CONTAINER, CREATE_ONLY, 0},
-    {"windows", NULL, KIND_WINDOWS, CREATE_ONLY, 0},
-    {"no-start", NULL, KIND_NO_START, CREATE_ONLY, 0},
-    {"no-wait", NULL, KIND_NO_WAIT, ANYWHERE, 0},
-    {"restart", NULL, KIND_RESTART, SET_ONLY, 0},
-    {"virtio", "disks", KIND_VIRTIO, SET_ONLY, 0},
-    {"timeout", NULL, KIND_TIMEOUT, ANYWHERE, 0},
+    {"name", "name", KIND_TEXT, CREATE_ONLY, 0, false},
+    {"cdrom", "disks", KIND_CDROM, ANYWHERE, 0, false},
+    {"disk", "disks", KIND_DISK, ANYWHERE, 0, false},
+    {"no-disk", "disks", KIND_NO_DISK, SET_ONLY, 0, false},
+    {"eject", "disks", KIND_EJECT, SET_ONLY, 0, false},
+    {"net", "nics", KIND_NIC, ANYWHERE, 0, false},
+    {"no-net", "nics", KIND_NO_NIC, SET_ONLY, 0, false},
+    {"ip", "nics", KIND_IP, ANYWHERE, 0, false},
+    {"gateway", "nics", KIND_IP, ANYWHERE, 0, false},
+    {"add-tag", "tags", KIND_ADD_TAG, SET_ONLY, 0, false},
+    {"no-tag", "tags", KIND_NO_TAG, SET_ONLY, 0, false},
+    {"add-usb", "usb", KIND_ADD_TAG, SET_ONLY, 0, false},
+    {"no-usb", "usb", KIND_NO_TAG, SET_ONLY, 0, false},
+    {"container", "container", KIND_CONTAINER, CREATE_ONLY, 0, false},
+    {"windows", NULL, KIND_WINDOWS, CREATE_ONLY, 0, false},
+    {"no-start", NULL, KIND_NO_START, CREATE_ONLY, 0, false},
+    {"no-wait", NULL, KIND_NO_WAIT, ANYWHERE, 0, false},
+    {"restart", NULL, KIND_RESTART, SET_ONLY, 0, false},
+    {"virtio", "disks", KIND_VIRTIO, SET_ONLY, 0, false},
+    {"timeout", NULL, KIND_TIMEOUT, ANYWHERE, 0, false},
 };
 #define OTHER_COUNT (sizeof(others) / sizeof(others[0]))
 #define ROWS_MAX    100
+#define NAMES_SIZE  2048
 #define FIRST_ROW 256 /* behind ':' and '?', by which getopt_long() says that something is wrong */
 
 static enum kind kind_of(const struct spec_field *field)
 {
-    if (strcmp(field->name, "tags") == 0 || strcmp(field->name, "usb") == 0) {
+    if (field->unordered) {
         return KIND_TAGS;
     }
     if (strcmp(field->name, "dns") == 0 || strcmp(field->name, "dns_search") == 0) {
         return KIND_IP;
     }
-    if (strcmp(field->name, "env") == 0 || strcmp(field->name, "host_paths") == 0 || strcmp(field->name, "devices") == 0) {
+    if (field->joint != NULL && field->joint[0] != ' ' && !field->from_file) {
         return KIND_LIST;
     }
     switch (field->kind) {
@@ -133,10 +136,10 @@ static size_t rows_fill(struct row rows[ROWS_MAX])
         if (field->word != NULL) {
             /* Hosts of a newer release may know newer machines. */
             uint64_t most = strcmp(field->name, "machine") == 0 ? UINT32_MAX : field->most;
-            rows[count++] = (struct row){field->word, field->name, kind_of(field), ANYWHERE, most};
+            rows[count++] = (struct row){field->word, field->name, kind_of(field), ANYWHERE, most, false};
         }
         if (field->undo != NULL) {
-            rows[count++] = (struct row){field->undo, field->name, KIND_FALSE, ANYWHERE, 0};
+            rows[count++] = (struct row){field->undo, field->name, KIND_FALSE, ANYWHERE, 0, false};
         }
     }
     memcpy(rows + count, others, sizeof(others));
@@ -147,6 +150,20 @@ static bool has_value(enum kind kind)
 {
     return kind != KIND_TRUE && kind != KIND_FALSE && kind != KIND_WINDOWS && kind != KIND_NO_START &&
            kind != KIND_NO_WAIT && kind != KIND_RESTART && kind != KIND_VIRTIO;
+}
+
+static bool is_repeatable(enum kind kind)
+{
+    return kind != KIND_TEXT && kind != KIND_NUMBER && kind != KIND_TEXT_FILE && kind != KIND_CONTAINER &&
+           kind != KIND_TIMEOUT;
+}
+
+/* The first option for a list replaces what the VM has, and later ones add to it. */
+static const char *earlier_items(const struct vm_options *options, const struct row *row)
+{
+    bool keeps = row->adds || row->kind == KIND_ADD_TAG || row->kind == KIND_NO_TAG;
+    const char *items = keeps ? json_string_value(json_object_get(options->body, row->field)) : NULL;
+    return items != NULL ? items : "";
 }
 
 /* Steals `value`; NULL: it was no UTF-8. */
@@ -288,29 +305,21 @@ static int append_tags(struct buffer *list, const char *typed, const struct buff
     return rv;
 }
 
-/* The first --tags or --usb replaces those that the VM has. */
 static int change_tags(struct vm_options *options, const struct row *row, const char *typed)
 {
     CLEANUP(buffer_done) struct buffer list = {0};
     CLEANUP(buffer_done) struct buffer gone = {0};
-    const char *before = json_string_value(json_object_get(options->body, row->field));
-    bool *was_there = strcmp(row->field, "usb") == 0 ? &options->has_usb : &options->has_tags;
-    bool keeps = before != NULL && (row->kind != KIND_TAGS || *was_there);
-    *was_there = true;
     if (append_tags(&gone, row->kind == KIND_NO_TAG ? typed : "", NULL) != 0 ||
-        append_tags(&list, keeps ? before : "", &gone) != 0 || append_tags(&list, typed, &gone) != 0) {
+        append_tags(&list, earlier_items(options, row), &gone) != 0 || append_tags(&list, typed, &gone) != 0) {
         return cli_fail("out of memory");
     }
     return set(options, row, json_stringn((const char *)list.data + 1, list.size > 1 ? list.size - 2 : 0));
 }
 
-/* The first --env, --host-path or --device replaces the container's list. */
 static int add_item(struct vm_options *options, const struct row *row, const char *item)
 {
     bool env = strcmp(row->field, "env") == 0;
-    bool *was_there = env ? &options->has_env : strcmp(row->field, "devices") == 0 ? &options->has_devices : &options->has_host_paths;
-    const char *before = *was_there ? json_string_value(json_object_get(options->body, row->field)) : "";
-    *was_there = true;
+    const char *before = earlier_items(options, row);
     return set(options, row, json_sprintf("%s%s%s", before, before[0] == '\0' ? "" : env ? "\n" : ",", item));
 }
 
@@ -322,8 +331,12 @@ static int read_file(const struct vm_options *options, const struct row *row, co
     struct error err = {0};
     char option[32];
     (void)snprintf(option, sizeof(option), "--%s", row->name);
-    buffer_init(text, LIMIT_USER_DATA_SIZE);
-    int rv = file_text_read(path, option, text, &err);
+    buffer_init(text, LIMIT_USER_DATA_SIZE - 1);
+    int rv = options->set && path[0] == '\0' ? 0 : file_text_read(path, option, text, &err);
+    if (rv == 0 && text->size == 0 && !options->set) {
+        return cli_fail("%s: %s is empty; omit %s, or specify another file", options->verb, path, option);
+    }
+    text->limit_bytes++;
     rv = rv != 0 ? rv : buffer_append(text, "", 1);
     return rv == 0 ? CLI_OK : cli_fail("%s: %s", options->verb, err.text[0] != '\0' ? err.text : err_text(rv));
 }
@@ -342,20 +355,17 @@ static int add_key(struct vm_options *options, const struct row *row, const char
     if (status != CLI_OK) {
         return status;
     }
-    /* In `vm set` the first one replaces those that the VM has. */
-    const char *before = json_string_value(json_object_get(options->body, row->field));
+    const char *before = earlier_items(options, row);
     CLEANUP(cleanup_free) char *all = NULL;
     const char *key = (const char *)text.data;
     size_t size = strlen(key);
     while (size > 0 && (key[size - 1] == '\n' || key[size - 1] == '\r' || key[size - 1] == ' ')) {
         size--;
     }
-    bool more = before != NULL && before[0] != '\0' && (!options->set || options->has_key);
-    if (asprintf(&all, "%s%s%.*s", more ? before : "", more ? "\n" : "", (int)size, key) < 0) {
+    if (asprintf(&all, "%s%s%.*s", before, before[0] != '\0' ? "\n" : "", (int)size, key) < 0) {
         all = NULL;
         return cli_fail("out of memory");
     }
-    options->has_key = true;
     return set(options, row, json_string(all));
 }
 
@@ -470,6 +480,25 @@ static int take(struct vm_options *options, const struct row *row, const char *v
     }
 }
 
+/* `vm set` reads its options again for each attempt, and warns only when it first looks at them. */
+static void list_repeatable(const struct row *rows, size_t count, bool all, char ret_names[NAMES_SIZE])
+{
+    size_t used = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (all || is_repeatable(rows[i].kind)) {
+            used += (size_t)snprintf(ret_names + used, NAMES_SIZE - used, "%s,", rows[i].name);
+            CHECK(used < NAMES_SIZE);
+        }
+    }
+}
+
+static void note_field(struct row *rows, size_t count, const char *field)
+{
+    for (size_t i = 0; field != NULL && i < count; i++) {
+        rows[i].adds |= rows[i].field != NULL && strcmp(rows[i].field, field) == 0;
+    }
+}
+
 static int parse(struct vm_options *options, int argc, char **argv, bool describe)
 {
     struct row rows[ROWS_MAX];
@@ -482,10 +511,12 @@ static int parse(struct vm_options *options, int argc, char **argv, bool describ
                 (int)i + FIRST_ROW};
         }
     }
+    char lists[NAMES_SIZE] = "";
+    list_repeatable(rows, row_count, options->set && describe, lists);
     struct ip_options ip = {0};
     int option, status = CLI_OK;
     optind = 0; /* from the beginning, also the second time */
-    while (status == CLI_OK && (option = getopt_long(argc, argv, ":", known, NULL)) != -1) {
+    while (status == CLI_OK && (option = options_next_of(argc, argv, ":", known, NULL, lists)) != -1) {
         if (option == '?' || option == ':') {
             return cli_bad_option(options->verb, argv, option);
         }
@@ -493,6 +524,7 @@ static int parse(struct vm_options *options, int argc, char **argv, bool describ
         status = row->kind == KIND_IP             ? ip_options_take(&ip, options->verb, row->name, optarg)
                  : describe || row->field == NULL ? take(options, row, optarg)
                                                   : CLI_OK;
+        note_field(rows, row_count, row->field);
     }
     status = status == CLI_OK && describe ? ip_options_put_spec(&ip, options->verb, options->body) : status;
     if (status != CLI_OK) {

@@ -22,10 +22,6 @@ struct vm_options {
     bool restart;      /* --restart */
     bool windows;      /* --windows */
     const char *container; /* --container; NULL: not given */
-    bool has_env, has_host_paths, has_devices; /* their options were there */
-    bool has_key;      /* --ssh-key was there */
-    bool has_tags;     /* --tags was there */
-    bool has_usb;      /* --usb was there */
     uint64_t timeout_s;
 };
 

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -86,6 +87,10 @@ static int take_word(const struct grammar *grammar, char *text, json_t *object,
         return error_set(err, DROVER_EBADINPUT, "%s: %s takes %s; the syntax is %s",
                          grammar->option, text, is_text(field) ? "a value" : wanted,
                          grammar->usage);
+    }
+    const json_t *before = json_object_get(object, field->name);
+    if (before != NULL && !json_equal(before, json)) {
+        (void)fprintf(stderr, "warning: %s: %s is repeated; only its last value is used\n", grammar->option, text);
     }
     return json_object_set_new(object, field->name, json) == 0 ? 0 : -ENOMEM;
 }
