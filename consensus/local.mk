@@ -190,6 +190,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/auth/directory.c consensus/state/auth/directory.h \
 	consensus/state/auth/role_binding.c consensus/state/auth/role_binding.h \
 	consensus/state/auth/secrets.c consensus/state/auth/secrets.h \
+	consensus/state/auth/token_expiry.h \
 	consensus/state/auth/users.c consensus/state/auth/users.h \
 	consensus/state/backup/backup.c consensus/state/backup/backup.h \
 	consensus/state/backup/backup_events.c consensus/state/backup/backup_events.h \

@@ -116,7 +116,7 @@ zabbix_export:
         - uuid: 69894cb4e4794130b54d5fa1839d777a
           name: 'Incidents and alerts'
           key: drover.problems
-          description: 'One entry for each kind and host, because a trigger that has fired notifies of nothing further.'
+          description: 'One entry for each kind, VM and host, because a trigger that has fired notifies of nothing further.'
           type: DEPENDENT
           master_item: {key: drover.cluster}
           delay: '0'
@@ -132,7 +132,7 @@ zabbix_export:
                   var cluster = JSON.parse(value), entries = cluster.incidents.concat(cluster.alerts), texts = {};
                   ['critical', 'warning', 'alert'].forEach(function (level) {
                       entries.forEach(function (entry) {
-                          var id = entry.kind + (entry.node ? ' on ' + entry.node : '');
+                          var id = entry.kind + (entry.vm ? ' of ' + entry.vm : '') + (entry.node ? ' on ' + entry.node : '');
                           var own = entry.severity || (critical.indexOf(entry.kind) < 0 ? 'alert' : 'critical');
                           if (own === level && ignored.indexOf(entry.kind) < 0) {
                               texts[id] = (texts[id] ? texts[id] + '; ' : level + ': ') + (entry.title || entry.summary);

@@ -4433,14 +4433,15 @@ components:
             type: object
             required: [area, kind, node, summary, text]
             properties:
-              area: {type: string, enum: [backup, clock, cpu, health, host, import, network, notify, placement, standby, storage, update, vm]}
+              area: {type: string, enum: [auth, backup, clock, cpu, health, host, import, network, notify, placement, standby, storage, update, vm]}
               kind:
                 type: string
                 enum: [affinity_broken, backup_late, backup_limit, backup_state_failed, bridge_missing, certificate_expiring, certificate_renewal_failed, clock_wrong, cpu_blocks_migration, cpu_unsupported, guest_hung, hardware_failing,
                        host_overloaded, host_stalled, import_stalled, migration_failing, mtu_mismatch, uplink_down, encryption_failed, notify_failed, offsite_late, ransomware_suspected, replicas_differ,
                        site_awaited, split_brain, standby_late, standby_not_running, standby_start_failed, standby_test_failed, storage_failed,
-                       storage_filling, storage_full, storage_locked, update_checks_failing, update_held, update_stopped, ups_battery_worn, ups_fault, ups_unreachable]
+                       storage_filling, storage_full, storage_locked, token_expiring, update_checks_failing, update_held, update_stopped, ups_battery_worn, ups_fault, ups_unreachable]
               node: {type: string, nullable: true, description: The affected host}
+              vm: {type: string, nullable: true, description: The affected VM}
               summary: {type: string, description: "`text` without the command-line advice"}
               text: {type: string}
         cpu_model: {type: string, enum: [host, x86-64-v2, x86-64-v3, x86-64-v4], description: "CPU model of new VMs: `host`, except on mixed hardware before cluster level 3, where it is the highest baseline that all hosts support"}

@@ -205,6 +205,12 @@ const hasTurned = (node) => state.nodes.some(({ name, state: before }) => name =
 
 // Nor does an event name the VMs whose HA becomes active or inactive.
 const protectionOf = ({ ha }) => JSON.stringify([ha?.state, ha?.nodes?.map((node) => node.vms_unprotected > 0)]);
+const unprotectedOf = (cluster) => new Map((cluster?.ha?.not_for ?? []).filter(({ vm }) => vm).map(({ vm, why }) => [vm, why]));
+
+function withChangedHa(cluster) {
+    const before = unprotectedOf(state.cluster), after = unprotectedOf(cluster);
+    return [...before.keys(), ...after.keys()].filter((name) => before.get(name) !== after.get(name));
+}
 
 async function readSome(names, parts = []) {
     const found = await readHosts();
@@ -213,7 +219,7 @@ async function readSome(names, parts = []) {
         return take(await readParts(), { away: '' });
     }
     const theirs = found.hosts.nodes.filter(hasTurned).flatMap((node) => node.vms);
-    take([...parts, ...await readNamed([...new Set([...names, ...theirs])])], { ...newest(found), away: '' });
+    take([...parts, ...await readNamed([...new Set([...names, ...theirs, ...withChangedHa(found.hosts.cluster)])])], { ...newest(found), away: '' });
 }
 
 // What moves or waits has no events for each of its steps.

@@ -9,8 +9,8 @@
 #include "base/check.h"
 
 #define KNOWN_MAX 128
-#define SELECTORS \
-    "action,by,confirm-off,copy-of,delete,driver-options,file,from,group,kind,node,object,person,tag,text,token," \
+#define SELECTORS                                                                                                      \
+    "action,by,confirm-off,copy-of,delete,driver-options,file,from,group,kind,node,object,person,tag,text,token,"      \
     "user-data,vm"
 
 static bool is_among(const char *name, const char *list)

@@ -159,7 +159,8 @@ static uint64_t read_time(const char *text, unsigned second)
     struct tm made = wanted;
     time_t at = rest.zoned ? timegm(&made) - rest.offset_s : mktime(&made);
     bool weekday = named && strncasecmp(text, "today", 5) != 0 && back == 0, alone = !dated && !named;
-    if ((weekday || alone) && text[used] != '\0' && at > now + second) { /* it is still to come: the one before is meant */
+    if ((weekday || alone) && text[used] != '\0' &&
+        at > now + second) { /* it is still to come: the one before is meant */
         made = wanted;
         made.tm_mday -= weekday ? 7 : 1;
         at = mktime(&made);

@@ -106,7 +106,7 @@ static const struct row others[] = {
 
 static enum kind kind_of(const struct spec_field *field)
 {
-    if (field->unordered) {
+    if (field->unordered || strcmp(field->name, "usb") == 0) {
         return KIND_TAGS;
     }
     if (strcmp(field->name, "dns") == 0 || strcmp(field->name, "dns_search") == 0) {

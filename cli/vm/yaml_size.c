@@ -31,7 +31,7 @@ static const char *open_node(struct measure *measure, struct fy_token *anchor)
     measure->open[measure->depth++].bytes_before = measure->bytes;
     measure->bytes += NODE_BYTES;
     return anchor == NULL || json_object_set(measure->anchors, fy_token_get_text0(anchor), size) == 0 ? NULL
-                                                                                                     : "out of memory";
+                                                                                                      : "out of memory";
 }
 
 static void close_node(struct measure *measure)

@@ -98,7 +98,8 @@ static enum ha_cause cause_at_start(const struct trial *trial, const Drover__VmR
                                     const Drover__HostRecord *host)
 {
     enum ha_cause cause = ha_obstacle(trial->record, vm, host);
-    return cause == HA_CAUSE_NONE && placement_failures(vm, host->host_id) != 0 ? HA_CAUSE_START_FAILED : cause;
+    const Drover__VmFailure *failure = record_failure(vm, host->host_id);
+    return cause == HA_CAUSE_NONE && failure != NULL && !failure->in_transit ? HA_CAUSE_START_FAILED : cause;
 }
 
 static enum ha_cause cause_of_refusal(Drover__PlacementRefusal refusal)

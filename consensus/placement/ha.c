@@ -8,6 +8,8 @@
 #include "consensus/state/monitor/host_files.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/vm/device_checks.h"
+#include "consensus/state/vm/vm_hold.h"
 
 #define LOCAL_IDENTITY "host:" /* FoundDisk in proto/cluster/vm.proto */
 
@@ -20,10 +22,13 @@ const Drover__VmRecord *ha_release(const Drover__VmRecord *vm, struct ha_release
     copy->vm.owner_host_id = 0;
     copy->vm.migration = NULL;
     copy->vm.proof_index = UINT64_MAX;
+    copy->vm.hold = vm_hold_is_on(vm, vm->owner_host_id) ? NULL : vm->hold;
     if (vm->next_start != NULL) {
         copy->vm.wanted = DROVER__VM_WANTED__VM_WANTED_RUNNING;
     }
-    if (vm->next_start != NULL && vm->next_start->spec != NULL) {
+    if (vm->next_start != NULL && vm_hold_previous(vm) != NULL && vm->hold->falls_back) {
+        copy->vm.spec = vm_hold_previous(vm);
+    } else if (vm->next_start != NULL && vm->next_start->spec != NULL) {
         const Drover__VmSpec *next = vm->next_start->spec;
         copy->spec = *next;
         copy->spec.memory_bytes = next->next_memory_bytes != 0 ? next->next_memory_bytes : next->memory_bytes;
@@ -109,11 +114,9 @@ const Drover__FoundDisk *ha_local_disk(const Drover__VmRecord *vm)
 
 const char *ha_untried_device(const Drover__VmRecord *vm, const Drover__HostRecord *owner)
 {
-    for (size_t i = 0; i < vm->spec->n_disks; i++) {
-        const Drover__DiskSpec *disk = vm->spec->disks[i];
-        if (disk->since_epoch == vm->epoch && disk->disk_id == 0 && !disk->leaves) {
-            return disk->path;
-        }
+    const Drover__DiskSpec *disk = device_checks_due(vm);
+    if (disk != NULL) {
+        return disk->path;
     }
     for (size_t i = 0; owner->bridges == NULL && i < vm->spec->n_nics; i++) {
         if (vm->spec->nics[i]->since_epoch == vm->epoch && !vm->spec->nics[i]->leaves) {

@@ -214,8 +214,8 @@ static uint32_t host_cost(const Drover__VmRecord *vm, const struct placement_req
         return suits ? away + migration_cost(vm) : PLANNER_NEVER;
     }
     return (verdict->failures < FAILURES_MAX ? verdict->failures : FAILURES_MAX) * COST_FAILURE +
-           (cluster_state_host_empties(host) ? COST_DRAINING : 0) +
-           (crowded || verdict->in_pool ? COST_CROWDED : 0) + graded + away + (verdict->unlike ? COST_UNLIKE : 0);
+           (cluster_state_host_empties(host) ? COST_DRAINING : 0) + (crowded || verdict->in_pool ? COST_CROWDED : 0) +
+           graded + away + (verdict->unlike ? COST_UNLIKE : 0);
 }
 
 /* A shutdown never waits for a replica move, and an update waits for none that merely takes a VM home. */

@@ -68,8 +68,8 @@ static const struct {
     [HA_CAUSE_CPU_AFFINITY] = {"placement", "lacks the CPUs of its CPU affinity", "Change the VM's --cpu-affinity."},
     [HA_CAUSE_FILE] = {"file", "lacks ", "Provide the file at the same path on the other hosts."},
     [HA_CAUSE_BRIDGE] = {"bridge", "lacks ", "Create the bridge on the other hosts ('drover node bridge')."},
-    [HA_CAUSE_START_FAILED] = {"placement", "has failed to start or receive it: ",
-                               "Fix the cause, then migrate the VM to that host once."},
+    [HA_CAUSE_START_FAILED] = {"placement",
+                               "has failed to start it: ", "Fix the cause, then migrate the VM to that host once."},
     [HA_CAUSE_MEMORY] = {"placement", "would have too little free memory",
                          "Stop a VM, add memory, or raise the VM's --ha-priority."},
     [HA_CAUSE_DEVICE] = {"device", "a hot-plugged device is not attached yet: ", "Wait for the device, or remove it."},
@@ -102,8 +102,9 @@ static void detail_of_vm(const Drover__ClusterState *record, const Drover__VmRec
     const Drover__HostRecord *failed = disk != NULL ? disk_unsound_host(record, disk) : NULL;
     const char *device = cause == HA_CAUSE_DEVICE ? ha_untried_device(vm, owner) : NULL;
     if (failed != NULL) {
-        (void)snprintf(ret_text, LIMIT_PATH_SIZE, "disk %s has only one in-sync replica: the storage of %s has failed",
-                       disk->name, failed->name);
+        (void)snprintf(ret_text, LIMIT_PATH_SIZE,
+                       "disk %s has only one in-sync replica: the storage of %s is unavailable", disk->name,
+                       failed->name);
     } else if (disk != NULL) {
         (void)snprintf(ret_text, LIMIT_PATH_SIZE, "disk %s has only one in-sync replica", disk->name);
     } else if (device != NULL || cause == HA_CAUSE_LOCAL_DISK) {
@@ -138,7 +139,6 @@ bool protection_is_stranded(const struct cluster_state *state, const struct prot
 
 /* ---- the cluster ---- */
 
-/* It names no path, because it becomes part of events and support bundles. */
 static void describe_limit(const struct cluster_state *state, struct protection_forecast *forecast)
 {
     const struct failover_forecast *failover = &forecast->failover;
@@ -152,8 +152,8 @@ static void describe_limit(const struct cluster_state *state, struct protection_
                        cluster_state_host(state, failover->limit_host_ids[i])->name);
     }
     if (cause == HA_CAUSE_LATE_WRITES) {
-        (void)snprintf(forecast->verdict.limit, HA_WHY_SIZE, "the storage of VM '%.63s' requires a fence agent for host %s",
-                       vm->spec->name, hosts);
+        (void)snprintf(forecast->verdict.limit, HA_WHY_SIZE,
+                       "the storage of VM '%.63s' requires a fence agent for host %s", vm->spec->name, hosts);
     } else if ((cause == HA_CAUSE_SINGLE_REPLICA || cause == HA_CAUSE_LOCAL_DISK) &&
                protection_is_stranded(state, forecast, vm, &protection)) {
         (void)snprintf(forecast->verdict.limit, HA_WHY_SIZE, "VM '%.63s': %.160s", vm->spec->name, protection.reason);
@@ -203,7 +203,8 @@ int protection_forecast(const struct cluster_state *state, const struct status_v
 {
     const struct placement_view usable = {is_usable, view};
     const struct ha_votes votes = ret_forecast->votes = protection_votes(state, view);
-    unsigned spare = protection_quorum_reason(state, ret_forecast) == NULL ? votes.voters_up - (votes.voters / 2 + 1) : 0;
+    unsigned spare =
+        protection_quorum_reason(state, ret_forecast) == NULL ? votes.voters_up - (votes.voters / 2 + 1) : 0;
     int rv = failover_forecast(state, &usable, spare, &ret_forecast->failover);
     if (rv == 0) {
         judge_cluster(state, ret_forecast);
@@ -273,5 +274,6 @@ uint32_t protection_fencing_ms(const struct cluster_state *state, const Drover__
 
 bool protection_lacks_fencing(const struct cluster_state *state, const Drover__HostRecord *host)
 {
-    return !host->witness && host->state == DROVER__HOST_STATE__HOST_STATE_UP && protection_fencing_ms(state, host) == 0;
+    return !host->witness && host->state == DROVER__HOST_STATE__HOST_STATE_UP &&
+           protection_fencing_ms(state, host) == 0;
 }

@@ -307,6 +307,22 @@ size_t vmm_supervisor_count(const struct vmm_supervisor *supervisor)
     return count;
 }
 
+void vmm_supervisor_refresh(struct vmm_supervisor *supervisor, uint64_t vm_id, uint64_t epoch)
+{
+    struct vmm *vmm = supervisor->closed == NULL ? vmm_supervisor_find(supervisor, vm_id, epoch) : NULL;
+    if (vmm == NULL || vmm->client == NULL || vmm->state != VMM_STATE_RUNNING || vmm->refreshes) {
+        return;
+    }
+    Drover__ControlStatus status = DROVER__CONTROL_STATUS__INIT;
+    Drover__ControlRequest request = DROVER__CONTROL_REQUEST__INIT;
+    request.vm_id = vm_id;
+    request.epoch = epoch;
+    request.order_case = DROVER__CONTROL_REQUEST__ORDER_STATUS;
+    request.status = &status;
+    vmm->refreshes = true;
+    vmm_client_order(vmm->client, &request, NULL);
+}
+
 const Drover__VmStatus *vmm_supervisor_status(const struct vmm_supervisor *supervisor,
                                               uint64_t vm_id, uint64_t epoch)
 {

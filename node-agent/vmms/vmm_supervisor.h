@@ -130,5 +130,7 @@ int vmm_supervisor_ask_guest(struct vmm_supervisor *supervisor, uint64_t vm_id, 
                              const struct guest_agent_question *question, guest_agent_answered answered, void *owner);
 /* Path of the socket of the guest's agent, for node-agent/guests/; DROVER_EWRONGSTATE: none listens in the guest. */
 int vmm_supervisor_agent_path(const struct vmm_supervisor *supervisor, uint64_t vm_id, uint64_t epoch,
-                              char *ret_path, size_t size);
+                              char *ret_path, size_t size);/* Asks a running VMM for its status, unless the last such request is unanswered. */
+void vmm_supervisor_refresh(struct vmm_supervisor *supervisor, uint64_t vm_id, uint64_t epoch);
+
 #endif

@@ -52,6 +52,7 @@ struct vmm {
     const char *kill_why;
     bool quits;          /* was told to */
     int64_t progress_ns; /* what vmm_folder_progress() said last */
+    bool refreshes; /* vmm_supervisor_refresh() awaits a status */
     Drover__VmStatus *status; /* last one; NULL: none */
     unsigned tap_count;
     char taps[LIMIT_VM_NICS][TAP_NAME_SIZE];

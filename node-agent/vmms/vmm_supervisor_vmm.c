@@ -236,6 +236,7 @@ static void on_status(void *owner, const Drover__VmStatus *status)
     struct vmm_supervisor *supervisor = vmm->supervisor;
     Drover__VmStatus *copy = status_copy(status);
     bool first = vmm->status == NULL;
+    vmm->refreshes = false;
     if (copy != NULL) {
         copy->outdated = vmm_process_outdated(vmm->pid, vmm->container ? supervisor->container_program : supervisor->vmm_program);
         drover__vm_status__free_unpacked(vmm->status, NULL);

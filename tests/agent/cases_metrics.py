@@ -19,6 +19,7 @@ def case_any_host_tells_what_vms_use(c):
     one = c.hosts[0]
     subprocess.run(["ip", "link", "add", "br17", "type", "bridge"], check=True)
     one.ok("vm", "create", "web", "--memory", "32M", "--kernel", "/fake", "--cmdline", "moves=100 stops=100", "--net", "bridge=br17")
+    one.ok("vm", "create", "plain", "--memory", "32M", "--kernel", "/fake", "--no-ha")
     token = {"Authorization": "Bearer " + one.ok("token", "add", "reports", "--role", "viewer")["token"]}
 
     def stats(host, path="stats"):
@@ -32,6 +33,7 @@ def case_any_host_tells_what_vms_use(c):
         return busy and len(answer["nodes"]) == 3 and all(node["memory_bytes"] > 0 for node in answer["nodes"].values())
     for host in c.hosts:
         until(f"{host.name} tells what the VM and all hosts use", lambda host=host: told(host))
+    until("a VM without leases has metrics too", lambda: 24 < (stats(one)["vms"].get("plain", [0])[0] or 0) < 26)
     shown = one.drover("vm", "show", "web").stdout
     need("usage     CPU" in shown and f"machine   version {one.vm('web')['machine']}\n" in shown, shown)
     past = stats(c.hosts[2], "vms/web/stats")

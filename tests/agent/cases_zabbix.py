@@ -126,14 +126,16 @@ def check_later_alerts_are_not_hidden(c, api, templates):
     os.makedirs(f"{c.work}/status/api/v1")
 
     def set_alerts(*kinds):
-        write(f"{c.work}/status/next", json.dumps({"incidents": [], "alerts": [{"kind": kind, "node": None, "summary": "a text"} for kind in kinds]}))
+        alerts = [{"kind": kind.split()[0], "node": None, "vm": kind.partition(" of ")[2] or None, "summary": "a text"} for kind in kinds]
+        write(f"{c.work}/status/next", json.dumps({"incidents": [], "alerts": alerts}))
         os.replace(f"{c.work}/status/next", f"{c.work}/status/api/v1/cluster")
     set_alerts("ups_battery_worn")
     with service(f"{c.work}/status", sys.executable, "-m", "http.server", "--bind", "127.0.0.1", "8081"):
         host = api.add_host("alerts", templates, URL="http://127.0.0.1:8081", TOKEN="unused", INTERVAL="3s", NODATA="1h")
         api.wait_for_problems(host, "alert: ups_battery_worn")
-        set_alerts("ups_battery_worn", "backup_late", "backup_late", "ransomware_suspected")
-        api.wait_for_problems(host, "alert: ups_battery_worn", "alert: backup_late", "service is affected: ransomware_suspected")
+        set_alerts("ups_battery_worn", "backup_late", "backup_late", "ransomware_suspected", "guest_hung of db", "guest_hung of web")
+        api.wait_for_problems(host, "alert: ups_battery_worn", "alert: backup_late", "service is affected: ransomware_suspected",
+                              "alert: guest_hung of db", "alert: guest_hung of web")
         set_alerts()
         api.wait_for_problems(host)
 

@@ -165,7 +165,7 @@ class Host:
     def refused(self, *command, says=""):
         """The command fails with one line on stderr that says what to do."""
         done = self.drover(*command)
-        line = done.stderr.strip()
+        line = done.stderr.rpartition(" is repeated; only its last value is used\n")[2].strip()  # cases override their defaults
         need(done.returncode != 0, f"{self.name}: drover {' '.join(command)} was not refused: {done.stdout.strip()}")
         need(line and "\n" not in line, f"not one line: {line!r}")
         need(says.lower() in line.lower(), f"{says!r} is not in {line!r}")

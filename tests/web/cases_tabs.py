@@ -40,6 +40,11 @@ def case_tabs_have_addresses(c: Cluster) -> None:
         page.shows("Not configured")
         go(page, "hosts/n1/nothing")
         page.until("an unknown tab is the summary", lambda: current_tab(page) == "Summary")
+        go(page, "vms")
+        page.shows("Needs attention 1")  # HA is inactive without fencing
+        one.ok("vm", "set", "web", "--no-ha")
+        page.until("a VM without HA is in order", lambda: "Needs attention 1" not in page.text())
+        go(page, "hosts")
         page.driver.execute_script(WITH_DISK)
         page.driver.execute_script(STAND_IN, {"GET disks*": {"disks": [disk]}})
         one.ok("vm", "set", "web", "--start-order", "1")  # the page reads the VM again

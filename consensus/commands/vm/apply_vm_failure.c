@@ -93,6 +93,8 @@ bool apply_vm_failure_note(struct apply_step *step, Drover__VmRecord *vm, uint64
     STEP_SET_REASON(step, failure, reason, &problem);
     failure->count += failure->count < UINT32_MAX;
     failure->unix_ms = step->command->at_unix_ms;
+    failure->in_transit = step->record->level >= 4 && vm->migration != NULL &&
+                          vm->migration->phase != DROVER__MIGRATION_PHASE__MIGRATION_PHASE_BEGUN;
     return news;
 }
 

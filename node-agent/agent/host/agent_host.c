@@ -805,7 +805,13 @@ void agent_host_leave_alone(struct agent_host *host, Drover__HostLeaving leaving
     }
 }
 
-bool agent_host_vmm_at(const struct agent_host *host, size_t index, const Drover__VmStatus **ret_status)
+void agent_host_refresh(const struct agent_host *host, uint64_t vm_id, uint64_t epoch)
+{
+    vmm_supervisor_refresh(host->supervisor, vm_id, epoch);
+}
+
+bool agent_host_vmm_at(const struct agent_host *host, size_t index,
+                       const Drover__VmStatus **ret_status)
 {
     return host->core != NULL && host_core_vmm_at(host->core, index, ret_status);
 }

@@ -109,6 +109,8 @@ struct agent_readers *agent_host_readers(struct agent_host *host);
 /* Path of the serial port's socket of a VM that runs here: DROVER_ENOTFOUND, DROVER_ELIMIT. */
 int agent_host_serial_path(const struct agent_host *host, uint64_t vm_id, uint64_t epoch,
                            char *ret_path, size_t size);
+/* As vmm_supervisor_refresh(). */
+void agent_host_refresh(const struct agent_host *host, uint64_t vm_id, uint64_t epoch);
 /* As vmm_supervisor_ask_guest(). */
 int agent_host_ask_guest(struct agent_host *host, uint64_t vm_id, uint64_t epoch,
                          const struct guest_agent_question *question, guest_agent_answered answered, void *owner);

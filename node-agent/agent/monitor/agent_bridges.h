@@ -7,7 +7,8 @@ struct agent_bridges;
 struct member_context;
 struct propose;
 
-int agent_bridges_create(const struct member_context *context, struct propose *propose, struct agent_bridges **ret_bridges);
+int agent_bridges_create(const struct member_context *context, struct propose *propose,
+                         struct agent_bridges **ret_bridges);
 void agent_bridges_start(struct agent_bridges *bridges);
 void agent_bridges_close(struct agent_bridges *bridges, void (*closed)(void *owner), void *owner);
 void agent_bridges_free(struct agent_bridges *bridges);

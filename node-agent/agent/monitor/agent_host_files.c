@@ -189,8 +189,10 @@ static void probe(struct agent_host_files *files)
 {
     static const char *const arguments[] = {"/bin/sh", "-c", PROBE, NULL};
     static const struct child_run_ops ops = {.done = on_probed};
-    const struct child_run_order order = {
-        .arguments = arguments, .input = files->paths.data, .input_size = files->paths.size, .limit_ms = PROBE_LIMIT_MS};
+    const struct child_run_order order = {.arguments = arguments,
+                                          .input = files->paths.data,
+                                          .input_size = files->paths.size,
+                                          .limit_ms = PROBE_LIMIT_MS};
     files->due_ms = clock_now_ms() + (uint64_t)PROBE_LEASES * files->context->timing.lease_ms;
     if (files->paths.size == 0) {
         take_answers(files, "");

@@ -7,7 +7,8 @@ struct agent_host_files;
 struct member_context;
 struct propose;
 
-int agent_host_files_create(const struct member_context *context, struct propose *propose, struct agent_host_files **ret_files);
+int agent_host_files_create(const struct member_context *context, struct propose *propose,
+                            struct agent_host_files **ret_files);
 void agent_host_files_start(struct agent_host_files *files);
 void agent_host_files_close(struct agent_host_files *files, void (*closed)(void *owner), void *owner);
 void agent_host_files_free(struct agent_host_files *files);

@@ -191,6 +191,9 @@ static size_t vms_fill(struct agent_metrics *figures, const struct metrics_nics 
             vcpus_fill(&figures->vms[count], status, &figures->vcpus);
             figures->pointers[count] = &figures->vms[count];
             count++;
+            if (status->lease_deadline_ns == 0) { /* the others send their counters with each lease */
+                agent_host_refresh(figures->host, status->vm_id, status->epoch);
+            }
         }
     }
     return count;

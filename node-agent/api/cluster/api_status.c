@@ -257,9 +257,9 @@ static json_t *ha_json(const Drover__ClusterState *record, const struct status *
     }
     return json_pack("{s:b, s:s, s:i, s:s, s:o, s:s, s:s, s:o, s:o, s:o}", "on", verdict->why[0] == '\0', "why",
                      verdict->why, "losses_survived", (int)verdict->losses, "limit", verdict->limit, "not_for",
-                     exceptions_json(&status->census), "why_kind", verdict->why_kind, "state", status_ha_name(status->ha),
-                     "summary", json_text(status->ha_summary), "fencing_ms", number_or_null(status->fencing_ms),
-                     "nodes", hosts);
+                     exceptions_json(&status->census), "why_kind", verdict->why_kind, "state",
+                     status_ha_name(status->ha), "summary", json_text(status->ha_summary), "fencing_ms",
+                     number_or_null(status->fencing_ms), "nodes", hosts);
 }
 
 /* `kept` may be NULL. */

@@ -10,8 +10,9 @@ void json_alert_add(json_t *alerts, const struct json_alert *alert, const char *
     va_start(values, format);
     json_t *text = json_vsprintf(format, values);
     va_end(values);
-    (void)json_array_append_new(alerts, json_pack("{s:s, s:s, s:s?, s:O, s:O}", "area", alert->area, "kind",
-                                                  alert->kind, "node", alert->node, "summary", text, "text", text));
+    (void)json_array_append_new(alerts,
+                                json_pack("{s:s, s:s, s:s?, s:s?, s:O, s:O}", "area", alert->area, "kind", alert->kind,
+                                          "node", alert->node, "vm", alert->vm, "summary", text, "text", text));
     json_decref(text);
 }
 

@@ -8,6 +8,7 @@
 struct json_alert {
     const char *area, *kind; /* part of the API: see docs/openapi.yaml */
     const char *node;        /* NULL: it is about no single host */
+    const char *vm;          /* likewise */
 };
 
 #define JSON_ALERT(...) (&(const struct json_alert){__VA_ARGS__})

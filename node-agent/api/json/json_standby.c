@@ -151,7 +151,8 @@ json_t *json_standby_versions(const Drover__ClusterState *record, const Drover__
     return list;
 }
 
-#define ALERT(name) JSON_ALERT(.area = "standby", .kind = (name))
+#define ALERT(name)             JSON_ALERT(.area = "standby", .kind = (name))
+#define VM_ALERT(what, standby) JSON_ALERT(.area = "standby", .kind = (what), .vm = (standby)->name)
 
 static void warn_site(json_t *list, const Drover__ClusterState *record, const Drover__Site *site, uint64_t now_unix_ms)
 {
@@ -166,32 +167,33 @@ static void warn_site(json_t *list, const Drover__ClusterState *record, const Dr
             char text[ERROR_TEXT_SIZE];
             (void)event_format(standby->ours ? EVENT_SPLIT_BRAIN : EVENT_SPLIT_BRAIN_STILL_RUNS,
                                EVENT_ARGUMENTS(.vm = standby->name, .site = site->name), text);
-            json_alert_add(list, ALERT("split_brain"), "%s", text);
+            json_alert_add(list, VM_ALERT("split_brain", standby), "%s", text);
         }
         if (strcmp(state_of(site, standby, now_unix_ms), "nowhere") == 0 &&
             now_unix_ms > standby->since_unix_ms + STANDBY_WAIT_MS) {
-            json_alert_add(list, ALERT("standby_not_running"), "neither this site nor '%s' is running VM '%s'",
-                           site->name, standby->name);
+            json_alert_add(list, VM_ALERT("standby_not_running", standby),
+                           "neither this site nor '%s' is running VM '%s'", site->name, standby->name);
             json_alert_advise(list, ": run 'drover standby failover %s' at one of them", standby->name);
         }
         if (!standby->ours && standby_heard(standby)->ours && standby->test != NULL &&
             standby->test->problem[0] != '\0') {
-            json_alert_add(list, ALERT("standby_test_failed"), "the standby of VM '%s' failed its boot test",
-                           standby->name);
+            json_alert_add(list, VM_ALERT("standby_test_failed", standby),
+                           "the standby of VM '%s' failed its boot test", standby->name);
             json_alert_advise(list, ": see 'drover standby show %s', and retry with 'drover standby test %s'",
                               standby->name, standby->name);
         }
         if (!standby->ours && standby->vm_id != 0 && !site->dials && standby_heard(standby)->starts &&
             standby_heard(standby)->problem[0] != '\0') {
-            json_alert_add(list, ALERT("standby_start_failed"), "VM '%s' cannot start at site '%s': %s", standby->name,
-                           site->name, REASON_SHOWN(REASON_REPORTED(standby_heard(standby)->problem)));
+            json_alert_add(list, VM_ALERT("standby_start_failed", standby), "VM '%s' cannot start at site '%s': %s",
+                           standby->name, site->name, REASON_SHOWN(REASON_REPORTED(standby_heard(standby)->problem)));
         }
         if (standby_status_is_withheld(standby)) {
-            json_alert_add(list, ALERT("standby_late"), "the replication of VM '%s' is suspended", standby->name);
+            json_alert_add(list, VM_ALERT("standby_late", standby), "the replication of VM '%s' is suspended",
+                           standby->name);
             json_alert_advise(list, ": %s", standby_heard(standby)->problem);
         }
         if (count_held(standby) > 0) {
-            json_alert_add(list, ALERT("ransomware_suspected"),
+            json_alert_add(list, VM_ALERT("ransomware_suspected", standby),
                            "suspected ransomware: VM '%s' of site '%s' has written a lot of data that looks encrypted",
                            standby->name, site->name);
             json_alert_advise(list, ": examine the VM, then run 'drover standby release %s'", standby->name);

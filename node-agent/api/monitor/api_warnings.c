@@ -9,6 +9,7 @@
 #include "consensus/placement/placement_health.h"
 #include "consensus/placement/placement_map.h"
 #include "consensus/placement/placement_processor.h"
+#include "consensus/state/auth/token_expiry.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/backup/offsite.h"
 #include "consensus/state/cluster_state.h"
@@ -110,7 +111,7 @@ static void add_imports(json_t *list, const Drover__ClusterState *view)
         const Drover__ImportRecord *import = view->imports[i];
         long at = import->failed ? record_vm_position(view, import->vm_id) : -1;
         if (at >= 0) {
-            json_alert_add(list, JSON_ALERT(.area = "import", .kind = "import_stalled"),
+            json_alert_add(list, JSON_ALERT(.area = "import", .kind = "import_stalled", .vm = view->vms[at]->spec->name),
                            "the import of VM '%s' has stalled%s: see 'drover import status'", view->vms[at]->spec->name,
                            import->off_unix_ms != 0 ? ", and the VM is not running anywhere" : "");
         }
@@ -123,7 +124,7 @@ static void add_hung_vms(json_t *list, const Drover__ClusterState *view)
     for (size_t i = 0; i < view->n_vms; i++) {
         const Drover__VmRecord *vm = view->vms[i];
         if (vm->hung && vm->owner_host_id != 0) {
-            json_alert_add(list, JSON_ALERT(.area = "vm", .kind = "guest_hung"), "%s",
+            json_alert_add(list, JSON_ALERT(.area = "vm", .kind = "guest_hung", .vm = vm->spec->name), "%s",
                            event_format(EVENT_VM_HUNG, EVENT_ARGUMENTS(.vm = vm->spec->name, .count = MACHINE_HANG_RESETS), text));
         }
     }
@@ -289,7 +290,7 @@ static void add_rule(void *owner, const struct affinity_rule *rule)
     struct broken_rules *rules = owner;
     char text[AFFINITY_TEXT_SIZE];
     if (rules->count++ < RULES_SHOWN_MAX) {
-        json_alert_add(rules->list, JSON_ALERT(.area = "placement", .kind = "affinity_broken"),
+        json_alert_add(rules->list, JSON_ALERT(.area = "placement", .kind = "affinity_broken", .vm = rule->vm->spec->name),
                        "%s: migrate a VM, or change the rule ('drover vm set %s %s')",
                        affinity_describe(rules->state, rule, text), rule->vm->spec->name, affinity_option(rule));
     }
@@ -308,7 +309,7 @@ static void add_placement(json_t *list, const struct cluster_state *state)
         const char *name = view->vms[i]->spec->name;
         if (migration_tries_exhausted(view->vms[i])) {
             json_alert_add(
-                list, JSON_ALERT(.area = "placement", .kind = "migration_failing"),
+                list, JSON_ALERT(.area = "placement", .kind = "migration_failing", .vm = name),
                 "VM '%s' cannot leave its host: its live migration failed %u times (see 'drover events --vm %s')", name,
                 MIGRATION_TRIES_MAX, name);
         }
@@ -326,6 +327,19 @@ static void add_disputed(json_t *list, const struct cluster_state *state, const 
                            host->name, disk->name);
             json_alert_advise(list, ": check the guest's data, and then run 'drover disk release-replica %s %s'",
                               disk->name, host->name);
+        }
+    }
+}
+
+static void add_tokens(json_t *list, const Drover__ClusterState *view, uint64_t now_unix_ms)
+{
+    char text[ERROR_TEXT_SIZE];
+    for (size_t i = 0; i < view->n_access_tokens; i++) {
+        const Drover__AccessTokenRecord *token = view->access_tokens[i];
+        if (token_expiry_is_near(token, now_unix_ms)) {
+            json_alert_add(list, JSON_ALERT(.area = "auth", .kind = "token_expiring"), "%s",
+                           event_format(EVENT_API_TOKEN_EXPIRES,
+                                        EVENT_ARGUMENTS(.token = token->name, .unix_ms = token->expires_unix_ms), text));
         }
     }
 }
@@ -362,5 +376,6 @@ json_t *api_alerts(const struct cluster_state *state, uint64_t now_unix_ms)
     add_imports(list, view);
     json_standby_alerts(list, view, now_unix_ms);
     add_notify(list, view);
+    add_tokens(list, view, now_unix_ms);
     return list;
 }

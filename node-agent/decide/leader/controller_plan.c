@@ -98,7 +98,8 @@ static bool is_in_failover(const struct placement_plan *plan, const struct clust
         if (vm != NULL && request->need == PLACEMENT_NEED_START && !request->deferred &&
             placement_plan_needs_start(record, vm)) {
             known++;
-            unfinished |= request->host_id != 0 && vm->proof_index != 0 && placement_failures(vm, request->host_id) == 0;
+            unfinished |=
+                request->host_id != 0 && vm->proof_index != 0 && placement_failures(vm, request->host_id) == 0;
         }
     }
     return unfinished && known == waiting;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node-agent/decide/monitor/alerts.h"
+#include "consensus/state/auth/token_expiry.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/monitor/certificate_events.h"
 #include "consensus/state/monitor/clock_events.h"
@@ -99,6 +100,31 @@ static bool look_certificate(const Drover__ClusterState *view, size_t position, 
     return true;
 }
 
+static bool is_expiry_told(const Drover__ClusterState *view, const Drover__AccessTokenRecord *token)
+{
+    for (size_t i = view->n_events; i > 0; i--) {
+        const Drover__EventArguments *told = view->events[i - 1]->arguments;
+        if (view->events[i - 1]->message == EVENT_API_TOKEN_EXPIRES && told != NULL &&
+            told->unix_ms == token->expires_unix_ms && strcmp(told->token, token->name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool look_tokens(const Drover__ClusterState *view, uint64_t now_unix_ms, struct alerts_event *ret_event)
+{
+    for (size_t i = 0; view->level >= 4 && i < view->n_access_tokens; i++) {
+        const Drover__AccessTokenRecord *token = view->access_tokens[i];
+        if (token_expiry_is_near(token, now_unix_ms) && !is_expiry_told(view, token)) {
+            ret_event->message = EVENT_API_TOKEN_EXPIRES;
+            ret_event->arguments = (struct event_arguments){.token = token->name, .unix_ms = token->expires_unix_ms};
+            return true;
+        }
+    }
+    return false;
+}
+
 static void describe(int64_t off_ms, struct event_arguments *arguments)
 {
     uint64_t minutes = (uint64_t)(off_ms < 0 ? -off_ms : off_ms) / (60 * MS_PER_S), hours = minutes / 60;
@@ -175,5 +201,6 @@ bool alerts_next(struct alerts_memory *memory, const struct cluster_state *state
         }
     }
     return look_ha(memory, view, facts, ret_event) || look_backups(view, facts->now_unix_ms, ret_event) ||
-           look_copies(view, facts->now_unix_ms, ret_event) || look_backup_limit(view, ret_event);
+           look_copies(view, facts->now_unix_ms, ret_event) || look_backup_limit(view, ret_event) ||
+           look_tokens(view, facts->now_unix_ms, ret_event);
 }

@@ -53,6 +53,7 @@ static const struct trouble {
     {"cluster.new_defaults", {NULL}, false},
     {"quorum.lost", {"quorum.restored"}, false},
     {"cluster.ha_lost", {"cluster.ha"}, false},
+    {"token.expiring", {NULL}, false},
     {"directory.away", {"directory.back"}, true},
     {"vm.panicked", {NULL}, false},
     {"vm.hang_reset", {NULL}, false},

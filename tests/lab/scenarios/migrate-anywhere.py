@@ -31,12 +31,13 @@ def predict(s: scenario.Scenario, guest: scenario.Guest, target: str, pair: set[
 
 
 def lack_bridge(s: scenario.Scenario, guest: scenario.Guest, target: str, pair: set[str]) -> None:
-    """No host reports a bridge without an uplink, so only the target can tell."""
+    """The leader refuses. If the report is late, the target does, before any data is copied."""
     s.lab.host(target).run(f"ip link delete {BRIDGE}")
     said = guest.host.run(["drover", "vm", "migrate", guest.name, "--to", target], timeout=120, check=False)
     s.say(said.err)
-    s.check(said.status != 0 and f"replicas could not move there (that host lacks bridge {BRIDGE}" in said.err, f"it says {said.err}")
+    s.check(said.status != 0 and f"bridge {BRIDGE}" in said.err, f"it says {said.err}")
     s.lab.host(target).run(MAKE_BRIDGE)
+    guest.host.run(f"until drover vm migrate {guest.name} --to {target} --predict; do sleep 1; done", timeout=120)  # the host has reported it
     own_disks.wait_pair(s, guest, pair)
 
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A VM needs a bridge that only two of three hosts have. The host of the VM loses its power: the VM comes up on the one that can
-start it, though the other one is asked first, and its record says what was missing there."""
+start it, and the other one is not asked."""
 import time
 
 from lab.scenario import Scenario
@@ -29,9 +29,7 @@ def run(s: Scenario) -> None:
     s.event_figures(fault_unix, after, guest.name)
     s.check(vm["host"] == last.name, f"it runs on {vm['host']}")
     asked = [e["node"] for e in s.cluster.events(after) if e["kind"] == "vm.assigned"]
-    s.check(asked == [lacking.name, last.name], f"these were to start it: {asked}")
-    reasons = {failure["host"]: failure["reason"] for failure in vm["failures"]}
-    s.check(f"bridge {BRIDGE} does not exist on host '{lacking.name}'" in reasons.get(lacking.name, ""), f"the record says {reasons}")
+    s.check(asked == [last.name], f"these were to start it: {asked}")
     s.say(last.run(f"drover vm show --why {guest.name}").out.strip())
     # A drain finds nobody who can take it while the first one is away, and does it no harm; then it ends.
     first.power_on()

@@ -56,6 +56,22 @@ static void test_a_minute_is_meant_to_its_end(void **state)
     }
 }
 
+static void test_iso_times_and_starts(void **state)
+{
+    const char *const same[] = {"2026-12-20T13:00:05Z",      "2026-12-20T13:00:05.123Z",
+                                "2026-12-20T14:00:05",       "2026-12-20T14:00:05.123456+0100",
+                                "2026-12-20 08:00:05-05:00", "2026-12-20 13:00:05 UTC"};
+    live_in("Europe/Berlin");
+    for (size_t i = 0; i < sizeof(same) / sizeof(same[0]); i++) {
+        assert_int_equal(time_text_read_start(same[i]), UINT64_C(1797771605000));
+        assert_int_equal(time_text_read(same[i]), UINT64_C(1797771605999));
+    }
+    assert_int_equal(time_text_read_start("2026-12-20T08:00-05:00"), UINT64_C(1797771600000));
+    assert_int_equal(time_text_read("2026-10-25") + 1 - time_text_read_start("2026-10-25"), 25 * HOUR_MS);
+    uint64_t first_ms = time_text_read("now") - 999, then_ms = time_text_read_start("2h ago");
+    assert_in_range(then_ms + 2 * HOUR_MS, first_ms, time_text_read("now"));
+}
+
 static void test_what_is_no_time_is_refused(void **state)
 {
     const char *const wrong[] = {"",
@@ -114,7 +130,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_times_say_their_zone),         cmocka_unit_test(test_what_is_shown_can_be_typed),
         cmocka_unit_test(test_a_minute_is_meant_to_its_end), cmocka_unit_test(test_days_have_names),
-        cmocka_unit_test(test_what_is_no_time_is_refused),
+        cmocka_unit_test(test_iso_times_and_starts),         cmocka_unit_test(test_what_is_no_time_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

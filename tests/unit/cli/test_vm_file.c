@@ -134,6 +134,20 @@ static void test_bad_files_are_refused_with_a_reason(void **state)
     assert_refused("name: a\ncpus\xc2\xa0: 2\n", ":2: no-break space");
 }
 
+static void test_aliases_are_bounded(void **state)
+{
+    char text[2048] = "a0: &a0 [x, x]\n";
+    for (unsigned i = 1; i < 40; i++) {
+        size_t used = strlen(text);
+        (void)snprintf(text + used, sizeof(text) - used, "a%u: &a%u [*a%u, *a%u]\n", i, i, i - 1, i - 1);
+    }
+    assert_refused(text, "aliases expand");
+    assert_refused("a: &a [*a]\n", "invalid alias");
+    assert_refused("a: [x]\nb: */a\n", "invalid alias");
+    assert_refused("cmdline: \"a\\0b\"\n", "NUL");
+    assert_vm("name: &n web\ntags: *n\n", json_pack("{s:s, s:s}", "name", "web", "tags", "web"));
+}
+
 static void test_a_refused_field_finds_its_line(void **state)
 {
     static const char text[] = "name: web\nmemory: 5\ncolour: red\n"
@@ -176,6 +190,7 @@ int main(void)
         cmocka_unit_test(test_each_document_is_a_vm),
         cmocka_unit_test(test_any_unicode_is_read),
         cmocka_unit_test(test_bad_files_are_refused_with_a_reason),
+        cmocka_unit_test(test_aliases_are_bounded),
         cmocka_unit_test(test_a_refused_field_finds_its_line),
         cmocka_unit_test(test_missing_file_is_named),
     };

@@ -239,6 +239,12 @@ tests_unit_node_agent_decide_test_quorum_outage_SOURCES = tests/unit/node-agent/
 	tests/unit/support/small_cluster.c tests/unit/support/small_cluster.h tests/unit/support/unit.h
 tests_unit_node_agent_decide_test_quorum_outage_LDADD = $(DECIDE_LIBS)
 
+check_PROGRAMS += tests/unit/node-agent/status/test_failover
+tests_unit_node_agent_status_test_failover_SOURCES = tests/unit/node-agent/status/test_failover.c \
+	tests/unit/support/disk_world.c tests/unit/support/disk_world.h tests/unit/support/cluster_world.c \
+	tests/unit/support/cluster_world.h tests/unit/support/unit.h
+tests_unit_node_agent_status_test_failover_LDADD = $(DECIDE_LIBS)
+
 check_PROGRAMS += tests/unit/node-agent/status/test_status
 tests_unit_node_agent_status_test_status_SOURCES = tests/unit/node-agent/status/test_status.c \
 	tests/unit/support/disk_world.c tests/unit/support/disk_world.h tests/unit/support/cluster_world.c \

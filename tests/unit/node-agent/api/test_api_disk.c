@@ -259,7 +259,7 @@ static void test_a_copy_on_a_dead_device_does_not_count(void **state)
         tell_storage(f, other_id, dead ? "it gives errors" : "");
         json_t *ha = json_object_get(ask(f, "GET", "/cluster", NULL, 200), "ha");
         assert_false(dead && json_is_true(json_object_get(ha, "on")));
-        assert_int_equal(strstr(text_of(ha, "why"), "has failed") != NULL, dead);
+        assert_int_equal(strstr(text_of(ha, "why"), "is unavailable") != NULL, dead);
         assert_int_equal(json_array_size(json_object_get(ha, "not_for")), dead);
         assert_string_equal(text_of(ask(f, "GET", "/disks/web", NULL, 200), "state"), dead ? "degraded" : "ready");
         assert_int_equal(preflight_disks(f->backend.state, why), !dead); /* no update reboots the other host */

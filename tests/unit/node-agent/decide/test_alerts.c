@@ -96,6 +96,24 @@ static void test_a_short_lifetime_is_no_alert_while_acme_works(void **state)
     assert_told(f, "host.certificate_ends", "expired on");
 }
 
+static void test_a_token_that_expires_is_told_once(void **state)
+{
+    struct fixture *f = *state;
+    Drover__AccessTokenAdd token = DROVER__ACCESS_TOKEN_ADD__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    token.name = (char[]){"zabbix"};
+    token.role = DROVER__USER_ROLE__USER_ROLE_VIEWER;
+    token.secret_sha256 = (ProtobufCBinaryData){32, (uint8_t[32]){1}};
+    token.expires_unix_ms = (NOW_S + 90 * DAY_S) * 1000;
+    command.what_case = DROVER__COMMAND__WHAT_ACCESS_TOKEN_ADD;
+    command.access_token_add = &token;
+    assert_int_equal(small_cluster_apply(&f->cluster, &command), 0);
+    f->facts.now_unix_ms = (NOW_S + 75 * DAY_S) * 1000;
+    assert_false(look(f));
+    f->facts.now_unix_ms = (NOW_S + 77 * DAY_S) * 1000;
+    assert_told(f, "token.expiring", "zabbix");
+}
+
 static void test_only_a_cluster_that_could_lose_a_host_can_lose_that(void **state)
 {
     struct fixture *f = *state;
@@ -195,6 +213,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_the_backup_limit_is_announced, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_short_lifetime_is_no_alert_while_acme_works, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_wrong_clock_is_told_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_token_that_expires_is_told_once, setup, teardown),
         cmocka_unit_test_setup_teardown(test_only_a_cluster_that_could_lose_a_host_can_lose_that, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

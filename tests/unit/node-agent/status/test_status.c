@@ -125,6 +125,31 @@ static void assert_protection(struct fixture *f, uint64_t vm_id, enum protection
     assert_int_equal(protection.state, expected);
 }
 
+static void test_vms_are_unavailable_after_a_reset_until_they_run(void **state)
+{
+    struct fixture *f = *state;
+    assert_done(world_host_up(&f->world, 3, "next-boot", "next-run"));
+    assert_int_equal(judge(f)->census.unavailable_count, 2);
+    assert_int_equal(f->status->incidents[0]->kind, INCIDENT_VMS_UNAVAILABLE);
+    assert_done(world_started(&f->world, f->db_id, world_vm(&f->world, f->db_id)->epoch, 3));
+    assert_int_equal(judge(f)->census.unavailable_count, 1);
+}
+
+static void test_a_rebooting_vm_is_protected_and_missed(void **state)
+{
+    struct fixture *f = *state;
+    Drover__VmRestart restart = DROVER__VM_RESTART__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    restart.vm_id = f->db_id;
+    command.what_case = DROVER__COMMAND__WHAT_VM_RESTART;
+    command.vm_restart = &restart;
+    assert_done(world_apply(&f->world, &command));
+    assert_protection(f, f->db_id, PROTECTION_ACTIVE, "");
+    assert_int_equal(f->status->incident_count, 0);
+    fall_silent(f, 3, 4000);
+    assert_int_equal(judge(f)->census.unavailable_count, 2);
+}
+
 static void test_a_healthy_cluster_has_no_incident(void **state)
 {
     struct fixture *f = *state;
@@ -446,6 +471,8 @@ static void test_long_lists_of_names_are_cut(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(test_vms_are_unavailable_after_a_reset_until_they_run),
+        TEST(test_a_rebooting_vm_is_protected_and_missed),
         TEST(test_a_healthy_cluster_has_no_incident),
         TEST(test_a_failover_is_followed_to_its_end),
         TEST(test_a_vm_that_was_handed_over_to_a_failed_host_is_unavailable),
