@@ -4399,7 +4399,7 @@ components:
             on: {type: boolean, description: Every running HA VM would fail over after the loss of any one host}
             why: {type: string, description: Why HA is inactive}
             why_kind: {type: string, enum: ["", quorum, fencing, placement], description: "Category of `why`"}
-            losses_survived: {type: integer, description: "Number of simultaneous failures of arbitrary hosts that HA covers. At most three are simulated, and fewer with thousands of VMs on many hosts"}
+            losses_survived: {type: integer, description: "Number of simultaneous failures of arbitrary hosts that HA covers. At most three are simulated, and fewer with many VMs on many hosts"}
             limit: {type: string, description: "What would happen after one more host failure, such as a VM for which no host has capacity"}
             state: {type: string, enum: [active, inactive, failing_over], description: "HA as it is in effect. `inactive`: at least one HA VM would not fail over, or a host cannot be fenced"}
             summary: {type: string, description: "The reason for `state` in a few words"}

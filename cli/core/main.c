@@ -69,11 +69,15 @@ static bool read_token(const char *path, char ret_token[TOKEN_SIZE])
     return found;
 }
 
+static bool is_check(int argc, char **argv);
+
 static int parse_global(struct client_config *config, char token[TOKEN_SIZE], int argc, char **argv)
 {
+    /* Monitoring systems append their arguments to a plugin's defaults, and would take a warning for its result. */
+    const char *quiet = is_check(argc, argv) ? "socket,url,ca,cert,key,token-file,request-id" : "";
     int option;
     optind = 0;
-    while ((option = options_next(argc, argv, "+:h", options, NULL)) != -1) {
+    while ((option = options_next_of(argc, argv, "+:h", options, NULL, quiet)) != -1) {
         switch (option) {
         case OPTION_SOCKET:
             config->socket_path = optarg;

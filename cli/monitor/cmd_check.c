@@ -360,7 +360,8 @@ static int parse(struct check *check, int argc, char **argv)
         {NULL, 0, NULL, 0},
     };
     int option, status = CLI_OK;
-    while (status == CLI_OK && (option = options_next_of(argc, argv, ":w:c:t:", known, NULL, "ignore")) != -1) {
+    while (status == CLI_OK &&
+           (option = options_next_of(argc, argv, ":w:c:t:", known, NULL, "ignore,warning,critical,timeout")) != -1) {
         status = option == OPTION_NODE     ? take_name("--node", &check->node)
                  : option == OPTION_VM     ? take_name("--vm", &check->vm)
                  : option == OPTION_IGNORE ? take_ignored(check)

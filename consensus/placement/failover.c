@@ -14,7 +14,7 @@
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/vm/late_writes.h"
 
-#define STARTS_MAX 65536u /* that are planned for one number of simultaneous failures */
+#define STARTS_MAX 32768u /* that are planned for one number of simultaneous failures */
 
 /* The cluster without some hosts. */
 struct trial {
@@ -22,6 +22,7 @@ struct trial {
     const struct placement_view *view;       /* of the cluster as it is */
     struct placement_map map;                /* likewise */
     uint32_t lost;                           /* bit i: the host at position i */
+    bool aborted;                            /* migrations from lost hosts end before the fencing, and not after it */
     bool settled;                            /* running migrations count as finished */
     const struct placement_change *migrated; /* so does this one; NULL: none */
     uint64_t *places;                        /* placement_map.places; NULL: affinity rules are left out */
@@ -168,13 +169,24 @@ static uint64_t place_of(const struct trial *trial, const Drover__VmRecord *vm)
 /* A migrating VM stays with its fenced source until the target has ended the migration. */
 static bool is_late(const struct trial *trial, const Drover__VmRecord *vm)
 {
-    return !trial->settled && vm->migration != NULL && !is_lost(trial, vm->migration->target_host_id);
+    return !trial->settled && !trial->aborted && vm->migration != NULL &&
+           !is_lost(trial, vm->migration->target_host_id);
 }
 
 static bool is_served(const struct trial *trial, const Drover__VmRecord *released, uint64_t host_id)
 {
     const Drover__HostRecord *host = cluster_state_host(trial->map.state, host_id);
     return host != NULL && cause_at_start(trial, released, host) == HA_CAUSE_NONE;
+}
+
+static bool is_noted(const struct trial *trial, uint64_t vm_id)
+{
+    for (size_t i = trial->forecast->stranded_count; trial->aborted && i > 0; i--) {
+        if (trial->forecast->stranded[i - 1].vm_id == vm_id) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void note_stranded(struct trial *trial, const struct placement_map *map, const struct placement_plan *plan)
@@ -189,11 +201,27 @@ static void note_stranded(struct trial *trial, const struct placement_map *map, 
         if (trial->stranded_count++ == 0) {
             trial->first = explain(trial, map, released);
         }
-        if (trial->forecast != NULL && vm->owner_host_id == trial->host_id &&
+        if (trial->forecast != NULL && vm->owner_host_id == trial->host_id && !is_noted(trial, vm->vm_id) &&
             cause_in_vm(map->state, vm) == HA_CAUSE_NONE) {
             trial->forecast->stranded[trial->forecast->stranded_count++] = explain(trial, map, released);
         }
     }
+}
+
+/* Frees the targets' memory of the migrations from lost hosts. Returns whether there are any. */
+static bool abort_migrations(const struct trial *trial, struct placement_map *map)
+{
+    const struct cluster_vms *moving = cluster_state_vms(map->state, CLUSTER_VMS_MOVING);
+    bool any = false;
+    for (size_t i = 0; !trial->settled && i < moving->count; i++) {
+        const Drover__VmRecord *vm = moving->at[i];
+        long at = record_host_position(trial->record, placement_place(vm));
+        if (at >= 0 && vm->spec->ha && is_lost(trial, vm->owner_host_id)) {
+            placement_map_release(map, (size_t)at, vm->spec);
+            any = true;
+        }
+    }
+    return any;
 }
 
 /* Carries the plan out, and plans for the VMs that it has left and those whose migrations end afterwards. */
@@ -211,23 +239,22 @@ static int plan_late(const struct trial *trial, struct placement_map *map, struc
         }
     }
     plan->count = kept;
+    (void)abort_migrations(trial, map); /* there are some */
     const struct cluster_vms *moving = cluster_state_vms(map->state, CLUSTER_VMS_MOVING);
     for (size_t i = 0; i < moving->count; i++) {
         const Drover__VmRecord *vm = moving->at[i];
         if (is_lost(trial, vm->owner_host_id) && is_late(trial, vm) && is_restarted(trial->record, vm)) {
-            placement_map_release(map, (size_t)record_host_position(trial->record, placement_place(vm)), vm->spec);
             placement_plan_add(plan, (struct placement_request){.vm_id = vm->vm_id, .need = PLACEMENT_NEED_START});
         }
     }
     return placement_plan_solve_map(plan, map);
 }
 
-static int play(struct trial *trial)
+static int play_once(struct trial *trial, struct placement_map map)
 {
     const struct placement_view left = {is_left, trial};
     CLEANUP(placement_plan_done)
-    struct placement_plan plan = {.any_hosts = true, .without_rules = trial->places == NULL};
-    struct placement_map map = trial->map;
+    struct placement_plan plan = {.without_rules = trial->places == NULL};
     bool late = false;
     map.view = &left;
     map.places = trial->places;
@@ -246,11 +273,22 @@ static int play(struct trial *trial)
     if (plan.count > 0 || late) {
         placement_plan_add_starts(&plan, map.state);
     }
+    plan.any_hosts = !late; /* else they decide what is left for the late ones */
     int rv = placement_plan_solve_map(&plan, &map);
     rv = rv == 0 && late ? plan_late(trial, &map, &plan) : rv;
-    trial->stranded_count = 0;
     note_stranded(trial, &map, &plan);
     return rv;
+}
+
+/* Nobody knows when a migration's target gives up, so a VM must get a host in either case. */
+static int play(struct trial *trial)
+{
+    struct placement_map map = trial->map;
+    trial->stranded_count = 0;
+    trial->aborted = false;
+    int rv = play_once(trial, map);
+    trial->aborted = abort_migrations(trial, &map);
+    return rv == 0 && trial->aborted ? play_once(trial, map) : rv;
 }
 
 static void trial_init(struct trial *trial, const struct cluster_state *state, const struct placement_view *view)

@@ -223,6 +223,9 @@ static uint32_t place(struct controller *controller, const struct cluster_state 
     if (attempt != NULL && gives_up(controller, state, attempt, vm, fits ? host_id : 0, now_ms)) {
         return controller->timing.renew_ms;
     }
+    if (!fits && host_id != 0 && vm->proof_index != 0) {
+        controller->plan.made_ms = 0; /* the plan of this failover is out of date */
+    }
     if (attempt != NULL && !fits) {
         tell_waiting(controller, state, attempt, vm, now_ms);
         attempt->next_ms = now_ms + controller->timing.confirm_retry_ms;
@@ -278,7 +281,7 @@ static uint32_t place_homeless(struct controller *controller,
     for (size_t i = 0; plan != NULL && i < plan->count && controller_flights(controller) < CONTROLLER_FLIGHTS_MAX; i++) {
         const struct placement_request *request = &plan->requests[i];
         const Drover__VmRecord *vm = cluster_state_vm(state, request->vm_id);
-        if (request->need == PLACEMENT_NEED_START && needs_start(state, vm)) {
+        if (request->need == PLACEMENT_NEED_START && !request->deferred && needs_start(state, vm)) {
             uint32_t try_ms = wait_for_try(controller, vm, now_ms);
             wait_ms = smaller(wait_ms, try_ms != 0 ? try_ms : place(controller, state, vm, request->host_id, now_ms));
         }

@@ -80,29 +80,21 @@ static void expect_failovers(const struct cluster_state *state, uint32_t leased,
 }
 
 /*
- * The plan has a failover left to do, and knows all VMs that wait. It is then followed to its end, because it is what
- * the forecast has promised: a new plan for the remaining VMs may leave other ones down.
+ * A plan with failovers is followed to its end, because it is what the forecast has promised: a new plan for the
+ * remaining VMs may leave other ones down.
  */
 static bool is_in_failover(const struct placement_plan *plan, const struct cluster_state *state)
 {
-    const Drover__ClusterState *record = cluster_state_view(state);
-    const struct cluster_vms *vms = cluster_state_vms(state, CLUSTER_VMS_STARTING);
-    size_t waiting = 0, known = 0;
-    bool unfinished = false;
-    for (size_t i = 0; i < vms->count; i++) {
-        waiting += placement_plan_needs_start(record, vms->at[i]);
-    }
-    for (size_t i = 0; waiting > 0 && i < plan->count; i++) {
+    for (size_t i = 0; i < plan->count; i++) {
         const struct placement_request *request = &plan->requests[i];
-        const Drover__VmRecord *vm = cluster_state_vm(state, request->vm_id);
-        if (vm != NULL && request->need == PLACEMENT_NEED_START && !request->deferred &&
-            placement_plan_needs_start(record, vm)) {
-            known++;
-            unfinished |=
-                request->host_id != 0 && vm->proof_index != 0 && placement_failures(vm, request->host_id) == 0;
+        bool starts = request->need == PLACEMENT_NEED_START && !request->deferred && request->host_id != 0;
+        const Drover__VmRecord *vm = starts ? cluster_state_vm(state, request->vm_id) : NULL;
+        if (vm != NULL && vm->proof_index != 0 && placement_failures(vm, request->host_id) == 0 &&
+            placement_plan_needs_start(cluster_state_view(state), vm)) {
+            return true;
         }
     }
-    return unfinished && known == waiting;
+    return false;
 }
 
 /*

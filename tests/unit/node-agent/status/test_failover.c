@@ -42,7 +42,7 @@ struct fixture {
     unsigned seed, random, host_count, oddity; /* one VM in `oddity` has each peculiarity */
     struct host hosts[HOSTS_MAX + 1];          /* by ID */
     uint64_t broken_on[VMS_MAX + 1];           /* by VM: a host that cannot start it */
-    bool uncertain;                            /* a VM may start in spite of the forecast: by a retry or a fallback */
+    bool uncertain; /* a VM may start in spite of the forecast: by retry, fallback or timing */
     struct protection_forecast forecast;
     enum protection_state claims[VMS_MAX + 1];
     uint64_t owners[VMS_MAX + 1];
@@ -55,7 +55,7 @@ struct fixture {
 };
 
 struct totals {
-    unsigned first, seeds, failures, sets, active, inactive, pessimistic;
+    unsigned first, seeds, failures, sets, active, inactive, pessimistic, wrong;
     uint32_t causes;
 };
 
@@ -228,15 +228,25 @@ static uint64_t create_vm(struct fixture *f, unsigned number)
     return f->world.result.result_id;
 }
 
+static int assign(struct fixture *f, uint64_t vm_id, uint64_t host_id)
+{
+    Drover__VmAssign order = DROVER__VM_ASSIGN__INIT;
+    order.vm_id = vm_id;
+    order.expected_epoch_high = world_vm(&f->world, vm_id)->epoch_high;
+    order.host_id = host_id;
+    order.machine = 4;
+    return APPLY(f, vm_assign, VM_ASSIGN, &order);
+}
+
 static bool run_somewhere(struct fixture *f, uint64_t vm_id)
 {
     for (unsigned i = 0, first = draw(f, f->host_count); i < f->host_count; i++) {
         uint64_t host_id = 1 + (first + i) % f->host_count;
-        if (i == 0 && draw(f, 3 * f->oddity) == 0 && world_assign(&f->world, vm_id, host_id) == 0) {
+        if (i == 0 && draw(f, 3 * f->oddity) == 0 && assign(f, vm_id, host_id) == 0) {
             f->broken_on[vm_id] = host_id;
             f->uncertain = true;
             assert_false(start(f, vm_id));
-        } else if (has_needs(f, world_vm(&f->world, vm_id), host_id) && world_assign(&f->world, vm_id, host_id) == 0) {
+        } else if (has_needs(f, world_vm(&f->world, vm_id), host_id) && assign(f, vm_id, host_id) == 0) {
             return start(f, vm_id);
         }
     }
@@ -270,7 +280,7 @@ static void disturb(struct fixture *f, uint64_t vm_id)
     } else if (kind == 3) {
         assert_done(world_apply(&f->world, late_report(f->world.state, vm_id, DROVER__LATE_CAUSE__LATE_SOFT_NFS)));
     } else if (kind == 4) {
-        (void)world_begin(&f->world, vm_id, 1 + draw(f, f->host_count));
+        f->uncertain |= world_begin(&f->world, vm_id, 1 + draw(f, f->host_count)) == 0;
     } else if (kind == 5) {
         restart.spec = NULL;
         assert_done(APPLY(f, vm_restart, VM_RESTART, &restart));
@@ -447,8 +457,9 @@ static void compare(const struct fixture *f, struct totals *totals)
             continue;
         }
         if (active ? !runs : runs && !f->uncertain) {
-            fail_msg("seed %u, hosts %#x: HA of %s was %s, but the VM %s", f->seed, f->silent, vm->spec->name,
-                     protection_state_name(f->claims[vm_id]), runs ? "runs" : "is down");
+            totals->wrong++;
+            print_error("seed %u, hosts %#x: HA of %s was %s, but the VM %s\n", f->seed, f->silent, vm->spec->name,
+                        protection_state_name(f->claims[vm_id]), runs ? "runs" : "is down");
         }
         totals->active += active;
         totals->inactive += !active;
@@ -485,6 +496,7 @@ static void test_the_ha_state_is_what_happens(void **state)
     }
     print_message("%u single and %u double failures: %u VMs active, %u inactive, of which %u ran\n", totals->failures,
                   totals->sets, totals->active, totals->inactive, totals->pessimistic);
+    assert_int_equal(totals->wrong, 0);
     const uint32_t not_generated =
         1u << HA_CAUSE_NO_HOST | 1u << HA_CAUSE_OFFLINE | 1u << HA_CAUSE_MACHINE | 1u << HA_CAUSE_SITE;
     if (totals->seeds >= SEEDS) {
