@@ -271,6 +271,21 @@ static void test_a_host_with_nothing_to_install_is_left_alone(void **state)
     assert_int_equal(world_event_count(world, "host.draining"), 0);
 }
 
+static void test_a_crash_during_the_drain_stops_the_update(void **state)
+{
+    struct world *world = *state;
+    const struct leader leader = {.host_id = 1};
+
+    world_hosts(world, 3);
+    (void)world_running_vm(world, "web", 2, true);
+    assert_done(begin(world, false, false, false));
+    all_look(world, "kernel 7 needs it");
+    settle(world, &leader);
+    assert_done(world_host_up(world, 2, "second", "a"));
+    assert_string_equal(plan_of(world)->problem, "task_host_failed");
+    assert_false(world_host(world, 2)->draining);
+}
+
 static void test_its_vms_leave_first_and_are_waited_for(void **state)
 {
     struct world *world = *state;
@@ -1317,6 +1332,7 @@ int main(void)
         STATE_TEST(test_one_host_after_the_other_and_the_leader_last),
         STATE_TEST(test_a_host_with_nothing_to_install_is_left_alone),
         STATE_TEST(test_its_vms_leave_first_and_are_waited_for),
+        STATE_TEST(test_a_crash_during_the_drain_stops_the_update),
         STATE_TEST(test_another_leader_goes_on_and_does_nothing_twice),
         STATE_TEST(test_none_is_touched_while_another_one_is_away),
         STATE_TEST(test_a_host_that_does_not_come_back_ends_it),
