@@ -1,8 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Shutdowns, drains and batches that meet a later request, or lose their client, their leader or their host."""
+import os
+import signal
+import subprocess
 from typing import Any
 
 from cases_reboot import FAKE, restart
+from cases_release import older_programs
 from cases_upgrade import Api
 from loopback import Host, need, until
 
@@ -37,6 +41,27 @@ def case_cancelled_shutdowns_end_their_commands(c: Any) -> None:
         need((one.vm("web")["wanted"], one.vm("web")["epoch"]) == ("running", 1), f"{command} has stopped the VM")
     one.ok("vm", "kill", "web", "--no-wait")
     one.ok("vm", "delete", "web")
+
+
+def case_late_kill_of_the_released_cli_is_refused(c: Any) -> None:
+    """That CLI keeps the time itself. Without a cancellation, it still powers the guest off."""
+    restart(c, "--vmm-path", FAKE)
+    one = c.hosts[0]
+    create(one, "web", SLOW)
+    command = [os.path.join(older_programs("2114098e"), "drover"), "--socket", one.socket, "cluster", "shutdown", "--stop"]
+    with subprocess.Popen([*command, "10"], stderr=subprocess.PIPE, text=True) as client:
+        need(client.stderr is not None and "web" in client.stderr.readline(), "it does not wait for the VM")
+        client.send_signal(signal.SIGSTOP)
+        try:
+            one.ok("cluster", "shutdown", "--undo")
+        finally:
+            client.send_signal(signal.SIGCONT)
+        said = client.communicate(timeout=60)[1]
+    need(client.returncode == 1 and "cluster_shutdown-" in said, said)
+    need((one.vm("web")["host"], one.vm("web")["epoch"]) == (one.name, 1), "the VM was powered off")
+    done = subprocess.run([*command, "1"], capture_output=True, text=True, timeout=120, check=False)
+    need(done.returncode == 0, done.stderr)
+    until("the guest is off", lambda: not one.vmms())
 
 
 def case_cluster_shutdown_outlives_client_and_leader(c: Any) -> None:
@@ -99,4 +124,4 @@ def case_cluster_runs_sequences(c: Any) -> None:
 
 
 CASES = [case_cancelled_shutdowns_end_their_commands, case_cluster_shutdown_outlives_client_and_leader,
-         case_drain_meets_a_cancellation_and_a_failure, case_cluster_runs_sequences]
+         case_drain_meets_a_cancellation_and_a_failure, case_cluster_runs_sequences, case_late_kill_of_the_released_cli_is_refused]
