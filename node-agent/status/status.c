@@ -130,6 +130,16 @@ static bool find_shutdown(struct census *census, size_t which, struct incident *
     if (running.count > 0) {
         incident_add_line(&incident->steps, INCIDENT_MARK_RUNNING, "Shut down %s", INCIDENT_NAMES(&running));
     }
+    struct incident_names awaited = {0};
+    for (size_t i = 0; i < record->n_hosts; i++) {
+        if (record->hosts[i]->shutdown_hold != DROVER__SHUTDOWN_HOLD__SHUTDOWN_HOLD_BOOTED) {
+            incident_names_add(&awaited, record->hosts[i]->name);
+        }
+    }
+    if (awaited.count < record->n_hosts) {
+        incident_add_line(&incident->impact, INCIDENT_MARK_CRITICAL, "Too few hosts have booted: waiting for %s.",
+                          INCIDENT_NAMES(&awaited));
+    }
     incident_set(incident->action, "To keep the hosts on, cancel the cluster shutdown.");
     incident_set(incident->command, "drover cluster shutdown --undo");
     return true;

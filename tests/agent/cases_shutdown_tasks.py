@@ -8,7 +8,7 @@ from typing import Any
 from cases_reboot import FAKE, restart
 from cases_release import older_programs
 from cases_upgrade import Api
-from loopback import Host, need, until
+from loopback import LEASE_MS, Host, need, until
 
 SLOW = "stops=600000 moves=600000"
 
@@ -82,6 +82,16 @@ def case_cluster_shutdown_outlives_client_and_leader(c: Any) -> None:
     until("it runs", lambda: owner.vm("web")["state"] == "running")
 
 
+def case_cluster_shutdown_escalates_beside_a_silent_host(c: Any) -> None:
+    """One host has left and one is silent, so no majority reports the time."""
+    restart(c, "--vmm-path", FAKE)
+    leader, (_, silent) = c.leader()
+    create(leader, "web", SLOW)
+    silent.kill()
+    leader.ok("cluster", "shutdown", "--stop", str(3 * LEASE_MS // 1000))
+    need(not leader.vmms(), "the guest still runs")
+
+
 def case_drain_meets_a_cancellation_and_a_failure(c: Any) -> None:
     """A cancelled migration blocks the drain until that is repeated. The host's failure fails the drain."""
     restart(c, "--vmm-path", FAKE)
@@ -124,4 +134,5 @@ def case_cluster_runs_sequences(c: Any) -> None:
 
 
 CASES = [case_cancelled_shutdowns_end_their_commands, case_cluster_shutdown_outlives_client_and_leader,
-         case_drain_meets_a_cancellation_and_a_failure, case_cluster_runs_sequences, case_late_kill_of_the_released_cli_is_refused]
+         case_drain_meets_a_cancellation_and_a_failure, case_cluster_runs_sequences, case_late_kill_of_the_released_cli_is_refused,
+         case_cluster_shutdown_escalates_beside_a_silent_host]

@@ -238,12 +238,13 @@ static bool quorum_has_booted(const struct apply_step *step, const Drover__HostU
         const Drover__HostRecord *host = host_at(step, i);
         bool has_booted = host->shutdown_hold == SHUTDOWN_HOLD(BOOTED);
         booted += has_booted;
-        one_waits |= !has_booted && !host->witness;
+        bool fenced = host->state == DROVER__HOST_STATE__HOST_STATE_DEAD && !cluster_state_host_left(host);
+        one_waits |= !has_booted && !host->witness && !fenced;
         for (size_t k = 0; k < order->n_voter_ids; k++) {
             booted_voters += has_booted && order->voter_ids[k] == host->host_id;
         }
     }
-    return !one_waits || 2 * booted > step->record->n_hosts || 2 * booted_voters > order->n_voter_ids;
+    return (booted > 0 && !one_waits) || 2 * booted > step->record->n_hosts || 2 * booted_voters > order->n_voter_ids;
 }
 
 /* The hosts that have not booted yet return to service when they do. */

@@ -14,11 +14,11 @@
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/standby/standby.h"
+#include "consensus/state/state_index.h"
 #include "consensus/state/update/update.h"
 
 #define WANTED(name) DROVER__VM_WANTED__VM_WANTED_##name
 
-#define SLACK_S 30u  /* after the host's own limit */
 #define KILL_S  120u /* enough to fence a host that has failed */
 #define ACT_S   60u
 #define START_S 600u
@@ -39,7 +39,7 @@ static int set_wanted(struct apply_step *step, uint64_t vm_id, Drover__VmWanted 
 static void await_guest(struct apply_step *step, const Drover__VmRecord *vm)
 {
     uint64_t limit_s = vm->spec->stop_timeout != 0 ? vm->spec->stop_timeout : LIMIT_STOP_S;
-    step_task_enter(step, vm->task_id, TASK_PHASE(STOP), limit_s + SLACK_S);
+    step_task_enter(step, vm->task_id, TASK_PHASE(STOP), limit_s + KILL_S);
 }
 
 static const Drover__TaskRecord *task_of(const struct apply_step *step, const Drover__VmRecord *vm)
@@ -143,12 +143,11 @@ int apply_vm_shutdown_advance(struct apply_step *step, const Drover__TaskRecord 
     const char *name = vm->spec->name;
     switch (task->phase) {
     case TASK_PHASE(STOP):
-        if (vm->migration != NULL) { /* the guest is asked when that has ended */
+    case TASK_PHASE(KILL):
+        if (task->phase == TASK_PHASE(STOP) && vm->migration != NULL) { /* the guest is asked when that has ended */
             await_guest(step, vm);
             return 0;
         }
-        return set_wanted(step, vm->vm_id, WANTED(KILLED));
-    case TASK_PHASE(KILL):
         return fail(step, task, REASON_WITH(TASK_VM_NOT_STOPPED, step_host_name_of(step, vm->owner_host_id), name));
     case TASK_PHASE(ACT):
         return fail(step, task, REASON_REPORTED(step->command->task_advance->problem));
@@ -165,8 +164,7 @@ int apply_vm_shutdown_cancel(struct apply_step *step, const Drover__TaskRecord *
 static void note_forced(struct apply_step *step, uint64_t task_id)
 {
     const Drover__Command *command = step->command;
-    bool forced = command->what_case == DROVER__COMMAND__WHAT_TASK_ADVANCE ||
-                  (command->what_case == DROVER__COMMAND__WHAT_VM_STOPPED && command->vm_stopped->cut);
+    bool forced = command->what_case == DROVER__COMMAND__WHAT_VM_STOPPED && command->vm_stopped->cut;
     Drover__TaskRecord *task = forced ? step_task_edit(step, task_id) : NULL;
     if (task != NULL) {
         task->forced = true;
@@ -189,7 +187,6 @@ static void follow_vm(struct apply_step *step, const Drover__TaskRecord *task, c
             step_task_finish(step, task->task_id, TASK_OUTCOME(COMPLETED), NULL);
         }
     } else if (task->phase == TASK_PHASE(STOP) && vm->wanted == WANTED(KILLED)) {
-        note_forced(step, task->task_id);
         step_task_enter(step, task->task_id, TASK_PHASE(KILL), KILL_S);
     } else if (task->phase == TASK_PHASE(STOP) && ((before->migration != NULL && vm->migration == NULL) ||
                                                    before->spec->stop_timeout != vm->spec->stop_timeout)) {
@@ -206,8 +203,23 @@ static void begin_if_asked(struct apply_step *step, uint64_t vm_id)
     }
 }
 
+/* An agent that has restarted gives its guests their whole time again. */
+static void renew_deadlines(struct apply_step *step, uint64_t host_id)
+{
+    const struct cluster_vms *vms = state_index_host(step->state_index, host_id);
+    for (size_t i = 0; i < vms->count; i++) {
+        const Drover__TaskRecord *task = task_of(step, vms->at[i]);
+        if (task != NULL && task->phase == TASK_PHASE(STOP)) {
+            await_guest(step, vms->at[i]);
+        }
+    }
+}
+
 void apply_vm_shutdown_follow(struct apply_step *step)
 {
+    if (step->command->what_case == DROVER__COMMAND__WHAT_HOST_UP) {
+        renew_deadlines(step, step->command->host_up->host_id);
+    }
     if (step->command->what_case == DROVER__COMMAND__WHAT_VM_SET_WANTED) {
         begin_if_asked(step, step->command->vm_set_wanted->vm_id);
     }

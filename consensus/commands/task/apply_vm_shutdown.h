@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The shutdown of a VM as a task: STOP -> KILL, then ACT (its deletion or renaming) -> START (after a renaming). The VM's
- * host powers it off at its stop timeout. The leader does so a little later, as a restart of the agent resets that timer.
- * Internal to commands/.
+ * The shutdown of a VM as a task: STOP or KILL, then ACT (its deletion or renaming) -> START (after a renaming).
+ * The VM's host powers it off at its stop timeout, because only the host knows when the guest was asked. The task fails
+ * if the host has not reported that by the deadline. Internal to commands/.
  */
 #ifndef DROVER_CONSENSUS_COMMANDS_TASK_APPLY_VM_SHUTDOWN_H
 #define DROVER_CONSENSUS_COMMANDS_TASK_APPLY_VM_SHUTDOWN_H

@@ -10,22 +10,20 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/limits.h"
-#include "consensus/placement/placement_plan.h"
 #include "consensus/events/event.h"
+#include "consensus/placement/placement_plan.h"
 #include "fencing/death.h"
 #include "fencing/lease_grantor.h"
 #include "fencing/timing.h"
 #include "node-agent/decide/leader/controller.h"
 
-#define CONTROLLER_TRIES_MAX                                                             \
-    256 /* VMs that are being given a host, or wait for another try */
-#define CONTROLLER_FLIGHTS_MAX                                                           \
-    4 /* at once: each sees the room that the ones before it left */
+#define CONTROLLER_TRIES_MAX   256 /* VMs that are being given a host, or wait for another try */
+#define CONTROLLER_FLIGHTS_MAX 4   /* at once: each sees the room that the ones before it left */
 /* Moves off a draining host, and moves to one host, at once. */
 #define CONTROLLER_MOVES_PER_HOST 4
 /* Pending migrations that the cluster begins off one host at once: more would only share its link. */
 #define CONTROLLER_PENDING_PER_HOST 2
-#define CONTROLLER_BACKOFF_MAX 5 /* doublings of retry_ms: 32 times */
+#define CONTROLLER_BACKOFF_MAX      5 /* doublings of retry_ms: 32 times */
 
 enum controller_power_step {
     CONTROLLER_POWER_STEP_NONE, /* nobody asked for anything: it is watched */
@@ -48,7 +46,7 @@ struct controller_power {
     enum power_action action;
     uint64_t asked_ms, set_index;
     char boot_id[ID_TEXT_SIZE], incarnation[ID_TEXT_SIZE]; /* of the host then */
-    uint64_t next_ms; /* not asked again before */
+    uint64_t next_ms;                                      /* not asked again before */
     unsigned failures;
     unsigned offs;   /* ordered in this silence */
     bool check_next; /* "off" was ordered: only a status after that counts */
@@ -84,12 +82,11 @@ struct controller_stall {
 /* One host, as this leader sees it in this term. */
 struct controller_host {
     uint64_t host_id;
-    Drover__LeaseRequest *report; /* its last one, or NULL */
-    uint64_t
-        death_proposal; /* HostDead is out: no lease until its fate is known; 0: none */
-    char judged[ID_TEXT_SIZE];  /* the run of its agent that this is about */
-    uint64_t judged_proof_index; /* of the record then */
-    uint64_t judge_again_ms; /* a refused HostDead: not before */
+    Drover__LeaseRequest *report;   /* its last one, or NULL */
+    uint64_t death_proposal;        /* HostDead is out: no lease until its fate is known; 0: none */
+    char judged[ID_TEXT_SIZE];      /* the run of its agent that this is about */
+    uint64_t judged_proof_index;    /* of the record then */
+    uint64_t judge_again_ms;        /* a refused HostDead: not before */
     char incarnation[ID_TEXT_SIZE]; /* of the run of its agent that is up; empty: none */
     uint64_t proof_index;           /* of its last death that this leader has seen */
     uint64_t up_ms;                 /* when this leader first saw that run up: a sign of life */
@@ -111,13 +108,13 @@ struct controller_host {
 struct controller_try {
     uint64_t vm_id;
     uint64_t proposal_id; /* 0: waits until next_ms */
-    uint64_t host_id; /* that it was offered to last */
-    bool move; /* off a draining host */
+    uint64_t host_id;     /* that it was offered to last */
+    bool move;            /* off a draining host */
     unsigned failures;
     uint32_t round; /* last one that it waited for: each host has failed so often */
     uint64_t next_ms;
-    uint64_t waits_ms; /* since when no host can take it; 0: one can */
-    bool told;         /* that it waits */
+    uint64_t waits_ms;                  /* since when no host can take it; 0: one can */
+    bool told;                          /* that it waits */
     uint64_t remote_ms, remote_last_ms; /* since when, and when last, its target was a host without a replica */
 };
 
@@ -151,32 +148,34 @@ struct controller {
     struct controller_try tries[CONTROLLER_TRIES_MAX];
     unsigned try_count;
     struct controller_plan plan;
-    uint64_t affinity_ms;    /* broken affinity rules are not repaired before; 0: one period from now */
-    uint64_t grades_ms;      /* grades are not looked at before; 0: one lease from now */
-    uint64_t relief_ms;      /* overloaded hosts are not looked for before */
-    uint64_t drain_ms;       /* nor the replicas of drained hosts */
-    uint64_t heal_ms;        /* disks are not looked at before */
+    uint64_t affinity_ms;       /* broken affinity rules are not repaired before; 0: one period from now */
+    uint64_t grades_ms;         /* grades are not looked at before; 0: one lease from now */
+    uint64_t relief_ms;         /* overloaded hosts are not looked for before */
+    uint64_t drain_ms;          /* nor the replicas of drained hosts */
+    uint64_t heal_ms;           /* disks are not looked at before */
     uint64_t cut_index, cut_ms; /* the oldest cut of a replica move, and when it is undone */
-    uint64_t images_ms;      /* nor for images */
-    uint64_t backups_ms;     /* nor for backups */
-    uint64_t imports_ms;     /* nor for imports */
-    uint64_t tasks_ms;       /* nor for tasks */
-    uint64_t updates_ms;     /* nor for updates of hosts */
+    uint64_t images_ms;         /* nor for images */
+    uint64_t backups_ms;        /* nor for backups */
+    uint64_t imports_ms;        /* nor for imports */
+    uint64_t tasks_ms;          /* nor for tasks */
+    struct {
+        uint64_t unix_ms, at_ms; /* the last known time of the cluster, and when that was */
+        uint64_t event_index;    /* of the newest event then */
+    } tasks_clock;
+    uint64_t updates_ms; /* nor for updates of hosts */
     struct {
         uint64_t step_index, since_ms; /* the phase of the self-test, and when this leader first saw it */
         uint64_t next_ms;              /* no proposal before */
     } selftest;
-    uint64_t import_away_id, import_away_ms; /* a host that an import waits for, and since when; 0: none */
-    uint64_t bin_ms;         /* up to which the bin's time is counted; 0: from now on */
+    uint64_t import_away_id, import_away_ms;   /* a host that an import waits for, and since when; 0: none */
+    uint64_t bin_ms;                           /* up to which the bin's time is counted; 0: from now on */
     uint64_t unused_image_id, unused_since_ms; /* that was sent for a disk which nobody made */
-    uint64_t level_again_ms; /* a new level for the cluster is not proposed before */
+    uint64_t level_again_ms;                   /* a new level for the cluster is not proposed before */
 };
 
-struct controller_host *controller_host_get(struct controller *controller,
-                                            uint64_t host_id);
+struct controller_host *controller_host_get(struct controller *controller, uint64_t host_id);
 /* Hands a command to raft; returns the proposal's id. */
-uint64_t controller_propose(struct controller *controller,
-                            const Drover__Command *command);
+uint64_t controller_propose(struct controller *controller, const Drover__Command *command);
 
 struct controller_subject {
     uint64_t host_id, vm_id; /* the VM counts, if there is one */
@@ -191,15 +190,13 @@ bool controller_is_told(const struct cluster_state *state, const char *kind, str
 
 /* controller_death.c: hosts suspect, silent, dead. Returns ms until it wants to look
  * again. */
-uint32_t controller_judge(struct controller *controller,
-                          const struct cluster_state *state, uint64_t now_ms);
+uint32_t controller_judge(struct controller *controller, const struct cluster_state *state, uint64_t now_ms);
 /* Proposes that the host is dead by this proof, which gets its judge here. No other such
  * proposal may be out. */
-void controller_call_dead(struct controller *controller, const Drover__HostRecord *record,
-                          struct controller_host *host, Drover__Proof *proof);
+void controller_call_dead(struct controller *controller, const Drover__HostRecord *record, struct controller_host *host,
+                          Drover__Proof *proof);
 /* A HostDead's fate; false: the proposal is none of these. */
-bool controller_death_done(struct controller *controller, uint64_t proposal_id, int error,
-                           uint64_t now_ms);
+bool controller_death_done(struct controller *controller, uint64_t proposal_id, int error, uint64_t now_ms);
 
 /* controller_stall.c. Judges the stall in the host's new report, if there is one. */
 void controller_stall_judge(struct controller *controller, const struct cluster_state *state,
@@ -212,29 +209,22 @@ void controller_stall_cause(const struct controller_host *host, char *ret_text, 
 const struct controller_host *controller_host_find(const struct controller *controller, uint64_t host_id);
 
 /* controller_power.c: asks fence agents. Returns ms until it wants to look again. */
-uint32_t controller_power_look(struct controller *controller,
-                               const struct cluster_state *state,
-                               const Drover__HostRecord *record,
-                               struct controller_host *host, uint64_t now_ms);
+uint32_t controller_power_look(struct controller *controller, const struct cluster_state *state,
+                               const Drover__HostRecord *record, struct controller_host *host, uint64_t now_ms);
 /* Whether the host's fence agent stands against an operator's word, given at `asked_ms`, that
  * it is off: 0: not; -EAGAIN: it is being asked; else it says that the host is on. */
-int controller_power_objects(struct controller *controller,
-                             const Drover__HostRecord *record,
-                             struct controller_host *host, uint64_t asked_ms,
-                             uint64_t now_ms, struct error *err);
+int controller_power_objects(struct controller *controller, const Drover__HostRecord *record,
+                             struct controller_host *host, uint64_t asked_ms, uint64_t now_ms, struct error *err);
 /* controller_remove.c. 0: the others can decide while this host is off; else `err` says who is missing. */
 int controller_can_spare(const struct controller *controller, const struct cluster_state *state, uint64_t host_id,
                          uint64_t now_ms, struct error *err);
 /* What is known of a host for a judgement. */
-struct death_case controller_death_case(const struct controller *controller,
-                                        const Drover__HostRecord *record,
+struct death_case controller_death_case(const struct controller *controller, const Drover__HostRecord *record,
                                         const struct controller_host *host);
 
 /* controller_assign.c: VMs without a host. Returns ms until it wants to look again. */
-uint32_t controller_assign(struct controller *controller,
-                           const struct cluster_state *state, uint64_t now_ms);
-bool controller_assign_done(struct controller *controller, uint64_t proposal_id,
-                            int error, uint64_t now_ms);
+uint32_t controller_assign(struct controller *controller, const struct cluster_state *state, uint64_t now_ms);
+bool controller_assign_done(struct controller *controller, uint64_t proposal_id, int error, uint64_t now_ms);
 
 /* controller_plan.c. The present plan, renewed if it is out of date for this VM. Valid until the next call. */
 const struct placement_plan *controller_plan(struct controller *controller, const struct cluster_state *state,
@@ -266,15 +256,14 @@ bool controller_needs_restart(const struct controller *controller, const Drover_
 bool controller_may_move(const struct controller *controller, const Drover__VmRecord *vm);
 /* controller_evacuate.c. A running VM whose host is being drained, and that is not on its
  * way yet. */
-bool controller_must_move(const struct controller *controller,
-                          const struct cluster_state *state, const Drover__VmRecord *vm);
+bool controller_must_move(const struct controller *controller, const struct cluster_state *state,
+                          const Drover__VmRecord *vm);
 /* The same, with the cause. */
 bool controller_departure(const struct controller *controller, const struct cluster_state *state,
                           const Drover__VmRecord *vm, struct controller_departure *ret_departure);
 /* The one of these that shall begin now; NULL: none. `wait_ms` is lowered to when one that
  * was put off is due. */
-const Drover__VmRecord *controller_evacuate_next(struct controller *controller,
-                                                 const struct cluster_state *state,
+const Drover__VmRecord *controller_evacuate_next(struct controller *controller, const struct cluster_state *state,
                                                  uint64_t now_ms, uint32_t *wait_ms);
 /* Proposes the migration. False: the VM or the host is not ready for it now. */
 bool controller_migrate(struct controller *controller, const struct cluster_state *state, const Drover__VmRecord *vm,
@@ -293,12 +282,10 @@ bool controller_grade_departure(const Drover__ClusterState *view, const Drover__
 
 /* controller_level.c: all members know more than the cluster uses. Returns ms until it wants
  * to look again. */
-uint32_t controller_raise_level(struct controller *controller,
-                                const struct cluster_state *state, uint64_t now_ms);
+uint32_t controller_raise_level(struct controller *controller, const struct cluster_state *state, uint64_t now_ms);
 /* controller_drain.c: VMs on their way to a host that is being drained turn back. Returns ms
  * until it wants to look again. */
-uint32_t controller_turn_back(struct controller *controller,
-                              const struct cluster_state *state, uint64_t now_ms);
+uint32_t controller_turn_back(struct controller *controller, const struct cluster_state *state, uint64_t now_ms);
 
 /* Moves the replicas off hosts whose drain asks for that. Returns ms until it wants to look again. */
 uint32_t controller_drain_replicas(struct controller *controller, const struct cluster_state *state, uint64_t now_ms);
@@ -318,8 +305,7 @@ uint32_t controller_imports(struct controller *controller, const struct cluster_
 uint32_t controller_selftest(struct controller *controller, const struct cluster_state *state, uint64_t now_ms);
 /* controller_updates.c */
 uint32_t controller_updates(struct controller *controller, const struct cluster_state *state, uint64_t now_ms);
-uint32_t controller_heal(struct controller *controller, const struct cluster_state *state,
-                         uint64_t now_ms);
+uint32_t controller_heal(struct controller *controller, const struct cluster_state *state, uint64_t now_ms);
 
 /* controller_return.c */
 
@@ -327,8 +313,7 @@ uint32_t controller_heal(struct controller *controller, const struct cluster_sta
 bool controller_return_is_due(const struct controller *controller, const struct cluster_state *state,
                               const Drover__VmRecord *vm, uint64_t now_ms);
 /* Running VMs go home. Returns ms until it wants to look again. */
-uint32_t controller_return(struct controller *controller, const struct cluster_state *state,
-                           uint64_t now_ms);
+uint32_t controller_return(struct controller *controller, const struct cluster_state *state, uint64_t now_ms);
 
 /* controller_report.c: what hosts tell about their VMs. Keeps a copy; tells of VMs that
  * froze or thawed. */

@@ -26,7 +26,7 @@ struct look {
     const struct cluster_state *state;
     const Drover__ClusterState *record;
     uint64_t now_ms;
-    uint64_t now_unix_ms; /* 0: the hosts have not agreed on the time yet */
+    uint64_t now_unix_ms; /* 0: not known */
 };
 
 static bool is_overdue(const struct look *look, const Drover__TaskRecord *task)
@@ -323,13 +323,32 @@ static void look_at(const struct look *look, const Drover__TaskRecord *task)
     }
 }
 
+/* Hosts that have left report no time, so the clock runs on from the last agreed time, or from a newer event. */
+static uint64_t read_clock(struct controller *controller, const struct cluster_state *state, uint64_t now_ms)
+{
+    const Drover__ClusterState *record = cluster_state_view(state);
+    const Drover__Event *event = record->n_events > 0 ? record->events[record->n_events - 1] : NULL;
+    uint64_t unix_ms = controller_clock(controller, state, now_ms);
+    if (event != NULL && event->index != controller->tasks_clock.event_index) {
+        controller->tasks_clock.event_index = event->index;
+        unix_ms = unix_ms != 0 ? unix_ms : event->unix_ms;
+    }
+    if (unix_ms != 0) {
+        controller->tasks_clock.unix_ms = unix_ms;
+        controller->tasks_clock.at_ms = now_ms;
+    }
+    return controller->tasks_clock.unix_ms != 0
+               ? controller->tasks_clock.unix_ms + (now_ms - controller->tasks_clock.at_ms)
+               : 0;
+}
+
 uint32_t controller_tasks(struct controller *controller, const struct cluster_state *state, uint64_t now_ms)
 {
     if (now_ms < controller->tasks_ms) {
         return (uint32_t)(controller->tasks_ms - now_ms);
     }
     const struct look look = {controller, state, cluster_state_view(state), now_ms,
-                              controller_clock(controller, state, now_ms)};
+                              read_clock(controller, state, now_ms)};
     for (unsigned i = 0; i < controller->host_count; i++) {
         const Drover__HostRecord *host = cluster_state_host(state, controller->hosts[i].host_id);
         if (host == NULL || host->leaving == LEAVING(NO)) {

@@ -186,13 +186,16 @@ static void test_a_vm_that_stops_with_its_host_fails_the_drain(void **state)
     assert_string_equal(world_host(world, 1)->drain->problem, "task_vm_shut_down");
 }
 
-static void test_a_vm_shutdown_escalates_and_ends(void **state)
+static void test_a_guest_that_was_never_asked_is_not_powered_off(void **state)
 {
     struct world *world = *state;
     assert_done(world_wanted(world, 1, DROVER__VM_WANTED__VM_WANTED_STOPPED));
+    uint64_t deadline_unix_ms = last(world)->deadline_unix_ms;
+    world->now_unix_ms += 60000;
+    assert_done(world_host_up(world, 1, "boot1", "restarted"));
+    assert_true(last(world)->deadline_unix_ms >= deadline_unix_ms + 60000);
     assert_done(advance(world, ""));
-    assert_int_equal(world_vm(world, 1)->wanted, DROVER__VM_WANTED__VM_WANTED_KILLED);
-    assert_done(advance(world, ""));
+    assert_int_equal(world_vm(world, 1)->wanted, DROVER__VM_WANTED__VM_WANTED_STOPPED);
     assert_ended(last(world), TASK_OUTCOME(FAILED), "task_vm_not_stopped");
 }
 
@@ -251,7 +254,7 @@ int main(void)
         WORLD(test_a_crash_fails_the_drain_and_the_shutdown),
         WORLD(test_a_reset_of_the_host_fails_its_drain),
         WORLD(test_a_vm_that_stops_with_its_host_fails_the_drain),
-        WORLD(test_a_vm_shutdown_escalates_and_ends),
+        WORLD(test_a_guest_that_was_never_asked_is_not_powered_off),
         WORLD(test_a_vm_whose_renaming_fails_starts_again),
         WORLD(test_old_tasks_are_dropped_but_not_their_ids),
         WORLD(test_level_3_keeps_its_rules),
