@@ -86,6 +86,7 @@ static void populate(struct world *world)
     world_hosts(world, 3);
     for (uint64_t host = 1; host <= 3; host++) {
         Drover__HostBridges order = DROVER__HOST_BRIDGES__INIT;
+        cluster_state_view(world->state)->hosts[host - 1]->machine_newest = MACHINE_NEWEST;
         order.host_id = host;
         order.incarnation = world_host(world, host)->incarnation;
         order.default_bridge = TEXT("br0");
