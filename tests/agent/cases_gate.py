@@ -2,6 +2,7 @@
 """A change has the same result whether the VM is stopped, runs or restarts."""
 import concurrent.futures
 import contextlib
+import json
 import os
 import signal
 import subprocess
@@ -50,7 +51,7 @@ def watchdogs(c: Cluster) -> Iterator[None]:
 
 
 def audited(host: Host, name: str) -> list[Any]:
-    entries = host.ok("audit", "list", "--object", name, "--action", "vm.set")["entries"]
+    entries = map(json.loads, host.drover("--json", "audit", "list", "--object", name, "--action", "vm.set").stdout.splitlines())
     return [entry["fields"] for entry in entries if entry["fields"] and entry["user"]]
 
 
