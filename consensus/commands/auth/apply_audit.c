@@ -66,7 +66,10 @@ int apply_audit_follow(struct apply_step *step)
     if (step->command->audit == NULL || step->record->level < ACCESS_AUDIT_LEVEL) {
         return 0;
     }
-    if (step->event_count == 0 && step->command->what_case != DROVER__COMMAND__WHAT_AUDIT_ADD) {
+    /* If one of these has added no event, it was a repetition. */
+    bool only_records = step->command->what_case == DROVER__COMMAND__WHAT_AUDIT_ADD ||
+                        (step->command->what_case == DROVER__COMMAND__WHAT_EVENT_ADD && step->record->level >= 4);
+    if (step->event_count == 0 && !only_records) {
         add_entry(step, 0);
     }
     for (size_t i = 0; i < step->event_count; i++) {

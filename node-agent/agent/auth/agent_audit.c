@@ -184,8 +184,8 @@ static const Drover__Command *next_pending(const struct agent_audit *audit)
 static int propose_pending(struct agent_audit *audit, const Drover__Command *pending, uint64_t now_ms)
 {
     Drover__Command command = *pending;
-    if (command.what_case == DROVER__COMMAND__WHAT_EVENT_ADD) {
-        command.audit = NULL; /* it has only the ID for this queue */
+    if (command.what_case == DROVER__COMMAND__WHAT_EVENT_ADD && cluster_state_view(audit->context->state)->level < 4) {
+        command.audit = NULL; /* it would turn a repeated access into an entry */
     }
     return propose_command(audit->propose, &command, now_ms, 2 * audit->context->timing.lease_ms, on_sent, audit);
 }

@@ -233,11 +233,10 @@ static void add_certificate(json_t *list, const Drover__ClusterState *view, cons
 
 static void add_update_checks(json_t *list, const Drover__HostRecord *host, uint64_t now_unix_ms)
 {
-    char text[ERROR_TEXT_SIZE];
     if (update_checks_are_failing(host, now_unix_ms)) {
-        json_alert_add(list, JSON_ALERT(.area = "update", .kind = "update_checks_failing", .node = host->name), "%s",
-                       event_format(EVENT_UPDATE_CHECKS_FAILING,
-                                    EVENT_ARGUMENTS(.host = host->name, .reason = host->updates->problem), text));
+        json_alert_add(list, JSON_ALERT(.area = "update", .kind = "update_checks_failing", .node = host->name),
+                       "host '%s' cannot check for updates, so it may lack security fixes", host->name);
+        json_alert_advise(list, ": see 'drover node show %s'", host->name);
     }
 }
 

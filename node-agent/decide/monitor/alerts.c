@@ -161,7 +161,7 @@ static bool look_update_checks(const Drover__ClusterState *view, const Drover__H
     ret_event->host_id = host->host_id;
     ret_event->message = failing ? EVENT_UPDATE_CHECKS_FAILING : EVENT_UPDATE_CHECKS_WORK;
     ret_event->arguments.host = host->name;
-    ret_event->arguments.reason = failing ? host->updates->problem : NULL;
+    ret_event->arguments.reason = failing ? "see 'drover node show'" : NULL; /* apt may quote a secret URL */
     return true;
 }
 

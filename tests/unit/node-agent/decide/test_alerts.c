@@ -200,7 +200,7 @@ static void test_update_checks_that_fail_for_days_are_told_once(void **state)
     report_update_check(f, "no mirror");
     assert_false(look(f));
     f->facts.now_unix_ms += DAY_S * 1000;
-    assert_told(f, "update.checks_failing", "no mirror");
+    assert_told(f, "update.checks_failing", "'h1'");
     report_update_check(f, "");
     assert_told(f, "update.checks_work", "'h1'");
 }
