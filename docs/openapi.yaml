@@ -274,7 +274,8 @@ paths:
                       required: [nodes, network, state, round_trip_us, lost_permille, mbits]
                       properties:
                         nodes: {type: array, items: {type: string}}
-                        network: {type: integer, description: "Cluster network of the link: 1 or 2"}
+                        network: {type: integer, description: "1 or 2: a cluster network. 3: the network of `migration-address`"}
+                        addresses: {type: array, items: {type: string}, description: "Of `nodes`, on network 3 only"}
                         state:
                           type: string
                           enum: [up, cut, unknown]
@@ -1338,6 +1339,17 @@ paths:
       x-role: admin
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
       summary: Acknowledge a host's current warnings so that they no longer affect its health grade
+      responses:
+        "200": {$ref: "#/components/responses/Node"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+  /nodes/{name}/grade/unacknowledge:
+    parameters: [{$ref: "#/components/parameters/Name"}]
+    post:
+      operationId: unacknowledgeNodeGrade
+      x-role: admin
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      summary: Make a host's acknowledged warnings affect its health grade again
       responses:
         "200": {$ref: "#/components/responses/Node"}
         4XX: {$ref: "#/components/responses/Error"}
@@ -4309,6 +4321,7 @@ components:
         sending: {type: boolean, description: A recovery point is being transferred}
         permille: {type: integer, description: Progress of the transfer}
         reason_kind: {type: string, enum: ["", interrupted, other], description: "Category of `reason`. `interrupted`: the transfer resumes automatically"}
+        tracking_problem: {type: string, description: "Why changed-block tracking keeps falling back to thin snapshots; empty if it does not"}
         node: {type: string, nullable: true, description: Local host that stores the recovery points}
         reason: {type: string, description: Why replication is not progressing}
         start_order: {type: integer, description: "Start order in the latest recovery point; 0 for none"}
@@ -4522,6 +4535,15 @@ components:
         draining: {type: boolean}
         address: {type: string}
         address2: {type: string, nullable: true, description: Address on the second cluster network}
+        migration_networks:
+          type: array
+          description: Networks on which the host receives migrations
+          items:
+            type: object
+            properties:
+              kind: {type: string, description: "`migration`, `cluster`, `storage`, `second` or `rdma`"}
+              address: {type: string}
+              mbits: {type: integer, description: "NIC speed; 0 if unknown"}
         api_address: {type: string}
         cpus: {type: integer}
         memory: {type: string}
@@ -4756,6 +4778,11 @@ components:
           description: >-
             tags for filtering: `drover vm list --tag TAG`. Lowercase letters, digits and hyphens. At most 16 tags
         no_backup: {type: boolean, x-default: false, description: "exclude from nightly backups"}
+        no_balance:
+          type: boolean
+          x-default: false
+          description: >-
+            exclude from load balancing. Drains, evacuations and failovers still apply
         no_snapshots: {type: boolean, x-default: false, description: "exclude from automatic snapshots"}
         no_standby: {type: boolean, x-default: false, description: "exclude from replication to the DR site. For administrators"}
         protected: {type: boolean, x-default: false, description: "prevent deletion of the VM and its disks"}

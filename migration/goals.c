@@ -251,14 +251,17 @@ static int foretell(struct migration_source *source, const struct plan_measure *
                          "cannot predict the migration: the link speed cannot be measured with this target "
                          "(older release, or RDMA)");
     }
-    struct error prediction;
+    struct error prediction, throttling = {0};
+    if (decision->predicted_throttle_percent != 0) {
+        (void)error_set(&throttling, 0, " and must be throttled by %u %%", decision->predicted_throttle_percent);
+    }
     (void)error_set(&prediction, 0,
                     "%.1f ms of downtime, %.1f s in total for %" PRIu64 " MB at %.1f MB/s, while "
-                    "the guest dirties %.1f MB/s",
+                    "the guest dirties %.1f MB/s%s",
                     (double)decision->predicted_downtime_us / 1e3, (double)decision->predicted_total_ms / 1e3,
                     measure->remaining_bytes / MEGABYTE,
                     (double)measure->model.link.bytes_per_second / (double)MEGABYTE,
-                    (double)measure->dirty_bytes_per_second / (double)MEGABYTE);
+                    (double)measure->dirty_bytes_per_second / (double)MEGABYTE, throttling.text);
     return error_refuse(&source->err, DROVER_ECANCELLED, MIGRATION_PREDICTED_ONLY, "predicted only: %s",
                         prediction.text);
 }

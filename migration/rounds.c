@@ -280,6 +280,9 @@ int source_rounds(struct migration_source *source)
     if (rv != 0) {
         return source->err.code != 0 ? rv : error_set(&source->err, rv, "starting the dirty log: %s", err_text(rv));
     }
+    struct migration_status *status = status_board_lock(&source->board);
+    status->bytes_total = status->bytes_remaining = source->pages.pending_count * MIGRATION_PAGE_SIZE;
+    status_board_unlock(&source->board);
     rv = goals_foresee(source);
     if (rv != 0) {
         return rv;

@@ -100,10 +100,6 @@ static int control_open(struct migration_source *source)
     if (rv != 0) {
         return error_set(&source->err, rv, "out of memory");
     }
-    struct migration_status *status = status_board_lock(&source->board);
-    status->bytes_total = pages_total_bytes(&source->pages);
-    status->bytes_remaining = status->bytes_total;
-    status_board_unlock(&source->board);
     return 0;
 }
 

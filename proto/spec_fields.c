@@ -10,11 +10,11 @@
 #include "proto/container_spec.h"
 #include "proto/machine.h"
 
-#define ADMIN          SPEC_ADMIN
-#define OPERATOR       SPEC_OPERATOR
+#define ADMIN           SPEC_ADMIN
+#define OPERATOR        SPEC_OPERATOR
 #define TEXT_OF(number) #number
-#define TEXT(number)   TEXT_OF(number)
-#define COUNT(table) (sizeof(table) / sizeof((table)[0]))
+#define TEXT(number)    TEXT_OF(number)
+#define COUNT(table)    (sizeof(table) / sizeof((table)[0]))
 
 /* clang-format off */
 /*
@@ -151,6 +151,7 @@ static const struct spec_field vm_fields[] = {
     {"tags", SPEC_TEXT, AT(tags), OPERATOR, 0, "tags for filtering: `drover vm list --tag TAG`", "Lowercase letters, digits and hyphens. At most 16 tags", .joint = ",", .at_once = true,
      .unordered = true, .word = "tags", .value = "TAG[,TAG]...", .example = "web,customer-a"},
     {"no_backup", SPEC_FLAG, AT(no_backup), OPERATOR, 1, "exclude from nightly backups", .at_once = true, .word = "no-backup", .undo = "backup"},
+    {"no_balance", SPEC_FLAG, AT(no_balance), OPERATOR, 4, "exclude from load balancing", "Drains, evacuations and failovers still apply", .at_once = true, .word = "no-balance", .undo = "balance"},
     {"no_snapshots", SPEC_FLAG, AT(no_snapshots), OPERATOR, 1, "exclude from automatic snapshots", .at_once = true, .word = "no-snapshots", .undo = "snapshots"},
     {"no_standby", SPEC_FLAG, AT(no_standby), ADMIN, 2, "exclude from replication to the DR site", .at_once = true, .word = "no-standby", .undo = "standby"},
     {"protected", SPEC_FLAG, AT(protected_), OPERATOR, 2, "prevent deletion of the VM and its disks", .at_once = true, .word = "protected", .undo = "unprotected"},
@@ -269,7 +270,8 @@ uint32_t spec_level(struct spec_table table, const void *message)
     uint32_t level = 0;
     for (size_t i = 0; i < table.count; i++) {
         const struct spec_field *field = &table.fields[i];
-        bool is_set = field->kind == SPEC_TEXT ? spec_text(message, field)[0] != '\0' : spec_number(message, field) != 0;
+        bool is_set =
+            field->kind == SPEC_TEXT ? spec_text(message, field)[0] != '\0' : spec_number(message, field) != 0;
         level = is_set && field->level > level ? field->level : level;
     }
     return level;
@@ -295,9 +297,8 @@ void spec_usage(struct spec_table table, bool vmm, char *ret_text, size_t size)
         const char *word = vmm ? table.fields[i].vmm_word : table.fields[i].word;
         const char *value = table.fields[i].value;
         if (word != NULL) {
-            used +=
-                (size_t)snprintf(ret_text + used, size - used, "[,%s%s%s]", word,
-                                 value != NULL ? "=" : "", value != NULL ? value : "");
+            used += (size_t)snprintf(ret_text + used, size - used, "[,%s%s%s]", word, value != NULL ? "=" : "",
+                                     value != NULL ? value : "");
         }
     }
 }

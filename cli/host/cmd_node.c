@@ -79,6 +79,21 @@ static int run_list(struct cli *cli, int argc, char **argv)
     return cli_show(cli, &show, argc, argv);
 }
 
+static void print_migration_networks(const json_t *node)
+{
+    size_t index;
+    const json_t *network;
+    json_array_foreach(json_object_get(node, "migration_networks"), index, network)
+    {
+        char speed[32] = "speed unknown";
+        if (cli_number(network, "mbits") != 0) {
+            (void)snprintf(speed, sizeof(speed), "%" PRIu64 " Mbit/s", cli_number(network, "mbits"));
+        }
+        (void)printf("%-9s %s (%s, %s)\n", index == 0 ? "networks" : "", cli_text(network, "address"),
+                     cli_text(network, "kind"), speed);
+    }
+}
+
 static void print_node(const json_t *node)
 {
     char used[CLI_SIZE_SIZE], memory[CLI_SIZE_SIZE];
@@ -91,6 +106,7 @@ static void print_node(const json_t *node)
     const char *address2 = json_string_value(json_object_get(node, "address2"));
     (void)printf("address   %s, API %s%s%s\n", cli_text(node, "address"),
                  cli_text(node, "api_address"), address2 != NULL ? ", secondary " : "", address2 != NULL ? address2 : "");
+    print_migration_networks(node);
     (void)printf("memory    %s, %s allocated to VMs\n",
                  cli_size_field(node, "memory", memory),
                  cli_size(cli_number(node, "memory_used_bytes"), used));

@@ -23,7 +23,8 @@ const char cli_node_check_help[] =
     "\n"
     "  --with HOST      Also test the network to HOST: ports, latency, throughput, MTU and clock offset.\n"
     "                   If you give a join token instead, the hosts listed in the token are tested.\n"
-    "                   Without --with, a cluster member tests all other members.\n"
+    "                   Without --with, a cluster member tests all other members, also on the migration\n"
+    "                   network.\n"
     "  --device DEVICE  Also measure the synchronous write latency of a device intended for\n"
     "                   `drover storage add`. A device that holds data is not written to.\n"
     "  --witness        Check the requirements for a witness, which runs no VMs.\n"
@@ -72,6 +73,50 @@ static json_t *find_others(struct cli *cli, const char **with, size_t *count)
     return nodes;
 }
 
+/* ":7400" of a member's address; "": not known. */
+static const char *port_of(const json_t *nodes, const json_t *name)
+{
+    size_t index;
+    const json_t *node;
+    json_array_foreach(json_object_get(nodes, "nodes"), index, node)
+    {
+        const char *port = strrchr(cli_text(node, "address"), ':');
+        if (port != NULL && json_equal(json_object_get(node, "name"), name)) {
+            return port;
+        }
+    }
+    return "";
+}
+
+/* Appends the other ends of this host's links on the migration network. The answer holds the texts. */
+static json_t *add_migration_peers(struct cli *cli, const json_t *nodes, const char **arguments, size_t *count)
+{
+    struct error err = {0};
+    json_t *cluster = NULL, *links = NULL, *peers = json_array(), *link;
+    size_t index;
+    if (client_call(cli->client, "GET", "/cluster", NULL, &cluster, NULL, &err) == 0) {
+        (void)client_call(cli->client, "GET", "/cluster/links", NULL, &links, NULL, &err); /* else none is tested */
+    }
+    json_array_foreach(json_object_get(links, "links"), index, link)
+    {
+        const json_t *names = json_object_get(link, "nodes"), *self = json_object_get(cluster, "node");
+        size_t far = json_equal(json_array_get(names, 0), self) ? 1 : 0;
+        const char *ip = json_string_value(json_array_get(json_object_get(link, "addresses"), far));
+        if (ip == NULL || !json_equal(json_array_get(names, 1 - far), self) || json_array_size(peers) == WITH_MAX) {
+            continue;
+        }
+        json_t *address =
+            json_sprintf(strchr(ip, ':') != NULL ? "[%s]%s" : "%s%s", ip, port_of(nodes, json_array_get(names, far)));
+        if (json_array_append_new(peers, address) == 0) {
+            arguments[(*count)++] = "--migration-peer";
+            arguments[(*count)++] = json_string_value(address);
+        }
+    }
+    json_decref(links);
+    json_decref(cluster);
+    return peers;
+}
+
 static int ask(const char *const arguments[], json_t **ret_answer)
 {
     struct buffer said = {0};
@@ -114,7 +159,7 @@ int cli_node_check(struct cli *cli, int argc, char **argv)
         {"witness", no_argument, NULL, OPTION_WITNESS},
         {NULL, 0, NULL, 0},
     };
-    const char *with[WITH_MAX], *devices[WITH_MAX], *arguments[4 * WITH_MAX + 8] = {"--check"};
+    const char *with[WITH_MAX], *devices[WITH_MAX], *arguments[6 * WITH_MAX + 8] = {"--check"};
     size_t with_count = 0, device_count = 0, count = 1;
     bool witness = false;
     int option;
@@ -142,7 +187,9 @@ int cli_node_check(struct cli *cli, int argc, char **argv)
     if (geteuid() != 0) {
         return cli_fail("the checks require root; run `sudo drover node check`");
     }
+    bool all = with_count == 0;
     json_t *nodes = find_others(cli, with, &with_count), *answer = NULL;
+    json_t *peers = all && nodes != NULL ? add_migration_peers(cli, nodes, arguments, &count) : NULL;
     for (size_t i = 0; i < with_count; i++) {
         arguments[count++] = "--with";
         arguments[count++] = with[i];
@@ -154,6 +201,7 @@ int cli_node_check(struct cli *cli, int argc, char **argv)
     arguments[count++] = witness ? "--witness" : NULL;
     arguments[count] = NULL;
     int status = ask(arguments, &answer);
+    json_decref(peers);
     json_decref(nodes);
     if (status != CLI_OK) {
         return status;

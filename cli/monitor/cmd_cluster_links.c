@@ -19,6 +19,14 @@ const char cli_cluster_links_help[] =
     "  LOSS        Packet loss over the last five minutes.\n"
     "  SPEED       Link speed of the slower NIC.\n";
 
+#define MIGRATION_NETWORK 3
+
+static int cell_network(struct table *table, const json_t *link)
+{
+    uint64_t network = cli_number(link, "network");
+    return network == MIGRATION_NETWORK ? table_cell(table, "migration") : table_cell(table, "%" PRIu64, network);
+}
+
 /* "0.21 ms" */
 static int cell_round_trip(struct table *table, const json_t *link)
 {
@@ -57,7 +65,7 @@ static int print_links(const json_t *answer)
         rv = rv != 0 ? rv
                      : table_cell(table, "%s - %s", json_string_value(json_array_get(nodes, 0)),
                                   json_string_value(json_array_get(nodes, 1)));
-        rv = rv != 0 ? rv : table_cell(table, "%" PRIu64, cli_number(link, "network"));
+        rv = rv != 0 ? rv : cell_network(table, link);
         rv = rv != 0 ? rv : table_cell(table, "%s", cli_text(link, "state"));
         rv = rv != 0 ? rv : cell_round_trip(table, link);
         rv = rv != 0 ? rv : cell_lost(table, link);

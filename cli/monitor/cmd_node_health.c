@@ -10,7 +10,7 @@
 
 const char cli_node_health_help[] =
     "usage: drover node health [HOST] [--json]\n"
-    "       drover node health HOST --acknowledge|--clear\n"
+    "       drover node health HOST --acknowledge|--unacknowledge|--clear\n"
     "\n"
     "Shows the hardware warnings and the health grade of one host or all hosts. Also lists what cannot be\n"
     "checked. Hosts check their disks every 30 minutes, and other hardware every 5 minutes. A warning\n"
@@ -19,11 +19,11 @@ const char cli_node_health_help[] =
     "A host with the grade `avoid` is the last choice for VMs and replicas. If the grade is `evacuate`,\n"
     "the host's VMs migrate away.\n"
     "\n"
-    "  --acknowledge  Keep showing the current warnings, but do not let them lower the grade. This also\n"
-    "                 applies to severe ones. A warning counts again if it becomes severe, or after a\n"
-    "                 further uncorrectable memory error.\n"
-    "  --clear        Discard past errors and acknowledgements, and check the host again. Use it after a\n"
-    "                 repair, or to undo --acknowledge.\n";
+    "  --acknowledge    Keep showing the current warnings, but do not let them lower the grade. A warning\n"
+    "                   counts again if it becomes severe. A severe one counts again if it worsens: a\n"
+    "                   further memory error, growing disk errors, a full disk, or 5 degrees more.\n"
+    "  --unacknowledge  Let acknowledged warnings count again.\n"
+    "  --clear          After a repair, discard past errors and acknowledgements, and check the host again.\n";
 
 static bool is_check_pending(const json_t *node)
 {
@@ -135,7 +135,8 @@ static void print_host(const json_t *node)
                      "            remedy: %s\n",
                      json_is_true(json_object_get(one, "urgent")) ? "urgent" : "warning", cli_text(one, "part"),
                      cli_text(one, "text"), time_text_seconds(cli_number(one, "since_unix_ms"), since),
-                     json_is_true(json_object_get(one, "acknowledged")) ? ", acknowledged (--clear undoes that)" : "",
+                     json_is_true(json_object_get(one, "acknowledged")) ? ", acknowledged (--unacknowledge undoes that)"
+                                                                        : "",
                      cli_text(one, "advice"));
     }
     json_array_foreach(json_object_get(health, "unseen"), index, one)
@@ -150,11 +151,12 @@ int cli_node_health(struct cli *cli, int argc, char **argv)
     size_t index;
     const char *name = NULL, *action = NULL;
     for (int i = 1; i < argc; i++) {
-        if (action == NULL && (strcmp(argv[i], "--acknowledge") == 0 || strcmp(argv[i], "--clear") == 0)) {
+        if (action == NULL && (strcmp(argv[i], "--acknowledge") == 0 || strcmp(argv[i], "--unacknowledge") == 0 ||
+                               strcmp(argv[i], "--clear") == 0)) {
             action = argv[i] + strlen("--");
         } else if (argv[i][0] == '-') {
-            return cli_usage("node health", "unexpected option %s; use --acknowledge, or --clear, which also undoes it",
-                             argv[i]);
+            return cli_usage("node health",
+                             "unexpected option %s; use one of --acknowledge, --unacknowledge and --clear", argv[i]);
         } else if (name == NULL && id_name_typed(argv[i])) {
             name = argv[i];
         } else {

@@ -99,7 +99,7 @@ static const char *note_of(const json_t *standby, char *ret_text, size_t size)
         {"moving", "switching over"},
         {"removing", "being removed"}};
     const char *note = "";
-    char sent[32] = "", held[64] = "";
+    char sent[32] = "", held[64] = "", untracked[256] = "";
     for (size_t i = 0; i < sizeof(notes) / sizeof(notes[0]); i++) {
         note = is(standby, "state", notes[i][0]) ? notes[i][1] : note;
     }
@@ -111,10 +111,14 @@ static const char *note_of(const json_t *standby, char *ret_text, size_t size)
         (void)snprintf(held, sizeof(held), "SUSPECTED RANSOMWARE: %u recovery points held",
                        (unsigned)cli_number(standby, "held"));
     }
+    if (json_string_length(json_object_get(standby, "tracking_problem")) > 0) {
+        (void)snprintf(untracked, sizeof(untracked), "snapshots slow its writes, as changed-block tracking fails: %s",
+                       cli_text(standby, "tracking_problem"));
+    }
     const char *there =
         json_is_true(json_object_get(standby, "starts_there")) ? "not running at the other site yet" : "";
-    const char *const parts[] = {note, there, held, sent,
-                                 is(standby, "reason", "-") ? "" : cli_text(standby, "reason")};
+    const char *const parts[] = {
+        note, there, held, sent, is(standby, "reason", "-") ? "" : cli_text(standby, "reason"), untracked};
     ret_text[0] = '\0';
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
         size_t used = strlen(ret_text);

@@ -163,6 +163,7 @@ static void print_spec(const json_t *vm, const json_t *spec)
     print_text(spec, ", pinned to CPUs ", "cpu_affinity");
     print_text(container ? NULL : vm, "\n          hidden for live migration: ", "cpu_hidden");
     (void)printf("\n");
+    print_flag(spec, "balancing none: the VM is excluded\n", "no_balance");
     print_flag(spec, "backups   none: the VM is excluded\n", "no_backup");
     if (json_is_true(json_object_get(spec, "protected"))) {
         (void)printf("protected yes: the VM and its disks cannot be deleted\n");

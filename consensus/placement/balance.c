@@ -311,7 +311,7 @@ static bool choose(struct scales *scales, uint32_t targets,
         for (size_t i = 0; has_bit(targets, to) && !host->witness && !balance_is_sick(host) && i < record->n_vms; i++) {
             const struct pair pair = {record->vms[i], &scales->weights[i],
                                       record_host_position(record, record->vms[i]->owner_host_id), to};
-            if (placement_rules_host_allowed(pair.vm->spec, host->name) &&
+            if (!pair.vm->spec->no_balance && placement_rules_host_allowed(pair.vm->spec, host->name) &&
                 placement_failures(pair.vm, host->host_id) == 0) {
                 think(scales, &pair);
             }

@@ -263,6 +263,7 @@ void plan_foresee(struct plan *plan, const struct plan_measure *measure,
     }
     predict(measure, &outcome, &decision);
     decision.throttle_percent = plan->throttle_percent;
+    decision.predicted_throttle_percent = plan->goals.postcopy != MIGRATION_POSTCOPY_NOW ? throttle : plan->throttle_percent;
     if (!met) {
         struct plan_measure hopeful = *measure;
         hopeful.model.hopeful = true;

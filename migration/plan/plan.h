@@ -67,6 +67,7 @@ struct plan_decision {
     enum plan_action action;
     unsigned throttle_percent; /* of the writers' time, from now on */
     bool throttles_all;        /* every vCPU counts as a writer */
+    unsigned predicted_throttle_percent; /* of plan_foresee(): what its prediction assumes */
     uint64_t predicted_downtime_us; /* 0: not known yet. Of PLAN_HANDOVER: if it stops now */
     uint64_t predicted_total_ms;    /* from the start of the move; 0: not known yet */
     /* Of PLAN_GIVE_UP, and of a PLAN_POSTCOPY that the target can't take: one line that

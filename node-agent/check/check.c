@@ -24,8 +24,8 @@
 #define ARGUMENTS_MAX 64
 
 struct order {
-    const char *with[CHECK_WITH_MAX], *devices[CHECK_WITH_MAX];
-    size_t with_count, device_count;
+    const char *with[CHECK_WITH_MAX], *devices[CHECK_WITH_MAX], *migration_peers[CHECK_WITH_MAX];
+    size_t with_count, device_count, migration_count;
     const char *settings[ARGUMENTS_MAX]; /* for config_load() */
     int setting_count;
     bool quick;
@@ -121,6 +121,8 @@ static int parse(int argc, char **argv, struct order *ret_order)
             order.with[order.with_count++] = argv[++i];
         } else if (device) {
             order.devices[order.device_count++] = argv[++i];
+        } else if (strcmp(argv[i], "--migration-peer") == 0 && i + 1 < argc && order.migration_count < CHECK_WITH_MAX) {
+            order.migration_peers[order.migration_count++] = argv[++i];
         } else if (order.setting_count < ARGUMENTS_MAX) {
             order.settings[order.setting_count++] = argv[i];
         }
@@ -171,6 +173,10 @@ static int check_all(struct check *check, const struct order *order)
     if (!check->quick) {
         check_bmc(check);
         check_own_name(check);
+    }
+    check_migration_address(check);
+    for (size_t i = 0; i < order->migration_count; i++) {
+        check_migration_peer(check, order->migration_peers[i]);
     }
     return check_all_others(check, order);
 }

@@ -349,3 +349,39 @@ void check_other(struct check *check, const char *host, bool member)
         check_other_clock(check, &other);
     }
 }
+
+/* ---- the migration network ---- */
+
+void check_migration_address(struct check *check)
+{
+    char list[LIMIT_ADDRESS_SIZE], *rest = NULL;
+    (void)snprintf(list, sizeof(list), "%s", check->config.migration_address);
+    for (const char *ip = strtok_r(list, " ", &rest); ip != NULL; ip = strtok_r(NULL, " ", &rest)) {
+        struct sockaddr_storage address = {0};
+        socklen_t size = 0;
+        CLEANUP(cleanup_fd)
+        int fd = look_up(ip, &address, &size) == 0 ? socket(address.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0) : -1;
+        bool own = fd >= 0 && bind(fd, (const struct sockaddr *)&address, size) == 0;
+        check_add(check, "migration", own ? CHECK_GOOD : CHECK_WEAK, "%s%s", ip,
+                  own ? "" : " is not an address of this server: correct `migration-address` in droverd.conf");
+    }
+}
+
+void check_migration_peer(struct check *check, const char *address)
+{
+    char ip[LIMIT_ADDRESS_SIZE], name[CHECK_LINE_SIZE];
+    struct other other = {.name = name};
+    (void)snprintf(name, sizeof(name), "%.100s (migration network)", address);
+    int rv = config_split_address(address, CONFIG_PEER_PORT_DEFAULT, ip, &other.port, NULL);
+    rv = rv != 0 ? rv : look_up(ip, &other.address, &other.size);
+    rv = rv != 0 ? rv : try_port(&other, other.port);
+    if (rv != 0) {
+        check_add(check, "host", CHECK_WEAK,
+                  "%s: unreachable (%s), so migrations use another network: check the cable and the firewall", name,
+                  err_text(rv));
+        return;
+    }
+    set_port(&other, 0);
+    other.mtu = find_mtu(&other);
+    check_way(check, &other);
+}

@@ -56,6 +56,9 @@ void check_own_name(struct check *check);
 void check_own_ports(struct check *check);
 /* Another server. `member`: its droverd must answer. `host`: "10.0.0.2", "n2.example.org:7400" */
 void check_other(struct check *check, const char *host, bool member);
+void check_migration_address(struct check *check);
+/* A member's end of the migration network: "10.2.0.2:7400". */
+void check_migration_peer(struct check *check, const char *address);
 
 /* check_filter.c */
 void check_filter(struct check *check);

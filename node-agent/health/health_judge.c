@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "consensus/spec/text.h"
@@ -147,6 +148,17 @@ static void blame(struct judging *judging, struct finding finding, Drover__HostF
     }
 }
 
+/* Records how bad a severe finding is (Ailment.extent). */
+static void set_extent(struct judging *judging, struct finding finding, int64_t extent)
+{
+    char key[HEALTH_TEXT_SIZE];
+    key_of(finding.kind, finding.name, key);
+    json_t *found = json_object_get(judging->found, key);
+    if (is(found, "severe")) {
+        set_number(found, "extent", extent);
+    }
+}
+
 /* A moment of the memory; one that is still to come is from before the clock was set back. */
 static int64_t moment_of(const struct judging *judging, json_t *object, const char *key)
 {
@@ -202,6 +214,16 @@ static void judge_wear(struct judging *judging, const json_t *disk, const char *
     }
 }
 
+/* Rises with the first error, and whenever their number reaches another power of two. */
+static int64_t stage_of(int64_t errors)
+{
+    int64_t stage = 1;
+    for (; errors > 0; errors /= 2) {
+        stage++;
+    }
+    return stage;
+}
+
 static void judge_disk(struct judging *judging, const json_t *disk)
 {
     const char *name = name_of(disk), *replace = is(disk, "hidden") ? REPLACE_HIDDEN : REPLACE;
@@ -223,6 +245,8 @@ static void judge_disk(struct judging *judging, const json_t *disk)
     }
     if (is(disk, "system")) {
         blame(judging, sick, DROVER__HOST_FAULT__HOST_FAULT_SYSTEM_DISK, sick.urgent);
+        int64_t bad_sectors = number_of(disk, "replaced") + number_of(disk, "pending");
+        set_extent(judging, sick, stage_of(bad_sectors) + stage_of(number_of(disk, "unread")));
     } else if (strstr(text_of(disk, "place"), "usb") == NULL) {
         blame(judging, sick, DROVER__HOST_FAULT__HOST_FAULT_DISK, false);
     }
@@ -460,6 +484,8 @@ static void judge_filesystem(struct judging *judging, const json_t *system)
     if (is(system, "system")) {
         bool scarce = inodes >= worst || (percent >= worst && number_of(system, "free_gib") < SCARCE_GIB);
         blame(judging, finding, DROVER__HOST_FAULT__HOST_FAULT_SYSTEM_DISK, scarce || number_of(system, "errors") > 0);
+        bool full = percent >= 100 || inodes >= 100;
+        set_extent(judging, finding, 2 * stage_of(number_of(system, "errors")) + full);
     }
 }
 
@@ -477,6 +503,7 @@ static void judge_temperature(struct judging *judging, struct finding finding, c
     find(judging, finding, "%s (%s)", finding.urgent ? "is overheating" : "is close to its limit",
          text_of(finding.thing, "reading"));
     blame(judging, finding, DROVER__HOST_FAULT__HOST_FAULT_HEAT, finding.urgent);
+    set_extent(judging, finding, strtol(text_of(finding.thing, "reading"), NULL, 10));
 }
 
 /* Empty bays and unused connectors read as failed, so a sensor can fail only if it has been good, or its part present. */
@@ -822,11 +849,11 @@ static unsigned add_ailments(const json_t *memory, bool urgent, const char *igno
             left++;
         } else {
             (void)json_array_append_new(
-                ailments,
-                json_pack("{s:s, s:s, s:o, s:o, s:o, s:b, s:I, s:b}", "key", key, "kind", text_of(ailment, "kind"),
-                          "part", line_of(text_of(ailment, "part")), "text", line_of(text_of(ailment, "text")),
-                          "advice", line_of(text_of(ailment, "advice")), "urgent", urgent, "fault",
-                          (json_int_t)number_of(ailment, "fault"), "severe", is(ailment, "severe")));
+                ailments, json_pack("{s:s, s:s, s:o, s:o, s:o, s:b, s:I, s:b, s:I}", "key", key, "kind",
+                                    text_of(ailment, "kind"), "part", line_of(text_of(ailment, "part")), "text",
+                                    line_of(text_of(ailment, "text")), "advice", line_of(text_of(ailment, "advice")),
+                                    "urgent", urgent, "fault", (json_int_t)number_of(ailment, "fault"), "severe",
+                                    is(ailment, "severe"), "extent", (json_int_t)number_of(ailment, "extent")));
         }
     }
     return left;

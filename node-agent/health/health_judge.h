@@ -12,7 +12,7 @@
  *                `logged` corrected ones of all boots, `poisoned` VMs, `retired` memory since the boot
  *   cards        `name`, `mbits`, `half`, `down`; counters `damaged` frames and `drops` of its link
  *   filesystems  `name`, `percent`, `free_gib`, `inodes_percent`; `system`: it is / or has the state directory
- *   sensors      `kind` "temperature", "fan", "power" or "memory"; `name`, `good`, `reading`; `critical`: a CPU is at its limit;
+ *   sensors      `kind` "temperature", "fan", "power" or "memory"; `name`, `good`, `reading`, which begins with the degrees; `critical`: a CPU is at its limit;
  *                `present`, `absent`: its part is known to be installed, or not; `bmc_cpu`: the BMC's view of a CPU
  *
  * Two things stand alone: `faulty_kernel` with its `advice`, and `pool` with the `percent` of its lifetime snapshot limit.
@@ -39,7 +39,7 @@
 void health_judge(json_t *memory, const json_t *facts, int64_t now_unix_s);
 
 /*
- * {"ailments": [{key, kind, part, text, advice, urgent, fault, severe}...], "unseen": [...]}, within the limits of consensus/state/monitor/health.h.
+ * {"ailments": [{key, kind, part, text, advice, urgent, fault, severe, extent}...], "unseen": [...]}, within the limits of consensus/state/monitor/health.h.
  * `ignored`: kinds, and words of parts, with commas or blanks between them.
  */
 json_t *health_judge_verdict(const json_t *memory, const char *ignored);

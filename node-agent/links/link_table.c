@@ -1,7 +1,40 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node-agent/links/link_table.h"
 
+#include <arpa/inet.h>
 #include <stdio.h>
+#include <string.h>
+
+static int common_bits(const char *one_ip, const char *other_ip)
+{
+    uint8_t one[sizeof(struct in6_addr)] = {0}, other[sizeof(one)] = {0};
+    int family = strchr(one_ip, ':') != NULL ? AF_INET6 : AF_INET, bits = 0;
+    if (inet_pton(family, one_ip, one) != 1 || inet_pton(family, other_ip, other) != 1) {
+        return 0;
+    }
+    while (bits < 8 * (int)sizeof(one) && ((one[bits / 8] ^ other[bits / 8]) & (0x80 >> bits % 8)) == 0) {
+        bits++;
+    }
+    return bits;
+}
+
+const Drover__HostNetwork *link_table_migration_end(const Drover__HostRecord *host, const Drover__HostRecord *peer)
+{
+    const Drover__HostNetwork *best = NULL;
+    int best_bits = -1;
+    for (size_t i = 0; i < host->n_networks; i++) {
+        for (size_t k = 0; k < peer->n_networks; k++) {
+            const Drover__HostNetwork *near = host->networks[i], *far = peer->networks[k];
+            bool dedicated = near->kind == DROVER__NETWORK_KIND__NETWORK_KIND_MIGRATION && far->kind == near->kind;
+            int bits = dedicated ? common_bits(near->ip, far->ip) : -1;
+            if (bits > best_bits) {
+                best = near;
+                best_bits = bits;
+            }
+        }
+    }
+    return best;
+}
 
 /* Its own, or that of whoever was silent for longest: hosts leave. */
 static struct link_row *row_of(struct link_table *table, uint64_t host_id)
@@ -21,9 +54,9 @@ void link_table_tell(struct link_table *table, uint64_t host_id, const Drover__F
 {
     struct link_row *row = row_of(table, host_id);
     *row = (struct link_row){.host_id = host_id, .told_ms = now_ms};
-    for (size_t i = 0; i < told->n_links && row->count < LIMIT_HOSTS * LINK_NETWORKS; i++) {
+    for (size_t i = 0; i < told->n_links && row->count < LIMIT_HOSTS * LINK_ALL_NETWORKS; i++) {
         const Drover__LinkFigure *link = told->links[i];
-        if (link->network >= 1 && link->network <= LINK_NETWORKS) {
+        if (link->network >= 1 && link->network <= LINK_ALL_NETWORKS) {
             row->links[row->count++] = (struct link_told){
                 .host_id = link->host_id,
                 .network = link->network - 1,
@@ -105,6 +138,9 @@ static bool heard_elsewhere(const struct link_table *table, const Drover__Cluste
 
 static bool is_in(const Drover__HostRecord *host, unsigned network)
 {
+    if (network == LINK_MIGRATION) {
+        return link_table_migration_end(host, host) != NULL;
+    }
     return network == 0 || (host->paths != NULL && host->paths->n_ips > network);
 }
 

@@ -10,7 +10,9 @@
 #include "node-agent/links/link_judge.h"
 #include "proto/peer.pb-c.h"
 
-#define LINK_NETWORKS     2u     /* the hosts' first addresses, and their second ones */
+#define LINK_NETWORKS     2u            /* the hosts' first addresses, and their second ones */
+#define LINK_MIGRATION    LINK_NETWORKS /* the index of the network of migration-address, after those */
+#define LINK_ALL_NETWORKS (LINK_NETWORKS + 1u)
 #define LINK_TABLE_OLD_MS 20000u /* what is older counts no more: its host may be gone */
 #define LINK_CARD_SIZE    16u
 
@@ -23,12 +25,12 @@ struct link_row {
         uint64_t host_id;
         unsigned network; /* from 0 */
         struct link_pair pair;
-    } links[LIMIT_HOSTS * LINK_NETWORKS];
+    } links[LIMIT_HOSTS * LINK_ALL_NETWORKS];
     struct {
         char name[LINK_CARD_SIZE];
         uint32_t mbits;
         bool no_link;
-    } cards[LINK_NETWORKS];
+    } cards[LINK_ALL_NETWORKS];
 };
 
 /* Zeroed: nobody has told anything. */
@@ -36,6 +38,11 @@ struct link_table {
     struct link_row rows[LIMIT_HOSTS];
 };
 
+/*
+ * The migration-address of `host` that faces `peer`. With direct cables it has several, and the one that shares the longest
+ * prefix with an address of the peer counts. NULL: one of them has none.
+ */
+const Drover__HostNetwork *link_table_migration_end(const Drover__HostRecord *host, const Drover__HostRecord *peer);
 void link_table_tell(struct link_table *table, uint64_t host_id, const Drover__Figures *told, uint64_t now_ms);
 /*
  * One network (from 0) as it is now: its hosts are those that have an address there, by their places in the state. Borrows names from

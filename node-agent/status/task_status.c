@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/clock.h"
 #include "consensus/events/event.h"
@@ -119,7 +120,8 @@ static void describe_transfer(const struct subject *subject, struct task_status 
         return;
     }
     if (vm->migration->phase != DROVER__MIGRATION_PHASE__MIGRATION_PHASE_READY ||
-        (move->next_epoch != 0 && move->next_epoch != vm->migration->next_epoch)) {
+        (move->next_epoch != 0 ? move->next_epoch != vm->migration->next_epoch
+                               : strcmp(move->uri, vm->migration->uri) != 0)) {
         move = &nothing; /* it is that of an earlier migration */
     }
     status->cancelling = vm->migration->cancel_wanted;

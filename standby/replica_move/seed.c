@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <linux/fs.h>
 #include <malloc.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,10 +15,12 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/buffer.h"
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "standby/sandbox.h"
@@ -31,6 +34,7 @@
 #define DISCARD_BYTES (64u << 20)
 #define SLOW_ROUNDS   10u
 #define SLOW_MS       3600000u
+#define POOL_WAIT_MS  21600000u /* a process that holds the lock for longer hangs */
 
 /* Five big-endian words in one sector: the magic, and the members of struct seed_mark in their order. */
 int seed_mark_read(int fd, uint64_t at, struct seed_mark *ret_mark)
@@ -155,6 +159,36 @@ int seed_lock(const char *directory, const char *prefix, const char *uid, bool w
             return take_fd(&fd);
         }
     }
+}
+
+struct pool_wait {
+    const struct storage_pool *pool;
+    int lock;
+};
+
+static void *wait_for_pool(void *owner)
+{
+    struct pool_wait *wait = owner;
+    wait->lock = pool_lock_ranges(wait->pool);
+    return NULL;
+}
+
+/* A thread blocks on the lock, because polling would lose it to each queued backup. */
+int seed_lock_pool(const struct storage_pool *pool, void (*alive)(void *owner), void *owner)
+{
+    struct pool_wait wait = {.pool = pool};
+    pthread_t thread;
+    if (pthread_create(&thread, NULL, wait_for_pool, &wait) != 0) {
+        return pool_lock_ranges(pool);
+    }
+    for (uint64_t until_ms = clock_now_ms() + POOL_WAIT_MS; clock_now_ms() < until_ms; alive(owner)) {
+        const struct timespec next = {.tv_sec = time(NULL) + 2};
+        if (pthread_timedjoin_np(thread, NULL, &next) == 0) {
+            return wait.lock;
+        }
+    }
+    (void)pthread_join(thread, NULL); /* without signs of life, droverd ends the move */
+    return wait.lock;
 }
 
 /* SIGTERM waits: it would leave the origin suspended. */

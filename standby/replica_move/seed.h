@@ -78,6 +78,8 @@ void seed_view_read(const char *path, Drover__SeedView **view);
 const Drover__SeedDisk *seed_view_disk(const Drover__SeedView *view, uint64_t disk_id);
 /* Takes the lock file DIRECTORY/PREFIX-UID, which it creates. A descriptor, or -errno. */
 int seed_lock(const char *directory, const char *prefix, const char *uid, bool wait);
+/* pool_lock_ranges(), which backups can delay for long. Calls `alive` every two seconds, for up to six hours. */
+int seed_lock_pool(const struct storage_pool *pool, void (*alive)(void *owner), void *owner);
 
 struct byte_ranges;
 /* Discards these ranges of a version that is no longer needed, and calls their `on_read` as a sign of life. */

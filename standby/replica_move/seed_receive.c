@@ -64,11 +64,23 @@ static void say_progress(const struct receiver *receiver)
     (void)printf(SEED_SAYS_PROGRESS " %" PRIu64 " %" PRIu64 "\n", receiver->done_bytes, receiver->total_bytes);
 }
 
+static void note_alive(void *owner)
+{
+    say_progress(owner);
+}
+
+static int list_allocated(struct receiver *receiver, const struct target_disk *disk, struct byte_ranges *ranges)
+{
+    CLEANUP(cleanup_fd) int lock = seed_lock_pool(receiver->pool, note_alive, receiver);
+    return lock < 0 ? error_set(&receiver->err, -EIO, "cannot lock the storage pool: %s", strerror(-lock))
+                    : volume_compare_locked(&disk->volume, NULL, 0, ranges, &receiver->err);
+}
+
 static int wipe(struct receiver *receiver, struct target_disk *disk)
 {
     CLEANUP(byte_ranges_done) struct byte_ranges ranges = {0};
     int rv = write_mark(receiver, disk, (struct seed_mark){0});
-    rv = rv != 0 ? rv : volume_compare(&disk->volume, NULL, 0, &ranges, &receiver->err);
+    rv = rv != 0 ? rv : list_allocated(receiver, disk, &ranges);
     for (size_t i = 0; rv == 0 && i < ranges.count; i++) {
         uint64_t begin = ranges.at[i].begin > DISK_VOLUME_HEAD ? ranges.at[i].begin - DISK_VOLUME_HEAD : 0;
         uint64_t end = ranges.at[i].end > DISK_VOLUME_HEAD ? ranges.at[i].end - DISK_VOLUME_HEAD : 0;
@@ -126,11 +138,6 @@ static int note_batch(void *owner, uint64_t offset, uint64_t bytes)
     disk->mark.offset = offset;
     int rv = seed_mark_write_cached(disk->volume.fd, SEED_TARGET_MARK, &disk->mark);
     return rv != 0 ? rv : check_room(receiver);
-}
-
-static void note_alive(void *owner)
-{
-    say_progress(owner);
 }
 
 static int take_batches(struct receiver *receiver, struct target_disk *disk, const Drover__SeedOffer *offer,

@@ -292,7 +292,7 @@ static void unlock_pool(struct sender *sender)
 
 static int lock_pool(struct sender *sender)
 {
-    sender->pool_lock = sender->pool_lock >= 0 ? sender->pool_lock : pool_lock_ranges(sender->pool);
+    sender->pool_lock = sender->pool_lock >= 0 ? sender->pool_lock : seed_lock_pool(sender->pool, say_alive, sender);
     return sender->pool_lock >= 0 ? 0 : sender->pool_lock;
 }
 

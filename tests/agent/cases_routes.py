@@ -2,6 +2,7 @@
 """The network that a migration takes, its fallback, and the cluster's defaults for migrations."""
 import os
 import re
+import subprocess
 from typing import Any
 
 from cases_paths import last_beat
@@ -64,6 +65,34 @@ def case_migration_takes_the_fastest_network(c: Cluster) -> None:
         later, errors = last_beat(one)
         need(later > count and errors == 0, f"it counted to {count}, then to {later} with {errors} errors")
         one.ok("vm", "kill", "mover")
+
+
+def case_commands_show_the_migration_network(c: Cluster) -> None:
+    """`node show`, `cluster links` and `node check` cover the network of migration-address, also once it has failed."""
+    with Servers(c, 2) as servers:
+        for server in servers:
+            server.second_card(f"10.9.0.{server.number}")
+            server.nic_speeds(eth0=1000, eth1=10000)
+            server.start("--address", server.ip, "--migration-address", f"10.9.0.{server.number}")
+        together(servers)
+        one, two = servers
+
+        def links() -> list[tuple[str, int]]:
+            return [(link["state"], link["mbits"]) for link in one.ok("cluster", "links")["links"] if link["network"] == 3]
+
+        def checked() -> str:
+            done = subprocess.run([*one.inside, os.path.join(one.build, "drover"), "--socket", one.socket, "node", "check"],
+                                  capture_output=True, text=True, check=False, timeout=120)
+            return "".join(line for line in done.stdout.splitlines() if "10.9.0.2" in line)
+
+        until("the link is up", lambda: links() == [("up", 10000)], 60)
+        need("migration" in one.drover("cluster", "links").stdout, "the table does not name the network")
+        need("10.9.0.2 (migration, 10000 Mbit/s)" in one.drover("node", "show", two.name).stdout, "node show omits the network")
+        need("round trip" in (said := checked()), f"node check says '{said}'")
+        run("ip", "link", "set", SECOND_SWITCH, "down")
+        need("unreachable" in (said := checked()), f"node check says '{said}'")
+        until("the link is cut", lambda: links() == [("cut", 10000)], 60)
+        need(one.ok("cluster", "status")["cut"] is None, "the cluster network counts as cut")
 
 
 def case_a_drain_follows_the_migration_settings(c: Cluster) -> None:
@@ -141,5 +170,6 @@ def case_a_fast_link_gets_eight_streams(c: Cluster) -> None:
         source.ok("vm", "kill", "mover")
 
 
-CASES = [case_migration_takes_the_fastest_network, case_a_drain_follows_the_migration_settings, case_a_drain_raises_the_downtime_limit,
+CASES = [case_migration_takes_the_fastest_network, case_commands_show_the_migration_network,
+         case_a_drain_follows_the_migration_settings, case_a_drain_raises_the_downtime_limit,
          case_a_fast_link_gets_eight_streams]

@@ -29,8 +29,10 @@ export function Grade({ node }) {
         ${isGraded(node) && html`<p>${effectOf(grade)}</p>`}${faultyUplinks(node).map((uplink) => html`<p>Uplink ${uplink.port} of bridge ${uplink.bridge} is <b>${uplink.state}</b>.</p>`)}<//>`;
 }
 
-export function Health({ node: { health, state } }) {
-    return html`<${Card} title="Hardware health" note=${health && state !== 'up' && 'Last known'}>
+export function Health({ node: { name, health, state } }) {
+    const actions = may('admin') && health?.ailments.some((one) => one.acknowledged) && html`<button class="btn" data-cmd=${`drover node health ${name} --unacknowledge`}
+        onClick=${() => order('POST', `nodes/${name}/grade/unacknowledge`, undefined, `The warnings of ${name} count for its grade again.`)}>Undo acknowledgement</button>`;
+    return html`<${Card} title="Hardware health" actions=${actions} note=${health && state !== 'up' && 'Last known'}>
         ${!health ? html`<p class="muted">No data yet. Hardware is checked every five minutes.</p>` : health.check_pending && health.ailments.length === 0 ? html`<p class="muted">Past errors are cleared. A new check is pending.</p>`
         : health.ailments.length === 0 ? html`<p><${Status} kind=${state === 'up' ? 'ok' : 'off'} icon="ok">${health.unseen.length > 0 ? 'No faults in the parts that were checked' : 'No faults detected'}<//></p>`
         : html`<ul class="list need">${health.ailments.map((one) => html`<li class=${one.urgent ? 'crit' : 'warn'}><${Icon} name=${one.urgent ? 'crit' : 'warn'}/>

@@ -5,6 +5,7 @@ import { ask, state } from '../api.js';
 import { Note, Status, html, silentOf, useAnswer } from '../components.js';
 
 const AGAIN_MS = 5000;
+const MIGRATION = 3; // the number of the migration network
 const SHOWN = 12; // of more, only those that are not well
 const STATES = { up: ['ok', 'Up'], cut: ['crit', 'Down'], unknown: ['off', 'Unknown'] }; // shape, word
 
@@ -14,7 +15,7 @@ const speed = (mbits) => (mbits % 1000 === 0 ? `${mbits / 1000} Gbit/s` : `${mbi
 const isSilent = (name) => state.nodes.some((node) => node.name === name && silentOf(node));
 const current = (link) => (link.nodes.every(isSilent) ? { ...link, state: 'unknown', round_trip_us: null, lost_permille: null } : link);
 
-const Link = ({ of, several }) => html`<tr><td><b>${of.nodes.join(' – ')}</b>${several && html` <span class="muted">network ${of.network}</span>`}</td>
+const Link = ({ of, several }) => html`<tr><td><b>${of.nodes.join(' – ')}</b>${(several || of.network === MIGRATION) && html` <span class="muted">${of.network === MIGRATION ? 'migration network' : `network ${of.network}`}</span>`}</td>
     <td><${Status} kind=${STATES[of.state][0]}>${STATES[of.state][1]}<//></td>
     <td class="wraps muted">${[of.round_trip_us !== null && `${(of.round_trip_us / 1000).toFixed(2)} ms`,
         of.lost_permille !== null && (of.lost_permille > 0 ? `${of.lost_permille / 10}% packet loss` : 'no packet loss'), of.mbits && speed(of.mbits)].filter(Boolean).join(', ')}</td></tr>`;

@@ -45,7 +45,8 @@ export function notesOf(standby) {
     return [text && { kind, text },
         held > 0 && { kind: 'broken', text: `ransomware suspected: ${some(held, 'recovery point')} held` },
         standby.sending && { kind: 'under-way', text: `replicating${permille >= 10 ? `, ${Math.floor(permille / 10)}%` : ''}` },
-        reason && { kind: '', text: reason }].filter(Boolean);
+        reason && { kind: '', text: reason },
+        standby.tracking_problem && { kind: '', text: `snapshots slow its writes, as changed-block tracking fails: ${standby.tracking_problem}` }].filter(Boolean);
 }
 
 // The state class of its worst note.

@@ -186,8 +186,10 @@ int apply_postcopy_complete(struct apply_step *step,
         step_event(step, EVENT_POSTCOPY_FAILED, step_subject_of(vm, order->host_id, vm->epoch), .vm = vm->spec->name,
                    .source = step_host_name_of(step, source_id), .source_id = source_id, .reason = order->reason);
     } else {
+        bool unneeded = step->record->level >= 4 && order->figures != NULL && order->figures->postcopy_pages == 0;
         step_event(step, EVENT_POSTCOPY_COMPLETE, step_subject_of(vm, order->host_id, vm->epoch), .vm = vm->spec->name,
-                   .source = step_host_name_of(step, source_id), .source_id = source_id);
+                   .source = step_host_name_of(step, source_id), .source_id = source_id,
+                   .cause = unneeded ? "unneeded" : NULL);
     }
     if (order->figures != NULL) {
         Drover__MigrationFigures *figures = record_copy(order->figures);

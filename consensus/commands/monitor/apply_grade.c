@@ -112,9 +112,24 @@ static int acknowledge(struct apply_step *step, Drover__HostRecord *host)
     for (size_t i = 0; host->health != NULL && i < host->health->n_ailments; i++) {
         Drover__Ailment *ailment = host->health->ailments[i];
         ailment->acknowledged = ailment->fault != DROVER__HOST_FAULT__HOST_FAULT_UNSPECIFIED;
+        ailment->acknowledged_extent = ailment->extent;
     }
     step_event(step, EVENT_HOST_GRADE_ACKNOWLEDGED, subject_of(host), .host = host->name);
     return regrade(step, host, 0);
+}
+
+static int unacknowledge(struct apply_step *step, Drover__HostRecord *host)
+{
+    bool any = false;
+    for (size_t i = 0; host->health != NULL && i < host->health->n_ailments; i++) {
+        any |= host->health->ailments[i]->acknowledged;
+        host->health->ailments[i]->acknowledged = false;
+    }
+    if (!any) {
+        return 0;
+    }
+    step_event(step, EVENT_HOST_GRADE_UNACKNOWLEDGED, subject_of(host), .host = host->name);
+    return apply_grade_follow(step, host, false);
 }
 
 /* The host sees `cleared_index`, forgets what it has counted, and reports anew. */
@@ -212,6 +227,9 @@ int apply_grade_regrade(struct apply_step *step, const Drover__HostRegrade *orde
     }
     bool current = host->grading != NULL && host->grading->since_index == order->since_index;
     bool evacuates = current && host_grade(host) == DROVER__HOST_GRADE__HOST_GRADE_EVACUATE;
+    if (order->action == DROVER__REGRADE_ACTION__REGRADE_ACTION_UNACKNOWLEDGE && step->record->level >= 4) {
+        return unacknowledge(step, host);
+    }
     switch (order->action) {
     case DROVER__REGRADE_ACTION__REGRADE_ACTION_ACKNOWLEDGE:
         return acknowledge(step, host);

@@ -12,6 +12,7 @@
 #include "consensus/state/record.h"
 
 #define ARGUMENT_BYTES_MAX 307u /* decides what is replicated, so it must not change */
+#define HEAT_RISE_DEGREES  5u   /* a smaller rise may be noise */
 
 static void tell_sick(struct apply_step *step, const Drover__HostRecord *host, const Drover__Ailment *ailment)
 {
@@ -20,6 +21,16 @@ static void tell_sick(struct apply_step *step, const Drover__HostRecord *host, c
                 ARGUMENT_BYTES_MAX;
     step_event(step, EVENT_HOST_PART_FAILING, STEP_SUBJECT(.host_id = host->host_id), .host = host->name,
                .part = ailment->part, .reason = ailment->text, .advice = fits ? ailment->advice : NULL);
+}
+
+/* Whether a severe fault is worse than at its acknowledgement. Below cluster level 4, no extent is known. */
+static bool has_worsened(const Drover__Ailment *old, const Drover__Ailment *ailment)
+{
+    if (ailment->fault == DROVER__HOST_FAULT__HOST_FAULT_MEMORY) {
+        return strcmp(old->text, ailment->text) != 0; /* the text counts the uncorrected errors */
+    }
+    uint64_t rise = ailment->fault == DROVER__HOST_FAULT__HOST_FAULT_HEAT ? HEAT_RISE_DEGREES : 1;
+    return old->acknowledged_extent != 0 && ailment->extent >= old->acknowledged_extent + rise;
 }
 
 int apply_health(struct apply_step *step, const Drover__HostHealth *order)
@@ -52,10 +63,12 @@ int apply_health(struct apply_step *step, const Drover__HostHealth *order)
         Drover__Ailment *ailment = health->ailments[i];
         const Drover__Ailment *old = health_find(host->health, ailment->key);
         ailment->since_unix_ms = old != NULL ? old->since_unix_ms : step->command->at_unix_ms;
-        bool recurs = old != NULL && old->acknowledged && ailment->severe &&
-                      ailment->fault == DROVER__HOST_FAULT__HOST_FAULT_MEMORY && strcmp(old->text, ailment->text) != 0;
-        /* An acknowledgement ends when the fault becomes severe, and at a further uncorrected memory error. */
+        bool recurs = old != NULL && old->acknowledged && ailment->severe && has_worsened(old, ailment);
+        /* An acknowledgement ends when the fault becomes severe, and when a severe one worsens. */
         ailment->acknowledged = old != NULL && old->acknowledged && (old->severe || !ailment->severe) && !recurs;
+        if (ailment->acknowledged) {
+            ailment->acknowledged_extent = old->acknowledged_extent != 0 ? old->acknowledged_extent : ailment->extent;
+        }
         if (old == NULL || (ailment->urgent && !old->urgent) || recurs) {
             tell_sick(step, host, ailment);
         }

@@ -129,6 +129,7 @@ void step_standby_turn(const struct apply_step *step, Drover__Standby *standby, 
     standby->move = STANDBY_MOVE(NONE);
     standby->twice = standby->awaits = standby->carry = standby->kept = standby->full = false;
     standby->kept_id = standby->answered = standby->asked_unix_ms = 0;
+    standby->tracking_failures = 0;
     standby->heard_digest = 0; /* the same news mean something else now */
     STEP_CLEAR_REASON(standby, problem);
     standby->problem_code = PROBLEM(UNSPECIFIED);

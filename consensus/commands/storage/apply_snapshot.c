@@ -16,6 +16,7 @@
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/step/step_reason.h"
+#include "consensus/commands/step/step_standby.h"
 #include "consensus/commands/storage/disk_check.h"
 #include "consensus/commands/vm/apply_vm_clock.h"
 #include "consensus/commands/vm/apply_vm_disks.h"
@@ -24,6 +25,7 @@
 #include "consensus/events/legacy_record.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/record.h"
+#include "consensus/state/standby/standby.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/replica_discard.h"
@@ -155,7 +157,8 @@ static int find_group(struct apply_step *step, const Drover__SnapshotTake *order
 /* One that nobody asked for makes way for one that somebody does. */
 static bool makes_way(const Drover__SnapshotTake *order, const Drover__DiskSnapshot *snapshot)
 {
-    return order->automatic == NULL && !order->standby && (snapshot->automatic || snapshot->standby) && snapshot_is_taking(snapshot);
+    return order->automatic == NULL && !order->standby && (snapshot->automatic || snapshot->standby) &&
+           snapshot_is_taking(snapshot);
 }
 
 static int make_way(struct apply_step *step, const Drover__SnapshotTake *order, const Drover__DiskRecord *disk)
@@ -278,7 +281,8 @@ int apply_snapshot_before_resync(struct apply_step *step, Drover__DiskRecord *di
     Drover__SnapshotTake order = DROVER__SNAPSHOT_TAKE__INIT;
     char name[LIMIT_NAME_SIZE], uid[UID_CHARACTERS + 1];
     (void)snprintf(name, sizeof(name), "before-resync-%" PRIu64, step->index);
-    (void)snprintf(uid, sizeof(uid), "%.8s%08" PRIx32, disk->uid, ~(uint32_t)step->index); /* a step has no randomness */
+    (void)snprintf(uid, sizeof(uid), "%.8s%08" PRIx32, disk->uid,
+                   ~(uint32_t)step->index); /* a step has no randomness */
     order.name = name;
     order.uid = uid;
     return add(step, disk, &order, 1, host_id);
@@ -347,7 +351,10 @@ static bool is_told(const struct apply_step *step, const Drover__DiskSnapshot *s
 static bool was_told(const struct apply_step *step, const Drover__DiskRecord *disk,
                      const Drover__DiskSnapshot *snapshot, const char *problem)
 {
-    for (size_t i = (snapshot->automatic || snapshot->standby || snapshot->before_resync) && step->record->level >= 2 ? step->record->n_events : 0; i > 0; i--) {
+    for (size_t i = (snapshot->automatic || snapshot->standby || snapshot->before_resync) && step->record->level >= 2
+                        ? step->record->n_events
+                        : 0;
+         i > 0; i--) {
         const Drover__Event *event = step->record->events[i - 1];
         if (event->vm_id == disk->vm_id && strcmp(event->kind, "snapshot.failed") == 0) {
             const char *lost = event->message != EVENT_UNTYPED ? "" : LEGACY_SNAPSHOT_HOST_LOST;
@@ -413,13 +420,27 @@ static int check_taken(struct apply_step *step, const Drover__SnapshotTaken *ord
         !snapshot_has_part(group->disks, group->count, order->snapshot_id, order->host_id)) {
         char name[STEP_NAME_SIZE];
         return step_refuse(step, DROVER_ENOTFOUND, "snapshot_host_changed",
-                           "host %s does not take part in snapshot %llu",
-                           step_host_name(step, order->host_id, name), (unsigned long long)order->snapshot_id);
+                           "host %s does not take part in snapshot %llu", step_host_name(step, order->host_id, name),
+                           (unsigned long long)order->snapshot_id);
     }
     /* Somebody else may have written since it was begun, or be about to take it anew. */
     return order->problem[0] == '\0' && (epoch_high != order->epoch_high || leader_id != order->host_id)
                ? step_refuse(step, DROVER_ECONFLICT, "disks_changed", "the disks are now in use on another host")
                : 0;
+}
+
+/* Counts consecutive failures of changed-block tracking, which hosts report from cluster level 4. */
+static void note_tracking(struct apply_step *step, uint64_t vm_id, const Drover__SnapshotTaken *order)
+{
+    const Drover__Standby *before = standby_of_vm(step->record, vm_id);
+    bool failed = order->tracking_problem[0] != '\0';
+    bool changes = before != NULL && (failed || (order->tracked && before->tracking_failures != 0));
+    Drover__Standby *standby = changes ? step_standby_edit(step, before) : NULL;
+    if (standby != NULL) {
+        standby->tracking_failures = failed ? standby->tracking_failures + 1 : 0;
+        standby->tracking_failed_unix_ms = failed ? step->command->at_unix_ms : 0;
+        step_set_text(step, &standby->tracking_problem, order->tracking_problem);
+    }
 }
 
 int apply_snapshot_taken(struct apply_step *step, const Drover__SnapshotTaken *order)
@@ -437,6 +458,9 @@ int apply_snapshot_taken(struct apply_step *step, const Drover__SnapshotTaken *o
         if (i == 0) {
             tell_taken(step, disk, edit(disk, order->snapshot_id), order->problem);
         }
+    }
+    if (rv == 0 && group.vm != NULL) {
+        note_tracking(step, group.vm->vm_id, order);
     }
     return rv != 0 || group.vm == NULL ? rv : apply_vm_rollback_follow(step, group.vm->vm_id);
 }
@@ -538,7 +562,8 @@ static void drop_copy(Drover__DiskSnapshot *snapshot, uint64_t host_id, bool all
     size_t kept = 0;
     for (size_t i = 0; i < snapshot->n_copies; i++) {
         Drover__SnapshotCopy *copy = snapshot->copies[i];
-        if (copy->host_id == host_id && (all || (is(copy, DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_REMOVING) && !copy->reserved))) {
+        if (copy->host_id == host_id &&
+            (all || (is(copy, DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_REMOVING) && !copy->reserved))) {
             record_free(copy);
         } else {
             snapshot->copies[kept++] = copy;
@@ -638,7 +663,8 @@ static bool present_is_kept(const Drover__DiskRecord *disk, const Drover__VmReco
 {
     for (size_t i = 0; i < disk->n_snapshots; i++) {
         const Drover__DiskSnapshot *snapshot = disk->snapshots[i];
-        if (!snapshot->automatic && !snapshot->standby && snapshot_is_taken(snapshot) && snapshot->still_epoch == vm->epoch_high + 1) {
+        if (!snapshot->automatic && !snapshot->standby && snapshot_is_taken(snapshot) &&
+            snapshot->still_epoch == vm->epoch_high + 1) {
             return true;
         }
     }
@@ -717,8 +743,8 @@ static int check_none_kept(struct apply_step *step, const Drover__DiskRecord *di
                                               verb, disk->name, err.text);
 }
 
-int apply_snapshot_renew(struct apply_step *step, Drover__VmSpec *spec, uint64_t disk_id, const Drover__DiskSnapshot *snapshot,
-                         const Drover__DiskCreate *names)
+int apply_snapshot_renew(struct apply_step *step, Drover__VmSpec *spec, uint64_t disk_id,
+                         const Drover__DiskSnapshot *snapshot, const Drover__DiskCreate *names)
 {
     int rv = check_none_kept(step, step_disk(step, disk_id), "replace");
     rv = rv != 0 ? rv : renew(step, disk_id, snapshot, names);

@@ -42,7 +42,7 @@ bool health_is_told(const Drover__HostHealth *found, const Drover__HostHealth *t
     for (size_t i = 0; same && i < found->n_ailments; i++) {
         const Drover__Ailment *one = found->ailments[i], *other = health_find(told, one->key);
         same = other != NULL && one->urgent == other->urgent && one->fault == other->fault &&
-               one->severe == other->severe && strcmp(one->part, other->part) == 0 &&
+               one->severe == other->severe && one->extent == other->extent && strcmp(one->part, other->part) == 0 &&
                strcmp(one->text, other->text) == 0 && strcmp(one->advice, other->advice) == 0;
     }
     for (size_t i = 0; same && i < found->n_unseen; i++) {

@@ -41,6 +41,7 @@ static int keep_local(Drover__VmSpec *spec, const Drover__VmSpec *here, bool hom
     }
     spec->protected_ = here->protected_;
     spec->no_backup = here->no_backup;
+    spec->no_balance = here->no_balance;
     spec->no_snapshots = here->no_snapshots;
     for (size_t i = 0; rv == 0 && i < spec->n_nics; i++) {
         rv = keep_card(spec->nics[i], here);

@@ -75,7 +75,7 @@ static char *text_of(const json_t *value)
     return (char *)(uintptr_t)(json_is_string(value) ? json_string_value(value) : ""); /* only packed from */
 }
 
-static bool read_verdict(const json_t *verdict, bool graded, struct telling *telling)
+static bool read_verdict(const json_t *verdict, uint32_t level, struct telling *telling)
 {
     const json_t *ailments = json_object_get(verdict, "ailments"), *unseen = json_object_get(verdict, "unseen");
     for (size_t i = 0; i < json_array_size(ailments) && i < HEALTH_AILMENTS_MAX; i++) {
@@ -88,9 +88,12 @@ static bool read_verdict(const json_t *verdict, bool graded, struct telling *tel
         ailment->text = text_of(json_object_get(from, "text"));
         ailment->advice = text_of(json_object_get(from, "advice"));
         ailment->urgent = json_is_true(json_object_get(from, "urgent"));
-        if (graded) {
+        if (level >= HOST_GRADE_LEVEL) {
             ailment->fault = (Drover__HostFault)json_integer_value(json_object_get(from, "fault"));
             ailment->severe = json_is_true(json_object_get(from, "severe"));
+        }
+        if (level >= 4) {
+            ailment->extent = (uint32_t)json_integer_value(json_object_get(from, "extent"));
         }
         telling->pointers[telling->health.n_ailments++] = ailment;
     }
@@ -130,7 +133,7 @@ static void say(const struct agent_health *health, const json_t *verdict, const 
     telling.health.incarnation = host->incarnation;
     telling.health.ailments = telling.pointers;
     telling.health.unseen = telling.unseen;
-    if (!read_verdict(verdict, cluster_state_view(context->state)->level >= HOST_GRADE_LEVEL, &telling)) {
+    if (!read_verdict(verdict, cluster_state_view(context->state)->level, &telling)) {
         text_for_people(why, line, sizeof(line));
         telling.unseen[0] = line;
         telling.health.n_unseen = 1;

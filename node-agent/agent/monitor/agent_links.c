@@ -30,7 +30,7 @@
 #define ASK_MS  1000u
 #define LOOK_MS 10000u /* for hosts that have come, and cards that have changed */
 #define NAME_MS 60000u /* a name may mean another address by then */
-#define LINKS   (LIMIT_HOSTS * LINK_NETWORKS)
+#define LINKS   (LIMIT_HOSTS * LINK_ALL_NETWORKS)
 
 struct link {
     uint64_t host_id; /* 0: unused */
@@ -143,7 +143,8 @@ static void own_ip(const struct agent_links *links, char ret_ip[INET6_ADDRSTRLEN
     for (unsigned i = 0; i < LINKS && ret_ip[0] == '\0'; i++) {
         struct sockaddr_storage at = {0};
         socklen_t size = sizeof(at);
-        if (links->links[i].host_id != 0 && getsockname(links->links[i].echo.fd, (struct sockaddr *)&at, &size) == 0) {
+        if (links->links[i].host_id != 0 && links->links[i].network != LINK_MIGRATION &&
+            getsockname(links->links[i].echo.fd, (struct sockaddr *)&at, &size) == 0) {
             const void *bytes = at.ss_family == AF_INET ? (const void *)&((struct sockaddr_in *)&at)->sin_addr
                                                         : (const void *)&((struct sockaddr_in6 *)&at)->sin6_addr;
             (void)inet_ntop(at.ss_family, bytes, ret_ip, INET6_ADDRSTRLEN);
@@ -206,7 +207,10 @@ static void find_ip(struct agent_links *links, const Drover__HostRecord *self, c
     char name[LIMIT_ADDRESS_SIZE] = "";
     unsigned port = 0;
     ret_ip[0] = '\0';
-    if (two) {
+    if (network == LINK_MIGRATION) {
+        const Drover__HostNetwork *end = link_table_migration_end(host, self);
+        (void)snprintf(ret_ip, INET6_ADDRSTRLEN, "%s", end != NULL ? end->ip : "");
+    } else if (two) {
         (void)snprintf(ret_ip, INET6_ADDRSTRLEN, "%s", host->paths->ips[network]);
     } else if (network == 0 && address != NULL &&
                config_split_address(address, CONFIG_PEER_PORT_DEFAULT, name, &port, NULL) == 0) {
@@ -267,10 +271,10 @@ static void look_at_hosts(struct agent_links *links, const Drover__HostRecord *s
         }
     }
     for (size_t i = 0; i < view->n_hosts; i++) {
-        for (unsigned network = 0; network < LINK_NETWORKS && view->hosts[i] != self; network++) {
+        for (unsigned network = 0; network < LINK_ALL_NETWORKS && view->hosts[i] != self; network++) {
             uint64_t host_id = view->hosts[i]->host_id;
             char ip[INET6_ADDRSTRLEN];
-            bool two = self->paths != NULL && self->paths->n_ips == LINK_NETWORKS;
+            bool two = network != LINK_MIGRATION && self->paths != NULL && self->paths->n_ips == LINK_NETWORKS;
             const char *card = two ? links->cards[network].name : ""; /* while it has a detour, too */
             struct link *link = find(links, host_id, network), *unused = find(links, 0, 0);
             find_ip(links, self, view->hosts[i], network, ip);

@@ -15,9 +15,9 @@
  *
  * A recovery point first tries TRACK, which leaves it on this host only. If that fails, it begins again as above.
  */
+#include "node-agent/agent/storage/agent_snapshots.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/snapshot.h"
-#include "node-agent/agent/storage/agent_snapshots.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -39,13 +39,13 @@
 #include "node-agent/storage/disk_engine.h"
 #include "node-agent/vmms/vmm_folder.h"
 
-#define PREPARE_MS     60000u /* for another host; without it there is one copy */
-#define ASK_AGAIN_MS   200u /* of one that is behind with the log */
-#define PAUSE_LEASES   3u      /* writes stand at most for a third of a lease */
-#define SERVED_MAX     LIMIT_HOSTS
-#define SWITCH_LEASES  2u
+#define PREPARE_MS        60000u /* for another host; without it there is one copy */
+#define ASK_AGAIN_MS      200u   /* of one that is behind with the log */
+#define PAUSE_LEASES      3u     /* writes stand at most for a third of a lease */
+#define SERVED_MAX        LIMIT_HOSTS
+#define SWITCH_LEASES     2u
 #define SWITCH_STOPPED_MS 120000u /* a stopped VM's disks do not change meanwhile */
-#define SWITCH_LOOK_MS 100u
+#define SWITCH_LOOK_MS    100u
 
 enum phase {
     PHASE_IDLE,
@@ -83,14 +83,15 @@ struct agent_snapshots {
     struct propose *propose;
     struct agent_peers *peers;
     struct agent_snapshots_config config;
-    struct disk_engine *engine; /* as of the last call */
+    struct disk_engine *engine;  /* as of the last call */
     struct guest_freeze *freeze; /* NULL: none is under way */
     bool frozen;                 /* until the snapshot was taken */
     enum phase phase;
     struct snapshot_task task;
     uint64_t round, until_ms, again_ms;
-    uint64_t seen_to_id, told_index; /* the last one taken; what was said counts from there on */
-    uint64_t untracked_id;           /* the last one for which TRACK has failed */
+    uint64_t seen_to_id, told_index;     /* the last one taken; what was said counts from there on */
+    uint64_t untracked_id;               /* the last one for which TRACK has failed */
+    char untracked_why[ERROR_TEXT_SIZE]; /* empty: only the marks were stale, as after each migration */
     bool own_ready, changed;
     uint64_t looked_index;
     char problem[ERROR_TEXT_SIZE];
@@ -132,7 +133,8 @@ static void on_answer(void *owner, const struct propose_answer *answer)
         wake(snapshots);
         return;
     }
-    snapshots->seen_to_id = snapshots->task.kind == SNAPSHOT_TASK_TAKE ? snapshots->task.snapshot_id : snapshots->seen_to_id;
+    snapshots->seen_to_id =
+        snapshots->task.kind == SNAPSHOT_TASK_TAKE ? snapshots->task.snapshot_id : snapshots->seen_to_id;
     end(snapshots, over);
 }
 
@@ -161,6 +163,9 @@ static void say_taken(struct agent_snapshots *snapshots)
     taken.frozen = snapshots->frozen;
     taken.tracked = snapshots->task.order.step == DISK_SNAPSHOT_TRACK;
     taken.problem = snapshots->problem;
+    if (taken.snapshot_id == snapshots->untracked_id && cluster_state_view(context->state)->level >= 4) {
+        taken.tracking_problem = snapshots->untracked_why;
+    }
     taken.host_ids = host_ids;
     taken.n_host_ids = 1;
     for (size_t i = 0; i < snapshots->other_count; i++) {
@@ -189,10 +194,9 @@ static void say_gone(struct agent_snapshots *snapshots)
 
 static void fail(struct agent_snapshots *snapshots, const char *text)
 {
-    const Drover__HostRecord *host =
-        cluster_state_host(snapshots->context->state, snapshots->context->self.host_id);
-    (void)snprintf(snapshots->problem, sizeof(snapshots->problem), "host '%.63s': %.240s", host != NULL ? host->name : "?",
-                   text);
+    const Drover__HostRecord *host = cluster_state_host(snapshots->context->state, snapshots->context->self.host_id);
+    (void)snprintf(snapshots->problem, sizeof(snapshots->problem), "host '%.63s': %.240s",
+                   host != NULL ? host->name : "?", text);
     say_taken(snapshots);
 }
 
@@ -386,10 +390,12 @@ static void on_tracked(void *owner, const struct disk_snapshot_result *result)
         on_pause_done(snapshots, result);
         return;
     }
-    log_info(snapshots->context->log, "snapshot=%" PRIu64 " falls back to a thin snapshot why=%s", snapshots->task.snapshot_id,
-             result->text);
+    log_info(snapshots->context->log, "snapshot=%" PRIu64 " falls back to a thin snapshot why=%s",
+             snapshots->task.snapshot_id, result->text);
     snapshots->pause = NULL;
     snapshots->untracked_id = snapshots->task.snapshot_id;
+    (void)snprintf(snapshots->untracked_why, sizeof(snapshots->untracked_why), "%s",
+                   result->error != DROVER_ESTALEEPOCH ? result->text : "");
     thaw(snapshots);
     end(snapshots, true);
 }
@@ -475,7 +481,8 @@ static bool waits_for_switch(struct agent_snapshots *snapshots, uint64_t now_ms)
         snapshots->cut_index = task->cut_index;
         snapshots->cut_ms = now_ms;
     }
-    return now_ms < snapshots->cut_ms + (task->vm_id != 0 ? SWITCH_LEASES * (uint64_t)context->timing.lease_ms : SWITCH_STOPPED_MS);
+    return now_ms < snapshots->cut_ms +
+                        (task->vm_id != 0 ? SWITCH_LEASES * (uint64_t)context->timing.lease_ms : SWITCH_STOPPED_MS);
 }
 
 /* Another host may refuse a snapshot while this one still creates its volumes, which an earlier removal would leave behind. */
@@ -594,8 +601,8 @@ static bool is_wanted(const struct agent_snapshots *snapshots, const Drover__Sna
     const struct snapshot_task *own = snapshots->phase != PHASE_IDLE ? &snapshots->task : NULL;
     bool wanted = question->n_volumes > 0 && question->n_volumes <= DISK_SNAPSHOT_VOLUMES &&
                   disk_engine_ready(snapshots->engine) &&
-                  snapshot_plan_serves(snapshots->context->state, snapshots->context->self.host_id, own, snapshots->seen_to_id,
-                                       question->uid, question->index);
+                  snapshot_plan_serves(snapshots->context->state, snapshots->context->self.host_id, own,
+                                       snapshots->seen_to_id, question->uid, question->index);
     for (size_t i = 0; wanted && i < question->n_volumes; i++) {
         wanted = is_taking(snapshots, question->uid, question->volumes[i]);
     }

@@ -82,9 +82,14 @@ static void find_source(const char *from, char ret_source[LIMIT_NAME_SIZE])
     (void)snprintf(ret_source, LIMIT_NAME_SIZE, "%.*s", (int)strcspn(source, " "), source);
 }
 
-/* A restart that brings a specification is a change, and must be found as one. */
+#define PREDICT_ACTION "vm.predict-migration"
+
+/* A restart that brings a specification is a change, and must be found as one. A prediction is no migration. */
 static const char *action_of(const struct api_call *call)
 {
+    if (call->route->handle == api_vm_migrate && json_is_true(json_object_get(call->body, "predict_only"))) {
+        return PREDICT_ACTION;
+    }
     bool changes = call->route->handle == api_vm_restart && json_is_object(json_object_get(call->body, "spec"));
     return changes ? "vm.set" : call->route->audit;
 }
@@ -300,7 +305,8 @@ static bool is_path_action(const char *wanted)
 static bool is_action(const char *wanted)
 {
     size_t length = strlen(wanted);
-    bool known = is_path_action(wanted) || strcmp(wanted, AUDIT_TALLY_TOKEN_ACTION) == 0;
+    bool known =
+        is_path_action(wanted) || strcmp(wanted, AUDIT_TALLY_TOKEN_ACTION) == 0 || strcmp(wanted, PREDICT_ACTION) == 0;
     for (size_t i = 0; !known && api_route_at(i) != NULL; i++) {
         known = begins_with(api_route_at(i)->audit, wanted, length, ".");
     }

@@ -126,6 +126,8 @@ static const struct api_route routes[] = {
     {"POST", "nodes/@/undrain", api_node_drain, .role = OPERATOR, .repeat = api_node_drained, .audit = "host.undrain"},
     {"POST", "nodes/@/grade/acknowledge", api_health_regrade, .role = ADMIN, .repeat = api_node_drained,
      .audit = "host.acknowledge-faults"},
+    {"POST", "nodes/@/grade/unacknowledge", api_health_regrade, .role = ADMIN, .repeat = api_node_drained,
+     .audit = "host.unacknowledge-faults"},
     {"POST", "nodes/@/grade/clear", api_health_regrade, .role = ADMIN, .repeat = api_node_drained,
      .audit = "host.clear-faults"},
     {"POST", "nodes/@/fence", api_node_fence, .role = ADMIN, .audit = "host.fence"},

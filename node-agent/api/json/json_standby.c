@@ -15,6 +15,7 @@
 #include "node-agent/api/json/json_alert.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/json/json_view.h"
+#include "node-agent/decide/storage/tracking_plan.h"
 
 static json_t *limit_json(uint32_t kib)
 {
@@ -121,7 +122,7 @@ json_t *json_standby(const Drover__ClusterState *record, const Drover__Standby *
     unsigned move = standby->move != STANDBY_MOVE(NONE) || standby->ours ? standby->move : news->move;
     return json_pack(
         "{s:s, s:s, s:s, s:b, s:s?, s:s, s:s, s:b, s:b, s:I, s:I, s:I, s:i, s:i, s:b, s:b, s:i, s:s?, s:o, s:o, s:i, "
-        "s:s}",
+        "s:s, s:o}",
         "name", standby->ours && vm != NULL ? vm->spec->name : standby->name, "site", site->name, "key", standby->key,
         "here", standby->ours, "vm", vm != NULL ? vm->spec->name : NULL, "state", state_of(site, standby, now_unix_ms),
         "move", move < sizeof(steps) / sizeof(steps[0]) ? steps[move] : "", "runs_there", news->ours && news->runs,
@@ -132,7 +133,9 @@ json_t *json_standby(const Drover__ClusterState *record, const Drover__Standby *
         "permille", (int)standby->permille, "node", standby->host[0] != '\0' ? standby->host : NULL, "reason",
         json_text(trouble), "test", test_json(standby), "start_order",
         (int)(newest != NULL ? standby_version_machine(standby, newest)->spec->start_order : 0), "reason_kind",
-        trouble[0] != '\0' ? (problem_is(code, trouble, PROBLEM(INTERRUPTED)) ? "interrupted" : "other") : "");
+        trouble[0] != '\0' ? (problem_is(code, trouble, PROBLEM(INTERRUPTED)) ? "interrupted" : "other") : "",
+        "tracking_problem",
+        json_text(standby->tracking_failures >= TRACKING_PLAN_FAILURES ? standby->tracking_problem : ""));
 }
 
 json_t *json_standby_versions(const Drover__ClusterState *record, const Drover__Standby *standby)

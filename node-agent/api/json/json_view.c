@@ -4,6 +4,7 @@
 #include "consensus/events/event.h"
 #include "consensus/events/reason.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/monitor/host_networks.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -144,6 +145,17 @@ static json_t *json_updates(const Drover__HostUpdates *updates)
                      "problem", json_text(updates->problem));
 }
 
+static json_t *json_networks(const Drover__HostRecord *host)
+{
+    json_t *list = json_array();
+    for (size_t i = 0; i < host->n_networks; i++) {
+        const Drover__HostNetwork *network = host->networks[i];
+        (void)json_array_append_new(list, json_pack("{s:s, s:s, s:I}", "kind", host_networks_kind_name(network->kind),
+                                                    "address", network->ip, "mbits", (json_int_t)network->mbits));
+    }
+    return list;
+}
+
 json_t *json_host(const Drover__HostRecord *host, const struct cluster_state *state, const struct json_host_seen *seen)
 {
     char memory[JSON_SIZE_TEXT_SIZE];
@@ -169,6 +181,7 @@ json_t *json_host(const Drover__HostRecord *host, const struct cluster_state *st
     (void)json_object_set_new(object, "address2",
                               host->paths != NULL && host->paths->n_ips == 2 ? json_string(host->paths->ips[1])
                                                                              : json_null());
+    (void)json_object_set_new(object, "migration_networks", json_networks(host));
     (void)json_object_set_new(object, "vote", json_string(seen->vote != NULL ? seen->vote : "yes"));
     const Drover__TaskRecord *task = task_record_find(cluster_state_view(state), host->task_id);
     (void)json_object_set_new(object, "task", task != NULL ? json_string(TASK_RECORD_ID(task)) : json_null());

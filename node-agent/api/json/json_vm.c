@@ -277,13 +277,14 @@ const char *json_vm_state(const Drover__VmRecord *vm, const struct cluster_state
     return state_of(vm, state, seen, ret_reason, size, &kind);
 }
 
-static const char *phase_text(const Drover__Migration *migration, const Drover__VmStatus *source)
+static const char *phase_text(const Drover__Migration *migration, const Drover__VmStatus *status,
+                              const Drover__VmStatus *source)
 {
-    if (migration->phase != DROVER__MIGRATION_PHASE__MIGRATION_PHASE_READY) {
-        return "preparing";
-    }
-    if (source == NULL || source->migration == NULL) {
-        return "preparing";
+    if (source == NULL) {
+        bool arrived = status != NULL && status->epoch == migration->next_epoch &&
+                       status->run_state != DROVER__VM_RUN_STATE__VM_RUN_INCOMING;
+        return arrived && migration->phase == DROVER__MIGRATION_PHASE__MIGRATION_PHASE_READY ? "finishing"
+                                                                                             : "preparing";
     }
     switch (source->migration->state) {
     case DROVER__VM_MIGRATION_STATE__VM_MIGRATION_PRECOPY:
@@ -302,6 +303,17 @@ static const char *phase_text(const Drover__Migration *migration, const Drover__
     }
 }
 
+/* Until it is told to send, the source's VMM reports its previous migration, or the one that brought the guest. */
+static bool reports_on(const Drover__VmStatus *status, const Drover__VmRecord *vm, const Drover__Migration *migration)
+{
+    if (status == NULL || status->epoch != vm->epoch || status->migration == NULL ||
+        migration->phase != DROVER__MIGRATION_PHASE__MIGRATION_PHASE_READY) {
+        return false;
+    }
+    return status->migration->next_epoch != 0 ? status->migration->next_epoch == migration->next_epoch
+                                              : strcmp(status->migration->uri, migration->uri) == 0;
+}
+
 static json_t *json_migration(const Drover__VmRecord *vm, const Drover__Migration *migration,
                               const struct cluster_state *state, const struct json_vm_seen *seen)
 {
@@ -309,18 +321,17 @@ static json_t *json_migration(const Drover__VmRecord *vm, const Drover__Migratio
     if (migration == NULL) {
         return json_null();
     }
-    const Drover__VmStatus *source = seen->status != NULL && seen->status->epoch == vm->epoch ? seen->status : NULL;
-    const Drover__VmMigrationStatus *progress =
-        source != NULL && source->migration != NULL ? source->migration : &nothing;
+    const Drover__VmStatus *source = reports_on(seen->status, vm, migration) ? seen->status : NULL;
+    const Drover__VmMigrationStatus *progress = source != NULL ? source->migration : &nothing;
     uint64_t done =
         progress->bytes_total > progress->bytes_remaining ? progress->bytes_total - progress->bytes_remaining : 0;
     uint64_t percent = progress->bytes_total == 0 ? 0 : done / (progress->bytes_total / 100 + 1);
     json_t *object = json_pack(
         "{s:s?, s:s?, s:I, s:s, s:b, s:i, s:I, s:I, s:I}", "source", json_host_name(state, migration->source_host_id),
         "target", json_host_name(state, migration->target_host_id), "epoch", (json_int_t)migration->next_epoch, "phase",
-        phase_text(migration, source), "cancel_wanted", migration->cancel_wanted, "round", (int)progress->round,
-        "bytes_total", (json_int_t)progress->bytes_total, "bytes_remaining", (json_int_t)progress->bytes_remaining,
-        "progress_percent", (json_int_t)percent);
+        phase_text(migration, seen->status, source), "cancel_wanted", migration->cancel_wanted, "round",
+        (int)progress->round, "bytes_total", (json_int_t)progress->bytes_total, "bytes_remaining",
+        (json_int_t)progress->bytes_remaining, "progress_percent", (json_int_t)percent);
     json_t *rest = json_pack(
         "{s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:i, s:i, s:f, s:I, s:s, s:s}", "bytes_per_second",
         (json_int_t)progress->bytes_per_second, "dirty_bytes_per_second", (json_int_t)progress->dirty_bytes_per_second,

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/buffer.h"
+#include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/health.h"
 #include "consensus/state/monitor/host_grade.h"
 #include "consensus/state/monitor/uplinks.h"
@@ -97,6 +98,16 @@ void api_health_regrade(struct api_call *call)
     order.host_id = host->host_id;
     order.action = strcmp(call->segments[3], "clear") == 0 ? DROVER__REGRADE_ACTION__REGRADE_ACTION_CLEAR
                                                            : DROVER__REGRADE_ACTION__REGRADE_ACTION_ACKNOWLEDGE;
+    if (strcmp(call->segments[3], "unacknowledge") == 0) {
+        order.action = DROVER__REGRADE_ACTION__REGRADE_ACTION_UNACKNOWLEDGE;
+        if (cluster_state_view(api_state(call))->level < 4) {
+            (void)error_refuse(
+                &err, DROVER_EWRONGSTATE, "level_too_low",
+                "--unacknowledge requires this release on all hosts: complete the update, or use --clear");
+            api_fail_err(call, &err);
+            return;
+        }
+    }
     Drover__Command command = DROVER__COMMAND__INIT;
     command.what_case = DROVER__COMMAND__WHAT_HOST_REGRADE;
     command.host_regrade = &order;

@@ -12,7 +12,16 @@ static json_t *json_known(bool known, json_int_t value)
     return known ? json_integer(value) : json_null();
 }
 
-static void add_pairs(json_t *list, const struct link_view *view, unsigned network)
+/* With direct cables, each link of a host has its own address and speed. */
+static void set_migration_ends(json_t *link, const Drover__HostRecord *one, const Drover__HostRecord *other)
+{
+    const Drover__HostNetwork *near = link_table_migration_end(one, other), *far = link_table_migration_end(other, one);
+    uint32_t mbits = near->mbits < far->mbits ? near->mbits : far->mbits;
+    (void)json_object_set_new(link, "addresses", json_pack("[s, s]", near->ip, far->ip));
+    (void)json_object_set_new(link, "mbits", json_known(mbits != 0, mbits));
+}
+
+static void add_pairs(json_t *list, const struct cluster_state *state, const struct link_view *view, unsigned network)
 {
     for (size_t i = 0; i < view->count; i++) {
         for (size_t j = i + 1; j < view->count; j++) {
@@ -27,6 +36,11 @@ static void add_pairs(json_t *list, const struct link_view *view, unsigned netwo
                                                   "round_trip_us", json_known(heard, pair->round_trip_us),
                                                   "lost_permille", json_known(heard, pair->lost_permille), "mbits",
                                                   json_known(pair->mbits != 0, pair->mbits)));
+            if (network == LINK_MIGRATION) {
+                set_migration_ends(json_array_get(list, json_array_size(list) - 1),
+                                   cluster_state_host_by_name(state, view->hosts[i].name),
+                                   cluster_state_host_by_name(state, view->hosts[j].name));
+            }
         }
     }
 }
@@ -82,8 +96,12 @@ void api_links_show(struct api_call *call)
     for (unsigned network = 0; table != NULL && network < LINK_NETWORKS; network++) {
         link_table_view(table, record, network, clock_now_ms(), &view);
         view.only = networks == 1;
-        add_pairs(pairs, &view, network);
+        add_pairs(pairs, api_state(call), &view, network);
         add_causes(causes, &view, network);
+    }
+    if (table != NULL) { /* without causes, which assume a switch */
+        link_table_view(table, record, LINK_MIGRATION, clock_now_ms(), &view);
+        add_pairs(pairs, api_state(call), &view, LINK_MIGRATION);
     }
     api_finish(call, 200, json_pack("{s:i, s:o, s:o}", "networks", (int)networks, "links", pairs, "causes", causes));
 }

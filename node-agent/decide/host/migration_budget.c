@@ -98,6 +98,26 @@ static uint64_t fair_share(const struct migration_flow *flows, size_t count, con
     return flow->cap < level ? flow->cap : level;
 }
 
+/* migration-bandwidth is meant for the preferred network. On a slower one, it could starve leases and replication. */
+static uint64_t fallback_cap(const struct cluster_state *state, uint64_t host_id, const struct migration_flow *flows,
+                             size_t count, const struct migration_flow *flow)
+{
+    const struct migration_route best =
+        migration_route_guess(cluster_state_host(state, host_id), cluster_state_host(state, flow->target_host_id));
+    uint32_t mbits = migration_route_mbits(&flow->route);
+    if (mbits == 0 || mbits >= migration_route_mbits(&best) || flow->route.to.kind == best.to.kind) {
+        return UNLIMITED;
+    }
+    unsigned sharing = 1;
+    for (size_t i = 0; i < count; i++) {
+        sharing += &flows[i] != flow && compete(&flows[i], flow, MIGRATION_BUDGET_AUTO);
+    }
+    uint64_t output = nic_budget(state, host_id, &flow->route.from) / sharing;
+    uint64_t intake =
+        nic_budget(state, flow->target_host_id, &flow->route.to) / arrivals(state, host_id, flows, count, flow);
+    return output < intake ? output : intake;
+}
+
 void migration_budget_share(const struct cluster_state *state, uint64_t host_id, uint64_t configured,
                             struct migration_flow *flows, size_t count)
 {
@@ -108,6 +128,8 @@ void migration_budget_share(const struct cluster_state *state, uint64_t host_id,
             automatic ? nic_budget(state, flow->target_host_id, &flow->route.to) : flow->route.to.mbits * MBIT_BYTES;
         bool limited = configured != 0 && flow->route.to.mbits != 0;
         flow->cap = limited ? intake / arrivals(state, host_id, flows, count, flow) : UNLIMITED;
+        uint64_t fallback = automatic ? UNLIMITED : fallback_cap(state, host_id, flows, count, flow);
+        flow->cap = fallback < flow->cap ? fallback : flow->cap;
     }
     for (size_t i = 0; i < count; i++) {
         struct migration_flow *flow = &flows[i];

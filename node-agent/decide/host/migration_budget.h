@@ -3,7 +3,7 @@
  * A host's bandwidth budget, in bytes per second. Migrations and resyncs together get three quarters of what one
  * connection can use of a NIC; the rest remains for leases, DRBD's pings and guests. While both run on one NIC, resyncs
  * get a quarter of the budget; alone, they may use the whole NIC.
- * migration-bandwidth replaces the budget of outgoing migrations. Pure.
+ * migration-bandwidth replaces the budget of outgoing migrations, but cannot raise it on a slower fallback network. Pure.
  */
 #ifndef DROVER_NODE_AGENT_DECIDE_HOST_MIGRATION_BUDGET_H
 #define DROVER_NODE_AGENT_DECIDE_HOST_MIGRATION_BUDGET_H

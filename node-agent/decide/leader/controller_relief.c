@@ -45,7 +45,7 @@ static uint64_t cost(const void *owner, const Drover__VmRecord *vm)
     const struct survey *survey = owner;
     struct relief_vm load;
     uint64_t host_id = 0, at_ms = 0;
-    if (vm->spec->container || vm->wanted != DROVER__VM_WANTED__VM_WANTED_RUNNING ||
+    if (vm->spec->container || vm->spec->no_balance || vm->wanted != DROVER__VM_WANTED__VM_WANTED_RUNNING ||
         !measured(owner, vm->vm_id, &load) || !controller_may_move(survey->controller, vm)) {
         return RELIEF_NEVER;
     }

@@ -32,7 +32,7 @@
 #define MOVE_TRANSFER_GIVE_UP_MS 300000u   /* of attempts in which nothing arrives */
 #define MOVE_TRANSFER_REPAIR_MS  21600000u /* the same while the source repairs bad sectors, at up to minutes for each */
 #define MOVE_TRANSFER_SILENT_MS  120000u   /* without a line from the receiver, until users are told */
-#define MOVE_TRANSFER_HUNG_MS    900000u   /* until the move fails: a backup may have the source's pool for minutes */
+#define MOVE_TRANSFER_HUNG_MS    900000u   /* until the move fails */
 
 enum move_transfer_activity {
     MOVE_TRANSFER_IDLE,

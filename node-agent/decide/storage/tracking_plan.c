@@ -41,6 +41,13 @@ static bool is_on_all_replicas(const Drover__DiskRecord *disk, uint64_t snapshot
     return true;
 }
 
+/* A failed attempt wastes up to COPY_MAX_MS of I/O. A failure in the future is from a wrong clock. */
+static bool is_suspended(const Drover__Standby *standby, uint64_t interval_ms, uint64_t now_unix_ms)
+{
+    return standby->tracking_failures >= TRACKING_PLAN_FAILURES && now_unix_ms >= standby->tracking_failed_unix_ms &&
+           now_unix_ms - standby->tracking_failed_unix_ms < TRACKING_PLAN_PAUSE_INTERVALS * interval_ms;
+}
+
 /* The last recovery point, if the other site has it, and its anchor is still of use. */
 static void choose_base(const Drover__ClusterState *record, const Drover__VmRecord *vm,
                         const Drover__DiskRecord *const *disks, uint64_t now_unix_ms, struct disk_snapshot_order *order)
@@ -52,7 +59,7 @@ static void choose_base(const Drover__ClusterState *record, const Drover__VmReco
     const Drover__StandbyVersion *base = standby_version_by_id(standby, standby_heard(standby)->has);
     const Drover__StandbyVersion *anchor = standby_version_anchor(record, standby, base);
     uint64_t interval_ms = standby_site(record, standby->site_id)->every_minutes * STANDBY_MINUTE_MS;
-    if (anchor == NULL || base != standby_latest(record, standby) ||
+    if (anchor == NULL || base != standby_latest(record, standby) || is_suspended(standby, interval_ms, now_unix_ms) ||
         !anchor_lasts(anchor->unix_ms, interval_ms, now_unix_ms)) {
         return;
     }

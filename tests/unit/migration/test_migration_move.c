@@ -178,6 +178,7 @@ static void test_an_idle_guest_arrives_whole_and_zero_pages_are_not_sent(void **
     assert_int_equal(move.arrived.state, MIGRATION_STATE_DONE);
     assert_runs_unharmed_on_exactly_one_side(&move);
     assert_int_equal(move.left.figures.pages_sent, 2048);
+    assert_int_equal(move.left.bytes_total, (2048 + move.left.figures.pages_zero) * MIGRATION_PAGE_SIZE);
     assert_true(move.left.figures.bytes_sent <
                 2048 * 4096 + (2 << 20) /* the probe */); /* the fake's state is 32 KiB */
     assert_true(move.left.figures.downtime_us > 0);

@@ -339,6 +339,21 @@ static void test_post_copy_by_order_comes_after_the_first_round(void **state)
     assert_int_equal(decide(&plan, 1, 10, 1 * MB).action, PLAN_POSTCOPY);
 }
 
+static void test_a_prediction_says_whether_it_needs_throttling(void **state)
+{
+    for (uint64_t rate = 1; rate <= 20; rate += 19) {
+        const struct model model = {.used_bytes = 200 * MB, .hot_bytes = 100 * MB, .dirty_bytes_per_second = rate * MB,
+                                    .link_bytes_per_second = 10 * MB};
+        struct dirty_curve curve = {0};
+        struct plan plan;
+        struct plan_decision decision;
+        struct plan_measure measure = model_measure(&model, &curve);
+        plan_init(&plan, (struct plan_goals){.max_downtime_ms = 300});
+        plan_foresee(&plan, &measure, &decision);
+        assert_int_equal(decision.predicted_throttle_percent != 0, rate == 20);
+    }
+}
+
 static void test_post_copy_is_predicted_without_memory_in_the_pause(void **state)
 {
     const struct model model = {.used_bytes = 20 * MB, .hot_bytes = 10 * MB, .dirty_bytes_per_second = 1000 * MB,
@@ -765,6 +780,7 @@ int main(void)
         cmocka_unit_test(test_a_round_is_cut_for_post_copy_shortly_before_the_deadline),
         cmocka_unit_test(test_a_slowed_down_guest_writes_little_until_it_stands),
         cmocka_unit_test(test_post_copy_by_order_comes_after_the_first_round),
+        cmocka_unit_test(test_a_prediction_says_whether_it_needs_throttling),
         cmocka_unit_test(test_post_copy_is_predicted_without_memory_in_the_pause),
         cmocka_unit_test(test_hands_over_before_the_deadline_when_the_goal_is_met),
         cmocka_unit_test(test_a_huge_remainder_does_not_overflow),

@@ -351,6 +351,27 @@ static void test_nearby_ranges_share_a_discard_and_each_gives_a_sign_of_life(voi
     assert_int_equal(calls, 10 + 3);
 }
 
+static atomic_bool backup_ended;
+
+static int lock_after_the_backup(const struct storage_pool *pool)
+{
+    for (unsigned i = 0; i < 6000 && !backup_ended; i++) {
+        (void)poll(NULL, 0, 10);
+    }
+    return backup_ended ? 77 : -ETIMEDOUT;
+}
+
+static void end_backup(void *owner)
+{
+    backup_ended = true;
+}
+
+static void test_a_move_gives_signs_of_life_while_a_backup_holds_the_pool(void **state)
+{
+    const struct pool_ops ops = {.capabilities = POOL_CAN_LIST_RANGES, .lock = lock_after_the_backup};
+    assert_int_equal(seed_lock_pool(&(struct storage_pool){.ops = &ops}, end_backup, NULL), 77);
+}
+
 static void test_rounds_that_do_not_shrink_end_an_hour_after_the_warning(void **state)
 {
     struct seed_rounds rounds = {0};
@@ -393,6 +414,7 @@ static void test_larger_sectors_on_the_target_need_a_guest_that_has_them(void **
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_move_gives_signs_of_life_while_a_backup_holds_the_pool),
         cmocka_unit_test(test_rounds_that_do_not_shrink_end_an_hour_after_the_warning),
         cmocka_unit_test(test_rounds_that_shrink_go_on_for_hours),
         cmocka_unit_test(test_the_large_last_round_of_a_rebuild_keeps_its_limits),

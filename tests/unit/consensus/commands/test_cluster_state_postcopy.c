@@ -105,6 +105,8 @@ static void test_complete_by_the_owner_ends_the_dependence(void **state)
     assert_null(world_vm(world, 1)->dependence);
     assert_int_equal(world_vm(world, 1)->last_migration->total_ms, 777);
     assert_int_equal(world_event_count(world, "migration.complete"), 1);
+    const Drover__ClusterState *record = cluster_state_view(world->state);
+    assert_string_equal(record->events[record->n_events - 1]->arguments->cause, "unneeded"); /* no page was left */
     assert_refused(complete(world, 2, 2, false), DROVER_ECONFLICT);
 }
 

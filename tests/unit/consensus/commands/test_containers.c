@@ -314,6 +314,7 @@ static void test_a_container_has_the_options_that_apply_and_those_that_are_fille
     spec->memory_bytes = 16 * MIB;
     spec->next_cpus = spec->cpu_weight = spec->cpu_quota = spec->start_order = spec->ha_priority = 2;
     spec->ready_port = spec->stop_timeout = 53;
+    spec->no_balance = true;
     spec->no_backup = spec->no_snapshots = spec->no_standby = spec->protected_ = spec->no_restart = true;
     spec->cpu_affinity = TEXT("0-1");
     spec->tags = spec->description = spec->user = spec->apart_from = TEXT("web");

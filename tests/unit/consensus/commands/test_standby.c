@@ -38,6 +38,7 @@
 struct pair {
     struct world office, cellar;
     bool cut, full, tracks;
+    bool outruns;                       /* the guest writes too fast for changed-block tracking */
     uint64_t changed_bytes, sent_bytes; /* of the versions that come */
 };
 
@@ -157,10 +158,27 @@ static bool tend_versions(const struct pair *pair, struct world *world)
     return true;
 }
 
+static bool fall_back(struct world *world, const struct snapshot_task *task)
+{
+    Drover__SnapshotTaken taken = DROVER__SNAPSHOT_TAKEN__INIT;
+    taken.snapshot_id = task->snapshot_id;
+    taken.host_id = 1;
+    taken.incarnation = world_host(world, 1)->incarnation;
+    taken.epoch_high = task->epoch_high;
+    taken.host_ids = &taken.host_id;
+    taken.n_host_ids = 1;
+    taken.tracking_problem = TEXT("too fast");
+    COMMAND(snapshot_taken, SNAPSHOT_TAKEN, &taken);
+    return world_apply(world, &command) == 0;
+}
+
 static bool work(const struct pair *pair, struct world *world)
 {
     struct snapshot_task task;
     snapshot_plan_next(world->state, 1, world_host(world, 1)->incarnation, 0, &task);
+    if (pair->outruns && task.order.tracking.base_uid[0] != '\0') {
+        return fall_back(world, &task);
+    }
     if (pair->tracks && task.order.tracking.base_uid[0] != '\0') {
         task.order.step = DISK_SNAPSHOT_TRACK;
     }
@@ -374,6 +392,23 @@ static void test_both_sites_keep_the_anchor_which_is_renewed_every_four_hours(vo
         anchors += i >= 4 && anchor == latest; /* the first one may last only until the full hour */
     }
     assert_int_equal(anchors, 24 / STANDBY_ANCHOR_HOURS);
+}
+
+static void test_tracking_that_keeps_failing_is_recorded_and_tried_less_often(void **state)
+{
+    struct pair *pair = *state;
+    pair->tracks = pair->outruns = true;
+    begin(pair, 1, NULL);
+    for (unsigned i = 0; i < 24; i++) {
+        settle(pair, STANDBY_MINUTES * MINUTE_MS);
+    }
+    assert_int_equal(web(&pair->office)->tracking_failures, 3 + 2);
+    assert_string_equal(web(&pair->office)->tracking_problem, "too fast");
+    pair->outruns = false;
+    for (unsigned i = 0; i < 10; i++) {
+        settle(pair, STANDBY_MINUTES * MINUTE_MS);
+    }
+    assert_int_equal(web(&pair->office)->tracking_failures, 0);
 }
 
 static void test_a_transfer_from_the_anchor_neither_raises_nor_hides_a_ransomware_alert(void **state)
@@ -1437,6 +1472,7 @@ int main(void)
         PAIR_TEST(test_a_vm_that_was_left_out_may_still_run_there),
         PAIR_TEST(test_a_move_needs_memory_beside_others_and_a_start_that_fails_is_told),
         PAIR_TEST(test_both_sites_keep_the_anchor_which_is_renewed_every_four_hours),
+        PAIR_TEST(test_tracking_that_keeps_failing_is_recorded_and_tried_less_often),
         PAIR_TEST(test_a_transfer_from_the_anchor_neither_raises_nor_hides_a_ransomware_alert),
         PAIR_TEST(test_a_state_with_standbys_is_saved_and_loaded),
         PAIR_TEST(test_a_container_changes_sites_without_host_paths_and_devices),

@@ -258,6 +258,17 @@ static void test_a_replica_stays_in_sync_while_its_successor_is_copied(void **st
     assert_int_equal(replaced_state(state), CURRENT);
 }
 
+static void test_excluded_vms_and_their_replicas_do_not_fill_a_new_host(void **state)
+{
+    struct office office = office_of(state, 12);
+    for (size_t i = 0; i < record_of(&office)->n_vms; i++) {
+        record_of(&office)->vms[i]->spec->no_balance = true;
+    }
+    join(&office);
+    pass(&office, DAY_MS);
+    assert_int_equal(office.copied + office.migrated, 0);
+}
+
 static void test_at_level_2_a_replica_is_dropped_first(void **state)
 {
     ((struct world *)*state)->level = 2;
@@ -546,6 +557,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_fourth_host_gets_its_share_at_night, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_replica_stays_in_sync_while_its_successor_is_copied, world_setup,
+                                        world_teardown),
+        cmocka_unit_test_setup_teardown(test_excluded_vms_and_their_replicas_do_not_fill_a_new_host, world_setup,
                                         world_teardown),
         cmocka_unit_test_setup_teardown(test_at_level_2_a_replica_is_dropped_first, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_new_host_with_a_bad_cable_gets_its_share_once_that_is_mended,

@@ -307,6 +307,11 @@ static void test_migration_shows_its_progress_and_can_be_cancelled(void **state)
     status.migration = &progress;
     f->backend.status = &status;
     f->backend.status_host_id = 1;
+    for (; progress.next_epoch < ready.next_epoch; progress.next_epoch++) { /* its arrival, an earlier attempt */
+        migration = json_object_get(ask(f, "GET", "/vms/web1", NULL, 200), "migration");
+        assert_string_equal(text_of(migration, "phase"), "preparing");
+        assert_int_equal(json_integer_value(json_object_get(migration, "progress_percent")), 0);
+    }
     migration = json_object_get(ask(f, "GET", "/vms/web1", NULL, 200), "migration");
     assert_string_equal(text_of(migration, "phase"), "copying");
     assert_in_range(json_integer_value(json_object_get(migration, "progress_percent")),

@@ -89,6 +89,30 @@ static void test_a_clock_that_was_ahead_holds_no_warning_for_ever(void **state)
     assert_string_equal(look(f, 3, DISK("'unread':1")), "");
 }
 
+static int64_t extent_after(struct fixture *f, const char *text)
+{
+    (void)look(f, 1, text);
+    json_t *verdict = health_judge_verdict(f->memory, "");
+    const json_t *ailment = json_array_get(json_object_get(verdict, "ailments"), 0);
+    int64_t extent = json_integer_value(json_object_get(ailment, "extent"));
+    json_decref(verdict);
+    return extent;
+}
+
+static void test_the_extent_of_a_system_disks_fault_follows_its_errors(void **state)
+{
+    struct fixture *f = *state;
+    int64_t first = extent_after(f, DISK("'system':true,'failing':'so','replaced':300"));
+    assert_true(first > 0);
+    assert_int_equal(extent_after(f, DISK("'system':true,'failing':'so','replaced':301")), first);
+    assert_true(extent_after(f, DISK("'system':true,'failing':'so','replaced':301,'unread':1")) > first);
+    assert_true(extent_after(f, DISK("'system':true,'failing':'so','replaced':600")) > first);
+    assert_int_equal(json_object_clear(f->memory), 0);
+    int64_t scarce = extent_after(f, SYSTEM("'system':true,'percent':98"));
+    int64_t full = extent_after(f, SYSTEM("'system':true,'percent':100"));
+    assert_true(scarce > 0 && full > scarce && extent_after(f, SYSTEM("'system':true,'errors':1")) > full);
+}
+
 static void test_a_disk_that_is_not_asked_stays_sick(void **state)
 {
     struct fixture *f = *state;
@@ -334,6 +358,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_old_counters_are_no_alarm_but_their_growth_is),
         TEST(test_a_clock_that_was_ahead_holds_no_warning_for_ever),
+        TEST(test_the_extent_of_a_system_disks_fault_follows_its_errors),
         TEST(test_a_disk_that_is_not_asked_stays_sick),
         TEST(test_wear_is_told_twice),
         TEST(test_wear_is_not_over_when_nothing_is_left),

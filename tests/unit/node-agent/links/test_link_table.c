@@ -110,6 +110,27 @@ static void test_the_second_network_has_who_has_an_address_there(void **state)
     assert_true(view.hosts[0].elsewhere && view.hosts[1].elsewhere && !view.hosts[2].elsewhere);
 }
 
+static void test_each_direct_migration_cable_joins_its_two_hosts(void **state)
+{
+    struct world *world = *state;
+    char ips[HOSTS][2][16] = {{"10.2.0.1", "10.2.0.5"}, {"10.2.0.2", "10.2.0.9"}, {"10.2.0.6", "10.2.0.10"}};
+    Drover__HostNetwork networks[HOSTS][2], *lists[HOSTS][2];
+    assert_null(link_table_migration_end(world->list[0], world->list[1]));
+    for (unsigned i = 0; i < 2 * HOSTS; i++) {
+        Drover__HostNetwork *network = lists[i / 2][i % 2] = &networks[i / 2][i % 2];
+        drover__host_network__init(network);
+        network->kind = DROVER__NETWORK_KIND__NETWORK_KIND_MIGRATION;
+        network->ip = ips[i / 2][i % 2];
+        world->hosts[i / 2].networks = lists[i / 2];
+        world->hosts[i / 2].n_networks = 2;
+    }
+    assert_string_equal(link_table_migration_end(world->list[2], world->list[0])->ip, "10.2.0.6");
+    assert_string_equal(link_table_migration_end(world->list[2], world->list[1])->ip, "10.2.0.10");
+    tell(world, 1, 3, LINK_MIGRATION + 1, false, 1000);
+    assert_int_equal(seen(world, LINK_MIGRATION, 0, 2, 1000), LINK_SILENT);
+    assert_int_equal(seen(world, 0, 0, 2, 1000), LINK_UNKNOWN);
+}
+
 static void test_who_is_shut_down_is_not_missed(void **state)
 {
     struct world *world = *state;
@@ -122,7 +143,7 @@ static void test_who_is_shut_down_is_not_missed(void **state)
 static void test_nonsense_is_left_out(void **state)
 {
     struct world *world = *state;
-    tell(world, 1, 2, 3, true, 1000);
+    tell(world, 1, 2, 4, true, 1000);
     tell(world, 2, 1, 0, true, 1000);
     assert_int_equal(seen(world, 0, 0, 1, 1000), LINK_UNKNOWN);
     for (uint64_t id = 100; id < 100 + 2 * LIMIT_HOSTS; id++) {
@@ -138,6 +159,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_one_sides_word_is_enough_until_it_is_old, setup, teardown),
         cmocka_unit_test_setup_teardown(test_an_answer_has_gone_both_ways, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_second_network_has_who_has_an_address_there, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_each_direct_migration_cable_joins_its_two_hosts, setup, teardown),
         cmocka_unit_test_setup_teardown(test_who_is_shut_down_is_not_missed, setup, teardown),
         cmocka_unit_test_setup_teardown(test_nonsense_is_left_out, setup, teardown),
     };

@@ -175,7 +175,7 @@ static void test_a_migration_shows_the_progress_of_its_own_transfer(void **state
     move.bytes_total = 256 * GIB;
     move.bytes_remaining = 64 * GIB;
     move.bytes_per_second = GIB;
-    move.next_epoch = 1; /* the one by which it came */
+    move.next_epoch = 0; /* the one by which it came */
     assert_int_equal(status_with(world, "migration-1-2", reports).percent, 0);
     move.next_epoch = 2;
     const struct task_status status = status_with(world, "migration-1-2", reports);

@@ -90,9 +90,12 @@ static void test_each_nic_has_its_budget_unless_one_is_configured(void **state)
     assert_int_equal(flows[0].share, 60000000);
     assert_int_equal(flows[1].share, 60000000);
     migration_budget_share(world->state, 1, 120000000, flows, 1);
-    assert_int_equal(flows[0].share, 120000000);
+    assert_int_equal(flows[0].share, SLOW); /* a slower fallback network keeps its reserve */
+    migration_budget_share(world->state, 1, 1200000000, &flows[1], 1);
+    assert_int_equal(flows[1].share, 1200000000);
     migration_budget_share(world->state, 1, 0, flows, 2);
-    assert_int_equal(flows[0].share + flows[1].share, 0);
+    assert_int_equal(flows[0].share, SLOW);
+    assert_int_equal(flows[1].share, 0);
     migration_budget_share(world->state, 1, 1000, flows, 2);
     assert_int_equal(flows[0].share, MIGRATION_BUDGET_SHARE_MIN);
 }

@@ -97,6 +97,19 @@ static void test_vms_that_belong_together_leave_together(void **state)
     assert_int_equal(l->f.migrations, 2);
 }
 
+static void test_an_excluded_vm_leaves_only_for_a_drain(void **state)
+{
+    struct load_world *l = *state;
+    Drover__VmSpec spec = load_world_spec(6, 8);
+    spec.no_balance = true;
+    uint64_t one = load_world_vm(l, spec, 1, 6), other = load_world_vm(l, spec, 1, 6);
+    load_world_pass(l, HOUR);
+    assert_int_equal(l->f.migrations, 0);
+    assert_done(world_host_drain(&l->f.world, 1, true));
+    load_world_pass(l, 5 * MINUTE);
+    assert_true(host_of(l, one) != 1 && host_of(l, other) != 1);
+}
+
 static void test_a_pinned_partner_holds_its_group(void **state)
 {
     struct load_world *l = *state;
@@ -629,6 +642,7 @@ int main(void)
         TEST(test_the_cheapest_set_leaves_within_five_minutes_and_says_why),
         TEST(test_mild_contention_must_last_three_minutes),
         TEST(test_vms_that_belong_together_leave_together),
+        TEST(test_an_excluded_vm_leaves_only_for_a_drain),
         TEST(test_a_pinned_partner_holds_its_group),
         TEST(test_a_vm_stays_until_its_shared_disk_is_backed_up),
         TEST(test_relief_goes_on_while_a_host_is_down),
