@@ -8,6 +8,9 @@
 
 #include "proto/standby.pb-c.h"
 
+/* After so many consecutive fallbacks of changed-block tracking, users are told, and it is tried less often. */
+#define STANDBY_TRACKING_FAILURES 3u
+
 struct arena;
 
 /* Both borrow from their arguments, and take the rest from the pile, which says if memory was short. */

@@ -15,7 +15,6 @@
 #include "node-agent/api/json/json_alert.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/json/json_view.h"
-#include "node-agent/decide/storage/tracking_plan.h"
 
 static json_t *limit_json(uint32_t kib)
 {
@@ -135,7 +134,7 @@ json_t *json_standby(const Drover__ClusterState *record, const Drover__Standby *
         (int)(newest != NULL ? standby_version_machine(standby, newest)->spec->start_order : 0), "reason_kind",
         trouble[0] != '\0' ? (problem_is(code, trouble, PROBLEM(INTERRUPTED)) ? "interrupted" : "other") : "",
         "tracking_problem",
-        json_text(standby->tracking_failures >= TRACKING_PLAN_FAILURES ? standby->tracking_problem : ""));
+        json_text(standby->tracking_failures >= STANDBY_TRACKING_FAILURES ? standby->tracking_problem : ""));
 }
 
 json_t *json_standby_versions(const Drover__ClusterState *record, const Drover__Standby *standby)

@@ -4,12 +4,14 @@
 #include <stdio.h>
 
 #include "consensus/state/standby/standby.h"
+#include "consensus/state/standby/standby_status.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/snapshot.h"
 #include "storage/disk/snapshot_order.h"
 
-#define COPY_MAX_MS 30000u
-#define SLOT_MS     (5 * STANDBY_MINUTE_MS)
+#define COPY_MAX_MS     30000u
+#define PAUSE_INTERVALS 8u
+#define SLOT_MS         (5 * STANDBY_MINUTE_MS)
 
 /* The DR site retains the first recovery point of each hour for a day, and that of each 5 minutes for an hour. */
 static bool anchor_lasts(uint64_t anchor_ms, uint64_t interval_ms, uint64_t now_ms)
@@ -44,8 +46,8 @@ static bool is_on_all_replicas(const Drover__DiskRecord *disk, uint64_t snapshot
 /* A failed attempt wastes up to COPY_MAX_MS of I/O. A failure in the future is from a wrong clock. */
 static bool is_suspended(const Drover__Standby *standby, uint64_t interval_ms, uint64_t now_unix_ms)
 {
-    return standby->tracking_failures >= TRACKING_PLAN_FAILURES && now_unix_ms >= standby->tracking_failed_unix_ms &&
-           now_unix_ms - standby->tracking_failed_unix_ms < TRACKING_PLAN_PAUSE_INTERVALS * interval_ms;
+    return standby->tracking_failures >= STANDBY_TRACKING_FAILURES && now_unix_ms >= standby->tracking_failed_unix_ms &&
+           now_unix_ms - standby->tracking_failed_unix_ms < PAUSE_INTERVALS * interval_ms;
 }
 
 /* The last recovery point, if the other site has it, and its anchor is still of use. */

@@ -7,10 +7,6 @@
 
 struct disk_snapshot_order;
 
-/* After so many consecutive fallbacks, users are told, and each further one suspends tracking for so many intervals. */
-#define TRACKING_PLAN_FAILURES        3u
-#define TRACKING_PLAN_PAUSE_INTERVALS 8u
-
 /* Completes the order for a recovery point of a VM that runs on this host. `disks` are those of its volumes. */
 void tracking_plan_fill(const Drover__ClusterState *record, const Drover__VmRecord *vm,
                         const Drover__DiskRecord *const *disks, const Drover__DiskSnapshot *snapshot,
