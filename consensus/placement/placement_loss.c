@@ -224,7 +224,7 @@ static void give_places(struct supposition *supposed, struct placement_map *now)
     }
 }
 
-/* A running VM stays on its host, unless it outgrows it. */
+/* A running VM stays on its host, unless it outgrows it or its new rules exclude it. */
 static uint64_t find_changed_host(const struct supposition *supposed, struct placement_map *now)
 {
     const Drover__ClusterState *record = cluster_state_view(supposed->state);
@@ -242,7 +242,10 @@ static uint64_t find_changed_host(const struct supposition *supposed, struct pla
     placement_map_judge(now, &stopped, 0, &choice);
     bool outgrows = supposed->admitted == NULL &&
                     choice.verdicts[at].refusal == DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_MEMORY;
-    return outgrows && choice.host_id != 0 ? choice.host_id : placement_place(running);
+    const char *name = record->hosts[at]->name;
+    bool excluded = !placement_rules_host_allowed(stopped.spec, name) &&
+                    (supposed->admitted == NULL || placement_rules_host_allowed(running->spec, name));
+    return (outgrows || excluded) && choice.host_id != 0 ? choice.host_id : placement_place(running);
 }
 
 /* Where it would run now, and whether that is good enough. */

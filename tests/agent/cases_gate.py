@@ -2,13 +2,13 @@
 """A change has the same result whether the VM is stopped, runs or restarts."""
 import concurrent.futures
 import contextlib
-import json
 import os
 import signal
 import subprocess
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
+from cases_audit import entries
 from cases_describe import WEB, with_fakes
 from loopback import GUESTS, ArmedKeeper, Cluster, Host, need, until
 
@@ -51,8 +51,7 @@ def watchdogs(c: Cluster) -> Iterator[None]:
 
 
 def audited(host: Host, name: str) -> list[Any]:
-    entries = map(json.loads, host.drover("--json", "audit", "list", "--object", name, "--action", "vm.set").stdout.splitlines())
-    return [entry["fields"] for entry in entries if entry["fields"] and entry["user"]]
+    return [entry["fields"] for entry in entries(host, "--object", name, "--action", "vm.set") if entry["fields"] and entry["user"]]
 
 
 def try_route(host: Host, name: str, route: str, change: Change) -> None:
@@ -93,19 +92,19 @@ def case_changes_by_every_route(c: Cluster) -> None:
         with watchdogs(c):
             c.hosts[0].ok("vm", "create", "holder", *REAL, "--no-ha", "--disk", os.path.join(c.work, "taken.img"))
             try_routes(c, "a", [
-                Change(("--disk", os.path.join(c.work, "{vm}.img")), "disks"),
-                Change(("--disk", alias), "disks", refusal="VM"),
+                Change(("--disk", os.path.join(c.work, "{vm}.img")), "disks", ha="inactive"),
+                Change(("--disk", alias), "disks", refusal="disk"),
                 Change(("--disk", os.path.join(c.work, "typo-{vm}.img")), "disks", refusal="typo-"),
                 Change(("--net", "bridge=br-gate"), "nics"),
                 Change(("--net", "bridge=br-typo"), "nics", refusal="br-typo"),
                 Change(("--not-hosts", "n9"), "not_hosts", refusal="n9"),
-                Change(("--no-ha",), "ha", ha="disabled"),
+                Change(("--no-ha",), "ha", ha="off"),
             ])
             c.hosts[0].ok("cluster", "set", "strict", "on")
-            try_routes(c, "b", [Change(("--add-tag", "shop"), "tags")])
-            c.hosts[0].ok("cluster", "set", "strict", "off")
+            try_routes(c, "b", [Change(("--hosts", "n1"), "hosts", refusal="strict")])
             c.hosts[0].ok("vm", "kill", "holder")
     finally:
+        c.hosts[0].ok("cluster", "set", "strict", "off")
         subprocess.run(["ip", "link", "delete", "br-gate"], check=True)
 
 

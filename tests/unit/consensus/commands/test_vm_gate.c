@@ -133,6 +133,7 @@ static void test_all_routes_refuse_and_record_alike(void **state)
     static const struct change changes[] = {
         {960, "", "", "failover_capacity_insufficient", ""},
         {0, "host2,host3", "", "failover_capacity_insufficient", ""},
+        {0, "host1,host3", "", "failover_capacity_insufficient", ""},
         {0, "host9", "", "affinity_host_not_found", ""},
         {0, "", "br9", "bridge_missing", ""},
         {256, "", "", "", "memory"},
