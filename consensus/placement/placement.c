@@ -455,6 +455,23 @@ static int tell_bridge(const Drover__VmSpec *spec, const Drover__HostRecord *hos
                         spec->name, name[0] != '\0' ? "bridge " : "a default bridge", name, host->name);
 }
 
+/* The name of a host in maintenance mode that has the VM's disks and enough memory; NULL: none. */
+static const char *find_drained(const struct cluster_state *state, const Drover__VmSpec *spec,
+                                const struct placement_choice *choice)
+{
+    for (unsigned i = 0; i < choice->count; i++) {
+        const struct placement_verdict *verdict = &choice->verdicts[i];
+        const Drover__HostRecord *host = cluster_state_host(state, verdict->host_id);
+        const Drover__DiskRecord *disk = NULL;
+        if (verdict->refusal == DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_DRAINING && !host->leaving &&
+            verdict->left_bytes >= spec->memory_bytes &&
+            disk_all_usable(cluster_state_view(state), spec, host->host_id, &disk)) {
+            return host->name;
+        }
+    }
+    return NULL;
+}
+
 static int tell_none(const struct cluster_state *state, const Drover__VmSpec *spec,
                      const struct placement_choice *choice, struct error *err)
 {
@@ -482,6 +499,13 @@ static int tell_none(const struct cluster_state *state, const Drover__VmSpec *sp
     }
     if (!small && lacks_disk_id != 0) {
         return tell_disk(state, spec, lacks_disk_id, err);
+    }
+    const char *drained = small ? find_drained(state, spec, choice) : NULL;
+    if (drained != NULL) {
+        return error_refuse(err, DROVER_ENOCAPACITY, "host_memory_insufficient",
+                            "VM '%s{vm}' needs %s of memory, and host '%s{host}', which has enough, is in maintenance "
+                            "mode: run 'drover node undrain %s', or stop a VM",
+                            spec->name, disk_capacity_size_text(spec->memory_bytes, needed), drained, drained);
     }
     if (small && spec->huge_pages) {
         return error_refuse(err, DROVER_ENOCAPACITY, "host_memory_insufficient",

@@ -62,6 +62,7 @@ def case_more_memory_from_the_next_start(c):
     """It is saved while the VM runs, and shown until it counts."""
     fakes(c)
     one = c.hosts[0]
+    one.ok("vm", "create", "slow", "--memory", "32M", "--kernel", "/fake", "--cmdline", "stops=never")
     create(one, "web")
     user = one.ok("user", "add", "olga", "--role", "operator")
     with Page(one) as page:
@@ -81,13 +82,12 @@ def case_more_memory_from_the_next_start(c):
         one.ok("vm", "restart", "web")
         until("it has it", lambda: one.vm("web")["spec"]["memory"] == "64M")
         page.until("nothing waits any more", lambda: "from its next start" not in page.driver.find_element(By.CSS_SELECTOR, ".facts").text)
-        one.ok("vm", "set", "web", "--cmdline", "stops=never", "--restart")
-        page.open("vms/web/settings")
+        page.open("vms/slow/settings")
         page.fill("memory", "96 MB")
-        page.press("Save and reboot web")
-        until("it shuts down", lambda: one.vm("web")["state"] == "stopping")
-        one.ok("vm", "kill", "web")
-        page.shows("The restart of web was cancelled")
+        page.press("Save and reboot slow")
+        page.shows("slow is rebooting")
+        one.ok("vm", "kill", "slow")
+        page.shows("The restart of slow was cancelled")
 
 
 def find(page, words):

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A restart as a task: what the VM keeps meanwhile, and when it falls back. VM 1 runs on host 1 of three. */
 #include <stdio.h>
+#include <string.h>
 
 #include "consensus/placement/placement.h"
 #include "consensus/placement/placement_plan.h"
@@ -155,6 +156,20 @@ static void test_a_draining_host_is_the_last_resort_after_a_crash(void **state)
     assert_int_equal(planned_host(world, WEB, 1), 1);
     assert_int_not_equal(world_assign(world, create_rival(world), 1), 0);
     start(world, 1);
+}
+
+static void test_a_vm_that_fits_only_on_a_drained_host_names_it(void **state)
+{
+    struct world *world = *state;
+    const uint64_t host_count = 1;
+    struct error err = {0};
+    assert_done(resize(world, 1000));
+    assert_done(world_host_drain(world, 2, true));
+    const Drover__VmRecord *rival = world_vm(world, create_rival(world));
+    assert_int_equal(placement_choose(world->state, &(struct placement_view){is_first, &host_count}, rival, 0, &err),
+                     0);
+    assert_string_equal(err.reason, "host_memory_insufficient");
+    assert_non_null(strstr(err.text, world_host(world, 2)->name));
 }
 
 static void test_a_reboot_keeps_the_host_to_return_to(void **state)
@@ -320,6 +335,7 @@ int main(void)
         TEST(test_a_reset_hastens_a_pending_change),
         TEST(test_no_other_vm_gets_the_new_or_the_old_memory),
         TEST(test_a_draining_host_is_the_last_resort_after_a_crash),
+        TEST(test_a_vm_that_fits_only_on_a_drained_host_names_it),
         TEST(test_a_reboot_keeps_the_host_to_return_to),
         TEST(test_a_change_falls_back_even_after_a_host_failure),
         TEST(test_a_replaced_disk_is_held_but_not_given_back),
