@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from cases_audit import entries
-from cases_describe import WEB, with_fakes
+from cases_describe import FAKE, WEB, with_fakes, write
 from loopback import GUESTS, ArmedKeeper, Cluster, Host, need, until
 
 REAL = ("--memory", "32M", "--kernel", os.path.join(GUESTS, "timer.elf"), "--stop-timeout", "1")
@@ -143,6 +143,20 @@ def case_changes_during_hot_plugs(c: Cluster) -> None:
     need(vm["spec"]["memory"] == "48M" and len(vm["spec"]["disks"]) == 4, f"{vm}")
 
 
+def case_changes_after_a_disk_hangs(c: Cluster) -> None:
+    """A disk that cannot be opened in time is withdrawn, and holds up no other."""
+    vmm = write(c, f'#!/bin/sh\ncase "$*" in *hung.img*) exec sleep 300;; esac\nexec {FAKE} "$@"\n', "hanging-vmm")
+    os.chmod(vmm, 0o755)
+    host = c.hosts[0]
+    host.stop()
+    host.start("--vmm-path", vmm)
+    c.whole()
+    host.ok("vm", "create", "web", *WEB, "--hosts", host.name)
+    host.refused("vm", "set", "web", "--disk", "/srv/hung.img", says="hung.img")
+    until("it is withdrawn", lambda: host.vm("web")["spec"]["disks"] == [])
+    need(len(host.ok("vm", "set", "web", "--disk", image(c, "well.img"))["spec"]["disks"]) == 1, "the disk has stayed")
+
+
 def case_changes_to_a_failed_guest(c: Cluster) -> None:
     """A guest that has failed on its host is corrected without a stop."""
     host = with_fakes(c)
@@ -156,4 +170,5 @@ def case_changes_to_a_failed_guest(c: Cluster) -> None:
     need((vm["state"], vm["spec"]["memory"]) == ("running", "48M"), f"{vm}")
 
 
-CASES = [case_changes_by_every_route, case_changes_after_a_disc_is_deleted, case_changes_during_hot_plugs, case_changes_to_a_failed_guest]
+CASES = [case_changes_by_every_route, case_changes_after_a_disc_is_deleted, case_changes_during_hot_plugs, case_changes_after_a_disk_hangs,
+         case_changes_to_a_failed_guest]

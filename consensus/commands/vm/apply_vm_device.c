@@ -176,8 +176,10 @@ void apply_vm_device_follow(struct apply_step *step)
     for (size_t i = 0; step->record->level >= DEVICE_CHECKS_LEVEL && i < step->vm_count; i++) {
         Drover__VmRecord *vm = step->vms[i];
         const Drover__VmRecord *before = step->record->vms[step->vm_positions[i]];
+        bool starts_again =
+            before->started_epoch == before->epoch && vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING;
         bool lost = before->owner_host_id != 0 && vm->owner_host_id == 0 &&
-                    step->command->what_case != DROVER__COMMAND__WHAT_VM_STOPPED;
+                    (starts_again || step->command->what_case != DROVER__COMMAND__WHAT_VM_STOPPED);
         if (lost && device_checks_due(before) != NULL) {
             withdraw_unchecked(step, before, vm);
         }

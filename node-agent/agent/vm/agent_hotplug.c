@@ -20,6 +20,7 @@
 #include "node-agent/vmms/vmm_supervisor.h"
 
 #define REFUSED_MAX 16u
+#define CHECK_MS    15000u /* less than a request waits for its disk */
 #define AGAIN_MS    60000u /* before one that was refused is tried again */
 
 struct refused {
@@ -33,6 +34,7 @@ struct agent_hotplug {
     struct propose *propose;
     bool checks;             /* `run` only checks its disk */
     struct child_task *run;  /* NULL: none */
+    uint64_t check_until_ms; /* 0: the check has been stopped */
     struct refused under_way;
     struct refused refused[REFUSED_MAX]; /* the oldest makes room */
     void (*closed)(void *owner);
@@ -127,10 +129,20 @@ static void done(void *owner, int error, const char *text)
     }
     if (!plug->checks) {
         answered(plug, error, text);
-    } else if (error != 0) {
-        report_problem(plug, &plug->under_way, text, true);
-    } else {
+    } else if (error == 0) {
         report_identity(plug, text);
+    } else if (error != DROVER_ECANCELLED) {
+        report_problem(plug, &plug->under_way, text, true);
+    }
+}
+
+/* It would hold up all hot-plugs on this host, and the migration of its VM. */
+static void stop_late_check(struct agent_hotplug *plug)
+{
+    if (plug->run != NULL && plug->checks && plug->check_until_ms != 0 && clock_now_ms() >= plug->check_until_ms) {
+        plug->check_until_ms = 0;
+        report_problem(plug, &plug->under_way, "its storage is not responding", true);
+        child_task_stop(plug->run);
     }
 }
 
@@ -139,12 +151,14 @@ static bool begins(struct agent_hotplug *plug, const Drover__VmRecord *vm, uint6
 {
     struct refused order = {.vm_id = vm->vm_id, .epoch = epoch};
     (void)snprintf(order.name, sizeof(order.name), "%s", name); /* fits */
+    stop_late_check(plug);
     if (plug->run != NULL || plug->closed != NULL) {
         return false;
     }
     const struct refused *refused = find_refused(plug, &order);
     plug->under_way = order;
     plug->checks = false;
+    plug->check_until_ms = clock_now_ms() + CHECK_MS;
     return (reports(plug) && device_checks_problem(vm, name) == NULL) || refused->at_ms == 0 ||
            clock_now_ms() >= refused->at_ms + AGAIN_MS;
 }

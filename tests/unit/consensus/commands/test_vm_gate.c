@@ -248,6 +248,9 @@ static void test_an_unchecked_disk_reaches_no_other_host(void **state)
     assert_done(world_host_dead(world, 1, DROVER__PROOF_KIND__PROOF_LEASE_WATCHDOG));
     assert_int_equal(world_vm(world, 1)->spec->n_disks, 0);
     assert_done(world_assign(world, 1, 2));
+    plug(world, 3, "/srv/hung.img");
+    assert_done(world_stopped(world, 3, 1, 3, false)); /* as for a reboot of its host */
+    assert_int_equal(world_vm(world, 3)->spec->n_disks, 0);
 }
 
 static void test_a_hot_plugged_local_file_binds_its_vm_even_after_an_edit(void **state)
