@@ -509,6 +509,8 @@ int main(int argc, char **argv)
 {
     struct totals totals = {.seeds = argc > 1 ? (unsigned)strtoul(argv[1], NULL, 10) : SEEDS,
                             .first = argc > 2 ? (unsigned)strtoul(argv[2], NULL, 10) : 1};
-    const struct CMUnitTest tests[] = {cmocka_unit_test_prestate(test_the_ha_state_is_what_happens, &totals)};
+    struct totals found = {.first = 1145, .seeds = 1}; /* a fallback took the only host that could start another VM */
+    const struct CMUnitTest tests[] = {cmocka_unit_test_prestate(test_the_ha_state_is_what_happens, &totals),
+                                       cmocka_unit_test_prestate(test_the_ha_state_is_what_happens, &found)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
