@@ -20,7 +20,7 @@
 
 #define PROBE_LEASES   6u /* between two probes of the same paths */
 #define PROBE_LIMIT_MS 30000u
-#define HUNG_PAUSE_MS  600000u /* a probe that hangs in the kernel may be left behind */
+#define HUNG_PAUSE_MS  120000u /* a probe that hangs in the kernel may be left behind */
 /* A process looks for them, because a file server may hang. */
 #define PROBE "while IFS= read -r path; do if [ -e \"$path\" ]; then printf y; else printf n; fi; done"
 
@@ -119,24 +119,48 @@ static int compare_files(const void *left, const void *right)
     return (one->digest > other->digest) - (one->digest < other->digest);
 }
 
-/* `answers` has a letter for each path. */
-static void take_answers(struct agent_host_files *files, const char *answers)
+static size_t count_paths(const struct buffer *paths)
 {
-    struct file *found = calloc(strlen(answers) + 1, sizeof(*found));
     size_t count = 0;
+    for (size_t i = 0; i < paths->size; i++) {
+        count += paths->data[i] == '\n';
+    }
+    return count;
+}
+
+/*
+ * `answers` has a letter for each path. If the probe has hung, the next path and all below its directory count as
+ * missing, and the remaining ones stay as they were.
+ */
+static void take_answers(struct agent_host_files *files, const char *answers, bool hung)
+{
+    size_t count = count_paths(&files->paths), answered = strlen(answers), directory_size = 0;
+    struct file *found = calloc(count + 1, sizeof(*found));
+    char *path = (char *)files->paths.data;
+    const char *directory = NULL;
     if (found == NULL) {
         return;
     }
-    for (size_t at = 0; answers[count] != '\0' && at < files->paths.size; count++) {
-        char *path = (char *)files->paths.data + at, *end = memchr(path, '\n', files->paths.size - at);
-        struct file *file = &found[count];
+    for (size_t i = 0; i < count; i++) {
+        char *end = rawmemchr(path, '\n');
+        struct file *file = &found[i];
         *end = '\0';
-        *file = (struct file){.digest = host_files_digest(path), .missing = answers[count] == 'n'};
-        *end = '\n';
+        file->digest = host_files_digest(path);
         const struct file *before =
             files->found != NULL ? bsearch(file, files->found, files->count, sizeof(*file), compare_files) : NULL;
-        file->seen = !file->missing || (before != NULL && before->seen);
-        at += (size_t)(end - path) + 1;
+        *file = before != NULL ? *before : *file;
+        if (hung && i == answered) {
+            directory = path;
+            directory_size = (size_t)(strrchr(path, '/') - path) + 1;
+        }
+        if (i < answered) {
+            file->missing = answers[i] == 'n';
+            file->seen |= !file->missing;
+        } else if (directory != NULL && strncmp(path, directory, directory_size) == 0) {
+            file->missing = true;
+        }
+        *end = '\n';
+        path = end + 1;
     }
     qsort(found, count, sizeof(*found), compare_files);
     free(files->found);
@@ -152,8 +176,9 @@ static void on_probed(void *owner, const struct child_run_end *end)
         finish_close(files);
     } else if (end->error == -ETIMEDOUT) {
         files->paused_until_ms = clock_now_ms() + HUNG_PAUSE_MS;
+        take_answers(files, end->output, true);
     } else if (end->error == 0 && end->status == 0) {
-        take_answers(files, end->output);
+        take_answers(files, end->output, false);
         report(files);
     }
 }
@@ -195,7 +220,7 @@ static void probe(struct agent_host_files *files)
                                           .limit_ms = PROBE_LIMIT_MS};
     files->due_ms = clock_now_ms() + (uint64_t)PROBE_LEASES * files->context->timing.lease_ms;
     if (files->paths.size == 0) {
-        take_answers(files, "");
+        take_answers(files, "", false);
     } else {
         (void)child_run_start(files->context->loop, &order, &ops, files, &files->run); /* tried again when it is due */
     }
