@@ -15,6 +15,7 @@ from typing import Any
 import core_list
 import count
 import plan
+import tree
 from run import Ended, Processes, Work
 
 # Units that want a /dev/kvm: without one they run in an emulated host.
@@ -381,6 +382,8 @@ def table(setting: Setting, costs: Mapping[str, float], fixed: core_list.Core) -
     if not setting.quick:
         add("units", 1, lambda: units(setting, "units", "build-sanitize"), needs=["build with sanitizers"])
         entries += core_cases(setting, fixed)
+        add("pairs", 1, partial(cases, setting, "pairs", 900, [f"{tests}/pairs/run", "--seed", tree.day(setting.top) or "1"], plain),
+            needs=["build"])
     small_guests = sorted(glob.glob(f"{tests}/kvm/test_*"))
     if setting.kvm or setting.quick:
         for test in small_guests:
@@ -395,6 +398,9 @@ def table(setting: Setting, costs: Mapping[str, float], fixed: core_list.Core) -
     without = [] if setting.kvm or setting.quick else ["--no-vms"]
     add_parts("cluster", [*commands["cluster"], *without], plain)
     if setting.all:
+        add("all pairs", 2, partial(cases, setting, "all pairs", 3600, [f"{tests}/pairs/run", "--all"], plain), needs=["build"])
+        add("all simulated pairs", 1, partial(step, setting, "all simulated pairs", 7200, [setting.path("build-sanitize/tests/sim/sim_pairs"), "--all"]),
+            needs=["build with sanitizers"])
         for release in OLDER_RELEASES:
             name = f"cluster with release {release}"
             add(name, 0.5, partial(cases, setting, name, 1800, [agent_cluster, *without, *RELEASE_CASES],

@@ -4,8 +4,13 @@
  * its lease, moves to another process of its kind and shuts down by its power button, but
  * runs no guest. The kernel's command line says how long that takes: "moves=MS stops=MS".
  * Its log has each new least time that was left of its lease when the next one came.
+ *
+ * With "scene=DIR" (tests/pairs), it appends each change of its run state to DIR/journal, neither
+ * migrates nor shuts down while DIR/hold-NAME exists, and does not start without its disks. It
+ * reports a writable one as a local file.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -14,12 +19,15 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include "base/buffer.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/id.h"
 #include "base/limits.h"
 #include "proto/control.pb-c.h"
 #include "proto/frame.h"
@@ -51,6 +59,9 @@ struct fake {
     int arrival; /* where its guest comes in; -1: it has one */
     int stream;  /* to the other end of its migration, on which one byte is the guest; -1: none */
     struct client clients[CLIENTS_MAX];
+    int scene;         /* the directory; -1: none */
+    char subject[256]; /* of its lines in the journal */
+    char local_path[512], local_identity[128]; /* "": it has no such disk */
 };
 
 static void fill(const struct fake *fake, Drover__VmStatus *status,
@@ -89,6 +100,12 @@ static void fill(const struct fake *fake, Drover__VmStatus *status,
     status->places = places;
     status->n_places = fake->place_count;
     status->knows_places = true;
+    static Drover__FoundDisk local = DROVER__FOUND_DISK__INIT, *found = &local;
+    local.path = (char *)(uintptr_t)fake->local_path;
+    local.identity = (char *)(uintptr_t)fake->local_identity;
+    local.writable = true;
+    status->disks = &found;
+    status->n_disks = fake->local_path[0] != '\0' && fake->paused;
     if (fake->arrival >= 0) {
         status->incoming_uri = (char *)(uintptr_t) "tcp:127.0.0.1:49152";
     }
@@ -169,10 +186,28 @@ static bool has_guest(const struct fake *fake)
            fake->run_state == DROVER__VM_RUN_STATE__VM_RUN_FROZEN;
 }
 
+/* Before droverd is told, so that no client can know more than the journal. */
+static void write_journal(const struct fake *fake)
+{
+    int fd = fake->scene >= 0 ? openat(fake->scene, "journal", O_WRONLY | O_APPEND) : -1;
+    if (fd >= 0) {
+        (void)dprintf(fd, "%d %s\n", (int)fake->run_state, fake->subject);
+        (void)close(fd);
+    }
+}
+
+static bool is_held(const struct fake *fake)
+{
+    char name[128];
+    (void)snprintf(name, sizeof(name), "hold-%.100s", fake->name);
+    return fake->scene >= 0 && faccessat(fake->scene, name, F_OK, 0) == 0;
+}
+
 static void set_state(struct fake *fake, Drover__VmRunState run_state)
 {
     if (fake->run_state != run_state) {
         fake->run_state = run_state;
+        write_journal(fake);
         tell_all(fake);
     }
 }
@@ -198,7 +233,7 @@ static bool live(struct fake *fake)
             return true; /* a guest that stands neither leaves nor shuts down */
         }
     }
-    if (has_guest(fake) && now_ms >= fake->moved_at_ms) {
+    if (has_guest(fake) && now_ms >= fake->moved_at_ms && !is_held(fake)) {
         fake->moved_at_ms = NEVER;
         bool sent = send(fake->stream, "", 1, MSG_NOSIGNAL) == 1;
         close_stream(fake);
@@ -210,7 +245,7 @@ static bool live(struct fake *fake)
             tell_all(fake);
         }
     }
-    if (has_guest(fake) && now_ms >= fake->stopped_at_ms) {
+    if (has_guest(fake) && now_ms >= fake->stopped_at_ms && !is_held(fake)) {
         fake->powered_off = true;
         set_state(fake, DROVER__VM_RUN_STATE__VM_RUN_STOPPED);
         return false;
@@ -327,6 +362,7 @@ static bool serve(struct fake *fake, struct client *client,
         request->order_case == DROVER__CONTROL_REQUEST__ORDER_QUIT && reply.error == 0;
     if (ends) {
         fake->run_state = DROVER__VM_RUN_STATE__VM_RUN_STOPPED;
+        write_journal(fake);
     }
     fill(fake, &status, &move);
     reply.message = (char *)(uintptr_t)(reply.error == 0 ? "" : "not now");
@@ -421,7 +457,7 @@ static void run(struct fake *fake, int listener)
             files[i + 2].fd = fake->clients[i].fd != 0 ? fake->clients[i].fd : -1;
             files[i + 2].events = POLLIN;
         }
-        if (poll(files, CLIENTS_MAX + 2, TICK_MS) < 0 && errno != EINTR) {
+        if (poll(files, CLIENTS_MAX + 2, fake->scene >= 0 ? 10 * TICK_MS : TICK_MS) < 0 && errno != EINTR) {
             return;
         }
         for (unsigned i = 0; i < CLIENTS_MAX; i++) {
@@ -457,6 +493,42 @@ static uint64_t time_of(const char *cmdline, const char *word, uint64_t otherwis
     }
     at += strlen(word);
     return strncmp(at, "never", 5) == 0 ? NEVER : strtoull(at, NULL, 10);
+}
+
+/* As the real one, it waits paused until the cluster knows the identity. */
+static bool find_disk(struct fake *fake, const char *path, bool writable)
+{
+    struct stat st;
+    char boot[ID_TEXT_SIZE];
+    if (stat(path, &st) != 0 || id_boot_text(boot) != 0) {
+        return false;
+    }
+    if (writable && fake->arrival < 0) {
+        fake->paused = true;
+        (void)snprintf(fake->local_path, sizeof(fake->local_path), "%s", path);
+        (void)snprintf(fake->local_identity, sizeof(fake->local_identity), "host:%s:%u:%u:%llu", boot, major(st.st_dev),
+                       minor(st.st_dev), (unsigned long long)st.st_ino);
+    }
+    return true;
+}
+
+static bool enter_scene(struct fake *fake, int argc, char **argv)
+{
+    const char *scene = strstr(option(argc, argv, "--cmdline", ""), "scene=");
+    fake->scene = scene != NULL ? open(scene + strlen("scene="), O_RDONLY | O_DIRECTORY) : -1;
+    for (int i = 1; scene != NULL && i + 1 < argc; i++) {
+        char path[512];
+        (void)snprintf(path, sizeof(path), "%.*s", (int)strcspn(argv[i + 1], ","), argv[i + 1]);
+        if (strcmp(argv[i], "--disk") == 0 && !find_disk(fake, path, strstr(argv[i + 1], ",ro") == NULL)) {
+            perror(path);
+            return false;
+        }
+    }
+    (void)snprintf(fake->subject, sizeof(fake->subject), "%d %llu %llu %d %.20s %.4s %.107s", (int)getpid(),
+                   (unsigned long long)fake->vm_id, (unsigned long long)fake->epoch, fake->arrival >= 0,
+                   option(argc, argv, "--memory", ""), option(argc, argv, "--cpus", ""), option(argc, argv, "--control", ""));
+    write_journal(fake);
+    return true;
 }
 
 int main(int argc, char **argv)
@@ -509,6 +581,9 @@ int main(int argc, char **argv)
     if (strcmp(option(argc, argv, "--incoming", ""), "") != 0) {
         fake.run_state = DROVER__VM_RUN_STATE__VM_RUN_INCOMING;
         fake.arrival = meeting_place(&fake, fake.epoch, true);
+    }
+    if (!enter_scene(&fake, argc, argv)) {
+        return 1;
     }
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     (void)snprintf(address.sun_path, sizeof(address.sun_path), "%.107s",
