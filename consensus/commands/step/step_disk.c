@@ -408,7 +408,8 @@ void step_disk_settle(struct apply_step *step, Drover__DiskRecord *disk)
     for (size_t i = 0; i < disk->n_copies; i++) {
         kept += !step_disk_copy_is(disk->copies[i], DROVER__COPY_STATE__COPY_STATE_REMOVING);
     }
-    if (disk->move != NULL && kept < DISK_COPIES_MAX) { /* nothing is left to compare with */
+    bool stays_single = step->record->level >= 4 && disk->copies_wanted < DISK_COPIES_MAX;
+    if ((disk->move != NULL || stays_single) && kept < DISK_COPIES_MAX) { /* nothing is left to compare with */
         disk->verify_index = 0;
         disk->differs_bytes = 0;
     }

@@ -688,6 +688,13 @@ static int renew(struct apply_step *step, uint64_t disk_id, const Drover__DiskSn
     if (old == NULL) {
         return -ENOMEM;
     }
+    /* The snapshot may have more replicas than the disk has been set to since. */
+    for (unsigned i = 0; step->record->level >= 4 && disk->copies_wanted == 1 && i < count; i++) {
+        if (disk_copy_usable(disk, host_ids[i])) {
+            host_ids[0] = host_ids[i];
+            count = 1;
+        }
+    }
     old->removing = true;
     old->slot = disk->slot;
     old->size_bytes = disk->size_bytes;
