@@ -66,7 +66,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/step/step_setting.c \
 	consensus/commands/step/step_standby.c consensus/commands/step/step_standby.h \
 	consensus/commands/step/step_task.c consensus/commands/step/step_task.h \
-	consensus/commands/step/step_tasks.c consensus/commands/step/step_tasks.h \
+	consensus/commands/step/step_task_record.c consensus/commands/step/step_task_record.h consensus/commands/step/step_tasks.h \
 	consensus/commands/storage/apply_bin.c consensus/commands/storage/apply_bin.h \
 	consensus/commands/storage/apply_bin_evict.c consensus/commands/storage/apply_bin_evict.h \
 	consensus/commands/storage/apply_bin_restore.c \

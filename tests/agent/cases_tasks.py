@@ -71,7 +71,7 @@ def case_tasks_of_migrations_and_drains(c: Cluster) -> str:
     leader.ok("vm", "kill", "pinned")
     waits(other, drain["id"], 0, f"Drain {source}: completed")
     lists = [host.ok("task", "list") for host in c.hosts]
-    need(lists[0] == lists[1] == lists[2] and (lists[0]["total"], lists[0]["active"]) == (4, 0), f"{lists}")
+    need(lists[0] == lists[1] == lists[2] and (lists[0]["total"], lists[0]["active"]) == (6, 0), f"{lists}")
     need(not other.drover("task", "list").stderr, "it warns in spite of a quorum")
     away = [host for host in c.hosts if host is not other]
     for host in away:
@@ -101,7 +101,7 @@ def case_tasks_of_a_failed_host(c: Cluster) -> str:
     c.whole()
     leader.ok("vm", "kill", "slow")
     leader.ok("vm", "delete", "slow")
-    need([listed["id"] for listed in leader.ok("task", "list", "--vm", "slow")["tasks"]] == [task], "the deleted VM has no task")
+    need(sorted(listed["id"] for listed in leader.ok("task", "list", "--vm", "slow")["tasks"]) == [task, "shutdown-1"], "the deleted VM has no task")
     leader.refused("task", "list", "--vm", "slwo", says="no such VM")
     need("no entries match" in leader.drover("audit", "list", "--user", "nobody").stderr, "an empty audit log is not explained")
     return table

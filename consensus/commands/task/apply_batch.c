@@ -7,7 +7,7 @@
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_reason.h"
-#include "consensus/commands/step/step_task.h"
+#include "consensus/commands/step/step_task_record.h"
 #include "consensus/events/reason.h"
 #include "consensus/state/record.h"
 
@@ -35,12 +35,12 @@ static int check(struct apply_step *step, const Drover__TaskBatch *order)
 int apply_batch_begin(struct apply_step *step, const Drover__TaskBatch *order)
 {
     int rv = check(step, order);
-    Drover__TaskRecord *task = rv == 0 ? step_task_add(step, TASK_TYPE(BATCH), order->action) : NULL;
+    Drover__TaskRecord *task = rv == 0 ? step_task_record_add(step, TASK_TYPE(BATCH), order->action) : NULL;
     if (task == NULL) {
         return rv != 0 ? rv : -ENOMEM;
     }
     task->batch = record_copy(order);
-    step_task_enter(step, task->task_id, TASK_PHASE(PREPARE), PHASE_S);
+    step_task_record_enter(step, task->task_id, TASK_PHASE(PREPARE), PHASE_S);
     step_event(step, EVENT_TASK_BEGUN, STEP_CLUSTER, .task = TASK_RECORD_ID(task));
     step->result->result_id = task->task_id;
     return task->batch != NULL ? 0 : -ENOMEM;
@@ -48,7 +48,7 @@ int apply_batch_begin(struct apply_step *step, const Drover__TaskBatch *order)
 
 int apply_batch_acted(struct apply_step *step, const Drover__TaskRecord *task)
 {
-    step_task_enter(step, task->task_id, TASK_PHASE(START), PHASE_S);
+    step_task_record_enter(step, task->task_id, TASK_PHASE(START), PHASE_S);
     return 0;
 }
 
@@ -62,10 +62,10 @@ static void end_turn(struct apply_step *step, Drover__TaskRecord *task, const ch
     task->failures += failed;
     task->position++;
     task->host_id = 0;
-    step_task_enter(step, task->task_id, TASK_PHASE(PREPARE), PHASE_S);
+    step_task_record_enter(step, task->task_id, TASK_PHASE(PREPARE), PHASE_S);
     if (stops || task->position == task->batch->n_vm_ids) {
-        step_task_finish(step, task->task_id, task->failures == 0 ? TASK_OUTCOME(COMPLETED) : TASK_OUTCOME(FAILED),
-                         NULL);
+        step_task_record_finish(step, task->task_id,
+                                task->failures == 0 ? TASK_OUTCOME(COMPLETED) : TASK_OUTCOME(FAILED), NULL);
     }
 }
 
@@ -73,17 +73,17 @@ int apply_batch_advance(struct apply_step *step, const Drover__TaskRecord *task)
 {
     const Drover__TaskAdvance *order = step->command->task_advance;
     const Drover__VmRecord *vm = step_vm(step, task->batch->vm_ids[task->position]);
-    Drover__TaskRecord *edited = step_task_edit(step, task->task_id);
+    Drover__TaskRecord *edited = step_task_record_edit(step, task->task_id);
     if (edited == NULL) {
         return -ENOMEM;
     }
     bool goes_on = vm != NULL && order->problem[0] == '\0';
     if (goes_on && task_record_vm_is_busy(step->record, vm)) {
-        step_task_enter(step, task->task_id, task->phase, PHASE_S);
+        step_task_record_enter(step, task->task_id, task->phase, PHASE_S);
     } else if (goes_on && task->phase == TASK_PHASE(PREPARE)) {
         edited->host_id = vm->owner_host_id;
         edited->awaits_agent = order->awaits_agent;
-        step_task_enter(step, task->task_id, TASK_PHASE(ACT), PHASE_S);
+        step_task_record_enter(step, task->task_id, TASK_PHASE(ACT), PHASE_S);
     } else {
         end_turn(step, edited, order->problem);
     }

@@ -10,7 +10,7 @@
 #include "consensus/commands/host/apply_leave.h"
 #include "consensus/commands/monitor/apply_ups.h"
 #include "consensus/commands/step/step.h"
-#include "consensus/commands/step/step_task.h"
+#include "consensus/commands/step/step_task_record.h"
 #include "consensus/events/reason.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
@@ -57,7 +57,7 @@ static uint32_t limit_s(const Drover__ShutdownPlan *plan, Drover__TaskPhase phas
 
 static void enter(struct apply_step *step, const Drover__TaskRecord *task, Drover__TaskPhase phase)
 {
-    step_task_enter(step, task->task_id, phase, limit_s(task->plan, phase));
+    step_task_record_enter(step, task->task_id, phase, limit_s(task->plan, phase));
 }
 
 /* Adds a request to a task, which may be new. The later phase and the shorter limits count. */
@@ -112,10 +112,10 @@ static int set_hold(struct apply_step *step, uint64_t host_id, Drover__ShutdownH
 static Drover__TaskRecord *edit_host_task(struct apply_step *step, uint64_t host_id)
 {
     Drover__HostRecord *host = step_edit_host(step, host_id);
-    if (host == NULL || step_task_active(step, host->task_id) != NULL) {
-        return host != NULL ? step_task_edit(step, host->task_id) : NULL;
+    if (host == NULL || step_task_record_active(step, host->task_id) != NULL) {
+        return host != NULL ? step_task_record_edit(step, host->task_id) : NULL;
     }
-    Drover__TaskRecord *task = step_task_add(step, TASK_TYPE(HOST_SHUTDOWN), TASK_ACTION(NONE));
+    Drover__TaskRecord *task = step_task_record_add(step, TASK_TYPE(HOST_SHUTDOWN), TASK_ACTION(NONE));
     if (task != NULL) {
         host->task_id = task->task_id;
         task->host_id = host_id;
@@ -129,7 +129,7 @@ static void note_going_down(struct apply_step *step, const Drover__TaskRecord *t
     if (task->action == TASK_ACTION(REBOOT)) {
         enter(step, task, TASK_PHASE(START));
     } else {
-        step_task_finish(step, task->task_id, TASK_OUTCOME(COMPLETED), NULL);
+        step_task_record_finish(step, task->task_id, TASK_OUTCOME(COMPLETED), NULL);
     }
 }
 
@@ -198,7 +198,7 @@ static int undo_cluster(struct apply_step *step)
     for (size_t i = 0; rv == 0 && i < step->record->n_hosts; i++) {
         const Drover__HostRecord *host = host_at(step, i);
         rv = set_hold(step, host->host_id, SHUTDOWN_HOLD(NONE));
-        if (rv == 0 && step_task_active(step, host->task_id) == NULL) {
+        if (rv == 0 && step_task_record_active(step, host->task_id) == NULL) {
             rv = apply_leave_for_user(step, host->host_id, LEAVING(NO));
         }
     }
@@ -221,8 +221,9 @@ int apply_shutdown_cluster(struct apply_step *step, const Drover__ClusterShutdow
         rv = rv != 0 ? rv : set_hold(step, host_id, SHUTDOWN_HOLD(WAITS));
     }
     const Drover__TaskRecord *active = cluster_task(step);
-    Drover__TaskRecord *task = active != NULL ? step_task_edit(step, active->task_id)
-                                              : step_task_add(step, TASK_TYPE(CLUSTER_SHUTDOWN), TASK_ACTION(NONE));
+    Drover__TaskRecord *task = active != NULL
+                                   ? step_task_record_edit(step, active->task_id)
+                                   : step_task_record_add(step, TASK_TYPE(CLUSTER_SHUTDOWN), TASK_ACTION(NONE));
     if (task != NULL) {
         merge(step, task, (Drover__TaskPhase)order->leaving, order->plan);
     }
@@ -262,8 +263,9 @@ static int release(struct apply_step *step)
         host->shutdown_hold = SHUTDOWN_HOLD(NONE);
     }
     if (task != NULL) {
-        step_task_finish(step, task->task_id, TASK_OUTCOME(FAILED),
-                         REASON_WITH(TASK_HOST_OFFLINE, step_host_name_of(step, step->command->host_up->host_id)));
+        step_task_record_finish(
+            step, task->task_id, TASK_OUTCOME(FAILED),
+            REASON_WITH(TASK_HOST_OFFLINE, step_host_name_of(step, step->command->host_up->host_id)));
     }
     return 0;
 }
@@ -308,13 +310,13 @@ static void note_emptied(struct apply_step *step, const Drover__TaskRecord *task
     } else if (task->action != TASK_ACTION(NONE)) {
         enter(step, task, TASK_PHASE(ACT));
     } else {
-        step_task_finish(step, task->task_id, TASK_OUTCOME(COMPLETED), NULL);
+        step_task_record_finish(step, task->task_id, TASK_OUTCOME(COMPLETED), NULL);
     }
 }
 
 static int escalate(struct apply_step *step, const Drover__TaskRecord *before)
 {
-    Drover__TaskRecord *task = step_task_edit(step, before->task_id);
+    Drover__TaskRecord *task = step_task_record_edit(step, before->task_id);
     if (task == NULL) {
         return -ENOMEM;
     }
@@ -335,18 +337,18 @@ int apply_shutdown_advance(struct apply_step *step, const Drover__TaskRecord *ta
     const char *problem = step->command->task_advance->problem;
     const Drover__HostRecord *busy = find_busy(step, task);
     if (problem[0] != '\0') {
-        step_task_finish(step, task->task_id, TASK_OUTCOME(FAILED), REASON_REPORTED(problem));
+        step_task_record_finish(step, task->task_id, TASK_OUTCOME(FAILED), REASON_REPORTED(problem));
         return apply_shutdown_cancel(step, task);
     }
     if (task->phase == TASK_PHASE(START)) {
-        step_task_finish(step, task->task_id, TASK_OUTCOME(FAILED), REASON_WITH(TASK_HOST_NOT_BACK, task->name));
+        step_task_record_finish(step, task->task_id, TASK_OUTCOME(FAILED), REASON_WITH(TASK_HOST_NOT_BACK, task->name));
     } else if (task->phase == TASK_PHASE(ACT)) {
         note_going_down(step, task);
     } else if (task->phase != TASK_PHASE(PREPARE) && busy == NULL) {
         note_emptied(step, task);
     } else if (task->phase == TASK_PHASE(KILL)) {
-        step_task_finish(step, task->task_id, TASK_OUTCOME(FAILED),
-                         REASON_WITH(TASK_HOST_NOT_DONE, busy->name, busy->name));
+        step_task_record_finish(step, task->task_id, TASK_OUTCOME(FAILED),
+                                REASON_WITH(TASK_HOST_NOT_DONE, busy->name, busy->name));
     } else {
         return escalate(step, task);
     }
@@ -366,10 +368,10 @@ static void follow_host(struct apply_step *step, const Drover__TaskRecord *task,
 {
     bool booted = strcmp(before->boot_id, host->boot_id) != 0;
     if (before == step->gone) {
-        step_task_finish(step, task->task_id, TASK_OUTCOME(FAILED), REASON_WITH(TASK_HOST_REMOVED, host->name));
+        step_task_record_finish(step, task->task_id, TASK_OUTCOME(FAILED), REASON_WITH(TASK_HOST_REMOVED, host->name));
     } else if (task->phase >= TASK_PHASE(ACT)) {
         if (booted) {
-            step_task_finish(step, task->task_id, TASK_OUTCOME(COMPLETED), NULL);
+            step_task_record_finish(step, task->task_id, TASK_OUTCOME(COMPLETED), NULL);
         } else if (host->leaving < before->leaving) {                    /* only its agent has restarted */
             (void)apply_leave_set(step, host->host_id, before->leaving); /* the step notes a lack of memory */
         }
@@ -377,9 +379,9 @@ static void follow_host(struct apply_step *step, const Drover__TaskRecord *task,
                                              : host->witness && task->phase != TASK_PHASE(PREPARE)) {
         note_emptied(step, task);
     } else if (booted || (host->state != DROVER__HOST_STATE__HOST_STATE_UP && !cluster_state_host_left(host))) {
-        step_task_finish(step, task->task_id, TASK_OUTCOME(FAILED), REASON_WITH(TASK_HOST_OFFLINE, host->name));
+        step_task_record_finish(step, task->task_id, TASK_OUTCOME(FAILED), REASON_WITH(TASK_HOST_OFFLINE, host->name));
     } else if (before->leaving != LEAVING(NO) && host->leaving == LEAVING(NO)) {
-        step_task_finish(step, task->task_id, TASK_OUTCOME(CANCELLED), REASON(TASK_POWER_RETURNED));
+        step_task_record_finish(step, task->task_id, TASK_OUTCOME(CANCELLED), REASON(TASK_POWER_RETURNED));
     } else if ((Drover__TaskPhase)host->leaving > task->phase) {
         enter(step, task, (Drover__TaskPhase)host->leaving);
     }
@@ -398,7 +400,7 @@ int apply_shutdown_follow(struct apply_step *step)
         bool begins = before->leaving == LEAVING(NO) && host->leaving != LEAVING(NO) &&
                       host->shutdown_hold == SHUTDOWN_HOLD(NONE);
         const Drover__TaskRecord *task =
-            begins ? edit_host_task(step, host->host_id) : step_task_active(step, host->task_id);
+            begins ? edit_host_task(step, host->host_id) : step_task_record_active(step, host->task_id);
         if (task != NULL) {
             follow_host(step, task, before, host);
         }

@@ -4,7 +4,7 @@
 #include "base/err.h"
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
-#include "consensus/commands/step/step_task.h"
+#include "consensus/commands/step/step_task_record.h"
 #include "consensus/commands/task/apply_batch.h"
 #include "consensus/commands/task/apply_shutdown.h"
 #include "consensus/commands/task/apply_vm_shutdown.h"
@@ -33,25 +33,25 @@ static int run(task_hook hook, struct apply_step *step, const Drover__TaskRecord
 
 int apply_task_advance(struct apply_step *step, const Drover__TaskAdvance *order)
 {
-    const Drover__TaskRecord *task = step_task_active(step, order->task_id);
+    const Drover__TaskRecord *task = step_task_record_active(step, order->task_id);
     return task != NULL && task->step_index == order->step_index ? run(types[task->type].expire, step, task) : 0;
 }
 
 int apply_task_cancel(struct apply_step *step, const Drover__TaskCancel *order)
 {
-    const Drover__TaskRecord *task = step_task_active(step, order->task_id);
+    const Drover__TaskRecord *task = step_task_record_active(step, order->task_id);
     const char *refusal = task != NULL ? task_record_cancel_refusal(step->record, task) : "it has already finished";
     if (task == NULL || refusal != NULL) {
         return step_refuse(step, DROVER_EWRONGSTATE, "task_not_cancellable", "cannot cancel the task: %s", refusal);
     }
     int rv = run(types[task->type].cancel, step, task);
-    step_task_cancel(step, order->task_id, NULL);
+    step_task_record_cancel(step, order->task_id, NULL);
     return rv;
 }
 
 int apply_task_guard(struct apply_step *step)
 {
-    const Drover__TaskRecord *task = step_task_active(step, step->command->task_id);
+    const Drover__TaskRecord *task = step_task_record_active(step, step->command->task_id);
     if (step->command->task_id != 0 && (task == NULL || task->phase != TASK_PHASE(ACT))) {
         return step_refuse(step, DROVER_ECONFLICT, "task_conflict", "the task has ended, or has already done this");
     }
@@ -63,7 +63,7 @@ int apply_task_follow(struct apply_step *step)
     if (step->record->level < TASK_RECORD_LEVEL) {
         return 0;
     }
-    const Drover__TaskRecord *task = step_task_active(step, step->command->task_id);
+    const Drover__TaskRecord *task = step_task_record_active(step, step->command->task_id);
     int rv = task_conflicts_refuse(step);
     if (rv == 0 && task != NULL) {
         rv = run(types[task->type].acted, step, task);

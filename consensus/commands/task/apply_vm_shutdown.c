@@ -7,7 +7,7 @@
 #include "base/limits.h"
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
-#include "consensus/commands/step/step_task.h"
+#include "consensus/commands/step/step_task_record.h"
 #include "consensus/commands/vm/apply_vm_rename.h"
 #include "consensus/commands/vm/vm_description.h"
 #include "consensus/events/reason.h"
@@ -39,12 +39,12 @@ static int set_wanted(struct apply_step *step, uint64_t vm_id, Drover__VmWanted 
 static void await_guest(struct apply_step *step, const Drover__VmRecord *vm)
 {
     uint64_t limit_s = vm->spec->stop_timeout != 0 ? vm->spec->stop_timeout : LIMIT_STOP_S;
-    step_task_enter(step, vm->task_id, TASK_PHASE(STOP), limit_s + KILL_S);
+    step_task_record_enter(step, vm->task_id, TASK_PHASE(STOP), limit_s + KILL_S);
 }
 
 static const Drover__TaskRecord *task_of(const struct apply_step *step, const Drover__VmRecord *vm)
 {
-    const Drover__TaskRecord *task = step_task_active(step, vm->task_id);
+    const Drover__TaskRecord *task = step_task_record_active(step, vm->task_id);
     return task != NULL && task->type == TASK_TYPE(SHUTDOWN) ? task : NULL;
 }
 
@@ -53,9 +53,9 @@ static Drover__TaskRecord *edit_task(struct apply_step *step, uint64_t vm_id)
 {
     Drover__VmRecord *vm = step_edit_vm(step, vm_id);
     if (vm == NULL || task_of(step, vm) != NULL) {
-        return vm != NULL ? step_task_edit(step, vm->task_id) : NULL;
+        return vm != NULL ? step_task_record_edit(step, vm->task_id) : NULL;
     }
-    Drover__TaskRecord *task = step_task_add_for_vm(step, vm, TASK_TYPE(SHUTDOWN), TASK_ACTION(NONE));
+    Drover__TaskRecord *task = step_task_record_add_for_vm(step, vm, TASK_TYPE(SHUTDOWN), TASK_ACTION(NONE));
     await_guest(step, vm);
     return task;
 }
@@ -127,13 +127,13 @@ int apply_vm_shutdown_acted(struct apply_step *step, const Drover__TaskRecord *t
     if (step->gone_vm != NULL) {
         return 0;
     }
-    step_task_enter(step, task->task_id, TASK_PHASE(START), START_S);
+    step_task_record_enter(step, task->task_id, TASK_PHASE(START), START_S);
     return start_again(step, task->vm_id);
 }
 
 static int fail(struct apply_step *step, const Drover__TaskRecord *task, const struct reason *why)
 {
-    step_task_finish(step, task->task_id, TASK_OUTCOME(FAILED), why);
+    step_task_record_finish(step, task->task_id, TASK_OUTCOME(FAILED), why);
     return task->action == TASK_ACTION(RENAME) ? start_again(step, task->vm_id) : 0;
 }
 
@@ -165,7 +165,7 @@ static void note_forced(struct apply_step *step, uint64_t task_id)
 {
     const Drover__Command *command = step->command;
     bool forced = command->what_case == DROVER__COMMAND__WHAT_VM_STOPPED && command->vm_stopped->cut;
-    Drover__TaskRecord *task = forced ? step_task_edit(step, task_id) : NULL;
+    Drover__TaskRecord *task = forced ? step_task_record_edit(step, task_id) : NULL;
     if (task != NULL) {
         task->forced = true;
     }
@@ -176,18 +176,18 @@ static void follow_vm(struct apply_step *step, const Drover__TaskRecord *task, c
 {
     if (task->phase == TASK_PHASE(START)) {
         if (vm->owner_host_id != 0 && vm->started_epoch == vm->epoch) {
-            step_task_finish(step, task->task_id, TASK_OUTCOME(COMPLETED), NULL);
+            step_task_record_finish(step, task->task_id, TASK_OUTCOME(COMPLETED), NULL);
         }
     } else if (!is_wanted_off(vm)) {
-        step_task_cancel(step, task->task_id, "start");
+        step_task_record_cancel(step, task->task_id, "start");
     } else if (vm->owner_host_id == 0 && task->phase < TASK_PHASE(ACT)) {
         note_forced(step, task->task_id);
-        step_task_enter(step, task->task_id, TASK_PHASE(ACT), ACT_S);
+        step_task_record_enter(step, task->task_id, TASK_PHASE(ACT), ACT_S);
         if (task->action == TASK_ACTION(NONE)) {
-            step_task_finish(step, task->task_id, TASK_OUTCOME(COMPLETED), NULL);
+            step_task_record_finish(step, task->task_id, TASK_OUTCOME(COMPLETED), NULL);
         }
     } else if (task->phase == TASK_PHASE(STOP) && vm->wanted == WANTED(KILLED)) {
-        step_task_enter(step, task->task_id, TASK_PHASE(KILL), KILL_S);
+        step_task_record_enter(step, task->task_id, TASK_PHASE(KILL), KILL_S);
     } else if (task->phase == TASK_PHASE(STOP) && ((before->migration != NULL && vm->migration == NULL) ||
                                                    before->spec->stop_timeout != vm->spec->stop_timeout)) {
         await_guest(step, vm);
@@ -229,10 +229,11 @@ void apply_vm_shutdown_follow(struct apply_step *step)
             follow_vm(step, task, step->record->vms[step->vm_positions[i]], step->vms[i]);
         }
     }
-    const Drover__TaskRecord *task = step->gone_vm != NULL ? step_task_active(step, step->gone_vm->task_id) : NULL;
+    const Drover__TaskRecord *task =
+        step->gone_vm != NULL ? step_task_record_active(step, step->gone_vm->task_id) : NULL;
     if (task != NULL && task->action == TASK_ACTION(DELETE)) {
-        step_task_finish(step, task->task_id, TASK_OUTCOME(COMPLETED), NULL);
+        step_task_record_finish(step, task->task_id, TASK_OUTCOME(COMPLETED), NULL);
     } else if (task != NULL) {
-        step_task_cancel(step, task->task_id, "deletion");
+        step_task_record_cancel(step, task->task_id, "deletion");
     }
 }

@@ -7,7 +7,7 @@
 #include "base/err.h"
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
-#include "consensus/commands/step/step_task.h"
+#include "consensus/commands/step/step_task_record.h"
 #include "consensus/state/task/shutdown.h"
 #include "consensus/state/update/update.h"
 
@@ -177,7 +177,7 @@ int task_conflicts_cancel(struct apply_step *step)
     const struct asked asked = read_command(step->command);
     for (size_t i = 0; asked.request != REQUEST_OTHER && i < step->record->n_tasks; i++) {
         if (verdict_for(step, &asked, step->record->tasks[i]) == CANCEL) {
-            step_task_cancel(step, step->record->tasks[i]->task_id, table[asked.request].name);
+            step_task_record_cancel(step, step->record->tasks[i]->task_id, table[asked.request].name);
         }
     }
     const Drover__UpdateEnd end = DROVER__UPDATE_END__INIT;

@@ -12,7 +12,7 @@
 #include "consensus/commands/standby/apply_standby_start.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_reason.h"
-#include "consensus/commands/step/step_task.h"
+#include "consensus/commands/step/step_task_record.h"
 #include "consensus/commands/vm/apply_vm_failure.h"
 #include "consensus/commands/vm/apply_vm_hold.h"
 #include "consensus/commands/vm/apply_vm_rollback.h"
@@ -48,6 +48,11 @@ static int check(struct apply_step *step, const Drover__VmRestart *order, const 
     }
     bool up = vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING || vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED ||
               vm->next_start != NULL;
+    if (!up && vm->owner_host_id != 0) {
+        return step_refuse(step, DROVER_EWRONGSTATE, "vm_stopped",
+                           "VM '%s{vm}' is shutting down: wait, or power it off (drover vm kill %s), and then start it",
+                           vm->spec->name, vm->spec->name);
+    }
     if (!up) {
         return step_refuse(step, DROVER_EWRONGSTATE, "vm_stopped",
                            "VM '%s{vm}' is stopped: start it (drover vm start %s)", vm->spec->name, vm->spec->name);
@@ -100,8 +105,8 @@ static void track(struct apply_step *step, Drover__VmRecord *vm, const Drover__V
     Drover__TaskPhase phase = kill ? TASK_PHASE(KILL) : TASK_PHASE(STOP);
     apply_vm_hold_begin(step, vm, vm->next_start->spec != NULL ? vm->next_start->spec : vm->spec);
     Drover__TaskRecord *task = restart_task_of(step, vm) != NULL
-                                   ? step_task_edit(step, vm->task_id)
-                                   : step_task_add_for_vm(step, vm, TASK_TYPE(RESTART), action);
+                                   ? step_task_record_edit(step, vm->task_id)
+                                   : step_task_record_add_for_vm(step, vm, TASK_TYPE(RESTART), action);
     if (task == NULL || vm->hold == NULL) {
         return;
     }
@@ -112,7 +117,7 @@ static void track(struct apply_step *step, Drover__VmRecord *vm, const Drover__V
     }
     if (task->phase != phase) {
         uint64_t stop_s = vm->spec->stop_timeout != 0 ? vm->spec->stop_timeout : LIMIT_STOP_S;
-        step_task_enter(step, task->task_id, phase, (kill ? 0 : stop_s) + RESTART_TASK_START_S);
+        step_task_record_enter(step, task->task_id, phase, (kill ? 0 : stop_s) + RESTART_TASK_START_S);
     }
 }
 
@@ -158,7 +163,7 @@ static void keep_spec(struct apply_step *step, Drover__VmRecord *vm, const Drove
     if (spec_access_revoked(step->record, vm->spec, wanted) != NULL) {
         vm->wanted = DROVER__VM_WANTED__VM_WANTED_STOPPED;
         STEP_SET_REASON(step, vm, last_error, REASON_REFUSAL(err));
-        step_task_finish(step, vm->task_id, TASK_OUTCOME(FAILED), NULL);
+        step_task_record_finish(step, vm->task_id, TASK_OUTCOME(FAILED), NULL);
     }
 }
 
@@ -175,7 +180,7 @@ int apply_vm_restart_next(struct apply_step *step, Drover__VmRecord *vm)
     }
     vm->next_start = NULL;
     vm->wanted = DROVER__VM_WANTED__VM_WANTED_RUNNING;
-    step_task_enter(step, vm->task_id, TASK_PHASE(START), RESTART_TASK_START_S);
+    step_task_record_enter(step, vm->task_id, TASK_PHASE(START), RESTART_TASK_START_S);
     int rv = 0;
     struct error err = {.stored = true};
     if (vm_hold_previous(vm) != NULL && vm->hold->falls_back) {

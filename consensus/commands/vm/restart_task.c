@@ -9,7 +9,7 @@
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_reason.h"
-#include "consensus/commands/step/step_task.h"
+#include "consensus/commands/step/step_task_record.h"
 #include "consensus/commands/vm/apply_vm_hold.h"
 #include "consensus/commands/vm/vm_description.h"
 #include "consensus/commands/vm/vm_gate.h"
@@ -20,13 +20,13 @@
 
 const Drover__TaskRecord *restart_task_of(const struct apply_step *step, const Drover__VmRecord *vm)
 {
-    const Drover__TaskRecord *task = step_task_active(step, vm->task_id);
+    const Drover__TaskRecord *task = step_task_record_active(step, vm->task_id);
     return task != NULL && task->type == TASK_TYPE(RESTART) ? task : NULL;
 }
 
 void restart_task_spoil(struct apply_step *step, const Drover__VmRecord *vm, const struct reason *why)
 {
-    Drover__TaskRecord *task = restart_task_of(step, vm) != NULL ? step_task_edit(step, vm->task_id) : NULL;
+    Drover__TaskRecord *task = restart_task_of(step, vm) != NULL ? step_task_record_edit(step, vm->task_id) : NULL;
     if (task != NULL && task->run->problem[0] == '\0') {
         STEP_SET_REASON(step, task->run, problem, why);
     }
@@ -44,7 +44,7 @@ static bool can_fall_back(const struct apply_step *step, const Drover__VmRecord 
 static void fall_back(struct apply_step *step, Drover__VmRecord *vm, const struct reason *why)
 {
     restart_task_spoil(step, vm, why);
-    step_task_enter(step, vm->task_id, TASK_PHASE(START), RESTART_TASK_START_S);
+    step_task_record_enter(step, vm->task_id, TASK_PHASE(START), RESTART_TASK_START_S);
     step_event(step, EVENT_VM_FELL_BACK, STEP_SUBJECT(.vm_id = vm->vm_id), .vm = vm->spec->name, .why = why);
     vm->hold->index = step->index;
     if (vm->owner_host_id == 0) {
@@ -60,7 +60,7 @@ static void fall_back(struct apply_step *step, Drover__VmRecord *vm, const struc
 /* The VM keeps its memory, and the leader goes on trying to start it. */
 static void fail(struct apply_step *step, Drover__VmRecord *vm, const struct reason *why)
 {
-    step_task_finish(step, vm->task_id, TASK_OUTCOME(FAILED), why);
+    step_task_record_finish(step, vm->task_id, TASK_OUTCOME(FAILED), why);
     record_free(TAKE(vm->hold->previous));
     vm->hold->index = step->index;
 }
@@ -114,10 +114,10 @@ int restart_task_expire(struct apply_step *step, const Drover__TaskRecord *task)
     }
     const char *name = vm->spec->name;
     if (vm->next_start != NULL) {
-        step_task_finish(step, task->task_id, TASK_OUTCOME(FAILED),
-                         vm->hold->falls_back ? NULL : REASON_WITH(RESTART_PENDING, name));
+        step_task_record_finish(step, task->task_id, TASK_OUTCOME(FAILED),
+                                vm->hold->falls_back ? NULL : REASON_WITH(RESTART_PENDING, name));
     } else if (is_held_up(step, vm)) {
-        step_task_enter(step, task->task_id, TASK_PHASE(START), RESTART_TASK_START_S);
+        step_task_record_enter(step, task->task_id, TASK_PHASE(START), RESTART_TASK_START_S);
     } else if (can_fall_back(step, vm)) {
         fall_back(step, vm, REASON_WITH(RESTART_TIMED_OUT, name));
     } else {
@@ -164,7 +164,7 @@ static void withdraw_cancelled(struct apply_step *step)
 static void cancel(struct apply_step *step, const Drover__VmRecord *vm, const char *request)
 {
     if (restart_task_of(step, vm) != NULL) {
-        step_task_cancel(step, vm->task_id, request);
+        step_task_record_cancel(step, vm->task_id, request);
     }
 }
 
@@ -174,8 +174,9 @@ static void follow_start(struct apply_step *step, const Drover__VmRecord *before
     const Drover__Command *command = step->command;
     if (vm->owner_host_id != 0 && vm->started_epoch == vm->epoch) {
         if (task != NULL) {
-            step_task_finish(step, task->task_id,
-                             task->run->problem[0] != '\0' ? TASK_OUTCOME(FAILED) : TASK_OUTCOME(COMPLETED), NULL);
+            step_task_record_finish(step, task->task_id,
+                                    task->run->problem[0] != '\0' ? TASK_OUTCOME(FAILED) : TASK_OUTCOME(COMPLETED),
+                                    NULL);
         }
         record_free(TAKE(vm->hold));
     } else if (command->what_case == DROVER__COMMAND__WHAT_VM_PROBLEM && vm->last_error[0] != '\0') {

@@ -198,7 +198,7 @@ static void fail_vm(const struct look *look, const Drover__TaskRecord *task, con
                     const char *problem)
 {
     struct error err = {0};
-    (void)error_set(&err, DROVER_EWRONGSTATE, "%s: %s", vm->spec->name, problem);
+    (void)error_set(&err, DROVER_EWRONGSTATE, "%s{vm}: %s", vm->spec->name, problem);
     advance(look, task, err.text);
 }
 
