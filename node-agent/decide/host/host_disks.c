@@ -52,11 +52,14 @@ bool host_disks_answered(struct host_vm *vm, uint64_t proposal_id, uint64_t agai
     return true;
 }
 
-/* Of this very start: another one under the same epoch may have found others. */
+/*
+ * Of this very start: another one under the same epoch may have found others. The record may have more, which were
+ * hot-plugged after this status: reporting it again would erase their identities.
+ */
 static bool known(const Drover__VmRecord *record, const Drover__VmStatus *status)
 {
     bool same =
-        record->disks_epoch == record->epoch && record->n_disks == status->n_disks;
+        record->disks_epoch == record->epoch && record->n_disks >= status->n_disks;
     for (size_t i = 0; same && i < status->n_disks; i++) {
         same = strcmp(record->disks[i]->identity, status->disks[i]->identity) == 0 &&
                record->disks[i]->writable == status->disks[i]->writable;

@@ -42,19 +42,20 @@ static uint64_t waiting_vm(struct host_fixture *f)
     return vm;
 }
 
-static void disks_apply(struct host_fixture *f, uint64_t vm_id)
+/* A second disk stands for one that was hot-plugged. */
+static void disks_apply_some(struct host_fixture *f, uint64_t vm_id, size_t count)
 {
     Drover__VmDisks order = DROVER__VM_DISKS__INIT;
     Drover__Command command = DROVER__COMMAND__INIT;
 
     Drover__FoundDisk disk = DROVER__FOUND_DISK__INIT;
-    Drover__FoundDisk *disks[] = {&disk};
+    Drover__FoundDisk *disks[] = {&disk, &disk};
 
     disk.path = (char *)(uintptr_t) "/dev/sda";
     disk.identity = (char *)(uintptr_t) "scsi:1";
     disk.writable = true;
     order.disks = disks;
-    order.n_disks = 1;
+    order.n_disks = count;
     order.vm_id = vm_id;
     order.epoch = 1;
     order.host_id = HOST_SELF;
@@ -62,6 +63,20 @@ static void disks_apply(struct host_fixture *f, uint64_t vm_id)
     command.what_case = DROVER__COMMAND__WHAT_VM_DISKS;
     command.vm_disks = &order;
     assert_int_equal(small_cluster_apply(&f->cluster, &command), 0);
+}
+
+static void disks_apply(struct host_fixture *f, uint64_t vm_id)
+{
+    disks_apply_some(f, vm_id, 1);
+}
+
+static void test_an_old_status_does_not_undo_a_hot_plug(void **state)
+{
+    struct host_fixture *f = *state;
+    uint64_t vm = waiting_vm(f);
+    disks_apply_some(f, vm, 2);
+    says_disk(f, vm, 1);
+    assert_orders(f, RESUME, 1);
 }
 
 static void test_the_guest_runs_once_its_disks_are_known(void **state)
@@ -176,6 +191,7 @@ static void test_an_older_cluster_is_not_told(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        HOST_TEST(test_an_old_status_does_not_undo_a_hot_plug),
         HOST_TEST(test_the_guest_runs_once_its_disks_are_known),
         HOST_TEST(test_a_vm_whose_disk_is_in_use_ends_and_says_why),
         HOST_TEST(test_a_stop_does_not_let_the_guest_run_before),
