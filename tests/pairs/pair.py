@@ -30,11 +30,12 @@ def matches(value: Any, promised: Any) -> bool:
 class Run:
     operation: Operation
     client: Client | None
+    is_orphaned: bool  # only its client fails
 
     @property
     def counts(self) -> bool:
         """The cluster finishes the operation of a client that was killed."""
-        return self.client is None or self.client.status() in (0, -signal.SIGKILL)
+        return self.client is None or self.client.status() == 0 or self.is_orphaned and self.client.status() == -signal.SIGKILL
 
 
 class Pair:
@@ -54,7 +55,7 @@ class Pair:
             tasks = [task["id"] for task in world.tasks()] if "{task}" in operation.line else []
             client = Client(world, world.via, operation.line.format(work=world.work, guest=world.guest, task=[*tasks, "drain-1"][0]))
             world.clients.append(client)
-        self.runs.append(Run(operation, client))
+        self.runs.append(Run(operation, client, self.second is SECOND["client_dies"]))
         return self.runs[-1]
 
     # ---- what the operations allow ----
@@ -121,6 +122,8 @@ class Pair:
         for run in self.runs:
             for key, value in run.operation.leaves.items() if run.counts else ():
                 subject, _, name = key.partition(".")
+                if run is second and subject == facts.get("new.spec.name"):  # `vm apply` came after a rename
+                    key = f"new.{name}"
                 # A boot ends the shutdown of a host, and a drain without a client may stay blocked.
                 is_over = name == "guests" and (run.operation.takes and facts[f"{subject}.boots"] > 1 or
                                                 run.client and run.client.status() != 0 and self.is_blocked(subject, facts))
@@ -136,7 +139,8 @@ class Pair:
 
     def is_blocked(self, host: str, facts: Facts) -> bool:
         guests = [vm for vm in VMS if facts[vm] != "off" and facts[f"{vm}.host"] == host]
-        return bool(guests) and not any(self.has_place(vm, facts) for vm in guests)
+        was_cancelled = self.second is SECOND["cancel"] and self.runs[1].counts  # so web is to stay
+        return bool(guests) and not any(self.has_place(vm, facts) and not (vm == "web" and was_cancelled) for vm in guests)
 
     def is_in_maintenance(self, facts: Facts) -> bool:
         """By a command of the pair."""
@@ -144,7 +148,7 @@ class Pair:
                    for host in HOSTS for run in self.runs if f"{host}.guests" in run.operation.leaves)
 
     def check_tasks(self, facts: Facts) -> None:
-        """A drain waits for a place for its VMs until the administrator ends it, and an update waits for the end of a maintenance."""
+        """A drain whose VMs cannot leave waits until the administrator ends it, and an update waits for the end of a maintenance."""
         for task in self.world.tasks():
             waits = (task["kind"] == "drain" and self.is_blocked(task["host"], facts) or
                      task["kind"] == "update" and task["state"] == "waiting" and self.is_in_maintenance(facts))

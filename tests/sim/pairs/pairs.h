@@ -27,7 +27,7 @@
 #define PAIRS_PLACES    8u
 #define PAIRS_PROPOSALS 32u
 
-/* Applies a host's report. The log may refuse it: the host's next turn then sees why. */
+/* Applies the report of a host that is online. The log may refuse it: the host's next turn then sees why. */
 #define PAIRS_REPORT(host, member, WHAT, message)                                                                      \
     do {                                                                                                               \
         Drover__Command command = DROVER__COMMAND__INIT;                                                               \
@@ -35,7 +35,9 @@
         (message)->incarnation = (host)->run;                                                                          \
         command.what_case = DROVER__COMMAND__WHAT_##WHAT;                                                              \
         command.member = (message);                                                                                    \
-        (void)pairs_apply((host)->sim, &command);                                                                      \
+        if (world_host(&(host)->sim->world, (host)->id)->state == DROVER__HOST_STATE__HOST_STATE_UP) {                 \
+            (void)pairs_apply((host)->sim, &command);                                                                  \
+        }                                                                                                              \
     } while (0)
 
 struct pairs_vmm {

@@ -74,6 +74,9 @@ static void settle(struct run *run, unsigned quiet_s)
 {
     for (unsigned i = 0, calm_s = 0; i < PATIENCE_S && calm_s < quiet_s; i++) {
         calm_s = pass(run, 1) ? 0 : calm_s + 1;
+        if (i + 1 == PATIENCE_S) {
+            FAIL(run, "task: the cluster never comes to rest");
+        }
     }
 }
 
