@@ -15,6 +15,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/cluster_state_private.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/disk.h"
 #include "consensus/state/vm/spec_conflicts.h"
 
 /* ---- before a handler uses a specification ---- */
@@ -201,10 +202,28 @@ static bool has_waiting_change(const Drover__VmRecord *vm)
     return next_spec(vm) != NULL || vm_spec_waits(vm->spec);
 }
 
+/* The guest would wait for such a disk until it happens to migrate to one of the disk's hosts. */
+static int check_plugged(struct apply_step *step, const Drover__VmRecord *before, const Drover__VmRecord *vm)
+{
+    const Drover__HostRecord *host = step_host(step, vm->owner_host_id);
+    for (size_t i = 0; host != NULL && i < vm->spec->n_disks; i++) {
+        uint64_t disk_id = vm->spec->disks[i]->disk_id;
+        const Drover__DiskRecord *disk = disk_id != 0 ? step_disk(step, disk_id) : NULL;
+        if (disk != NULL && !has_own_disk(before->spec, disk_id) && !disk_is_stored_on(disk, host->host_id)) {
+            return step_refuse(step, DROVER_EWRONGSTATE, "replica_not_found",
+                               "cannot attach disk '%s{disk}': it has no replica on host '%s{host}', where the VM "
+                               "runs; move one there (drover disk move), or migrate the VM",
+                               disk->name, host->name);
+        }
+    }
+    return 0;
+}
+
 static int follow_request(struct apply_step *step, const Drover__VmRecord *before, Drover__VmRecord *vm)
 {
     bool changed = vm_revision(target_spec(before)) != vm_revision(target_spec(vm));
-    int rv = admit(step, before, vm, changed);
+    int rv = changed ? check_plugged(step, before, vm) : 0;
+    rv = rv != 0 ? rv : admit(step, before, vm, changed);
     if (rv != 0 || !changed) {
         return rv;
     }
