@@ -203,6 +203,16 @@ static bool is_held(const struct fake *fake)
     return fake->scene >= 0 && faccessat(fake->scene, name, F_OK, 0) == 0;
 }
 
+/* Creates DIR/pressed-NAME. */
+static void note_button(const struct fake *fake)
+{
+    char name[128];
+    (void)snprintf(name, sizeof(name), "pressed-%.100s", fake->name);
+    if (fake->scene >= 0) {
+        (void)mknodat(fake->scene, name, S_IFREG | 0600, 0); /* it may exist */
+    }
+}
+
 static void set_state(struct fake *fake, Drover__VmRunState run_state)
 {
     if (fake->run_state != run_state) {
@@ -314,6 +324,7 @@ static int obey(struct fake *fake, const Drover__ControlRequest *request)
         fake->paused = false;
         return 0;
     case DROVER__CONTROL_REQUEST__ORDER_POWER_BUTTON:
+        note_button(fake);
         if (fake->stopped_at_ms == NEVER && fake->stops_ms != NEVER) {
             fake->stopped_at_ms = now_ms + fake->stops_ms;
         }

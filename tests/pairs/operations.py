@@ -37,8 +37,12 @@ def again(count: int) -> bool:
     return count > 1
 
 
-def web_is(state: str) -> Callable[[World], bool]:
-    return lambda world: world.facts().get("web.state") == state
+def is_pressed(world: World) -> bool:
+    return (world.work / "pressed-web").exists()
+
+
+def is_migrating(world: World) -> bool:
+    return world.read("/vms/web")["migration"] is not None
 
 
 WEB = ("web",)
@@ -105,17 +109,17 @@ FAILURES = {
 }
 
 LONG = {
-    "shutdown": Long(COMMANDS["shutdown"], web_is("stopping")),
-    "reboot": Long(COMMANDS["reboot"], web_is("stopping"), released=False),
-    "set_restart": Long(replace(RESTART, line="vm set web --memory 700M --restart", leaves={"web.spec.memory": "700M"}), web_is("stopping")),
-    "rename": Long(COMMANDS["rename"], web_is("stopping")),
-    "delete": Long(COMMANDS["delete"], web_is("stopping")),
-    "migrate": Long(Operation("vm migrate web n2", shows={"web.host": "n2"}), web_is("migrating")),
-    "drain": Long(COMMANDS["drain"], web_is("migrating")),
+    "shutdown": Long(COMMANDS["shutdown"], is_pressed),
+    "reboot": Long(COMMANDS["reboot"], is_pressed, released=False),
+    "set_restart": Long(replace(RESTART, line="vm set web --memory 700M --restart", leaves={"web.spec.memory": "700M"}), is_pressed),
+    "rename": Long(COMMANDS["rename"], is_pressed),
+    "delete": Long(COMMANDS["delete"], is_pressed),
+    "migrate": Long(Operation("vm migrate web n2", shows={"web.host": "n2"}), is_migrating),
+    "drain": Long(COMMANDS["drain"], is_migrating),
     "blocked_drain": Long(COMMANDS["drain"], lambda world: world.read("/nodes/n1")["draining"], web_mib=700),
-    "host_shutdown": Long(COMMANDS["host_shutdown"], web_is("migrating")),
-    "host_reboot": Long(COMMANDS["host_reboot"], web_is("stopping"), web_mib=700),
-    "cluster_shutdown": Long(COMMANDS["cluster_shutdown"], web_is("stopping")),
+    "host_shutdown": Long(COMMANDS["host_shutdown"], is_migrating),
+    "host_reboot": Long(COMMANDS["host_reboot"], is_pressed, web_mib=700),
+    "cluster_shutdown": Long(COMMANDS["cluster_shutdown"], is_pressed),
     "update": Long(COMMANDS["update"], lambda world: (world.work / "n1/installs").exists(), hold="apt"),
 }
 

@@ -190,8 +190,7 @@ class Pair:
         world, hold = self.world, self.world.work / f"hold-{self.long.hold}"
         hold.touch()
         self.start(self.long.operation)
-        until("the first operation is under way", lambda: self.long.is_open(world) or world.journal.history()[-1]["web.boots"] > 1 or
-              world.journal.history()[-1]["web"] == "off")
+        until("the first operation is under way", lambda: self.long.is_open(world))
         before, began = world.facts(), time.monotonic()
         if client := self.start(self.second).client:
             client.join(OVERLAP_S)
