@@ -120,6 +120,7 @@ LONG = {
     "host_shutdown": Long(COMMANDS["host_shutdown"], is_migrating),
     "host_reboot": Long(COMMANDS["host_reboot"], is_pressed, web_mib=700),
     "cluster_shutdown": Long(COMMANDS["cluster_shutdown"], is_pressed),
+    "cluster_off": Long(COMMANDS["cluster_shutdown"], lambda world: not world.clients[0].is_alive(), hold="nothing"),
     "update": Long(COMMANDS["update"], lambda world: (world.work / "n1/installs").exists(), hold="apt"),
 }
 

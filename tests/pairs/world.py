@@ -115,15 +115,17 @@ class World:
                 "cmdline": f"scene={self.work}", "stop_timeout": DEADLINE_S}
 
     def create_vms(self) -> None:
-        """By the API, which takes a fraction of the CLI's CPU time."""
-        self.ask("POST", "/vms", {**self.spec("web"), "hosts": "n1"})
-        self.ask("POST", "/vms", {**self.spec("app"), "hosts": "n2"})
-        for name in ("idle", "old"):
-            self.ask("POST", "/vms", {**self.spec(name), "start": False, "not_hosts": "n2"})
-        self.ask("DELETE", "/vms/old")
+        """By the API, which takes a fraction of the CLI's CPU time. An election leaves the outcome of a request unknown."""
+        def exists(name: str) -> bool:
+            return any(vm["name"] == name for vm in self.read("/vms")["vms"])
+
+        stopped = {"start": False, "not_hosts": "n2"}
+        extras: dict[str, Any] = {"web": {"hosts": "n1"}, "app": {"hosts": "n2"}, "idle": stopped, "old": stopped}
+        for name, extra in extras.items():
+            until(f"{name} exists", lambda: exists(name) or self.ask("POST", "/vms", {**self.spec(name), **extra}))
+        until("old is deleted", lambda: not exists("old") or self.ask("DELETE", "/vms/old"))
         for name in ("web", "app"):
-            until(f"{name} runs", lambda: self.read(f"/vms/{name}")["state"] == "running")
-            self.ask("PUT", f"/vms/{name}", self.spec(name))
+            until(f"{name} runs", lambda: self.read(f"/vms/{name}")["state"] == "running" and self.ask("PUT", f"/vms/{name}", self.spec(name)))
 
     # ---- clients ----
 
