@@ -192,8 +192,7 @@ static int wait_for(struct apply *apply, size_t index)
     if (!apply->wait || strcmp(cli_text(*vm, "wanted"), "running") != 0) {
         return CLI_OK;
     }
-    return vm_wait_state(apply->cli, name_of(apply, index), "running", (unsigned)apply->timeout_s,
-                         vm);
+    return vm_wait_edit(apply->cli, name_of(apply, index), (unsigned)apply->timeout_s, vm);
 }
 
 /* One object, or {"vms": [...]}. */

@@ -214,7 +214,7 @@ static int change(struct cli *cli, const struct vm_options *options, const json_
         return finish(cli, options, vm);
     }
     if (options->wait && strcmp(cli_text(vm, "wanted"), "running") == 0) {
-        status = vm_wait_state(cli, options->name, "running", (unsigned)options->timeout_s, &vm);
+        status = vm_wait_edit(cli, options->name, (unsigned)options->timeout_s, &vm);
     }
     status = status != CLI_OK ? status : cli_vm_show_answer(cli, vm);
     if (status == CLI_OK && !cli->json) {

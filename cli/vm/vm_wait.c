@@ -119,6 +119,27 @@ int vm_wait_restart(struct cli *cli, const char *name, unsigned timeout_s, json_
     return status != CLI_OK ? status : vm_wait_state(cli, name, "running", timeout_s, vm);
 }
 
+int vm_wait_edit(struct cli *cli, const char *name, unsigned timeout_s, json_t **vm)
+{
+    uint64_t edited_index = cli_number(*vm, "applied_index");
+    bool ran = strcmp(cli_text(*vm, "state"), "running") == 0;
+    json_t *answer = NULL;
+    int status = vm_wait_state(cli, name, "running", timeout_s, vm);
+    if (status != CLI_OK || ran || edited_index == 0) {
+        return status;
+    }
+    status = cli_call(cli, "GET", NULL, &answer, "/events?vm=%s&limit=1000&after=%" PRIu64 "&applied_index=%" PRIu64,
+                      name, edited_index, cli_number(*vm, "applied_index"));
+    const json_t *events = json_object_get(answer, "events");
+    for (size_t i = 0; status == CLI_OK && i < json_array_size(events); i++) {
+        if (strcmp(cli_text(json_array_get(events, i), "kind"), "vm.reverted") == 0) {
+            status = cli_fail("%s", cli_text(json_array_get(events, i), "text"));
+        }
+    }
+    json_decref(answer);
+    return status;
+}
+
 static void show_progress(const json_t *migration)
 {
     char rate[CLI_SIZE_SIZE], dirty[CLI_SIZE_SIZE], left[CLI_SIZE_SIZE];

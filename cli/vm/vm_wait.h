@@ -16,6 +16,9 @@ struct cli;
 int vm_wait_state(struct cli *cli, const char *name, const char *state,
                   unsigned timeout_s, json_t **ret_vm);
 
+/* Until an edited VM runs, and has not fallen back. On entry, `*vm` is the answer to the edit. */
+int vm_wait_edit(struct cli *cli, const char *name, unsigned timeout_s, json_t **vm);
+
 /* The same for the outcome of a restart. On entry, `*vm` is the answer to its request. */
 int vm_wait_restart(struct cli *cli, const char *name, unsigned timeout_s, json_t **vm);
 

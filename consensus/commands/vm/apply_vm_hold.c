@@ -7,9 +7,11 @@
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/commands/vm/vm_description.h"
+#include "consensus/spec/vm_revision.h"
 #include "consensus/spec/vm_spec.h"
 #include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
+#include "consensus/state/vm/spec_access.h"
 #include "consensus/state/vm/vm_hold.h"
 
 void apply_vm_hold_begin(struct apply_step *step, Drover__VmRecord *vm, const Drover__VmSpec *next)
@@ -107,4 +109,30 @@ void apply_vm_hold_edited(struct apply_step *step, Drover__VmRecord *vm, const D
         }
     }
     record_free(previous);
+}
+
+static bool may_prevent_start(struct apply_step *step, const Drover__VmRecord *before, const Drover__VmSpec *spec)
+{
+    Drover__VmSpec *live = vm_affinity_take(before, spec);
+    bool needs_restart = live != NULL && vm_revision(live) != vm_revision(spec);
+    step->no_memory |= live == NULL;
+    record_free(live);
+    return needs_restart || spec->n_disks > before->spec->n_disks || spec->n_nics > before->spec->n_nics;
+}
+
+void apply_vm_hold_for_edit(struct apply_step *step, Drover__VmRecord *vm, const Drover__VmRecord *before)
+{
+    bool waits = before->owner_host_id == 0 && before->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING;
+    bool works = before->started_unix_ms != 0 && before->n_failures == 0;
+    if (step->record->level < VM_HOLD_LEVEL || !waits || !works || !may_prevent_start(step, before, vm->spec) ||
+        spec_access_revoked(step->record, before->spec, vm->spec) != NULL) {
+        return;
+    }
+    apply_vm_hold_begin(step, vm, vm->spec);
+    if (vm->hold != NULL) {
+        Drover__VmRecord unedited = *before;
+        unedited.hold = vm->hold;
+        vm->hold->memory_bytes = 0;
+        keep_previous(step, &unedited, before->spec);
+    }
 }

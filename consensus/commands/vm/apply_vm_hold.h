@@ -17,5 +17,7 @@ void apply_vm_hold_leave_owner(struct apply_step *step, Drover__VmRecord *vm);
 void apply_vm_hold_revert(struct apply_step *step, Drover__VmRecord *vm);
 /* A user has edited the VM, which a fallback must not undo. */
 void apply_vm_hold_edited(struct apply_step *step, Drover__VmRecord *vm, const Drover__VmSpec *before);
+/* A user has edited a VM without a hold. If that only waits for a host, it keeps its last working specification. */
+void apply_vm_hold_for_edit(struct apply_step *step, Drover__VmRecord *vm, const Drover__VmRecord *before);
 
 #endif

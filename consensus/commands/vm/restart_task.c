@@ -11,6 +11,7 @@
 #include "consensus/commands/step/step_reason.h"
 #include "consensus/commands/step/step_task_record.h"
 #include "consensus/commands/vm/apply_vm_hold.h"
+#include "consensus/commands/vm/vm_copy.h"
 #include "consensus/commands/vm/vm_description.h"
 #include "consensus/commands/vm/vm_gate.h"
 #include "consensus/state/record.h"
@@ -196,7 +197,8 @@ static void follow_stop(struct apply_step *step, Drover__VmRecord *vm)
                    ? vm->started_epoch == vm->epoch
                    : command->what_case == DROVER__COMMAND__WHAT_VM_STOPPED && command->vm_stopped->guest_powered_off;
     cancel(step, vm, "shutdown");
-    if (!ran && command->what_case != DROVER__COMMAND__WHAT_VM_UPDATE && can_fall_back(step, vm)) {
+    if (!ran && command->what_case != DROVER__COMMAND__WHAT_VM_UPDATE && !vm_hold_is_for_edit(vm) &&
+        can_fall_back(step, vm)) {
         if (vm->owner_host_id != 0) {
             vm->hold->falls_back = false;
             return;
@@ -249,6 +251,9 @@ int restart_task_follow(struct apply_step *step)
     for (size_t i = 0; i < step->vm_count; i++) {
         if (step->vms[i] != NULL && step->vms[i]->hold != NULL) {
             follow_vm(step, step->record->vms[step->vm_positions[i]], step->vms[i]);
+        } else if (step->vms[i] != NULL && step->command->what_case == DROVER__COMMAND__WHAT_VM_UPDATE &&
+                   !vm_copy_is_made_by(step->command)) {
+            apply_vm_hold_for_edit(step, step->vms[i], step->record->vms[step->vm_positions[i]]);
         }
     }
     for (size_t i = 0; i < step->record->n_hosts; i++) {

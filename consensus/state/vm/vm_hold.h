@@ -21,6 +21,12 @@ static inline bool vm_hold_is_on(const Drover__VmRecord *vm, uint64_t host_id)
     return vm->hold != NULL && host_id != 0 && vm->hold->host_id == host_id;
 }
 
+/* The VM was edited while it waited for a host. It holds no memory, and falls back only from a start that fails. */
+static inline bool vm_hold_is_for_edit(const Drover__VmRecord *vm)
+{
+    return vm->hold != NULL && vm->hold->memory_bytes == 0;
+}
+
 /* The last working specification, while another one is being tried; else NULL. */
 static inline Drover__VmSpec *vm_hold_previous(const Drover__VmRecord *vm)
 {

@@ -39,7 +39,7 @@ uint64_t controller_restart_give_up(struct controller *controller, const struct 
         return 0;
     }
     if (!task_record_is_active(task_record_find(record, vm->task_id)) &&
-        !fallback_helps(controller, state, vm, now_ms)) {
+        ((host_id == 0 && vm_hold_is_for_edit(vm)) || !fallback_helps(controller, state, vm, now_ms))) {
         return 0;
     }
     /* Other hosts may fail for reasons that have nothing to do with the change. */

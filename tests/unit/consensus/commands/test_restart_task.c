@@ -302,6 +302,34 @@ static void assert_revokes(const Drover__VmSpec *more, const Drover__VmSpec *les
     assert_null(spec_access_revoked(&record, less, more));
 }
 
+static void edit_cpus(struct world *world, uint32_t cpus)
+{
+    Drover__VmSpec spec = *web(world)->spec;
+    Drover__VmUpdate order = DROVER__VM_UPDATE__INIT;
+    spec.cpus = cpus;
+    spec.start_order++;
+    order.vm_id = WEB;
+    order.spec = &spec;
+    assert_done(APPLY(vm_update, VM_UPDATE, &order));
+}
+
+static void test_a_change_while_the_vm_waits_for_a_host_falls_back(void **state)
+{
+    struct world *world = *state;
+    assert_done(world_host_dead(world, 1, DROVER__PROOF_KIND__PROOF_LEASE_WATCHDOG));
+    edit_cpus(world, 1);
+    assert_null(web(world)->hold);
+    edit_cpus(world, 2);
+    give_up(world);
+    assert_int_equal(web(world)->spec->cpus, 1);
+    start(world, 2);
+
+    assert_done(world_host_dead(world, 2, DROVER__PROOF_KIND__PROOF_LEASE_WATCHDOG));
+    edit_cpus(world, 2);
+    assert_done(world_wanted(world, WEB, WANTED(STOPPED)));
+    assert_int_equal(web(world)->spec->cpus, 2);
+}
+
 static void test_only_a_removal_revokes_access(void **state)
 {
     Drover__VmSpec more = DROVER__VM_SPEC__INIT, less = more;
@@ -344,6 +372,7 @@ int main(void)
         TEST(test_a_shutdown_cancels_a_change_that_has_not_run),
         TEST(test_a_cancelled_restart_leaves_the_vm_running_unchanged),
         TEST(test_a_fallback_keeps_the_next_memory_and_later_edits),
+        TEST(test_a_change_while_the_vm_waits_for_a_host_falls_back),
         TEST(test_only_a_removal_revokes_access),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
