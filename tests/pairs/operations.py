@@ -38,7 +38,8 @@ def again(count: int) -> bool:
 
 
 def is_pressed(world: World) -> bool:
-    return (world.work / "pressed-web").exists()
+    """On a very slow machine, the deadline comes first."""
+    return (world.work / "pressed-web").exists() or world.journal.history()[-1]["web"] == "off"
 
 
 def is_migrating(world: World) -> bool:

@@ -186,11 +186,23 @@ class Pair:
 
     # ---- the run ----
 
+    def is_under_way(self) -> bool:
+        """A new leader refuses some operations until it has heard from all hosts."""
+        client = self.world.clients[0]
+        was_refused = not client.is_alive() and client.status() != 0
+        if self.long.is_open(self.world):
+            return True
+        if was_refused and not self.world.read("/tasks")["tasks"]:
+            self.runs, self.world.clients = [], []
+            self.start(self.long.operation)
+        need(not was_refused, client.output)
+        return False
+
     def overlap(self) -> None:
         world, hold = self.world, self.world.work / f"hold-{self.long.hold}"
         hold.touch()
         self.start(self.long.operation)
-        until("the first operation is under way", lambda: self.long.is_open(world))
+        until("the first operation is under way", self.is_under_way)
         before, began = world.facts(), time.monotonic()
         if client := self.start(self.second).client:
             client.join(OVERLAP_S)
