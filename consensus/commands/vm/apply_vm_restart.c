@@ -142,6 +142,9 @@ int apply_vm_restart(struct apply_step *step, const Drover__VmRestart *order)
     }
     track(step, vm, order, kill);
     if (vm->owner_host_id == 0) {
+        if (order->back != NULL && step->record->level >= VM_HOLD_LEVEL) {
+            vm->wanted = DROVER__VM_WANTED__VM_WANTED_STOPPED; /* no host may start it before the rollback */
+        }
         return apply_vm_restart_next(step, vm);
     }
     vm->wanted = kill ? DROVER__VM_WANTED__VM_WANTED_KILLED : DROVER__VM_WANTED__VM_WANTED_STOPPED;
