@@ -52,6 +52,22 @@ static bool death_takes(const struct apply_step *step, const Drover__HostRecord 
     return vm->spec->ha || (step->record->level > 0 && by_operator);
 }
 
+/* A restart forgets which hosts could not start the VM, but a failover has only one chance at the free memory. */
+static int finish_restart(struct apply_step *step, Drover__VmRecord *vm)
+{
+    if (step->record->level < 4) {
+        return apply_vm_restart_next(step, vm);
+    }
+    Drover__VmFailure **failures = vm->failures;
+    size_t count = vm->n_failures;
+    vm->failures = NULL;
+    vm->n_failures = 0;
+    int rv = apply_vm_restart_next(step, vm);
+    vm->failures = failures;
+    vm->n_failures = count;
+    return rv;
+}
+
 void apply_loss_take(struct apply_step *step, Drover__VmRecord *vm,
                           const Drover__HostRecord *host)
 {
@@ -72,7 +88,7 @@ void apply_loss_take(struct apply_step *step, Drover__VmRecord *vm,
             vm->wanted = DROVER__VM_WANTED__VM_WANTED_STOPPED; /* it is */
         }
         STEP_CLEAR_REASON(vm, last_error);
-        step->no_memory |= apply_vm_restart_next(step, vm) != 0;
+        step->no_memory |= finish_restart(step, vm) != 0;
         step_event(step, EVENT_VM_TAKEN, subject_of(vm, host->host_id, vm->epoch), .vm = vm->spec->name,
                    .host = host->name, .index = host->proof_index);
         return;

@@ -509,8 +509,10 @@ int main(int argc, char **argv)
 {
     struct totals totals = {.seeds = argc > 1 ? (unsigned)strtoul(argv[1], NULL, 10) : SEEDS,
                             .first = argc > 2 ? (unsigned)strtoul(argv[2], NULL, 10) : 1};
-    struct totals found = {.first = 1145, .seeds = 1}; /* a fallback took the only host that could start another VM */
+    struct totals found = {.first = 1145, .seeds = 1};   /* a fallback took the only host that could start another VM */
+    struct totals rebooted = {.first = 383, .seeds = 1}; /* a reboot forgot that a host cannot start the VM */
     const struct CMUnitTest tests[] = {cmocka_unit_test_prestate(test_the_ha_state_is_what_happens, &totals),
-                                       cmocka_unit_test_prestate(test_the_ha_state_is_what_happens, &found)};
+                                       cmocka_unit_test_prestate(test_the_ha_state_is_what_happens, &found),
+                                       cmocka_unit_test_prestate(test_the_ha_state_is_what_happens, &rebooted)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
