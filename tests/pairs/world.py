@@ -60,10 +60,12 @@ class Client(threading.Thread):
         world.say(f"{host}# drover {line}")
         self.process = subprocess.Popen([f"{BUILD}/drover", "--socket", world.hosts[host].socket, *shlex.split(line)], text=True,
                                         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        self.deadline, self.is_late = time.monotonic() + DEADLINE_S, False
         self.start()
 
     def run(self) -> None:
         self.output = self.process.communicate()[0].strip()
+        self.is_late = time.monotonic() >= self.deadline
         self.ended = len(self.world.journal.history())
         self.world.say(f"drover {self.line[:60]}: exit status {self.process.returncode}: {self.output[-400:]}")
 
@@ -103,12 +105,19 @@ class World:
             self.boot(name)
         self.ask("POST", "/cluster/init", {}, "n3")
         for name in ("n1", "n2"):
-            until(f"{name} joins",  # an election interrupts a join
-                  lambda: self.ask("POST", "/cluster/join", {"token": self.ask("POST", "/cluster/tokens", {}, "n3")["token"]}, name))
+            until(f"{name} joins", lambda: self.join(name))
         until("the cluster forms", lambda: self.read("/cluster")["voters_up"] == 3 and
               all(node["state"] == "up" for node in self.read("/nodes")["nodes"]))
         self.create_vms()
         threading.Thread(target=self.serve_reboots, daemon=True).start()
+
+    def join(self, name: str) -> bool:
+        """An election interrupts a join, and leaves its outcome unknown."""
+        try:
+            self.ask("POST", "/cluster/join", {"token": self.ask("POST", "/cluster/tokens", {}, "n3")["token"]}, name)
+        except Failed as error:
+            need("already_member" in str(error), str(error))
+        return True
 
     def spec(self, name: str) -> dict[str, Any]:
         return {"name": name, "memory": f"{self.web_mib if name == 'web' else 64}M", "kernel": "/fake",
