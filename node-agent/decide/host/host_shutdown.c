@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/update/update.h"
 #include "node-agent/decide/host/host_core_private.h"
 
 bool host_has_left(const struct host_core *core, const Drover__HostRecord *record)
@@ -50,6 +51,16 @@ static bool is_empty(const struct host_core *core, const struct cluster_state *s
         }
     }
     return true;
+}
+
+/* A power-off in the middle of dpkg's work may leave the host unable to boot. The shutdown's deadline ends the wait. */
+static bool awaits_installation(const struct cluster_state *state, const Drover__HostRecord *record)
+{
+    const Drover__UpdatePlan *plan = update_plan_open(cluster_state_view(state));
+    const Drover__UpdateHost *own = plan != NULL ? update_host(plan, record->host_id) : NULL;
+    return cluster_state_view(state)->level >= 4 && own != NULL &&
+           own->step == DROVER__UPDATE_STEP__UPDATE_STEP_INSTALLS &&
+           record->leaving != DROVER__HOST_LEAVING__HOST_LEAVING_KILL;
 }
 
 static void say(struct host_core *core, const Drover__Command *command)
@@ -96,7 +107,7 @@ void host_shutdown_reconcile(struct host_core *core, const struct cluster_state 
     }
     bool untold = core->alone != DROVER__HOST_LEAVING__HOST_LEAVING_NO && core->level >= 1;
     bool left = record->leaving != DROVER__HOST_LEAVING__HOST_LEAVING_NO &&
-                is_empty(core, state);
+                is_empty(core, state) && !awaits_installation(state, record);
     if (core->up_proposal != 0 || (!untold && !left)) {
         return;
     }
