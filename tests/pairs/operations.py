@@ -16,6 +16,7 @@ class Operation:
     shows: Facts = field(default_factory=dict)  # were true together, at some line of the journal, before the command ended
     leaves: Facts = field(default_factory=dict)  # are true in the end, unless the second operation changes them
     power: dict[str, str] = field(default_factory=dict)  # of VMs and of "cluster", likewise
+    task: str = ""  # it only begins a task of this kind, which owes `leaves` unless it has failed or was cancelled
     # Whatever its exit status, it may do these.
     may_power: dict[str, str] = field(default_factory=dict)
     changes: tuple[str, ...] = ()  # facts that the first operation leaves
@@ -83,7 +84,7 @@ COMMANDS = {
     "host_shutdown": Operation("node shutdown n1", shows={"n1.guests": 0}, leaves={"n1.guests": 0}, takes="n1"),
     "host_shutdown_other": Operation("node shutdown n2", shows={"n2.guests": 0}, leaves={"n2.guests": 0}, takes="n2"),
     "host_undo": Operation("node shutdown n1 --undo", leaves={"n1.leaving": False}, changes=("n1.guests",)),
-    "host_reboot": Operation("node reboot n1", leaves={"n1.boots": again}, takes="n1"),
+    "host_reboot": Operation("node reboot n1", leaves={"n1.boots": again}, task="host_shutdown", takes="n1"),
     "fence": Operation("node fence n1 --confirm-off --yes", shows={"n1.guests": 0}),
     "remove": Operation("cluster remove n3", leaves={"n3.state": None}),
     "cluster_shutdown": Operation(f"cluster shutdown --stop {DEADLINE_S}", shows=dict.fromkeys(VMS, "off"), power={"cluster": "off"},

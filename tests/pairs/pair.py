@@ -120,6 +120,9 @@ class Pair:
         first, second = self.runs
         changed = {*second.operation.changes, *second.operation.leaves} if second.counts else set()
         for run in self.runs:
+            if run.operation.task and any(task["kind"] == run.operation.task and task["state"] in ("failed", "cancelled")
+                                          for task in self.world.read("/tasks")["tasks"]):
+                continue
             for key, value in run.operation.leaves.items() if run.counts else ():
                 subject, _, name = key.partition(".")
                 if run is second and subject == facts.get("new.spec.name"):  # `vm apply` came after a rename

@@ -218,7 +218,12 @@ class World:
             self.journal.lose(name)
 
     def wait_fenced(self, name: str) -> None:
-        until(f"ha: {name} is fenced", lambda: self.read(f"/nodes/{name}")["state"] in ("dead", "off"))
+        """Nobody fences the last host of a cluster shutdown."""
+        def is_over() -> bool:
+            states = {node["name"]: node["state"] for node in self.read("/nodes")["nodes"]}
+            return states.pop(name) in ("dead", "off") or set(states.values()) == {"off"}
+
+        until(f"ha: {name} is fenced", is_over)
 
     def fail(self, name: str) -> None:
         self.cut(name)

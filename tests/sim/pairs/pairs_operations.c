@@ -96,9 +96,10 @@ EFFECT(is_plugged, has_disk(sim, SPARE))
 EFFECT(is_withdrawn, !is_specified(sim, SPARE))
 EFFECT(is_unplugged, !has_disk(sim, DATA))
 EFFECT(is_deleted, world_vm(&sim->world, PAIRS_WEB) == NULL)
-EFFECT(is_moved, disk_copy_usable(root(sim), 3))
+EFFECT(is_moved, disk_copy_usable(root(sim), 3) ||
+                 (disk_find(view(sim), ROOT) != NULL && disk_copy_usable(disk_find(view(sim), ROOT), 3)))
 EFFECT(is_evacuated, !disk_copy_usable(root(sim), 2))
-EFFECT(is_single, root(sim)->n_copies <= 1)
+EFFECT(is_single, root(sim)->copies_wanted <= 1) /* every run checks that disks have the replicas that they want */
 EFFECT(is_grown, root(sim)->size_bytes == 2 * GIB)
 EFFECT(is_verified, root(sim)->verified_unix_ms != 0 || root(sim)->disk_id != ROOT || is_single(sim))
 EFFECT(is_taken, has_snapshot(sim, "late", snapshot_is_taken))
