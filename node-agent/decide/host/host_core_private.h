@@ -80,7 +80,7 @@ struct host_gone {
     bool sent;        /* a guest that left it has all its memory */
     bool powered_off; /* by the guest's own wish: nobody had pressed the button */
     bool shut_down;   /* the same, also when it was asked to */
-    bool unattended;  /* it ended before this run of the agent, which can't know of a pressed button */
+    bool unattended;  /* it ended before the agent had settled, which can't know of a pressed button */
     bool cut;         /* it was asked to, and its power was cut as that took too long */
     bool unable;      /* it ended by itself before it had a guest */
     bool clock_known;
