@@ -308,6 +308,19 @@ static void look_at_batch(const struct look *look, const Drover__TaskRecord *tas
     }
 }
 
+/* A renamed VM starts only after the cluster's shutdown, for which its client should not wait. */
+static bool starts_in_vain(const struct look *look, const Drover__TaskRecord *task)
+{
+    const Drover__ClusterState *record = cluster_state_view(look->state);
+    bool in_vain = task->type == TASK_TYPE(SHUTDOWN) && task->phase == TASK_PHASE(START);
+    for (size_t i = 0; in_vain && i < record->n_hosts; i++) {
+        const Drover__HostRecord *host = record->hosts[i];
+        in_vain = host->witness || host->state != DROVER__HOST_STATE__HOST_STATE_UP ||
+                  host->leaving != DROVER__HOST_LEAVING__HOST_LEAVING_NO;
+    }
+    return in_vain;
+}
+
 /* ---- all tasks ---- */
 
 static void look_at(const struct look *look, const Drover__TaskRecord *task)
@@ -318,7 +331,7 @@ static void look_at(const struct look *look, const Drover__TaskRecord *task)
         look_at_shutdown(look, task);
     } else if (task->type == TASK_TYPE(SHUTDOWN) && task->phase == TASK_PHASE(ACT)) {
         act_after_shutdown(look, task);
-    } else if (is_overdue(look, task)) {
+    } else if (is_overdue(look, task) || starts_in_vain(look, task)) {
         advance(look, task, "");
     }
 }
