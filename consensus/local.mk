@@ -239,6 +239,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/vm/migration_rdma.c consensus/state/vm/migration_rdma.h \
 	consensus/state/vm/migration_tries.c consensus/state/vm/migration_tries.h \
 	consensus/state/vm/spec_access.c consensus/state/vm/spec_access.h \
+	consensus/state/vm/stop_timeout.c consensus/state/vm/stop_timeout.h \
 	consensus/state/vm/vm_hold.c consensus/state/vm/vm_hold.h \
 	consensus/state/vm/named_hosts.c consensus/state/vm/named_hosts.h \
 	consensus/state/vm/spec_conflicts.c consensus/state/vm/spec_conflicts.h \

@@ -75,6 +75,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/agent/monitor/agent_health.c node-agent/agent/monitor/agent_health.h \
 	node-agent/agent/monitor/agent_history.c node-agent/agent/monitor/agent_history.h \
 	node-agent/agent/monitor/agent_links.c node-agent/agent/monitor/agent_links.h \
+	node-agent/agent/monitor/agent_file_check.c node-agent/agent/monitor/agent_file_check.h \
 	node-agent/agent/monitor/agent_host_files.c node-agent/agent/monitor/agent_host_files.h \
 	node-agent/agent/monitor/agent_metrics.c node-agent/agent/monitor/agent_metrics.h \
 	node-agent/agent/monitor/agent_mtu.c node-agent/agent/monitor/agent_mtu.h \
@@ -204,6 +205,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/api/update/update_handlers.h \
 	node-agent/api/vm/api_console.c node-agent/api/vm/api_console.h \
 	node-agent/api/vm/api_describe.c node-agent/api/vm/api_describe.h \
+	node-agent/api/vm/api_file_check.c node-agent/api/vm/api_file_check.h \
 	node-agent/api/vm/api_hotplug.c node-agent/api/vm/api_hotplug.h \
 	node-agent/api/vm/api_placement.c \
 	node-agent/api/vm/api_vm.c \

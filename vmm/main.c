@@ -23,6 +23,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "proto/file_check.h"
 #include "proto/legacy_texts.h"
 #include "proto/vmm_end.h"
 #include "vmm/cd_key.h"
@@ -48,6 +49,7 @@
 #include "vmm/options/options.h"
 #include "vmm/plug.h"
 #include "vmm/process.h"
+#include "vmm/storage/check_files.h"
 #include "vmm/storage/daemon/storage_broker.h"
 #include "vmm/storage/image_tool.h"
 #include "vmm/storage/storage.h"
@@ -650,6 +652,9 @@ int main(int argc, char **argv)
     }
     if (argc > 1 && strcmp(argv[1], "image") == 0) {
         return image_tool_main(argc - 1, argv + 1);
+    }
+    if (argc > 1 && strcmp(argv[1], FILE_CHECK_VERB) == 0) {
+        return check_files_main(argc - 2, argv + 2);
     }
     /* Pages that are never written to, or freed after the start, cost a VM nothing: */
     (void)mallopt(M_MMAP_THRESHOLD, LARGE_BYTES);

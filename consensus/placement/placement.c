@@ -17,6 +17,7 @@
 #include "consensus/state/monitor/bridges.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/task/task_record.h"
 #include "consensus/state/vm/vm_hold.h"
 #include "proto/machine.h"
 #include "proto/old_vmm.h"
@@ -478,6 +479,10 @@ static int tell_none(const struct cluster_state *state, const Drover__VmSpec *sp
     uint64_t most_left = 0, lacks_disk_id = 0;
     bool small = false, barred = false;
     char needed[DISK_SIZE_TEXT_SIZE], left[DISK_SIZE_TEXT_SIZE];
+    if (task_record_cluster_is_held(cluster_state_view(state))) {
+        return error_refuse(err, DROVER_ENOCAPACITY, "no_host_available",
+                            "the cluster is shut down: reboot its hosts, or run 'drover cluster shutdown --undo'");
+    }
     for (unsigned i = 0; i < choice->count; i++) {
         const struct placement_verdict *verdict = &choice->verdicts[i];
         if (verdict->refusal == DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_MEMORY) {

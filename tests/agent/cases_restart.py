@@ -2,6 +2,8 @@
 """A restart never costs a VM its place, and its command reports what became of the change."""
 import os
 import signal
+from functools import partial
+from pathlib import Path
 
 from loopback import BUILD, Cluster, Host, need, until
 
@@ -53,6 +55,9 @@ def case_a_restart_keeps_its_place(c: Cluster) -> None:
     create(one, "web", "64M")
     one.ok("vm", "create", "rival", "--memory", "700M", "--kernel", "/fake", "--ha-priority", "1", "--no-wait")
     need(one.ok("vm", "reboot", "db")["host"] == "n1" and not place(one, "rival"), "the waiting VM has taken the place")
+    for old, new in (("db", "sql"), ("sql", "db")):
+        one.ok("vm", "rename", old, new, "--restart")
+        need(until("it runs", partial(place, one, new)) == "n1" and not place(one, "rival"), "the rename has cost the place")
     one.ok("vm", "kill", "rival")
 
     one.drover("node", "maintenance", "n1", "--timeout", "1")
@@ -75,4 +80,41 @@ def case_a_restart_keeps_its_place(c: Cluster) -> None:
     need((spec["memory"], spec["next_memory"]) == ("64M", "768M") and "vm.reverted" in two.drover("events", "--vm", "web").stdout, f"{spec}")
 
 
-CASES = [case_a_restart_reports_what_became_of_its_change, case_a_restart_keeps_its_place]
+def case_a_restart_checks_its_files_first(c: Cluster) -> None:
+    one = unequal_hosts(c)
+    folder = Path(c.work, "checked")
+    folder.mkdir()
+    disk, disc, kernel, typo = (str(folder / name) for name in ("a.img", "a.iso", "vmlinuz", "typo.img"))
+    for path in (disk, disc, kernel):
+        Path(path).write_bytes(bytes(4096))
+    one.ok("vm", "create", "web", "--memory", "64M", "--kernel", kernel, "--disk", disk, "--cdrom", disc, "--no-ha")
+    before = one.vm("web")
+    for change in (("--no-disk", disk, "--disk", typo), ("--eject", disc, "--cdrom", typo)):
+        one.refused("vm", "set", "web", *change, says=typo)
+        one.refused("vm", "set", "web", *change, "--restart", says=typo)
+    one.refused("vm", "set", "web", "--initrd", f"{folder}/.", "--restart", says=str(folder))
+    for path in (disk, kernel):
+        os.rename(path, typo)
+        for command in (("reboot", "web"), ("reset", "web"), ("rename", "web", "shop", "--restart")):
+            one.refused("vm", *command, says=path)
+        os.rename(typo, path)
+    need(all(one.vm("web")[field] == before[field] for field in ("spec", "epoch", "state")), f"{one.vm('web')}")
+    os.unlink(disc)
+    one.ok("vm", "reboot", "web")
+
+
+def case_a_restart_follows_the_latest_stop_timeout(c: Cluster) -> None:
+    one = unequal_hosts(c)
+    create(one, "web", "64M", stops_ms=600000)
+    done = one.drover("vm", "set", "web", "--stop-timeout", "1", "--memory", "96M", "--restart")
+    need(done.returncode == 0 and "powered off" in done.stderr, f"{done}")
+    task = one.ok("vm", "set", "web", "--stop-timeout", "600", "--memory", "128M", "--restart", "--no-wait")["task"]
+    one.refused("vm", "set", "web", "--description", "shop", says="drover task")
+    one.ok("vm", "set", "web", "--stop-timeout", "2")
+    one.ok("task", "wait", task)
+    spec = one.vm("web")["spec"]
+    need((spec["memory"], spec["stop_timeout"]) == ("128M", 2), f"{spec}")
+
+
+CASES = [case_a_restart_reports_what_became_of_its_change, case_a_restart_keeps_its_place, case_a_restart_checks_its_files_first,
+         case_a_restart_follows_the_latest_stop_timeout]

@@ -542,9 +542,25 @@ static bool enter_scene(struct fake *fake, int argc, char **argv)
     return true;
 }
 
+/* Whether the real VMM runs this command. Only the files below a directory "checked" must exist: it drops the others. */
+static bool delegate(int argc, char **argv)
+{
+    if (strcmp(argv[1], "check-files") != 0) {
+        return strcmp(argv[1], "control") == 0;
+    }
+    int kept = 2;
+    for (int i = kept; i < argc; i++) {
+        if (strstr(argv[i], "/checked/") != NULL) {
+            argv[kept++] = argv[i];
+        }
+    }
+    argv[kept] = NULL;
+    return true;
+}
+
 int main(int argc, char **argv)
 {
-    if (argc > 1 && strcmp(argv[1], "control") == 0) { /* the real one's client */
+    if (argc > 1 && delegate(argc, argv)) {
         char self[4096], program[sizeof(self) + 32];
         if (realpath("/proc/self/exe", self) == NULL) {
             return 1;

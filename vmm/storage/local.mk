@@ -8,6 +8,7 @@ vmm_libvmm_a_SOURCES += \
 	vmm/storage/disk_challenge.c vmm/storage/disk_challenge.h \
 	vmm/storage/image_export.c vmm/storage/image_export.h \
 	vmm/storage/image_sink.c vmm/storage/image_sink.h \
+	vmm/storage/check_files.c vmm/storage/check_files.h \
 	vmm/storage/image_tool.c vmm/storage/image_tool.h \
 	vmm/storage/storage.h \
 	vmm/storage/daemon/storage_broker.c vmm/storage/daemon/storage_broker.h \

@@ -8,11 +8,14 @@
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_task_record.h"
+#include "consensus/commands/vm/apply_vm_hold.h"
 #include "consensus/commands/vm/apply_vm_rename.h"
 #include "consensus/commands/vm/vm_description.h"
 #include "consensus/events/reason.h"
+#include "consensus/placement/admission.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/cluster_state_private.h"
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/state_index.h"
 #include "consensus/state/update/update.h"
@@ -69,6 +72,12 @@ static int check_rename(struct apply_step *step, const Drover__VmRecord *vm, con
                            "after it has migrated",
                            vm->spec->name, host->name);
     }
+    const struct cluster_state state = {.record = step->record, .state_index = step->state_index};
+    struct error err = {0};
+    int rv = admission_check_change(&state, vm, vm->spec, true, &err);
+    if (rv != 0) {
+        return rv == -ENOMEM ? rv : step_refuse_error(step, &err);
+    }
     return apply_vm_rename_check(step, vm, name);
 }
 
@@ -105,6 +114,10 @@ int apply_vm_shutdown(struct apply_step *step, const Drover__VmShutdown *order)
         return rv != 0 ? rv : -ENOMEM;
     }
     task->action = order->action == TASK_ACTION(RENAME) ? TASK_ACTION(RENAME) : TASK_ACTION(DELETE);
+    Drover__VmRecord *renamed = task->action == TASK_ACTION(RENAME) ? step_edit_vm(step, order->vm_id) : NULL;
+    if (renamed != NULL) {
+        apply_vm_hold_begin(step, renamed, renamed->spec);
+    }
     task->with_disks |= order->with_disks;
     step_set_text(step, &task->new_name, order->new_name);
     step->result->result_id = order->vm_id;
@@ -158,6 +171,11 @@ int apply_vm_shutdown_advance(struct apply_step *step, const Drover__TaskRecord 
 
 int apply_vm_shutdown_cancel(struct apply_step *step, const Drover__TaskRecord *task)
 {
+    if (task->phase == TASK_PHASE(START)) {
+        return step_refuse(step, DROVER_EWRONGSTATE, "vm_starting",
+                           "cannot cancel the rename: VM '%s{vm}' has its new name; wait until it runs",
+                           task->new_name);
+    }
     return set_wanted(step, task->vm_id, WANTED(RUNNING));
 }
 

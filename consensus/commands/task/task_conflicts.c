@@ -10,6 +10,7 @@
 #include "consensus/commands/step/step_task_record.h"
 #include "consensus/state/task/shutdown.h"
 #include "consensus/state/update/update.h"
+#include "consensus/state/vm/stop_timeout.h"
 
 enum request {
     REQUEST_OTHER,
@@ -194,6 +195,10 @@ static int refuse(struct apply_step *step, const struct asked *asked, const char
 int task_conflicts_refuse(struct apply_step *step)
 {
     const struct asked asked = read_command(step->command);
+    if (step->command->what_case == DROVER__COMMAND__WHAT_VM_UPDATE &&
+        stop_timeout_is_only_change(step->record, step->command->vm_update)) {
+        return 0; /* it merges into any task */
+    }
     if (table[asked.request].during[DURING_CLUSTER_SHUTDOWN] == REFUSE && task_record_cluster_is_held(step->record)) {
         return step_refuse(
             step, DROVER_EWRONGSTATE, "task_conflict",

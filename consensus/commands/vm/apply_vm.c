@@ -33,6 +33,7 @@
 #include "consensus/commands/vm/apply_vm_failure.h"
 #include "consensus/commands/vm/apply_vm_hold.h"
 #include "consensus/commands/vm/apply_vm_restart.h"
+#include "consensus/commands/vm/restart_task.h"
 #include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/commands/vm/vm_changed.h"
 #include "consensus/commands/vm/vm_description.h"
@@ -45,6 +46,7 @@
 #include "consensus/spec/vm_spec.h"
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby.h"
+#include "consensus/state/vm/stop_timeout.h"
 #include "consensus/state/vm/vm_answer_disc.h"
 #include "proto/machine.h"
 
@@ -246,6 +248,26 @@ static int describe_in_place(struct apply_step *step, Drover__VmRecord *vm, cons
     return rv;
 }
 
+/* The pending specification would overwrite any other change. */
+static int update_restarting(struct apply_step *step, const Drover__VmRecord *before, const Drover__VmUpdate *order)
+{
+    if (!stop_timeout_is_only_change(step->record, order)) {
+        return step_refuse(
+            step, DROVER_EWRONGSTATE, "task_conflict",
+            "VM '%s{vm}' is restarting, and only its stop timeout can change: wait (see 'drover task list')",
+            before->spec->name);
+    }
+    int rv = vm_gate_check(step, before, order->spec, order->revision);
+    Drover__VmRecord *vm = rv == 0 ? step_edit_vm(step, order->vm_id) : NULL;
+    if (vm == NULL) {
+        return rv != 0 ? rv : -ENOMEM;
+    }
+    if (vm->next_start->spec != NULL) {
+        vm->next_start->spec->stop_timeout = order->spec->stop_timeout;
+    }
+    return describe_in_place(step, vm, order->spec);
+}
+
 int apply_vm_update(struct apply_step *step, const Drover__VmUpdate *order)
 {
     const Drover__VmRecord *before = step_vm(step, order->vm_id);
@@ -256,6 +278,9 @@ int apply_vm_update(struct apply_step *step, const Drover__VmUpdate *order)
         return vm_gate_check(step, before, NULL, order->revision); /* refuses it */
     }
     bool runs = before->owner_host_id != 0 || before->migration != NULL;
+    if (runs && before->next_start != NULL && before->hold != NULL) {
+        return update_restarting(step, before, order);
+    }
     bool in_place = false;
     if (runs && step->record->level >= 1 && before->next_start == NULL &&
         vm_affinity_differs_alone(before, order->spec, &in_place) != 0) {
@@ -567,14 +592,15 @@ int apply_vm_stopped(struct apply_step *step, const Drover__VmStopped *order)
     bool ran = vm->started_epoch == vm->epoch;
     bool meant = order->guest_powered_off || !wants_a_host(vm) ||
                  (ran && step_host(step, order->host_id)->leaving);
-    bool told = order->cut && !wants_a_host(vm) && vm->next_start == NULL; /* until its next start */
+    bool restarts = wants_a_host(vm) || vm->next_start != NULL || restart_task_is_renaming(step, vm);
+    bool told = order->cut && !restarts; /* until its next start */
     STEP_SET_REASON(step, vm, last_error, meant && !told ? NULL : REASON_REPORTED(order->reason));
     if (order->guest_powered_off || vm->wanted == DROVER__VM_WANTED__VM_WANTED_KILLED) {
         vm->wanted = DROVER__VM_WANTED__VM_WANTED_STOPPED;
     }
     apply_vm_clock_set(step, &vm->clock, order->clock);
     apply_vm_hold_leave_owner(step, vm);
-    if (vm->hold != NULL && (wants_a_host(vm) || vm->next_start != NULL)) {
+    if (vm->hold != NULL && (wants_a_host(vm) || vm->next_start != NULL || restart_task_is_renaming(step, vm))) {
         apply_home_leave(step, vm, vm->home_host_id);
     } else if (wants_a_host(vm)) {
         apply_home_leave(step, vm, 0);

@@ -115,9 +115,10 @@ static void track(struct apply_step *step, Drover__VmRecord *vm, const Drover__V
         vm->hold->irreversible = true;
         record_free(TAKE(vm->hold->previous));
     }
-    if (task->phase != phase) {
-        uint64_t stop_s = vm->spec->stop_timeout != 0 ? vm->spec->stop_timeout : LIMIT_STOP_S;
-        step_task_record_enter(step, task->task_id, phase, (kill ? 0 : stop_s) + RESTART_TASK_START_S);
+    if (task->phase != phase && kill) {
+        step_task_record_enter(step, task->task_id, phase, RESTART_TASK_START_S);
+    } else if (task->phase != phase) {
+        restart_task_await_guest(step, vm);
     }
 }
 

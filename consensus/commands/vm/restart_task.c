@@ -17,12 +17,25 @@
 #include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
 #include "consensus/state/vm/spec_access.h"
+#include "consensus/state/vm/stop_timeout.h"
 #include "consensus/state/vm/vm_hold.h"
 
 const Drover__TaskRecord *restart_task_of(const struct apply_step *step, const Drover__VmRecord *vm)
 {
     const Drover__TaskRecord *task = step_task_record_active(step, vm->task_id);
     return task != NULL && task->type == TASK_TYPE(RESTART) ? task : NULL;
+}
+
+bool restart_task_is_renaming(const struct apply_step *step, const Drover__VmRecord *vm)
+{
+    const Drover__TaskRecord *task = step_task_record_active(step, vm->task_id);
+    return task != NULL && task->action == TASK_ACTION(RENAME) && task->phase < TASK_PHASE(START);
+}
+
+void restart_task_await_guest(struct apply_step *step, const Drover__VmRecord *vm)
+{
+    uint64_t stop_s = stop_timeout_of(vm) != 0 ? stop_timeout_of(vm) : LIMIT_STOP_S;
+    step_task_record_enter(step, vm->task_id, TASK_PHASE(STOP), stop_s + RESTART_TASK_START_S);
 }
 
 void restart_task_spoil(struct apply_step *step, const Drover__VmRecord *vm, const struct reason *why)
@@ -197,8 +210,9 @@ static void follow_stop(struct apply_step *step, Drover__VmRecord *vm)
                    ? vm->started_epoch == vm->epoch
                    : command->what_case == DROVER__COMMAND__WHAT_VM_STOPPED && command->vm_stopped->guest_powered_off;
     cancel(step, vm, "shutdown");
-    if (!ran && command->what_case != DROVER__COMMAND__WHAT_VM_UPDATE && !vm_hold_is_for_edit(vm) &&
-        can_fall_back(step, vm)) {
+    bool edited = command->what_case == DROVER__COMMAND__WHAT_VM_UPDATE ||
+                  (command->what_case == DROVER__COMMAND__WHAT_VM_RENAME && command->vm_rename->vm_id == vm->vm_id);
+    if (!ran && !edited && !vm_hold_is_for_edit(vm) && can_fall_back(step, vm)) {
         if (vm->owner_host_id != 0) {
             vm->hold->falls_back = false;
             return;
@@ -209,10 +223,39 @@ static void follow_stop(struct apply_step *step, Drover__VmRecord *vm)
     record_free(TAKE(vm->hold));
 }
 
+static void follow_timeout(struct apply_step *step, const Drover__VmRecord *before, const Drover__VmRecord *vm)
+{
+    const Drover__TaskRecord *task = restart_task_of(step, vm);
+    if (task == NULL) {
+        return;
+    }
+    if (step->command->what_case == DROVER__COMMAND__WHAT_VM_STOPPED && step->command->vm_stopped->cut) {
+        Drover__TaskRecord *edited = step_task_record_edit(step, vm->task_id);
+        if (edited != NULL) {
+            edited->forced = true;
+        }
+    } else if (task->phase == TASK_PHASE(STOP) && stop_timeout_of(before) != stop_timeout_of(vm)) {
+        restart_task_await_guest(step, vm);
+    }
+}
+
+/* A rename may end without a change to its VM, whose hold must end with it. */
+static void touch_renamed(struct apply_step *step)
+{
+    for (size_t i = 0; i < step->tasks.count; i++) {
+        const Drover__TaskRecord *task = step->tasks.at[i];
+        const Drover__VmRecord *vm = task->action == TASK_ACTION(RENAME) ? step_vm(step, task->vm_id) : NULL;
+        if (vm != NULL && vm != step->gone_vm && vm->hold != NULL) {
+            (void)step_edit_vm(step, task->vm_id); /* the step notes a lack of memory */
+        }
+    }
+}
+
 static void follow_vm(struct apply_step *step, const Drover__VmRecord *before, Drover__VmRecord *vm)
 {
     bool paused = vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED;
-    if (vm->next_start != NULL) {
+    follow_timeout(step, before, vm);
+    if (vm->next_start != NULL || restart_task_is_renaming(step, vm)) {
         if (vm->started_epoch > before->started_epoch && !vm->hold->falls_back) {
             record_free(TAKE(vm->hold->previous)); /* the current specification has run after all */
         }
@@ -234,7 +277,7 @@ static void release_failing(struct apply_step *step, uint64_t host_id)
     for (size_t i = 0; i < vms->count; i++) {
         const Drover__VmRecord *now = vms->at[i];
         bool failing = now != step->gone_vm && vm_hold_is_on(now, host_id) && now->next_start == NULL &&
-                       now->hold->previous == NULL && restart_task_of(step, now) == NULL;
+                       now->hold->previous == NULL && step_task_record_active(step, now->task_id) == NULL;
         Drover__VmRecord *vm = failing ? step_edit_vm(step, now->vm_id) : NULL;
         if (vm != NULL) {
             record_free(TAKE(vm->hold));
@@ -245,6 +288,7 @@ static void release_failing(struct apply_step *step, uint64_t host_id)
 int restart_task_follow(struct apply_step *step)
 {
     withdraw_cancelled(step);
+    touch_renamed(step);
     if (step->gone_vm != NULL) {
         cancel(step, step->gone_vm, "delete");
     }

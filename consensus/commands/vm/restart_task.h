@@ -11,6 +11,8 @@
 #ifndef DROVER_CONSENSUS_COMMANDS_VM_RESTART_TASK_H
 #define DROVER_CONSENSUS_COMMANDS_VM_RESTART_TASK_H
 
+#include <stdbool.h>
+
 #include "proto/cluster.pb-c.h"
 
 struct apply_step;
@@ -20,6 +22,10 @@ struct reason;
 
 /* NULL: the VM has no active task, or one of another type. */
 const Drover__TaskRecord *restart_task_of(const struct apply_step *step, const Drover__VmRecord *vm);
+/* Whether the VM is stopped only to be renamed. It has a hold then, but its task is a shutdown. */
+bool restart_task_is_renaming(const struct apply_step *step, const Drover__VmRecord *vm);
+/* Enters the phase STOP, or renews its deadline. */
+void restart_task_await_guest(struct apply_step *step, const Drover__VmRecord *vm);
 /* The change will not apply. The task fails with the first such reason, once the VM runs again or cannot. */
 void restart_task_spoil(struct apply_step *step, const Drover__VmRecord *vm, const struct reason *why);
 /* After each handler: ends the tasks and holds of the VMs that run again, or shall not. */

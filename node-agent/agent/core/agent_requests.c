@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/buffer.h"
 #include "base/cleanup.h"
@@ -26,6 +27,7 @@
 #include "node-agent/agent/core/agent_turn.h"
 #include "node-agent/agent/core/member_context.h"
 #include "node-agent/agent/host/agent_host.h"
+#include "node-agent/agent/monitor/agent_file_check.h"
 #include "node-agent/agent/monitor/agent_metrics.h"
 #include "node-agent/agent/monitor/agent_syslog.h"
 #include "node-agent/api/core/api.h"
@@ -33,12 +35,17 @@
 #include "node-agent/peers/join.h"
 #include "node-agent/peers/propose.h"
 #include "node-agent/secret_ring.h"
+#include "proto/file_check.h"
 #include "proto/reason_wire.h"
 
 struct agent_requests {
     struct agent_requests_config to;
     const struct member_context *context;
     struct join_server *joins;
+    struct agent_file_check files;
+    unsigned closing; /* of these two */
+    void (*closed)(void *owner);
+    void *closed_owner;
 };
 
 /* ---- messages ---- */
@@ -177,8 +184,28 @@ static void on_forward_done(void *owner, int error, const char *text, unsigned s
     free(served);
 }
 
-static void serve_forward(const struct agent_requests *requests, uint64_t host_id,
-                          const Drover__ApiForward *request)
+static void on_files_checked(void *owner, const char *problem)
+{
+    struct served *served = owner;
+    if (served->requests->closed != NULL) {
+        free(served);
+        return;
+    }
+    agent_turn_wake(served->requests->context->turn);
+    on_forward_done(served, 0, "", problem != NULL ? FILE_CHECK_HTTP_UNUSABLE : 200, problem,
+                    problem != NULL ? strlen(problem) : 0);
+}
+
+static int dispatch_forward(struct agent_requests *requests, const Drover__ApiForward *request, struct served *served)
+{
+    if (strcmp(request->path, FILE_CHECK_VERB) != 0) {
+        return api_serve_forward(requests->to.api, request, on_forward_done, served);
+    }
+    const struct agent_file_check_order order = {request->body.data, request->body.len, on_files_checked, served};
+    return agent_file_check_start(&requests->files, requests->context, &order);
+}
+
+static void serve_forward(struct agent_requests *requests, uint64_t host_id, const Drover__ApiForward *request)
 {
     Drover__ApiForwardReply reply = DROVER__API_FORWARD_REPLY__INIT;
     reply.request_id = request->request_id;
@@ -186,9 +213,7 @@ static void serve_forward(const struct agent_requests *requests, uint64_t host_i
                                      : agent_leader_leads(requests->to.leader);
     struct served *served = own ? served_create(requests, host_id, request->request_id)
                                 : NULL;
-    int rv = served == NULL
-                 ? DROVER_ENOTLEADER
-                 : api_serve_forward(requests->to.api, request, on_forward_done, served);
+    int rv = served == NULL ? DROVER_ENOTLEADER : dispatch_forward(requests, request, served);
     if (rv != 0) {
         free(served);
         answer_forward(requests, host_id,
@@ -388,10 +413,22 @@ int agent_requests_create(const struct agent_requests_config *config,
     return 0;
 }
 
+static void on_part_closed(void *owner)
+{
+    struct agent_requests *requests = owner;
+    if (--requests->closing == 0) {
+        requests->closed(requests->closed_owner);
+    }
+}
+
 void agent_requests_close(struct agent_requests *requests, void (*closed)(void *owner),
                           void *owner)
 {
-    join_server_close(requests->joins, closed, owner);
+    requests->closed = closed;
+    requests->closed_owner = owner;
+    requests->closing = 2;
+    agent_file_check_close(&requests->files, on_part_closed, requests);
+    join_server_close(requests->joins, on_part_closed, requests);
 }
 
 void agent_requests_free(struct agent_requests *requests)

@@ -99,8 +99,8 @@ bool api_hotplug_settled(struct api_hotplug *plug, struct api_call *call, const 
     if (withdrawal != NULL) {
         char text[ERROR_TEXT_SIZE];
         api_refuse_field(call, DROVER_EBADINPUT, "device_withdrawn",
-                         withdrawal->arguments->device[0] == '/' ? "disks" : "nics", "%s",
-                         event_text(withdrawal, text));
+                         withdrawal->arguments->device[0] == '/' ? "disks" : "nics",
+                         "%s (any other changes were applied)", event_text(withdrawal, text));
         return false;
     }
     uint64_t now_ms = clock_now_ms();

@@ -365,6 +365,11 @@ void api_vm_rename(struct api_call *call)
     command.vm_rename = &order;
     Drover__VmShutdown shutdown = DROVER__VM_SHUTDOWN__INIT;
     if (restart && vm->owner_host_id != 0 && strcmp(order.name, vm->spec->name) != 0) {
+        Drover__VmRestart reboot = DROVER__VM_RESTART__INIT;
+        reboot.vm_id = vm->vm_id;
+        if (!api_vm_restart_allowed(call, &reboot)) {
+            return;
+        }
         shutdown.vm_id = vm->vm_id;
         shutdown.action = TASK_ACTION(RENAME);
         shutdown.new_name = order.name;

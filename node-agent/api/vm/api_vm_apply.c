@@ -18,6 +18,7 @@
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/storage/api_disk.h"
 #include "node-agent/api/vm/api_describe.h"
+#include "node-agent/api/vm/api_file_check.h"
 #include "node-agent/api/vm/api_hotplug.h"
 #include "node-agent/api/vm/vm_handlers.h"
 #include "proto/machine.h"
@@ -30,6 +31,7 @@
 /* The context of POST /vms and PUT. */
 struct change {
     struct api_hotplug plug;
+    struct api_file_check files;
     uint64_t revision, stored_revision; /* of the specification that is being replaced */
     bool replaces;                      /* POST: a VM of that name exists, and has never run */
 };
@@ -252,7 +254,7 @@ static Drover__VmSpec *changed_at_once(const struct api_call *call, const Drover
                                        const Drover__VmSpec *spec)
 {
     Drover__VmSpec *changed = NULL;
-    if (cluster_state_view(api_state(call))->level >= 1 && vm->next_start == NULL) {
+    if (cluster_state_view(api_state(call))->level >= 1 && (vm->next_start == NULL || vm->hold != NULL)) {
         changed = vm_affinity_take(vm, spec);
     }
     if (changed != NULL && json_vm_spec_difference(changed, spec) != NULL) {
@@ -293,6 +295,25 @@ static void propose_restart(struct api_call *call, const Drover__VmRecord *vm, D
     api_propose(call, &command, api_vm_answer_200);
 }
 
+/* The rest of the change would apply even if its new device is withdrawn. False: the call has failed, or waits. */
+static bool prepare_hotplug(struct api_call *call, const Drover__VmRecord *vm, const Drover__VmSpec *spec)
+{
+    struct change *change = call->context;
+    change->files.scope = API_FILE_CHECK_HOTPLUG;
+    if (api_file_check_ask(&change->files, call, vm, spec, vm->owner_host_id)) {
+        return false;
+    }
+    const struct api_file_check_host *host = api_file_check_problem(&change->files, vm->owner_host_id);
+    if (host != NULL) {
+        api_refuse_field(call, DROVER_EBADINPUT, "device_withdrawn", "disks",
+                         "VM '%s{vm}' is unchanged. Check the path: its host cannot open %s", vm->spec->name,
+                         host->problem);
+        return false;
+    }
+    api_hotplug_note(&change->plug, call, vm, spec);
+    return true;
+}
+
 static void apply_existing(struct api_call *call, const Drover__VmRecord *vm,
                            Drover__VmSpec *spec, struct api_new_disks *new_disks,
                            uint64_t revision)
@@ -322,8 +343,9 @@ static void apply_existing(struct api_call *call, const Drover__VmRecord *vm,
     if (at_once == NULL && !is_free(call, vm, field)) {
         return;
     }
-    if (at_once != NULL && !replaces(call) && vm->started_epoch == vm->epoch) {
-        api_hotplug_note(&change->plug, call, vm, at_once);
+    if (at_once != NULL && !replaces(call) && vm->started_epoch == vm->epoch && !prepare_hotplug(call, vm, at_once)) {
+        json_vm_spec_free(at_once);
+        return;
     }
     Drover__Command command = DROVER__COMMAND__INIT;
     Drover__VmUpdate update = DROVER__VM_UPDATE__INIT;

@@ -9,6 +9,7 @@
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/storage/api_disk.h"
 #include "node-agent/api/vm/api_describe.h"
+#include "node-agent/api/vm/api_file_check.h"
 #include "node-agent/api/vm/vm_handlers.h"
 
 static int read_body(struct api_call *call, Drover__VmRestart *order, struct error *err)
@@ -29,40 +30,114 @@ static bool is_expected(const void *owner, uint64_t host_id)
     return core->backend->host_expected(core->owner, host_id);
 }
 
+/* Whether the request stops a running guest, or changes how it starts again. */
+static bool is_at_stake(const Drover__VmRecord *vm, const Drover__VmRestart *order)
+{
+    bool plain = order->spec == NULL && order->back == NULL;
+    return vm->owner_host_id != 0 && vm->started_epoch == vm->epoch && (!plain || vm->next_start == NULL);
+}
+
+static bool keeps_its_host(const struct cluster_state *state, const Drover__VmRecord *vm,
+                           const Drover__VmRestart *order)
+{
+    return order->spec == NULL && vm->spec->next_memory_bytes == 0 && vm->spec->hosts[0] == '\0' &&
+           vm->spec->not_hosts[0] == '\0' && !cluster_state_host_empties(cluster_state_host(state, vm->owner_host_id));
+}
+
+static int check_placement(const struct api_call *call, const Drover__VmRestart *order,
+                           const struct placement_view *view, struct error *err)
+{
+    const struct cluster_state *state = api_state(call);
+    Drover__VmRecord vm = *cluster_state_vm(state, order->vm_id);
+    bool holds = cluster_state_view(state)->level >= VM_HOLD_LEVEL;
+    Drover__VmHold hold = DROVER__VM_HOLD__INIT;
+    hold.host_id = vm.owner_host_id;
+    hold.memory_bytes = vm.spec->memory_bytes;
+    hold.huge_pages = vm.spec->huge_pages;
+    vm.hold = holds && order->n_new_disks == 0 ? &hold : NULL; /* a host in maintenance mode gets no new disks */
+    return placement_check_restart(state, view, &vm, order->spec != NULL ? order->spec : vm.spec, err);
+}
+
 /* A running VM is not stopped if no host could start it again. */
 static int check_next_start(const struct api_call *call, const Drover__VmRestart *order, struct error *err)
 {
     const struct cluster_state *state = api_state(call);
     Drover__VmRecord vm = *cluster_state_vm(state, order->vm_id);
     bool holds = cluster_state_view(state)->level >= VM_HOLD_LEVEL;
-    bool plain = order->spec == NULL && order->back == NULL;
     if (!holds && vm.next_start != NULL && (vm.next_start->spec != NULL || vm.next_start->back != NULL)) {
         return error_refuse(
             err, DROVER_EWRONGSTATE, "task_conflict",
             "VM '%s{vm}' is restarting for a change that this would discard: wait, or run 'drover vm kill %s'",
             vm.spec->name, vm.spec->name);
     }
-    if (vm.owner_host_id == 0 || vm.started_epoch != vm.epoch || (plain && vm.next_start != NULL)) {
+    if (!is_at_stake(&vm, order) || keeps_its_host(state, &vm, order)) {
         return 0;
     }
-    if (order->spec == NULL && vm.spec->next_memory_bytes == 0 && vm.spec->hosts[0] == '\0' &&
-        vm.spec->not_hosts[0] == '\0' && !cluster_state_host_empties(cluster_state_host(state, vm.owner_host_id))) {
-        return 0;
-    }
-    Drover__VmHold hold = DROVER__VM_HOLD__INIT;
-    hold.host_id = vm.owner_host_id;
-    hold.memory_bytes = vm.spec->memory_bytes;
-    hold.huge_pages = vm.spec->huge_pages;
-    vm.hold = holds && order->n_new_disks == 0 ? &hold : NULL; /* a host in maintenance mode gets no new disks */
-    const struct placement_view view = {is_expected, call->core};
-    return placement_check_restart(state, &view, &vm, order->spec != NULL ? order->spec : vm.spec, err);
+    return check_placement(call, order, &(struct placement_view){is_expected, call->core}, err);
 }
 
-void api_vm_restart_propose(struct api_call *call, Drover__VmRestart *order)
+static bool is_owner(const void *vm, uint64_t host_id)
+{
+    return ((const Drover__VmRecord *)vm)->owner_host_id == host_id;
+}
+
+static bool has_files(const void *owner, uint64_t host_id)
+{
+    const struct api_file_check *files = owner;
+    return is_expected(files->call->core, host_id) && api_file_check_problem(files, host_id) == NULL;
+}
+
+/* The other hosts are asked only if the VM's own cannot start it. */
+static bool files_allow(struct api_call *call, const Drover__VmRestart *order)
+{
+    const Drover__VmRecord *vm = cluster_state_vm(api_state(call), order->vm_id);
+    const Drover__VmSpec *spec = order->spec != NULL ? order->spec : vm->spec;
+    struct error err = {0};
+    if (!is_at_stake(vm, order)) {
+        return true;
+    }
+    struct api_file_check *files = api_context(call, sizeof(*files), NULL);
+    if (files == NULL) {
+        return false;
+    }
+    bool restores = order->n_new_disks > 0 && order->new_disks[0]->backup != NULL;
+    files->scope = restores ? API_FILE_CHECK_RESTORE : API_FILE_CHECK_START;
+    if (api_file_check_ask(files, call, vm, spec, vm->owner_host_id)) {
+        return false;
+    }
+    if (api_file_check_problem(files, vm->owner_host_id) == NULL &&
+        (keeps_its_host(api_state(call), vm, order) ||
+         check_placement(call, order, &(struct placement_view){is_owner, vm}, &err) == 0)) {
+        return true;
+    }
+    if (api_file_check_ask(files, call, vm, spec, 0)) {
+        return false;
+    }
+    const struct api_file_check_host *host = api_file_check_problem(files, 0);
+    if (host == NULL || check_placement(call, order, &(struct placement_view){has_files, files}, &err) == 0) {
+        return true;
+    }
+    const char *name = json_host_name(api_state(call), host->host_id);
+    api_refuse(call, DROVER_ENOCAPACITY, "no_host_for_restart",
+               "VM '%s{vm}' keeps running, because no host could start it again. Check the path: host '%s{host}' "
+               "cannot open %s",
+               vm->spec->name, name != NULL ? name : "?", host->problem);
+    return false;
+}
+
+bool api_vm_restart_allowed(struct api_call *call, const Drover__VmRestart *order)
 {
     struct error err = {0};
     if (check_next_start(call, order, &err) != 0) {
         api_fail_err(call, &err);
+        return false;
+    }
+    return files_allow(call, order);
+}
+
+void api_vm_restart_propose(struct api_call *call, Drover__VmRestart *order)
+{
+    if (!api_vm_restart_allowed(call, order)) {
         return;
     }
     Drover__Command command = DROVER__COMMAND__INIT;

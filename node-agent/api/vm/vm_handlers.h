@@ -58,6 +58,8 @@ void api_vm_list(struct api_call *call);
 
 /* api_vm_restart.c */
 void api_vm_restart(struct api_call *call);
+/* Whether a host could start the VM again. False: the call has failed, or is handled again. Uses the call's context. */
+bool api_vm_restart_allowed(struct api_call *call, const Drover__VmRestart *order);
 /* Answers with the VM, which must exist, or with a refusal if no host could start it again. */
 void api_vm_restart_propose(struct api_call *call, Drover__VmRestart *order);
 

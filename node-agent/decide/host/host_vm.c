@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "consensus/state/vm/guest_clock.h"
+#include "consensus/state/vm/stop_timeout.h"
 #include "consensus/state/vm/vm_hold.h"
 #include "node-agent/decide/host/host_core_private.h"
 
@@ -327,7 +328,7 @@ static void without_vmm(struct host_core *core, struct host_vm *vm, const Drover
 /* A guest that has heard the button works on its shutdown, also while it boots again in the midst of it. */
 static uint64_t stop_limit_ms(const struct host_core *core, const struct host_vmm *vmm, const Drover__VmRecord *record)
 {
-    uint64_t told_ms = record->spec->stop_timeout * MS_PER_S;
+    uint64_t told_ms = stop_timeout_of(record) * MS_PER_S;
     uint64_t limit_ms = told_ms != 0 ? told_ms : core->timing.stop_limit_ms;
     if (vmm->status != NULL && vmm->status->watchdog != NULL && vmm->status->watchdog->hung) {
         return limit_ms < HUNG_STOP_MS ? limit_ms : HUNG_STOP_MS;

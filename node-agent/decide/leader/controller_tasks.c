@@ -2,6 +2,8 @@
 /* Ends the phases of tasks, and proposes their actions. A new leader continues from the records alone. */
 #include <string.h>
 
+#include <stdio.h>
+
 #include "base/buffer.h"
 #include "base/cleanup.h"
 #include "consensus/commands/cluster_state_apply.h"
@@ -10,6 +12,7 @@
 #include "consensus/placement/placement_target.h"
 #include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/monitor/host_files.h"
 #include "consensus/state/record.h"
 #include "consensus/state/task/shutdown.h"
 #include "consensus/state/task/task_record.h"
@@ -239,11 +242,28 @@ static void migrate(const struct look *look, const Drover__TaskRecord *task, con
     }
 }
 
+struct restart_look {
+    const struct look *look;
+    const Drover__VmSpec *spec;
+};
+
+static bool has_files(const void *owner, uint64_t host_id)
+{
+    const struct restart_look *restart = owner;
+    return is_expected(restart->look, host_id) &&
+           !host_files_missing(restart->look->record, cluster_state_host(restart->look->state, host_id), restart->spec,
+                               NULL);
+}
+
 static void reboot(const struct look *look, const Drover__TaskRecord *task, const Drover__VmRecord *vm)
 {
     struct error err = {0};
-    if (vm->owner_host_id != 0 &&
-        placement_check_restart(look->state, &(struct placement_view){is_expected, look}, vm, vm->spec, &err) != 0) {
+    const struct placement_view view = {has_files, &(struct restart_look){look, vm->spec}};
+    if (vm->owner_host_id != 0 && placement_check_restart(look->state, &view, vm, vm->spec, &err) != 0) {
+        char path[LIMIT_PATH_SIZE];
+        if (host_files_missing(look->record, cluster_state_host(look->state, vm->owner_host_id), vm->spec, path)) {
+            (void)snprintf(err.text, sizeof(err.text), "it keeps running, because %.200s is missing", path);
+        }
         fail_vm(look, task, vm, err.text);
         return;
     }

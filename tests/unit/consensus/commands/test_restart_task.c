@@ -290,6 +290,54 @@ static void test_a_fallback_keeps_the_next_memory_and_later_edits(void **state)
     assert_string_equal(web(world)->spec->description, "shop");
 }
 
+static void test_a_longer_stop_timeout_moves_the_deadline(void **state)
+{
+    struct world *world = *state;
+    assert_done(resize(world, 256));
+    uint64_t deadline_ms = task(world)->deadline_unix_ms;
+    Drover__VmUpdate update = DROVER__VM_UPDATE__INIT;
+    Drover__VmSpec spec = *web(world)->spec;
+    update.vm_id = WEB;
+    update.spec = &spec;
+    spec.stop_timeout = LIMIT_STOP_S + 600;
+    assert_done(APPLY(vm_update, VM_UPDATE, &update));
+    assert_true(task(world)->deadline_unix_ms >= deadline_ms + 600000);
+}
+
+static void test_a_rename_holds_the_memory_until_it_is_cancelled(void **state)
+{
+    struct world *world = *state;
+    assert_done(resize(world, 1000));
+    stop(world);
+    start(world, 1);
+    uint64_t rival = create_rival(world);
+    Drover__VmShutdown order = DROVER__VM_SHUTDOWN__INIT;
+    order.vm_id = WEB;
+    order.action = TASK_ACTION(RENAME);
+    order.new_name = TEXT("shop");
+    assert_done(APPLY(vm_shutdown, VM_SHUTDOWN, &order));
+    stop(world);
+    assert_refused(world_assign(world, rival, 1), DROVER_ENOCAPACITY);
+    assert_done(world_wanted(world, WEB, WANTED(STOPPED)));
+    assert_done(world_assign(world, rival, 1));
+}
+
+static void test_a_vm_names_the_cluster_shutdown_that_it_waits_for(void **state)
+{
+    struct world *world = *state;
+    const uint64_t host_count = 3;
+    struct error err = {0};
+    Drover__ClusterShutdown order = DROVER__CLUSTER_SHUTDOWN__INIT;
+    Drover__ShutdownPlan plan = DROVER__SHUTDOWN_PLAN__INIT;
+    order.leaving = DROVER__HOST_LEAVING__HOST_LEAVING_STOP;
+    order.plan = &plan;
+    assert_done(APPLY(cluster_shutdown, CLUSTER_SHUTDOWN, &order));
+    stop(world);
+    assert_int_equal(
+        placement_choose(world->state, &(struct placement_view){is_first, &host_count}, web(world), 0, &err), 0);
+    assert_non_null(strstr(err.text, "--undo"));
+}
+
 static void assert_revokes(const Drover__VmSpec *more, const Drover__VmSpec *less, const char *field)
 {
     Drover__ClusterState record = DROVER__CLUSTER_STATE__INIT;
@@ -373,6 +421,9 @@ int main(void)
         TEST(test_a_cancelled_restart_leaves_the_vm_running_unchanged),
         TEST(test_a_fallback_keeps_the_next_memory_and_later_edits),
         TEST(test_a_change_while_the_vm_waits_for_a_host_falls_back),
+        TEST(test_a_longer_stop_timeout_moves_the_deadline),
+        TEST(test_a_rename_holds_the_memory_until_it_is_cancelled),
+        TEST(test_a_vm_names_the_cluster_shutdown_that_it_waits_for),
         TEST(test_only_a_removal_revokes_access),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
