@@ -332,9 +332,10 @@ static int print_status(const json_t *answer)
     } else {
         (void)printf("leader    %s (term %" PRIu64 ")\n", cli_text(answer, "leader"),
                      cli_number(answer, "term"));
-        (void)printf("quorum    %" PRIu64 " of %" PRIu64 " voters online; %" PRIu64 " more may fail\n",
-                     cli_number(answer, "voters_up"), voters,
-                     cli_number(answer, "failures_tolerated"));
+        /* Hosts that have shut down their VMs are not online, but still vote. */
+        uint64_t up = cli_number(answer, "voters_up");
+        (void)printf("quorum    %" PRIu64 " of %" PRIu64 " voters %s; %" PRIu64 " more may fail\n", up, voters,
+                     up > voters / 2 ? "online" : "in service", cli_number(answer, "failures_tolerated"));
         print_without_vote(json_object_get(answer, "without_vote"), voters, cli_text(answer, "leader"));
     }
     (void)printf("lease     %" PRIu64 " ms\n", cli_number(answer, "lease_ms"));

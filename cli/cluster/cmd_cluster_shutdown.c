@@ -124,6 +124,15 @@ static int run_task(struct cli *cli, uint64_t stop_s)
     return status;
 }
 
+static int cancel(struct cli *cli)
+{
+    int status = order(cli, "keep");
+    if (status == CLI_OK && !cli->json && !cli->quiet) {
+        (void)printf("the cluster is in service; any VMs that a cluster shutdown has stopped start again\n");
+    }
+    return status;
+}
+
 static int parse(int argc, char **argv, uint64_t *ret_stop_s, bool *ret_undo)
 {
     enum { OPTION_STOP = 1, OPTION_UNDO };
@@ -153,7 +162,7 @@ int cli_cluster_shutdown(struct cli *cli, int argc, char **argv)
     bool undo = false;
     int status = parse(argc, argv, &stop_s, &undo);
     if (status != CLI_OK || undo) {
-        return status != CLI_OK ? status : order(cli, "keep");
+        return status != CLI_OK ? status : cancel(cli);
     }
     json_t *defaults = NULL;
     status = cli_call(cli, "GET", NULL, &defaults, "/shutdown");

@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/core/task_wait.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/err.h"
 #include "cli/core/cli.h"
 
 #define POLL_MS  200u
-#define QUIET_MS 5000u  /* then users want to know what they wait for */
+#define QUIET_MS 2000u  /* then users want to know what they wait for */
 #define STALE_MS 60000u /* without quorum, no task makes progress */
 
 bool task_is_finished(const json_t *task)
@@ -29,6 +31,39 @@ int task_result(const json_t *task)
         (void)fprintf(stderr, "%s: %s\n", cli_text(task, "title"), detail);
     }
     return CLI_OK;
+}
+
+static char interrupt_note[200]; /* "": the handler is not installed */
+
+static void on_interrupt(int number)
+{
+    ssize_t written = write(STDERR_FILENO, interrupt_note, strlen(interrupt_note));
+    (void)written; /* the program ends either way */
+    (void)signal(number, SIG_DFL);
+    (void)raise(number);
+}
+
+static bool interrupt_is_fatal(void)
+{
+    struct sigaction action;
+    sigset_t blocked;
+    return sigaction(SIGINT, NULL, &action) == 0 && action.sa_handler == SIG_DFL &&
+           pthread_sigmask(SIG_BLOCK, NULL, &blocked) == 0 && sigismember(&blocked, SIGINT) == 0;
+}
+
+void task_wait_pause(const char *id, unsigned ms)
+{
+    if (id != NULL && interrupt_is_fatal()) {
+        (void)snprintf(interrupt_note, sizeof(interrupt_note),
+                       "\nthe task continues; to cancel it, run `drover task cancel %.64s`\n", id);
+        (void)sigaction(SIGINT, &(struct sigaction){.sa_handler = on_interrupt}, NULL);
+    } else if (id == NULL && interrupt_note[0] != '\0') {
+        (void)signal(SIGINT, SIG_DFL);
+        interrupt_note[0] = '\0';
+    }
+    if (ms > 0 && cli_sleep_ms(ms) && interrupt_note[0] != '\0') {
+        on_interrupt(SIGINT);
+    }
 }
 
 int task_wait(struct cli *cli, const char *id, unsigned timeout_s)
@@ -56,8 +91,9 @@ int task_wait(struct cli *cli, const char *id, unsigned timeout_s)
         }
         json_decref(task);
         task = NULL;
-        (void)cli_sleep_ms(POLL_MS);
+        task_wait_pause(id, POLL_MS);
     }
+    task_wait_pause(NULL, 0);
     status = status != CLI_OK ? status : task_result(task);
     json_decref(task);
     return status;

@@ -13,5 +13,7 @@ bool task_is_finished(const json_t *task);
 int task_result(const json_t *task);
 /* Returns task_result(), or fails after `timeout_s` (0: never). */
 int task_wait(struct cli *cli, const char *id, unsigned timeout_s);
+/* One pause in a loop that waits for a task. Until it is called with NULL, an interrupt says that the task continues. */
+void task_wait_pause(const char *id, unsigned ms);
 
 #endif

@@ -213,7 +213,8 @@ static int change(struct cli *cli, const struct vm_options *options, const json_
     if (restart) {
         return finish(cli, options, vm);
     }
-    if (options->wait && strcmp(cli_text(vm, "wanted"), "running") == 0) {
+    if (options->wait && strcmp(cli_text(vm, "wanted"), "running") == 0 &&
+        strcmp(cli_text(vm, "state"), "stopping") != 0) {
         status = vm_wait_edit(cli, options->name, (unsigned)options->timeout_s, &vm);
     }
     status = status != CLI_OK ? status : cli_vm_show_answer(cli, vm);

@@ -395,6 +395,9 @@ int cli_vm_show_answer(struct cli *cli, const json_t *vm)
     (void)printf("%s", cli_vm_is_container(vm) ? "type      container\n" : "");
     (void)printf("state     %s, desired %s\n", incidents_vm_state(vm),
                  cli_text(vm, "wanted"));
+    if (strcmp(cli_text(vm, "state"), "stopping") == 0 && json_is_string(json_object_get(vm, "task"))) {
+        (void)printf("task      see `drover task show %s`\n", cli_text(vm, "task"));
+    }
     if (strcmp(cli_text(vm, "reason"), "-") != 0) {
         (void)printf("reason    %s\n", cli_text(vm, "reason"));
     }

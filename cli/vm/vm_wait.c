@@ -53,8 +53,13 @@ static unsigned stop_limit_s(const json_t *vm)
     return limit_s != 0 ? limit_s : LIMIT_STOP_S;
 }
 
-int vm_wait_state(struct cli *cli, const char *name, const char *state,
-                  unsigned timeout_s, json_t **ret_vm)
+/* NULL: it is not stopping, or the cluster has no tasks yet. */
+static const char *stopping_task(const json_t *vm)
+{
+    return strcmp(cli_text(vm, "state"), "stopping") == 0 ? json_string_value(json_object_get(vm, "task")) : NULL;
+}
+
+static int await_state(struct cli *cli, const char *name, const char *state, unsigned timeout_s, json_t **ret_vm)
 {
     uint64_t start_ms = clock_now_ms();
     uint64_t stuck_since_ms = 0, filled_ms = start_ms;
@@ -89,9 +94,10 @@ int vm_wait_state(struct cli *cli, const char *name, const char *state,
         shuts_down |= strcmp(now, "stopping") == 0;
         if (!told && strcmp(now, "stopping") == 0 && strcmp(cli_text(*ret_vm, "wanted"), "killed") != 0 && now_ms - start_ms > STOPPING_MS && cli_shows_progress(cli)) {
             told = true;
-            (void)fprintf(stderr, "%s is shutting down (timeout: %u minutes); `drover vm kill %s` powers it off "
-                                  "immediately\n", name,
-                          (stop_limit_s(*ret_vm) + 59) / 60, name);
+            (void)fprintf(stderr,
+                          "%s is shutting down (for at most %u minutes); `drover vm kill %s` powers it off "
+                          "immediately\n",
+                          name, (stop_limit_s(*ret_vm) + 59) / 60, name);
         }
         if (timeout_s == CLI_WAIT_S_DEFAULT && fills_disk(*ret_vm)) {
             if (!told_of_disk && now_ms - start_ms > STOPPING_MS && cli_shows_progress(cli)) {
@@ -105,8 +111,15 @@ int vm_wait_state(struct cli *cli, const char *name, const char *state,
             return cli_fail("%s is still %s after %u s%s%s; see `drover events --vm %s`", name, now, limit_s,
                             has_reason ? ", because " : "", has_reason ? cli_text(*ret_vm, "reason") : "", name);
         }
-        (void)cli_sleep_ms(POLL_MS);
+        task_wait_pause(stopping_task(*ret_vm), POLL_MS);
     }
+}
+
+int vm_wait_state(struct cli *cli, const char *name, const char *state, unsigned timeout_s, json_t **ret_vm)
+{
+    int status = await_state(cli, name, state, timeout_s, ret_vm);
+    task_wait_pause(NULL, 0);
+    return status;
 }
 
 int vm_wait_restart(struct cli *cli, const char *name, unsigned timeout_s, json_t **vm)

@@ -13,6 +13,7 @@
 #include "consensus/state/monitor/host_files.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/task/task_record.h"
 #include "consensus/state/vm/late_writes.h"
 #include "fencing/death.h"
 #include "fencing/power.h"
@@ -58,7 +59,8 @@ static const struct {
     const char *kind, *text, *remedy;
 } causes[] = {
     [HA_CAUSE_NO_HOST] = {"placement", "no other host is available", "Add a host, or bring all hosts online."},
-    [HA_CAUSE_RULE] = {"placement", "is excluded by its host rules", "Allow a second host in the VM's host rules."},
+    [HA_CAUSE_RULE] = {"placement", "is excluded by the VM's host rules",
+                       "Allow a second host in the VM's host rules."},
     [HA_CAUSE_NO_REPLICA] = {"placement", "lacks an in-sync replica of its disks",
                              "Move the replicas of all the VM's disks to the same two hosts."},
     [HA_CAUSE_OFFLINE] = {"placement", "is offline", "Bring all hosts online."},
@@ -163,8 +165,11 @@ static void describe_limit(const struct cluster_state *state, struct protection_
     }
 }
 
-static const char *quorum_advice(const struct ha_votes *votes)
+static const char *quorum_advice(const Drover__ClusterState *record, const struct ha_votes *votes)
 {
+    if (votes->leads && task_record_cluster_is_held(record)) {
+        return "the cluster is shut down";
+    }
     if (votes->voters <= 2) {
         return votes->voters == 2 ? "two hosts lose quorum when one fails: add a third host or a witness"
                                   : "the cluster has only one host: add two more, or one host and a witness";
@@ -180,7 +185,7 @@ static void judge_cluster(const struct cluster_state *state, struct protection_f
     *verdict = (struct ha_verdict){.why_kind = ""};
     if (protection_quorum_reason(state, forecast) != NULL) {
         verdict->why_kind = "quorum";
-        (void)snprintf(verdict->why, HA_WHY_SIZE, "%s", quorum_advice(&forecast->votes));
+        (void)snprintf(verdict->why, HA_WHY_SIZE, "%s", quorum_advice(record, &forecast->votes));
         return;
     }
     describe_limit(state, forecast);
@@ -217,6 +222,9 @@ const char *protection_quorum_reason(const struct cluster_state *state, const st
     const struct ha_votes *votes = &forecast->votes;
     if (!votes->leads) {
         return "quorum is lost";
+    }
+    if (votes->voters_up <= votes->voters / 2 + 1 && task_record_cluster_is_held(cluster_state_view(state))) {
+        return "the cluster is shut down";
     }
     if (cluster_state_view(state)->n_hosts < 3) {
         return "the cluster has fewer than three hosts";

@@ -2,6 +2,7 @@
 """A restart never costs a VM its place, and its command reports what became of the change."""
 import os
 import signal
+import subprocess
 from functools import partial
 from pathlib import Path
 
@@ -109,6 +110,10 @@ def case_a_restart_follows_the_latest_stop_timeout(c: Cluster) -> None:
     done = one.drover("vm", "set", "web", "--stop-timeout", "1", "--memory", "96M", "--restart")
     need(done.returncode == 0 and "powered off" in done.stderr, f"{done}")
     task = one.ok("vm", "set", "web", "--stop-timeout", "600", "--memory", "128M", "--restart", "--no-wait")["task"]
+    shown = one.ok("task", "show", task)
+    need(shown["deadline_unix_ms"] - shown["started_unix_ms"] == 600000, f"{shown}")
+    one.refused("vm", "cancel", "web", says=task)
+    need(task in one.drover("vm", "show", "web").stdout, "vm show does not name the task")
     one.refused("vm", "set", "web", "--description", "shop", says="drover task")
     one.ok("vm", "set", "web", "--stop-timeout", "2")
     one.ok("task", "wait", task)
@@ -116,5 +121,22 @@ def case_a_restart_follows_the_latest_stop_timeout(c: Cluster) -> None:
     need((spec["memory"], spec["stop_timeout"]) == ("128M", 2), f"{spec}")
 
 
+def case_an_interrupted_restart_names_its_task(c: Cluster) -> None:
+    one = unequal_hosts(c)
+    create(one, "web", "64M", stops_ms=600000)
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # clients must not inherit that it is ignored
+    for verb in ("reboot", "shutdown"):
+        with subprocess.Popen([os.path.join(BUILD, "drover"), "--socket", one.socket, "vm", verb, "web"], stderr=subprocess.PIPE) as client:
+            until("the client waits", partial(catches_interrupt, client.pid))
+            client.send_signal(signal.SIGINT)
+            said = str(client.communicate(timeout=60))
+        need(client.returncode == -signal.SIGINT and f"task cancel {one.vm('web')['task']}" in said, said)
+
+
+def catches_interrupt(pid: int) -> bool:
+    mask = Path(f"/proc/{pid}/status").read_text(encoding="ascii").split("SigCgt:")[1].split()[0]
+    return bool(int(mask, 16) >> (signal.SIGINT - 1) & 1)
+
+
 CASES = [case_a_restart_reports_what_became_of_its_change, case_a_restart_keeps_its_place, case_a_restart_checks_its_files_first,
-         case_a_restart_follows_the_latest_stop_timeout]
+         case_a_restart_follows_the_latest_stop_timeout, case_an_interrupted_restart_names_its_task]

@@ -6,8 +6,11 @@
 
 #include "base/check.h"
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/task/task_record.h"
+#include "consensus/state/vm/stop_timeout.h"
+#include "fencing/timing.h"
 #include "node-agent/api/auth/api_permissions.h"
 #include "node-agent/api/auth/local_actor.h"
 #include "node-agent/api/cluster/api_status.h"
@@ -148,6 +151,24 @@ static const char *user_of(const struct task *task)
     return strcmp(task->by, "system") == 0 ? "user:system" : task->by;
 }
 
+/* A host powers a guest off before the task's own deadline, and much earlier if it ignores the power button. */
+static uint64_t next_deadline(const struct api_call *call, const struct task *task)
+{
+    const Drover__VmRecord *vm = cluster_state_vm(api_state(call), task->record->vm_id);
+    struct timing timing;
+    if (vm == NULL || task->record->phase != TASK_PHASE(STOP) ||
+        timing_from_lease(cluster_state_view(api_state(call))->lease_ms, &timing, &(struct error){0}) != 0) {
+        return task->record->deadline_unix_ms;
+    }
+    const Drover__VmStatus *status = api_vm_seen(call, vm).status;
+    uint64_t now_ms = api_now_ms(call->core), deaf_ms = task->begun_unix_ms + timing.stop_grace_ms;
+    uint64_t off_ms = task->begun_unix_ms + (stop_timeout_of(vm) != 0 ? stop_timeout_of(vm) : LIMIT_STOP_S) * MS_PER_S;
+    if (status != NULL && status->deaf && deaf_ms >= now_ms && deaf_ms < off_ms) {
+        return deaf_ms;
+    }
+    return off_ms >= now_ms ? off_ms : task->record->deadline_unix_ms;
+}
+
 static json_t *task_json(struct api_call *call, const struct task *task)
 {
     char id[TASK_ID_SIZE];
@@ -169,7 +190,7 @@ static json_t *task_json(struct api_call *call, const struct task *task)
     set_number(object, "ended_unix_ms", task->ended_unix_ms, task->result != TASK_ACTIVE);
     static const char *const phases[] = {"prepare", "migrate", "shutdown", "power_off", "act", "start"}; /* TaskPhase */
     bool has_phase = task->record != NULL && task->result == TASK_ACTIVE;
-    set_number(object, "deadline_unix_ms", has_phase ? task->record->deadline_unix_ms : 0, has_phase);
+    set_number(object, "deadline_unix_ms", has_phase ? next_deadline(call, task) : 0, has_phase);
     (void)json_object_set_new(object, "phase", has_phase ? json_string(phases[task->record->phase]) : json_null());
     set_number(object, "duration_ms", until_unix_ms > task->begun_unix_ms ? until_unix_ms - task->begun_unix_ms : 0,
                task->begun_unix_ms != 0);

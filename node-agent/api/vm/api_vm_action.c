@@ -300,6 +300,12 @@ void api_vm_cancel(struct api_call *call)
     if (vm == NULL) {
         return;
     }
+    const Drover__TaskRecord *task = task_record_find(cluster_state_view(api_state(call)), vm->task_id);
+    if (vm->migration == NULL && vm->pending_migration == NULL && task_record_is_active(task)) {
+        api_refuse(call, DROVER_EWRONGSTATE, "migration_not_found",
+                   "the VM is not migrating: cancel its task with 'drover task cancel %s'", TASK_RECORD_ID(task));
+        return;
+    }
     if (vm->migration == NULL && vm->pending_migration == NULL) {
         api_refuse(call, DROVER_EWRONGSTATE, "migration_not_found",
                    replica_move_of_vm(cluster_state_view(api_state(call)), vm->vm_id) != NULL

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Ends the phases of tasks, and proposes their actions. A new leader continues from the records alone. */
-#include <string.h>
-
 #include <stdio.h>
+#include <string.h>
 
 #include "base/buffer.h"
 #include "base/cleanup.h"
