@@ -9,7 +9,7 @@
 
 #include "base/cleanup.h"
 #include "base/err.h"
-#include "proto/file_check.h"
+#include "base/formats/file_check.h"
 
 /* Devices are not opened, because that may have effects. A file is, because NFS answers stat() from its cache. */
 static int check(char use, const char *path)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `drover-vmm check-files`, which the agent runs (proto/file_check.h). */
+/* `drover-vmm check-files`, which the agent runs (base/formats/file_check.h). */
 #ifndef DROVER_VMM_STORAGE_CHECK_FILES_H
 #define DROVER_VMM_STORAGE_CHECK_FILES_H
 

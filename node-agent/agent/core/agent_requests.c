@@ -16,6 +16,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/formats/file_check.h"
 #include "base/log.h"
 #include "consensus/state/record_level.h"
 #include "node-agent/agent/cluster/agent_time.h"
@@ -35,7 +36,6 @@
 #include "node-agent/peers/join.h"
 #include "node-agent/peers/propose.h"
 #include "node-agent/secret_ring.h"
-#include "proto/file_check.h"
 #include "proto/reason_wire.h"
 
 struct agent_requests {

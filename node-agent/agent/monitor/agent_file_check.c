@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "base/formats/file_check.h"
 #include "node-agent/agent/core/member_context.h"
 #include "node-agent/child/child_run.h"
 #include "node-agent/config/config.h"
-#include "proto/file_check.h"
 
 #define CHECK_LIMIT_MS 5000u /* the leader waits for one lease */
 #define ARGUMENTS_MAX  256u

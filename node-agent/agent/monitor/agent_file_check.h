@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Answers the leader's question whether this host can open files (proto/file_check.h). */
+/* Answers the leader's question whether this host can open files (base/formats/file_check.h). */
 #ifndef DROVER_NODE_AGENT_AGENT_MONITOR_AGENT_FILE_CHECK_H
 #define DROVER_NODE_AGENT_AGENT_MONITOR_AGENT_FILE_CHECK_H
 

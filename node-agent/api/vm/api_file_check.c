@@ -7,13 +7,13 @@
 #include "base/buffer.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/formats/file_check.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/host_files.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/vm/device_checks.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_shared.h"
-#include "proto/file_check.h"
 
 struct listing {
     const Drover__VmSpec *spec;

@@ -4,8 +4,8 @@
  * letters below, and a path. The host passes the entries to `drover-vmm check-files`, because a file server may hang.
  * An answer with FILE_CHECK_HTTP_UNUSABLE has the body "PATH: CAUSE"; any other answer raises no objection.
  */
-#ifndef DROVER_PROTO_FILE_CHECK_H
-#define DROVER_PROTO_FILE_CHECK_H
+#ifndef DROVER_BASE_FORMATS_FILE_CHECK_H
+#define DROVER_BASE_FORMATS_FILE_CHECK_H
 
 #define FILE_CHECK_VERB          "check-files" /* also the request's path, which no client can send */
 #define FILE_CHECK_EXIT_UNUSABLE 3
