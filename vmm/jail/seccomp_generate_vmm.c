@@ -143,7 +143,7 @@ static void ioctls_add(scmp_filter_ctx filter, unsigned set)
         {0xffffffff, 0x400454d0, SET_ALL},                      /* TUNSETOFFLOAD */
         {0xffffffff, 0x400454d1, SET_MAIN | SET_IO | SET_VCPU}, /* TUNSETTXFILTER */
         {0xffffffff, 0x400454d8, SET_MAIN | SET_IO},            /* TUNSETVNETHDRSZ */
-        {0xffffffff, 0x400454d9, SET_MAIN | SET_IO | SET_VCPU}, /* TUNSETQUEUE */
+        {0xffffffff, 0x400454d9, SET_MAIN | SET_IO | SET_VCPU | SET_MOVE}, /* TUNSETQUEUE */
         {0xffffffff, 0x1277, SET_IO},                           /* BLKDISCARD */
         {0xffffffff, 0x80081272, SET_IO},                       /* BLKGETSIZE64 */
         {0xffffffff, 0x5401, SET_MAIN},                         /* TCGETS */

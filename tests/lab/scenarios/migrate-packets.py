@@ -37,6 +37,16 @@ def migrate(s: Scenario, pinger: pings.Pinger, number: int) -> tuple[int, int]:
     return sum(lost.values()), frames["forwarded"]
 
 
+def check_unused_queue(s: Scenario) -> None:
+    """Detaching a tap's queue drops its packets, so the target must do that before its guest runs."""
+    s.cluster.ask("vm", "pause", NAME)
+    source = s.cluster.vm_host(NAME)
+    target = next(host for host in s.lab.hosts if host is not source)
+    drover.command(source, "vm", "migrate", NAME, "--to", target.name, "--max-downtime", "5000")
+    taps = target.run("ip -details link show type tun").out
+    s.check("numqueues 2 numdisabled 1" in taps, f"the guest's unused queue is still attached: {taps}")
+
+
 def run(s: Scenario) -> None:
     for host in s.lab.hosts:
         host.run("modprobe vhost_net")
@@ -51,6 +61,7 @@ def run(s: Scenario) -> None:
     for name, value in {"pings": pinger.rounds * len(NICS), "lost": lost, "forwarded": forwarded, "duplicates": pinger.duplicates()}.items():
         s.figure(name, value)
     workers = s.cluster.vm_host(NAME).run("cat /proc/*/task/*/comm", check=False).out.count("vhost-")
+    check_unused_queue(s)
     s.cluster.ask("vm", "kill", NAME)  # it ignores the power button
     s.cluster.wait_vm(NAME, lambda vm: True, 60, state="stopped")
     s.cluster.ask("vm", "delete", NAME)

@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "vmm/virtio/net/net_io.h"
+#include "vmm/virtio/net/net_vhost.h"
 #include "vmm/virtio/virtio_state.h"
 
 static void table_fill(const struct net_table *table, Drover__VirtioNetTable *message)
@@ -142,6 +143,9 @@ static int message_load(struct virtio_device *virtio, const ProtobufCMessage *ba
     }
     net->status = (uint16_t)message->status;
     net_snoop_load(&net->speaker, message->vlans, message->n_vlans);
+    if (net->vhost != NULL) {
+        net_vhost_queues_match(net->vhost);
+    }
     net_nic_drop_stale(&net->nic);
     for (unsigned i = 0; i < net->pair_count; i++) {
         net->ports[i].packet_size = 0;

@@ -329,9 +329,11 @@ static void tap_queue_set(struct net_vhost *vhost, unsigned pair, bool attached)
     }
 }
 
-void net_vhost_queue_detach(struct net_vhost *vhost, unsigned pair)
+void net_vhost_queues_match(struct net_vhost *vhost)
 {
-    tap_queue_set(vhost, pair, false);
+    for (unsigned pair = 0; pair < vhost->net->pair_count; pair++) {
+        tap_queue_set(vhost, pair, pair < vhost->net->active_pairs);
+    }
 }
 
 static bool pair_ready(const struct virtio_net *net, unsigned pair)

@@ -25,8 +25,8 @@ void net_vhost_give_up(struct net_vhost *vhost);
 int net_vhost_attach(struct net_vhost *vhost);
 /* I/O loop, and I/O is allowed: the workers take the rings of the pairs in use. */
 int net_vhost_start(struct net_vhost *vhost);
-/* Detaches a queue of the tap that the guest does not use, which drops its packets. */
-void net_vhost_queue_detach(struct net_vhost *vhost, unsigned pair);
+/* Detaches the tap's queues that the guest does not use. That drops their packets: call it before traffic arrives. */
+void net_vhost_queues_match(struct net_vhost *vhost);
 /* They are done with them: what they did stands in our rings. Any thread. */
 void net_vhost_stop(struct net_vhost *vhost);
 bool net_vhost_running(const struct net_vhost *vhost);

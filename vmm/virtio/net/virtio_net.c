@@ -134,8 +134,6 @@ static bool taps_settle(struct virtio_net *net)
     for (unsigned i = 0; i < net->pair_count && net->ports[i].source != NULL; i++) {
         if (!net_io_port_settle(&net->ports[i], clock_now_ns())) {
             settled = false;
-        } else if (i >= net->active_pairs) {
-            net_vhost_queue_detach(net->vhost, i); /* while it is still empty */
         }
     }
     return settled && virtio_running(&net->virtio);
