@@ -256,7 +256,9 @@ static void test_change_that_is_cut_off_leaves_the_one_before(void **state)
 
     /* The other three go on without the two. */
     wires.cut[old->id][follower->id] = true;
-    wires.cut[follower->id][old->id] = true;
+    for (unsigned id = 1; id <= PEERS_MAX; id++) {
+        wires.cut[follower->id][id] = true;
+    }
     struct raft_peer *leader = raft_cluster_leader(cluster, old->id);
     assert_true(leader->id != follower->id);
     raft_cluster_propose_events(cluster, 3);
