@@ -214,7 +214,8 @@ uint64_t state_index_named(const struct state_index *index, const char *name)
 /* ---- lists ------------------------------------------------------------------------- */
 
 #define GROUPS   (CLUSTER_VMS_AWAITED + 1)
-#define KEYS_MAX (GROUPS + 4)
+#define HELD_KEY (UINT64_MAX - GROUPS)
+#define KEYS_MAX (GROUPS + 5)
 
 static uint64_t group_key(enum cluster_vm_group group)
 {
@@ -266,6 +267,9 @@ static unsigned keys_of(const Drover__VmRecord *vm, uint64_t keys[KEYS_MAX])
     }
     if (vm->spec->apart_from[0] != '\0' || vm->spec->together_with[0] != '\0') {
         keys[count++] = group_key(CLUSTER_VMS_WISHFUL);
+    }
+    if (vm->hold != NULL) {
+        keys[count++] = HELD_KEY;
     }
     if (vm->awaited) {
         keys[count++] = group_key(CLUSTER_VMS_AWAITED);
@@ -358,6 +362,11 @@ const struct cluster_vms *state_index_group(const struct state_index *index,
                                             enum cluster_vm_group group)
 {
     return vms_of(index, group_key(group));
+}
+
+const struct cluster_vms *state_index_held(const struct state_index *index)
+{
+    return vms_of(index, HELD_KEY);
 }
 
 const struct cluster_vms *state_index_host(const struct state_index *index,

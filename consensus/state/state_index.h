@@ -57,6 +57,8 @@ const struct cluster_vms *state_index_group(const struct state_index *index,
                                             enum cluster_vm_group group);
 const struct cluster_vms *state_index_host(const struct state_index *index,
                                            uint64_t host_id);
+/* The VMs with a hold (vm_hold.h). */
+const struct cluster_vms *state_index_held(const struct state_index *index);
 
 /* It says what the records say. */
 bool state_index_matches(const struct state_index *index,

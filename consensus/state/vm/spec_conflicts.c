@@ -116,13 +116,12 @@ static int check_held_spec(const Drover__VmSpec *spec, const Drover__VmSpec *hel
 }
 
 /* A restarting VM also claims what it is about to get, and what it would fall back to. */
-static int check_held(const Drover__ClusterState *record, uint64_t own_id, const Drover__VmSpec *spec,
-                      struct error *err)
+static int check_held(const struct cluster_vms *held, uint64_t own_id, const Drover__VmSpec *spec, struct error *err)
 {
     int rv = 0;
-    for (size_t i = 0; rv == 0 && i < record->n_vms; i++) {
-        const Drover__VmRecord *vm = record->vms[i];
-        if (vm->hold != NULL && vm->vm_id != own_id) {
+    for (size_t i = 0; rv == 0 && i < held->count; i++) {
+        const Drover__VmRecord *vm = held->at[i];
+        if (vm->vm_id != own_id) {
             rv = check_held_spec(spec, vm_hold_previous(vm), err);
             rv = rv == 0 && vm->next_start != NULL ? check_held_spec(spec, vm->next_start->spec, err) : rv;
         }
@@ -137,7 +136,7 @@ int spec_conflicts_check(const Drover__ClusterState *record, const struct state_
     int rv = state_index_conflicts(index, spec, own < 0 ? NULL : record->vms[own])
                  ? find_conflict(record, index, own_id, spec, err)
                  : 0;
-    rv = rv != 0 ? rv : check_held(record, own_id, spec, err);
+    rv = rv != 0 ? rv : check_held(state_index_held(index), own_id, spec, err);
     rv = rv != 0 ? rv : ip_conflicts_check(record, own < 0 ? NULL : record->vms[own], spec, err);
     const Drover__VmSpec *before = own >= 0 && record->level >= 4 ? record->vms[own]->spec : NULL;
     return rv != 0 ? rv : named_hosts_check(record, own_id, before, spec, err);
