@@ -438,7 +438,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/status/status.c node-agent/status/status.h \
 	node-agent/status/status_view.c node-agent/status/status_view.h \
 	node-agent/status/task_record_status.c node-agent/status/task_record_status.h \
-	node-agent/status/task_status.c node-agent/status/task_status.h \
+	node-agent/status/task_status.c node-agent/status/task_status.h node-agent/status/task_status_types.h \
 	node-agent/status/tasks.c node-agent/status/tasks.h \
 	node-agent/storage/disk_engine.c node-agent/storage/disk_engine.h \
 	node-agent/storage/disk_job.c node-agent/storage/disk_job.h \

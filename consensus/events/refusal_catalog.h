@@ -344,8 +344,6 @@
         LEGACY_REFUSAL_CONTAINER_DEVICES_INVALID) \
     TWIN(171, INIT_INVALID, EBADINPUT, "init_invalid", "", LEGACY_REFUSAL_INIT_INVALID) \
     TWIN(172, ENV_INVALID, EBADINPUT, "env_invalid", "", LEGACY_REFUSAL_ENV_INVALID) \
-    ROW(176, VM_DISK_UNCHECKED, EWRONGSTATE, "devices_pending", "", \
-        "a new disk of VM '%s{vm}' is still being checked: try again, or detach the disk") \
     ROW(173, KEPT_REPLICA_HAS_LOST_BLOCKS, EINUSE, "replica_kept", "", \
         "a kept replica may hold lost blocks: run 'drover disk recover-blocks' or 'drover disk release-replica " \
         "%s{disk} %s{host}'") \
@@ -353,7 +351,9 @@
         "a kept replica may have better data than its successor: check the guest's data, and then run 'drover disk " \
         "release-replica %s{disk} %s{host}'") \
     ROW(175, MOVED_REPLICA_DIFFERS, EINUSE, "replica_kept", "", \
-        "a moved replica differs from its source: run 'drover disk repair %s{disk}'")
+        "a moved replica differs from its source: run 'drover disk repair %s{disk}'") \
+    ROW(176, VM_DISK_UNCHECKED, EWRONGSTATE, "devices_pending", "", \
+        "a new disk of VM '%s{vm}' is still being checked: try again, or detach the disk")
 
 /* Phrases that stand for a conversion. */
 #define REFUSAL_MACHINE_TOO_OLD_PART LEGACY_REFUSAL_MACHINE_TOO_OLD_PART

@@ -7,7 +7,7 @@
 #include "consensus/events/reason.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/task/task_record.h"
-#include "node-agent/status/task_status.h"
+#include "node-agent/status/task_status_types.h"
 
 #define SAY(text, ...) (void)snprintf(text, sizeof(text), __VA_ARGS__)
 
