@@ -210,11 +210,13 @@ static int change(struct cli *cli, const struct vm_options *options, const json_
         cli_vm_print_changes(compared);
         (void)fflush(stdout);
     }
-    if (restart) {
+    bool wanted = strcmp(cli_text(vm, "wanted"), "running") == 0;
+    bool stopping = strcmp(cli_text(vm, "state"), "stopping") == 0;
+    bool restarts_failed_guest = wanted && stopping && !json_is_true(json_object_get(compared, "runs"));
+    if (restart || restarts_failed_guest) {
         return finish(cli, options, vm);
     }
-    if (options->wait && strcmp(cli_text(vm, "wanted"), "running") == 0 &&
-        strcmp(cli_text(vm, "state"), "stopping") != 0) {
+    if (options->wait && wanted && !stopping) {
         status = vm_wait_edit(cli, options->name, (unsigned)options->timeout_s, &vm);
     }
     status = status != CLI_OK ? status : cli_vm_show_answer(cli, vm);
