@@ -42,7 +42,8 @@ bool step_tasks_reserve(const struct step_tasks *tasks, Drover__ClusterState *re
     if (tasks->added == 0) {
         return true;
     }
-    Drover__TaskRecord **larger = reallocarray(record->tasks, record->n_tasks + tasks->added, sizeof(*larger));
+    Drover__TaskRecord **larger =
+        reallocarray(record->tasks, record->n_tasks + tasks->added, sizeof(Drover__TaskRecord *));
     if (larger != NULL) {
         record->tasks = larger;
     }

@@ -23,7 +23,7 @@ static Drover__TaskRecord *add_copy(struct apply_step *step, const Drover__TaskR
 {
     Drover__TaskRecord *copy = record_copy(task);
     Drover__TaskRecord **larger =
-        copy != NULL ? reallocarray(step->tasks.at, step->tasks.count + 1, sizeof(*larger)) : NULL;
+        copy != NULL ? reallocarray(step->tasks.at, step->tasks.count + 1, sizeof(Drover__TaskRecord *)) : NULL;
     if (larger == NULL) {
         record_free(copy);
         step->no_memory = true;
