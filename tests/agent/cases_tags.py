@@ -21,7 +21,7 @@ def case_tags_come_and_go_one_by_one(c):
         need(one.ok("vm", "set", "web", *options)["spec"].get("tags", "") == tags, f"{options}: {one.vm('web')['spec']}")
     for tag in ("rke_master", "x" * 64, "x" * 300):
         one.refused("vm", "set", "web", "--add-tag", tag, says="lowercase letters")
-    one.refused("vm", "list", "--tag", "a", "--tag", "b", says="one tag")
+    one.refused("vm", "list", "--tag", "a", "--tag", "b", says="--tag takes one value")
     said = changes(c, "web")
     need(said[2:] == ["description; tags from linux,backup to a,b", "tags from a,b to none"], f"{said}")
 

@@ -269,7 +269,8 @@ def case_tasks_of_updates(c: Cluster) -> str:
         host = until("a host is to reboot", lambda: next((host for host in c.hosts if os.path.exists(f"{folder}/reboots-{host.name}")), None), 90)
         task = active(leader, "update")
         shown = leader.drover("task", "show", task["id"]).stdout
-        need(0 < task["percent"] < 34 and f"rebooting {host.name}; 0 of 3 hosts done" in shown, f"{task} {shown}")
+        details = f"rebooting {host.name}; 0 of 3 hosts done", f"host '{host.name}' is rebooting"  # before and after the leader records its wait
+        need(0 < task["percent"] < 34 and any(detail in shown for detail in details), f"{task} {shown}")
         leader.ok("task", "cancel", task["id"])
         world.reboot(host)
         waits(leader, task["id"], 3, "Update all hosts: cancelled")
