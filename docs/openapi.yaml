@@ -4047,7 +4047,7 @@ paths:
               required: [action, vms]
               properties:
                 action: {type: string, enum: [reboot, migrate]}
-                vms: {type: array, minItems: 1, maxItems: 1000, items: {type: object, additionalProperties: false, required: [name], properties: {name: {type: string, example: web}}}}
+                vms: {type: array, maxItems: 1000, items: {type: object, additionalProperties: false, required: [name], properties: {name: {type: string, example: web}}}}
                 target: {type: string, description: "The host to migrate to; by default, the best one for each VM"}
       responses:
         "202":

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/cleanup.h"
 #include "base/err.h"
 #include "consensus/spec/text.h"
 #include "consensus/spec/vm_spec.h"
@@ -73,7 +72,7 @@ static int drop_from(const Drover__ClusterState *record, uint64_t own_id, enum l
 {
     char item[ITEM_SIZE];
     size_t size = strlen(*field) + 1, used = 0;
-    CLEANUP(cleanup_free) char *kept = calloc(size, 1);
+    char *kept = calloc(size, 1);
     if (kept == NULL) {
         return -ENOMEM;
     }
@@ -82,7 +81,9 @@ static int drop_from(const Drover__ClusterState *record, uint64_t own_id, enum l
             used += (size_t)snprintf(kept + used, size - used, "%s%s", used > 0 ? "," : "", item);
         }
     }
-    return record_set_string(field, kept);
+    int rv = record_set_string(field, kept);
+    free(kept);
+    return rv;
 }
 
 int named_hosts_drop_unavailable(const Drover__ClusterState *record, uint64_t own_id, Drover__VmSpec *spec)

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/cleanup.h"
 #include "base/formats/file_check.h"
 #include "node-agent/agent/core/member_context.h"
 #include "node-agent/child/child_run.h"
@@ -53,9 +52,10 @@ int agent_file_check_start(struct agent_file_check *check, const struct member_c
     if (check->closed != NULL || order->size == 0) {
         return -EINVAL;
     }
-    CLEANUP(cleanup_free) char *entries = strndup(order->entries, order->size);
+    char *entries = strndup(order->entries, order->size);
     struct agent_file_check_run *run = entries != NULL ? malloc(sizeof(*run)) : NULL;
     if (run == NULL) {
+        free(entries);
         return -ENOMEM;
     }
     char *rest = entries;
@@ -65,6 +65,7 @@ int agent_file_check_start(struct agent_file_check *check, const struct member_c
     *run = (struct agent_file_check_run){check, check->first, NULL, order->done, order->owner};
     const struct child_run_order child = {.arguments = arguments, .limit_ms = CHECK_LIMIT_MS};
     int rv = child_run_start(context->loop, &child, &ops, run, &run->child);
+    free(entries);
     if (rv != 0) {
         free(run);
         return rv;
