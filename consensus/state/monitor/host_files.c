@@ -38,7 +38,8 @@ bool host_files_each(const Drover__VmSpec *spec, bool (*visit)(void *owner, cons
             return true;
         }
     }
-    const char *const others[] = {spec->vars_disk_id == 0 ? spec->vars : "", spec->firmware, spec->kernel, spec->initrd};
+    const char *const others[] = {spec->vars_disk_id == 0 ? spec->vars : "", spec->firmware, spec->kernel,
+                                  spec->initrd};
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
         if (others[i][0] == '/' && visit(owner, others[i])) {
             return true;

@@ -21,7 +21,9 @@ struct device_checks_device device_checks_lookup(const Drover__VmSpec *spec, con
 bool device_checks_awaits(const Drover__VmRecord *vm, const char *device)
 {
     const struct device_checks_device found = device_checks_lookup(vm->spec, device);
-    uint64_t since_epoch = found.disk != NULL ? found.disk->since_epoch : found.nic != NULL ? found.nic->since_epoch : 0;
+    uint64_t since_epoch = found.disk != NULL  ? found.disk->since_epoch
+                           : found.nic != NULL ? found.nic->since_epoch
+                                               : 0;
     return since_epoch != 0 && since_epoch == vm->epoch;
 }
 
