@@ -12,10 +12,11 @@
  *     3   and: PCI devices have INTx and a PCI Express capability; disks on the AHCI
  *         controller, Hyper-V's clocks and a port for the guest's agent if asked for;
  *         general purpose events, the VM's generation ID; disks and network cards come and go
- *     4   open until the next release: what it adds may still change
- *         Hyper-V's hypercalls and crash registers; more complete ACPI and SMBIOS tables
+ *     4   and: Hyper-V's hypercalls and crash registers; more complete ACPI and SMBIOS tables
  *         a queue per vCPU for disks and NICs; NUMA nodes, and APIC IDs with gaps for them
  *         a watchdog and a heartbeat if asked for
+ *     5   open until the next release: what it adds may still change
+ *         a guest can turn a disk's write cache off
  */
 #ifndef DROVER_VMM_MACHINE_H
 #define DROVER_VMM_MACHINE_H
@@ -116,6 +117,11 @@ static inline unsigned machine_apic_id(unsigned machine, unsigned cpus, unsigned
 static inline bool machine_has_watchdog(unsigned machine)
 {
     return machine == 0 || machine >= MACHINE_WITH_WATCHDOG;
+}
+
+static inline bool machine_has_cache_switch(unsigned machine)
+{
+    return machine == 0 || machine >= 5;
 }
 
 /* DROVER_EBADINPUT if the options ask for what their --machine has not. Pure, any thread.
