@@ -21,6 +21,9 @@
 #define MEMORY_ALIGN 4096u
 #define CHUNK_BYTES  65536u /* the least that a thin pool allocates */
 
+#define CALL_EXTENTS   64u /* for each system call, which bounds the stack */
+#define ROUND_CONTEXTS 8u
+
 /* The whole sectors around a range, and aligned memory for them. */
 struct span {
     uint64_t offset;
@@ -139,6 +142,100 @@ static int write_all(struct write_through *writer, const uint8_t *data, size_t s
             return written < 0 ? (int)written : -ENOSPC;
         }
         done += written > 0 ? (size_t)written : 0;
+    }
+    return 0;
+}
+
+/* Submits the extents from `*next` on, until the context is full. Returns how many are in flight. */
+static size_t extents_submit(const struct write_through *writer, aio_context_t context,
+                             struct write_through_extent *extents, size_t count, size_t *next)
+{
+    size_t flying = 0;
+
+    while (*next < count) {
+        struct iocb requests[CALL_EXTENTS], *pointers[CALL_EXTENTS];
+        size_t offered = count - *next < CALL_EXTENTS ? count - *next : CALL_EXTENTS;
+
+        for (size_t i = 0; i < offered; i++) {
+            const struct write_through_extent *extent = &extents[*next + i];
+
+            requests[i] = (struct iocb){.aio_data = *next + i,
+                                        .aio_lio_opcode = IOCB_CMD_PWRITE,
+                                        .aio_rw_flags = RWF_DSYNC,
+                                        .aio_fildes = (uint32_t)writer->fd,
+                                        .aio_buf = (uintptr_t)extent->data,
+                                        .aio_nbytes = extent->size,
+                                        .aio_offset = (int64_t)extent->offset};
+            pointers[i] = &requests[i];
+        }
+        long taken = syscall(SYS_io_submit, context, (long)offered, pointers);
+
+        if (taken > 0) {
+            flying += (size_t)taken;
+            *next += (size_t)taken;
+        } else if (errno == EAGAIN && flying > 0) {
+            break;
+        } else {
+            extents[(*next)++].result = -errno;
+        }
+    }
+    return flying;
+}
+
+static void extents_wait(aio_context_t context, struct write_through_extent *extents, size_t flying)
+{
+    while (flying > 0) {
+        struct io_event events[CALL_EXTENTS] = {0};
+        long wanted = (long)(flying < CALL_EXTENTS ? flying : CALL_EXTENTS);
+        long ended = syscall(SYS_io_getevents, context, wanted, wanted, events, NULL);
+
+        CHECK(ended >= 0 || errno == EINTR);
+        for (long i = 0; i < ended; i++, flying--) {
+            extents[events[i].data].result = events[i].res;
+        }
+    }
+}
+
+/*
+ * Linux charges a context to fs.aio-max-nr with the one event that was requested, but gives it a page of over 100. A few
+ * such contexts therefore hold all extents. If the host has no more of them, the rest is left for another round.
+ */
+static void extents_round(struct write_through *writer, struct write_through_extent *extents, size_t count,
+                          size_t *next)
+{
+    aio_context_t contexts[ROUND_CONTEXTS] = {0};
+    size_t flying[ROUND_CONTEXTS], used = 0;
+    int error = 0;
+
+    for (; *next < count && used < ROUND_CONTEXTS && (error = context_take(writer, &contexts[used])) == 0; used++) {
+        flying[used] = extents_submit(writer, contexts[used], extents, count, next);
+    }
+    if (used == 0) {
+        extents[(*next)++].result = error;
+    }
+    for (size_t i = 0; i < used; i++) {
+        extents_wait(contexts[i], extents, flying[i]);
+        context_put(writer, contexts[i]);
+    }
+}
+
+int write_through_many(struct write_through *writer, struct write_through_extent *extents, size_t count)
+{
+    CHECK(count <= WRITE_THROUGH_EXTENTS_MAX);
+    for (size_t next = 0; next < count;) {
+        if (write_through_is_device(writer)) {
+            extents_round(writer, extents, count, &next);
+        } else {
+            struct write_through_extent *extent = &extents[next++];
+            int error = write_all(writer, extent->data, extent->size, extent->offset);
+
+            extent->result = error != 0 ? error : (int64_t)extent->size;
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (extents[i].result != (int64_t)extents[i].size) {
+            return extents[i].result < 0 ? (int)extents[i].result : -ENOSPC;
+        }
     }
     return 0;
 }

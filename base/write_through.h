@@ -17,7 +17,15 @@
 
 struct iovec;
 
-#define WRITE_THROUGH_CONTEXTS 32u /* more threads may write at once, but slowly */
+#define WRITE_THROUGH_CONTEXTS    32u /* more threads may write at once, but slowly */
+#define WRITE_THROUGH_EXTENTS_MAX 256u
+
+struct write_through_extent {
+    const void *data;
+    size_t size;
+    uint64_t offset;
+    int64_t result; /* the byte count, or -errno */
+};
 
 /* Any thread may use it. The fields are private. */
 struct write_through {
@@ -39,6 +47,11 @@ void write_through_done(struct write_through *writer);
 
 /* As pwritev() with direct I/O, but returns the byte count or -errno. */
 int64_t write_through_vectors(struct write_through *writer, const struct iovec *vectors, int count, uint64_t offset);
+/*
+ * Has up to WRITE_THROUGH_EXTENTS_MAX aligned, non-overlapping extents in flight together, so that they share the drive's
+ * flushes. Sets every `result`, and returns the first error; a short write counts as -ENOSPC. Allocates no memory.
+ */
+int write_through_many(struct write_through *writer, struct write_through_extent *extents, size_t count);
 /* Any alignment. Two threads must not write to the same bytes at once. */
 int write_through_write(struct write_through *writer, const void *data, size_t size, uint64_t offset);
 /* The same, but skips each 64 KiB of the device that would get only zeros, so that a thin volume stays thin. */
