@@ -95,6 +95,7 @@ struct apply_step;
     ROW(DISK_CREATE,           disk_create,           DiskCreate,          1, apply_disk_create)          \
     ROW(DISK_DELETE,           disk_delete,           DiskDelete,          1, apply_disk_delete)          \
     ROW(DISK_GROW,             disk_grow,             DiskGrow,            1, apply_disk_grow)            \
+    ROW(DISK_SET,              disk_set,              DiskSet,             4, apply_disk_set)             \
     ROW(DISK_PLACE,            disk_place,            DiskPlace,           1, apply_disk_place)           \
     ROW(DISK_USE,              disk_use,              DiskUse,             1, apply_disk_use)             \
     ROW(DISK_MADE,             disk_made,             DiskMade,            1, apply_disk_report_made)       \

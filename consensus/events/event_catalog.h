@@ -412,6 +412,9 @@
         "disk '{disk}' was deleted: 'drover disk undelete {disk}' restores it within a week") \
     ROW(148, DISK_DELETED, "disk.deleted", "disk '{disk}' was deleted") \
     ROW(149, DISK_GROWN, "disk.grown", "disk '{disk}' was resized from {previous_bytes:size} to {bytes:size}") \
+    ROW(1170, DISK_CACHE_SET, "disk.changed", "the cache mode of disk '{disk}' is now {enabled?writeback|writethrough}") \
+    ROW(1171, SETTING_DISK_CACHE, "cluster.changed", "the cache mode of new disks is now {enabled?writeback|writethrough}") \
+    ROW(1172, SETTING_DISK_CACHE_AUTO, "cluster.changed", "new disks now cache writes if their storage is slow") \
     ROW(150, REPLICA_DROPPED, "disk.placed", "disk '{disk}' no longer has a replica on host '{host}'") \
     ROW(151, REPLICA_ADDED, "disk.placed", \
         "disk '{disk}' gets a replica on host '{host}'{previous?, replacing the one on host '{previous}'}") \

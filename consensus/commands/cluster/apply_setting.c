@@ -18,6 +18,7 @@
 #include "consensus/state/import/import.h"
 #include "consensus/state/storage/encryption.h"
 #include "consensus/state/storage/snapshot.h"
+#include "consensus/state/storage/write_cache.h"
 #include "consensus/state/vm/migration_defaults.h"
 
 #define HEAL_MINUTES_MAX 10080u /* a week */
@@ -181,6 +182,21 @@ static int set_migration_postcopy(struct apply_step *step, const Drover__Cluster
     return 0;
 }
 
+static int set_disk_cache(struct apply_step *step, const Drover__ClusterSet *order)
+{
+    if (write_cache_mode_name(order->value) == NULL) {
+        return step_refuse(step, DROVER_EBADINPUT, "setting_value_invalid",
+                           "disk-cache must be " WRITE_CACHE_MODE_NAMES);
+    }
+    if (order->value != (uint64_t)step->record->disk_cache) {
+        step->setting = order;
+        step_event(step,
+                   order->value == WRITE_CACHE_MODE(AUTO) ? EVENT_SETTING_DISK_CACHE_AUTO : EVENT_SETTING_DISK_CACHE,
+                   STEP_CLUSTER, .enabled = order->value == WRITE_CACHE_MODE(WRITEBACK));
+    }
+    return 0;
+}
+
 static int check_encryption(struct apply_step *step, const Drover__ClusterSet *order)
 {
     if (order->value > 1) {
@@ -234,6 +250,8 @@ int apply_setting_set(struct apply_step *step, const Drover__ClusterSet *order)
         return set_fill_mib(step, order);
     case DROVER__CLUSTER_SETTING__CLUSTER_SETTING_PROMISE_PERCENT:
         return set_promise(step, order);
+    case DROVER__CLUSTER_SETTING__CLUSTER_SETTING_DISK_CACHE:
+        return set_disk_cache(step, order);
     case DROVER__CLUSTER_SETTING__CLUSTER_SETTING_IMPORT_COPIES:
         return set_import_copies(step, order);
     case DROVER__CLUSTER_SETTING__CLUSTER_SETTING_BALANCE:

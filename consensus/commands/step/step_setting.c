@@ -34,6 +34,10 @@ void step_setting_take(Drover__ClusterState *record, const Drover__ClusterSet *o
         record->promise_percent = (uint32_t)order->value;
         return;
     }
+    if (order->setting == DROVER__CLUSTER_SETTING__CLUSTER_SETTING_DISK_CACHE) {
+        record->disk_cache = (Drover__DiskCacheMode)order->value;
+        return;
+    }
     if (order->setting == DROVER__CLUSTER_SETTING__CLUSTER_SETTING_IMPORT_COPIES) {
         record->import_copies = (uint32_t)order->value;
         return;

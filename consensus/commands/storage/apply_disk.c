@@ -33,6 +33,7 @@
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
+#include "consensus/state/storage/write_cache.h"
 
 #define SIZE_BYTES_MAX    (UINT64_C(1) << 48)
 #define WHY_SIZE          240
@@ -45,6 +46,21 @@ int apply_disk_check_size(struct apply_step *step, const char *name, uint64_t si
         return 0;
     }
     return step_refusal(step, REFUSAL(DISK_SIZE_INVALID), name, (unsigned long long)size_bytes);
+}
+
+static int check_cache(struct apply_step *step, const char *name, Drover__DiskCacheMode mode, bool possible)
+{
+    if (write_cache_mode_name((uint64_t)mode) == NULL) {
+        return step_refuse_field(step, DROVER_EBADINPUT, "disk_cache_invalid", "cache,disks[].cache",
+                                 "cache must be " WRITE_CACHE_MODE_NAMES);
+    }
+    if (mode == WRITE_CACHE_MODE(WRITEBACK) && !possible) {
+        return step_refuse_field(step, DROVER_EBADINPUT, "disk_cache_unsupported", "cache,disks[].cache",
+                                 "disk '%s{disk}' cannot cache writes, because it belongs to a container or holds UEFI "
+                                 "variables: use writethrough",
+                                 name);
+    }
+    return 0;
 }
 
 /* ---- new ones ---------------------------------------------------------------------- */
@@ -153,6 +169,8 @@ int apply_disk_make(struct apply_step *step, const Drover__DiskCreate *order, co
     bool container = false;
     int rv = check_new(step, order, name);
     rv = rv != 0 ? rv : disk_container_check_new(step, order, spec, &container);
+    bool can_cache = !container && (spec == NULL || order->vm_disk != 0);
+    rv = rv != 0 ? rv : check_cache(step, name, order->cache, can_cache);
     rv = rv != 0 ? rv : disk_check_names(step, order, &slot);
     rv = rv != 0 ? rv : apply_backup_check_disk(step, order, name);
     if (rv != 0) {
@@ -195,6 +213,7 @@ int apply_disk_make(struct apply_step *step, const Drover__DiskCreate *order, co
             return -ENOMEM;
         }
     }
+    disk->writeback = can_cache && write_cache_choose(step->record, disk, order->cache);
     *ret_disk = disk;
     tell_made(step, disk);
     return step->no_memory ? -ENOMEM : 0;
@@ -329,6 +348,31 @@ int apply_disk_grow(struct apply_step *step, const Drover__DiskGrow *order)
     disk->size_bytes = order->size_bytes;
     step_disk_event(step, EVENT_DISK_GROWN, disk, 0, .disk = disk->name, .previous_bytes = before->size_bytes,
                     .bytes = disk->size_bytes);
+    return 0;
+}
+
+int apply_disk_set(struct apply_step *step, const Drover__DiskSet *order)
+{
+    const Drover__DiskRecord *before = find(step, order->disk_id);
+    if (before == NULL) {
+        return DROVER_ENOTFOUND;
+    }
+    bool possible = write_cache_is_possible(step->record, before);
+    int rv = check_cache(step, before->name, order->cache, possible);
+    if (rv != 0) {
+        return rv;
+    }
+    bool writeback = possible && write_cache_choose(step->record, before, order->cache);
+    step->result->result_id = order->disk_id;
+    if (writeback == !!before->writeback) {
+        return 0;
+    }
+    Drover__DiskRecord *disk = step_disk_edit(step, order->disk_id);
+    if (disk == NULL) {
+        return -ENOMEM;
+    }
+    disk->writeback = writeback;
+    step_disk_event(step, EVENT_DISK_CACHE_SET, disk, 0, .disk = disk->name, .enabled = writeback);
     return 0;
 }
 

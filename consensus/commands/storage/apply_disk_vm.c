@@ -209,6 +209,7 @@ int apply_disk_vm_describe(struct apply_step *step, Drover__Command *command)
         disk->copies = 0;
         disk->no_backup = disk->no_backup && !disk->cdrom;
         record_clear_string(&disk->image);
+        record_clear_string(&disk->cache);
         if (disk->disk[0] == '\0') {
             rv = check_path(step, disk);
             continue;

@@ -22,6 +22,7 @@ void api_disk_created(struct api_call *call, uint64_t result_id);
 void api_disk_delete(struct api_call *call);
 void api_disk_deleted(struct api_call *call, uint64_t result_id);
 void api_disk_grow(struct api_call *call);
+void api_disk_set(struct api_call *call);
 void api_disk_move(struct api_call *call);
 void api_disk_copies(struct api_call *call);
 void api_disk_use(struct api_call *call);

@@ -37,6 +37,7 @@ enum host_order {
     HOST_ORDER_BALLOON,
     HOST_ORDER_MEASURE,
     HOST_ORDER_ROOM,
+    HOST_ORDER_CACHE,
     HOST_ORDER_DISC,
     HOST_ORDER_ADD_DISK,
     HOST_ORDER_ADD_NIC,
@@ -307,6 +308,10 @@ void host_pool_full_reconcile(struct host_core *core, struct host_vm *vm, struct
 /* host_discs.c */
 void host_discs_reconcile(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
                           const Drover__VmRecord *record, uint64_t now_ms);
+
+/* host_caches.c */
+void host_caches_reconcile(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
+                           const Drover__VmRecord *record, uint64_t now_ms);
 
 /* host_devices.c */
 void host_devices_reconcile(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
