@@ -10,12 +10,12 @@
 #include <stdbool.h>
 
 #define MACHINE_OLDEST 1u
-#define MACHINE_NEWEST 4 /* also in a text */
+#define MACHINE_NEWEST 5 /* also in a text */
 
-/* The newest that a cluster of this level may use: below level 3 a host of an older release may take part. */
+/* The newest that a cluster of this level may use: a host of that level's release may take part. */
 static inline unsigned machine_newest_at(unsigned level)
 {
-    return level >= 3 ? MACHINE_NEWEST : 3;
+    return level >= 4 ? MACHINE_NEWEST : level == 3 ? 4 : 3;
 }
 
 /*
