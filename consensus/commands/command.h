@@ -27,6 +27,8 @@ struct buffer;
  * up anew once that is reached; the second one begins a cluster of its own level.
  */
 uint32_t command_level(const Drover__Command *command);
+/* The same for an entry of the log, whose leader may have accepted a machine version that it did not know. */
+uint32_t command_logged_level(const Drover__Command *command);
 
 /* Encodes a command for raft; 0, -ENOMEM or DROVER_ELIMIT. */
 int command_encode(const Drover__Command *command, struct buffer *out);
