@@ -42,6 +42,7 @@ enum pool_precision {
 struct pool_status {
     bool ready, full;
     uint64_t size_bytes, used_bytes;
+    uint32_t chunk_bytes; /* 0: there is no pool yet */
     uint32_t metadata_permille;
     char problem[ERROR_TEXT_SIZE]; /* why it is not ready */
     /* Added by DISK_WORK_LOOK: */

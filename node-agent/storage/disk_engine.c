@@ -968,6 +968,7 @@ void disk_engine_pool(struct disk_engine *engine, struct disk_pool *ret_pool)
         .ready = pool->ready,
         .size_bytes = pool->size_bytes + pool->spare_bytes,
         .used_bytes = pool->used_bytes,
+        .chunk_bytes = pool->chunk_bytes,
         .metadata_permille = pool->metadata_permille,
         .full_in_days = pool->full_in_days,
         .looks = engine->space_looks,

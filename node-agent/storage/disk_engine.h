@@ -26,6 +26,7 @@ struct disk_pool {
     bool ready;          /* also without a pool, which the first disk creates */
     uint64_t size_bytes; /* actual or planned */
     uint64_t used_bytes;
+    uint32_t chunk_bytes; /* 0: there is no pool yet */
     uint32_t metadata_permille;
     uint32_t full_in_days; /* pool_forecast.h */
     uint32_t looks;        /* counts the usage samples */

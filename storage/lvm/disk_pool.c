@@ -499,6 +499,7 @@ void disk_pool_space(const struct storage_pool *pool, struct pool_status *ret_po
     if (ret_pool->ready) {
         uint64_t chunk_bytes = disk_pool_chunk(pool);
         ret_pool->full = status.full;
+        ret_pool->chunk_bytes = (uint32_t)chunk_bytes;
         ret_pool->size_bytes = status.data_total * chunk_bytes;
         ret_pool->used_bytes = status.data_used * chunk_bytes;
         ret_pool->metadata_permille = (uint32_t)(status.metadata_used * 1000u / status.metadata_total);
