@@ -17,7 +17,7 @@
 
 struct iovec;
 
-#define WRITE_THROUGH_CONTEXTS    32u /* more threads may write at once, but slowly */
+#define WRITE_THROUGH_CONTEXTS    64u /* more threads may write at once, but slowly */
 #define WRITE_THROUGH_EXTENTS_MAX 256u
 
 struct write_through_extent {
@@ -54,7 +54,10 @@ int64_t write_through_vectors(struct write_through *writer, const struct iovec *
 int write_through_many(struct write_through *writer, struct write_through_extent *extents, size_t count);
 /* Any alignment. Two threads must not write to the same bytes at once. */
 int write_through_write(struct write_through *writer, const void *data, size_t size, uint64_t offset);
-/* The same, but skips each 64 KiB of the device that would get only zeros, so that a thin volume stays thin. */
+/*
+ * The same, but skips each 64 KiB of the device that would get only zeros, so that a thin volume stays thin. The rest is
+ * in flight together if `data` is aligned.
+ */
 int write_through_sparse(struct write_through *writer, const void *data, size_t size, uint64_t offset);
 /* Makes a range read as zeros. Writes only each 64 KiB that has other data, so that a thin volume does not grow. */
 int write_through_clear(struct write_through *writer, size_t size, uint64_t offset);
