@@ -38,6 +38,10 @@ struct migration_region {
     uint8_t *host;       /* where it is mapped here; on a target all zero at first */
 };
 
+/* For caches_settle(). */
+#define MIGRATION_SETTLE_MS      60000u
+#define MIGRATION_SETTLE_POLL_US 2000u
+
 struct migration_guest_ops {
     /* ---- both sides ---- */
 
@@ -51,6 +55,8 @@ struct migration_guest_ops {
 
     /* Whether its memory is still loading, as from a snapshot. populated() would wait until then. NULL: never. */
     bool (*loading)(struct migration_guest *guest);
+    /* Empties its write caches while it runs, and keeps them empty until dirty_stop(). True once they are. NULL: it has none. */
+    bool (*caches_settle)(struct migration_guest *guest);
     /*
      * The next range of a region, in bytes from its start, that begins in [from, until) and
      * may hold anything but zeros: 1, or 0 when there is none. Memory outside is not even

@@ -255,6 +255,26 @@ static int loaded_wait(struct migration_source *source)
     return rv;
 }
 
+/* Slow drives take seconds for a full write cache, which must not be part of the pause. Returns 1 if it had to wait. */
+static int caches_wait(struct migration_source *source)
+{
+    struct migration_guest *guest = source->config.guest;
+    uint64_t until_ms = clock_now_ms() + MIGRATION_SETTLE_MS;
+    bool waited = false;
+    for (; guest->ops->caches_settle != NULL && !guest->ops->caches_settle(guest); waited = true) {
+        if (clock_now_ms() >= until_ms) {
+            return error_refuse(&source->err, DROVER_ETIMEDOUT2, MIGRATION_HANDOVER_FAILED,
+                                "the guest's disk and network I/O did not complete within %u ms", MIGRATION_SETTLE_MS);
+        }
+        (void)usleep(MIGRATION_SETTLE_POLL_US); /* a shorter sleep does no harm */
+        int rv = source_tick(source);
+        if (rv != 0) {
+            return rv;
+        }
+    }
+    return waited;
+}
+
 int source_rounds(struct migration_source *source)
 {
     struct migration_guest *guest = source->config.guest;
@@ -304,7 +324,14 @@ int source_rounds(struct migration_source *source)
         publish(source, &measure);
         tell(source, &measure, &decision, &round);
         rv = goals_apply(source, &decision);
-        if (rv != 0) {
+        if (rv == 0 && (decision.action == PLAN_HANDOVER || decision.action == PLAN_POSTCOPY)) {
+            rv = caches_wait(source);
+        }
+        if (rv > 0 && decision.action == PLAN_HANDOVER) { /* the guest has dirtied more memory meanwhile */
+            decision.action = PLAN_ROUND;
+            rv = dirty_fetch(source, &measure);
+        }
+        if (rv < 0) {
             return rv;
         }
         if (decision.action == PLAN_HANDOVER) {

@@ -11,6 +11,7 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "proto/disk_cache.h"
 #include "vmm/host/cgroup.h"
 #include "vmm/jail/broker.h"
 #include "vmm/jail/jail.h"
@@ -43,6 +44,16 @@ static void descriptors_allow(void)
     }
 }
 
+/* A cluster may add disks and enable their write caches while the VM runs. */
+static uint64_t caches_bytes_max(const struct options *options)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < options->disk_count; i++) {
+        count += options->disks[i].spec.cache[0] != '\0';
+    }
+    return (options->vm_id != 0 ? LIMIT_VM_DISKS : count) * DISK_CACHE_MEMORY_BYTES;
+}
+
 /* The group that the VM's limits hold for. */
 static int limits_make(struct process *process, struct error *err)
 {
@@ -54,7 +65,7 @@ static int limits_make(struct process *process, struct error *err)
     bool asked = cgroup_limits_any(&limits);
     if (process->jailed) {
         struct error unasked = {0};
-        limits.memory_max_bytes = cgroup_memory_max(process->options->memory_bytes);
+        limits.memory_max_bytes = cgroup_memory_max(process->options->memory_bytes) + caches_bytes_max(process->options);
         limits.processes_max = JAIL_THREADS_MAX;
         if (cgroup_create(process->options->name, &limits, &process->cgroup,
                           asked ? err : &unasked) == 0) {

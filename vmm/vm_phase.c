@@ -25,6 +25,7 @@
 #include "vmm/vm_run_state.h"
 
 #define DRAIN_POLL_NS  NS_PER_MS
+#define FROZEN_POLL_NS (50 * NS_PER_MS) /* a write cache waits for the lease, perhaps for hours */
 #define SYNC_STEPS_MAX 16
 
 static const struct state_row phase_rows[] = {
@@ -115,7 +116,8 @@ static bool end_stopping(struct vm *vm)
             state->harmless_told = true;
             vm_state_changed(vm);
         }
-        (void)event_loop_timer_set(state->poll_timer, clock_now_ns() + DRAIN_POLL_NS);
+        bool frozen = state->harmless_told && vm_lease_over(vm);
+        (void)event_loop_timer_set(state->poll_timer, clock_now_ns() + (frozen ? FROZEN_POLL_NS : DRAIN_POLL_NS));
         return false;
     }
     vm_lock(vm);

@@ -273,6 +273,17 @@ static int rounds_run(struct save *save)
 
 /* ---- the whole --------------------------------------------------------------------- */
 
+/* So that they are not part of the pause. If they stay dirty, guest_stop() fails. */
+static void caches_wait(const struct save *save)
+{
+    struct migration_guest *guest = save->config->guest;
+    uint64_t until_ms = clock_now_ms() + MIGRATION_SETTLE_MS;
+    while (guest->ops->caches_settle != NULL && !guest->ops->caches_settle(guest) && clock_now_ms() < until_ms &&
+           !atomic_load(save->config->cancel)) {
+        (void)usleep(MIGRATION_SETTLE_POLL_US); /* a shorter sleep does no harm */
+    }
+}
+
 static int guest_stop(struct save *save, uint64_t *ret_stopped_ns)
 {
     struct migration_guest *guest = save->config->guest;
@@ -308,6 +319,7 @@ static int standing_save(struct save *save, struct buffer *state)
 static int stop_and_save(struct save *save, struct buffer *state)
 {
     struct migration_guest *guest = save->config->guest;
+    caches_wait(save);
     uint64_t ordered_ns = clock_now_ns();
     uint64_t stopped_ns = 0;
     int rv = guest_stop(save, &stopped_ns);

@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "vmm/device.h"
 #include "vmm/memory/guest_ram.h"
+#include "vmm/virtio/block/block_cache.h"
 #include "vmm/virtio/block/block_io.h"
 #include "vmm/virtio/block/virtio_block.h"
 #include "vmm/virtio/net/net_tap.h"
@@ -67,13 +68,18 @@ static void net_add(struct fuzz_vm *fuzz)
     fuzz->link_fd = pair[1];
 }
 
-/* A replicated disk, which is written through. */
+/* A replicated disk, whose write cache needs a larger engine. */
 static void disk_give_copy(struct vm *vm)
 {
     struct virtio_block *block = (struct virtio_block *)vm_devices(vm);
 
     block->disk.ruled = true;
     block->unit_bytes = block->disk.memory_align = BLOCK_DISK_ALIGN_MAX;
+    block_io_done(block);
+    memset(&block->uring, 0, sizeof(block->uring));
+    memset(&block->threads, 0, sizeof(block->threads));
+    CHECK(block_uring_init(block, 0, NULL) == 0 && block_io_init(block, BLOCK_QUEUE_SIZE, NULL) == 0 &&
+          block_cache_init(block, true, NULL) == 0);
 }
 
 static void console_output(void *owner, const uint8_t *data, size_t size)
@@ -164,7 +170,10 @@ void fuzz_vm_host_event(struct fuzz_vm *fuzz, unsigned index, const uint8_t *dat
         memcpy(packet + 12, data, size);
         (void)!send(fuzz->link_fd, packet, 72 + size * 20, 0); /* may be full */
     } else if (strcmp(name, "virtio-blk") == 0) {
-        disk_cut(fuzz, index, size > 0 ? (off_t)data[0] * 4096 : 0);
+        block_cache_bypass(fuzz->devices[0], true); /* on a truncated disk it would never drain */
+        if (block_cache_bytes(fuzz->devices[0]) == 0) {
+            disk_cut(fuzz, index, size > 0 ? (off_t)data[0] * 4096 : 0);
+        }
     }
 }
 
@@ -202,6 +211,7 @@ struct fuzz_vm *fuzz_vm_fresh(void)
         CHECK(atexit(end) == 0);
     }
     disks_mend(&fuzz);
+    block_cache_bypass(fuzz.devices[0], false);
     link_empty(&fuzz);
     fuzz.vm->io_allowed = true;
     for (unsigned i = 0; i < fuzz.count; i++) {

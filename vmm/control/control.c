@@ -31,9 +31,11 @@
 #include "vmm/migration/migrate.h"
 #include "vmm/plug_order.h"
 #include "vmm/state.h"
+#include "vmm/virtio/block/block_cache.h"
 #include "vmm/virtio/block/block_changes.h"
 
 #define READ_SIZE 16384
+#define LEASE_BYTES_MAX 64 /* of its message; larger ones may hold secrets, and are not copied */
 #define EVENT_BACKLOG_MAX                                                                \
     65536 /* a client that does not read gets no more events than this */
 #define MIGRATION_TICK_NS (500 * NS_PER_MS)
@@ -47,6 +49,8 @@ struct control_client {
     struct event_source *source;
     bool subscribed;
     bool waits;          /* for the VM to be quiet: no further request is looked at */
+    bool reads_ahead;    /* except for leases */
+    bool writes_through; /* ControlWriteThrough */
     bool event_due;      /* one was left out */
     uint64_t request_id; /* of the one that waits */
     uint64_t waits_since_ns;
@@ -76,12 +80,25 @@ static void keep_end(struct control_client *client)
     control_cbw_end(vm, &client->keep);
 }
 
+static void bypass_update(struct control *control)
+{
+    bool any = false;
+    for (unsigned i = 0; i < LIMIT_CONTROL_CLIENTS; i++) {
+        any = any || control->clients[i].writes_through;
+    }
+    block_cache_bypass(vm_devices(control->vm), any);
+}
+
 static void client_close(struct control_client *client)
 {
     if (client->fd < 0) {
         return;
     }
     keep_end(client);
+    if (client->writes_through) {
+        client->writes_through = false;
+        bypass_update(client->control);
+    }
     event_loop_remove(client->source);
     client->source = NULL;
     cleanup_fd(&client->fd);
@@ -111,7 +128,7 @@ static int out_flush(struct control_client *client)
 /* Sends what goes at once; the rest when the client reads. */
 static void client_send(struct control_client *client)
 {
-    uint32_t events = client->waits ? 0 : EPOLLIN;
+    uint32_t events = client->waits && !client->reads_ahead ? 0 : EPOLLIN;
     int result = out_flush(client);
     if (result == 0) {
         result = event_loop_modify(client->source,
@@ -244,6 +261,7 @@ static void answered(void *owner, const struct error *err)
 {
     struct control_client *client = owner;
     client->waits = false;
+    bypass_update(client->control); /* a disk may be new */
     if (client->fd < 0) {
         return; /* closed meanwhile; the slot is free now */
     }
@@ -299,8 +317,14 @@ static void request_handle(struct control_client *client,
     if (result == 0 && request->order_case == DROVER__CONTROL_REQUEST__ORDER_SUBSCRIBE) {
         client->subscribed = true;
     }
+    if (result == 0 && request->order_case == DROVER__CONTROL_REQUEST__ORDER_WRITE_THROUGH) {
+        client->writes_through = true;
+        bypass_update(control);
+    }
     if (waits) {
         client->waits = true;
+        char *cached[LIMIT_VM_DISKS];
+        client->reads_ahead = block_cache_paths(vm_devices(control->vm), cached) > 0 || block_cache_bytes(vm_devices(control->vm)) > 0;
         client->waits_since_ns = clock_now_ns();
         client_send(client);
         return;
@@ -378,6 +402,40 @@ static int client_read(struct control_client *client)
     return 0;
 }
 
+/*
+ * The command that waits may need a write cache to drain, which needs the lease. So renewals take effect early. They are
+ * executed again and answered in their turn.
+ */
+static void leases_read_ahead(struct control_client *client)
+{
+    int result = client_read(client);
+    if (result == DROVER_ECLOSED) { /* it still gets its replies */
+        client->reads_ahead = false;
+        client_send(client);
+        return;
+    }
+    if (result < 0) { /* too much is queued: it must reconnect */
+        client_close(client);
+        return;
+    }
+    struct buffer rest = client->in;
+    const uint8_t *payload = NULL;
+    size_t size = 0, frame_size = 0;
+    for (; frame_decode(&rest, FRAME_KIND_CONTROL, LIMIT_CONTROL_FRAME_BYTES, &payload, &size, &frame_size) > 0;
+         rest.data += frame_size, rest.size -= frame_size) {
+        Drover__ControlMessage *message = size <= LEASE_BYTES_MAX ? drover__control_message__unpack(NULL, size, payload) : NULL;
+        const Drover__ControlRequest *request =
+            message != NULL && message->what_case == DROVER__CONTROL_MESSAGE__WHAT_REQUEST ? message->request : NULL;
+        if (request != NULL && request->order_case == DROVER__CONTROL_REQUEST__ORDER_LEASE &&
+            request->lease->deadline_ns > vm_lease_deadline_ns(client->control->vm)) {
+            struct error err = {0};
+            bool waits = false;
+            (void)control_order(client->control->vm, client->control->migrate, request, NULL, NULL, NULL, NULL, &waits, &err);
+        }
+        drover__control_message__free_unpacked(message, NULL);
+    }
+}
+
 static void client_ready(void *owner, uint32_t epoll_events)
 {
     struct control_client *client = owner;
@@ -395,6 +453,8 @@ static void client_ready(void *owner, uint32_t epoll_events)
         client_look(client);
     } else if (client->fd >= 0 && (epoll_events & (EPOLLHUP | EPOLLERR)) != 0) {
         client_close(client);
+    } else if (client->fd >= 0 && (epoll_events & EPOLLIN) != 0 && client->reads_ahead) {
+        leases_read_ahead(client);
     }
 }
 

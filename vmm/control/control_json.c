@@ -166,6 +166,15 @@ json_t *control_json_status(const Drover__VmStatus *status)
         json_decref(object);
         return NULL;
     }
+    json_t *cached = json_array();
+    for (size_t i = 0; i < status->n_cached_disks; i++) {
+        (void)json_array_append_new(cached, json_string(status->cached_disks[i])); /* NULL for no UTF-8: left out */
+    }
+    if (json_object_set_new(object, "cached_disks", cached) < 0 ||
+        json_object_set_new(object, "cached_bytes", json_integer((json_int_t)status->cached_bytes)) < 0) {
+        json_decref(object);
+        return NULL;
+    }
     json_t *cdroms = json_array();
     for (size_t i = 0; i < status->n_discs; i++) {
         (void)json_array_append_new(cdroms, json_string(status->discs[i])); /* NULL for no UTF-8: left out */

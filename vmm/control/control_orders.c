@@ -27,6 +27,7 @@
 #include "vmm/memory/guest_ram.h"
 #include "vmm/memory/memory_failure.h"
 #include "vmm/migration/migrate.h"
+#include "vmm/virtio/block/block_cache.h"
 #include "vmm/virtio/block/virtio_block.h"
 #include "vmm/virtio/net/virtio_net.h"
 #include "vmm/virtio/virtio.h"
@@ -35,10 +36,16 @@
 
 #define US_PER_MS 1000
 
+/* A guest that has powered off counts as running until its write caches are empty, so that it keeps its lease and disks. */
+static bool has_ended(struct vm *vm)
+{
+    return vm_ended(vm) && (vm_failed(vm) || vm_quit_wanted(vm) || block_cache_bytes(vm_devices(vm)) == 0);
+}
+
 static Drover__VmRunState run_state(struct vm *vm, struct migrate *migrate)
 {
     unsigned holds = vm_holds(vm);
-    if (vm_ended(vm)) {
+    if (has_ended(vm)) {
         /* The watchdog is fed on this word: not before vCPUs are out and I/O is drained.
          */
         bool failed = vm_failed(vm) &&
@@ -310,7 +317,11 @@ void control_status_fill(struct vm *vm, struct migrate *migrate,
     status->takes_link_secrets = tls_socket_available();
     status->machine = config->machine;
     status->reason = ret_status->reason;
-    status->guest_powered_off = vm_guest_powered_off(vm);
+    status->guest_powered_off = vm_guest_powered_off(vm) && has_ended(vm);
+    status->has_write_caches = true;
+    status->cached_disks = ret_status->cached_disks;
+    status->n_cached_disks = block_cache_paths(vm_devices(vm), ret_status->cached_disks);
+    status->cached_bytes = block_cache_bytes(vm_devices(vm));
     status->paused_wanted = (vm_holds(vm) & VM_HOLD_OPERATOR) != 0;
     status->uptime_ms = vm_uptime_ms(vm);
     status->cpu_ns = cpu_ns();
@@ -539,7 +550,8 @@ static int order_simple(struct vm *vm, struct migrate *migrate,
                         const Drover__ControlRequest *request, struct unix_files *files,
                         struct error *err)
 {
-    int result = alive_judge(vm, err);
+    bool drains = request->order_case == DROVER__CONTROL_REQUEST__ORDER_LEASE && vm_ended(vm) && !has_ended(vm);
+    int result = drains ? 0 : alive_judge(vm, err);
     bool reclaims = request->order_case == DROVER__CONTROL_REQUEST__ORDER_RECLAIM ||
                     request->order_case == DROVER__CONTROL_REQUEST__ORDER_MIGRATE_LINKS;
     if (result < 0 && !(reclaims && result == DROVER_EHANDEDOVER)) {
@@ -613,7 +625,11 @@ int control_order(struct vm *vm, struct migrate *migrate,
     }
     switch (request->order_case) {
     case DROVER__CONTROL_REQUEST__ORDER_STATUS:
-    case DROVER__CONTROL_REQUEST__ORDER_SUBSCRIBE: /* control.c notes it */
+    case DROVER__CONTROL_REQUEST__ORDER_SUBSCRIBE: /* control.c notes these two */
+    case DROVER__CONTROL_REQUEST__ORDER_WRITE_THROUGH:
+        return 0;
+    case DROVER__CONTROL_REQUEST__ORDER_CACHE:
+        block_cache_enable(vm_devices(vm), request->cache->paths, request->cache->n_paths);
         return 0;
     case DROVER__CONTROL_REQUEST__ORDER_PAUSE:
         return order_pause(vm, quiet, owner, ret_wait, err);

@@ -41,6 +41,7 @@ struct control_status {
     char error[ERROR_TEXT_SIZE], prediction[ERROR_TEXT_SIZE];
     char snapshot_error[ERROR_TEXT_SIZE];
     char storage_trouble[ERROR_TEXT_SIZE];
+    char *cached_disks[LIMIT_VM_DISKS];
     char *formats[LIMIT_VM_DISKS];
     uint64_t disk_sizes[LIMIT_VM_DISKS];
     char drive_notice[ERROR_TEXT_SIZE];

@@ -45,6 +45,7 @@
 #define FEATURE_MODE            0x03
 #define FEATURE_SATA_ON         0x10
 #define FEATURE_READ_AHEAD_OFF  0x55
+#define FEATURE_CACHE_OFF       0x82
 #define FEATURE_SATA_OFF        0x90
 #define FEATURE_READ_AHEAD_ON   0xaa
 
@@ -304,7 +305,7 @@ static void identify_make(const struct block_front_shape *shape, uint8_t data[SE
     word_set(data, 82, 0x4020); /* write cache */
     word_set(data, 83, 0x7400); /* 48 bits of address, both flushes */
     word_set(data, 84, 0x4000);
-    word_set(data, 85, 0x4020);
+    word_set(data, 85, shape->cache_off ? 0x4000 : 0x4020);
     word_set(data, 86, 0x3400);
     word_set(data, 87, 0x4000);
     word_set(data, 88, 0x203f);
@@ -396,10 +397,24 @@ static void trim_begin(struct ahci_port *port, const struct block_front_shape *s
     transfer->active = true;
 }
 
-static void set_features(struct ahci_port *port)
+static void flush_begin(struct ahci_port *port)
 {
+    port->transfer.kind = AHCI_TRANSFER_FLUSH;
+    port->transfer.active = true;
+}
+
+static void set_features(struct ahci_port *port, const struct block_front_shape *shape)
+{
+    if (port->transfer.fis[FIS_FEATURES] == FEATURE_CACHE_OFF && shape->has_cache_switch) {
+        block_front_cache_set(port->disk, false);
+        flush_begin(port);
+        return;
+    }
     switch (port->transfer.fis[FIS_FEATURES]) {
     case FEATURE_CACHE_ON:
+        block_front_cache_set(port->disk, true);
+        ahci_command_finish(port, 0);
+        return;
     case FEATURE_MODE:
     case FEATURE_SATA_ON:
     case FEATURE_SATA_OFF:
@@ -407,7 +422,7 @@ static void set_features(struct ahci_port *port)
     case FEATURE_READ_AHEAD_OFF:
         ahci_command_finish(port, 0);
         return;
-    default: /* the write cache can't be turned off */
+    default:
         ahci_command_finish(port, ERROR_ABORT);
     }
 }
@@ -425,14 +440,16 @@ static void other_command(struct ahci_port *port, const struct block_front_shape
         return;
     case ATA_FLUSH:
     case ATA_FLUSH_EXT:
-        port->transfer.kind = AHCI_TRANSFER_FLUSH;
-        port->transfer.active = true;
+    case ATA_STANDBY_NOW: /* after these three, a guest may cut the power */
+    case ATA_STANDBY:
+    case ATA_SLEEP:
+        flush_begin(port);
         return;
     case ATA_DATA_SET_MANAGEMENT:
         trim_begin(port, shape);
         return;
     case ATA_SET_FEATURES:
-        set_features(port);
+        set_features(port, shape);
         return;
     case ATA_VERIFY:
     case ATA_VERIFY_EXT:
@@ -445,11 +462,8 @@ static void other_command(struct ahci_port *port, const struct block_front_shape
     case ATA_RECALIBRATE:
     case ATA_SET_GEOMETRY:
     case ATA_SET_MULTIPLE:
-    case ATA_STANDBY_NOW:
     case ATA_IDLE_NOW:
-    case ATA_STANDBY:
     case ATA_IDLE:
-    case ATA_SLEEP:
         ahci_command_finish(port, 0);
         return;
     default:

@@ -21,6 +21,7 @@
 #include "vmm/migration/migrate_missing.h"
 #include "vmm/migration/migrate_network.h"
 #include "vmm/storage/disk_challenge.h"
+#include "vmm/virtio/block/block_cache.h"
 #include "vmm/virtio/block/virtio_block.h"
 #include "vmm/vm.h"
 
@@ -156,8 +157,23 @@ static int rehearse_load(struct migration_guest *guest, uint64_t *ret_us)
     return rv;
 }
 
+static void settling_set(struct migration_guest *guest, bool on)
+{
+    if (self_of(guest)->settling != on) {
+        self_of(guest)->settling = on;
+        block_cache_settle(vm_devices(vm_of(guest)), on);
+    }
+}
+
+static bool caches_settle(struct migration_guest *guest)
+{
+    settling_set(guest, true);
+    return block_cache_bytes(vm_devices(vm_of(guest))) == 0;
+}
+
 static void dirty_stop(struct migration_guest *guest)
 {
+    settling_set(guest, false);
     /* The engine does so itself; a guest that stays slow would be a riddle. */
     for (unsigned i = 0; i < vm_vcpu_count(vm_of(guest)); i++) {
         (void)vm_vcpu_throttle(vm_of(guest), i, 0); /* then it was never throttled */
@@ -417,6 +433,7 @@ static const struct migration_guest_ops ops = {
     .region = region,
     .config_save = config_save,
     .loading = loading,
+    .caches_settle = caches_settle,
     .populated = populated,
     .given_back = given_back,
     .dirty_start = dirty_start,

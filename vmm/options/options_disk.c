@@ -125,6 +125,10 @@ static int whole_judge(const struct options_disk *options, struct error *err)
         return error_set(err, DROVER_EBADINPUT, "--disk %s: sector=%" PRIu32 ": specify 512 or 4096",
                          disk->path, disk->sector);
     }
+    if (disk->cache[0] != '\0' && strcmp(disk->cache, "writeback") != 0 && strcmp(disk->cache, "writethrough") != 0) {
+        return error_set(err, DROVER_EBADINPUT, "--disk %s: cache=%s: specify writeback or writethrough", disk->path,
+                         disk->cache);
+    }
     if (options->is_sata && (disk->readonly || disk->queues > 1)) {
         return error_set(err, DROVER_EBADINPUT,
                          "--disk %s: bus=sata supports neither ro nor queues=: omit them",

@@ -3,6 +3,8 @@
 vmm_libvmm_a_SOURCES += \
 	vmm/virtio/block/block_io.c vmm/virtio/block/block_io.h \
 	vmm/virtio/block/block_align.c \
+	vmm/virtio/block/block_cache.c vmm/virtio/block/block_cache.h \
+	vmm/virtio/block/cache_lines.c vmm/virtio/block/cache_lines.h \
 	vmm/virtio/block/block_request.c \
 	vmm/virtio/block/block_front.c vmm/virtio/block/block_front.h \
 	vmm/virtio/block/block_grown.c \

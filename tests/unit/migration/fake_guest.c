@@ -237,6 +237,13 @@ static int dirty_forget(struct migration_guest *guest, unsigned index,
     return 0;
 }
 
+static bool caches_settle(struct migration_guest *guest)
+{
+    struct fake_guest *fake = fake_of(guest);
+    fake->cache_empty_ms = fake->cache_empty_ms != 0 ? fake->cache_empty_ms : clock_now_ms() + fake->cache_ms;
+    return clock_now_ms() >= fake->cache_empty_ms;
+}
+
 static int stop_begin(struct migration_guest *guest)
 {
     struct fake_guest *fake = fake_of(guest);
@@ -253,7 +260,7 @@ static int stop_wait(struct migration_guest *guest, uint32_t wait_ms,
 {
     struct fake_guest *fake = fake_of(guest);
     for (uint32_t i = 0; i <= wait_ms; i++) {
-        if (!atomic_load(&fake->running) && !fake->never_drains) {
+        if (!atomic_load(&fake->running) && !fake->never_drains && caches_settle(guest)) {
             *ret_stopped_ns = clock_now_ns();
             return 0;
         }
@@ -453,6 +460,7 @@ static const struct migration_guest_ops ops = {
     .region = region,
     .config_save = config_save,
     .loading = loading,
+    .caches_settle = caches_settle,
     .populated = populated,
     .dirty_start = dirty_start,
     .dirty_stop = dirty_stop,

@@ -77,6 +77,7 @@ struct fake_guest {
     bool writes_until_stopped; /* all hot pages are dirty at the stop, however seldom its thread got to run */
     uint32_t claim_sleep_ms;
     uint64_t loading_until_ms;
+    uint64_t cache_ms, cache_empty_ms; /* how long its write cache takes to drain, and when it has */
 };
 
 /* `live`: has memory and runs. Else it waits for a move. Aborts on failure. */

@@ -418,6 +418,19 @@ static void test_the_target_waits_for_a_guest_that_still_loads_its_snapshot(void
     move_end(&move);
 }
 
+/* In the pause, this cache would fail the migration. */
+static void test_a_write_cache_drains_before_the_pause(void **state)
+{
+    struct move move = {.streams = 2};
+    guests_make(&move, &small);
+    move.from.cache_ms = 2 * migration_times_from(0).drain_ms;
+    move_begin_with(&move, &small, 0, 0, 0);
+    move_wait(&move);
+    assert_int_equal(move.left.state, MIGRATION_STATE_DONE);
+    assert_runs_unharmed_on_exactly_one_side(&move);
+    move_end(&move);
+}
+
 static void test_a_migration_is_cancelled_while_the_snapshot_loads(void **state)
 {
     struct move move = {0};
@@ -652,6 +665,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_no_go_when_ready_comes_too_late),
         cmocka_unit_test(test_io_that_never_ends_fails_the_move_and_not_the_guest),
         cmocka_unit_test(test_the_target_waits_for_a_guest_that_still_loads_its_snapshot),
+        cmocka_unit_test(test_a_write_cache_drains_before_the_pause),
         cmocka_unit_test(test_a_migration_is_cancelled_while_the_snapshot_loads),
         cmocka_unit_test(test_a_poisoned_page_fails_the_move_and_not_the_guest),
         cmocka_unit_test(test_a_poisoned_page_is_not_compressed_and_leaves_no_lock_behind),

@@ -232,6 +232,11 @@ void vm_device_drained(struct vm *vm)
     vm->drained_count++;
 }
 
+bool vm_quit_wanted(const struct vm *vm)
+{
+    return vm->quit_wanted;
+}
+
 bool vm_handed_over(const struct vm *vm)
 {
     return vm->handed_over;

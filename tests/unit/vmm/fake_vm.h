@@ -31,6 +31,7 @@ struct vm {
     struct device *devices;
     bool io_allowed;
     bool handed_over;
+    bool quit_wanted;
     uint64_t lease_deadline_ns; /* with config.ha */
     unsigned drained_count; /* calls of vm_device_drained() */
     unsigned reset_count;   /* by port 0xCF9 */

@@ -268,6 +268,20 @@ tests_unit_vmm_virtio_test_block_align_SOURCES = tests/unit/vmm/virtio/test_bloc
 	tests/unit/vmm/virtio/block_driver.c tests/unit/vmm/virtio/block_driver.h $(VIRTIO_TEST_SOURCES)
 tests_unit_vmm_virtio_test_block_align_LDADD = $(VIRTIO_TEST_LIBS)
 
+check_PROGRAMS += tests/unit/vmm/virtio/test_block_cache
+tests_unit_vmm_virtio_test_block_cache_SOURCES = tests/unit/vmm/virtio/test_block_cache.c \
+	tests/unit/vmm/virtio/block_driver.c tests/unit/vmm/virtio/block_driver.h $(VIRTIO_TEST_SOURCES)
+tests_unit_vmm_virtio_test_block_cache_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=block_disk_open
+tests_unit_vmm_virtio_test_block_cache_LDADD = $(VIRTIO_TEST_LIBS)
+
+check_PROGRAMS += tests/unit/vmm/virtio/test_block_cache_model
+tests_unit_vmm_virtio_test_block_cache_model_SOURCES = tests/unit/vmm/virtio/test_block_cache_model.c \
+	tests/unit/vmm/virtio/block_driver.c tests/unit/vmm/virtio/block_driver.h $(VIRTIO_TEST_SOURCES)
+tests_unit_vmm_virtio_test_block_cache_model_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_now_ns,--wrap=event_loop_timer_create \
+	-Wl,--wrap=event_loop_timer_set,--wrap=block_threads_give,--wrap=block_threads_takes,--wrap=block_cache_takes \
+	-Wl,--wrap=block_align_claim,--wrap=vm_lease_deadline_ns,--wrap=block_cache_drained,--wrap=block_cache_written,--wrap=block_io_wake
+tests_unit_vmm_virtio_test_block_cache_model_LDADD = $(VIRTIO_TEST_LIBS)
+
 check_PROGRAMS += tests/unit/vmm/virtio/test_block_cbw
 tests_unit_vmm_virtio_test_block_cbw_SOURCES = tests/unit/vmm/virtio/test_block_cbw.c \
 	tests/unit/vmm/virtio/block_driver.c tests/unit/vmm/virtio/block_driver.h $(VIRTIO_TEST_SOURCES)

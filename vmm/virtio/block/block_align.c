@@ -15,6 +15,9 @@
 #include "base/check.h"
 #include "vmm/virtio/block/block_io.h"
 
+/* Of a thin pool. DRBD turns the discard of less into a write of zeros, which allocates space and lacks FUA. */
+#define CHUNK_BYTES 65536u
+
 enum { EDGE_FIRST = 1, EDGE_LAST = 2 };
 
 static uint64_t round_down(const struct virtio_block *block, uint64_t bytes)
@@ -34,9 +37,10 @@ static bool is_partial(const struct virtio_block *block, const struct block_requ
 
 bool block_align_shrink(const struct virtio_block *block, struct block_request *request)
 {
-    uint64_t end = round_down(block, request->offset + request->size);
+    uint64_t mask = (block->disk.ruled ? CHUNK_BYTES : block->unit_bytes) - 1;
+    uint64_t end = (request->offset + request->size) & ~mask;
 
-    request->offset = round_up(block, request->offset);
+    request->offset = (request->offset + mask) & ~mask;
     request->size = end > request->offset ? end - request->offset : 0;
     return request->size > 0;
 }
@@ -69,7 +73,7 @@ bool block_align_claim(struct virtio_block *block, struct block_request *request
 static bool needs_bounce(const struct virtio_block *block, const struct block_request *request)
 {
     const struct block_transfer *transfer = &request->transfer;
-    uintptr_t bits = 0;
+    uintptr_t bits = transfer->offset & (block->unit_bytes - 1);
 
     for (int i = 0; i < transfer->count; i++) {
         bits |= (uintptr_t)transfer->vectors[i].iov_base & (block->disk.memory_align - 1);
@@ -129,6 +133,8 @@ bool block_align_transfer(struct virtio_block *block, struct block_request *requ
     }
     if (request->kind == BLOCK_ZEROES) {
         memset(request->bounce + head_bytes, 0, request->submitted_bytes);
+    } else if (request->writeback != NULL) {
+        memcpy(request->bounce + head_bytes, request->writeback + request->done, request->submitted_bytes);
     } else {
         CHECK(virtqueue_chain_read(block_ring(block, request), &request->chain, BLOCK_HEADER_SIZE + request->done,
                                    request->bounce + head_bytes, request->submitted_bytes) == 0);
@@ -171,6 +177,9 @@ int64_t block_align_returned(struct virtio_block *block, struct block_request *r
 
 void block_align_release(struct virtio_block *block, struct block_request *request)
 {
+    if (request->writeback != NULL && is_partial(block, request)) {
+        request->bounce = NULL; /* it is the cache's */
+    }
     bool wakes = request->bounce != NULL || request->align.awaited;
 
     if (request->bounce != NULL) {
@@ -180,7 +189,7 @@ void block_align_release(struct virtio_block *block, struct block_request *reque
     }
     block->uring.partial_count -= request->align.claimed && is_partial(block, request);
     request->align = (struct block_align){0};
-    for (struct block_request *waiting; wakes && (waiting = block_list_take(&block->waiting)) != NULL;) {
-        block_list_add(&block->pending, waiting);
+    if (wakes) {
+        block_io_wake(block);
     }
 }

@@ -152,7 +152,7 @@ bool block_cbw_takes(struct virtio_block *block, struct block_request *request)
     }
     request->keep = keep;
     (void)atomic_fetch_add(&keep->whole->users, 1);
-    block->submitted_count++;
+    block_io_count(block, request, true);
     block_threads_give(block, request);
     return true;
 }
@@ -161,8 +161,8 @@ void block_cbw_returned(struct virtio_block *block, struct block_request *reques
 {
     struct block_keep *keep = request->keep;
     request->keep = NULL;
-    block->submitted_count--;
-    block_list_add(&block->pending, request);
+    block_io_count(block, request, false);
+    block_io_requeue(block, request);
     let_go(keep->whole);
 }
 

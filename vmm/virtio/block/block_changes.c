@@ -116,13 +116,13 @@ static int execute(struct virtio_block *block, const Drover__ControlChanges *ord
     }
     (void)snprintf(changes->label, sizeof(changes->label), "%s", order->label);
     changes->hold_until_ns = order->hold_ms != 0 ? clock_now_ns() + order->hold_ms * NS_PER_MS : 0;
-    if (block->pending.first != NULL && block->limit_timer != NULL) {
+    if ((block->pending.first != NULL || block_cache_is_dirty(block)) && block->limit_timer != NULL) {
         (void)event_loop_timer_set(block->limit_timer, 1); /* else they continue when the last hold expires */
     }
     reply->message.n_chunks = take(changes, order->take, reply->chunks);
     reply->message.marked_count = changes->marked_count;
     reply->message.written_bytes = changes->written_bytes;
-    reply->message.busy = block->submitted_count > 0;
+    reply->message.busy = block->submitted_count > 0 || block_cache_is_dirty(block);
     return 0;
 }
 

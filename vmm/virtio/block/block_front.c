@@ -24,7 +24,16 @@ void block_front_describe(struct virtio_block *block, struct block_front_shape *
     ret_shape->size_bytes = block->disk.size_bytes;
     ret_shape->block_bytes = block->disk.offset_align;
     ret_shape->discards = (block->virtio.features & BLOCK_FEATURE_DISCARD) != 0;
+    ret_shape->has_cache_switch = (block->virtio.features & BLOCK_FEATURE_CONFIG_WCE) != 0;
+    ret_shape->cache_off = block->cache_off;
     memcpy(ret_shape->serial, block->serial, BLOCK_ID_SIZE);
+    pthread_mutex_unlock(&block->virtio.lock);
+}
+
+void block_front_cache_set(struct virtio_block *block, bool on)
+{
+    pthread_mutex_lock(&block->virtio.lock);
+    block->cache_off = !on;
     pthread_mutex_unlock(&block->virtio.lock);
 }
 

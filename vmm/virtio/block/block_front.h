@@ -51,9 +51,12 @@ struct block_front_shape {
     uint64_t size_bytes;
     uint32_t block_bytes;
     bool discards;
+    bool has_cache_switch, cache_off;
     char serial[21];
 };
 /* I/O loop. */
 void block_front_describe(struct virtio_block *block, struct block_front_shape *ret_shape);
+/* The guest turns the write cache on or off. I/O loop. */
+void block_front_cache_set(struct virtio_block *block, bool on);
 
 #endif

@@ -58,7 +58,8 @@ bool block_full_waits(struct virtio_block *block, struct block_request *request,
         bool took =
             ret >= 0 && request->kind != BLOCK_READ && request->kind != BLOCK_FLUSH;
         /* A write that was in flight may succeed after the one that stopped the VM. */
-        bool others_wait = !vm_io_allowed(vm) && block->pending.first != NULL;
+        bool others_wait = !vm_io_allowed(vm) &&
+                           (request->writeback != NULL ? block->pending_writebacks : block->pending).first != NULL;
 
         if (took && !others_wait && atomic_load(&block->no_room)) {
             atomic_store(&block->no_room, false);
@@ -71,7 +72,10 @@ bool block_full_waits(struct virtio_block *block, struct block_request *request,
         log_warn(vm_log(vm), "disk %s: its storage is full: the VM waits for free space",
                  block->disk.path);
     }
-    block_list_add(&block->pending, request);
+    block_io_requeue(block, request);
+    if (request->writeback != NULL) {
+        block_cache_postpone(block);
+    }
     (void)vm_hold_set(vm, VM_HOLD_STORAGE, NULL, NULL); /* fails only with a waiter */
     (void)event_loop_timer_set(block->room_timer, clock_now_ns() + LOOK_NS);
     return true;

@@ -42,7 +42,43 @@ static bool limits_allow(struct virtio_block *block, struct block_request *reque
     return true;
 }
 
-static void submit(struct virtio_block *block)
+void block_io_requeue(struct virtio_block *block, struct block_request *request)
+{
+    block_list_add(request->writeback != NULL ? &block->pending_writebacks : &block->pending, request);
+}
+
+void block_io_wake(struct virtio_block *block)
+{
+    for (struct block_request *request; (request = block_list_take(&block->waiting)) != NULL;) {
+        block_io_requeue(block, request);
+    }
+}
+
+void block_io_count(struct virtio_block *block, const struct block_request *request, bool submitted)
+{
+    if (submitted) {
+        block->submitted_count++;
+        block->submitted_writebacks += request->writeback != NULL;
+    } else {
+        CHECK(block->submitted_count > 0);
+        block->submitted_count--;
+        block->submitted_writebacks -= request->writeback != NULL;
+    }
+}
+
+static void request_submit(struct virtio_block *block, struct block_request *request)
+{
+    if (block_cbw_takes(block, request)) {
+        return;
+    }
+    if (block->engine->prepare(block, request)) {
+        block_io_count(block, request, true);
+    } else {
+        block_list_add(&block->waiting, request);
+    }
+}
+
+static void guest_submit(struct virtio_block *block)
 {
     struct block_request *request;
 
@@ -54,24 +90,53 @@ static void submit(struct virtio_block *block)
     }
     while ((request = block->pending.first) != NULL && !block_changes_holds(block) && limits_allow(block, request)) {
         (void)block_list_take(&block->pending);
+        if (block_cache_takes(block, request)) {
+            continue;
+        }
         if (request->kind == BLOCK_FLUSH && block->disk.ruled) {
-            block_request_end(block, request, BLOCK_STATUS_OK); /* every completed write is durable */
+            block_request_end(block, request, BLOCK_STATUS_OK); /* every earlier write is durable */
             continue;
         }
         if (request->kind == BLOCK_DISCARD && !block_align_shrink(block, request)) {
             block_request_end(block, request, BLOCK_STATUS_OK);
             continue;
         }
-        if (block_cbw_takes(block, request)) {
-            continue;
-        }
-        if (block->engine->prepare(block, request)) {
-            block->submitted_count++;
-        } else {
-            block_list_add(&block->waiting, request);
-        }
+        request_submit(block, request);
     }
     block->engine->submit(block);
+}
+
+static void writebacks_submit(struct virtio_block *block)
+{
+    struct block_request *request;
+
+    if (!block_cache_prepare(block)) {
+        return;
+    }
+    /* The guest's requests may stay pending until the cache is empty, so they must not keep a unit from it. */
+    if (!virtio_running(&block->virtio) || block_changes_holds(block)) {
+        for (request = block->pending.first; request != NULL; request = request->next) {
+            block->engine->release(block, request);
+        }
+    }
+    while ((request = block_list_take(&block->pending_writebacks)) != NULL) {
+        request_submit(block, request);
+    }
+    block->engine->submit(block);
+    if (block->engine->unsent(block)) {
+        block_cache_kick(block); /* the retry timer does not serve a stopped device */
+    }
+}
+
+static void submit(struct virtio_block *block)
+{
+    if (atomic_load(&block->cache_changed) && atomic_exchange(&block->cache_changed, false)) {
+        block_io_wake(block);
+    }
+    do {
+        guest_submit(block);
+    } while (block_cache_seal(block));
+    writebacks_submit(block);
 }
 
 /* ---- completing ----------------------------------------------------------- */
@@ -88,12 +153,13 @@ static void log_once(struct virtio_block *block, const struct block_request *req
     if (!block->error_logged) {
         block->error_logged = true;
         log_error(vm_log(block->virtio.vm),
-                  "disk %s: %s of %" PRIu64 " bytes at %" PRIu64 " failed: %s (reported to the guest; further errors "
+                  "disk %s: %s of %" PRIu64 " bytes at %" PRIu64 " failed: %s (%s; further errors "
                   "of this disk are not logged)",
                   block->disk.path, names[request->kind], request->size, request->offset,
                   ret == 0                  ? "the file was truncated"
                   : ret == -ENOTRECOVERABLE ? "it includes a lost block; see 'drover disk show'"
-                                            : err_text(ret));
+                                            : err_text(ret),
+                  request->writeback != NULL ? "kept in the write cache" : "reported to the guest");
     }
 }
 
@@ -122,7 +188,7 @@ static void transfer_complete(struct virtio_block *block, struct block_request *
     request->done += (uint64_t)ret;
     request->retries = 0;
     if (request->done < request->size) {
-        block_list_add(&block->pending, request);
+        block_io_requeue(block, request);
         return;
     }
     block_request_end(block, request, BLOCK_STATUS_OK);
@@ -138,7 +204,7 @@ static void range_complete(struct virtio_block *block, struct block_request *req
     if (ret == 0) {
         request->done += request->submitted_bytes;
         if (request->done < request->size) {
-            block_list_add(&block->pending, request);
+            block_io_requeue(block, request);
             return;
         }
     }
@@ -157,10 +223,9 @@ void block_io_returned(struct virtio_block *block, struct block_request *request
 {
     bool is_transfer = block_request_transfers(block, request);
 
-    CHECK(block->submitted_count > 0);
-    block->submitted_count--;
+    block_io_count(block, request, false);
     if (block_align_edge_returned(request, &ret)) {
-        block_list_add(&block->pending, request);
+        block_io_requeue(block, request);
         return;
     }
     block_changes_mark(block, request, ret);
@@ -171,7 +236,7 @@ void block_io_returned(struct virtio_block *block, struct block_request *request
                                    request->done, request->submitted_bytes);
     }
     if ((ret == -EINTR || ret == -EAGAIN) && request->retries++ < BLOCK_RETRIES_MAX) {
-        block_list_add(&block->pending, request);
+        block_io_requeue(block, request);
     } else if (block_full_waits(block, request, ret)) {
         return;
     } else if (is_transfer) {
@@ -183,7 +248,7 @@ void block_io_returned(struct virtio_block *block, struct block_request *request
 
 static bool requests_left(const struct virtio_block *block)
 {
-    return block->free != NULL || block->request_begun < block->request_count;
+    return block->guest_count < block->request_count;
 }
 
 static void signal_all(struct virtio_block *block)
@@ -212,7 +277,7 @@ void block_io_continue(struct virtio_block *block)
     submit(block);
     signal_all(block);
     starved_serve(block);
-    if (block->submitted_count == 0) {
+    if (block->submitted_count == block->submitted_writebacks) {
         virtio_became_idle(&block->virtio);
     }
 }
@@ -296,13 +361,15 @@ void block_io_forget(struct virtio_block *block)
 {
     struct block_request *request;
 
-    CHECK(block->submitted_count == 0);
-    while ((request = block_list_take(&block->pending)) != NULL ||
-           (request = block_list_take(&block->waiting)) != NULL) {
+    CHECK(block->submitted_count == block->submitted_writebacks);
+    block_io_wake(block);
+    while ((request = block_list_take(&block->pending)) != NULL) {
         block->engine->release(block, request);
         block_request_put(block, request);
     }
     block->taken_count = 0;
+    block->cache_off = false;
+    block_cache_kick(block);
 }
 
 unsigned block_io_taken(const struct virtio_block *block,
@@ -342,7 +409,7 @@ int block_io_init(struct virtio_block *block, unsigned request_count, struct err
 {
     CHECK(request_count <= BLOCK_QUEUE_SIZE);
     /* So large that it is untouched memory: only what is in use at once is ever paid. */
-    block->requests = calloc(request_count, sizeof(block->requests[0]));
+    block->requests = calloc(request_count + (block->disk.ruled ? BLOCK_WRITEBACKS : 0), sizeof(block->requests[0]));
     block->request_count = request_count;
     return block->requests == NULL
                ? error_set(err, -ENOMEM, "out of memory for disk %s", block->disk.path)
@@ -365,6 +432,7 @@ int block_io_attach(struct virtio_block *block)
 
     ret = ret < 0 ? ret : block_full_attach(block);
     ret = ret < 0 ? ret : block_grown_attach(block);
+    ret = ret < 0 ? ret : block_cache_attach(block);
     return ret < 0 ? ret : block->engine->attach(block);
 }
 
@@ -377,6 +445,7 @@ void block_io_done(struct virtio_block *block)
         block->engine->free(block);
     }
     block_cbw_done(block);
+    block_cache_done(block);
     free(block->changes);
     free(block->requests);
 }

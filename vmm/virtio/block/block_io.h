@@ -16,6 +16,7 @@
 #define BLOCK_QUEUE_SIZE 256
 #define BLOCK_SEGMENTS_MAX                                                               \
     253 /* data segments of one request: header, range and status take one each */
+#define BLOCK_WRITEBACKS  256 /* requests of the write cache, beside the guest's */
 #define BLOCK_BOUNCES     8
 #define BLOCK_THREADS_MAX 4 /* requests at once of a disk without a ring */
 #define BLOCK_BOUNCE_SIZE (256u * 1024u)
@@ -33,6 +34,7 @@
 #define BLOCK_FEATURE_BLK_SIZE     VIRTIO_FEATURE(6)
 #define BLOCK_FEATURE_FLUSH        VIRTIO_FEATURE(9)
 #define BLOCK_FEATURE_TOPOLOGY     VIRTIO_FEATURE(10)
+#define BLOCK_FEATURE_CONFIG_WCE   VIRTIO_FEATURE(11)
 #define BLOCK_FEATURE_MQ           VIRTIO_FEATURE(12)
 #define BLOCK_FEATURE_DISCARD      VIRTIO_FEATURE(13)
 #define BLOCK_FEATURE_WRITE_ZEROES VIRTIO_FEATURE(14)
@@ -66,12 +68,20 @@ struct block_align {
     unsigned edges_read, edges_reading;
 };
 
+/* Written only by block_cache.c. */
+struct block_cache_passage {
+    uint64_t piece_bytes;    /* of a read: so much comes from the disk next; 0: the rest */
+    uint64_t awaited_number; /* of a generation; 0: none */
+    unsigned failure_count;
+    bool has_waited, has_passed;
+};
+
 /*
  * The way of a request:
  *
  *   free -> pending -> submitted -> free (given back)
  *             ^  \        |
- *             |   `-> waiting for a bounce buffer, or for a write to the same unit
+ *             |   `-> waiting for a bounce buffer, a write to the same unit, or the write cache
  *             `-----------'  (short, or larger than one piece: the rest; or the storage
  *                             daemon has died, and another one gets it)
  */
@@ -93,6 +103,8 @@ struct block_request {
     int worked; /* what a thread has said */
     struct block_transfer transfer;
     struct block_align align;
+    struct block_cache_passage cache;
+    uint8_t *writeback; /* the write cache's data; NULL: it is the guest's request, and has a chain */
     struct block_keep *keep; /* while that keeps what this one overwrites; else NULL */
     struct iovec few[BLOCK_FEW]; /* instead of `vectors` where they do */
     struct virtqueue_chain chain;
@@ -104,6 +116,7 @@ struct block_list {
     struct block_request *last;
 };
 
+struct block_cache;
 struct block_changes;
 struct block_keep;
 struct event_loop;
@@ -147,6 +160,7 @@ struct block_threads {
     int done_fd;            /* eventfd of the engine, which then calls block_threads_return() */
     bool ready;             /* the two above are made */
     bool asked;             /* for a thread; I/O loop */
+    struct block_list batch; /* write-backs until block_threads_submit(); I/O loop */
     bool ending;            /* under lock, as the next */
     struct block_list wanted, done;
     unsigned count; /* main, as the next */
@@ -185,7 +199,11 @@ struct virtio_block {
     struct block_threads threads;
     struct block_loop own;
     struct block_vhost *vhost; /* NULL: none */
+    struct block_cache *cache; /* NULL: it is not replicated, or read-only */
+    bool cache_off;            /* by the guest */
+    atomic_bool cache_changed; /* waiting requests must look again */
     unsigned submitted_count;
+    unsigned submitted_writebacks; /* of those */
     bool error_logged;
     bool starved; /* a queue has more requests than there are structs for */
     unsigned first_queue; /* that was served first when it was starved last */
@@ -199,9 +217,11 @@ struct virtio_block {
     atomic_uint_least64_t read_bytes, written_bytes; /* that the guest has asked for, and got */
     atomic_uint period, unfinished[2]; /* requests by the period in which they were taken */
     struct block_list pending, waiting;
+    struct block_list pending_writebacks;
     struct block_request *free; /* used last, taken first */
     struct block_request *requests;
-    unsigned request_count; /* that there may be */
+    unsigned request_count; /* that the guest may have */
+    unsigned guest_count;   /* that it has */
     unsigned request_begun; /* from here on none was ever touched */
     /* Taken before a migration, to be begun first: queue << 16 | head. */
     uint32_t taken_heads[BLOCK_QUEUE_SIZE];
@@ -220,6 +240,12 @@ int block_io_attach(struct virtio_block *block);
 void block_io_run(struct virtio_block *block, unsigned queue_index);
 /* Submits what is pending, and tells the guest what came back. */
 void block_io_continue(struct virtio_block *block);
+/* Makes a request pending again. */
+void block_io_requeue(struct virtio_block *block, struct block_request *request);
+/* Makes all waiting requests pending. */
+void block_io_wake(struct virtio_block *block);
+/* Counts a request as submitted, or as returned. */
+void block_io_count(struct virtio_block *block, const struct block_request *request, bool submitted);
 /* Drops requests that have not been submitted: the guest has reset the device. */
 void block_io_forget(struct virtio_block *block);
 /* The requests that have not been submitted, as queue << 16 | head; returns their number.
@@ -240,6 +266,8 @@ int block_threads_start(struct virtio_block *block, unsigned count);
 bool block_threads_takes(struct virtio_block *block, struct block_request *request);
 /* A thread has it until block_threads_return(). I/O loop. */
 void block_threads_give(struct virtio_block *block, struct block_request *request);
+/* Starts the write-backs that were given, as one batch. I/O loop. */
+void block_threads_submit(struct virtio_block *block);
 /* Takes back what the threads have done. I/O loop. */
 void block_threads_return(struct virtio_block *block);
 
@@ -269,6 +297,27 @@ void block_cbw_done(struct virtio_block *block);
 /* On a thread. */
 void block_cbw_work(struct virtio_block *block, const struct block_request *request);
 
+/* block_cache.c. The memory is not touched before the cache is used. */
+int block_cache_init(struct virtio_block *block, bool enabled, struct error *err);
+int block_cache_attach(struct virtio_block *block);
+void block_cache_done(struct virtio_block *block);
+/* True: the guest's request has ended or is waiting. False: it, or its next piece, goes to the disk. */
+bool block_cache_takes(struct virtio_block *block, struct block_request *request);
+/* Seals the open generation if that is due. True: waiting requests are pending again. */
+bool block_cache_seal(struct virtio_block *block);
+/* Fills `pending_writebacks`. False: nothing may be written back now. */
+bool block_cache_prepare(struct virtio_block *block);
+/* A write-back has ended. */
+void block_cache_written(struct virtio_block *block, bool good);
+/* Delays further write-backs after an error. */
+void block_cache_postpone(struct virtio_block *block);
+/* True if the VM need not wait for the cache. Main thread, lock held. */
+bool block_cache_drained(struct virtio_block *block);
+/* Makes the I/O loop look at the cache. Any thread, without the lock, as the next two. */
+void block_cache_kick(struct virtio_block *block);
+bool block_cache_is_dirty(const struct virtio_block *block);
+bool block_cache_is_failing(const struct virtio_block *block);
+
 /* block_changes.c. A piece of a request is back, as for block_io_returned(). */
 void block_changes_mark(struct virtio_block *block, const struct block_request *request, int64_t result);
 /* True: pending requests must wait, until `limit_timer` expires. */
@@ -295,6 +344,12 @@ static inline struct virtqueue *block_ring(struct virtio_block *block,
     return &block->virtio.queues[request->queue_index].ring;
 }
 
+/* False: each write must be durable when it completes. */
+static inline bool block_guest_flushes(const struct virtio_block *block)
+{
+    return virtio_feature(&block->virtio, BLOCK_FEATURE_FLUSH) && !block->cache_off;
+}
+
 /*
  * True if the request moves bytes. A replicated disk gets every write with FUA and no flush (base/write_through.h).
  * The kernel's write-zeroes has no FUA, so there the zeroes are written, as they are to parts of a unit.
@@ -309,7 +364,9 @@ static inline bool block_request_transfers(const struct virtio_block *block, con
 void block_list_add(struct block_list *list, struct block_request *request);
 /* The first, or NULL. */
 struct block_request *block_list_take(struct block_list *list);
-/* A free request, or NULL. */
+/* A free request. The caller keeps to its share. */
+struct block_request *block_request_allocate(struct virtio_block *block);
+/* A free request for the guest, or NULL. */
 struct block_request *block_request_take(struct virtio_block *block);
 void block_request_put(struct virtio_block *block, struct block_request *request);
 /* Judges a request whose chain has been taken: ends it, or makes it pending. Takes

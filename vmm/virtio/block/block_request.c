@@ -52,17 +52,28 @@ struct block_request *block_list_take(struct block_list *list)
     return request;
 }
 
-struct block_request *block_request_take(struct virtio_block *block)
+struct block_request *block_request_allocate(struct virtio_block *block)
 {
     struct block_request *request = block->free;
 
     if (request != NULL) {
         block->free = request->next;
         request->next = NULL;
-    } else if (block->request_begun < block->request_count) {
+    } else {
+        CHECK(block->request_begun < block->request_count + (block->cache != NULL ? BLOCK_WRITEBACKS : 0));
         request = &block->requests[block->request_begun++];
     }
+    request->writeback = NULL;
+    request->cache = (struct block_cache_passage){0};
+    return request;
+}
+
+struct block_request *block_request_take(struct virtio_block *block)
+{
+    struct block_request *request = block->guest_count < block->request_count ? block_request_allocate(block) : NULL;
+
     if (request != NULL) {
+        block->guest_count++;
         request->period = (uint8_t)atomic_load_explicit(&block->period, memory_order_relaxed);
         atomic_fetch_add_explicit(&block->unfinished[request->period], 1, memory_order_relaxed);
     }
@@ -71,7 +82,10 @@ struct block_request *block_request_take(struct virtio_block *block)
 
 void block_request_put(struct virtio_block *block, struct block_request *request)
 {
-    atomic_fetch_sub_explicit(&block->unfinished[request->period], 1, memory_order_relaxed);
+    if (request->writeback == NULL) {
+        block->guest_count--;
+        atomic_fetch_sub_explicit(&block->unfinished[request->period], 1, memory_order_relaxed);
+    }
     request->next = block->free;
     block->free = request;
 }
@@ -90,6 +104,11 @@ void block_request_end(struct virtio_block *block, struct block_request *request
     uint8_t byte = (uint8_t)status;
 
     block->engine->release(block, request);
+    if (request->writeback != NULL) {
+        block_request_put(block, request);
+        block_cache_written(block, status == BLOCK_STATUS_OK);
+        return;
+    }
     if (status == BLOCK_STATUS_OK && request->kind == BLOCK_READ) {
         atomic_fetch_add_explicit(&block->read_bytes, request->size, memory_order_relaxed);
     } else if (status == BLOCK_STATUS_OK && request->kind == BLOCK_WRITE) {

@@ -5,6 +5,7 @@
  * frees space is an ioctl that io_uring does not know on all kernels.
  * What block_cbw.c copies. And all requests of a disk that came while the VM ran: no ring is made inside the jail.
  */
+#include <assert.h>
 #include <errno.h>
 #include <linux/falloc.h>
 #include <linux/fs.h>
@@ -76,6 +77,37 @@ static int work_one(struct virtio_block *block, const struct block_request *requ
     return (request->kind == BLOCK_FLUSH ? fdatasync(block->disk.fd) : range_work(block, request)) < 0 ? -errno : 0;
 }
 
+static bool is_batched(const struct block_request *request)
+{
+    return request != NULL && request->writeback != NULL && request->keep == NULL && request->transfer.writes;
+}
+
+/* Write-backs must be in flight together to share the drives' flushes. Each has one vector. */
+static void work_batch(struct virtio_block *block, const struct block_list *batch)
+{
+    struct write_through_extent extents[BLOCK_WRITEBACKS];
+    size_t count = 0;
+
+    static_assert(BLOCK_WRITEBACKS <= WRITE_THROUGH_EXTENTS_MAX, "one call writes them all");
+    for (const struct block_request *request = batch->first; request != NULL; request = request->next) {
+        extents[count++] = (struct write_through_extent){.data = request->transfer.vectors->iov_base,
+                                                         .size = request->transfer.vectors->iov_len,
+                                                         .offset = request->transfer.offset};
+    }
+    (void)write_through_many(&block->threads.writer, extents, count); /* each has its result */
+    count = 0;
+    for (struct block_request *request = batch->first; request != NULL; request = request->next) {
+        request->worked = (int)extents[count++].result;
+    }
+}
+
+static void list_move(struct block_list *to, struct block_list *from)
+{
+    for (struct block_request *request; (request = block_list_take(from)) != NULL;) {
+        block_list_add(to, request);
+    }
+}
+
 static void *work(void *argument)
 {
     struct virtio_block *block = argument;
@@ -92,10 +124,18 @@ static void *work(void *argument)
             CHECK(pthread_cond_wait(&threads->changed, &threads->lock) == 0);
             continue;
         }
+        struct block_list taken = {request, request};
+        while (is_batched(request) && is_batched(threads->wanted.first)) {
+            block_list_add(&taken, block_list_take(&threads->wanted));
+        }
         unlock(threads);
-        request->worked = work_one(block, request);
+        if (taken.last != request) {
+            work_batch(block, &taken);
+        } else {
+            request->worked = work_one(block, request);
+        }
         lock(threads);
-        block_list_add(&threads->done, request);
+        list_move(&threads->done, &taken);
         (void)!write(threads->done_fd, &one, sizeof(one)); /* full: is set anyway */
     }
     unlock(threads);
@@ -132,6 +172,10 @@ void block_threads_give(struct virtio_block *block, struct block_request *reques
 {
     struct block_threads *threads = &block->threads;
 
+    if (is_batched(request)) {
+        block_list_add(&threads->batch, request);
+        return;
+    }
     lock(threads);
     block_list_add(&threads->wanted, request);
     CHECK(pthread_cond_signal(&threads->changed) == 0);
@@ -139,6 +183,18 @@ void block_threads_give(struct virtio_block *block, struct block_request *reques
     if (!threads->asked && block->uring.ring_ready) {
         threads->asked =
             event_loop_post(vm_main_loop(block->virtio.vm), thread_make, block) == 0;
+    }
+}
+
+void block_threads_submit(struct virtio_block *block)
+{
+    struct block_threads *threads = &block->threads;
+
+    if (threads->batch.first != NULL) {
+        lock(threads);
+        list_move(&threads->wanted, &threads->batch);
+        CHECK(pthread_cond_signal(&threads->changed) == 0);
+        unlock(threads);
     }
 }
 

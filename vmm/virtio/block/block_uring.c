@@ -47,17 +47,20 @@ static bool transfer_prepare(struct virtio_block *block, struct block_request *r
     bool is_write = request->kind != BLOCK_READ;
     bool is_zeroes = request->kind == BLOCK_ZEROES;
     struct block_transfer *transfer = &request->transfer;
-    bool is_small = !is_zeroes &&
-        request->chain.readable_count + request->chain.writable_count <= BLOCK_FEW;
+    bool is_small = request->writeback != NULL ||
+        (!is_zeroes && request->chain.readable_count + request->chain.writable_count <= BLOCK_FEW);
     struct iovec *vectors = is_small ? request->few : request->vectors;
     struct io_uring_sqe *sqe;
     int count;
 
-    request->submitted_bytes = request->size - request->done;
+    request->submitted_bytes = request->cache.piece_bytes != 0 ? request->cache.piece_bytes : request->size - request->done;
     if (request->submitted_bytes > BLOCK_SUBMIT_MAX) {
         request->submitted_bytes = BLOCK_SUBMIT_MAX;
     }
-    count = is_zeroes ? zeroes_point(vectors, request->submitted_bytes) :
+    if (request->writeback != NULL) {
+        vectors[0] = (struct iovec){.iov_base = request->writeback + request->done, .iov_len = request->submitted_bytes};
+    }
+    count = request->writeback != NULL ? 1 : is_zeroes ? zeroes_point(vectors, request->submitted_bytes) :
         virtqueue_chain_vectors(block_ring(block, request), &request->chain, !is_write,
                                 (is_write ? BLOCK_HEADER_SIZE : 0) + request->done,
                                 request->submitted_bytes, vectors);
@@ -68,7 +71,7 @@ static bool transfer_prepare(struct virtio_block *block, struct block_request *r
         .offset = request->offset + request->done,
         .writes = is_write,
         /* Without flush there is no other time at which the guest could learn that it is stable. */
-        .through = block->disk.ruled || !virtio_feature(&block->virtio, BLOCK_FEATURE_FLUSH),
+        .through = block->disk.ruled || !block_guest_flushes(block),
     };
     if (!block_align_transfer(block, request)) {
         return false;
@@ -202,11 +205,6 @@ static void uring_free(struct virtio_block *block)
 
 /* ---- without a ring ------------------------------------------------------- */
 
-static void nothing_submit(struct virtio_block *block)
-{
-    (void)block; /* the threads have it already */
-}
-
 static bool nothing_unsent(const struct virtio_block *block)
 {
     (void)block;
@@ -215,7 +213,7 @@ static bool nothing_unsent(const struct virtio_block *block)
 
 static const struct block_engine threads_engine = {
     .prepare = request_prepare,
-    .submit = nothing_submit,
+    .submit = block_threads_submit,
     .unsent = nothing_unsent,
     .ready = ready,
     .release = block_align_release,
@@ -278,7 +276,7 @@ int block_uring_init(struct virtio_block *block, int lock_fd, struct error *err)
     uring->done_fd = -1;
     block_threads_init(block);
     block->engine = &uring_engine;
-    ret = ring_open(&uring->ring, BLOCK_QUEUE_SIZE);
+    ret = ring_open(&uring->ring, BLOCK_QUEUE_SIZE + (block->disk.ruled ? BLOCK_WRITEBACKS : 0));
     if (ret < 0) {
         return error_set(
             err, ret,

@@ -126,7 +126,7 @@ static bool flush_follows(const struct virtio_block *block,
                           const struct block_request *request)
 {
     return request->kind == BLOCK_WRITE && !request->flushing &&
-           !virtio_feature(&block->virtio, BLOCK_FEATURE_FLUSH) &&
+           !block_guest_flushes(block) &&
            request->done + request->submitted_bytes == request->size;
 }
 

@@ -18,6 +18,7 @@
 #include "base/limits.h"
 #include "base/replica/replicated_device.h"
 #include "vmm/host/event_loop.h"
+#include "vmm/machine.h"
 #include "vmm/virtio/block/block_front.h"
 #include "vmm/virtio/block/block_io.h"
 #include "vmm/virtio/block/block_vhost.h"
@@ -46,10 +47,26 @@ static struct virtio_block *from_virtio(struct virtio_device *virtio)
  * max_write_zeroes_sectors u32 | 52 max_write_zeroes_seg u32 | 56 write_zeroes_may_unmap
  * u8
  */
-enum { CONFIG_SIZE = 60 };
+enum { CONFIG_WRITEBACK = 32, CONFIG_SIZE = 60 };
 
 /* 512 << 3: guests align what they write to 4096 bytes, whatever is below. */
 #define PHYSICAL_EXPONENT 3
+
+/* A driver may read the field before it has chosen its features. */
+static bool announces_cache(const struct virtio_block *block)
+{
+    return virtio_feature(&block->virtio, BLOCK_FEATURE_CONFIG_WCE) ? block_guest_flushes(block)
+                                                                    : (block->virtio.features & BLOCK_FEATURE_CONFIG_WCE) != 0;
+}
+
+static void config_write(struct virtio_device *virtio, unsigned offset, const uint8_t *data, unsigned size)
+{
+    if (virtio_feature(virtio, virtio->features & BLOCK_FEATURE_CONFIG_WCE) && offset <= CONFIG_WRITEBACK &&
+        CONFIG_WRITEBACK - offset < size) {
+        from_virtio(virtio)->cache_off = data[CONFIG_WRITEBACK - offset] == 0;
+        block_cache_kick(from_virtio(virtio));
+    }
+}
 
 static void config_read(struct virtio_device *virtio, unsigned offset, uint8_t *data,
                         unsigned size)
@@ -67,6 +84,7 @@ static void config_read(struct virtio_device *virtio, unsigned offset, uint8_t *
     memcpy(config + 12, &words[0], 4);
     memcpy(config + 20, &words[1], 4);
     config[24] = block->sector == BLOCK_SECTOR_SIZE ? PHYSICAL_EXPONENT : 0;
+    config[CONFIG_WRITEBACK] = announces_cache(block);
     config[34] = (uint8_t)virtio->queue_count;
     memcpy(config + 36, &words[2], 4);
     memcpy(config + 40, &words[3], 4);
@@ -89,12 +107,14 @@ static bool idle(struct virtio_device *virtio)
 {
     struct virtio_block *block = from_virtio(virtio);
 
-    return block->engine->idle(block);
+    return block_cache_drained(block) && block->engine->idle(block);
 }
 
 static unsigned requests_out(const struct virtio_device *virtio)
 {
-    return ((const struct virtio_block *)virtio)->submitted_count;
+    const struct virtio_block *block = (const struct virtio_block *)virtio;
+
+    return block->submitted_count - block->submitted_writebacks;
 }
 
 static void forget(struct virtio_device *virtio)
@@ -114,6 +134,7 @@ static const struct virtio_ops virtio_block_ops = {
     .queue_size = BLOCK_QUEUE_SIZE,
     .queue_run = queue_run,
     .config_read = config_read,
+    .config_write = config_write,
     .idle = idle,
     .requests_out = requests_out,
     .reset = forget,
@@ -128,10 +149,14 @@ static int save(struct device *device, struct buffer *out)
     Drover__VirtioBlockState message = DROVER__VIRTIO_BLOCK_STATE__INIT;
     uint32_t heads[BLOCK_QUEUE_SIZE];
 
+    if (block_cache_is_dirty(block)) {
+        return -EIO; /* the VM quits, and has dropped its cache */
+    }
     message.capacity_sectors = block->disk.size_bytes / BLOCK_SECTOR_SIZE;
     message.block_size = block->disk.offset_align;
     message.read_only = block->disk.read_only;
     message.writes_durable = block->disk.ruled;
+    message.cache_off = block->cache_off;
     message.serial.data = block->serial;
     message.serial.len = BLOCK_ID_SIZE;
     message.n_taken_heads = block_io_taken(block, heads);
@@ -213,6 +238,7 @@ static int message_load(struct virtio_device *virtio, const ProtobufCMessage *ba
     }
     block->taken_count = (unsigned)message->n_taken_heads;
     block->arrives_unflushed = !message->writes_durable;
+    block->cache_off = message->cache_off;
     memset(block->serial, 0, BLOCK_ID_SIZE);
     if (message->serial.len > 0) {
         memcpy(block->serial, message->serial.data, message->serial.len);
@@ -234,10 +260,14 @@ static int hidden_save(struct device *device, struct buffer *out)
     struct virtio_block *block = from_device(device);
     Drover__VirtioBlockState message = DROVER__VIRTIO_BLOCK_STATE__INIT;
 
+    if (block_cache_is_dirty(block)) {
+        return -EIO; /* the VM quits, and has dropped its cache */
+    }
     message.capacity_sectors = block->disk.size_bytes / BLOCK_SECTOR_SIZE;
     message.block_size = block->disk.offset_align;
     message.read_only = block->disk.read_only;
     message.writes_durable = block->disk.ruled;
+    message.cache_off = block->cache_off;
     message.serial.data = block->serial;
     message.serial.len = BLOCK_ID_SIZE;
     return state_pack(&message.base, out);
@@ -258,6 +288,7 @@ static int hidden_message_load(struct virtio_device *virtio, const ProtobufCMess
         block->disk.size_bytes = message->capacity_sectors * BLOCK_SECTOR_SIZE;
     }
     block->arrives_unflushed = !message->writes_durable;
+    block->cache_off = message->cache_off;
     memset(block->serial, 0, BLOCK_ID_SIZE);
     if (message->serial.len > 0) {
         memcpy(block->serial, message->serial.data, message->serial.len);
@@ -316,6 +347,14 @@ static void block_free(struct device *device)
     free(block);
 }
 
+static void io_stop(struct device *device)
+{
+    virtio_io_stop(device);
+    if (block_cache_is_dirty(from_device(device))) { /* a later write sees the stop by itself */
+        block_cache_kick(from_device(device));
+    }
+}
+
 static bool io_apart(struct device *device)
 {
     return from_device(device)->disk.ruled;
@@ -324,7 +363,7 @@ static bool io_apart(struct device *device)
 static const struct device_ops block_device_ops = {
     .name = "virtio-blk",
     .version = VIRTIO_STATE_VERSION,
-    .io_stop = virtio_io_stop,
+    .io_stop = io_stop,
     .io_drained = virtio_io_drained,
     .io_apart = io_apart,
     .io_start = virtio_io_start,
@@ -339,7 +378,7 @@ static const struct device_ops block_device_ops = {
 static const struct device_ops hidden_device_ops = {
     .name = "sata-disk",
     .version = VIRTIO_STATE_VERSION,
-    .io_stop = virtio_io_stop,
+    .io_stop = io_stop,
     .io_drained = virtio_io_drained,
     .io_apart = io_apart,
     .io_start = virtio_io_start,
@@ -474,6 +513,16 @@ static bool offers_discard(const struct virtio_block *block, const struct virtio
     return config->opened != NULL ? config->discards : block_disk_discards(&block->disk);
 }
 
+static int cache_start(struct virtio_block *block, const char *mode, struct error *err)
+{
+    if (block->disk.ruled && !block->disk.read_only) {
+        return block_cache_init(block, strcmp(mode, "writeback") == 0, err);
+    }
+    return mode[0] == '\0' ? 0
+                           : error_set(err, DROVER_EBADINPUT,
+                                       "disk %s: cache= applies only to writable replicated disks: omit it", block->path);
+}
+
 static int block_start(struct virtio_block *block, struct vm *vm,
                        const struct virtio_block_config *config, struct error *err)
 {
@@ -486,11 +535,13 @@ static int block_start(struct virtio_block *block, struct vm *vm,
     ret = config->storage != NULL  ? daemon_start(block, config, err)
           : config->opened != NULL ? opened_start(block, config, err)
                                    : raw_start(block, config, err);
+    ret = ret < 0 ? ret : cache_start(block, config->disk.cache != NULL ? config->disk.cache : "", err);
     if (ret < 0) {
         return ret;
     }
     features |= config->disk.readonly ? BLOCK_FEATURE_RO
                                   : BLOCK_FEATURE_DISCARD | BLOCK_FEATURE_WRITE_ZEROES;
+    features |= machine_has_cache_switch(vm_config(vm)->machine) ? BLOCK_FEATURE_CONFIG_WCE : 0;
     features |= config->disk.queues > 1 ? BLOCK_FEATURE_MQ : 0;
     features |= config->disk.sector != 0 ? BLOCK_FEATURE_TOPOLOGY : 0;
     if (!offers_discard(block, config)) {
@@ -610,6 +661,9 @@ void virtio_block_trouble(struct device *devices, char *ret_text, size_t size)
         } else if (atomic_load(&block->no_room)) {
             (void)snprintf(ret_text, size,
                            "the storage of disk %s is full: the VM waits for free space",
+                           block->disk.path); /* cut is fine */
+        } else if (block_cache_is_failing(block)) {
+            (void)snprintf(ret_text, size, "disk %s rejects writes: they stay in its write cache, and flushes fail",
                            block->disk.path); /* cut is fine */
         } else if (block->vhost != NULL && block->vhost->trouble_told) {
             (void)snprintf(ret_text, size, "disk %s: I/O is stalled: %s", block->disk.path,

@@ -17,6 +17,7 @@
 #include "vmm/input/xhci.h"
 #include "vmm/memory/guest_ram.h"
 #include "vmm/migration/migrate.h"
+#include "vmm/virtio/block/block_cache.h"
 #include "vmm/virtio/block/virtio_block.h"
 #include "vmm/virtio/net/virtio_net.h"
 #include "vmm/virtio/virtio.h"
@@ -27,7 +28,7 @@
 struct vm {
     struct vm_config config;
     unsigned holds;
-    bool quiet, harmless, ended, failed, handed_over;
+    bool quiet, harmless, ended, failed, handed_over, quit_wanted;
     uint64_t deadline_ns;
     unsigned takers;
     unsigned changes; /* the orders that it was given */
@@ -166,6 +167,28 @@ void virtio_block_bytes(struct device *devices, uint64_t *ret_read, uint64_t *re
 {
     (void)devices;
     *ret_read = *ret_written = 0;
+}
+
+static uint64_t cached_bytes;
+
+uint64_t block_cache_bytes(struct device *devices)
+{
+    return cached_bytes;
+}
+
+size_t block_cache_paths(struct device *devices, char **ret_paths)
+{
+    return 0;
+}
+
+void block_cache_enable(struct device *devices, char *const *paths, size_t count)
+{
+    fail_msg("no order is expected");
+}
+
+bool vm_quit_wanted(const struct vm *vm)
+{
+    return vm->quit_wanted;
 }
 
 const struct vm_config *vm_config(const struct vm *vm)
@@ -321,7 +344,7 @@ bool virtio_balloon_status(struct vm *vm, struct virtio_balloon_status *ret_stat
 
 int vm_lease_set(struct vm *vm, uint64_t deadline_ns)
 {
-    fail_msg("no order is expected");
+    vm->deadline_ns = deadline_ns;
     return 0;
 }
 
@@ -604,10 +627,28 @@ static void test_vm_is_not_ended_for_want_of_a_guest_that_has_arrived(void **sta
     assert_false(vm.ended);
 }
 
+static void test_guest_that_powers_off_keeps_its_lease_until_its_cache_is_empty(void **state)
+{
+    struct vm vm = {.config.ha = true, .ended = true, .harmless = true, .holds = VM_HOLD_SHUTDOWN};
+    Drover__ControlLease lease = {.deadline_ns = UINT64_MAX};
+    const Drover__ControlRequest request = {.order_case = DROVER__CONTROL_REQUEST__ORDER_LEASE, .lease = &lease};
+    struct control_status status;
+    struct error err = {0};
+    bool wait = false;
+    for (unsigned i = 0; i < 3; i++) {
+        vm.quit_wanted = i == 1;
+        cached_bytes = i < 2;
+        assert_int_equal(control_order(&vm, NULL, &request, NULL, NULL, NULL, NULL, &wait, &err), i == 0 ? 0 : DROVER_EWRONGSTATE);
+        control_status_fill(&vm, NULL, &status);
+        assert_int_equal(status.status.run_state, i == 0 ? DROVER__VM_RUN_STATE__VM_RUN_RUNNING : DROVER__VM_RUN_STATE__VM_RUN_STOPPED);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_ended_vm_is_not_stopped_before_its_io_is_drained),
+        cmocka_unit_test(test_guest_that_powers_off_keeps_its_lease_until_its_cache_is_empty),
         cmocka_unit_test(test_a_vm_without_room_stands_and_says_why),
         cmocka_unit_test(test_failed_vm_is_not_failed_before_its_other_vcpus_are_out),
         cmocka_unit_test(test_guest_lost_in_postcopy_has_stopped_in_a_cluster),

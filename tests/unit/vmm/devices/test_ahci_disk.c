@@ -47,6 +47,7 @@ struct fixture {
     struct ahci_driver driver;
     char path[64];
     int fd;
+    uint8_t feature;
 };
 
 static void disk_add(struct fixture *fixture)
@@ -103,7 +104,7 @@ static void issue(struct fixture *fixture, uint8_t command, uint64_t lba, uint32
     const uint8_t fis[20] = {0x27,
                              0x80,
                              command,
-                             command == TRIM ? 1 : 0,
+                             command == TRIM ? 1 : command == SET_FEATURES ? fixture->feature : 0,
                              (uint8_t)lba,
                              (uint8_t)(lba >> 8),
                              (uint8_t)(lba >> 16),
@@ -145,6 +146,26 @@ static void test_disk_tells_what_it_is(void **state)
     assert_int_equal(data[167] & 0xc4, 0x44); /* 48 bits of address */
     assert_memory_equal(data + 20, "idkss-reai l", 12);
     assert_memory_equal(data + 54, "RDVORED SI K", 12);
+}
+
+static void test_the_guest_switches_the_write_cache_from_machine_5(void **state)
+{
+    struct fixture *fixture = *state;
+    for (unsigned on = 0; on < 2; on++) {
+        uint8_t enabled = 0;
+        fixture->feature = on ? 0x02 : 0x82;
+        assert_true(run(fixture, SET_FEATURES, 0, 0, 0, 0));
+        assert_true(run(fixture, IDENTIFY, 0, 0, SECTOR, 1));
+        assert_int_equal(guest_ram_read(fixture->vm->ram, DATA + 2 * 85, &enabled, 1), 0);
+        assert_int_equal(enabled >> 5 & 1, on);
+        assert_int_equal(virtio_block_next(fixture->disk, NULL)->cache_off, !on);
+    }
+    fake_vm_free(fixture->vm);
+    fixture->vm = fake_vm_create(MEMORY);
+    fixture->vm->config.machine = 4;
+    disk_add(fixture);
+    fixture->feature = 0x82;
+    assert_false(run(fixture, SET_FEATURES, 0, 0, 0, 0));
 }
 
 static void test_what_is_written_is_there_and_read_back(void **state)
@@ -342,6 +363,7 @@ int main(void)
 #define CASE(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
     const struct CMUnitTest tests[] = {
         CASE(test_disk_tells_what_it_is),
+        CASE(test_the_guest_switches_the_write_cache_from_machine_5),
         CASE(test_what_is_written_is_there_and_read_back),
         CASE(test_memory_may_be_in_many_small_pieces),
         CASE(test_errors_are_told_and_the_disk_goes_on),
