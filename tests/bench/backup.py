@@ -19,7 +19,7 @@ from collections.abc import Callable
 from typing import Any
 
 import compare
-from disk import FOLDER, LOAD, MILLISECONDS, TOOL, TOP
+from disk_pair import FOLDER, LOAD, MILLISECONDS, TOOL, TOP
 from lab import cluster, image, paths
 from lab.host import Host
 

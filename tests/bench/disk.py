@@ -1,38 +1,29 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A replicated disk beside DRBD tuned by hand, in two emulated hosts (tests/lab/), interleaved.
+"""A replicated disk beside DRBD tuned by hand (disk_pair.py), interleaved, on fast drives and on slow ones (disk_slow.py).
 
-A small guest in drover-vmm drives each. Both are 16 GiB thin volumes in the same pool, and have a snapshot. DRBD by hand has a large
-activity log, more buffers, and its flushes on. Figures: requests that reach the disks of both hosts for each of the guest's, which is the goal,
-and microseconds for a request. Each round goes to new random places, so most writes copy or allocate a chunk.
-All runs twice: on NVMe disks, which have FUA, and on virtio disks, where Linux replaces FUA by a flush.
+A small guest in drover-vmm drives each. On fast drives, both have 16 GiB and a snapshot. Figures: requests that reach the disks of both
+hosts for each of the guest's, which is the goal, and microseconds for a request. Each round goes to new random places, so most writes copy or
+allocate a chunk. NVMe disks have FUA; on virtio disks, Linux replaces FUA by a flush.
 An emulated host is slow and noisy, so times come with their spread, and only their ratios mean something."""
 from __future__ import annotations
 
+import fnmatch
 import json
 import multiprocessing
 import os
 import statistics
 import sys
 import tempfile
-import time
 from collections.abc import Callable
 from typing import Any
 
-TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, os.path.join(TOP, "tests", "lab"))
-from lab import cluster, paths  # noqa: E402
-from lab.host import Host  # noqa: E402
+import disk_slow
+from disk_pair import DEVICES, DROVER, HAND, LARGE_MIB, Disks
+from lab import cluster, paths
 
-GOAL = 1.05
-SPAN_MIB, MILLISECONDS = 128, 1000
-SIZE = 2 * SPAN_MIB << 20
-LARGE_MIB, FILLED_MIB = 16 << 10, 64
-GUEST = "/run/disks.elf"
+GOAL, FILLED_MIB = 1.05, 64
 NVME, NVME_BYTES = "nvme0n1", 4 << 30
-UID = "00000000000000be"
-TOOL, FOLDER, LOAD = "/run/disk_tool", "/var/lib/drover/disks", "/run/diskload"
-DROVER, HAND = "drover", "peer"
-DEVICES = {HAND: "/dev/drbd1", DROVER: f"/dev/mapper/drover-{UID}"}
+OTHER_VMM = "/run/other-vmm"
 KINDS = {  # name -> the number of requests, and what else the guest is told
     "read_4k_1": (300, f"random=1 span={FILLED_MIB}"),
     "commit_4k": (200, f"write=1 flush=1 random=1 span={FILLED_MIB}"),
@@ -40,85 +31,21 @@ KINDS = {  # name -> the number of requests, and what else the guest is told
     "write_4k_32": (200, f"write=1 random=1 depth=32 span={LARGE_MIB - 1}"),
     "write_256k": (40, f"write=1 bytes=262144 depth=4 span={FILLED_MIB}"),
 }
-LVCREATE = "lvcreate -q --yes --config global/system_id_source=machineid"
-VOLUME = f"{LVCREATE} -V {SIZE}b --thin drover/pool --name"
-# As the manual of DRBD 8.4 does it, with one command of LVM's before.
-BY_HAND = """set -e
-{volume} benchhand
-dmsetup mknodes
-drbdmeta --force 1 v08 /dev/mapper/drover-benchhand internal create-md
-drbdsetup new-resource hand
-drbdsetup new-minor hand 1 0
-drbdsetup attach 1 /dev/mapper/drover-benchhand /dev/mapper/drover-benchhand internal --al-extents=6433
-drbdsetup connect hand ipv4:{own}:7801 ipv4:{peer}:7801 --protocol=C --max-buffers=8000 --max-epoch-size=8000
-"""
+DRIVES = {"nvme": list(KINDS), "no_fua": list(KINDS), "slow_fua": list(disk_slow.KINDS), "slow_no_fua": [*disk_slow.KINDS, disk_slow.KERNEL]}
 
 
-class Disks:
-    """Both, on the first of two hosts."""
-
-    def __init__(self, hosts: list[Host], size: int = SIZE, filled_mib: int = SPAN_MIB, nvme: bool = False) -> None:
-        self.hosts, self.size = hosts, size
-        for number, host in enumerate(hosts):
-            host.put(os.path.join(paths.build_dir(), "tests", "lab", "disk_tool"), TOOL)
-            if nvme:
-                self.below = [NVME] * len(hosts)
-                host.run(f"modprobe nvme; until test -e /dev/{NVME}; do sleep 0.2; done; grep -qx 1 /sys/block/{NVME}/queue/fua")
-                host.run([TOOL, FOLDER, "pool-add", f"/dev/{NVME}"], timeout=120)
-                continue
-            self.below = [os.path.basename(host.run(f"readlink /dev/disk/by-id/virtio-shared{n}").out.strip()) for n in range(2)]
-            # LVM must not see the other host's pool.
-            device = f"/sys/block/{self.below[1 - number]}/device"
-            host.run(f"basename $(readlink -f {device}) > /sys/bus/virtio/drivers/virtio_blk/unbind")
-            host.run([TOOL, FOLDER, "pool-add", f"/dev/disk/by-id/virtio-shared{number}"], timeout=120)
-        pairs = (hosts, hosts[::-1])
-        for order in ("make", "attach", "connect"):
-            for own, peer in pairs:
-                self._order(own, order, f"own={own.address}", f"peer={peer.address}", "secret=5ec4e7")
-        for own, peer in pairs:
-            own.run(BY_HAND.format(volume=VOLUME.replace(f"{SIZE}b", f"{size}b"), own=own.address, peer=peer.address), timeout=120)
-        first = hosts[0]
-        first.run("until [ $(grep -c cs:Connected /proc/drbd) = 2 ]; do sleep 0.2; done")
-        self._order(first, "first")
-        first.run("drbdsetup new-current-uuid --clear-bitmap=yes 1; "
-                  "until [ $(grep -c ds:UpToDate/UpToDate /proc/drbd) = 2 ]; do sleep 0.2; done; drbdsetup primary 1")
-        self._order(first, "promote")
-        for device in DEVICES.values():
-            first.run(f"dd if=/dev/zero of={device} bs=1M count={filled_mib} oflag=direct", timeout=300)
-
-    def _order(self, host: Host, order: str, *options: str) -> None:
-        host.run([TOOL, FOLDER, order, UID, "slot=3", f"size={self.size}", *options], timeout=120)
-
-    def snapshot(self) -> None:
-        for host in self.hosts:
-            host.run(f"{LVCREATE} -s drover/drover-{UID} && {LVCREATE} -s drover/benchhand", timeout=120)
-
-    def _requests_below(self) -> int:
-        return sum(requests(host.run(f"cat /sys/block/{disk}/stat").out) for host, disk in zip(self.hosts, self.below))
-
-    def measure(self, name: str, kind: str, seed: int) -> dict[str, float]:
-        count, words = KINDS[kind]
-        first, before = self.hosts[0], self._requests_below()
-        vmm = first.spawn(["drover-vmm", "--name", "bench", "--memory", "64M", "--cpus", "1", "--kernel", GUEST, "--cmdline",
-                           f"count={count} seed={seed} {words}", "--disk", f"{DEVICES[name]},format=raw", "--control", "/run/bench.control"])
-        said, times = b"", dict[bytes, float]()
-        for _, data in vmm.chunks(120):
-            said += data
-            times = {word: times.get(word, time.monotonic()) for word in (b"begin\n", b"end\n") if word in said.replace(b"\r", b"")}
-            if len(times) == 2:
-                break
-        else:
-            raise paths.LabError(f"the guest did not finish {kind} on {name}: {said!r}")
-        first.run(["drover-vmm", "control", "/run/bench.control", "quit"])
-        vmm.wait(60)
-        # The guest warms up with another tenth.
-        return {"us": 1e6 * (times[b"end\n"] - times[b"begin\n"]) / count, "below": (self._requests_below() - before) / (count + count // 10)}
+def requests_below(disks: Disks) -> int:
+    """The reads, writes and flushes that the drives have done."""
+    stats = [host.run(f"cat /sys/block/{drive}/stat").out.split() for host, drive in zip(disks.hosts, disks.below)]
+    return sum(int(fields[index]) for fields in stats for index in (0, 4, 15))
 
 
-def requests(stat: str) -> int:
-    """That a disk has done: reads, writes and flushes."""
-    fields = [int(word) for word in stat.split()]
-    return fields[0] + fields[4] + fields[15]
+def measure(disks: Disks, kind: str, device: str, seed: int, program: str = "drover-vmm") -> dict[str, float]:
+    count, words = KINDS[kind]
+    before = requests_below(disks)
+    seconds = disks.run_guest(device, f"count={count} seed={seed} {words}", program)
+    # The guest warms up with another tenth.
+    return {"us": 1e6 * seconds / count, "below": (requests_below(disks) - before) / (count + count // 10)}
 
 
 def summary(found: dict[str, list[dict[str, float]]]) -> dict[str, Any]:
@@ -129,6 +56,7 @@ def summary(found: dict[str, list[dict[str, float]]]) -> dict[str, Any]:
     result["ratios"] = [round(ratios[0], 3), round(ratios[-1], 3)]
     result["below"] = {name: round(statistics.mean(run["below"] for run in runs), 2) for name, runs in found.items()}
     result["below_ratio"] = round(result["below"][DROVER] / result["below"][HAND], 3)
+    result["missed"] = [f"{result['below_ratio']} times the requests below, goal {GOAL}"] if result["below_ratio"] > GOAL else []
     return result
 
 
@@ -142,52 +70,70 @@ def plug_nvme(lab: cluster.Lab) -> None:
         host.power_on()
     for host in lab.hosts:
         host.wait_ready(400)
+        host.run(f"modprobe nvme; until test -e /dev/{NVME}; do sleep 0.2; done; grep -qx 1 /sys/block/{NVME}/queue/fua")
 
 
-def measure_all(runs: int, nvme: bool) -> dict[str, dict[str, Any]]:
-    found: dict[str, dict[str, list[dict[str, float]]]] = {kind: {name: [] for name in DEVICES} for kind in KINDS}
-    with cluster.Lab(hosts=2) as lab:
-        lab.start()
-        if nvme:
-            plug_nvme(lab)
-        disks = Disks(lab.hosts, LARGE_MIB << 20, FILLED_MIB, nvme)
-        disks.snapshot()
-        lab.hosts[0].put(os.path.join(paths.build_dir(), "tests", "guests", "disks.elf"), GUEST)
-        for number in range(runs):
-            for index, (kind, results) in enumerate(found.items()):
-                names = list(DEVICES)
-                for name in names[number % 2:] + names[:number % 2]:
-                    results[name].append(disks.measure(name, kind, number * len(KINDS) + index))
-                paths.note(f"round {number + 1}, {kind}: " + str({name: figures[-1] for name, figures in results.items()}))
-    return {f"{'nvme' if nvme else 'no_fua'}_{kind}": summary(results) for kind, results in found.items()}
+def measure_fast(lab: cluster.Lab, nvme: bool, kinds: list[str], runs: int, say: Callable[[str], None]) -> dict[str, Any]:
+    found: dict[str, dict[str, list[dict[str, float]]]] = {kind: {name: [] for name in DEVICES} for kind in kinds}
+    if nvme:
+        plug_nvme(lab)
+    disks = Disks(lab.hosts, LARGE_MIB << 20, FILLED_MIB, NVME if nvme else "")
+    disks.snapshot()
+    if other := os.environ.get("DROVER_BENCH_VMM"):
+        lab.hosts[0].put(other, OTHER_VMM)
+    names = list(DEVICES)
+    for number in range(runs):
+        for index, (kind, results) in enumerate(found.items()):
+            seed = 2 * (number * len(kinds) + index)
+            for name in names[number % 2:] + names[:number % 2]:
+                # Two VMMs share a disk, so each needs its own places.
+                results[name].append(measure(disks, kind, DEVICES[DROVER], seed + 1, OTHER_VMM) if other and name == HAND else
+                                     measure(disks, kind, DEVICES[name], seed))
+            say(f"round {number + 1}, {kind}: " + str({name: figures[-1] for name, figures in results.items()}))
+    disks.check_in_sync()
+    summaries = {kind: summary(results) for kind, results in found.items()}
+    for kind, figures in summaries.items():
+        say(f"{kind:12} drover {figures[DROVER]:.0f} us, {other or 'DRBD by hand'} {figures[HAND]:.0f}; ratio "
+            f"{figures['ratio']:.2f} ({figures['ratios'][0]:.2f} to {figures['ratios'][1]:.2f}); requests below: "
+            + ", ".join(f"{figures['below'][name]:.2f}" for name in (DROVER, HAND)))
+    return summaries
 
 
-def body(runs: int, nvme: bool, target: str) -> int:
-    figures = measure_all(runs, nvme)
-    with open(target, "w", encoding="ascii") as f:
-        json.dump(figures, f)
-    return 0
-
-
-def run_lab(runs: int, nvme: bool) -> dict[str, Any]:
+def run_lab(drive: str, kinds: list[str], runs: int, say: Callable[[str], None]) -> dict[str, Any]:
     """In a child, because a process can create only one lab."""
+    def body(_detach: object) -> int:
+        measure_all = disk_slow.measure if drive.startswith("slow") else measure_fast
+        with cluster.Lab(hosts=2) as lab, open(target.name, "w", encoding="ascii") as f:
+            lab.start()
+            json.dump(measure_all(lab, not drive.endswith("no_fua"), kinds, runs, say), f)
+        return 0
+
     with tempfile.NamedTemporaryFile() as target:
-        child = multiprocessing.get_context("fork").Process(target=lambda: sys.exit(cluster.run(lambda _detach: body(runs, nvme, target.name))))
+        child = multiprocessing.get_context("fork").Process(target=lambda: sys.exit(cluster.run(body)))
         child.start()
         child.join()
         if child.exitcode != 0:
             raise paths.LabError("the measurement has failed")
-        with open(target.name, encoding="ascii") as f:
-            return dict(json.load(f))
+        return {f"{drive}_{kind}": figures for kind, figures in json.load(target).items()}
+
+
+def selected_cases() -> set[str]:
+    known, selected = [f"{drive}_{kind}" for drive, kinds in DRIVES.items() for kind in kinds], set[str]()
+    for pattern in os.environ.get("DROVER_BENCH_CASES", "*").split(","):
+        if not (matches := fnmatch.filter(known, pattern)):
+            sys.exit(f"DROVER_BENCH_CASES: no case matches '{pattern}': use {', '.join(known)}")
+        selected.update(matches)
+    return selected
 
 
 def run(runs: int, say: Callable[[str], None]) -> dict[str, Any]:
-    kinds = run_lab(runs, nvme=True) | run_lab(runs, nvme=False)
-    missed = [kind for kind, figures in kinds.items() if figures["below_ratio"] > GOAL]
-    for kind, figures in kinds.items():
-        say(f"{kind:19} drover {figures[DROVER]:.0f} us, DRBD by hand {figures[HAND]:.0f}; ratio "
-            f"{figures['ratio']:.2f} ({figures['ratios'][0]:.2f} to {figures['ratios'][1]:.2f}); requests below: "
-            + ", ".join(f"{figures['below'][name]:.2f}" for name in (DROVER, HAND)))
-    for kind in missed:
-        say(f"  missed: {kind}: {kinds[kind]['below_ratio']} times the requests below, goal {GOAL:.3f}")
-    return {"bench": "disk", "runs": runs, "whole": not missed, "missed": missed, **kinds}
+    selected, cases = selected_cases(), dict[str, Any]()
+    for drive, known in DRIVES.items():
+        if kinds := [kind for kind in known if f"{drive}_{kind}" in selected]:
+            say(f"drives: {drive}")
+            cases |= run_lab(drive, kinds, runs, say)
+    for case, figures in cases.items():
+        for text in figures["missed"]:
+            say(f"  missed: {case}: {text}")
+    missed = [case for case, figures in cases.items() if figures["missed"]]
+    return {"bench": "disk", "runs": runs, "whole": not missed, "missed": missed, **cases}

@@ -17,7 +17,7 @@ import tempfile
 from collections.abc import Callable
 from typing import Any
 
-from disk import DEVICES, DROVER, HAND, SIZE, TOP, UID, VOLUME, Disks
+from disk_pair import DEVICES, DROVER, HAND, SIZE, TOP, UID, VOLUME, Disks
 from lab import cluster, image, paths
 
 MINUTES = int(os.environ.get("DROVER_BENCH_MINUTES", "60"))

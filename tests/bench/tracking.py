@@ -14,7 +14,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from disk import DEVICES, DROVER, FOLDER, SIZE, TOOL, UID, Disks
+from disk_pair import DEVICES, DROVER, FOLDER, SIZE, TOOL, UID, Disks
 from lab import cluster, paths
 from lab.host import Host
 from snapshots import SHARE, SPAN_KIB, WRITES

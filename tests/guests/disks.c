@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Reads or writes the first virtio-blk disk for benchmarks: "count" requests of "bytes" each, "depth" of them at a time,
- * "write=1", "random=1" or one after the other, over the first "span" MiB; "seed" selects other random places;
- * "flush=1" makes every second request a flush. Says "begin" and "end". Sleeps until its interrupt
+ * "write=1", "random=1" or one after the other, over "span" MiB from "start" MiB; "seed" selects other random places;
+ * "flush=1" makes every second request a flush, and "sync=1" adds one at the end. "warm" requests come first, by default a tenth more.
+ * Says "begin" and "end". Sleeps until its interrupt
  * comes; asks for one per request that comes back, as drivers do.
  */
 #include "guest.h"
@@ -90,7 +91,7 @@ static void device_notify(uint16_t before)
 }
 
 struct plan {
-    uint64_t count, span, bytes;
+    uint64_t count, start, span, bytes;
     bool write, random, flush;
 };
 
@@ -108,7 +109,7 @@ static void plan_run(const struct plan *plan, unsigned depth)
         while (free_count > 0 && begun < plan->count) {
             uint64_t place = (plan->random ? next_random() : begun) % places;
             request_add(free_slots[--free_count], plan->write,
-                        place * plan->bytes / SECTOR,
+                        (plan->start + place * plan->bytes) / SECTOR,
                         plan->flush && begun % 2 == 1 ? 0 : (uint32_t)plan->bytes);
             begun++;
         }
@@ -128,11 +129,23 @@ static void plan_run(const struct plan *plan, unsigned depth)
     }
 }
 
+static void disk_flush(void)
+{
+    uint16_t before = queue.available.index;
+    request_add(0, false, 0, 0);
+    device_notify(before);
+    virtio_wait(&queue, used_seen++);
+    if (statuses[0] != 0) {
+        fail("the flush was not served");
+    }
+}
+
 void guest_main(struct guest_start_info *info)
 {
     struct plan plan = {
         .count = argument_number(info, "count", 10000),
         .bytes = argument_number(info, "bytes", 4096),
+        .start = argument_number(info, "start", 0) << 20,
         .span = argument_number(info, "span", 64) << 20,
         .write = argument_number(info, "write", 0) != 0,
         .flush = argument_number(info, "flush", 0) != 0,
@@ -149,10 +162,13 @@ void guest_main(struct guest_start_info *info)
         fail("no virtio-blk");
     }
     struct plan warm = plan;
-    warm.count = plan.count / 10;
+    warm.count = argument_number(info, "warm", plan.count / 10);
     plan_run(&warm, (unsigned)depth);
     print("begin\n");
     plan_run(&plan, (unsigned)depth);
+    if (argument_number(info, "sync", 0) != 0) {
+        disk_flush();
+    }
     print("end\n");
     for (;;) {
         __asm__ volatile("hlt");
