@@ -44,6 +44,13 @@ def on_terminal(s: "Scenario", host: Host, *words: str, timeout: float = 150) ->
     return text
 
 
+def pin_disk_cache(host: Host) -> None:
+    """In the host's cluster. Older releases lack the setting."""
+    mode = settings.disk_cache()
+    if host.api("/cluster").get("settings", {}).get("disk_cache", mode) != mode:
+        command(host, "cluster", "set", "disk-cache", mode)
+
+
 def create_words(name, number, cpus=2, more=""):
     """`drover vm create` for the lab's guest on shared disk `number` (from 1): its words, and
     the guest's address. `more`: of the kernel's command line."""
@@ -77,6 +84,7 @@ class Cluster:
                  "--lease-ms", str(settings.lease_ms())]
         say(first, words)
         command(first, *words)
+        pin_disk_cache(first)
         for host in others:
             token = command(first, "cluster", "token")["token"]
             words = ["cluster", "join", token, *host.address_words, "--name", host.name]

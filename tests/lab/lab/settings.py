@@ -15,6 +15,7 @@ QUIET_STOCK_START_S = 15.0  # stock Debian hosts (stock.py), which make their br
 
 _busy = {"factor": 1.0}
 _patient = {"wanted": False}
+_disk_cache: dict[str, str | None] = {"wanted": None}
 
 
 def hosts_came_up(seconds, is_stock=False):
@@ -27,6 +28,16 @@ def be_patient(wanted: bool) -> None:
     """Emulated hosts of a cluster that is formed from now on may be silent for as long as it gets: a guest that draws takes all of
     their processor time, and nothing is measured that hangs on the lease."""
     _patient["wanted"] = wanted
+
+
+def want_disk_cache(mode: str | None) -> None:
+    _disk_cache["wanted"] = mode
+
+
+def disk_cache() -> str:
+    """The cache mode of new disks. Left to the cluster, it would vary: emulated drives measure as slow or fast by chance."""
+    wanted = _disk_cache["wanted"]
+    return wanted if wanted == "auto" else os.environ.get("DROVER_LAB_DISK_CACHE") or wanted or "writethrough"
 
 
 def slack() -> float:
@@ -59,10 +70,13 @@ def patience() -> list[str]:
     return ["--patience", str(min(PATIENCE_MAX_MS, lease_ms() * 3 // 5))]
 
 
-def pause() -> list[str]:
+def pause_ms() -> int:
     """For moves: what they may stop the guest for. The default is one for real hosts, so it scales as the lease does."""
-    factor = max(time_scale(), slack())
-    return [] if factor == 1.0 else ["--max-downtime", str(int(PAUSE_DEFAULT_MS * factor))]
+    return int(PAUSE_DEFAULT_MS * max(time_scale(), slack()))
+
+
+def pause() -> list[str]:
+    return [] if pause_ms() == PAUSE_DEFAULT_MS else ["--max-downtime", str(pause_ms())]
 
 
 def droverd_conf():

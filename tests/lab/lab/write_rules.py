@@ -6,7 +6,7 @@ import re
 import time
 from typing import TYPE_CHECKING
 
-from . import own_disks
+from . import caching, own_disks
 
 if TYPE_CHECKING:
     from .host import Host
@@ -57,6 +57,7 @@ def lose_peer_during_flush(s: Scenario, guest: Guest, after_boot: str = "true") 
     """The guest must continue, and the replicas must be equal after the resync. The returning peer runs `after_boot`."""
     own = guest.host
     peer = own_disks.peer_of(s, own_disks.wait_copies(s, guest, 60), own)
+    caching.check_enabled(s, guest.name)
     check_requests(s, guest)
     s.say(f"{own.name}'s disk completes no flush; power cut: {peer.name}")
     # Started first, since a host whose disk is held may not start programs quickly.

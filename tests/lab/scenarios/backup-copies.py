@@ -77,6 +77,7 @@ def run(s: Scenario) -> None:
     server.run("systemctl stop droverd", timeout=120)
     host.run(["drover", "cluster", "leave", "--force"], timeout=120)
     drover.command(host, "cluster", "init", "--address", host.address, "--name", host.name, "--lease-ms", str(settings.lease_ms()))
+    drover.pin_disk_cache(host)
     said = typed(s, host, "found", f"echo {key} | drover backup to {place} --key - --ssh-key /run/login")
     s.check("1 backup is in this target" in said, f"it is not found: {said}")
     typed(s, host, "all", "drover vm restore --all --yes")

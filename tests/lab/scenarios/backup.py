@@ -62,6 +62,7 @@ def replace_cluster(s: Scenario) -> Host:
         other.run("systemctl stop droverd", timeout=120)
     host.run(["drover", "cluster", "leave", "--force"], timeout=120)
     drover.command(host, "cluster", "init", "--address", host.address, "--name", host.name, "--lease-ms", str(settings.lease_ms()))
+    drover.pin_disk_cache(host)
     return host
 
 

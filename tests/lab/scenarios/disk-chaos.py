@@ -16,7 +16,7 @@ import time
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
-from lab import own_disks, replica_moves, settings, write_rules
+from lab import caching, own_disks, replica_moves, settings, write_rules
 from lab.paths import LabError
 from lab.replica_moves import chaos_faults
 from lab.replica_moves.chaos_operations import Operations, Shared
@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 
 COVERS = ("storage", "node-agent/storage", "node-agent/agent/storage", "node-agent/decide", "standby", "consensus")
 FRESH = LONG = SPOILS = True
+DISK_CACHE = "writeback"
 MEMORY_MIB = 1792  # all VMs fit on one host
 SEED = int(os.environ.get("DROVER_LAB_SEED", "1"))
 SECONDS = float(os.environ.get("DROVER_LAB_SECONDS", "120"))
@@ -125,6 +126,7 @@ def check_disk(s: Scenario, operations: Operations) -> None:
     replica_moves.wait_settled(s, guest, 300)
     own_disks.wait(s, operations.disk_name, "the verification does not end", lambda disk: not disk["compared"]["under_way"], 600)
     replica_moves.wait_settled(s, guest, 60)  # also checks the verification's result
+    caching.check_enabled(s, guest.name)
     operations.wait_backups()
     replica_moves.check_records(s, guest)
 
@@ -157,6 +159,7 @@ def create_vm(s: Scenario, number: int) -> Guest:
     guest = own_disks.create_vm(s, name, number, size=name, more=replica_moves.FEW_HEARTBEATS)
     guest.writer.pause_s = 0.75  # all three may run on one emulated CPU
     replica_moves.fill(guest.host, own_disks.wait_copies(s, guest, 60)["uid"])
+    caching.check_enabled(s, guest.name)
     return guest
 
 

@@ -9,13 +9,14 @@ import os
 import time
 from typing import TYPE_CHECKING, Any
 
-from lab import net, own_disks, records
+from lab import caching, net, own_disks, records
 
 if TYPE_CHECKING:
     from lab.host import Host
     from lab.scenario import Guest, Scenario
 
 COVERS = ("storage", "node-agent/storage", "node-agent/decide", "consensus")
+DISK_CACHE = "writeback"
 HEAD_SECTORS = 516 << 11  # of a volume: DRBD's bookkeeping
 CLONE = "twin"
 
@@ -102,6 +103,7 @@ def delete_and_undelete(s: Scenario, guest: Guest, hosts: list[str], uid: str) -
 def run(s: Scenario) -> None:
     guest = own_disks.create_vm(s)
     own_disks.wait_copies(s, guest, 60)
+    caching.check_enabled(s, guest.name)
     snapshot, before = take(s, guest, "first")
     s.check(guest.writer.wait_count(5, 60), "writes don't go on after the snapshot")
     check_alike(s, guest, snapshot, before)

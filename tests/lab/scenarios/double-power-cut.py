@@ -5,16 +5,18 @@ from __future__ import annotations
 
 import time
 
-from lab import own_disks, records, scenario
+from lab import caching, own_disks, records, scenario
 
 COVERS = ("vmm/virtio/block", "vmm/storage", "storage", "node-agent/storage")
 SPOILS = True
+DISK_CACHE = "writeback"
 HELD_S = 0.7  # less than DRBD waits for a peer's disk
 
 
 def run(s: scenario.Scenario) -> None:
     guest = own_disks.create_vm(s)
     found = own_disks.wait_copies(s, guest, 60)
+    caching.check_enabled(s, guest.name)
     last = guest.host
     peer = own_disks.peer_of(s, found, last)
     guest.writer.pause_s = 0

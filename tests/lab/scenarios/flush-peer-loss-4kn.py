@@ -6,6 +6,7 @@ from lab import own_disks, scenario, write_rules
 
 COVERS = ("vmm/virtio/block", "vmm/storage", "storage", "node-agent/storage")
 FRESH = SPOILS = True
+DISK_CACHE = "writeback"
 
 
 def run(s: scenario.Scenario) -> None:

@@ -7,6 +7,7 @@ from lab import own_disks, scenario, write_rules
 
 COVERS = ("vmm/virtio/block", "vmm/storage", "storage", "node-agent/storage")
 SPOILS = True
+DISK_CACHE = "writeback"
 
 
 def run(s: scenario.Scenario) -> None:

@@ -27,6 +27,7 @@ def run(s: Scenario) -> None:
     one, two, three, new = s.lab.hosts
     one.wait_socket(API_SOCKET, 60)
     drover.command(one, "cluster", "init", "--address", one.address, "--name", one.name, "--lease-ms", str(settings.lease_ms()))
+    drover.pin_disk_cache(one)
     join(s, two)
     join(s, three)
     s.cluster = drover.Cluster(s.lab)

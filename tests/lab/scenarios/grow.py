@@ -33,6 +33,7 @@ def run(s: Scenario) -> None:
     old.lacks = LACKS
     old.power_on()  # boots while the others grow together
     one.run(f"drover cluster init --address {one.name} --lease-ms {settings.lease_ms()}", timeout=150)
+    drover.pin_disk_cache(one)
     s.cluster = drover.Cluster(s.lab)
     servers.add_storage(s, [one])
     guest = own_disks.create_vm(s)

@@ -61,6 +61,7 @@ def save(s: Scenario, guests: list[scenario.Guest]) -> dict[str, dict[str, int]]
 def new_cluster(host: Host) -> None:
     host.run(["drover", "cluster", "leave", "--force"], timeout=120)
     drover.command(host, "cluster", "init", "--address", host.address, "--name", host.name, "--lease-ms", str(settings.lease_ms()))
+    drover.pin_disk_cache(host)
 
 
 def check_order(s: Scenario, host: Host) -> None:
