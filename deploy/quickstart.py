@@ -55,7 +55,7 @@ def form(lab, whole):
 
 def create(lab):
     headline(2, "Create a VM with a stock Debian kernel. There is no shared storage: its disk has replicas on two hosts")
-    words, address = drover.create_words(VM, 1)
+    words, address = drover.create_words(VM, 1, more=f"{drover.QUICKER} nokaslr mitigations=off")
     words[words.index("--disk") + 1] = own_disks.SIZE
     show(lab.hosts[0], *words)
     status = records.wait_answer(address, 120)
