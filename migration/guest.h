@@ -57,6 +57,8 @@ struct migration_guest_ops {
     bool (*loading)(struct migration_guest *guest);
     /* Empties its write caches while it runs, and keeps them empty until dirty_stop(). True once they are. NULL: it has none. */
     bool (*caches_settle)(struct migration_guest *guest);
+    /* Begins that early, without making its writes wait. May be NULL. */
+    void (*caches_bypass)(struct migration_guest *guest);
     /*
      * The next range of a region, in bytes from its start, that begins in [from, until) and
      * may hold anything but zeros: 1, or 0 when there is none. Memory outside is not even

@@ -308,6 +308,9 @@ int source_rounds(struct migration_source *source)
     if (rv != 0) {
         return rv;
     }
+    if (source->plan.goals.deadline_ms != 0 && guest->ops->caches_bypass != NULL) {
+        guest->ops->caches_bypass(guest); /* the plan has no time for them at its end */
+    }
     for (;;) {
         struct plan_measure measure;
         struct plan_decision decision;

@@ -33,6 +33,8 @@ struct device_ops {
     bool (*io_drained)(struct device *device);
     /* What is in flight can change nothing that another host may use by now. NULL: it may. */
     bool (*io_apart)(struct device *device);
+    /* It has a write cache to drain, which io_start need not wait for. NULL: never. */
+    bool (*io_cached)(struct device *device);
     /* Goes on, and looks at all queues again. */
     void (*io_start)(struct device *device);
     /*

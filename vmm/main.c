@@ -55,6 +55,7 @@
 #include "vmm/storage/storage.h"
 #include "vmm/tpm/swtpm.h"
 #include "vmm/tpm/tpm.h"
+#include "vmm/virtio/block/block_cache.h"
 #include "vmm/virtio/block/block_front.h"
 #include "vmm/virtio/block/virtio_block.h"
 #include "vmm/virtio/net/virtio_net.h"
@@ -619,7 +620,7 @@ static int run(struct program *program)
         struct panic_status panic;
         panic_status(program->vm, &panic);
         bool bad = result < 0 || vm_failed(program->vm) || panic.ended ||
-                   !vm_quiet(program->vm);
+                   !vm_quiet(program->vm) || block_cache_bytes(vm_devices(program->vm)) != 0;
         status = bad ? EXIT_FAILURE : EXIT_SUCCESS;
     }
     if (migrate_memory_missing(program->migrate)) {

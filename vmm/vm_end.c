@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/clock.h"
 #include "vmm/kvm/kvm.h"
 #include "vmm/vm_run_state.h"
 
@@ -66,8 +67,16 @@ void vm_end_reason(struct vm *vm, char *ret_reason, size_t size)
 
 void vm_quit(struct vm *vm)
 {
+    if (!vm_quit_wanted(vm)) {
+        vm_end_state(vm)->quit_ms = clock_now_ms();
+    }
     vm_end_state(vm)->quit_wanted = true;
     vm_end(vm, false, "stopped on request");
+}
+
+uint64_t vm_quit_age_ms(const struct vm *vm)
+{
+    return clock_now_ms() - vm_end_state(vm)->quit_ms;
 }
 
 bool vm_quit_wanted(const struct vm *vm)

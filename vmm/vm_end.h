@@ -4,6 +4,7 @@
 #define DROVER_VMM_VM_END_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct vm;
 
@@ -15,7 +16,11 @@ struct vm_end_state {
     bool guest_powered_off;
     char reason[VM_REASON_SIZE];
     bool quit_wanted; /* main */
+    uint64_t quit_ms;
 };
+
+/* Since the first vm_quit(). Main. */
+uint64_t vm_quit_age_ms(const struct vm *vm);
 
 struct vm_end_state *vm_end_state(const struct vm *vm);
 

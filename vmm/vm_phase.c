@@ -31,7 +31,7 @@
 static const struct state_row phase_rows[] = {
     [VM_PHASE_STOPPED] = {"stopped", STATE_BIT(VM_PHASE_RUNNING)},
     [VM_PHASE_RUNNING] = {"running", STATE_BIT(VM_PHASE_STOPPING)},
-    [VM_PHASE_STOPPING] = {"stopping", STATE_BIT(VM_PHASE_STOPPED)},
+    [VM_PHASE_STOPPING] = {"stopping", STATE_BIT(VM_PHASE_STOPPED) | STATE_BIT(VM_PHASE_RUNNING)},
 };
 static const struct state_table phase_table = {"vm phase", phase_rows, 3};
 
@@ -89,6 +89,19 @@ bool vm_harmless(struct vm *vm)
         }
     }
     return true;
+}
+
+static bool only_caches_left(struct vm *vm)
+{
+    bool any = false;
+    for (struct device *device = vm_devices(vm); device != NULL; device = device->next) {
+        if (device->ops->io_cached != NULL && device->ops->io_cached(device)) {
+            any = true;
+        } else if (device->ops->io_drained != NULL && !device->ops->io_drained(device)) {
+            return false;
+        }
+    }
+    return any;
 }
 
 static void begin_stopping(struct vm *vm)
@@ -224,19 +237,26 @@ static void start_devices(struct vm *vm)
     }
 }
 
+/* Under lock. */
+static bool may_run_from(struct vm *vm, enum vm_phase from)
+{
+    struct vm_run_state *run = vm_run_state(vm);
+    return vm_phase_get(vm) == from && atomic_load(&run->holds) == 0 && (from == VM_PHASE_STOPPED || run->waiter_count == 0);
+}
+
 /* True if it runs now. */
-static bool try_running(struct vm *vm)
+static bool try_running(struct vm *vm, enum vm_phase from)
 {
     struct vm_run_state *run = vm_run_state(vm);
     vm_lock(vm);
-    bool may = vm_phase_get(vm) == VM_PHASE_STOPPED && atomic_load(&run->holds) == 0;
+    bool may = may_run_from(vm, from);
     vm_unlock(vm);
     if (!may) {
         return false; /* or it runs already: vm_hold_clear() */
     }
     kvm_vcpus_was_paused(vm);
     vm_lock(vm);
-    bool go = vm_phase_get(vm) == VM_PHASE_STOPPED && atomic_load(&run->holds) == 0;
+    bool go = may_run_from(vm, from);
     if (go) {
         vm_phase_run(vm);
     }
@@ -275,13 +295,15 @@ static bool sync_step(struct vm *vm)
         begin_stopping(vm);
         return true;
     case VM_PHASE_STOPPING:
-        return end_stopping(vm);
+        /* A write cache may take long or fail, so a stop that nobody wants any more does not wait for it. */
+        return end_stopping(vm) ||
+               (vm_holds(vm) == 0 && vcpus_out(vm) && only_caches_left(vm) && try_running(vm, VM_PHASE_STOPPING));
     case VM_PHASE_STOPPED:
         if (reset_take(vm)) {
             reset_run(vm); /* first: who waits for quiet must not meet half a reset */
         }
         waiters_run(vm);
-        return try_running(vm);
+        return try_running(vm, VM_PHASE_STOPPED);
     }
     return false;
 }

@@ -434,6 +434,9 @@ static void leases_read_ahead(struct control_client *client)
         }
         drover__control_message__free_unpacked(message, NULL);
     }
+    if (client->subscribed) {
+        event_send(client); /* an agent kills a silent VMM */
+    }
 }
 
 static void client_ready(void *owner, uint32_t epoll_events)

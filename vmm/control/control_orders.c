@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/tls/tls_socket.h"
 #include "migration/failure.h"
+#include "proto/cache_drain.h"
 #include "proto/reason_wire.h"
 #include "proto/unix_files.h"
 #include "proto/vmm_end.h"
@@ -33,13 +34,15 @@
 #include "vmm/virtio/virtio.h"
 #include "vmm/virtio/virtio_balloon.h"
 #include "vmm/virtio/virtio_console.h"
+#include "vmm/vm_end.h"
 
 #define US_PER_MS 1000
 
-/* A guest that has powered off counts as running until its write caches are empty, so that it keeps its lease and disks. */
+/* A VM counts as running until its write caches are empty, so that it keeps its lease and disks. A quit limits that wait. */
 static bool has_ended(struct vm *vm)
 {
-    return vm_ended(vm) && (vm_failed(vm) || vm_quit_wanted(vm) || block_cache_bytes(vm_devices(vm)) == 0);
+    return vm_ended(vm) && (vm_failed(vm) || vm_quiet(vm) || block_cache_bytes(vm_devices(vm)) == 0 ||
+                            (vm_quit_wanted(vm) && vm_quit_age_ms(vm) >= CACHE_DRAIN_MS));
 }
 
 static Drover__VmRunState run_state(struct vm *vm, struct migrate *migrate)

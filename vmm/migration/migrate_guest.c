@@ -36,6 +36,9 @@
 #define ENTRY_LOOK_US 20u
 #define NS_PER_US     UINT64_C(1000)
 
+/* New writes wait for a handover for so long at most, and are then written through. Guests time out after 30 s or more. */
+#define SETTLE_NS (10 * NS_PER_S)
+
 static struct migrate_guest *self_of(struct migration_guest *guest)
 {
     return (struct migrate_guest *)guest; /* the first member */
@@ -157,23 +160,27 @@ static int rehearse_load(struct migration_guest *guest, uint64_t *ret_us)
     return rv;
 }
 
-static void settling_set(struct migration_guest *guest, bool on)
+static void caches_bypass(struct migration_guest *guest)
 {
-    if (self_of(guest)->settling != on) {
-        self_of(guest)->settling = on;
-        block_cache_settle(vm_devices(vm_of(guest)), on);
-    }
+    self_of(guest)->bypassing = true;
+    block_cache_settle(vm_devices(vm_of(guest)), clock_now_ns());
 }
 
 static bool caches_settle(struct migration_guest *guest)
 {
-    settling_set(guest, true);
+    if (!self_of(guest)->settling) {
+        self_of(guest)->settling = true;
+        block_cache_settle(vm_devices(vm_of(guest)), clock_now_ns() + SETTLE_NS);
+    }
     return block_cache_bytes(vm_devices(vm_of(guest))) == 0;
 }
 
 static void dirty_stop(struct migration_guest *guest)
 {
-    settling_set(guest, false);
+    if (self_of(guest)->settling || self_of(guest)->bypassing) {
+        self_of(guest)->settling = self_of(guest)->bypassing = false;
+        block_cache_settle(vm_devices(vm_of(guest)), 0);
+    }
     /* The engine does so itself; a guest that stays slow would be a riddle. */
     for (unsigned i = 0; i < vm_vcpu_count(vm_of(guest)); i++) {
         (void)vm_vcpu_throttle(vm_of(guest), i, 0); /* then it was never throttled */
@@ -434,6 +441,7 @@ static const struct migration_guest_ops ops = {
     .config_save = config_save,
     .loading = loading,
     .caches_settle = caches_settle,
+    .caches_bypass = caches_bypass,
     .populated = populated,
     .given_back = given_back,
     .dirty_start = dirty_start,

@@ -20,7 +20,7 @@ struct migrate_guest {
     int quiet_fd;  /* eventfd: the VM became quiet */
     uint64_t stop_ns; /* the latest stop was ordered then */
     bool tracking;    /* the dirty log is on */
-    bool settling;    /* its write caches are kept empty */
+    bool bypassing, settling; /* its write caches are kept empty */
     int uffd;      /* of an arrival, or -1; borrowed */
     bool missing;  /* memory may be absent (migrate_missing.c) */
     bool from_snapshot; /* it arrives from files, not from another VMM */

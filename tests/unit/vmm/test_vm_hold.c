@@ -241,6 +241,29 @@ static void test_a_hold_that_comes_as_main_lets_go_counts(void **state)
     vm_fixture_free(f);
 }
 
+static bool io_cached(struct device *device)
+{
+    return true;
+}
+
+static void test_a_withdrawn_stop_does_not_wait_for_a_write_cache(void **state)
+{
+    struct vm_fixture *f = vm_fixture_running();
+    struct device_ops ops = *f->device.ops;
+    ops.io_cached = io_cached;
+    f->device.ops = &ops;
+    f->held_up = true;
+    assert_int_equal(vm_hold_set(f->vm, VM_HOLD_KEEP, on_quiet, f), 0);
+    wait_for(f, vcpu_is_out);
+    main_settles(f);
+    assert_false(f->io_runs || vm_quiet(f->vm));
+    assert_true(vm_hold_forget(f->vm, f));
+    vm_hold_clear(f->vm, VM_HOLD_KEEP);
+    assert_comes(f, runs);
+    assert_int_equal(f->quiet_count, 0);
+    vm_fixture_free(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -253,6 +276,7 @@ int main(void)
         cmocka_unit_test(test_a_vm_that_has_ended_never_runs_again),
         cmocka_unit_test(test_quiet_is_told_when_io_is_drained_and_not_before),
         cmocka_unit_test(test_a_hold_that_is_refused_holds_nothing),
+        cmocka_unit_test(test_a_withdrawn_stop_does_not_wait_for_a_write_cache),
         cmocka_unit_test(test_who_is_forgotten_is_not_told),
         cmocka_unit_test(test_a_guest_that_has_arrived_runs_before_main_hears_of_it),
         cmocka_unit_test(test_a_guest_that_has_arrived_without_a_lease_does_not_run),

@@ -28,6 +28,7 @@
 #include "vmm/vm.h"
 
 #define AGE_NS        (5 * NS_PER_S)
+#define UNFLUSHED_NS  (60 * NS_PER_S) /* longer than a file system takes for its first commit */
 #define RETRY_NS      NS_PER_S
 #define LEASE_POLL_NS (50 * NS_PER_MS)
 /* Both generations, and then one unit for each request, as its bounce buffer. */
@@ -43,6 +44,10 @@ struct block_cache {
     uint64_t next_offset; /* the sealed generation has requests up to here */
     unsigned request_count, failure_count;
     bool has_failed; /* this attempt */
+    struct {
+        uint64_t first_write_ns;
+        bool has_flushed, omits_flushes;
+    } driver;
     bool abandoned, touched;
     struct event_source *timer;
     uint8_t *memory;
@@ -67,7 +72,7 @@ static uint64_t count_bytes(const struct block_cache *cache)
 /* A SATA disk always announces flushes. */
 static bool guest_flushes(const struct virtio_block *block)
 {
-    return block->hidden ? !block->cache_off : block_guest_flushes(block);
+    return !block->cache->driver.omits_flushes && (block->hidden ? !block->cache_off : block_guest_flushes(block));
 }
 
 static bool accepts_writes(const struct virtio_block *block)
@@ -132,6 +137,7 @@ static void write_copy(struct virtio_block *block, struct block_request *request
     struct block_cache *cache = block->cache;
     struct cache_run run;
     cache->opened_ns = open_of(cache)->count == 0 ? clock_now_ns() : cache->opened_ns;
+    cache->driver.first_write_ns = cache->driver.first_write_ns != 0 ? cache->driver.first_write_ns : cache->opened_ns;
     cache->touched = true;
     request->cache.awaited_number = 0;
     for (; request->done < request->size; request->done += run.size) {
@@ -186,6 +192,10 @@ bool block_cache_takes(struct virtio_block *block, struct block_request *request
     if (cache == NULL || request->cache.has_passed) {
         return false;
     }
+    if (request->kind == BLOCK_FLUSH) {
+        cache->driver.has_flushed = true;
+        cache->driver.omits_flushes = false;
+    }
     if (request->kind == BLOCK_READ) {
         return read_takes(block, request);
     }
@@ -219,9 +229,14 @@ bool block_cache_seal(struct virtio_block *block)
         return false;
     }
     if (cache->wanted_number <= cache->sealed_number && accepts_writes(block) && virtio_running(&block->virtio) &&
-        !block_changes_holds(block) && clock_now_ns() < cache->opened_ns + AGE_NS) {
-        wake_at(cache, cache->opened_ns + AGE_NS);
-        return false;
+        !block_changes_holds(block)) {
+        if (clock_now_ns() < cache->opened_ns + AGE_NS) {
+            wake_at(cache, cache->opened_ns + AGE_NS);
+            return false;
+        }
+        /* DOS and FreeBSD's UFS never flush. Nor does a Linux that turned the cache off before it hibernated. */
+        cache->driver.omits_flushes = !cache->driver.has_flushed && cache->driver.first_write_ns != 0 &&
+                                      cache->opened_ns >= cache->driver.first_write_ns + UNFLUSHED_NS;
     }
     cache->sealed_number++;
     cache->next_offset = 0;
@@ -332,6 +347,17 @@ void block_cache_kick(struct virtio_block *block)
     }
 }
 
+void block_cache_reset(struct virtio_block *block)
+{
+    block->cache_off = false;
+    if (block_cache_is_dirty(block)) {
+        block_cache_kick(block);
+    }
+    if (block->cache != NULL) {
+        memset(&block->cache->driver, 0, sizeof(block->cache->driver));
+    }
+}
+
 static struct virtio_block *next_with_cache(struct device *devices, struct virtio_block *block)
 {
     while ((block = virtio_block_next(devices, block)) != NULL && block->cache == NULL) {
@@ -371,10 +397,10 @@ void block_cache_bypass(struct device *devices, bool on)
     }
 }
 
-void block_cache_settle(struct device *devices, bool on)
+void block_cache_settle(struct device *devices, uint64_t until_ns)
 {
     for (struct virtio_block *block = NULL; (block = next_with_cache(devices, block)) != NULL;) {
-        atomic_store(&block->cache->settle_until_ns, on ? clock_now_ns() + BLOCK_CACHE_SETTLE_MS * NS_PER_MS : 0);
+        atomic_store(&block->cache->settle_until_ns, until_ns);
         block_cache_kick(block);
     }
 }

@@ -12,17 +12,14 @@
 
 struct device;
 
-/* New writes wait for a handover for so long at most, and are then written through. Guests time out after 30 s or more. */
-#define BLOCK_CACHE_SETTLE_MS 10000u
-
 /* Enables the caches of exactly these disks. */
 void block_cache_enable(struct device *devices, char *const *paths, size_t count);
 /* Returns the number of disks whose cache is enabled, at most LIMIT_VM_DISKS. */
 size_t block_cache_paths(struct device *devices, char **ret_paths);
 /* While `on`, the caches drain and new writes bypass them: once block_cache_bytes() is 0, it stays so. */
 void block_cache_bypass(struct device *devices, bool on);
-/* The same before a handover, except that new writes wait, so that none is in flight when the guest stops. */
-void block_cache_settle(struct device *devices, bool on);
+/* The same before a handover, but new writes wait until `until_ns`, so that none is in flight at the stop. 0 ends it. */
+void block_cache_settle(struct device *devices, uint64_t until_ns);
 /* 0: every completed write is on its disk. */
 uint64_t block_cache_bytes(struct device *devices);
 

@@ -368,8 +368,7 @@ void block_io_forget(struct virtio_block *block)
         block_request_put(block, request);
     }
     block->taken_count = 0;
-    block->cache_off = false;
-    block_cache_kick(block);
+    block_cache_reset(block);
 }
 
 unsigned block_io_taken(const struct virtio_block *block,

@@ -301,6 +301,8 @@ void block_cbw_work(struct virtio_block *block, const struct block_request *requ
 int block_cache_init(struct virtio_block *block, bool enabled, struct error *err);
 int block_cache_attach(struct virtio_block *block);
 void block_cache_done(struct virtio_block *block);
+/* Forgets the driver, and keeps the data. */
+void block_cache_reset(struct virtio_block *block);
 /* True: the guest's request has ended or is waiting. False: it, or its next piece, goes to the disk. */
 bool block_cache_takes(struct virtio_block *block, struct block_request *request);
 /* Seals the open generation if that is due. True: waiting requests are pending again. */

@@ -159,7 +159,9 @@ static int save(struct device *device, struct buffer *out)
     message.cache_off = block->cache_off;
     message.serial.data = block->serial;
     message.serial.len = BLOCK_ID_SIZE;
+    pthread_mutex_lock(&block->virtio.lock); /* the cache's timer moves requests between the lists */
     message.n_taken_heads = block_io_taken(block, heads);
+    pthread_mutex_unlock(&block->virtio.lock);
     message.taken_heads = heads;
     return virtio_state_save(&block->virtio, &message.base, &message.virtio, out);
 }
@@ -355,6 +357,11 @@ static void io_stop(struct device *device)
     }
 }
 
+static bool io_cached(struct device *device)
+{
+    return block_cache_is_dirty(from_device(device));
+}
+
 static bool io_apart(struct device *device)
 {
     return from_device(device)->disk.ruled;
@@ -366,6 +373,7 @@ static const struct device_ops block_device_ops = {
     .io_stop = io_stop,
     .io_drained = virtio_io_drained,
     .io_apart = io_apart,
+    .io_cached = io_cached,
     .io_start = virtio_io_start,
     .io_thread_end = block_loop_end,
     .save = save,
@@ -381,6 +389,7 @@ static const struct device_ops hidden_device_ops = {
     .io_stop = io_stop,
     .io_drained = virtio_io_drained,
     .io_apart = io_apart,
+    .io_cached = io_cached,
     .io_start = virtio_io_start,
     .save = hidden_save,
     .load = hidden_load,

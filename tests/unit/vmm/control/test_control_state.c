@@ -23,12 +23,14 @@
 #include "vmm/virtio/virtio.h"
 #include "vmm/virtio/virtio_balloon.h"
 #include "vmm/virtio/virtio_console.h"
+#include "vmm/vm_end.h"
 
 /* A VM that is only what it says of itself. */
 struct vm {
     struct vm_config config;
     unsigned holds;
     bool quiet, harmless, ended, failed, handed_over, quit_wanted;
+    uint64_t quit_age_ms;
     uint64_t deadline_ns;
     unsigned takers;
     unsigned changes; /* the orders that it was given */
@@ -184,6 +186,11 @@ size_t block_cache_paths(struct device *devices, char **ret_paths)
 void block_cache_enable(struct device *devices, char *const *paths, size_t count)
 {
     fail_msg("no order is expected");
+}
+
+uint64_t vm_quit_age_ms(const struct vm *vm)
+{
+    return vm->quit_age_ms;
 }
 
 bool vm_quit_wanted(const struct vm *vm)
@@ -635,12 +642,13 @@ static void test_guest_that_powers_off_keeps_its_lease_until_its_cache_is_empty(
     struct control_status status;
     struct error err = {0};
     bool wait = false;
-    for (unsigned i = 0; i < 3; i++) {
-        vm.quit_wanted = i == 1;
-        cached_bytes = i < 2;
-        assert_int_equal(control_order(&vm, NULL, &request, NULL, NULL, NULL, NULL, &wait, &err), i == 0 ? 0 : DROVER_EWRONGSTATE);
+    for (unsigned i = 0; i < 4; i++) {
+        vm.quit_wanted = i == 1 || i == 2;
+        vm.quit_age_ms = i == 2 ? 60000 : 0;
+        cached_bytes = i < 3;
+        assert_int_equal(control_order(&vm, NULL, &request, NULL, NULL, NULL, NULL, &wait, &err), i < 2 ? 0 : DROVER_EWRONGSTATE);
         control_status_fill(&vm, NULL, &status);
-        assert_int_equal(status.status.run_state, i == 0 ? DROVER__VM_RUN_STATE__VM_RUN_RUNNING : DROVER__VM_RUN_STATE__VM_RUN_STOPPED);
+        assert_int_equal(status.status.run_state, i < 2 ? DROVER__VM_RUN_STATE__VM_RUN_RUNNING : DROVER__VM_RUN_STATE__VM_RUN_STOPPED);
     }
 }
 

@@ -167,7 +167,7 @@ static void test_the_guests_switch_and_a_waiting_write_migrate(void **state)
     write_sectors(f, 0, 8);
     assert_int_equal(driver_read(&f->driver, f->driver.config + WRITEBACK, 1), 1);
     driver_write(&f->driver, f->driver.config + WRITEBACK, 0, 1);
-    block_cache_settle(device, true);
+    block_cache_settle(device, UINT64_MAX);
     block_driver_request_add(f, BLOCK_DRIVER_OUT, 8, PAYLOAD, sizeof(zeros));
     fake_vm_run_ms(f->vm, 20);
     device->ops->io_stop(device);
@@ -176,7 +176,7 @@ static void test_the_guests_switch_and_a_waiting_write_migrate(void **state)
     assert_int_equal(device->ops->save(device, &saved), 0);
 
     device->ops->reset(device);
-    block_cache_settle(device, false);
+    block_cache_settle(device, 0);
     assert_int_equal(device->ops->load(device, device->ops->version, saved.data, saved.size, NULL), 0);
     device->ops->io_start(device);
     assert_int_equal(driver_read(&f->driver, f->driver.config + WRITEBACK, 1), 0);

@@ -489,7 +489,7 @@ static void disturb(void)
         cache_switch(true);
         break;
     case 7:
-        block_cache_settle(device, true);
+        block_cache_settle(device, world.now_ns + below(10) * NS_PER_S);
         break;
     case 8:
         block_cache_enable(device, NULL, 0);
@@ -506,7 +506,7 @@ static void recover(void)
     lease_set(true);
     cache_switch(false);
     block_cache_bypass(device, false);
-    block_cache_settle(device, false);
+    block_cache_settle(device, 0);
     block_cache_enable(device, &world.block->path, 1);
 }
 
@@ -569,11 +569,49 @@ static void test_each_mutation_is_found(void **state)
     }
 }
 
+/* Returns whether it was cached, after the cache has aged. */
+static bool write_and_wait(void)
+{
+    uint16_t head;
+    uint32_t written;
+    block_driver_request_add(&world.guest, BLOCK_DRIVER_OUT, 0, BLOCK_DRIVER_PAYLOAD_GPA, BLOCK_DISK_ALIGN_MAX);
+    block_io_run(world.block, 0);
+    bool cached = !cache_is_empty();
+    while (!driver_used(&world.guest.driver, 0, &head, &written)) {
+        drive_step();
+    }
+    run_until(cache_is_empty, "old writes stay in the cache");
+    world.now_ns += 60 * NS_PER_S;
+    return cached;
+}
+
+static void test_a_guest_that_never_flushes_is_written_through(void **state)
+{
+    uint16_t head;
+    uint32_t written;
+    memset(&world, 0, sizeof(world));
+    world.seed = 1;
+    guest_start();
+    assert_true(driver_start(&world.guest.driver, BLOCK_FEATURE_FLUSH, 1, 64));
+    assert_true(write_and_wait());
+    assert_true(write_and_wait());
+    assert_false(write_and_wait());
+    block_driver_request_add(&world.guest, BLOCK_DRIVER_FLUSH, 0, 0, 0);
+    block_io_run(world.block, 0);
+    assert_true(driver_used(&world.guest.driver, 0, &head, &written));
+    for (unsigned i = 0; i < 3; i++) {
+        assert_true(write_and_wait());
+    }
+    guest_crash();
+    assert_null(world.violation);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_disk_equals_the_reference),
         cmocka_unit_test(test_each_mutation_is_found),
+        cmocka_unit_test(test_a_guest_that_never_flushes_is_written_through),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
