@@ -15,6 +15,7 @@
 
 #include "base/cleanup.h"
 #include "base/netlink.h"
+#include "proto/disk_cache.h"
 
 #define ANSWER_SIZE 32768u
 
@@ -123,11 +124,13 @@ enum {
 #define LOG_EXTENTS 6433u
 
 /*
- * A resync requests at most half of max-buffers every 100 ms (drbd_rs_number_requests() in the kernel): 40 MiB/s with
+ * The peer stops receiving at max-buffers pages, so the default holds one batch of a write cache.
+ *
+ * A resync requests at most half of max-buffers every 100 ms (drbd_rs_number_requests() in the kernel): 80 MiB/s with
  * the default, 2.5 GiB/s with DRBD's maximum. The pages are allocated on demand, for each disk, so only a disk that is
  * being resynced gets more than the default.
  */
-#define BUFFERS_DEFAULT      2048u
+#define BUFFERS_DEFAULT      ((uint32_t)(DISK_CACHE_BYTES / 2 / 4096))
 #define BUFFERS_MAX          131072u
 #define BUFFERS_MEMORY_SHARE 64u
 
@@ -373,7 +376,9 @@ static void read_part(const struct nlattr *nest, struct drbd_device *device)
             device->two_writers = value[0] != 0;
         } else if (part == PART_NET && type == NET_KO_COUNT && size == sizeof(uint32_t)) {
             device->patient = mnl_attr_get_u32(field) == KO_COUNT_FILLING;
-            device->old_options = !device->patient && mnl_attr_get_u32(field) != KO_COUNT;
+            device->old_options |= !device->patient && mnl_attr_get_u32(field) != KO_COUNT;
+        } else if (part == PART_NET && type == NET_MAX_BUFFERS && size == sizeof(uint32_t)) {
+            device->old_options |= mnl_attr_get_u32(field) < BUFFERS_DEFAULT;
         } else if (part == PART_STATE && type == STATE_GENERATIONS && size >= 16) {
             uint64_t shared;
             memcpy(&shared, value + sizeof(shared), sizeof(shared));
@@ -530,8 +535,8 @@ int drbd_detach(struct drbd_control *control, uint32_t minor, bool force)
 
 uint32_t drbd_resync_buffers(uint64_t memory_pages)
 {
-    uint64_t pages = memory_pages / BUFFERS_MEMORY_SHARE;
-    return pages < BUFFERS_DEFAULT ? BUFFERS_DEFAULT : pages > BUFFERS_MAX ? BUFFERS_MAX : (uint32_t)pages;
+    uint64_t pages = BUFFERS_DEFAULT + memory_pages / BUFFERS_MEMORY_SHARE;
+    return pages > BUFFERS_MAX ? BUFFERS_MAX : (uint32_t)pages;
 }
 
 /* The settings that a live link can change. */

@@ -4,7 +4,7 @@ dropped replica never connects, and the new one is recorded as in sync only when
 from lab import own_disks, replica_moves, scenario, wrong_peer
 
 COVERS = ("storage", "node-agent/storage", "node-agent/decide", "consensus")
-DEFAULT_BUFFERS = 2048
+DEFAULT_BUFFERS = 4096
 
 
 def run(s: scenario.Scenario) -> None:

@@ -236,6 +236,7 @@ static struct netlink_request *add_device(uint32_t minor, const char *resource, 
     part = netlink_nest_start(reply, 5);
     netlink_put_string(reply, MANDATORY | 1, "secret-4711");
     netlink_put_u32(reply, MANDATORY | 13, minor == 10 ? 10 : 11 * (1 + minor % 2));
+    netlink_put_u32(reply, MANDATORY | 14, minor == 12 ? 2048 : 4096);
     netlink_put_u8(reply, MANDATORY | 24, minor % 2);
     netlink_nest_end(reply, part);
     part = netlink_nest_start(reply, 8);
@@ -272,16 +273,18 @@ static void test_devices_are_read_from_a_dump(void **state)
     drbd_control_close(&control);
 }
 
-/* Release 1c5d3d25 gave a resync the ko-count 10, and few buffers. */
+/* Release 1c5d3d25 gave a resync the ko-count 10. Release 0.2.0 has too few buffers for a write cache. */
 static void test_the_options_of_an_older_release_are_recognised(void **state)
 {
     struct drbd_control control;
     struct found found = {0};
     open_control(&control);
     (void)add_device(10, "old", &(struct drbd_address){0});
+    (void)add_device(12, "small", &(struct drbd_address){0});
     (void)add_reply(NLMSG_DONE, 2, &(int){0}, sizeof(int));
     assert_int_equal(drbd_devices(&control, on_device, &found), 0);
     assert_true(found.devices[0].old_options);
+    assert_true(found.devices[1].old_options);
     drbd_control_close(&control);
 }
 

@@ -119,9 +119,9 @@ static void test_a_configured_address_is_read_back(void **state)
 static void test_resync_buffers_follow_the_hosts_memory(void **state)
 {
     (void)state;
-    assert_int_equal(drbd_resync_buffers(PAGES_PER_GIB / 4), 2048);
-    assert_int_equal(drbd_resync_buffers(PAGES_PER_GIB), 4096);
-    assert_int_equal(drbd_resync_buffers(8 * PAGES_PER_GIB), 32768);
+    assert_int_equal(drbd_resync_buffers(PAGES_PER_GIB / 4), 4096 + 1024);
+    assert_int_equal(drbd_resync_buffers(PAGES_PER_GIB), 4096 + 4096);
+    assert_int_equal(drbd_resync_buffers(8 * PAGES_PER_GIB), 4096 + 32768);
     assert_int_equal(drbd_resync_buffers(256 * PAGES_PER_GIB), 131072);
 }
 
