@@ -5320,6 +5320,7 @@ components:
         full_unix_ms: {type: integer, format: int64, description: "Estimated time at which the pool is full; 0 if unknown or more than a year away"}
         used_bytes: {type: integer, format: int64}
         metadata_permille: {type: integer}
+        sync_write_us: {type: integer, description: "Time of one durable 4 KiB write to the slowest device; 0 if not measured. Above 500, the pool is slow"}
         seen: {type: boolean, description: "The host has reported to the leader, so `used_bytes` and `metadata_permille` are valid"}
         emptying: {type: string, description: Device that is being removed}
         emptied_percent: {type: integer}

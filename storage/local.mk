@@ -25,6 +25,7 @@ storage_libstorage_a_SOURCES = \
 	storage/lvm/pool_crypt.c storage/lvm/pool_crypt.h \
 	storage/lvm/pool_exchange.c storage/lvm/pool_exchange.h \
 	storage/lvm/pool_file.c storage/lvm/pool_file.h \
+	storage/lvm/pool_speed.c storage/lvm/pool_speed.h \
 	storage/lvm/read_ahead.c storage/lvm/read_ahead.h \
 	storage/lvm/thin_map.c storage/lvm/thin_map.h \
 	storage/lvm/thin_metadata.c storage/lvm/thin_metadata.h \
@@ -34,5 +35,6 @@ storage_libstorage_a_SOURCES = \
 	storage/pool_forecast.c storage/pool_forecast.h \
 	storage/storage_text.c storage/storage_text.h \
 	storage/tool_run.c storage/tool_run.h \
-	storage/volume.c storage/volume.h
+	storage/volume.c storage/volume.h \
+	storage/write_time.c storage/write_time.h
 storage_libstorage_a_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS)

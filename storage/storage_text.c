@@ -118,6 +118,7 @@ bool drbd_state_next(const char **at, struct drbd_state *ret_state)
             const char *differs = strstr(line, " oos:");
             if (differs != NULL) {
                 ret_state->differs_bytes = strtoull(differs + 5, NULL, 10) * 1024u;
+                ret_state->skips_flushes = strstr(line, " wo:f ") == NULL;
             }
         }
         *at = next;
@@ -131,7 +132,7 @@ bool drbd_state_same(const struct drbd_state *a, const struct drbd_state *b)
            a->copying == b->copying && a->verifying == b->verifying &&
            a->primary == b->primary && a->peer_primary == b->peer_primary &&
            a->disk == b->disk && a->peer_disk == b->peer_disk &&
-           a->suspended == b->suspended && a->differs_bytes == b->differs_bytes;
+           a->suspended == b->suspended && a->differs_bytes == b->differs_bytes && a->skips_flushes == b->skips_flushes;
 }
 
 bool drbd_state_alike(const struct drbd_state *state, bool writes)

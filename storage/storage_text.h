@@ -33,6 +33,7 @@ struct drbd_state {
     bool primary, peer_primary;
     enum drbd_disk disk, peer_disk;
     bool suspended;
+    bool skips_flushes; /* at the peer's barriers */
     uint64_t differs_bytes;
 };
 

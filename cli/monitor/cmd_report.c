@@ -80,7 +80,8 @@ static const struct cli_report_part parts[] = {
      "disks.task.kind disks.task.host disks.task.permille disks.task.error"},
     {"storage", "/storage",
      "stale storage.node storage.address storage.devices storage.size_bytes storage.given_bytes storage.used_bytes "
-     "storage.metadata_permille storage.seen storage.emptying storage.not_emptied storage.problem"},
+     "storage.metadata_permille storage.seen storage.emptying storage.not_emptied storage.problem "
+     "storage.sync_write_us"},
     {"backups", "/backups",
      "stale backups.id backups.vm backups.state backups.unix_ms backups.ended_unix_ms backups.host backups.percent "
      "backups.bytes "

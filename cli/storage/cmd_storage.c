@@ -10,6 +10,7 @@
 #include "cli/core/cli.h"
 #include "cli/storage/storage_key.h"
 #include "cli/core/table.h"
+#include "proto/disk_cache.h"
 
 #define DEVICES_SIZE 2048
 #define DAY_SIZE     32
@@ -44,10 +45,17 @@ static const char *full_text(const json_t *storage, char ret_text[DAY_SIZE])
     return ret_text + (ret_text[0] == ' ');
 }
 
+static const char *write_time_text(const json_t *storage, char ret_text[DEVICES_SIZE])
+{
+    uint64_t us = cli_number(storage, "sync_write_us");
+    (void)snprintf(ret_text, DEVICES_SIZE, "%.2f ms%s", (double)us / 1000, us > DISK_CACHE_SLOW_POOL_US ? " (slow)" : "");
+    return us != 0 ? ret_text : "-";
+}
+
 static int print_storage(const json_t *answer)
 {
     static const char *const titles[] = {"HOST",    "SIZE",    "PROVISIONED", "USED",
-                                         "DEVICES", "PROBLEM", NULL};
+                                         "DEVICES", "LATENCY", "PROBLEM", NULL};
     size_t index;
     json_t *host;
     struct table *table = table_create(titles);
@@ -64,6 +72,7 @@ static int print_storage(const json_t *answer)
                      : table_cell(table, "%s", bytes != 0 ? cli_size(bytes, size) : "-");
         }
         rv = rv != 0 ? rv : table_cell(table, "%s%s", devices_text(host, devices), encrypted_text(host));
+        rv = rv != 0 ? rv : table_cell(table, "%s", write_time_text(host, devices));
         rv = rv != 0 ? rv : table_cell(table, "%s", cli_text(host, "problem"));
     }
     if (rv == 0) {
@@ -111,6 +120,9 @@ static int show(struct cli *cli, json_t *storage)
                      cli_number(storage, "metadata_permille") / 10);
     }
     (void)printf("\n");
+    if (cli_number(storage, "sync_write_us") != 0) {
+        (void)printf("latency   %s for a durable write\n", write_time_text(storage, text));
+    }
     const char *full = full_text(storage, text);
     if (full != NULL) {
         (void)printf("full      around %s, at last week's growth rate\n", full);
@@ -196,6 +208,7 @@ static const struct cli_command commands[] = {
      "  PROVISIONED  Total size of the replicas on the host. Disks are thin-provisioned, so this total may\n"
      "               reach 1.5 times SIZE (see disk-promise in `drover cluster set --help`).\n"
      "  USED         Space in use.\n"
+     "  LATENCY      Time of one durable write to the slowest device; slow above 0.5 ms.\n"
      "\n"
      "If a host's storage is forecast to be full within a year, the date is printed below the table.\n"},
     {"show", run_show, "Show a host's storage pool",

@@ -159,6 +159,9 @@ static int check_all(struct check *check, const struct order *order)
     check_memory(check);
     check_room(check);
     check_flushes(check);
+    if (order->device_count == 0) {
+        check_pool(check);
+    }
     for (size_t i = 0; i < order->device_count; i++) {
         check_device(check, order->devices[i]);
     }

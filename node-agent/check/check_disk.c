@@ -17,6 +17,9 @@
 #include "base/file.h"
 #include "node-agent/check/check_private.h"
 #include "node-agent/metrics/spare_devices.h"
+#include "proto/disk_cache.h"
+#include "storage/lvm/pool_speed.h"
+#include "storage/write_time.h"
 
 #define PIECE          4096u
 #define FLUSHES_MAX    200u
@@ -92,10 +95,10 @@ static int measure(int fd, const void *piece, uint64_t limit_ns, struct flushes 
     return 0;
 }
 
-static void judge(struct check *check, const char *what, const char *place, const struct flushes *flushes)
+static void judge(struct check *check, const char *place, const struct flushes *flushes)
 {
     bool bad = flushes->median_ms >= BAD_MS, slow = flushes->median_ms >= SLOW_MS;
-    check_add(check, what,
+    check_add(check, "disk",
               bad    ? CHECK_BAD
               : slow ? CHECK_WEAK
                      : CHECK_GOOD,
@@ -124,7 +127,7 @@ static int open_nameless(const char *folder)
 void check_flushes(struct check *check)
 {
     char folder[LIMIT_PATH_SIZE], piece[PIECE];
-    struct flushes flushes;
+    struct flushes flushes = {0};
     struct statfs system;
     find_folder(check, folder);
     if (statfs(folder, &system) == 0 && system.f_type == TMPFS_MAGIC) {
@@ -138,11 +141,43 @@ void check_flushes(struct check *check)
     if (rv != 0) {
         check_add(check, "disk", CHECK_BAD, "cannot write to %s: %s", folder, strerror(-rv));
     } else {
-        judge(check, "disk", check->config.state_dir, &flushes);
+        judge(check, check->config.state_dir, &flushes);
     }
 }
 
-/* Whether the part that is written to has zeros alone. */
+static void judge_for_disks(struct check *check, const char *what, const char *place, uint32_t us, bool bad)
+{
+    bool slow = us > DISK_CACHE_SLOW_POOL_US;
+    check_add(
+        check, what,
+        bad    ? CHECK_BAD
+        : slow ? CHECK_WEAK
+               : CHECK_GOOD,
+        "%s takes %.2f ms for a durable write%s", place, us / 1000.0,
+        bad    ? ": too slow for VMs. The drive may be failing; use an SSD with power-loss protection"
+        : slow ? ": databases in VMs will be slow. Use SSDs with power-loss protection, or a battery-backed controller"
+               : "");
+}
+
+void check_pool(struct check *check)
+{
+    char directory[LIMIT_PATH_SIZE + 16];
+    if (check->quick || check->config.witness || check->config.no_disks) {
+        return;
+    }
+    (void)snprintf(directory, sizeof(directory), "%s/disks", check->config.state_dir);
+    uint32_t us = pool_speed_read(directory);
+    if (us != 0) {
+        judge_for_disks(check, "pool", "the storage for VM disks", us, false);
+        return;
+    }
+    find_folder(check, directory);
+    if (write_time_measure_directory(directory, &us) == 0) { /* check_flushes() reports write errors */
+        judge_for_disks(check, "pool", "a pool in a file", us, false);
+    }
+}
+
+/* Whether the device begins with zeros. */
 static bool is_blank(int fd, void *piece)
 {
     for (size_t i = 0; i < FLUSHES_MAX; i++) {
@@ -175,17 +210,17 @@ void check_device(struct check *check, const char *path)
                   errno == EBUSY ? "%s is in use: see `lsblk %s`" : "cannot open %s: see `dmesg`", path, path);
         return;
     }
-    struct flushes flushes = {0};
     if ((found != NULL && found->holds[0] != '\0') || posix_memalign(&piece, PIECE, PIECE) != 0 ||
         !is_blank(fd, piece)) {
         check_add(check, "device", CHECK_WEAK, "%s contains %s and was skipped: only an empty disk is measured", path,
                   found != NULL && found->holds[0] != '\0' ? found->holds : "data");
         return;
     }
-    int rv = measure(fd, piece, FLUSH_NS, &flushes); /* `piece` has the zeros that were read last */
+    uint32_t us = 0;
+    int rv = write_time_measure(fd, 0, &us);
     if (rv != 0) {
         check_add(check, "device", CHECK_BAD, "cannot write to %s: %s. See `dmesg`", path, strerror(-rv));
     } else {
-        judge(check, "device", path, &flushes);
+        judge_for_disks(check, "device", path, us, us >= BAD_MS * 1000);
     }
 }

@@ -49,6 +49,8 @@ void check_encryption(struct check *check);
 /* check_disk.c */
 void check_room(struct check *check);
 void check_flushes(struct check *check);
+/* Rates droverd's last measurement, or else the directory that would hold a pool in a file. */
+void check_pool(struct check *check);
 /* One that is meant for the cluster's disks. Nothing on it changes: only what is empty is written to, with the zeros that are there. */
 void check_device(struct check *check, const char *path);
 

@@ -30,6 +30,7 @@
 #define SPACE_SOON_MS 1000u /* where little is left */
 #define STATES_SIZE   (1u << 20)
 #define LOOK_AGAIN_MS 10000u
+#define MEASURE_MS    (23u * 3600u * 1000u) /* so that a daily load does not meet every measurement */
 #define OPENED_MS     5000u   /* then people are told that the pool is being checked */
 #define OVERDUE_MS    900000u /* for that check, beyond twice its last duration */
 #define RESUME_MS     5000u   /* for writes to go on */
@@ -51,6 +52,7 @@ struct disk {
     char own_address[INET6_ADDRSTRLEN], ordered_own_address[INET6_ADDRSTRLEN];
     struct resync_pace pace;
     bool pace_unset; /* DRBD may have another one */
+    bool skips_flushes; /* wanted; `state` has what DRBD does */
     char ordered_address[INET6_ADDRSTRLEN]; /* the peer of the last CONNECT; "": none in this run */
     uint64_t size_bytes, used_bytes; /* of its volume */
     struct drbd_state state;
@@ -81,6 +83,9 @@ struct disk_engine {
     bool pool_used; /* by others than disks */
     uint64_t file_pool_bytes;
     struct disk_job *pace_job;
+    struct disk_job *measure_job;
+    uint64_t measure_ms; /* of the next measurement */
+    uint32_t sync_write_us;
     bool ready, looking;
     bool look_again; /* something has changed since the one under way began */
     struct disk_job *look_job;
@@ -390,6 +395,19 @@ static void take_found(struct disk_engine *engine, const struct disk_work_result
     }
 }
 
+/* Before take_pool(). A pool change has measured the pool itself, but the disk that creates one has not. */
+static void take_write_time(struct disk_engine *engine, const struct disk_work_result *result)
+{
+    if (result->sync_write_us != 0) {
+        engine->sync_write_us = result->sync_write_us;
+    }
+    if (!engine->ready || engine->pool_busy) {
+        engine->measure_ms = result->sync_write_us != 0 ? uv_now(engine->loop) + MEASURE_MS : 0;
+    } else if (engine->pool.devices[0] == '\0' && result->pool.devices[0] != '\0') {
+        engine->measure_ms = 0;
+    }
+}
+
 static void look(struct disk_engine *engine);
 
 /* Who has changed the pool is told when what it has now is known. */
@@ -417,6 +435,7 @@ static void on_looked(void *owner, struct disk_job *job,
     engine->looking = false;
     engine->opening_ms = 0;
     engine->opening_told = false;
+    take_write_time(engine, result);
     take_pool(engine, result);
     engine->crypt = result->has_pool ? result->crypt : engine->crypt;
     listen_to(engine, result->events_group);
@@ -592,7 +611,8 @@ static void on_paced(void *owner, struct disk_job *job, const struct disk_work_r
 
 static bool needs_pace(const struct disk *disk)
 {
-    return disk->pace_unset && disk->pace.max_kib != 0 && disk->job == NULL && disk->state.configured &&
+    bool differs = disk->pace_unset || disk->skips_flushes != disk->state.skips_flushes;
+    return differs && disk->pace.max_kib != 0 && disk->job == NULL && disk->state.configured &&
            disk->state.disk > DRBD_DISK_BUSY && !disk->failing && !disk->state.suspended;
 }
 
@@ -603,7 +623,7 @@ static void fill_paces(void *owner, struct disk_work_result *result)
         struct disk *disk = engine->disks[i];
         if (needs_pace(disk)) {
             disk->pace_unset = false;
-            result->disks[result->count++] = (struct disk_found){.minor = disk->minor, .pace = disk->pace};
+            result->disks[result->count++] = (struct disk_found){.minor = disk->minor, .pace = disk->pace, .skips_flushes = disk->skips_flushes};
         }
     }
 }
@@ -640,6 +660,14 @@ void disk_engine_pace(struct disk_engine *engine, const char *uid, const struct 
     }
 }
 
+void disk_engine_skip_flushes(struct disk_engine *engine, const char *uid, bool skips)
+{
+    struct disk *disk = find(engine, uid);
+    if (disk != NULL) {
+        disk->skips_flushes = skips;
+    }
+}
+
 bool disk_engine_link(const struct disk_engine *engine, const char *uid, const char **ret_own, const char **ret_peer)
 {
     const struct disk *disk = find(engine, uid);
@@ -658,6 +686,26 @@ static bool is_working(const struct disk_engine *engine)
         works = engine->disks[i]->job != NULL;
     }
     return works;
+}
+
+static void on_measured(void *owner, struct disk_job *job, const struct disk_work_result *result)
+{
+    struct disk_engine *engine = owner;
+    (void)job;
+    engine->measure_job = NULL;
+    take_write_time(engine, result);
+    engine->ops.changed(engine->owner);
+}
+
+/* In a job of its own, so that nothing waits for it. */
+static void measure(struct disk_engine *engine, uint64_t now_ms)
+{
+    if (now_ms >= engine->measure_ms && engine->measure_job == NULL && disk_engine_ready(engine) && engine->pool.ready &&
+        !is_working(engine)) {
+        const struct disk_work work = work_of(engine, DISK_WORK_MEASURE);
+        engine->measure_ms = now_ms + MEASURE_MS;
+        (void)disk_job_start(engine->jobs, &work, NULL, on_measured, engine, &engine->measure_job);
+    }
 }
 
 /* The first I/O error below a replica is such an event: it fails the path of the lowest layer. */
@@ -683,6 +731,7 @@ static void on_tick(uv_timer_t *timer)
         now >= engine->look_ms + LOOK_AGAIN_MS) {
         look(engine);
     }
+    measure(engine, now);
     if (!engine->ready || (engine->disk_count == 0 && !engine->pool_used)) {
         return;
     }
@@ -971,6 +1020,7 @@ void disk_engine_pool(struct disk_engine *engine, struct disk_pool *ret_pool)
         .chunk_bytes = pool->chunk_bytes,
         .metadata_permille = pool->metadata_permille,
         .full_in_days = pool->full_in_days,
+        .sync_write_us = engine->sync_write_us,
         .looks = engine->space_looks,
         .devices = pool->devices,
         .emptying = engine->emptying,
@@ -1037,6 +1087,9 @@ static int change_pool(struct disk_engine *engine, enum disk_work_kind kind, con
     work.key = change->key;
     work.here = change->here;
     work.here_count = change->here_count;
+    if (engine->measure_job != NULL) { /* it holds a device open, and its result would be out of date */
+        disk_job_forget(TAKE(engine->measure_job));
+    }
     int error = disk_job_start(engine->jobs, &work, NULL, on_pool_done, engine, &unused);
     if (error == 0) {
         engine->pool_busy = true;

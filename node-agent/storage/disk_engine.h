@@ -28,10 +28,11 @@ struct disk_pool {
     uint64_t used_bytes;
     uint32_t chunk_bytes; /* 0: there is no pool yet */
     uint32_t metadata_permille;
-    uint32_t full_in_days; /* pool_forecast.h */
-    uint32_t looks;        /* counts the usage samples */
-    const char *devices;   /* separated by spaces; a file if no device was added */
-    const char *emptying;  /* the device that is being removed; "": none */
+    uint32_t full_in_days;  /* pool_forecast.h */
+    uint32_t sync_write_us; /* pool_speed.h; 0: not measured */
+    uint32_t looks;         /* counts the usage samples */
+    const char *devices;    /* separated by spaces; a file if no device was added */
+    const char *emptying;   /* the device that is being removed; "": none */
     uint32_t emptied_permille;
     const char *not_emptied; /* why the last removal failed; "": it succeeded */
     const char *dead;        /* the failed device, with model, serial number and port; "": none is known */
@@ -71,6 +72,8 @@ bool disk_engine_at(struct disk_engine *engine, size_t index, const char **ret_u
 void disk_engine_pool(struct disk_engine *engine, struct disk_pool *ret_pool);
 /* For the disk's resyncs and verifications from now on. */
 void disk_engine_pace(struct disk_engine *engine, const char *uid, const struct resync_pace *pace);
+/* barrier_flush.h. DRBD keeps its setting until the disk has a pace. */
+void disk_engine_skip_flushes(struct disk_engine *engine, const char *uid, bool skips);
 /* The IP addresses with which the disk's link was set up. False: it has no link. */
 bool disk_engine_link(const struct disk_engine *engine, const char *uid, const char **ret_own, const char **ret_peer);
 

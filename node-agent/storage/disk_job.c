@@ -70,6 +70,7 @@ static uint32_t limit_ms(const struct disk_work *work)
         return work->snapshot.step == DISK_SNAPSHOT_REMOVE ? POOL_MS : LONG_ORDER_MS;
     case DISK_WORK_SPACE:
     case DISK_WORK_PACE:
+    case DISK_WORK_MEASURE:
         break;
     }
     return ORDER_MS;

@@ -31,7 +31,8 @@ enum disk_work_kind {
     DISK_WORK_POOL_ENCRYPT,
     DISK_WORK_POOL_UNLOCK,
     DISK_WORK_SNAPSHOT,
-    DISK_WORK_PACE, /* of the disks whose `minor` and `pace` the caller has put into the result */
+    DISK_WORK_PACE,    /* of the disks whose `minor`, `pace` and `skips_flushes` the caller has put into the result */
+    DISK_WORK_MEASURE, /* pool_speed.h */
 };
 
 /* A disk with a replica on this host. */
@@ -70,6 +71,7 @@ struct disk_found {
     char peer_address[INET6_ADDRSTRLEN]; /* the same */
     char own_address[INET6_ADDRSTRLEN];
     struct resync_pace pace;
+    bool skips_flushes;
     uint64_t compare_index, compared_bytes; /* as in disk_seen */
 };
 
@@ -86,6 +88,7 @@ struct disk_work_result {
     uint32_t events_group; /* of DRBD; 0: the kernel has none yet */
     bool has_pool;         /* `pool` was filled */
     struct pool_status pool;
+    uint32_t sync_write_us;              /* LOOK, MEASURE; 0: not measured */
     struct disk_crypt_found crypt;       /* LOOK */
     bool pool_removed;                   /* POOL_ENCRYPT: it is being recreated */
     struct disk_snapshot_order snapshot; /* with its output fields set */

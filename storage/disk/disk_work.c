@@ -40,6 +40,7 @@
 #include "storage/lvm/disk_pool.h"
 #include "storage/lvm/pool_crypt.h"
 #include "storage/lvm/pool_exchange.h"
+#include "storage/lvm/pool_speed.h"
 #include "storage/pool_forecast.h"
 #include "storage/storage_text.h"
 #include "storage/tool_run.h"
@@ -879,6 +880,7 @@ static int flush_own(struct step *step)
 /*
  * The peer flushes its disk before it takes a write that began after others had completed (receive_Barrier() in the
  * kernel). So the second of two writes to the spare tail shows that all earlier ones are durable there, whoever wrote them.
+ * The peer skips that flush only while all writes have FUA (barrier_flush.h).
  */
 static int flush(struct step *step)
 {
@@ -1383,6 +1385,7 @@ static int look(const struct disk_work *work, struct disk_work_result *result)
     char path[512];
     struct drbd_control control;
     int error = disk_pool_look(work, result);
+    result->sync_write_us = pool_speed_read(work->folder);
     for (size_t i = 0; i < result->count; i++) {
         struct disk_found *disk = &result->disks[i];
         uint64_t extra = META_BYTES + SPARE_BYTES;
@@ -1632,11 +1635,34 @@ static int change_pool(const struct disk_work *work, struct disk_work_result *re
     return add ? disk_pool_add(&own, &result->error) : disk_pool_remove(&own, &result->error);
 }
 
+/* Passes on the result of a pool change. The lock keeps the pool from growing into the extents that are measured. */
+static int measure_after(const struct disk_work *work, int error)
+{
+    struct error unused;
+    CLEANUP(cleanup_fd) int lock = -1;
+    if (error == 0 && disk_pool_lock(work, &lock, &unused) == 0) {
+        pool_speed_measure(work->pool, work->folder, work->kind == DISK_WORK_POOL_ADD);
+    }
+    return error;
+}
+
+static int extend_pool(const struct disk_work *work, struct error *err)
+{
+    CLEANUP(cleanup_fd) int lock = -1;
+    int error = disk_pool_lock(work, &lock, err);
+    return error != 0 ? error : disk_pool_extend(work->pool, err);
+}
+
 static int set_paces(const struct disk_work_result *result)
 {
     struct drbd_control control;
     int error = drbd_control_open(&control);
     for (size_t i = 0; error == 0 && i < result->count; i++) {
+        struct drbd_state state;
+        bool skips = result->disks[i].skips_flushes;
+        if (disk_work_read_state(result->disks[i].minor, &state) == 0 && state.skips_flushes != skips) {
+            (void)drbd_set_barrier_flushes(&control, state.minor, !skips); /* droverd sees the result, and repeats it */
+        }
         /* A disk that was detached meanwhile gets its pace when it is attached. */
         (void)drbd_set_pace(&control, result->disks[i].minor, &result->disks[i].pace);
     }
@@ -1661,19 +1687,23 @@ static int run(const struct disk_work *work, struct disk_work_result *result)
         return 0;
     case DISK_WORK_POOL_ADD:
     case DISK_WORK_POOL_REMOVE:
-        return change_pool(work, result);
+        return measure_after(work, change_pool(work, result));
     case DISK_WORK_POOL_RECREATE:
         return disk_pool_recreate(work, &result->error);
     case DISK_WORK_POOL_ENCRYPT:
-        return disk_pool_encrypt(work, result);
+        return measure_after(work, disk_pool_encrypt(work, result));
     case DISK_WORK_POOL_UNLOCK:
         return pool_crypt_unlock(work->folder, work->key, &result->error);
     case DISK_WORK_POOL_EXTEND:
-        return disk_pool_extend(work->pool, &result->error);
+        return extend_pool(work, &result->error);
     case DISK_WORK_SNAPSHOT:
         return disk_snapshot_run(work, result);
     case DISK_WORK_PACE:
         return set_paces(result);
+    case DISK_WORK_MEASURE:
+        pool_speed_measure(work->pool, work->folder, false);
+        result->sync_write_us = pool_speed_read(work->folder);
+        return 0;
     case DISK_WORK_ORDER:
         break;
     }

@@ -68,6 +68,7 @@ enum {
     DISK_COPY_FILL = 13,
     DISK_COPY_MOST = 14,
     DISK_COPY_LEAST = 15,
+    DISK_FLUSHES = 17,
     DISK_ZEROES_GRANULARITY = 25,
 };
 enum { RESOURCE_ON_NO_DATA = 2 };
@@ -502,6 +503,23 @@ int drbd_set_pace(struct drbd_control *control, uint32_t minor, const struct res
     put_pace(&message, pace);
     netlink_nest_end(&message, part);
     return ask(control, &message);
+}
+
+static int set_flushes(struct drbd_control *control, uint32_t minor, bool flushes)
+{
+    struct netlink_request message;
+    begin(&message, control->family, COMMAND_DISK_OPTIONS, minor);
+    struct nlattr *part = netlink_nest_start(&message, PART_DISK);
+    netlink_put_u8(&message, DISK_FLUSHES, flushes);
+    netlink_nest_end(&message, part);
+    return ask(control, &message);
+}
+
+/* DRBD also stops flushing after a failed flush, and resumes only if the option changes (drbd_adm_disk_opts() in the kernel). */
+int drbd_set_barrier_flushes(struct drbd_control *control, uint32_t minor, bool flushes)
+{
+    int error = set_flushes(control, minor, false);
+    return error != 0 || !flushes ? error : set_flushes(control, minor, true);
 }
 
 int drbd_attach(struct drbd_control *control, const char *resource, uint32_t minor,

@@ -96,6 +96,11 @@ int drbd_attach(struct drbd_control *control, const char *resource, uint32_t min
                 const char *data, const char *metadata, const struct drbd_disk_settings *settings);
 /* The peer adopts all of it but `min_kib`. */
 int drbd_set_pace(struct drbd_control *control, uint32_t minor, const struct resync_pace *pace);
+/*
+ * Whether this side flushes after each group of the peer's writes, as it does after every attach. Call it only to change that.
+ * FUA and the flushes of DRBD's metadata are not affected.
+ */
+int drbd_set_barrier_flushes(struct drbd_control *control, uint32_t minor, bool flushes);
 int drbd_detach(struct drbd_control *control, uint32_t minor, bool force);
 int drbd_connect(struct drbd_control *control, const char *resource, const struct drbd_address *own,
                  const struct drbd_address *peer, const struct drbd_link_settings *settings);

@@ -9,6 +9,8 @@
  * pool-remove DEVICE
  *   disk_tool FOLDER snapshot UID slot=N size=BYTES name=UID [base=UID] [vmm=SOCKET]     with a base: from tracked changes
  *
+ * `connect` turns the barrier flushes off, as a cluster does for replicas in sync, except with `discard`, `leads` or `barrier-flushes`.
+ *
  * Prints one line of JSON. Ends with 1 when the order has failed.
  */
 #include <errno.h>
@@ -22,6 +24,8 @@
 #include "base/check.h"
 #include "base/write_through.h"
 #include "node-agent/storage/disk_engine.h"
+#include "storage/disk/disk_task.h"
+#include "storage/drbd/drbd_control.h"
 
 enum action {
     ACTION_SEEN,
@@ -42,7 +46,7 @@ struct tool {
     struct disk_snapshot *step;
     const char *const *devices;
     size_t device_count;
-    bool ordered, over;
+    bool ordered, over, barrier_flushes;
     uint64_t start_ns, wait_ns;
     int status;
 };
@@ -116,8 +120,8 @@ static void print_pool(struct tool *tool)
     struct disk_pool pool;
     disk_engine_pool(tool->engine, &pool);
     printf("{\"ready\": %s, \"size\": %" PRIu64 ", \"used\": %" PRIu64
-           ", \"metadata\": %u, \"devices\": \"%s\", \"problem\": \"%s\"}\n",
-           yes(pool.ready), pool.size_bytes, pool.used_bytes, pool.metadata_permille,
+           ", \"metadata\": %u, \"sync_write_us\": %u, \"devices\": \"%s\", \"problem\": \"%s\"}\n",
+           yes(pool.ready), pool.size_bytes, pool.used_bytes, pool.metadata_permille, pool.sync_write_us,
            pool.devices, pool.problem);
     end(tool, 0);
 }
@@ -181,6 +185,18 @@ static void take_snapshot(struct tool *tool)
     order->volumes[0] = (struct disk_snapshot_volume){.place = 1, .base_place = 1, .slot = tool->order.slot, .size_bytes = tool->order.size_bytes};
     (void)snprintf(order->volumes[0].disk_uid, sizeof(order->volumes[0].disk_uid), "%s", tool->order.uid);
     give(tool, disk_engine_snapshot(tool->engine, order, &snapshot_ops, tool, &tool->step));
+}
+
+static int skip_flushes(const struct disk_order *order)
+{
+    struct drbd_control control;
+    int error = drbd_control_open(&control);
+    error = error != 0 ? error : drbd_set_barrier_flushes(&control, DISK_MINOR_FIRST + order->slot, false);
+    drbd_control_close(&control);
+    if (error != 0) {
+        (void)fprintf(stderr, "disk_tool: cannot turn the barrier flushes off: error %d\n", error);
+    }
+    return error != 0;
 }
 
 static void on_changed(void *owner)
@@ -278,8 +294,10 @@ static int flush_often(const char *path, uint64_t seconds)
     return close(fd) == 0 ? 0 : 1;
 }
 
-static void read_options(struct disk_order *order, struct disk_snapshot_order *snapshot, int count, char **words)
+static void read_options(struct tool *tool, int count, char **words)
 {
+    struct disk_order *order = &tool->order;
+    struct disk_snapshot_order *snapshot = &tool->snapshot;
     for (int i = 0; i < count; i++) {
         char *value = strchr(words[i], '=');
         size_t length = value != NULL ? (size_t)(value - words[i]) : strlen(words[i]);
@@ -308,6 +326,8 @@ static void read_options(struct disk_order *order, struct disk_snapshot_order *s
             order->expendable = true;
         } else if (strcmp(words[i], "leads") == 0) {
             order->leads = true;
+        } else if (strcmp(words[i], "barrier-flushes") == 0) {
+            tool->barrier_flushes = true;
         } else if (strcmp(words[i], "alone") == 0) {
             order->alone = true;
         } else {
@@ -359,7 +379,7 @@ int main(int count, char **words)
             return 2;
         }
         tool.order.uid = words[3];
-        read_options(&tool.order, &tool.snapshot, count - 4, words + 4);
+        read_options(&tool, count - 4, words + 4);
     } else {
         tool.devices = (const char *const *)(words + 3);
         tool.device_count = (size_t)count - 3;
@@ -374,5 +394,6 @@ int main(int count, char **words)
     (void)uv_run(&tool.loop, UV_RUN_DEFAULT);
     disk_engine_free(tool.engine);
     CHECK(uv_loop_close(&tool.loop) == 0);
-    return tool.status;
+    bool in_sync = tool.status == 0 && tool.order.kind == DISK_ORDER_CONNECT && !tool.order.discard && !tool.order.leads;
+    return in_sync && !tool.barrier_flushes ? skip_flushes(&tool.order) : tool.status;
 }

@@ -31,6 +31,7 @@
 #include "node-agent/config/own_ips.h"
 #include "node-agent/config/own_name.h"
 #include "node-agent/decide/host/migration_budget.h"
+#include "node-agent/decide/storage/barrier_flush.h"
 #include "node-agent/decide/storage/disk_loss.h"
 #include "node-agent/decide/storage/disk_plan.h"
 #include "node-agent/decide/storage/pool_plan.h"
@@ -437,6 +438,7 @@ static bool is_told(const Drover__HostStorage *known, const Drover__HostStorage 
     return known != NULL && known->pool_bytes == storage->pool_bytes && !space_report_is_due(known, storage) &&
            strcmp(known->address, storage->address) == 0 && strcmp(known->problem, storage->problem) == 0 &&
            known->problem_code == storage->problem_code && devices_same(known, storage) &&
+           known->sync_write_us == storage->sync_write_us &&
            known->encrypted == storage->encrypted && known->locked == storage->locked &&
            known->filled_percent == storage->filled_percent && known->filled_metadata == storage->filled_metadata &&
            known->full_in_days == storage->full_in_days && known->n_held_disk_ids == storage->n_held_disk_ids &&
@@ -610,6 +612,10 @@ static bool say_storage(struct agent_disks *disks, uint64_t now_ms)
     const Drover__HostStorage *known = host != NULL ? host->storage : NULL;
     storage.encrypted = cluster_state_view(context->state)->level >= 2 && pool.encrypted;
     storage.locked = cluster_state_view(context->state)->level >= 2 && pool.locked;
+    if (cluster_state_view(context->state)->level >= 4) {
+        uint32_t known_us = known != NULL ? known->sync_write_us : 0;
+        storage.sync_write_us = pool_plan_write_time(known_us, pool.sync_write_us, known != NULL && devices_same(known, &storage));
+    }
     if (known != NULL && pool.locked) { /* nothing of it can be seen */
         storage.encrypted = known->encrypted;
         storage.devices = known->devices;
@@ -1017,6 +1023,8 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
         .patience_ms = context->timing.suspect_ms,
     };
     set_pace(disks, disk, seen.leads);
+    disk_engine_skip_flushes(disks->engine, disk->uid,
+                             barrier_flush_is_redundant(cluster_state_view(context->state), disk, &seen, view.host_id));
     disk_plan_make(context->state, disk, &seen, &view, &plan);
     wake_at(disks, plan.wake_ms);
     entry->behind_index = plan.behind_index;

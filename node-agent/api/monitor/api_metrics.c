@@ -237,6 +237,14 @@ static void add_storage(struct buffer *out, const struct api_call *call)
                                 view->hosts[i]->storage->pool_bytes);
         }
     }
+    describe(out, "drover_storage_sync_write_seconds", "Time of one durable write to the slowest device of the host's pool.");
+    for (size_t i = 0; i < view->n_hosts; i++) {
+        const Drover__HostStorage *storage = view->hosts[i]->storage;
+        if (storage != NULL && storage->sync_write_us != 0) {
+            (void)buffer_printf(out, "drover_storage_sync_write_seconds{host=\"%s\"} %.6f\n", view->hosts[i]->name,
+                                storage->sync_write_us / 1e6);
+        }
+    }
     describe(out, "drover_storage_used_bytes", "Used space of the host's storage for cluster disks.");
     for (size_t i = 0; core->backend->pool_observed != NULL && api_self_of(call).leads && i < view->n_hosts; i++) {
         const Drover__PoolStatus *pool = core->backend->pool_observed(core->owner, view->hosts[i]->host_id);

@@ -66,7 +66,7 @@ static json_t *storage_json(const struct api_call *call, const Drover__HostRecor
     }
     uint32_t days = seen != NULL ? pool->full_in_days : storage->full_in_days;
     return json_pack(
-        "{s:s, s:s, s:o, s:I, s:I, s:I, s:I, s:I, s:i, s:I, s:i, s:b, s:o, s:o, s:i, s:o, s:b, s:b, s:s}", "node",
+        "{s:s, s:s, s:o, s:I, s:I, s:I, s:I, s:I, s:i, s:I, s:i, s:b, s:o, s:o, s:i, s:o, s:b, s:b, s:s, s:I}", "node",
         host->name, "address", storage->address, "devices", devices, "size_bytes", (json_int_t)storage->pool_bytes,
         "given_bytes", (json_int_t)given_bytes(cluster_state_view(api_state(call)), host->host_id, false), "bin_bytes",
         (json_int_t)given_bytes(cluster_state_view(api_state(call)), host->host_id, true), "promise_bytes",
@@ -76,7 +76,8 @@ static json_t *storage_json(const struct api_call *call, const Drover__HostRecor
         (int)pool->metadata_permille, "seen", seen != NULL, "problem",
         json_text(host->storage == NULL ? "the host has not reported its storage yet" : problem), "emptying",
         json_text(pool->emptying), "emptied_percent", (int)pool->emptied_permille / 10, "not_emptied",
-        json_text(pool->not_emptied), "encrypted", storage->encrypted, "locked", storage->locked, "problem_kind", kind);
+        json_text(pool->not_emptied), "encrypted", storage->encrypted, "locked", storage->locked, "problem_kind", kind,
+        "sync_write_us", (json_int_t)storage->sync_write_us);
 }
 
 void api_storage_list(struct api_call *call)

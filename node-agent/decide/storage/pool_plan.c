@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node-agent/decide/storage/pool_plan.h"
 
+#include "proto/disk_cache.h"
+
 /* What is kept free: a part of the pool, and more for its fastest writers. */
 #define KEPT_PART     128u
 #define KEPT_LEAST    (64ull << 20)
@@ -95,4 +97,12 @@ void pool_plan_look(struct pool_memory *memory, const struct pool_seen *seen, si
 uint32_t pool_plan_soon(uint32_t full_in_days)
 {
     return full_in_days <= SOON_DAYS ? full_in_days : 0;
+}
+
+uint32_t pool_plan_write_time(uint32_t known_us, uint32_t measured_us, bool same_devices)
+{
+    uint32_t low = known_us < measured_us ? known_us : measured_us, high = known_us < measured_us ? measured_us : known_us;
+    bool crosses = low <= DISK_CACHE_SLOW_POOL_US && high > DISK_CACHE_SLOW_POOL_US;
+    bool is_noise = same_devices && high - low <= (crosses ? low / 4 : low);
+    return measured_us == 0 || is_noise ? known_us : measured_us;
 }

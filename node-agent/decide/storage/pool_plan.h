@@ -43,5 +43,7 @@ uint32_t pool_plan_soon(uint32_t full_in_days);
 void pool_plan_look(struct pool_memory *memory, const struct pool_seen *seen, size_t disk_count,
                     uint64_t now_ms);
 void pool_plan_disk(const struct pool_memory *memory, struct pool_disk *disk);
+/* The write time that the log should have, which ignores noise. 0 stands for none. */
+uint32_t pool_plan_write_time(uint32_t known_us, uint32_t measured_us, bool same_devices);
 
 #endif

@@ -306,6 +306,10 @@ check_PROGRAMS += tests/unit/node-agent/decide/test_move_transfer
 tests_unit_node_agent_decide_test_move_transfer_SOURCES = tests/unit/node-agent/decide/test_move_transfer.c
 tests_unit_node_agent_decide_test_move_transfer_LDADD = $(DECIDE_LIBS)
 
+check_PROGRAMS += tests/unit/node-agent/decide/test_barrier_flush
+tests_unit_node_agent_decide_test_barrier_flush_SOURCES = tests/unit/node-agent/decide/test_barrier_flush.c
+tests_unit_node_agent_decide_test_barrier_flush_LDADD = $(DECIDE_LIBS)
+
 check_PROGRAMS += tests/unit/node-agent/decide/test_resync_share
 tests_unit_node_agent_decide_test_resync_share_SOURCES = tests/unit/node-agent/decide/test_resync_share.c
 tests_unit_node_agent_decide_test_resync_share_LDADD = $(DECIDE_LIBS)

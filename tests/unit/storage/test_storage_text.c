@@ -18,7 +18,7 @@ static const char proc_drbd[] =
     "\t[>...................] sync'ed:  6.3% (62476/64680)K\n"
     "\tfinish: 0:00:52 speed: 1,100 (1,100) want: 1,800 K/sec\n"
     "10001: cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown C s-----\n"
-    "    ns:4 nr:0 dw:4 dr:0 al:9 bm:0 lo:0 pe:0 ua:0 ap:1 ep:1 wo:f oos:0\n"
+    "    ns:4 nr:0 dw:4 dr:0 al:9 bm:0 lo:0 pe:0 ua:0 ap:1 ep:1 wo:d oos:0\n"
     "10002: cs:StandAlone ro:Primary/Unknown ds:Consistent/DUnknown   s-----\n"
     "    ns:0 nr:0 dw:0 dr:0 al:8 bm:0 lo:0 pe:0 ua:0 ap:0 ep:1 wo:f oos:265984\n";
 
@@ -38,11 +38,12 @@ static void test_each_device_of_the_kernel_is_read(void **state)
     assert_int_equal(seen.disk, DRBD_DISK_INCONSISTENT);
     assert_int_equal(seen.peer_disk, DRBD_DISK_UP_TO_DATE);
     assert_int_equal(seen.differs_bytes, 62476 * 1024);
+    assert_false(seen.skips_flushes);
 
     assert_true(drbd_state_next(&at, &seen));
     assert_int_equal(seen.minor, 10001);
     assert_int_equal(seen.link, DRBD_LINK_WAITS);
-    assert_true(seen.primary && seen.suspended && !seen.copying);
+    assert_true(seen.primary && seen.suspended && !seen.copying && seen.skips_flushes);
     assert_int_equal(seen.peer_disk, DRBD_DISK_UNKNOWN);
 
     assert_true(drbd_state_next(&at, &seen));

@@ -195,6 +195,20 @@ static void flushes_leave_nothing_behind(void **state)
     assert_int_equal(system(command), 0);
 }
 
+static void a_pool_without_power_loss_protection_is_weak(void **state)
+{
+    struct check *check = *state;
+    put("/var/lib/drover/disks/write-times", "a 500 500");
+    check_pool(check);
+    assert_found(check, "good", "0.50 ms");
+    put("/var/lib/drover/disks/write-times", "a 60 60\nb 2000 2100");
+    check_pool(check);
+    assert_found(check, "weak", "power-loss protection");
+    check->config.witness = true;
+    check_pool(check);
+    assert_int_equal(json_array_size(check->found), 0);
+}
+
 static void what_is_no_disk_is_no_device(void **state)
 {
     check_device(*state, "/etc/passwd");
@@ -272,6 +286,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_bmc_that_nothing_drives_is_seen, setup, teardown),
         cmocka_unit_test_setup_teardown(slow_links_are_weak, setup, teardown),
         cmocka_unit_test_setup_teardown(flushes_leave_nothing_behind, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_pool_without_power_loss_protection_is_weak, setup, teardown),
         cmocka_unit_test_setup_teardown(what_is_no_disk_is_no_device, setup, teardown),
         cmocka_unit_test(a_firewall_that_keeps_vms_from_the_network_is_seen),
         cmocka_unit_test_setup_teardown(a_kernel_that_corrupts_disks_is_weak, setup, teardown),

@@ -202,9 +202,22 @@ static void test_an_import_or_a_deletion_is_no_trend(void **state)
     assert_int_equal(forecast((int[]){0, 100, 100, 100, 100, 90, 0}), 10);
 }
 
+static void test_noise_in_the_write_time_is_not_reported(void **state)
+{
+    assert_int_equal(pool_plan_write_time(0, 60, true), 60);
+    assert_int_equal(pool_plan_write_time(60, 0, false), 60);
+    assert_int_equal(pool_plan_write_time(60, 110, true), 60);
+    assert_int_equal(pool_plan_write_time(8000, 3000, true), 3000);
+    assert_int_equal(pool_plan_write_time(480, 530, true), 480);
+    assert_int_equal(pool_plan_write_time(480, 530, false), 530);
+    assert_int_equal(pool_plan_write_time(480, 700, true), 700);
+    assert_int_equal(pool_plan_write_time(700, 480, true), 480);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_noise_in_the_write_time_is_not_reported),
         cmocka_unit_test(test_with_room_nobody_stands),
         cmocka_unit_test(test_no_vm_pauses_without_a_warning),
         cmocka_unit_test(test_who_fills_the_pool_stands_before_it_is_full),
