@@ -94,7 +94,7 @@ def ensure() -> str:
 
 
 def _client(address: str, program: str, *words: str) -> list[str]:
-    return ["env", "LC_ALL=C", "chroot", os.path.join(ensure(), "root"), f"/bin/{program}", "--host", address, "--username", "postgres", *words]
+    return ["env", "LC_ALL=C", "chroot", "--userspec=70:70", os.path.join(ensure(), "root"), f"/bin/{program}", "--host", address, *words]
 
 
 def run(address: str, program: str, *words: str) -> subprocess.CompletedProcess[str]:
@@ -122,7 +122,7 @@ class Load:
                 self._news.notify()
 
     def wait_commits(self, count: int) -> None:
-        """For so many more. No client may have failed."""
+        """Until so many more are acknowledged."""
         with self._news:
             wanted = len(self._acknowledged) + count
             self._news.wait_for(lambda: len(self._acknowledged) >= wanted or "error" in self._said, 300 * settings.slack())
