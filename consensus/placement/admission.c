@@ -8,6 +8,8 @@
 #include "consensus/placement/placement_map.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/bridges.h"
+#include "consensus/state/record.h"
+#include "consensus/state/storage/write_cache.h"
 
 static int refuse_bridge(const Drover__HostRecord *host, const Drover__VmSpec *spec, const Drover__NicSpec *nic,
                          struct error *err)
@@ -105,4 +107,26 @@ int admission_check_change(const struct cluster_state *state, const Drover__VmRe
         return grows ? placement_loss_admit(state, &changed, err) : 0;
     }
     return placement_loss_admit_change(state, grows ? NULL : &admitted, &changed, err);
+}
+
+int admission_check_cache(const struct cluster_state *state, const Drover__VmRecord *vm, uint64_t disk_id,
+                          struct error *err)
+{
+    const Drover__ClusterState *record = cluster_state_view(state);
+    struct write_cache_supposed cached;
+    struct placement_map map;
+    write_cache_suppose_set(vm->spec, disk_id, &cached);
+    uint64_t bytes = write_cache_memory_bytes(record, &cached.spec) - write_cache_memory_bytes(record, vm->spec);
+    long at = record_host_position(record, placement_place(vm));
+    if (at < 0 || bytes == 0) {
+        return 0;
+    }
+    placement_map_init(&map, state, NULL);
+    if (map.used_bytes[at] + bytes > record->hosts[at]->memory_bytes) {
+        return error_refuse(err, DROVER_ENOCAPACITY, "host_memory_insufficient",
+                            "VM '%s{vm}' needs memory for a write cache, but host '%s{host}' has too little free: "
+                            "migrate or stop a VM there",
+                            vm->spec->name, record->hosts[at]->name);
+    }
+    return admission_check_change(state, vm, &cached.spec, false, err);
 }

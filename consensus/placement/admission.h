@@ -19,5 +19,8 @@ int admission_check_start(const struct cluster_state *state, const Drover__VmRec
 /* `vm` is the state's record of a VM that runs or is to run. Only what `spec` makes worse is refused. */
 int admission_check_change(const struct cluster_state *state, const Drover__VmRecord *vm, const Drover__VmSpec *spec,
                            bool restarts, struct error *err);
+/* Whether a disk of the VM may get a write cache. A VM without a host is checked at its start. */
+int admission_check_cache(const struct cluster_state *state, const Drover__VmRecord *vm, uint64_t disk_id,
+                          struct error *err);
 
 #endif

@@ -17,6 +17,7 @@
 #include "consensus/state/monitor/bridges.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/write_cache.h"
 #include "consensus/state/task/task_record.h"
 #include "consensus/state/vm/vm_hold.h"
 #include "proto/machine.h"
@@ -40,15 +41,21 @@ bool placement_is_flawless(const struct placement_verdict *verdict)
            verdict->grade == DROVER__HOST_GRADE__HOST_GRADE_HEALTHY;
 }
 
+/* Unlike a VMM's overhead, its write caches count against the host's hard limit. */
+static uint64_t cache_bytes(const struct placement_map *map, const Drover__VmSpec *spec)
+{
+    return spec != NULL ? write_cache_memory_bytes(cluster_state_view(map->state), spec) : 0;
+}
+
 void placement_map_take(struct placement_map *map, size_t at, const Drover__VmSpec *spec)
 {
-    map->used_bytes[at] += spec->memory_bytes;
+    map->used_bytes[at] += spec->memory_bytes + cache_bytes(map, spec);
     map->huge_bytes[at] += spec->huge_pages ? spec->memory_bytes : 0;
 }
 
 void placement_map_release(struct placement_map *map, size_t at, const Drover__VmSpec *spec)
 {
-    map->used_bytes[at] -= spec->memory_bytes;
+    map->used_bytes[at] -= spec->memory_bytes + cache_bytes(map, spec);
     map->huge_bytes[at] -= spec->huge_pages ? spec->memory_bytes : 0;
 }
 
@@ -79,7 +86,7 @@ uint64_t placement_map_spare(const struct placement_map *map, size_t at, const D
 {
     const Drover__HostRecord *host = cluster_state_view(map->state)->hosts[at];
     uint64_t budget = host->memory_budget_bytes != 0 ? host->memory_budget_bytes : host->memory_bytes;
-    uint64_t used = map->used_bytes[at] + map->overhead_bytes[at];
+    uint64_t used = map->used_bytes[at] + map->overhead_bytes[at] + cache_bytes(map, spec);
     bool huge = spec != NULL && spec->huge_pages;
     if (!huge && host->memory_budget_bytes != 0) { /* a configured reserve may include the pool already */
         used += memory_budget_idle_pool(host, map->huge_bytes[at]);
@@ -274,9 +281,10 @@ static void judge(const struct placement_map *map, const Drover__VmRecord *vm, u
     *ret_choice = (struct placement_choice){0};
     const Drover__HostRecord *owner = cluster_state_host(map->state, vm->owner_host_id);
     bool first_start = vm->strict_first_start && vm->epoch_high == 0;
+    uint64_t own_cache_bytes = cache_bytes(map, vm->spec);
     for (size_t i = 0; i < record->n_hosts && i < LIMIT_HOSTS; i++) {
         const Drover__HostRecord *host = record->hosts[i];
-        uint64_t used = map->used_bytes[i];
+        uint64_t used = map->used_bytes[i] + own_cache_bytes;
         uint64_t spare = placement_map_spare(map, i, vm->spec);
         uint64_t left = first_start ? spare : host->memory_bytes > used ? host->memory_bytes - used : 0;
         uint64_t of_kind = placement_map_of_kind(map, i, vm->spec->huge_pages);
@@ -295,7 +303,7 @@ static void judge(const struct placement_map *map, const Drover__VmRecord *vm, u
             .unlike = placement_processor_judge(record, vm, host) == PLACEMENT_PROCESSOR_RESTART ||
                       placement_map_traps(vm, host),
             .tight = host->memory_budget_bytes != 0 && spare < vm->spec->memory_bytes,
-            .in_pool = !vm->spec->huge_pages && of_kind < vm->spec->memory_bytes,
+            .in_pool = !vm->spec->huge_pages && of_kind < vm->spec->memory_bytes + own_cache_bytes,
             .grade = worn && grade == DROVER__HOST_GRADE__HOST_GRADE_HEALTHY ? DROVER__HOST_GRADE__HOST_GRADE_AVOID : grade,
         };
     }

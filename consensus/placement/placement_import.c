@@ -12,6 +12,7 @@
 #include "consensus/state/import/import_devices.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/write_cache.h"
 
 struct candidate {
     const Drover__ClusterState *record;
@@ -31,6 +32,15 @@ static bool has_replicas(const void *owner, uint64_t host_id)
     return true;
 }
 
+static Drover__VmSpec without_disks(const Drover__ClusterState *record, const Drover__VmSpec *whole)
+{
+    Drover__VmSpec spec = *whole;
+    spec.memory_bytes += spec.huge_pages ? 0 : write_cache_memory_bytes(record, whole);
+    spec.n_disks = 0;
+    spec.vars_disk_id = 0;
+    return spec;
+}
+
 /* Takes the VM's memory from the host that it would get; false: it would get none. */
 static bool reserve(struct placement_map *map, const Drover__VmRecord *vm)
 {
@@ -38,10 +48,8 @@ static bool reserve(struct placement_map *map, const Drover__VmRecord *vm)
     const struct placement_view view = {.usable = has_replicas, .owner = &candidate};
     struct placement_choice choice;
     /* Placement refuses disks that are still being imported: the view judges their replicas instead. */
-    Drover__VmSpec spec = *vm->spec;
+    Drover__VmSpec spec = without_disks(candidate.record, vm->spec);
     Drover__VmRecord diskless = *vm;
-    spec.n_disks = 0;
-    spec.vars_disk_id = 0;
     diskless.spec = &spec;
     map->view = &view;
     placement_map_judge(map, &diskless, 0, &choice);
@@ -71,10 +79,8 @@ static bool is_ahead(const Drover__ImportRecord *other, const Drover__VmRecord *
 /* The switchover itself is never refused, because the source is off by then. */
 static int check_admission(const struct cluster_state *state, const Drover__VmRecord *vm, struct error *err)
 {
-    Drover__VmSpec spec = *vm->spec;
+    Drover__VmSpec spec = without_disks(cluster_state_view(state), vm->spec);
     Drover__VmRecord diskless = *vm;
-    spec.n_disks = 0;
-    spec.vars_disk_id = 0;
     diskless.spec = &spec;
     return admission_check_start(state, &diskless, err);
 }

@@ -22,7 +22,7 @@
     "name,container,memory,cpus,next_memory,next_cpus,cpu_weight,cpu_quota,cpu_affinity,ha,ha_priority,start_order,"   \
     "ready_port,stop_timeout,apart_from,together_with,hosts,not_hosts,description,tags,no_backup,no_snapshots,"        \
     "no_balance,no_standby,protected,ssh_keys,user,dns,dns_search,instance_id,machine," CONTAINER_ONLY_OPTIONS
-#define DISK_OPTIONS "path,disk,size,image,copies,mount,readonly,no_backup,format,place,sector"
+#define DISK_OPTIONS "path,disk,size,image,copies,cache,mount,readonly,no_backup,format,place,sector"
 #define NIC_OPTIONS  "bridge,mac,vlan,mtu,any_mac,cluster_ports,ip,gateway,ip6,gateway6,place"
 
 /* A value that only spells out the default, such as screen=off, asks for nothing. */

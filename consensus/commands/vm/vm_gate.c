@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/storage/apply_disk_vm.h"
 #include "consensus/commands/vm/vm_changed.h"
 #include "consensus/commands/vm/vm_copy.h"
 #include "consensus/commands/vm/vm_description.h"
@@ -16,6 +17,7 @@
 #include "consensus/state/cluster_state_private.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/write_cache.h"
 #include "consensus/state/vm/spec_conflicts.h"
 
 /* ---- before a handler uses a specification ---- */
@@ -122,6 +124,14 @@ int vm_gate_recheck(const struct apply_step *step, const Drover__VmRecord *vm, c
     return spec_conflicts_check(step->record, step->state_index, vm->vm_id, spec, err);
 }
 
+int vm_gate_check_cache(struct apply_step *step, const Drover__DiskRecord *disk)
+{
+    const struct cluster_state state = state_of(step);
+    const Drover__VmRecord *vm = cluster_state_vm(&state, disk->vm_id);
+    struct error err = {0};
+    return vm != NULL ? refuse_unless_passed(step, admission_check_cache(&state, vm, disk->disk_id, &err), &err) : 0;
+}
+
 /* ---- after each handler ---- */
 
 /* All other commands report facts, or carry out what has passed the gate. */
@@ -175,10 +185,15 @@ static int admit(struct apply_step *step, const Drover__VmRecord *before, const 
     if (!is_to_run(vm) || vm_copy_fails_over(step->command)) {
         return 0;
     }
+    struct write_cache_supposed cached;
     if (before == NULL || (before->owner_host_id == 0 && !is_to_run(before))) {
-        rv = admission_check_start(&state, vm, &err);
+        Drover__VmRecord started = *vm;
+        apply_disk_vm_suppose_caches(step, vm->spec, &cached);
+        started.spec = &cached.spec;
+        rv = admission_check_start(&state, &started, &err);
     } else if (changed || (vm->next_start != NULL && before->next_start == NULL)) {
-        rv = admission_check_change(&state, before, target_spec(vm), vm->next_start != NULL, &err);
+        apply_disk_vm_suppose_caches(step, target_spec(vm), &cached);
+        rv = admission_check_change(&state, before, &cached.spec, vm->next_start != NULL, &err);
     }
     return refuse_unless_passed(step, rv, &err);
 }

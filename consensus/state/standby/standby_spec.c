@@ -55,6 +55,7 @@ static int clean_disks(const Drover__StandbyVersion *offer, Drover__VmSpec *spec
         record_clear_string(&disk->disk);
         record_clear_string(&disk->key_file);
         record_clear_string(&disk->image);
+        record_clear_string(&disk->cache);
         disk->disk_id = disk->since_epoch = disk->size = 0;
         disk->leaves = false;
         rv = disk->cdrom ? 0 : record_set_string(&disk->format, "raw");

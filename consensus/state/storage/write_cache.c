@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/check.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_location.h"
@@ -61,13 +62,16 @@ static const Drover__VmRecord *writer_of(const Drover__ClusterState *record, con
     return NULL;
 }
 
+static bool is_slow(const Drover__HostRecord *host)
+{
+    return host->storage != NULL && host->storage->sync_write_us > DISK_CACHE_SLOW_POOL_US;
+}
+
 static const Drover__HostRecord *slow_host(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
 {
     for (size_t i = 0; i < disk_host_count(disk); i++) {
         long at = record_host_position(record, disk_host_id(disk, i));
-        const Drover__HostStorage *storage = at >= 0 ? record->hosts[at]->storage : NULL;
-        if (storage != NULL && storage->sync_write_us > DISK_CACHE_SLOW_POOL_US &&
-            !disk_location_at(disk, i).removing) {
+        if (at >= 0 && is_slow(record->hosts[at]) && !disk_location_at(disk, i).removing) {
             return record->hosts[at];
         }
     }
@@ -82,13 +86,16 @@ bool write_cache_is_possible(const Drover__ClusterState *record, const Drover__D
            (next == NULL || next->vars_disk_id != disk->disk_id);
 }
 
+static bool choose(const Drover__ClusterState *record, Drover__DiskCacheMode mode, bool slow)
+{
+    Drover__DiskCacheMode chosen = mode != WRITE_CACHE_MODE(AUTO) ? mode : record->disk_cache;
+    return record->level >= WRITE_CACHE_LEVEL &&
+           (chosen == WRITE_CACHE_MODE(AUTO) ? slow : chosen == WRITE_CACHE_MODE(WRITEBACK));
+}
+
 bool write_cache_choose(const Drover__ClusterState *record, const Drover__DiskRecord *disk, Drover__DiskCacheMode mode)
 {
-    if (record->level < WRITE_CACHE_LEVEL) {
-        return false;
-    }
-    Drover__DiskCacheMode chosen = mode != WRITE_CACHE_MODE(AUTO) ? mode : record->disk_cache;
-    return chosen == WRITE_CACHE_MODE(AUTO) ? slow_host(record, disk) != NULL : chosen == WRITE_CACHE_MODE(WRITEBACK);
+    return choose(record, mode, slow_host(record, disk) != NULL);
 }
 
 const Drover__HostRecord *write_cache_advice(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
@@ -108,7 +115,8 @@ uint64_t write_cache_memory_bytes(const Drover__ClusterState *record, const Drov
 {
     uint64_t bytes = 0;
     for (size_t i = 0; i < spec->n_disks; i++) {
-        bytes += write_cache_is_wanted(record, spec->disks[i]) ? DISK_CACHE_MEMORY_BYTES : 0;
+        const Drover__DiskSpec *disk = spec->disks[i];
+        bytes += disk->cache[0] != '\0' || write_cache_is_wanted(record, disk) ? DISK_CACHE_MEMORY_BYTES : 0;
     }
     return bytes;
 }
@@ -117,4 +125,49 @@ bool write_cache_may_be_dirty(const Drover__ClusterState *record, const Drover__
 {
     const Drover__VmRecord *vm = disk->writeback ? writer_of(record, disk) : NULL;
     return vm != NULL && vm->owner_host_id != 0;
+}
+
+static void suppose_none(const Drover__VmSpec *spec, struct write_cache_supposed *supposed)
+{
+    CHECK(spec->n_disks <= LIMIT_VM_DISKS);
+    supposed->spec = *spec;
+    supposed->spec.disks = supposed->list;
+    for (size_t i = 0; i < spec->n_disks; i++) {
+        supposed->disks[i] = *spec->disks[i];
+        supposed->list[i] = &supposed->disks[i];
+    }
+}
+
+/* In the state, DiskSpec.cache is always empty. */
+static void suppose(Drover__DiskSpec *disk)
+{
+    if (!disk->readonly) {
+        disk->cache = (char *)(uintptr_t)write_cache_mode_name(WRITE_CACHE_MODE(WRITEBACK));
+    }
+}
+
+void write_cache_suppose_set(const Drover__VmSpec *spec, uint64_t disk_id, struct write_cache_supposed *ret_supposed)
+{
+    suppose_none(spec, ret_supposed);
+    for (size_t i = 0; i < spec->n_disks; i++) {
+        if (spec->disks[i]->disk_id == disk_id) {
+            suppose(&ret_supposed->disks[i]);
+        }
+    }
+}
+
+void write_cache_suppose_new(const Drover__ClusterState *record, const Drover__VmSpec *spec,
+                             Drover__DiskCreate *const *orders, size_t count, struct write_cache_supposed *ret_supposed)
+{
+    bool slow = false;
+    for (size_t i = 0; i < record->n_hosts; i++) {
+        slow |= is_slow(record->hosts[i]);
+    }
+    suppose_none(spec, ret_supposed);
+    for (size_t i = 0; i < count && !spec->container; i++) {
+        uint32_t position = orders[i]->vm_disk;
+        if (position != 0 && position <= spec->n_disks && choose(record, orders[i]->cache, slow)) {
+            suppose(&ret_supposed->disks[position - 1]);
+        }
+    }
 }

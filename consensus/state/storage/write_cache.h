@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/limits.h"
 #include "proto/cluster.pb-c.h"
 
 #define WRITE_CACHE_LEVEL      4u
@@ -26,9 +27,21 @@ const Drover__HostRecord *write_cache_advice(const Drover__ClusterState *record,
 
 /* The VMM is to cache this disk of its VM. */
 bool write_cache_is_wanted(const Drover__ClusterState *record, const Drover__DiskSpec *spec);
-/* What the VM's caches take of its host's memory. */
+/* What the VM's caches take of its host's memory, including the supposed ones. */
 uint64_t write_cache_memory_bytes(const Drover__ClusterState *record, const Drover__VmSpec *spec);
 /* A VMM may hold writes to the disk that have not reached its replicas. */
 bool write_cache_may_be_dirty(const Drover__ClusterState *record, const Drover__DiskRecord *disk);
+
+/* For admission: a specification with caches that the state does not have yet. It borrows from the original. */
+struct write_cache_supposed {
+    Drover__VmSpec spec;
+    Drover__DiskSpec disks[LIMIT_VM_DISKS], *list[LIMIT_VM_DISKS];
+};
+
+void write_cache_suppose_set(const Drover__VmSpec *spec, uint64_t disk_id, struct write_cache_supposed *ret_supposed);
+/* The hosts of these disks are not chosen yet, so any slow pool counts. */
+void write_cache_suppose_new(const Drover__ClusterState *record, const Drover__VmSpec *spec,
+                             Drover__DiskCreate *const *orders, size_t count,
+                             struct write_cache_supposed *ret_supposed);
 
 #endif
