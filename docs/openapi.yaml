@@ -1868,6 +1868,7 @@ paths:
                 size: {$ref: "#/components/schemas/SizeInput"}
                 copies: {type: integer, minimum: 0, maximum: 2, default: 0, description: "Number of replicas. 0 means two, or one if only one host has storage"}
                 hosts: {type: string, example: "n1,n2", description: Hosts for the replicas. Any others are chosen by free space}
+                cache: {type: string, enum: [auto, writeback, writethrough], default: auto, description: "`auto` chooses once, by the cluster setting `disk_cache`"}
                 receive: {type: boolean, default: false, description: The disk's data will be uploaded. No VM can start on the disk until the upload is complete}
                 container: {type: boolean, default: false, description: The disk is for a container. Containers and VMs cannot use each other's disks}
       responses:
@@ -1922,6 +1923,29 @@ paths:
               required: [size]
               properties:
                 size: {$ref: "#/components/schemas/SizeInput"}
+      responses:
+        "200": {$ref: "#/components/responses/Disk"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+  /disks/{name}/set:
+    parameters: [{$ref: "#/components/parameters/Name"}]
+    post:
+      operationId: setDisk
+      x-role: operator
+      x-by-right: true
+      summary: Change the cache mode of a disk
+      description: The disk's VM can keep running.
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [cache]
+              properties:
+                cache: {type: string, enum: [auto, writeback, writethrough], description: "`auto` chooses once, by the cluster setting `disk_cache`"}
       responses:
         "200": {$ref: "#/components/responses/Disk"}
         4XX: {$ref: "#/components/responses/Error"}
@@ -4902,7 +4926,7 @@ components:
         machine:
           type: integer
           minimum: 0
-          maximum: 4
+          maximum: 5
           x-default: 0
           description: >-
             machine version (the set of virtual devices), from the next start. 0: unchanged, or the newest for a new VM
@@ -5079,6 +5103,13 @@ components:
                 x-default: 0
                 description: >-
                   number of replicas of a new disk, each on a different host. 0: two, if two hosts have disk storage
+              cache:
+                type: string
+                enum: ["", auto, writeback, writethrough]
+                x-default: ""
+                description: >-
+                  with writeback, a replicated disk caches writes until the guest flushes them. Only for a new disk:
+                  `drover disk set` changes an existing one. Left out: the cluster setting disk-cache
               readonly: {type: boolean, x-default: false, description: "read-only for the guest"}
               direct: {type: boolean, x-default: false, description: "bypass the host's page cache"}
               format:
@@ -5339,6 +5370,11 @@ components:
         state: {type: string, enum: [making, importing, restoring, ready, degraded, failed, lost, removing], description: "See [disk states](reference/states.md#disk-states)"}
         replica_move: {$ref: "#/components/schemas/ReplicaMove"}
         container: {type: boolean, description: Only a container can use the disk}
+        cache: {type: string, enum: [writeback, writethrough], description: The configured cache mode}
+        cache_active: {type: boolean, nullable: true, description: "The running VM has the cache, whether or not its guest uses it. Null without a report from the VM"}
+        cache_possible: {type: boolean, description: "False for container disks and UEFI variable stores, and until an update has enabled write caches"}
+        cache_advised: {type: boolean, description: "The disk writes through to slow storage, and `writeback` would be faster"}
+        cache_note: {type: string, description: "That advice, or why an older VMM has no cache"}
         make_before_break: {type: boolean, description: "A replica that is moved stays in sync until its successor is nearly complete. False while a host runs an older release, or if the pool that would send the data is nearly full"}
         reason: {type: string, description: Why the disk is not ready}
         vm: {type: string, nullable: true}
@@ -5719,6 +5755,7 @@ components:
         heal_minutes: {type: integer, minimum: 1, maximum: 10080, description: "Time that a host must be offline before its replicas are rebuilt on other hosts; 5 by default, or 30 while a host runs an older release"}
         fill_mib_per_second: {type: integer, minimum: 0, maximum: 1024, description: "Bandwidth limit for all resyncs of a host; 0 to use the bandwidth that guests leave free"}
         disk_promise_percent: {type: integer, minimum: 100, maximum: 1000, description: "Overcommit limit: total provisioned disk size as a percentage of a host's storage; 150 by default"}
+        disk_cache: {type: string, enum: [auto, writeback, writethrough], description: "Cache mode of new disks. The default, `auto`, is `writeback` if the pool of a replica is slow"}
         snapshots: {type: string, enum: [hourly, nightly, "off"], description: "Schedule of automatic VM snapshots; `nightly` by default"}
         backup_minute: {type: integer, minimum: 0, maximum: 1439, description: "Minute of the day at which the five-hour backup window opens; 0 (midnight) by default"}
         backup_days: {type: integer, minimum: 1, maximum: 366, description: "Retention: number of daily backups to keep for each VM; 7 by default"}

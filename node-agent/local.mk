@@ -168,6 +168,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/api/import/import_reason.c node-agent/api/import/import_reason.h \
 	node-agent/api/json/json_passwords.c node-agent/api/json/json_passwords.h \
 	node-agent/api/json/json_reader.c node-agent/api/json/json_reader.h \
+	node-agent/api/json/json_cache.c node-agent/api/json/json_cache.h \
 	node-agent/api/json/json_encryption.c node-agent/api/json/json_encryption.h \
 	node-agent/api/json/json_standby.c node-agent/api/json/json_standby.h \
 	node-agent/api/json/json_alert.c node-agent/api/json/json_alert.h \
@@ -258,6 +259,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/host/host_discs.c \
 	node-agent/decide/host/host_disks.c \
 	node-agent/decide/host/host_bandwidth.c \
+	node-agent/decide/host/host_caches.c \
 	node-agent/decide/host/host_migration.c \
 	node-agent/decide/host/migration_budget.c node-agent/decide/host/migration_budget.h \
 	node-agent/decide/host/migration_route.c node-agent/decide/host/migration_route.h \

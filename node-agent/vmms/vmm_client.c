@@ -15,6 +15,7 @@
 #include "base/limits.h"
 #include "node-agent/vmms/frame_link.h"
 #include "node-agent/vmms/vmm_folder.h"
+#include "proto/cache_drain.h"
 #include "proto/move_link.h"
 #include "proto/unix_files.h"
 
@@ -46,6 +47,7 @@ struct vmm_client {
     uint64_t next_request_id;
     uint64_t retry_at_ms;
     unsigned retry_ms;
+    unsigned drain_ms; /* by which a reply may be late */
     unsigned pending_count;
     struct pending pending[PENDING_MAX]; /* oldest first: replies come in order */
     const struct vmm_client_ops *ops;
@@ -175,7 +177,7 @@ static void send_request(struct vmm_client *client, const Drover__ControlRequest
     copy.epoch = client->epoch;
     struct pending pending = {
         .request_id = copy.request_id,
-        .deadline_ms = clock_now_ms() + ORDER_TIMEOUT_MS,
+        .deadline_ms = clock_now_ms() + ORDER_TIMEOUT_MS + client->drain_ms,
         .internal = internal,
         .quit = copy.order_case == DROVER__CONTROL_REQUEST__ORDER_QUIT,
     };
@@ -191,7 +193,7 @@ static void send_request(struct vmm_client *client, const Drover__ControlRequest
         pending.error = -ENOTCONN; /* this one must be told: it was not heard */
     }
     if (client->pending_count == PENDING_MAX) {
-        /* It has not answered 64 orders in 5 s: the oldest counts as failed, and drops
+        /* It has not answered 64 orders in time: the oldest counts as failed, and drops
          * out unheard. */
         free(pending_take(client, 0).text);
     }
@@ -231,6 +233,7 @@ static bool take_status(struct vmm_client *client, const Drover__VmStatus *statu
     if (status->vm_id != client->vm_id || status->epoch != client->epoch) {
         return false;
     }
+    client->drain_ms = cache_drain_ms(status);
     client->ops->status(client->owner, status);
     return true;
 }

@@ -18,6 +18,7 @@
 #include "node-agent/vmms/container_launch.h"
 #include "node-agent/vmms/vmm_client.h"
 #include "node-agent/vmms/vmm_supervisor_internal.h"
+#include "proto/cache_drain.h"
 #include "proto/unix_files.h"
 
 #define QUIT_MS          10000 /* how long a VMM may take to end after a quit */
@@ -277,7 +278,10 @@ void vmm_supervisor_order_with(struct vmm_supervisor *supervisor, uint64_t vm_id
     bool must_end = quit && !request->quit->unless_arrived;
     if (must_end && (vmm->kill_at_ms == 0 || vmm->state == VMM_STATE_STARTING)) {
         vmm->quits = true;
-        vmm_kill_in(vmm, QUIT_MS, "it did not exit within 10 s of the quit command");
+        unsigned drain_ms = cache_drain_ms(vmm->status);
+        vmm_kill_in(vmm, QUIT_MS + drain_ms,
+                    drain_ms != 0 ? "it did not empty its write caches and exit within 30 s of the quit command"
+                                  : "it did not exit within 10 s of the quit command");
     }
     if (request->order_case == DROVER__CONTROL_REQUEST__ORDER_POWER_BUTTON) {
         vmm_guest_shutdown(vmm);

@@ -23,6 +23,7 @@
 #include "consensus/commands/storage/move_source.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/replica_move.h"
+#include "consensus/state/storage/write_cache.h"
 #include "node-agent/agent/cluster/agent_time.h"
 #include "node-agent/agent/core/agent_peers.h"
 #include "node-agent/agent/core/agent_turn.h"
@@ -367,17 +368,29 @@ static void start_repair(struct agent_disks *disks, struct entry *entry, const D
     }
 }
 
+static size_t count_caches(const struct agent_disks *disks)
+{
+    const Drover__ClusterState *record = cluster_state_view(disks->context->state);
+    size_t count = 0;
+    for (size_t i = 0; i < disks->entry_count; i++) {
+        const Drover__DiskRecord *disk = disk_find(record, disks->entries[i].disk_id);
+        count += disk != NULL && write_cache_may_be_dirty(record, disk);
+    }
+    return count;
+}
+
 /* How full the pool is, and which disks may grow no more. */
 static size_t look_at_space(struct agent_disks *disks, const struct disk_pool *pool, uint64_t now_ms,
                             uint64_t ret_held_ids[HELD_MAX])
 {
-    const struct pool_seen seen = {pool->size_bytes, pool->used_bytes, pool->metadata_permille};
     bool looked = pool->looks != disks->space_looks;
     size_t count = 0;
     if (disks->entry_count == 0) {
         disks->space = (struct pool_memory){0}; /* nobody looks at a pool without disks */
     }
     if (looked) {
+        const struct pool_seen seen = {pool->size_bytes, pool->used_bytes, pool->metadata_permille, pool->chunk_bytes,
+                                       count_caches(disks)};
         disks->space_looks = pool->looks;
         pool_plan_look(&disks->space, &seen, disks->entry_count, now_ms);
     }

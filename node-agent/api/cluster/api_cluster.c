@@ -16,6 +16,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/import/import.h"
 #include "consensus/state/storage/snapshot.h"
+#include "consensus/state/storage/write_cache.h"
 #include "consensus/state/vm/migration_defaults.h"
 #include "consensus/state/vm/named_hosts.h"
 #include "fencing/timing.h"
@@ -45,6 +46,7 @@
 #define SETTING_FILL   "fill_mib_per_second"
 #define SETTING_PROMISE "disk_promise_percent"
 #define SETTING_IMPORTS "import_copies"
+#define SETTING_CACHE "disk_cache"
 #define SETTING_STRICT    "strict"
 #define SETTING_FACTOR "second_factor"
 #define SETTING_ENCRYPT "encrypt_replication"
@@ -111,6 +113,7 @@ static json_t *json_settings(const Drover__ClusterState *view)
         settings, json_pack("{s:s, s:i, s:s}", "migration_transport", view->migration_transport != 0 ? "auto" : "tcp",
                             "migration_downtime_ms", (int)migration_defaults_downtime_ms(view), "migration_postcopy",
                             view->migration_postcopy != 0 ? "auto" : "never"));
+    (void)json_object_set_new(settings, SETTING_CACHE, json_string(write_cache_mode_name(view->disk_cache)));
     return settings;
 }
 
@@ -279,6 +282,20 @@ static void set_word(struct api_call *call, Drover__ClusterSetting setting, cons
     api_propose(call, &command, api_settings_answer);
 }
 
+static void set_disk_cache(struct api_call *call)
+{
+    const char *word = json_string_value(json_object_get(call->body, SETTING_CACHE));
+    Drover__DiskCacheMode mode = WRITE_CACHE_MODE(AUTO);
+    Drover__Command command = DROVER__COMMAND__INIT;
+    Drover__ClusterSet order = DROVER__CLUSTER_SET__INIT;
+    order.setting = DROVER__CLUSTER_SETTING__CLUSTER_SETTING_DISK_CACHE;
+    /* Any other value is refused when it is applied. */
+    order.value = word != NULL && write_cache_mode_parse(word, &mode) ? (uint64_t)mode : UINT64_MAX;
+    command.what_case = DROVER__COMMAND__WHAT_CLUSTER_SET;
+    command.cluster_set = &order;
+    api_propose(call, &command, api_settings_answer);
+}
+
 /* Each comes alone. */
 static const struct {
     const char *name;
@@ -349,6 +366,10 @@ void api_cluster_set(struct api_call *call)
     }
     if (json_object_get(call->body, "migration_postcopy") != NULL) {
         set_word(call, DROVER__CLUSTER_SETTING__CLUSTER_SETTING_MIGRATION_POSTCOPY, "migration_postcopy", postcopy_words, WORDS(postcopy_words)); /* alone */
+        return;
+    }
+    if (json_object_get(call->body, SETTING_CACHE) != NULL) {
+        set_disk_cache(call); /* alone */
         return;
     }
     if (json_object_get(call->body, SETTING_FACTOR) != NULL) {

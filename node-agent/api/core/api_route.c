@@ -164,6 +164,8 @@ static const struct api_route routes[] = {
     {"DELETE", "disks/@", api_disk_delete, .role = OPERATOR, .repeat = api_disk_deleted, .audit = "disk.delete"},
     {"POST", "disks/@/grow", api_disk_grow, .role = OPERATOR, .scope = API_SCOPE_DISK, .repeat = api_disk_answer,
      .audit = "disk.resize"},
+    {"POST", "disks/@/set", api_disk_set, .role = OPERATOR, .scope = API_SCOPE_DISK, .repeat = api_disk_answer,
+     .audit = "disk.set"},
     {"POST", "disks/@/move", api_disk_move, .role = OPERATOR, .repeat = api_disk_answer, .audit = "disk.move"},
     {"POST", "disks/@/copies", api_disk_copies, .role = OPERATOR, .repeat = api_disk_answer, .audit = "disk.replicas"},
     {"POST", "disks/@/use", api_disk_use, .role = ADMIN, .repeat = api_disk_answer, .audit = "disk.choose-replica"},

@@ -493,6 +493,7 @@ static void tell_disks(json_t *object, const Drover__VmSpec *spec, const struct 
             spec->disks[i]->disk_id != 0 ? disk_find(cluster_state_view(state), spec->disks[i]->disk_id) : NULL;
         char size[JSON_SIZE_TEXT_SIZE];
         (void)json_object_del(shown, "copies");
+        (void)json_object_del(shown, "cache");
         if (disk == NULL) {
             (void)json_object_del(shown, "disk");
             (void)json_object_del(shown, "size");

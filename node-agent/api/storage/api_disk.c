@@ -19,6 +19,7 @@
 #include "node-agent/api/core/api_list.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_shared.h"
+#include "node-agent/api/json/json_cache.h"
 #include "node-agent/api/json/json_lost.h"
 #include "node-agent/api/json/json_move.h"
 #include "node-agent/api/json/json_reader.h"
@@ -196,6 +197,8 @@ static json_t *disk_json(const struct api_call *call, const Drover__DiskRecord *
                      (json_int_t)disk->created_unix_ms, "uid", disk->uid, "compared", compared, "task",
                      task_json(call, disk), "replica_move", json_move(disk, state), "make_before_break",
                      replica_change_can_move(state, disk, vm), "container", disk->container);
+    const Drover__VmStatus *status = vm != NULL ? api_vm_seen(call, vm).status : NULL;
+    (void)json_object_update_new(object, json_cache_of_disk(cluster_state_view(state), disk, vm, status));
     return json_lost_add_disk(object, cluster_state_view(state), disk);
 }
 
@@ -371,7 +374,9 @@ void api_disk_create(struct api_call *call)
     const char *hosts = json_reader_text(&reader, "hosts", "");
     order.receive = json_reader_bool(&reader, "receive", false);
     order.container = json_reader_bool(&reader, "container", false);
-    if (json_reader_end(&reader) != 0 || !read_hosts(call, hosts, host_ids, &order.n_host_ids, &err)) {
+    const char *cache = json_reader_text(&reader, "cache", "auto");
+    if (json_reader_end(&reader) != 0 || json_cache_read_mode(cache, &order.cache, &err) != 0 ||
+        !read_hosts(call, hosts, host_ids, &order.n_host_ids, &err)) {
         api_fail_err(call, &err);
         return;
     }
@@ -461,6 +466,25 @@ void api_disk_grow(struct api_call *call)
     command.what_case = DROVER__COMMAND__WHAT_DISK_GROW;
     command.disk_grow = &order;
     api_propose(call, &command, api_disk_answer);
+}
+
+void api_disk_set(struct api_call *call)
+{
+    struct error err = {0};
+    struct json_reader reader;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    Drover__DiskSet order = DROVER__DISK_SET__INIT;
+    api_reader_init(&reader, call, &err);
+    json_reader_require(&reader, "cache");
+    const char *cache = json_reader_text(&reader, "cache", "");
+    if (json_reader_end(&reader) != 0 || json_cache_read_mode(cache, &order.cache, &err) != 0) {
+        api_fail_err(call, &err);
+    } else if (named(call) != NULL) {
+        order.disk_id = call->subject_id;
+        command.what_case = DROVER__COMMAND__WHAT_DISK_SET;
+        command.disk_set = &order;
+        api_propose(call, &command, api_disk_answer);
+    }
 }
 
 /* ---- where its copies are ---------------------------------------------------------- */

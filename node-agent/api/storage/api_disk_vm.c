@@ -9,7 +9,9 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/write_cache.h"
 #include "node-agent/api/core/api_call.h"
+#include "node-agent/api/json/json_cache.h"
 #include "node-agent/api/json/json_reader.h"
 #include "node-agent/api/storage/api_disk.h"
 
@@ -100,18 +102,45 @@ static int add_new(struct api_new_disks *new_disks, uint32_t vm_disk, uint64_t s
     return rv != 0 ? rv : set_device(path, order->uid);
 }
 
+/* The mode belongs to the disk, so it leaves the specification here. `record` is NULL for a new disk or a path. */
+static int take_cache(const Drover__DiskRecord *record, Drover__DiskSpec *disk, Drover__DiskCacheMode *ret_mode,
+                      struct error *err)
+{
+    int rv = json_cache_read_mode(disk->cache[0] != '\0' ? disk->cache : "auto", ret_mode, err);
+    record_clear_string(&disk->cache);
+    if (rv != 0 || *ret_mode == WRITE_CACHE_MODE(AUTO)) {
+        return rv;
+    }
+    if (record != NULL && *ret_mode != write_cache_mode_of(record)) {
+        return error_refuse_field(err, DROVER_EBADINPUT, "disk_cache_differs", "disks[].cache",
+                                  "disk '%s{disk}' has cache=%s: change it with 'drover disk set %s --cache %s'",
+                                  record->name, write_cache_mode_name(write_cache_mode_of(record)), record->name,
+                                  write_cache_mode_name(*ret_mode));
+    }
+    if (disk->cdrom || (record == NULL && disk->disk[0] == '\0' && disk->path[0] != '\0')) {
+        return error_refuse_field(err, DROVER_EBADINPUT, "disk_cache_needs_replicas", "disks[].cache",
+                                  "only a replicated disk has a cache mode: omit cache for a path or a CD-ROM drive");
+    }
+    return 0;
+}
+
 static int take(const struct api_call *call, const Drover__VmRecord *vm, Drover__VmSpec *spec,
                 size_t index, struct api_new_disks *new_disks, struct error *err)
 {
     const Drover__ClusterState *view = cluster_state_view(api_state(call));
     Drover__DiskSpec *disk = spec->disks[index];
+    Drover__DiskCacheMode cache = WRITE_CACHE_MODE(AUTO);
     if (disk->cdrom && disk->path[0] == '\0') {
-        return 0; /* an empty drive */
+        return take_cache(NULL, disk, &cache, err); /* an empty drive */
     }
     const Drover__DiskRecord *record = disk->disk[0] != '\0' ? disk_find_name(view, disk->disk)
                                        : disk->path[0] != '\0'
                                            ? find_device(view, disk->path)
                                            : had_before(view, vm, spec, index);
+    int rv = take_cache(record, disk, &cache, err);
+    if (rv != 0) {
+        return rv;
+    }
     if (record != NULL) {
         return take_existing(record, disk, err);
     }
@@ -143,8 +172,9 @@ static int take(const struct api_call *call, const Drover__VmRecord *vm, Drover_
         record_set_string(&disk->image, spec->disks[0]->image) != 0) {
         return -ENOMEM;
     }
-    int rv = add_new(new_disks, (uint32_t)index + 1, disk->size, disk->copies, &disk->path);
+    rv = add_new(new_disks, (uint32_t)index + 1, disk->size, disk->copies, &disk->path);
     new_disks->orders[new_disks->count - 1].image = disk->image; /* only packed from */
+    new_disks->orders[new_disks->count - 1].cache = cache;
     return rv;
 }
 

@@ -25,7 +25,7 @@
     "ssh_keys,user,user_data,watchdog,heartbeat,init,env"
 #define OWN_OF_NIC "boot,next_boot"
 /* Which disk it is, is judged by is_same_disk(). */
-#define OWN_OF_DISK "boot,next_boot,path,disk,size,answers"
+#define OWN_OF_DISK "boot,next_boot,path,disk,size,cache,answers"
 
 static const char *first_foreign(const void *is, const void *wanted, struct spec_table table, const char *own)
 {

@@ -18,6 +18,7 @@
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/vm/vm_handlers.h"
+#include "proto/cache_drain.h"
 
 /* Where a VM's answer may name other VMs. */
 static void hide_others(const struct api_call *call, json_t *vm)
@@ -174,6 +175,7 @@ static bool awaits_release(struct api_call *call, const Drover__VmRecord *vm)
         return false;
     }
     uint64_t now_ms = clock_now_ms(), until_ms = api_wait_began_ms(call, now_ms) + KILL_WAIT_MS;
+    until_ms += cache_drain_ms(api_vm_seen(call, vm).status);
     if (now_ms < until_ms) {
         api_wait(call, until_ms);
     }

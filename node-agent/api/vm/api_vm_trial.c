@@ -6,6 +6,8 @@
 #include "consensus/commands/cluster_state_apply.h"
 #include "consensus/commands/command.h"
 #include "consensus/placement/admission.h"
+#include "consensus/state/cluster_state.h"
+#include "consensus/state/storage/write_cache.h"
 #include "node-agent/api/auth/api_permissions.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/storage/api_disk.h"
@@ -56,7 +58,10 @@ json_t *api_vm_trial_refusal(const struct api_call *call, const struct api_vm_tr
     int rv = trial->changes ? try_change(call, trial, &err) : 0;
     if (rv == 0 && trial->starts && trial->vm != NULL && trial->vm->owner_host_id == 0) {
         Drover__VmRecord changed = *trial->vm;
-        changed.spec = trial->spec;
+        struct write_cache_supposed cached;
+        write_cache_suppose_new(cluster_state_view(api_state(call)), trial->spec, trial->new_disks->list,
+                                trial->new_disks->count, &cached);
+        changed.spec = &cached.spec;
         changed.wanted = DROVER__VM_WANTED__VM_WANTED_RUNNING;
         rv = admission_check_start(api_state(call), &changed, &err);
     }

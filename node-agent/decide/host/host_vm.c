@@ -14,6 +14,7 @@
 #include "consensus/state/vm/stop_timeout.h"
 #include "consensus/state/vm/vm_hold.h"
 #include "node-agent/decide/host/host_core_private.h"
+#include "proto/cache_drain.h"
 
 /* A lease that did not reach its VMM is sent again after this part of its time. */
 #define LEASE_AGAIN 20u
@@ -130,6 +131,7 @@ static bool end_if_silent(struct host_core *core, struct host_vm *vm, struct hos
     if (patience_ms < SILENT_MS_MIN) {
         patience_ms = SILENT_MS_MIN;
     }
+    patience_ms += cache_drain_ms(vmm->status);
     if (vmm->unheard < SILENT_ORDERS || now_ms - vmm->unheard_ms < patience_ms) {
         return false;
     }
@@ -452,6 +454,7 @@ static void steer(struct host_core *core, struct host_vm *vm, struct host_vmm *v
         host_pool_full_reconcile(core, vm, vmm, record, now_ms);
         host_discs_reconcile(core, vm, vmm, record, now_ms);
         host_devices_reconcile(core, vm, vmm, record, now_ms);
+        host_caches_reconcile(core, vm, vmm, record, now_ms);
         order_balloon(core, vm, vmm, record, now_ms);
         if (!record->spec->container) {
             order_measure(core, vm, vmm, now_ms);

@@ -10,6 +10,8 @@
 /* From a look at the pool until VMs stand; at most this part of the pool is kept for it. */
 #define TAKES_MS      3000u
 #define GROWTH_PART   8u
+/* At most this part is kept for write caches, so that a tiny pool stays usable. */
+#define CACHES_PART 8u
 /* The pool refuses writes for good when its metadata are full. */
 #define METADATA_TIGHT 950u
 #define METADATA_ROOM  930u
@@ -37,10 +39,19 @@ static uint64_t growth_bytes(const struct pool_memory *memory, const struct pool
     return bytes < most ? bytes : most;
 }
 
+/* A VM that is paused empties its write caches, and each line may allocate a chunk. */
+static uint64_t cached_bytes(const struct pool_seen *seen)
+{
+    uint64_t bytes = (uint64_t)seen->cache_count * DISK_CACHE_LINES * seen->chunk_bytes;
+    uint64_t most = seen->size_bytes / CACHES_PART;
+    return bytes < most ? bytes : most;
+}
+
 static void judge(struct pool_memory *memory, const struct pool_seen *seen, uint64_t now_ms)
 {
     uint64_t kept = kept_bytes(seen);
-    uint64_t free = seen->size_bytes > seen->used_bytes ? seen->size_bytes - seen->used_bytes : 0;
+    uint64_t taken = seen->used_bytes + cached_bytes(seen);
+    uint64_t free = seen->size_bytes > taken ? seen->size_bytes - taken : 0;
     if (!memory->tight) {
         bool low = free < kept + growth_bytes(memory, seen, now_ms);
         memory->tight = low || seen->metadata_permille >= METADATA_TIGHT;

@@ -16,6 +16,8 @@
 struct pool_seen {
     uint64_t size_bytes, used_bytes;
     uint32_t metadata_permille;
+    uint32_t chunk_bytes;
+    size_t cache_count; /* of its disks whose VMM, on any host, may have a dirty write cache */
 };
 
 /* One disk with a copy in the pool: begins as zeros. */

@@ -1,12 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Disks of the cluster's in the API, alone and with VMs. */
+#include "consensus/placement/failover.h"
+#include "consensus/placement/placement.h"
 #include "consensus/placement/preflight.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/cluster_state_private.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_copy.h"
+#include "consensus/state/storage/write_cache.h"
 #include "node-agent/api/auth/api_access.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_shared.h"
+#include "proto/disk_cache.h"
 #include "tests/unit/node-agent/api/api_fixture.h"
 
 static void apply(struct fixture *f, Drover__Command *command)
@@ -301,6 +306,8 @@ static void test_a_right_reaches_the_disks_of_its_vm_only(void **state)
     json_t *missing = json_incref(ask(f, "GET", "/disks/none", NULL, 404));
     assert_true(json_equal(ask(f, "GET", "/disks/db", NULL, 404), missing));
     assert_true(json_equal(ask(f, "POST", "/disks/spare/grow", "{\"size\":\"3G\"}", 404), missing));
+    assert_true(json_equal(ask(f, "POST", "/disks/spare/set", "{\"cache\":\"writeback\"}", 404), missing));
+    (void)ask(f, "POST", "/disks/web/set", "{\"cache\":\"writeback\"}", 200);
     json_decref(missing);
     for (size_t i = 0; i < sizeof(foreign) / sizeof(foreign[0]); i++) {
         (void)ask(f, "POST", "/vms/web/compare", foreign[i], 403);
@@ -760,6 +767,178 @@ static void test_a_pool_check_is_a_failure_only_when_overdue(void **state)
     assert_int_equal(count_kind(f, "/cluster", "alerts", "storage_failed"), 1);
 }
 
+static void set_pool_us(struct fixture *f, uint64_t host_id, uint32_t us)
+{
+    cluster_state_host(f->backend.state, host_id)->storage->sync_write_us = us;
+}
+
+static void assert_new_cache(struct fixture *f, const char *hosts, const char *asked, const char *expected)
+{
+    char body[160];
+    (void)snprintf(body, sizeof(body), "{\"name\":\"d%zu\",\"size\":\"1G\",\"hosts\":\"%s\",\"cache\":\"%s\"}",
+                   cluster_state_view(f->backend.state)->n_disks, hosts, asked);
+    assert_string_equal(text_of(ask(f, "POST", "/disks", body, 201), "cache"), expected);
+}
+
+static void assert_refusal(struct fixture *f, const char *reason)
+{
+    assert_string_equal(text_of(json_object_get(f->body, "error"), "reason"), reason);
+}
+
+static void test_a_new_disk_caches_by_request_then_setting_then_pools(void **state)
+{
+    struct fixture *f = *state;
+    set_pool_us(f, 2, DISK_CACHE_SLOW_POOL_US);
+    set_pool_us(f, 3, DISK_CACHE_SLOW_POOL_US + 1);
+    assert_new_cache(f, "n1,n2", "auto", "writethrough");
+    assert_new_cache(f, "n1,n3", "auto", "writeback");
+    assert_new_cache(f, "n3,n1", "auto", "writeback");
+    (void)ask(f, "PUT", "/cluster/settings", "{\"disk_cache\":\"writethrough\"}", 200);
+    assert_string_equal(text_of(f->body, "disk_cache"), "writethrough");
+    assert_new_cache(f, "n1,n3", "auto", "writethrough");
+    assert_new_cache(f, "n1,n2", "writeback", "writeback");
+    (void)ask(f, "PUT", "/cluster/settings", "{\"disk_cache\":\"writeback\"}", 200);
+    assert_new_cache(f, "n1,n2", "auto", "writeback");
+    assert_new_cache(f, "n1,n3", "writethrough", "writethrough");
+    assert_string_equal(text_of(ask(f, "GET", "/disks/d0", NULL, 200), "cache"), "writethrough");
+    (void)ask(f, "PUT", "/cluster/settings", "{\"disk_cache\":\"none\"}", 400);
+    (void)ask(f, "POST", "/disks/d0/set", "{\"cache\":\"none\"}", 400);
+    assert_refusal(f, "disk_cache_invalid");
+}
+
+static void test_no_disk_caches_below_its_level(void **state)
+{
+    struct fixture *f = *state;
+    set_pool_us(f, 1, 8000);
+    f->backend.state->record->level = WRITE_CACHE_LEVEL - 1;
+    assert_new_cache(f, "n1,n2", "auto", "writethrough");
+    (void)ask(f, "POST", "/disks/d0/set", "{\"cache\":\"writeback\"}", 409);
+    (void)ask(f, "POST", "/vms", VM_WITH("web", "{\"size\":\"1G\",\"cache\":\"writeback\"}"), 409);
+    (void)ask(f, "PUT", "/cluster/settings", "{\"disk_cache\":\"writeback\"}", 409);
+}
+
+static void test_uefi_stores_and_containers_never_cache(void **state)
+{
+    struct fixture *f = *state;
+    (void)ask(f, "PUT", "/cluster/settings", "{\"disk_cache\":\"writeback\"}", 200);
+    (void)ask(f, "POST", "/vms", "{\"name\":\"web\",\"memory\":\"1G\",\"firmware\":\"uefi\",\"disks\":[{\"size\":\"4G\"}]}", 201);
+    assert_string_equal(text_of(ask(f, "GET", "/disks/web", NULL, 200), "cache"), "writeback");
+    assert_string_equal(text_of(ask(f, "GET", "/disks/web-uefi", NULL, 200), "cache"), "writethrough");
+    (void)ask(f, "POST", "/disks/web-uefi/set", "{\"cache\":\"writeback\"}", 400);
+    assert_refusal(f, "disk_cache_unsupported");
+    (void)ask(f, "POST", "/disks", "{\"name\":\"ct\",\"size\":\"1G\",\"container\":true,\"cache\":\"writeback\"}", 400);
+    assert_refusal(f, "disk_cache_unsupported");
+    (void)ask(f, "POST", "/disks", "{\"name\":\"ct\",\"size\":\"1G\",\"container\":true}", 201);
+    assert_string_equal(text_of(f->body, "cache"), "writethrough");
+    assert_string_equal(text_of(ask(f, "POST", "/disks/ct/set", "{\"cache\":\"auto\"}", 200), "cache"), "writethrough");
+}
+
+static void test_a_specification_sets_only_a_new_disks_cache(void **state)
+{
+    struct fixture *f = *state;
+    (void)ask(f, "POST", "/vms", VM_WITH("web", "{\"size\":\"1G\",\"cache\":\"writeback\"}"), 201);
+    const Drover__ClusterState *record = cluster_state_view(f->backend.state);
+    assert_true(record->disks[0]->writeback);
+    assert_false(write_cache_may_be_dirty(record, record->disks[0]));
+    assert_string_equal(record->vms[0]->spec->disks[0]->cache, "");
+    (void)ask(f, "POST", "/vms/web/compare", VM_WITH("web", "{\"size\":\"1G\",\"cache\":\"writeback\"}"), 200);
+    assert_int_equal(json_array_size(json_object_get(f->body, "changes")), 0);
+    (void)ask(f, "PUT", "/vms/web", VM_WITH("web", "{\"size\":\"1G\",\"cache\":\"writethrough\"}"), 400);
+    assert_refusal(f, "disk_cache_differs");
+    (void)ask(f, "POST", "/vms", VM_WITH("db", "{\"path\":\"/srv/a\",\"cache\":\"writeback\"}"), 400);
+    assert_refusal(f, "disk_cache_needs_replicas");
+}
+
+static void test_a_clone_on_a_slow_pool_caches(void **state)
+{
+    struct fixture *f = *state;
+    run_web(f);
+    (void)take_monday(f);
+    set_pool_us(f, 1, 8000);
+    (void)ask(f, "POST", "/disks/web/clone", "{\"name\":\"new\",\"snapshot\":\"monday\"}", 201);
+    assert_string_equal(text_of(f->body, "cache"), "writeback");
+}
+
+static void test_a_cache_is_advised_and_active_only_when_reported(void **state)
+{
+    struct fixture *f = *state;
+    Drover__VmStatus status = DROVER__VM_STATUS__INIT;
+    run_web(f);
+    assert_true(json_is_false(json_object_get(ask(f, "GET", "/disks/web", NULL, 200), "cache_advised")));
+    set_pool_us(f, 2, 8000);
+    assert_true(json_is_true(json_object_get(ask(f, "GET", "/disks/web", NULL, 200), "cache_advised")));
+    assert_non_null(strstr(text_of(f->body, "cache_note"), "drover disk set web --cache writeback"));
+    (void)ask(f, "POST", "/disks/web/set", "{\"cache\":\"auto\"}", 200);
+    assert_true(json_is_false(json_object_get(f->body, "cache_advised")));
+    assert_true(json_is_null(json_object_get(f->body, "cache_active")));
+    const Drover__ClusterState *record = cluster_state_view(f->backend.state);
+    assert_true(write_cache_may_be_dirty(record, record->disks[0]));
+    status.epoch = record->vms[0]->epoch;
+    status.cached_disks = &record->vms[0]->spec->disks[0]->path;
+    f->backend.status = &status;
+    for (unsigned current = 0; current < 2; current++) {
+        status.has_write_caches = current != 0;
+        status.n_cached_disks = current;
+        (void)ask(f, "GET", "/disks/web", NULL, 200);
+        assert_int_equal(json_is_true(json_object_get(f->body, "cache_active")), current);
+        assert_int_equal(text_of(f->body, "cache_note")[0] == '\0', current);
+    }
+    f->backend.status = NULL;
+}
+
+static bool any_host(const void *owner, uint64_t host_id)
+{
+    (void)owner;
+    return host_id != 0;
+}
+
+static size_t count_stranded(struct fixture *f)
+{
+    static struct failover_forecast forecast;
+    const struct placement_view view = {.usable = any_host};
+    assert_int_equal(failover_forecast(f->backend.state, &view, 1, &forecast), 0);
+    return forecast.stranded_count;
+}
+
+static void test_a_cache_needs_memory_on_its_host_and_for_a_failover(void **state)
+{
+    const uint64_t needed_bytes = (UINT64_C(1) << 30) + DISK_CACHE_MEMORY_BYTES;
+    struct fixture *f = *state;
+    uint64_t spare_bytes[LIMIT_HOSTS];
+    run_web(f);
+    (void)ask(f, "PUT", "/cluster/settings", "{\"strict\":true}", 200);
+    Drover__HostRecord **hosts = f->backend.state->record->hosts;
+    hosts[0]->memory_bytes = hosts[1]->memory_bytes = needed_bytes - 1;
+    for (size_t i = 0; i < 2; i++) {
+        (void)ask(f, "POST", "/disks/web/set", "{\"cache\":\"writeback\"}", 409);
+        assert_refusal(f, i == 0 ? "host_memory_insufficient" : "failover_capacity_insufficient");
+        hosts[i]->memory_bytes++;
+    }
+    (void)ask(f, "POST", "/disks/web/set", "{\"cache\":\"writeback\"}", 200);
+    placement_spare(f->backend.state, spare_bytes);
+    assert_int_equal(spare_bytes[0], 0);
+    assert_int_equal(count_stranded(f), 0);
+    f->backend.state->record->hosts[1]->memory_bytes--;
+    assert_int_equal(count_stranded(f), 1);
+    (void)ask(f, "POST", "/disks/web/set", "{\"cache\":\"writethrough\"}", 200);
+    assert_int_equal(count_stranded(f), 0);
+}
+
+static void test_strict_admission_counts_the_caches_of_new_disks(void **state)
+{
+    static const char spec[] = "{\"name\":\"web\",\"memory\":\"1G\",\"kernel\":\"/k\",\"disks\":[{\"size\":\"1G\"}]}";
+    struct fixture *f = *state;
+    (void)ask(f, "PUT", "/cluster/settings", "{\"strict\":true}", 200);
+    for (size_t i = 1; i < 3; i++) {
+        f->backend.state->record->hosts[i]->memory_bytes = UINT64_C(1) << 30;
+    }
+    set_pool_us(f, 1, 8000);
+    (void)ask(f, "POST", "/vms", spec, 409);
+    assert_refusal(f, "failover_capacity_insufficient");
+    set_pool_us(f, 1, 50);
+    (void)ask(f, "POST", "/vms", spec, 201);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -794,6 +973,14 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_new_vm_with_a_uefi_image_stores_its_tpm, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_lost_block_is_shown_until_it_is_replaced, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_replaced_replica_is_kept_until_it_is_released, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_a_new_disk_caches_by_request_then_setting_then_pools, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_no_disk_caches_below_its_level, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_uefi_stores_and_containers_never_cache, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_a_specification_sets_only_a_new_disks_cache, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_a_clone_on_a_slow_pool_caches, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_a_cache_is_advised_and_active_only_when_reported, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_a_cache_needs_memory_on_its_host_and_for_a_failover, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_strict_admission_counts_the_caches_of_new_disks, setup_storage, teardown),
     };
     return cmocka_run_group_tests_name("api_disk", tests, NULL, NULL);
 }

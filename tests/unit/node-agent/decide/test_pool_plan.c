@@ -2,6 +2,7 @@
 /* When a host's pool of disks is about to be full, and whose VMs stand still then. */
 #include "node-agent/decide/storage/pool_plan.h"
 
+#include "proto/disk_cache.h"
 #include "storage/pool_forecast.h"
 #include "tests/unit/support/unit.h"
 
@@ -214,6 +215,31 @@ static void test_noise_in_the_write_time_is_not_reported(void **state)
     assert_int_equal(pool_plan_write_time(700, 480, true), 480);
 }
 
+static void test_paused_vms_can_empty_their_caches(void **state)
+{
+    (void)state;
+    for (uint32_t chunk_bytes = 65536; chunk_bytes <= MIB; chunk_bytes *= 2) {
+        struct world world = begin(80 * GIB);
+        world.seen.chunk_bytes = chunk_bytes;
+        world.seen.cache_count = 20;
+        while (!world.disks[0].held) {
+            change(&world, 0, (int64_t)MIB);
+        }
+        change(&world, 0, (int64_t)(world.seen.cache_count * DISK_CACHE_LINES * chunk_bytes));
+        assert_in_range(world.seen.used_bytes, 99 * GIB, 100 * GIB - 400 * MIB);
+        assert_true(world.disks[0].held);
+    }
+}
+
+static void test_caches_leave_a_small_pool_usable(void **state)
+{
+    (void)state;
+    struct world world = {
+        .seen = {.size_bytes = 256 * MIB, .used_bytes = 200 * MIB, .chunk_bytes = 65536, .cache_count = 8}};
+    look(&world);
+    assert_false(world.memory.tight);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -225,6 +251,8 @@ int main(void)
         cmocka_unit_test(test_slow_writers_stand_too_before_it_is_full),
         cmocka_unit_test(test_a_little_room_is_no_reason_to_go_on),
         cmocka_unit_test(test_a_device_more_lets_them_go_on),
+        cmocka_unit_test(test_paused_vms_can_empty_their_caches),
+        cmocka_unit_test(test_caches_leave_a_small_pool_usable),
         cmocka_unit_test(test_full_metadata_stop_writers_as_well),
         cmocka_unit_test(test_warnings_come_by_steps_and_go_later),
         cmocka_unit_test(test_a_pool_that_is_full_within_two_weeks_is_told),

@@ -5,7 +5,7 @@
  * "mute" never listens, "slow" listens late and shows until then that it goes on, "hangs"
  * does not end on a quit, "liar" reports another epoch, "garbage" answers with noise,
  * "frozen" is frozen, "off" and "quit" leave only an end record, "old-off" and "old-quit" only
- * the last log line of release 1c5d3d25; any other name behaves.
+ * the last log line of release 1c5d3d25, "drains" needs 11 s for its cache at a quit; any other name behaves.
  */
 #include <pthread.h>
 #include <signal.h>
@@ -54,6 +54,7 @@ static void fill_status(const struct fake *fake, Drover__VmStatus *status)
     status->epoch = fake->epoch + (strcmp(fake->name, "liar") == 0 ? 1 : 0);
     status->run_state = fake->run_state;
     status->pid = getpid();
+    status->cached_bytes = strcmp(fake->name, "drains") == 0 ? 4096 : 0;
     status->lease_deadline_ns = fake->ha ? 1 : 0;
     if (fake->incoming != NULL) {
         status->incoming_uri = (char *)"tcp:127.0.0.1:49152";
@@ -81,6 +82,9 @@ static bool serve_request(struct fake *fake, const Drover__ControlRequest *reque
     Drover__ControlReply reply = DROVER__CONTROL_REPLY__INIT;
     Drover__VmStatus status = DROVER__VM_STATUS__INIT;
     bool quit = request->order_case == DROVER__CONTROL_REQUEST__ORDER_QUIT;
+    if (quit && strcmp(fake->name, "drains") == 0) {
+        (void)sleep(11);
+    }
     if (quit && strcmp(fake->name, "hangs") == 0) {
         return true;
     }

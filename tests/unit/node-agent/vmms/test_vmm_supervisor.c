@@ -411,6 +411,17 @@ static void test_vmm_that_does_not_end_on_a_quit_is_killed(void **state)
     assert_non_null(strstr(f->seen.reason, "did not exit within 10 s"));
 }
 
+static void test_vmm_may_empty_its_caches_after_a_quit(void **state)
+{
+    struct fixture *f = *state;
+    start(f, "drains", false);
+    run_until(f, &f->seen.status_count, 1);
+    order(f, DROVER__CONTROL_REQUEST__ORDER_QUIT);
+    run_until(f, &f->seen.gone_count, 1);
+    assert_null(strstr(f->seen.reason, "killed"));
+    assert_int_equal(f->seen.failed_count, 0);
+}
+
 static void test_vmm_whose_start_goes_on_is_waited_for(void **state)
 {
     struct fixture *f = *state;
@@ -559,6 +570,7 @@ int main(void)
         CASE(test_incoming_vmm_tells_where_it_waits),
         CASE(test_order_to_no_vmm_fails_later),
         CASE(test_vmm_that_does_not_end_on_a_quit_is_killed),
+        CASE(test_vmm_may_empty_its_caches_after_a_quit),
         CASE(test_vmm_whose_start_goes_on_is_waited_for),
         CASE(test_vmm_that_shows_nothing_is_killed),
         CASE(test_noise_on_the_control_socket_is_noted_and_never_a_status),

@@ -36,6 +36,8 @@ static void order_vmm(void *owner, uint64_t vm_id, uint64_t epoch,
         f->bandwidth[vm_id % 8] = request->migrate_limit->bandwidth_bytes_per_second;
     } else if (request->order_case == DROVER__CONTROL_REQUEST__ORDER_QUIT) {
         f->unless_arrived = request->quit->unless_arrived;
+    } else if (request->order_case == DROVER__CONTROL_REQUEST__ORDER_CACHE) {
+        f->cache_count = request->cache->n_paths;
     }
 }
 

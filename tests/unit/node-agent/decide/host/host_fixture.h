@@ -22,9 +22,10 @@ struct host_fixture {
     uint64_t now_ms, sequence, deadline_ns;
     unsigned starts, incoming, requests;
     uint64_t started_epoch;
-    unsigned orders[1024]; /* by order_case */
+    unsigned orders[4096]; /* by order_case */
     /* As ordered last: */
     uint64_t lease_ns;
+    size_t cache_count;
     uint64_t bandwidth[8]; /* by VM */
     Drover__MigratePostcopy postcopy;
     bool unless_arrived;

@@ -815,10 +815,71 @@ static void test_an_older_vmm_gets_no_disk_with_lost_blocks(void **state)
     }
 }
 
+static bool orders_caches(struct host_fixture *f, const Drover__VmStatus *status)
+{
+    unsigned before = f->orders[DROVER__CONTROL_REQUEST__ORDER_CACHE];
+    host_core_vmm_status(f->core, status, f->now_ms);
+    renew(f, f->cluster.index);
+    renew(f, f->cluster.index);
+    return f->orders[DROVER__CONTROL_REQUEST__ORDER_CACHE] > before;
+}
+
+static void test_write_caches_follow_the_disk_records(void **state)
+{
+    struct host_fixture *f = *state;
+    Drover__VmStatus status = DROVER__VM_STATUS__INIT;
+    Drover__DiskRecord disk = DROVER__DISK_RECORD__INIT;
+    status.vm_id = disk.vm_id = awaits_disk(f);
+    Drover__ClusterState *record = f->cluster.state->record;
+    Drover__DiskSpec *spec = record->vms[0]->spec->disks[0];
+    status.epoch = disk.disk_id = spec->disk_id = 1;
+    status.run_state = DROVER__VM_RUN_STATE__VM_RUN_RUNNING;
+    status.cached_disks = &spec->path;
+    status.has_write_caches = disk.writeback = true;
+    record->disks = realloc(record->disks, sizeof(Drover__DiskRecord *));
+    record->disks[record->n_disks++] = record_copy(&disk);
+    assert_false(orders_caches(f, &status)); /* not hot-plugged yet */
+    spec->since_epoch = 0;
+    assert_true(orders_caches(f, &status));
+    assert_int_equal(f->cache_count, 1);
+    spec->readonly = true;
+    assert_false(orders_caches(f, &status));
+    spec->readonly = status.has_write_caches = false;
+    assert_false(orders_caches(f, &status));
+    status.has_write_caches = true;
+    status.n_cached_disks = 1;
+    assert_false(orders_caches(f, &status));
+    record->disks[0]->writeback = false;
+    assert_true(orders_caches(f, &status));
+    assert_int_equal(f->cache_count, 0);
+}
+
+static void test_vmm_that_empties_its_caches_gets_leases_and_more_time(void **state)
+{
+    struct host_fixture *f = *state;
+    Drover__VmStatus status = DROVER__VM_STATUS__INIT;
+    status.vm_id = running_vm(f);
+    status.epoch = 1;
+    status.run_state = DROVER__VM_RUN_STATE__VM_RUN_RUNNING;
+    status.cached_bytes = 4096;
+    host_core_vmm_status(f->core, &status, f->now_ms);
+    for (uint64_t end_ms = f->now_ms + 38000; f->now_ms < end_ms;) {
+        renew(f, f->cluster.index);
+        assert_int_equal(f->lease_ns, f->deadline_ns);
+    }
+    assert_orders(f, DROVER__CONTROL_REQUEST__ORDER_QUIT, 0);
+    for (uint64_t end_ms = f->now_ms + 7000; f->now_ms < end_ms;) {
+        renew(f, f->cluster.index);
+    }
+    assert_true(f->orders[DROVER__CONTROL_REQUEST__ORDER_QUIT] > 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         HOST_TEST(test_lease_is_renewed_early_when_asked),
+        HOST_TEST(test_write_caches_follow_the_disk_records),
+        HOST_TEST(test_vmm_that_empties_its_caches_gets_leases_and_more_time),
         HOST_TEST(test_reports_up_before_anything_else),
         HOST_TEST(test_starts_nothing_without_a_lease),
         HOST_TEST(test_starts_nothing_before_the_log_is_applied_as_far_as_the_lease_says),
