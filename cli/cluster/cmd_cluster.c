@@ -529,11 +529,12 @@ static int set_failing_hosts(struct cli *cli, const char *text)
     return status;
 }
 
-static const struct setting migration_words[] = {{"migration-transport", "migration_transport"},
-                                                 {"migration-post-copy", "migration_postcopy"}};
+static const struct setting word_settings[] = {{"migration-transport", "migration_transport"},
+                                               {"migration-post-copy", "migration_postcopy"},
+                                               {"disk-cache", "disk_cache"}};
 
 /* The cluster checks the word. */
-static int set_migration_word(struct cli *cli, const struct setting *setting, const char *text)
+static int set_word(struct cli *cli, const struct setting *setting, const char *text)
 {
     json_t *answer = NULL;
     int status = cli_call(cli, "PUT", json_pack("{s:s}", setting->field, text), &answer, "/cluster/settings");
@@ -574,8 +575,8 @@ static void print_settings(const json_t *values)
     for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++) {
         (void)printf("%-23s %" PRIu64 "\n", counts[i].name, cli_number(values, counts[i].field));
     }
-    for (size_t i = 0; i < sizeof(migration_words) / sizeof(migration_words[0]); i++) {
-        (void)printf("%-23s %s\n", migration_words[i].name, cli_text(values, migration_words[i].field));
+    for (size_t i = 0; i < sizeof(word_settings) / sizeof(word_settings[0]); i++) {
+        (void)printf("%-23s %s\n", word_settings[i].name, cli_text(values, word_settings[i].field));
     }
     for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
         (void)printf("%-23s %s\n", settings[i].name, json_is_true(json_object_get(values, settings[i].field)) ? "on" : "off");
@@ -616,9 +617,9 @@ static int run_set(struct cli *cli, int argc, char **argv)
     if (strcmp(argv[1], "failing-hosts") == 0) {
         return set_failing_hosts(cli, argv[2]);
     }
-    for (size_t i = 0; i < sizeof(migration_words) / sizeof(migration_words[0]); i++) {
-        if (strcmp(argv[1], migration_words[i].name) == 0) {
-            return set_migration_word(cli, &migration_words[i], argv[2]);
+    for (size_t i = 0; i < sizeof(word_settings) / sizeof(word_settings[0]); i++) {
+        if (strcmp(argv[1], word_settings[i].name) == 0) {
+            return set_word(cli, &word_settings[i], argv[2]);
         }
     }
     if (strcmp(argv[1], "migration-downtime") == 0) {
@@ -760,6 +761,8 @@ static const struct cli_command commands[] = {
      "  encrypt-replication on|off\n"
      "                        Encrypt replication traffic with IPsec (default: off). VMs keep running.\n"
      "                        Firewalls between the hosts must allow ESP (IP protocol 50).\n"
+     "  disk-cache auto|writeback|writethrough\n"
+     "                        Cache mode of new disks (default: auto, which is writeback on slow storage).\n"
      "  disk-promise PERCENT  Storage overcommit limit per host: 100 to 1000 (default: 150). Once a pool\n"
      "                        is 85 % full, new disks must fit into its free space.\n"
      "  backup-time HH:MM     Start of the five-hour backup window (default: 00:00).\n"

@@ -71,7 +71,7 @@ static const struct cli_report_part parts[] = {
      "vms.spec.nics.bridge vms.spec.nics.mac vms.spec.nics.vlan vms.spec.nics.mtu vms.spec.nics.place"},
     {"disks", "/disks",
      "stale disks.name disks.id disks.uid disks.size disks.state disks.reason disks.vm disks.copies_wanted "
-     "disks.copies.host "
+     "disks.cache disks.cache_active disks.copies.host "
      "disks.copies.state disks.copies.half_filled disks.copies.why disks.copies.since_unix_ms "
      "disks.copies.behind_bytes "
      "disks.copies.bytes_per_second disks.copies.used_bytes disks.copies.text disks.compared.unix_ms "

@@ -19,7 +19,7 @@
 #include "cli/core/time_text.h"
 #include "cli/storage/move_text.h"
 
-enum { OPTION_COPIES = 1, OPTION_ON, OPTION_TO, OPTION_FROM, OPTION_COPY_OF, OPTION_HALF_FILLED, OPTION_CONTAINER, OPTION_ZEROS, OPTION_YES };
+enum { OPTION_COPIES = 1, OPTION_ON, OPTION_TO, OPTION_FROM, OPTION_COPY_OF, OPTION_HALF_FILLED, OPTION_CONTAINER, OPTION_ZEROS, OPTION_CACHE, OPTION_YES };
 
 #define HOSTS_SIZE 200
 
@@ -43,6 +43,23 @@ static const char *copies_text(const json_t *disk, char ret_text[HOSTS_SIZE])
     return ret_text;
 }
 
+/* On stderr, so that scripts read only the table. */
+static void advise_caches(const json_t *disks)
+{
+    size_t count = 0;
+    (void)fflush(stdout);
+    for (size_t i = 0; i < json_array_size(disks); i++) {
+        const json_t *disk = json_array_get(disks, i);
+        if (json_is_true(json_object_get(disk, "cache_advised"))) {
+            (void)fprintf(stderr, "%s %s", count++ == 0 ? "\nThese disks write through to slow storage:" : ",",
+                          cli_text(disk, "name"));
+        }
+    }
+    if (count > 0) {
+        (void)fprintf(stderr, "\nSpeed them up with `drover disk set DISK --cache writeback`.\n");
+    }
+}
+
 static int print_disks(const json_t *answer)
 {
     static const char *const titles[] = {"NAME", "SIZE", "STATE", "VM", "REPLICAS", NULL};
@@ -62,6 +79,7 @@ static int print_disks(const json_t *answer)
     }
     if (rv == 0) {
         table_print(table, stdout);
+        advise_caches(json_object_get(answer, "disks"));
     }
     table_free(table);
     return rv == 0 ? CLI_OK : cli_fail("out of memory");
@@ -115,6 +133,18 @@ static void print_compared(const json_t *compared)
     }
 }
 
+static void print_cache(const json_t *disk)
+{
+    const char *mode = cli_text(disk, "cache"), *note = cli_text(disk, "cache_note");
+    const json_t *active = json_object_get(disk, "cache_active");
+    if (strcmp(note, "-") != 0) {
+        (void)printf("cache     %s; %s\n", mode, note);
+    } else if (strcmp(mode, "-") != 0) {
+        bool pending = json_is_boolean(active) && json_is_true(active) != (strcmp(mode, "writeback") == 0);
+        (void)printf("cache     %s%s\n", mode, pending ? " (not applied yet)" : "");
+    }
+}
+
 /* Steals `disk`. */
 static int show(struct cli *cli, json_t *disk)
 {
@@ -136,6 +166,7 @@ static int show(struct cli *cli, json_t *disk)
         (void)printf("reason    %s\n", cli_text(disk, "reason"));
     }
     (void)printf("VM        %s\n", cli_text(disk, "vm"));
+    print_cache(disk);
     const json_t *task = json_object_get(disk, "task");
     if (json_is_object(task)) {
         (void)printf("task      %s on %s, %" PRIu64 " %%\n", cli_text(task, "kind"), cli_text(task, "host"),
@@ -211,8 +242,10 @@ static int run_create(struct cli *cli, int argc, char **argv)
     static const struct option known[] = {{"copies", required_argument, NULL, OPTION_COPIES},
                                           {"on", required_argument, NULL, OPTION_ON},
                                           {"container", no_argument, NULL, OPTION_CONTAINER},
+                                          {"cache", required_argument, NULL, OPTION_CACHE},
                                           {NULL, 0, NULL, 0}};
-    static const char *const fields[] = {[OPTION_COPIES] = "copies", [OPTION_ON] = "hosts", [OPTION_CONTAINER] = "container"};
+    static const char *const fields[] = {
+        [OPTION_COPIES] = "copies", [OPTION_ON] = "hosts", [OPTION_CONTAINER] = "container", [OPTION_CACHE] = "cache"};
     json_t *body = json_object(), *disk = NULL;
     bool yes;
     int status = read_options("disk create", argc, argv, known, fields, body, &yes);
@@ -283,9 +316,9 @@ static int run_copies(struct cli *cli, int argc, char **argv)
                : call(cli, argv[1], "/copies", json_pack("{s:I}", "copies", (json_int_t)copies));
 }
 
-/* One disk, and options with the names of hosts, of which the first must be there. */
-static int place(struct cli *cli, int argc, char **argv, const struct option *known,
-                 const char *const *fields, const char *action)
+/* One disk, and options, of which the first must be there. */
+static int change(struct cli *cli, int argc, char **argv, const struct option *known,
+                  const char *const *fields, const char *action)
 {
     char verb[32];
     json_t *body = json_object();
@@ -294,7 +327,8 @@ static int place(struct cli *cli, int argc, char **argv, const struct option *kn
     int status = read_options(verb, argc, argv, known, fields, body, &yes);
     if (status == CLI_OK && (argc - optind != 1 || !id_name_typed(argv[optind]) ||
                              json_object_get(body, fields[known[0].val]) == NULL)) {
-        status = cli_usage(verb, "specify a disk and --%s HOST", known[0].name);
+        status = cli_usage(verb, "specify a disk and --%s %s", known[0].name,
+                           known[0].val == OPTION_CACHE ? "writeback|writethrough|auto" : "HOST");
     }
     status = status == CLI_OK && moves ? disk_protection_ask(cli, argv[optind], yes) : status;
     if (status != CLI_OK) {
@@ -304,6 +338,13 @@ static int place(struct cli *cli, int argc, char **argv, const struct option *kn
     return call(cli, argv[optind], action, body);
 }
 
+static int run_set(struct cli *cli, int argc, char **argv)
+{
+    static const struct option known[] = {{"cache", required_argument, NULL, OPTION_CACHE}, {NULL, 0, NULL, 0}};
+    static const char *const fields[] = {[OPTION_CACHE] = "cache"};
+    return change(cli, argc, argv, known, fields, "/set");
+}
+
 static int run_move(struct cli *cli, int argc, char **argv)
 {
     static const struct option known[] = {{"to", required_argument, NULL, OPTION_TO},
@@ -311,7 +352,7 @@ static int run_move(struct cli *cli, int argc, char **argv)
                                           {"yes", no_argument, NULL, OPTION_YES},
                                           {NULL, 0, NULL, 0}};
     static const char *const fields[] = {[OPTION_TO] = "to", [OPTION_FROM] = "from"};
-    return place(cli, argc, argv, known, fields, "/move");
+    return change(cli, argc, argv, known, fields, "/move");
 }
 
 static int run_use(struct cli *cli, int argc, char **argv)
@@ -320,7 +361,7 @@ static int run_use(struct cli *cli, int argc, char **argv)
                                           {"half-filled", no_argument, NULL, OPTION_HALF_FILLED},
                                           {NULL, 0, NULL, 0}};
     static const char *const fields[] = {[OPTION_COPY_OF] = "host", [OPTION_HALF_FILLED] = "half_filled"};
-    return place(cli, argc, argv, known, fields, "/use");
+    return change(cli, argc, argv, known, fields, "/use");
 }
 
 static int run_snapshot(struct cli *cli, int argc, char **argv)
@@ -417,15 +458,16 @@ static int run_release_replica(struct cli *cli, int argc, char **argv)
 
 static const struct cli_command commands[] = {
     {"create", run_create, "Create a replicated disk",
-     "usage: drover disk create NAME SIZE [--copies 1|2] [--on HOST]... [--container]\n"
+     "usage: drover disk create NAME SIZE [--copies 1|2] [--on HOST]... [--cache MODE] [--container]\n"
      "\n"
      "A VM can run on the hosts that have a replica of its disks, and migrates between them without\n"
      "copying the disks. By default, the cluster chooses the hosts by their free space. To create a disk\n"
      "together with its VM, use `drover vm create --disk 40G`.\n"
      "\n"
-     "  --copies N   Number of replicas (default: 2, or 1 if only one host has storage).\n"
-     "  --on HOST    Place a replica on this host. May be given twice.\n"
-     "  --container  Create the disk for a container. Containers and VMs cannot use each other's disks.\n"
+     "  --copies N    Number of replicas (default: 2, or 1 if only one host has storage).\n"
+     "  --on HOST     Place a replica on this host. May be given twice.\n"
+     "  --cache MODE  writeback, writethrough or auto (default). See `drover disk set --help`.\n"
+     "  --container   Create the disk for a container. Containers and VMs cannot use each other's disks.\n"
      "\n"
      "example: drover disk create web 40G\n"},
     {"list", run_list, "List disks and their replicas", "usage: drover disk list [--json]\n"},
@@ -437,6 +479,17 @@ static const struct cli_command commands[] = {
      "SIZE is the new size; +SIZE adds to the current size. Disks cannot shrink.\n"
      "\n"
      "example: drover disk resize web 60G\n"},
+    {"set", run_set, "Change the cache mode of a disk, online or offline",
+     "usage: drover disk set DISK --cache writeback|writethrough|auto\n"
+     "\n"
+     "With writethrough, each write waits until it is durable on both replicas. With writeback, only the\n"
+     "guest's flushes wait, which is faster on drives without power-loss protection. A host failure then\n"
+     "loses unflushed writes, as a power failure does on a physical disk.\n"
+     "\n"
+     "  --cache MODE  The new mode. auto chooses once, as for a new disk (see disk-cache in\n"
+     "                `drover cluster set --help`).\n"
+     "\n"
+     "example: drover disk set web --cache writeback\n"},
     {"replicas", run_copies, "Show or set the number of replicas of a disk", "usage: drover disk replicas DISK [1|2]\n"},
     {"move", run_move, "Move a replica to another host while the VM runs",
      "usage: drover disk move DISK --to HOST [--from HOST] [--yes]\n"

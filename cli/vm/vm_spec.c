@@ -16,7 +16,7 @@
 #include "cli/vm/vm_sizes.h"
 #include "proto/spec_fields.h"
 
-#define USAGE_SIZE 256
+#define USAGE_SIZE 384
 
 /* What may stand between the commas of an option. */
 struct grammar {
@@ -153,7 +153,7 @@ static int read_disk(const struct grammar *grammar, const char *text, json_t **r
         return error_set(err, -ENOMEM, "out of memory");
     }
     char *rest = copy;
-    if (!grammar->cdrom && strncmp(copy, "image=", 6) == 0) {
+    if (!grammar->cdrom && (strncmp(copy, "image=", 6) == 0 || strncmp(copy, "size=", 5) == 0)) {
         return read_words(grammar, rest, json_object(), ret_disk, err);
     }
     const char *path = strsep(&rest, ",");

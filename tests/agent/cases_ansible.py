@@ -200,7 +200,7 @@ class Storage(http.server.BaseHTTPRequestHandler):
             answer = self.found[f"{path}/{body['name']}"] = {"name": body["name"], "reason": "", **new}
         elif self.command == "POST":
             answer = self.found[owner]
-            answer.update({"size": body["size"]} if verb == "grow" else {"copies_wanted": body["copies"]})
+            answer.update(body if verb in ("grow", "set") else {"copies_wanted": body["copies"]})
         else:
             answer = {"vms": []} if path.startswith("/vms?") else self.found.pop(path, None) if self.command == "DELETE" else self.found.get(path)
         data = json.dumps(answer or {"error": {"code": "not_found", "message": "no such object"}}).encode()
@@ -230,10 +230,13 @@ def case_ansible_manages_disks_and_snapshots(c):
         ansible.changes("", "storage", size="1536 mb")
         need("cannot shrink" in ansible.tasks("storage", status=2, size="1G", replicas=1)["Disk"], "a disk may shrink")
         ansible.changes("Disk", "storage", size="2G", replicas=1)
+        for changed in ("Disk", ""):
+            ansible.changes(changed, "storage", size="2G", replicas=1, cache="writeback")
         ansible.tasks("storage", presence="absent")
         ansible.changes("", "storage", presence="absent")
     need(Storage.writes == [("POST", "/disks", {"name": "data", "size": "1.5G", "copies": 2}), ("POST", "/disks/data/snapshots", {"name": "before"}),
                             ("POST", "/disks/data/grow", {"size": "2G"}), ("POST", "/disks/data/copies", {"copies": 1}),
+                            ("POST", "/disks/data/set", {"cache": "writeback"}),
                             ("DELETE", "/disks/data/snapshots/before", {}), ("DELETE", "/disks/data", {})], f"{Storage.writes}")
 
 

@@ -54,6 +54,8 @@ function Encryption({ settings }) {
         <span>Encrypt replication traffic<small>${ENCRYPTION[cluster.replication_encryption?.state ?? 'off']} IPsec needs ESP (IP protocol 50) between the hosts.</small></span></label>`;
 }
 
+const CACHE_MODES = [['auto', 'On slow storage'], ['writeback', 'Always'], ['writethrough', 'Never']];
+
 function Safety({ settings }) {
     const [minutes, setMinutes] = useState(null);
     const setStrict = (event) => change({ strict: event.target.checked }, event.target.checked ? 'Admission control is on.' : 'Admission control is off.');
@@ -75,6 +77,7 @@ function Safety({ settings }) {
             <small>Choose a delay longer than a host reboot.</small></form>
         <${Filling} settings=${settings}/>
         <${Room} settings=${settings}/>
+        <${Choice} id="disk-cache" title="Write cache for new disks" field="disk_cache" options=${CACHE_MODES} settings=${settings}/>
         <${Encryption} settings=${settings}/>
         <label class="tick" data-cmd=${`drover cluster set allow-unencrypted-rdma ${settings.allow_unencrypted_rdma ? 'off' : 'on'}`}>
             <input id="rdma" type="checkbox" checked=${settings.allow_unencrypted_rdma} onChange=${setRdma}/><span>Allow live migration over RDMA<small>Faster, but not encrypted.</small></span></label></div></section>`;

@@ -24,6 +24,18 @@ const askCopies = (disk, read) => {
     });
 };
 
+const askCache = (disk, read) => {
+    const enables = disk.cache !== 'writeback';
+    const cache = enables ? 'writeback' : 'writethrough';
+    const verb = enables ? 'Enable' : 'Disable';
+    question({
+        title: `${verb} the write cache of ${disk.name}?`, does: `${verb} cache`, cmd: `drover disk set ${disk.name} --cache ${cache}`,
+        text: enables ? 'Writes become faster on drives without power-loss protection. A host failure loses the writes that the guest has not flushed. The VM keeps running.'
+            : 'Each write then waits until it is durable on all replicas. The VM keeps running.',
+        run: async () => { const done = await order('POST', `disks/${disk.name}/set`, { cache }, `The cache mode of ${disk.name} is ${cache}.`); read(); return done; },
+    });
+};
+
 const compare = async (disk, read) => { await order('POST', `disks/${disk.name}/verify`, {}, `Verification of ${disk.name} started.`); read(); };
 
 const askUse = (disk, read) => question({
@@ -37,6 +49,8 @@ const ACTIONS = [
     { title: 'Verify replicas', verb: 'verify', fits: (disk) => disk.copies.length > 1, run: compare },
     { title: 'Move replica…', verb: 'move', fits: (disk) => others(disk).length > 0 && disk.state !== 'lost', run: askMoveCopy },
     { title: 'Change replica count…', verb: 'replicas', fits: (disk) => disk.state !== 'lost', run: askCopies },
+    { title: 'Enable write cache…', verb: 'set', fits: (disk) => disk.cache_possible && disk.cache !== 'writeback', run: askCache },
+    { title: 'Disable write cache…', verb: 'set', fits: (disk) => disk.cache === 'writeback', run: askCache },
     { title: 'Choose replica…', verb: 'choose-replica', fits: (disk) => may('admin') && ['failed', 'lost'].includes(disk.state), run: askUse },
     { title: 'Recover lost blocks…', verb: 'recover-blocks', fits: (disk) => may('admin') && disk.lost_range_count > 0, run: askRecoverBlocks },
     { title: 'Release kept replica…', verb: 'release-replica', fits: (disk) => may('admin') && keptHosts(disk).length > 0, run: askRelease },

@@ -62,6 +62,7 @@ function Disks({ disks, read }) {
     return html`<section class="card"><header><h2>Disks</h2></header>${disks.length === 0 ? html`<p class="muted">No disks. Disks are created with their VM.</p>` : html`${field}<div class="scroll"><table class="folds">
         <thead><tr><th>Disk</th><th>Status</th><th class="num">Size</th><th>VM</th><th class="wide">Replicas</th><th><span class="sr">Actions</span></th></tr></thead><tbody>${shown.map((disk) => html`<tr key=${disk.name}>
             <td><b>${disk.name}</b></td><td class="wraps"><${IsDisk} disk=${disk}/>${disk.reason && html`<small>${capital(disk.reason)}</small>`}<${LostBlocks} disk=${disk}/><${DiskProgress} disk=${disk}/>
+                ${disk.cache_note ? html`<div><small>${capital(disk.cache_note)}</small></div>` : disk.cache_active && html`<div><small>Write cache on</small></div>`}
                 ${differs(disk) && html`<div><${Status} kind="warn">Replicas differ<//></div>`}${disk.compared?.under_way && html`
                 <div><${Use} percent=${disk.compared.percent} label=${`Verification of ${disk.name}`}/><small>Verifying replicas</small></div>`}</td>
             <td class="num">${size(disk.size)}</td><td>${disk.vm && html`<a href=${'#/vms/' + disk.vm}>${disk.vm}</a>`}</td><td class="wide"><${Replicas} disk=${disk}/></td>

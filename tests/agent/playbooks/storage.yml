@@ -19,6 +19,7 @@
         name: data
         size: "{{ size }}"
         replicas: "{{ replicas }}"
+        cache: "{{ cache | default(omit) }}"
         state: "{{ presence }}"
     - name: Snapshot
       drover.cluster.snapshot:

@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "base/buffer.h"
+#include "consensus/state/storage/disk.h"
 #include "fencing/timing.h"
 #include "proto/pci_place.h"
 #include "proto/peer.pb-c.h"
@@ -50,6 +51,8 @@ struct pairs_vmm {
     unsigned place_count;
     char places[PAIRS_PLACES][PCI_PLACE_TEXT_SIZE];
     uint64_t disk_ids[PAIRS_PLACES];
+    char paths[PAIRS_PLACES][DISK_DEVICE_SIZE];
+    bool cached[PAIRS_PLACES];
 };
 
 struct pairs_host {
@@ -134,6 +137,8 @@ void pairs_start(struct pairs_host *host);
 void pairs_vmm_start(void *owner, const Drover__VmRecord *vm, uint64_t epoch, bool incoming);
 void pairs_vmm_order(void *owner, uint64_t vm_id, uint64_t epoch, const Drover__ControlRequest *request);
 void pairs_vmm_turn(struct pairs_host *host);
+/* A guest has the disk without a write cache. */
+bool pairs_vmm_writes_through(const struct pairs *sim, uint64_t disk_id);
 bool pairs_vmm_has_disk(const struct pairs_vmm *vmm, uint64_t disk_id);
 /* The VMM with web's guest, and its host; NULL and 0: none. `ret_host_id` may be NULL. */
 const struct pairs_vmm *pairs_vmm_of_web(const struct pairs *sim, uint64_t *ret_host_id);

@@ -101,6 +101,7 @@ EFFECT(is_moved, disk_copy_usable(root(sim), 3) ||
 EFFECT(is_evacuated, !disk_copy_usable(root(sim), 2))
 EFFECT(is_single, root(sim)->copies_wanted <= 1) /* every run checks that disks have the replicas that they want */
 EFFECT(is_grown, root(sim)->size_bytes == 2 * GIB)
+EFFECT(is_cached, root(sim)->writeback && !pairs_vmm_writes_through(sim, root(sim)->disk_id))
 EFFECT(is_verified, root(sim)->verified_unix_ms != 0 || root(sim)->disk_id != ROOT || is_single(sim))
 EFFECT(is_taken, has_snapshot(sim, "late", snapshot_is_taken))
 EFFECT(is_not_taking, !has_snapshot(sim, "late", snapshot_is_taking))
@@ -210,6 +211,7 @@ static const struct pairs_operation operations[] = {
     {"move", .command = "disk move", "POST /disks/$D/move {'from':'host2','to':'host3'}", .is_long = true, .effect = is_moved},
     {"one_replica", .command = "disk replicas", "POST /disks/$D/copies {'copies':1}", .effect = is_single},
     {"resize", .command = "disk resize", "POST /disks/$D/grow {'size':'2G'}", .effect = is_grown, .lasts = true},
+    {"cache", .command = "disk set", "POST /disks/$D/set {'cache':'writeback'}", .effect = is_cached, .lasts = true},
     {"verify", .command = "disk verify", "POST /disks/$D/verify", .is_long = true, .effect = is_verified},
     {"disk_create", .command = "disk create", "POST /disks {'name':'new','size':'1G'}", .effect = has_new_disk, .lasts = true},
     {"disk_clone", .command = "disk clone", "POST /disks/root/clone {'name':'new','snapshot':'early'}", .effect = has_new_disk,

@@ -59,6 +59,8 @@ static void add_disk(struct pairs_vmm *vmm, const Drover__DiskSpec *disk)
     if (!pairs_vmm_has_disk(vmm, disk->disk_id)) {
         CHECK(vmm->place_count < PAIRS_PLACES);
         (void)snprintf(vmm->places[vmm->place_count], PCI_PLACE_TEXT_SIZE, "%.7s", disk->place);
+        (void)snprintf(vmm->paths[vmm->place_count], DISK_DEVICE_SIZE, "%s", disk->path);
+        vmm->cached[vmm->place_count] = false;
         vmm->disk_ids[vmm->place_count++] = disk->disk_id;
     }
 }
@@ -69,6 +71,31 @@ static void remove_device(struct pairs_vmm *vmm, const char *place)
         if (strcmp(vmm->places[i], place) == 0) {
             vmm->disk_ids[i] = vmm->disk_ids[--vmm->place_count];
             memmove(vmm->places[i], vmm->places[vmm->place_count], PCI_PLACE_TEXT_SIZE);
+            memmove(vmm->paths[i], vmm->paths[vmm->place_count], DISK_DEVICE_SIZE);
+            vmm->cached[i] = vmm->cached[vmm->place_count];
+        }
+    }
+}
+
+bool pairs_vmm_writes_through(const struct pairs *sim, uint64_t disk_id)
+{
+    bool found = false;
+    for (unsigned id = 1; id <= PAIRS_HOSTS; id++) {
+        for (const struct pairs_vmm *vmm = sim->hosts[id].vmms; vmm < sim->hosts[id].vmms + PAIRS_VMMS; vmm++) {
+            for (unsigned i = 0; has_guest(vmm) && i < vmm->place_count; i++) {
+                found |= vmm->disk_ids[i] == disk_id && !vmm->cached[i];
+            }
+        }
+    }
+    return found;
+}
+
+static void set_caches(struct pairs_vmm *vmm, const Drover__ControlCache *order)
+{
+    for (unsigned i = 0; i < vmm->place_count; i++) {
+        vmm->cached[i] = false;
+        for (size_t k = 0; k < order->n_paths; k++) {
+            vmm->cached[i] |= strcmp(order->paths[k], vmm->paths[i]) == 0;
         }
     }
 }
@@ -106,6 +133,9 @@ void pairs_vmm_order(void *owner, uint64_t vm_id, uint64_t epoch, const Drover__
         break;
     case ORDER(POWER_BUTTON):
         vmm->shuts_down = true;
+        break;
+    case ORDER(CACHE):
+        set_caches(vmm, request->cache);
         break;
     case ORDER(ADD_DISK):
         add_disk(vmm, request->add_disk->disk);
@@ -158,9 +188,12 @@ static void report(struct pairs_host *host, struct pairs_vmm *vmm)
     Drover__VmStatus status = DROVER__VM_STATUS__INIT;
     Drover__VmMigrationStatus migration = DROVER__VM_MIGRATION_STATUS__INIT;
     Drover__LateWrites none = DROVER__LATE_WRITES__INIT;
-    char uri[] = "tcp:10.0.0.1:49152", *places[PAIRS_PLACES];
+    char uri[] = "tcp:10.0.0.1:49152", *places[PAIRS_PLACES], *cached[PAIRS_PLACES];
     for (unsigned i = 0; i < vmm->place_count; i++) {
         places[i] = vmm->places[i];
+        if (vmm->cached[i]) {
+            cached[status.n_cached_disks++] = vmm->paths[i];
+        }
     }
     migration.state = vmm->migration;
     migration.next_epoch = vmm->next_epoch;
@@ -172,6 +205,8 @@ static void report(struct pairs_host *host, struct pairs_vmm *vmm)
     status.dirty_bytes_per_second = 1;
     status.late_writes = &none;
     status.knows_places = true;
+    status.has_write_caches = true;
+    status.cached_disks = cached;
     status.places = places;
     status.n_places = vmm->place_count;
     status.incoming_uri = vmm->state == RUN(INCOMING) ? uri : status.incoming_uri;

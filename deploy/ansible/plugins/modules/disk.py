@@ -25,6 +25,10 @@ options:
     description: Number of replicas. By default, a new disk has two if two hosts have storage. The module does not wait for a resync.
     type: int
     choices: [1, 2]
+  cache:
+    description: Cache mode, which can change while the VM runs. By default, a new disk follows the cluster setting C(disk-cache).
+    type: str
+    choices: [writeback, writethrough]
   image:
     description: Image to copy into a new disk. It has no effect on an existing disk.
     type: str
@@ -78,12 +82,12 @@ def create(task: Task, path: str) -> Any:
     if params["size"] is None and params["image"] is None:
         raise DroverError(f"disk '{params['name']}' does not exist: specify size or image to create it")
     task.change("state", "absent", "present")
-    for option in ("size", "replicas", "image", "hosts"):
+    for option in ("size", "replicas", "cache", "image", "hosts"):
         task.change(option, None, params[option])
     if not task.acts:
         return None
     fields = {"name": params["name"], "size": params["size"], "copies": params["replicas"], "image": params["image"],
-              "hosts": ",".join(params["hosts"] or [])}
+              "hosts": ",".join(params["hosts"] or []), "cache": params["cache"]}
     task.api.call("POST", "/disks", {field: value for field, value in fields.items() if value})
     return task.wait(path, creation_obstacle)
 
@@ -100,6 +104,8 @@ def update(task: Task, path: str, disk: Any) -> Any:
         disk = task.api.call("POST", path + "/grow", {"size": size})
     if task.acts and replicates:
         disk = task.api.call("POST", path + "/copies", {"copies": replicas})
+    if task.change("cache", disk.get("cache", "writethrough"), task.params["cache"]) and task.acts:
+        disk = task.api.call("POST", path + "/set", {"cache": task.params["cache"]})
     return disk
 
 
@@ -123,6 +129,7 @@ def main() -> None:
         "state": PRESENCE,
         "size": {"type": "str"},
         "replicas": {"type": "int", "choices": [1, 2]},
+        "cache": {"type": "str", "choices": ["writeback", "writethrough"]},
         "image": {"type": "str"},
         "hosts": {"type": "list", "elements": "str"},
     })
