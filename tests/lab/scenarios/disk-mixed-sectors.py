@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 COVERS = ("vmm/virtio/block", "vmm/storage", "standby")
 FRESH = SPOILS = True
-OLD_RELEASE, DISK = "2114098e", "mixed"
+OLD_RELEASE, OLD_MACHINE, DISK = "2114098e", "4", "mixed"
 START_VMM = f"timeout 60 drover-vmm --name refused --cpus 1 --memory 128M --control /run/refused.sock --kernel {drover.KERNEL}"
 VMM_FILES = "$(pgrep -f '[d]rover-vmm.*--name' | sed 's|.*|/proc/&/fd|')"
 
@@ -52,7 +52,7 @@ def run(s: Scenario) -> None:
     old.put(f"{old_release.folder(OLD_RELEASE)}/drover-vmm", "/opt/old-vmm")
     old.run("chmod +x /opt/old-vmm; mount --bind /opt/old-vmm /usr/bin/drover-vmm")
     s.cluster.ask("disk", "create", DISK, own_disks.SIZE, "--on", old.name, "--on", small.name)
-    guest = own_disks.create_vm(s, size=DISK, more=replica_moves.FEW_HEARTBEATS, options=("--hosts", old.name))
+    guest = own_disks.create_vm(s, size=DISK, more=replica_moves.FEW_HEARTBEATS, options=("--hosts", old.name, "--machine", OLD_MACHINE))
     s.check(has_daemon(old), "the old drover-vmm uses no storage daemon")
     s.cluster.ask("vm", "set", guest.name, "--hosts", ",".join(host.name for host in s.lab.hosts))
     replica_moves.calm(s, guest)

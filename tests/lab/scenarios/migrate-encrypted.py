@@ -5,7 +5,7 @@ says of TLS in the kernel: not every machine that runs the unit tests has it, th
 from lab import old_release, records, settings, unit, wire
 
 COVERS = ("node-agent/peers", "node-agent/migration", "migration/wire", "base/tls")
-OLD_RELEASE = "2114098e"
+OLD_RELEASE, OLD_MACHINE = "2114098e", "4"
 VMM = "/usr/bin/drover-vmm"
 # In each Linux kernel's memory, so in the guest's; the hosts send theirs once, to see that it would be found.
 TEXT = "debian-kernel@lists.debian.org"
@@ -79,7 +79,7 @@ def check_move(s, guest, source, target, wanted):
 
 def run(s):
     unit.check_cases(s, s.lab.hosts[0], "node-agent/migration/test_moves", "kernel-tls", UNIT_CASES)
-    guest = s.create_vm(cpus=1)
+    guest = s.create_vm(cpus=1, more=("--machine", OLD_MACHINE))
     records.Client(guest.address, 10).call("LOAD 16 500")
     source = guest.host
     target = next(h for h in s.lab.hosts if h is not source)

@@ -42,4 +42,4 @@ def _make(target: str, log: str) -> None:
 
 def ensure() -> Path:
     """The directory with the program, its BIOS and ISOLINUX."""
-    return Path(image.cached("bochs", "the emulator of Intel hosts", image.key_of([], PATCHES), _make))
+    return Path(image.cached("bochs", "the emulator of Intel hosts", image.key_of([DEBIAN, BUILD], PATCHES), _make))
