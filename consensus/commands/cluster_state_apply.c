@@ -36,7 +36,8 @@
 
 static int check_level(struct apply_step *step, const Drover__Command *command)
 {
-    if (command->what_case == DROVER__COMMAND__WHAT_CLUSTER_INIT || command_level(command) <= step->record->level) {
+    if (command->what_case == DROVER__COMMAND__WHAT_CLUSTER_INIT ||
+        command_logged_level(command) <= step->record->level) {
         return 0;
     }
     /* An older leader has logged the fields of another site or of a newer program without knowing them. Its hosts

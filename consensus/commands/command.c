@@ -85,11 +85,15 @@ static bool names_tar_image(const ProtobufCMessage *message)
     return add != NULL && strcmp(add->format, "tar") == 0;
 }
 
-/* Older releases refuse this value of an old field. */
-static bool names_newer_machine(const ProtobufCMessage *message)
+/* Older releases cannot run these values of an old field. Versions above `known_machine` need no level. */
+static uint32_t machine_level(const ProtobufCMessage *message, uint32_t known_machine)
 {
     const Drover__VmSpec *spec = message->descriptor == &drover__vm_spec__descriptor ? (const void *)message : NULL;
-    return spec != NULL && spec->machine > machine_newest_at(2) && spec->machine <= MACHINE_NEWEST;
+    uint32_t level = 0;
+    while (spec != NULL && spec->machine <= known_machine && spec->machine > machine_newest_at(level)) {
+        level++;
+    }
+    return level;
 }
 
 /* One enum value is newer than its number says. */
@@ -101,9 +105,9 @@ static uint32_t value_level(const ProtobufCFieldDescriptor *field, uint32_t valu
 }
 
 /* By the numbers of all that is set in it. */
-static uint32_t message_level(const ProtobufCMessage *message, unsigned depth)
+static uint32_t message_level(const ProtobufCMessage *message, uint32_t known_machine, unsigned depth)
 {
-    uint32_t level = names_newer_machine(message) || names_tar_image(message) ? 3 : 0;
+    uint32_t level = names_tar_image(message) ? 3 : machine_level(message, known_machine);
     CHECK(depth < DEPTH_MAX);
     for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
@@ -117,7 +121,7 @@ static uint32_t message_level(const ProtobufCMessage *message, unsigned depth)
         level = needed > level ? needed : level;
         for (size_t j = 0; field->type == PROTOBUF_C_TYPE_MESSAGE && j < count; j++) {
             const ProtobufCMessage *const *inner = repeated ? *(const ProtobufCMessage *const *const *)at + j : (const void *)at;
-            needed = message_level(*inner, depth + 1);
+            needed = message_level(*inner, known_machine, depth + 1);
             level = needed > level ? needed : level;
         }
         if (field->type == PROTOBUF_C_TYPE_ENUM && !repeated) {
@@ -184,7 +188,7 @@ static uint32_t old_level(const Drover__Command *command, const struct command_r
     }
 }
 
-uint32_t command_level(const Drover__Command *command)
+static uint32_t level_of(const Drover__Command *command, uint32_t known_machine)
 {
     const struct command_row *row = row_of(command);
     uint32_t old = command->by[0] != '\0' ? 1 : 0;
@@ -192,8 +196,19 @@ uint32_t command_level(const Drover__Command *command)
         old = old_level(command, row);
     }
     bool taken_later = command->what_case == DROVER__COMMAND__WHAT_HOST_UP || command->what_case == DROVER__COMMAND__WHAT_CLUSTER_INIT;
-    uint32_t level = taken_later ? 0 : message_level(&command->base, 0);
+    uint32_t level = taken_later ? 0 : message_level(&command->base, known_machine, 0);
     return level > old ? level : old;
+}
+
+uint32_t command_level(const Drover__Command *command)
+{
+    return level_of(command, MACHINE_NEWEST);
+}
+
+/* A DR site of level 3 logs a failover with whichever version the primary's spec names. */
+uint32_t command_logged_level(const Drover__Command *command)
+{
+    return level_of(command, machine_newest_at(command->level > 3 ? command->level : 3));
 }
 
 /* ---- commands ---------------------------------------------------------------------- */

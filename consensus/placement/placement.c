@@ -163,6 +163,18 @@ bool placement_map_traps(const Drover__VmRecord *vm, const Drover__HostRecord *h
            newest_of(host) <= OLD_VMM_MACHINE_MAX;
 }
 
+/* A site refuses the recovery points of a newer machine. One that has reported no version counts as level 3. */
+static uint32_t newest_of_sites(const Drover__ClusterState *record)
+{
+    uint32_t machine = machine_newest_at(record->level), least = machine_newest_at(3);
+    for (size_t i = 0; i < record->n_sites; i++) {
+        const Drover__Site *site = record->sites[i];
+        uint32_t accepted = site->machine_newest > least ? site->machine_newest : least;
+        machine = !site->ended && accepted < machine ? accepted : machine;
+    }
+    return machine;
+}
+
 uint32_t placement_machine(const struct cluster_state *state, const Drover__VmRecord *vm)
 {
     if (vm->owner_host_id != 0) {
@@ -170,7 +182,7 @@ uint32_t placement_machine(const struct cluster_state *state, const Drover__VmRe
     }
     const Drover__ClusterState *record = cluster_state_view(state);
     uint32_t least = vm_spec_machine_least(vm->spec);
-    uint32_t machine = machine_newest_at(record->level);
+    uint32_t machine = newest_of_sites(record);
     if (vm->spec->machine != 0) {
         return vm->spec->machine;
     }

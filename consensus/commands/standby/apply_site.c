@@ -281,6 +281,7 @@ int apply_site_heard(struct apply_step *step, const Drover__SiteHeard *order)
     site->problem_code = order->problem_code;
     if (order->problem[0] == '\0') {
         site->heard_unix_ms = step->command->at_unix_ms;
+        site->machine_newest = order->machine_newest;
         site->waits_index = order->partly ? site->waits_index : 0;
         bool told = !site->dials && order->every_minutes != 0 && order->every_minutes <= MINUTES_MAX;
         site->every_minutes = told ? order->every_minutes : site->every_minutes;

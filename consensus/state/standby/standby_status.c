@@ -19,6 +19,8 @@
 #define COMMAND_BYTES (256u << 10)
 #define COMMAND_NEWS  128u
 
+#define SITE_MACHINE_LEVEL 4u /* from which Site.machine_newest is stored */
+
 /* Every release refuses an offer with this machine version, and asks for an update. */
 #define MACHINE_REFUSED UINT32_MAX
 
@@ -182,6 +184,7 @@ void standby_status_own(const Drover__ClusterState *record, const Drover__Site *
     size_t bytes = 0;
     drover__site_news__init(ret_news);
     ret_news->every_minutes = site->every_minutes;
+    ret_news->machine_newest = machine_newest_at(record->level);
     ret_news->records_lost_blocks = record->level >= LOST_BLOCKS_LEVEL;
     ret_news->vms_with_lost_blocks = arena_get(arena, record->n_standbys * sizeof(Drover__StandbyNews *));
     ret_news->vms = arena_get(arena, record->n_standbys * sizeof(Drover__StandbyNews *));
@@ -263,6 +266,7 @@ void standby_status_heard(const Drover__ClusterState *record, const Drover__Site
     ret_heard->site_id = site->site_id;
     ret_heard->their_unix_ms = news->unix_ms;
     ret_heard->every_minutes = news->every_minutes;
+    ret_heard->machine_newest = record->level >= SITE_MACHINE_LEVEL ? news->machine_newest : 0;
     ret_heard->news = arena_get(arena, COMMAND_NEWS * sizeof(Drover__StandbyNews *));
     for (size_t i = 0; ret_heard->news != NULL && i < record->n_standbys; i++) {
         const Drover__Standby *standby = record->standbys[i];

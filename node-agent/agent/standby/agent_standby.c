@@ -178,6 +178,7 @@ static void tell_heard(struct agent_standby *standby, struct heard *heard)
     }
     bool told = site != NULL && word.n_news == 0 && site->problem[0] == '\0' && site->waits_index == 0 &&
                 (site->dials || word.every_minutes == site->every_minutes) &&
+                word.machine_newest == site->machine_newest &&
                 agent_time_ms(standby->context->time) - site->heard_unix_ms < STANDBY_MINUTE_MS;
     command.what_case = DROVER__COMMAND__WHAT_SITE_HEARD;
     command.site_heard = &word;

@@ -234,6 +234,11 @@ tests_unit_consensus_commands_test_standby_SOURCES = tests/unit/consensus/comman
 	tests/unit/support/disk_world.h tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h
 tests_unit_consensus_commands_test_standby_LDADD = $(API_TEST_LIBS)
 
+check_PROGRAMS += tests/unit/consensus/commands/test_machine_levels
+tests_unit_consensus_commands_test_machine_levels_SOURCES = tests/unit/consensus/commands/test_machine_levels.c \
+	tests/unit/support/standby_world.c tests/unit/support/disk_world.c tests/unit/support/cluster_world.c
+tests_unit_consensus_commands_test_machine_levels_LDADD = $(API_TEST_LIBS)
+
 check_PROGRAMS += tests/unit/consensus/commands/test_vm_hardware
 tests_unit_consensus_commands_test_vm_hardware_SOURCES = tests/unit/consensus/commands/test_vm_hardware.c \
 	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h

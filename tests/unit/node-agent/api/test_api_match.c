@@ -166,7 +166,7 @@ static void test_compare_names_only_the_removed_nic(void **state)
 
 #define PLAIN "'cpus':2,'disks':[{'path':'/a'}],'nics':[{}]"
 #define DEFAULTS                                                                                                       \
-    "'cpus':2,'cpu_weight':100,'on_panic':'stop','clock':'utc','screen':'off','machine':4,'stop_timeout':" TEXT_OF(    \
+    "'cpus':2,'cpu_weight':100,'on_panic':'stop','clock':'utc','screen':'off','machine':5,'stop_timeout':" TEXT_OF(    \
         LIMIT_STOP_S) ","                                                                                              \
                       "'disks':[{'path':'/a','bus':'virtio','queues':2,'format':'auto','sector':512}],"                \
                       "'nics':[{'model':'virtio','queues':2,'offload':'on','vhost':'auto'}]"
