@@ -24,9 +24,13 @@ uint64_t watchdog_choice_min_timeout_ms(const char *root, unsigned index)
 static int open_path(const struct watchdog_choice *choice, const char *path, struct watchdog_device **ret_device,
                      char ret_path[LIMIT_PATH_SIZE], struct error *err)
 {
-    int rv = watchdog_device_open(path, choice->wanted_ms, choice->max_ms, choice->ops, choice->owner, ret_device, err);
+    struct watchdog_device *device = NULL;
+    int rv = watchdog_device_open(path, choice->wanted_ms, choice->max_ms, choice->ops, choice->owner, &device, err);
     if (rv == 0) {
+        *ret_device = device;
         (void)snprintf(ret_path, LIMIT_PATH_SIZE, "%s", path);
+    } else if (device != NULL) {
+        choice->keep_refused(choice->keeper, device);
     }
     return rv;
 }

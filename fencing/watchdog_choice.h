@@ -21,6 +21,9 @@ struct watchdog_choice {
     const struct watchdog_device_ops *ops;
     int (*load_softdog)(void *owner);
     void *owner;
+    /* Gets each refused device that cannot be disarmed, and must feed it until the host is off. */
+    void (*keep_refused)(void *keeper, struct watchdog_device *device);
+    void *keeper;
 };
 
 /* The shortest timeout that /dev/watchdogINDEX accepts, or 0 if it does not say. Arms nothing. */

@@ -138,7 +138,8 @@ int watchdog_device_open(const char *path, uint32_t wanted_ms, uint32_t max_ms,
     }
     struct watchdog_info info = {0};
     int error;
-    if (device->ops->ioctl(owner, device->fd, WDIOC_GETSUPPORT, &info) < 0) {
+    bool is_watchdog = device->ops->ioctl(owner, device->fd, WDIOC_GETSUPPORT, &info) >= 0;
+    if (!is_watchdog) {
         error = error_set(err, DROVER_EBADINPUT,
                           "%s is not a watchdog: specify a device such as /dev/watchdog0",
                           path);
@@ -149,14 +150,12 @@ int watchdog_device_open(const char *path, uint32_t wanted_ms, uint32_t max_ms,
             device->ops->nowayout != NULL && device->ops->nowayout(owner, device->fd);
         error = set_timeout(device, path, wanted_ms, max_ms, err);
     }
-    if (error != 0) {
-        /* Best effort: it was armed by opening it, and the failure is told already. */
-        (void)watchdog_device_disarm(device, NULL);
+    if (error != 0 && (watchdog_device_disarm(device, NULL) == 0 || !is_watchdog)) {
         watchdog_device_free(device);
         return error;
     }
     *ret_device = device;
-    return 0;
+    return error;
 }
 
 void watchdog_device_free(struct watchdog_device *device)

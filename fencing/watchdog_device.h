@@ -30,6 +30,7 @@ struct watchdog_device_ops {
  * device takes, and reads back what it made of it. A device whose time-out can't be had within `max_ms` is disarmed
  * again and refused. On failure, `err` says what to do: -ENOENT no such device, -EBUSY
  * held by somebody else, DROVER_EBADINPUT no watchdog or a time-out that is too long.
+ * A refused device that cannot be disarmed is returned with the error, and must be fed.
  */
 int watchdog_device_open(const char *path, uint32_t wanted_ms, uint32_t max_ms,
                          const struct watchdog_device_ops *ops, void *owner,

@@ -337,6 +337,42 @@ static int load_softdog(void *owner)
     return process_tool_run(&(struct process_tool){.arguments = arguments, .limit_ms = MODPROBE_MS}, NULL, 0, &err);
 }
 
+/* systemd spares a process with this mark at shutdown (systemd.io/ROOT_STORAGE_DAEMONS). */
+static void outlive_shutdown(const struct keeper_options *options)
+{
+    if (options->process_name != NULL) {
+        options->process_name[0] = '@';
+    }
+}
+
+static void feed_and_sleep(const struct keeper *keeper, struct watchdog_device *device)
+{
+    (void)watchdog_device_feed(device); /* the next round tries again */
+    (void)poll(NULL, 0, (int)(keeper->options->watchdog_ms / 4));
+}
+
+/* A child feeds the device, so that this process can still exit when another watchdog is configured. */
+static void keep_refused(void *owner, struct watchdog_device *device)
+{
+    struct keeper *keeper = owner;
+    pid_t pid;
+    while ((pid = fork()) < 0) {
+        feed_and_sleep(keeper, device);
+    }
+    if (pid == 0) {
+        (void)close(keeper->listener_fd);
+        (void)close(keeper->lock_fd);
+        outlive_shutdown(keeper->options);
+        be_unshakable(keeper);
+        for (;;) {
+            feed_and_sleep(keeper, device);
+        }
+    }
+    log_warn(&keeper->log, "cannot use or stop a watchdog (nowayout): feeding it until the host is off name=%s pid=%d",
+             watchdog_device_name(device), pid);
+    watchdog_device_free(device);
+}
+
 static void open_device(struct keeper *keeper, const struct watchdog_device_ops *ops,
                         void *owner)
 {
@@ -353,7 +389,9 @@ static void open_device(struct keeper *keeper, const struct watchdog_device_ops 
                                            .max_ms = DEVICE_MAX * options->watchdog_ms,
                                            .ops = ops,
                                            .load_softdog = load_softdog,
-                                           .owner = owner};
+                                           .owner = owner,
+                                           .keep_refused = keep_refused,
+                                           .keeper = keeper};
     char path[LIMIT_PATH_SIZE];
     int rv = watchdog_choice_open(&choice, &keeper->device, path, &err);
     if (rv != 0) {
@@ -368,11 +406,7 @@ static void open_device(struct keeper *keeper, const struct watchdog_device_ops 
                    nowayout ? ", cannot be stopped: nowayout" : "");
     if (nowayout) {
         log_warn(&keeper->log, "cannot stop the watchdog (nowayout): feeding it until the host is off");
-    }
-    if (nowayout && options->process_name != NULL) {
-        /* By this sign systemd spares a process at shutdown
-         * (systemd.io/ROOT_STORAGE_DAEMONS). */
-        options->process_name[0] = '@';
+        outlive_shutdown(options);
     }
     keeper_policy_init(&keeper->policy, options->watchdog_ms, armed_ms);
     log_notice(&keeper->log, "the watchdog is armed device=%s timeout_ms=%u",

@@ -18,7 +18,8 @@
 struct host {
     int timeout_s[DEVICES]; /* fixed; 0: no device */
     bool opened[DEVICES], armed[DEVICES];
-    bool lacks_softdog;
+    bool lacks_softdog, nowayout;
+    struct watchdog_device *kept;
     const char *root;
     char path[LIMIT_PATH_SIZE];
 };
@@ -28,8 +29,8 @@ static int fake_open(void *owner, const char *path)
     struct host *host = owner;
     int index = (int)strtol(path + strlen(WATCHDOG_CHOICE_ANY), NULL, 10);
     int timeout_s = index < DEVICES ? host->timeout_s[index] : 0;
-    if (timeout_s <= 0) {
-        errno = timeout_s == BUSY ? EBUSY : ENOENT;
+    if (timeout_s <= 0 || host->armed[index]) {
+        errno = timeout_s != 0 ? EBUSY : ENOENT;
         return -1;
     }
     host->opened[index] = host->armed[index] = true;
@@ -41,6 +42,9 @@ static int fake_ioctl(void *owner, int fd, unsigned long request, void *argument
     struct host *host = owner;
     if (request == WDIOC_GETTIMEOUT) {
         *(int *)argument = host->timeout_s[fd];
+    } else if (request == WDIOC_SETOPTIONS && host->nowayout) {
+        errno = EBUSY;
+        return -1;
     } else if (request == WDIOC_SETOPTIONS) {
         host->armed[fd] = false;
     }
@@ -59,15 +63,20 @@ static int load_softdog(void *owner)
     return host->lacks_softdog ? -EIO : 0;
 }
 
+static void keep_refused(void *keeper, struct watchdog_device *device)
+{
+    ((struct host *)keeper)->kept = device;
+}
+
 static int choose(struct host *host, const char *configured)
 {
     static const struct watchdog_device_ops ops = {.open = fake_open, .ioctl = fake_ioctl, .close = fake_close};
-    const struct watchdog_choice choice = {
-        host->root != NULL ? host->root : "/nonexistent", configured, 2000, 20000, &ops, load_softdog, host};
+    const char *root = host->root != NULL ? host->root : "/nonexistent";
+    const struct watchdog_choice choice = {root, configured, 2000, 20000, &ops, load_softdog, host, keep_refused, host};
     struct watchdog_device *device = NULL;
     struct error err = {0};
     int rv = watchdog_choice_open(&choice, &device, host->path, &err);
-    assert_int_equal(host->armed[0] + host->armed[1] + host->armed[SOFTDOG], rv == 0);
+    assert_int_equal(host->armed[0] + host->armed[1] + host->armed[SOFTDOG], (rv == 0) + (host->kept != NULL));
     watchdog_device_free(device);
     return rv;
 }
@@ -113,6 +122,15 @@ static void test_a_device_that_is_known_to_be_too_slow_is_never_armed(void **sta
     assert_int_equal(system(command), 0);
 }
 
+static void test_a_refused_device_that_stays_armed_is_kept_beside_softdog(void **state)
+{
+    struct host host = {.timeout_s = {120}, .nowayout = true};
+    assert_int_equal(choose(&host, WATCHDOG_CHOICE_ANY), 0);
+    assert_string_equal(host.path, "/dev/watchdog2");
+    assert_non_null(host.kept);
+    watchdog_device_free(host.kept);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -120,6 +138,7 @@ int main(void)
         cmocka_unit_test(test_a_failure_is_that_of_the_first_device),
         cmocka_unit_test(test_a_named_device_has_no_substitute),
         cmocka_unit_test(test_a_device_that_is_known_to_be_too_slow_is_never_armed),
+        cmocka_unit_test(test_a_refused_device_that_stays_armed_is_kept_beside_softdog),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

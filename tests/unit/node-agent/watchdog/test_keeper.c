@@ -32,6 +32,8 @@
 struct device {
     volatile unsigned feeds;
     volatile bool open, disarmed;
+    volatile bool unusable; /* too slow, and nowayout */
+    volatile pid_t unusable_feeder;
 };
 
 struct fixture {
@@ -71,13 +73,16 @@ static int device_ioctl(void *owner, int fd, unsigned long request, void *argume
         return 0;
     case WDIOC_SETTIMEOUT:
     case WDIOC_GETTIMEOUT:
-        *(int *)argument = (int)(WATCHDOG_MS / 1000);
+        *(int *)argument = device->unusable ? 120 : (int)(WATCHDOG_MS / 1000);
         return 0;
     case WDIOC_KEEPALIVE:
+        if (device->unusable) {
+            device->unusable_feeder = getpid();
+        }
         device->feeds++;
         return 0;
     default:
-        errno = ENOTTY;
+        errno = device->unusable ? EBUSY : ENOTTY;
         return -1;
     }
 }
@@ -284,6 +289,9 @@ static int teardown(void **state)
     }
     (void)kill(f->keeper_pid, SIGKILL);
     (void)waitpid(f->keeper_pid, NULL, 0);
+    if (f->device->unusable_feeder != 0) {
+        (void)kill(f->device->unusable_feeder, SIGKILL);
+    }
     keeper_client_close(f->client, on_closed, f);
     vmm_supervisor_close(f->supervisor, on_closed, f);
     run_until(f, &f->closed_count, 2);
@@ -537,6 +545,29 @@ static void test_a_vm_keeps_another_device_until_the_cluster_knows(void **state)
     assert_keeper_ends(f);
 }
 
+static void test_an_unusable_nowayout_device_is_fed_after_the_keeper_has_ended(void **state)
+{
+    struct fixture *f = *state;
+    (void)kill(f->keeper_pid, SIGKILL);
+    (void)waitpid(f->keeper_pid, NULL, 0);
+    run_until(f, &f->lost_count, 1);
+    f->device->unusable = true;
+    start_keeper(f);
+    run_until(f, &f->ready_count, 2);
+    assert_int_equal(f->watchdog_ms, 0);
+    assert_feeds(f);
+
+    assert_int_equal(kill(f->device->unusable_feeder, SIGTERM), 0);
+    assert_int_equal(kill(f->keeper_pid, SIGTERM), 0);
+    assert_int_equal(waitpid(f->keeper_pid, NULL, 0), f->keeper_pid);
+    assert_feeds(f);
+
+    f->device->unusable = false;
+    start_keeper(f);
+    run_until(f, &f->ready_count, 3);
+    assert_int_equal(f->watchdog_ms, WATCHDOG_MS);
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 static int recorded_pid(const struct fixture *f)
@@ -584,6 +615,7 @@ int main(void)
         CASE(test_sigterm_waits_until_no_vm_needs_it),
         CASE(test_a_keeper_of_another_device_is_replaced),
         CASE(test_a_vm_keeps_another_device_until_the_cluster_knows),
+        CASE(test_an_unusable_nowayout_device_is_fed_after_the_keeper_has_ended),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
