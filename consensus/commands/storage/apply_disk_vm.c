@@ -389,7 +389,11 @@ static int follow_owner(struct apply_step *step, const Drover__VmRecord *before,
         now->owner_host_id != 0 && now->epoch != before->epoch &&
         (before->owner_host_id == 0 || before->owner_host_id != now->owner_host_id);
     bool freed = now->owner_host_id == 0 && before->owner_host_id != 0;
-    for (size_t i = 0; (given || freed) && i < SPEC_DISKS_MAX; i++) {
+    /* A run also ends without a change of owner, for example when its host reboots. */
+    bool interrupted =
+        before->owner_host_id != 0 && before->started_epoch == before->epoch && now->started_epoch != now->epoch;
+    bool ended = step->record->level >= REPLICA_TAKEOVER_LEVEL && (freed || interrupted);
+    for (size_t i = 0; (given || freed || ended) && i < SPEC_DISKS_MAX; i++) {
         uint64_t disk_id = disk_id_at(now->spec, i);
         Drover__DiskRecord *disk = disk_id != 0 ? step_disk_edit(step, disk_id) : NULL;
         if (disk_id != 0 && disk == NULL) {
@@ -402,7 +406,7 @@ static int follow_owner(struct apply_step *step, const Drover__VmRecord *before,
         if (disk != NULL && given && (before->owner_host_id == 0 || was_awaited(before, disk))) {
             apply_disk_vm_give(step, disk, now->owner_host_id);
         }
-        if (disk != NULL && freed && step->record->level >= REPLICA_TAKEOVER_LEVEL) {
+        if (disk != NULL && ended) {
             note_durability(disk, before);
         }
         if (disk != NULL) {

@@ -205,6 +205,36 @@ static void test_an_assignment_proves_nothing_about_earlier_writes(void **state)
     assert_waits(world);
 }
 
+/* Host 1 boots before it is fenced, but its drive has not survived the power failure. */
+static void boot_without_pool(struct world *world)
+{
+    assert_done(world_host_up(world, 2, "boot8", "run8"));
+    assert_done(world_host_up(world, 1, "boot9", "run9"));
+    assert_done(disk_world_storage(world, 1, 0, "its device is missing"));
+    assert_done(world_stopped(world, VM, 1, 1, false));
+}
+
+static void test_a_run_that_ends_with_a_reboot_counts(void **state)
+{
+    struct world *world = *state;
+    world->level = 3;
+    assign(world, NEW_MACHINE, 1);
+    raise_level(world);
+    assert_done(world_started(world, VM, 1, 1));
+    boot_without_pool(world);
+    assert_takes_over(world);
+}
+
+static void test_a_reboot_proves_nothing_about_an_older_vmm(void **state)
+{
+    struct world *world = *state;
+    world->level = 3;
+    run(world, NEW_MACHINE, 1);
+    raise_level(world);
+    boot_without_pool(world);
+    assert_waits(world);
+}
+
 #define STATE_TEST(test) cmocka_unit_test_setup_teardown(test, world_setup, world_teardown)
 
 int main(void)
@@ -220,6 +250,8 @@ int main(void)
         STATE_TEST(test_a_vmm_from_level_3_may_lack_write_through),
         STATE_TEST(test_its_next_start_ends_that),
         STATE_TEST(test_an_assignment_proves_nothing_about_earlier_writes),
+        STATE_TEST(test_a_run_that_ends_with_a_reboot_counts),
+        STATE_TEST(test_a_reboot_proves_nothing_about_an_older_vmm),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
