@@ -466,6 +466,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/usb/usb_pipe.c node-agent/usb/usb_pipe.h \
 	node-agent/usb/usb_server.c node-agent/usb/usb_server.h \
 	node-agent/vmms/cloud_seed.c node-agent/vmms/cloud_seed.h \
+	node-agent/vmms/cache_hold.c node-agent/vmms/cache_hold.h \
 	node-agent/vmms/cloud_network.c node-agent/vmms/cloud_network.h \
 	node-agent/vmms/frame_link.c node-agent/vmms/frame_link.h \
 	node-agent/vmms/port_guard.c node-agent/vmms/port_guard.h \

@@ -24,6 +24,7 @@ struct frame_link {
     size_t limit_bytes;
     const struct frame_link_ops *ops;
     void *owner;
+    bool no_listener;
     bool closed; /* by its owner */
 };
 
@@ -53,8 +54,7 @@ int frame_link_send(struct frame_link *link, const uint8_t *payload, size_t size
         return -ENOMEM;
     }
     sent->request.data = sent;
-    int rv =
-        frame_encode(&sent->data, FRAME_KIND_CONTROL, payload, size, link->limit_bytes);
+    int rv = frame_encode(&sent->data, FRAME_KIND_CONTROL, payload, size, link->limit_bytes);
     if (rv == 0) {
         uv_buf_t buf = uv_buf_init((char *)sent->data.data, (unsigned)sent->data.size);
         rv = uv_write(&sent->request, (uv_stream_t *)&link->pipe, &buf, 1, on_sent);
@@ -70,8 +70,7 @@ int frame_link_send(struct frame_link *link, const uint8_t *payload, size_t size
  * none to give. So this goes past it, which is right only while nothing else waits to be
  * sent.
  */
-int frame_link_send_files(struct frame_link *link, const uint8_t *payload, size_t size,
-                          const struct unix_files *files)
+int frame_link_send_files(struct frame_link *link, const uint8_t *payload, size_t size, const struct unix_files *files)
 {
     CLEANUP(buffer_done) struct buffer frame = {0};
     uv_os_fd_t socket = -1;
@@ -80,9 +79,7 @@ int frame_link_send_files(struct frame_link *link, const uint8_t *payload, size_
     if (rv == 0 && uv_stream_get_write_queue_size((uv_stream_t *)&link->pipe) > 0) {
         rv = -EAGAIN;
     }
-    ssize_t sent = rv != 0 ? rv
-                           : unix_files_send(socket, frame.data, frame.size, files,
-                                             MSG_DONTWAIT | MSG_NOSIGNAL);
+    ssize_t sent = rv != 0 ? rv : unix_files_send(socket, frame.data, frame.size, files, MSG_DONTWAIT | MSG_NOSIGNAL);
     if (frame.size > 0) {
         explicit_bzero(frame.data, frame.size); /* sockets come with their traffic secrets */
     }
@@ -100,8 +97,7 @@ static void frames_take(struct frame_link *link)
         const uint8_t *payload = NULL;
         size_t size = 0;
         size_t frame_size = 0;
-        int rv = frame_decode(&link->in, FRAME_KIND_CONTROL, link->limit_bytes, &payload,
-                              &size, &frame_size);
+        int rv = frame_decode(&link->in, FRAME_KIND_CONTROL, link->limit_bytes, &payload, &size, &frame_size);
         if (rv == 0) {
             return;
         }
@@ -147,6 +143,7 @@ static void on_connect(uv_connect_t *request, int status)
     if (link->closed) {
         return;
     }
+    link->no_listener = status == UV_ENOENT || status == UV_ECONNREFUSED;
     if (status == 0) {
         status = uv_read_start((uv_stream_t *)&link->pipe, on_alloc, on_read);
     }
@@ -175,6 +172,11 @@ int frame_link_open(const struct frame_link_config *config, struct frame_link **
     uv_pipe_connect(&link->connect, &link->pipe, config->path, on_connect);
     *ret_link = link;
     return 0;
+}
+
+bool frame_link_found_no_listener(const struct frame_link *link)
+{
+    return link->no_listener;
 }
 
 static void on_closed(uv_handle_t *handle)

@@ -44,8 +44,9 @@ int frame_link_open(const struct frame_link_config *config, struct frame_link **
  * is told to ended(). */
 int frame_link_send(struct frame_link *link, const uint8_t *payload, size_t size);
 /* With `files`, which stay the caller's. -EAGAIN while frames wait to be sent; -errno. */
-int frame_link_send_files(struct frame_link *link, const uint8_t *payload, size_t size,
-                          const struct unix_files *files);
+int frame_link_send_files(struct frame_link *link, const uint8_t *payload, size_t size, const struct unix_files *files);
+/* After FRAME_LINK_UNREACHED: the socket is missing or dead, as opposed to a lack of resources. */
+bool frame_link_found_no_listener(const struct frame_link *link);
 /* Nothing is called any more. NULL is fine. */
 void frame_link_close(struct frame_link *link);
 

@@ -32,6 +32,7 @@
 #include "node-agent/secret_ring.h"
 #include "node-agent/state_dir.h"
 #include "node-agent/storage/disk_engine.h"
+#include "node-agent/vmms/cache_hold.h"
 #include "node-agent/vmms/vmm_folder.h"
 #include "proto/backup_protocol.h"
 #include "storage/disk/disk_snapshot.h"
@@ -66,6 +67,7 @@ struct agent_backups {
     char words[WORDS_MAX][WORD_SIZE];
     char own_words[DISK_SNAPSHOT_VOLUMES][PATH_SIZE], socket[VMM_FOLDER_SOCKET_SIZE];
     struct guest_freeze *freeze; /* until its disks have their moment; NULL: none */
+    struct cache_hold *hold;     /* likewise */
     uint64_t moment_unix_ms, anew_id; /* of the VM's own disks; the backup that began anew, and how often */
     unsigned anew_count;
     Drover__BackupDisk sizes[DISK_SNAPSHOT_VOLUMES];
@@ -246,9 +248,10 @@ static void close_snapshot(struct agent_backups *backups)
     }
 }
 
-/* Whatever the guest says of it. */
+/* Whatever the guest says of it. Also ends the hold on its write caches. */
 static void thaw(struct agent_backups *backups)
 {
+    cache_hold_end(TAKE(backups->hold));
     if (backups->freeze != NULL) {
         guest_freeze_end(TAKE(backups->freeze), NULL, NULL);
     }
@@ -258,6 +261,7 @@ static void thaw(struct agent_backups *backups)
 static void end_reading(struct agent_backups *backups)
 {
     if (backups->task.own_disks) {
+        thaw(backups);
         backups->phase = PHASE_OVER;
         wake(backups);
     } else {
@@ -447,6 +451,32 @@ static void on_opened(void *owner, const struct disk_snapshot_result *result)
     }
 }
 
+static void on_drained(void *owner, const char *problem)
+{
+    struct agent_backups *backups = owner;
+    if (problem == NULL) {
+        save(backups);
+    } else {
+        fail(backups, problem);
+        end_reading(backups);
+    }
+}
+
+/* ControlKeep drains the write caches too, but pauses the guest meanwhile, and has little time. */
+static void drain_and_save(struct agent_backups *backups)
+{
+    const struct cache_hold_config config = {.loop = backups->context->loop,
+                                             .run_dir = backups->context->config->run_dir,
+                                             .vm_id = backups->task.vm_id,
+                                             .epoch = backups->task.epoch,
+                                             .limit_ms = CACHE_HOLD_LIMIT_MS,
+                                             .drained = on_drained,
+                                             .owner = backups};
+    if (backups->task.epoch == 0 || cache_hold_begin(&config, &backups->hold) != 0) {
+        save(backups);
+    }
+}
+
 static void on_frozen(void *owner, bool frozen, const char *why)
 {
     struct agent_backups *backups = owner;
@@ -455,7 +485,7 @@ static void on_frozen(void *owner, bool frozen, const char *why)
                    backups->task.backup_id, why);
         thaw(backups);
     }
-    save(backups);
+    drain_and_save(backups);
 }
 
 /* A guest without an agent has its disks as after a power failure. */
@@ -467,7 +497,7 @@ static void begin_own_disks(struct agent_backups *backups)
     if (task->epoch == 0 ||
         vmm_folder_path(backups->context->config->run_dir, task->vm_id, task->epoch, VMM_FOLDER_AGENT, path, sizeof(path)) != 0 ||
         guest_freeze_begin(backups->context->loop, path, on_frozen, backups, &backups->freeze) != 0) {
-        save(backups);
+        drain_and_save(backups);
     }
 }
 

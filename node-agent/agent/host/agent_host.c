@@ -810,8 +810,7 @@ void agent_host_refresh(const struct agent_host *host, uint64_t vm_id, uint64_t 
     vmm_supervisor_refresh(host->supervisor, vm_id, epoch);
 }
 
-bool agent_host_vmm_at(const struct agent_host *host, size_t index,
-                       const Drover__VmStatus **ret_status)
+bool agent_host_vmm_at(const struct agent_host *host, size_t index, const Drover__VmStatus **ret_status)
 {
     return host->core != NULL && host_core_vmm_at(host->core, index, ret_status);
 }
@@ -1082,6 +1081,7 @@ static void keeper_close(void *owner, void (*closed)(void *closed_owner), void *
 
 AGENT_PART_CLOSE(disks_close, struct agent_host, disks, agent_disks_close)
 AGENT_PART_CLOSE(images_close, struct agent_host, images, agent_images_close)
+AGENT_PART_CLOSE(snapshots_close, struct agent_host, snapshots, agent_snapshots_close)
 AGENT_PART_CLOSE(backups_close, struct agent_host, backups, agent_backups_close)
 AGENT_PART_CLOSE(backup_disks_close, struct agent_host, backup_disks, agent_backup_restore_close)
 AGENT_PART_CLOSE(imports_close, struct agent_host, imports, agent_imports_close)
@@ -1122,7 +1122,7 @@ static const struct agent_part parts[] = {
     /* made, begins, ends, freed: down in this order, and up again */
     {NULL, supervisor_start, supervisor_close, supervisor_free},
     {disks_create, disks_start, disks_close, disks_free},
-    {snapshots_create, NULL, NULL, snapshots_free},
+    {snapshots_create, NULL, snapshots_close, snapshots_free},
     {images_create, images_start, images_close, images_free},
     {backups_create, NULL, backups_close, backups_free},
     {backup_disks_create, NULL, backup_disks_close, backup_disks_free},

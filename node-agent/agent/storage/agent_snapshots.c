@@ -4,10 +4,11 @@
  *     | PREPARE here --- SnapshotAsk -------> PREPARE             TAKING
  *     |<---------------- SnapshotAnswer ------'
  *     | the guest's agent, if there is one, freezes its file systems
+ *     | the VMM empties its write caches, and writes through
  *     | PAUSE: writes stand
  *     |      snapshots - SnapshotAsk(take) -> TAKE
  *     |<---------------- SnapshotAnswer ------'
- *     | release: writes go on; the guest's agent thaws
+ *     | release: writes go on; the VMM caches again; the guest's agent thaws
  *     '------------------------------------------- SnapshotTaken: TAKEN
  *
  * An answer counts only if it came before the release, and writes stood until then: so nothing was written between the
@@ -37,6 +38,7 @@
 #include "node-agent/guests/guest_freeze.h"
 #include "node-agent/peers/propose.h"
 #include "node-agent/storage/disk_engine.h"
+#include "node-agent/vmms/cache_hold.h"
 #include "node-agent/vmms/vmm_folder.h"
 
 #define PREPARE_MS        60000u /* for another host; without it there is one copy */
@@ -48,6 +50,8 @@
 enum phase {
     PHASE_IDLE,
     PHASE_TRACKING,
+    PHASE_DRAINING, /* the write caches, before `after_drain` */
+    PHASE_DRAINED,  /* or `drain_problem` says why not */
     PHASE_PREPARING,
     PHASE_FREEZING, /* the guest's file systems */
     PHASE_FROZEN,   /* or it could not be done */
@@ -84,13 +88,16 @@ struct agent_snapshots {
     struct disk_engine *engine;  /* as of the last call */
     struct guest_freeze *freeze; /* NULL: none is under way */
     bool frozen;                 /* until the snapshot was taken */
+    struct cache_hold *hold;     /* NULL: the VM may cache */
+    void (*after_drain)(struct agent_snapshots *snapshots);
+    const char *drain_problem;
     enum phase phase;
     struct snapshot_task task;
     uint64_t round, until_ms, again_ms;
     uint64_t seen_to_id, told_index;     /* the last one taken; what was said counts from there on */
     uint64_t untracked_id;               /* the last one for which TRACK has failed */
     char untracked_why[ERROR_TEXT_SIZE]; /* empty: only the marks were stale, as after each migration */
-    bool own_ready, changed;
+    bool own_ready, changed, closed;
     uint64_t looked_index;
     char problem[ERROR_TEXT_SIZE];
     struct other others[LIMIT_HOSTS];
@@ -254,11 +261,51 @@ static void on_standing(void *owner, const struct disk_snapshot_order *order)
     }
 }
 
-/* Whatever the guest says of it. */
+static void on_drained(void *owner, const char *problem)
+{
+    struct agent_snapshots *snapshots = owner;
+    snapshots->drain_problem = problem;
+    snapshots->phase = PHASE_DRAINED;
+    wake(snapshots);
+}
+
+static void drain_then(struct agent_snapshots *snapshots, void (*next)(struct agent_snapshots *snapshots))
+{
+    const struct cache_hold_config config = {.loop = snapshots->context->loop,
+                                             .run_dir = snapshots->context->config->run_dir,
+                                             .vm_id = snapshots->task.vm_id,
+                                             .epoch = snapshots->task.epoch,
+                                             .limit_ms = CACHE_HOLD_LIMIT_MS,
+                                             .drained = on_drained,
+                                             .owner = snapshots};
+    if (snapshots->task.vm_id == 0 || !snapshots->task.order.writes) {
+        next(snapshots);
+        return;
+    }
+    snapshots->phase = PHASE_DRAINING;
+    snapshots->after_drain = next;
+    if (cache_hold_begin(&config, &snapshots->hold) != 0) {
+        on_drained(snapshots, "cannot connect to the VM's process: try again");
+    }
+}
+
+/* Whatever the guest says of it. Also ends the hold on its write caches. */
 static void thaw(struct agent_snapshots *snapshots)
 {
+    cache_hold_end(TAKE(snapshots->hold));
     if (snapshots->freeze != NULL) {
         guest_freeze_end(TAKE(snapshots->freeze), NULL, NULL);
+    }
+}
+
+/* TRACK goes on in any case, because it fails by itself unless the caches are empty at its cut. */
+static void end_drain(struct agent_snapshots *snapshots)
+{
+    if (snapshots->drain_problem == NULL || snapshots->pause != NULL) {
+        snapshots->after_drain(snapshots);
+    } else {
+        thaw(snapshots);
+        fail(snapshots, snapshots->drain_problem);
     }
 }
 
@@ -275,6 +322,9 @@ static void on_thawed(void *owner, bool held)
 static void on_pause_done(void *owner, const struct disk_snapshot_result *result)
 {
     struct agent_snapshots *snapshots = owner;
+    bool complete = snapshots->task.order.step == DISK_SNAPSHOT_TRACK || snapshots->hold == NULL ||
+                    cache_hold_is_intact(snapshots->hold);
+    cache_hold_end(TAKE(snapshots->hold));
     snapshots->pause = NULL;
     for (size_t i = 0; i < snapshots->other_count; i++) {
         snapshots->others[i].taken = snapshots->others[i].taken && result->in_time;
@@ -283,9 +333,9 @@ static void on_pause_done(void *owner, const struct disk_snapshot_result *result
     log_info(snapshots->context->log, "snapshot=%" PRIu64 " writes=%d paused_ms=%" PRIu32 " in_time=%d err=%s",
              snapshots->task.snapshot_id, snapshots->task.order.writes, result->stood_ms, result->in_time,
              result->error != 0 ? result->text : "none");
-    if (result->error != 0) {
+    if (result->error != 0 || !complete) {
         thaw(snapshots);
-        fail(snapshots, result->text);
+        fail(snapshots, result->error != 0 ? result->text : "the VM's write cache did not stay empty: try again");
     } else if (snapshots->freeze != NULL) {
         snapshots->phase = PHASE_THAWING;
         guest_freeze_end(snapshots->freeze, on_thawed, snapshots);
@@ -332,13 +382,14 @@ static void begin_freeze(struct agent_snapshots *snapshots)
     if (task->vm_id == 0 || task->quick ||
         snapshots->config.agent_path(snapshots->config.owner, task->vm_id, task->epoch, path, sizeof(path)) != 0 ||
         guest_freeze_begin(snapshots->context->loop, path, on_frozen, snapshots, &snapshots->freeze) != 0) {
-        begin_pause(snapshots);
+        drain_then(snapshots, begin_pause);
     }
 }
 
 static void on_prepared(void *owner, const struct disk_snapshot_result *result)
 {
     struct agent_snapshots *snapshots = owner;
+    cache_hold_end(TAKE(snapshots->hold));
     if (result->error != 0) {
         fail(snapshots, result->text);
         return;
@@ -374,7 +425,10 @@ static void on_tracking_told(void *owner, const struct disk_snapshot_order *orde
     (void)order;
     if (snapshots->phase == PHASE_TRACKING) {
         begin_freeze(snapshots);
-    } else if (snapshots->freeze != NULL) {
+        return;
+    }
+    cache_hold_end(TAKE(snapshots->hold));
+    if (snapshots->freeze != NULL) {
         guest_freeze_end(snapshots->freeze, on_thawed_early, snapshots);
     }
 }
@@ -414,6 +468,27 @@ static bool begin_tracking(struct agent_snapshots *snapshots)
     return disk_engine_snapshot(snapshots->engine, &task->order, &ops, snapshots, &snapshots->pause) == 0;
 }
 
+static void begin_volumes(struct agent_snapshots *snapshots)
+{
+    static const struct disk_snapshot_ops take_ops = {.done = on_prepared}, remove_ops = {.done = on_removed};
+    bool take = snapshots->task.kind == SNAPSHOT_TASK_TAKE;
+    struct disk_snapshot *unused;
+    snapshots->until_ms = clock_now_ms() + PREPARE_MS;
+    snapshots->phase = take ? PHASE_PREPARING : PHASE_REMOVING;
+    snapshots->task.order.step = take ? DISK_SNAPSHOT_PREPARE : DISK_SNAPSHOT_REMOVE;
+    if (disk_engine_snapshot(snapshots->engine, &snapshots->task.order, take ? &take_ops : &remove_ops, snapshots,
+                             &unused) != 0) {
+        thaw(snapshots);
+        end(snapshots, false);
+        return;
+    }
+    for (size_t i = 0; i < snapshots->task.host_count; i++) {
+        struct other *other = &snapshots->others[snapshots->other_count++];
+        *other = (struct other){.host_id = snapshots->task.host_ids[i]};
+        other->waited_for = ask(snapshots, other->host_id, false);
+    }
+}
+
 static void begin(struct agent_snapshots *snapshots, uint64_t now_ms)
 {
     if (snapshots->task.kind == SNAPSHOT_TASK_GIVE_UP) {
@@ -423,29 +498,18 @@ static void begin(struct agent_snapshots *snapshots, uint64_t now_ms)
                                                    : "the hosts that were to take the snapshot have failed: try again");
         return;
     }
-    static const struct disk_snapshot_ops take_ops = {.done = on_prepared}, remove_ops = {.done = on_removed};
-    bool take = snapshots->task.kind == SNAPSHOT_TASK_TAKE;
-    struct disk_snapshot *unused;
     snapshots->task.order.limit_ms = snapshots->context->timing.lease_ms / PAUSE_LEASES;
     snapshots->round = now_ms;
-    snapshots->until_ms = now_ms + PREPARE_MS;
     snapshots->own_ready = snapshots->frozen = false;
     snapshots->problem[0] = '\0';
     snapshots->other_count = 0;
-    if (take && begin_tracking(snapshots)) {
+    if (snapshots->task.kind == SNAPSHOT_TASK_TAKE && begin_tracking(snapshots)) {
         return;
     }
-    snapshots->phase = take ? PHASE_PREPARING : PHASE_REMOVING;
-    snapshots->task.order.step = take ? DISK_SNAPSHOT_PREPARE : DISK_SNAPSHOT_REMOVE;
-    if (disk_engine_snapshot(snapshots->engine, &snapshots->task.order, take ? &take_ops : &remove_ops, snapshots,
-                             &unused) != 0) {
-        end(snapshots, false);
-        return;
-    }
-    for (size_t i = 0; i < snapshots->task.host_count; i++) {
-        struct other *other = &snapshots->others[snapshots->other_count++];
-        *other = (struct other){.host_id = snapshots->task.host_ids[i]};
-        other->waited_for = ask(snapshots, other->host_id, false);
+    if (snapshots->task.order.tracking.generation != 0) {
+        drain_then(snapshots, begin_volumes); /* PREPARE restarts the tracking, in a pause too short for a full cache */
+    } else {
+        begin_volumes(snapshots);
     }
 }
 
@@ -498,14 +562,17 @@ uint32_t agent_snapshots_tick(struct agent_snapshots *snapshots, struct disk_eng
     const struct member_context *context = snapshots->context;
     uint64_t now_ms = clock_now_ms(), index = cluster_state_applied_index(context->state);
     snapshots->engine = engine;
-    if (engine == NULL || !disk_engine_ready(engine) || !context->active || !settled) {
+    if (engine == NULL || !disk_engine_ready(engine) || !context->active || !settled || snapshots->closed) {
         return UINT32_MAX;
     }
     if (snapshots->phase == PHASE_PREPARING) {
         return wait_for_others(snapshots, now_ms);
     }
     if (snapshots->phase == PHASE_FROZEN) {
-        begin_pause(snapshots);
+        drain_then(snapshots, begin_pause);
+    }
+    if (snapshots->phase == PHASE_DRAINED) {
+        end_drain(snapshots);
     }
     bool idle = snapshots->phase == PHASE_IDLE && index >= snapshots->told_index &&
                 (snapshots->changed || index != snapshots->looked_index);
@@ -696,10 +763,14 @@ int agent_snapshots_create(const struct agent_snapshots_config *config, struct a
     return 0;
 }
 
+void agent_snapshots_close(struct agent_snapshots *snapshots, void (*closed)(void *owner), void *owner)
+{
+    snapshots->closed = true;
+    thaw(snapshots);
+    closed(owner);
+}
+
 void agent_snapshots_free(struct agent_snapshots *snapshots)
 {
-    if (snapshots != NULL) {
-        thaw(snapshots);
-    }
     free(snapshots);
 }

@@ -1,4 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
+check_PROGRAMS += tests/unit/node-agent/agent/test_agent_snapshots
+tests_unit_node_agent_agent_test_agent_snapshots_SOURCES = tests/unit/node-agent/agent/test_agent_snapshots.c tests/unit/support/unit.h
+tests_unit_node_agent_agent_test_agent_snapshots_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=agent_turn_wake,--wrap=snapshot_plan_next,--wrap=cluster_state_applied_index \
+	-Wl,--wrap=disk_engine_ready,--wrap=disk_engine_snapshot,--wrap=disk_engine_snapshot_release \
+	-Wl,--wrap=guest_freeze_begin,--wrap=guest_freeze_end,--wrap=cache_hold_begin \
+	-Wl,--wrap=cache_hold_is_intact,--wrap=cache_hold_end,--wrap=propose_command
+tests_unit_node_agent_agent_test_agent_snapshots_LDADD = $(droverd_LDADD) $(UNIT_LIBS)
+
+check_PROGRAMS += tests/unit/node-agent/vmms/test_cache_hold
+tests_unit_node_agent_vmms_test_cache_hold_SOURCES = tests/unit/node-agent/vmms/test_cache_hold.c tests/unit/support/unit.h
+tests_unit_node_agent_vmms_test_cache_hold_LDADD = node-agent/libagent.a proto/libproto.a base/libbase.a \
+	$(UV_LIBS) $(PROTOBUF_C_LIBS) $(ZLIB_LIBS) $(UNIT_LIBS)
+
 check_PROGRAMS += tests/unit/node-agent/test_secret_ring
 tests_unit_node_agent_test_secret_ring_SOURCES = tests/unit/node-agent/test_secret_ring.c \
 	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h tests/unit/support/unit.h
