@@ -27,6 +27,7 @@ base_libbase_a_SOURCES = \
 	base/replica/lost_scan.c base/replica/lost_scan.h \
 	base/replica/lost_sector.c base/replica/lost_sector.h \
 	base/replica/replicated_device.c base/replica/replicated_device.h \
+	base/replica/write_batch.c base/replica/write_batch.h \
 	base/write_through.c base/write_through.h \
 	base/formats/disk_label.c base/formats/disk_label.h \
 	base/formats/encoding.c base/formats/encoding.h \

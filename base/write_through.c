@@ -307,42 +307,64 @@ static size_t chunk_part(size_t size, uint64_t offset)
     return part < size ? part : size;
 }
 
-int write_through_sparse(struct write_through *writer, const void *data, size_t size, uint64_t offset)
+/* Writes that share no sector, and wait to be in flight together. */
+struct runs {
+    struct write_through *writer;
+    struct write_through_extent extents[WRITE_THROUGH_EXTENTS_MAX];
+    size_t count;
+};
+
+static int runs_write(struct runs *runs)
 {
-    const uint8_t *bytes = data;
-    size_t first = 0; /* of the run that is not written yet */
+    size_t count = runs->count;
+
+    runs->count = 0;
+    return write_through_many(runs->writer, runs->extents, count);
+}
+
+static int runs_add(struct runs *runs, const void *data, size_t size, uint64_t offset)
+{
+    if (size == 0 || !is_aligned(runs->writer, data, size, offset)) {
+        return write_through_write(runs->writer, data, size, offset);
+    }
+    runs->extents[runs->count++] = (struct write_through_extent){.data = data, .size = size, .offset = offset};
+    return runs->count == WRITE_THROUGH_EXTENTS_MAX ? runs_write(runs) : 0;
+}
+
+/* Writes the chunks that are not zero. `to_clear` is NULL, or `data` if they are to be zeroed first. */
+static int write_used_chunks(struct write_through *writer, const uint8_t *data, uint8_t *to_clear, size_t size,
+                             uint64_t offset)
+{
+    struct runs runs = {.writer = writer};
+    size_t first = 0; /* of the run that is not added yet */
     int error = 0;
 
     for (size_t at = 0; error == 0 && at < size;) {
         size_t piece = chunk_part(size - at, offset + at);
 
-        if (file_is_zero(bytes + at, piece)) {
-            error = write_through_write(writer, bytes + first, at - first, offset + first);
+        if (file_is_zero(data + at, piece)) {
+            error = runs_add(&runs, data + first, at - first, offset + first);
             first = at + piece;
+        } else if (to_clear != NULL) {
+            memset(to_clear + at, 0, piece);
         }
         at += piece;
     }
-    return error != 0 ? error : write_through_write(writer, bytes + first, size - first, offset + first);
+    error = error != 0 ? error : runs_add(&runs, data + first, size - first, offset + first);
+    return error != 0 ? error : runs_write(&runs);
+}
+
+int write_through_sparse(struct write_through *writer, const void *data, size_t size, uint64_t offset)
+{
+    return write_used_chunks(writer, data, NULL, size, offset);
 }
 
 int write_through_clear(struct write_through *writer, size_t size, uint64_t offset)
 {
     CLEANUP(span_done) struct span span = {.data = aligned_alloc(MEMORY_ALIGN, round_up(size + 1, MEMORY_ALIGN))};
     int error = span.data == NULL ? -ENOMEM : write_through_read(writer, span.data, size, offset);
-    size_t first = 0; /* of the run that is not written yet */
 
-    for (size_t at = 0; error == 0 && at < size;) {
-        size_t piece = chunk_part(size - at, offset + at);
-
-        if (file_is_zero(span.data + at, piece)) {
-            error = write_through_write(writer, span.data + first, at - first, offset + first);
-            first = at + piece;
-        } else {
-            memset(span.data + at, 0, piece);
-        }
-        at += piece;
-    }
-    return error != 0 ? error : write_through_write(writer, span.data + first, size - first, offset + first);
+    return error != 0 ? error : write_used_chunks(writer, span.data, span.data, size, offset);
 }
 
 /*

@@ -38,7 +38,7 @@
 #define NAME_SIZE    64u
 #define LOOP_TRIES   16u
 #define THREADS_IDLE 8u
-#define FILLERS      4u
+#define FILLERS      4u /* together they have up to 16 MiB in flight */
 #define TURNS        2u /* disks of a host that are filled at once, beside what their guests ask for */
 #define TURN_PATH    "/run/drover-live-%u"
 #define NOTES_PATH   "/run/drover-live-%.40s"

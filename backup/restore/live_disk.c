@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "backup/restore/live_disk.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -11,12 +12,15 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
 #include "base/err.h"
 #include "base/file.h"
 #include "base/write_through.h"
 
 #define PAGE  4096u
-#define LOCKS 64u
+#define LOCKS 256u
+
+static_assert(LOCKS % LIVE_DISK_FILL_BLOCKS == 0, "a fill takes its locks in ascending order");
 
 struct live_disk {
     struct live_disk_order order;
@@ -28,7 +32,7 @@ struct live_disk {
     uint8_t *told;     /* as the device has it; under `flushing`, as the next */
     uint8_t *next_told;
     pthread_mutex_t flushing;
-    pthread_mutex_t locks[LOCKS]; /* each for every 64th block: it is fetched, or written for the first time */
+    pthread_mutex_t locks[LOCKS]; /* each for every 256th block: it is fetched, or written for the first time */
     size_t there, next;           /* atomic, as the next one */
     uint64_t fetched_bytes;
 };
@@ -52,27 +56,45 @@ static uint64_t block_bytes(const struct live_disk *disk, size_t block)
     return left < LIVE_DISK_BLOCK ? left : LIVE_DISK_BLOCK;
 }
 
+/* Under the blocks' locks. `data` has the missing ones. The others become zeros there, which are not written. */
+static int store(struct live_disk *disk, size_t first, size_t count, uint8_t *data)
+{
+    size_t size = 0;
+    for (size_t block = first; block < first + count; size += (size_t)block_bytes(disk, block++)) {
+        if (is_there(disk, block)) {
+            memset(data + size, 0, LIVE_DISK_BLOCK);
+        }
+    }
+    int rv = write_through_sparse(&disk->device, data, size, first * LIVE_DISK_BLOCK);
+    for (size_t block = first; rv == 0 && block < first + count; block++, data += LIVE_DISK_BLOCK) {
+        if (!is_there(disk, block)) {
+            size = (size_t)block_bytes(disk, block);
+            set_there(disk, block);
+            (void)__atomic_fetch_add(&disk->fetched_bytes, file_is_zero(data, size) ? 0 : size, __ATOMIC_RELAXED);
+        }
+    }
+    return rv;
+}
+
+static int read_if_missing(const struct live_disk *disk, size_t block, uint8_t *data)
+{
+    size_t size = (size_t)block_bytes(disk, block);
+    return is_there(disk, block) ? 0 : disk->order.read(disk->order.owner, data, size, block * LIVE_DISK_BLOCK);
+}
+
 static int fetch(struct live_disk *disk, size_t block)
 {
     if (is_there(disk, block)) {
         return 0;
     }
-    size_t size = (size_t)block_bytes(disk, block);
-    uint64_t at = block * LIVE_DISK_BLOCK;
-    uint8_t *data = malloc(size);
-    int rv = data == NULL ? -ENOMEM : 0;
-    (void)pthread_mutex_lock(&disk->locks[block % LOCKS]);
-    if (rv == 0 && !is_there(disk, block)) {
-        rv = disk->order.read(disk->order.owner, data, size, at);
-        rv = rv != 0 ? rv : write_through_sparse(&disk->device, data, size, at);
-        if (rv == 0) {
-            set_there(disk, block);
-            bool zeros = file_is_zero(data, size);
-            (void)__atomic_fetch_add(&disk->fetched_bytes, zeros ? 0 : size, __ATOMIC_RELAXED);
-        }
+    CLEANUP(cleanup_free) uint8_t *data = aligned_alloc(PAGE, LIVE_DISK_BLOCK);
+    if (data == NULL) {
+        return -ENOMEM;
     }
+    (void)pthread_mutex_lock(&disk->locks[block % LOCKS]);
+    int rv = read_if_missing(disk, block, data);
+    rv = rv != 0 || is_there(disk, block) ? rv : store(disk, block, 1, data);
     (void)pthread_mutex_unlock(&disk->locks[block % LOCKS]);
-    free(data);
     return rv;
 }
 
@@ -245,16 +267,39 @@ int live_disk_finish(struct live_disk *disk)
 
 /* ---- the background ---------------------------------------------------------------- */
 
+/* The backup is read without the locks, so that the guest does not wait for that. */
+static int fill_blocks(struct live_disk *disk, size_t first, size_t count)
+{
+    CLEANUP(cleanup_free) uint8_t *data = aligned_alloc(PAGE, count * LIVE_DISK_BLOCK);
+    int rv = data == NULL ? -ENOMEM : 0;
+    for (size_t i = 0; rv == 0 && i < count; i++) {
+        rv = read_if_missing(disk, first + i, data + i * LIVE_DISK_BLOCK);
+    }
+    if (rv != 0) {
+        return rv;
+    }
+    for (size_t i = 0; i < count; i++) {
+        (void)pthread_mutex_lock(&disk->locks[(first + i) % LOCKS]);
+    }
+    rv = store(disk, first, count, data);
+    for (size_t i = 0; i < count; i++) {
+        (void)pthread_mutex_unlock(&disk->locks[(first + i) % LOCKS]);
+    }
+    return rv;
+}
+
 int live_disk_fill(struct live_disk *disk)
 {
     size_t block;
-    do {
-        block = __atomic_fetch_add(&disk->next, 1, __ATOMIC_RELAXED);
-    } while (block < disk->count && is_there(disk, block));
-    if (block >= disk->count) {
-        return 1;
+    while ((block = __atomic_fetch_add(&disk->next, LIVE_DISK_FILL_BLOCKS, __ATOMIC_RELAXED)) < disk->count) {
+        size_t end = disk->count - block < LIVE_DISK_FILL_BLOCKS ? disk->count : block + LIVE_DISK_FILL_BLOCKS;
+        for (; block < end; block++) {
+            if (!is_there(disk, block)) {
+                return fill_blocks(disk, block, end - block);
+            }
+        }
     }
-    return fetch(disk, block);
+    return 1;
 }
 
 double live_disk_share(const struct live_disk *disk)

@@ -21,6 +21,8 @@ struct live_disk;
 #define LIVE_DISK_BLOCK (UINT64_C(1) << 20)
 #define LIVE_DISK_TAIL  65536u
 
+#define LIVE_DISK_FILL_BLOCKS 4u
+
 struct live_disk_order {
     int fd;       /* of the device */
     int notes_fd; /* of that file */
@@ -42,7 +44,7 @@ int live_disk_write(struct live_disk *disk, const uint8_t *data, size_t size, ui
 int live_disk_zero(struct live_disk *disk, uint64_t size, uint64_t at);
 int live_disk_flush(struct live_disk *disk);
 
-/* Fetches the next block that is missing. 1: none is. */
+/* Fetches up to LIVE_DISK_FILL_BLOCKS missing blocks, and writes them together. 1: none is missing. */
 int live_disk_fill(struct live_disk *disk);
 double live_disk_share(const struct live_disk *disk);     /* of it that is there */
 uint64_t live_disk_fetched(const struct live_disk *disk); /* bytes that came from the backup, without zeros */

@@ -13,20 +13,25 @@
 #include "backup/repository/repository.h"
 #include "base/err.h"
 #include "base/formats/tar_header.h"
-#include "base/write_through.h"
+#include "base/replica/write_batch.h"
 #include "proto/backup_protocol.h"
 
 /* The disk that is filled. It is zero wherever the backup is, since nothing but a backup was ever written to it. */
 struct target {
     const struct disks *disks;
     struct write_through writer;
+    struct write_batch batch;
 };
 
 /* A file is written through the page cache. Each part is written back while the next is read, so at most two are dirty. */
-static int write_back(const struct write_through *writer)
+static int write_part(struct target *target, const uint8_t *data, size_t size, uint64_t offset)
 {
+    if (write_through_is_device(&target->writer)) {
+        return write_batch_add_sparse(&target->batch, data, size, offset);
+    }
     const unsigned flags = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE;
-    return write_through_is_device(writer) || sync_file_range(writer->fd, 0, 0, flags) == 0 ? 0 : -errno;
+    int rv = write_through_sparse(&target->writer, data, size, offset);
+    return rv != 0 || sync_file_range(target->writer.fd, 0, 0, flags) == 0 ? rv : -errno;
 }
 
 /* One file of the archive; `data` has room for a chunk. 1: it ends too early. */
@@ -53,10 +58,7 @@ static int restore_file(struct target *target, FILE *archive, const struct tar_h
         return 1; /* restic says why */
     }
     backpressure_wait();
-    int rv = entry->type == '0'
-                 ? write_through_sparse(&target->writer, data, (size_t)entry->size_bytes, index * CHUNK_BYTES)
-                 : 0;
-    rv = rv != 0 ? rv : write_back(&target->writer);
+    int rv = entry->type == '0' ? write_part(target, data, (size_t)entry->size_bytes, index * CHUNK_BYTES) : 0;
     for (size_t i = 0; i < parts; i++) { /* also of empty ones */
         *done_bytes += chunks_file_bytes(disk, index + i);
     }
@@ -70,7 +72,7 @@ static int restore_all(struct target *target, FILE *archive, struct error *err)
     uint8_t head[TAR_BLOCK];
     struct tar_header entry;
     uint64_t done_bytes = 0, data_bytes = 0;
-    static _Alignas(4096) uint8_t data[CHUNK_BYTES + TAR_BLOCK]; /* this process does nothing else */
+    static uint8_t data[CHUNK_BYTES + TAR_BLOCK]; /* this process does nothing else */
     int rv = 0;
     while (rv == 0 && fread(head, 1, sizeof(head), archive) == sizeof(head)) {
         int more = tar_header_read(head, &entry);
@@ -89,7 +91,7 @@ static int restore_all(struct target *target, FILE *archive, struct error *err)
     if (rv != 0) {
         return rv;
     }
-    rv = write_through_sync(&target->writer);
+    rv = write_batch_sync(&target->batch);
     return rv == 0 ? 0 : error_set(err, rv, "cannot flush the disk: %s", strerror(-rv));
 }
 
@@ -98,7 +100,7 @@ int restore_disk(const struct repository *repository, const char *id, const stru
     char name[REPOSITORY_NAME_SIZE], folder[CHUNK_PATH_SIZE];
     struct restic_run run;
     struct error said = {0};
-    struct target target = {.disks = disks};
+    struct target target = {.disks = disks, .batch.writer = &target.writer};
     int rv = write_through_init(&target.writer, disks->fds[0]);
     if (rv != 0) {
         return error_set(err, rv, "cannot write %s: %s", disks->list[0].device, strerror(-rv));
@@ -112,6 +114,7 @@ int restore_disk(const struct repository *repository, const char *id, const stru
     }
     restic_watch(&run);
     rv = restore_all(&target, run.child.output, err);
+    write_batch_done(&target.batch);
     write_through_done(&target.writer);
     int ended = restic_end(&run, &said);
     if (rv == 1) {

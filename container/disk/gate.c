@@ -26,7 +26,7 @@
 #include "container/tool.h"
 
 #define BLOCK_BYTES     4096u
-#define CLEAR_BYTES     (4 << 20) /* at once, as it takes that much memory; a multiple of every pool's chunk */
+#define CLEAR_BYTES     (16 << 20) /* at once, as it takes that much memory; a multiple of every pool's chunk */
 #define IDLE_THREADS    2u
 #define REQUESTS_QUEUED 64u
 

@@ -3,18 +3,23 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/cleanup.h"
-#include "base/write_through.h"
+#include "base/replica/write_batch.h"
 
 struct image_receive {
     uv_loop_t *loop;
     int fd;
     struct write_through writer;
+    struct write_batch batch;
+    char marker[PATH_MAX];
+    bool marked;
     uv_work_t work;
     uint8_t *data; /* NULL: it is to be flushed */
     size_t size;
@@ -24,8 +29,11 @@ struct image_receive {
     void *owner;
 };
 
-int image_receive_open(uv_loop_t *loop, const char *device, struct image_receive **ret_receive)
+int image_receive_open(uv_loop_t *loop, const char *device, const char *marker, struct image_receive **ret_receive)
 {
+    if (access(marker, F_OK) == 0) {
+        return -ESTALE;
+    }
     CLEANUP(cleanup_fd) int fd = open(device, O_RDWR | O_CLOEXEC);
     if (fd < 0) {
         return -errno;
@@ -39,19 +47,43 @@ int image_receive_open(uv_loop_t *loop, const char *device, struct image_receive
         free(receive);
         return error;
     }
+    (void)snprintf(receive->marker, sizeof(receive->marker), "%s", marker);
+    receive->batch.writer = &receive->writer;
     receive->loop = loop;
     receive->fd = take_fd(&fd);
     *ret_receive = receive;
     return 0;
 }
 
+static int collect(struct image_receive *receive)
+{
+    if (!receive->marked) {
+        CLEANUP(cleanup_fd) int marker = open(receive->marker, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+        if (marker < 0) {
+            return -errno;
+        }
+        receive->marked = true;
+    }
+    int error = write_batch_add_sparse(&receive->batch, receive->data, receive->size, receive->offset);
+    /* Data beyond the end fails its own request. */
+    bool fits = receive->offset + receive->size <= (uint64_t)lseek(receive->fd, 0, SEEK_END);
+    return error != 0 || fits ? error : write_batch_sync(&receive->batch);
+}
+
+static int flush(struct image_receive *receive)
+{
+    int error = write_batch_sync(&receive->batch);
+    if (error == 0 && unlink(receive->marker) == 0) {
+        receive->marked = false;
+    }
+    return error;
+}
+
 /* On another thread. */
 static void work(uv_work_t *request)
 {
     struct image_receive *receive = request->data;
-    receive->error = receive->data == NULL
-                         ? write_through_sync(&receive->writer)
-                         : write_through_sparse(&receive->writer, receive->data, receive->size, receive->offset);
+    receive->error = receive->data == NULL ? flush(receive) : collect(receive);
 }
 
 static void after_work(uv_work_t *request, int status)
@@ -108,6 +140,7 @@ bool image_receive_busy(const struct image_receive *receive)
 static void release(uv_work_t *request)
 {
     struct image_receive *receive = request->data;
+    write_batch_done(&receive->batch);
     write_through_done(&receive->writer);
 }
 

@@ -10,11 +10,10 @@
 #include "vmm/storage/image_sink.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <sys/socket.h>
 
 #include "base/err.h"
-#include "base/write_through.h"
+#include "base/replica/write_batch.h"
 
 #define GREETING_SIZE  152u
 #define REQUEST_SIZE   28u
@@ -24,18 +23,13 @@
 #define REQUEST_MAGIC  0x25609513u
 #define REPLY_MAGIC    0x67446698u
 #define FLAG_HAS_FLAGS 1u /* and no other, so the client sends no flush, trim or write-zeroes */
-#define RUN_BYTES      (4u << 20)
-#define MEMORY_ALIGN   4096u
+#define PIECE_BYTES    65536u
 
 enum { TYPE_WRITE = 1, TYPE_DISCONNECT = 2 };
 
-/* Adjacent writes are collected into a run, because each durable write commits both thin pools. */
 struct sink {
     int socket;
-    struct write_through *target;
-    uint8_t *run;
-    uint64_t run_offset;
-    size_t run_size;
+    struct write_batch batch;
 };
 
 static uint64_t number_get(const uint8_t *bytes, unsigned size)
@@ -78,25 +72,14 @@ static int send_all(int socket, const uint8_t *data, size_t size)
     return 0;
 }
 
-static int run_write(struct sink *sink)
-{
-    size_t size = sink->run_size;
-    sink->run_size = 0;
-    return write_through_write(sink->target, sink->run, size, sink->run_offset);
-}
-
 static int take_data(struct sink *sink, uint64_t offset, uint64_t length)
 {
+    uint8_t data[PIECE_BYTES];
     int error = 0;
     for (uint64_t end = offset + length; error == 0 && offset < end;) {
-        if (sink->run_size == RUN_BYTES || offset != sink->run_offset + sink->run_size) {
-            error = run_write(sink);
-            sink->run_offset = offset;
-        }
-        size_t room = RUN_BYTES - sink->run_size;
-        size_t piece = end - offset < room ? (size_t)(end - offset) : room;
-        error = error != 0 ? error : receive_all(sink->socket, sink->run + sink->run_size, piece);
-        sink->run_size += piece;
+        size_t piece = end - offset < sizeof(data) ? (size_t)(end - offset) : sizeof(data);
+        error = receive_all(sink->socket, data, piece);
+        error = error != 0 ? error : write_batch_add(&sink->batch, data, piece, offset);
         offset += piece;
     }
     return error;
@@ -127,17 +110,17 @@ static int serve_request(struct sink *sink, uint64_t size_bytes)
 
 int image_sink_serve(int socket, struct write_through *target, uint64_t size_bytes)
 {
-    struct sink sink = {.socket = socket, .target = target, .run = aligned_alloc(MEMORY_ALIGN, RUN_BYTES)};
+    struct sink sink = {.socket = socket, .batch.writer = target};
     uint8_t greeting[GREETING_SIZE] = {0};
     number_put(greeting, 8, NBD_MAGIC);
     number_put(greeting + 8, 8, OLDSTYLE_MAGIC);
     number_put(greeting + 16, 8, size_bytes);
     number_put(greeting + 24, 4, FLAG_HAS_FLAGS);
-    int result = sink.run == NULL ? -ENOMEM : send_all(socket, greeting, sizeof(greeting));
+    int result = send_all(socket, greeting, sizeof(greeting));
     while (result == 0) {
         result = serve_request(&sink, size_bytes);
     }
-    result = result < 0 ? result : run_write(&sink);
-    free(sink.run);
-    return result < 0 ? result : write_through_sync(target);
+    result = result < 0 ? result : write_batch_sync(&sink.batch);
+    write_batch_done(&sink.batch);
+    return result;
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -247,8 +248,14 @@ static void receive_go_on(struct work *work, const Drover__DiskRecord *disk, uin
     (void)snprintf(device, sizeof(device), DISK_DEVICE_PREFIX "%.16s", disk->uid);
     if (work->receive == NULL && agent_disks_disk_open(work->tasks->disks, disk->disk_id)) {
         work->sent_ms = now_ms;
-        if (image_receive_open(work->tasks->images->member->loop, device, &work->receive) != 0) {
-            run_failed(work, "cannot open its device");
+        const struct member_context *member = work->tasks->images->member;
+        char marker[PATH_MAX];
+        (void)snprintf(marker, sizeof(marker), "%s/upload-%.16s-%" PRIu64, member->config->run_dir, disk->uid,
+                       work->index);
+        int rv = image_receive_open(member->loop, device, marker, &work->receive);
+        if (rv != 0) {
+            run_failed(work, rv == -ESTALE ? "droverd restarted during the upload: import the disk again"
+                                           : "cannot open its device");
         }
     } else if (work->receive != NULL && work->received == NULL && now_ms > work->sent_ms + IDLE_MS) {
         receive_end(work, "the upload stopped sending data");

@@ -21,7 +21,8 @@ struct world {
     FILE *device, *notes; /* notes: gone with the host */
     uint8_t *backup, *model;
     bool away;
-    unsigned reads; /* of the backup; atomic */
+    struct live_disk *racing; /* its guest writes to block 1 while block 2 is read */
+    unsigned reads;           /* of the backup; atomic */
 };
 
 static int read_backup(void *owner, uint8_t *data, size_t size, uint64_t at)
@@ -30,6 +31,10 @@ static int read_backup(void *owner, uint8_t *data, size_t size, uint64_t at)
     (void)__atomic_fetch_add(&world->reads, 1, __ATOMIC_RELAXED);
     if (world->away) {
         return -EIO;
+    }
+    if (world->racing != NULL && at == 2 * LIVE_DISK_BLOCK) {
+        memset(world->model + LIVE_DISK_BLOCK, 'r', 600);
+        assert_int_equal(live_disk_write(world->racing, world->model + LIVE_DISK_BLOCK, 600, LIVE_DISK_BLOCK), 0);
     }
     memcpy(data, world->backup + at, size);
     return 0;
@@ -142,6 +147,19 @@ static void test_it_reads_right_while_it_is_filled_and_written(void **state)
     live_disk_close(disk);
 }
 
+static void test_a_fill_takes_four_blocks_and_keeps_a_write_that_overtakes_it(void **state)
+{
+    struct world *world = *state;
+    struct live_disk *disk = world->racing = open_disk(world, false);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(live_disk_fill(disk), 0);
+    }
+    assert_int_equal(live_disk_fill(disk), 1);
+    assert_int_equal(live_disk_fetched(disk), SIZE);
+    assert_like_model(world, disk);
+    live_disk_close(disk);
+}
+
 static void test_what_was_flushed_outlives_a_power_cut(void **state)
 {
     struct world *world = *state;
@@ -224,6 +242,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_it_reads_right_while_it_is_filled_and_written, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_fill_takes_four_blocks_and_keeps_a_write_that_overtakes_it, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_what_was_flushed_outlives_a_power_cut, setup, teardown),
         cmocka_unit_test_setup_teardown(test_all_that_was_written_outlives_the_process, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_backup_that_can_not_be_read_harms_nothing, setup, teardown),

@@ -1,4 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
+check_PROGRAMS += tests/unit/base/test_write_batch
+tests_unit_base_test_write_batch_SOURCES = tests/unit/base/test_write_batch.c tests/unit/support/unit.h
+tests_unit_base_test_write_batch_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=syscall
+tests_unit_base_test_write_batch_LDADD = base/libbase.a $(UNIT_LIBS)
+
 check_PROGRAMS += tests/unit/base/test_buffer
 tests_unit_base_test_buffer_SOURCES = tests/unit/base/test_buffer.c tests/unit/support/unit.h
 tests_unit_base_test_buffer_LDADD = base/libbase.a $(UNIT_LIBS)

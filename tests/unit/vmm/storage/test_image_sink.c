@@ -16,7 +16,7 @@
 
 #define QEMU_IMG   "/usr/bin/qemu-img"
 #define CHUNK      ((size_t)65536)
-#define SIZE       (100 * CHUNK) /* more than one run */
+#define SIZE       (300 * CHUNK) /* more than one batch */
 #define SMALL      4096u
 #define OLD        0xee
 #define REQUEST    28u
