@@ -4,6 +4,7 @@
 #include "base/replica/replicated_device.h"
 #include "storage/lvm/lvm_volume.h"
 #include "storage/lvm/pool_crypt.h"
+#include "storage/lvm/pool_speed.h"
 
 const struct storage_pool *pool_default(void)
 {
@@ -29,4 +30,15 @@ struct storage_name pool_wear_path(const struct storage_pool *pool)
 bool pool_has_key(const char *directory)
 {
     return pool_crypt_has_key(directory);
+#include "storage/lvm/pool_speed.h"
+}
+
+void pool_measure(const struct storage_pool *pool, const char *directory, bool exclusive)
+{
+    pool_speed_measure(pool, directory, exclusive);
+}
+
+uint32_t pool_sync_write_us(const char *directory)
+{
+    return pool_speed_read(directory);
 }

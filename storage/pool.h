@@ -136,5 +136,9 @@ int pool_lock_ranges(const struct storage_pool *pool);
 struct storage_name pool_wear_path(const struct storage_pool *pool);
 /* Whether the pool with this state directory encrypts its devices. */
 bool pool_has_key(const char *directory);
+/* Measures the time of one durable write, without touching data. `exclusive`: the pool cannot grow meanwhile. */
+void pool_measure(const struct storage_pool *pool, const char *directory, bool exclusive);
+/* The result for the slowest device; 0: not measured. */
+uint32_t pool_sync_write_us(const char *directory);
 
 #endif

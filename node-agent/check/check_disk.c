@@ -18,7 +18,7 @@
 #include "node-agent/check/check_private.h"
 #include "node-agent/metrics/spare_devices.h"
 #include "proto/disk_cache.h"
-#include "storage/lvm/pool_speed.h"
+#include "storage/pool.h"
 #include "storage/write_time.h"
 
 #define PIECE          4096u
@@ -166,7 +166,7 @@ void check_pool(struct check *check)
         return;
     }
     (void)snprintf(directory, sizeof(directory), "%s/disks", check->config.state_dir);
-    uint32_t us = pool_speed_read(directory);
+    uint32_t us = pool_sync_write_us(directory);
     if (us != 0) {
         judge_for_disks(check, "pool", "the storage for VM disks", us, false);
         return;

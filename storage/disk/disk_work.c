@@ -40,7 +40,6 @@
 #include "storage/lvm/disk_pool.h"
 #include "storage/lvm/pool_crypt.h"
 #include "storage/lvm/pool_exchange.h"
-#include "storage/lvm/pool_speed.h"
 #include "storage/pool_forecast.h"
 #include "storage/storage_text.h"
 #include "storage/tool_run.h"
@@ -1385,7 +1384,7 @@ static int look(const struct disk_work *work, struct disk_work_result *result)
     char path[512];
     struct drbd_control control;
     int error = disk_pool_look(work, result);
-    result->sync_write_us = pool_speed_read(work->folder);
+    result->sync_write_us = pool_sync_write_us(work->folder);
     for (size_t i = 0; i < result->count; i++) {
         struct disk_found *disk = &result->disks[i];
         uint64_t extra = META_BYTES + SPARE_BYTES;
@@ -1641,7 +1640,7 @@ static int measure_after(const struct disk_work *work, int error)
     struct error unused;
     CLEANUP(cleanup_fd) int lock = -1;
     if (error == 0 && disk_pool_lock(work, &lock, &unused) == 0) {
-        pool_speed_measure(work->pool, work->folder, work->kind == DISK_WORK_POOL_ADD);
+        pool_measure(work->pool, work->folder, work->kind == DISK_WORK_POOL_ADD);
     }
     return error;
 }
@@ -1701,8 +1700,8 @@ static int run(const struct disk_work *work, struct disk_work_result *result)
     case DISK_WORK_PACE:
         return set_paces(result);
     case DISK_WORK_MEASURE:
-        pool_speed_measure(work->pool, work->folder, false);
-        result->sync_write_us = pool_speed_read(work->folder);
+        pool_measure(work->pool, work->folder, false);
+        result->sync_write_us = pool_sync_write_us(work->folder);
         return 0;
     case DISK_WORK_ORDER:
         break;
