@@ -2,7 +2,9 @@
 """A VM moves between two hosts: what goes over the cable is TLS, and no text of the guest's memory shows in it. The VMMs
 encrypt by themselves; for those of the last release, kTLS or a relay of droverd's does. Before that, what tests/unit/node-agent/migration/test_moves
 says of TLS in the kernel: not every machine that runs the unit tests has it, these hosts have."""
-from lab import Guest, Host, Scenario, old_release, records, settings, unit, wire
+from lab import old_release, records, settings, unit, wire
+from lab.host import Host
+from lab.scenario import Guest, Scenario
 
 COVERS = ("node-agent/peers", "node-agent/migration", "migration/wire", "base/tls")
 OLD_RELEASE, OLD_MACHINE = "2114098e", "4"
