@@ -5103,6 +5103,8 @@ components:
                 x-default: 0
                 description: >-
                   number of replicas of a new disk, each on a different host. 0: two, if two hosts have disk storage
+              readonly: {type: boolean, x-default: false, description: "read-only for the guest"}
+              direct: {type: boolean, x-default: false, description: "bypass the host's page cache"}
               cache:
                 type: string
                 enum: ["", auto, writeback, writethrough]
@@ -5110,8 +5112,6 @@ components:
                 description: >-
                   with writeback, a replicated disk caches writes until the guest flushes them. Only for a new disk:
                   `drover disk set` changes an existing one. Left out: the cluster setting disk-cache
-              readonly: {type: boolean, x-default: false, description: "read-only for the guest"}
-              direct: {type: boolean, x-default: false, description: "bypass the host's page cache"}
               format:
                 type: string
                 enum: ["", auto, raw, qcow2, luks, vmdk, vdi, vhdx]

@@ -424,6 +424,7 @@ static void steer(struct host_core *core, struct host_vm *vm, struct host_vmm *v
     }
     host_readiness_reconcile(core, vm, vmm, record, now_ms);
     host_hang_reconcile(core, vm, vmm, record, now_ms);
+    host_caches_reconcile(core, vm, vmm, record, now_ms);
     switch (record->wanted) {
     case DROVER__VM_WANTED__VM_WANTED_KILLED:
         host_order_quit(core, vm, vmm, now_ms);
@@ -454,7 +455,6 @@ static void steer(struct host_core *core, struct host_vm *vm, struct host_vmm *v
         host_pool_full_reconcile(core, vm, vmm, record, now_ms);
         host_discs_reconcile(core, vm, vmm, record, now_ms);
         host_devices_reconcile(core, vm, vmm, record, now_ms);
-        host_caches_reconcile(core, vm, vmm, record, now_ms);
         order_balloon(core, vm, vmm, record, now_ms);
         if (!record->spec->container) {
             order_measure(core, vm, vmm, now_ms);
