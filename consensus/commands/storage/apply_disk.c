@@ -21,7 +21,6 @@
 #include "consensus/commands/storage/apply_snapshot.h"
 #include "consensus/commands/storage/disk_check.h"
 #include "consensus/commands/storage/disk_container.h"
-#include "consensus/commands/vm/vm_gate.h"
 #include "consensus/commands/vm/vm_hardware.h"
 #include "consensus/events/reason.h"
 #include "consensus/placement/disk_capacity.h"
@@ -364,10 +363,6 @@ int apply_disk_set(struct apply_step *step, const Drover__DiskSet *order)
         return rv;
     }
     bool writeback = possible && write_cache_choose(step->record, before, order->cache);
-    rv = writeback ? vm_gate_check_cache(step, before) : 0;
-    if (rv != 0) {
-        return rv;
-    }
     step->result->result_id = order->disk_id;
     if (writeback == !!before->writeback) {
         return 0;

@@ -31,7 +31,6 @@
 #include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_takeover.h"
-#include "consensus/state/storage/write_cache.h"
 #include "consensus/state/vm/vm_hold.h"
 
 #define DEVICE_SIZE (sizeof(DISK_DEVICE_PREFIX) + 64)
@@ -221,13 +220,6 @@ int apply_disk_vm_describe(struct apply_step *step, Drover__Command *command)
     }
     rv = rv != 0 ? rv : disk_container_check_spec(step, spec, described.new_disks, described.new_count);
     return rv != 0 ? rv : step->no_memory ? -ENOMEM : 0;
-}
-
-void apply_disk_vm_suppose_caches(const struct apply_step *step, const Drover__VmSpec *spec,
-                                  struct write_cache_supposed *ret_supposed)
-{
-    struct described described = described_by(step->command);
-    write_cache_suppose_new(step->record, spec, described.new_disks, described.new_count, ret_supposed);
 }
 
 /* ---- whose a disk is --------------------------------------------------------------- */

@@ -8,15 +8,11 @@
 #include "proto/cluster.pb-c.h"
 
 struct apply_step;
-struct write_cache_supposed;
 struct event_arguments;
 
 /* Disks that a description names, or asks for, get their ids and devices: before it is
  * judged. */
 int apply_disk_vm_describe(struct apply_step *step, Drover__Command *command);
-/* `spec` with the write caches of the disks that the command is about to create. */
-void apply_disk_vm_suppose_caches(const struct apply_step *step, const Drover__VmSpec *spec,
-                                  struct write_cache_supposed *ret_supposed);
 
 /* Makes those that it asks for, and follows what the command has done to VMs. */
 int apply_disk_vm_follow(struct apply_step *step, const Drover__Command *command);

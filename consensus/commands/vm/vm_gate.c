@@ -6,7 +6,6 @@
 
 #include "base/err.h"
 #include "consensus/commands/step/step.h"
-#include "consensus/commands/storage/apply_disk_vm.h"
 #include "consensus/commands/vm/vm_changed.h"
 #include "consensus/commands/vm/vm_copy.h"
 #include "consensus/commands/vm/vm_description.h"
@@ -124,14 +123,6 @@ int vm_gate_recheck(const struct apply_step *step, const Drover__VmRecord *vm, c
     return spec_conflicts_check(step->record, step->state_index, vm->vm_id, spec, err);
 }
 
-int vm_gate_check_cache(struct apply_step *step, const Drover__DiskRecord *disk)
-{
-    const struct cluster_state state = state_of(step);
-    const Drover__VmRecord *vm = cluster_state_vm(&state, disk->vm_id);
-    struct error err = {0};
-    return vm != NULL ? refuse_unless_passed(step, admission_check_cache(&state, vm, disk->disk_id, &err), &err) : 0;
-}
-
 /* ---- after each handler ---- */
 
 /* All other commands report facts, or carry out what has passed the gate. */
@@ -176,6 +167,34 @@ static const Drover__VmSpec *target_spec(const Drover__VmRecord *vm)
     return next_spec(vm) != NULL ? next_spec(vm) : vm->spec;
 }
 
+/* The command's new disks are created after the gate. */
+static void suppose_caches(const struct apply_step *step, const Drover__VmSpec *spec,
+                           struct write_cache_supposed *ret_supposed)
+{
+    const Drover__Command *command = step->command;
+    Drover__DiskCreate **orders = NULL;
+    size_t count = 0;
+    if (command->what_case == DROVER__COMMAND__WHAT_VM_CREATE) {
+        orders = command->vm_create->new_disks;
+        count = command->vm_create->n_new_disks;
+    } else if (command->what_case == DROVER__COMMAND__WHAT_VM_UPDATE) {
+        orders = command->vm_update->new_disks;
+        count = command->vm_update->n_new_disks;
+    } else if (command->what_case == DROVER__COMMAND__WHAT_VM_RESTART) {
+        orders = command->vm_restart->new_disks;
+        count = command->vm_restart->n_new_disks;
+    }
+    write_cache_suppose_new(step->record, spec, orders, count, ret_supposed);
+}
+
+static int admit_cache(struct apply_step *step, const Drover__DiskRecord *disk)
+{
+    const struct cluster_state state = state_of(step);
+    const Drover__VmRecord *vm = disk->writeback ? cluster_state_vm(&state, disk->vm_id) : NULL;
+    struct error err = {0};
+    return vm != NULL ? refuse_unless_passed(step, admission_check_cache(&state, vm, disk->disk_id, &err), &err) : 0;
+}
+
 /* `before` is NULL for a new VM. */
 static int admit(struct apply_step *step, const Drover__VmRecord *before, const Drover__VmRecord *vm, bool changed)
 {
@@ -188,11 +207,11 @@ static int admit(struct apply_step *step, const Drover__VmRecord *before, const 
     struct write_cache_supposed cached;
     if (before == NULL || (before->owner_host_id == 0 && !is_to_run(before))) {
         Drover__VmRecord started = *vm;
-        apply_disk_vm_suppose_caches(step, vm->spec, &cached);
+        suppose_caches(step, vm->spec, &cached);
         started.spec = &cached.spec;
         rv = admission_check_start(&state, &started, &err);
     } else if (changed || (vm->next_start != NULL && before->next_start == NULL)) {
-        apply_disk_vm_suppose_caches(step, target_spec(vm), &cached);
+        suppose_caches(step, target_spec(vm), &cached);
         rv = admission_check_change(&state, before, &cached.spec, vm->next_start != NULL, &err);
     }
     return refuse_unless_passed(step, rv, &err);
@@ -301,6 +320,9 @@ int vm_gate_follow(struct apply_step *step)
     int rv = 0;
     if (step->record->level < VM_GATE_LEVEL) {
         return 0;
+    }
+    if (step->command->what_case == DROVER__COMMAND__WHAT_DISK_SET) {
+        rv = admit_cache(step, step_disk(step, step->command->disk_set->disk_id));
     }
     if (requested && step->new_vm != NULL) {
         step->new_vm->discs_optional |= vm_copy_is_made_by(step->command);

@@ -25,8 +25,6 @@ int vm_gate_check(struct apply_step *step, const Drover__VmRecord *vm, const Dro
 /* Whether a specification that passed earlier conflicts with another VM by now. It does not refuse the command. */
 int vm_gate_recheck(const struct apply_step *step, const Drover__VmRecord *vm, const Drover__VmSpec *spec,
                     struct error *err);
-/* Admits the memory of a write cache for this disk. Returns 0, -ENOMEM or the refusal. */
-int vm_gate_check_cache(struct apply_step *step, const Drover__DiskRecord *disk);
 /* Admits the starts that vm_gate_follow() leaves out: those below VM_GATE_LEVEL, and those of the cluster's own VMs. */
 int vm_gate_admit(struct apply_step *step, const Drover__VmRecord *vm);
 /* After each handler. It refuses only a user's request, and never a failover. Returns 0, -ENOMEM or the refusal. */

@@ -101,7 +101,7 @@ EFFECT(is_moved, disk_copy_usable(root(sim), 3) ||
 EFFECT(is_evacuated, !disk_copy_usable(root(sim), 2))
 EFFECT(is_single, root(sim)->copies_wanted <= 1) /* every run checks that disks have the replicas that they want */
 EFFECT(is_grown, root(sim)->size_bytes == 2 * GIB)
-EFFECT(is_cached, root(sim)->writeback && !pairs_vmm_writes_through(sim, root(sim)->disk_id))
+EFFECT(is_cached, root(sim)->writeback)
 EFFECT(is_verified, root(sim)->verified_unix_ms != 0 || root(sim)->disk_id != ROOT || is_single(sim))
 EFFECT(is_taken, has_snapshot(sim, "late", snapshot_is_taken))
 EFFECT(is_not_taking, !has_snapshot(sim, "late", snapshot_is_taking))

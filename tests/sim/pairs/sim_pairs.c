@@ -248,6 +248,9 @@ static void check_tasks(struct run *run)
         FAIL(run, "task: %s does not end", id);
     }
     for (size_t i = 0; i < view(run)->n_disks; i++) {
+        if (view(run)->disks[i]->writeback && pairs_vmm_writes_through(&run->sim, view(run)->disks[i]->disk_id)) {
+            FAIL(run, "effect: disk %s never gets its write cache", view(run)->disks[i]->name);
+        }
         if (!is_at_rest(view(run)->disks[i])) {
             FAIL(run, "task: the work on disk %s does not end", view(run)->disks[i]->name);
         }
