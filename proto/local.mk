@@ -18,9 +18,9 @@ noinst_LIBRARIES += proto/libproto.a
 nodist_proto_libproto_a_SOURCES = $(PROTO_C) $(PROTO_H)
 proto_libproto_a_SOURCES = proto/frame.c proto/frame.h \
 	proto/backup_protocol.h proto/cpu_weight.h proto/import_protocol.h proto/machine.h proto/old_vmm.h proto/standby_protocol.h \
-	proto/cache_drain.h proto/legacy_texts.h proto/link_loss.h proto/vmm_end.h \
+	proto/disk/cache_drain.h proto/legacy_texts.h proto/link_loss.h proto/vmm_end.h \
 	proto/container_exec.c proto/container_exec.h proto/container_spec.c proto/container_spec.h \
-	proto/control_call.c proto/control_call.h proto/disk_cache.h proto/disk_changes.h \
+	proto/control_call.c proto/control_call.h proto/disk/disk_cache.h proto/disk/disk_changes.h \
 	proto/cpu_features.c proto/cpu_features.h proto/cpu_traits.c proto/cpu_traits.h \
 	proto/link_secrets.c proto/link_secrets.h \
 	proto/figures_json.c proto/figures_json.h \

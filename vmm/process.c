@@ -11,7 +11,7 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "proto/disk_cache.h"
+#include "proto/disk/disk_cache.h"
 #include "vmm/host/cgroup.h"
 #include "vmm/jail/broker.h"
 #include "vmm/jail/jail.h"

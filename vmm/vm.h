@@ -255,6 +255,8 @@ bool vm_handed_over(const struct vm *vm);
 /* An order to end the process too, whatever the VM's state is worth. Main thread. */
 void vm_quit(struct vm *vm);
 bool vm_quit_wanted(const struct vm *vm);
+/* Since the first vm_quit(). Main. */
+uint64_t vm_quit_age_ms(const struct vm *vm);
 /* Since vm_start(). */
 uint64_t vm_uptime_ms(const struct vm *vm);
 /* Presses the ACPI power button. Any thread. */

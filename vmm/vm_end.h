@@ -19,9 +19,6 @@ struct vm_end_state {
     uint64_t quit_ms;
 };
 
-/* Since the first vm_quit(). Main. */
-uint64_t vm_quit_age_ms(const struct vm *vm);
-
 struct vm_end_state *vm_end_state(const struct vm *vm);
 
 #endif

@@ -10,7 +10,7 @@
 #include "cli/core/cli.h"
 #include "cli/storage/storage_key.h"
 #include "cli/core/table.h"
-#include "proto/disk_cache.h"
+#include "proto/disk/disk_cache.h"
 
 #define DEVICES_SIZE 2048
 #define DAY_SIZE     32

@@ -17,7 +17,7 @@
 #include "base/file.h"
 #include "node-agent/check/check_private.h"
 #include "node-agent/metrics/spare_devices.h"
-#include "proto/disk_cache.h"
+#include "proto/disk/disk_cache.h"
 #include "storage/pool.h"
 #include "storage/write_time.h"
 

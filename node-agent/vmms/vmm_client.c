@@ -15,7 +15,7 @@
 #include "base/limits.h"
 #include "node-agent/vmms/frame_link.h"
 #include "node-agent/vmms/vmm_folder.h"
-#include "proto/cache_drain.h"
+#include "proto/disk/cache_drain.h"
 #include "proto/move_link.h"
 #include "proto/unix_files.h"
 

@@ -18,7 +18,7 @@
 #include "node-agent/vmms/container_launch.h"
 #include "node-agent/vmms/vmm_client.h"
 #include "node-agent/vmms/vmm_supervisor_internal.h"
-#include "proto/cache_drain.h"
+#include "proto/disk/cache_drain.h"
 #include "proto/unix_files.h"
 
 #define QUIT_MS          10000 /* how long a VMM may take to end after a quit */

@@ -10,7 +10,7 @@
 #define DROVER_STORAGE_DISK_CHANGE_COPY_H
 
 #include "proto/control.pb-c.h"
-#include "proto/disk_changes.h"
+#include "proto/disk/disk_changes.h"
 
 #define CHANGE_COPY_DISKS 17u
 

@@ -15,7 +15,7 @@
 
 #include "base/cleanup.h"
 #include "base/netlink.h"
-#include "proto/disk_cache.h"
+#include "proto/disk/disk_cache.h"
 
 #define ANSWER_SIZE 32768u
 

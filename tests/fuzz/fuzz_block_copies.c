@@ -13,7 +13,7 @@
 #include "base/cbw_store.h"
 #include "base/check.h"
 #include "base/err.h"
-#include "proto/disk_changes.h"
+#include "proto/disk/disk_changes.h"
 #include "tests/fuzz/fuzz_input.h"
 #include "tests/unit/vmm/virtio/block_driver.h"
 #include "vmm/device.h"

@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/tls/tls_socket.h"
 #include "migration/failure.h"
-#include "proto/cache_drain.h"
+#include "proto/disk/cache_drain.h"
 #include "proto/reason_wire.h"
 #include "proto/unix_files.h"
 #include "proto/vmm_end.h"
@@ -34,7 +34,6 @@
 #include "vmm/virtio/virtio.h"
 #include "vmm/virtio/virtio_balloon.h"
 #include "vmm/virtio/virtio_console.h"
-#include "vmm/vm_end.h"
 
 #define US_PER_MS 1000
 

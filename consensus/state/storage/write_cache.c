@@ -7,7 +7,7 @@
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_location.h"
-#include "proto/disk_cache.h"
+#include "proto/disk/disk_cache.h"
 
 static const struct {
     Drover__DiskCacheMode mode;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which managed disks have a write cache in their VMM (proto/disk_cache.h), and which should. Pure. */
+/* Which managed disks have a write cache in their VMM (proto/disk/disk_cache.h), and which should. Pure. */
 #ifndef DROVER_CONSENSUS_STATE_STORAGE_WRITE_CACHE_H
 #define DROVER_CONSENSUS_STATE_STORAGE_WRITE_CACHE_H
 

@@ -18,7 +18,7 @@
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/vm/vm_handlers.h"
-#include "proto/cache_drain.h"
+#include "proto/disk/cache_drain.h"
 
 /* Where a VM's answer may name other VMs. */
 static void hide_others(const struct api_call *call, json_t *vm)

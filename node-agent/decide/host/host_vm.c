@@ -14,7 +14,7 @@
 #include "consensus/state/vm/stop_timeout.h"
 #include "consensus/state/vm/vm_hold.h"
 #include "node-agent/decide/host/host_core_private.h"
-#include "proto/cache_drain.h"
+#include "proto/disk/cache_drain.h"
 
 /* A lease that did not reach its VMM is sent again after this part of its time. */
 #define LEASE_AGAIN 20u

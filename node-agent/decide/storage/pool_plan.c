@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node-agent/decide/storage/pool_plan.h"
 
-#include "proto/disk_cache.h"
+#include "proto/disk/disk_cache.h"
 
 /* What is kept free: a part of the pool, and more for its fastest writers. */
 #define KEPT_PART     128u

@@ -8,7 +8,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
-#include "proto/disk_changes.h"
+#include "proto/disk/disk_changes.h"
 #include "vmm/host/event_loop.h"
 #include "vmm/virtio/block/block_io.h"
 #include "vmm/vm.h"

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "proto/disk_cache.h"
+#include "proto/disk/disk_cache.h"
 
 /* These two bound the seeks and requests of a write-back, and thus the duration of a flush on hard disks. */
 #define CACHE_LINES_MAX      (DISK_CACHE_LINES / 2)

@@ -11,7 +11,7 @@
 #include "node-agent/api/auth/api_access.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_shared.h"
-#include "proto/disk_cache.h"
+#include "proto/disk/disk_cache.h"
 #include "tests/unit/node-agent/api/api_fixture.h"
 
 static void apply(struct fixture *f, Drover__Command *command)

@@ -2,7 +2,7 @@
 /* When a host's pool of disks is about to be full, and whose VMs stand still then. */
 #include "node-agent/decide/storage/pool_plan.h"
 
-#include "proto/disk_cache.h"
+#include "proto/disk/disk_cache.h"
 #include "storage/pool_forecast.h"
 #include "tests/unit/support/unit.h"
 

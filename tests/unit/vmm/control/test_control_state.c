@@ -23,7 +23,6 @@
 #include "vmm/virtio/virtio.h"
 #include "vmm/virtio/virtio_balloon.h"
 #include "vmm/virtio/virtio_console.h"
-#include "vmm/vm_end.h"
 
 /* A VM that is only what it says of itself. */
 struct vm {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The bounds of a replicated disk's write cache in drover-vmm, by which the cluster plans memory and free space. */
-#ifndef DROVER_PROTO_DISK_CACHE_H
-#define DROVER_PROTO_DISK_CACHE_H
+#ifndef DROVER_PROTO_DISK_DISK_CACHE_H
+#define DROVER_PROTO_DISK_DISK_CACHE_H
 
 #include <stdint.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A VMM empties its write caches before it pauses, changes a device or exits, and its replies wait for that. */
-#ifndef DROVER_PROTO_CACHE_DRAIN_H
-#define DROVER_PROTO_CACHE_DRAIN_H
+#ifndef DROVER_PROTO_DISK_CACHE_DRAIN_H
+#define DROVER_PROTO_DISK_CACHE_DRAIN_H
 
 #include <stddef.h>
 
