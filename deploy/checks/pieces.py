@@ -301,9 +301,10 @@ def core_on_debian_12(setting: Setting, fixed: core_list.Core) -> count.Outcome:
 
 def lint(setting: Setting) -> count.Outcome:
     """Uses only idle processor time. With autogroup scheduling, a priority counts only inside its session: the
-    session's own priority is lowered too."""
-    idle = '{ echo 19 > /proc/self/autogroup; } 2> /dev/null; exec chrt --idle 0 "$0"'
-    return step(setting, "lint", LINT_LIMIT_S, ["sh", "-c", idle, f"{setting.top}/deploy/lint"])
+    session's own priority is lowered too. A full analysis of unchanged C takes an hour of an older Xeon, so it waits for --all."""
+    idle = '{ echo 19 > /proc/self/autogroup; } 2> /dev/null; exec chrt --idle 0 "$0" "$@"'
+    deep = [] if setting.all else ["--deep", *sorted(tree.changes(setting.top))]
+    return step(setting, "lint", LINT_LIMIT_S, ["sh", "-c", idle, f"{setting.top}/deploy/lint", *deep])
 
 
 def scenario_piece(scenario: str) -> str:
