@@ -89,10 +89,31 @@ static Drover__VmSpec at_next_start(const Drover__VmSpec *spec)
     return next;
 }
 
+static int check_added_caches(const struct cluster_state *state, const Drover__VmRecord *vm, const Drover__VmSpec *spec,
+                              struct error *err)
+{
+    const Drover__ClusterState *record = cluster_state_view(state);
+    struct placement_map map;
+    uint64_t before = write_cache_memory_bytes(record, vm->spec), after = write_cache_memory_bytes(record, spec);
+    long at = record_host_position(record, placement_place(vm));
+    if (at < 0 || after <= before) {
+        return 0;
+    }
+    placement_map_init(&map, state, NULL);
+    if (map.used_bytes[at] + after - before > record->hosts[at]->memory_bytes) {
+        return error_refuse(err, DROVER_ENOCAPACITY, "host_memory_insufficient",
+                            "VM '%s{vm}' needs memory for a write cache, but host '%s{host}' has too little free: "
+                            "migrate or stop a VM there",
+                            vm->spec->name, record->hosts[at]->name);
+    }
+    return 0;
+}
+
 int admission_check_change(const struct cluster_state *state, const Drover__VmRecord *vm, const Drover__VmSpec *spec,
                            bool restarts, struct error *err)
 {
     int rv = check_changed_bridges(state, vm, spec, restarts, err);
+    rv = rv != 0 || restarts ? rv : check_added_caches(state, vm, spec, err);
     if (rv != 0 || !cluster_state_view(state)->strict) {
         return rv;
     }
@@ -114,19 +135,11 @@ int admission_check_cache(const struct cluster_state *state, const Drover__VmRec
 {
     const Drover__ClusterState *record = cluster_state_view(state);
     struct write_cache_supposed cached;
-    struct placement_map map;
     write_cache_suppose_set(vm->spec, disk_id, &cached);
     uint64_t bytes = write_cache_memory_bytes(record, &cached.spec) - write_cache_memory_bytes(record, vm->spec);
     long at = record_host_position(record, placement_place(vm));
     if (at < 0 || bytes == 0) {
         return 0;
-    }
-    placement_map_init(&map, state, NULL);
-    if (map.used_bytes[at] + bytes > record->hosts[at]->memory_bytes) {
-        return error_refuse(err, DROVER_ENOCAPACITY, "host_memory_insufficient",
-                            "VM '%s{vm}' needs memory for a write cache, but host '%s{host}' has too little free: "
-                            "migrate or stop a VM there",
-                            vm->spec->name, record->hosts[at]->name);
     }
     return admission_check_change(state, vm, &cached.spec, false, err);
 }

@@ -924,6 +924,19 @@ static void test_a_cache_needs_memory_on_its_host_and_for_a_failover(void **stat
     assert_int_equal(count_stranded(f), 0);
 }
 
+static void test_a_hot_plugged_cache_needs_memory(void **state)
+{
+    static const char spec[] = "{\"name\":\"web\",\"memory\":\"1G\",\"kernel\":\"/k\","
+                               "\"disks\":[{\"disk\":\"web\"},{\"size\":\"1G\",\"cache\":\"writeback\"}]}";
+    struct fixture *f = *state;
+    run_web(f);
+    f->backend.state->record->hosts[0]->memory_bytes = (UINT64_C(1) << 30) + DISK_CACHE_MEMORY_BYTES - 1;
+    (void)ask(f, "PUT", "/vms/web", spec, 409);
+    assert_refusal(f, "host_memory_insufficient");
+    f->backend.state->record->hosts[0]->memory_bytes++;
+    (void)ask(f, "PUT", "/vms/web", spec, 200);
+}
+
 static void test_strict_admission_counts_the_caches_of_new_disks(void **state)
 {
     static const char spec[] = "{\"name\":\"web\",\"memory\":\"1G\",\"kernel\":\"/k\",\"disks\":[{\"size\":\"1G\"}]}";
@@ -943,6 +956,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_disk_is_made_shown_and_deleted, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_a_hot_plugged_cache_needs_memory, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_pool_check_is_a_failure_only_when_overdue, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_vm_migrates_to_a_host_without_a_replica, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_the_size_of_a_move_includes_snapshots, setup_storage, teardown),
