@@ -30,7 +30,6 @@ struct storage_name pool_wear_path(const struct storage_pool *pool)
 bool pool_has_key(const char *directory)
 {
     return pool_crypt_has_key(directory);
-#include "storage/lvm/pool_speed.h"
 }
 
 void pool_measure(const struct storage_pool *pool, const char *directory, bool exclusive)

@@ -6,6 +6,7 @@
 #include <stdalign.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/cleanup.h"
 #include "base/clock.h"
@@ -39,8 +40,9 @@ int write_time_measure(int fd, uint64_t offset, uint32_t *ret_us)
     uint64_t until_ns = clock_now_ns() + BUDGET_NS;
     while (error == 0 && count < SAMPLES_MAX && (count < SAMPLES_MIN || clock_now_ns() < until_ns)) {
         uint64_t began_ns = clock_now_ns();
-        error = write_through_write(&writer, block, sizeof(block), offset);
-        error = error != 0 ? error : write_through_sync(&writer);
+        error = file_write_at(fd, block, sizeof(block), offset);
+        /* Not FUA: a thin pool's commit flushes, which may be slow where FUA is not. */
+        error = error != 0 || fdatasync(fd) == 0 ? error : -errno;
         samples_us[count++] = (uint32_t)((clock_now_ns() - began_ns) / 1000);
     }
     if (error == 0) {

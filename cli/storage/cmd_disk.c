@@ -56,7 +56,8 @@ static void advise_caches(const json_t *disks)
         }
     }
     if (count > 0) {
-        (void)fprintf(stderr, "\nSpeed them up with `drover disk set DISK --cache writeback`.\n");
+        (void)fprintf(stderr, "\nSpeed them up with `drover disk set DISK --cache writeback`. "
+                              "A host failure then loses the writes that the guest has not flushed.\n");
     }
 }
 

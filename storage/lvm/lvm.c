@@ -89,7 +89,7 @@ int lvm_rename_others(const struct storage_pool *pool, const char own_uuid[LVM_U
 }
 
 /* LVM's way to write it: "LVM-", and the group's and the volume's without hyphens. */
-static bool open_group_uuid(const struct storage_pool *pool, char ret_uuid[LVM_UUID_SIZE])
+bool lvm_group_uuid(const struct storage_pool *pool, char ret_uuid[LVM_UUID_SIZE])
 {
     static const unsigned parts[] = {6, 4, 4, 4, 4, 4, 6};
     char text[160];
@@ -113,7 +113,7 @@ int lvm_run(const struct storage_pool *pool, const char *const arguments[], uint
     char own_uuid[LVM_UUID_SIZE];
     struct error unused;
     int error = lvm_run_with(usual_config, arguments, limit_ms, text, size, err);
-    if (error != 0 && strstr(err->text, "uplicate VG names") != NULL && open_group_uuid(pool, own_uuid) &&
+    if (error != 0 && strstr(err->text, "uplicate VG names") != NULL && lvm_group_uuid(pool, own_uuid) &&
         lvm_rename_others(pool, own_uuid, &unused) == 0) {
         error = lvm_run_with(usual_config, arguments, limit_ms, text, size, err);
     }

@@ -34,6 +34,8 @@ struct storage_name lvm_target_device(const struct storage_pool *pool);
 /* The following functions block. */
 
 bool lvm_is_active(const struct storage_pool *pool);
+/* False: the pool is not active. */
+bool lvm_group_uuid(const struct storage_pool *pool, char ret_uuid[LVM_UUID_SIZE]);
 /* Sends a message to the thin-pool target. */
 int lvm_message(const struct storage_pool *pool, const char *text);
 /* Opens a device-mapper device by its name. Returns a descriptor. */

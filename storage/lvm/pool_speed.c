@@ -19,8 +19,20 @@
 #define FILE_SIZE   (DEVICES_MAX * 64u)
 #define OUTPUT_SIZE 65536u
 
-#define COLUMNS "pv_uuid,pv_name,dev_size,pe_start,vg_extent_size,pv_pe_count,pvseg_start,segtype,lv_name"
-enum { UUID, PATH, DEVICE_BYTES, START_BYTES, EXTENT_BYTES, EXTENTS, FIRST_EXTENT, TYPE, VOLUME, COLUMN_COUNT };
+#define COLUMNS "pv_uuid,pv_name,dev_size,pe_start,vg_extent_size,pv_pe_count,pv_mda_count,pvseg_start,segtype,lv_name"
+enum {
+    UUID,
+    PATH,
+    DEVICE_BYTES,
+    START_BYTES,
+    EXTENT_BYTES,
+    EXTENTS,
+    METADATA_AREAS,
+    FIRST_EXTENT,
+    TYPE,
+    VOLUME,
+    COLUMN_COUNT
+};
 
 struct device {
     char uuid[LVM_UUID_SIZE];
@@ -113,7 +125,9 @@ static uint64_t find_unused_block(const char *const segment[COLUMN_COUNT], bool 
     if (start == 0 || end == start || start % WRITE_TIME_BYTES != 0 || extent % WRITE_TIME_BYTES != 0) {
         return 0;
     }
-    if (end + WRITE_TIME_BYTES <= number(segment[DEVICE_BYTES])) {
+    /* A second metadata area lies in the remainder, and pvresize would turn a whole extent of it into pool space. */
+    uint64_t size = number(segment[DEVICE_BYTES]);
+    if (end + WRITE_TIME_BYTES <= size && size < end + extent && number(segment[METADATA_AREAS]) < 2) {
         return end;
     }
     bool unused = strstr(segment[VOLUME], "_pmspare]") != NULL || (exclusive && strcmp(segment[TYPE], "free") == 0);
@@ -142,7 +156,11 @@ static void measure_segment(struct devices *devices, char *line, bool exclusive)
 
 static void measure_devices(const struct storage_pool *pool, struct devices *devices, bool exclusive)
 {
-    const struct storage_name group = name_format("vg_name=%s", pool->name);
+    char uuid[LVM_UUID_SIZE];
+    if (!lvm_group_uuid(pool, uuid)) { /* a drive that was given up may have a group of the same name */
+        return;
+    }
+    const struct storage_name group = name_format("vg_uuid=%s", uuid);
     const char *const command[] = {"pvs", "--segments", "--noheadings", "--nosuffix", "--units",  "b", "--separator",
                                    "|",   "-o",         COLUMNS,        "--select",   group.text, NULL};
     char text[OUTPUT_SIZE], *next;

@@ -33,7 +33,7 @@ tests_unit_storage_test_io_stall_LDADD = storage/libstorage.a base/libbase.a $(U
 check_PROGRAMS += tests/unit/storage/test_pool_speed
 tests_unit_storage_test_pool_speed_SOURCES = tests/unit/storage/test_pool_speed.c \
 	tests/unit/support/unit.h
-tests_unit_storage_test_pool_speed_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=lvm_is_active,--wrap=lvm_run,--wrap=write_time_measure
+tests_unit_storage_test_pool_speed_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=lvm_is_active,--wrap=lvm_group_uuid,--wrap=lvm_run,--wrap=write_time_measure
 tests_unit_storage_test_pool_speed_LDADD = storage/libstorage.a base/libbase.a $(UNIT_LIBS)
 
 check_PROGRAMS += tests/unit/storage/test_storage_text

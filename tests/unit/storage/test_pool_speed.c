@@ -14,8 +14,8 @@
 
 #define MIB (UINT64_C(1) << 20)
 /* Ten extents of 4 MiB, from 1 MiB to 41 MiB. */
-#define WITH_TAIL(uuid, segment) "  " uuid "|/proc/self/fd/99|42995712|1048576|4194304|10|" segment "\n"
-#define NO_TAIL(uuid, segment)   "  " uuid "|/proc/self/fd/99|42995200|1048576|4194304|10|" segment "\n"
+#define WITH_TAIL(uuid, segment) "  " uuid "|/proc/self/fd/99|42995712|1048576|4194304|10|1|" segment "\n"
+#define NO_TAIL(uuid, segment)   "  " uuid "|/proc/self/fd/99|42995200|1048576|4194304|10|1|" segment "\n"
 #define DEVICE_FD                99
 #define DATA                     "0|linear|[pool_tdata]"
 
@@ -30,10 +30,17 @@ static struct host {
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's --wrap sets these names */
 bool __wrap_lvm_is_active(const struct storage_pool *pool);
+bool __wrap_lvm_group_uuid(const struct storage_pool *pool, char *ret_uuid);
 int __wrap_lvm_run(const struct storage_pool *pool, const char *const arguments[], uint32_t limit_ms, char *text,
                    size_t size, struct error *err);
 int __wrap_write_time_measure(int fd, uint64_t offset, uint32_t *ret_us);
 int __real_write_time_measure(int fd, uint64_t offset, uint32_t *ret_us);
+
+bool __wrap_lvm_group_uuid(const struct storage_pool *pool, char *ret_uuid)
+{
+    ret_uuid[0] = '\0';
+    return true;
+}
 
 bool __wrap_lvm_is_active(const struct storage_pool *pool)
 {
@@ -93,8 +100,10 @@ static void test_only_unused_blocks_are_written(void **state)
         {NO_TAIL("a", DATA) NO_TAIL("a", "5|free|"), true, 21 * MIB},
         {NO_TAIL("a", DATA) NO_TAIL("a", "5|free|"), false, 0},
         {NO_TAIL("a", DATA) NO_TAIL("a", "9|linear|[pool_tmeta]"), true, 0},
-        {"a|[unknown]|0|1048576|4194304|10|0|free|\n", true, 0},
-        {"a|/proc/self/fd/99|42995712|1048576||10|0|free|\n", true, 0},
+        {"a|/proc/self/fd/99|44040192|1048576|4194304|10|2|" DATA "\n", true, 0},
+        {"a|/proc/self/fd/99|47185920|1048576|4194304|10|1|" DATA "\n", true, 0},
+        {"a|[unknown]|0|1048576|4194304|10|1|0|free|\n", true, 0},
+        {"a|/proc/self/fd/99|42995712|1048576||10|1|0|free|\n", true, 0},
         {"a|/proc/self/fd/99|42995712|1048576|4194304|1", true, 0},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
