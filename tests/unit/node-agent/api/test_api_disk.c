@@ -930,6 +930,7 @@ static void test_a_hot_plugged_cache_needs_memory(void **state)
                                "\"disks\":[{\"disk\":\"web\"},{\"size\":\"1G\",\"cache\":\"writeback\"}]}";
     struct fixture *f = *state;
     run_web(f);
+    f->backend.state->record->vms[0]->machine = 3; /* the first with hot-plug */
     f->backend.state->record->hosts[0]->memory_bytes = (UINT64_C(1) << 30) + DISK_CACHE_MEMORY_BYTES - 1;
     (void)ask(f, "PUT", "/vms/web", spec, 409);
     assert_refusal(f, "host_memory_insufficient");
