@@ -6,7 +6,7 @@ PROTOS = proto/control.proto proto/peer.proto proto/cluster.proto proto/device_s
 	proto/cluster/disk_snapshot.proto proto/cluster/event.proto proto/cluster/host.proto proto/cluster/host_health.proto \
 	proto/cluster/image.proto proto/cluster/import.proto proto/cluster/migration.proto proto/cluster/placement.proto \
 	proto/cluster/reason.proto proto/cluster/replica.proto proto/cluster/selftest.proto proto/cluster/settings.proto proto/cluster/site.proto \
-	proto/cluster/network.proto proto/cluster/task.proto \
+	proto/cluster/network.proto proto/cluster/pool.proto proto/cluster/task.proto \
 	proto/cluster/update.proto proto/cluster/ups.proto proto/cluster/usb.proto proto/cluster/vm.proto proto/cluster/vm_spec.proto
 PROTO_C = $(PROTOS:.proto=.pb-c.c)
 PROTO_H = $(PROTOS:.proto=.pb-c.h)
