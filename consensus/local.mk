@@ -225,6 +225,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/network/network.c consensus/state/network/network.h \
 	consensus/state/network/network_reach.c consensus/state/network/network_reach.h \
 	consensus/state/pool/pool.c consensus/state/pool/pool.h \
+	consensus/state/pool/shared.c consensus/state/pool/shared.h \
 	consensus/state/standby/standby.c consensus/state/standby/standby.h \
 	consensus/state/standby/standby_spec.c consensus/state/standby/standby_spec.h \
 	consensus/state/standby/standby_start.c consensus/state/standby/standby_start.h \

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "consensus/state/pool/shared.h"
+
+#include <stddef.h>
+
+Drover__PoolFencing shared_pool_fencing(const Drover__PoolRecord *pool)
+{
+    return pool->shared != NULL ? pool->shared->fencing : POOL_FENCING(UNTESTED);
+}
+
+bool shared_pool_takes_disks(const Drover__PoolRecord *pool)
+{
+    Drover__PoolFencing fencing = shared_pool_fencing(pool);
+    return fencing == POOL_FENCING(WORKS) ||
+           (fencing == POOL_FENCING(FAILS) && pool->kind == DROVER__POOL_KIND__POOL_KIND_NFS);
+}
+
+const Drover__PoolReach *shared_pool_report(const Drover__PoolRecord *pool, uint64_t host_id)
+{
+    for (size_t i = 0; pool->shared != NULL && i < pool->shared->n_hosts; i++) {
+        if (pool->shared->hosts[i]->host_id == host_id) {
+            return pool->shared->hosts[i];
+        }
+    }
+    return NULL;
+}
+
+bool shared_pool_is_reached(const Drover__PoolRecord *pool, uint64_t host_id)
+{
+    const Drover__PoolReach *report = shared_pool_report(pool, host_id);
+    return report != NULL && report->problem[0] == '\0';
+}
+
+uint64_t shared_pool_first_host(const Drover__ClusterState *record, const Drover__PoolRecord *pool, uint64_t except_id)
+{
+    for (size_t i = 0; i < record->n_hosts; i++) {
+        const Drover__HostRecord *host = record->hosts[i];
+        if (host->host_id != except_id && host->state == DROVER__HOST_STATE__HOST_STATE_UP &&
+            shared_pool_is_reached(pool, host->host_id)) {
+            return host->host_id;
+        }
+    }
+    return 0;
+}
+
+bool shared_pool_is_full(const Drover__ClusterState *record, const Drover__PoolRecord *pool)
+{
+    for (size_t i = 0; i < record->n_hosts; i++) {
+        const Drover__PoolReach *report = shared_pool_report(pool, record->hosts[i]->host_id);
+        if (report != NULL && report->full && record->hosts[i]->state == DROVER__HOST_STATE__HOST_STATE_UP) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const Drover__DiskGrant *shared_disk_grant(const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    const Drover__SharedDisk *shared = disk->shared;
+    if (shared == NULL || shared->holder == NULL) {
+        return NULL;
+    }
+    if (shared->holder->host_id == host_id) {
+        return shared->holder;
+    }
+    return shared->incoming != NULL && shared->incoming->host_id == host_id ? shared->incoming : NULL;
+}
+
+uint64_t shared_disk_holder(const Drover__DiskRecord *disk)
+{
+    const Drover__SharedDisk *shared = disk->shared;
+    return shared != NULL && shared->holder != NULL && shared->fenced ? shared->holder->host_id : 0;
+}
+
+bool shared_disk_has_tokens(const Drover__DiskRecord *disk)
+{
+    return disk->pool_kind == DROVER__POOL_KIND__POOL_KIND_CEPH;
+}
+
+bool shared_disk_needs_upkeep(const Drover__DiskRecord *disk)
+{
+    return disk->removing || disk->shared->stored_bytes < disk->size_bytes;
+}
