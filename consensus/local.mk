@@ -86,6 +86,9 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/storage/disk_container.c consensus/commands/storage/disk_container.h \
 	consensus/commands/storage/disk_valid.c consensus/commands/storage/disk_valid.h \
 	consensus/commands/storage/move_source.c consensus/commands/storage/move_source.h \
+	consensus/commands/pool/apply_pool_move.c consensus/commands/pool/apply_pool_move.h \
+	consensus/commands/pool/apply_pool_move_begin.c \
+	consensus/commands/pool/pool_move_swap.c consensus/commands/pool/pool_move_swap.h \
 	consensus/commands/task/apply_batch.c consensus/commands/task/apply_batch.h \
 	consensus/commands/task/apply_recovery.c consensus/commands/task/apply_recovery.h \
 	consensus/commands/task/apply_standby_list.c consensus/commands/task/apply_standby_list.h \
@@ -226,6 +229,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/network/network_reach.c consensus/state/network/network_reach.h \
 	consensus/state/pool/pool.c consensus/state/pool/pool.h \
 	consensus/state/pool/shared.c consensus/state/pool/shared.h \
+	consensus/state/pool/pool_move.c consensus/state/pool/pool_move.h \
 	consensus/state/standby/standby.c consensus/state/standby/standby.h \
 	consensus/state/standby/standby_spec.c consensus/state/standby/standby_spec.h \
 	consensus/state/standby/standby_start.c consensus/state/standby/standby_start.h \

@@ -47,6 +47,7 @@ enum vm_hold {
     VM_HOLD_PANIC = 1 << 8, /* the guest has crashed, and shall stand still then */
     VM_HOLD_DEVICES = 1 << 11, /* devices come or go: see plug.h */
     VM_HOLD_KEEP = 1 << 12, /* its disks have one moment: see block_cbw.h */
+    VM_HOLD_MOVE = 1 << 13, /* its variables move to other storage: see disk_move.h */
 };
 
 /* ---- for devices ----------------------------------------------------------------------

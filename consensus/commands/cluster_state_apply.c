@@ -15,6 +15,7 @@
 #include "consensus/commands/migration/apply_migration_pending.h"
 #include "consensus/commands/migration/apply_migration_tries.h"
 #include "consensus/commands/migration/passed_figures.h"
+#include "consensus/commands/pool/apply_pool_move.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/storage/apply_bin_evict.h"
 #include "consensus/commands/storage/apply_disk_plug.h"
@@ -93,6 +94,7 @@ static int judge(struct apply_step *step, Drover__Command *command)
     rv = rv != 0 ? rv : apply_disk_task_follow(step);
     rv = rv != 0 ? rv : apply_migration_pending_follow(step);
     rv = rv != 0 ? rv : apply_migration_tries_follow(step);
+    rv = rv != 0 ? rv : apply_pool_move_follow(step);
     rv = rv != 0 ? rv : apply_disk_plug(step);
     rv = rv != 0 ? rv : apply_bin_evict(step);
     rv = rv != 0 ? rv : apply_replica_move_follow(step);

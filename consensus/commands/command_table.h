@@ -167,6 +167,8 @@ struct apply_step;
     ROW(CLUSTER_RESUME,        cluster_resume,        ClusterResume,       4, apply_shutdown_resume)      \
     ROW(TASK_CANCEL,           task_cancel,           TaskCancel,          4, apply_task_cancel)          \
     ROW(TASK_BATCH,            task_batch,            TaskBatch,           4, apply_batch_begin)          \
+    ROW(POOL_MOVE_BEGIN,       pool_move_begin,       PoolMoveBegin,       4, apply_pool_move_begin)      \
+    ROW(POOL_MOVE_REPORT,      pool_move_report,      PoolMoveReport,      4, apply_pool_move_report)     \
     ROW(RESTORE_LIST,          restore_list,          RestoreList,         4, apply_recovery_list)        \
     ROW(VM_ROLLBACK,           vm_rollback,           VmRollback,          4, apply_recovery_rollback)    \
     ROW(VM_SHUTDOWN,           vm_shutdown,           VmShutdown,          4, apply_vm_shutdown)          \

@@ -711,7 +711,9 @@
         "the drill passed: {duration_ms:seconds_up} s after host '{host}' was reset, its VM ran on host '{peer}'") \
     ROW(271, DRILL_FAILED, "update.drill_failed", \
         "the drill failed: {duration_ms:seconds_up} s after host '{host}' was reset, its VM had not failed " \
-        "over{reason?: {reason}}")
+        "over{reason?: {reason}}") \
+    ROW(1330, DISK_MOVED_TO_POOL, "disk.moved", \
+        "disk '{disk}' was moved from {source?pool '{source}'|{location}} to pool '{target}'")
 /* clang-format on */
 
 enum event_message {
@@ -721,6 +723,6 @@ enum event_message {
 #undef ROW
 };
 
-#define EVENT_MESSAGES_MAX 1280u /* above every number */
+#define EVENT_MESSAGES_MAX 1408u /* above every number */
 
 #endif

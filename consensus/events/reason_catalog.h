@@ -17,6 +17,10 @@
     ROW(MIGRATION_PREDICTED, "predicted only: %s") \
     ROW(TASK_CANCELLED_BY, "at the request of %s")                                                                     \
     ROW(TASK_OVERTAKEN, "superseded by a later request (%s) from %s")                                                  \
+    ROW(POOL_MOVE_VM_CHANGED, "the VM was started, stopped, migrated or deleted") \
+    ROW(POOL_MOVE_DISK_CHANGED, "disk '%s' was changed or has become unusable") \
+    ROW(POOL_MOVE_TARGET_LOST, "the new disk in pool '%s' is not usable on host '%s'") \
+    ROW(POOL_MOVE_TIMED_OUT, "the last changes could not be copied in time") \
     ROW(TASK_POWER_RETURNED, "the UPS no longer requires it")                                                          \
     ROW(TASK_HOST_FAILED, "host '%s' failed while it still had VM '%s'")                                               \
     ROW(TASK_HOST_OFFLINE, "host '%s' went offline before it had shut down")                                           \

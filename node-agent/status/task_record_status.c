@@ -4,8 +4,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/clock.h"
 #include "consensus/events/reason.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool_move.h"
 #include "consensus/state/task/task_record.h"
 #include "node-agent/status/task_status_types.h"
 
@@ -51,6 +53,10 @@ static void set_title(const struct cluster_state *state, const Drover__TaskRecor
         SAY(status->title, "Shut down the cluster");
     } else if (task->type == TASK_TYPE(BATCH)) {
         set_batch_title(state, task, status);
+    } else if (task->type == TASK_TYPE(DISK_MOVE)) {
+        bool is_one = task->pool_move->n_items == 1;
+        SAY(status->title, "Move %s %.90s to pool %.20s", is_one ? "disk" : "the disks of",
+            is_one ? task->pool_move->items[0]->name : task->name, task->pool_move->pool);
     } else if (task->restores != NULL) {
         SAY(status->title, "%s %zu VM%s", verb_of(task), task->restores->n_items,
             task->restores->n_items == 1 ? "" : "s");
@@ -72,6 +78,9 @@ static void describe_finished(const Drover__TaskRecord *task, struct task_status
             REASON_TEXT(task->run, problem));
     } else if (task->restores != NULL && task->action != TASK_ACTION(RESTORE) && !task->run->complete) {
         SAY(status->detail, "%" PRIu32 " of %zu done. %.270s", task->position - task->failures, task->restores->n_items,
+            REASON_TEXT(task->run, problem));
+    } else if (task->type == TASK_TYPE(DISK_MOVE) && task->position > 0 && !task->run->complete) {
+        SAY(status->detail, "%" PRIu32 " of %zu done. %.270s", task->position, task->pool_move->n_items,
             REASON_TEXT(task->run, problem));
     } else if (task->run->complete && task->forced) {
         SAY(status->detail, "%s",
@@ -167,6 +176,41 @@ static void describe_recovery(const Drover__TaskRecord *task, struct task_status
     }
 }
 
+/* Each disk counts by its size, because only the current one's data is known. */
+static int disk_move_percent(const Drover__TaskRecord *task)
+{
+    const Drover__PoolMove *move = task->pool_move;
+    double done = 0, total = 1;
+    double part = move->converged ? 1 : (double)move->done_bytes / ((double)move->total_bytes + 1);
+    for (size_t i = 0; i < move->n_items; i++) {
+        total += (double)move->items[i]->size_bytes;
+        done += (double)move->items[i]->size_bytes * (i < task->position ? 1 : i == task->position ? part : 0);
+    }
+    return done < 0.99 * total ? (int)(100 * done / total) : 99;
+}
+
+static void describe_disk_move(const Drover__TaskRecord *task, struct task_status *status)
+{
+    static const char *const phases[] = {
+        [POOL_MOVE_PHASE(CREATE)] = "creating the new disk",
+        [POOL_MOVE_PHASE(COPY)] = "copying",
+        [POOL_MOVE_PHASE(CUTOVER)] = "copying the last changes",
+        [POOL_MOVE_PHASE(SWITCH)] = "switching the VM to the new disk",
+        [POOL_MOVE_PHASE(RELEASE)] = "returning to the old disk",
+    };
+    const Drover__PoolMove *move = task->pool_move;
+    const char *problem = REASON_TEXT(task->run, problem);
+    status->percent = disk_move_percent(task);
+    status->waiting = move->phase == POOL_MOVE_PHASE(COPY) && move->converged;
+    SAY(status->detail, "%.63s: %s%s%.170s", pool_move_item(task)->name,
+        status->waiting ? "waiting for a backup, snapshot or resync to finish" : phases[move->phase],
+        problem[0] != '\0' ? ": " : "", problem);
+    if (!move->converged && move->bytes_per_second != 0 && move->total_bytes > move->done_bytes) {
+        status->bytes_per_second = move->bytes_per_second;
+        status->left_ms = (move->total_bytes - move->done_bytes) * MS_PER_S / move->bytes_per_second;
+    }
+}
+
 void task_record_status(const struct cluster_state *state, const Drover__TaskRecord *task,
                         const struct task_observer *observer, struct task_status *status)
 {
@@ -178,6 +222,9 @@ void task_record_status(const struct cluster_state *state, const Drover__TaskRec
     status->cancel_refusal = task_record_cancel_refusal(cluster_state_view(state), task);
     if (task->type == TASK_TYPE(BATCH)) {
         describe_batch(state, task, status);
+    } else if (task->type == TASK_TYPE(DISK_MOVE)) {
+        describe_disk_move(task, status);
+        note_silence(cluster_state_host(state, task->host_id), observer, status);
     } else if (task->type == TASK_TYPE(RECOVERY)) {
         describe_recovery(task, status);
     } else if (task->type == TASK_TYPE(SHUTDOWN) || task->type == TASK_TYPE(RESTART)) {

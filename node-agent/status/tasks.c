@@ -578,6 +578,7 @@ static const struct {
     [TASK_CLUSTER_SHUTDOWN] = {"cluster_shutdown", find_recorded},
     [TASK_BATCH] = {"batch", find_recorded},
     [TASK_RECOVERY] = {"recovery", find_recorded},
+    [TASK_DISK_MOVE] = {"disk_move", find_recorded},
 };
 
 static int order_of(uint64_t one, uint64_t other)

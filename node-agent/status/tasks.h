@@ -38,6 +38,7 @@ enum task_kind {
     TASK_CLUSTER_SHUTDOWN,
     TASK_BATCH,
     TASK_RECOVERY,
+    TASK_DISK_MOVE,
     TASK_KIND_COUNT
 };
 

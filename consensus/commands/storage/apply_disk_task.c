@@ -156,6 +156,11 @@ int apply_disk_task_import(struct apply_step *step, uint64_t disk_id, uint64_t h
     return take(step, disk_id, DROVER__DISK_TASK_KIND__DISK_TASK_KIND_IMPORT, host_id) != NULL ? 0 : -ENOMEM;
 }
 
+int apply_disk_task_move(struct apply_step *step, uint64_t disk_id, uint64_t host_id)
+{
+    return take(step, disk_id, DROVER__DISK_TASK_KIND__DISK_TASK_KIND_MOVE, host_id) != NULL ? 0 : -ENOMEM;
+}
+
 int apply_disk_task_import_end(struct apply_step *step, uint64_t disk_id)
 {
     Drover__DiskRecord *disk = step_disk_edit(step, disk_id);
@@ -222,6 +227,9 @@ int apply_disk_task_live(struct apply_step *step, const Drover__DiskLive *order)
 static int end_task(struct apply_step *step, uint64_t disk_id, const struct reason *error, bool fault)
 {
     bool failed = reason_is_given(error);
+    if (step_disk(step, disk_id)->task->kind == DROVER__DISK_TASK_KIND__DISK_TASK_KIND_MOVE) {
+        return apply_disk_task_import_end(step, disk_id); /* the move's own task reports it */
+    }
     if (step_disk(step, disk_id)->task->kind == DROVER__DISK_TASK_KIND__DISK_TASK_KIND_IMPORT) {
         return apply_disk_task_import_end(step, disk_id); /* another host goes on */
     }

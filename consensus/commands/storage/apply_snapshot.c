@@ -795,6 +795,12 @@ int apply_snapshot_check_back(struct apply_step *step, const Drover__VmBack *ord
         if (found == NULL || !snapshot_is_taken(found)) {
             continue; /* it was not there then, and stays */
         }
+        if (found->partial) {
+            return step_refuse(step, DROVER_EWRONGSTATE, "snapshot_partial",
+                               "cannot roll back VM '%s{vm}': a disk has moved to another pool without this snapshot; "
+                               "restore a backup instead",
+                               vm->spec->name);
+        }
         if (kept && !present_is_kept(step, disk, vm)) {
             return step_refusal(step, REFUSAL(ROLLBACK_WOULD_LOSE_DATA), vm->spec->name);
         }

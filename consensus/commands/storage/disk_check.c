@@ -63,6 +63,13 @@ static const char *task_text(const struct apply_step *step, const Drover__DiskTa
 int disk_check_no_task(struct apply_step *step, const Drover__DiskRecord *disk)
 {
     char name[STEP_NAME_SIZE];
+    if (disk->move_task_id != 0 ||
+        (disk->task != NULL && disk->task->kind == DROVER__DISK_TASK_KIND__DISK_TASK_KIND_MOVE)) {
+        return step_refuse(step, DROVER_EINUSE, "disk_task_in_progress",
+                           "disk '%s{disk}' is part of a move between pools: wait until that has ended "
+                           "('drover task list')",
+                           disk->name);
+    }
     if (disk->task == NULL && disk_is_unfilled(disk)) {
         return step_refusal(step, REFUSAL(DISK_NOT_FILLED), disk->name,
                             disk->backup != NULL ? STEP_WORDING(step, DISK_NOT_FILLED_PART)

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "consensus/commands/command_table.h"
+#include "consensus/commands/pool/apply_pool_move.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_task_record.h"
 #include "consensus/commands/task/apply_batch.h"
@@ -26,6 +27,7 @@ static const struct {
     [TASK_TYPE(CLUSTER_SHUTDOWN)] = {apply_shutdown_advance, apply_shutdown_cancel, NULL},
     [TASK_TYPE(BATCH)] = {apply_batch_advance, NULL, apply_batch_acted},
     [TASK_TYPE(RECOVERY)] = {apply_recovery_advance, NULL, apply_recovery_acted},
+    [TASK_TYPE(DISK_MOVE)] = {apply_pool_move_expire, NULL, NULL},
 };
 
 static int run(task_hook hook, struct apply_step *step, const Drover__TaskRecord *task)

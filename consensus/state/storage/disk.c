@@ -45,7 +45,7 @@ bool disk_is_being_created(const Drover__DiskRecord *disk)
 
 bool disk_is_unfilled(const Drover__DiskRecord *disk)
 {
-    return disk->image_id != 0 || disk->backup != NULL || disk->receiving || disk->importing;
+    return disk->image_id != 0 || disk->backup != NULL || disk->receiving || disk->importing || disk->move_task_id != 0;
 }
 
 bool disk_is_live(const Drover__DiskRecord *disk, uint64_t host_id)

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "consensus/state/pool/pool_move.h"
 #include "consensus/state/record.h"
 #include "consensus/state/task/shutdown.h"
 
@@ -51,6 +52,7 @@ const char *task_record_id(const Drover__TaskRecord *task, char ret_id[TASK_RECO
         [TASK_TYPE(CLUSTER_SHUTDOWN)] = "cluster_shutdown",
         [TASK_TYPE(BATCH)] = "batch",
         [TASK_TYPE(RECOVERY)] = "recovery",
+        [TASK_TYPE(DISK_MOVE)] = "disk_move",
     };
     if (task == NULL) {
         return NULL;
@@ -66,6 +68,9 @@ const char *task_record_cancel_refusal(const Drover__ClusterState *record, const
     }
     if (task->type == TASK_TYPE(RECOVERY) && task->phase == TASK_PHASE(START)) {
         return "a restore that has begun cannot be undone; 'drover vm shutdown' keeps a VM off";
+    }
+    if (task->type == TASK_TYPE(DISK_MOVE) && task->pool_move->phase >= POOL_MOVE_PHASE(CUTOVER)) {
+        return "a disk is switching to its new pool; try again in a moment";
     }
     if (task->type != TASK_TYPE(HOST_SHUTDOWN)) {
         return NULL;
@@ -95,6 +100,10 @@ static bool has_subject(const Drover__ClusterState *record, const Drover__TaskRe
         return ended ||
                (task->restores == NULL ? record_vm_position(record, task->vm_id) >= 0
                                        : task->position < task->restores->n_items + (task->phase == TASK_PHASE(START)));
+    case TASK_TYPE(DISK_MOVE):
+        return task->pool_move != NULL && task->pool_move->n_items > 0 &&
+               (unsigned)task->pool_move->phase <= POOL_MOVE_PHASE(RELEASE) &&
+               (ended || task->position < task->pool_move->n_items);
     case TASK_TYPE(BATCH):
         return task->batch != NULL && (ended || task->position < task->batch->n_vm_ids);
     default:

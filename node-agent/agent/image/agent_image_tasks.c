@@ -423,6 +423,7 @@ void agent_image_tasks_look(struct agent_image_tasks *tasks, uint64_t now_ms)
         const Drover__DiskTask *task = record->disks[i]->task;
         bool here = task != NULL && !leaves && task->kind != DROVER__DISK_TASK_KIND__DISK_TASK_KIND_RESTORE &&
                     task->kind != DROVER__DISK_TASK_KIND__DISK_TASK_KIND_IMPORT &&
+                    task->kind != DROVER__DISK_TASK_KIND__DISK_TASK_KIND_MOVE &&
                     task->host_id == tasks->images->member->self.host_id &&
                     strcmp(task->incarnation, tasks->images->member->self.incarnation) == 0;
         struct work *work = here ? work_get(tasks, record->disks[i]) : NULL;

@@ -8,10 +8,15 @@
 
 #include "base/err.h"
 #include "consensus/commands/vm/vm_hardware.h"
+#include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool_move.h"
 #include "node-agent/decide/host/host_core_private.h"
 
 bool host_disks_open(const struct host_core *core, const Drover__VmRecord *record)
 {
+    if (core->state != NULL && pool_move_bars_start(cluster_state_view(core->state), record->vm_id)) {
+        return false;
+    }
     return core->ops->disks_open == NULL || core->ops->disks_open(core->owner, record);
 }
 

@@ -9,6 +9,7 @@
 #include "consensus/placement/relief.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool_move.h"
 #include "consensus/state/record.h"
 #include "consensus/state/update/update.h"
 #include "node-agent/decide/cluster/load_watch.h"
@@ -26,6 +27,7 @@ struct survey {
     const struct controller *controller;
     const struct load_watch *watch;
     uint64_t now_ms;
+    const Drover__ClusterState *record;
 };
 
 static bool has_lease(const void *owner, uint64_t host_id)
@@ -46,7 +48,8 @@ static uint64_t cost(const void *owner, const Drover__VmRecord *vm)
     struct relief_vm load;
     uint64_t host_id = 0, at_ms = 0;
     if (vm->spec->container || vm->spec->no_balance || vm->wanted != DROVER__VM_WANTED__VM_WANTED_RUNNING ||
-        !measured(owner, vm->vm_id, &load) || !controller_may_move(survey->controller, vm)) {
+        !measured(owner, vm->vm_id, &load) || !controller_may_move(survey->controller, vm) ||
+        pool_move_of_vm(survey->record, vm->vm_id) != NULL) {
         return RELIEF_NEVER;
     }
     return controller_move_cost(vm, controller_observed(survey->controller, vm->vm_id, &host_id, &at_ms));
@@ -81,7 +84,7 @@ int controller_relief_advise(const struct controller *controller, const struct c
         return 0;
     }
     CLEANUP(placement_plan_done) struct placement_plan pending = {0};
-    const struct survey survey = {controller, watch, now_ms};
+    const struct survey survey = {controller, watch, now_ms, cluster_state_view(state)};
     const struct relief_view view = {.hosts = {has_lease, &survey},
                                      .pending = &pending,
                                      .measured = measured,
