@@ -26,7 +26,7 @@ base_libbase_a_SOURCES = \
 	base/tls/tls_socket.h base/tls/tls_traffic.h \
 	base/replica/lost_scan.c base/replica/lost_scan.h \
 	base/replica/lost_sector.c base/replica/lost_sector.h \
-	base/replica/replicated_device.c base/replica/replicated_device.h \
+	base/replica/replicated_device.c base/replica/replicated_device.h base/replica/pool_word.h \
 	base/replica/write_batch.c base/replica/write_batch.h \
 	base/write_through.c base/write_through.h \
 	base/formats/disk_label.c base/formats/disk_label.h \

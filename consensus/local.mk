@@ -49,6 +49,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/monitor/apply_uplinks.c \
 	consensus/commands/monitor/apply_ups.c consensus/commands/monitor/apply_ups.h \
 	consensus/commands/network/apply_network.c \
+	consensus/commands/pool/apply_pool.c \
 	consensus/commands/standby/apply_site.c consensus/commands/standby/apply_site.h \
 	consensus/commands/standby/apply_standby.c \
 	consensus/commands/standby/apply_standby_report.c \
@@ -58,6 +59,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/step/step.c consensus/commands/step/step.h \
 	consensus/commands/step/step_backup.c consensus/commands/step/step_backup.h \
 	consensus/commands/step/step_bin.c consensus/commands/step/step_bin.h \
+	consensus/commands/step/step_pool.c consensus/commands/step/step_pool.h \
 	consensus/commands/step/step_disk.c consensus/commands/step/step_disk.h \
 	consensus/commands/step/step_event.c \
 	consensus/commands/step/step_import.c consensus/commands/step/step_import.h \
@@ -228,6 +230,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/network/network.c consensus/state/network/network.h \
 	consensus/state/network/network_reach.c consensus/state/network/network_reach.h \
 	consensus/state/pool/pool.c consensus/state/pool/pool.h \
+	consensus/state/pool/pool_check.c consensus/state/pool/pool_check.h \
 	consensus/state/pool/shared.c consensus/state/pool/shared.h \
 	consensus/state/pool/pool_move.c consensus/state/pool/pool_move.h \
 	consensus/state/standby/standby.c consensus/state/standby/standby.h \

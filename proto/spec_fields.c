@@ -35,6 +35,8 @@ static const struct spec_field disk_fields[] = {
      .word = "image", .value = "IMAGE"},
     {"copies", SPEC_NUMBER_32, AT(copies), OPERATOR, 0, "number of replicas of a new disk, each on a different host", .by_default = "two, if two hosts have disk storage",
      .most = 2, .word = "copies", .value = "1|2"},
+    {"pool", SPEC_TEXT, AT(pool), OPERATOR, 0, "storage pool of a new disk", "`drover disk move` changes that of an existing one",
+     .by_default = "the default pool", .word = "pool", .value = "POOL"},
     {"readonly", SPEC_FLAG, AT(readonly), OPERATOR, 0, "read-only for the guest", .word = "ro", .vmm_word = "ro"},
     {"direct", SPEC_FLAG, AT(direct), OPERATOR, 0, "bypass the host's page cache", .word = "direct", .vmm_word = "direct"},
     {"cache", SPEC_TEXT, AT(cache), OPERATOR, 0, "with writeback, a replicated disk caches writes until the guest flushes them",

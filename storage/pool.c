@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "storage/pool.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "base/replica/replicated_device.h"
 #include "storage/lvm/lvm_volume.h"
 #include "storage/lvm/pool_crypt.h"
@@ -10,6 +13,24 @@ const struct storage_pool *pool_default(void)
 {
     static const struct storage_pool pool = {.ops = &lvm_volume_ops, .name = REPLICATED_POOL_NAME};
     return &pool;
+}
+
+struct storage_pool pool_open(const char *word)
+{
+    return word[0] == '\0' ? *pool_default() : (struct storage_pool){.ops = &lvm_volume_ops, .name = word};
+}
+
+bool pool_is_builtin(const struct storage_pool *pool)
+{
+    return strcmp(pool->name, REPLICATED_POOL_NAME) == 0;
+}
+
+struct pool_directory pool_directory(const struct storage_pool *pool, const char *directory)
+{
+    struct pool_directory own;
+    bool builtin = pool_is_builtin(pool);
+    (void)snprintf(own.path, sizeof(own.path), "%s%s%s", directory, builtin ? "" : "/", builtin ? "" : pool->name);
+    return own;
 }
 
 bool pool_can(const struct storage_pool *pool, enum pool_capability capability)

@@ -127,8 +127,16 @@ struct pool_ops {
     int (*relocate)(const struct storage_pool *pool, uint32_t id, const char *disk_uid, struct error *err);
 };
 
-/* The pool that holds this host's replicas. */
+/* The built-in pool. */
 const struct storage_pool *pool_default(void);
+/* The pool of a word (base/replica/pool_word.h), which it borrows. */
+struct storage_pool pool_open(const char *word);
+bool pool_is_builtin(const struct storage_pool *pool);
+/* Where a pool keeps its own files, given the host's state directory for disks. Locks of disks and the key are the host's. */
+struct pool_directory {
+    char path[448];
+};
+struct pool_directory pool_directory(const struct storage_pool *pool, const char *directory);
 bool pool_can(const struct storage_pool *pool, enum pool_capability capability);
 /* Waits until no other process lists ranges, or for a signal. Returns a descriptor that holds the lock. -EOPNOTSUPP */
 int pool_lock_ranges(const struct storage_pool *pool);

@@ -24,6 +24,7 @@
 #include "consensus/state/cluster_state_private.h"
 #include "consensus/state/monitor/ups.h"
 #include "consensus/state/network/network.h"
+#include "consensus/state/pool/pool_check.h"
 #include "consensus/state/record.h"
 #include "consensus/state/state_index.h"
 #include "consensus/state/task/task_record.h"
@@ -225,7 +226,7 @@ bool cluster_state_valid(const struct cluster_state *state, struct error *err)
     if (record->version == 0) {
         return empty_state_valid(record, err);
     }
-    if (!head_valid(record, err)) {
+    if (!head_valid(record, err) || !pool_check_state(record, err)) {
         return false;
     }
     if (state->packed_most != 0 && drover__cluster_state__get_packed_size(record) > state->packed_most) {

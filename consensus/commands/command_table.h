@@ -40,6 +40,9 @@ struct apply_step;
     ROW(HOST_REACH,            host_reach,            HostReach,           4, apply_network_reach)        \
     ROW(NETWORK_SET,           network_set,           NetworkSet,          4, apply_network_set)          \
     ROW(NETWORK_REMOVE,        network_remove,        NetworkRemove,       4, apply_network_remove)       \
+    ROW(POOL_ADD,              pool_add,              PoolAdd,             4, apply_pool_add)             \
+    ROW(POOL_REMOVE,           pool_remove,           PoolRemove,          4, apply_pool_remove)          \
+    ROW(POOL_SET,              pool_set,              PoolSet,             4, apply_pool_set)             \
     ROW(UPS_SET,               ups_set,               UpsSet,              3, apply_ups_set)              \
     ROW(UPS_REMOVE,            ups_remove,            UpsRemove,           3, apply_ups_remove)           \
     ROW(UPS_REPORT,            ups_report,            UpsReport,           3, apply_ups_report)           \

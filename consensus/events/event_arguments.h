@@ -15,7 +15,7 @@
     X(vm) X(host) X(reason) X(disk) X(source) X(target) X(peer) X(action) X(cause) X(location) X(previous) X(image) \
     X(snapshot) X(site) X(local_vm) X(user) X(token) X(group) X(role) X(tag) X(cluster) X(address) X(fallback) \
     X(device) X(part) X(advice) X(fence_agent) X(task) X(unit) X(version) X(channel) X(mail_to) X(syslog) \
-    X(source_encryption) X(target_encryption) X(network)
+    X(source_encryption) X(target_encryption) X(network) X(pool)
 #define EVENT_NUMBER_ARGUMENTS(X) \
     X(epoch) X(count) X(bytes) X(duration_ms) X(unix_ms) X(source_id) X(index) X(total) X(more) X(previous_bytes) \
     X(downtime_us) X(watchdog_ms) X(percent) X(days) X(weekday) X(minute) X(cpus) X(packages) X(reboots) X(offset) \

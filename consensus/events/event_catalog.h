@@ -489,6 +489,20 @@
         "{names*{}|, }{more? and {more} more}") \
     ROW(780, STORAGE_CHECKING, "host.storage_checking", "the disk storage of host '{host}' is starting: {reason}") \
     ROW(166, STORAGE_SIZE, "host.storage", "host '{host}' has {bytes:size} of disk storage") \
+    ROW(1270, POOL_ADDED, "pool.added", "pool '{pool}' ({part}) was added") \
+    ROW(1271, POOL_CHANGED, "pool.changed", "the monitors or the key of pool '{pool}' were changed") \
+    ROW(1272, POOL_DEFAULT_SET, "pool.changed", "new disks now go to pool '{pool}' by default") \
+    ROW(1273, POOL_REMOVED, "pool.removed", "pool '{pool}' was removed") \
+    ROW(1274, HOST_POOL_FULL, "host.storage_full", \
+        "pool '{pool}' on host '{host}' is {percent} % full{metadata? (metadata)}: add a device (drover storage add " \
+        "{host} DEVICE --pool {pool}), {bin_used?empty the recycle bin, }or delete, move or trim disks") \
+    ROW(1275, HOST_POOL_FULL_SOON, "host.storage_full", \
+        "pool '{pool}' on host '{host}' will be full in {days} days at last week's growth rate: add a device " \
+        "(drover storage add {host} DEVICE --pool {pool}), {bin_used?empty the recycle bin, }or delete or move disks") \
+    ROW(1276, HOST_POOL_FREED, "host.storage_room", "pool '{pool}' on host '{host}' has free space again") \
+    ROW(1277, HOST_POOL_FAILED, "host.storage_failed", "host '{host}' cannot store disks in pool '{pool}': {reason}") \
+    ROW(1278, HOST_POOL_CHECKING, "host.storage_checking", "pool '{pool}' on host '{host}' is starting: {reason}") \
+    ROW(1279, HOST_POOL_SIZE, "host.storage", "host '{host}' has {bytes?{bytes:size}|no devices} in pool '{pool}'") \
     ROW(167, REPLICA_BEHIND, "disk.behind", \
         "the replica of disk '{disk}' on host '{host}' is out of date{reason?: {reason}}{cause?: " \
         "}{cause=host_down?its host was offline when the VM started elsewhere}{cause=host_reset?its host was reset " \

@@ -101,6 +101,7 @@ static void weigh_disk(const Drover__ClusterState *record, const Drover__DiskRec
     uint32_t copies = disk_reach(record, disk);
     weight->bound |= copies != 0 && !disk_can_relocate(disk);
     weight->bound |= weight->disk_bytes != 0 && copies != weight->copies;
+    weight->bound |= disk_host_count(disk) > 0 && disk->pool_id != POOL_BUILTIN_ID; /* only that pool is balanced */
     weight->copies &= copies;
     weight->disk_bytes += disk->size_bytes;
 }
@@ -110,7 +111,7 @@ static void weigh(struct scales *scales)
     const Drover__ClusterState *record = scales->record;
     disk_capacity_init(&scales->room, record);
     for (size_t i = 0; i < record->n_hosts; i++) {
-        scales->loads[i].disk_bytes = scales->room.used_bytes[i];
+        scales->loads[i].disk_bytes = scales->room.used_bytes[0][i];
     }
     for (size_t i = 0; i < record->n_vms; i++) {
         long at = record_host_position(record, placement_place(record->vms[i]));

@@ -41,7 +41,8 @@ void disk_capacity_init(struct disk_capacity *room, const Drover__ClusterState *
 /* Adds its copies' bytes; what was in the bin and is being removed counts no more. */
 static void count(struct disk_capacity *room, const Drover__DiskRecord *disk, uint64_t bytes)
 {
-    uint64_t *counted = disk->bin_id == 0 ? room->used_bytes : disk->removing ? NULL : room->bin_bytes;
+    size_t slot = pool_slot(room->record, disk->pool_id);
+    uint64_t *counted = disk->bin_id == 0 ? room->used_bytes[slot] : disk->removing ? NULL : room->bin_bytes[slot];
     for (size_t i = 0; counted != NULL && i < disk_host_count(disk); i++) {
         long at = record_host_position(room->record, disk_host_id(disk, i));
         if (at >= 0) {
@@ -66,6 +67,12 @@ void disk_capacity_leave_out(struct disk_capacity *room, uint64_t host_id)
     if (at >= 0) {
         room->left_out[at] = true;
     }
+}
+
+void disk_capacity_demand(struct disk_capacity *room, uint64_t pool_id, uint64_t bytes)
+{
+    room->pool_id = pool_id;
+    room->demand_bytes[pool_slot(room->record, pool_id)] += bytes;
 }
 
 void disk_capacity_add_pair(struct disk_capacity *room, uint64_t host_id, uint64_t other_id, uint64_t memory_bytes)
@@ -101,10 +108,16 @@ void disk_capacity_weigh_pairs(struct disk_capacity *room)
     }
 }
 
+static uint64_t free_in(const struct disk_capacity *room, size_t at, uint64_t pool_id)
+{
+    uint64_t all = disk_capacity_promise(room->record, pool_on_host(room->record->hosts[at], pool_id));
+    uint64_t used = room->used_bytes[pool_slot(room->record, pool_id)][at];
+    return all > used ? all - used : 0;
+}
+
 static uint64_t free_bytes(const struct disk_capacity *room, size_t at)
 {
-    uint64_t all = disk_capacity_promise(room->record, room->record->hosts[at]->storage);
-    return all > room->used_bytes[at] ? all - room->used_bytes[at] : 0;
+    return free_in(room, at, room->pool_id);
 }
 
 uint64_t disk_capacity_left(const struct disk_capacity *room, uint64_t host_id)
@@ -137,34 +150,46 @@ static const char *obstacle(const struct disk_capacity *room, size_t at)
     if (room->spec != NULL && !placement_rules_host_allowed(room->spec, host->name)) {
         return LEGACY_WORDING(room->stored, HOST_UNFIT_5);
     }
-    if (host->storage == NULL) {
-        return LEGACY_WORDING(room->stored, HOST_UNFIT_6);
-    }
-    return host->storage->pool_bytes == 0 && host->storage->problem[0] == '\0'
-               ? LEGACY_WORDING(room->stored, HOST_UNFIT_7)
-               : NULL;
+    return host->storage == NULL ? LEGACY_WORDING(room->stored, HOST_UNFIT_6) : NULL;
 }
 
-bool disk_capacity_fits(const struct disk_capacity *room, uint64_t host_id, uint64_t size_bytes,
-                    char *ret_why, size_t size)
+static bool fits_in(const struct disk_capacity *room, size_t at, uint64_t pool_id, uint64_t size_bytes, char *ret_why,
+                    size_t size)
+{
+    const Drover__HostStorage *storage = pool_on_host(room->record->hosts[at], pool_id);
+    if (storage != NULL && storage->problem[0] != '\0') {
+        (void)snprintf(ret_why, size, LEGACY_WORDING(room->stored, HOST_UNFIT_9), storage->problem);
+        return false;
+    }
+    bool has = storage != NULL && storage->pool_bytes != 0;
+    uint64_t left = free_in(room, at, pool_id);
+    char text[DISK_SIZE_TEXT_SIZE];
+    int used = has ? snprintf(ret_why, size, LEGACY_WORDING(room->stored, HOST_UNFIT_10), disk_capacity_size_text(left, text))
+                   : snprintf(ret_why, size, "%s", LEGACY_WORDING(room->stored, HOST_UNFIT_7));
+    if (pool_id != POOL_BUILTIN_ID && (size_t)used < size) {
+        (void)snprintf(ret_why + used, size - (size_t)used, "%s", pool_phrases(room->record, pool_id).in);
+    }
+    return has && left >= size_bytes + room->demand_bytes[pool_slot(room->record, pool_id)];
+}
+
+bool disk_capacity_fits(const struct disk_capacity *room, uint64_t host_id, uint64_t size_bytes, char *ret_why,
+                        size_t size)
 {
     long at = record_host_position(room->record, host_id);
-    const char *why =
-        at < 0 ? LEGACY_WORDING(room->stored, HOST_UNFIT_8) : obstacle(room, (size_t)at);
-    const Drover__HostStorage *storage = at < 0 ? NULL : room->record->hosts[at]->storage;
+    const char *why = at < 0 ? LEGACY_WORDING(room->stored, HOST_UNFIT_8) : obstacle(room, (size_t)at);
     if (why != NULL) {
         (void)snprintf(ret_why, size, "%s", why); /* cut is fine */
         return false;
     }
-    if (storage->problem[0] != '\0') {
-        (void)snprintf(ret_why, size, LEGACY_WORDING(room->stored, HOST_UNFIT_9), storage->problem);
-        return false;
+    for (size_t i = 0; i < pool_count(room->record); i++) {
+        const Drover__PoolRecord *pool = pool_at(room->record, i);
+        bool needed = pool->pool_id != room->pool_id && !pool_is_shared(pool) &&
+                      room->demand_bytes[pool_slot(room->record, pool->pool_id)] != 0;
+        if (needed && !fits_in(room, (size_t)at, pool->pool_id, 0, ret_why, size)) {
+            return false;
+        }
     }
-    uint64_t left = free_bytes(room, (size_t)at);
-    char text[DISK_SIZE_TEXT_SIZE];
-    (void)snprintf(ret_why, size, LEGACY_WORDING(room->stored, HOST_UNFIT_10),
-                   disk_capacity_size_text(left, text));
-    return left >= size_bytes;
+    return fits_in(room, (size_t)at, room->pool_id, size_bytes, ret_why, size);
 }
 
 /*
@@ -178,7 +203,9 @@ static uint64_t failover_load(const struct disk_capacity *room, size_t at, long 
     for (size_t i = 0; i < room->record->n_hosts; i++) {
         bytes += room->pair_bytes[at][i];
     }
-    bool roomy = room->used_bytes[at] + size_bytes <= host->storage->pool_bytes / 100 * ROOMY_PERCENT;
+    size_t slot = pool_slot(room->record, room->pool_id);
+    bool roomy = room->used_bytes[slot][at] + room->demand_bytes[slot] + size_bytes <=
+                 pool_on_host(host, room->pool_id)->pool_bytes / 100 * ROOMY_PERCENT;
     return roomy ? bytes / (host->memory_bytes / 1000000 + 1) : UINT64_MAX;
 }
 
@@ -273,12 +300,13 @@ void disk_capacity_why(const struct disk_capacity *room, uint64_t size_bytes, ch
     }
 }
 
-unsigned disk_capacity_choose_hosts(const Drover__ClusterState *record, uint64_t size_bytes,
+unsigned disk_capacity_choose_hosts(const Drover__ClusterState *record, uint64_t pool_id, uint64_t size_bytes,
                            unsigned copies, uint64_t except_host_id,
                            uint64_t ret_host_ids[DISK_COPIES_MAX])
 {
     struct disk_capacity room;
     disk_capacity_init(&room, record);
+    room.pool_id = pool_id;
     disk_capacity_leave_out(&room, except_host_id);
     long partner = record_host_position(record, except_host_id);
     for (size_t i = 0; partner >= 0 && i < record->n_hosts; i++) {

@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #include "base/limits.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/storage/disk.h"
 #include "proto/cluster.pb-c.h"
 
@@ -24,8 +25,11 @@
 struct disk_capacity {
     const Drover__ClusterState *record;
     const Drover__VmSpec *spec;       /* only hosts that may run this VM; NULL: all */
-    uint64_t used_bytes[LIMIT_HOSTS]; /* by the host's position in the state */
-    uint64_t bin_bytes[LIMIT_HOSTS];  /* of disks in the bin, which makes way */
+    uint64_t pool_id; /* the replicated pool that the questions are about; the built-in one unless the caller sets it */
+    /* By pool_slot(), and by the host's position in the state. */
+    uint64_t used_bytes[POOLS_REPLICATED_MAX][LIMIT_HOSTS];
+    uint64_t bin_bytes[POOLS_REPLICATED_MAX][LIMIT_HOSTS]; /* of disks in the bin, which makes way */
+    uint64_t demand_bytes[POOLS_REPLICATED_MAX];           /* see disk_capacity_demand() */
     /* The memory of the VMs that run on the first host and would fail over to the second; see disk_capacity_weigh_pairs(). */
     uint64_t pair_bytes[LIMIT_HOSTS][LIMIT_HOSTS];
     bool weighs_pairs;
@@ -42,6 +46,8 @@ void disk_capacity_init(struct disk_capacity *room, const Drover__ClusterState *
 void disk_capacity_change(struct disk_capacity *room, const Drover__DiskRecord *before,
                       const Drover__DiskRecord *now);
 void disk_capacity_leave_out(struct disk_capacity *room, uint64_t host_id);
+/* For disks that must share their hosts: a host then fits only with this much more in that pool, which becomes `pool_id`. */
+void disk_capacity_demand(struct disk_capacity *room, uint64_t pool_id, uint64_t bytes);
 /* From cluster level 3 on, the choice then spreads the pairs of hosts, so that a host's VMs fit on the others. */
 void disk_capacity_weigh_pairs(struct disk_capacity *room);
 /* For a VM that could run on either host. */
@@ -60,7 +66,7 @@ void disk_capacity_why(const struct disk_capacity *room, uint64_t size_bytes, ch
 const char *disk_capacity_size_text(uint64_t bytes, char ret_text[DISK_SIZE_TEXT_SIZE]);
 
 /* Whether any host can keep disks, and which take a new one: up to `copies` ids, by free space. */
-unsigned disk_capacity_choose_hosts(const Drover__ClusterState *record, uint64_t size_bytes, unsigned copies,
+unsigned disk_capacity_choose_hosts(const Drover__ClusterState *record, uint64_t pool_id, uint64_t size_bytes, unsigned copies,
                            uint64_t except_host_id, uint64_t ret_host_ids[DISK_COPIES_MAX]);
 /* The host warns that its pool nears the lifetime snapshot limit, so the pool is to be emptied and recreated. */
 bool disk_capacity_is_worn(const Drover__ClusterState *record, const Drover__HostRecord *host);

@@ -187,7 +187,7 @@ static void place(struct restore_plan *plan, struct disk_capacity *room, struct 
     for (unsigned i = 0; i < count; i++) {
         long at = record_host_position(room->record, host_ids[i]);
         plan->host_bytes[at] += data_bytes;
-        room->used_bytes[at] += size_bytes;
+        room->used_bytes[pool_slot(room->record, room->pool_id)][at] += size_bytes;
     }
     if (count == DISK_COPIES_MAX) {
         disk_capacity_add_pair(room, host_ids[0], host_ids[1], entry->backup->spec->memory_bytes);

@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/replica/pool_word.h"
 #include "storage/disk/disk_order.h"
 
 #define DISK_SNAPSHOT_SOCKET_SIZE 108u
@@ -28,6 +29,7 @@ enum disk_snapshot_step {
 
 struct disk_snapshot_volume {
     char disk_uid[DISK_UID_SIZE]; /* PREPARE, TAKE, PAUSE */
+    struct pool_word pool;
     uint32_t place;
     char near[DISK_VOLUME_NAME]; /* REMOVE: the local volume that shares most blocks with it; "": none */
     uint32_t slot;               /* PAUSE: of the disk */

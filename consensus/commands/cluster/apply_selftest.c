@@ -97,6 +97,7 @@ static int create_disk(struct apply_step *step, const Drover__SelftestCheck *che
     order.host_ids = host_ids;
     order.n_host_ids = 2;
     order.copies = 2;
+    order.pool = (char *)POOL_BUILTIN_NAME;
     return apply_disk_make(step, &order, name, order.size_bytes, NULL, ret_disk);
 }
 

@@ -290,6 +290,7 @@ static void note_growth(const struct apply_step *step)
                               size_of(step->people) + size_of(step->directory) + size_of(step->new_vm) + size_of(step->new_token) +
                               size_of_all(step->tasks.at, step->tasks.count) +
                               size_of(step->new_request) + size_of_all(step->events, step->event_count) +
+                              size_of_all(step->pools.edited, POOLS_MAX) + size_of(step->pools.added) +
                               size_of(step->standbys.site) + size_of_all(step->standbys.at, step->standbys.count);
     }
 }
@@ -488,7 +489,7 @@ int step_commit(struct apply_step *step)
         !reserve_one(&record->tokens, record->n_tokens) || !reserve_one(&record->requests, record->n_requests) ||
         !step_disks_reserve(&step->disks, record) || !step_backup_reserve(&step->backups, record) ||
         !step_bin_reserve(&step->bin, record) || !step_imports_reserve(&step->imports, record) ||
-        !step_tasks_reserve(&step->tasks, record) ||
+        !step_tasks_reserve(&step->tasks, record) || !step_pools_reserve(&step->pools, record) ||
         !step_standbys_reserve(&step->standbys, record) || !reserve_events(record, step->event_count) ||
         state_index_reserve(step->state_index, step->vms, step->vm_count, record->n_vms + 1) != 0 ||
         (step->new_vm != NULL && state_index_reserve(step->state_index, &step->new_vm, 1, record->n_vms + 1) != 0)) {
@@ -521,6 +522,7 @@ int step_commit(struct apply_step *step)
     step_disks_take(&step->disks, record);
     step_backup_take(&step->backups, record);
     step_bin_take(&step->bin, record);
+    step_pools_take(&step->pools, record);
     step_imports_take(&step->imports, record);
     step_standbys_take(&step->standbys, record);
     step_tasks_take(&step->tasks, record);
@@ -593,6 +595,7 @@ void step_done(struct apply_step *step)
     step_disks_done(&step->disks);
     step_backup_done(&step->backups);
     step_bin_done(&step->bin);
+    step_pools_done(&step->pools);
     step_imports_done(&step->imports);
     step_standbys_done(&step->standbys);
     step_tasks_done(&step->tasks);

@@ -17,6 +17,7 @@
 #include "consensus/commands/step/step_bin.h"
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/step/step_import.h"
+#include "consensus/commands/step/step_pool.h"
 #include "consensus/commands/step/step_standby.h"
 #include "consensus/commands/step/step_tasks.h"
 #include "consensus/events/event.h"
@@ -49,6 +50,7 @@ struct apply_step {
     struct step_backups backups;
     struct step_bin bin;
     struct step_imports imports;
+    struct step_pools pools;
     struct step_standbys standbys;
     struct step_tasks tasks;
     Drover__NotifyTarget *notify; /* NULL: as before */

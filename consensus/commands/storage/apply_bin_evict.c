@@ -17,6 +17,7 @@
 #define VOLUMES_MAX 1200u /* of a host: an older pool takes some 1550 */
 #define COPIES_MAX  960u  /* of a host, which takes 1024 */
 #define DISKS_LEFT  512u  /* of LIMIT_DISKS, for disks that somebody wants */
+#define ANY_POOL    UINT64_MAX
 
 /* ---- what it needs ------------------------------------------------------------------- */
 
@@ -58,22 +59,23 @@ static bool has_too_many(const struct apply_step *step, uint64_t host_id)
 /* ---- the oldest ---------------------------------------------------------------------- */
 
 /* `host_id` 0: on any host. */
-static bool has_disk_on(const struct apply_step *step, const Drover__BinItem *item, uint64_t host_id)
+static bool has_disk_on(const struct apply_step *step, const Drover__BinItem *item, uint64_t host_id, uint64_t pool_id)
 {
     for (size_t i = 0; i < step->record->n_disks; i++) {
         const Drover__DiskRecord *disk = step->record->disks[i];
-        if (disk->bin_id == item->bin_id && !disk->removing && (host_id == 0 || volumes_of(disk, host_id) > 0)) {
+        if (disk->bin_id == item->bin_id && !disk->removing && (pool_id == ANY_POOL || disk->pool_id == pool_id) &&
+            (host_id == 0 || volumes_of(disk, host_id) > 0)) {
             return true;
         }
     }
     return false;
 }
 
-static const Drover__BinItem *oldest_on(const struct apply_step *step, uint64_t host_id)
+static const Drover__BinItem *oldest_on(const struct apply_step *step, uint64_t host_id, uint64_t pool_id)
 {
     for (size_t i = 0; i < step->record->n_bin; i++) {
         const Drover__BinItem *item = step->record->bin[i];
-        if (step_bin_has(step, item->bin_id) && has_disk_on(step, item, host_id)) {
+        if (step_bin_has(step, item->bin_id) && has_disk_on(step, item, host_id, pool_id)) {
             return item;
         }
     }
@@ -98,25 +100,32 @@ static int give_way(struct apply_step *step, const Drover__BinItem *item, const 
 
 /* ---- room ---------------------------------------------------------------------------- */
 
-static bool is_short(const struct disk_capacity *before, const struct disk_capacity *now, size_t at)
+static bool is_short(const struct disk_capacity *before, const struct disk_capacity *now, size_t at,
+                     const Drover__HostStorage *part)
 {
-    uint64_t all = now->used_bytes[at] + now->bin_bytes[at];
-    return now->used_bytes[at] > before->used_bytes[at] && all > before->used_bytes[at] + before->bin_bytes[at] &&
-           all > disk_capacity_promise(now->record, now->record->hosts[at]->storage);
+    size_t slot = pool_slot(now->record, part->pool_id);
+    uint64_t all = now->used_bytes[slot][at] + now->bin_bytes[slot][at];
+    return now->used_bytes[slot][at] > before->used_bytes[slot][at] &&
+           all > before->used_bytes[slot][at] + before->bin_bytes[slot][at] &&
+           all > disk_capacity_promise(now->record, part);
 }
 
 static int make_on_host(struct apply_step *step, const struct disk_capacity *before, size_t at)
 {
     const Drover__HostRecord *host = step->record->hosts[at];
     const Drover__BinItem *item = NULL;
+    const Drover__HostStorage *part;
     struct disk_capacity now;
     int rv = 0;
     step_disk_room(step, &now);
-    while (rv == 0 && is_short(before, &now, at) && (item = oldest_on(step, host->host_id)) != NULL) {
-        rv = give_way(step, item, "space", host->name);
-        step_disk_room(step, &now);
+    for (size_t i = 0; (part = pool_on_host_at(host, i)) != NULL; i++) {
+        while (rv == 0 && is_short(before, &now, at, part) &&
+               (item = oldest_on(step, host->host_id, part->pool_id)) != NULL) {
+            rv = give_way(step, item, "space", host->name);
+            step_disk_room(step, &now);
+        }
     }
-    while (rv == 0 && has_too_many(step, host->host_id) && (item = oldest_on(step, host->host_id)) != NULL) {
+    while (rv == 0 && has_too_many(step, host->host_id) && (item = oldest_on(step, host->host_id, ANY_POOL)) != NULL) {
         rv = give_way(step, item, "volume_limit", host->name);
     }
     return rv;
@@ -132,7 +141,7 @@ static int keep_limits(struct apply_step *step)
     }
     const Drover__BinItem *item = NULL;
     bool full = step->disks.added > 0 && step->record->n_disks + DISKS_LEFT > LIMIT_DISKS;
-    if (rv == 0 && full && (item = oldest_on(step, 0)) != NULL) {
+    if (rv == 0 && full && (item = oldest_on(step, 0, ANY_POOL)) != NULL) {
         rv = give_way(step, item, "disk_limit", NULL);
     }
     return rv;

@@ -86,7 +86,7 @@ static int check_new(struct apply_step *step, const Drover__DiskCreate *order,
 
 /* Those that are named first, then as disk_capacity_choose(). Returns how many, or the
  * refusal. */
-static int choose_hosts(struct apply_step *step, const Drover__DiskCreate *order,
+static int choose_hosts(struct apply_step *step, uint64_t pool_id, const Drover__DiskCreate *order,
                         const char *name, uint64_t total_bytes,
                         const Drover__VmSpec *spec,
                         uint64_t ret_host_ids[DISK_COPIES_MAX])
@@ -96,6 +96,7 @@ static int choose_hosts(struct apply_step *step, const Drover__DiskCreate *order
     step_disk_room(step, &room);
     disk_capacity_weigh_pairs(&room);
     room.spec = spec;
+    room.pool_id = pool_id;
     unsigned count = 0;
     for (size_t i = 0; i < order->n_host_ids; i++) {
         uint64_t host_id = order->host_ids[i];
@@ -120,7 +121,7 @@ static int choose_hosts(struct apply_step *step, const Drover__DiskCreate *order
 }
 
 /* One that begins as a snapshot is on hosts that have it, and shares its data there until either is written to. */
-static int choose_among(struct apply_step *step, const char *name, uint64_t size_bytes, int count, uint64_t host_ids[DISK_COPIES_MAX])
+static int choose_among(struct apply_step *step, uint64_t pool_id, const char *name, uint64_t size_bytes, int count, uint64_t host_ids[DISK_COPIES_MAX])
 {
     struct disk_capacity room;
     char host_name[STEP_NAME_SIZE], size[DISK_SIZE_TEXT_SIZE], left[DISK_SIZE_TEXT_SIZE];
@@ -129,6 +130,7 @@ static int choose_among(struct apply_step *step, const char *name, uint64_t size
         return count;
     }
     step_disk_room(step, &room);
+    room.pool_id = pool_id;
     for (int i = 0; i < count; i++) {
         uint64_t host_id = host_ids[i];
         if (disk_capacity_left(&room, host_id) >= size_bytes) {
@@ -159,6 +161,27 @@ static void tell_made(struct apply_step *step, const Drover__DiskRecord *disk)
     }
 }
 
+int apply_disk_find_pool(struct apply_step *step, const Drover__DiskCreate *order, const Drover__VmSpec *spec,
+                         const Drover__PoolRecord **ret_pool)
+{
+    struct error err = {0};
+    if (pool_resolve(step->record, order->version_place != 0 ? POOL_BUILTIN_NAME : order->pool, ret_pool, &err) != 0) {
+        return step_refuse_error(step, &err);
+    }
+    const Drover__DiskRecord *model = order->from_disk_id != 0 ? step_disk(step, order->from_disk_id) : NULL;
+    if (model != NULL && order->pool[0] != '\0' && model->pool_id != (*ret_pool)->pool_id) {
+        return step_refuse(step, DROVER_EBADINPUT, "clone_pool_differs",
+                           "a clone is created in the pool of disk '%s{disk}': omit the pool, and move the clone later",
+                           model->name);
+    }
+    bool follows = spec != NULL && order->vm_disk == 0 && order->pool[0] == '\0' && order->version_place == 0;
+    for (size_t i = 0; follows && model == NULL && i < spec->n_disks; i++) {
+        model = spec->disks[i]->disk_id != 0 ? step_disk(step, spec->disks[i]->disk_id) : NULL;
+    }
+    *ret_pool = model != NULL ? pool_of_disk(step->record, model) : *ret_pool;
+    return 0;
+}
+
 int apply_disk_make(struct apply_step *step, const Drover__DiskCreate *order, const char *name,
               uint64_t total_bytes, const Drover__VmSpec *spec,
               Drover__DiskRecord **ret_disk)
@@ -167,7 +190,9 @@ int apply_disk_make(struct apply_step *step, const Drover__DiskCreate *order, co
     uint32_t slot = 0;
     char from[SNAPSHOT_VOLUME_SIZE] = "";
     bool container = false;
+    const Drover__PoolRecord *pool = NULL;
     int rv = check_new(step, order, name);
+    rv = rv != 0 ? rv : apply_disk_find_pool(step, order, spec, &pool);
     rv = rv != 0 ? rv : disk_container_check_new(step, order, spec, &container);
     bool can_cache = !container && (spec == NULL || order->vm_disk != 0);
     rv = rv != 0 ? rv : check_cache(step, name, order->cache, can_cache);
@@ -176,10 +201,10 @@ int apply_disk_make(struct apply_step *step, const Drover__DiskCreate *order, co
     if (rv != 0) {
         return rv;
     }
-    int count = order->version_place != 0 ? choose_among(step, name, total_bytes, apply_standby_start_hosts(step, order, host_ids, from), host_ids)
+    int count = order->version_place != 0 ? choose_among(step, pool->pool_id, name, total_bytes, apply_standby_start_hosts(step, order, host_ids, from), host_ids)
                 : order->from_disk_id != 0
-                    ? choose_among(step, name, total_bytes, apply_snapshot_hosts_for(step, order, host_ids, from), host_ids)
-                    : choose_hosts(step, order, name, total_bytes, spec, host_ids);
+                    ? choose_among(step, pool->pool_id, name, total_bytes, apply_snapshot_hosts_for(step, order, host_ids, from), host_ids)
+                    : choose_hosts(step, pool->pool_id, order, name, total_bytes, spec, host_ids);
     if (count < 0) {
         return count;
     }
@@ -191,6 +216,8 @@ int apply_disk_make(struct apply_step *step, const Drover__DiskCreate *order, co
     step_set_string(step, &disk->uid, order->uid);
     step_set_string(step, &disk->secret, order->secret);
     step_set_string(step, &disk->made_from, from);
+    disk->pool_id = pool->pool_id;
+    disk->pool_kind = pool->kind;
     disk->size_bytes = order->size_bytes;
     disk->image_id = order->image[0] != '\0' ? image_find_name(apply_image_list(step), order->image)->image_id : 0;
     disk->backup = order->backup != NULL ? record_copy(order->backup) : NULL;
@@ -329,6 +356,7 @@ int apply_disk_grow(struct apply_step *step, const Drover__DiskGrow *order)
     }
     struct disk_capacity room;
     step_disk_room(step, &room);
+    room.pool_id = before->pool_id;
     for (size_t i = 0; i < before->n_copies; i++) {
         uint64_t host_id = before->copies[i]->host_id;
         uint64_t left = disk_capacity_left(&room, host_id);
@@ -454,6 +482,7 @@ static int check_add(struct apply_step *step, const Drover__DiskRecord *disk,
     }
     struct disk_capacity room;
     step_disk_room(step, &room);
+    room.pool_id = disk->pool_id;
     if (!disk_capacity_fits(&room, host_id, disk->size_bytes, why, sizeof(why))) {
         return step_refuse(step, DROVER_ENOCAPACITY, "host_unfit_for_disk",
                            "cannot place disk '%s{disk}' (%s) on host %s, which %s: choose another host", disk->name,

@@ -30,6 +30,9 @@ struct error;
 int apply_disk_drop(struct apply_step *step, Drover__DiskRecord *disk);
 int apply_disk_remove(struct apply_step *step, Drover__DiskRecord *disk);
 int apply_disk_check_size(struct apply_step *step, const char *name, uint64_t size_bytes);
+/* The pool of a new disk (DiskCreate.pool), or the refusal. `spec` as below. */
+int apply_disk_find_pool(struct apply_step *step, const Drover__DiskCreate *order, const Drover__VmSpec *spec,
+                         const Drover__PoolRecord **ret_pool);
 /*
  * A new disk: its name, uid and size are judged. `total_bytes` have to fit beside each
  * other; `spec`: of its VM, or NULL. 0, the refusal, or -ENOMEM.

@@ -210,6 +210,7 @@ int apply_disk_vm_describe(struct apply_step *step, Drover__Command *command)
         disk->no_backup = disk->no_backup && !disk->cdrom;
         record_clear_string(&disk->image);
         record_clear_string(&disk->cache);
+        record_clear_string(&disk->pool);
         if (disk->disk[0] == '\0') {
             rv = check_path(step, disk);
             continue;
@@ -418,27 +419,61 @@ static const Drover__DiskRecord *first_disk(const struct apply_step *step,
     for (size_t i = 0; i < SPEC_DISKS_MAX; i++) {
         uint64_t disk_id = disk_id_at(spec, i);
         const Drover__DiskRecord *disk = disk_id != 0 ? step_disk(step, disk_id) : NULL;
-        if (disk != NULL) {
+        if (disk != NULL && disk->pool_kind == POOL_KIND(REPLICATED)) {
             return disk;
         }
     }
     return NULL;
 }
 
+/* Makes `room` demand the new disks in other replicated pools than its own. Returns the size of all in other pools. */
+static uint64_t demand_others(struct apply_step *step, const struct described *described, struct disk_capacity *room)
+{
+    uint64_t pool_id = room->pool_id, bytes = 0;
+    for (size_t i = 0; i < described->new_count; i++) {
+        const Drover__DiskCreate *order = described->new_disks[i];
+        const Drover__PoolRecord *pool = NULL;
+        if (order->vm_disk != 0 && apply_disk_find_pool(step, order, described->spec, &pool) == 0 && pool->pool_id != pool_id) {
+            disk_capacity_demand(room, pool->pool_id, pool_is_shared(pool) ? 0 : order->size_bytes);
+            bytes += order->size_bytes;
+        }
+    }
+    room->pool_id = pool_id;
+    return bytes;
+}
+
+/* Adds hosts that also have the pools of the VM's other disks, as far as there are any. */
+static void choose_common(struct disk_capacity *room, uint64_t total_bytes, Drover__DiskCreate *order)
+{
+    unsigned wanted = order->copies == 1 ? 1 : DISK_COPIES_MAX;
+    room->partner_id = order->n_host_ids > 0 ? order->host_ids[0] : 0;
+    disk_capacity_leave_out(room, room->partner_id);
+    disk_capacity_weigh_pairs(room);
+    order->n_host_ids +=
+        disk_capacity_choose(room, total_bytes, wanted - (unsigned)order->n_host_ids, order->host_ids + order->n_host_ids);
+}
+
 /* Where the VM runs, if there is room: else its guest could not have the disk before it moves. */
 static int make_first(struct apply_step *step, const struct described *described,
-                      const Drover__DiskCreate *order, uint64_t owner_id, uint64_t total_bytes,
-                      Drover__DiskRecord **ret_disk)
+                      const Drover__DiskCreate *order, uint64_t pool_id,
+                      uint64_t owner_id, uint64_t total_bytes, Drover__DiskRecord **ret_disk)
 {
+    uint64_t host_ids[2 * DISK_COPIES_MAX] = {owner_id};
     Drover__DiskCreate near = *order;
     char why[ERROR_TEXT_SIZE];
     struct disk_capacity room;
     step_disk_room(step, &room);
     room.spec = step->record->level >= 2 ? described->spec : NULL; /* it may have to leave its host with this description */
+    room.pool_id = pool_id;
+    uint64_t other_bytes = demand_others(step, described, &room);
+    total_bytes -= other_bytes;
+    near.host_ids = order->n_host_ids == 0 ? host_ids : order->host_ids;
     if (step->record->level >= 1 && order->n_host_ids == 0 && order->from_disk_id == 0 && owner_id != 0 &&
         disk_capacity_fits(&room, owner_id, total_bytes, why, sizeof(why))) {
-        near.host_ids = &owner_id;
         near.n_host_ids = 1;
+    }
+    if (other_bytes != 0 && order->n_host_ids == 0 && order->from_disk_id == 0) {
+        choose_common(&room, total_bytes, &near);
     }
     return apply_disk_make(step, &near, order->name, total_bytes, described->spec, ret_disk);
 }
@@ -452,6 +487,7 @@ static int refuse_beside(struct apply_step *step, const struct disk_capacity *ro
                        "cannot add a disk of %s: the VM's disks are on host '%s{host}', which %s%s",
                        disk_capacity_size_text(size_bytes, size), step_host_name_of(step, host_id), why,
                        lacks_space ? " including overcommit: specify a smaller size, or add storage there"
+                                   : room->pool_id != POOL_BUILTIN_ID ? ": see 'drover pool list', or move the VM's replicas"
                                    : ": wait for that host, or move the VM's replicas");
 }
 
@@ -459,15 +495,21 @@ static int make_beside(struct apply_step *step, const struct described *describe
                        const Drover__DiskCreate *order, uint64_t owner_id, uint64_t total_bytes,
                        Drover__DiskRecord **ret_disk)
 {
+    const Drover__PoolRecord *pool = NULL;
+    int rv = apply_disk_find_pool(step, order, described->spec, &pool);
+    if (rv != 0 || pool_is_shared(pool)) {
+        return rv != 0 ? rv : apply_disk_make(step, order, order->name, order->size_bytes, described->spec, ret_disk);
+    }
     const Drover__DiskRecord *first = first_disk(step, described->spec);
     if (first == NULL || order->n_host_ids > 0 || order->from_disk_id != 0) {
-        return make_first(step, described, order, owner_id, total_bytes, ret_disk);
+        return make_first(step, described, order, pool->pool_id, owner_id, total_bytes, ret_disk);
     }
     uint64_t host_ids[DISK_COPIES_MAX], last_id = 0;
     uint32_t wanted = order->copies == 0 ? DISK_COPIES_MAX : order->copies;
     Drover__DiskCreate beside = *order;
     struct disk_capacity room;
     step_disk_room(step, &room);
+    room.pool_id = pool->pool_id;
     beside.host_ids = host_ids;
     for (size_t i = 0; i < first->n_copies && beside.n_host_ids < wanted; i++) {
         char why[ERROR_TEXT_SIZE];
@@ -484,7 +526,7 @@ static int make_beside(struct apply_step *step, const struct described *describe
         host_ids[beside.n_host_ids++] = last_id; /* which is refused with its reason */
     }
     beside.copies = (uint32_t)beside.n_host_ids;
-    int rv = apply_disk_make(step, &beside, order->name, order->size_bytes, described->spec,
+    rv = apply_disk_make(step, &beside, order->name, order->size_bytes, described->spec,
                        ret_disk);
     if (rv == DROVER_ENOCAPACITY && fits_nowhere && !step->stores_refusal) {
         return refuse_beside(step, &room, last_id, order->size_bytes);

@@ -127,5 +127,5 @@ unsigned replica_space_choose_hosts(const Drover__ClusterState *record, const Dr
             hosts[roomy.n_hosts++] = record->hosts[i];
         }
     }
-    return disk_capacity_choose_hosts(&roomy, disk->size_bytes, count, source_id, ret_host_ids);
+    return disk_capacity_choose_hosts(&roomy, disk->pool_id, disk->size_bytes, count, source_id, ret_host_ids);
 }

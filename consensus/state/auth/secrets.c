@@ -31,6 +31,8 @@ static const struct {
     {&drover__import_set__descriptor, "password", "import-password"},
     {&drover__import_record__descriptor, "password", "import-password"},
     {&drover__site__descriptor, "key", "site"},
+    {&drover__ceph_pool__descriptor, "key", "ceph"},
+    {&drover__pool_set__descriptor, "key", "ceph"},
     {&drover__disk_create__descriptor, "secret", "disk"},
     {&drover__disk_record__descriptor, "secret", "disk"},
     {&drover__user_set__descriptor, "password_hash", "login"},

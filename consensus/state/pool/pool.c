@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "consensus/state/pool/pool.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -48,7 +49,8 @@ int pool_resolve(const Drover__ClusterState *record, const char *name, const Dro
 {
     *ret_pool = name[0] != '\0' ? pool_find_name(record, name) : pool_find(record, record->default_pool_id);
     if (*ret_pool == NULL) {
-        return error_set(err, DROVER_ENOTFOUND, "no pool is named \"%.32s\": see `drover pool list`", name);
+        return error_refuse_field(err, DROVER_ENOTFOUND, "pool_not_found", "pool,disks[].pool",
+                                  "pool '%.32s{pool}' does not exist: see 'drover pool list'", name);
     }
     return 0;
 }
@@ -76,6 +78,29 @@ size_t pool_disk_count(const Drover__ClusterState *record, uint64_t pool_id)
     return count;
 }
 
+struct pool_word pool_word(const Drover__ClusterState *record, uint64_t pool_id)
+{
+    struct pool_word word = {""};
+    const Drover__PoolRecord *pool = pool_find(record, pool_id);
+    CHECK(pool != NULL);
+    if (pool_is_shared(pool)) {
+        (void)snprintf(word.text, sizeof(word.text), "%s-%s", pool_kind_name(pool->kind), pool->uid);
+    } else if (pool_id != POOL_BUILTIN_ID) {
+        (void)snprintf(word.text, sizeof(word.text), POOL_WORD_REPLICATED "%s", pool->name);
+    }
+    return word;
+}
+
+size_t pool_slot(const Drover__ClusterState *record, uint64_t pool_id)
+{
+    size_t slot = 0;
+    for (size_t i = 0; i < record->n_pools && record->pools[i]->pool_id <= pool_id; i++) {
+        slot += !pool_is_shared(record->pools[i]);
+    }
+    CHECK(slot < POOLS_REPLICATED_MAX);
+    return slot;
+}
+
 const Drover__HostStorage *pool_on_host_at(const Drover__HostRecord *host, size_t index)
 {
     if (host == NULL || host->storage == NULL || index > host->storage->n_pools) {
@@ -93,4 +118,27 @@ const Drover__HostStorage *pool_on_host(const Drover__HostRecord *host, uint64_t
         }
     }
     return NULL;
+}
+
+bool pool_is_filled_on(const Drover__HostRecord *host, uint64_t pool_id)
+{
+    const Drover__HostStorage *part = pool_on_host(host, pool_id);
+    return part != NULL && part->filled_percent != 0;
+}
+
+bool pool_works_on(const Drover__HostRecord *host, uint64_t pool_id)
+{
+    const Drover__HostStorage *part = pool_on_host(host, pool_id);
+    return part != NULL && part->problem[0] == '\0';
+}
+
+struct pool_phrases pool_phrases(const Drover__ClusterState *record, uint64_t pool_id)
+{
+    struct pool_phrases phrases = {"", ""};
+    const Drover__PoolRecord *pool = pool_id != POOL_BUILTIN_ID ? pool_find(record, pool_id) : NULL;
+    if (pool != NULL) {
+        (void)snprintf(phrases.in, sizeof(phrases.in), " in pool '%s'", pool->name);
+        (void)snprintf(phrases.option, sizeof(phrases.option), " --pool %s", pool->name);
+    }
+    return phrases;
 }

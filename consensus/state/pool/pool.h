@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/replica/pool_word.h"
 #include "proto/cluster.pb-c.h"
 
 struct error;
@@ -18,6 +19,7 @@ struct error;
 /* Both include the built-in pool. */
 #define POOLS_MAX            32u
 #define POOLS_REPLICATED_MAX 8u
+#define POOL_KIND(name)      DROVER__POOL_KIND__POOL_KIND_##name
 
 /* The built-in pool is at index 0. */
 size_t pool_count(const Drover__ClusterState *record);
@@ -41,9 +43,24 @@ const char *pool_kind_name(Drover__PoolKind kind);
 /* Includes disks in the recycle bin, and those that are being removed. */
 size_t pool_disk_count(const Drover__ClusterState *record, uint64_t pool_id);
 
+struct pool_word pool_word(const Drover__ClusterState *record, uint64_t pool_id);
+/* A replicated pool's position among those, which is below POOLS_REPLICATED_MAX. */
+size_t pool_slot(const Drover__ClusterState *record, uint64_t pool_id);
+
 /* A host's part of a replicated pool; NULL: it has none. `host` may be NULL. */
 const Drover__HostStorage *pool_on_host(const Drover__HostRecord *host, uint64_t pool_id);
 /* All parts of a host, that of the built-in pool first; NULL after the last. */
 const Drover__HostStorage *pool_on_host_at(const Drover__HostRecord *host, size_t index);
+/* The host's part is nearly full. */
+bool pool_is_filled_on(const Drover__HostRecord *host, uint64_t pool_id);
+/* The host has a part, which reports no problem. */
+bool pool_works_on(const Drover__HostRecord *host, uint64_t pool_id);
+
+/* For messages about a host's storage. Both are empty for the built-in pool. */
+struct pool_phrases {
+    char in[POOL_NAME_SIZE + 16];     /* " in pool 'hdd'" */
+    char option[POOL_NAME_SIZE + 16]; /* " --pool hdd" */
+};
+struct pool_phrases pool_phrases(const Drover__ClusterState *record, uint64_t pool_id);
 
 #endif

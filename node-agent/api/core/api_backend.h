@@ -55,6 +55,7 @@ struct api_storage_order {
     const char *key; /* to encrypt it with, */
     bool unlock;     /* or to unlock it */
     bool recreate;   /* its empty pool */
+    uint64_t pool_id;
 };
 
 /* An image in pieces: agent_images.h. */

@@ -499,6 +499,7 @@ static void tell_disks(json_t *object, const Drover__VmSpec *spec, const struct 
         char size[JSON_SIZE_TEXT_SIZE];
         (void)json_object_del(shown, "copies");
         (void)json_object_del(shown, "cache");
+        (void)json_object_del(shown, "pool");
         if (disk == NULL) {
             (void)json_object_del(shown, "disk");
             (void)json_object_del(shown, "size");

@@ -374,6 +374,7 @@ void api_disk_create(struct api_call *call)
     const char *hosts = json_reader_text(&reader, "hosts", "");
     order.receive = json_reader_bool(&reader, "receive", false);
     order.container = json_reader_bool(&reader, "container", false);
+    order.pool = (char *)(uintptr_t)json_reader_text(&reader, "pool", "");
     const char *cache = json_reader_text(&reader, "cache", "auto");
     if (json_reader_end(&reader) != 0 || json_cache_read_mode(cache, &order.cache, &err) != 0 ||
         !read_hosts(call, hosts, host_ids, &order.n_host_ids, &err)) {

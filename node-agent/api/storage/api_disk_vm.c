@@ -7,6 +7,7 @@
 
 #include "consensus/spec/vm_firmware.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/write_cache.h"
@@ -124,6 +125,30 @@ static int take_cache(const Drover__DiskRecord *record, Drover__DiskSpec *disk, 
     return 0;
 }
 
+/* Only a new disk keeps the name of its pool. `record` is NULL for a new disk or a path. */
+static int take_pool(const Drover__ClusterState *view, const Drover__DiskRecord *record, Drover__DiskSpec *disk,
+                     struct error *err)
+{
+    const Drover__PoolRecord *pool = NULL;
+    int rv = pool_resolve(view, disk->pool, &pool, err);
+    if (rv != 0 || disk->pool[0] == '\0') {
+        return rv;
+    }
+    if (record != NULL && record->pool_id != pool->pool_id) {
+        return error_refuse_field(err, DROVER_EBADINPUT, "disk_pool_differs", "disks[].pool",
+                                  "disk '%s{disk}' is in pool '%s{pool}': move it with 'drover disk move %s --pool %s'",
+                                  record->name, pool_of_disk(view, record)->name, record->name, pool->name);
+    }
+    if (disk->cdrom || (record == NULL && disk->disk[0] == '\0' && disk->path[0] != '\0')) {
+        return error_refuse_field(err, DROVER_EBADINPUT, "disk_path_with_pool", "disks[].pool",
+                                  "only a cluster disk is in a pool: omit pool for a path or a CD-ROM drive");
+    }
+    if (record != NULL || view->level < POOL_LEVEL) {
+        record_clear_string(&disk->pool);
+    }
+    return 0;
+}
+
 static int take(const struct api_call *call, const Drover__VmRecord *vm, Drover__VmSpec *spec,
                 size_t index, struct api_new_disks *new_disks, struct error *err)
 {
@@ -138,6 +163,7 @@ static int take(const struct api_call *call, const Drover__VmRecord *vm, Drover_
                                            ? find_device(view, disk->path)
                                            : had_before(view, vm, spec, index);
     int rv = take_cache(record, disk, &cache, err);
+    rv = rv != 0 ? rv : take_pool(view, record, disk, err);
     if (rv != 0) {
         return rv;
     }
@@ -175,6 +201,7 @@ static int take(const struct api_call *call, const Drover__VmRecord *vm, Drover_
     rv = add_new(new_disks, (uint32_t)index + 1, disk->size, disk->copies, &disk->path);
     new_disks->orders[new_disks->count - 1].image = disk->image; /* only packed from */
     new_disks->orders[new_disks->count - 1].cache = cache;
+    new_disks->orders[new_disks->count - 1].pool = disk->pool;
     return rv;
 }
 

@@ -958,7 +958,7 @@ static void test_a_worn_pool_is_chosen_last(void **state)
     for (; health.n_ailments < 2; health.n_ailments++) {
         health.incarnation = world_host(world, 3)->incarnation;
         assert_int_equal(world_apply(world, &command), 0);
-        assert_int_equal(disk_capacity_choose_hosts(cluster_state_view(world->state), GIB, 2, 0, chosen), 2);
+        assert_int_equal(disk_capacity_choose_hosts(cluster_state_view(world->state), 0, GIB, 2, 0, chosen), 2);
         assert_int_equal(chosen[0], 3 + health.n_ailments);
         placement_judge_moved(world->state, &view, world_vm(world, 1), migration_targets(world), &choice);
         assert_int_equal(choice.host_id, 3 + health.n_ailments);

@@ -191,7 +191,7 @@ static void test_replicas_avoid_a_host_that_drops_esp(void **state)
     const Drover__ClusterState *record = cluster_state_view(world.state);
     assert_done(disk_world_create(&world, "new", GIB, 2));
     assert_int_equal(disk_world_state(&world, world.result.result_id, 3), NO_COPY);
-    assert_int_equal(disk_capacity_choose_hosts(record, GIB, DISK_COPIES_MAX, 1, chosen), 1);
+    assert_int_equal(disk_capacity_choose_hosts(record, 0, GIB, DISK_COPIES_MAX, 1, chosen), 1);
     assert_int_equal(chosen[0], 2);
     assert_int_equal(replica_move_check(record, &move, &plan, &err), DROVER_EWRONGSTATE);
 

@@ -214,10 +214,10 @@ static void test_new_replicas_go_to_healthy_hosts_first(void **state)
     }
     record.n_hosts = 3;
     record.hosts = pointers;
-    assert_int_equal(disk_capacity_choose_hosts(&record, MIB, 2, 0, chosen), 2);
+    assert_int_equal(disk_capacity_choose_hosts(&record, 0, MIB, 2, 0, chosen), 2);
     assert_true(chosen[0] == 3 && chosen[1] == 2);
     record.level = HOST_GRADE_LEVEL - 1;
-    assert_int_equal(disk_capacity_choose_hosts(&record, MIB, 2, 0, chosen), 2);
+    assert_int_equal(disk_capacity_choose_hosts(&record, 0, MIB, 2, 0, chosen), 2);
     assert_true(chosen[0] == 1 && chosen[1] == 2);
 }
 
