@@ -88,8 +88,10 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/commands/storage/disk_container.c consensus/commands/storage/disk_container.h \
 	consensus/commands/storage/disk_valid.c consensus/commands/storage/disk_valid.h \
 	consensus/commands/storage/move_source.c consensus/commands/storage/move_source.h \
+	consensus/commands/pool/apply_grant.c consensus/commands/pool/apply_grant.h \
 	consensus/commands/pool/apply_pool_move.c consensus/commands/pool/apply_pool_move.h \
 	consensus/commands/pool/apply_pool_move_begin.c \
+	consensus/commands/pool/apply_pool_report.c \
 	consensus/commands/pool/pool_move_swap.c consensus/commands/pool/pool_move_swap.h \
 	consensus/commands/task/apply_batch.c consensus/commands/task/apply_batch.h \
 	consensus/commands/task/apply_recovery.c consensus/commands/task/apply_recovery.h \

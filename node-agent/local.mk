@@ -91,10 +91,13 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/agent/storage/agent_disks.c node-agent/agent/storage/agent_disks.h \
 	node-agent/agent/storage/agent_ipsec.c node-agent/agent/storage/agent_ipsec.h \
 	node-agent/agent/storage/agent_repairs.c node-agent/agent/storage/agent_repairs.h \
+	node-agent/agent/storage/agent_shared.c node-agent/agent/storage/agent_shared.h \
 	node-agent/agent/storage/repair_process.c node-agent/agent/storage/repair_process.h \
 	node-agent/agent/storage/agent_replica_moves.c node-agent/agent/storage/agent_replica_moves.h \
 	node-agent/agent/storage/agent_snapshot_schedule.c node-agent/agent/storage/agent_snapshot_schedule.h \
 	node-agent/agent/storage/agent_snapshots.c node-agent/agent/storage/agent_snapshots.h \
+	node-agent/agent/storage/shared_job.c node-agent/agent/storage/shared_job.h \
+	node-agent/agent/storage/shared_pools.c node-agent/agent/storage/shared_pools.h \
 	node-agent/agent/update/agent_update_check.c node-agent/agent/update/agent_update_check.h \
 	node-agent/agent/update/agent_updates.c node-agent/agent/update/agent_updates.h \
 	node-agent/agent/vm/agent_hotplug.c node-agent/agent/vm/agent_hotplug.h \
@@ -333,6 +336,8 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/storage/repair_plan.c node-agent/decide/storage/repair_plan.h \
 	node-agent/decide/storage/move_transfer.c node-agent/decide/storage/move_transfer.h \
 	node-agent/decide/storage/resync_share.c node-agent/decide/storage/resync_share.h \
+	node-agent/decide/storage/shared_plan.c node-agent/decide/storage/shared_plan.h \
+	node-agent/decide/storage/shared_watch.c node-agent/decide/storage/shared_watch.h \
 	node-agent/decide/storage/snapshot_plan.c node-agent/decide/storage/snapshot_plan.h \
 	node-agent/decide/storage/tracking_plan.c node-agent/decide/storage/tracking_plan.h \
 	node-agent/decide/storage/snapshot_schedule.c node-agent/decide/storage/snapshot_schedule.h \

@@ -34,6 +34,7 @@ storage_libstorage_a_SOURCES = \
 	storage/pool.c storage/pool.h \
 	storage/pool_forecast.c storage/pool_forecast.h \
 	storage/shared/store.h \
+	storage/shared/store_work.c storage/shared/store_work.h \
 	storage/storage_text.c storage/storage_text.h \
 	storage/tool_run.c storage/tool_run.h \
 	storage/volume.c storage/volume.h \

@@ -15,6 +15,7 @@
 #include "consensus/commands/migration/apply_migration_pending.h"
 #include "consensus/commands/migration/apply_migration_tries.h"
 #include "consensus/commands/migration/passed_figures.h"
+#include "consensus/commands/pool/apply_grant.h"
 #include "consensus/commands/pool/apply_pool_move.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/storage/apply_bin_evict.h"
@@ -99,6 +100,7 @@ static int judge(struct apply_step *step, Drover__Command *command)
     rv = rv != 0 ? rv : apply_bin_evict(step);
     rv = rv != 0 ? rv : apply_replica_move_follow(step);
     rv = rv != 0 ? rv : lost_record_follow(step);
+    rv = rv != 0 ? rv : apply_grant_follow(step);
     rv = rv != 0 ? rv : apply_drain_follow(step);
     rv = rv != 0 ? rv : apply_audit_follow(step);
     return rv != 0 ? rv : apply_request_remember(step, command);

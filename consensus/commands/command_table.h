@@ -111,6 +111,8 @@ struct apply_step;
     ROW(DISK_BEHIND,           disk_behind,           DiskBehind,          1, apply_disk_report_behind)     \
     ROW(DISK_TASK_BEGIN,       disk_task_begin,       DiskTaskBegin,       1, apply_disk_task_begin)      \
     ROW(DISK_TASK_END,         disk_task_end,         DiskTaskEnd,         1, apply_disk_task_end)        \
+    ROW(POOL_REPORT,           pool_report,           PoolReport,          4, apply_pool_report)          \
+    ROW(GRANT_REPORT,          grant_report,          GrantReport,         4, apply_grant_report)         \
     ROW(DISK_LIVE,             disk_live,             DiskLive,            2, apply_disk_task_live)       \
     ROW(DISK_VERIFY,           disk_verify,           DiskVerify,          1, apply_disk_verify)          \
     ROW(DISK_UNREADABLE,       disk_unreadable,       DiskUnreadable,      2, apply_disk_report_unreadable) \

@@ -422,6 +422,14 @@
     ROW(145, DISK_CREATED_SINGLE, "disk.created", \
         "disk '{disk}' of {bytes:size} was created on host '{host}'{degraded? only: no other host can store it now}") \
     ROW(146, DISK_CREATED, "disk.created", "disk '{disk}' of {bytes:size} was created on hosts '{host}' and '{peer}'") \
+    ROW(1285, DISK_CREATED_IN_POOL, "disk.created", "disk '{disk}' of {bytes:size} was created in pool '{pool}'") \
+    ROW(1286, DISK_FENCED, "disk.fenced", \
+        "pool '{pool}' now rejects old writes to disk '{disk}'{host? from host '{host}'}") \
+    ROW(1287, DISK_JOB_FAILED, "disk.job_failed", "host '{host}' cannot prepare disk '{disk}', and keeps trying: {reason}") \
+    ROW(1288, POOL_UNREACHABLE, "pool.unreachable", "host '{host}' cannot reach pool '{pool}': {reason}") \
+    ROW(1289, POOL_REACHABLE, "pool.reachable", "host '{host}' can reach pool '{pool}' again") \
+    ROW(1290, POOL_EXHAUSTED, "pool.exhausted", "pool '{pool}' is full, and its VMs are paused: free space on its server") \
+    ROW(1291, POOL_WRITABLE, "pool.writable", "pool '{pool}' accepts writes again") \
     ROW(147, DISK_DELETED_TO_BIN, "disk.deleted", \
         "disk '{disk}' was deleted: 'drover disk undelete {disk}' restores it within a week") \
     ROW(148, DISK_DELETED, "disk.deleted", "disk '{disk}' was deleted") \

@@ -98,6 +98,9 @@ static uint32_t busy(struct balance_share of)
 
 static void weigh_disk(const Drover__ClusterState *record, const Drover__DiskRecord *disk, struct weight *weight)
 {
+    if (disk->shared != NULL) {
+        return; /* no data moves with its VM */
+    }
     uint32_t copies = disk_reach(record, disk);
     weight->bound |= copies != 0 && !disk_can_relocate(disk);
     weight->bound |= weight->disk_bytes != 0 && copies != weight->copies;

@@ -16,6 +16,8 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/bridges.h"
 #include "consensus/state/network/network_reach.h"
+#include "consensus/state/pool/pool.h"
+#include "consensus/state/pool/shared.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/write_cache.h"
@@ -406,6 +408,23 @@ static bool tell_live(const struct cluster_state *state, const Drover__VmSpec *s
     return host != NULL;
 }
 
+/* The first disk that the host cannot use is in a pool that it does not reach. */
+static bool tell_pool(const struct cluster_state *state, const Drover__VmSpec *spec, uint64_t host_id,
+                      struct error *err)
+{
+    const Drover__ClusterState *record = cluster_state_view(state);
+    const Drover__DiskRecord *disk = NULL;
+    (void)disk_all_usable(record, spec, host_id, &disk);
+    const Drover__PoolRecord *pool = disk != NULL && disk->shared != NULL ? pool_of_disk(record, disk) : NULL;
+    if (pool == NULL || shared_pool_is_reached(pool, host_id)) {
+        return false;
+    }
+    (void)error_refuse(err, DROVER_ENOCAPACITY, "pool_unreachable",
+                       "VM '%s{vm}' needs pool '%s{pool}', which host '%s{host}' cannot reach: see 'drover pool show %s'",
+                       spec->name, pool->name, cluster_state_host(state, host_id)->name, pool->name);
+    return true;
+}
+
 /* No host that could run the VM has all of this disk's data. */
 static int tell_disk(const struct cluster_state *state, const Drover__VmSpec *spec,
                      uint64_t host_id, struct error *err)
@@ -429,6 +448,9 @@ static int tell_disk(const struct cluster_state *state, const Drover__VmSpec *sp
         return error_refuse(err, DROVER_ENOCAPACITY, "disk_not_ready",
                             "disk '%s{disk}' of VM '%s{vm}' is being created: the VM starts in a moment", name,
                             spec->name);
+    }
+    if (tell_pool(state, spec, host_id, err)) {
+        return DROVER_ENOCAPACITY;
     }
     return error_refuse(
         err, DROVER_ENOCAPACITY, "no_current_replica",
@@ -600,6 +622,10 @@ static int tell_refused(const struct cluster_state *state, const Drover__VmRecor
     char needed[DISK_SIZE_TEXT_SIZE], left[DISK_SIZE_TEXT_SIZE];
     if (verdict->refusal == DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_DISK && tell_live(state, spec, verdict->host_id, err)) {
         return err->code;
+    }
+    if (verdict->refusal == DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_DISK &&
+        tell_pool(state, spec, verdict->host_id, err)) {
+        return DROVER_ENOCAPACITY;
     }
     char reason[CPU_TRAITS_REASON_SIZE];
     switch (verdict->refusal) {

@@ -65,7 +65,7 @@ int apply_balance_copies(struct apply_step *step, const Drover__VmCopiesMove *or
     int rv = 0;
     for (size_t i = 0; rv == 0 && i < step->record->n_disks; i++) {
         const Drover__DiskRecord *disk = step->record->disks[i];
-        if (disk->vm_id == order->vm_id && !disk->removing && disk->bin_id == 0) {
+        if (disk->vm_id == order->vm_id && !disk->removing && disk->bin_id == 0 && disk->shared == NULL) {
             rv = move_copy(step, disk, order);
         }
     }

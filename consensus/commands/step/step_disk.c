@@ -134,7 +134,7 @@ bool step_disks_reserve(const struct step_disks *disks, Drover__ClusterState *re
 
 static bool has_ended(const Drover__DiskRecord *disk)
 {
-    return disk->removing && disk->n_copies == 0 && disk->n_snapshots == 0;
+    return disk->removing && disk->n_copies == 0 && disk->n_snapshots == 0 && disk->shared == NULL;
 }
 
 void step_disks_take(struct step_disks *disks, Drover__ClusterState *record)

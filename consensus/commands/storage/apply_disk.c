@@ -278,7 +278,7 @@ static const Drover__DiskRecord *find(struct apply_step *step, uint64_t disk_id)
 /* Nobody has written to it yet. */
 static bool holds_nothing(const Drover__DiskRecord *disk)
 {
-    bool made = false;
+    bool made = disk->shared != NULL && disk->shared->stored_bytes != 0;
     for (size_t i = 0; i < disk->n_copies; i++) {
         made |= !step_disk_copy_is(disk->copies[i], DROVER__COPY_STATE__COPY_STATE_MAKING);
     }
@@ -556,8 +556,8 @@ int apply_disk_place(struct apply_step *step, const Drover__DiskPlace *order)
     if (before == NULL) {
         return DROVER_ENOTFOUND;
     }
-    int rv = 0;
-    if (order->add_host_id == 0 && order->drop_host_id == 0) {
+    int rv = disk_check_replicated(step, before);
+    if (rv == 0 && order->add_host_id == 0 && order->drop_host_id == 0) {
         rv = step_refuse(step, DROVER_EBADINPUT, "replica_host_missing",
                          "specify the host for a replica of disk '%s{disk}'", before->name);
     }
@@ -624,7 +624,8 @@ int apply_disk_use(struct apply_step *step, const Drover__DiskUse *order)
     if (before == NULL) {
         return DROVER_ENOTFOUND;
     }
-    int rv = check_use(step, before, order->host_id, order->half_filled);
+    int rv = disk_check_replicated(step, before);
+    rv = rv != 0 ? rv : check_use(step, before, order->host_id, order->half_filled);
     if (rv != 0) {
         return rv;
     }

@@ -28,7 +28,7 @@
 #include "consensus/commands/storage/disk_check.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/record.h"
-#include "consensus/state/storage/disk_copy.h"
+#include "consensus/state/storage/disk.h"
 
 static const char *task_keyword(const Drover__DiskTask *task)
 {
@@ -59,14 +59,14 @@ static uint64_t choose(const struct apply_step *step, const Drover__DiskRecord *
     uint64_t chosen = 0;
     if (vm != NULL) {
         const Drover__HostRecord *host = step_host(step, vm->owner_host_id);
-        bool can = host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_UP && disk_copy_usable(disk, vm->owner_host_id);
+        bool can = host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_UP && disk_is_usable(step->record, disk, vm->owner_host_id);
         return can ? vm->owner_host_id : 0;
     }
-    for (size_t i = 0; i < disk->n_copies; i++) {
-        uint64_t host_id = disk->copies[i]->host_id;
+    uint64_t host_ids[LIMIT_HOSTS];
+    for (size_t i = 0, count = disk_usable_hosts(step->record, disk, host_ids); i < count; i++) {
+        uint64_t host_id = host_ids[i];
         const Drover__HostRecord *host = step_host(step, host_id);
-        if (host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_UP &&
-            disk_copy_usable(disk, host_id) && (chosen == 0 || host_id == wish_id)) {
+        if (host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_UP && (chosen == 0 || host_id == wish_id)) {
             chosen = host_id;
         }
     }
@@ -115,6 +115,11 @@ static int check_begin(struct apply_step *step, const Drover__DiskRecord *disk,
                            "('drover disk recover-blocks')",
                            disk->name, disk->lost->ranges[0]->offset);
     }
+    if (rv == 0 && disk->shared != NULL && choose(step, disk, 0) == 0) {
+        return step_refuse(step, DROVER_EWRONGSTATE, "disk_not_ready",
+                           "no online host can open disk '%s{disk}' now: see 'drover disk show %s'", disk->name,
+                           disk->name);
+    }
     if (rv == 0 && choose(step, disk, 0) == 0) {
         rv = step_refuse(step, DROVER_EWRONGSTATE, "no_current_replica",
                          "no online host has an in-sync replica of disk '%s{disk}': see 'drover disk show %s'",
@@ -149,7 +154,7 @@ int apply_disk_task_import(struct apply_step *step, uint64_t disk_id, uint64_t h
 {
     const Drover__DiskRecord *disk = step_disk(step, disk_id);
     char name[STEP_NAME_SIZE];
-    if (disk->task != NULL || step_disk_user(step, disk) != NULL || !disk_copy_usable(disk, host_id)) {
+    if (disk->task != NULL || step_disk_user(step, disk) != NULL || !disk_is_usable(step->record, disk, host_id)) {
         return step_refuse(step, DROVER_EWRONGSTATE, "disk_not_writable", "host %s cannot write to disk '%s{disk}' now",
                            step_host_name(step, host_id, name), disk->name);
     }

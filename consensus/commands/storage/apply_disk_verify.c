@@ -52,6 +52,9 @@ int apply_disk_verify(struct apply_step *step, const Drover__DiskVerify *order)
     if (before == NULL) {
         return DROVER_ENOTFOUND;
     }
+    if (before->shared != NULL) {
+        return disk_check_replicated(step, before);
+    }
     if (current_copies(before) < 2) {
         return step_refuse(step, DROVER_EWRONGSTATE, "disk_not_redundant",
                            "disk '%s{disk}' does not have two in-sync replicas: see 'drover disk show %s'",

@@ -325,6 +325,9 @@ void apply_disk_vm_left_behind(struct apply_step *step, Drover__DiskRecord *disk
 
 void apply_disk_vm_give(struct apply_step *step, Drover__DiskRecord *disk, uint64_t owner_id)
 {
+    if (disk->shared != NULL) {
+        return;
+    }
     Drover__DiskCopy *own = step_disk_copy_edit(disk, owner_id);
     for (size_t i = 0; i < disk->n_copies; i++) {
         const Drover__DiskCopy *copy = disk->copies[i];

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "consensus/commands/auth/apply_secrets.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/storage/disk.h"
 
 #define UID_CHARACTERS    16u
@@ -81,6 +82,15 @@ int disk_check_no_task(struct apply_step *step, const Drover__DiskRecord *disk)
                ? 0
                : step_refusal(step, REFUSAL(DISK_TASK_IN_PROGRESS), disk->name, task_text(step, disk->task),
                               step_host_name(step, disk->task->host_id, name), disk->name);
+}
+
+int disk_check_replicated(struct apply_step *step, const Drover__DiskRecord *disk)
+{
+    return disk->shared == NULL ? 0
+                                : step_refuse(step, DROVER_EWRONGSTATE, "disk_not_replicated",
+                                              "disk '%s{disk}' has no replicas, because it is in the shared pool "
+                                              "'%s{pool}': only 'drover disk move --pool' moves it",
+                                              disk->name, pool_of_disk(step->record, disk)->name);
 }
 
 int disk_check_assign(struct apply_step *step, const Drover__VmRecord *vm, uint64_t host_id)

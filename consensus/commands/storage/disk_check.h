@@ -15,5 +15,7 @@ int disk_check_names(struct apply_step *step, const Drover__DiskCreate *order, u
 int disk_check_no_task(struct apply_step *step, const Drover__DiskRecord *disk);
 /* The host has a current replica of each disk of the VM. */
 int disk_check_assign(struct apply_step *step, const Drover__VmRecord *vm, uint64_t host_id);
+/* Refuses a disk in a shared pool. */
+int disk_check_replicated(struct apply_step *step, const Drover__DiskRecord *disk);
 
 #endif

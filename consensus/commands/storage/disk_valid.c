@@ -16,6 +16,7 @@
 #include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/image/image.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/storage/bin.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/lost_blocks.h"
@@ -81,13 +82,24 @@ static bool copies_valid(const Drover__ClusterState *record,
             return BROKEN("disk '%s' is removed, but its replicas are not", disk->name);
         }
     }
-    if (kept > DISK_COPIES_MAX || (disk->removing && disk->n_copies == 0 && disk->n_snapshots == 0)) {
+    if (kept > DISK_COPIES_MAX || (disk->removing && disk->n_copies == 0 && disk->n_snapshots == 0 && disk->shared == NULL)) {
         return BROKEN("disk '%s' has too many replicas, or none to remove", disk->name);
     }
     return restarted == 0 || current > 1
                ? true
                : BROKEN("disk '%s' has one in-sync replica, and waits for another",
                         disk->name);
+}
+
+static bool grants_valid(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
+{
+    const Drover__SharedDisk *shared = disk->shared;
+    const Drover__PoolRecord *pool = pool_find(record, disk->pool_id);
+    if (shared == NULL) {
+        return disk->pool_kind == DROVER__POOL_KIND__POOL_KIND_REPLICATED;
+    }
+    return pool != NULL && pool_is_shared(pool) && disk->n_copies == 0 && shared->stored_bytes <= disk->size_bytes &&
+           (!shared->fenced || shared->holder != NULL) && (shared->incoming == NULL || shared->fenced);
 }
 
 static bool ranges_valid(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
@@ -154,9 +166,12 @@ static bool one_valid(const Drover__ClusterState *record, size_t at, struct seen
     }
     const Drover__DiskTask *task = disk->task;
     const Drover__DiskCopy *open = task != NULL ? disk_copy(disk, task->host_id) : NULL;
-    if (task != NULL &&
+    if (task != NULL && disk->shared == NULL &&
         (open == NULL || !step_disk_copy_is(open, DROVER__COPY_STATE__COPY_STATE_CURRENT))) {
         return BROKEN("the task of disk '%s' has no in-sync replica", disk->name);
+    }
+    if (!grants_valid(record, disk)) {
+        return BROKEN("the grants of disk '%s' are invalid", disk->name);
     }
     if (!replica_move_valid(record, disk)) {
         return BROKEN("the replica move of disk '%s' has an invalid phase", disk->name);
@@ -186,7 +201,7 @@ static bool use_valid(const Drover__ClusterState *record, const Drover__VmRecord
         return BROKEN("VM '%s' runs with disk '%s', which has a task", vm->spec->name,
                       disk->name);
     }
-    return !runs ||
+    return !runs || disk->shared != NULL ||
                    (copy != NULL && step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_CURRENT))
                ? true
                : BROKEN("VM '%s' runs on an out-of-date replica of disk '%s'",

@@ -247,7 +247,8 @@ static int check_plugged(struct apply_step *step, const Drover__VmRecord *before
     for (size_t i = 0; host != NULL && i < vm->spec->n_disks; i++) {
         uint64_t disk_id = vm->spec->disks[i]->disk_id;
         const Drover__DiskRecord *disk = disk_id != 0 ? step_disk(step, disk_id) : NULL;
-        if (disk != NULL && !has_own_disk(before->spec, disk_id) && !disk_is_stored_on(disk, host->host_id)) {
+        if (disk != NULL && disk->shared == NULL && !has_own_disk(before->spec, disk_id) &&
+            !disk_is_stored_on(disk, host->host_id)) {
             return step_refuse(step, DROVER_EWRONGSTATE, "replica_not_found",
                                "cannot attach disk '%s{disk}': it has no replica on host '%s{host}', where the VM "
                                "runs; move one there (drover disk move), or migrate the VM",

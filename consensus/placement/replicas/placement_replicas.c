@@ -24,12 +24,13 @@ void placement_replicas_init(struct placement_replicas *replicas, const struct c
     replica_space_init(&replicas->space, cluster_state_view(state));
 }
 
-/* The VM's next cluster disk from place `*at` on, which it advances; NULL: there is none. */
+/* The VM's next replicated disk from place `*at` on, which it advances; NULL: there is none. */
 static const Drover__DiskRecord *next_disk(const Drover__ClusterState *record, const Drover__VmRecord *vm, size_t *at)
 {
     const Drover__DiskRecord *disk = NULL;
     for (; disk == NULL && *at <= vm->spec->n_disks; (*at)++) {
         disk = disk_find(record, *at < vm->spec->n_disks ? vm->spec->disks[*at]->disk_id : vm->spec->vars_disk_id);
+        disk = disk != NULL && disk->shared == NULL ? disk : NULL;
     }
     return disk;
 }

@@ -31,7 +31,7 @@ static unsigned count_replicas(const Drover__DiskRecord *disk)
 bool replica_move_check_includes(const Drover__DiskRecord *disk, const Drover__ReplicaMove *order)
 {
     bool asked = order->from_host_id == 0 && !order->rebuild && (order->vm_id != 0 || order->disk_id == disk->disk_id);
-    return !disk->removing && !disk_copy_exists(disk, order->to_host_id) &&
+    return !disk->removing && disk->shared == NULL && !disk_copy_exists(disk, order->to_host_id) &&
            (disk_copy_exists(disk, order->from_host_id) ||
             count_replicas(disk) < (asked ? DISK_COPIES_MAX : disk->copies_wanted));
 }

@@ -2,6 +2,9 @@
 #include "consensus/state/pool/shared.h"
 
 #include <stddef.h>
+#include <string.h>
+
+#define GENERATIONS_SKIPPED 10000019u /* more log entries than follow a backup */
 
 Drover__PoolFencing shared_pool_fencing(const Drover__PoolRecord *pool)
 {
@@ -54,6 +57,11 @@ bool shared_pool_is_full(const Drover__ClusterState *record, const Drover__PoolR
     return false;
 }
 
+bool shared_grant_is_of(const Drover__DiskGrant *grant, const Drover__HostRecord *host)
+{
+    return host != NULL && grant->host_id == host->host_id && strcmp(grant->boot_id, host->boot_id) == 0;
+}
+
 const Drover__DiskGrant *shared_disk_grant(const Drover__DiskRecord *disk, uint64_t host_id)
 {
     const Drover__SharedDisk *shared = disk->shared;
@@ -75,6 +83,14 @@ uint64_t shared_disk_holder(const Drover__DiskRecord *disk)
 bool shared_disk_has_tokens(const Drover__DiskRecord *disk)
 {
     return disk->pool_kind == DROVER__POOL_KIND__POOL_KIND_CEPH;
+}
+
+void shared_disk_forget_grants(Drover__SharedDisk *shared)
+{
+    shared->generation += GENERATIONS_SKIPPED;
+    if (shared->holder != NULL) {
+        shared->holder->host_id = 0;
+    }
 }
 
 bool shared_disk_needs_upkeep(const Drover__DiskRecord *disk)

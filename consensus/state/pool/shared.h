@@ -23,12 +23,16 @@ uint64_t shared_pool_first_host(const Drover__ClusterState *record, const Drover
 /* A host that is up reports that. */
 bool shared_pool_is_full(const Drover__ClusterState *record, const Drover__PoolRecord *pool);
 
+/* It was given to the host in its present boot. `host` may be NULL. */
+bool shared_grant_is_of(const Drover__DiskGrant *grant, const Drover__HostRecord *host);
 /* The host's grant, as the holder or as a migration's target; NULL: none. */
 const Drover__DiskGrant *shared_disk_grant(const Drover__DiskRecord *disk, uint64_t host_id);
 /* The host that may change the disk on the server now, because all earlier holders are fenced; 0: none. */
 uint64_t shared_disk_holder(const Drover__DiskRecord *disk);
-/* Each grant has a client with a token. Otherwise the server tells writers apart by the generation. */
+/* The server tells writers apart by their tokens. Otherwise it goes by the generation, and a token only marks an open grant. */
 bool shared_disk_has_tokens(const Drover__DiskRecord *disk);
+/* For a cluster state from a backup: the next command revokes the grants, and no generation is used twice. */
+void shared_disk_forget_grants(Drover__SharedDisk *shared);
 /* The disk needs a holder even without a VM or a task. */
 bool shared_disk_needs_upkeep(const Drover__DiskRecord *disk);
 

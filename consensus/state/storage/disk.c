@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "consensus/state/pool/pool.h"
+#include "consensus/state/pool/shared.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/replica_move.h"
@@ -36,6 +38,9 @@ const Drover__DiskRecord *disk_find_name(const Drover__ClusterState *record, con
 
 bool disk_is_being_created(const Drover__DiskRecord *disk)
 {
+    if (disk->shared != NULL) {
+        return disk->shared->stored_bytes == 0 && !disk->removing;
+    }
     bool made = disk->n_copies > 0;
     for (size_t i = 0; i < disk->n_copies; i++) {
         made = made && disk->copies[i]->state == COPY_STATE(MAKING);
@@ -60,7 +65,10 @@ bool disk_is_awaited(const Drover__DiskRecord *disk)
 
 bool disk_is_usable(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t host_id)
 {
-    (void)record; /* a replica's own record has the answer */
+    if (disk->shared != NULL) {
+        return disk->shared->stored_bytes != 0 && !disk->removing &&
+               shared_pool_is_reached(pool_of_disk(record, disk), host_id);
+    }
     return disk_copy_usable(disk, host_id);
 }
 
@@ -68,6 +76,11 @@ size_t disk_usable_hosts(const Drover__ClusterState *record, const Drover__DiskR
                          uint64_t ret_host_ids[LIMIT_HOSTS])
 {
     size_t count = 0;
+    for (size_t i = 0; disk->shared != NULL && i < record->n_hosts; i++) {
+        if (disk_is_usable(record, disk, record->hosts[i]->host_id)) {
+            ret_host_ids[count++] = record->hosts[i]->host_id;
+        }
+    }
     for (size_t i = 0; i < disk->n_copies; i++) {
         if (disk_is_usable(record, disk, disk->copies[i]->host_id)) {
             ret_host_ids[count++] = disk->copies[i]->host_id;
@@ -78,6 +91,9 @@ size_t disk_usable_hosts(const Drover__ClusterState *record, const Drover__DiskR
 
 bool disk_is_sound(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t host_id)
 {
+    if (disk->shared != NULL) {
+        return disk_is_usable(record, disk, host_id);
+    }
     long at = record_host_position(record, host_id);
     return at >= 0 && disk_copy_sound(disk, record->hosts[at]);
 }
@@ -125,6 +141,9 @@ bool disk_has_failed_on(const Drover__DiskRecord *disk, uint64_t host_id)
 uint32_t disk_reach(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
 {
     uint32_t hosts = 0;
+    for (size_t i = 0; disk->shared != NULL && i < record->n_hosts; i++) {
+        hosts |= (uint32_t)shared_pool_is_reached(pool_of_disk(record, disk), record->hosts[i]->host_id) << i;
+    }
     for (size_t i = 0; i < disk->n_copies; i++) {
         long at = record_host_position(record, disk->copies[i]->host_id);
         hosts |= at >= 0 ? UINT32_C(1) << at : 0;
@@ -134,6 +153,11 @@ uint32_t disk_reach(const Drover__ClusterState *record, const Drover__DiskRecord
 
 bool disk_survives_loss(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t host_id)
 {
+    for (size_t i = 0; disk->shared != NULL && i < record->n_hosts; i++) {
+        if (record->hosts[i]->host_id != host_id && disk_is_usable(record, disk, record->hosts[i]->host_id)) {
+            return true;
+        }
+    }
     for (size_t i = 0; i < disk->n_copies; i++) {
         if (disk->copies[i]->host_id != host_id && disk_is_sound(record, disk, disk->copies[i]->host_id)) {
             return true;
@@ -150,6 +174,10 @@ uint64_t disk_failover_host(const Drover__DiskRecord *disk, uint64_t host_id)
 
 void disk_forget_sync(Drover__DiskRecord *disk, uint64_t owner_id)
 {
+    if (disk->shared != NULL) {
+        shared_disk_forget_grants(disk->shared);
+        return;
+    }
     const Drover__DiskCopy *used = disk_copy(disk, owner_id);
     if (used != NULL && used->given_up) {
         return; /* its VM uses the other one */

@@ -9,6 +9,9 @@
 
 struct disk_health disk_health_of(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
 {
+    if (disk->shared != NULL) {
+        return (struct disk_health){disk_is_being_created(disk) ? DISK_HEALTH_CREATING : DISK_HEALTH_READY, -1};
+    }
     struct disk_health health = {.state = DISK_HEALTH_READY, .lacking = -1};
     unsigned usable = 0;
     bool creating = false;
@@ -36,6 +39,9 @@ struct disk_health disk_health_of(const Drover__ClusterState *record, const Drov
 struct disk_redundancy disk_health_redundancy(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
                                               uint32_t offline)
 {
+    if (disk->shared != NULL) {
+        return (struct disk_redundancy){.available = 1, .wanted = 1};
+    }
     struct disk_redundancy found = {.wanted = disk->copies_wanted};
     size_t creating = 0;
     bool resyncs = false;

@@ -41,6 +41,7 @@
 #include "node-agent/agent/import/agent_imports.h"
 #include "node-agent/agent/migration/agent_networks.h"
 #include "node-agent/agent/storage/agent_disks.h"
+#include "node-agent/agent/storage/agent_shared.h"
 #include "node-agent/agent/storage/agent_snapshots.h"
 #include "node-agent/agent/update/agent_update_check.h"
 #include "node-agent/agent/update/agent_updates.h"
@@ -51,6 +52,7 @@
 #include "node-agent/decide/host/host_clock.h"
 #include "node-agent/decide/host/host_core.h"
 #include "node-agent/decide/host/migration_budget.h"
+#include "node-agent/decide/storage/shared_watch.h"
 #include "node-agent/guests/port_probe.h"
 #include "node-agent/metrics/metrics_read.h"
 #include "node-agent/peers/propose.h"
@@ -80,6 +82,7 @@ struct agent_host {
     const struct member_context *context;
     struct vmm_supervisor *supervisor; /* NULL at a witness */
     struct keeper_client *keeper;      /* NULL at a witness */
+    struct agent_shared *shared;
     struct agent_disks *disks;
     struct agent_snapshots *snapshots;
     struct agent_images *images;
@@ -309,6 +312,7 @@ static void op_send_lease_request(void *owner, const Drover__LeaseRequest *reque
     full_request.boottime_ms = clock_now_ms();
     full_request.machine_guid = (char *)(uintptr_t)host->machine_guid; /* only packed from */
     agent_disks_report(host->disks, &full_request);
+    agent_shared_report(host->shared, &full_request);
     agent_images_report(host->images, &full_request);
     agent_backup_restore_report(host->backup_disks, &full_request);
     message.lease_request = &full_request;
@@ -382,7 +386,13 @@ static bool op_disks_open(void *owner, const Drover__VmRecord *vm)
 static bool op_disks_lost(void *owner, const Drover__VmRecord *vm)
 {
     const struct agent_host *host = owner;
-    return agent_disks_lost(host->disks, vm, clock_now_ms());
+    return agent_disks_lost(host->disks, vm, clock_now_ms()) || agent_shared_is_lost(host->shared, vm, clock_now_ms());
+}
+
+static bool op_pool_lost(void *owner, const Drover__VmRecord *vm)
+{
+    const struct agent_host *host = owner;
+    return agent_shared_is_lost(host->shared, vm, clock_now_ms()) && shared_watch_can_abandon(host->context->state, vm);
 }
 
 static bool op_disks_stand(void *owner, const Drover__VmRecord *vm)
@@ -425,6 +435,7 @@ static const struct host_core_ops core_ops = {
     .port_answers = op_port_answers,
     .disks_closed = op_disks_closed,
     .disks_lost = op_disks_lost,
+    .pool_lost = op_pool_lost,
     .disks_stand = op_disks_stand,
     .start_vmm = op_start_vmm,
     .disks_open = op_disks_open,
@@ -711,6 +722,11 @@ struct agent_disks *agent_host_disks(struct agent_host *host)
     return host->disks;
 }
 
+struct agent_shared *agent_host_shared(struct agent_host *host)
+{
+    return host->shared;
+}
+
 uint32_t agent_host_tick(struct agent_host *host)
 {
     uint32_t wait_ms = look_after_core(host);
@@ -726,6 +742,7 @@ uint32_t agent_host_tick(struct agent_host *host)
     wait_ms = agent_turn_sooner(wait_ms, host_core_tick(host->core, host->context->state, clock_now_ms()));
     bool settled = host_core_settled(host->core, clock_now_ms());
     wait_ms = agent_turn_sooner(wait_ms, agent_disks_tick(host->disks, settled, agent_host_lease_deadline_ms(host)));
+    wait_ms = agent_turn_sooner(wait_ms, agent_shared_tick(host->shared, settled));
     if (agent_disks_want_lease(host->disks)) {
         agent_host_renew(host);
     }
@@ -952,6 +969,14 @@ static int disks_start(void *owner, struct error *err)
     return host->context->identity->witness ? 0 : agent_disks_start(host->disks, err);
 }
 
+static int shared_create(void *owner)
+{
+    struct agent_host *host = owner;
+    int rv = agent_shared_create(host->context, host->config.propose, &host->shared);
+    agent_disks_set_shared(host->disks, host->shared);
+    return rv;
+}
+
 static int snapshots_create(void *owner)
 {
     struct agent_host *host = owner;
@@ -1080,6 +1105,7 @@ static void keeper_close(void *owner, void (*closed)(void *closed_owner), void *
 }
 
 AGENT_PART_CLOSE(disks_close, struct agent_host, disks, agent_disks_close)
+AGENT_PART_CLOSE(shared_close, struct agent_host, shared, agent_shared_close)
 AGENT_PART_CLOSE(images_close, struct agent_host, images, agent_images_close)
 AGENT_PART_CLOSE(snapshots_close, struct agent_host, snapshots, agent_snapshots_close)
 AGENT_PART_CLOSE(backups_close, struct agent_host, backups, agent_backups_close)
@@ -1099,6 +1125,7 @@ AGENT_PART_CLOSE(networks_close, struct agent_host, networks, agent_networks_clo
 
 AGENT_PART_FREE(supervisor_free, struct agent_host, supervisor, vmm_supervisor_free)
 AGENT_PART_FREE(disks_free, struct agent_host, disks, agent_disks_free)
+AGENT_PART_FREE(shared_free, struct agent_host, shared, agent_shared_free)
 AGENT_PART_FREE(snapshots_free, struct agent_host, snapshots, agent_snapshots_free)
 AGENT_PART_FREE(images_free, struct agent_host, images, agent_images_free)
 AGENT_PART_FREE(backups_free, struct agent_host, backups, agent_backups_free)
@@ -1122,6 +1149,7 @@ static const struct agent_part parts[] = {
     /* made, begins, ends, freed: down in this order, and up again */
     {NULL, supervisor_start, supervisor_close, supervisor_free},
     {disks_create, disks_start, disks_close, disks_free},
+    {shared_create, NULL, shared_close, shared_free},
     {snapshots_create, NULL, snapshots_close, snapshots_free},
     {images_create, images_start, images_close, images_free},
     {backups_create, NULL, backups_close, backups_free},

@@ -54,6 +54,7 @@ void agent_host_free(struct agent_host *host);
 /* Lets the host decide. ms until it wants to be called again. */
 uint32_t agent_host_tick(struct agent_host *host);
 struct agent_disks *agent_host_disks(struct agent_host *host);
+struct agent_shared *agent_host_shared(struct agent_host *host);
 /* In place of deciding: ends all VMMs. True when none is left. */
 bool agent_host_leave(struct agent_host *host);
 /* After each applied command, and not once for several that came together. */

@@ -28,6 +28,7 @@
 #include "node-agent/agent/core/agent_peers.h"
 #include "node-agent/agent/core/agent_turn.h"
 #include "node-agent/agent/core/member_context.h"
+#include "node-agent/agent/storage/agent_shared.h"
 #include "node-agent/config/config.h"
 #include "node-agent/config/own_ips.h"
 #include "node-agent/config/own_name.h"
@@ -120,6 +121,7 @@ struct pool_change {
 struct agent_disks {
     const struct member_context *context;
     struct agent_peers *peers;
+    struct agent_shared *shared;
     struct propose *propose;
     struct disk_engine *engine;
     char folder[LIMIT_PATH_SIZE + 16];
@@ -1208,7 +1210,9 @@ bool agent_disks_closed(const struct agent_disks *disks)
 void agent_disks_written(struct agent_disks *disks, uint64_t disk_id)
 {
     const Drover__DiskRecord *disk = disk_find(cluster_state_view(disks->context->state), disk_id);
-    if (disk != NULL && disks->engine != NULL) {
+    if (disk != NULL && disk->shared != NULL) {
+        agent_shared_written(disks->shared, disk);
+    } else if (disk != NULL && disks->engine != NULL) {
         disk_engine_written(disks->engine, disk->uid);
         disks->changed = true;
         agent_turn_wake(disks->context->turn);
@@ -1220,6 +1224,9 @@ bool agent_disks_disk_open(const struct agent_disks *disks, uint64_t disk_id)
     const struct cluster_state *state = disks->context->state;
     const Drover__DiskRecord *disk = disk_find(cluster_state_view(state), disk_id);
     struct disk_seen seen = {0};
+    if (disk != NULL && disk->shared != NULL) {
+        return agent_shared_is_open(disks->shared, disk);
+    }
     return disk != NULL && disks->engine != NULL && disk_engine_seen(disks->engine, disk->uid, &seen) &&
            disk_plan_open(state, disk, &seen, disks->context->self.host_id);
 }
@@ -1347,6 +1354,11 @@ void agent_disks_watch_errors(struct agent_disks *disks, void (*on_error)(void *
 {
     disks->on_error = on_error;
     disks->error_owner = owner;
+}
+
+void agent_disks_set_shared(struct agent_disks *disks, struct agent_shared *shared)
+{
+    disks->shared = shared;
 }
 
 struct disk_engine *agent_disks_engine(struct agent_disks *disks)

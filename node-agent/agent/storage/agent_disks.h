@@ -14,6 +14,7 @@
 
 struct agent_disks;
 struct agent_peers;
+struct agent_shared;
 struct disk_engine;
 struct error;
 struct member_context;
@@ -21,6 +22,8 @@ struct propose;
 
 int agent_disks_create(const struct member_context *context, struct agent_peers *peers, struct propose *propose,
                        struct agent_disks **ret_disks);
+/* The questions below also cover the disks of `shared`. */
+void agent_disks_set_shared(struct agent_disks *disks, struct agent_shared *shared);
 int agent_disks_start(struct agent_disks *disks, struct error *err);
 /* `settled`: as in disk_view. ms until it wants to be called again. */
 uint32_t agent_disks_tick(struct agent_disks *disks, bool settled, uint64_t lease_deadline_ms);

@@ -11,6 +11,8 @@
 #include "consensus/placement/replicas/replica_change.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/image/image.h"
+#include "consensus/state/pool/pool.h"
+#include "consensus/state/pool/shared.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_health.h"
 #include "consensus/state/storage/disk_location.h"
@@ -44,6 +46,19 @@ static void tell_import(const struct cluster_state *state, const Drover__DiskRec
     }
 }
 
+static bool tell_shared(const Drover__ClusterState *record, const Drover__DiskRecord *disk, char ret_why[ERROR_TEXT_SIZE])
+{
+    const Drover__PoolRecord *pool = pool_of_disk(record, disk);
+    bool reached = shared_pool_first_host(record, pool, 0) != 0;
+    if (!reached || shared_pool_is_full(record, pool)) {
+        (void)snprintf(ret_why, ERROR_TEXT_SIZE, "its pool is %s: see 'drover pool show %s'",
+                       reached ? "full" : "unreachable", pool->name);
+    } else {
+        (void)snprintf(ret_why, ERROR_TEXT_SIZE, "%s", disk->shared->problem);
+    }
+    return ret_why[0] != '\0';
+}
+
 /* In one word, and why it is not "ready". */
 static const char *disk_text(const struct cluster_state *state, const Drover__DiskRecord *disk,
                              char ret_why[ERROR_TEXT_SIZE])
@@ -51,6 +66,7 @@ static const char *disk_text(const struct cluster_state *state, const Drover__Di
     const struct disk_health health = disk_health_of(cluster_state_view(state), disk);
     bool lost = health.state == DISK_HEALTH_LOST;
     ret_why[0] = '\0';
+    bool impaired = disk->shared != NULL && tell_shared(cluster_state_view(state), disk, ret_why);
     if (disk->removing) {
         return "removing";
     }
@@ -95,7 +111,7 @@ static const char *disk_text(const struct cluster_state *state, const Drover__Di
         return "degraded";
     }
     if (health.state == DISK_HEALTH_READY) {
-        return "ready";
+        return impaired ? "degraded" : "ready";
     }
     if (move_source_is_stalled(disk)) {
         (void)snprintf(ret_why, ERROR_TEXT_SIZE, "%s", REASON_SHOWN(REASON(RESYNC_STALLED)));

@@ -82,6 +82,8 @@ struct host_core_ops {
     bool (*disks_open)(void *owner, const Drover__VmRecord *vm);
     /* And won't be, while another host has them: that one shall start it. NULL: never. */
     bool (*disks_lost)(void *owner, const Drover__VmRecord *vm);
+    /* This host has lost a shared pool of the running VM, and another host can fence it and start the VM. NULL: never. */
+    bool (*pool_lost)(void *owner, const Drover__VmRecord *vm);
     /* For long now writes of the VM have waited for the host of another copy. NULL: they never do. */
     bool (*disks_stand)(void *owner, const Drover__VmRecord *vm);
     /* No disk of this host's can wait for another host any more: only then may it be switched off. NULL: always. */

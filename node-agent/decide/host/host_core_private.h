@@ -54,6 +54,7 @@ struct host_vmm {
     Drover__VmStatus *status;              /* its last; NULL: none yet */
     bool got_go;                           /* an incoming one: it has the guest */
     bool failed;                           /* said so itself: it will never have it */
+    bool abandoned;                        /* frozen for good, because its pool is lost */
     uint64_t lease_ms;                     /* last deadline sent; 0: none */
     uint64_t ordered_ms[HOST_ORDER_COUNT]; /* when last; 0: never */
     uint64_t unheard_ms;      /* when the first of these was given; 0: none */

@@ -95,7 +95,7 @@ void host_extend(struct host_core *core, struct host_vm *vm, struct host_vmm *vm
                  uint64_t now_ms)
 {
     /* A VM that is not set for HA any more still has the VMM that needs leases. */
-    if (vmm->status == NULL || (!record->spec->ha && vmm->status->lease_deadline_ns == 0) ||
+    if (vmm->status == NULL || vmm->abandoned || (!record->spec->ha && vmm->status->lease_deadline_ns == 0) ||
         vmm->lease_ms == core->lease.deadline_ms) {
         return;
     }
@@ -467,6 +467,36 @@ static void steer(struct host_core *core, struct host_vm *vm, struct host_vmm *v
     }
 }
 
+/*
+ * A VMM may not exit while its writes wait for a lost pool. Its lease is therefore left to expire, and the VM is given up once the
+ * guest is frozen. The next owner fences the pending writes. True while the VMM gets no lease.
+ */
+static bool abandon(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm, const Drover__VmRecord *record,
+                    uint64_t now_ms)
+{
+    if (!vmm->abandoned) {
+        if (vmm->status->lease_deadline_ns == 0 || core->ops->pool_lost == NULL ||
+            !core->ops->pool_lost(core->owner, record)) {
+            return false;
+        }
+        /* An earlier report of a freeze may predate the last lease. */
+        Drover__VmRunState state = host_vmm_state(vmm);
+        if (now_ms <= vmm->ordered_ms[HOST_ORDER_LEASE] + 2 * (uint64_t)core->timing.lease_ms ||
+            (state != DROVER__VM_RUN_STATE__VM_RUN_FROZEN && state != DROVER__VM_RUN_STATE__VM_RUN_STOPPED)) {
+            return true;
+        }
+        vmm->abandoned = true;
+        vm->given_up_epoch = vm->given_up_epoch > record->epoch ? vm->given_up_epoch : record->epoch;
+    }
+    char reason[] = "its host cannot reach its storage pool";
+    Drover__VmStopped stopped = DROVER__VM_STOPPED__INIT;
+    stopped.epoch = record->epoch;
+    stopped.reason = reason;
+    host_order_quit(core, vm, vmm, now_ms);
+    HOST_STATE(core, vm, vm_stopped, VM_STOPPED, &stopped, now_ms);
+    return true;
+}
+
 static void owner_reconcile(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
                             const Drover__VmRecord *record, uint64_t now_ms)
 {
@@ -481,7 +511,7 @@ static void owner_reconcile(struct host_core *core, struct host_vm *vm, struct h
         }
         return;
     }
-    if (vmm->status == NULL) {
+    if (vmm->status == NULL || abandon(core, vm, vmm, record, now_ms)) {
         return;
     }
     switch (host_vmm_state(vmm)) {

@@ -34,6 +34,8 @@ static const struct trouble {
     {"host.power_wrong", {"host.power_proven"}, false},
     {"host.power_unknown", {"host.heard", "host.up"}, false},
     {"host.storage_full", {"host.storage_room"}, false},
+    {"pool.unreachable", {"pool.reachable"}, true},
+    {"pool.exhausted", {"pool.writable"}, false},
     {"host.storage_failed", {"host.storage"}, true},
     {"host.storage_locked", {"host.storage"}, true},
     {"host.certificate_ends", {"host.certificate_lasts"}, false},

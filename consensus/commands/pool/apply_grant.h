@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The grants of shared disks. Internal to commands/. */
+#ifndef DROVER_CONSENSUS_COMMANDS_POOL_APPLY_GRANT_H
+#define DROVER_CONSENSUS_COMMANDS_POOL_APPLY_GRANT_H
+
+struct apply_step;
+
+/* Derives the grants from the step's VMs, tasks and hosts. Nothing else gives or revokes one. */
+int apply_grant_follow(struct apply_step *step);
+
+#endif
