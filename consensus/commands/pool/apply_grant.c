@@ -175,14 +175,21 @@ static void set_fenced(Drover__SharedDisk *shared)
     record_clear_string(&shared->fencer);
 }
 
-static void make_change(struct apply_step *step, Drover__DiskRecord *disk, enum change change, const struct need *need)
+void apply_grant_initialize(struct apply_step *step, Drover__DiskRecord *disk)
 {
     static const Drover__SharedDisk blank = DROVER__SHARED_DISK__INIT;
+    if (disk->pool_kind != DROVER__POOL_KIND__POOL_KIND_REPLICATED) {
+        disk->shared = record_copy(&blank);
+        step->no_memory |= disk->shared == NULL;
+    }
+}
+
+static void make_change(struct apply_step *step, Drover__DiskRecord *disk, enum change change, const struct need *need)
+{
     Drover__SharedDisk *shared = disk->shared;
     switch (change) {
     case CHANGE_INITIALIZE:
-        disk->shared = record_copy(&blank);
-        step->no_memory |= disk->shared == NULL;
+        apply_grant_initialize(step, disk);
         break;
     case CHANGE_GRANT:
         shared->holder = new_grant(step, need->host, need->use, 0);

@@ -13,6 +13,7 @@
 #include "consensus/commands/backup/apply_backup.h"
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/image/apply_image.h"
+#include "consensus/commands/pool/apply_grant.h"
 #include "consensus/commands/standby/apply_standby_start.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
@@ -27,6 +28,7 @@
 #include "consensus/placement/replicas/replica_space.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/image/image.h"
+#include "consensus/state/pool/shared.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_copy.h"
@@ -146,11 +148,34 @@ static int choose_among(struct apply_step *step, uint64_t pool_id, const char *n
                                   disk_capacity_size_text(disk_capacity_left(&room, host_ids[0]), left));
 }
 
+/* Returns 0 hosts, or the refusal. The server's space is thin, so only a full pool refuses. */
+static int admit_shared(struct apply_step *step, const Drover__PoolRecord *pool, const Drover__DiskCreate *order,
+                        const char *name, bool container, char ret_from[SNAPSHOT_VOLUME_SIZE])
+{
+    uint64_t unused[DISK_COPIES_MAX];
+    const char *problem = !shared_pool_takes_disks(pool)                       ? "has not passed its test"
+                          : shared_pool_first_host(step->record, pool, 0) == 0 ? "is unreachable"
+                          : shared_pool_is_full(step->record, pool)            ? "is full"
+                                                                               : NULL;
+    if (problem != NULL) {
+        return step_refuse(step, DROVER_ENOCAPACITY, "pool_unavailable",
+                           "cannot create disk '%s{disk}': pool '%s{pool}' %s; see 'drover pool show %s'", name,
+                           pool->name, problem, pool->name);
+    }
+    if (container && pool->kind == DROVER__POOL_KIND__POOL_KIND_NFS) {
+        return step_refuse(step, DROVER_EBADINPUT, "pool_unsupported",
+                           "the NFS pool '%s{pool}' cannot hold containers: choose a replicated or Ceph pool", pool->name);
+    }
+    int rv = order->from_disk_id != 0 ? apply_snapshot_hosts_for(step, order, unused, ret_from) : 0;
+    return rv < 0 ? rv : 0;
+}
+
 static void tell_made(struct apply_step *step, const Drover__DiskRecord *disk)
 {
-    char first[STEP_NAME_SIZE];
-    (void)step_host_name(step, disk->copies[0]->host_id, first);
-    if (disk->n_copies == 1) {
+    if (disk->n_copies == 0) {
+        step_disk_event(step, EVENT_DISK_CREATED_IN_POOL, disk, 0, .disk = disk->name, .bytes = disk->size_bytes,
+                        .pool = pool_of_disk(step->record, disk)->name);
+    } else if (disk->n_copies == 1) {
         step_disk_event(step, EVENT_DISK_CREATED_SINGLE, disk, disk->copies[0]->host_id, .disk = disk->name,
                         .bytes = disk->size_bytes, .host = step_host_name_of(step, disk->copies[0]->host_id),
                         .degraded = disk->copies_wanted != 1);
@@ -201,7 +226,8 @@ int apply_disk_make(struct apply_step *step, const Drover__DiskCreate *order, co
     if (rv != 0) {
         return rv;
     }
-    int count = order->version_place != 0 ? choose_among(step, pool->pool_id, name, total_bytes, apply_standby_start_hosts(step, order, host_ids, from), host_ids)
+    int count = pool_is_shared(pool) ? admit_shared(step, pool, order, name, container, from)
+                : order->version_place != 0 ? choose_among(step, pool->pool_id, name, total_bytes, apply_standby_start_hosts(step, order, host_ids, from), host_ids)
                 : order->from_disk_id != 0
                     ? choose_among(step, pool->pool_id, name, total_bytes, apply_snapshot_hosts_for(step, order, host_ids, from), host_ids)
                     : choose_hosts(step, pool->pool_id, order, name, total_bytes, spec, host_ids);
@@ -218,6 +244,7 @@ int apply_disk_make(struct apply_step *step, const Drover__DiskCreate *order, co
     step_set_string(step, &disk->made_from, from);
     disk->pool_id = pool->pool_id;
     disk->pool_kind = pool->kind;
+    apply_grant_initialize(step, disk);
     disk->size_bytes = order->size_bytes;
     disk->image_id = order->image[0] != '\0' ? image_find_name(apply_image_list(step), order->image)->image_id : 0;
     disk->backup = order->backup != NULL ? record_copy(order->backup) : NULL;
@@ -232,7 +259,7 @@ int apply_disk_make(struct apply_step *step, const Drover__DiskCreate *order, co
     disk->receiving = order->receive;
     disk->import_place = step->imports.changed != NULL ? order->import_place : 0;
     disk->importing = disk->import_place != 0;
-    disk->copies_wanted = order->copies == 0 ? DISK_COPIES_MAX : order->copies;
+    disk->copies_wanted = pool_is_shared(pool) ? 0 : order->copies == 0 ? DISK_COPIES_MAX : order->copies;
     disk->slot = slot;
     disk->created_unix_ms = step->command->at_unix_ms;
     for (int i = 0; i < count; i++) {

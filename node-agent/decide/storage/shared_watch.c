@@ -124,7 +124,7 @@ bool shared_watch_can_abandon(const struct cluster_state *state, const Drover__V
     bool can = vm->spec->ha && (vm->spec->vars[0] == '\0' || can_fence(record, vm->spec->vars_disk_id));
     for (size_t i = 0; can && i < vm->spec->n_disks; i++) {
         const Drover__DiskSpec *disk = vm->spec->disks[i];
-        can = disk->disk_id != 0 ? can_fence(record, disk->disk_id) : disk->read_only || disk->cdrom;
+        can = disk->disk_id != 0 ? can_fence(record, disk->disk_id) : disk->readonly || disk->cdrom;
     }
     if (can) {
         placement_judge(state, &view, vm, vm->owner_host_id, &choice);
