@@ -38,6 +38,7 @@ struct disk_snapshot_volume {
     uint32_t origin_id;          /* of the disk's volume; set by PREPARE */
     bool alike;                  /* set by PAUSE: the peer was connected and in sync */
     bool untracked;              /* the firmware's variables, which are no disk to the VMM */
+    bool shared;                 /* PREPARE, PAUSE: its pool is shared (shared_snapshot.h) */
     uint32_t base_place;         /* TRACK */
 };
 

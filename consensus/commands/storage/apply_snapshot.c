@@ -67,12 +67,20 @@ static void drop_empty(Drover__DiskRecord *disk)
     disk->n_snapshots = kept;
 }
 
+static void leave_to_pool(Drover__DiskSnapshot *snapshot)
+{
+    if (snapshot_is_shared(snapshot) && !snapshot_is_taking(snapshot)) {
+        snapshot->copies[0]->host_id = SNAPSHOT_IN_POOL;
+    }
+}
+
 static void remove_all(Drover__DiskSnapshot *snapshot)
 {
     for (size_t i = 0; i < snapshot->n_copies; i++) {
         snapshot->copies[i]->state = DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_REMOVING;
         snapshot->copies[i]->reserved = snapshot->copies[i]->copied = false;
     }
+    leave_to_pool(snapshot);
 }
 
 void apply_snapshot_remove(Drover__DiskRecord *disk, uint64_t snapshot_id)
@@ -201,7 +209,16 @@ static int check_host(struct apply_step *step, const struct group *group)
 {
     const Drover__DiskRecord *first = group->disks[0];
     CHECK(first != NULL); /* find_group() gives no empty ones */
-    return snapshot_leader(step->record, group->vm, group->disks, group->count, 0) != 0
+    bool has_leader = snapshot_leader(step->record, group->vm, group->disks, group->count, 0) != 0;
+    for (size_t i = 0; !has_leader && i < group->count; i++) {
+        const Drover__DiskRecord *disk = group->disks[i];
+        if (disk->shared != NULL && snapshot_leader(step->record, group->vm, &disk, 1, 0) == 0) {
+            return step_refuse(step, DROVER_EWRONGSTATE, "pool_unavailable",
+                               "disk '%s{disk}' is not available in its pool now: see 'drover disk show %s'", disk->name,
+                               disk->name);
+        }
+    }
+    return has_leader
                ? 0
                : step_refusal(step, REFUSAL(NO_CURRENT_REPLICA), first->name,
                               group->count > 1 ? STEP_WORDING(step, NO_CURRENT_REPLICA_PART) : "", first->name);
@@ -271,7 +288,7 @@ static int add(struct apply_step *step, Drover__DiskRecord *disk, const Drover__
     apply_vm_clock_set(step, &snapshot->clock, vm != NULL ? vm->clock : NULL);
     step_set_string(step, &snapshot->uid, order->uid);
     step_set_string(step, &snapshot->name, order->name);
-    snapshot->copies = calloc(disk->n_copies, sizeof(Drover__SnapshotCopy *));
+    snapshot->copies = calloc(disk->shared != NULL ? 1 : disk->n_copies, sizeof(Drover__SnapshotCopy *));
     int rv = snapshot->copies == NULL ? -ENOMEM : 0;
     for (size_t i = 0; rv == 0 && i < disk->n_copies; i++) {
         uint64_t host_id = disk->copies[i]->host_id;
@@ -292,11 +309,19 @@ int apply_snapshot_before_resync(struct apply_step *step, Drover__DiskRecord *di
     return add(step, disk, &order, 1, host_id);
 }
 
+static int add_shared(struct apply_step *step, const Drover__DiskRecord *disk, Drover__DiskSnapshot *snapshot,
+                      uint64_t leader_id)
+{
+    step_set_string(step, &snapshot->disk_uid, disk->uid);
+    return add_copy(snapshot, leader_id);
+}
+
 static int request(struct apply_step *step, const Drover__SnapshotTake *order, bool before_rollback)
 {
     struct group group;
     int rv = find_group(step, order, &group);
     rv = rv != 0 ? rv : check_take(step, order, &group);
+    uint64_t leader_id = rv != 0 ? 0 : snapshot_leader(step->record, group.vm, group.disks, group.count, 0);
     for (size_t i = 0; rv == 0 && i < group.count; i++) {
         rv = make_way(step, order, group.disks[i]);
     }
@@ -304,7 +329,9 @@ static int request(struct apply_step *step, const Drover__SnapshotTake *order, b
         Drover__DiskRecord *disk = step_disk_edit(step, group.disks[i]->disk_id);
         rv = disk == NULL ? -ENOMEM : add(step, disk, order, (uint32_t)i + 1, 0);
         if (rv == 0) {
-            disk->snapshots[disk->n_snapshots - 1]->before_rollback = before_rollback;
+            Drover__DiskSnapshot *snapshot = disk->snapshots[disk->n_snapshots - 1];
+            snapshot->before_rollback = before_rollback;
+            rv = disk->shared != NULL ? add_shared(step, disk, snapshot, leader_id) : 0;
         }
     }
     step->result->result_id = step->index;
@@ -350,6 +377,7 @@ static void take(struct apply_step *step, Drover__DiskSnapshot *snapshot, const 
                                                               : DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_REMOVING;
         }
     }
+    leave_to_pool(snapshot);
     snapshot->taken_unix_ms = good ? step->command->at_unix_ms : 0;
     snapshot->still_epoch = good && order->still && !snapshot->before_resync ? order->epoch_high + 1 : 0;
     if (snapshot->reusable && snapshot->still_epoch != 0) {
@@ -512,12 +540,33 @@ static void lose(struct apply_step *step, const Drover__DiskRecord *disk, Drover
             copy->state = DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_REMOVING;
         }
     }
+    leave_to_pool(snapshot);
     if (!snapshot_is_taking(snapshot)) {
         STEP_SET_REASON(step, snapshot, why, REASON(SNAPSHOT_HOST_LOST));
         if (snapshot->place == 1) {
             tell_taken(step, disk, snapshot, NULL);
         }
     }
+}
+
+/* No other host takes the parts in shared pools, and the rest is useless without them. */
+static int lose_other_parts(struct apply_step *step, uint64_t snapshot_id)
+{
+    for (size_t i = 0; i < step->record->n_disks; i++) {
+        uint64_t disk_id = step->record->disks[i]->disk_id;
+        const Drover__DiskRecord *now =
+            snapshot_find(step->record->disks[i], snapshot_id) != NULL ? step_disk(step, disk_id) : NULL;
+        const Drover__DiskSnapshot *part = now != NULL ? snapshot_find(now, snapshot_id) : NULL;
+        if (part != NULL && snapshot_is_taking(part)) {
+            Drover__DiskRecord *disk = step_disk_edit(step, disk_id);
+            if (disk == NULL) {
+                return -ENOMEM;
+            }
+            apply_snapshot_remove(disk, snapshot_id);
+            lose(step, disk, edit(disk, snapshot_id));
+        }
+    }
+    return 0;
 }
 
 int apply_snapshots_follow_hosts(struct apply_step *step, uint64_t disk_id)
@@ -532,6 +581,9 @@ int apply_snapshots_follow_hosts(struct apply_step *step, uint64_t disk_id)
                 return -ENOMEM;
             }
             lose(step, disk, disk->snapshots[i]);
+            if (disk->shared != NULL && lose_other_parts(step, disk->snapshots[i]->snapshot_id) != 0) {
+                return -ENOMEM;
+            }
         }
     }
     return apply_vm_rollback_follow(step, step_disk(step, disk_id)->vm_id);
@@ -598,14 +650,16 @@ int apply_snapshot_gone(struct apply_step *step, const Drover__SnapshotGone *ord
     int rv = host_check_speaker(step, order->host_id, order->incarnation);
     for (size_t i = 0; rv == 0 && i < step->record->n_disks; i++) {
         const Drover__DiskRecord *before = step->record->disks[i];
-        if (snapshot_find(before, order->snapshot_id) == NULL) {
+        if (snapshot_find(before, order->snapshot_id) == NULL ||
+            (order->disk_id != 0 && order->disk_id != before->disk_id)) {
             continue;
         }
         Drover__DiskRecord *disk = step_disk_edit(step, before->disk_id);
         if (disk == NULL) {
             return -ENOMEM;
         }
-        drop_copy(edit(disk, order->snapshot_id), order->host_id, false);
+        drop_copy(edit(disk, order->snapshot_id), order->disk_id != 0 ? SNAPSHOT_IN_POOL : order->host_id,
+                  false);
         drop_empty(disk);
     }
     return rv;
@@ -616,6 +670,12 @@ int apply_snapshots_leave_host(struct apply_step *step, uint64_t host_id, uint64
     for (size_t i = 0; i < step->record->n_disks; i++) {
         const Drover__DiskRecord *before = step->record->disks[i];
         bool has = false;
+        if (before->shared != NULL && snapshot_coordinator(before) == host_id) {
+            int rv = lose_other_parts(step, before->snapshots[before->n_snapshots - 1]->snapshot_id);
+            if (rv != 0) {
+                return rv;
+            }
+        }
         for (size_t k = 0; k < before->n_snapshots; k++) {
             has |= snapshot_copy(before->snapshots[k], host_id) != NULL;
         }
@@ -676,7 +736,7 @@ int apply_snapshot_hosts_for(struct apply_step *step, const Drover__DiskCreate *
     unsigned count = hosts_up(step, snapshot, ret_host_ids);
     count = order->copies != 0 && order->copies < count ? order->copies : count;
     snapshot_volume(snapshot, ret_from);
-    return count > 0 ? (int)count : refuse_away(step, disk, snapshot);
+    return count > 0 || snapshot_is_shared(snapshot) ? (int)count : refuse_away(step, disk, snapshot);
 }
 
 /* A snapshot that stays has what the disk has now. */
@@ -702,7 +762,7 @@ static int renew(struct apply_step *step, uint64_t disk_id, const Drover__DiskSn
     uint32_t slot = 0;
     unsigned count = hosts_up(step, snapshot, host_ids);
     int rv = disk_check_names(step, names, &slot);
-    if (rv != 0 || count == 0) {
+    if (rv != 0 || (count == 0 && !snapshot_is_shared(snapshot))) {
         return rv != 0 ? rv : refuse_away(step, step_disk(step, disk_id), snapshot);
     }
     Drover__DiskRecord *disk = step_disk_edit(step, disk_id);
@@ -718,6 +778,8 @@ static int renew(struct apply_step *step, uint64_t disk_id, const Drover__DiskSn
         }
     }
     old->removing = true;
+    old->pool_id = disk->pool_id;
+    old->pool_kind = disk->pool_kind;
     old->slot = disk->slot;
     old->size_bytes = disk->size_bytes;
     old->copies_wanted = disk->copies_wanted;
@@ -726,6 +788,8 @@ static int renew(struct apply_step *step, uint64_t disk_id, const Drover__DiskSn
     old->n_copies = disk->n_copies;
     disk->copies = NULL;
     disk->n_copies = 0;
+    old->shared = disk->shared;
+    disk->shared = NULL; /* it gets a blank one with its next grant */
     step_set_string(step, &old->name, disk->name);
     step_set_string(step, &old->uid, disk->uid);
     step_set_string(step, &old->secret, disk->secret);
@@ -812,7 +876,7 @@ int apply_snapshot_check_back(struct apply_step *step, const Drover__VmBack *ord
         if (used++ == order->n_new_disks) {
             return step_refusal(step, REFUSAL(ROLLBACK_VOLUMES_MISSING), vm->spec->name);
         }
-        if (hosts_up(step, found, host_ids) == 0) {
+        if (!snapshot_is_shared(found) && hosts_up(step, found, host_ids) == 0) {
             return refuse_away(step, disk, found);
         }
     }
@@ -892,8 +956,11 @@ bool apply_snapshots_valid(const Drover__ClusterState *record, const Drover__Dis
         const Drover__DiskSnapshot *snapshot = disk->snapshots[i];
         valid = snapshot->snapshot_id <= record->applied_index && strlen(snapshot->uid) == UID_CHARACTERS &&
                 snapshot->place != 0 && snapshot->n_copies > 0;
+        bool in_pool = snapshot_is_shared(snapshot) && !snapshot_is_taking(snapshot);
+        valid = valid && strlen(snapshot->disk_uid) == (disk->shared != NULL ? UID_CHARACTERS : 0);
         for (size_t k = 0; valid && k < snapshot->n_copies; k++) {
-            valid = record_host_position(record, snapshot->copies[k]->host_id) >= 0;
+            uint64_t host_id = snapshot->copies[k]->host_id;
+            valid = in_pool ? host_id == SNAPSHOT_IN_POOL : record_host_position(record, host_id) >= 0;
         }
     }
     if (!valid) {

@@ -6,6 +6,8 @@
 
 #define GENERATIONS_SKIPPED 10000019u /* more log entries than follow a backup */
 
+#include "consensus/state/storage/snapshot.h"
+
 Drover__PoolFencing shared_pool_fencing(const Drover__PoolRecord *pool)
 {
     return pool->shared != NULL ? pool->shared->fencing : POOL_FENCING(UNTESTED);
@@ -95,5 +97,5 @@ void shared_disk_forget_grants(Drover__SharedDisk *shared)
 
 bool shared_disk_needs_upkeep(const Drover__DiskRecord *disk)
 {
-    return disk->removing || disk->shared->stored_bytes < disk->size_bytes;
+    return disk->removing || disk->shared->stored_bytes < disk->size_bytes || snapshot_needs_holder(disk);
 }

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "consensus/state/pool/pool.h"
+#include "consensus/state/pool/shared.h"
 #include "consensus/state/storage/disk_copy.h"
 
 /* After a snapshot the first write to each 64 KiB copies them: hourly ones are a choice. */
@@ -38,7 +40,7 @@ const Drover__SnapshotCopy *snapshot_copy(const Drover__DiskSnapshot *snapshot, 
 
 size_t snapshot_host_count(const Drover__DiskSnapshot *snapshot)
 {
-    return snapshot->n_copies;
+    return snapshot_is_shared(snapshot) ? 0 : snapshot->n_copies;
 }
 
 uint64_t snapshot_host_id(const Drover__DiskSnapshot *snapshot, size_t index)
@@ -48,6 +50,9 @@ uint64_t snapshot_host_id(const Drover__DiskSnapshot *snapshot, size_t index)
 
 bool snapshot_is_on(const Drover__DiskSnapshot *snapshot, uint64_t host_id)
 {
+    if (snapshot != NULL && snapshot_is_shared(snapshot)) {
+        return snapshot_is_taken(snapshot);
+    }
     const Drover__SnapshotCopy *copy = snapshot != NULL ? snapshot_copy(snapshot, host_id) : NULL;
     return copy != NULL && copy->state == DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_TAKEN;
 }
@@ -56,6 +61,53 @@ bool snapshot_is_leaving(const Drover__DiskSnapshot *snapshot, uint64_t host_id)
 {
     const Drover__SnapshotCopy *copy = snapshot_copy(snapshot, host_id);
     return copy != NULL && copy->state == DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_REMOVING;
+}
+
+bool snapshot_is_shared(const Drover__DiskSnapshot *snapshot)
+{
+    return snapshot->disk_uid != NULL && snapshot->disk_uid[0] != '\0';
+}
+
+uint64_t snapshot_coordinator(const Drover__DiskRecord *disk)
+{
+    for (size_t i = 0; i < disk->n_snapshots; i++) {
+        if (snapshot_is_taking(disk->snapshots[i])) {
+            return disk->snapshots[i]->copies[0]->host_id;
+        }
+    }
+    return 0;
+}
+
+static bool awaits_clone(const Drover__ClusterState *record, const Drover__DiskSnapshot *snapshot)
+{
+    char name[SNAPSHOT_VOLUME_SIZE];
+    snapshot_volume(snapshot, name);
+    for (size_t i = 0; i < record->n_disks; i++) {
+        if (!record->disks[i]->removing && strcmp(record->disks[i]->made_from, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const Drover__DiskSnapshot *snapshot_next_removal(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
+{
+    for (size_t i = 0; i < disk->n_snapshots; i++) {
+        if (snapshot_is_removed(disk->snapshots[i]) && !awaits_clone(record, disk->snapshots[i])) {
+            return disk->snapshots[i];
+        }
+    }
+    return NULL;
+}
+
+bool snapshot_needs_holder(const Drover__DiskRecord *disk)
+{
+    for (size_t i = 0; i < disk->n_snapshots; i++) {
+        if (!snapshot_is_taken(disk->snapshots[i])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 unsigned snapshot_count_on(const Drover__DiskRecord *disk, uint64_t host_id)
@@ -117,15 +169,25 @@ bool snapshot_has_part(const Drover__DiskRecord *const *disks, size_t count, uin
     return true;
 }
 
-static bool may_lead(const Drover__VmRecord *vm, const Drover__DiskRecord *const *disks, size_t count,
-                     const Drover__HostRecord *host)
+/* A coordinator that loses a shared pool stays, so that it can report the failure. */
+static bool has_access(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    if (disk->shared == NULL) {
+        return disk_copy_usable(disk, host_id);
+    }
+    return snapshot_coordinator(disk) == host_id ||
+           (disk->shared->stored_bytes != 0 && shared_pool_is_reached(pool_of_disk(record, disk), host_id));
+}
+
+static bool may_lead(const Drover__ClusterState *record, const Drover__VmRecord *vm,
+                     const Drover__DiskRecord *const *disks, size_t count, const Drover__HostRecord *host)
 {
     if (host->state != DROVER__HOST_STATE__HOST_STATE_UP ||
         (vm != NULL && vm->owner_host_id != 0 && vm->owner_host_id != host->host_id)) {
         return false;
     }
     for (size_t i = 0; i < count; i++) {
-        if (disks[i]->task != NULL || !disk_copy_usable(disks[i], host->host_id)) {
+        if (disks[i]->task != NULL || !has_access(record, disks[i], host->host_id)) {
             return false;
         }
     }
@@ -143,7 +205,7 @@ uint64_t snapshot_leader(const Drover__ClusterState *record, const Drover__VmRec
     bool any_host = snapshot_id == 0 || record->level < 2; /* older releases ask for no part, and apply the same log */
     for (size_t i = 0; i < record->n_hosts && (vm == NULL || vm->migration == NULL); i++) {
         uint64_t host_id = record->hosts[i]->host_id;
-        if (!may_lead(vm, disks, count, record->hosts[i])) {
+        if (!may_lead(record, vm, disks, count, record->hosts[i])) {
             continue;
         }
         if (any_host || snapshot_has_part(disks, count, snapshot_id, host_id)) {

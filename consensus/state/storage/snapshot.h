@@ -10,6 +10,8 @@
 #include "proto/cluster.pb-c.h"
 
 #define SNAPSHOT_VOLUME_SIZE 32 /* "UID-PLACE" */
+/* The host ID of the only copy of a snapshot in a shared pool, once its coordinator is done. */
+#define SNAPSHOT_IN_POOL 0u
 
 /* The schedule of automatic snapshots: the setting, or the default. */
 Drover__SnapshotTimes snapshot_times(const Drover__ClusterState *record);
@@ -20,10 +22,18 @@ const Drover__SnapshotCopy *snapshot_copy(const Drover__DiskSnapshot *snapshot, 
 /* The hosts on whose own storage it takes space. */
 size_t snapshot_host_count(const Drover__DiskSnapshot *snapshot);
 uint64_t snapshot_host_id(const Drover__DiskSnapshot *snapshot, size_t index);
-/* The host can read the snapshot, which may be NULL. */
+/* The host can read the snapshot, which may be NULL. In a shared pool, it must also reach that. */
 bool snapshot_is_on(const Drover__DiskSnapshot *snapshot, uint64_t host_id);
 /* What the host stores of it does not count, and is to be removed unless a replica move completes it. */
 bool snapshot_is_leaving(const Drover__DiskSnapshot *snapshot, uint64_t host_id);
+/* It is stored in a shared pool. */
+bool snapshot_is_shared(const Drover__DiskSnapshot *snapshot);
+/* The host that is to take a snapshot of this shared disk, and must therefore hold it; 0: none. */
+uint64_t snapshot_coordinator(const Drover__DiskRecord *disk);
+/* The first deleted snapshot of a shared disk from which no disk is still to be created; NULL: none. */
+const Drover__DiskSnapshot *snapshot_next_removal(const Drover__ClusterState *record, const Drover__DiskRecord *disk);
+/* A snapshot of the shared disk is to be taken or removed. */
+bool snapshot_needs_holder(const Drover__DiskRecord *disk);
 /* Exactly one of these holds. */
 bool snapshot_is_taking(const Drover__DiskSnapshot *snapshot);
 bool snapshot_is_taken(const Drover__DiskSnapshot *snapshot);
