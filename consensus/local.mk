@@ -233,6 +233,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/network/network_reach.c consensus/state/network/network_reach.h \
 	consensus/state/pool/pool.c consensus/state/pool/pool.h \
 	consensus/state/pool/pool_check.c consensus/state/pool/pool_check.h \
+	consensus/state/pool/pool_condition.c consensus/state/pool/pool_condition.h \
 	consensus/state/pool/shared.c consensus/state/pool/shared.h \
 	consensus/state/pool/pool_move.c consensus/state/pool/pool_move.h \
 	consensus/state/standby/standby.c consensus/state/standby/standby.h \

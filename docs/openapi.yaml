@@ -1636,6 +1636,64 @@ paths:
                   stale: {type: boolean}
         4XX: {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
+  /pools:
+    get:
+      operationId: getPools
+      x-role: viewer
+      summary: List the named storage pools
+      responses:
+        "200": {$ref: "#/components/responses/Pools"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      operationId: addPool
+      x-role: admin
+      summary: Add a replicated, Ceph or NFS pool
+      description: "A Ceph or NFS pool is `testing` at first. If it then becomes `unavailable`, read its `problem` and remove it."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/PoolSettings"}
+      responses:
+        "201": {$ref: "#/components/responses/Pool"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+  /pools/{name}:
+    parameters: [{$ref: "#/components/parameters/Name"}]
+    get:
+      operationId: getPool
+      x-role: viewer
+      summary: Get a pool and its state on each host
+      responses:
+        "200": {$ref: "#/components/responses/Pool"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      operationId: setPool
+      x-role: admin
+      summary: Choose the default pool, or change a Ceph pool's access
+      description: Omitted fields are unchanged.
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/PoolChange"}
+      responses:
+        "200": {$ref: "#/components/responses/Pool"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: removePool
+      x-role: admin
+      summary: Remove a pool that holds no disks and no devices
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      responses:
+        "200": {$ref: "#/components/responses/Pools"}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
   /networks:
     get:
       operationId: getNetworks
@@ -1854,6 +1912,7 @@ paths:
               required: [devices]
               properties:
                 devices: {type: string, example: "/dev/sdb,/dev/sdc"}
+                pool: {type: string, default: main}
       responses:
         "200": {$ref: "#/components/responses/Storage"}
         4XX: {$ref: "#/components/responses/Error"}
@@ -1948,6 +2007,7 @@ paths:
               required: [key]
               properties:
                 key: {type: string, description: "12 to 128 ASCII characters; case, spaces and hyphens are ignored"}
+                pool: {type: string, default: main}
       responses:
         "200": {$ref: "#/components/responses/Storage"}
         4XX: {$ref: "#/components/responses/Error"}
@@ -1980,6 +2040,10 @@ paths:
       x-role: admin
       summary: Recreate an empty storage pool to reset its snapshot counter
       description: Returns 409 if the pool holds replicas, snapshots or recovery points.
+      requestBody:
+        content:
+          application/json:
+            schema: {type: object, additionalProperties: false, properties: {pool: {type: string, default: main}}}
       responses:
         "200": {$ref: "#/components/responses/Storage"}
         4XX: {$ref: "#/components/responses/Error"}
@@ -2001,6 +2065,7 @@ paths:
               required: [devices]
               properties:
                 devices: {type: string, example: /dev/sdb}
+                pool: {type: string, description: "If omitted, the pool that lists the device, or else `main`"}
       responses:
         "200": {$ref: "#/components/responses/Storage"}
         4XX: {$ref: "#/components/responses/Error"}
@@ -2048,6 +2113,7 @@ paths:
                 hosts: {type: string, example: "n1,n2", description: Hosts for the replicas. Any others are chosen by free space}
                 cache: {type: string, enum: [auto, writeback, writethrough], default: auto, description: "`auto` chooses once, by the cluster setting `disk_cache`"}
                 receive: {type: boolean, default: false, description: The disk's data will be uploaded. No VM can start on the disk until the upload is complete}
+                pool: {type: string, description: "If omitted, the default pool"}
                 container: {type: boolean, default: false, description: The disk is for a container. Containers and VMs cannot use each other's disks}
       responses:
         "201": {$ref: "#/components/responses/Disk"}
@@ -4573,6 +4639,16 @@ components:
               bridge: {type: string, nullable: true}
               card: {type: string, nullable: true}
               text: {type: string}
+    Pool: {description: The pool, content: {application/json: {schema: {$ref: "#/components/schemas/Pool"}}}}
+    Pools:
+      description: All pools
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              pools: {type: array, items: {$ref: "#/components/schemas/Pool"}}
+              stale: {type: boolean}
     Storage: {description: The host's storage, content: {application/json: {schema: {$ref: "#/components/schemas/Storage"}}}}
     Ended: {description: The resource was removed, content: {application/json: {schema: {type: object, properties: {name: {type: string}, state: {type: string, enum: [deleted]}}}}}}
     Emptied: {description: The items were deleted permanently, content: {application/json: {schema: {type: object, properties: {state: {type: string, enum: [emptied]}}}}}}
@@ -5669,6 +5745,91 @@ components:
         serial: {type: string}
         kind: {type: string, description: "Device class, such as card reader, storage or printer; empty if unknown"}
         vm: {type: string, nullable: true, description: VM to which the device is assigned}
+    PoolSettings:
+      type: object
+      additionalProperties: false
+      required: [name]
+      properties:
+        name: {type: string, maxLength: 16}
+        kind: {type: string, enum: [replicated, ceph, nfs], description: "If omitted, it follows from `ceph` and `nfs`"}
+        ceph:
+          type: object
+          additionalProperties: false
+          required: [monitors, pool, key]
+          properties:
+            monitors: {type: string, example: "mon1,mon2:3300"}
+            pool: {type: string, description: The RBD pool}
+            user: {type: string, default: drover}
+            key: {type: string, description: "The user's key, which is never returned"}
+        nfs:
+          type: object
+          additionalProperties: false
+          required: [server, path]
+          properties:
+            server: {type: string}
+            path: {type: string}
+            options: {type: string, description: Mount options, example: "vers=4.1,nconnect=4"}
+    PoolChange:
+      type: object
+      additionalProperties: false
+      properties:
+        default: {type: boolean}
+        ceph: {type: object, additionalProperties: false, properties: {monitors: {type: string}, key: {type: string}}}
+    Pool:
+      type: object
+      required: [name, kind, state]
+      properties:
+        name: {type: string}
+        id: {type: integer, format: int64, description: "0 for the built-in pool, `main`"}
+        kind: {type: string, enum: [replicated, ceph, nfs]}
+        default: {type: boolean, description: New disks go here unless they name another pool}
+        state: {type: string, enum: [ready, empty, testing, full, degraded, unavailable]}
+        problem: {type: string}
+        size_bytes: {type: integer, format: int64, description: "For a replicated pool, the total of all hosts, like the next two"}
+        used_bytes: {type: integer, format: int64}
+        given_bytes: {type: integer, format: int64, description: Provisioned size}
+        disks: {type: integer, description: Number of disks outside the recycle bin}
+        fencing: {type: boolean, description: The storage rejects the writes of a failed host}
+        fencing_problem: {type: string}
+        hosts:
+          type: array
+          items:
+            type: object
+            properties:
+              node: {type: string}
+              ready: {type: boolean}
+              problem: {type: string}
+              size_bytes: {type: integer, format: int64}
+              used_bytes: {type: integer, format: int64}
+              devices: {type: array, items: {type: string}}
+        ceph: {type: object, properties: {monitors: {type: string}, pool: {type: string}, user: {type: string}}}
+        nfs: {type: object, properties: {server: {type: string}, path: {type: string}, options: {type: string}}}
+        stale: {type: boolean}
+    StoragePart:
+      type: object
+      description: A host's part of a named replicated pool. The fields are as in Storage
+      properties:
+        pool: {type: string}
+        node: {type: string}
+        address: {type: string}
+        devices: {type: array, items: {type: string}}
+        size_bytes: {type: integer, format: int64}
+        given_bytes: {type: integer, format: int64}
+        bin_bytes: {type: integer, format: int64}
+        promise_bytes: {type: integer, format: int64}
+        full_in_days: {type: integer}
+        full_unix_ms: {type: integer, format: int64}
+        used_bytes: {type: integer, format: int64}
+        metadata_permille: {type: integer}
+        sync_write_us: {type: integer}
+        seen: {type: boolean}
+        emptying: {type: string}
+        emptied_percent: {type: integer}
+        not_emptied: {type: string}
+        encrypted: {type: boolean}
+        locked: {type: boolean}
+        problem: {type: string}
+        problem_kind: {type: string, enum: ["", not_reported, disks_disabled, device_missing, locked, checking, nearly_full, other]}
     Storage:
       type: object
       properties:
@@ -5692,6 +5853,8 @@ components:
         locked: {type: boolean, description: The storage has not been unlocked since the host booted}
         problem: {type: string}
         problem_kind: {type: string, enum: ["", not_reported, disks_disabled, device_missing, locked, checking, nearly_full, other], description: "Category of `problem`"}
+        pool: {type: string, description: "The pool that the fields above describe: `main`, unless the request has changed another"}
+        pools: {type: array, items: {$ref: "#/components/schemas/StoragePart"}, description: The host's parts of named replicated pools}
     Disk:
       type: object
       required: [name, id, state]
@@ -5702,6 +5865,7 @@ components:
         state: {type: string, enum: [making, importing, restoring, ready, degraded, failed, lost, removing], description: "See [disk states](reference/states.md#disk-states)"}
         replica_move: {$ref: "#/components/schemas/ReplicaMove"}
         container: {type: boolean, description: Only a container can use the disk}
+        pool: {type: string}
         cache: {type: string, enum: [writeback, writethrough], description: The configured cache mode}
         cache_active: {type: boolean, nullable: true, description: "The running VM has the cache, whether or not its guest uses it. Null without a report from the VM"}
         cache_possible: {type: boolean, description: "False for container disks and UEFI variable stores, and until an update has enabled write caches"}

@@ -198,7 +198,6 @@ static const struct alias hints[] = {
     {"ha", "`drover cluster status` shows the HA state, and `drover vm set VM --ha` or --no-ha sets it for a VM"},
     {"role", "use `drover user role NAME ROLE`, or `drover permission add` for a role on selected VMs"},
     {"template", "any stopped VM serves as a template: use `drover vm clone VM NEW`"},
-    {"pool", "use `drover storage list` for storage pools, or `drover vm set VM --add-tag TAG` to group VMs"},
     {"replication", REPLICATION},
     {"alert", ALERTS},
     {"alerts", ALERTS},

@@ -8,6 +8,7 @@
 #include "cli/core/aliases.h"
 #include "cli/monitor/cmd_check.h"
 #include "cli/network/cmd_network.h"
+#include "cli/storage/cmd_pool.h"
 
 static const struct cli_noun *(*const groups[])(void) = {
     /* clang-format off */
@@ -17,6 +18,7 @@ static const struct cli_noun *(*const groups[])(void) = {
     cli_snapshot_noun,
     cli_disk_noun,
     cli_storage_noun,
+    cli_pool_noun,
     cli_network_noun,
     cli_image_noun,
     cli_usb_noun,

@@ -19,7 +19,7 @@
 #include "cli/core/time_text.h"
 #include "cli/storage/move_text.h"
 
-enum { OPTION_COPIES = 1, OPTION_ON, OPTION_TO, OPTION_FROM, OPTION_COPY_OF, OPTION_HALF_FILLED, OPTION_CONTAINER, OPTION_ZEROS, OPTION_CACHE, OPTION_YES };
+enum { OPTION_COPIES = 1, OPTION_ON, OPTION_TO, OPTION_FROM, OPTION_COPY_OF, OPTION_HALF_FILLED, OPTION_CONTAINER, OPTION_ZEROS, OPTION_CACHE, OPTION_POOL, OPTION_YES };
 
 #define HOSTS_SIZE 200
 
@@ -61,11 +61,21 @@ static void advise_caches(const json_t *disks)
     }
 }
 
+static bool is_in_named_pool(const json_t *disk)
+{
+    return json_object_get(disk, "pool") != NULL && strcmp(cli_text(disk, "pool"), "main") != 0;
+}
+
 static int print_disks(const json_t *answer)
 {
-    static const char *const titles[] = {"NAME", "SIZE", "STATE", "VM", "REPLICAS", NULL};
     size_t index;
     json_t *disk;
+    bool pools = false;
+    json_array_foreach(json_object_get(answer, "disks"), index, disk)
+    {
+        pools |= is_in_named_pool(disk);
+    }
+    const char *const titles[] = {"NAME", "SIZE", "STATE", "VM", "REPLICAS", pools ? "POOL" : NULL, NULL};
     struct table *table = table_create(titles);
     int rv = table == NULL ? -1 : 0;
     json_array_foreach(json_object_get(answer, "disks"), index, disk)
@@ -77,6 +87,7 @@ static int print_disks(const json_t *answer)
         rv = rv != 0 ? rv : table_cell(table, "%s%s", cli_text(disk, "vm"),
                                        json_is_true(json_object_get(disk, "container")) ? " (container)" : "");
         rv = rv != 0 ? rv : table_cell(table, "%s", copies_text(disk, hosts));
+        rv = rv != 0 || !pools ? rv : table_cell(table, "%s", cli_text(disk, "pool"));
     }
     if (rv == 0) {
         table_print(table, stdout);
@@ -159,6 +170,9 @@ static int show(struct cli *cli, json_t *disk)
     }
     (void)printf("name      %s (id %" PRIu64 ")\n", cli_text(disk, "name"), cli_number(disk, "id"));
     (void)printf("size      %s\n", cli_size_field(disk, "size", size));
+    if (is_in_named_pool(disk)) {
+        (void)printf("pool      %s\n", cli_text(disk, "pool"));
+    }
     if (json_is_true(json_object_get(disk, "container"))) {
         (void)printf("type      container disk\n");
     }
@@ -243,10 +257,12 @@ static int run_create(struct cli *cli, int argc, char **argv)
     static const struct option known[] = {{"copies", required_argument, NULL, OPTION_COPIES},
                                           {"on", required_argument, NULL, OPTION_ON},
                                           {"container", no_argument, NULL, OPTION_CONTAINER},
+                                          {"pool", required_argument, NULL, OPTION_POOL},
                                           {"cache", required_argument, NULL, OPTION_CACHE},
                                           {NULL, 0, NULL, 0}};
     static const char *const fields[] = {
-        [OPTION_COPIES] = "copies", [OPTION_ON] = "hosts", [OPTION_CONTAINER] = "container", [OPTION_CACHE] = "cache"};
+        [OPTION_COPIES] = "copies", [OPTION_ON] = "hosts", [OPTION_CONTAINER] = "container", [OPTION_CACHE] = "cache",
+        [OPTION_POOL] = "pool"};
     json_t *body = json_object(), *disk = NULL;
     bool yes;
     int status = read_options("disk create", argc, argv, known, fields, body, &yes);
@@ -458,8 +474,9 @@ static int run_release_replica(struct cli *cli, int argc, char **argv)
 }
 
 static const struct cli_command commands[] = {
-    {"create", run_create, "Create a replicated disk",
+    {"create", run_create, "Create a cluster disk",
      "usage: drover disk create NAME SIZE [--copies 1|2] [--on HOST]... [--cache MODE] [--container]\n"
+     "                          [--pool POOL]\n"
      "\n"
      "A VM can run on the hosts that have a replica of its disks, and migrates between them without\n"
      "copying the disks. By default, the cluster chooses the hosts by their free space. To create a disk\n"
@@ -467,6 +484,7 @@ static const struct cli_command commands[] = {
      "\n"
      "  --copies N    Number of replicas (default: 2, or 1 if only one host has storage).\n"
      "  --on HOST     Place a replica on this host. May be given twice.\n"
+     "  --pool POOL   The storage pool, instead of the default one. See `drover pool list`.\n"
      "  --cache MODE  writeback, writethrough or auto (default). See `drover disk set --help`.\n"
      "  --container   Create the disk for a container. Containers and VMs cannot use each other's disks.\n"
      "\n"

@@ -33,6 +33,7 @@ static const struct collection {
     {"users", "user", false},     {"access-tokens", "token", false},
     {"backups", "backup", false}, {"sites", "site", false},
     {"tasks", "task", false},     {"networks", "network", false},
+    {"pools", "pool", false},
 };
 
 static const struct collection *find_collection(const char *segment)

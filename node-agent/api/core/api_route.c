@@ -19,6 +19,7 @@
 #include "node-agent/api/monitor/api_ups.h"
 #include "node-agent/api/monitor/monitor_handlers.h"
 #include "node-agent/api/network/api_network.h"
+#include "node-agent/api/pool/api_pool.h"
 #include "node-agent/api/standby/standby_handlers.h"
 #include "node-agent/api/storage/storage_handlers.h"
 #include "node-agent/api/update/update_handlers.h"
@@ -155,6 +156,11 @@ static const struct api_route routes[] = {
     {"GET", "bridge", api_bridge_show, .role = ADMIN, .flags = API_ROUTE_NO_CLUSTER | API_ROUTE_LOCAL},
     {"POST", "bridge", api_bridge_make, .role = ADMIN, .flags = API_ROUTE_NO_CLUSTER | API_ROUTE_LOCAL,
      .audit = "host.bridge"},
+    {"GET", "pools", api_pool_list, .role = VIEWER},
+    {"POST", "pools", api_pool_add, .role = ADMIN, .repeat = api_pool_answer, .audit = "pool.add"},
+    {"GET", "pools/@", api_pool_show, .role = VIEWER},
+    {"PUT", "pools/@", api_pool_set, .role = ADMIN, .repeat = api_pool_answer, .audit = "pool.set"},
+    {"DELETE", "pools/@", api_pool_remove, .role = ADMIN, .repeat = api_pool_answer, .audit = "pool.remove"},
     {"GET", "storage", api_storage_list, .role = VIEWER},
     {"GET", "usb", api_usb_list, .role = VIEWER},
     {"GET", "storage/room", api_disk_room, .role = VIEWER, .query = "bytes,copies,hosts"},

@@ -215,6 +215,7 @@ static json_t *disk_json(const struct api_call *call, const Drover__DiskRecord *
                      replica_change_can_move(state, disk, vm), "container", disk->container);
     const Drover__VmStatus *status = vm != NULL ? api_vm_seen(call, vm).status : NULL;
     (void)json_object_update_new(object, json_cache_of_disk(cluster_state_view(state), disk, vm, status));
+    (void)json_object_set_new(object, "pool", json_string(pool_of_disk(cluster_state_view(state), disk)->name));
     return json_lost_add_disk(object, cluster_state_view(state), disk);
 }
 
