@@ -56,6 +56,20 @@ static int read_own_disk(struct disks *disks, struct disk *disk, const char *wor
     return format_length > 0 ? 0 : divide(disk, chunks);
 }
 
+/* "POOL,VOLUME,BYTES[,BASE]". The built-in pool is "". */
+static int read_volume(struct disks *disks, struct disk *disk, const char *text)
+{
+    size_t length = strcspn(text, ",");
+    if (length >= sizeof(disk->pool) || (disks->count > 0 && !disks->volumes) ||
+        sscanf(text + length, ",%63[^,],%" SCNu64 ",%63s", disk->device, &disk->size_bytes, disk->base) < 2) {
+        return DROVER_EBADINPUT;
+    }
+    (void)snprintf(disk->pool, sizeof(disk->pool), "%.*s", (int)length, text);
+    disks->volumes = true;
+    disks->fds[disks->count] = -1;
+    return chunks_init(&disks->chunks[disks->count++], disk->place, disk->size_bytes);
+}
+
 int disks_read(struct disks *disks, const char *word)
 {
     struct disk *disk = &disks->list[disks->count];
@@ -63,6 +77,9 @@ int disks_read(struct disks *disks, const char *word)
     int used = 0;
     if (disks->count == DISKS_MAX || sscanf(word, "%9" SCNu32 "%n", &disk->place, &used) != 1) {
         return DROVER_EBADINPUT;
+    }
+    if (word[used] == '@' || disks->volumes) {
+        return word[used] == '@' ? read_volume(disks, disk, word + used + 1) : DROVER_EBADINPUT;
     }
     if (word[used] == ':' || word[used] == '=') {
         return read_own_disk(disks, disk, word, used + 1);
@@ -120,6 +137,7 @@ int disks_read_data(const struct disks *disks, size_t index, char *data, size_t 
     if (disks->list[index].image != NULL) {
         return image_source_read(disks->list[index].image, data, wanted, at);
     }
+    at += disks->volumes ? disks->list[index].pair.head_bytes : 0;
     ssize_t got = file_read_most_at(disks->fds[index], data, wanted, at);
     if (got != (ssize_t)wanted) {
         return got < 0 ? (int)got : -EIO;

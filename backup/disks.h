@@ -13,7 +13,8 @@
 struct error;
 struct image_source;
 
-#define DISKS_MAX (LIMIT_VM_DISKS + 1)
+#define DISKS_MAX       (LIMIT_VM_DISKS + 1)
+#define DISKS_NAME_SIZE 64u
 
 struct disk {
     uint32_t place;
@@ -23,8 +24,9 @@ struct disk {
         uint32_t now, then;  /* the volume IDs of this snapshot and of the previous one; 0: none */
         uint64_t head_bytes; /* of the volumes, before the disk begins */
     } pair;
-    char format[8];             /* of an image; "": raw */
-    struct image_source *image; /* once it is open, in place of a descriptor */
+    char pool[DISKS_NAME_SIZE], base[DISKS_NAME_SIZE]; /* of `volumes`; `base` is the previous snapshot, or "" */
+    char format[8];                                    /* of an image; "": raw */
+    struct image_source *image;                        /* once it is open, in place of a descriptor */
 };
 
 struct disks {
@@ -32,8 +34,9 @@ struct disks {
     struct chunks chunks[DISKS_MAX];
     int fds[DISKS_MAX];
     size_t count;
-    bool own;  /* they are a VM's own disks, no snapshot: each try has another content */
-    bool vars; /* the last one of them is its firmware's variables */
+    bool own;     /* they are a VM's own disks, no snapshot: each try has another content */
+    bool vars;    /* the last one of them is its firmware's variables */
+    bool volumes; /* each `device` names a volume, which save/pool_source.h opens */
 };
 
 /* One word, as `drover-backup --help` says. DROVER_EBADINPUT, -ENOMEM */

@@ -29,6 +29,7 @@ backup_libbackup_a_SOURCES = \
 	backup/save/chunk_view.c backup/save/chunk_view.h \
 	backup/save/copy_before_write.c backup/save/copy_before_write.h \
 	backup/save/image_source.c backup/save/image_source.h \
+	backup/save/pool_source.c backup/save/pool_source.h \
 	backup/save/save.c backup/save/save.h \
 	backup/target/bucket.c backup/target/bucket.h \
 	backup/target/delete_probe.c backup/target/delete_probe.h \

@@ -28,6 +28,7 @@
 #include "backup/restore/live.h"
 #include "backup/restore/restore.h"
 #include "backup/save/copy_before_write.h"
+#include "backup/save/pool_source.h"
 #include "backup/save/save.h"
 #include "backup/target/sftp.h"
 #include "backup/target/target.h"
@@ -76,11 +77,13 @@ static const char help[] =
     "DISK is INDEX,DEVICE,BYTES. With --after, append ,ID,PREVIOUS-ID,OFFSET: the thin device IDs of both snapshots and the\n"
     "disk's offset in them. INDEX:PATH is a disk given by path, and a final INDEX=PATH is the UEFI variable store. For a running\n"
     "VM, --vmm is its control socket, and --scratch holds the copy-before-write file. If TARGET includes a user, its password is\n"
-    "read from FILE.login beside the key file. INDEX:FORMAT:PATH is an image. For 'try', the DEVICE '" BACKUP_BLANK_DISK "' reads as zeros.\n";
+    "read from FILE.login beside the key file. INDEX:FORMAT:PATH is an image. For 'try', the DEVICE '" BACKUP_BLANK_DISK "' reads as zeros.\n"
+    "For 'save', INDEX@POOL,VOLUME,BYTES[,PREVIOUS-VOLUME] is a snapshot in a storage pool.\n";
 
 struct order {
     struct repository repository;
     struct disks disks;
+    struct pool_source source;
     const char *id, *after; /* after: ID of the backup before; NULL: it does not help */
     int64_t time;
     bool known; /* there are earlier backups in that place */
@@ -124,7 +127,7 @@ static bool is_whole(const struct order *order, enum verb verb)
                              : order->repository.vm != NULL && order->id != NULL && (verb == VERB_RESTORE || verb == VERB_LIVE ? order->disks.count == 1 : order->disks.count > 0) &&
                                    (verb != VERB_TRY || (order->vmm != NULL && order->scratch != NULL)) &&
                                    (order->vmm_socket == NULL || (verb == VERB_SAVE && order->disks.own && order->scratch != NULL)) &&
-                                   (verb != VERB_LIVE || order->path != NULL) &&
+                                   (verb != VERB_LIVE || order->path != NULL) && (verb == VERB_SAVE || !order->disks.volumes) &&
                                    (verb != VERB_FILES || (order->path != NULL && order->scratch != NULL));
 }
 
@@ -349,6 +352,7 @@ int main(int argc, char **argv)
     }
     backpressure_listen();
     int rv = verb == VERB_TRY || verb == VERB_FILES || verb == VERB_LIVE ? sandbox_own_processes(&err)
+             : order.disks.volumes                  ? pool_source_open(&order.source, &order.disks, &err)
                                                     : disks_open(&order.disks, verb == VERB_SAVE ? O_RDONLY : O_RDWR, order.vmm_socket, &err);
     rv = rv != 0 || order.vmm_socket == NULL ? rv : save_begin(&save, &err); /* first: its guest may be frozen */
     rv = rv != 0 ? rv : repository_open(&order.repository, &err);
@@ -361,6 +365,7 @@ int main(int argc, char **argv)
     rv = rv != 0 ? rv : work(verb, &order, &save, &err);
     copy_before_write_close(save.keeper);
     disks_done(&order.disks);
+    pool_source_close(&order.source);
     if (rv != 0) {
         (void)fprintf(stderr, "%s\n", err.text);
     }

@@ -164,6 +164,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/placement/replicas/placement_replicas.c consensus/placement/replicas/placement_replicas.h \
 	consensus/placement/placement_rules.c \
 	consensus/placement/preflight.c consensus/placement/preflight.h \
+	consensus/placement/restore_pool.c consensus/placement/restore_pool.h \
 	consensus/placement/restore_order.c consensus/placement/restore_order.h \
 	consensus/placement/restore_plan.c consensus/placement/restore_plan.h \
 	consensus/raft/raft_connect.c \
@@ -234,6 +235,8 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/pool/pool.c consensus/state/pool/pool.h \
 	consensus/state/pool/pool_check.c consensus/state/pool/pool_check.h \
 	consensus/state/pool/pool_condition.c consensus/state/pool/pool_condition.h \
+	consensus/state/pool/pool_snapshot.c consensus/state/pool/pool_snapshot.h \
+	consensus/state/pool/pool_usage.c consensus/state/pool/pool_usage.h \
 	consensus/state/pool/shared.c consensus/state/pool/shared.h \
 	consensus/state/pool/pool_move.c consensus/state/pool/pool_move.h \
 	consensus/state/standby/standby.c consensus/state/standby/standby.h \

@@ -51,6 +51,16 @@ groups:
         for: 5m
         annotations:
           summary: "The storage of host {{ $labels.host }} is {{ $value | humanizePercentage }} full"
+      - alert: DroverPoolFull
+        expr: max without (instance) (drover_pool_used_bytes) / max without (instance) (drover_pool_size_bytes) > 0.85
+        for: 5m
+        annotations:
+          summary: "Pool {{ $labels.pool }} is {{ $value | humanizePercentage }} full"
+      - alert: DroverPoolUnreachable
+        expr: max without (instance) (drover_pool_reachable) == 0
+        for: 1m
+        annotations:
+          summary: "Host {{ $labels.host }} does not reach pool {{ $labels.pool }}"
       - alert: DroverStorageFullSoon
         expr: >
           predict_linear((max without (instance) (drover_storage_used_bytes))[6h:5m], 4 * 86400) > max without (instance) (drover_storage_size_bytes)

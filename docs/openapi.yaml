@@ -1876,6 +1876,7 @@ paths:
         - {name: bytes, in: query, schema: {type: integer, format: int64}}
         - {name: copies, in: query, schema: {type: integer, minimum: 0, maximum: 2}}
         - {name: hosts, in: query, description: "Comma-separated hosts that must hold a replica, such as n1,n2", schema: {type: string}}
+        - {name: pool, in: query, description: "The pool; by default, the default pool", schema: {type: string}}
       responses:
         "200":
           description: The disk fits
@@ -3031,7 +3032,7 @@ paths:
                     required: [place, size_bytes]
                     properties:
                       place: {type: integer, minimum: 1, description: Position of the disk in the source VM}
-                      options: {type: object, description: "Any of bus, serial, vendor, product, wwn, place, sector, boot, queues and no_backup, as in `POST /vms`. Without a bus, the cutover chooses one. `position` (from 1) orders the disks of the VM differently from this list"}
+                      options: {type: object, description: "Any of bus, serial, vendor, product, wwn, place, sector, boot, queues, no_backup and pool, as in `POST /vms`. Without a bus, the cutover chooses one. `position` (from 1) orders the disks of the VM differently from this list"}
                       size_bytes: {type: integer, format: int64}
       responses:
         "201": {$ref: "#/components/responses/Import"}
@@ -3507,6 +3508,7 @@ paths:
               properties:
                 name: {$ref: "#/components/schemas/Name"}
                 skip_excluded: {type: boolean, description: Omit excluded disks instead of creating them empty}
+                pool: {type: string, description: "The pool for all disks; by default, each returns to its own"}
                 start: {type: boolean, default: false, description: Start the VM once its disks are restored. A running VM is shut down first}
                 restart: {type: boolean, default: true, description: "If false, a running VM is refused even with `start`"}
       responses:
@@ -4913,7 +4915,8 @@ components:
               kind:
                 type: string
                 enum: [affinity_broken, backup_late, backup_limit, backup_state_failed, bridge_missing, certificate_expiring, certificate_renewal_failed, clock_wrong, cpu_blocks_migration, cpu_unsupported, guest_driver_faulty, guest_hung, hardware_failing,
-                       host_overloaded, host_stalled, import_stalled, migration_failing, mtu_mismatch, network_unreachable, uplink_down, encryption_failed, notify_failed, offsite_late, ransomware_suspected, replicas_differ,
+                       host_overloaded, host_stalled, import_stalled, migration_failing, mtu_mismatch, network_unreachable,
+                       pool_full, pool_nearly_full, pool_unavailable, pool_unreachable, uplink_down, encryption_failed, notify_failed, offsite_late, ransomware_suspected, replicas_differ,
                        site_awaited, split_brain, standby_late, standby_not_running, standby_start_failed, standby_test_failed, storage_failed,
                        storage_filling, storage_full, storage_locked, token_expiring, update_checks_failing, update_held, update_stopped, ups_battery_worn, ups_fault, ups_unreachable]
               node: {type: string, nullable: true, description: The affected host}

@@ -15,6 +15,8 @@
 /* The disk that was asked for last: sums ask for it again and again. */
 struct opened {
     uint32_t place; /* 0: none */
+    struct storage_name pool_word;
+    struct storage_pool pool;
     struct volume now, base;
     struct byte_ranges ranges;
     struct disk_sender_disk disk;
@@ -33,10 +35,20 @@ static const Drover__BackupDisk *disk_of(const Drover__StandbyVersion *version, 
     return version != NULL && place >= 1 && place <= version->n_disks ? version->disks[place - 1] : NULL;
 }
 
+static const char *pool_word_of(const Drover__StandbyJob *job, const Drover__StandbyVersion *version, uint32_t place)
+{
+    for (size_t i = 0; i < job->n_pools; i++) {
+        if (strcmp(job->pools[i]->volume, name_format("%s-%u", version->uid, place).text) == 0) {
+            return job->pools[i]->pool;
+        }
+    }
+    return "";
+}
+
 static int open_disk(const Drover__StandbyJob *job, const Drover__StandbyRead *read, struct opened *opened,
                      struct error *err)
 {
-    const struct storage_pool *pool = pool_default();
+    const struct storage_pool *pool = &opened->pool;
     const Drover__StandbyVersion *base = NULL;
     for (size_t i = 0; i < job->n_others; i++) {
         base = strcmp(job->others[i]->id, read->base_id) == 0 ? job->others[i] : base;
@@ -46,6 +58,11 @@ static int open_disk(const Drover__StandbyJob *job, const Drover__StandbyRead *r
         return error_set(err, DROVER_EBADINPUT, "the recovery point has no such disk");
     }
     close_disk(opened);
+    opened->pool_word = name_format("%s", pool_word_of(job, job->version, disk->place));
+    opened->pool = pool_open(opened->pool_word.text);
+    if (then != NULL && strcmp(pool_word_of(job, base, then->place), opened->pool_word.text) != 0) {
+        return error_set(err, DROVER_ESTALEEPOCH, "the previous recovery point is in another pool");
+    }
     if (read->base_id[0] != '\0' && (then == NULL || volume_open(pool, name_of_snapshot(base->uid, then->place).text,
                                                                  O_RDONLY, &opened->base, err) != 0)) {
         return error_set(err, DROVER_ESTALEEPOCH, "the sending host does not have the previous recovery point");
@@ -54,6 +71,9 @@ static int open_disk(const Drover__StandbyJob *job, const Drover__StandbyRead *r
     rv = rv != 0 ? rv
                  : volume_compare(&opened->now, then != NULL ? &opened->base : NULL,
                                   then != NULL ? then->size_bytes : 0, &opened->ranges, err);
+    if (rv != 0 && then != NULL && opened->now.fd >= 0 && opened->pool.ops != pool_default()->ops) {
+        rv = DROVER_ESTALEEPOCH; /* a shared pool cannot compare across a rollback, so checksums do */
+    }
     opened->disk =
         (struct disk_sender_disk){.now = {opened->now.fd, DISK_VOLUME_HEAD, disk->size_bytes},
                                   .base = {opened->base.fd, DISK_VOLUME_HEAD, then != NULL ? then->size_bytes : 0},

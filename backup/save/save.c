@@ -63,22 +63,26 @@ static void mark_holes(const struct storage_pool *pool, const struct snapshot_pa
 /* Finds each disk's holes and, `after` an earlier backup, its changes. If the pool cannot tell, the disk is read in full. */
 static void ask_pool(struct save_order *order, bool after)
 {
-    const struct storage_pool *pool = pool_default();
     struct disks *disks = order->disks;
     struct error why = {0};
-    CLEANUP(cleanup_fd) int lock = disks->own ? -1 : pool_lock_ranges(pool);
-    if (disks->own) {
-        (void)error_set(&why, DROVER_ENOTFOUND, "not in a storage pool");
-    } else if (lock < 0) {
-        (void)error_set(&why, lock, "cannot lock the storage pool: %s", err_text(lock));
-    }
+    CLEANUP(cleanup_fd) int lock = -1;
     for (size_t i = 0; i < disks->count; i++) {
-        if (after && (lock < 0 || mark_changes(pool, &disks->list[i].pair, &disks->chunks[i], &why) != 0)) {
+        const struct storage_pool pool = pool_open(disks->list[i].pool);
+        if (!disks->own && (i == 0 || strcmp(disks->list[i].pool, disks->list[i - 1].pool) != 0)) {
+            cleanup_fd(&lock);
+            lock = pool_lock_ranges(&pool);
+        }
+        if (disks->own) {
+            (void)error_set(&why, DROVER_ENOTFOUND, "not in a storage pool");
+        } else if (lock < 0) {
+            (void)error_set(&why, lock, "cannot lock the storage pool: %s", err_text(lock));
+        }
+        if (after && (lock < 0 || mark_changes(&pool, &disks->list[i].pair, &disks->chunks[i], &why) != 0)) {
             chunks_forget(&disks->chunks[i]);
             (void)printf("reading %s in full: %s\n", disks->list[i].device, why.text);
         }
         if (lock >= 0) {
-            mark_holes(pool, &disks->list[i].pair, &disks->chunks[i]);
+            mark_holes(&pool, &disks->list[i].pair, &disks->chunks[i]);
         }
     }
 }

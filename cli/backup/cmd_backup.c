@@ -35,7 +35,7 @@
 #define FIRST_S  10u
 #define STILL_S  600u /* without any change: it is not waited for any more */
 
-enum { OPTION_KEY = 1, OPTION_AT, OPTION_AS, OPTION_NO_START, OPTION_NO_WAIT, OPTION_TRY, OPTION_SKIP_EXCLUDED, OPTION_START, OPTION_ALL, OPTION_YES };
+enum { OPTION_KEY = 1, OPTION_AT, OPTION_AS, OPTION_NO_START, OPTION_NO_WAIT, OPTION_TRY, OPTION_SKIP_EXCLUDED, OPTION_START, OPTION_ALL, OPTION_YES, OPTION_POOL };
 
 static bool is(const json_t *object, const char *field, const char *text)
 {
@@ -559,7 +559,7 @@ const struct cli_noun *cli_backup_noun(void)
 
 const char cli_vm_restore_help[] =
     "usage: drover vm restore VM [--at TIME] [--as NAME [--start] | --try] [--no-start] [--no-wait]\n"
-    "                            [--skip-excluded]\n"
+    "                            [--skip-excluded] [--pool POOL]\n"
     "       drover vm restore --all [--at TIME] [--yes] [--no-wait]\n"
     "\n"
     "Restores a VM from its latest backup onto new disks. A deleted VM is recreated. An existing VM must\n"
@@ -574,6 +574,7 @@ const char cli_vm_restore_help[] =
     "              deleted. The original VM is not affected.\n"
     "  --no-start  Restore the VM without starting it.\n"
     "  --no-wait   Do not wait for the restore.\n"
+    "  --pool POOL Restore all disks into this pool (default: each into its own).\n"
     "  --skip-excluded\n"
     "              Omit the disks that the backup excludes, instead of creating them empty. A restore in\n"
     "              place leaves such disks attached in either case.\n"
@@ -586,7 +587,7 @@ const char cli_vm_restore_help[] =
 
 struct restore_options {
     char *vm, *as;
-    const char *at;
+    const char *at, *pool;
     bool start, wait, only_try, start_beside, all, yes, skip_excluded;
 };
 
@@ -599,6 +600,7 @@ static int parse_restore(int argc, char **argv, struct restore_options *options)
                                           {"no-wait", no_argument, NULL, OPTION_NO_WAIT},
                                           {"try", no_argument, NULL, OPTION_TRY},
                                           {"skip-excluded", no_argument, NULL, OPTION_SKIP_EXCLUDED},
+                                          {"pool", required_argument, NULL, OPTION_POOL},
                                           {"all", no_argument, NULL, OPTION_ALL},
                                           {"yes", no_argument, NULL, OPTION_YES},
                                           {NULL, 0, NULL, 0}};
@@ -609,6 +611,7 @@ static int parse_restore(int argc, char **argv, struct restore_options *options)
         }
         options->at = option == OPTION_AT ? optarg : options->at;
         options->as = option == OPTION_AS ? optarg : options->as;
+        options->pool = option == OPTION_POOL ? optarg : options->pool;
         options->start &= option != OPTION_NO_START;
         options->wait &= option != OPTION_NO_WAIT;
         options->only_try |= option == OPTION_TRY;
@@ -621,7 +624,8 @@ static int parse_restore(int argc, char **argv, struct restore_options *options)
         return cli_usage("vm restore", "unexpected argument %s; quote a time that contains a space", argv[optind + 1]);
     }
     if (options->all) {
-        bool single = options->as != NULL || options->only_try || options->start_beside || !options->start || options->skip_excluded;
+        bool single = options->as != NULL || options->only_try || options->start_beside || !options->start || options->skip_excluded ||
+                      options->pool != NULL;
         return argc == optind && !single ? CLI_OK : cli_usage("vm restore",
             "--all can be combined only with --at, --yes and --no-wait");
     }
@@ -632,6 +636,9 @@ static int parse_restore(int argc, char **argv, struct restore_options *options)
     options->vm = argv[optind];
     if (options->only_try && options->as != NULL) {
         return cli_usage("vm restore", "--try creates no VM, so --as %s does not apply", options->as);
+    }
+    if (options->pool != NULL && (options->only_try || !id_name_valid(options->pool))) {
+        return cli_usage("vm restore", "--pool takes a name from 'drover pool list', and does not apply to --try");
     }
     options->as = options->as != NULL ? options->as : options->vm;
     return id_name_typed(options->as)
@@ -816,7 +823,8 @@ static int begin_restore(struct cli *cli, const struct restore_options *options,
     long code = 0;
     (void)snprintf(path, sizeof(path), "/backups/%" PRIu64 "/restore", cli_number(backup, "id"));
     json_t *skip = options->skip_excluded ? json_true() : NULL;
-    json_t *body = json_pack("{s:s, s:o*, s:b, s:b}", "name", options->as, "skip_excluded", skip, "start", 1, "restart", 0);
+    json_t *body = json_pack("{s:s, s:s*, s:o*, s:b, s:b}", "name", options->as, "pool", options->pool,
+                             "skip_excluded", skip, "start", 1, "restart", 0);
     *ret_starts = options->start && client_call(cli->client, "POST", path, body, ret_vm, &code, &err) == 0;
     json_decref(body);
     if (*ret_starts) {
@@ -829,7 +837,8 @@ static int begin_restore(struct cli *cli, const struct restore_options *options,
     if (options->start && code != 400 && code != 409) {
         return cli_fail("%s", err.text);
     }
-    return cli_call(cli, "POST", json_pack("{s:s, s:o*}", "name", options->as, "skip_excluded", skip), ret_vm, "%s", path);
+    return cli_call(cli, "POST", json_pack("{s:s, s:s*, s:o*}", "name", options->as, "pool", options->pool, "skip_excluded", skip),
+                    ret_vm, "%s", path);
 }
 
 int cli_vm_restore(struct cli *cli, int argc, char **argv)

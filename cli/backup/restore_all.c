@@ -154,8 +154,10 @@ static bool print_room(const json_t *plan)
     size_t index;
     bool enough = true;
     if (json_array_size(json_object_get(plan, "nodes")) == 0) {
-        (void)printf("No host has storage for disks yet; see `drover storage list`.\n");
-        return true; /* each VM lacks room then */
+        if (!holds(plan, "fits")) {
+            (void)printf("No host has storage for disks yet; see `drover storage list`.\n");
+        }
+        return true; /* each VM lacks room then, or goes to another pool */
     }
     json_array_foreach(json_object_get(plan, "nodes"), index, node)
     {

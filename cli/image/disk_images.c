@@ -7,6 +7,7 @@
 
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/id.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
 #include "cli/formats/disk_chain.h"
@@ -199,16 +200,22 @@ static int send_source(struct sending *sending)
 }
 
 /* Hosts of older releases don't know. */
-int disk_images_check_room(struct cli *cli, uint64_t disk_bytes, uint64_t copies, const char *hosts)
+int disk_images_check_room(struct cli *cli, uint64_t disk_bytes, const json_t *disk)
 {
+    const char *hosts = json_string_value(json_object_get(disk, "hosts")),
+               *pool = json_string_value(json_object_get(disk, "pool"));
+    if (pool != NULL && !id_name_valid(pool)) {
+        return cli_fail("'%s' is not the name of a pool: see 'drover pool list'", pool);
+    }
     char path[1024];
     struct error err = {0};
     json_t *answer = NULL;
-    int size = snprintf(path, sizeof(path), "/storage/room?bytes=%" PRIu64 "&copies=%" PRIu64 "&hosts=%s", disk_bytes,
-                        copies, hosts);
+    int size = snprintf(path, sizeof(path), "/storage/room?bytes=%" PRIu64 "&copies=%" PRIu64 "&hosts=%s%s%s",
+                        disk_bytes, cli_number(disk, "copies"), hosts != NULL ? hosts : "",
+                        pool != NULL ? "&pool=" : "", pool != NULL ? pool : "");
     int rv = size < (int)sizeof(path) ? client_call(cli->client, "GET", path, NULL, &answer, NULL, &err) : 0;
     json_decref(answer);
-    return rv == 0 || rv == DROVER_ENOTFOUND ? CLI_OK : cli_fail("%s", err.text);
+    return rv == 0 || (rv == DROVER_ENOTFOUND && pool == NULL) ? CLI_OK : cli_fail("%s", err.text);
 }
 
 int disk_images_send(struct disk_images *images)

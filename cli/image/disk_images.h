@@ -47,7 +47,7 @@ struct disk_images {
 
 /* An exit status, with the reason on stderr. */
 int disk_images_send(struct disk_images *images);
-/* Whether hosts can keep a new disk of that size: asked before anything is sent. `hosts`: "n1,n2"; "": any. An exit status. */
-int disk_images_check_room(struct cli *cli, uint64_t disk_bytes, uint64_t copies, const char *hosts);
+/* Whether a new disk with the "copies", "hosts" and "pool" of `disk` fits: asked before anything is sent. An exit status. */
+int disk_images_check_room(struct cli *cli, uint64_t disk_bytes, const json_t *disk);
 
 #endif

@@ -174,8 +174,7 @@ static int begin_image(void *owner, const struct disk_image *image)
         return CLI_OK;
     }
     uint64_t given = cli_bytes_field(wanted->object, "size");
-    return disk_images_check_room(wanted->cli, given > image->disk_bytes ? given : image->disk_bytes,
-                                  cli_number(wanted->object, "copies"), "");
+    return disk_images_check_room(wanted->cli, given > image->disk_bytes ? given : image->disk_bytes, wanted->object);
 }
 
 static int end_image(void *owner, const struct disk_image *image, struct image_stream *stream)

@@ -13,7 +13,7 @@
 #include "cli/import/container_import.h"
 #include "cli/import/import_source.h"
 
-enum { OPTION_LOGIN = 1, OPTION_NAME, OPTION_AT, OPTION_LIMIT, OPTION_ALL };
+enum { OPTION_LOGIN = 1, OPTION_NAME, OPTION_AT, OPTION_LIMIT, OPTION_ALL, OPTION_POOL };
 
 #define SOURCE_HELP                                                                                                    \
     "SOURCE is esxi://HOST, vcenter://HOST, proxmox://HOST, or a local directory with exported VMs.\n"                 \
@@ -22,17 +22,20 @@ enum { OPTION_LOGIN = 1, OPTION_NAME, OPTION_AT, OPTION_LIMIT, OPTION_ALL };
     "                stdin (default: prompt).\n"
 
 struct words {
-    const char *login, *name, *at, *limit;
+    const char *login, *name, *at, *limit, *pool;
     bool all;
 };
 
 /* The options that `allowed` has, by their letters. */
 static int read_words(const char *verb, int argc, char **argv, const char *allowed, struct words *ret_words)
 {
-    static const struct option known[] = {
-        {"login", required_argument, NULL, OPTION_LOGIN}, {"name", required_argument, NULL, OPTION_NAME},
-        {"at", required_argument, NULL, OPTION_AT},       {"limit", required_argument, NULL, OPTION_LIMIT},
-        {"all", no_argument, NULL, OPTION_ALL},           {NULL, 0, NULL, 0}};
+    static const struct option known[] = {{"login", required_argument, NULL, OPTION_LOGIN},
+                                          {"name", required_argument, NULL, OPTION_NAME},
+                                          {"at", required_argument, NULL, OPTION_AT},
+                                          {"limit", required_argument, NULL, OPTION_LIMIT},
+                                          {"all", no_argument, NULL, OPTION_ALL},
+                                          {"pool", required_argument, NULL, OPTION_POOL},
+                                          {NULL, 0, NULL, 0}};
     int option, place = 0;
     while ((option = options_next(argc, argv, ":", known, &place)) != -1) {
         if (option == '?' || option == ':') {
@@ -45,6 +48,7 @@ static int read_words(const char *verb, int argc, char **argv, const char *allow
         ret_words->name = option == OPTION_NAME ? optarg : ret_words->name;
         ret_words->at = option == OPTION_AT ? optarg : ret_words->at;
         ret_words->limit = option == OPTION_LIMIT ? optarg : ret_words->limit;
+        ret_words->pool = option == OPTION_POOL ? optarg : ret_words->pool;
         ret_words->all |= option == OPTION_ALL;
     }
     return CLI_OK;
@@ -118,6 +122,9 @@ static int start_container(struct cli *cli, const json_t *machine, const json_t 
 static int start_one(struct cli *cli, const json_t *listed, const json_t *machine, const json_t *login,
                      const struct words *words, uint64_t at_unix_ms)
 {
+    if (import_source_set_pool(machine, words->pool) != CLI_OK) {
+        return CLI_FAIL;
+    }
     if (container_import_is_listed(machine)) {
         return start_container(cli, machine, login, words);
     }
@@ -146,7 +153,7 @@ static int run_start(struct cli *cli, int argc, char **argv)
     struct words words = {0};
     uint64_t at_unix_ms = 0, limit = 0;
     json_t *login = json_object(), *listed = NULL;
-    int status = read_words("import start", argc, argv, "login name at limit", &words);
+    int status = read_words("import start", argc, argv, "login name at limit pool", &words);
     if (status == CLI_OK && argc - optind < 2) {
         status = cli_usage("import start", "specify a source and its VMs, such as esxi://HOST web db1");
     } else if (status == CLI_OK && words.name != NULL && argc - optind != 2) {
@@ -336,10 +343,12 @@ static const struct cli_command commands[] = {
      "\n" SOURCE_HELP "  --limit SIZE  Estimate copy times at this many bytes per second, such as 50M.\n"},
     {"start", run_start, "Start copying VMs while they run at the source",
      "usage: drover import start SOURCE VM... [--name NEW] [--at TIME] [--limit SIZE] [--login FILE]\n"
+     "                           [--pool POOL]\n"
      "\n"
      "The VMs keep running at the source. Their copies are synced every night until you run\n"
      "`drover import cutover`. A container is imported at once from its vzdump archive, and stays stopped.\n"
      "\n" SOURCE_HELP "  --name NEW    Give the imported VM this name.\n"
+     "  --pool POOL   Create the disks in this pool, instead of the default pool.\n"
      "  --at TIME     Start copying at this time, such as 22:00 or 'saturday 20:00'.\n"
      "  --limit SIZE  Limit each copy to this many bytes per second, such as 50M.\n"
      "\n"

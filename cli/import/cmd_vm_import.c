@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/id.h"
 #include "cli/core/cli.h"
 #include "cli/image/image_described.h"
 #include "cli/import/container_import.h"
@@ -15,7 +16,7 @@
 #include "cli/vm/vm_wait.h"
 
 const char cli_vm_import_help[] =
-    "usage: drover vm import NAME FILE|URL|- [OPTION]...\n"
+    "usage: drover vm import NAME FILE|URL|- [--pool POOL] [OPTION]...\n"
     "\n"
     "Creates a VM from an OVA, or from an OVF with its disks in the same directory. The VM keeps its\n"
     "memory, vCPUs, firmware, NICs and MAC addresses; its disks are named NAME, NAME-2 and so on. Shut\n"
@@ -23,7 +24,7 @@ const char cli_vm_import_help[] =
     "\n"
     "A single disk image (VMDK, VHDX, qcow2 and others) yields a VM with " VM_IMPORTED_MEMORY
     " of memory. The options of\n"
-    "`drover vm create` override the file's settings.\n"
+    "`drover vm create` override the file's settings. --pool selects the pool of the imported disks.\n"
     "\n"
     "A vzdump archive of a Proxmox VE container (vzdump-lxc-*.tar*) on this host yields a container.\n"
     "--disk SIZE then sets the size of its root disk, and --disk SIZE,mount=PATH that of a mount point.\n"
@@ -61,7 +62,7 @@ static int import_vm(struct cli *cli, struct vm_options *options, json_t **ret_v
     struct disk_import disks = {.cli = cli,
                                 .name = options->name,
                                 .source = options->source,
-                                .options = json_object(),
+                                .options = json_pack("{s:s*}", "pool", options->pool),
                                 .for_vm = true,
                                 .nics = json_object_get(options->body, "nics")};
     int status = disk_import_check_vm_name(cli, options->name);
@@ -99,6 +100,7 @@ static int import_container(struct cli *cli, struct vm_options *options, json_t 
         return cli_fail("cannot import %s: the host found no container in it; check the file with 'drover import list'",
                         options->source);
     }
+    status = status != CLI_OK ? status : import_source_set_pool(machine, options->pool);
     return status != CLI_OK ? status : container_import_run(cli, machine, options->source, options->body, ret_vm);
 }
 
@@ -127,6 +129,9 @@ int cli_vm_import(struct cli *cli, int argc, char **argv)
     if (status == CLI_OK && (options.name == NULL || options.source == NULL)) {
         status = cli_usage("vm import", "specify a name for the VM, and a file, a URL or -: drover vm import web "
                                         "old.ova");
+    }
+    if (status == CLI_OK && options.pool != NULL && !id_name_valid(options.pool)) {
+        status = cli_usage("vm import", "--pool takes a name from 'drover pool list'");
     }
     if (status == CLI_OK && (json_object_set_new(options.body, "name", json_string(options.name)) != 0 ||
                              json_object_set_new(options.body, "start", json_boolean(options.start)) != 0)) {

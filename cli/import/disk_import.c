@@ -149,12 +149,8 @@ static int begin_image(void *owner, const struct disk_image *image)
     }
     uint64_t given = cli_bytes_field(import->options, "size");
     int status = image->place > 0 ? check_name(import, image->place) : CLI_OK;
-    const char *hosts = json_string_value(json_object_get(import->options, "hosts"));
     uint64_t bytes = given > image->disk_bytes ? given : image->disk_bytes;
-    return status != CLI_OK || bytes == 0
-               ? status
-               : disk_images_check_room(import->cli, bytes, cli_number(import->options, "copies"),
-                                        hosts != NULL ? hosts : "");
+    return status != CLI_OK || bytes == 0 ? status : disk_images_check_room(import->cli, bytes, import->options);
 }
 
 /* Whether this host's system disk has room for the image's file. */

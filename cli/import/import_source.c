@@ -299,6 +299,24 @@ int import_source_check(const json_t *machine)
                : cli_fail("%s: %s %s", cli_text(machine, "name"), cli_text(problem, "text"), cli_text(problem, "do"));
 }
 
+int import_source_set_pool(const json_t *machine, const char *pool)
+{
+    json_t *listed = json_object_get(machine, "disks"),
+           *own = json_object_get(json_object_get(machine, "spec"), "disks");
+    int failed = 0;
+    for (size_t i = 0; pool != NULL && i < json_array_size(listed); i++) {
+        json_t *disk = json_array_get(listed, i);
+        if (!json_is_object(json_object_get(disk, "options"))) {
+            failed |= json_object_set_new(disk, "options", json_object());
+        }
+        failed |= json_object_set_new(json_object_get(disk, "options"), "pool", json_string(pool));
+    }
+    for (size_t i = 0; pool != NULL && i < json_array_size(own); i++) {
+        failed |= json_object_set_new(json_array_get(own, i), "pool", json_string(pool));
+    }
+    return failed == 0 ? CLI_OK : cli_fail("--pool takes a name from 'drover pool list'");
+}
+
 json_t *import_source_order(const json_t *listed, const json_t *machine, const json_t *login, const char *name)
 {
     const json_t *disk;

@@ -22,5 +22,7 @@ int import_source_check(const json_t *machine);
 const json_t *import_source_find(const json_t *listed, const char *name);
 /* The order for a VM; `login` is what import_source_login() has made. NULL with the reason on stderr. `name`: here; NULL: as there. */
 json_t *import_source_order(const json_t *listed, const json_t *machine, const json_t *login, const char *name);
+/* Directs all disks of a listed VM or container to that pool; NULL: the default pool. */
+int import_source_set_pool(const json_t *machine, const char *pool);
 
 #endif

@@ -20,7 +20,7 @@
 #define TIMEOUT_S       10u
 #define TIMEOUT_MAX_S   90u /* of one request */
 #define CRITICAL_RANGE  "95"
-#define CRITICAL_ALERTS "ransomware_suspected,split_brain,storage_failed,storage_locked"
+#define CRITICAL_ALERTS "pool_full,pool_unavailable,ransomware_suspected,split_brain,storage_failed,storage_locked"
 
 const char cmd_check_help[] =
     "usage: drover check [--node HOST | --vm VM] [-w RANGE] [-c RANGE] [--ignore KIND,...] [-t SECONDS]\n"

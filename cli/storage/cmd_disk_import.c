@@ -23,14 +23,14 @@
 #define POLL_MS      300u
 #define PIECES_BYTES (4u * 1024u * 1024u)
 
-enum { OPTION_SIZE = 1, OPTION_COPIES, OPTION_ON, OPTION_FORMAT };
+enum { OPTION_SIZE = 1, OPTION_COPIES, OPTION_ON, OPTION_POOL, OPTION_FORMAT };
 
 const char cli_disk_import_help[] =
-    "usage: drover disk import NAME FILE|URL|- [--size SIZE] [--copies 1|2] [--on HOST]...\n"
+    "usage: drover disk import NAME FILE|URL|- [--size SIZE] [--copies 1|2] [--on HOST]... [--pool POOL]\n"
     "\n"
     "Creates a disk from a qcow2, VMDK, VHD, VHDX, VDI or raw image, which may be compressed or inside a\n"
     "tar or zip archive; \"-\" reads stdin. If an OVA contains several disks, they are named NAME, NAME-2\n"
-    "and so on. --copies and --on work as in `drover disk create`.\n"
+    "and so on. --copies, --on and --pool work as in `drover disk create`.\n"
     "\n"
     "  --size SIZE  Make the disk larger than the image.\n"
     "\n"
@@ -52,6 +52,7 @@ static int read_options(int argc, char **argv, json_t *options)
     static const struct option known[] = {{"size", required_argument, NULL, OPTION_SIZE},
                                           {"copies", required_argument, NULL, OPTION_COPIES},
                                           {"on", required_argument, NULL, OPTION_ON},
+{"pool", required_argument, NULL, OPTION_POOL},
                                           {NULL, 0, NULL, 0}};
     int option;
     while ((option = options_next_of(argc, argv, ":", known, NULL, "on")) != -1) {
@@ -65,8 +66,8 @@ static int read_options(int argc, char **argv, json_t *options)
         }
         if (option == OPTION_COPIES) {
             (void)json_object_set_new(options, "copies", json_integer((json_int_t)copies));
-        } else if (option == OPTION_SIZE) {
-            (void)json_object_set_new(options, "size", json_string(optarg));
+        } else if (option == OPTION_SIZE || option == OPTION_POOL) {
+            (void)json_object_set_new(options, option == OPTION_SIZE ? "size" : "pool", json_string(optarg));
         } else {
             (void)json_object_set_new(options, "hosts",
                                       before == NULL ? json_string(optarg) : json_sprintf("%s,%s", before, optarg));

@@ -44,6 +44,7 @@ enum kind {
     KIND_LIST, /* each option adds one item */
     KIND_CONTAINER,
     /* Of the command, not of the VM. */
+    KIND_POOL,
     KIND_WINDOWS,
     KIND_NO_START,
     KIND_NO_WAIT,
@@ -93,6 +94,7 @@ static const struct row others[] = {
     {"add-usb", "usb", KIND_ADD_TAG, SET_ONLY, 0, false},
     {"no-usb", "usb", KIND_NO_TAG, SET_ONLY, 0, false},
     {"container", "container", KIND_CONTAINER, CREATE_ONLY, 0, false},
+    {"pool", NULL, KIND_POOL, CREATE_ONLY, 0, false},
     {"windows", NULL, KIND_WINDOWS, CREATE_ONLY, 0, false},
     {"no-start", NULL, KIND_NO_START, CREATE_ONLY, 0, false},
     {"no-wait", NULL, KIND_NO_WAIT, ANYWHERE, 0, false},
@@ -491,6 +493,9 @@ static int take(struct vm_options *options, const struct row *row, const char *v
         return add_key(options, row, value);
     case KIND_TEXT_FILE:
         return set_file(options, row, value);
+    case KIND_POOL:
+        options->pool = value;
+        return options->imports ? CLI_OK : cli_usage(options->verb, "specify the pool with each disk: --disk 40G,pool=%s", value);
     case KIND_WINDOWS:
         options->windows = true;
         return CLI_OK;

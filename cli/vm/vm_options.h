@@ -17,6 +17,7 @@ struct vm_options {
     char *name;        /* of the VM; borrowed from the arguments, as the next */
     bool imports;
     char *source;      /* with `imports`: what it is made of */
+    const char *pool;  /* with `imports`: --pool; NULL: not given */
     const char *revision; /* of the description that `body` was; NULL: not known */
     bool start, wait;  /* not: --no-start, --no-wait */
     bool restart;      /* --restart */

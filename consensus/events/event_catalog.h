@@ -500,6 +500,9 @@
     ROW(1270, POOL_ADDED, "pool.added", "pool '{pool}' ({part}) was added") \
     ROW(1271, POOL_CHANGED, "pool.changed", "the monitors or the key of pool '{pool}' were changed") \
     ROW(1272, POOL_DEFAULT_SET, "pool.changed", "new disks now go to pool '{pool}' by default") \
+    ROW(1345, POOL_NEARLY_FULL, "pool.nearly_full", \
+        "pool '{pool}' is {percent} % full: add space on its server, or delete or move disks") \
+    ROW(1346, POOL_SPACE_FREED, "pool.space_freed", "pool '{pool}' is no longer nearly full") \
     ROW(1273, POOL_REMOVED, "pool.removed", "pool '{pool}' was removed") \
     ROW(1274, HOST_POOL_FULL, "host.storage_full", \
         "pool '{pool}' on host '{host}' is {percent} % full{metadata? (metadata)}: add a device (drover storage add " \

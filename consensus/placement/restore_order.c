@@ -43,30 +43,32 @@ static int check_vm(const struct restore_request *request, const Drover__VmRecor
 
 /* Disks may promise more than a host has. What a restore brings is there at once, and would stand still half-way. */
 static int check_room(const struct cluster_state *state, const struct restore_request *request,
-                      const Drover__VmRecord *vm, struct error *err)
+                      const struct restore_target *target, struct error *err)
 {
     const Drover__BackupRecord *backup = request->backup;
     const Drover__ClusterState *record = cluster_state_view(state);
     uint64_t host_ids[DISK_COPIES_MAX];
     bool known = backup->data_bytes != 0 && request->pool_observed != NULL;
-    unsigned count = known ? restore_plan_hosts(record, backup, vm, host_ids) : 0;
+    unsigned count = known ? restore_plan_hosts(target, host_ids) : 0;
+    uint64_t data_bytes = restore_pool_data(target, POOL_BUILTIN_ID, restore_plan_data(backup));
     for (unsigned i = 0; i < count; i++) {
         char needs[DISK_SIZE_TEXT_SIZE], left[DISK_SIZE_TEXT_SIZE];
         const Drover__PoolStatus *pool = request->pool_observed(request->owner, host_ids[i]);
         uint64_t free_bytes =
             pool != NULL && pool->size_bytes > pool->used_bytes ? pool->size_bytes - pool->used_bytes : 0;
-        if (pool != NULL && pool->size_bytes != 0 && restore_plan_data(backup) > free_bytes) {
+        if (pool != NULL && pool->size_bytes != 0 && data_bytes > free_bytes) {
             const char *host = cluster_state_host(state, host_ids[i])->name;
             return error_refuse(
                 err, DROVER_ENOSPACE, "storage_insufficient",
                 "the backup has %s, but host '%s{host}' has %s of free storage: add a device there (drover "
                 "storage add %s DEVICE)%s, or delete unattached disks (drover disk list)",
-                disk_capacity_size_text(restore_plan_data(backup), needs), host,
-                disk_capacity_size_text(free_bytes, left), host,
+                disk_capacity_size_text(data_bytes, needs), host, disk_capacity_size_text(free_bytes, left), host,
                 record->n_bin > 0 ? ", empty the recycle bin (drover recycle-bin empty)" : "");
         }
     }
-    return 0;
+    return backup->data_bytes != 0
+               ? restore_pool_reserve(target, restore_plan_data(backup), (uint64_t[POOLS_MAX]){0}, err)
+               : 0;
 }
 
 /* ---- the specification ---- */
@@ -159,8 +161,9 @@ static int append(Drover__VmSpec *spec, const Drover__DiskSpec *current)
     return rv;
 }
 
-/* `vm_disk` as in DiskCreate. NULL: there are too many. */
-static Drover__DiskCreate *add_disk(struct restore_order *order, uint32_t vm_disk, uint64_t size_bytes)
+/* `vm_disk` as in DiskCreate, and `saved_disk` as in BackupDisk. NULL: there are too many. */
+static Drover__DiskCreate *add_disk(struct restore_order *order, uint32_t vm_disk, uint32_t saved_disk,
+                                    uint64_t size_bytes)
 {
     if (order->count == RESTORE_ORDER_DISKS) {
         return NULL;
@@ -170,6 +173,9 @@ static Drover__DiskCreate *add_disk(struct restore_order *order, uint32_t vm_dis
     drover__disk_create__init(disk);
     disk->size_bytes = size_bytes;
     disk->vm_disk = vm_disk;
+    if (order->target.record->n_pools > 0) {
+        disk->pool = restore_pool_choose(&order->target, saved_disk)->name;
+    }
     if (vm_disk != 0 && vm_disk <= order->spec->n_disks) {
         detach(order->spec->disks[vm_disk - 1]);
     }
@@ -184,7 +190,7 @@ static int add_saved(const Drover__BackupRecord *backup, const struct backup_exc
         if (saved->vm_disk != 0 && saved->vm_disk <= LIMIT_VM_DISKS && kept->in_place[saved->vm_disk - 1] != NULL) {
             continue;
         }
-        Drover__DiskCreate *disk = add_disk(order, saved->vm_disk, saved->size_bytes);
+        Drover__DiskCreate *disk = add_disk(order, saved->vm_disk, saved->vm_disk, saved->size_bytes);
         if (disk == NULL) {
             return DROVER_EMALFORMED;
         }
@@ -232,7 +238,7 @@ static int add_disks(const Drover__BackupRecord *backup, const Drover__VmRecord 
         } else if (!backup->spec->disks[i]->no_backup) {
             at++;
         } else if (size_bytes != 0) {
-            rv = add_disk(order, (uint32_t)++at, size_bytes) != NULL ? 0 : DROVER_EMALFORMED;
+            rv = add_disk(order, (uint32_t)++at, (uint32_t)i + 1, size_bytes) != NULL ? 0 : DROVER_EMALFORMED;
         } else {
             omit(spec, at, order);
         }
@@ -248,28 +254,14 @@ static int add_disks(const Drover__BackupRecord *backup, const Drover__VmRecord 
     return rv == 0 ? 0 : error_set(err, rv, "%s", err_text(rv));
 }
 
-/* The current disk that the one at `position` replaces: itself, or else the one in its slot. NULL: none. */
-static const Drover__DiskSpec *replaced_disk(const Drover__VmSpec *current, const Drover__VmSpec *spec, size_t position)
-{
-    const Drover__DiskSpec *restored = spec->disks[position], *in_slot = NULL;
-    for (size_t i = 0; i < current->n_disks; i++) {
-        const Drover__DiskSpec *disk = current->disks[i];
-        if (strcmp(disk->path, restored->path) == 0) {
-            return disk;
-        }
-        bool same_slot = restored->place[0] != '\0' ? strcmp(disk->place, restored->place) == 0 : i == position;
-        in_slot = same_slot ? disk : in_slot;
-    }
-    return in_slot;
-}
-
 /* A guest that sends no flushes may depend on its disks' mode. */
 static void keep_cache_modes(const Drover__ClusterState *record, struct restore_order *order)
 {
     for (size_t i = 0; i < order->count; i++) {
         uint32_t number = order->disks[i].vm_disk;
         bool listed = number != 0 && number <= order->spec->n_disks;
-        const Drover__DiskSpec *replaced = listed ? replaced_disk(order->vm->spec, order->spec, number - 1) : NULL;
+        const Drover__DiskSpec *replaced =
+            listed ? restore_pool_replaced(order->vm->spec, order->spec, number - 1) : NULL;
         const Drover__DiskRecord *disk = replaced != NULL ? disk_find(record, replaced->disk_id) : NULL;
         order->disks[i].cache = disk != NULL ? write_cache_mode_of(disk) : WRITE_CACHE_MODE(AUTO);
     }
@@ -315,13 +307,16 @@ int restore_order_make(const struct cluster_state *state, const struct restore_r
     const Drover__ClusterState *record = cluster_state_view(state);
     const Drover__BackupRecord *backup = request->backup;
     const Drover__VmRecord *vm = cluster_state_vm_by_name(state, request->name);
-    *ret_order = (struct restore_order){.vm = vm};
+    *ret_order = (struct restore_order){.vm = vm, .target = {record, backup, vm, NULL}};
     if (backup->state != DROVER__BACKUP_STATE__BACKUP_STATE_DONE || backup->n_disks > RESTORE_ORDER_DISKS) {
         return error_refuse(err, DROVER_EWRONGSTATE, "backup_not_done",
                             "this backup is not complete: choose another ('drover backup status')");
     }
     int rv = vm != NULL ? check_vm(request, vm, err) : 0;
-    rv = rv != 0 ? rv : check_room(state, request, vm, err);
+    if (rv == 0 && request->pool != NULL && request->pool[0] != '\0') {
+        rv = pool_resolve(record, request->pool, &ret_order->target.pool, err);
+    }
+    rv = rv != 0 ? rv : check_room(state, request, &ret_order->target, err);
     if (rv != 0) {
         return rv;
     }

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "base/limits.h"
+#include "consensus/placement/restore_pool.h"
 #include "proto/peer.pb-c.h"
 
 struct cluster_state;
@@ -18,6 +19,7 @@ struct error;
 struct restore_request {
     const Drover__BackupRecord *backup;
     const char *name; /* of the restored VM */
+    const char *pool; /* for all its disks; NULL or "": see restore_pool_choose() */
     bool start;
     bool restart; /* with `start`: a running VM is shut down first, instead of refused */
     bool skip_excluded;
@@ -33,6 +35,7 @@ struct restore_order {
     Drover__DiskCreate disks[RESTORE_ORDER_DISKS], *list[RESTORE_ORDER_DISKS];
     size_t count;
     /* private */
+    struct restore_target target;
     Drover__DiskBackup from[RESTORE_ORDER_DISKS];
     Drover__VmCreate create;
     Drover__VmUpdate update;

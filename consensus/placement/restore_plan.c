@@ -7,8 +7,8 @@
 
 #include "base/clock.h"
 #include "consensus/placement/disk_capacity.h"
+#include "consensus/placement/restore_pool.h"
 #include "consensus/state/backup/backup.h"
-#include "consensus/state/backup/backup_excluded.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
@@ -141,20 +141,6 @@ static int compare(const void *a, const void *b)
 
 /* ---- room -------------------------------------------------------------------------- */
 
-/* Of the disks that a restore creates: excluded ones are created empty, unless `vm` (may be NULL) still has them. */
-static uint64_t disks_bytes(const Drover__BackupRecord *backup, const Drover__VmRecord *vm)
-{
-    struct backup_excluded_kept kept;
-    uint64_t bytes = 0;
-    backup_excluded_match(backup, vm != NULL ? vm->spec : NULL, &kept);
-    for (size_t i = 0; i < backup->n_disks + backup->n_excluded; i++) {
-        const Drover__BackupDisk *disk = i < backup->n_disks ? backup->disks[i] : backup->excluded[i - backup->n_disks];
-        bool stays = disk->vm_disk != 0 && disk->vm_disk <= LIMIT_VM_DISKS && kept.in_place[disk->vm_disk - 1] != NULL;
-        bytes += stays ? 0 : disk->size_bytes;
-    }
-    return bytes;
-}
-
 /* As the cluster will choose them: all disks of a VM together, two copies where that is possible. */
 static unsigned choose_hosts(struct disk_capacity *room, const Drover__BackupRecord *backup, uint64_t size_bytes,
                              uint64_t ret_host_ids[DISK_COPIES_MAX])
@@ -163,30 +149,37 @@ static unsigned choose_hosts(struct disk_capacity *room, const Drover__BackupRec
     return disk_capacity_choose(room, size_bytes, DISK_COPIES_MAX, ret_host_ids);
 }
 
-unsigned restore_plan_hosts(const Drover__ClusterState *record, const Drover__BackupRecord *backup,
-                            const Drover__VmRecord *vm, uint64_t ret_host_ids[DISK_COPIES_MAX])
+unsigned restore_plan_hosts(const struct restore_target *target, uint64_t ret_host_ids[DISK_COPIES_MAX])
 {
     struct disk_capacity room;
-    disk_capacity_init(&room, record);
+    disk_capacity_init(&room, target->record);
     disk_capacity_weigh_pairs(&room);
-    return choose_hosts(&room, backup, disks_bytes(backup, vm), ret_host_ids);
+    return choose_hosts(&room, target->backup, restore_pool_size(target, POOL_BUILTIN_ID), ret_host_ids);
 }
 
-static void place(struct restore_plan *plan, struct disk_capacity *room, struct restore_plan_vm *entry)
+static void place(struct restore_plan *plan, struct disk_capacity *room, uint64_t taken_bytes[POOLS_MAX],
+                  struct restore_plan_vm *entry)
 {
-    uint64_t host_ids[DISK_COPIES_MAX], size_bytes = disks_bytes(entry->backup, entry->vm),
-                                        data_bytes = restore_plan_data(entry->backup);
-    unsigned count = choose_hosts(room, entry->backup, size_bytes, host_ids);
-    entry->fits = count > 0;
-    if (!entry->fits) {
+    const struct restore_target target = {room->record, entry->backup, entry->vm, NULL};
+    struct error err = {0};
+    uint64_t host_ids[DISK_COPIES_MAX], data_bytes = restore_plan_data(entry->backup);
+    uint64_t size_bytes = restore_pool_size(&target, POOL_BUILTIN_ID);
+    bool elsewhere = size_bytes == 0 && room->record->n_pools > 0;
+    unsigned count = elsewhere ? 0 : choose_hosts(room, entry->backup, size_bytes, host_ids);
+    if (count == 0 && !elsewhere) {
         disk_capacity_why(room, size_bytes, entry->why, sizeof(entry->why));
+        return;
+    }
+    entry->fits = entry->backup->data_bytes == 0 || restore_pool_reserve(&target, data_bytes, taken_bytes, &err) == 0;
+    if (!entry->fits) {
+        memcpy(entry->why, err.text, sizeof(entry->why));
         return;
     }
     plan->data_bytes += data_bytes;
     plan->guessed |= entry->backup->data_bytes == 0;
     for (unsigned i = 0; i < count; i++) {
         long at = record_host_position(room->record, host_ids[i]);
-        plan->host_bytes[at] += data_bytes;
+        plan->host_bytes[at] += restore_pool_data(&target, POOL_BUILTIN_ID, data_bytes);
         room->used_bytes[pool_slot(room->record, room->pool_id)][at] += size_bytes;
     }
     if (count == DISK_COPIES_MAX) {
@@ -198,6 +191,7 @@ int restore_plan_make(const struct cluster_state *state, uint64_t at_unix_ms, st
 {
     const Drover__ClusterState *record = cluster_state_view(state);
     struct disk_capacity room;
+    uint64_t taken_bytes[POOLS_MAX] = {0};
     *ret_plan = (struct restore_plan){.vms = calloc(record->n_vms + record->n_backups + 1, sizeof(*ret_plan->vms))};
     if (ret_plan->vms == NULL) {
         return -ENOMEM;
@@ -212,7 +206,7 @@ int restore_plan_make(const struct cluster_state *state, uint64_t at_unix_ms, st
     disk_capacity_weigh_pairs(&room);
     for (size_t i = 0; i < ret_plan->count; i++) {
         if (ret_plan->vms[i].what == RESTORE_PLAN_COMES) {
-            place(ret_plan, &room, &ret_plan->vms[i]);
+            place(ret_plan, &room, taken_bytes, &ret_plan->vms[i]);
         }
     }
     return 0;

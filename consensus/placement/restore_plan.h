@@ -18,6 +18,7 @@
 #include "proto/cluster.pb-c.h"
 
 struct cluster_state;
+struct restore_target;
 
 enum restore_plan_what {
     RESTORE_PLAN_COMES,   /* to be restored */
@@ -49,9 +50,8 @@ struct restore_plan {
 int restore_plan_make(const struct cluster_state *state, uint64_t at_unix_ms, struct restore_plan *ret_plan);
 void restore_plan_done(struct restore_plan *plan);
 
-/* Where the disks of a VM that is restored alone get their copies; how many there are. `vm`: that it replaces, or NULL. */
-unsigned restore_plan_hosts(const Drover__ClusterState *record, const Drover__BackupRecord *backup,
-                            const Drover__VmRecord *vm, uint64_t ret_host_ids[DISK_COPIES_MAX]);
+/* Where the disks of a VM that is restored alone get their replicas in the built-in pool; how many there are. */
+unsigned restore_plan_hosts(const struct restore_target *target, uint64_t ret_host_ids[DISK_COPIES_MAX]);
 /* What a restore brings back of it. */
 uint64_t restore_plan_data(const Drover__BackupRecord *backup);
 /* How long that takes, from what was measured. 0: nothing was. `*ret_read`: measured by reading parts of repositories, not by restores. */

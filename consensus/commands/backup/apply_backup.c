@@ -34,6 +34,7 @@
 #include "consensus/state/backup/backup_events.h"
 #include "consensus/state/backup/backup_excluded.h"
 #include "consensus/state/backup/offsite.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/bin.h"
 #include "consensus/state/storage/snapshot.h"
@@ -315,6 +316,20 @@ static int add_excluded(const struct apply_step *step, const Drover__VmRecord *v
     return 0;
 }
 
+/* A restore returns each disk to its pool. */
+static int add_pools(struct apply_step *step, Drover__BackupRecord *backup)
+{
+    for (size_t i = 0; step->record->n_pools > 0 && i < backup->n_disks + backup->n_excluded; i++) {
+        Drover__BackupDisk *entry = i < backup->n_disks ? backup->disks[i] : backup->excluded[i - backup->n_disks];
+        uint64_t disk_id = entry->vm_disk != 0 ? backup->spec->disks[entry->vm_disk - 1]->disk_id : 0;
+        const Drover__DiskRecord *disk = disk_id != 0 ? step_disk(step, disk_id) : NULL;
+        if (disk != NULL) {
+            step_set_string(step, &entry->pool, pool_of_disk(step->record, disk)->name);
+        }
+    }
+    return step->no_memory ? -ENOMEM : 0;
+}
+
 /* Of those that failed the last one is enough, and none of a VM that is gone. */
 static void drop_failed(struct apply_step *step, uint64_t vm_id)
 {
@@ -389,6 +404,7 @@ int apply_backup_begin(struct apply_step *step, const Drover__BackupBegin *order
     step->result->result_id = step->index;
     rv = backup->spec == NULL || step->no_memory ? -ENOMEM : own ? add_own_disks(backup) : add_disks(step, backup);
     rv = rv != 0 ? rv : add_excluded(step, vm, backup);
+    rv = rv != 0 ? rv : add_pools(step, backup);
     return rv != 0 ? rv : apply_backup_policy_record(step, vm, backup);
 }
 

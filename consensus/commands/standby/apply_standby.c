@@ -133,7 +133,7 @@ static int take(const struct turn *turn)
     Drover__SnapshotTake take = DROVER__SNAPSHOT_TAKE__INIT;
     char name[LIMIT_NAME_SIZE];
     int rv = 0;
-    if (!standby->ours || turn->vm == NULL || standby_vm_unfit(turn->vm) != NULL ||
+    if (!standby->ours || turn->vm == NULL || standby_vm_unfit(turn->step->record, turn->vm) != NULL ||
         standby->n_versions >= STANDBY_VERSIONS_MAX) {
         return refuse_late(turn);
     }
@@ -203,8 +203,8 @@ static int move(const struct turn *turn)
             ? "the VM was also started there: resolve the split brain with 'drover standby resolve' at that site"
         : news->turn == 0
             ? "the site does not know the VM. If the site was reinstalled, run 'drover standby set --take-new' there"
-        : standby_vm_unfit(turn->vm) != NULL ? standby_vm_unfit(turn->vm)
-                                             : news->refuses;
+        : standby_vm_unfit(turn->step->record, turn->vm) != NULL ? standby_vm_unfit(turn->step->record, turn->vm)
+                                                                 : news->refuses;
     if (why[0] != '\0') {
         return step_refuse(turn->step, DROVER_EWRONGSTATE, "switchover_not_possible",
                            "cannot switch VM '%s{vm}' over to site '%s{site}': %s", name, site, why);

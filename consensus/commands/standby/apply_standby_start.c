@@ -13,6 +13,8 @@
 #include "consensus/commands/vm/apply_vm_rename.h"
 #include "consensus/commands/vm/vm_hardware.h"
 #include "consensus/spec/text.h"
+#include "consensus/state/pool/pool.h"
+#include "consensus/state/pool/pool_snapshot.h"
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby.h"
 
@@ -70,7 +72,8 @@ static int find_source(struct apply_step *step, const Drover__DiskCreate *order,
     Drover__DiskSnapshot *snapshot = &source->snapshot;
     drover__disk_snapshot__init(snapshot);
     if (order->version_place == 0 || order->version_place > version->n_disks ||
-        version->disks[order->version_place - 1]->size_bytes != order->size_bytes) {
+        version->disks[order->version_place - 1]->size_bytes != order->size_bytes ||
+        pool_snapshot_elsewhere(step->record, version->snapshot_id, order->version_place) != NULL) {
         return step_refuse(step, DROVER_EBADINPUT, "recovery_point_disk_not_found",
                            "the recovery point has no such disk");
     }
@@ -180,7 +183,8 @@ static int renew_disks(struct apply_step *step, Drover__VmRecord *vm, const Drov
                            : at == 0              ? vm->spec->vars_disk_id
                                                   : vm->spec->disks[at - 1]->disk_id;
         const Drover__DiskRecord *disk = disk_id != 0 ? step_disk(step, disk_id) : NULL;
-        if (disk == NULL || disk->vm_id != vm->vm_id || disk->task != NULL || (seen >> at & 1) != 0) {
+        if (disk == NULL || disk->vm_id != vm->vm_id || disk->task != NULL || disk->pool_id != POOL_BUILTIN_ID ||
+            (seen >> at & 1) != 0) {
             return step_refuse(step, DROVER_ECONFLICT, "disks_changed",
                                "the disks of VM '%s{vm}' have changed or are in use: try again", vm->spec->name);
         }

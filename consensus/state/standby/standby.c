@@ -10,6 +10,7 @@
 #include "consensus/events/reason.h"
 #include "consensus/spec/vm_revision.h"
 #include "consensus/state/image/image.h"
+#include "consensus/state/pool/pool_snapshot.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/replica_discard.h"
@@ -192,7 +193,20 @@ bool standby_vm_starts(const Drover__VmRecord *vm)
            (vm->owner_host_id == 0 || vm->started_epoch != vm->epoch);
 }
 
-const char *standby_vm_unfit(const Drover__VmRecord *vm)
+/* Each recovery point would add a layer to the disk's chain, and cost a merge. */
+static bool uses_nfs(const Drover__ClusterState *record, const Drover__VmSpec *spec)
+{
+    for (size_t i = 0; record->n_pools > 0 && i <= spec->n_disks; i++) {
+        const Drover__DiskRecord *disk =
+            disk_find(record, i < spec->n_disks ? spec->disks[i]->disk_id : spec->vars_disk_id);
+        if (disk != NULL && disk->pool_kind == DROVER__POOL_KIND__POOL_KIND_NFS) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const char *standby_vm_unfit(const Drover__ClusterState *record, const Drover__VmRecord *vm)
 {
     const Drover__VmSpec *spec = vm->spec;
     bool any = false, path = spec->vars[0] != '\0' && spec->vars_disk_id == 0;
@@ -203,7 +217,9 @@ const char *standby_vm_unfit(const Drover__VmRecord *vm)
     return spec->no_standby ? "it is excluded from replication"
            : path ? "one of its disks is specified by path: convert it to a cluster disk with 'drover disk import'"
            : !any ? "it has no disk"
-                  : NULL;
+           : uses_nfs(record, spec) ? "one of its disks is in an NFS pool, where frequent snapshots cost too much: "
+                                      "move it with 'drover disk move'"
+                                    : NULL;
 }
 
 /* To VMs that run on that host, and to those that are being shut down at the other site to come there before this one. */
@@ -313,7 +329,7 @@ static size_t count_disks(const Drover__ClusterState *record, const Drover__Stan
             continue;
         }
         *ret_taking |= snapshot_is_taking(snapshot);
-        count += host == NULL || snapshot_is_on(snapshot, host->host_id);
+        count += host == NULL || pool_snapshot_is_readable(record, record->disks[i], snapshot, host->host_id);
     }
     return count;
 }

@@ -82,7 +82,7 @@ bool standby_vm_is_used(const Drover__VmRecord *vm);
 /* It is to run, and does not yet. `vm` may be NULL. */
 bool standby_vm_starts(const Drover__VmRecord *vm);
 /* Why no other site can have it, for people; NULL: one can. */
-const char *standby_vm_unfit(const Drover__VmRecord *vm);
+const char *standby_vm_unfit(const Drover__ClusterState *record, const Drover__VmRecord *vm);
 /* Whether the VM could move here; else why not, for the other site's people. */
 bool standby_can_take(const Drover__ClusterState *record, const Drover__Standby *standby, struct error *err);
 /* This site has given it, and nothing says that the other one can't take it. */

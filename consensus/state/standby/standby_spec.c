@@ -57,6 +57,7 @@ static int clean_disks(const Drover__StandbyVersion *offer, Drover__VmSpec *spec
         record_clear_string(&disk->key_file);
         record_clear_string(&disk->image);
         record_clear_string(&disk->cache);
+        record_clear_string(&disk->pool);
         disk->disk_id = disk->since_epoch = disk->size = 0;
         disk->leaves = false;
         rv = disk->cdrom ? 0 : record_set_string(&disk->format, "raw");
@@ -68,6 +69,7 @@ static int clean_disks(const Drover__StandbyVersion *offer, Drover__VmSpec *spec
             disk->size_bytes % MIB != 0 || disk->size_bytes > DISK_BYTES_MAX) {
             return refusal_set(err, REFUSAL(STANDBY_DISKS_MISMATCH));
         }
+        record_clear_string(&offer->disks[i]->pool);
         seen |= 1u << disk->vm_disk;
         rv = name_disk(disk->vm_disk == 0 ? &spec->vars : &spec->disks[disk->vm_disk - 1]->path, disk->place);
     }

@@ -6,9 +6,12 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "consensus/state/pool/pool.h"
+#include "consensus/state/pool/pool_snapshot.h"
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/standby/standby_spec.h"
+#include "consensus/state/storage/disk.h"
 
 static int keep_card(Drover__NicSpec *nic, const Drover__VmSpec *here)
 {
@@ -77,8 +80,14 @@ static const char *disk_here(const Drover__VmSpec *here, const Drover__VmSpec *s
     return name;
 }
 
-static int add_disks(const struct standby_start_order *order, const Drover__VmSpec *here, struct standby_start *start,
-                     size_t *ret_made)
+/* A recovery point replaces a disk's data only within the built-in pool. Any other disk is detached instead. */
+static bool is_builtin(const Drover__DiskRecord *disk)
+{
+    return disk == NULL || disk->pool_id == POOL_BUILTIN_ID;
+}
+
+static int add_disks(const Drover__ClusterState *record, const struct standby_start_order *order,
+                     const Drover__VmSpec *here, struct standby_start *start, size_t *ret_made)
 {
     Drover__VmSpec *spec = start->spec;
     int rv = 0;
@@ -99,7 +108,15 @@ static int add_disks(const struct standby_start_order *order, const Drover__VmSp
         disk->vm_disk = from->vm_disk;
         disk->version_place = from->place;
         disk->size_bytes = from->size_bytes;
-        if (name != NULL || (described == NULL && here != NULL && here->vars_disk_id != 0)) {
+        const Drover__DiskRecord *origin = pool_snapshot_elsewhere(record, order->version->snapshot_id, from->place);
+        uint64_t vars_id = described == NULL && here != NULL ? here->vars_disk_id : 0;
+        if (origin != NULL) { /* this site's own snapshot, of which an ordinary clone is made */
+            disk->version_place = 0;
+            disk->from_disk_id = origin->disk_id;
+            disk->from_snapshot_id = order->version->snapshot_id;
+        }
+        if (origin == NULL && (name != NULL || vars_id != 0) &&
+            is_builtin(name != NULL ? disk_find_name(record, name) : disk_find(record, vars_id))) {
             start->renewed[start->start.n_renewed++] = disk;
             rv = name != NULL ? record_set_string(&described->disk, name) : 0;
         } else {
@@ -159,7 +176,7 @@ int standby_start_make(const Drover__ClusterState *record, const struct standby_
         isolate(spec);
     }
     rv = vm != NULL ? keep_local(spec, vm->spec, !site->dials) : record_set_string(&spec->name, name);
-    rv = rv != 0 ? rv : add_disks(order, vm != NULL ? vm->spec : NULL, ret_start, &made);
+    rv = rv != 0 ? rv : add_disks(record, order, vm != NULL ? vm->spec : NULL, ret_start, &made);
     ret_start->start.site_id = standby->site_id;
     ret_start->start.key = standby->key;
     ret_start->start.uid = order->version->uid;

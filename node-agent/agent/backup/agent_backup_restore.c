@@ -129,6 +129,7 @@ static bool goes_live(const struct fill *fill, const Drover__DiskRecord *disk)
     const struct cluster_state *state = fill->disks->context->state;
     const Drover__VmRecord *vm = disk->vm_id != 0 ? cluster_state_vm(state, disk->vm_id) : NULL;
     bool runs = vm != NULL && (vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING || vm->next_start != NULL);
+    runs &= disk->shared == NULL; /* a shared disk has no space for the bitmap of restored blocks */
     return disk->backup->used || fill->said ||
            (runs && !fill->whole && disk->size_bytes >= LIVE_MIN && cluster_state_view(state)->level >= 2);
 }

@@ -260,7 +260,7 @@ static void thaw(struct agent_backups *backups)
 /* A VM's own disks have no snapshot. */
 static void end_reading(struct agent_backups *backups)
 {
-    if (backups->task.own_disks) {
+    if (backups->task.own_disks || backups->task.volumes) {
         thaw(backups);
         backups->phase = PHASE_OVER;
         wake(backups);
@@ -343,6 +343,17 @@ static uint32_t then_id(const struct backup_task *task, uint32_t place)
     return 0;
 }
 
+static void describe_volume(const struct backup_task *task, const struct disk_snapshot_volume *volume, char ret_word[WORD_SIZE])
+{
+    bool based = false;
+    for (size_t i = 0; i < task->then.count; i++) {
+        based |= task->then.volumes[i].place == volume->place;
+    }
+    (void)snprintf(ret_word, WORD_SIZE, "%" PRIu32 "@%.60s,%.40s,%" PRIu64 "%s%.40s", volume->place, volume->pool.text,
+                   name_of_snapshot(task->now.uid, volume->place).text, volume->size_bytes, based ? "," : "",
+                   based ? name_of_snapshot(task->then.uid, volume->place).text : "");
+}
+
 /* How many arguments there are then. */
 static size_t add_own_disks(struct agent_backups *backups, const Drover__BackupRecord *backup, const char **arguments, size_t count)
 {
@@ -409,6 +420,9 @@ static void save(struct agent_backups *backups)
         disk_snapshot_path(task->now.uid, volume->place, path);
         (void)snprintf(backups->words[i], WORD_SIZE, "%" PRIu32 ",%s,%" PRIu64 ",%" PRIu32 ",%" PRIu32 ",%llu", volume->place,
                        path, volume->size_bytes, volume->volume_id, then_id(task, volume->place), DISK_VOLUME_HEAD);
+        if (task->volumes) {
+            describe_volume(task, volume, backups->words[i]);
+        }
         arguments[count++] = backups->words[i];
     }
     arguments[count] = NULL;
@@ -517,6 +531,8 @@ static void begin(struct agent_backups *backups)
         tell(backups, DROVER__BACKUP_STATE__BACKUP_STATE_RUNNING, "");
     } else if (backups->task.own_disks) {
         begin_own_disks(backups);
+    } else if (backups->task.volumes) {
+        save(backups);
     } else if (backups->engine != NULL && disk_engine_ready(backups->engine)) {
         backups->task.now.step = DISK_SNAPSHOT_OPEN;
         backups->phase = PHASE_OPENING;

@@ -376,6 +376,7 @@ void api_backup_restore(struct api_call *call)
     struct restore_request request = {.owner = call->core->owner};
     api_reader_init(&reader, call, &err);
     request.name = json_reader_text(&reader, "name", "");
+    request.pool = json_reader_text(&reader, "pool", "");
     request.start = json_reader_bool(&reader, "start", false);
     request.restart = json_reader_bool(&reader, "restart", true);
     request.skip_excluded = json_reader_bool(&reader, "skip_excluded", false);

@@ -163,7 +163,7 @@ static const struct api_route routes[] = {
     {"DELETE", "pools/@", api_pool_remove, .role = ADMIN, .repeat = api_pool_answer, .audit = "pool.remove"},
     {"GET", "storage", api_storage_list, .role = VIEWER},
     {"GET", "usb", api_usb_list, .role = VIEWER},
-    {"GET", "storage/room", api_disk_room, .role = VIEWER, .query = "bytes,copies,hosts"},
+    {"GET", "storage/room", api_disk_room, .role = VIEWER, .query = "bytes,copies,hosts,pool"},
     {"GET", "nodes/@/storage", api_storage_show, .role = VIEWER},
     {"GET", "nodes/@/devices", api_spare_devices, .role = ADMIN, .flags = API_ROUTE_AT_HOST},
     {"GET", "nodes/@/report", api_report_show, .role = ADMIN, .flags = API_ROUTE_AT_HOST},

@@ -8,6 +8,7 @@
 #include "consensus/spec/text.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/import/import.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/task/estimate.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_error.h"
@@ -142,7 +143,7 @@ struct wanted {
     uint32_t places[LIMIT_VM_DISKS];
 };
 
-#define DISK_OPTIONS "bus,serial,vendor,product,wwn,place,sector,boot,queues,no_backup,position"
+#define DISK_OPTIONS "bus,serial,vendor,product,wwn,place,sector,boot,queues,no_backup,pool,position"
 
 /* Fills a null entry of `disks`. `*index` is the disk's index in the request, and then in the VM. `options` may be NULL.
  * They cannot name other storage than the new disk. */
@@ -221,9 +222,15 @@ static void propose_new(struct api_call *call, Drover__VmSpec *spec, Drover__Imp
         uint32_t vm_disk = new_disks.orders[i].vm_disk;
         new_disks.orders[i].import_place = vm_disk != 0 ? wanted->places[vm_disk - 1] : 0;
     }
-    if (from->only_host_id != 0 && new_disks.count > 0) { /* the others are beside it */
-        new_disks.orders[0].host_ids = &from->only_host_id;
-        new_disks.orders[0].n_host_ids = 1;
+    for (size_t i = 0; from->only_host_id != 0 && i < new_disks.count; i++) {
+        Drover__DiskCreate *disk = &new_disks.orders[i];
+        const Drover__PoolRecord *pool = NULL;
+        if (disk->vm_disk != 0 && pool_resolve(cluster_state_view(api_state(call)), disk->pool, &pool, &err) == 0 &&
+            !pool_is_shared(pool)) {
+            disk->host_ids = &from->only_host_id;
+            disk->n_host_ids = 1;
+            break; /* the others are beside it */
+        }
     }
     Drover__Command command = DROVER__COMMAND__INIT;
     Drover__VmCreate create = DROVER__VM_CREATE__INIT;

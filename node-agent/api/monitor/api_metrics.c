@@ -16,6 +16,7 @@
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_standby.h"
 #include "node-agent/api/monitor/api_health.h"
+#include "node-agent/api/monitor/api_pool_health.h"
 #include "node-agent/api/monitor/api_ups.h"
 #include "node-agent/api/monitor/monitor_handlers.h"
 #include "node-agent/metrics/metrics.h"
@@ -383,6 +384,7 @@ static void add_whole(struct buffer *out, struct api_call *call)
     add_hosts(out, call, "drover_host_memory_bytes", "Host memory available to VMs.", host_memory);
     add_hosts(out, call, "drover_host_memory_used_bytes", "Host memory allocated to VMs.", host_memory_used);
     add_storage(out, call);
+    api_pool_health_metrics(out, cluster_state_view(api_state(call)));
     api_ups_add_metrics(out, cluster_state_view(api_state(call))->ups);
     api_health_metrics(out, cluster_state_view(api_state(call)));
     json_standby_metrics(out, cluster_state_view(api_state(call)));

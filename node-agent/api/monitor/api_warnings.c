@@ -28,6 +28,7 @@
 #include "node-agent/api/json/json_alert.h"
 #include "node-agent/api/json/json_encryption.h"
 #include "node-agent/api/json/json_standby.h"
+#include "node-agent/api/monitor/api_pool_health.h"
 #include "node-agent/api/monitor/api_ups.h"
 #include "node-agent/api/network/api_network.h"
 #include "proto/legacy_texts.h"
@@ -384,6 +385,7 @@ json_t *api_alerts(const struct cluster_state *state, uint64_t now_unix_ms)
                               view->disks[i]->name);
         }
     }
+    api_pool_health_alerts(list, view);
     json_encryption_alerts(list, view);
     add_placement(list, state);
     add_hung_vms(list, view);

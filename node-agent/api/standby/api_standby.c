@@ -49,9 +49,9 @@ static int find_named(const struct api_call *call, const char *name, const Drove
             count++;
         }
     }
-    if (count == 0 && vm != NULL && standby_second_site(record) != NULL && standby_vm_unfit(vm) != NULL) {
+    if (count == 0 && vm != NULL && standby_second_site(record) != NULL && standby_vm_unfit(record, vm) != NULL) {
         return error_refuse(err, DROVER_ENOTFOUND, "standby_not_possible", "VM '%s{vm}' has no standby: %s",
-                            vm->spec->name, standby_vm_unfit(vm));
+                            vm->spec->name, standby_vm_unfit(record, vm));
     }
     return count == 1 ? 0
            : count == 0
@@ -78,7 +78,7 @@ void api_standby_list(struct api_call *call)
     }
     for (size_t i = 0; standby_second_site(record) != NULL && i < record->n_vms; i++) {
         const Drover__VmRecord *vm = record->vms[i];
-        const char *why = standby_vm_unfit(vm);
+        const char *why = standby_vm_unfit(record, vm);
         why = why == NULL && record->n_standbys >= STANDBYS_MAX ? "the cluster has reached its standby limit" : why;
         if (why != NULL && standby_of_vm(record, vm->vm_id) == NULL) {
             (void)json_array_append_new(without, json_pack("{s:s, s:s}", "name", vm->spec->name, "reason", why));

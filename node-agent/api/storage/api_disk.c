@@ -420,13 +420,18 @@ void api_disk_room(struct api_call *call)
     int rv = api_query_number(call, "bytes", INT64_MAX, &bytes, &err);
     rv = rv != 0 ? rv : api_query_number(call, "copies", DISK_COPIES_MAX, &copies, &err);
     (void)api_query_get(call, "hosts", names, sizeof(names));
+    char pool_name[LIMIT_NAME_SIZE] = "";
+    const Drover__PoolRecord *pool = NULL;
+    (void)api_query_get(call, "pool", pool_name, sizeof(pool_name));
+    rv = rv != 0 ? rv : pool_resolve(cluster_state_view(api_state(call)), pool_name, &pool, &err);
     if (rv != 0 || !read_hosts(call, names, host_ids, &count, &err)) {
         api_fail_err(call, &err);
         return;
     }
     (void)disk_capacity_size_text(bytes, size);
     disk_capacity_init(&room, cluster_state_view(api_state(call)));
-    for (size_t i = 0; rv == 0 && i < count; i++) {
+    room.pool_id = pool->pool_id;
+    for (size_t i = 0; rv == 0 && !pool_is_shared(pool) && i < count; i++) {
         if (!disk_capacity_fits(&room, host_ids[i], bytes, why, sizeof(why))) {
             rv = error_refuse(&err, DROVER_ENOCAPACITY, "host_unfit_for_disk",
                               "cannot place a disk of %s on host '%s{host}', which %s: choose another host", size,
@@ -434,7 +439,7 @@ void api_disk_room(struct api_call *call)
         }
         disk_capacity_leave_out(&room, host_ids[i]);
     }
-    unsigned least = copies == 0 ? 1 : (unsigned)copies;
+    unsigned least = pool_is_shared(pool) ? 0 : copies == 0 ? 1 : (unsigned)copies;
     count += rv == 0 && count < least ? disk_capacity_choose(&room, bytes, least - (unsigned)count, chosen) : 0;
     if (rv == 0 && count < least) {
         disk_capacity_why(&room, bytes, why, sizeof(why));

@@ -10,6 +10,8 @@
 #include <string.h>
 
 #include "consensus/state/backup/backup_lost.h"
+#include "consensus/state/pool/pool.h"
+#include "consensus/state/pool/pool_snapshot.h"
 #include "node-agent/decide/backup/backup_schedule.h"
 #include "node-agent/decide/backup/repository_check.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
@@ -37,12 +39,13 @@ static bool fill_order(const Drover__ClusterState *record, const Drover__BackupR
     for (size_t i = 0; i < backup->n_disks && ret_order->count < DISK_SNAPSHOT_VOLUMES; i++) {
         const Drover__DiskSnapshot *snapshot = NULL;
         const Drover__DiskRecord *disk = find_disk(record, backup, backup->disks[i]->place, &snapshot);
-        if (disk == NULL || !snapshot_is_on(snapshot, host_id)) {
+        if (disk == NULL || !pool_snapshot_is_readable(record, disk, snapshot, host_id)) {
             return false;
         }
         struct disk_snapshot_volume *volume = &ret_order->volumes[ret_order->count++];
         *volume = (struct disk_snapshot_volume){.place = snapshot->place, .size_bytes = snapshot->size_bytes};
         (void)snprintf(volume->disk_uid, sizeof(volume->disk_uid), "%s", disk->uid);
+        volume->pool = pool_word(record, disk->pool_id);
     }
     return ret_order->count > 0;
 }
@@ -207,6 +210,7 @@ void backup_plan_next(const struct cluster_state *state, uint64_t host_id, const
         if (held && fill_order(record, backup, host_id, &ret_task->now)) {
             ret_task->step = BACKUP_STEP_SAVE;
             ret_task->known = is_known(record, backup->folder);
+            ret_task->volumes = pool_snapshot_elsewhere(record, backup->backup_id, 0) != NULL;
             fill_then(record, backup, host_id, ret_task);
             return;
         }

@@ -28,6 +28,7 @@ struct backup_task {
     /* Of the backup before, where this host has its snapshot: the same disks at the same places; 0 of them: it has none. */
     struct disk_snapshot_order then;
     bool known; /* there are earlier backups in that folder */
+    bool volumes; /* a disk is outside the built-in pool, so drover-backup opens the snapshots itself */
     /* SAVE, of a VM whose own disks are read: `now` has none. */
     bool own_disks;
     uint64_t vm_id, epoch; /* that runs here; epoch 0: it is stopped */

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "consensus/state/pool/pool_usage.h"
 #include "node-agent/decide/cluster/cluster_clock.h"
 
 #define CERTIFICATE_S (21u * 86400) /* before its end: time enough to get another one */
@@ -63,6 +64,35 @@ static bool look_backup_limit(const Drover__ClusterState *view, struct alerts_ev
     ret_event->message = near ? EVENT_BACKUPS_NEAR_LIMIT : EVENT_BACKUPS_BELOW_LIMIT;
     ret_event->arguments = (struct event_arguments){.count = view->n_backups, .total = LIMIT_BACKUPS};
     return true;
+}
+
+/* 0: no alert is open. An earlier pool may have had the same name. */
+static uint64_t told_percent(const Drover__ClusterState *view, const Drover__PoolRecord *pool)
+{
+    for (size_t i = view->n_events; i > 0 && view->events[i - 1]->index > pool->pool_id; i--) {
+        const Drover__Event *event = view->events[i - 1];
+        if ((event->message == EVENT_POOL_NEARLY_FULL || event->message == EVENT_POOL_SPACE_FREED) &&
+            event->arguments != NULL && strcmp(event->arguments->pool, pool->name) == 0) {
+            return event->arguments->percent;
+        }
+    }
+    return 0;
+}
+
+static bool look_pools(const Drover__ClusterState *view, struct alerts_event *ret_event)
+{
+    for (size_t i = 0; i < view->n_pools; i++) {
+        const Drover__PoolRecord *pool = view->pools[i];
+        uint64_t percent = pool_usage_percent(pool), told = told_percent(view, pool);
+        uint64_t level = percent >= POOL_USAGE_URGENT_PERCENT ? POOL_USAGE_URGENT_PERCENT : POOL_USAGE_HIGH_PERCENT;
+        bool rises = percent >= level && told < level, known = pool->shared != NULL && pool->shared->size_bytes != 0;
+        if (rises || (known && told != 0 && percent < POOL_USAGE_CLEARED_PERCENT)) {
+            ret_event->message = rises ? EVENT_POOL_NEARLY_FULL : EVENT_POOL_SPACE_FREED;
+            ret_event->arguments = (struct event_arguments){.pool = pool->name, .percent = rises ? percent : 0};
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool look_copies(const Drover__ClusterState *view, uint64_t now_unix_ms, struct alerts_event *ret_event)
@@ -202,5 +232,5 @@ bool alerts_next(struct alerts_memory *memory, const struct cluster_state *state
     }
     return look_ha(memory, view, facts, ret_event) || look_backups(view, facts->now_unix_ms, ret_event) ||
            look_copies(view, facts->now_unix_ms, ret_event) || look_backup_limit(view, ret_event) ||
-           look_tokens(view, facts->now_unix_ms, ret_event);
+           look_tokens(view, facts->now_unix_ms, ret_event) || look_pools(view, ret_event);
 }

@@ -78,6 +78,7 @@ static const struct trouble {
     {"backup.removed", {"backup.kept"}, false},
     {"backup.late", {"backup.in_time"}, false},
     {"backup.near_limit", {"backup.below_limit"}, false},
+    {"pool.nearly_full", {"pool.space_freed"}, false},
     {"copy.late", {"copy.in_time"}, false},
     {"import.failed", {"import.finish", "import.undo"}, false},
     {"standby.late", {"standby.in_time"}, false},

@@ -6,6 +6,8 @@
 #include "base/arena.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/image/image.h"
+#include "consensus/state/pool/pool.h"
+#include "consensus/state/pool/pool_snapshot.h"
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/standby/standby_spec.h"
 #include "consensus/state/standby/standby_status.h"
@@ -66,6 +68,21 @@ static void add_other(const struct maker *maker, Drover__StandbyJob *job, const 
     }
 }
 
+static void add_pools(const struct maker *maker, Drover__StandbyJob *job, const Drover__StandbyVersion *version)
+{
+    for (size_t i = 0; job->pools != NULL && i < version->n_disks; i++) {
+        uint32_t place = version->disks[i]->place;
+        const Drover__DiskRecord *disk = pool_snapshot_elsewhere(maker->record, version->snapshot_id, place);
+        Drover__VolumePool *entry = disk != NULL ? arena_get(maker->arena, sizeof(*entry)) : NULL;
+        if (entry != NULL) {
+            drover__volume_pool__init(entry);
+            entry->volume = arena_printf(maker->arena, "%s-%u", version->uid, place);
+            entry->pool = arena_printf(maker->arena, "%s", pool_word(maker->record, disk->pool_id).text);
+            job->pools[job->n_pools++] = entry;
+        }
+    }
+}
+
 static void add_send(const struct maker *maker, const Drover__Standby *standby)
 {
     const Drover__StandbyNews *news = standby_heard(standby);
@@ -81,10 +98,15 @@ static void add_send(const struct maker *maker, const Drover__Standby *standby)
     job->images = standby_version_machine(standby, newest)->images;
     job->n_images = standby_version_machine(standby, newest)->n_images;
     job->first = news->has[0] == '\0';
+    if (maker->record->n_pools > 0) {
+        job->pools = arena_get(maker->arena, standby->n_versions * (LIMIT_VM_DISKS + 1) * sizeof(Drover__VolumePool *));
+        add_pools(maker, job, newest);
+    }
     for (size_t i = 0; i < standby->n_versions; i++) {
         if (standby->versions[i] != newest &&
             standby_version_is_on(maker->record, standby, standby->versions[i], maker->host)) {
             add_other(maker, job, standby->versions[i]);
+            add_pools(maker, job, standby->versions[i]);
         }
     }
 }
@@ -114,7 +136,10 @@ static void add_images(const struct maker *maker, const Drover__StandbyMachine *
     }
 }
 
-/* It begins with the newest version that both sites have; else with the newest here, and sums tell what differs. */
+/*
+ * It begins with the newest version that both sites have; else with the newest here, and sums tell what differs. That version is
+ * cloned, so it must be in the built-in pool.
+ */
 static void add_receive(const struct maker *maker, const Drover__Standby *standby)
 {
     Drover__StandbyJob *job =
@@ -127,6 +152,7 @@ static void add_receive(const struct maker *maker, const Drover__Standby *standb
         for (size_t i = standby->n_versions; i > 0 && job->n_others < OTHERS_MAX; i--) {
             const Drover__StandbyVersion *version = standby->versions[i - 1];
             if (is_base(standby_heard(standby), version) == (round == 0) &&
+                pool_snapshot_elsewhere(maker->record, version->snapshot_id, 0) == NULL &&
                 standby_version_is_on(maker->record, standby, version, maker->host)) {
                 add_other(maker, job, version);
             }

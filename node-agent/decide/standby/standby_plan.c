@@ -7,6 +7,8 @@
 #include "consensus/events/reason.h"
 #include "consensus/spec/vm_revision.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
+#include "consensus/state/pool/pool_snapshot.h"
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/standby/standby_status.h"
 #include "consensus/state/storage/disk.h"
@@ -76,7 +78,9 @@ static bool can_take(const struct look *look)
             snapshot_is_taking(disk->snapshots[disk->n_snapshots - 1])) {
             return false;
         }
-        if (disk->vm_id == look->vm->vm_id && disk_host_count(disk) > 0 && disk_location_at(disk, 0).creating &&
+        bool creating = disk_host_count(disk) > 0 ? disk_location_at(disk, 0).creating
+                                                  : disk->shared != NULL && disk_is_being_created(disk);
+        if (disk->vm_id == look->vm->vm_id && creating &&
             !has_passed(look->now_ms, look->standby->since_unix_ms, MOVE_AWAY_MS)) {
             return false; /* it has just come: a refusal would read like a loss */
         }
@@ -86,9 +90,29 @@ static bool can_take(const struct look *look)
 
 /* ---- this site's --------------------------------------------------------------------- */
 
+static bool is_nearly_full(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
+{
+    const Drover__SharedPool *shared = pool_of_disk(record, disk)->shared;
+    bool full = shared != NULL && shared->used_bytes > shared->size_bytes / 1000 * FULL_PERMILLE;
+    for (size_t i = 0; i < record->n_hosts; i++) {
+        const Drover__HostStorage *part = pool_on_host(record->hosts[i], disk->pool_id);
+        full |= part != NULL && part->filled_percent != 0 && disk_is_stored_on(disk, record->hosts[i]->host_id);
+    }
+    return full;
+}
+
 static bool lacks_room(const struct look *look, const Drover__StandbyVersion *version)
 {
-    const Drover__DiskSnapshot *snapshot = standby_version_snapshot(look->record, version);
+    bool builtin = false;
+    for (size_t i = 0; i < version->n_disks; i++) {
+        const Drover__DiskRecord *disk =
+            pool_snapshot_elsewhere(look->record, version->snapshot_id, version->disks[i]->place);
+        if (disk != NULL && is_nearly_full(look->record, disk)) {
+            return true;
+        }
+        builtin |= disk == NULL;
+    }
+    const Drover__DiskSnapshot *snapshot = builtin ? standby_version_snapshot(look->record, version) : NULL;
     for (size_t i = 0; snapshot != NULL && i < snapshot_host_count(snapshot); i++) {
         uint64_t used = 0, size = 0;
         if (look->facts->room(look->facts->owner, snapshot_host_id(snapshot, i), &used, &size) &&
@@ -155,8 +179,8 @@ static bool move(const struct look *look)
     const char *why = look->news->ours || look->news->turn == 0 ? "that site no longer replicates it"
                       : has_passed(look->now_ms, look->site->heard_unix_ms, MOVE_AWAY_MS)
                           ? "that site is not responding"
-                      : standby_vm_unfit(look->vm) != NULL ? standby_vm_unfit(look->vm)
-                                                           : look->news->refuses;
+                      : standby_vm_unfit(look->record, look->vm) != NULL ? standby_vm_unfit(look->record, look->vm)
+                                                                         : look->news->refuses;
     if (why[0] != '\0') {
         return order_with(look, STANDBY_STEP(STAY), "", why);
     }
@@ -179,7 +203,7 @@ static bool move(const struct look *look)
 static bool as_owner(const struct look *look)
 {
     const Drover__Standby *standby = look->standby;
-    const char *unfit = look->vm != NULL ? standby_vm_unfit(look->vm) : "";
+    const char *unfit = look->vm != NULL ? standby_vm_unfit(look->record, look->vm) : "";
     if (unfit != NULL && (look->vm == NULL || standby->move == STANDBY_MOVE(NONE))) {
         return !look->site->dials ? order(look, STANDBY_STEP(LEAVE))
                : look->vm == NULL
@@ -436,7 +460,7 @@ static bool add(const struct look *look)
     const Drover__ClusterState *record = look->record;
     for (size_t i = 0;
          !look->site->dials && !look->site->ended && record->n_standbys < STANDBYS_MAX && i < record->n_vms; i++) {
-        if (standby_vm_unfit(record->vms[i]) == NULL && standby_of_vm(record, record->vms[i]->vm_id) == NULL) {
+        if (standby_vm_unfit(record, record->vms[i]) == NULL && standby_of_vm(record, record->vms[i]->vm_id) == NULL) {
             look->chore->turn.vm_id = record->vms[i]->vm_id;
             return order(look, STANDBY_STEP(ADD));
         }

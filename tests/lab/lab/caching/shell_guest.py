@@ -18,10 +18,10 @@ PORT, NUMBER = 23, 9
 class ShellGuest:
     """The VM and its disk have the same name. The replicas are on the first two hosts."""
 
-    def __init__(self, s: Scenario, name: str, size_mib: int) -> None:
+    def __init__(self, s: Scenario, name: str, size_mib: int, number: int = NUMBER) -> None:
         self.s, self.name, self.pair, self.boot_id = s, name, s.lab.hosts[:2], ""
         self.create_disk(name, size_mib)
-        words, self.address = drover.create_words(name, NUMBER, 1, f"{drover.QUICKER} nokaslr mitigations=off lab.guest=remote")
+        words, self.address = drover.create_words(name, number, 1, f"{drover.QUICKER} nokaslr mitigations=off lab.guest=remote")
         words[words.index("--disk") + 1] = name
         s.say(f"drover vm create {name} …")
         self.create_vm(words)

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "consensus/placement/restore_pool.h"
+
+#include <string.h>
+
+#include "base/err.h"
+#include "consensus/placement/disk_capacity.h"
+#include "consensus/state/backup/backup_excluded.h"
+#include "consensus/state/storage/disk.h"
+
+const Drover__DiskSpec *restore_pool_replaced(const Drover__VmSpec *current, const Drover__VmSpec *spec,
+                                              size_t position)
+{
+    const Drover__DiskSpec *restored = spec->disks[position], *in_slot = NULL;
+    for (size_t i = 0; i < current->n_disks; i++) {
+        const Drover__DiskSpec *disk = current->disks[i];
+        if (strcmp(disk->path, restored->path) == 0) {
+            return disk;
+        }
+        bool same_slot = restored->place[0] != '\0' ? strcmp(disk->place, restored->place) == 0 : i == position;
+        in_slot = same_slot ? disk : in_slot;
+    }
+    return in_slot;
+}
+
+static const Drover__BackupDisk *entry_at(const Drover__BackupRecord *backup, size_t index)
+{
+    return index < backup->n_disks ? backup->disks[index] : backup->excluded[index - backup->n_disks];
+}
+
+static uint64_t left_of(uint64_t size_bytes, uint64_t used_bytes)
+{
+    return size_bytes > used_bytes ? size_bytes - used_bytes : 0;
+}
+
+/* Of all hosts together, so an upper bound. False: the pool has no storage. */
+static bool free_space(const Drover__ClusterState *record, const Drover__PoolRecord *pool, uint64_t *ret_bytes)
+{
+    bool known = pool->shared != NULL && pool->shared->size_bytes != 0, any = false;
+    if (pool_is_shared(pool)) {
+        *ret_bytes = known ? left_of(pool->shared->size_bytes, pool->shared->used_bytes) : UINT64_MAX;
+        return true;
+    }
+    *ret_bytes = 0;
+    for (size_t i = 0; i < record->n_hosts; i++) {
+        const Drover__HostStorage *part = pool_on_host(record->hosts[i], pool->pool_id);
+        any |= part != NULL && part->pool_bytes != 0;
+        *ret_bytes += part != NULL ? left_of(part->pool_bytes, part->used_bytes) : 0;
+    }
+    return any;
+}
+
+const Drover__PoolRecord *restore_pool_choose(const struct restore_target *target, uint32_t vm_disk)
+{
+    const Drover__ClusterState *record = target->record;
+    const Drover__BackupRecord *backup = target->backup;
+    if (target->pool != NULL || record->n_pools == 0) {
+        return target->pool != NULL ? target->pool : pool_find(record, POOL_BUILTIN_ID);
+    }
+    /* The variable store follows the first disk. */
+    vm_disk = vm_disk == 0 && backup->n_disks > 0 ? backup->disks[0]->vm_disk : vm_disk;
+    bool replaces = target->vm != NULL && vm_disk != 0 && vm_disk <= backup->spec->n_disks;
+    const Drover__DiskSpec *replaced =
+        replaces ? restore_pool_replaced(target->vm->spec, backup->spec, vm_disk - 1) : NULL;
+    const Drover__DiskRecord *disk = replaced != NULL ? disk_find(record, replaced->disk_id) : NULL;
+    if (disk != NULL) {
+        return pool_of_disk(record, disk);
+    }
+    for (size_t i = 0; i < backup->n_disks + backup->n_excluded; i++) {
+        const Drover__BackupDisk *entry = entry_at(backup, i);
+        const Drover__PoolRecord *pool = entry->vm_disk == vm_disk ? pool_find_name(record, entry->pool) : NULL;
+        if (pool != NULL && free_space(record, pool, &(uint64_t){0})) {
+            return pool;
+        }
+    }
+    return pool_find(record, record->default_pool_id);
+}
+
+uint64_t restore_pool_size(const struct restore_target *target, uint64_t pool_id)
+{
+    struct backup_excluded_kept kept;
+    uint64_t bytes = 0;
+    backup_excluded_match(target->backup, target->vm != NULL ? target->vm->spec : NULL, &kept);
+    for (size_t i = 0; i < target->backup->n_disks + target->backup->n_excluded; i++) {
+        const Drover__BackupDisk *disk = entry_at(target->backup, i);
+        bool stays = disk->vm_disk != 0 && disk->vm_disk <= LIMIT_VM_DISKS && kept.in_place[disk->vm_disk - 1] != NULL;
+        bytes += stays || restore_pool_choose(target, disk->vm_disk)->pool_id != pool_id ? 0 : disk->size_bytes;
+    }
+    return bytes;
+}
+
+uint64_t restore_pool_data(const struct restore_target *target, uint64_t pool_id, uint64_t data_bytes)
+{
+    uint64_t all_bytes = 0, own_bytes = 0;
+    for (size_t i = 0; i < target->backup->n_disks; i++) {
+        const Drover__BackupDisk *disk = target->backup->disks[i];
+        all_bytes += disk->size_bytes;
+        own_bytes += restore_pool_choose(target, disk->vm_disk)->pool_id == pool_id ? disk->size_bytes : 0;
+    }
+    return own_bytes >= all_bytes ? data_bytes : (uint64_t)((double)own_bytes / (double)all_bytes * (double)data_bytes);
+}
+
+int restore_pool_reserve(const struct restore_target *target, uint64_t data_bytes, uint64_t taken_bytes[POOLS_MAX],
+                         struct error *err)
+{
+    uint64_t needs_bytes[POOLS_MAX] = {0};
+    for (size_t i = 1; i < pool_count(target->record) && i < POOLS_MAX; i++) {
+        const Drover__PoolRecord *pool = pool_at(target->record, i);
+        char needs[DISK_SIZE_TEXT_SIZE], left[DISK_SIZE_TEXT_SIZE];
+        uint64_t free_bytes = 0;
+        (void)free_space(target->record, pool, &free_bytes); /* then none is free */
+        free_bytes = left_of(free_bytes, taken_bytes[i]);
+        needs_bytes[i] = restore_pool_data(target, pool->pool_id, data_bytes);
+        if (needs_bytes[i] > free_bytes) {
+            return error_refuse(err, DROVER_ENOSPACE, "storage_insufficient",
+                                "the backup needs %s in pool '%s', which has %s free: add space, or choose another "
+                                "pool (--pool)",
+                                disk_capacity_size_text(needs_bytes[i], needs), pool->name,
+                                disk_capacity_size_text(free_bytes, left));
+        }
+    }
+    for (size_t i = 0; i < POOLS_MAX; i++) {
+        taken_bytes[i] += needs_bytes[i];
+    }
+    return 0;
+}

@@ -1,0 +1,184 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What every kind of pool must do. Only commands and the guest are used, and each result is compared with a model of the disk."""
+from __future__ import annotations
+
+import hashlib
+import time
+from typing import TYPE_CHECKING, Any
+
+from lab import nas, own_disks, settings
+from lab.caching.shell_guest import ShellGuest
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from lab.scenario import Scenario
+    from lab.sites import Sites
+
+NAME, NUMBER = "model", 21
+MIB = 1 << 20
+SIZE_MIB, GROWN_MIB, BACKUP_CHUNK_MIB = 16, 24, 4
+IMAGE = "/var/lib/drover/model"
+COMMAND_S = 400
+
+
+def digest(data: bytes | bytearray) -> str:
+    return hashlib.md5(data, usedforsecurity=False).hexdigest()
+
+
+class Subject(ShellGuest):
+    """A guest on an imported disk in the pool. `content` is what that disk must hold."""
+
+    def __init__(self, s: Scenario, pool: str) -> None:
+        self.pool, self.content, self.saved, self.writes = pool, bytearray(SIZE_MIB * MIB), b"", 0
+        super().__init__(s, NAME, SIZE_MIB, NUMBER)
+        self.check_guest()
+
+    def ask(self, *words: str) -> Any:
+        self.s.say("drover " + " ".join(words))
+        return self.s.cluster.ask(*words, timeout=COMMAND_S)
+
+    def until(self, what: str, holds: Callable[[], object]) -> None:
+        end = time.monotonic() + 120 * settings.slack()
+        while not holds():
+            self.s.check(time.monotonic() < end, f"pool {self.pool}: not seen: {what}")
+            time.sleep(0.5)
+
+    def next_write(self, path: str, at_mib: int) -> str:
+        """Changes the model, and returns the command that makes the same change."""
+        self.writes += 1
+        line = f"{self.writes:08}" * 8
+        data = (line + "\n").encode() * 1024
+        self.content[at_mib * MIB:at_mib * MIB + len(data)] = data
+        return f"yes {line} | head -n 1024 | dd of={path} bs=1M seek={at_mib} conv=notrunc,fsync"
+
+    def write(self, at_mib: int) -> None:
+        self.run(self.next_write("/dev/vda", at_mib))
+
+    def create_disk(self, name: str, size_mib: int) -> None:
+        self.s.say(f"drover disk import {name} … --pool {self.pool}")
+        steps = [f"truncate -s {size_mib}M {IMAGE}", self.next_write(IMAGE, 1), self.next_write(IMAGE, 9),
+                 f"drover disk import {name} {IMAGE} --pool {self.pool}", f"rm {IMAGE}"]
+        self.first_host().run(" && ".join(steps), timeout=COMMAND_S)
+
+    def first_host(self) -> Any:
+        return next(host for host in self.s.lab.hosts if host.is_on)
+
+    def wait_in_sync(self, name: str | None = None) -> dict[str, Any]:
+        return own_disks.wait(self.s, name or self.name, "the disk is not ready",
+                              lambda disk: disk["state"] in ("ready", "degraded") and not disk.get("task"), 180)
+
+    def disk_of(self, vm: str) -> dict[str, Any]:
+        return self.wait_in_sync(self.s.cluster.vm(vm)["spec"]["disks"][0]["disk"])
+
+    def exported(self, disk: dict[str, Any]) -> str:
+        self.s.check(disk["pool"] == self.pool, f"the disk is not in pool {self.pool}: {disk}")
+        said = self.first_host().run(f"drover disk export {disk['name']} {IMAGE}.raw >&2 && md5sum {IMAGE}.raw && rm {IMAGE}.raw", timeout=COMMAND_S)
+        self.wait_in_sync(disk["name"])
+        return str(said.out.split()[0])
+
+    def check_stopped(self, vm: str, content: bytes | bytearray) -> None:
+        self.s.check_safety(self.exported(self.disk_of(vm)) == digest(content), f"pool {self.pool}: the disk of {vm} has wrong data")
+
+    def check_guest(self) -> None:
+        seen = self.run("dd if=/dev/vda bs=1M iflag=direct 2> /dev/null | md5sum").split()[0]
+        self.s.check_safety(seen == digest(self.content), f"pool {self.pool}: the guest reads wrong data")
+
+    def kill(self, vm: str = NAME) -> None:
+        self.ask("vm", "kill", vm)
+        self.s.cluster.wait_vm(vm, lambda _: True, 90, state="stopped")
+
+
+def check_growth(subject: Subject) -> None:
+    subject.ask("disk", "resize", NAME, f"{GROWN_MIB}M")
+    subject.content += bytes((GROWN_MIB - SIZE_MIB) * MIB)
+    subject.until("the guest's disk grows", lambda: int(subject.run("cat /sys/block/vda/size")) * 512 == len(subject.content))
+    subject.write(GROWN_MIB - 1)
+
+
+def check_clone(subject: Subject) -> None:
+    subject.ask("snapshot", "create", NAME, "first")
+    subject.saved = bytes(subject.content)
+    subject.write(1)
+    subject.write(5)
+    subject.ask("vm", "clone", NAME, "model-clone", "--snapshot", "first", "--no-start")
+    subject.check_stopped("model-clone", subject.saved)
+
+
+def check_backups(subject: Subject) -> None:
+    first = subject.ask("backup", "run", NAME)
+    subject.s.check(0 < first["read_bytes"] < len(subject.content), f"the first backup has read unallocated space: {first}")
+    subject.write(9)
+    second = subject.ask("backup", "run", NAME)
+    subject.s.check(0 < second["read_bytes"] <= BACKUP_CHUNK_MIB * MIB, f"the second backup is not incremental: {second}")
+    subject.ask("vm", "restore", NAME, "--as", "model-restored", "--no-start")
+    subject.check_stopped("model-restored", subject.content)
+    subject.check_guest()
+
+
+def check_rollback(subject: Subject) -> None:
+    """The previous backup is no ancestor of the next one then. The restore in place proves both."""
+    subject.kill()
+    subject.ask("snapshot", "rollback", NAME, "first")
+    subject.check_stopped(NAME, subject.saved)
+    subject.ask("backup", "run", NAME)
+    subject.ask("vm", "restore", NAME, "--no-start")
+    subject.check_stopped(NAME, subject.saved)
+
+
+def check_recycle_bin(subject: Subject) -> None:
+    """The clone also outlives the disk from which it was made."""
+    subject.ask("vm", "delete", "model-clone", "--disks")
+    subject.ask("disk", "delete", NAME)
+    subject.ask("recycle-bin", "empty", NAME)
+    subject.until("the first disk is removed", lambda: all(disk["name"] != NAME for disk in subject.s.cluster.read("/disks")["disks"]))
+    subject.ask("vm", "undelete", "model-clone")
+    subject.check_stopped("model-clone", subject.saved)
+
+
+def check_firmware(subject: Subject) -> None:
+    subject.ask("vm", "create", "model-efi", "--memory", "128M", "--firmware", "uefi", "--tpm", "--disk", f"8M,pool={subject.pool}")
+    subject.kill("model-efi")
+    store = subject.wait_in_sync("model-efi-uefi")
+    blank = digest(bytes(int(store["size"].removesuffix("M")) * MIB))
+    subject.s.check(subject.exported(store) != blank, "the store of UEFI variables and TPM state is blank")
+
+
+def check(s: Scenario, pool: str) -> None:
+    """Without a backup target, the last host becomes one. The scenario must have SPOILS."""
+    if not s.cluster.read("/backups")["to"]:
+        nas.serve(s.lab.hosts[-1])
+        s.cluster.ask("backup", "target", f"nfs://{s.lab.hosts[-1].address}/")
+    subject = Subject(s, pool)
+    for step in (check_growth, check_clone, check_backups, check_rollback, check_recycle_bin, check_firmware):
+        step(subject)
+    for vm in (NAME, "model-clone", "model-restored", "model-efi"):
+        subject.ask("vm", "delete", vm, "--disks")
+    subject.ask("recycle-bin", "empty")
+    subject.until("the deleted disks are removed", lambda: not any(disk["name"].startswith(NAME) for disk in s.cluster.read("/disks")["disks"]))
+
+
+def check_disaster_recovery(two: Sites, pool: str) -> None:
+    """The sites are already paired. The VM returns into the built-in pool, and its former disk stays."""
+    subject = Subject(two.s, pool)
+
+    def fetch() -> None:
+        version = two.fetch(NAME)
+        two.s.check(0 < version["changed_bytes"] <= 128 << 10, f"the recovery point is not incremental: {version}")
+        two.s.check_safety(two.sum_of(version, 0, SIZE_MIB).split()[0] == digest(subject.content), f"the recovery point has wrong data: {version}")
+    two.first_copy(NAME)
+    subject.ask("snapshot", "create", NAME, "first")
+    saved = bytearray(subject.content)
+    subject.write(5)
+    fetch()
+    subject.kill()
+    subject.ask("snapshot", "rollback", NAME, "first")
+    subject.content = saved
+    subject.wait_in_sync()
+    fetch()
+    for site, target in ((two.office, "cellar"), (two.cellar, "office")):
+        two.s.say(f"drover standby switchover {NAME} --to {target}")
+        site.ask("standby", "switchover", NAME, "--to", target, timeout=COMMAND_S)
+    two.s.check(two.office.read(f"/disks/{NAME}")["pool"] == pool, "the VM's former disk is gone")
+    subject.pool = "main"
+    subject.check_stopped(NAME, saved)

@@ -1,0 +1,29 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A VM in a Ceph pool is replicated to a DR site, also across a rollback, and is switched over and back with all its data."""
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from lab import sites
+from lab.pools import ceph, conformance
+
+if TYPE_CHECKING:
+    from lab.scenario import Scenario
+
+COVERS = ("standby", "storage/ceph")
+CLUSTER = False
+LONG, SPOILS, PATIENT, HOSTS = True, True, True, 2
+
+
+def before() -> None:
+    ceph.before()
+
+
+def run(s: Scenario) -> None:
+    with ceph.Server(s.lab.run.disks) as server:
+        two = sites.Sites(s)
+        ceph.install_libraries(s)
+        ceph.add_pool(s, server)
+        two.follow(two.token(), "--unencrypted")
+        conformance.check_disaster_recovery(two, "ceph")
+        two.end()
