@@ -55,6 +55,10 @@ tests_sim_sim_load_SOURCES = tests/sim/sim_load.c tests/unit/support/load_world.
 	tests/unit/support/failing_world.c tests/unit/support/failing_world.h \
 	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h
 tests_sim_sim_load_LDADD = $(DECIDE_LIBS)
+check_PROGRAMS += tests/sim/sim_shared
+tests_sim_sim_shared_SOURCES = tests/sim/sim_shared.c tests/unit/support/shared_world.c tests/unit/support/shared_world.h \
+	tests/unit/support/disk_world.c tests/unit/support/cluster_world.c
+tests_sim_sim_shared_LDADD = $(DECIDE_LIBS)
 check_PROGRAMS += tests/sim/sim_standby
 tests_sim_sim_standby_SOURCES = tests/sim/sim_standby.c tests/sim/sites.h tests/sim/sites_check.c tests/sim/sites_host.c \
 	tests/sim/sites_line.c tests/sim/sites_people.c tests/unit/support/standby_world.c tests/unit/support/standby_world.h \

@@ -13,6 +13,7 @@
 #include "consensus/commands/step/step_pool.h"
 #include "consensus/state/pool/shared.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/snapshot.h"
 
 #define TOKEN_CHARACTERS_MAX 79u
 
@@ -47,8 +48,10 @@ static bool can_keep_up(const struct apply_step *step, const Drover__DiskRecord 
 static const Drover__HostRecord *upkeep_host(const struct apply_step *step, const Drover__DiskRecord *disk)
 {
     const Drover__DiskGrant *holder = disk->shared->holder;
-    const Drover__HostRecord *host =
-        holder != NULL && holder->use == GRANT_USE(UPKEEP) ? step_host(step, holder->host_id) : NULL;
+    const Drover__HostRecord *host = step_host(step, snapshot_coordinator(disk));
+    if (!can_keep_up(step, disk, host) && holder != NULL && holder->use == GRANT_USE(UPKEEP)) {
+        host = step_host(step, holder->host_id);
+    }
     for (size_t i = 0; !can_keep_up(step, disk, host); i++) {
         if (i == step->record->n_hosts) {
             return NULL;

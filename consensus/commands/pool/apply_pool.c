@@ -83,11 +83,26 @@ int apply_pool_set(struct apply_step *step, const Drover__PoolSet *order)
 
 /* ---- removal ---- */
 
-static int check_no_disks(struct apply_step *step, const Drover__PoolRecord *pool)
+/* A pool whose server is gone for good could otherwise never be removed. The disk's data stays on that server. */
+static void forget_disk(struct apply_step *step, uint64_t disk_id)
 {
+    Drover__DiskRecord *disk = step_disk_edit(step, disk_id);
+    if (disk != NULL) {
+        record_free(TAKE(disk->shared));
+        while (disk->n_snapshots > 0) {
+            record_free(disk->snapshots[--disk->n_snapshots]);
+        }
+    }
+}
+
+static int leave_disks(struct apply_step *step, const Drover__PoolRecord *pool)
+{
+    bool unreachable = pool_is_shared(pool) && shared_pool_first_host(step->record, pool, 0) == 0;
     for (size_t i = 0; i < step->record->n_disks; i++) {
         const Drover__DiskRecord *disk = step->record->disks[i];
-        if (disk->pool_id == pool->pool_id) {
+        if (disk->pool_id == pool->pool_id && disk->removing && unreachable) {
+            forget_disk(step, disk->disk_id);
+        } else if (disk->pool_id == pool->pool_id) {
             return step_refuse(step, DROVER_EINUSE, "pool_in_use",
                                "cannot remove pool '%s{pool}', which holds disk '%s{disk}': %s", pool->name, disk->name,
                                disk->removing      ? "wait until its deletion has ended"
@@ -143,7 +158,7 @@ int apply_pool_remove(struct apply_step *step, const Drover__PoolRemove *order)
                            "cannot remove the default pool '%s{pool}': run 'drover pool set POOL --default' first",
                            pool->name);
     }
-    int rv = check_no_disks(step, pool);
+    int rv = leave_disks(step, pool);
     for (size_t i = 0; rv == 0 && i < step->record->n_hosts; i++) {
         rv = leave_host(step, step->record->hosts[i], pool);
     }

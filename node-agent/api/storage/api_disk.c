@@ -586,7 +586,9 @@ void api_disk_copies(struct api_call *call)
     }
     unsigned count = replica_change_count(disk);
     uint64_t host_id = count < copies ? replica_change_new_host(cluster_state_view(api_state(call)), disk) : 0;
-    if (replica_change_adds_second(disk) && copies == 1) {
+    if (disk->shared != NULL) {
+        propose_place(call, disk, 0, 0); /* which is refused with the reason */
+    } else if (replica_change_adds_second(disk) && copies == 1) {
         Drover__Command command = DROVER__COMMAND__INIT;
         Drover__ReplicaMoveCancel cancel = DROVER__REPLICA_MOVE_CANCEL__INIT;
         cancel.disk_id = disk->disk_id;

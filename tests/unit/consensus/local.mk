@@ -199,6 +199,11 @@ tests_unit_consensus_commands_test_disk_verify_SOURCES = tests/unit/consensus/co
 	tests/unit/support/cluster_world.h
 tests_unit_consensus_commands_test_disk_verify_LDADD = $(DECIDE_LIBS)
 
+check_PROGRAMS += tests/unit/consensus/commands/test_grants
+tests_unit_consensus_commands_test_grants_SOURCES = tests/unit/consensus/commands/test_grants.c \
+	tests/unit/support/shared_world.c tests/unit/support/disk_world.c tests/unit/support/cluster_world.c
+tests_unit_consensus_commands_test_grants_LDADD = $(DECIDE_LIBS)
+
 check_PROGRAMS += tests/unit/consensus/commands/test_images
 tests_unit_consensus_commands_test_images_SOURCES = tests/unit/consensus/commands/test_images.c \
 	tests/unit/support/disk_world.c tests/unit/support/disk_world.h tests/unit/support/cluster_world.c \

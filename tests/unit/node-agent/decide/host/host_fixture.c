@@ -141,6 +141,12 @@ static bool disks_lost(void *owner, const Drover__VmRecord *vm)
     return f->disks_lost;
 }
 
+static bool pool_lost(void *owner, const Drover__VmRecord *vm)
+{
+    const struct host_fixture *f = owner;
+    return f->pool_lost;
+}
+
 static bool disks_stand(void *owner, const Drover__VmRecord *vm)
 {
     const struct host_fixture *f = owner;
@@ -162,7 +168,7 @@ static bool port_answers(void *owner, const Drover__VmRecord *vm)
 }
 
 static const struct host_core_ops ops = {start_vmm, order_vmm, send_lease_request, propose, lease_changed, note, disks_open, disks_lost,
-                                         disks_stand, disks_closed, port_answers, NULL};
+                                         pool_lost, disks_stand, disks_closed, port_answers, NULL};
 
 void host_fixture_new_run(struct host_fixture *f, const char *incarnation)
 {
@@ -261,6 +267,7 @@ void says_move_of(struct host_fixture *f, uint64_t vm_id, uint64_t epoch,
     clock.offset_s = f->says_clock_s;
     status.clock = &clock;
     status.deaf = f->says_deaf;
+    status.lease_deadline_ns = f->says_lease_ns;
     if (run_state == DROVER__VM_RUN_STATE__VM_RUN_INCOMING) {
         status.incoming_uri = (char *)(uintptr_t)SMALL_CLUSTER_URI;
     }

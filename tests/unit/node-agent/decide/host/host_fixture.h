@@ -55,6 +55,8 @@ struct host_fixture {
     Drover__ForwardedFrames *says_frames; /* of an arrival */
     bool says_deaf;          /* nothing listens to the power button */
     int64_t says_clock_s;    /* that the guest's clock chip is ahead */
+    uint64_t says_lease_ns;
+    bool pool_lost;
     bool disks_away, disks_lost; /* as the host's storage says */
     bool disks_stand; /* writes wait for another host */
     bool disks_in_use; /* by the storage itself, though no VM is left */

@@ -628,6 +628,37 @@ static void says_place(struct host_fixture *f, uint64_t vm_id, const char *place
     tick(f);
 }
 
+/* Returns the number of leases that the VMM has got meanwhile. */
+static unsigned pass_leases(struct host_fixture *f, uint64_t vm, Drover__VmRunState run_state, uint64_t duration_ms)
+{
+    unsigned before = f->orders[DROVER__CONTROL_REQUEST__ORDER_LEASE];
+    for (uint64_t end_ms = f->now_ms + duration_ms; f->now_ms < end_ms;) {
+        f->says_lease_ns = f->lease_ns;
+        says(f, vm, 1, run_state);
+        renew(f, f->cluster.index);
+    }
+    return f->orders[DROVER__CONTROL_REQUEST__ORDER_LEASE] - before;
+}
+
+static void test_a_vm_that_has_lost_its_pool_is_given_up_only_once_it_is_frozen(void **state)
+{
+    struct host_fixture *f = *state;
+    uint64_t vm = running_vm(f);
+    f->pool_lost = true;
+    assert_int_equal(pass_leases(f, vm, DROVER__VM_RUN_STATE__VM_RUN_FROZEN, 3000), 0); /* an old report */
+    assert_int_equal(pass_leases(f, vm, DROVER__VM_RUN_STATE__VM_RUN_FREEZING, 20000), 0);
+    assert_int_not_equal(f->proposed, DROVER__COMMAND__WHAT_VM_STOPPED);
+    f->pool_lost = false;
+    assert_true(pass_leases(f, vm, DROVER__VM_RUN_STATE__VM_RUN_RUNNING, 3000) > 0);
+    assert_orders(f, DROVER__CONTROL_REQUEST__ORDER_QUIT, 0);
+
+    f->pool_lost = true;
+    assert_int_equal(pass_leases(f, vm, DROVER__VM_RUN_STATE__VM_RUN_FROZEN, 12000), 0);
+    assert_int_equal(f->proposed, DROVER__COMMAND__WHAT_VM_STOPPED);
+    f->pool_lost = false; /* too late: that command may have been committed */
+    assert_int_equal(pass_leases(f, vm, DROVER__VM_RUN_STATE__VM_RUN_FROZEN, 3000), 0);
+}
+
 static void test_a_vm_whose_disks_are_lost_here_is_left_to_another_host(void **state)
 {
     struct host_fixture *f = *state;
@@ -948,6 +979,7 @@ int main(void)
         HOST_TEST(test_crash_of_a_guest_is_told_before_it_starts_again),
         HOST_TEST(test_another_disc_is_ordered_until_the_vmm_has_it),
         HOST_TEST(test_answers_for_windows_go_once_its_agent_speaks),
+        HOST_TEST(test_a_vm_that_has_lost_its_pool_is_given_up_only_once_it_is_frozen),
         HOST_TEST(test_a_vm_whose_disks_are_lost_here_is_left_to_another_host),
         HOST_TEST(test_a_new_disk_is_ordered_until_the_vmm_has_it_and_told_then),
         HOST_TEST(test_a_device_that_nobody_wants_any_more_is_taken_away),
