@@ -365,7 +365,12 @@
     ROW(181, SMBIOS_WITH_KERNEL, EBADINPUT, "smbios_with_kernel", "smbios", \
         "VM '%s{vm}' boots a kernel directly, so it has no SMBIOS tables: specify a firmware, or omit smbios") \
     ROW(182, ACPI_SLOT_INVALID, EBADINPUT, "acpi_slot_invalid", "nics[].acpi_slot", \
-        "acpi_slot %u{value}: specify a number from 1 to 65535 that no other NIC of the VM has")
+        "acpi_slot %u{value}: specify a number from 1 to 65535 that no other NIC of the VM has") \
+    ROW(183, NFS_DISK_CHANGING, EWRONGSTATE, "disk_changing", "", \
+        "disk '%s{disk}' is growing, or one of its snapshots is being created or merged: try again afterwards") \
+    ROW(184, NFS_SNAPSHOT_UNFENCED, EWRONGSTATE, "pool_cannot_fence", "", \
+        "disk '%s{disk}' cannot have snapshots, because pool '%s{pool}' cannot fence: move it to another pool, " \
+        "such as an export with no_root_squash")
 
 /* Phrases that stand for a conversion. */
 #define REFUSAL_MACHINE_TOO_OLD_PART LEGACY_REFUSAL_MACHINE_TOO_OLD_PART
