@@ -2,6 +2,17 @@
 noinst_LIBRARIES += storage/libstorage.a
 storage_libstorage_a_SOURCES = \
 	storage/byte_ranges.c storage/byte_ranges.h \
+	storage/ceph/ceph_access.c storage/ceph/ceph_access.h \
+	storage/ceph/ceph_answer.c storage/ceph/ceph_answer.h \
+	storage/ceph/ceph_client.c storage/ceph/ceph_client.h \
+	storage/ceph/ceph_device.c storage/ceph/ceph_device.h \
+	storage/ceph/ceph_fence.c storage/ceph/ceph_fence.h \
+	storage/ceph/ceph_image.c storage/ceph/ceph_image.h \
+	storage/ceph/ceph_library.c storage/ceph/ceph_library.h \
+	storage/ceph/ceph_ranges.c storage/ceph/ceph_ranges.h \
+	storage/ceph/ceph_snapshot.c storage/ceph/ceph_snapshot.h \
+	storage/ceph/ceph_store.c storage/ceph/ceph_store.h \
+	storage/ceph/ceph_volume.c storage/ceph/ceph_volume.h \
 	storage/dead_device.c storage/dead_device.h \
 	storage/disk/bad_sector.c storage/disk/bad_sector.h \
 	storage/disk/change_copy.c storage/disk/change_copy.h \
@@ -33,6 +44,8 @@ storage_libstorage_a_SOURCES = \
 	storage/name.c storage/name.h \
 	storage/pool.c storage/pool.h \
 	storage/pool_forecast.c storage/pool_forecast.h \
+	storage/shared/shared_pause.c storage/shared/shared_pause.h \
+	storage/shared/shared_snapshot.c storage/shared/shared_snapshot.h \
 	storage/shared/store.h \
 	storage/shared/store_work.c storage/shared/store_work.h \
 	storage/storage_text.c storage/storage_text.h \

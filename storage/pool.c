@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/replica/replicated_device.h"
+#include "storage/ceph/ceph_volume.h"
 #include "storage/lvm/lvm_volume.h"
 #include "storage/lvm/pool_crypt.h"
 #include "storage/lvm/pool_speed.h"
@@ -17,6 +18,9 @@ const struct storage_pool *pool_default(void)
 
 struct storage_pool pool_open(const char *word)
 {
+    if (strncmp(word, CEPH_WORD_PREFIX, strlen(CEPH_WORD_PREFIX)) == 0) {
+        return (struct storage_pool){.ops = ceph_volume_ops(), .name = word};
+    }
     return word[0] == '\0' ? *pool_default() : (struct storage_pool){.ops = &lvm_volume_ops, .name = word};
 }
 

@@ -101,6 +101,13 @@ static const char *names_text(const json_t *names, char ret_text[NAMES_SIZE])
     return ret_text;
 }
 
+static const char *location_text(const json_t *snapshot, char ret_text[NAMES_SIZE])
+{
+    const json_t *hosts = json_object_get(snapshot, "hosts");
+    bool is_shared = json_array_size(hosts) == 0 && strcmp(cli_text(snapshot, "state"), "taken") == 0;
+    return is_shared ? "shared storage" : names_text(hosts, ret_text);
+}
+
 /* Steals `snapshot`. */
 static int show_taken(const struct cli *cli, const struct snapshot_subject *subject, json_t *snapshot)
 {
@@ -111,7 +118,7 @@ static int show_taken(const struct cli *cli, const struct snapshot_subject *subj
         cli_print_json(snapshot);
     } else {
         (void)printf("snapshot %s of %s, on %s%s\n", cli_text(snapshot, "name"), subject->name,
-                     names_text(json_object_get(snapshot, "hosts"), hosts),
+                     location_text(snapshot, hosts),
                      !ran     ? ""
                      : frozen ? ", with frozen file systems"
                               : ", crash-consistent: no guest agent froze the file systems");
@@ -187,7 +194,7 @@ static int print_list(const json_t *answer)
         rv = rv != 0 ? rv : table_cell(table, "%s", when);
         rv = rv != 0 ? rv : table_cell(table, "%s", cli_text(snapshot, "state"));
         rv = rv != 0 ? rv : table_cell(table, "%s", names_text(json_object_get(snapshot, "disks"), names));
-        rv = rv != 0 ? rv : table_cell(table, "%s", names_text(json_object_get(snapshot, "hosts"), names));
+        rv = rv != 0 ? rv : table_cell(table, "%s", location_text(snapshot, names));
     }
     if (rv == 0) {
         table_print(table, stdout);

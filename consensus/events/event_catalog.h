@@ -546,6 +546,8 @@
     ROW(177, SNAPSHOT_TAKEN, "snapshot.taken", \
         "snapshot '{snapshot}' of {vm?VM '{vm}'|disk '{disk}'} was created on {peer?hosts '{host}' and " \
         "'{peer}'|host {host?'{host}'} only}") \
+    ROW(1300, SNAPSHOT_TAKEN_IN_POOL, "snapshot.taken", \
+        "snapshot '{snapshot}' of {vm?VM '{vm}'|disk '{disk}'} was created in pool '{pool}'") \
     ROW(178, SNAPSHOT_DELETED, "snapshot.deleted", \
         "snapshot '{snapshot}' of {vm?VM '{vm}'|disk '{disk}'} was deleted") \
     ROW(179, VM_ROLLED_BACK, "vm.back", "VM '{vm}' was rolled back to snapshot '{snapshot}'") \

@@ -17,6 +17,7 @@
 #include "storage/disk/disk_pause.h"
 #include "storage/disk/disk_task.h"
 #include "storage/disk/tracked_snapshot.h"
+#include "storage/shared/shared_snapshot.h"
 #include "storage/storage_text.h"
 
 #define FULL_PERMILLE 850u
@@ -28,6 +29,20 @@
 static struct storage_name volume_name(const struct disk_snapshot_order *order, size_t index)
 {
     return name_of_snapshot(order->uid, order->volumes[index].place);
+}
+
+static struct storage_pool pool_of(const struct disk_work *work, const struct disk_snapshot_volume *volume)
+{
+    return volume->pool.text[0] == '\0' ? *work->pool : pool_open(volume->pool.text);
+}
+
+/* Skips the volumes that are left to shared_snapshot.h. */
+static size_t next_local(const struct disk_snapshot_order *order, size_t index)
+{
+    while (index < order->count && order->volumes[index].shared) {
+        index++;
+    }
+    return index;
 }
 
 void disk_snapshot_path(const char *uid, uint32_t place, char ret_path[DISK_SNAPSHOT_PATH_SIZE])
@@ -55,14 +70,15 @@ static int check_room(const struct storage_pool *pool, struct error *err)
                            used / 10u);
 }
 
-static int find_ids(const struct storage_pool *pool, struct disk_snapshot_order *order, bool origins, struct error *err)
+static int find_ids(const struct disk_work *work, struct disk_snapshot_order *order, bool origins, struct error *err)
 {
-    for (size_t i = 0; i < order->count; i++) {
+    for (size_t i = next_local(order, 0); i < order->count; i = next_local(order, i + 1)) {
         struct disk_snapshot_volume *volume = &order->volumes[i];
+        const struct storage_pool pool = pool_of(work, volume);
         const struct storage_name name = volume_name(order, i);
-        int error = pool->ops->find(pool, name.text, &volume->volume_id, err);
+        int error = pool.ops->find(&pool, name.text, &volume->volume_id, err);
         if (error == 0 && origins) {
-            error = pool->ops->find(pool, name_of_replica(volume->disk_uid).text, &volume->origin_id, err);
+            error = pool.ops->find(&pool, name_of_replica(volume->disk_uid).text, &volume->origin_id, err);
         }
         if (error != 0) {
             return error;
@@ -71,33 +87,54 @@ static int find_ids(const struct storage_pool *pool, struct disk_snapshot_order 
     return 0;
 }
 
-static int prepare(const struct storage_pool *pool, struct disk_snapshot_order *order, struct error *err)
+/* A refused snapshot uses no thin IDs. */
+static int admit(const struct disk_work *work, const struct disk_snapshot_order *order, enum snapshot_use use,
+                 struct error *err)
+{
+    const char *admitted = "";
+    int error = 0;
+    for (size_t i = next_local(order, 0); error == 0 && i < order->count; i = next_local(order, i + 1)) {
+        const struct storage_pool pool = pool_of(work, &order->volumes[i]);
+        if (strcmp(pool.name, admitted) != 0) {
+            error = order->recovery
+                        ? 0
+                        : check_room(&pool, err); /* its resync begins only while the pool has its reserve */
+            error = error != 0 ? error : pool.ops->snapshot_admit(&pool, use, err);
+            admitted = pool.name;
+        }
+    }
+    return error;
+}
+
+static int prepare(const struct disk_work *work, struct disk_snapshot_order *order, struct error *err)
 {
     enum snapshot_use use = order->recovery ? SNAPSHOT_USE_RECOVERY : SNAPSHOT_USE_ROUTINE;
-    int error = order->recovery ? 0 : check_room(pool, err); /* its resync begins only while the pool has its reserve */
-    error = error != 0 ? error : pool->ops->snapshot_admit(pool, use, err); /* a refused one uses no thin IDs */
-    for (size_t i = 0; error == 0 && i < order->count; i++) {
+    int error = admit(work, &work->snapshot, use, err);
+    for (size_t i = next_local(order, 0); error == 0 && i < order->count; i = next_local(order, i + 1)) {
         struct device_map_info info;
+        const struct storage_pool pool = pool_of(work, &order->volumes[i]);
         const struct storage_name name = volume_name(order, i);
-        error = pool->ops->device(pool, name_of_replica(order->volumes[i].disk_uid).text, &info);
+        error = pool.ops->device(&pool, name_of_replica(order->volumes[i].disk_uid).text, &info);
         error = error != 0 ? error_set(err, DROVER_ENOTFOUND, "its replica is not active")
-                           : pool->ops->create(pool, name.text, device_map_bytes(info.major, info.minor), err);
+                           : pool.ops->create(&pool, name.text, device_map_bytes(info.major, info.minor), err);
     }
-    error = error != 0 ? error : find_ids(pool, order, true, err);
-    for (size_t i = 0; error == 0 && i < order->count; i++) {
-        error = pool->ops->snapshot_prepare(pool, order->volumes[i].volume_id, use, err);
+    error = error != 0 ? error : find_ids(work, order, true, err);
+    for (size_t i = next_local(order, 0); error == 0 && i < order->count; i = next_local(order, i + 1)) {
+        const struct storage_pool pool = pool_of(work, &order->volumes[i]);
+        error = pool.ops->snapshot_prepare(&pool, order->volumes[i].volume_id, use, err);
     }
     return error;
 }
 
 /* ---- taken ---- */
 
-static int take(const struct storage_pool *pool, const struct disk_snapshot_order *order, struct error *err)
+static int take(const struct disk_work *work, const struct disk_snapshot_order *order, struct error *err)
 {
     int error = 0;
-    for (size_t i = 0; error == 0 && i < order->count; i++) {
+    for (size_t i = next_local(order, 0); error == 0 && i < order->count; i = next_local(order, i + 1)) {
         const struct disk_snapshot_volume *volume = &order->volumes[i];
-        error = pool->ops->snapshot_take(pool, volume->volume_id, volume->origin_id, volume->disk_uid, err);
+        const struct storage_pool pool = pool_of(work, volume);
+        error = pool.ops->snapshot_take(&pool, volume->volume_id, volume->origin_id, volume->disk_uid, err);
     }
     return error;
 }
@@ -176,9 +213,14 @@ static int pause_writes(const struct disk_work *work, struct disk_work_result *r
 {
     struct disk_snapshot_order *order = &result->snapshot;
     struct error *err = &result->error;
+    static struct shared_snapshot shared; /* this process does nothing else */
+    int error = shared_snapshot_prepare(&shared, order, err);
+    if (error != 0) {
+        return error;
+    }
     uint64_t until_ms = disk_pause_now_ms() + order->limit_ms;
     int locks[DISK_SNAPSHOT_VOLUMES]; /* the end of this process frees them */
-    for (size_t i = 0; i < order->count; i++) {
+    for (size_t i = next_local(order, 0); i < order->count; i = next_local(order, i + 1)) {
         locks[i] = disk_pause_lock(work->folder, order->volumes[i].disk_uid, until_ms);
         if (locks[i] < 0) {
             return error_set(err, locks[i], "its disks are busy: try again");
@@ -188,17 +230,18 @@ static int pause_writes(const struct disk_work *work, struct disk_work_result *r
     until_ms = began_ms + order->limit_ms;
     disk_pause_limit(order->limit_ms);
     size_t standing = stop_writes(order, err);
-    int error = order->writes && standing < order->count ? err->code : check_in_sync(order, err);
+    error = order->writes && standing < order->count ? err->code : check_in_sync(order, err);
     if (error == 0) {
         while (compare(order) &&
                disk_pause_now_ms() < began_ms + order->limit_ms / 2) { /* a VM has just stopped there: it closes soon */
             (void)usleep(CLOSED_US);                                   /* woken early: looked early */
         }
         work->tell();
-        error = take(work->pool, order, err);
+        error = take(work, order, err);
         result->in_time = error == 0 && wait_for_release(result, until_ms);
     }
     disk_pause_unlimit();
+    error = error != 0 ? error : shared_snapshot_take(&shared, err);
     for (size_t i = 0; i < standing; i++) {
         const struct storage_name name = name_of_layer(order->volumes[i].disk_uid, "");
         int resumed = device_map_resume(name.text);
@@ -250,15 +293,14 @@ static uint64_t attach_stamp(const struct disk_work *work)
 }
 
 /* The end of droverd must not leave the volume suspended. */
-static int take_uninterrupted(const struct storage_pool *pool, const struct disk_snapshot_order *order,
-                              struct error *err)
+static int take_uninterrupted(const struct disk_work *work, const struct disk_snapshot_order *order, struct error *err)
 {
     sigset_t term;
     (void)sigemptyset(&term);
     (void)sigaddset(&term, SIGTERM);
     (void)sigprocmask(SIG_BLOCK, &term, NULL);
     disk_pause_limit(order->limit_ms);
-    int error = take(pool, order, err);
+    int error = take(work, order, err);
     disk_pause_unlimit();
     (void)sigprocmask(SIG_UNBLOCK, &term, NULL);
     return error;
@@ -278,7 +320,7 @@ static int at_cut(void *owner, struct error *err)
     if (error == 0 && attach_stamp(cut->work) != cut->attached) {
         error = error_set(err, DROVER_ESTALEEPOCH, "a local replica was resynced during the copy");
     }
-    error = error != 0 ? error : take_uninterrupted(cut->work->pool, &cut->untracked, err);
+    error = error != 0 ? error : take_uninterrupted(cut->work, &cut->untracked, err);
     for (size_t i = 0; i < count; i++) {
         cleanup_fd(&locks[i]);
     }
@@ -295,7 +337,7 @@ static int track(const struct disk_work *work, struct disk_work_result *result)
         }
     }
     int error = check_in_sync(&work->snapshot, &result->error);
-    error = error != 0 ? error : prepare(work->pool, &cut.untracked, &result->error);
+    error = error != 0 ? error : prepare(work, &cut.untracked, &result->error);
     return error != 0 ? error : tracked_snapshot_take(work, result, at_cut, &cut);
 }
 
@@ -342,14 +384,13 @@ static int remove_one(const struct storage_pool *pool, const struct disk_snapsho
 
 int disk_snapshot_run(const struct disk_work *work, struct disk_work_result *result)
 {
-    const struct storage_pool *pool = work->pool;
     struct disk_snapshot_order *order = &result->snapshot;
     struct error *err = &result->error;
     int error = 0;
     *order = work->snapshot;
     switch (order->step) {
     case DISK_SNAPSHOT_PREPARE:
-        error = prepare(pool, order, err);
+        error = prepare(work, order, err);
         if (error == 0 && order->tracking.generation != 0) {
             tracked_snapshot_restart(order);
         }
@@ -357,20 +398,21 @@ int disk_snapshot_run(const struct disk_work *work, struct disk_work_result *res
     case DISK_SNAPSHOT_TRACK:
         return track(work, result);
     case DISK_SNAPSHOT_TAKE:
-        return take(pool, order, err);
+        return take(work, order, err);
     case DISK_SNAPSHOT_PAUSE:
         return pause_writes(work, result);
     case DISK_SNAPSHOT_FIND:
-        return find_ids(pool, order, false, err);
+        return find_ids(work, order, false, err);
     case DISK_SNAPSHOT_OPEN:
     case DISK_SNAPSHOT_CLOSE:
     case DISK_SNAPSHOT_REMOVE:
         break;
     }
     for (size_t i = 0; error == 0 && i < order->count; i++) {
-        error = order->step == DISK_SNAPSHOT_OPEN    ? open_one(pool, order, i, err)
-                : order->step == DISK_SNAPSHOT_CLOSE ? close_one(pool, order, i, err)
-                                                     : remove_one(pool, order, i, err);
+        const struct storage_pool pool = pool_of(work, &order->volumes[i]);
+        error = order->step == DISK_SNAPSHOT_OPEN    ? open_one(&pool, order, i, err)
+                : order->step == DISK_SNAPSHOT_CLOSE ? close_one(&pool, order, i, err)
+                                                     : remove_one(&pool, order, i, err);
     }
-    return error != 0 || order->step != DISK_SNAPSHOT_OPEN ? error : find_ids(pool, order, false, err);
+    return error != 0 || order->step != DISK_SNAPSHOT_OPEN ? error : find_ids(work, order, false, err);
 }

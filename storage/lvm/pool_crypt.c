@@ -319,7 +319,8 @@ static bool may_be_ours(const char *path)
     char above[POOL_CRYPT_PATH_SIZE];
     struct stat info;
     return !begins(path, "/dev/drbd") && !begins(path, "/dev/mapper/drover-") && !begins(path, "/dev/mapper/" MAPPED) &&
-           !begins(path, "/dev/sr") && !begins(path, "/dev/fd") && stat(path, &info) == 0 &&
+           !begins(path, "/dev/rbd") && !begins(path, "/dev/sr") && !begins(path, "/dev/fd") &&
+           stat(path, &info) == 0 &&
            device_map_bytes(major(info.st_rdev), minor(info.st_rdev)) > POOL_CRYPT_HEAD_BYTES &&
            !neighbour(path, "holders", above);
 }

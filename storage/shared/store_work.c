@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "storage/ceph/ceph_store.h"
 
 /* Where the server goes by the generation. */
 #define TOKEN_OPEN "-"
@@ -13,6 +14,8 @@
 const struct store_ops *store_work_ops(Drover__PoolKind kind)
 {
     switch (kind) {
+    case DROVER__POOL_KIND__POOL_KIND_CEPH:
+        return ceph_store_ops();
     default:
         return NULL;
     }

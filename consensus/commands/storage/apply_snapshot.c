@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "consensus/commands/command_table.h"
 #include "consensus/commands/host/host_check.h"
+#include "consensus/commands/pool/apply_grant.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_disk.h"
 #include "consensus/commands/step/step_reason.h"
@@ -24,6 +25,7 @@
 #include "consensus/commands/vm/vm_hardware.h"
 #include "consensus/events/legacy_record.h"
 #include "consensus/state/backup/backup.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/storage/disk.h"
@@ -418,7 +420,7 @@ static void tell_taken(struct apply_step *step, const Drover__DiskRecord *disk, 
                        const char *problem)
 {
     const char *hosts[2] = {NULL, NULL};
-    for (size_t i = 0, taken = 0; i < snapshot->n_copies && taken < 2; i++) {
+    for (size_t i = 0, taken = 0; i < snapshot_host_count(snapshot) && taken < 2; i++) {
         if (is(snapshot->copies[i], DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_TAKEN)) {
             hosts[taken++] = step_host_name_of(step, snapshot->copies[i]->host_id);
         }
@@ -428,6 +430,9 @@ static void tell_taken(struct apply_step *step, const Drover__DiskRecord *disk, 
             step_disk_event(step, EVENT_SNAPSHOT_FAILED, disk, 0, .snapshot = snapshot->name, .vm = vm_name(step, disk),
                             .disk = disk->name, .reason = problem);
         }
+    } else if (is_told(step, snapshot) && snapshot_is_shared(snapshot)) {
+        step_disk_event(step, EVENT_SNAPSHOT_TAKEN_IN_POOL, disk, 0, .snapshot = snapshot->name,
+                        .vm = vm_name(step, disk), .disk = disk->name, .pool = pool_of_disk(step->record, disk)->name);
     } else if (is_told(step, snapshot)) {
         step_disk_event(step, EVENT_SNAPSHOT_TAKEN, disk, 0, .snapshot = snapshot->name, .vm = vm_name(step, disk),
                         .disk = disk->name, .host = hosts[0], .peer = hosts[1]);
@@ -789,7 +794,7 @@ static int renew(struct apply_step *step, uint64_t disk_id, const Drover__DiskSn
     disk->copies = NULL;
     disk->n_copies = 0;
     old->shared = disk->shared;
-    disk->shared = NULL; /* it gets a blank one with its next grant */
+    apply_grant_initialize(step, disk);
     step_set_string(step, &old->name, disk->name);
     step_set_string(step, &old->uid, disk->uid);
     step_set_string(step, &old->secret, disk->secret);

@@ -42,6 +42,7 @@
 #include "node-agent/agent/migration/agent_networks.h"
 #include "node-agent/agent/storage/agent_disks.h"
 #include "node-agent/agent/storage/agent_shared.h"
+#include "node-agent/agent/storage/agent_snapshot_removal.h"
 #include "node-agent/agent/storage/agent_snapshots.h"
 #include "node-agent/agent/update/agent_update_check.h"
 #include "node-agent/agent/update/agent_updates.h"
@@ -85,6 +86,7 @@ struct agent_host {
     struct agent_shared *shared;
     struct agent_disks *disks;
     struct agent_snapshots *snapshots;
+    struct agent_snapshot_removal snapshot_removal;
     struct agent_images *images;
     struct agent_backups *backups;
     struct agent_backup_restore *backup_disks;
@@ -748,6 +750,7 @@ uint32_t agent_host_tick(struct agent_host *host)
     }
     wait_ms =
         agent_turn_sooner(wait_ms, agent_snapshots_tick(host->snapshots, agent_disks_engine(host->disks), settled));
+    wait_ms = agent_turn_sooner(wait_ms, agent_snapshot_removal_tick(&host->snapshot_removal));
     wait_ms = agent_turn_sooner(wait_ms, agent_images_tick(host->images));
     wait_ms = agent_turn_sooner(wait_ms, agent_backups_tick(host->backups, agent_disks_engine(host->disks)));
     wait_ms = agent_turn_sooner(wait_ms, agent_backup_state_tick(host->backup_state));
@@ -985,6 +988,8 @@ static int snapshots_create(void *owner)
                                                   .peers = host->config.peers,
                                                   .agent_path = agent_path,
                                                   .owner = host};
+    host->snapshot_removal = (struct agent_snapshot_removal){
+        .context = host->context, .propose = host->config.propose, .shared = host->shared};
     return agent_snapshots_create(&config, &host->snapshots);
 }
 

@@ -18,6 +18,7 @@
  */
 #include "node-agent/agent/storage/agent_snapshots.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/storage/snapshot.h"
 
 #include <errno.h>
@@ -38,6 +39,7 @@
 #include "node-agent/guests/guest_freeze.h"
 #include "node-agent/peers/propose.h"
 #include "node-agent/storage/disk_engine.h"
+#include "node-agent/storage/disk_job.h"
 #include "node-agent/vmms/cache_hold.h"
 #include "node-agent/vmms/vmm_folder.h"
 
@@ -86,6 +88,7 @@ struct agent_snapshots {
     struct agent_peers *peers;
     struct agent_snapshots_config config;
     struct disk_engine *engine;  /* as of the last call */
+    struct disk_jobs *jobs;      /* for snapshots that need no engine; NULL: there was none yet */
     struct guest_freeze *freeze; /* NULL: none is under way */
     bool frozen;                 /* until the snapshot was taken */
     struct cache_hold *hold;     /* NULL: the VM may cache */
@@ -344,6 +347,39 @@ static void on_pause_done(void *owner, const struct disk_snapshot_result *result
     }
 }
 
+/* Such a snapshot involves no other host, and not this host's own storage, which may be absent. */
+static bool is_all_shared(const struct snapshot_task *task)
+{
+    for (size_t i = 0; i < task->order.count; i++) {
+        if (!task->order.volumes[i].shared) {
+            return false;
+        }
+    }
+    return task->order.count > 0;
+}
+
+static void release_at_once(void *owner, struct disk_work_result *result)
+{
+    result->release = true;
+}
+
+static void on_shared_done(void *owner, struct disk_job *job, const struct disk_work_result *result)
+{
+    on_pause_done(owner, &(struct disk_snapshot_result){.error = result->error.code,
+                                                        .text = result->error.text,
+                                                        .in_time = result->in_time,
+                                                        .stood_ms = result->stood_ms});
+}
+
+static int pause_shared(struct agent_snapshots *snapshots)
+{
+    const struct disk_work work = {
+        .kind = DISK_WORK_SNAPSHOT, .folder = snapshots->context->config->run_dir, .snapshot = snapshots->task.order};
+    struct disk_job *unused;
+    int rv = snapshots->jobs == NULL ? disk_jobs_create(snapshots->context->loop, &snapshots->jobs) : 0;
+    return rv != 0 ? rv : disk_job_start(snapshots->jobs, &work, release_at_once, on_shared_done, snapshots, &unused);
+}
+
 static void begin_pause(struct agent_snapshots *snapshots)
 {
     static const struct disk_snapshot_ops ops = {.told = on_standing, .done = on_pause_done};
@@ -354,7 +390,9 @@ static void begin_pause(struct agent_snapshots *snapshots)
         return;
     }
     order->step = DISK_SNAPSHOT_PAUSE;
-    int rv = disk_engine_snapshot(snapshots->engine, order, &ops, snapshots, &snapshots->pause);
+    int rv = is_all_shared(&snapshots->task)
+                 ? pause_shared(snapshots)
+                 : disk_engine_snapshot(snapshots->engine, order, &ops, snapshots, &snapshots->pause);
     if (rv != 0) {
         thaw(snapshots);
         end(snapshots, false);
@@ -494,6 +532,10 @@ static void begin(struct agent_snapshots *snapshots, uint64_t now_ms)
     if (snapshots->task.kind == SNAPSHOT_TASK_GIVE_UP) {
         snapshots->other_count = 0;
         snapshots->frozen = false;
+        if (snapshots->task.pool_failed) {
+            fail(snapshots, "a pool of its disks is full or unavailable: see 'drover pool list'");
+            return;
+        }
         fail(snapshots, snapshots->task.switch_failed ? "a replica move has not completed its switch, so only one host would have the snapshot: try again when both replicas are in sync" : snapshots->task.vm_id != 0 ? "the VM migrated after the snapshot was requested: try again"
                                                    : "the hosts that were to take the snapshot have failed: try again");
         return;
@@ -506,7 +548,9 @@ static void begin(struct agent_snapshots *snapshots, uint64_t now_ms)
     if (snapshots->task.kind == SNAPSHOT_TASK_TAKE && begin_tracking(snapshots)) {
         return;
     }
-    if (snapshots->task.order.tracking.generation != 0) {
+    if (is_all_shared(&snapshots->task)) {
+        begin_freeze(snapshots);
+    } else if (snapshots->task.order.tracking.generation != 0) {
         drain_then(snapshots, begin_volumes); /* PREPARE restarts the tracking, in a pause too short for a full cache */
     } else {
         begin_volumes(snapshots);
@@ -562,7 +606,9 @@ uint32_t agent_snapshots_tick(struct agent_snapshots *snapshots, struct disk_eng
     const struct member_context *context = snapshots->context;
     uint64_t now_ms = clock_now_ms(), index = cluster_state_applied_index(context->state);
     snapshots->engine = engine;
-    if (engine == NULL || !disk_engine_ready(engine) || !context->active || !settled || snapshots->closed) {
+    bool has_storage = engine != NULL && disk_engine_ready(engine);
+    bool needs_storage = snapshots->phase != PHASE_IDLE && !is_all_shared(&snapshots->task);
+    if ((needs_storage && !has_storage) || !context->active || !settled || snapshots->closed) {
         return UINT32_MAX;
     }
     if (snapshots->phase == PHASE_PREPARING) {
@@ -592,6 +638,10 @@ uint32_t agent_snapshots_tick(struct agent_snapshots *snapshots, struct disk_eng
     snapshots->looked_index = index;
     snapshot_plan_next(context->state, context->self.host_id, context->self.incarnation, snapshots->seen_to_id,
                        &snapshots->task);
+    if (!has_storage && snapshots->task.kind != SNAPSHOT_TASK_NONE && !is_all_shared(&snapshots->task)) {
+        snapshots->changed = true;
+        return UINT32_MAX;
+    }
     if (waits_for_switch(snapshots, now_ms) || waits_for_served(snapshots)) {
         snapshots->changed = true;
         snapshots->again_ms = now_ms + SWITCH_LOOK_MS;
@@ -673,6 +723,17 @@ static bool is_wanted(const struct agent_snapshots *snapshots, const Drover__Sna
     return wanted;
 }
 
+static struct pool_word pool_of_uid(const struct agent_snapshots *snapshots, const char *disk_uid)
+{
+    const Drover__ClusterState *record = cluster_state_view(snapshots->context->state);
+    for (size_t i = 0; i < record->n_disks; i++) {
+        if (strcmp(record->disks[i]->uid, disk_uid) == 0) {
+            return pool_word(record, record->disks[i]->pool_id);
+        }
+    }
+    return (struct pool_word){0};
+}
+
 static void serve(struct agent_snapshots *snapshots, uint64_t host_id, const Drover__SnapshotAsk *question)
 {
     static const struct disk_snapshot_ops ops = {.done = on_served};
@@ -689,6 +750,7 @@ static void serve(struct agent_snapshots *snapshots, uint64_t host_id, const Dro
         for (size_t i = 0; i < question->n_volumes; i++) {
             struct disk_snapshot_volume *volume = &served->order.volumes[i];
             volume->place = question->volumes[i]->place;
+            volume->pool = pool_of_uid(snapshots, question->volumes[i]->disk_uid);
             volume->size_bytes = question->volumes[i]->size_bytes;
             (void)snprintf(volume->disk_uid, sizeof(volume->disk_uid), "%s", question->volumes[i]->disk_uid);
         }
@@ -767,10 +829,17 @@ void agent_snapshots_close(struct agent_snapshots *snapshots, void (*closed)(voi
 {
     snapshots->closed = true;
     thaw(snapshots);
-    closed(owner);
+    if (snapshots->jobs != NULL) {
+        disk_jobs_close(snapshots->jobs, closed, owner);
+    } else {
+        closed(owner);
+    }
 }
 
 void agent_snapshots_free(struct agent_snapshots *snapshots)
 {
+    if (snapshots != NULL) {
+        disk_jobs_free(snapshots->jobs);
+    }
     free(snapshots);
 }

@@ -33,7 +33,7 @@ uint32_t agent_snapshots_tick(struct agent_snapshots *snapshots, struct disk_eng
 /* A SnapshotAsk or a SnapshotAnswer. */
 void agent_snapshots_received(struct agent_snapshots *snapshots, struct disk_engine *engine, uint64_t host_id,
                               const Drover__PeerMessage *message);
-/* Releases the guest of a snapshot in progress. Calls `closed` at once. */
+/* Releases the guest of a snapshot in progress. It may call `closed` at once. */
 void agent_snapshots_close(struct agent_snapshots *snapshots, void (*closed)(void *owner), void *owner);
 /* After the engine was closed. */
 void agent_snapshots_free(struct agent_snapshots *snapshots);

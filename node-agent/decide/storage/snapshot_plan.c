@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "node-agent/decide/storage/snapshot_plan.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
+#include "consensus/state/pool/shared.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
-#include "node-agent/decide/storage/snapshot_plan.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -16,6 +18,7 @@
 
 /* All disks of one snapshot that is to be taken. */
 struct group {
+    const Drover__ClusterState *record;
     const Drover__VmRecord *vm;
     const Drover__DiskRecord *disks[DISK_SNAPSHOT_VOLUMES];
     size_t count;
@@ -30,7 +33,7 @@ static bool has_state(const Drover__DiskSnapshot *snapshot, uint64_t host_id, Dr
 static void find_group(const struct cluster_state *state, uint64_t snapshot_id, struct group *ret_group)
 {
     const Drover__ClusterState *record = cluster_state_view(state);
-    *ret_group = (struct group){0};
+    *ret_group = (struct group){.record = record};
     for (size_t i = 0; i < record->n_disks && ret_group->count < DISK_SNAPSHOT_VOLUMES; i++) {
         const Drover__DiskSnapshot *snapshot = snapshot_find(record->disks[i], snapshot_id);
         if (snapshot != NULL && snapshot_is_taking(snapshot)) {
@@ -41,12 +44,14 @@ static void find_group(const struct cluster_state *state, uint64_t snapshot_id, 
     }
 }
 
-static void add_volume(struct disk_snapshot_volume *volumes, size_t *count, const Drover__DiskRecord *disk,
-                       const Drover__DiskSnapshot *snapshot)
+static void add_volume(const Drover__ClusterState *record, struct disk_snapshot_volume *volumes, size_t *count,
+                       const Drover__DiskRecord *disk, const Drover__DiskSnapshot *snapshot)
 {
     struct disk_snapshot_volume *volume = &volumes[(*count)++];
     *volume = (struct disk_snapshot_volume){
         .place = snapshot->place, .slot = disk->slot, .size_bytes = snapshot->size_bytes};
+    volume->pool = pool_word(record, disk->pool_id);
+    volume->shared = disk->shared != NULL;
     (void)snprintf(volume->disk_uid, sizeof(volume->disk_uid), "%s", disk->uid);
 }
 
@@ -90,7 +95,7 @@ static void fill_take(const struct group *group, const Drover__DiskSnapshot *fir
     }
     for (size_t i = 0; i < group->count; i++) {
         const Drover__DiskSnapshot *snapshot = snapshot_find(group->disks[i], first->snapshot_id);
-        add_volume(task->order.volumes, &task->order.count, group->disks[i], snapshot);
+        add_volume(group->record, task->order.volumes, &task->order.count, group->disks[i], snapshot);
         for (size_t k = 0; k < snapshot->n_copies; k++) {
             if (snapshot->copies[k]->host_id != host_id &&
                 snapshot->copies[k]->state == DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_TAKING &&
@@ -160,6 +165,26 @@ bool snapshot_plan_awaits_switch(struct snapshot_task *task, uint64_t waited_ms,
     return waits;
 }
 
+/* Until this host is the fenced holder of each shared disk, another one may still write to it. */
+static bool awaits_grants(const struct group *group, uint64_t host_id, struct snapshot_task *task)
+{
+    bool waits = false;
+    for (size_t i = 0; task->kind == SNAPSHOT_TASK_TAKE && i < group->count; i++) {
+        const Drover__DiskRecord *disk = group->disks[i];
+        if (disk->shared == NULL) {
+            continue;
+        }
+        const Drover__PoolRecord *pool = pool_of_disk(group->record, disk);
+        bool is_ready =
+            shared_disk_holder(disk) == host_id && disk->shared->stored_bytes >= task->order.volumes[i].size_bytes;
+        task->pool_failed = !shared_pool_is_reached(pool, host_id) || shared_pool_is_full(group->record, pool) ||
+                            (!is_ready && disk->shared->problem[0] != '\0');
+        task->kind = task->pool_failed ? SNAPSHOT_TASK_GIVE_UP : SNAPSHOT_TASK_TAKE;
+        waits |= !is_ready;
+    }
+    return waits && !task->pool_failed;
+}
+
 /* A new disk still begins as this one here. */
 static bool is_needed(const Drover__ClusterState *record, const Drover__DiskSnapshot *snapshot, uint64_t host_id)
 {
@@ -215,7 +240,7 @@ static bool fill_remove(const Drover__ClusterState *record, const Drover__DiskSn
             *task = (struct snapshot_task){0};
             return false;
         }
-        add_volume(task->order.volumes, &task->order.count, record->disks[i], snapshot);
+        add_volume(record, task->order.volumes, &task->order.count, record->disks[i], snapshot);
         find_near(record->disks[i], snapshot, host_id, task->order.volumes[task->order.count - 1].near);
     }
     return true;
@@ -248,6 +273,9 @@ void snapshot_plan_next(const struct cluster_state *state, uint64_t host_id, con
                 snapshot_leader(record, group.vm, group.disks, group.count, snapshot->snapshot_id) == host_id) {
                 fill_take(&group, snapshot, host_id, ret_task);
                 ret_task->kind = takes ? SNAPSHOT_TASK_TAKE : SNAPSHOT_TASK_GIVE_UP;
+                if (awaits_grants(&group, host_id, ret_task)) {
+                    continue;
+                }
                 if (takes && snapshot->standby && ret_task->vm_id != 0) {
                     tracking_plan_fill(record, group.vm, group.disks, snapshot, &ret_task->order);
                 }
@@ -308,7 +336,7 @@ size_t snapshot_plan_volumes(const struct cluster_state *state, const struct sna
     for (size_t i = 0; i < group.count; i++) {
         const Drover__DiskSnapshot *snapshot = snapshot_find(group.disks[i], task->snapshot_id);
         if (has_state(snapshot, host_id, DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_TAKING)) {
-            add_volume(ret_volumes, &count, group.disks[i], snapshot);
+            add_volume(group.record, ret_volumes, &count, group.disks[i], snapshot);
         }
     }
     return count;

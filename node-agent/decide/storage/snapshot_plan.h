@@ -35,6 +35,7 @@ struct snapshot_task {
     /* Of a replica move whose switch it should wait for, as only this host would get it; 0: none. Other tasks go first. */
     uint64_t cut_index;
     bool switch_failed; /* the reason for a GIVE_UP: a switch has hung or failed */
+    bool pool_failed;   /* another one: a shared pool is full or out of reach, or its fence fails */
     bool exported;      /* it serves a backup or a recovery point, whose data is copied off this host */
 };
 

@@ -2,6 +2,7 @@
 #include "node-agent/decide/storage/snapshot_schedule.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/snapshot.h"
@@ -107,9 +108,19 @@ static void look_at_hosts(struct look *look)
     }
 }
 
+/* 0: not known, or the disk is replicated. */
+static uint64_t shared_permille(const struct look *look, const Drover__DiskRecord *disk)
+{
+    const Drover__SharedPool *pool = disk->shared != NULL ? pool_of_disk(look->record, disk)->shared : NULL;
+    return pool != NULL && pool->size_bytes >= 1000 ? pool->used_bytes / (pool->size_bytes / 1000) : 0;
+}
+
 static bool disk_is_free(const struct look *look, const Drover__DiskRecord *disk)
 {
     if (disk->removing || disk->task != NULL || disk_is_unfilled(disk) || disk->n_snapshots + FREE_PLACES > LIMIT_DISK_SNAPSHOTS) {
+        return false;
+    }
+    if (shared_permille(look, disk) > TAKE_PERMILLE) {
         return false;
     }
     for (size_t i = 0; i < disk->n_snapshots; i++) {

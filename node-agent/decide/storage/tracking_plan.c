@@ -91,6 +91,9 @@ void tracking_plan_fill(const Drover__ClusterState *record, const Drover__VmReco
     }
     uint64_t changed_index = 0; /* a resync or a repair writes below the VMM */
     for (size_t i = 0; i < order->count; i++) {
+        if (disks[i]->shared != NULL) {
+            return; /* each tracked snapshot would lengthen a chain of clones */
+        }
         order->volumes[i].untracked = disks[i]->disk_id == vm->spec->vars_disk_id;
         for (size_t k = 0; k < disks[i]->n_copies; k++) {
             uint64_t index = disks[i]->copies[k]->changed_index;

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* How to connect to a Ceph pool. Each probe saves this under /run, for programs that do not have the cluster state. */
+#ifndef DROVER_STORAGE_CEPH_CEPH_ACCESS_H
+#define DROVER_STORAGE_CEPH_CEPH_ACCESS_H
+
+struct error;
+
+#define CEPH_MONITORS_SIZE 2048u
+
+struct ceph_access {
+    char monitors[CEPH_MONITORS_SIZE]; /* as the user gave them, separated by commas */
+    char pool[256], user[256], key[256];
+    /* For the kernel, which resolves no names and speaks one protocol: */
+    char addresses[CEPH_MONITORS_SIZE];
+    char mode[16]; /* its option ms_mode */
+};
+
+/* `word` names the pool, as for pool_open(). Only root can read the file. */
+int ceph_access_save(const char *word, const struct ceph_access *access, struct error *err);
+int ceph_access_load(const char *word, struct ceph_access *ret_access, struct error *err);
+void ceph_access_remove(const char *word);
+
+#endif

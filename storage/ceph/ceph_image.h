@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* RBD images. All operations are idempotent, need CEPH_SCOPE_IMAGES, and return -errno. */
+#ifndef DROVER_STORAGE_CEPH_CEPH_IMAGE_H
+#define DROVER_STORAGE_CEPH_CEPH_IMAGE_H
+
+#include "storage/ceph/ceph_client.h"
+
+/* The kernel maps no image with more than 16 ancestors, and each of them slows reads down. */
+#define CEPH_IMAGE_ANCESTORS_MAX 7u
+
+/* The image appears only once it is complete. It is a clone of `snapshot`, or blank if that is NULL. */
+int ceph_image_create(const struct ceph_client *client, const char *name, uint64_t bytes, const char *snapshot);
+/* Never shrinks it. */
+int ceph_image_grow(const struct ceph_client *client, const char *name, uint64_t bytes);
+/* Also removes its snapshots, and what interrupted attempts to create it have left. Its clones keep their data. */
+int ceph_image_remove(const struct ceph_client *client, const char *name);
+
+#endif

@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "storage/ceph/ceph_volume.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/cleanup.h"
+#include "storage/ceph/ceph_device.h"
+#include "storage/ceph/ceph_ranges.h"
+#include "storage/ceph/ceph_snapshot.h"
+
+struct known {
+    struct known *next;
+    uint32_t id;
+    struct storage_name name;
+    struct ceph_client client; /* open from `snapshot_prepare` on, so that writes do not wait for the login */
+};
+
+/* A struct storage_pool has no state and is never closed, so the names behind the IDs last as long as the process. */
+static struct known *known_volumes;
+
+static struct known *known_by_id(uint32_t id)
+{
+    struct known *known = known_volumes;
+    while (known != NULL && known->id != id) {
+        known = known->next;
+    }
+    return known;
+}
+
+static int assign_id(const char *name, uint32_t *ret_id)
+{
+    struct known *known = known_volumes;
+    while (known != NULL && strcmp(known->name.text, name) != 0) {
+        known = known->next;
+    }
+    if (known == NULL) {
+        known = malloc(sizeof(*known));
+        if (known == NULL) {
+            return -ENOMEM;
+        }
+        /* The first one differs between processes, so that a foreign ID is an error. */
+        uint32_t id = known_volumes != NULL ? known_volumes->id + 1 : (uint32_t)getpid() << 9;
+        *known = (struct known){.next = known_volumes, .id = id, .name = name_format("%s", name)};
+        known_volumes = known;
+    }
+    *ret_id = known->id;
+    return 0;
+}
+
+static int connect_to(const struct storage_pool *pool, enum ceph_scope scope, struct ceph_client *client,
+                      struct error *err)
+{
+    struct ceph_access access;
+    int rv = ceph_access_load(pool->name, &access, err);
+    return rv != 0 ? rv : ceph_client_open(client, &access, scope, err);
+}
+
+static uint32_t chunk_bytes(const struct storage_pool *pool)
+{
+    return CEPH_RANGES_UNIT_BYTES;
+}
+
+static int find(const struct storage_pool *pool, const char *name, uint32_t *ret_id, struct error *err)
+{
+    return ceph_client_explain(assign_id(name, ret_id), "find", name, err);
+}
+
+/* The pool's probes renew the pin while the snapshot is mapped. */
+static int map_snapshot(const struct storage_pool *pool, const char *name, struct error *err)
+{
+    CLEANUP(ceph_client_close) struct ceph_client client = {0};
+    struct storage_name image;
+    struct ceph_device device;
+    int rv = connect_to(pool, CEPH_SCOPE_OBJECTS, &client, err);
+    if (rv != 0) {
+        return rv;
+    }
+    rv = ceph_snapshot_find(&client, name, &image);
+    rv = rv != 0 ? rv : ceph_snapshot_pin(&client, name);
+    if (rv == -ENOENT || rv == -EBUSY) {
+        return error_set(err, POOL_ENOVOLUME, "the Ceph pool has no snapshot %s", name);
+    }
+    if (rv != 0 || ceph_device_find(pool->name, name, &device) == 0) {
+        return ceph_client_explain(rv, "open", name, err);
+    }
+    return ceph_device_map(pool->name, image.text, name, &device, err);
+}
+
+static int activate(const struct storage_pool *pool, const char *name, bool active, struct error *err)
+{
+    if (name_replica_uid(name) != NULL) {
+        return 0; /* only a grant maps a disk */
+    }
+    return active ? map_snapshot(pool, name, err)
+                  : ceph_client_explain(ceph_device_unmap(pool->name, name), "unmap", name, err);
+}
+
+static int open_volume(const struct storage_pool *pool, const char *name, int flags)
+{
+    struct ceph_device device, again;
+    int rv = (flags & O_ACCMODE) != O_RDONLY ? -EROFS : ceph_device_find(pool->name, name, &device);
+    if (rv != 0) {
+        return rv;
+    }
+    CLEANUP(cleanup_fd) int fd = open(ceph_device_path(&device).text, flags | O_CLOEXEC);
+    if (fd < 0) {
+        return -errno;
+    }
+    /* Until it was open, another volume could get its number. */
+    return ceph_device_find(pool->name, name, &again) == 0 && again.id == device.id ? take_fd(&fd) : -ENXIO;
+}
+
+static int device_of(const struct storage_pool *pool, const char *name, struct device_map_info *ret_device)
+{
+    struct ceph_device device;
+    int rv = ceph_device_find(pool->name, name, &device);
+    if (rv == 0) {
+        *ret_device = (struct device_map_info){.major = device.major, .minor = device.minor, .active = true};
+    }
+    return rv;
+}
+
+static int active_id(const struct storage_pool *pool, const char *name, uint32_t *ret_id)
+{
+    struct ceph_device device;
+    int rv = ceph_device_find(pool->name, name, &device);
+    return rv != 0 ? rv : assign_id(name, ret_id);
+}
+
+static int snapshot_prepare(const struct storage_pool *pool, uint32_t id, enum snapshot_use use, struct error *err)
+{
+    struct known *snapshot = known_by_id(id);
+    CHECK(snapshot != NULL);
+    ceph_client_close(&snapshot->client);
+    return connect_to(pool, CEPH_SCOPE_IMAGES, &snapshot->client, err);
+}
+
+static int snapshot_take(const struct storage_pool *pool, uint32_t id, uint32_t origin_id, const char *disk_uid,
+                         struct error *err)
+{
+    struct known *snapshot = known_by_id(id);
+    const struct known *origin = known_by_id(origin_id);
+    struct ceph_device device;
+    CHECK(snapshot != NULL && origin != NULL && snapshot->client.pool != NULL);
+    int rv = ceph_snapshot_take(&snapshot->client, origin->name.text, snapshot->name.text);
+    ceph_client_close(&snapshot->client);
+    if (rv == -EEXIST) {
+        return error_set(err, rv, "the snapshot was interrupted: try again");
+    }
+    if (rv == 0 && ceph_device_find(pool->name, origin->name.text, &device) == 0) {
+        rv = ceph_device_refresh(&device); /* a client that does not know of a snapshot writes into it */
+    }
+    return ceph_client_explain(rv, "take a snapshot of", origin->name.text, err);
+}
+
+/* Any number of processes may list ranges. */
+static int lock(const struct storage_pool *pool)
+{
+    int fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    return fd < 0 ? -errno : fd;
+}
+
+static int list_ranges(const struct storage_pool *pool, uint32_t id, const char *base, struct byte_ranges *ranges)
+{
+    CLEANUP(ceph_client_close) struct ceph_client client = {0};
+    const struct known *volume = known_by_id(id);
+    int rv = volume != NULL ? connect_to(pool, CEPH_SCOPE_IMAGES, &client, NULL) : -ENXIO;
+    return rv != 0 ? rv : ceph_ranges_list(&client, volume->name.text, base, ranges);
+}
+
+static int changed(const struct storage_pool *pool, uint32_t id, uint32_t base_id, struct byte_ranges *ranges)
+{
+    const struct known *base = known_by_id(base_id);
+    return base != NULL ? list_ranges(pool, id, base->name.text, ranges) : -ENXIO;
+}
+
+static int allocated(const struct storage_pool *pool, uint32_t id, enum pool_precision precision,
+                     struct byte_ranges *ranges)
+{
+    return list_ranges(pool, id, NULL, ranges);
+}
+
+const struct pool_ops *ceph_volume_ops(void)
+{
+    static const struct pool_ops ops = {
+        .capabilities = POOL_CAN_LIST_RANGES | POOL_CAN_TAKE_PARALLEL,
+        .chunk_bytes = chunk_bytes,
+        .find = find,
+        .activate = activate,
+        .open = open_volume,
+        .device = device_of,
+        .active_id = active_id,
+        .snapshot_prepare = snapshot_prepare,
+        .snapshot_take = snapshot_take,
+        .lock = lock,
+        .changed = changed,
+        .allocated = allocated,
+    };
+    return &ops;
+}
