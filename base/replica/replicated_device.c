@@ -30,6 +30,8 @@
 #define DRBD_MAJOR  147u
 #define DEPTH_MAX   16u /* of stacked devices */
 #define UUID_PREFIX "DROVER-"
+/* POOL_WORD_REPLICATED, as LVM writes it in the names of devices. */
+#define NAMED_POOL_PREFIX "drover--pool--"
 
 enum layer { LAYER_UNRELATED, LAYER_TOP, LAYER_DRBD, LAYER_OTHER, LAYER_UNLISTED };
 
@@ -105,8 +107,8 @@ static enum layer layer_find(const char *sys, dev_t device, unsigned depth)
         return rest[strspn(rest, "0123456789abcdef")] == '\0' || has_prefix(rest, "TEST-") ? LAYER_TOP : LAYER_OTHER;
     }
     const char *name = attribute_read(directory, "dm/name", text);
-    bool is_volume =
-        has_prefix(name, REPLICATED_POOL_NAME "-drover--") || has_prefix(name, REPLICATED_POOL_NAME "-snap--");
+    bool is_volume = has_prefix(name, REPLICATED_POOL_NAME "-drover--") ||
+                     has_prefix(name, REPLICATED_POOL_NAME "-snap--") || has_prefix(name, NAMED_POOL_PREFIX);
 
     return is_volume || is_stacked(sys, path, directory, depth) ? LAYER_OTHER : LAYER_UNRELATED;
 }

@@ -10,6 +10,7 @@
 #include "consensus/placement/placement_plan.h"
 #include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/record.h"
 #include "node-agent/status/drain_obstacle.h"
 #include "node-agent/status/status_view.h"
@@ -108,7 +109,8 @@ static bool has_movable_replica(const Drover__ClusterState *record, uint64_t hos
     for (size_t i = 0; i < record->n_disks; i++) {
         for (size_t k = 0; k < record->n_hosts && placement_replicas_holds(record->disks[i], host_id); k++) {
             const Drover__HostRecord *host = record->hosts[k];
-            if (host->storage != NULL && host->storage->pool_bytes > 0 && !cluster_state_host_empties(host) &&
+            const Drover__HostStorage *part = pool_on_host(host, record->disks[i]->pool_id);
+            if (part != NULL && part->pool_bytes > 0 && !cluster_state_host_empties(host) &&
                 host->state == DROVER__HOST_STATE__HOST_STATE_UP &&
                 !placement_replicas_holds(record->disks[i], host->host_id)) {
                 return true;

@@ -76,6 +76,9 @@ struct disk {
 };
 
 struct disk_engine {
+    struct disk_engine *first, *next; /* of all pools; the first owns the handles, `jobs` and `states` */
+    struct pool_word word;
+    struct storage_pool storage;
     uv_loop_t *loop;
     struct disk_engine_ops ops;
     void *owner;
@@ -155,6 +158,15 @@ static struct disk *find(const struct disk_engine *engine, const char *uid)
         }
     }
     return NULL;
+}
+
+static struct disk *find_anywhere(const struct disk_engine *engine, const char *uid)
+{
+    struct disk *disk = NULL;
+    for (engine = engine->first; disk == NULL && engine != NULL; engine = engine->next) {
+        disk = find(engine, uid);
+    }
+    return disk;
 }
 
 static struct disk *find_or_add(struct disk_engine *engine, const char *uid)
@@ -325,7 +337,9 @@ static void on_event(uv_poll_t *poll, int status, int events)
     (void)events;
     while (recv(engine->events_fd, unused, sizeof(unused), 0) > 0) {
     }
-    refresh(engine, false);
+    for (; engine != NULL; engine = engine->next) {
+        refresh(engine, false);
+    }
 }
 
 static void listen_to(struct disk_engine *engine, uint32_t group)
@@ -348,7 +362,7 @@ static struct disk_work work_of(const struct disk_engine *engine,
                                 enum disk_work_kind kind)
 {
     return (struct disk_work){.kind = kind,
-                              .pool = pool_default(),
+                              .pool = &engine->storage,
                               .folder = engine->folder,
                               .file_pool_bytes = engine->file_pool_bytes,
                               .makes_pool = engine->pool_used};
@@ -360,7 +374,8 @@ static void take_pool(struct disk_engine *engine, const struct disk_work_result 
         return;
     }
     struct pool_status pool = result->pool;
-    if (pool.devices[0] == '\0') { /* what LOOK alone tells changes by orders only */
+    bool is_gone = pool.ready && pool.size_bytes == 0; /* a named pool without devices */
+    if (pool.devices[0] == '\0' && !is_gone) { /* what LOOK alone tells changes by orders only */
         pool.spare_bytes = engine->pool.spare_bytes;
         (void)snprintf(pool.devices, sizeof(pool.devices), "%s", engine->pool.devices);
     } else {
@@ -438,7 +453,7 @@ static void on_looked(void *owner, struct disk_job *job,
     take_write_time(engine, result);
     take_pool(engine, result);
     engine->crypt = result->has_pool ? result->crypt : engine->crypt;
-    listen_to(engine, result->events_group);
+    listen_to(engine->first, result->events_group);
     if (error != 0 && !engine->ready && engine->pool.problem[0] == '\0') { /* else the cluster learns nothing of a host that waits */
         (void)snprintf(engine->pool.problem, sizeof(engine->pool.problem), "%s", result->error.text);
     }
@@ -486,7 +501,7 @@ static void look(struct disk_engine *engine)
 static uint64_t say_last_time(const struct disk_engine *engine, char *text, size_t size)
 {
     char path[FOLDER_SIZE + 16], said[32] = "";
-    (void)snprintf(path, sizeof(path), "%s/" DISK_POOL_OPENED, engine->folder);
+    (void)snprintf(path, sizeof(path), "%s/" DISK_POOL_OPENED, pool_directory(&engine->storage, engine->folder).path);
     ssize_t got = file_read_text(path, said, sizeof(said));
     unsigned long minutes = got > 0 ? (strtoul(said, NULL, 10) + 59) / 60 : 0;
     (void)snprintf(text, size,
@@ -641,7 +656,7 @@ static void set_paces(struct disk_engine *engine)
 
 void disk_engine_resume_disks(struct disk_engine *engine)
 {
-    if (engine->closed == NULL) {
+    for (; engine != NULL && engine->first->closed == NULL; engine = engine->next) {
         look(engine);
     }
 }
@@ -653,7 +668,7 @@ void disk_engine_use_pool(struct disk_engine *engine, bool used)
 
 void disk_engine_pace(struct disk_engine *engine, const char *uid, const struct resync_pace *pace)
 {
-    struct disk *disk = find(engine, uid);
+    struct disk *disk = find_anywhere(engine, uid);
     if (disk != NULL && memcmp(&disk->pace, pace, sizeof(*pace)) != 0) {
         disk->pace = *pace;
         disk->pace_unset = true;
@@ -662,7 +677,7 @@ void disk_engine_pace(struct disk_engine *engine, const char *uid, const struct 
 
 void disk_engine_skip_flushes(struct disk_engine *engine, const char *uid, bool skips)
 {
-    struct disk *disk = find(engine, uid);
+    struct disk *disk = find_anywhere(engine, uid);
     if (disk != NULL) {
         disk->skips_flushes = skips;
     }
@@ -670,7 +685,7 @@ void disk_engine_skip_flushes(struct disk_engine *engine, const char *uid, bool 
 
 bool disk_engine_link(const struct disk_engine *engine, const char *uid, const char **ret_own, const char **ret_peer)
 {
-    const struct disk *disk = find(engine, uid);
+    const struct disk *disk = find_anywhere(engine, uid);
     if (disk == NULL || !disk->link_wanted) {
         return false;
     }
@@ -701,7 +716,7 @@ static void on_measured(void *owner, struct disk_job *job, const struct disk_wor
 static void measure(struct disk_engine *engine, uint64_t now_ms)
 {
     if (now_ms >= engine->measure_ms && engine->measure_job == NULL && disk_engine_ready(engine) && engine->pool.ready &&
-        !is_working(engine)) {
+        engine->pool.size_bytes != 0 && !is_working(engine)) {
         const struct disk_work work = work_of(engine, DISK_WORK_MEASURE);
         engine->measure_ms = now_ms + MEASURE_MS;
         (void)disk_job_start(engine->jobs, &work, NULL, on_measured, engine, &engine->measure_job);
@@ -715,9 +730,8 @@ static bool has_mapper_event(const struct disk_engine *engine)
     return poll(&watched, 1, 0) > 0;
 }
 
-static void on_tick(uv_timer_t *timer)
+static void tick(struct disk_engine *engine)
 {
-    struct disk_engine *engine = timer->data;
     uint64_t now = uv_now(engine->loop);
     if (engine->opening_ms != 0 && now >= engine->opening_ms + OPENED_MS && !engine->opening_told) {
         engine->opening_told = true;
@@ -753,6 +767,13 @@ static void on_tick(uv_timer_t *timer)
         engine->mapper_fd = open("/dev/mapper/control", O_RDONLY | O_CLOEXEC); /* events count from here on */
         (void)disk_job_start(engine->jobs, &work, fill_uids, on_space, engine,
                              &engine->space_job);
+    }
+}
+
+static void on_tick(uv_timer_t *timer)
+{
+    for (struct disk_engine *engine = timer->data; engine != NULL; engine = engine->next) {
+        tick(engine);
     }
 }
 
@@ -834,7 +855,7 @@ static void on_ordered(void *owner, struct disk_job *job, const struct disk_work
     disk->job = NULL;
     disk->last_order = disk->order.kind;
     disk->last = result->error;
-    listen_to(engine, result->events_group);
+    listen_to(engine->first, result->events_group);
     if (result->error.code == 0 && disk->order.kind == DISK_ORDER_REMOVE) {
         drop(disk);
     } else if (result->error.code == 0) {
@@ -851,7 +872,7 @@ static void on_ordered(void *owner, struct disk_job *job, const struct disk_work
 int disk_engine_order(struct disk_engine *engine, const struct disk_order *order)
 {
     struct disk_work work = work_of(engine, DISK_WORK_ORDER);
-    if (!disk_engine_ready(engine) || engine->closed != NULL) {
+    if (!disk_engine_ready(engine) || engine->first->closed != NULL) {
         return -EBUSY;
     }
     if (engine->pool_shut &&
@@ -949,7 +970,7 @@ static bool is_first(const struct disk *disk)
 bool disk_engine_seen(struct disk_engine *engine, const char *uid,
                       struct disk_seen *ret_seen)
 {
-    const struct disk *disk = find(engine, uid);
+    const struct disk *disk = find_anywhere(engine, uid);
     *ret_seen = (struct disk_seen){.last_text = ""};
     if (disk == NULL) {
         engine->missed = true;
@@ -995,7 +1016,7 @@ bool disk_engine_seen(struct disk_engine *engine, const char *uid,
 
 void disk_engine_written(struct disk_engine *engine, const char *uid)
 {
-    struct disk *disk = find(engine, uid);
+    struct disk *disk = find_anywhere(engine, uid);
     if (disk != NULL) {
         forget_flushes(disk);
     }
@@ -1063,6 +1084,9 @@ static void on_pool_done(void *owner, struct disk_job *job,
     engine->pool_shut = false;
     engine->pool_changed = true;
     look(engine);
+    if (engine->pool_unlocks) { /* the key is the host's */
+        disk_engine_resume_disks(engine->next);
+    }
     /* No process can be started; or the look that is under way takes hours, and tells nothing of the key. */
     if (!engine->looking || (engine->pool_unlocks && engine->opening_told)) {
         end_pool_change(engine);
@@ -1075,7 +1099,7 @@ static int change_pool(struct disk_engine *engine, enum disk_work_kind kind, con
     struct disk_job *unused;
     struct disk_work work = work_of(engine, kind);
     bool unlocks = kind == DISK_WORK_POOL_UNLOCK, by_key = unlocks || kind == DISK_WORK_POOL_ENCRYPT;
-    if ((!unlocks && !disk_engine_ready(engine)) || engine->closed != NULL || engine->pool_busy) {
+    if ((!unlocks && !disk_engine_ready(engine)) || engine->first->closed != NULL || engine->pool_busy) {
         return -EBUSY;
     }
     if (kind != DISK_WORK_POOL_RECREATE &&
@@ -1177,8 +1201,10 @@ static void on_snapshot_done(void *owner, struct disk_job *job, const struct dis
     (void)job;
     snapshot_free(snapshot);
     ops.done(ops_owner, &said);
-    if (said.error != 0 && !engine->looking) {
-        look(engine); /* were it killed, its disks would stand */
+    for (; said.error != 0 && engine != NULL; engine = engine->next) {
+        if (!engine->looking) {
+            look(engine); /* were it killed, its disks would stand */
+        }
     }
 }
 
@@ -1186,7 +1212,7 @@ int disk_engine_snapshot(struct disk_engine *engine, const struct disk_snapshot_
                          const struct disk_snapshot_ops *ops, void *owner, struct disk_snapshot **ret_snapshot)
 {
     struct disk_work work = work_of(engine, DISK_WORK_SNAPSHOT);
-    if (!disk_engine_ready(engine) || engine->closed != NULL) {
+    if (!disk_engine_ready(engine) || engine->first->closed != NULL) {
         return -EBUSY;
     }
     struct disk_snapshot *snapshot = calloc(1, sizeof(*snapshot));
@@ -1229,6 +1255,8 @@ int disk_engine_create(uv_loop_t *loop, const struct disk_engine_config *config,
         free(engine);
         return error;
     }
+    engine->first = engine;
+    engine->storage = *pool_default();
     engine->loop = loop;
     engine->ops = *ops;
     engine->owner = owner;
@@ -1244,6 +1272,24 @@ int disk_engine_create(uv_loop_t *loop, const struct disk_engine_config *config,
     look(engine);
     *ret_engine = engine;
     return 0;
+}
+
+struct disk_engine *disk_engine_of_pool(struct disk_engine *first, const struct pool_word *word)
+{
+    struct disk_engine *found = first, **at = &found;
+    while (*at != NULL && strcmp((*at)->word.text, word->text) != 0) {
+        at = &(*at)->next;
+    }
+    if (*at != NULL || first->closed != NULL || (*at = malloc(sizeof(**at))) == NULL) {
+        return *at;
+    }
+    struct disk_engine *engine = *at;
+    *engine = (struct disk_engine){.first = first, .word = *word, .loop = first->loop, .ops = first->ops, .owner = first->owner,
+                                   .jobs = first->jobs, .states = first->states, .events_fd = -1, .mapper_fd = -1};
+    engine->storage = pool_open(engine->word.text);
+    memcpy(engine->folder, first->folder, sizeof(engine->folder));
+    look(engine);
+    return engine;
 }
 
 bool disk_engine_ready(const struct disk_engine *engine)
@@ -1287,24 +1333,30 @@ void disk_engine_close(struct disk_engine *engine, void (*closed)(void *owner),
     disk_jobs_close(engine->jobs, on_jobs_closed, engine);
 }
 
+static void free_one(struct disk_engine *engine)
+{
+    for (size_t i = 0; i < engine->disk_count; i++) {
+        free(engine->disks[i]);
+    }
+    cleanup_fd(&engine->mapper_fd);
+    cleanup_fd(&engine->events_fd);
+    for (struct disk_snapshot *snapshot = engine->snapshots, *next; snapshot != NULL; snapshot = next) {
+        next = snapshot->next;
+        free(snapshot);
+    }
+    free(engine);
+}
+
 void disk_engine_free(struct disk_engine *engine)
 {
     if (engine == NULL) {
         return;
     }
     CHECK(engine->closed != NULL && engine->handles == 0);
-    for (size_t i = 0; i < engine->disk_count; i++) {
-        free(engine->disks[i]);
-    }
-    cleanup_fd(&engine->mapper_fd);
-    if (engine->events_fd >= 0) {
-        (void)close(engine->events_fd); /* only read */
-    }
-    for (struct disk_snapshot *snapshot = engine->snapshots, *next; snapshot != NULL; snapshot = next) {
-        next = snapshot->next;
-        free(snapshot);
-    }
     disk_jobs_free(engine->jobs);
     free(engine->states);
-    free(engine);
+    for (struct disk_engine *next; engine != NULL; engine = next) {
+        next = engine->next;
+        free_one(engine);
+    }
 }

@@ -57,6 +57,11 @@ struct disk_engine_config {
 
 int disk_engine_create(uv_loop_t *loop, const struct disk_engine_config *config, const struct disk_engine_ops *ops,
                        void *owner, struct disk_engine **ret_engine);
+/*
+ * An engine serves one pool, the first one the built-in pool. This returns that of a named replicated pool, which it starts
+ * if necessary, and which ends with the first. Questions about a UID may go to any of them. NULL: no memory, or closed.
+ */
+struct disk_engine *disk_engine_of_pool(struct disk_engine *first, const struct pool_word *word);
 /* False until the existing volumes have been scanned. Send no command before. */
 bool disk_engine_ready(const struct disk_engine *engine);
 /* The pool is being activated, which may take hours after a boot. disk_pool.problem reports that. */

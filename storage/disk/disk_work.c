@@ -1384,7 +1384,7 @@ static int look(const struct disk_work *work, struct disk_work_result *result)
     char path[512];
     struct drbd_control control;
     int error = disk_pool_look(work, result);
-    result->sync_write_us = pool_sync_write_us(work->folder);
+    result->sync_write_us = pool_sync_write_us(pool_directory(work->pool, work->folder).path);
     for (size_t i = 0; i < result->count; i++) {
         struct disk_found *disk = &result->disks[i];
         uint64_t extra = META_BYTES + SPARE_BYTES;
@@ -1430,7 +1430,7 @@ static uint32_t full_in_days(const struct disk_work *work, const struct pool_sta
 {
     char path[512], text[256] = "", *at = text, *end;
     struct pool_days days = {0};
-    (void)snprintf(path, sizeof(path), "%s/days", work->folder);
+    (void)snprintf(path, sizeof(path), "%s/days", pool_directory(work->pool, work->folder).path);
     (void)file_read_text(path, text, sizeof(text)); /* else it is empty */
     days.day = strtoull(at, &end, 10);
     for (at = end; days.count < POOL_DAYS; at = end) {
@@ -1640,7 +1640,7 @@ static int measure_after(const struct disk_work *work, int error)
     struct error unused;
     CLEANUP(cleanup_fd) int lock = -1;
     if (error == 0 && disk_pool_lock(work, &lock, &unused) == 0) {
-        pool_measure(work->pool, work->folder, work->kind == DISK_WORK_POOL_ADD);
+        pool_measure(work->pool, pool_directory(work->pool, work->folder).path, work->kind == DISK_WORK_POOL_ADD);
     }
     return error;
 }
@@ -1675,7 +1675,8 @@ static int run(const struct disk_work *work, struct disk_work_result *result)
                         .order = &work->order,
                         .err = &result->error,
                         .unreadable = result->unreadable};
-    if (mkdir(work->folder, 0700) != 0 && errno != EEXIST) {
+    if ((mkdir(work->folder, 0700) != 0 && errno != EEXIST) ||
+        (mkdir(pool_directory(work->pool, work->folder).path, 0700) != 0 && errno != EEXIST)) {
         return error_set(&result->error, -errno, "%s: %s", work->folder, strerror(errno));
     }
     switch (work->kind) {
@@ -1700,8 +1701,8 @@ static int run(const struct disk_work *work, struct disk_work_result *result)
     case DISK_WORK_PACE:
         return set_paces(result);
     case DISK_WORK_MEASURE:
-        pool_measure(work->pool, work->folder, false);
-        result->sync_write_us = pool_sync_write_us(work->folder);
+        pool_measure(work->pool, pool_directory(work->pool, work->folder).path, false);
+        result->sync_write_us = pool_sync_write_us(pool_directory(work->pool, work->folder).path);
         return 0;
     case DISK_WORK_ORDER:
         break;

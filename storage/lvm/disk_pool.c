@@ -64,7 +64,7 @@
 
 static void note_path(const struct disk_work *work, char *path, size_t size)
 {
-    (void)snprintf(path, size, "%s/" NOTE_NAME, work->folder);
+    (void)snprintf(path, size, "%s/" NOTE_NAME, pool_directory(work->pool, work->folder).path);
 }
 
 /* At a boot a host may see two groups of its own. The one that it had before is its. */
@@ -142,8 +142,16 @@ static int find_group(const struct storage_pool *pool, char *devices, size_t siz
     return found ? 0 : error_set(err, DROVER_ENOTFOUND, "this host has no storage pool yet");
 }
 
-static const char torn[] = "a storage device of the host is missing: bring it back, or discard its data (drover "
-                           "storage remove HOST " DISK_POOL_MISSING ")";
+static struct error torn(const struct storage_pool *pool)
+{
+    struct error said = {0};
+    bool named = strncmp(pool->name, POOL_WORD_REPLICATED, strlen(POOL_WORD_REPLICATED)) == 0;
+    (void)error_set(&said, DROVER_EWRONGSTATE,
+                    "a storage device of the host is missing: bring it back, or discard its data (drover "
+                    "storage remove HOST " DISK_POOL_MISSING "%s%s)",
+                    named ? " --pool " : "", named ? pool->name + strlen(POOL_WORD_REPLICATED) : "");
+    return said;
+}
 
 static bool lacks_device(const struct storage_pool *pool)
 {
@@ -288,7 +296,7 @@ static bool find_plain(const char *devices, char ret_device[POOL_DEVICES_SIZE])
 
 static void file_path(const struct disk_work *work, char *path, size_t size)
 {
-    (void)snprintf(path, size, "%s/" FILE_NAME, work->folder);
+    (void)snprintf(path, size, "%s/" FILE_NAME, pool_directory(work->pool, work->folder).path);
 }
 
 /* How large a file may be. */
@@ -396,7 +404,7 @@ static void choose_discards(const struct disk_work *work)
 /* The first disks of a host may be made at once, and while it gets a device. */
 int disk_pool_lock(const struct disk_work *work, int *ret_lock, struct error *err)
 {
-    *ret_lock = open(work->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    *ret_lock = open(pool_directory(work->pool, work->folder).path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     return *ret_lock >= 0 && flock(*ret_lock, LOCK_EX) == 0
                ? 0
                : error_set(err, -errno, "%s: %s", work->folder, strerror(errno));
@@ -410,6 +418,9 @@ static int ensure_pool(const struct disk_work *work, struct error *err)
     int error = open_devices(work, device, sizeof(device), err);
     error = error != 0 ? error : find_group(pool, devices, sizeof(devices), err);
     bool is_new = error == DROVER_ENOTFOUND;
+    if (is_new && !pool_is_builtin(pool)) {
+        return error_set(err, error, "this host has no device in the pool: add one (drover storage add)");
+    }
     if (is_new) {
         file_path(work, path, sizeof(path));
         error = device[0] != '\0' ? pool_crypt_check_unused(device, err) : make_file(work, path, err);
@@ -605,7 +616,7 @@ void disk_pool_free_lost(const struct disk_work *work)
     struct thin_ids known = {0};
     uint32_t id;
     CLEANUP(cleanup_fd) int lock = -1;
-    lost_path(work->folder, path, sizeof(path));
+    lost_path(pool_directory(work->pool, work->folder).path, path, sizeof(path));
     if (access(path, F_OK) != 0 || !lvm_is_active(pool) || disk_pool_lock(work, &lock, &unused) != 0) {
         return;
     }
@@ -664,7 +675,7 @@ static int open_again(const struct disk_work *work, struct error *err)
     error = error != 0 ? error : disk_pool_open(pool, err);
     if (error == 0 && lvm_is_active(pool)) {
         char path[512], text[32];
-        (void)snprintf(path, sizeof(path), "%s/" DISK_POOL_OPENED, work->folder);
+        (void)snprintf(path, sizeof(path), "%s/" DISK_POOL_OPENED, pool_directory(work->pool, work->folder).path);
         (void)snprintf(text, sizeof(text), "%" PRIu64 "\n", (clock_now_ms() - began_ms) / 1000u);
         (void)file_replace(path, text, strlen(text), 0600, FILE_FOR_GOOD); /* else people are not told next time */
     }
@@ -703,9 +714,9 @@ int disk_pool_look(const struct disk_work *work, struct disk_work_result *result
         disk_pool_space(pool, &result->pool);
         return 0;
     }
-    if (error == DROVER_ENOTFOUND) { /* the first disk makes one */
+    if (error == DROVER_ENOTFOUND) { /* the first disk makes the built-in pool; others wait for a device */
         result->error = (struct error){0};
-        error = file_bytes(work, &result->pool.size_bytes, &result->error);
+        error = pool_is_builtin(pool) ? file_bytes(work, &result->pool.size_bytes, &result->error) : 0;
         result->pool.ready = error == 0;
         (void)snprintf(result->pool.problem, sizeof(result->pool.problem), "%s", result->error.text);
         result->error = (struct error){0};
@@ -722,7 +733,7 @@ int disk_pool_look(const struct disk_work *work, struct disk_work_result *result
     if (error != 0 && !lvm_is_active(pool) &&
         lacks_device(pool)) { /* its volumes can't be used, and count as not there */
         result->error = (struct error){0};
-        (void)snprintf(result->pool.problem, sizeof(result->pool.problem), "%s", torn);
+        (void)snprintf(result->pool.problem, sizeof(result->pool.problem), "%s", torn(pool).text);
         result->pool.device_missing = true;
         return 0;
     }
@@ -788,7 +799,7 @@ static int add_devices(const struct disk_work *work, struct error *err)
         return group;
     }
     if (group == 0 && lacks_device(pool) && LVM(pool, err, "vgreduce", "-q", "--removemissing", pool->name) != 0) {
-        return error_set(err, DROVER_EWRONGSTATE, "%s", torn);
+        return error_set(err, DROVER_EWRONGSTATE, "%s", torn(pool).text);
     }
     int error = 0;
     bool is_new = group == DROVER_ENOTFOUND;
@@ -850,7 +861,7 @@ int disk_pool_recreate(const struct disk_work *work, struct error *err)
     error = error != 0 ? error : find_group(pool, devices, sizeof(devices), err);
     if (error == 0 && !is_empty(pool)) {
         return lacks_device(pool)
-                   ? error_set(err, DROVER_EINUSE, "cannot recreate the pool: %s", torn)
+                   ? error_set(err, DROVER_EINUSE, "cannot recreate the pool: %s", torn(pool).text)
                    : error_set(err, DROVER_EINUSE,
                                "cannot recreate the pool: it still holds volumes (lvs --foreign %s); delete the host's "
                                "snapshots and recovery points, or wait until they are removed",
@@ -1092,7 +1103,7 @@ static int remove_missing(const struct disk_work *work, struct error *err)
     char devices[POOL_DEVICES_SIZE];
     if (!lvm_is_active(pool) && find_group(pool, devices, sizeof(devices), err) == DROVER_ENOTFOUND) {
         *err = (struct error){0};
-        return disk_pool_ensure(work, err);
+        return pool_is_builtin(pool) ? disk_pool_ensure(work, err) : 0;
     }
     if (lvm_is_active(pool) || (!lacks_device(pool) && !work->gave_up)) {
         return error_set(err, DROVER_EWRONGSTATE, "no storage device of this host is missing");
@@ -1112,11 +1123,40 @@ static bool is_unused(const struct storage_pool *pool, const char *device)
            sscanf(text, " %u", &extents) == 1 && extents == 0;
 }
 
+/* An empty named pool needs no room to move to, and ends with its last device. */
+static int remove_from_empty(const struct disk_work *work, bool is_last, struct error *err)
+{
+    const struct storage_pool *pool = work->pool;
+    char above[POOL_CRYPT_PATH_SIZE];
+    CLEANUP(cleanup_fd) int lock = -1;
+    int error = disk_pool_lock(work, &lock, err);
+    error = error != 0 ? error : remove_pool(pool, err);
+    if (error != 0) {
+        return error;
+    }
+    error = is_last ? LVM(pool, err, "vgremove", "-q", pool->name)
+                    : LVM(pool, err, "vgreduce", "-q", pool->name, pool_crypt_above(work->devices[0], above));
+    error = error != 0 ? error : give_back_device(pool, work->folder, work->devices[0], err);
+    return error != 0 || is_last ? error : make_pool(pool, err);
+}
+
 int disk_pool_remove(const struct disk_work *work, struct error *err)
 {
     const struct storage_pool *pool = work->pool;
     if (strcmp(work->devices[0], DISK_POOL_MISSING) == 0) {
         return remove_missing(work, err);
+    }
+    if (!pool_is_builtin(pool)) {
+        char devices[POOL_DEVICES_SIZE];
+        int error = find_group(pool, devices, sizeof(devices), err);
+        if (error != 0 || !is_member(devices, work->devices[0])) {
+            return error != 0 ? error
+                              : error_set(err, DROVER_ENOTFOUND, "%s is not in that pool: see 'drover storage list'",
+                                          work->devices[0]);
+        }
+        if (work->here_count == 0 && is_empty(pool)) {
+            return remove_from_empty(work, strchr(devices, ' ') == NULL, err);
+        }
     }
     char path[512], loop[64] = "", above[POOL_CRYPT_PATH_SIZE];
     const char *device = work->devices[0];

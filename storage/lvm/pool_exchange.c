@@ -179,7 +179,7 @@ int pool_exchange_check(const struct storage_pool *pool, const char *device, con
 {
     const struct thin_ids none = {0};
     char path[PATH_SIZE], uuid[POOL_EXCHANGE_UUID_SIZE];
-    text_path(folder, path);
+    text_path(pool_directory(pool, folder).path, path);
     int error = prepare(pool, device, folder, path, &none, uuid, err);
     (void)unlink(path);
     return error;
@@ -189,9 +189,9 @@ int pool_exchange_run(const struct storage_pool *pool, const char *device, const
                       const struct thin_ids *loss, struct error *err)
 {
     char path[PATH_SIZE], uuid[POOL_EXCHANGE_UUID_SIZE];
-    text_path(folder, path);
+    text_path(pool_directory(pool, folder).path, path);
     int error = prepare(pool, device, folder, path, loss, uuid, err);
-    error = error != 0 ? error : disk_pool_note_lost(folder, loss, err);
+    error = error != 0 ? error : disk_pool_note_lost(pool_directory(pool, folder).path, loss, err);
     error = error != 0 ? error : disk_pool_take_place(pool, folder, device, uuid, path, err);
     (void)unlink(path); /* half a change is begun anew */
     return error;

@@ -15,7 +15,8 @@ EXCLUDED = {
         "status, events, check, report, version, help, cluster status links backup, node list show check, vm list show files screenshot, "
         "snapshot list, disk list show snapshots, storage list show, image list show, usb list, recycle-bin list, import list status, "
         "backup status list key, standby list show, task list show wait, notify show test, ups list, user list, token list, "
-        "permission list, directory show test, audit list, web show, network list show check, node log, vm diagnose log",
+        "permission list, directory show test, audit list, web show, network list show check, node log, vm diagnose log, "
+        "pool list show",
     "changes only access or alerts, which no running operation reads":
         "cluster token, standby token, notify set, user add role groups password two-factor remove, token add revoke, "
         "permission add remove, directory set group remove, web certificate acme",
@@ -24,7 +25,7 @@ EXCLUDED = {
     "applies only to a host that is outside a working cluster":
         "cluster init join leave resync recover restore, node address",
     "configures hardware that neither a loopback host nor a simulated one has":
-        "node fence-agent address2 bridge health, storage add remove recreate encrypt unlock",
+        "node fence-agent address2 bridge health, storage add remove recreate encrypt unlock, pool add set remove",
     "only configures the response to a power failure, which is paired as mains_fail":
         "ups add set remove",
     "needs a real guest or its firmware":

@@ -338,12 +338,6 @@ bool step_disk_host_has_rebooted(const struct apply_step *step, uint64_t host_id
     return at >= 0 && host != NULL && strcmp(step->record->hosts[at]->boot_id, host->boot_id) != 0;
 }
 
-bool step_disk_host_is_filled(const struct apply_step *step, uint64_t host_id)
-{
-    const Drover__HostRecord *host = step_host(step, host_id);
-    return host != NULL && host->storage != NULL && host->storage->filled_percent != 0;
-}
-
 /* The copy that another one was made for goes, as soon as nobody needs it. */
 static void let_go(struct apply_step *step, Drover__DiskRecord *disk)
 {
@@ -356,7 +350,7 @@ static void let_go(struct apply_step *step, Drover__DiskRecord *disk)
     if (copy == NULL) {
         disk->leaving_host_id = 0;
     } else if (replica_move_is_unverified(disk) && disk_copy_usable(disk, host_id) &&
-               !step_disk_host_is_filled(step, host_id)) {
+               !pool_is_filled_on(step_host(step, host_id), disk->pool_id)) {
         return; /* the new replica will be the only one */
     } else if (!in_use && step_disk_goes_on_without(disk, host_id)) {
         step_disk_copy_edit(disk, host_id)->kept |= step->record->level >= LOST_BLOCKS_LEVEL && replica_move_is_unverified(disk);

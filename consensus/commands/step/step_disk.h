@@ -53,8 +53,6 @@ const Drover__VmRecord *step_disk_user(const struct apply_step *step,
 uint64_t step_disk_open_host(const struct apply_step *step, const Drover__DiskRecord *disk);
 /* This step records a new boot of the host. */
 bool step_disk_host_has_rebooted(const struct apply_step *step, uint64_t host_id);
-/* Its storage pool is nearly full. */
-bool step_disk_host_is_filled(const struct apply_step *step, uint64_t host_id);
 /* A recent event names a bad sector of that host. */
 bool step_disk_was_unreadable(const struct apply_step *step, uint64_t host_id);
 Drover__DiskCopy *step_disk_copy_edit(Drover__DiskRecord *disk, uint64_t host_id);

@@ -20,6 +20,7 @@
 #include "consensus/commands/storage/move_source.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/spec/text.h"
+#include "consensus/state/pool/pool_check.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_copy.h"
@@ -424,19 +425,22 @@ static bool address_valid(const char *address)
 }
 
 static void tell_space(struct apply_step *step, const Drover__HostRecord *host,
-                       const Drover__HostStorage *before)
+                       const Drover__HostStorage *before, const Drover__HostStorage *storage)
 {
     uint32_t was = before != NULL ? before->filled_percent : 0;
-    const Drover__HostStorage *storage = host->storage;
+    const char *pool = storage->pool_id != POOL_BUILTIN_ID ? pool_find(step->record, storage->pool_id)->name : NULL;
     const struct step_subject subject = {.host_id = host->host_id};
     if (storage->filled_percent > was) {
-        step_event(step, EVENT_STORAGE_FULL, subject, .host = host->name, .percent = storage->filled_percent,
+        step_event(step, pool != NULL ? EVENT_HOST_POOL_FULL : EVENT_STORAGE_FULL, subject, .pool = pool,
+                   .host = host->name, .percent = storage->filled_percent,
                    .metadata = storage->filled_metadata, .bin_used = step->record->n_bin > 0);
     } else if (storage->full_in_days != 0 && (before == NULL || before->full_in_days == 0) && was == 0) {
-        step_event(step, EVENT_STORAGE_FULL_SOON, subject, .host = host->name, .days = storage->full_in_days,
+        step_event(step, pool != NULL ? EVENT_HOST_POOL_FULL_SOON : EVENT_STORAGE_FULL_SOON, subject, .pool = pool,
+                   .host = host->name, .days = storage->full_in_days,
                    .bin_used = step->record->n_bin > 0);
     } else if (storage->filled_percent == 0 && was != 0) {
-        step_event(step, EVENT_STORAGE_FREED, subject, .host = host->name);
+        step_event(step, pool != NULL ? EVENT_HOST_POOL_FREED : EVENT_STORAGE_FREED, subject, .pool = pool,
+                   .host = host->name);
     }
 }
 
@@ -450,7 +454,7 @@ static size_t find_single(const struct apply_step *step, uint64_t host_id, char 
         for (size_t k = 0; k < vm->spec->n_disks && !single; k++) {
             const Drover__DiskRecord *disk =
                 vm->spec->disks[k]->disk_id != 0 ? disk_find(step->record, vm->spec->disks[k]->disk_id) : NULL;
-            single = disk != NULL && disk_copy(disk, host_id) != NULL && disk_copy_other(disk, host_id) != NULL;
+            single = disk != NULL && disk->pool_id == POOL_BUILTIN_ID && disk_copy(disk, host_id) != NULL && disk_copy_other(disk, host_id) != NULL;
         }
         if (single && count++ < SINGLE_MAX) {
             ret_names[count - 1] = vm->spec->name;
@@ -491,10 +495,26 @@ static void tell_storage(struct apply_step *step, const Drover__HostRecord *host
     }
 }
 
-int apply_disk_report_storage(struct apply_step *step, const Drover__HostStorageSet *order)
+/* A locked pool has no event, because the key is the host's. */
+static void tell_named(struct apply_step *step, const Drover__HostRecord *host, const Drover__PoolRecord *pool)
 {
-    int rv = host_check_speaker(step, order->host_id, order->incarnation);
-    const Drover__HostStorage *storage = order->storage;
+    static const Drover__HostStorage none = DROVER__HOST_STORAGE__INIT;
+    const Drover__HostStorage *part = pool_on_host(host, pool->pool_id);
+    const Drover__HostStorage *before = pool_on_host(step->record->hosts[record_host_position(step->record, host->host_id)], pool->pool_id);
+    const Drover__HostStorage *was = before != NULL ? before : &none, *now = part != NULL ? part : &none;
+    bool same = was->pool_bytes == now->pool_bytes && strcmp(was->problem, now->problem) == 0 && is_checking(was) == is_checking(now);
+    if (!same && !now->locked) {
+        step_event(step, is_checking(now) ? EVENT_HOST_POOL_CHECKING : now->problem[0] != '\0' ? EVENT_HOST_POOL_FAILED : EVENT_HOST_POOL_SIZE,
+                   STEP_SUBJECT(.host_id = host->host_id), .host = host->name, .pool = pool->name, .reason = now->problem,
+                   .bytes = now->pool_bytes);
+    }
+    if (part != NULL) {
+        tell_space(step, host, before, part);
+    }
+}
+
+static bool part_valid(const Drover__HostStorage *storage)
+{
     /* Who keeps none needs no address. */
     bool valid = storage != NULL &&
                  (address_valid(storage->address) ||
@@ -503,6 +523,17 @@ int apply_disk_report_storage(struct apply_step *step, const Drover__HostStorage
                  storage->n_held_disk_ids <= LIMIT_DISKS && storage->n_replicas <= LIMIT_DISKS;
     for (size_t i = 0; valid && i < storage->n_devices; i++) {
         valid = text_path_valid(storage->devices[i]);
+    }
+    return valid;
+}
+
+int apply_disk_report_storage(struct apply_step *step, const Drover__HostStorageSet *order)
+{
+    int rv = host_check_speaker(step, order->host_id, order->incarnation);
+    const Drover__HostStorage *storage = order->storage;
+    bool valid = part_valid(storage) && pool_check_parts(step->record, storage);
+    for (size_t i = 0; valid && i < storage->n_pools; i++) {
+        valid = part_valid(storage->pools[i]);
     }
     if (rv != 0) {
         return rv;
@@ -521,7 +552,13 @@ int apply_disk_report_storage(struct apply_step *step, const Drover__HostStorage
     host->storage = copy;
     step_set_text(step, &copy->problem, storage->problem);
     tell_storage(step, host, before);
-    tell_space(step, host, before);
+    tell_space(step, host, before, copy);
+    for (size_t i = 0; i < copy->n_pools; i++) {
+        step_set_text(step, &copy->pools[i]->problem, storage->pools[i]->problem);
+    }
+    for (size_t i = 0; i < step->record->n_pools; i++) {
+        tell_named(step, host, step->record->pools[i]);
+    }
     record_free(before);
     return step->no_memory ? -ENOMEM : 0;
 }

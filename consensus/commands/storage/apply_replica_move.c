@@ -652,6 +652,7 @@ static int revise(struct apply_step *step, struct group *group, const Drover__Di
     int rv = group_edit(step, group);
     if (rv == 0 && newcomer != NULL) {
         step_disk_room(step, &capacity);
+        capacity.pool_id = newcomer->pool_id;
         if (group->count == REPLICA_MOVE_DISKS ||
             !disk_capacity_fits(&capacity, move_of(group)->to_host_id, newcomer->size_bytes, why, sizeof(why))) {
             return end(step, group, REPLICA_MOVE_PHASE(FAILED), REASON_WITH(MOVE_NEW_DISK_UNFIT, newcomer->name));
@@ -753,8 +754,8 @@ static int follow(struct apply_step *step, struct group *group)
 static bool keeps_old_replica(const struct apply_step *step, const Drover__DiskRecord *disk)
 {
     const Drover__ReplicaMoveRecord *move = disk->move;
-    bool filled =
-        step_disk_host_is_filled(step, move->old_host_id) || step_disk_host_is_filled(step, move->source_host_id);
+    bool filled = pool_is_filled_on(step_host(step, move->old_host_id), disk->pool_id) ||
+                  pool_is_filled_on(step_host(step, move->source_host_id), disk->pool_id);
     const Drover__DiskRecord *other;
     for (size_t i = 0; !disk->removing && disk->bin_id == 0 && (other = disk_at(step, i)) != NULL; i++) {
         if (replica_move_is_unverified(other) && other->move->run->index == move->run->index &&

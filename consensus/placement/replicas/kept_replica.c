@@ -33,6 +33,7 @@ static bool has_rebuild_target(const Drover__ClusterState *record, const Drover_
     struct disk_capacity capacity;
     char why[ERROR_TEXT_SIZE];
     disk_capacity_init(&capacity, record);
+    capacity.pool_id = disk->pool_id;
     for (size_t i = 0; i < record->n_hosts; i++) {
         const Drover__HostRecord *host = record->hosts[i];
         const Drover__DiskCopy *copy = disk_copy(disk, host->host_id);
@@ -83,8 +84,8 @@ bool kept_replica_obstructs(const Drover__ClusterState *record, const Drover__Di
     long at = record_host_position(record, copy->host_id);
     const Drover__HostRecord *host = at >= 0 ? record->hosts[at] : NULL;
     return host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_UP &&
-           ((host->storage != NULL && host->storage->filled_percent != 0) ||
-            has_sibling_on(record, disk, host->host_id) || !has_rebuild_target(record, disk));
+           (pool_is_filled_on(host, disk->pool_id) || has_sibling_on(record, disk, host->host_id) ||
+            !has_rebuild_target(record, disk));
 }
 
 bool kept_replica_awaits_read(const Drover__ClusterState *record, const Drover__DiskRecord *disk)

@@ -129,7 +129,7 @@ static int check_automatic(const struct cluster_state *state, const Drover__VmRe
         bool in_sync = second && disk_copy_usable(disk, from->host_id);
         if (!disk_is_sound(record, disk, owner->host_id) ||
             (second && !in_sync && from->state == DROVER__HOST_STATE__HOST_STATE_UP &&
-             !cluster_state_host_empties(from) && from->storage != NULL && from->storage->problem[0] == '\0')) {
+             !cluster_state_host_empties(from) && pool_works_on(from, disk->pool_id))) {
             return -EAGAIN;
         }
         if (in_sync && replica_move_host_fails(owner)) {
@@ -188,14 +188,32 @@ int placement_replicas_check(const Drover__ClusterState *record, const Drover__V
     return rv != 0 ? rv : replica_move_check(record, &order, &plan, err);
 }
 
-static bool is_sound_target(const Drover__HostRecord *host)
+/* The capacity of the hosts for all disks of the VM, or without one for `disk`. */
+static void demand_disks(struct disk_capacity *room, const Drover__VmRecord *vm, const Drover__DiskRecord *disk)
 {
-    return host->storage != NULL && host->storage->filled_percent == 0 && !replica_move_host_fails(host);
+    size_t at = 0;
+    disk = vm != NULL ? next_disk(room->record, vm, &at) : disk;
+    for (; disk != NULL; disk = vm != NULL ? next_disk(room->record, vm, &at) : NULL) {
+        disk_capacity_demand(room, disk->pool_id, disk->size_bytes);
+    }
+}
+
+/* For the same disks. */
+static bool is_sound_target(const Drover__ClusterState *record, const Drover__VmRecord *vm,
+                            const Drover__DiskRecord *disk, const Drover__HostRecord *host)
+{
+    size_t at = 0;
+    bool filled = false;
+    disk = vm != NULL ? next_disk(record, vm, &at) : disk;
+    for (; disk != NULL; disk = vm != NULL ? next_disk(record, vm, &at) : NULL) {
+        filled |= pool_is_filled_on(host, disk->pool_id);
+    }
+    return host->storage != NULL && !filled && !replica_move_host_fails(host);
 }
 
 /* For all disks of the VM, or without one for `disk`. With a `source_id`, a guess of its snapshots' size does not count. */
-static bool has_space(const struct placement_replicas *replicas, const Drover__VmRecord *vm,
-                      const Drover__DiskRecord *disk, uint64_t source_id, uint64_t host_id)
+static bool has_space_in(const struct placement_replicas *replicas, uint64_t pool_id, const Drover__VmRecord *vm,
+                         const Drover__DiskRecord *disk, uint64_t source_id, uint64_t host_id)
 {
     const Drover__ClusterState *record = cluster_state_view(replicas->state);
     uint64_t bytes = 0, data_bytes = 0;
@@ -203,13 +221,28 @@ static bool has_space(const struct placement_replicas *replicas, const Drover__V
     bool failed = false;
     disk = vm != NULL ? next_disk(record, vm, &at) : disk;
     for (; disk != NULL; disk = vm != NULL ? next_disk(record, vm, &at) : NULL) {
+        if (disk->pool_id != pool_id) {
+            continue;
+        }
         bytes += replica_space_needed(record, disk, host_id, REPLICA_SPACE_MOVE);
         data_bytes += replica_space_needed(record, disk, host_id, REPLICA_SPACE_RESYNC);
         count += snapshot_count_on(disk, source_id);
         failed |= replica_space_move_failed(disk);
     }
-    bytes = !failed && replica_space_guesses(&replicas->space, source_id, count) ? data_bytes : bytes;
-    return replica_space_check(&replicas->space, host_id, bytes, REPLICA_SPACE_MOVE, NULL) == 0;
+    bytes = !failed && replica_space_guesses(&replicas->space, pool_id, source_id, count) ? data_bytes : bytes;
+    return replica_space_check(&replicas->space, pool_id, host_id, bytes, REPLICA_SPACE_MOVE, NULL) == 0;
+}
+
+static bool has_space(const struct placement_replicas *replicas, const Drover__VmRecord *vm,
+                      const Drover__DiskRecord *disk, uint64_t source_id, uint64_t host_id)
+{
+    const Drover__HostRecord *host = cluster_state_host(replicas->state, host_id);
+    const Drover__HostStorage *part;
+    bool has = true;
+    for (size_t i = 0; has && (part = pool_on_host_at(host, i)) != NULL; i++) {
+        has = has_space_in(replicas, part->pool_id, vm, disk, source_id, host_id);
+    }
+    return has;
 }
 
 uint32_t placement_replicas_targets(const struct placement_replicas *replicas, const Drover__VmRecord *vm)
@@ -226,15 +259,18 @@ uint32_t placement_replicas_targets(const struct placement_replicas *replicas, c
         return at >= 0 ? UINT32_C(1) << at : 0;
     }
     const Drover__HostRecord *owner = cluster_state_host(replicas->state, vm->owner_host_id);
+    struct disk_capacity room = replicas->room;
+    demand_disks(&room, vm, NULL);
     uint32_t hosts = 0;
     for (size_t i = 0; i < record->n_hosts; i++) {
         const Drover__HostRecord *host = record->hosts[i];
         char why[2];
-        hosts |= (uint32_t)(is_sound_target(host) && placement_replicas_are_missing(record, vm, host->host_id) &&
+        hosts |= (uint32_t)(is_sound_target(record, vm, NULL, host) &&
+                            placement_replicas_are_missing(record, vm, host->host_id) &&
                             !encryption_separates(record, owner, host) &&
                             check_networks(record, vm, host->host_id, NULL) == 0 &&
                             has_space(replicas, vm, NULL, vm->owner_host_id, host->host_id) &&
-                            disk_capacity_fits(&replicas->room, host->host_id, size_bytes, why, sizeof(why)))
+                            disk_capacity_fits(&room, host->host_id, 0, why, sizeof(why)))
                  << i;
     }
     return check_automatic(replicas->state, vm, NULL) == 0 ? hosts : 0;
@@ -256,7 +292,7 @@ bool placement_replicas_explain(const struct cluster_state *state, const struct 
     }
     int rv = check_automatic(state, vm, &cause);
     rv = rv != 0 ? rv : placement_replicas_check(record, vm, host->host_id, &cause);
-    if (rv == 0 && !is_sound_target(host)) {
+    if (rv == 0 && !is_sound_target(record, vm, NULL, host)) {
         rv = error_refuse(
             &cause, DROVER_ENOCAPACITY, "host_unfit_for_disk",
             "only host '%s{host}' could take VM '%s{vm}', but its storage is nearly full or its hardware is "
@@ -313,11 +349,12 @@ uint64_t placement_replicas_drain_to(const struct placement_replicas *replicas, 
     disk_capacity_leave_out(&room, room.partner_id);
     (void)error_refuse(err, DROVER_ENOCAPACITY, "storage_insufficient",
                        "no other host can take its replica: add a host or storage, or see 'drover storage list'");
-    uint64_t size_bytes = vm != NULL ? placement_replicas_size(record, vm) : disk->size_bytes, chosen[DISK_COPIES_MAX];
+    demand_disks(&room, vm, disk);
+    uint64_t chosen[DISK_COPIES_MAX];
     uint64_t source_id = other != NULL ? other->host_id : from_host_id, best_id = 0;
-    while (disk_capacity_choose(&room, size_bytes, 1, chosen) > 0) {
+    while (disk_capacity_choose(&room, 0, 1, chosen) > 0) {
         order.to_host_id = chosen[0];
-        if (is_sound_target(cluster_state_host(replicas->state, chosen[0])) &&
+        if (is_sound_target(record, vm, disk, cluster_state_host(replicas->state, chosen[0])) &&
             (vm == NULL || check_networks(record, vm, chosen[0], NULL) == 0) &&
             has_space(replicas, vm, disk, source_id, chosen[0]) && could_run(replicas, view, disk, &order)) {
             if (has_space(replicas, vm, disk, 0, chosen[0])) {

@@ -5,6 +5,7 @@
 #include "consensus/placement/replicas/replica_move_check.h"
 #include "consensus/placement/replicas/replica_space.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/replica_move.h"
@@ -16,10 +17,9 @@ bool replica_change_adds_second(const Drover__DiskRecord *disk)
 }
 
 /* A transfer needs snapshots on its source, which a nearly full pool refuses. */
-static bool is_filled(const struct cluster_state *state, uint64_t host_id)
+static bool is_filled(const struct cluster_state *state, const Drover__DiskRecord *disk, uint64_t host_id)
 {
-    const Drover__HostRecord *host = cluster_state_host(state, host_id);
-    return host != NULL && host->storage != NULL && host->storage->filled_percent != 0;
+    return pool_is_filled_on(cluster_state_host(state, host_id), disk->pool_id);
 }
 
 bool replica_change_can_move(const struct cluster_state *state, const Drover__DiskRecord *disk,
@@ -30,7 +30,7 @@ bool replica_change_can_move(const struct cluster_state *state, const Drover__Di
         uint64_t host_id = disk->copies[i]->host_id;
         bool sends =
             vm != NULL && vm->owner_host_id != 0 ? vm->owner_host_id == host_id : disk_copy_usable(disk, host_id);
-        can = !sends || !is_filled(state, host_id);
+        can = !sends || !is_filled(state, disk, host_id);
     }
     return can;
 }
@@ -48,7 +48,11 @@ bool replica_change_is_move(const struct cluster_state *state, const Drover__Dis
     }
     const Drover__DiskCopy *other = disk_copy_other(disk, order->from_host_id);
     if (replica_move_check(view, order, &plan, &unused) == 0) {
-        return !is_filled(state, plan.source_host_id); /* a move must remain the way out of a full pool */
+        bool filled = false;
+        for (size_t i = 0; i < plan.disks.count; i++) {
+            filled |= is_filled(state, plan.disks.at[i], plan.source_host_id);
+        }
+        return !filled; /* a move must remain the way out of a full pool */
     }
     return replica_move_of_disk(disk) != NULL ||
            (disk_copy_usable(disk, order->from_host_id) && other != NULL && disk_copy_usable(disk, other->host_id));

@@ -111,7 +111,10 @@ static int check_target(const Drover__ClusterState *record, const Drover__Replic
             source->name, host->name);
     }
     disk_capacity_init(&capacity, record);
-    if (!disk_capacity_fits(&capacity, host->host_id, plan->size_bytes, why, sizeof(why))) {
+    for (size_t i = 0; i < plan->disks.count; i++) {
+        disk_capacity_demand(&capacity, plan->disks.at[i]->pool_id, plan->disks.at[i]->size_bytes);
+    }
+    if (!disk_capacity_fits(&capacity, host->host_id, 0, why, sizeof(why))) {
         return error_refuse(err, DROVER_ENOCAPACITY, "host_unfit_for_disk",
                             "cannot place disk '%s{disk}'%s (%s) on host '%s{host}', which %s: choose another host",
                             plan->disks.at[0]->name, plan->disks.count > 1 ? " and the VM's other disks" : "",
@@ -126,9 +129,9 @@ static int check_target(const Drover__ClusterState *record, const Drover__Replic
 
 /* A nearly full source cannot send a transfer. Users then get a plain resync, which must stay the way out of that pool. */
 static int check_space(const Drover__ClusterState *record, const Drover__ReplicaMove *order,
-                       const struct replica_move_plan *plan, struct error *err)
+                       const struct replica_move_plan *plan, uint64_t pool_id, struct error *err)
 {
-    const Drover__HostStorage *source = find_host(record, plan->source_host_id)->storage;
+    const Drover__HostStorage *source = pool_on_host(find_host(record, plan->source_host_id), pool_id);
     enum replica_space_way way =
         source != NULL && source->filled_percent != 0 ? REPLICA_SPACE_RESYNC : REPLICA_SPACE_MOVE;
     struct replica_space space;
@@ -136,16 +139,18 @@ static int check_space(const Drover__ClusterState *record, const Drover__Replica
     bool cautious = order->automatic && order->rebuild;
     size_t count = 0;
     for (size_t i = 0; i < plan->disks.count; i++) {
-        count += snapshot_count_on(plan->disks.at[i], plan->source_host_id);
+        count += plan->disks.at[i]->pool_id == pool_id ? snapshot_count_on(plan->disks.at[i], plan->source_host_id) : 0;
         cautious |= order->automatic && replica_space_move_failed(plan->disks.at[i]);
     }
     enum replica_space_way counted =
-        !cautious && replica_space_guesses(&space, plan->source_host_id, count) ? REPLICA_SPACE_RESYNC : way;
+        !cautious && replica_space_guesses(&space, pool_id, plan->source_host_id, count) ? REPLICA_SPACE_RESYNC : way;
     uint64_t bytes = 0;
     for (size_t i = 0; i < plan->disks.count; i++) {
-        bytes += replica_space_needed(record, plan->disks.at[i], order->to_host_id, counted);
+        bytes += plan->disks.at[i]->pool_id == pool_id
+                     ? replica_space_needed(record, plan->disks.at[i], order->to_host_id, counted)
+                     : 0;
     }
-    return replica_space_check(&space, order->to_host_id, bytes, way, err);
+    return replica_space_check(&space, pool_id, order->to_host_id, bytes, way, err);
 }
 
 /* The first disk that the host cannot send; NULL: none. A replica that is replaced can be sent only if it is the only one. */
@@ -209,7 +214,10 @@ int replica_move_check(const Drover__ClusterState *record, const Drover__Replica
     long at = vm_id != 0 ? record_vm_position(record, vm_id) : -1;
     rv = choose_source(record, order, at >= 0 ? record->vms[at] : NULL, &plan, err);
     rv = rv != 0 ? rv : check_target(record, order, &plan, err);
-    rv = rv != 0 ? rv : check_space(record, order, &plan, err);
+    for (size_t i = 0; rv == 0 && i < plan.disks.count; i++) {
+        uint64_t pool_id = plan.disks.at[i]->pool_id;
+        rv = i > 0 && plan.disks.at[i - 1]->pool_id == pool_id ? 0 : check_space(record, order, &plan, pool_id, err);
+    }
     if (rv != 0) {
         return rv;
     }

@@ -29,7 +29,7 @@ static uint64_t held_bytes(const Drover__ClusterState *record, const Drover__Dis
 {
     long at = record_host_position(record, host_id);
     const Drover__ReplicaSpace *replica =
-        at >= 0 ? replica_space_find(record->hosts[at]->storage, disk->disk_id) : NULL;
+        at >= 0 ? replica_space_find(pool_on_host(record->hosts[at], disk->pool_id), disk->disk_id) : NULL;
     return replica == NULL ? 0 : replica->data_bytes + (way == REPLICA_SPACE_MOVE ? replica->snapshot_bytes : 0);
 }
 
@@ -51,6 +51,7 @@ void replica_space_init(struct replica_space *space, const Drover__ClusterState 
     *space = (struct replica_space){.record = record};
     for (size_t i = 0; i < record->n_disks; i++) {
         const Drover__DiskRecord *disk = record->disks[i];
+        size_t slot = pool_slot(record, disk->pool_id);
         for (size_t k = 0; k < disk->n_copies; k++) {
             const Drover__DiskCopy *copy = disk->copies[k];
             bool moves = replica_move_transfers(disk->move) && disk->move->to_host_id == copy->host_id;
@@ -58,20 +59,20 @@ void replica_space_init(struct replica_space *space, const Drover__ClusterState 
                            copy->state != DROVER__COPY_STATE__COPY_STATE_REMOVING;
             long at = record_host_position(record, copy->host_id);
             if (at >= 0) {
-                space->snapshot_counts[at] += snapshot_count_on(disk, copy->host_id);
+                space->snapshot_counts[slot][at] += snapshot_count_on(disk, copy->host_id);
             }
             if (at >= 0 && (moves || resyncs)) {
-                space->incoming_bytes[at] += replica_space_needed(record, disk, copy->host_id,
-                                                                  moves ? REPLICA_SPACE_MOVE : REPLICA_SPACE_RESYNC);
+                space->incoming_bytes[slot][at] += replica_space_needed(
+                    record, disk, copy->host_id, moves ? REPLICA_SPACE_MOVE : REPLICA_SPACE_RESYNC);
             }
         }
     }
 }
 
-bool replica_space_guesses(const struct replica_space *space, uint64_t host_id, size_t count)
+bool replica_space_guesses(const struct replica_space *space, uint64_t pool_id, uint64_t host_id, size_t count)
 {
     long at = record_host_position(space->record, host_id);
-    return at >= 0 && space->snapshot_counts[at] > count;
+    return at >= 0 && space->snapshot_counts[pool_slot(space->record, pool_id)][at] > count;
 }
 
 bool replica_space_move_failed(const Drover__DiskRecord *disk)
@@ -79,16 +80,17 @@ bool replica_space_move_failed(const Drover__DiskRecord *disk)
     return disk->move != NULL && disk->move->phase == REPLICA_MOVE_PHASE(FAILED);
 }
 
-int replica_space_check(const struct replica_space *space, uint64_t host_id, uint64_t needed_bytes,
+int replica_space_check(const struct replica_space *space, uint64_t pool_id, uint64_t host_id, uint64_t needed_bytes,
                         enum replica_space_way way, struct error *err)
 {
     long at = record_host_position(space->record, host_id);
-    const Drover__HostStorage *storage = at >= 0 ? space->record->hosts[at]->storage : NULL;
+    const Drover__HostStorage *storage = at >= 0 ? pool_on_host(space->record->hosts[at], pool_id) : NULL;
     if (storage == NULL) {
         return 0;
     }
     unsigned percent = way == REPLICA_SPACE_MOVE ? MOVE_PERCENT : RESYNC_PERCENT;
-    uint64_t limit = storage->pool_bytes / 100 * percent, used = storage->used_bytes + space->incoming_bytes[at];
+    uint64_t limit = storage->pool_bytes / 100 * percent,
+             used = storage->used_bytes + space->incoming_bytes[pool_slot(space->record, pool_id)][at];
     uint64_t free_bytes = limit > used ? limit - used : 0;
     char needed_text[DISK_SIZE_TEXT_SIZE], free_text[DISK_SIZE_TEXT_SIZE];
     if (needed_bytes <= free_bytes) {
@@ -107,8 +109,9 @@ int replica_space_check_resync(const Drover__ClusterState *record, const Drover_
 {
     struct replica_space space;
     replica_space_init(&space, record);
-    return replica_space_check(&space, host_id, replica_space_needed(record, disk, host_id, REPLICA_SPACE_RESYNC),
-                               REPLICA_SPACE_RESYNC, err);
+    return replica_space_check(&space, disk->pool_id, host_id,
+                               replica_space_needed(record, disk, host_id, REPLICA_SPACE_RESYNC), REPLICA_SPACE_RESYNC,
+                               err);
 }
 
 unsigned replica_space_choose_hosts(const Drover__ClusterState *record, const Drover__DiskRecord *disk, unsigned count,
@@ -123,7 +126,8 @@ unsigned replica_space_choose_hosts(const Drover__ClusterState *record, const Dr
     for (size_t i = 0; i < record->n_hosts; i++) {
         uint64_t host_id = record->hosts[i]->host_id;
         uint64_t bytes = replica_space_needed(record, disk, host_id, REPLICA_SPACE_RESYNC);
-        if (host_id == source_id || replica_space_check(&space, host_id, bytes, REPLICA_SPACE_RESYNC, NULL) == 0) {
+        if (host_id == source_id ||
+            replica_space_check(&space, disk->pool_id, host_id, bytes, REPLICA_SPACE_RESYNC, NULL) == 0) {
             hosts[roomy.n_hosts++] = record->hosts[i];
         }
     }

@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "base/limits.h"
+#include "consensus/state/pool/pool.h"
 #include "proto/cluster.pb-c.h"
 
 struct error;
@@ -21,8 +22,9 @@ enum replica_space_way {
 
 struct replica_space {
     const Drover__ClusterState *record;
-    uint64_t incoming_bytes[LIMIT_HOSTS]; /* that moves and resyncs will still bring, by the host's position */
-    size_t snapshot_counts[LIMIT_HOSTS];
+    /* By pool_slot(), and by the host's position. */
+    uint64_t incoming_bytes[POOLS_REPLICATED_MAX][LIMIT_HOSTS]; /* that moves and resyncs will still bring */
+    size_t snapshot_counts[POOLS_REPLICATED_MAX][LIMIT_HOSTS];
 };
 
 void replica_space_init(struct replica_space *space, const Drover__ClusterState *record);
@@ -35,10 +37,10 @@ uint64_t replica_space_needed(const Drover__ClusterState *record, const Drover__
  * Whether the host has more snapshots than the `count` that are to move. A pool knows only the space of all together, so their
  * share is then a guess. A guess refuses only rebuilds, and automatic moves after a failed one: a transfer stops by itself.
  */
-bool replica_space_guesses(const struct replica_space *space, uint64_t host_id, size_t count);
+bool replica_space_guesses(const struct replica_space *space, uint64_t pool_id, uint64_t host_id, size_t count);
 bool replica_space_move_failed(const Drover__DiskRecord *disk);
 /* 0, or the refusal with its remedy. `err` may be NULL. */
-int replica_space_check(const struct replica_space *space, uint64_t host_id, uint64_t needed_bytes,
+int replica_space_check(const struct replica_space *space, uint64_t pool_id, uint64_t host_id, uint64_t needed_bytes,
                         enum replica_space_way way, struct error *err);
 /* The same for a plain resync of one disk. */
 int replica_space_check_resync(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t host_id,

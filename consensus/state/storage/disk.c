@@ -225,10 +225,10 @@ bool disk_is_leaving(const Drover__DiskRecord *disk, uint64_t host_id)
     return disk->leaving_host_id == host_id;
 }
 
-static bool holds(const Drover__HostRecord *host, uint64_t disk_id)
+static bool holds(const Drover__HostStorage *part, uint64_t disk_id)
 {
-    for (size_t i = 0; host->storage != NULL && i < host->storage->n_held_disk_ids; i++) {
-        if (host->storage->held_disk_ids[i] == disk_id) {
+    for (size_t i = 0; part != NULL && i < part->n_held_disk_ids; i++) {
+        if (part->held_disk_ids[i] == disk_id) {
             return true;
         }
     }
@@ -239,7 +239,8 @@ const Drover__HostRecord *disk_full_host(const Drover__ClusterState *record, con
 {
     for (size_t i = 0; i < record->n_hosts; i++) {
         const Drover__DiskCopy *copy = disk_copy(disk, record->hosts[i]->host_id);
-        if (copy != NULL && copy->state == COPY_STATE(CURRENT) && holds(record->hosts[i], disk->disk_id)) {
+        if (copy != NULL && copy->state == COPY_STATE(CURRENT) &&
+            holds(pool_on_host(record->hosts[i], disk->pool_id), disk->disk_id)) {
             return record->hosts[i];
         }
     }

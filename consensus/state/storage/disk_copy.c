@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "consensus/state/storage/disk_copy.h"
 
+#include "consensus/state/pool/pool.h"
+
 const Drover__DiskCopy *disk_copy(const Drover__DiskRecord *disk, uint64_t host_id)
 {
     for (size_t i = 0; i < disk->n_copies; i++) {
@@ -54,7 +56,7 @@ bool disk_copy_usable(const Drover__DiskRecord *disk, uint64_t host_id)
 
 bool disk_copy_sound(const Drover__DiskRecord *disk, const Drover__HostRecord *host)
 {
-    return disk_copy_usable(disk, host->host_id) && (host->storage == NULL || host->storage->problem[0] == '\0');
+    return disk_copy_usable(disk, host->host_id) && (host->storage == NULL || pool_works_on(host, disk->pool_id));
 }
 
 bool disk_copy_exists(const Drover__DiskRecord *disk, uint64_t host_id)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "consensus/state/storage/lost_blocks.h"
 
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/replica_move.h"
@@ -76,10 +77,9 @@ bool lost_blocks_host_has(const Drover__DiskRecord *disk, uint64_t snapshot_id, 
     return copy != NULL && copy->state == DROVER__SNAPSHOT_STATE__SNAPSHOT_STATE_TAKEN;
 }
 
-static bool can_serve(const Drover__HostRecord *host)
+static bool can_serve(const Drover__HostRecord *host, uint64_t pool_id)
 {
-    return host->state == DROVER__HOST_STATE__HOST_STATE_UP && host->storage != NULL &&
-           host->storage->problem[0] == '\0';
+    return host->state == DROVER__HOST_STATE__HOST_STATE_UP && pool_works_on(host, pool_id);
 }
 
 uint64_t lost_blocks_peer(const Drover__ClusterState *record, const Drover__DiskRecord *disk, uint64_t snapshot_id,
@@ -89,8 +89,8 @@ uint64_t lost_blocks_peer(const Drover__ClusterState *record, const Drover__Disk
         range != NULL ? lost_blocks_find(lost_blocks_of(disk, snapshot_id), range->offset, range->bytes) : NULL;
     for (size_t i = 0; i < record->n_hosts; i++) {
         uint64_t peer_id = record->hosts[i]->host_id;
-        if (peer_id != host_id && can_serve(record->hosts[i]) && lost_blocks_host_has(disk, snapshot_id, peer_id) &&
-            (lost == NULL || lost_blocks_is_clear(lost, peer_id))) {
+        if (peer_id != host_id && can_serve(record->hosts[i], disk->pool_id) &&
+            lost_blocks_host_has(disk, snapshot_id, peer_id) && (lost == NULL || lost_blocks_is_clear(lost, peer_id))) {
             return peer_id;
         }
     }
@@ -131,7 +131,8 @@ struct lost_source lost_blocks_source(const Drover__ClusterState *record, const 
     }
     bool decides = range->source_host_id != host_id && lost_blocks_host_decides(disk, snapshot_id, range, host_id);
     long at = decides ? record_host_position(record, range->source_host_id) : -1;
-    return (struct lost_source){.host_id = at >= 0 && can_serve(record->hosts[at]) ? range->source_host_id : 0};
+    return (struct lost_source){.host_id =
+                                    at >= 0 && can_serve(record->hosts[at], disk->pool_id) ? range->source_host_id : 0};
 }
 
 /*

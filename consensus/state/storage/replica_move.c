@@ -4,6 +4,7 @@
 #include "base/state_table.h"
 #include "consensus/state/monitor/host_grade.h"
 #include "consensus/state/monitor/uplinks.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk_copy.h"
 #include "consensus/state/storage/snapshot.h"
@@ -156,8 +157,8 @@ bool replica_move_awaits_verification(const Drover__ClusterState *record, const 
     }
     long at = record_host_position(record, earlier->host_id);
     const Drover__HostRecord *host = at >= 0 ? record->hosts[at] : NULL;
-    return host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_UP && host->storage != NULL &&
-           host->storage->filled_percent == 0 && host->storage->problem[0] == '\0';
+    return host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_UP && pool_works_on(host, disk->pool_id) &&
+           !pool_is_filled_on(host, disk->pool_id);
 }
 
 bool replica_move_keeps_old(const Drover__DiskRecord *disk)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "consensus/state/storage/replica_takeover.h"
 
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_copy.h"
@@ -24,9 +25,9 @@ static const Drover__HostRecord *host_of(const Drover__ClusterState *record, con
 }
 
 /* A pool that is locked or being checked is about to return. */
-static bool is_down(const Drover__HostRecord *host)
+static bool is_down(const Drover__HostRecord *host, uint64_t pool_id)
 {
-    const Drover__HostStorage *storage = host->storage;
+    const Drover__HostStorage *storage = pool_on_host(host, pool_id);
     return host->state == DROVER__HOST_STATE__HOST_STATE_DEAD ||
            (storage != NULL && storage->problem[0] != '\0' && !storage->locked &&
             storage->problem_code != DROVER__PROBLEM_CODE__PROBLEM_POOL_CHECKING);
@@ -39,7 +40,8 @@ static bool qualifies(const Drover__ClusterState *record, const Drover__DiskReco
         return false;
     }
     /* While a shutdown holds this host, no VM could start here, and the peer may still boot. */
-    return disk->writes_durable && disk->task == NULL && disk->differs_bytes == 0 && is_down(host_of(record, other)) &&
+    return disk->writes_durable && disk->task == NULL && disk->differs_bytes == 0 &&
+           is_down(host_of(record, other), disk->pool_id) &&
            host_of(record, own)->leaving == DROVER__HOST_LEAVING__HOST_LEAVING_NO;
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_location.h"
@@ -62,16 +63,17 @@ static const Drover__VmRecord *writer_of(const Drover__ClusterState *record, con
     return NULL;
 }
 
-static bool is_slow(const Drover__HostRecord *host)
+static bool is_slow(const Drover__HostRecord *host, uint64_t pool_id)
 {
-    return host->storage != NULL && host->storage->sync_write_us > DISK_CACHE_SLOW_POOL_US;
+    const Drover__HostStorage *part = pool_on_host(host, pool_id);
+    return part != NULL && part->sync_write_us > DISK_CACHE_SLOW_POOL_US;
 }
 
 static const Drover__HostRecord *slow_host(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
 {
     for (size_t i = 0; i < disk_host_count(disk); i++) {
         long at = record_host_position(record, disk_host_id(disk, i));
-        if (at >= 0 && is_slow(record->hosts[at]) && !disk_location_at(disk, i).removing) {
+        if (at >= 0 && is_slow(record->hosts[at], disk->pool_id) && !disk_location_at(disk, i).removing) {
             return record->hosts[at];
         }
     }
@@ -159,12 +161,14 @@ void write_cache_suppose_set(const Drover__VmSpec *spec, uint64_t disk_id, struc
 void write_cache_suppose_new(const Drover__ClusterState *record, const Drover__VmSpec *spec,
                              Drover__DiskCreate *const *orders, size_t count, struct write_cache_supposed *ret_supposed)
 {
-    bool slow = false;
-    for (size_t i = 0; i < record->n_hosts; i++) {
-        slow |= is_slow(record->hosts[i]);
-    }
     suppose_none(spec, ret_supposed);
     for (size_t i = 0; i < count && !spec->container; i++) {
+        const Drover__PoolRecord *pool = NULL;
+        bool slow = false;
+        (void)pool_resolve(record, orders[i]->pool, &pool, NULL); /* else the command is refused */
+        for (size_t k = 0; pool != NULL && k < record->n_hosts; k++) {
+            slow |= is_slow(record->hosts[k], pool->pool_id);
+        }
         uint32_t position = orders[i]->vm_disk;
         if (position != 0 && position <= spec->n_disks && choose(record, orders[i]->cache, slow)) {
             suppose(&ret_supposed->disks[position - 1]);

@@ -552,7 +552,8 @@ static int backend_storage(void *owner, const struct api_storage_order *order, a
                                               .remove = order->remove,
                                               .key = order->key,
                                               .unlock = order->unlock,
-                                              .recreate = order->recreate};
+                                              .recreate = order->recreate,
+                                              .pool_id = order->pool_id};
     int rv = agent_disks_change_pool(agent_host_storage(member->host), &change, plain_done, storage, err);
     if (rv != 0) {
         free(storage);

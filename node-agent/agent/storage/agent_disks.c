@@ -3,6 +3,7 @@
 #include "consensus/events/problem.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/storage/disk.h"
 
@@ -73,7 +74,7 @@
 
 /* One disk with a copy here. */
 struct entry {
-    uint64_t disk_id;
+    uint64_t disk_id, pool_id;
     bool met;     /* in this look */
     bool wording;     /* a word about it is on its way */
     uint64_t word_again_ms;
@@ -118,6 +119,20 @@ struct pool_change {
     struct error result;
 };
 
+/* This host's part of a replicated pool, which may have no devices. */
+struct part {
+    uint64_t pool_id;
+    struct disk_engine *engine; /* NULL: the host stores no disks */
+    bool has_pool;
+    struct pool_memory space;
+    uint32_t space_looks; /* of the engine's that `space` has seen */
+    struct io_stall_pool io;
+    uint64_t io_ms;   /* of its last sample */
+    bool pool_stalls; /* a device below the pool has completed nothing since the sample before */
+    Drover__PoolStatus pool;
+    char pool_problem[ERROR_TEXT_SIZE], pool_emptying[LIMIT_PATH_SIZE], pool_not_emptied[ERROR_TEXT_SIZE];
+};
+
 struct agent_disks {
     const struct member_context *context;
     struct agent_peers *peers;
@@ -140,20 +155,15 @@ struct agent_disks {
     uint64_t lease_deadline_ms, lease_again_ms;
     bool awaits_lease, wants_lease; /* a disk is `unanswered`; a request is due */
     uint64_t wake_ms;
-    bool has_pool;
-    struct pool_memory space;
-    uint32_t space_looks; /* of the engine's that `space` has seen */
-    struct io_stall_pool io;
-    uint64_t io_ms;   /* of its last sample */
-    bool pool_stalls; /* a device below the pool has completed nothing since the sample before */
+    struct part parts[POOLS_REPLICATED_MAX]; /* the built-in pool's first */
+    size_t part_count;
     struct pool_change change;
     bool storage_wording;
     uint64_t storage_again_ms;
     Drover__DiskStatus *report;
     Drover__DiskStatus **report_list;
     size_t report_capacity;
-    Drover__PoolStatus pool;
-    char pool_problem[ERROR_TEXT_SIZE], pool_emptying[LIMIT_PATH_SIZE], pool_not_emptied[ERROR_TEXT_SIZE];
+    Drover__PoolStatus *pool_list[POOLS_REPLICATED_MAX];
     void (*closed)(void *owner);
     void *closed_owner;
 };
@@ -261,6 +271,77 @@ static bool send_word(struct agent_disks *disks, uint64_t disk_id, const Drover_
         agent_turn_defer(context->turn, &word->deferred);
     }
     return true;
+}
+
+/* ---- parts ------------------------------------------------------------------------- */
+
+/* `part_count`: there is none. */
+static size_t part_position(const struct agent_disks *disks, uint64_t pool_id)
+{
+    size_t at = 0;
+    while (at < disks->part_count && disks->parts[at].pool_id != pool_id) {
+        at++;
+    }
+    return at;
+}
+
+/* Keeps them in the order of the state, in which new pools come last. */
+static void follow_pools(struct agent_disks *disks)
+{
+    const Drover__ClusterState *record = cluster_state_view(disks->context->state);
+    size_t count = 1;
+    for (size_t i = 0; disks->engine != NULL && i < record->n_pools; i++) {
+        if (pool_is_shared(record->pools[i])) {
+            continue;
+        }
+        uint64_t pool_id = record->pools[i]->pool_id;
+        size_t at = part_position(disks, pool_id);
+        if (at == disks->part_count) {
+            const struct pool_word word = pool_word(record, pool_id);
+            disks->parts[count] = (struct part){.pool_id = pool_id, .engine = disk_engine_of_pool(disks->engine, &word)};
+        } else if (at != count) {
+            disks->parts[count] = disks->parts[at];
+        }
+        if (disks->parts[count].engine == NULL) {
+            break;
+        }
+        count++;
+    }
+    disks->part_count = count;
+}
+
+static bool is_scanned(const struct part *part)
+{
+    struct disk_pool pool;
+    if (part->engine == NULL || disk_engine_ready(part->engine)) {
+        return true;
+    }
+    disk_engine_pool(part->engine, &pool);
+    return pool.problem[0] != '\0';
+}
+
+bool agent_disks_scanned(const struct agent_disks *disks)
+{
+    const Drover__ClusterState *record = cluster_state_view(disks->context->state);
+    bool scanned = is_scanned(&disks->parts[0]);
+    for (size_t i = 0; scanned && disks->engine != NULL && i < record->n_pools; i++) {
+        uint64_t pool_id = record->pools[i]->pool_id;
+        size_t at = part_position(disks, pool_id);
+        bool known = pool_is_shared(record->pools[i]) || (at < disks->part_count && is_scanned(&disks->parts[at]));
+        for (size_t k = 0; scanned && !known && k < record->n_disks; k++) {
+            scanned = record->disks[k]->pool_id != pool_id || disk_copy(record->disks[k], disks->context->self.host_id) == NULL;
+        }
+    }
+    return scanned;
+}
+
+static size_t count_entries(const struct agent_disks *disks, const struct part *part)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < disks->entry_count; i++) {
+        count += disks->entries[i].pool_id == part->pool_id;
+    }
+    return count;
 }
 
 /* ---- words ------------------------------------------------------------------------- */
@@ -373,36 +454,39 @@ static void start_repair(struct agent_disks *disks, struct entry *entry, const D
     }
 }
 
-static size_t count_caches(const struct agent_disks *disks)
+static size_t count_caches(const struct agent_disks *disks, const struct part *part)
 {
     const Drover__ClusterState *record = cluster_state_view(disks->context->state);
     size_t count = 0;
     for (size_t i = 0; i < disks->entry_count; i++) {
         const Drover__DiskRecord *disk = disk_find(record, disks->entries[i].disk_id);
-        count += disk != NULL && write_cache_may_be_dirty(record, disk);
+        count += disk != NULL && disk->pool_id == part->pool_id && write_cache_may_be_dirty(record, disk);
     }
     return count;
 }
 
 /* How full the pool is, and which disks may grow no more. */
-static size_t look_at_space(struct agent_disks *disks, const struct disk_pool *pool, uint64_t now_ms,
+static size_t look_at_space(struct agent_disks *disks, struct part *part, const struct disk_pool *pool, uint64_t now_ms,
                             uint64_t ret_held_ids[HELD_MAX])
 {
-    bool looked = pool->looks != disks->space_looks;
-    size_t count = 0;
-    if (disks->entry_count == 0) {
-        disks->space = (struct pool_memory){0}; /* nobody looks at a pool without disks */
+    bool looked = pool->looks != part->space_looks;
+    size_t count = 0, entry_count = count_entries(disks, part);
+    if (entry_count == 0) {
+        part->space = (struct pool_memory){0}; /* nobody looks at a pool without disks */
     }
     if (looked) {
         const struct pool_seen seen = {pool->size_bytes, pool->used_bytes, pool->metadata_permille, pool->chunk_bytes,
-                                       count_caches(disks)};
-        disks->space_looks = pool->looks;
-        pool_plan_look(&disks->space, &seen, disks->entry_count, now_ms);
+                                       count_caches(disks, part)};
+        part->space_looks = pool->looks;
+        pool_plan_look(&part->space, &seen, entry_count, now_ms);
     }
     for (size_t i = 0; i < disks->entry_count; i++) {
         struct entry *entry = &disks->entries[i];
+        if (entry->pool_id != part->pool_id) {
+            continue;
+        }
         if (looked) {
-            pool_plan_disk(&disks->space, &entry->space);
+            pool_plan_disk(&part->space, &entry->space);
         }
         if (entry->space.held && count < HELD_MAX) {
             ret_held_ids[count++] = entry->disk_id;
@@ -412,15 +496,19 @@ static size_t look_at_space(struct agent_disks *disks, const struct disk_pool *p
 }
 
 /* `storage` has room for HELD_MAX replicas. */
-static void describe_space(struct agent_disks *disks, const struct disk_pool *pool, Drover__HostStorage *storage)
+static void describe_space(struct agent_disks *disks, const struct part *part, const struct disk_pool *pool, Drover__HostStorage *storage)
 {
     const Drover__ClusterState *record = cluster_state_view(disks->context->state);
     uint64_t host_id = disks->context->self.host_id;
-    if (record->level < REPLICA_MOVE_GUARD_LEVEL || (disks->entry_count == 0 && !standby_host_keeps(record, host_id))) {
+    bool keeps = part->pool_id == POOL_BUILTIN_ID && standby_host_keeps(record, host_id);
+    if (record->level < REPLICA_MOVE_GUARD_LEVEL || (count_entries(disks, part) == 0 && !keeps)) {
         return; /* nobody looks at a pool without disks, so its figure may be old */
     }
-    for (size_t i = 0; i < disks->entry_count && i < HELD_MAX; i++) {
+    for (size_t i = 0; i < disks->entry_count && storage->n_replicas < HELD_MAX; i++) {
         struct entry *entry = &disks->entries[i];
+        if (entry->pool_id != part->pool_id) {
+            continue;
+        }
         drover__replica_space__init(&entry->reported);
         entry->reported.disk_id = entry->disk_id;
         entry->reported.data_bytes = entry->space.used_bytes;
@@ -453,7 +541,11 @@ static bool devices_same(const Drover__HostStorage *one, const Drover__HostStora
 
 static bool is_told(const Drover__HostStorage *known, const Drover__HostStorage *storage)
 {
-    return known != NULL && known->pool_bytes == storage->pool_bytes && !space_report_is_due(known, storage) &&
+    bool same = known != NULL && known->pool_id == storage->pool_id && known->n_pools == storage->n_pools;
+    for (size_t i = 0; same && i < storage->n_pools; i++) {
+        same = is_told(known->pools[i], storage->pools[i]);
+    }
+    return same && known->pool_bytes == storage->pool_bytes && !space_report_is_due(known, storage) &&
            strcmp(known->address, storage->address) == 0 && strcmp(known->problem, storage->problem) == 0 &&
            known->problem_code == storage->problem_code && devices_same(known, storage) &&
            known->sync_write_us == storage->sync_write_us &&
@@ -475,11 +567,12 @@ static bool is_long(uint64_t since_ms, uint64_t now_ms)
 }
 
 /* The kernel tries the devices again and again, so one that is only away for a moment comes back by itself. */
-static bool is_lost(const struct agent_disks *disks, uint64_t now_ms)
+static bool is_lost(const struct agent_disks *disks, const struct part *part, uint64_t now_ms)
 {
     bool lost = false;
     for (size_t i = 0; i < disks->entry_count && !lost; i++) {
-        lost = is_long(disks->entries[i].failing_ms, now_ms) || disks->entries[i].stalled;
+        lost = disks->entries[i].pool_id == part->pool_id &&
+               (is_long(disks->entries[i].failing_ms, now_ms) || disks->entries[i].stalled);
     }
     return lost;
 }
@@ -537,20 +630,20 @@ bool agent_disks_stand(const struct agent_disks *disks, const Drover__VmRecord *
 }
 
 /* Neither a device nor a file: the first disk makes one. */
-static bool has_no_device(const struct agent_disks *disks)
+static bool has_no_device(const struct part *part)
 {
     struct disk_pool pool = {0};
-    disk_engine_pool(disks->engine, &pool);
-    return disk_engine_ready(disks->engine) && (pool.devices == NULL || pool.devices[0] == '\0');
+    disk_engine_pool(part->engine, &pool);
+    return disk_engine_ready(part->engine) && (pool.devices == NULL || pool.devices[0] == '\0');
 }
 
-static const char *tell_lost(const struct disk_pool *pool, char ret_text[DEVICES_SIZE])
+static const char *tell_lost(const struct disk_pool *pool, const char *option, char ret_text[DEVICES_SIZE])
 {
     bool known = pool->dead != NULL && pool->dead[0] != '\0';
     (void)snprintf(ret_text, DEVICES_SIZE,
-                   "%s%s (see dmesg there). Replace %s, and add the new device (drover storage add)",
+                   "%s%s (see dmesg there). Replace %s, and add the new device (drover storage add%s)",
                    known ? pool->dead : "its storage devices return errors or are not responding",
-                   known ? " returns errors or is not responding" : "", known ? "it" : "them");
+                   known ? " returns errors or is not responding" : "", known ? "it" : "them", option);
     return ret_text;
 }
 
@@ -567,10 +660,11 @@ static Drover__ProblemCode code_of(const struct disk_pool *pool)
 }
 
 /* Why this host can store no disks; "": it can. */
-static const char *find_problem(struct agent_disks *disks, const struct disk_pool *pool, uint64_t now_ms,
+static const char *find_problem(struct agent_disks *disks, const struct part *part, const struct disk_pool *pool, uint64_t now_ms,
                                 char buffer[DEVICES_SIZE], Drover__ProblemCode *ret_code)
 {
     const struct member_context *context = disks->context;
+    const struct pool_phrases phrases = pool_phrases(cluster_state_view(context->state), part->pool_id);
     if (disks->engine == NULL) {
         *ret_code = PROBLEM(DISKS_DISABLED);
         return "its droverd.conf says no-disks";
@@ -582,15 +676,20 @@ static const char *find_problem(struct agent_disks *disks, const struct disk_poo
     if (disks->address_problem[0] != '\0') {
         return disks->address_problem;
     }
-    if (is_lost(disks, now_ms)) {
-        return tell_lost(pool, buffer);
+    if (is_lost(disks, part, now_ms)) {
+        return tell_lost(pool, phrases.option, buffer);
     }
     if (pool->problem[0] != '\0') {
         *ret_code = code_of(pool);
         return pool->problem;
     }
-    if (has_no_device(disks) && disk_loss_any(context->state, context->self.host_id)) {
+    if (has_no_device(part) && disk_loss_any(context->state, context->self.host_id, part->pool_id)) {
         *ret_code = PROBLEM(DEVICE_MISSING);
+        if (part->pool_id != POOL_BUILTIN_ID) {
+            (void)snprintf(buffer, DEVICES_SIZE, "its storage device is missing: bring it back, or add a new device "
+                           "(drover storage add HOST DEVICE%s)", phrases.option);
+            return buffer;
+        }
         return "its storage device is missing: bring it back, add a new device (drover storage add), "
                "or store disks in a file (drover storage remove HOST " DISK_POOL_MISSING ")";
     }
@@ -598,36 +697,41 @@ static const char *find_problem(struct agent_disks *disks, const struct disk_poo
     return "";
 }
 
-/* What this host can keep disks on, where the record has something else. True: it has not. */
-static bool say_storage(struct agent_disks *disks, uint64_t now_ms)
+/* What a part's HostStorage points to. */
+struct part_report {
+    Drover__HostStorage storage;
+    char names[DEVICES_SIZE], *devices[LIMIT_POOL_DEVICES], lost[DEVICES_SIZE];
+    uint64_t held_ids[HELD_MAX];
+    Drover__ReplicaSpace *replicas[HELD_MAX];
+};
+
+static void describe_part(struct agent_disks *disks, struct part *part, uint64_t now_ms, struct part_report *report)
 {
     const struct member_context *context = disks->context;
     const Drover__HostRecord *host = cluster_state_host(context->state, context->self.host_id);
     struct disk_pool pool = {0};
-    if (disks->engine != NULL) {
-        disk_engine_pool(disks->engine, &pool);
+    if (part->engine != NULL) {
+        disk_engine_pool(part->engine, &pool);
     }
-    char names[DEVICES_SIZE], *devices[LIMIT_POOL_DEVICES], lost[DEVICES_SIZE];
-    (void)snprintf(names, sizeof(names), "%s", pool.devices != NULL ? pool.devices : "");
+    (void)snprintf(report->names, sizeof(report->names), "%s", pool.devices != NULL ? pool.devices : "");
     Drover__ProblemCode code;
-    const char *problem = find_problem(disks, &pool, now_ms, lost, &code);
+    const char *problem = find_problem(disks, part, &pool, now_ms, report->lost, &code);
     Drover__HostStorage storage = DROVER__HOST_STORAGE__INIT;
     storage.address = disks->address;
     storage.pool_bytes = problem[0] == '\0' ? pool.size_bytes : 0;
-    storage.devices = devices;
-    storage.n_devices = devices_cut(names, devices);
+    storage.devices = report->devices;
+    storage.n_devices = devices_cut(report->names, report->devices);
     storage.problem = (char *)(uintptr_t)problem;
     storage.problem_code = problem_code_at(cluster_state_view(context->state)->level, code);
-    uint64_t held_ids[HELD_MAX];
-    storage.n_held_disk_ids = look_at_space(disks, &pool, now_ms, held_ids);
-    storage.held_disk_ids = held_ids;
-    Drover__ReplicaSpace *replicas[HELD_MAX];
-    storage.replicas = replicas;
-    describe_space(disks, &pool, &storage);
-    storage.filled_percent = disks->space.filled_percent;
-    storage.filled_metadata = disks->space.filled_metadata;
+    storage.pool_id = part->pool_id;
+    storage.n_held_disk_ids = look_at_space(disks, part, &pool, now_ms, report->held_ids);
+    storage.held_disk_ids = report->held_ids;
+    storage.replicas = report->replicas;
+    describe_space(disks, part, &pool, &storage);
+    storage.filled_percent = part->space.filled_percent;
+    storage.filled_metadata = part->space.filled_metadata;
     storage.full_in_days = cluster_state_view(context->state)->level >= 2 ? pool_plan_soon(pool.full_in_days) : 0;
-    const Drover__HostStorage *known = host != NULL ? host->storage : NULL;
+    const Drover__HostStorage *known = pool_on_host(host, part->pool_id);
     storage.encrypted = cluster_state_view(context->state)->level >= 2 && pool.encrypted;
     storage.locked = cluster_state_view(context->state)->level >= 2 && pool.locked;
     if (cluster_state_view(context->state)->level >= 4) {
@@ -639,7 +743,7 @@ static bool say_storage(struct agent_disks *disks, uint64_t now_ms)
         storage.devices = known->devices;
         storage.n_devices = known->n_devices;
     }
-    if (known != NULL && disks->entry_count > 0 && disks->space_looks == 0) { /* as the last run has left it */
+    if (known != NULL && count_entries(disks, part) > 0 && part->space_looks == 0) { /* as the last run has left it */
         storage.filled_percent = known->filled_percent;
         storage.filled_metadata = known->filled_metadata;
         storage.full_in_days = known->full_in_days;
@@ -648,6 +752,27 @@ static bool say_storage(struct agent_disks *disks, uint64_t now_ms)
         storage.used_bytes = known->used_bytes;
         storage.n_replicas = known->n_replicas;
         storage.replicas = known->replicas;
+    }
+    report->storage = known != NULL && !is_scanned(part) ? *known : storage;
+}
+
+/* What this host can keep disks on, where the record has something else. True: it has not. */
+static bool say_storage(struct agent_disks *disks, uint64_t now_ms)
+{
+    const struct member_context *context = disks->context;
+    const Drover__HostRecord *host = cluster_state_host(context->state, context->self.host_id);
+    const Drover__HostStorage *known = pool_on_host(host, POOL_BUILTIN_ID);
+    struct part_report reports[POOLS_REPLICATED_MAX];
+    Drover__HostStorage *named[POOLS_REPLICATED_MAX];
+    describe_part(disks, &disks->parts[0], now_ms, &reports[0]);
+    Drover__HostStorage storage = reports[0].storage;
+    storage.pools = named;
+    storage.n_pools = 0;
+    for (size_t i = 1; i < disks->part_count; i++) {
+        describe_part(disks, &disks->parts[i], now_ms, &reports[i]);
+        if (reports[i].storage.n_devices > 0 || count_entries(disks, &disks->parts[i]) > 0) {
+            named[storage.n_pools++] = &reports[i].storage;
+        }
     }
     if (host == NULL || cluster_state_view(context->state)->level < 1 || disks->storage_wording || disks->resolving != NULL ||
         now_ms < disks->storage_again_ms ||
@@ -696,21 +821,21 @@ static void end_pool_change(struct agent_disks *disks, bool told, uint64_t now_m
 }
 
 /* Before `device` is taken out, or one is added (""). */
-static int may_give_up(const struct agent_disks *disks, const char *device, struct error *err)
+static int may_give_up(const struct agent_disks *disks, const struct part *part, const char *device, struct error *err)
 {
     const struct member_context *context = disks->context;
     bool missing = strcmp(device, DISK_POOL_MISSING) == 0;
-    if (missing && has_no_device(disks) && !disk_loss_any(context->state, context->self.host_id)) {
+    if (missing && has_no_device(part) && !disk_loss_any(context->state, context->self.host_id, part->pool_id)) {
         return error_set(err, DROVER_EWRONGSTATE, "no storage device of this host is missing");
     }
     /* What an open pool loses with a device is known where it is looked at. */
-    return (missing && !disks->has_pool) || (device[0] == '\0' && has_no_device(disks))
-               ? disk_loss_allowed(context->state, context->self.host_id, err)
+    return (missing && !part->has_pool) || (device[0] == '\0' && has_no_device(part))
+               ? disk_loss_allowed(context->state, context->self.host_id, part->pool_id, err)
                : 0;
 }
 
 /* What may be lost with a device is known only where it is looked at. The list borrows from the state. */
-static struct disk_here *list_here(const struct agent_disks *disks, size_t *ret_count)
+static struct disk_here *list_here(const struct agent_disks *disks, const struct part *part, size_t *ret_count)
 {
     const struct cluster_state *state = disks->context->state;
     const Drover__ClusterState *view = cluster_state_view(state);
@@ -720,7 +845,7 @@ static struct disk_here *list_here(const struct agent_disks *disks, size_t *ret_
     for (size_t i = 0; here != NULL && i < view->n_disks; i++) {
         const Drover__DiskRecord *disk = view->disks[i];
         struct error needed = {0};
-        if (disk_copy(disk, own_id) != NULL) {
+        if (disk->pool_id == part->pool_id && disk_copy(disk, own_id) != NULL) {
             (void)disk_loss_check(state, disk, own_id, &needed);
             here[count] = (struct disk_here){.uid = disk->uid, .name = disk->name};
             memcpy(here[count++].only, needed.text, sizeof(needed.text));
@@ -747,23 +872,28 @@ int agent_disks_change_pool(struct agent_disks *disks, const struct agent_disks_
         return error_set(err, DROVER_EWRONGSTATE,
                          "recreating a pool requires this release on all hosts: complete the cluster update first");
     }
-    disk_engine_pool(disks->engine, &pool);
-    if (change->count > 0 && !pool.locked && may_give_up(disks, change->remove ? change->devices[0] : "", err) != 0) {
+    follow_pools(disks);
+    const struct part *part = &disks->parts[part_position(disks, change->pool_id)];
+    if (part == &disks->parts[disks->part_count]) {
+        return error_set(err, -EBUSY, "the host has not scanned that pool yet: try again");
+    }
+    disk_engine_pool(part->engine, &pool);
+    if (change->count > 0 && !pool.locked && may_give_up(disks, part, change->remove ? change->devices[0] : "", err) != 0) {
         return err->code;
     }
-    if (!change->unlock && !disk_engine_ready(disks->engine) && pool.problem[0] != '\0') {
+    if (!change->unlock && !disk_engine_ready(part->engine) && pool.problem[0] != '\0') {
         return error_set(err, DROVER_EWRONGSTATE, "cannot change the host's storage now: %s", pool.problem);
     }
     struct disk_engine_change order = {.devices = change->devices, .count = change->count, .key = change->key};
-    struct disk_here *here = list_here(disks, &order.here_count);
+    struct disk_here *here = list_here(disks, part, &order.here_count);
     order.here = here;
     int rv = here == NULL                 ? -ENOMEM
              : disks->change.done != NULL ? -EBUSY
-             : change->unlock             ? disk_engine_pool_unlock(disks->engine, &order, on_pool_changed, disks)
-             : change->key != NULL        ? disk_engine_pool_encrypt(disks->engine, &order, on_pool_changed, disks)
-             : change->recreate           ? disk_engine_pool_recreate(disks->engine, &order, on_pool_changed, disks)
-             : change->remove             ? disk_engine_pool_remove(disks->engine, &order, on_pool_changed, disks)
-                                          : disk_engine_pool_add(disks->engine, &order, on_pool_changed, disks);
+             : change->unlock             ? disk_engine_pool_unlock(part->engine, &order, on_pool_changed, disks)
+             : change->key != NULL        ? disk_engine_pool_encrypt(part->engine, &order, on_pool_changed, disks)
+             : change->recreate           ? disk_engine_pool_recreate(part->engine, &order, on_pool_changed, disks)
+             : change->remove             ? disk_engine_pool_remove(part->engine, &order, on_pool_changed, disks)
+                                          : disk_engine_pool_add(part->engine, &order, on_pool_changed, disks);
     free(here);
     if (rv != 0) {
         return error_set(err, rv, "cannot change the host's storage now: %s", err_text(rv));
@@ -831,7 +961,7 @@ static void log_order(const struct agent_disks *disks, struct entry *entry, cons
     }
 }
 
-static void give_order(struct agent_disks *disks, struct entry *entry, const struct disk_order *order,
+static void give_order(struct agent_disks *disks, const struct part *part, struct entry *entry, const struct disk_order *order,
                        uint64_t now_ms)
 {
     if (order->kind == DISK_ORDER_NONE) {
@@ -852,7 +982,7 @@ static void give_order(struct agent_disks *disks, struct entry *entry, const str
     struct disk_order open = *order;
     int rv = order->secret == NULL ? 0 : secret_open(disks->context->secrets, "disk", order->secret, strlen(order->secret), &secret);
     open.secret = order->secret == NULL ? NULL : (const char *)secret.data;
-    rv = rv != 0 ? rv : disk_engine_order(disks->engine, &open); /* copies it */
+    rv = rv != 0 ? rv : disk_engine_order(part->engine, &open); /* copies it */
     entry->ordered = rv == 0;
     if (rv != 0) {
         wake_at(disks, now_ms + disks->context->timing.retry_ms);
@@ -860,8 +990,9 @@ static void give_order(struct agent_disks *disks, struct entry *entry, const str
 }
 
 /* NULL: short of memory; it is looked at again soon. */
-static struct entry *entry_get(struct agent_disks *disks, uint64_t disk_id)
+static struct entry *entry_get(struct agent_disks *disks, const Drover__DiskRecord *disk)
 {
+    uint64_t disk_id = disk->disk_id;
     struct entry *entry = entry_find(disks, disk_id);
     if (entry != NULL) {
         return entry;
@@ -878,7 +1009,7 @@ static struct entry *entry_get(struct agent_disks *disks, uint64_t disk_id)
     size_t position = entry_position(disks, disk_id);
     entry = &disks->entries[position];
     memmove(entry + 1, entry, (disks->entry_count - position) * sizeof(*entry));
-    *entry = (struct entry){.disk_id = disk_id};
+    *entry = (struct entry){.disk_id = disk_id, .pool_id = disk->pool_id};
     disks->entry_count++;
     return entry;
 }
@@ -969,12 +1100,12 @@ static bool is_barred(struct agent_disks *disks, const Drover__DiskRecord *disk,
  * Both the disk and a device below the pool must stall. The replica is not given up as after an error: DRBD would release the
  * guest's memory to a read that may still complete.
  */
-static bool look_at_stall(const struct agent_disks *disks, struct entry *entry, const Drover__DiskRecord *disk, uint64_t now_ms)
+static bool look_at_stall(const struct part *part, struct entry *entry, const Drover__DiskRecord *disk, uint64_t now_ms)
 {
-    if (!disks->pool_stalls) {
+    if (!part->pool_stalls) {
         entry->io = (struct io_stall){0};
     }
-    entry->stalled = disks->pool_stalls && io_stall_disk(&entry->io, disk->uid, now_ms) >= STALL_MS;
+    entry->stalled = part->pool_stalls && io_stall_disk(&entry->io, disk->uid, now_ms) >= STALL_MS;
     return entry->stalled;
 }
 
@@ -1002,13 +1133,13 @@ static struct disk_seen see(const struct disk_view *view, const Drover__DiskReco
     return seen;
 }
 
-static void look(struct agent_disks *disks, struct entry *entry, const Drover__DiskRecord *disk,
+static void look(struct agent_disks *disks, const struct part *part, struct entry *entry, const Drover__DiskRecord *disk,
                  bool settled, uint64_t now_ms)
 {
     const struct member_context *context = disks->context;
     struct disk_seen seen = {0};
     struct disk_plan plan;
-    (void)disk_engine_seen(disks->engine, disk->uid, &seen);
+    (void)disk_engine_seen(part->engine, disk->uid, &seen);
     if (entry->ordered && !seen.busy) {
         order_ended(disks, entry, disk, &seen, now_ms);
     }
@@ -1022,7 +1153,7 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
     since(&entry->compare_ms, seen.comparing, now_ms);
     since(&entry->failing_ms, seen.failing, now_ms);
     struct disk_seen as_failing = seen;
-    as_failing.failing = look_at_stall(disks, entry, disk, now_ms) || seen.failing;
+    as_failing.failing = look_at_stall(part, entry, disk, now_ms) || seen.failing;
     since(&entry->stalled_ms, entry->stalled && disk_plan_fails(context->state, disk, &as_failing, context->self.host_id), now_ms);
     since(&entry->lost_ms, disk_plan_lost(disk, &as_failing, context->self.host_id), now_ms);
     since(&entry->standing_ms, seen.suspended, now_ms);
@@ -1058,21 +1189,21 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
         .refusals = entry->refusals,
         .apart = is_apart(disks, disk, now_ms),
         .unanswered = unanswered,
-        .no_room = disks->space.tight,
+        .no_room = part->space.tight,
         .no_turn =
             own->state == DROVER__COPY_STATE__COPY_STATE_BEHIND &&
             ((move_source_is_stalled(disk) && now_ms < entry->ready_ms + SAVE_AGAIN_MS) ||
              now_ms < entry->resync_ms || (entry->fills_ms == 0 && !has_turn(disks, now_ms))),
         .fails = is_since(entry->fails_ms, now_ms, FAILS_MS),
-        .has_pool = disks->has_pool,
+        .has_pool = part->has_pool,
         .relink = entry->lonely_ms != 0 && now_ms >= entry->lonely_ms + RELINK_MS &&
                   now_ms >= entry->linked_ms + RELINK_MS,
         .patience_ms = context->timing.suspect_ms,
         .see = see,
-        .owner = disks->engine,
+        .owner = part->engine,
     };
     set_pace(disks, disk, seen.leads);
-    disk_engine_skip_flushes(disks->engine, disk->uid,
+    disk_engine_skip_flushes(part->engine, disk->uid,
                              barrier_flush_is_redundant(cluster_state_view(context->state), disk, &seen, view.host_id));
     disk_plan_make(context->state, disk, &seen, &view, &plan);
     wake_at(disks, plan.wake_ms);
@@ -1085,7 +1216,7 @@ static void look(struct agent_disks *disks, struct entry *entry, const Drover__D
     since(&entry->fills_ms, entry->fills_ms != 0 || plan.word.kind == DISK_WORD_READY, now_ms);
     say(disks, entry, &plan.word, &seen, now_ms);
     say_unreadable(disks, entry, &seen, now_ms);
-    give_order(disks, entry, &plan.order, now_ms);
+    give_order(disks, part, entry, &plan.order, now_ms);
     if (settled && plan.word.kind == DISK_WORD_NONE && plan.order.kind == DISK_ORDER_NONE) {
         ask_comparison(disks, entry, disk);
     }
@@ -1099,30 +1230,36 @@ static bool is_idle(const struct agent_disks *disks, bool settled, uint64_t now_
            (disks->wake_ms == 0 || now_ms < disks->wake_ms);
 }
 
-/* Nothing is done to this host's copies before its storage is there. The cluster learns why, and VMs start where other copies are. */
-static uint32_t wait_for_storage(struct agent_disks *disks, uint64_t now_ms)
+/* Nothing is done to a replica before its pool is there. The cluster learns why, and VMs start where other replicas are. */
+static void look_at_part(struct agent_disks *disks, struct part *part, bool settled, uint64_t now_ms)
 {
-    const struct cluster_state *state = disks->context->state;
-    const Drover__ClusterState *view = cluster_state_view(state);
+    const Drover__ClusterState *view = cluster_state_view(disks->context->state);
     const struct disk_seen nothing = {0};
-    struct disk_pool pool = {0};
-    disk_engine_pool(disks->engine, &pool);
-    if (pool.problem == NULL || pool.problem[0] == '\0') {
-        return UINT32_MAX;
+    uint64_t own_id = disks->context->self.host_id;
+    bool ready = disk_engine_ready(part->engine);
+    struct disk_pool pool;
+    disk_engine_pool(part->engine, &pool);
+    part->has_pool = pool.ready && pool.devices[0] != '\0';
+    if (now_ms >= part->io_ms + WAITING_LOOK_MS) {
+        const struct pool_word word = pool_word(view, part->pool_id);
+        const struct storage_pool storage = pool_open(word.text);
+        part->io_ms = now_ms;
+        part->pool_stalls = part->has_pool && io_stall_pool(&part->io, &storage, now_ms) > 0;
     }
-    if (disks->changed || now_ms >= disks->wake_ms) {
-        disks->changed = false;
-        disks->wake_ms = now_ms + WAITING_LOOK_MS;
-        for (size_t i = 0; i < view->n_disks; i++) {
-            bool here = disk_copy(view->disks[i], disks->context->self.host_id) != NULL;
-            struct entry *entry = here ? entry_get(disks, view->disks[i]->disk_id) : NULL;
-            if (entry != NULL) {
-                since(&entry->lost_ms, disk_plan_lost(view->disks[i], &nothing, disks->context->self.host_id), now_ms);
-            }
+    wake_at(disks, part->pool_stalls || !ready ? now_ms + WAITING_LOOK_MS : 0);
+    for (size_t i = 0; i < view->n_disks; i++) {
+        const Drover__DiskRecord *disk = view->disks[i];
+        struct entry *entry = disk->pool_id == part->pool_id && disk_copy(disk, own_id) != NULL ? entry_get(disks, disk) : NULL;
+        if (entry == NULL) {
+            continue;
         }
-        end_pool_change(disks, say_storage(disks, now_ms), now_ms);
+        entry->met = true;
+        if (ready) {
+            look(disks, part, entry, disk, settled, now_ms);
+        } else {
+            since(&entry->lost_ms, disk_plan_lost(disk, &nothing, own_id), now_ms);
+        }
     }
-    return disks->wake_ms > now_ms ? (uint32_t)(disks->wake_ms - now_ms) : 0;
 }
 
 bool agent_disks_want_lease(const struct agent_disks *disks)
@@ -1139,12 +1276,13 @@ uint32_t agent_disks_tick(struct agent_disks *disks, bool settled, uint64_t leas
     if (!disks->context->active || disks->context->identity->witness) {
         return UINT32_MAX;
     }
-    if (disks->engine != NULL && !disk_engine_ready(disks->engine)) {
-        return wait_for_storage(disks, now_ms);
+    follow_pools(disks);
+    if (!agent_disks_scanned(disks)) {
+        return UINT32_MAX;
     }
     if (!is_idle(disks, settled, now_ms)) {
         const Drover__ClusterState *view = cluster_state_view(disks->context->state);
-        if (disks->engine != NULL) {
+        if (disks->engine != NULL && disk_engine_ready(disks->engine)) {
             disk_engine_use_pool(disks->engine, standby_host_keeps(view, disks->context->self.host_id));
         }
         disks->changed = false;
@@ -1155,24 +1293,8 @@ uint32_t agent_disks_tick(struct agent_disks *disks, bool settled, uint64_t leas
         for (size_t i = 0; i < disks->entry_count; i++) {
             disks->entries[i].met = false;
         }
-        struct disk_pool pool = {0};
-        if (disks->engine != NULL) {
-            disk_engine_pool(disks->engine, &pool);
-        }
-        disks->has_pool = pool.ready && pool.devices != NULL && pool.devices[0] != '\0';
-        if (now_ms >= disks->io_ms + WAITING_LOOK_MS) {
-            disks->io_ms = now_ms;
-            disks->pool_stalls = disks->has_pool && io_stall_pool(&disks->io, pool_default(), now_ms) > 0;
-        }
-        wake_at(disks, disks->pool_stalls ? now_ms + WAITING_LOOK_MS : 0);
-        for (size_t i = 0; i < view->n_disks && disks->engine != NULL; i++) {
-            const Drover__DiskRecord *disk = view->disks[i];
-            bool here = disk_copy(disk, disks->context->self.host_id) != NULL;
-            struct entry *entry = here ? entry_get(disks, disk->disk_id) : NULL;
-            if (entry != NULL) {
-                entry->met = true;
-                look(disks, entry, disk, settled, now_ms);
-            }
+        for (size_t i = 0; i < disks->part_count && disks->engine != NULL; i++) {
+            look_at_part(disks, &disks->parts[i], settled, now_ms);
         }
         if (disks->awaits_lease && settled) { /* repeatedly, because the lost peer may have been the leader */
             if (now_ms >= disks->lease_again_ms) {
@@ -1199,6 +1321,7 @@ bool agent_disks_closed(const struct agent_disks *disks)
         disk_engine_pool(disks->engine, &pool);
     }
     bool closed = disks->engine == NULL || disk_engine_ready(disks->engine) || disk_engine_opening(disks->engine) || pool.locked;
+    closed = closed && (disks->part_count == 1 || agent_disks_scanned(disks));
     for (size_t i = 0; closed && disks->engine != NULL && i < disks->entry_count; i++) {
         const Drover__DiskRecord *disk = disk_find(record, disks->entries[i].disk_id);
         struct disk_seen seen = {0};
@@ -1291,9 +1414,33 @@ static const char *status_text(const struct entry *entry, const struct disk_seen
                                                  : "";
 }
 
+/* NULL: it is not ready. */
+static Drover__PoolStatus *report_part(struct part *part)
+{
+    struct disk_pool pool;
+    disk_engine_pool(part->engine, &pool);
+    if (pool.ready) {
+        drover__pool_status__init(&part->pool);
+        (void)snprintf(part->pool_problem, sizeof(part->pool_problem), "%s",
+                       pool.problem != NULL ? pool.problem : "");
+        part->pool.size_bytes = pool.size_bytes;
+        part->pool.used_bytes = pool.used_bytes;
+        part->pool.metadata_permille = pool.metadata_permille;
+        part->pool.full_in_days = pool.full_in_days;
+        part->pool.problem = part->pool_problem;
+        part->pool.problem_code = part->pool_problem[0] != '\0' ? code_of(&pool) : PROBLEM(UNSPECIFIED);
+        (void)snprintf(part->pool_emptying, sizeof(part->pool_emptying), "%s", pool.emptying);
+        (void)snprintf(part->pool_not_emptied, sizeof(part->pool_not_emptied), "%s", pool.not_emptied);
+        part->pool.emptying = part->pool_emptying;
+        part->pool.emptied_permille = pool.emptied_permille;
+        part->pool.not_emptied = part->pool_not_emptied;
+        part->pool.pool_id = part->pool_id;
+    }
+    return pool.ready ? &part->pool : NULL;
+}
+
 void agent_disks_report(struct agent_disks *disks, Drover__LeaseRequest *request)
 {
-    struct disk_pool pool = {0};
     size_t count = 0;
     if (disks->engine == NULL || !disk_engine_ready(disks->engine) ||
         !report_room(disks, disks->entry_count)) {
@@ -1323,23 +1470,13 @@ void agent_disks_report(struct agent_disks *disks, Drover__LeaseRequest *request
     }
     request->disks = disks->report_list;
     request->n_disks = count;
-    disk_engine_pool(disks->engine, &pool);
-    if (pool.ready) {
-        drover__pool_status__init(&disks->pool);
-        (void)snprintf(disks->pool_problem, sizeof(disks->pool_problem), "%s",
-                       pool.problem != NULL ? pool.problem : "");
-        disks->pool.size_bytes = pool.size_bytes;
-        disks->pool.used_bytes = pool.used_bytes;
-        disks->pool.metadata_permille = pool.metadata_permille;
-        disks->pool.full_in_days = pool.full_in_days;
-        disks->pool.problem = disks->pool_problem;
-        disks->pool.problem_code = disks->pool_problem[0] != '\0' ? code_of(&pool) : PROBLEM(UNSPECIFIED);
-        (void)snprintf(disks->pool_emptying, sizeof(disks->pool_emptying), "%s", pool.emptying);
-        (void)snprintf(disks->pool_not_emptied, sizeof(disks->pool_not_emptied), "%s", pool.not_emptied);
-        disks->pool.emptying = disks->pool_emptying;
-        disks->pool.emptied_permille = pool.emptied_permille;
-        disks->pool.not_emptied = disks->pool_not_emptied;
-        request->pool = &disks->pool;
+    request->pool = report_part(&disks->parts[0]);
+    for (size_t i = 1; request->pool != NULL && i < disks->part_count; i++) {
+        Drover__PoolStatus *status = disks->parts[i].has_pool ? report_part(&disks->parts[i]) : NULL;
+        if (status != NULL) {
+            request->pool->pools = disks->pool_list;
+            request->pool->pools[request->pool->n_pools++] = status;
+        }
     }
 }
 
@@ -1379,6 +1516,7 @@ int agent_disks_create(const struct member_context *context, struct agent_peers 
     disks->peers = peers;
     disks->propose = propose;
     disks->changed = true;
+    disks->part_count = 1;
     *ret_disks = disks;
     return 0;
 }
@@ -1430,6 +1568,7 @@ int agent_disks_start(struct agent_disks *disks, struct error *err)
     (void)snprintf(disks->folder, sizeof(disks->folder), "%s/disks", disks->context->config->state_dir);
     int rv = find_address(disks);
     rv = rv != 0 ? rv : disk_engine_create(disks->context->loop, &config, &engine_ops, disks, &disks->engine);
+    disks->parts[0].engine = disks->engine;
     return rv == 0 ? 0
                    : error_set(err, rv, "cannot set up the disk storage: %s", err_text(rv));
 }

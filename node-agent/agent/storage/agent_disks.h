@@ -45,6 +45,7 @@ struct agent_disks_change {
     const char *key; /* in place of devices: the storage is encrypted with it, */
     bool unlock;     /* or unlocked */
     bool recreate;   /* in place of devices: an empty pool is replaced by a new one */
+    uint64_t pool_id;
 };
 int agent_disks_change_pool(struct agent_disks *disks, const struct agent_disks_change *change,
                             void (*done)(void *owner, int error, const char *text), void *owner, struct error *err);
@@ -56,6 +57,8 @@ bool agent_disks_stand(const struct agent_disks *disks, const Drover__VmRecord *
 bool agent_disks_open(const struct agent_disks *disks, const Drover__VmRecord *vm);
 /* The same of one disk, for its task. */
 bool agent_disks_disk_open(const struct agent_disks *disks, uint64_t disk_id);
+/* Each pool with replicas here, and the built-in one, has been scanned or has a known problem. */
+bool agent_disks_scanned(const struct agent_disks *disks);
 /* None of this host's copies can wait for another host. */
 bool agent_disks_closed(const struct agent_disks *disks);
 /* The task has written to the disk, and has closed it: it is open again only after both copies were flushed. */

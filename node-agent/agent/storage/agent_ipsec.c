@@ -109,11 +109,7 @@ static void list_paths(struct agent_ipsec *ipsec, const Drover__HostRecord *self
 {
     const Drover__ClusterState *state = cluster_state_view(ipsec->context->state);
     struct disk_engine *engine = agent_disks_engine(ipsec->disks);
-    struct disk_pool pool = {.problem = ""};
-    if (engine != NULL) {
-        disk_engine_pool(engine, &pool);
-    }
-    ipsec->links_known = engine == NULL || disk_engine_ready(engine) || pool.problem[0] != '\0';
+    ipsec->links_known = agent_disks_scanned(ipsec->disks);
     for (unsigned i = 0; i < ipsec->path_count; i++) {
         ipsec->paths[i].host_id = 0;
     }

@@ -30,19 +30,23 @@ static void watch_hosts(struct controller *controller, const Drover__ClusterStat
         if (host == NULL) {
             continue;
         }
-        const Drover__HostStorage *storage = record->hosts[i]->storage;
-        bool there = record->hosts[i]->state == DROVER__HOST_STATE__HOST_STATE_UP &&
-                     (storage == NULL || storage->problem[0] == '\0') &&
-                     controller_host_usable(controller, host->host_id, now_ms);
-        host->away_ms = there ? 0 : host->away_ms != 0 ? host->away_ms : now_ms;
+        bool up = record->hosts[i]->state == DROVER__HOST_STATE__HOST_STATE_UP && controller_host_usable(controller, host->host_id, now_ms);
+        for (size_t k = 0; k < pool_count(record); k++) {
+            const Drover__PoolRecord *pool = pool_at(record, k);
+            const Drover__HostStorage *part = pool_on_host(record->hosts[i], pool->pool_id);
+            uint64_t *away_ms = &host->away_ms[pool_slot(record, pool->pool_id)];
+            if (!pool_is_shared(pool)) {
+                *away_ms = up && (part == NULL || part->problem[0] == '\0') ? 0 : *away_ms != 0 ? *away_ms : now_ms;
+            }
+        }
     }
 }
 
-static bool is_gone(struct controller *controller, uint32_t minutes, uint64_t host_id, uint64_t now_ms)
+static bool is_gone(struct controller *controller, size_t slot, uint32_t minutes, uint64_t host_id, uint64_t now_ms)
 {
     uint64_t gone_ms = (uint64_t)(minutes != 0 ? minutes : GONE_MINUTES) * 60 * 1000;
     const struct controller_host *host = controller_host_get(controller, host_id);
-    return host != NULL && host->away_ms != 0 && now_ms - host->away_ms >= gone_ms;
+    return host != NULL && host->away_ms[slot] != 0 && now_ms - host->away_ms[slot] >= gone_ms;
 }
 
 /* Its host is back, but only the administrator can let it resync. */
@@ -67,15 +71,17 @@ static struct need need_of(struct controller *controller, const struct cluster_s
                            const Drover__DiskRecord *disk, uint64_t now_ms)
 {
     struct need need = {0};
+    size_t slot = pool_slot(cluster_state_view(state), disk->pool_id);
     for (size_t i = 0; i < disk->n_copies; i++) {
         const Drover__DiskCopy *copy = disk->copies[i];
         if (copy->state == DROVER__COPY_STATE__COPY_STATE_REMOVING) {
             continue;
         }
         const Drover__HostRecord *host = cluster_state_host(state, copy->host_id);
-        bool gone = is_gone(controller, minutes, copy->host_id, now_ms) || awaits_decision(state, disk, copy);
+        bool gone = is_gone(controller, slot, minutes, copy->host_id, now_ms) || awaits_decision(state, disk, copy);
+        const Drover__HostStorage *part = pool_on_host(host, disk->pool_id);
         need.kept++;
-        if (host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_UP && host->storage != NULL && host->storage->locked) {
+        if (host != NULL && host->state == DROVER__HOST_STATE__HOST_STATE_UP && part != NULL && part->locked) {
             continue; /* it waits for its key: it is not given up, and nothing is copied from it */
         }
         need.filling += !gone && (copy->state == DROVER__COPY_STATE__COPY_STATE_MAKING ||
@@ -120,6 +126,7 @@ static bool is_due(struct controller *controller, const struct cluster_state *st
                    const Drover__DiskRecord *disk, uint64_t now_ms, struct need *ret_need)
 {
     const Drover__ClusterState *record = cluster_state_view(state);
+    size_t slot = pool_slot(record, disk->pool_id);
     struct disk_capacity room;
     char why[ERROR_TEXT_SIZE];
     *ret_need = need_of(controller, state, minutes, disk, now_ms);
@@ -129,11 +136,12 @@ static bool is_due(struct controller *controller, const struct cluster_state *st
     if (host == NULL) {
         return lacks;
     }
-    if (host->away_ms != 0) {
+    if (host->away_ms[slot] != 0) {
         ret_need->left_host_id = host_id;
-        return is_gone(controller, minutes, host_id, now_ms);
+        return is_gone(controller, slot, minutes, host_id, now_ms);
     }
     disk_capacity_init(&room, record);
+    room.pool_id = disk->pool_id;
     bool fits = disk_capacity_fits(&room, host_id, disk->size_bytes, why, sizeof(why)) &&
                 replica_space_check_resync(record, disk, host_id, NULL) == 0;
     ret_need->target_id = fits ? host_id : 0;
@@ -227,10 +235,10 @@ static uint32_t watch_cuts(struct controller *controller, const Drover__ClusterS
     return limit_ms;
 }
 
-static bool is_redundant(struct controller *controller, const Drover__DiskRecord *disk)
+static bool is_redundant(struct controller *controller, size_t slot, const Drover__DiskRecord *disk)
 {
     const struct controller_host *old = disk->move->old_host_id != 0 ? controller_host_get(controller, disk->move->old_host_id) : NULL;
-    return old != NULL && old->away_ms == 0 && disk_copy_usable(disk, disk->move->old_host_id);
+    return old != NULL && old->away_ms[slot] == 0 && disk_copy_usable(disk, disk->move->old_host_id);
 }
 
 static void watch_move(struct controller *controller, const Drover__ClusterState *record, uint32_t minutes,
@@ -243,15 +251,21 @@ static void watch_move(struct controller *controller, const Drover__ClusterState
     }
     bool needless = move->rebuild && move->phase == REPLICA_MOVE_PHASE(COPYING);
     for (size_t i = 0; needless && i < disks.count; i++) {
-        needless = is_redundant(controller, disks.at[i]);
+        needless = is_redundant(controller, pool_slot(record, disks.at[i]->pool_id), disks.at[i]);
     }
     const struct controller_host *source = controller_host_get(controller, move->source_host_id);
     long target = record_host_position(record, move->to_host_id);
+    bool target_gone = false, source_works = source != NULL;
+    for (size_t i = 0; source_works && i < disks.count; i++) {
+        size_t slot = pool_slot(record, disks.at[i]->pool_id);
+        target_gone |= is_gone(controller, slot, minutes, move->to_host_id, now_ms);
+        source_works = source->away_ms[slot] == 0;
+    }
     if (needless) {
         cancel_move(controller, disk, 0, "");
     } else if (!move->rebuild && move->phase == REPLICA_MOVE_PHASE(COPYING) && target >= 0 && record->hosts[target]->drains_replicas) {
         cancel_move(controller, disk, 0, ""); /* without a reason, so that it is ignored after the switch */
-    } else if (is_gone(controller, minutes, move->to_host_id, now_ms) && source != NULL && source->away_ms == 0) {
+    } else if (target_gone && source_works) {
         cancel_move(controller, disk, 0, "that host or its storage is offline"); /* else the old replica may be needed */
     }
 }
@@ -261,7 +275,7 @@ static bool plan_rebuild(const struct cluster_state *state, const Drover__DiskRe
                          Drover__ReplicaMove *ret_order)
 {
     const Drover__ClusterState *record = cluster_state_view(state);
-    const Drover__HostStorage *storage = cluster_state_host(state, need->usable_id)->storage;
+    const Drover__HostStorage *storage = pool_on_host(cluster_state_host(state, need->usable_id), disk->pool_id);
     const Drover__ReplicaMoveRecord *last = disk->move;
     struct replica_move_plan plan;
     struct error unused;
@@ -318,6 +332,7 @@ static bool heal(struct controller *controller, const struct cluster_state *stat
                  const Drover__DiskRecord *disk, uint64_t now_ms)
 {
     const Drover__ClusterState *record = cluster_state_view(state);
+    size_t slot = pool_slot(record, disk->pool_id);
     Drover__Command command = DROVER__COMMAND__INIT;
     Drover__DiskPlace place = DROVER__DISK_PLACE__INIT;
     Drover__ReplicaMove move;
@@ -332,7 +347,7 @@ static bool heal(struct controller *controller, const struct cluster_state *stat
         due = is_due(controller, state, record->heal_minutes, disk, now_ms, &need);
         place.disk_id = disk->disk_id;
         /* A replica that awaits a decision leaves its host only together with those of the VM's other disks. */
-        due = due && (need.gone_host_id == 0 || is_gone(controller, record->heal_minutes, need.gone_host_id, now_ms) ||
+        due = due && (need.gone_host_id == 0 || is_gone(controller, slot, record->heal_minutes, need.gone_host_id, now_ms) ||
                       !has_sibling_on(record, disk, need.gone_host_id, false));
         place.add_host_id = due && !may_meet_bad_sector(record, disk, &need) ? choose(record, disk, &need) : 0;
         place.drop_host_id = need.gone_host_id;

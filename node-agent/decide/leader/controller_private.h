@@ -12,6 +12,7 @@
 #include "base/limits.h"
 #include "consensus/events/event.h"
 #include "consensus/placement/placement_plan.h"
+#include "consensus/state/pool/pool.h"
 #include "fencing/death.h"
 #include "fencing/lease_grantor.h"
 #include "fencing/timing.h"
@@ -92,7 +93,7 @@ struct controller_host {
     uint64_t up_ms;                 /* when this leader first saw that run up: a sign of life */
     uint64_t drained_ms;            /* since when this leader sees it draining; 0: it is not */
     uint64_t stuck_ms;              /* since when the phase of its shutdown has nothing to wait for; 0: it has */
-    uint64_t away_ms;               /* since when it has no lease, as controller_disks.c has seen; 0: it has one */
+    uint64_t away_ms[POOLS_REPLICATED_MAX]; /* by pool_slot(): since when the host or that pool is away; 0: neither is */
     uint64_t overloaded_ms;         /* since when it is overloaded without relief; 0: it is not */
     char overload[ERROR_TEXT_SIZE]; /* what was measured, while `overloaded_ms` is set */
     uint64_t overload_quiet_ms;     /* that is not reported again before */

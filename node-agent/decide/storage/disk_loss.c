@@ -6,12 +6,12 @@
 #include "base/err.h"
 #include "consensus/state/storage/disk_copy.h"
 
-bool disk_loss_any(const struct cluster_state *state, uint64_t host_id)
+bool disk_loss_any(const struct cluster_state *state, uint64_t host_id, uint64_t pool_id)
 {
     const Drover__ClusterState *view = cluster_state_view(state);
     for (size_t i = 0; i < view->n_disks; i++) {
         const Drover__DiskCopy *copy = disk_copy(view->disks[i], host_id);
-        if (copy != NULL && copy->state != DROVER__COPY_STATE__COPY_STATE_MAKING &&
+        if (copy != NULL && view->disks[i]->pool_id == pool_id && copy->state != DROVER__COPY_STATE__COPY_STATE_MAKING &&
             copy->state != DROVER__COPY_STATE__COPY_STATE_REMOVING) {
             return true;
         }
@@ -55,12 +55,12 @@ int disk_loss_check(const struct cluster_state *state, const Drover__DiskRecord 
                            disk->name, disk->name, older->name);
 }
 
-int disk_loss_allowed(const struct cluster_state *state, uint64_t host_id, struct error *err)
+int disk_loss_allowed(const struct cluster_state *state, uint64_t host_id, uint64_t pool_id, struct error *err)
 {
     const Drover__ClusterState *view = cluster_state_view(state);
     int error = 0;
     for (size_t i = 0; error == 0 && i < view->n_disks; i++) {
-        error = disk_loss_check(state, view->disks[i], host_id, err);
+        error = view->disks[i]->pool_id == pool_id ? disk_loss_check(state, view->disks[i], host_id, err) : 0;
     }
     return error;
 }

@@ -5,6 +5,7 @@
  */
 #include "node-agent/decide/storage/disk_plan.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/replica_takeover.h"
@@ -468,7 +469,7 @@ static bool may_connect(const struct look *look)
 static bool can_fill(const struct look *look)
 {
     return is_current(look->other) && look->other_host != NULL && look->other_host->storage != NULL &&
-           look->other_host->state == DROVER__HOST_STATE__HOST_STATE_UP && look->other_host->storage->problem[0] == '\0' &&
+           look->other_host->state == DROVER__HOST_STATE__HOST_STATE_UP && pool_works_on(look->other_host, look->disk->pool_id) &&
            !look->view->apart && look->view->barred_since_ms == 0;
 }
 

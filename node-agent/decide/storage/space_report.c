@@ -2,6 +2,7 @@
 #include "node-agent/decide/storage/space_report.h"
 
 #include "consensus/placement/replicas/replica_space.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/snapshot.h"
@@ -10,8 +11,9 @@
 
 void space_report_estimate(const Drover__ClusterState *record, uint64_t host_id, Drover__HostStorage *storage)
 {
-    uint64_t rest =
-        standby_host_keeps(record, host_id) ? 0 : storage->used_bytes; /* recovery points would count as snapshots */
+    uint64_t rest = storage->pool_id == POOL_BUILTIN_ID && standby_host_keeps(record, host_id)
+                        ? 0
+                        : storage->used_bytes; /* recovery points would count as snapshots */
     double all_weight = 0;
     for (size_t i = 0; i < storage->n_replicas; i++) {
         Drover__ReplicaSpace *replica = storage->replicas[i];

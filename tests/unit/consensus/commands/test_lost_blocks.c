@@ -620,10 +620,10 @@ static void test_a_kept_replicas_host_and_device_stay_until_its_release(void **s
     struct error err = {0};
     assert_refused(world_host_remove(world, 2), DROVER_EEXISTS);
     assert_non_null(strstr(world->result.text, "drover disk release-replica web"));
-    assert_int_equal(disk_loss_allowed(world->state, 2, &err), DROVER_EWRONGSTATE);
+    assert_int_equal(disk_loss_allowed(world->state, 2, 0, &err), DROVER_EWRONGSTATE);
     assert_non_null(strstr(err.text, "drover disk release-replica web"));
     assert_done(release(world, 2));
-    assert_done(disk_loss_allowed(world->state, 2, &err));
+    assert_done(disk_loss_allowed(world->state, 2, 0, &err));
     assert_done(world_host_remove(world, 2));
 }
 
@@ -645,7 +645,7 @@ static void test_without_lost_blocks_a_kept_replica_delays_no_replacement(void *
     struct error err = {0};
     assert_done(disk_world_place(world, WEB, 3, 2));
     assert_true(is_kept(world, 2));
-    assert_done(disk_loss_allowed(world->state, 2, &err));
+    assert_done(disk_loss_allowed(world->state, 2, 0, &err));
     assert_done(world_host_remove(world, 2));
 }
 

@@ -22,10 +22,10 @@ static void test_a_host_without_copies_lacks_none(void **state)
 {
     struct world *world = web_in(state);
 
-    assert_true(disk_loss_any(world->state, 1));
-    assert_false(disk_loss_any(world->state, 3));
+    assert_true(disk_loss_any(world->state, 1, 0));
+    assert_false(disk_loss_any(world->state, 3, 0));
     assert_done(disk_world_place(world, WEB, 3, 2));
-    assert_false(disk_loss_any(world->state, 3)); /* it makes one, and had none */
+    assert_false(disk_loss_any(world->state, 3, 0)); /* it makes one, and had none */
 }
 
 static void test_what_another_host_has_may_be_given_up(void **state)
@@ -33,9 +33,9 @@ static void test_what_another_host_has_may_be_given_up(void **state)
     struct world *world = web_in(state);
     struct error err = {0};
 
-    assert_int_equal(disk_loss_allowed(world->state, 1, &err), 0);
+    assert_int_equal(disk_loss_allowed(world->state, 1, 0, &err), 0);
     assert_done(disk_world_behind(world, WEB, 1, 2));
-    assert_int_equal(disk_loss_allowed(world->state, 2, &err), 0);
+    assert_int_equal(disk_loss_allowed(world->state, 2, 0, &err), 0);
 }
 
 static void test_for_the_only_good_copy_it_is_said_what_else_there_is(void **state)
@@ -44,17 +44,17 @@ static void test_for_the_only_good_copy_it_is_said_what_else_there_is(void **sta
     struct error err = {0};
 
     assert_done(disk_world_behind(world, WEB, 1, 2));
-    assert_int_equal(disk_loss_allowed(world->state, 1, &err), DROVER_EWRONGSTATE);
+    assert_int_equal(disk_loss_allowed(world->state, 1, 0, &err), DROVER_EWRONGSTATE);
     assert_non_null(strstr(err.text, "drover disk choose-replica web --copy-of host2"));
     assert_done(disk_world_use(world, WEB, 2));
-    assert_int_equal(disk_loss_allowed(world->state, 1, &err), 0);
+    assert_int_equal(disk_loss_allowed(world->state, 1, 0, &err), 0);
 
     assert_done(disk_world_create(world, "alone", GIB, 1));
     uint64_t alone = world->result.result_id;
     uint64_t host_id = disk_world_disk(world, alone)->copies[0]->host_id;
     assert_done(disk_world_made(world, alone, host_id));
     assert_done(disk_world_current(world, alone, host_id, 0));
-    assert_int_equal(disk_loss_allowed(world->state, host_id, &err), DROVER_EWRONGSTATE);
+    assert_int_equal(disk_loss_allowed(world->state, host_id, 0, &err), DROVER_EWRONGSTATE);
     assert_non_null(strstr(err.text, "delete the disk"));
 }
 
