@@ -452,8 +452,8 @@ export function linesOf(events) {
 
 /** @type {[RegExp, string, string][]} */
 const SEVERITIES = [               // by the kind of an event; the first match counts
-    [/\.(dead|suspect|lost|down|unable|panicked|hung|frozen|twice|source_dead|source_lost|unreadable|storage_failed|storage_full)$/, 'crit', 'Critical'],
-    [/(failed|_failing|late|aborted|gave_up|behind|sick|graded|stalled|unprovable|waiting|problem|trouble|wrong|_down|_lost|_cut|_ends|_locked|hang_reset|update\.stopped|\.full|\.away)$/, 'warn', 'Warning'],
+    [/\.(dead|suspect|lost|down|unable|panicked|hung|frozen|twice|source_dead|source_lost|unreadable|storage_failed|storage_full|exhausted)$/, 'crit', 'Critical'],
+    [/(failed|_failing|late|aborted|gave_up|behind|sick|graded|stalled|unprovable|waiting|problem|trouble|wrong|_down|_lost|_cut|_ends|_locked|hang_reset|update\.stopped|\.full|nearly_full|pool\.unreachable|\.away)$/, 'warn', 'Warning'],
     [/\.(up|started|done|ready|current|complete|thawed|proven|power_proven|verified|tested|regained|restored)$/, 'ok', 'Success'],
 ];
 function Severity({ kind }) {

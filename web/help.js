@@ -17,6 +17,7 @@ const OF_TABS = {
 };
 /** @type {[RegExp, string, string][]} */
 const OF_REQUESTS = [              // by their paths; the first that fits
+    [/^pools|\/move-pool$/, 'pools', 'Use storage pools: SSD and HDD, NFS, Ceph'],
     [/^tasks/, 'tasks#cancel-a-task', 'Cancel a task'],
     [/^vms\/[^/]+\/(migrate|cancel)$/, 'live-migration#migration-fails-or-is-refused', 'Migration fails or is refused'],
     [/^vms\/[^/]+\/start$/, 'troubleshooting#vm-does-not-start', 'VM does not start'],

@@ -35,6 +35,7 @@ const PLACES = [
     ['Replace a failed storage device', 'storage', 'broken disk ssd add', 'admin'], ['Recycle bin', 'storage>Recycle bin', 'trash undelete deleted'],
     ['Snapshots: choose a VM', 'vms', 'snapshot rollback roll back revert undo checkpoint', 'operator'], ['Clone: choose a VM', 'vms', 'duplicate copy', 'operator'],
     ['Live migration: choose VMs', 'vms', 'migrate move vmotion', 'operator'], ['Maintenance mode: choose a host', 'hosts', 'drain evacuate reboot', 'operator'],
+    ['Storage pools', 'storage>Pools', 'datastore ceph rbd nfs hdd'],
     ['Fencing: choose a host', 'hosts', 'fence ipmi idrac ilo bmc stonith watchdog'],
     ['Backup schedule and retention', 'backups', 'job policy prune keep'], ['Backup target', 'backups', 'repository nas nfs smb s3', 'admin'], ['Offsite copies', 'backups>Offsite', 'backup copy immutable', 'admin'],
     ['Restore a VM or a file', 'backups', 'files directory recover', 'admin'],

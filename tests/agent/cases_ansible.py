@@ -21,7 +21,7 @@ from services import add_token, require, service, use_fake_vms
 
 PLAYBOOKS = os.path.join(TOP, "tests/agent/playbooks")
 COLLECTION = "ansible/collections/ansible_collections/drover/cluster"
-MODULES = ("disk", "host_maintenance", "image", "network", "snapshot", "user", "vm")
+MODULES = ("disk", "host_maintenance", "image", "network", "pool", "snapshot", "user", "vm")
 
 
 class Ansible:
@@ -146,6 +146,24 @@ def case_ansible_changes_and_removes(c):
             ansible.changes("", "office", "--tags", "images,host", presence="absent")
         together(vm, user, rest)
     need(not any(objects(one).values()), f"{objects(one)} is left")
+
+
+def case_ansible_manages_a_pool(c):
+    one = c.hosts[0]
+    ceph = {"monitors": ["127.0.0.9"], "pool": "vms", "key": "AQAAAAAAAAAAABAAAAAAAAAAAAAAAAAAAAAAAA=="}
+
+    def pools():
+        return {pool["name"]: pool["default"] for pool in one.ok("pool", "list")["pools"]}
+    with office(c) as ansible:
+        failed = ansible.tasks("office", "--tags", "pool", status=2, pool_ceph=ceph)["Pool"]
+        need("cannot add pool" in failed and ceph["key"] not in failed and pools() == {"main": True}, failed)
+        converge(ansible, "pool", "Pool", pools, pool_default=True)
+        ansible.changes("", "office", "--tags", "pool", pool_default=True)
+        ansible.tasks("office", "--tags", "pool", status=2, pool_ceph=ceph)
+        need(pools() == {"main": False, "hdd": True}, f"{pools()}")
+        one.ok("pool", "set", "main", "--default")
+        ansible.changes("Pool", "office", "--tags", "pool", presence="absent")
+        need(pools() == {"main": True}, f"{pools()}")
 
 
 def case_ansible_manages_a_network(c):
@@ -284,5 +302,5 @@ def case_ansible_lint_accepts_the_collection(c):
 
 
 CASES = []
-SLOW_CASES = [case_ansible_manages_a_network, case_ansible_creates_only_once, case_ansible_changes_and_removes, case_ansible_refuses_mistakes_and_lists_vms,
+SLOW_CASES = [case_ansible_manages_a_pool, case_ansible_manages_a_network, case_ansible_creates_only_once, case_ansible_changes_and_removes, case_ansible_refuses_mistakes_and_lists_vms,
               case_ansible_manages_disks_and_snapshots, case_ansible_lint_accepts_the_collection]

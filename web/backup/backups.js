@@ -4,6 +4,7 @@ import { useEffect } from '../vendor/hooks.js';
 import { ask, may, now } from '../api.js';
 import { later } from '../lazy.js';
 import { Copies, askHostKey } from './offsite.js';
+import { PoolField, poolOption } from '../storage/pool_field.js';
 import { Policies, Policy, askWhen } from './schedule.js';
 import { Card, Cmd, Head, NAME_PATTERN, Note, Status, Use, bytes, capital, count, duration, exact, html, order, question, quoted, say, tidyName, useAnswer, useCluster, useFilter, when } from '../components.js';
 
@@ -54,14 +55,15 @@ const askPlace = (to, read) => question({
 export const excludedOf = (backup) => (backup.excluded_disks ?? []).map((disk) => disk.name).join(', ');
 
 export const askRestore = (name, backups, exists, read, chosen = backups[0]) => question({
-    title: `Restore ${name} from a backup`, does: 'Restore', cmd: (form) => `drover vm restore ${name} --at '${time(backups.find(({ id }) => String(id) === form.get('backup')).unix_ms)}' --as ${form.get('as') || 'NAME'} --no-start`,
+    title: `Restore ${name} from a backup`, does: 'Restore', cmd: (form) => `drover vm restore ${name} --at '${time(backups.find(({ id }) => String(id) === form.get('backup')).unix_ms)}' --as ${form.get('as') || 'NAME'}${poolOption(form.get('pool'))} --no-start`,
     text: `The VM is created in the stopped state, then its disks are restored.${backups.some((backup) => excludedOf(backup) || backup.excluded_since?.length) ? ' An excluded disk stays unchanged if you replace a VM that has it. Otherwise it is created empty.' : ''}`,
     fields: () => html`<div class="field"><label for="backup">Backup</label><select id="backup" name="backup">${backups.map((backup) => html`
             <option value=${backup.id} selected=${backup === chosen}>${exact(backup.unix_ms)}, ${bytes(backup.bytes)}${backup.lost_bytes > 0 && ', with lost blocks'}${excludedOf(backup) && `, without ${excludedOf(backup)}`}</option>`)}</select></div>
         <div class="field"><label for="as">Restore as</label><input id="as" name="as" value=${exists ? `${name}-restored` : name} required pattern=${NAME_PATTERN} onInput=${tidyName}
-            autocomplete="off" spellcheck="false"/><small>${exists ? `${name} is not changed. To replace it, shut it down and enter its name` : 'Lowercase letters, digits and “-”'}</small></div>`,
+            autocomplete="off" spellcheck="false"/><small>${exists ? `${name} is not changed. To replace it, shut it down and enter its name` : 'Lowercase letters, digits and “-”'}</small></div>
+        <${PoolField} unset="Each disk’s own pool"/>`,
     run: async (form) => {
-        const vm = await order('POST', `backups/${form.get('backup')}/restore`, { name: form.get('as') }, `Restore of ${form.get('as')} started.`);
+        const vm = await order('POST', `backups/${form.get('backup')}/restore`, { name: form.get('as'), pool: form.get('pool') || undefined }, `Restore of ${form.get('as')} started.`);
         read();
         return vm;
     },

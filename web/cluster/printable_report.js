@@ -75,7 +75,7 @@ function VmsPart({ vms, events, disks }) {
     const own = grouped(disks, (disk) => disk.vm);
     const disksOf = ({ name, spec }) => {
         const known = own.get(name) ?? [], others = (spec.disks ?? []).filter((disk) => !disk.cdrom).length - known.length;
-        return lines([...known.map((disk) => `${size(disk.size)} on ${disk.copies.map((copy) => `${copy.host}${copy.state === 'current' ? '' : ` (${statusOfReplica(copy)})`}`).join(', ')}`),
+        return lines([...known.map((disk) => `${size(disk.size)} on ${disk.copies.map((copy) => `${copy.host}${copy.state === 'current' ? '' : ` (${statusOfReplica(copy)})`}`).join(', ') || `pool ${disk.pool}`}`),
             others > 0 && `${others} external`]);
     };
     return html`<section class="card"><header><h2>VMs</h2></header><${Table} titles=${['VM', 'Status', 'Size', 'Disks', 'Addresses', 'Host history']}

@@ -3,6 +3,7 @@
 import { useEffect, useState } from '../vendor/hooks.js';
 import { ask, may } from '../api.js';
 import { Icon, Note, Status, Use, bytes, capital, count, duration, html, order, question, quoted, say, useAnswer, when } from '../components.js';
+import { PoolField, poolOption } from '../storage/pool_field.js';
 
 const AGAIN_MS = 3000;
 
@@ -17,9 +18,9 @@ const sum = (machine, key) => machine.disks.filter((disk) => disk.comes).reduce(
 const isStopped = (machine) => machine.problems.some((problem) => problem.stops);
 
 // What POST /imports wants.
-const orderOf = (login, listed, machine, beginUnixMs) => ({
+const orderOf = (login, listed, machine, beginUnixMs, pool) => ({
     ...login, id: machine.id, node: listed.node, spec: machine.spec, one_step: machine.running && !machine.two_steps, begin_unix_ms: beginUnixMs,
-    disks: machine.disks.filter((disk) => disk.comes).map((disk) => ({ place: disk.place, size_bytes: disk.size_bytes, options: disk.options })),
+    disks: machine.disks.filter((disk) => disk.comes).map((disk) => ({ place: disk.place, size_bytes: disk.size_bytes, options: pool ? { ...disk.options, pool } : disk.options })),
 });
 
 // ---- on their way ----
@@ -81,21 +82,23 @@ const Machine = ({ machine, pace, chosen, choose }) => html`<tr><td><label class
 function There({ login, listed, started }) {
     const [chosen, setChosen] = useState(new Set());
     const [at, setAt] = useState('');
+    const [pool, setPool] = useState('');
     const machines = listed.machines, picked = machines.filter(({ id }) => chosen.has(id));
     const choose = (id) => (on) => { const next = new Set(chosen); if (on) next.add(id); else next.delete(id); setChosen(next); };
     const start = async () => {
         for (const machine of picked) {
-            if (!await order('POST', 'imports', orderOf(login, listed, machine, at ? new Date(at).getTime() : 0))) break; // the reason is shown
+            if (!await order('POST', 'imports', orderOf(login, listed, machine, at ? new Date(at).getTime() : 0, pool))) break; // the reason is shown
             choose(machine.id)(false);
         }
         started();
     };
-    const command = `drover import start ${quoted(login.from)} ${picked.map(({ name }) => quoted(name)).join(' ') || 'VM'}${at && ` --at '${at.replace('T', ' ')}'`}`;
+    const command = `drover import start ${quoted(login.from)} ${picked.map(({ name }) => quoted(name)).join(' ') || 'VM'}${poolOption(pool)}${at && ` --at '${at.replace('T', ' ')}'`}`;
     return html`<section class="card"><header><h2>${listed.source}: ${count(machines.length, 'VM')}</h2></header>${machines.length > 0 && html`<div class="scroll"><table class="folds">
         <thead><tr><th>VM</th><th>Guest OS</th><th class="num">Data</th><th class="num wide">Initial copy</th><th>Issues</th></tr></thead>
         <tbody>${machines.map((machine) => html`<${Machine} key=${machine.id} machine=${machine} pace=${listed.bytes_per_s} chosen=${chosen.has(machine.id)} choose=${choose(machine.id)}/>`)}</tbody></table></div>
         <div class="form"><div class="field"><label for="begin">Start time</label><input id="begin" type="datetime-local" value=${at} onInput=${(event) => setAt(event.target.value)}/>
             <small>Leave empty to start now. The source VMs keep running and are not changed.</small></div>
+            <${PoolField} value=${pool} onChange=${(event) => setPool(event.target.value)}/>
             <div class="row"><button class="btn primary" disabled=${picked.length === 0} data-cmd=${command} onClick=${start}>Import ${picked.length === 1 ? picked[0].name : 'selected VMs'}</button></div></div>`}</section>`;
 }
 

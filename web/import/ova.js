@@ -6,6 +6,7 @@ import { ask, pause, readVm, state } from '../api.js';
 import { patiently } from '../image/images.js';
 import { Cmd, NAME_PATTERN, Note, bytes, count, html, nameFrom, plain, quoted, say } from '../components.js';
 import { NoBridge } from '../host/no_bridge.js';
+import { PoolField, poolOption } from '../storage/pool_field.js';
 import { Reader } from './reader.js';
 
 const MIB = 1 << 20;
@@ -15,7 +16,7 @@ const PATIENCE_MS = 120000;        // with a host that does not answer
 const SETTLE_MS = 600000;          // for a disk to be made, or all of it to be on a busy one
 
 // `reading`: a file is; `job`: {sent, of, stopped}, in bytes of its disks, while it is sent; `disks`: names of those that are whole, and wait for their VM.
-const EMPTY = { of: '', file: null, machine: null, name: '', start: true, trouble: '', reading: false, job: null, disks: null };
+const EMPTY = { of: '', file: null, machine: null, name: '', pool: '', start: true, trouble: '', reading: false, job: null, disks: null };
 const draft = { ...EMPTY };
 const lookers = new Set();
 function set(changes) {
@@ -36,10 +37,10 @@ async function checkName(name) {
 }
 
 // All that the cluster can say against it, before anything is sent.
-async function check(name, machine) {
+async function check(name, machine, pool) {
     await checkName(name);
     for (const disk of diskNames(name, machine)) if (await found(`disks/${disk}`)) throw new Error(`disk ${disk} already exists: choose another name`);
-    await ask('POST', `vms/${name}/compare`, specOf(name, machine, machine.disks.map((disk) => ({ size: mebibytes(disk.disk_bytes) }))));
+    await ask('POST', `vms/${name}/compare`, specOf(name, machine, machine.disks.map((disk) => ({ size: mebibytes(disk.disk_bytes), pool }))));
 }
 
 // Until `look` has something.
@@ -109,7 +110,7 @@ async function sendDisks(job, file, machine) {
     const names = diskNames(job.name, machine);
     const made = [];
     const make = async (place, fields) => {
-        await ask('POST', 'disks', { name: names[place], ...fields });
+        await ask('POST', 'disks', { name: names[place], pool: job.pool, ...fields });
         made.push(names[place]);
         return names[place];
     };
@@ -130,11 +131,11 @@ async function sendDisks(job, file, machine) {
 
 async function create() {
     const { name, file, machine, start } = draft;
-    const job = { name, sent: 0, of: machine.disks.reduce((sum, disk) => sum + (disk.empty ? 0 : disk.disk_bytes), 0), stopped: false };
+    const job = { name, pool: draft.pool || undefined, sent: 0, of: machine.disks.reduce((sum, disk) => sum + (disk.empty ? 0 : disk.disk_bytes), 0), stopped: false };
     const isHere = () => location.hash === '#/ova';
     set({ job, trouble: '' });
     try {
-        if (!draft.disks) await check(name, machine);
+        if (!draft.disks) await check(name, machine, job.pool);
         draft.disks ??= await sendDisks(job, file, machine);
         await patiently(job, PATIENCE_MS, () => checkName(name));
         await ask('POST', 'vms', { ...specOf(name, machine, draft.disks.map((disk) => ({ disk }))), start });
@@ -207,7 +208,7 @@ export function Ova() {
             removeEventListener('drop', drop);
         };
     }, []);
-    const { file, machine, name, start, trouble, reading, job } = draft;
+    const { file, machine, name, pool, start, trouble, reading, job } = draft;
     const choose = ({ target }) => { const [chosen] = target.files; target.value = ''; if (chosen) chooseOva(chosen); };
     return html`<div class="head"><div><h1>Import OVA</h1><p>Import an OVA exported from VMware or VirtualBox. Shut down the source VM first.</p></div></div>
         <div class="grid"><form class="card form span2" onSubmit=${(event) => { event.preventDefault(); create(); }}>
@@ -217,8 +218,9 @@ export function Ova() {
                 ${machine.problems.map((problem) => html`<${Note} kind="warn">${problem.text} ${problem.do}<//>`)}
                 <div class="field"><label for="name">Name</label><input id="name" value=${name} onInput=${(event) => set({ name: nameFrom(event.target.value) })} required pattern=${NAME_PATTERN} maxlength=${NAME_MAX}
                     disabled=${Boolean(job)} autocomplete="off" spellcheck="false"/><small>Lowercase letters, digits and “-”</small></div>
+                <${PoolField} value=${pool} disabled=${Boolean(job || draft.disks)} onChange=${(event) => set({ pool: event.target.value })}/>
                 <label class="tick"><input type="checkbox" checked=${start} disabled=${Boolean(job)} onChange=${(event) => set({ start: event.target.checked })}/><span>Start after creation<small>Clear this to change the VM’s settings or network first.</small></span></label>`}
             ${trouble && html`<${Note} kind="bad">${trouble}<//>`}
             ${job ? html`<${Sending} job=${job}/>` : machine && html`<div class="row"><button class="btn primary">Create ${name || 'VM'}</button><a class="btn quiet" href="#/vms" onClick=${() => set(EMPTY)}>Cancel</a></div>`}
-        </form><aside class="card beside"><header><h2>CLI command</h2></header><${Cmd} text=${`drover vm import ${name || 'NAME'} ${quoted(file?.name ?? 'FILE.ova')}${start ? '' : ' --no-start'}`}/></aside></div>`;
+        </form><aside class="card beside"><header><h2>CLI command</h2></header><${Cmd} text=${`drover vm import ${name || 'NAME'} ${quoted(file?.name ?? 'FILE.ova')}${poolOption(pool)}${start ? '' : ' --no-start'}`}/></aside></div>`;
 }

@@ -4,6 +4,8 @@ import { useState } from '../vendor/hooks.js';
 import { may, state } from '../api.js';
 import { Menu, html, order, question, size, statusOfReplica } from '../components.js';
 import { askRecoverBlocks, askRelease, keptHosts } from './lost_blocks.js';
+import { askMoveDisk } from './pool_field.js';
+import { isShared } from './replicas.js';
 import { SizeField, readSize } from '../sizes.js';
 
 const others = (disk) => state.nodes.filter((node) => !node.witness && node.state === 'up' && !disk.copies.some((copy) => copy.host === node.name));
@@ -64,17 +66,18 @@ const askUse = (disk, read) => question({
 });
 
 const ACTIONS = [
+    { title: 'Move to pool…', verb: 'move', fits: (disk, pools) => pools.length > 1 && disk.state !== 'lost' && !disk.task, run: askMoveDisk },
     { title: 'Verify replicas', verb: 'verify', fits: (disk) => disk.copies.length > 1, run: compare },
-    { title: 'Move replica…', verb: 'move', fits: (disk) => others(disk).length > 0 && disk.state !== 'lost', run: askMoveCopy },
-    { title: 'Change replica count…', verb: 'replicas', fits: (disk) => disk.state !== 'lost', run: askCopies },
+    { title: 'Move replica…', verb: 'move', fits: (disk) => !isShared(disk) && others(disk).length > 0 && disk.state !== 'lost', run: askMoveCopy },
+    { title: 'Change replica count…', verb: 'replicas', fits: (disk) => !isShared(disk) && disk.state !== 'lost', run: askCopies },
     { title: 'Enable write cache…', verb: 'set', fits: (disk) => disk.cache_possible && disk.cache !== 'writeback', run: askCache },
     { title: 'Disable write cache…', verb: 'set', fits: (disk) => disk.cache === 'writeback', run: askCache },
-    { title: 'Choose replica…', verb: 'choose-replica', fits: (disk) => may('admin') && ['failed', 'lost'].includes(disk.state), run: askUse },
+    { title: 'Choose replica…', verb: 'choose-replica', fits: (disk) => may('admin') && !isShared(disk) && ['failed', 'lost'].includes(disk.state), run: askUse },
     { title: 'Recover lost blocks…', verb: 'recover-blocks', fits: (disk) => may('admin') && disk.lost_range_count > 0, run: askRecoverBlocks },
     { title: 'Release kept replica…', verb: 'release-replica', fits: (disk) => may('admin') && keptHosts(disk).length > 0, run: askRelease },
 ];
 
-export function DiskMenu({ disk, read }) {
-    const fitting = may('operator') ? ACTIONS.filter((action) => action.fits(disk)) : [];
-    return html`<${Menu} label=${`More for ${disk.name}`} groups=${[fitting.map((action) => ({ title: action.title, cmd: `drover disk ${action.verb} ${disk.name}`, run: () => action.run(disk, read) }))]}/>`;
+export function DiskMenu({ disk, pools, read }) {
+    const fitting = may('operator') ? ACTIONS.filter((action) => action.fits(disk, pools)) : [];
+    return html`<${Menu} label=${`More for ${disk.name}`} groups=${[fitting.map((action) => ({ title: action.title, cmd: `drover disk ${action.verb} ${disk.name}`, run: () => action.run(disk, read, pools) }))]}/>`;
 }

@@ -11,6 +11,8 @@ const DISK_STATES = {              // worst first
 const stateOf = (disk) => (disk.state === 'degraded' && disk.lost_range_count > 0 ? 'lostBlocks' : disk.state);
 export const rankOfDisk = (disk) => Object.keys(DISK_STATES).indexOf(stateOf(disk));
 const statusOfDisk = (disk) => DISK_STATES[stateOf(disk)] ?? ['warn', disk.state];
+// In a Ceph or NFS pool.
+export const isShared = (disk) => disk.copies_wanted === 0;
 const isResyncing = (copy) => copy.state === 'filling' && copy.behind_bytes > 0;
 const percentOf = (disk, copy) => Math.max(0, 100 * (1 - copy.behind_bytes / sizeOf(disk.size)));
 
@@ -43,13 +45,14 @@ function Replica({ copy }) {
     const down = downHostOf(copy), kind = down ? 'warn' : { current: 'ok', copying: 'busy', filling: 'busy', making: 'busy', removing: 'off' }[copy.state] ?? 'warn';
     return html`<${Status} kind=${kind}>${copy.host}: ${statusOfReplica(copy)}${down && ` (host ${statusOfHost(down)[2].toLowerCase()})`}<//>`;
 }
-export const Replicas = ({ disk }) => html`<div class="row">${disk.copies.map((copy) => html`<${Replica} key=${copy.host} copy=${copy}/>`)}</div>`;
+export const Replicas = ({ disk }) => html`<div class="row">${isShared(disk) && html`<span class="muted">Shared pool ${disk.pool}</span>`}${disk.copies.map((copy) => html`<${Replica} key=${copy.host} copy=${copy}/>`)}</div>`;
 
 // [kind, text] for all disks of a VM: that of the worst one.
 export function statusOfDisks(disks) {
-    const inSync = (disk) => disk.copies.filter((copy) => copy.state === 'current' && !downHostOf(copy)).length;
+    const inSync = (disk) => (isShared(disk) ? Number.MAX_SAFE_INTEGER : disk.copies.filter((copy) => copy.state === 'current' && !downHostOf(copy)).length);
     const [disk] = [...disks].sort((a, b) => rankOfDisk(a) - rankOfDisk(b) || inSync(a) - inSync(b)), copy = disk.copies.find(isResyncing);
     if (!['ready', 'degraded'].includes(stateOf(disk))) return statusOfDisk(disk);
+    if (isShared(disk)) return disk.state === 'ready' ? ['ok', 'Shared pool'] : statusOfDisk(disk);
     if (copy) return ['warn', `Resyncing ${Math.floor(percentOf(disk, copy))}%`];
     if (disk.state === 'ready' && inSync(disk) < disk.copies_wanted) return ['warn', `${inSync(disk)}/${disk.copies_wanted} available`];
     if (disk.state === 'ready' && disk.copies_wanted === 1) return ['off', '1 replica'];

@@ -8,6 +8,7 @@ import { AddFile, Adding, isContainerArchive, useAdding, whenAdded } from '../im
 import { Cmd, NAME_PATTERN, Note, bytes, capital, html, nameFrom, plain, quoted, say, size, useAnswer } from '../components.js';
 import { NoBridge } from '../host/no_bridge.js';
 import { NetworkField } from './network_field.js';
+import { PoolField } from '../storage/pool_field.js';
 import { SizeField, readSize } from '../sizes.js';
 import { IpFields, NO_IP, ipFrom, ipOptions } from './static_ip.js';
 
@@ -37,17 +38,18 @@ function describe(typed, images) {
     /** @type {any[]} */
     const disks = [];
     const container = form.from === 'container';
+    const [pool, inPool] = form.pool ? [{ pool: form.pool }, `,pool=${form.pool}`] : [{}, ''];
     const options = [`--memory ${form.memory} --cpus ${form.cpus}${container ? '' : ` --firmware ${form.firmware}`}`];
     if (container) {
-        disks.push({ size: form.size, image: form.image });
-        options.unshift(`--container ${form.image || 'IMAGE'} --disk ${form.size}`);
+        disks.push({ size: form.size, image: form.image, ...pool });
+        options.unshift(`--container ${form.image || 'IMAGE'} --disk ${form.size}${inPool}`);
     } else if (form.from === 'disk') {
         disks.push({ disk: form.disk });
         options.push(`--disk ${form.disk}`);
     } else {
         const image = form.from === 'image' && source ? source.name : '';
-        disks.push({ size: form.size, ...(image && { image }) });
-        options.push(image ? `--disk image=${image},size=${form.size}` : `--disk ${form.size}`);
+        disks.push({ size: form.size, ...(image && { image }), ...pool });
+        options.push(image ? `--disk image=${image},size=${form.size}${inPool}` : `--disk ${form.size}${inPool}`);
     }
     if (form.from === 'installer' && source) {
         disks.push({ cdrom: true, path: source.name });
@@ -83,7 +85,7 @@ function describe(typed, images) {
 }
 
 const NAME = 'Lowercase letters, digits and “-”';
-const EMPTY = { name: '', from: 'installer', image: '', disk: '', model: '', user: '', key: '', firmware: 'uefi', net: true, network: '', bridge: '', vlan: '', ha: true, windows: null, start: null, ...NO_IP };
+const EMPTY = { name: '', from: 'installer', image: '', disk: '', pool: '', model: '', user: '', key: '', firmware: 'uefi', net: true, network: '', bridge: '', vlan: '', ha: true, windows: null, start: null, ...NO_IP };
 const SIZES = { cpus: '2', memory: '4', size: '20' };     // until somebody types others
 const SIZES_OF_WINDOWS = { cpus: '4', memory: '8', size: '80' };
 const SIZES_OF_CONTAINER = { cpus: '1', memory: '256 MiB', size: '4' };
@@ -189,6 +191,7 @@ export function Create() {
         </fieldset>
         ${form.from !== 'vm' && html`<fieldset><legend class="sr">Size</legend><div class="pair">${field('cpus', 'CPUs', { inputmode: 'numeric', pattern: '[0-9]+' })}
             ${sizeField('memory', 'Memory', 'A unit is optional, for example 512 MiB')}${form.from !== 'disk' && sizeField('size', 'Disk', 'Thin provisioned')}</div>
+            ${form.from !== 'disk' && html`<${PoolField} value=${form.pool} onChange=${set('pool')}/>`}
             ${largest > 0 && sizeOf(spec.memory ?? '') > largest && html`<${Note} kind="warn">No host has ${size(spec.memory)} of memory: the largest has ${bytes(largest)}. The VM will not be able to start.<//>`}</fieldset>
         <fieldset><legend class="sr">Options</legend>
             <label class="tick"><input type="checkbox" checked=${form.net} onChange=${set('net')}/><span>Connect to the network<small>Uses the host’s bridge.${form.from === 'installer' && ' For a static IP address, use the installer’s network settings.'}</small></span></label>

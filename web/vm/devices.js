@@ -7,6 +7,7 @@ import { watchRestart } from './restart.js';
 import { Status, bytes, capital, html, lookUp, order, question, quoted, say, size } from '../components.js';
 import { readSize } from '../sizes.js';
 import { askResize } from '../storage/disk_actions.js';
+import { MoveDisks, PoolField } from '../storage/pool_field.js';
 
 const nameOf = (disk) => disk.disk || disk.path || (disk.answers && 'Windows Setup answers') || (disk.cdrom ? 'Empty' : '');
 
@@ -75,18 +76,19 @@ async function askDisk(name) {
     const free = answer.disks.filter((disk) => !disk.vm && Boolean(disk.container) === container);
     const proposed = state.vms.get(name)?.spec.disks.some((disk) => disk.bus === 'scsi') ? 'scsi' : 'virtio';
     const busFrom = (form) => (form.get('bus') ?? proposed).replace('virtio', '');
-    const wanted = (form) => (form.get('disk') || readSize(form.get('size') ?? '', 'G').text || 'SIZE') + (container ? `,mount=${quoted(form.get('mount') || 'PATH')}` : busFrom(form) && `,bus=${busFrom(form)}`);
+    const poolFrom = (form) => (!form.get('disk') && form.get('pool')) || '';
+    const wanted = (form) => (form.get('disk') || readSize(form.get('size') ?? '', 'G').text || 'SIZE') + (poolFrom(form) && `,pool=${poolFrom(form)}`) + (container ? `,mount=${quoted(form.get('mount') || 'PATH')}` : busFrom(form) && `,bus=${busFrom(form)}`);
     question({
         title: `Add a disk to ${name}`, does: 'Attach disk', cmd: (form) => `drover vm set ${name} --disk ${wanted(form)}`,
         fields: () => html`${free.length > 0 && html`<div class="field"><label for="disk">Disk</label><select id="disk" name="disk"><option value=${NEW}>New disk</option>
                 ${free.map((disk) => html`<option value=${disk.name}>${disk.name}, ${size(disk.size)}</option>`)}</select></div>`}
             <div class="field"><label for="size">Size of the new disk</label><input id="size" name="size" value="20 GiB" autocomplete="off" spellcheck="false"/><small>Thin provisioned</small></div>
-            ${!container && busField(proposed)}
+            <${PoolField}/>${!container && busField(proposed)}
             ${container && html`<div class="field"><label for="mount">Mount point</label><input id="mount" name="mount" required pattern="/.+" placeholder="/srv" autocomplete="off" spellcheck="false"/></div>`}`,
         run: (form) => {
             const given = readSize(form.get('size'), 'G');
             if (!form.get('disk') && given.wrong) { say(given.wrong, true); return false; }
-            const disk = form.get('disk') ? { disk: form.get('disk') } : { size: given.text };
+            const disk = form.get('disk') ? { disk: form.get('disk') } : { size: given.text, ...(poolFrom(form) && { pool: poolFrom(form) }) };
             const mount = container && { mount: form.get('mount').trim() };
             const bus = busFrom(form), attach = bus ? changeWithStart : plug; // SATA needs a start, as does SCSI on an older machine version
             return attach(name, (spec) => ({ disks: [...spec.disks, { ...disk, ...mount, ...(bus && { bus }) }] }), `The disk was added to ${name}.`, `drover vm set ${name} --disk ${wanted(form)}`, true);
@@ -204,7 +206,7 @@ export function Disks({ vm, extras }) {
     const order = spec.kernel ? [] : bootOrder(spec, 'boot');
     const turn = (place) => order.findIndex((device) => device.kind === 'disks' && device.place === place) + 1;
     const action = (title, run, isOwn) => may('operator', isOwn && vm) && html`<button class="btn quiet" onClick=${run}>${title}</button>`;
-    return html`<section class="card"><header><h2>Disks</h2><div class="row">${hasBootOrder(spec) && action('Boot order…', () => askBoot(name, spec), true)}${!spec.container && action('Add CD-ROM drive…', () => askDrive(name))}${action('Add disk…', () => askDisk(name))}</div></header>${spec.disks.length === 0 ? html`<p class="muted">No disks.</p>` : html`<div class="scroll"><table>
+    return html`<section class="card"><header><h2>Disks</h2><div class="row">${hasBootOrder(spec) && action('Boot order…', () => askBoot(name, spec), true)}${!spec.container && action('Add CD-ROM drive…', () => askDrive(name))}${may('operator') && html`<${MoveDisks} vm=${vm}/>`}${action('Add disk…', () => askDisk(name))}</div></header>${spec.disks.length === 0 ? html`<p class="muted">No disks.</p>` : html`<div class="scroll"><table>
         <thead><tr><th>Disk</th><th>Type</th><th class="num">Size</th><th class="wide">${spec.container ? 'Mount point' : 'Boot order'}</th><th><span class="sr">Actions</span></th></tr></thead>
         <tbody>${spec.disks.map((disk, place) => html`<tr key=${place}><td><b>${nameOf(disk)}</b>${extras.summary(disk)}</td><td class="muted">${disk.cdrom ? 'CD-ROM' : disk.disk ? 'Cluster disk' : 'File or device'}${busOf(disk) !== 'virtio' && `, ${BUSES[disk.bus]}`}${disk.no_backup && ', excluded from backups'}</td>
             <td class="num">${disk.size ? size(disk.size) : ''}</td><td class="wide muted">${spec.container ? disk.mount || '/' : turn(place) || ''}</td>

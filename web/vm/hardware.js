@@ -22,7 +22,7 @@ const groupOf = ({ name }) => Object.keys(GROUPS).find((title) => GROUPS[title].
 // These have a form of their own, or cannot change.
 const ELSEWHERE = {
     vm: ['name', 'container', 'memory', 'cpus', 'next_memory', 'next_cpus', 'usb'],
-    disk: ['path', 'disk', 'size', 'image', 'copies', 'cache', 'cdrom', 'answers', 'bus', 'no_backup', 'boot', 'next_boot'],
+    disk: ['path', 'disk', 'size', 'image', 'copies', 'pool', 'cache', 'cdrom', 'answers', 'bus', 'no_backup', 'boot', 'next_boot'],
     nic: ['network', 'bridge', 'vlan', 'boot', 'next_boot'],
 };
 const IN_COLUMNS = ['mount', 'ip', 'ip6'];

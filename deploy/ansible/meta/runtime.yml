@@ -2,4 +2,4 @@
 ---
 requires_ansible: ">=2.14.0"
 action_groups:
-  all: [disk, host_maintenance, image, network, snapshot, user, vm]
+  all: [disk, host_maintenance, image, network, pool, snapshot, user, vm]

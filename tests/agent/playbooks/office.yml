@@ -37,6 +37,13 @@
         name: office
         vlan: "{{ office_vlan | default(20) }}"
         state: "{{ presence }}"
+    - name: Pool
+      tags: [never, pool]
+      drover.cluster.pool:
+        name: hdd
+        ceph: "{{ pool_ceph | default(omit) }}"
+        default: "{{ pool_default | default(false) }}"
+        state: "{{ presence }}"
     - name: Web
       tags: vm
       drover.cluster.vm:

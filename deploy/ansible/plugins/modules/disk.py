@@ -4,9 +4,9 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: disk
-short_description: Create, enlarge or delete a cluster disk
+short_description: Create, enlarge, move or delete a cluster disk
 description:
-  - Manages a replicated disk. Attach it with the option I(disks) of M(drover.cluster.vm). Needs the C(operator) role.
+  - Manages a cluster disk. Attach it with the option I(disks) of M(drover.cluster.vm). Needs the C(operator) role.
 extends_documentation_fragment: drover.cluster.connection
 options:
   name:
@@ -21,6 +21,13 @@ options:
   size:
     description: Size with a unit, such as C(40G) or C(1.5T). A disk can grow while its VM runs, but cannot shrink.
     type: str
+  pool:
+    description: Pool of the disk. An existing disk is moved there, also while its VM runs, and the module waits for that.
+    type: str
+  leave_snapshots:
+    description: Move a disk although its snapshots stay with the old disk, which goes to the recycle bin.
+    type: bool
+    default: false
   replicas:
     description: Number of replicas. By default, a new disk has two if two hosts have storage. The module does not wait for a resync.
     type: int
@@ -82,14 +89,26 @@ def create(task: Task, path: str) -> Any:
     if params["size"] is None and params["image"] is None:
         raise DroverError(f"disk '{params['name']}' does not exist: specify size or image to create it")
     task.change("state", "absent", "present")
-    for option in ("size", "replicas", "cache", "image", "hosts"):
+    for option in ("size", "pool", "replicas", "cache", "image", "hosts"):
         task.change(option, None, params[option])
     if not task.acts:
         return None
     fields = {"name": params["name"], "size": params["size"], "copies": params["replicas"], "image": params["image"],
-              "hosts": ",".join(params["hosts"] or []), "cache": params["cache"]}
+              "hosts": ",".join(params["hosts"] or []), "cache": params["cache"], "pool": params["pool"]}
     task.api.call("POST", "/disks", {field: value for field, value in fields.items() if value})
     return task.wait(path, creation_obstacle)
+
+
+def move(task: Task, path: str) -> Any:
+    fields = {"pool": task.params["pool"], "leave_snapshots": task.params["leave_snapshots"], "copies": task.params["replicas"]}
+    try:
+        begun = task.api.call("POST", path + "/move-pool", {field: value for field, value in fields.items() if value})
+    except DroverError as error:
+        if error.reason == "snapshots_left_behind":
+            raise DroverError(f"the snapshots of disk '{task.params['name']}' cannot move with it: delete them, or set leave_snapshots") from error
+        raise
+    task.wait_for_result(begun["id"])
+    return task.api.call("GET", path)
 
 
 def update(task: Task, path: str, disk: Any) -> Any:
@@ -98,6 +117,8 @@ def update(task: Task, path: str, disk: Any) -> Any:
         raise DroverError(f"disk '{disk['name']}' is in state {disk['state']} ({disk['reason']}): see 'drover disk show {disk['name']}'")
     if size is not None and size_bytes(size) < size_bytes(disk["size"]):
         raise DroverError(f"disk '{disk['name']}' has {disk['size']} and cannot shrink to {size}: specify at least its size")
+    if task.change("pool", disk.get("pool", "main"), task.params["pool"]) and task.acts:
+        disk = move(task, path)
     grows = size is not None and size_bytes(size) > size_bytes(disk["size"]) and task.change("size", disk["size"], size)
     replicates = task.change("replicas", disk["copies_wanted"], replicas)
     if task.acts and grows:
@@ -128,6 +149,8 @@ def main() -> None:
         "name": {"type": "str", "required": True},
         "state": PRESENCE,
         "size": {"type": "str"},
+        "pool": {"type": "str"},
+        "leave_snapshots": {"type": "bool", "default": False},
         "replicas": {"type": "int", "choices": [1, 2]},
         "cache": {"type": "str", "choices": ["writeback", "writethrough"]},
         "image": {"type": "str"},

@@ -28,7 +28,7 @@ options:
   disks:
     description:
       - All disks and CD-ROM drives, with the fields of C(VmSpec.disks) in C(docs/reference/api-fields.md).
-      - C(size) or C(image) creates a disk, and C(disk) attaches one. Use M(drover.cluster.disk) to enlarge a disk.
+      - C(size) or C(image) creates a disk, and C(disk) attaches one. Use M(drover.cluster.disk) to enlarge a disk, or to change its C(pool).
       - Entries without C(disk) or C(path) match by position. A disk that is left out is detached, but not deleted.
     type: list
     elements: dict

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+// The pools on the Storage page.
+import { useEffect, useState } from '../vendor/hooks.js';
+import { ask, may, pause } from '../api.js';
+import { Card, Menu, NAME_PATTERN, Status, Use, bytes, capital, html, order, question, quoted, say, sentence, tidyName } from '../components.js';
+import { KINDS } from './pool_field.js';
+
+const POLL_MS = 1000;
+const TEST_MS = 300000;
+const STATES = { ready: ['ok', 'Ready'], testing: ['busy', 'Testing'], degraded: ['warn', 'Degraded'], full: ['crit', 'Low on space'], unavailable: ['crit', 'Unavailable'], empty: ['off', 'No devices'] };
+
+const field = (id, title, attributes, hint = '') => html`<div class="field" key=${id}><label for=${id}>${title}</label>
+    <input id=${id} name=${id} required autocomplete="off" spellcheck="false" ...${attributes}/>${hint && html`<small>${hint}</small>`}</div>`;
+const monitorsField = (defaultValue) => field('monitors', 'Monitors', { defaultValue, placeholder: '10.0.0.11,10.0.0.12' });
+const keyField = (required, hint) => field('key', 'Key', { required, type: 'password', autocomplete: 'new-password' }, hint);
+const textOf = (form, name) => (form.get(name) ?? '').trim();
+
+const SETTINGS = {
+    replicated: {
+        fields: () => html`<p class="muted">Disks are replicated between the hosts’ own devices. Afterwards, use “Add device…” for each host.</p>`,
+        read: () => undefined,
+        options: () => '',
+    },
+    ceph: {
+        fields: () => html`${monitorsField('')}<div class="pair">${field('ceph-pool', 'Pool in Ceph', {})}${field('user', 'User', { defaultValue: 'drover' })}</div>${keyField(true, 'Each host needs the package librbd1')}`,
+        read: (form) => ({ monitors: textOf(form, 'monitors'), pool: textOf(form, 'ceph-pool'), user: textOf(form, 'user'), key: textOf(form, 'key') }),
+        options: ({ monitors, pool, user }) => ` --ceph ${quoted(monitors || 'MONITORS')} --ceph-pool ${quoted(pool || 'POOL')} --user ${quoted(user || 'USER')} --key-file FILE`,
+    },
+    nfs: {
+        fields: () => html`${field('server', 'Server', {})}${field('path', 'Export', { pattern: '/.*', placeholder: '/srv/vms' }, 'Export it with rw, sync and no_root_squash')}
+            ${field('options', 'Mount options', { required: false, placeholder: 'vers=4.1' })}`,
+        read: (form) => ({ server: textOf(form, 'server'), path: textOf(form, 'path'), options: textOf(form, 'options') }),
+        options: ({ server, path, options }) => ` --nfs ${quoted(`${server || 'SERVER'}:${path || '/PATH'}`)}${options && ` --options ${quoted(options)}`}`,
+    },
+};
+
+function Kind() {
+    const [kind, setKind] = useState('replicated');
+    useEffect(() => { document.getElementById('kind')?.dispatchEvent(new Event('input', { bubbles: true })); }, [kind]); // the command names the new fields
+    return html`<div class="field"><label for="kind">Type</label><select id="kind" name="kind" onChange=${(event) => setKind(event.target.value)}>
+        ${Object.entries(KINDS).map(([value, title]) => html`<option value=${value}>${title}</option>`)}</select></div>${SETTINGS[kind].fields()}`;
+}
+
+// A pool that fails its test is removed, so that the corrected form can be sent again.
+async function add(body) {
+    const path = `pools/${body.name}`, until = Date.now() + TEST_MS;
+    let pool = await order('POST', 'pools', body);
+    while (pool?.state === 'testing' && Date.now() < until) {
+        await pause(POLL_MS);
+        pool = await order('GET', path);
+    }
+    if (pool?.state === 'unavailable') {
+        await ask('DELETE', path).catch(() => {}); // the list shows it then
+        say(sentence(pool.problem), true);
+        return false;
+    }
+    if (pool) say(`${pool.name} ${pool.state === 'testing' ? 'is still being tested' : 'was added'}.`);
+    return Boolean(pool);
+}
+
+const askAdd = (read) => question({
+    title: 'Add a storage pool', does: 'Create pool',
+    cmd: (form) => { const kind = SETTINGS[form.get('kind')]; return `drover pool add ${form.get('name') || 'NAME'}${kind.options(kind.read(form))}`; },
+    fields: () => html`${field('name', 'Name', { pattern: NAME_PATTERN, maxlength: 16, onInput: tidyName }, 'Lowercase letters, digits and “-”')}<${Kind}/>`,
+    run: (form) => { const kind = form.get('kind'); return add({ name: form.get('name'), kind, [kind]: SETTINGS[kind].read(form) }).finally(read); },
+});
+
+const askConnection = ({ name, ceph }, read) => question({
+    title: `Edit the connection of ${name}`, does: 'Save pool',
+    cmd: (form) => `drover pool set ${name} --ceph ${quoted(textOf(form, 'monitors') || 'MONITORS')}${textOf(form, 'key') && ' --key-file FILE'}`,
+    fields: () => html`${monitorsField(ceph.monitors)}${keyField(false, 'Leave empty to keep the current key')}`,
+    run: (form) => order('PUT', `pools/${name}`, { ceph: { monitors: textOf(form, 'monitors'), key: textOf(form, 'key') } }, `${name} was changed.`).finally(read),
+});
+
+const askRemove = ({ name }, read) => question({
+    title: `Remove pool ${name}?`, text: 'It must have no devices, and no disks, not even in the recycle bin.', harm: true, does: `Remove ${name}`, cmd: `drover pool remove ${name}`,
+    run: () => order('DELETE', `pools/${name}`, undefined, `${name} was removed.`).finally(read),
+});
+
+const actionsOf = (pool, read) => [
+    !pool.default && { title: 'Make default', cmd: `drover pool set ${pool.name} --default`, run: () => order('PUT', `pools/${pool.name}`, { default: true }, `New disks go to ${pool.name}.`).finally(read) },
+    pool.ceph && { title: 'Edit connection…', cmd: `drover pool set ${pool.name}`, run: () => askConnection(pool, read) },
+    pool.id !== 0 && { title: 'Remove pool…', cmd: `drover pool remove ${pool.name}`, harm: true, run: () => askRemove(pool, read) },
+].filter(Boolean);
+
+function Pool({ pool, read }) {
+    const [kind, title] = STATES[pool.state] ?? ['warn', pool.state], { ceph, nfs } = pool;
+    return html`<tr><td><b>${pool.name}</b>${pool.default && html` <span class="chip">default</span>`}</td>
+        <td class="wraps">${KINDS[pool.kind]}${(ceph || nfs) && html`<div><small>${ceph ? `${ceph.pool} at ${ceph.monitors}` : `${nfs.server}:${nfs.path}`}</small></div>`}</td>
+        <td class="wraps"><${Status} kind=${kind}>${title}<//>${pool.problem && html`<small>${capital(pool.problem)}</small>`}
+            ${nfs && pool.fencing_problem && pool.state !== 'unavailable' && html`<div><${Status} kind="warn">No fencing<//><small>${sentence(pool.fencing_problem)} The rules of path disks apply.</small></div>`}</td>
+        <td class="num">${pool.size_bytes > 0 && html`${bytes(pool.used_bytes)} <span class="muted">of ${bytes(pool.size_bytes)}</span>`}</td>
+        <td>${pool.size_bytes > 0 && html`<${Use} percent=${100 * pool.used_bytes / pool.size_bytes}/>`}</td><td class="num wide">${pool.disks}</td>
+        <td class="same">${may('admin') && html`<${Menu} label=${`More for pool ${pool.name}`} groups=${[actionsOf(pool, read)]}/>`}</td></tr>`;
+}
+
+export const Pools = ({ pools, read }) => pools.length > 0 && html`<${Card} title="Pools" actions=${may('admin') && html`<button class="btn quiet" data-cmd="drover pool add NAME" onClick=${() => askAdd(read)}>Add pool…</button>`}>
+    <div class="scroll"><table class="folds"><thead><tr><th>Pool</th><th>Type</th><th>Status</th><th class="num">Used</th><th>Usage</th><th class="num wide">Disks</th><th><span class="sr">Actions</span></th></tr></thead>
+    <tbody>${pools.map((pool) => html`<${Pool} key=${pool.name} pool=${pool} read=${read}/>`)}</tbody></table></div><//>`;
