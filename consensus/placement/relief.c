@@ -13,6 +13,7 @@
 #include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool_snapshot.h"
 #include "consensus/state/record.h"
 
 #define GIB     1073741824.0
@@ -317,7 +318,8 @@ static bool rests(const Drover__VmRecord *vm, uint64_t now_unix_ms)
 /* A backup that reads through the VMM starts again after a migration. */
 static bool would_restart_backup(const Drover__ClusterState *record, const Drover__VmRecord *vm)
 {
-    for (size_t i = backup_reads_disks(vm->spec) ? record->n_backups : 0; i > 0; i--) {
+    bool direct = backup_reads_disks(vm->spec) || pool_snapshot_is_impossible(record, vm->spec);
+    for (size_t i = direct ? record->n_backups : 0; i > 0; i--) {
         const Drover__BackupRecord *backup = record->backups[i - 1];
         if (backup->vm_id == vm->vm_id && backup->state == DROVER__BACKUP_STATE__BACKUP_STATE_RUNNING) {
             return true;

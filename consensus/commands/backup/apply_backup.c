@@ -35,6 +35,7 @@
 #include "consensus/state/backup/backup_excluded.h"
 #include "consensus/state/backup/offsite.h"
 #include "consensus/state/pool/pool.h"
+#include "consensus/state/pool/pool_snapshot.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/bin.h"
 #include "consensus/state/storage/snapshot.h"
@@ -215,7 +216,12 @@ static int check_disks(struct apply_step *step, const Drover__VmRecord *vm)
                            "import it ('drover disk import')",
                            disk->path, vm->spec->name);
     }
-    return vm->owner_host_id != 0 || !backup_must_run(vm->spec)
+    if (vm->owner_host_id == 0 && !backup_reads_disks(vm->spec) && backup_must_run(step->record, vm->spec)) {
+        return step_refuse(step, DROVER_EWRONGSTATE, "backup_needs_running_vm",
+                           "cannot back up VM '%s{vm}' while it is stopped, because its pool takes no snapshots: start it first",
+                           vm->spec->name);
+    }
+    return vm->owner_host_id != 0 || !backup_must_run(step->record, vm->spec)
                ? 0
                : step_refuse(
                      step, DROVER_EWRONGSTATE, "backup_needs_running_vm",
@@ -373,7 +379,8 @@ int apply_backup_begin(struct apply_step *step, const Drover__BackupBegin *order
     take.vm_id = order->vm_id;
     take.name = name;
     take.uid = order->uid;
-    bool own = backup_reads_disks(step_vm(step, order->vm_id)->spec);
+    bool no_snapshot = pool_snapshot_is_impossible(step->record, step_vm(step, order->vm_id)->spec);
+    bool own = no_snapshot || backup_reads_disks(step_vm(step, order->vm_id)->spec);
     rv = own ? 0 : apply_snapshot_take(step, &take);
     Drover__BackupRecord *backup = rv == 0 ? malloc(sizeof(*backup)) : NULL;
     if (backup == NULL) {
@@ -383,6 +390,7 @@ int apply_backup_begin(struct apply_step *step, const Drover__BackupBegin *order
     step->backups.changed = backup;
     backup->backup_id = step->index;
     backup->vm_id = order->vm_id;
+    backup->no_snapshot = no_snapshot;
     backup->spec = record_copy(step_vm(step, order->vm_id)->spec);
     apply_vm_clock_set(step, &backup->clock, step_vm(step, order->vm_id)->clock);
     backup->state = DROVER__BACKUP_STATE__BACKUP_STATE_WAITING;
@@ -527,7 +535,7 @@ static int check_word(struct apply_step *step, const Drover__BackupWord *order, 
                            "backup %" PRIu64 " is not running", order->backup_id);
     }
     const Drover__VmRecord *vm = step_vm(step, before->vm_id);
-    bool reads = backup_reads_disks(before->spec);
+    bool reads = backup_is_direct(before);
     /* Only the host that runs the VM can read its own disks: when the VM has moved, the backup follows. */
     bool follows = reads && vm != NULL && vm->owner_host_id == order->host_id &&
                    order->state == DROVER__BACKUP_STATE__BACKUP_STATE_RUNNING;

@@ -21,7 +21,7 @@ static const Drover__DiskRecord *origin_of(const struct apply_step *step, const 
 void apply_backup_lost_collect(struct apply_step *step, Drover__BackupRecord *backup)
 {
     static const struct lost_merge merge = {.size_bytes = UINT64_MAX, .ranges_max = LOST_BLOCKS_RANGES_MAX};
-    uint64_t snapshot_id = backup_reads_disks(backup->spec) ? 0 : backup->backup_id;
+    uint64_t snapshot_id = backup_is_direct(backup) ? 0 : backup->backup_id;
     for (size_t i = 0; i < backup->n_disks; i++) {
         const Drover__DiskRecord *disk = origin_of(step, backup, backup->disks[i]);
         lost_record_merge(step, &backup->disks[i]->lost, disk != NULL ? lost_blocks_of(disk, snapshot_id) : NULL,

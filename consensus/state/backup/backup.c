@@ -7,6 +7,7 @@
 
 #include "consensus/state/backup/offsite.h"
 #include "consensus/state/import/import.h"
+#include "consensus/state/pool/pool_snapshot.h"
 #include "consensus/state/storage/snapshot.h"
 
 #define DAY_MS  (UINT64_C(24) * 3600 * 1000)
@@ -44,6 +45,11 @@ bool backup_reads_disks(const Drover__VmSpec *spec)
     return false;
 }
 
+bool backup_is_direct(const Drover__BackupRecord *backup)
+{
+    return backup->no_snapshot || backup_reads_disks(backup->spec);
+}
+
 bool backup_is_image(const Drover__DiskSpec *disk)
 {
     return disk->format[0] != '\0' && strcmp(disk->format, "raw") != 0;
@@ -63,13 +69,13 @@ const Drover__DiskSpec *backup_unread_disk(const Drover__VmSpec *spec, uint32_t 
     return NULL;
 }
 
-bool backup_must_run(const Drover__VmSpec *spec)
+bool backup_must_run(const Drover__ClusterState *record, const Drover__VmSpec *spec)
 {
     bool own = spec->vars_disk_id != 0;
     for (size_t i = 0; i < spec->n_disks; i++) {
         own |= backup_includes(spec->disks[i]) && spec->disks[i]->disk_id != 0;
     }
-    return own && backup_reads_disks(spec);
+    return own && (backup_reads_disks(spec) || pool_snapshot_is_impossible(record, spec));
 }
 
 bool backup_is_wanted(const Drover__ClusterState *record, const Drover__VmRecord *vm)

@@ -32,12 +32,14 @@ const Drover__BackupRecord *backup_find(const Drover__ClusterState *record, uint
 bool backup_includes(const Drover__DiskSpec *disk);
 /* Some disk that backups include is given as a path: then all are read beside it, not from a snapshot. */
 bool backup_reads_disks(const Drover__VmSpec *spec);
+/* This backup has no snapshot, for that reason or because of a pool. */
+bool backup_is_direct(const Drover__BackupRecord *backup);
 /* Its format is not raw, so a storage daemon reads it. */
 bool backup_is_image(const Drover__DiskSpec *disk);
 /* A disk that cannot be read at this cluster level: encrypted, of unknown format, or an NBD export. NULL: none. */
 const Drover__DiskSpec *backup_unread_disk(const Drover__VmSpec *spec, uint32_t level);
 /* Such a VM that stands still can't be read where it has disks of the cluster's, too: those are open only for a VM that runs. */
-bool backup_must_run(const Drover__VmSpec *spec);
+bool backup_must_run(const Drover__ClusterState *record, const Drover__VmSpec *spec);
 /* The VM is backed up each night: it shall be, and all that it writes to can be. */
 bool backup_is_wanted(const Drover__ClusterState *record, const Drover__VmRecord *vm);
 /* Whether something has happened since then. What is a day ahead or more was written by a clock that was wrong, and does not count. */

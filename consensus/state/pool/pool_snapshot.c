@@ -3,6 +3,7 @@
 
 #include "consensus/state/pool/pool.h"
 #include "consensus/state/pool/shared.h"
+#include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/snapshot.h"
 
 bool pool_snapshot_is_readable(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
@@ -24,4 +25,16 @@ const Drover__DiskRecord *pool_snapshot_elsewhere(const Drover__ClusterState *re
         }
     }
     return NULL;
+}
+
+bool pool_snapshot_is_impossible(const Drover__ClusterState *record, const Drover__VmSpec *spec)
+{
+    for (size_t i = 0; record->n_pools > 0 && i <= spec->n_disks; i++) {
+        const Drover__DiskRecord *disk =
+            disk_find(record, i < spec->n_disks ? spec->disks[i]->disk_id : spec->vars_disk_id);
+        if (disk != NULL && shared_pool_fencing(pool_of_disk(record, disk)) == POOL_FENCING(FAILS)) {
+            return true;
+        }
+    }
+    return false;
 }

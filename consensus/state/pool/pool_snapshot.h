@@ -14,5 +14,7 @@ bool pool_snapshot_is_readable(const Drover__ClusterState *record, const Drover_
 /* The disk that has this part of the snapshot; NULL: it is gone, or in the built-in pool. `place` 0: any part. */
 const Drover__DiskRecord *pool_snapshot_elsewhere(const Drover__ClusterState *record, uint64_t snapshot_id,
                                                   uint32_t place);
+/* A disk of the VM is in a pool that cannot fence, and therefore takes no snapshots. */
+bool pool_snapshot_is_impossible(const Drover__ClusterState *record, const Drover__VmSpec *spec);
 
 #endif

@@ -146,7 +146,7 @@ static void fill_problem(const Drover__ClusterState *record, const Drover__Backu
 static uint64_t choose_reader(const struct cluster_state *state, const Drover__BackupRecord *backup, bool held)
 {
     const Drover__VmRecord *vm = cluster_state_vm(state, backup->vm_id);
-    if (vm == NULL || (vm->owner_host_id == 0 && backup_must_run(backup->spec))) {
+    if (vm == NULL || (vm->owner_host_id == 0 && backup_must_run(cluster_state_view(state), backup->spec))) {
         return 0;
     }
     return vm->owner_host_id != 0 ? vm->owner_host_id : held ? backup->host_id : placement_backup_host(state, backup);
@@ -195,7 +195,7 @@ void backup_plan_next(const struct cluster_state *state, uint64_t host_id, const
             *ret_task = (struct backup_task){.step = BACKUP_STEP_GIVE_UP, .backup_id = backup->backup_id, .problem = "cancelled"};
             return;
         }
-        if (backup_is_open(backup) && backup_reads_disks(backup->spec)) {
+        if (backup_is_open(backup) && backup_is_direct(backup)) {
             plan_own_disks(state, backup, host_id, ret_task);
             if (ret_task->step != BACKUP_STEP_NONE) {
                 return;

@@ -15,6 +15,7 @@
 #include "base/cleanup.h"
 #include "consensus/state/backup/backup_lost.h"
 #include "consensus/state/backup/backup_policy.h"
+#include "consensus/state/pool/pool_snapshot.h"
 
 #define MINUTE_MS     (UINT64_C(60) * 1000)
 #define HOUR_MS       (60 * MINUTE_MS)
@@ -49,7 +50,7 @@ static uint64_t last_due_ms(const Drover__ClusterState *record, const Drover__Vm
 static bool is_due(const Drover__ClusterState *record, const Drover__VmRecord *vm, const struct daily_schedule_clock *clock)
 {
     uint64_t since_ms = last_due_ms(record, vm, clock);
-    if (!backup_is_wanted(record, vm) || (vm->owner_host_id == 0 && backup_must_run(vm->spec)) ||
+    if (!backup_is_wanted(record, vm) || (vm->owner_host_id == 0 && backup_must_run(record, vm->spec)) ||
         backup_is_since(record->backup_target->set_unix_ms, since_ms + 1, clock->now_unix_ms)) {
         return false;
     }
@@ -105,14 +106,14 @@ uint64_t backup_schedule_next_after(const struct cluster_state *state, uint64_t 
         const Drover__BackupRecord *backup = record->backups[i];
         const Drover__VmRecord *vm = backup_is_open(backup) ? cluster_state_vm(state, backup->vm_id) : NULL;
         open += backup_is_open(backup);
-        reading |= vm != NULL && backup_reads_disks(backup->spec) && begins(record, vm, host_id);
+        reading |= vm != NULL && backup_is_direct(backup) && begins(record, vm, host_id);
     }
     if (record->backup_target == NULL || open >= OPEN_MAX) {
         return 0;
     }
     for (size_t i = 0; i < record->n_vms; i++) {
         const Drover__VmRecord *vm = record->vms[i];
-        if (vm->vm_id > after_id && begins(record, vm, host_id) && !(reading && backup_reads_disks(vm->spec)) &&
+        if (vm->vm_id > after_id && begins(record, vm, host_id) && !(reading && (backup_reads_disks(vm->spec) || pool_snapshot_is_impossible(record, vm->spec))) &&
             is_due(record, vm, clock)) {
             return vm->vm_id;
         }

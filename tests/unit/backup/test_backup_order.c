@@ -124,9 +124,26 @@ static void test_a_share_that_is_not_mounted_is_not_filled(void **state)
     assert_int_equal(repository_check(&repository, false, &err), DROVER_ENOTFOUND);
 }
 
+static void test_volumes_of_pools_are_read(void **state)
+{
+    struct disks disks = {0};
+    (void)state;
+    assert_int_equal(disks_read(&disks, "1@,snap-b-1,4194304"), 0);
+    assert_int_equal(disks_read(&disks, "2@ceph-0a,snap-b-2,4194304,snap-a-2"), 0);
+    assert_int_equal(disks_read(&disks, "3,/dev/a,4194304"), DROVER_EBADINPUT);
+    assert_true(disks.volumes && disks.list[0].pool[0] == '\0' && disks.list[0].base[0] == '\0');
+    assert_string_equal(disks.list[1].pool, "ceph-0a");
+    assert_string_equal(disks.list[1].base, "snap-a-2");
+    disks_done(&disks);
+    assert_bad("1@");
+    assert_bad("1@ceph-0a,,4194304");
+    assert_bad("1@ceph-0a,snap-b-1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_volumes_of_pools_are_read),
         cmocka_unit_test(test_disks_of_a_snapshot_are_read),
         cmocka_unit_test(test_own_disks_are_measured_and_their_variables_are_last),
         cmocka_unit_test(test_a_repository_is_looked_for_in_the_second_place),

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 check_PROGRAMS += tests/unit/consensus/commands/test_backups
 tests_unit_consensus_commands_test_backups_SOURCES = tests/unit/consensus/commands/test_backups.c \
+	tests/unit/support/shared_world.c \
 	tests/unit/support/disk_world.c tests/unit/support/disk_world.h tests/unit/support/cluster_world.c \
 	tests/unit/support/cluster_world.h
 tests_unit_consensus_commands_test_backups_LDADD = $(DECIDE_LIBS) $(JANSSON_LIBS)
@@ -244,6 +245,7 @@ tests_unit_consensus_commands_test_containers_LDADD = $(DECIDE_LIBS) $(JANSSON_L
 
 check_PROGRAMS += tests/unit/consensus/commands/test_standby
 tests_unit_consensus_commands_test_standby_SOURCES = tests/unit/consensus/commands/test_standby.c \
+	tests/unit/support/shared_world.c \
 	tests/sim/pairs/pairs_api.c tests/unit/node-agent/api/fake_backend.c \
 	tests/unit/support/standby_world.c tests/unit/support/standby_world.h tests/unit/support/disk_world.c \
 	tests/unit/support/disk_world.h tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/support/shared_world.h"
 
+#include "consensus/state/cluster_state.h"
 #include "tests/unit/support/unit.h"
 
 uint64_t shared_world_pool(struct world *world, Drover__PoolKind kind, Drover__PoolFencing fencing)
@@ -58,4 +59,27 @@ int shared_world_grant_report(struct world *world, Drover__GrantReport *report)
     command.what_case = DROVER__COMMAND__WHAT_GRANT_REPORT;
     command.grant_report = report;
     return world_apply(world, &command);
+}
+
+bool shared_world_tend(struct world *world)
+{
+    const Drover__ClusterState *record = cluster_state_view(world->state);
+    for (size_t i = 0; i < record->n_disks; i++) {
+        const Drover__DiskRecord *disk = record->disks[i];
+        const Drover__SharedDisk *shared = disk->shared;
+        if (shared == NULL || shared->holder == NULL || (shared->fenced && shared->stored_bytes >= disk->size_bytes)) {
+            continue;
+        }
+        Drover__GrantReport report = DROVER__GRANT_REPORT__INIT;
+        report.disk_id = disk->disk_id;
+        report.host_id = shared->holder->host_id;
+        report.incarnation = world_host(world, report.host_id)->incarnation;
+        report.index = shared->holder->index;
+        report.step = shared->fenced ? GRANT_STEP(STORED) : GRANT_STEP(FENCED);
+        report.generation = shared->generation;
+        report.size_bytes = disk->size_bytes;
+        assert_done(shared_world_grant_report(world, &report));
+        return true;
+    }
+    return false;
 }

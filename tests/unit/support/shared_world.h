@@ -11,5 +11,7 @@
 uint64_t shared_world_pool(struct world *world, Drover__PoolKind kind, Drover__PoolFencing fencing);
 int shared_world_pool_report(struct world *world, Drover__PoolReport *report);
 int shared_world_grant_report(struct world *world, Drover__GrantReport *report);
+/* Reports the next creation or fence that a holder owes. False: there is none. */
+bool shared_world_tend(struct world *world);
 
 #endif

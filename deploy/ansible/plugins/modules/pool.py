@@ -147,7 +147,7 @@ def add_devices(task: Task, pool: Any) -> None:
         before = present.get(host, [])
         missing = [device for device in devices if device not in before]
         if task.change(f"devices of {host}", before, before + missing) and task.acts:
-            task.api.call("POST", path_of("nodes", host, "storage"), {"pool": task.params["name"], "devices": " ".join(missing)})
+            task.api.call("POST", path_of("nodes", host, "storage"), {"pool": task.params["name"], "devices": ",".join(missing)})
 
 
 def work(task: Task) -> dict[str, Any]:

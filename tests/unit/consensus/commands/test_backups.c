@@ -13,11 +13,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cleanup.h"
+#include "consensus/placement/restore_order.h"
+#include "consensus/placement/restore_plan.h"
 #include "node-agent/decide/backup/backup_plan.h"
 #include "node-agent/decide/backup/restore_test_plan.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
 #include "node-agent/decide/storage/snapshot_schedule.h"
 #include "tests/unit/support/disk_world.h"
+#include "tests/unit/support/shared_world.h"
 
 #define WEB     1u
 #define RUNNING DROVER__BACKUP_STATE__BACKUP_STATE_RUNNING
@@ -1081,9 +1085,108 @@ static void test_a_repair_during_a_backup_hides_no_marker(void **state)
     assert_int_equal(backup_lost_bytes(backup_find(view(world), second_id)), 0);
 }
 
+/* ---- pools ------------------------------------------------------------------------- */
+
+/* Stopped, with a disk of 1 GiB. No host has storage of its own. */
+static uint64_t shared_web(struct world *world, Drover__PoolKind kind, Drover__PoolFencing fencing)
+{
+    world_hosts(world, 3);
+    (void)shared_world_pool(world, kind, fencing);
+    assert_done(set(world, "/mnt/backups", "key"));
+    assert_done(disk_world_vm(world, "web", (const char *[]){"web"}, (uint64_t[]){GIB}, 1));
+    uint64_t vm_id = world->result.result_id;
+    assert_true(shared_world_tend(world));
+    return vm_id;
+}
+
+static void report_pool(struct world *world, uint64_t host_id, const char *problem, uint64_t free_bytes)
+{
+    Drover__PoolReport report = DROVER__POOL_REPORT__INIT;
+    report.pool_id = view(world)->pools[0]->pool_id;
+    report.host_id = host_id;
+    report.incarnation = text_of(run_of(world, host_id));
+    report.problem = text_of(problem);
+    report.size_bytes = 10 * GIB;
+    report.used_bytes = report.size_bytes - free_bytes;
+    assert_done(shared_world_pool_report(world, &report));
+}
+
+static void test_a_host_that_reaches_the_pool_saves_incrementally(void **state)
+{
+    struct world *world = *state;
+    uint64_t vm_id = shared_web(world, POOL_KIND(CEPH), POOL_FENCING(WORKS));
+    assert_done(world_assign(world, vm_id, 1));
+    (void)whole(world, vm_id);
+    report_pool(world, 2, "no route", GIB);
+    uint64_t backup_id = begun(world, vm_id);
+    assert_int_equal(next_of(world, 2).step, BACKUP_STEP_NONE);
+    assert_int_equal(next_of(world, 3).step, BACKUP_STEP_TAKE_UP);
+    assert_done(word(world, backup_id, 3, RUNNING, ""));
+    const struct backup_task next = next_of(world, 3);
+    assert_true(next.volumes && next.then.count == 1);
+    assert_string_equal(next.now.volumes[0].pool.text, "ceph-0123456789abcdef");
+}
+
+static void test_a_pool_without_snapshots_is_read_like_a_path(void **state)
+{
+    struct world *world = *state;
+    uint64_t vm_id = shared_web(world, POOL_KIND(NFS), POOL_FENCING(FAILS));
+    assert_refused(begin(world, vm_id), DROVER_EWRONGSTATE);
+    assert_string_equal(world->result.reason, "backup_needs_running_vm");
+    assert_done(world_assign(world, vm_id, 2));
+    assert_done(begin(world, vm_id));
+    assert_done(word(world, world->result.result_id, 2, RUNNING, ""));
+    assert_true(next_of(world, 2).own_disks);
+    assert_int_equal(disk_world_disk(world, WEB)->n_snapshots, 0);
+}
+
+/* The pool, or the reason of the refusal. */
+static const char *restored_into(const struct world *world, const char *name, const char *pool)
+{
+    const struct restore_request request = {.backup = view(world)->backups[0], .name = name, .pool = pool, .start = true, .restart = true};
+    struct error err = {0};
+    CLEANUP(restore_order_done) struct restore_order order = {0};
+    return restore_order_make(world->state, &request, &order, &err) == 0 ? order.disks[0].pool : err.reason;
+}
+
+static bool plan_fits(const struct world *world)
+{
+    CLEANUP(restore_plan_done) struct restore_plan plan;
+    assert_int_equal(restore_plan_make(world->state, world->now_unix_ms + 1, &plan), 0);
+    assert_int_equal(plan.comes, 1);
+    return plan.vms[0].fits;
+}
+
+static void test_a_restore_chooses_the_pool_and_checks_its_space(void **state)
+{
+    struct world *world = *state;
+    uint64_t vm_id = shared_web(world, POOL_KIND(CEPH), POOL_FENCING(WORKS));
+    assert_done(world_assign(world, vm_id, 1));
+    (void)whole(world, vm_id);
+    Drover__BackupRecord *backup = view(world)->backups[0];
+    assert_string_equal(backup->disks[0]->pool, "shared");
+    assert_string_equal(restored_into(world, "copy", "main"), "main");
+    assert_string_equal(restored_into(world, "copy", "other"), "pool_not_found");
+    assert_true(plan_fits(world));
+
+    assert_int_equal(record_set_string(&backup->disks[0]->pool, "main"), 0);
+    assert_string_equal(restored_into(world, "copy", ""), "shared"); /* the other has no storage */
+    assert_done(disk_world_storage(world, 1, 100 * GIB, ""));
+    assert_string_equal(restored_into(world, "copy", ""), "main");
+    assert_string_equal(restored_into(world, "web", ""), "shared"); /* a move is not undone */
+
+    report_pool(world, 1, "", GIB / 4);
+    backup->data_bytes = GIB / 2;
+    assert_string_equal(restored_into(world, "web", ""), "storage_insufficient");
+    assert_false(plan_fits(world));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_host_that_reaches_the_pool_saves_incrementally, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_a_pool_without_snapshots_is_read_like_a_path, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_a_restore_chooses_the_pool_and_checks_its_space, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_backup_needs_a_place, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_share_keeps_its_password, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_the_host_without_the_vm_saves_it, world_setup, world_teardown),

@@ -26,10 +26,12 @@
 #include "consensus/state/task/task_record.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
 #include "node-agent/decide/leader/controller_private.h"
+#include "node-agent/decide/standby/standby_jobs.h"
 #include "node-agent/decide/standby/standby_plan.h"
 #include "node-agent/decide/standby/standby_retention.h"
 #include "node-agent/decide/storage/snapshot_plan.h"
 #include "tests/sim/pairs/pairs.h"
+#include "tests/unit/support/shared_world.h"
 
 #define MINUTE_MS STANDBY_MINUTE_MS
 #define HOUR_MS   STANDBY_HOUR_MS
@@ -187,6 +189,9 @@ static bool fall_back(struct world *world, const struct snapshot_task *task)
 static bool work(const struct pair *pair, struct world *world)
 {
     struct snapshot_task task;
+    if (shared_world_tend(world)) {
+        return true;
+    }
     snapshot_plan_next(world->state, 1, world_host(world, 1)->incarnation, 0, &task);
     if (pair->outruns && task.order.tracking.base_uid[0] != '\0') {
         return fall_back(world, &task);
@@ -1704,9 +1709,63 @@ static void test_a_switchover_task_obeys_cancellations(void **state)
     assert_true(runs_at(&pair->cellar, "web") && runs_at(office, "db") && runs_at(&pair->cellar, "mail"));
 }
 
+/* ---- pools ----------------------------------------------------------------------------- */
+
+static void begin_in_pool(struct pair *pair, Drover__PoolKind kind)
+{
+    Drover__VmSpec like = DROVER__VM_SPEC__INIT;
+    like.firmware = TEXT("uefi");
+    (void)shared_world_pool(&pair->office, kind, POOL_FENCING(WORKS));
+    begin(pair, 2, &like);
+}
+
+static void test_a_vm_from_ceph_fails_back_into_the_builtin_pool(void **state)
+{
+    struct pair *pair = *state;
+    struct world *office = &pair->office;
+    begin_in_pool(pair, POOL_KIND(CEPH));
+    uint64_t old_id = second_disk(office, "web")->disk_id;
+    move(pair, office);
+    assert_true(runs_at(&pair->cellar, "web"));
+    assert_done(start(office, STANDBY_WHY(TRY), "probe"));
+    move(pair, &pair->cellar);
+    assert_true(runs_at(office, "web"));
+    assert_int_equal(second_disk(office, "web")->pool_id, POOL_BUILTIN_ID);
+    assert_int_equal(disk_world_disk(office, web_vm(office)->spec->vars_disk_id)->pool_id, POOL_BUILTIN_ID);
+    const Drover__DiskRecord *old = disk_world_disk(office, old_id);
+    assert_true(old->shared != NULL && old->vm_id == 0 && !old->removing);
+}
+
+static void test_a_recovery_point_in_ceph_is_sent_and_cloned_there(void **state)
+{
+    struct pair *pair = *state;
+    struct world *office = &pair->office;
+    CLEANUP(arena_done) struct arena arena = {0};
+    Drover__SiteView view;
+    begin_in_pool(pair, POOL_KIND(CEPH));
+    take_unsent(pair);
+    standby_jobs_make(office->state, standby_world_site(office), world_host(office, 1), 0, &arena, &view);
+    assert_int_equal(view.n_jobs, 1);
+    assert_int_equal(view.jobs[0]->n_pools, 2 * 3);
+    assert_string_equal(view.jobs[0]->pools[0]->pool, "ceph-0123456789abcdef");
+    assert_done(start(office, STANDBY_WHY(TRY), "probe"));
+    assert_true(second_disk(office, "probe")->shared != NULL && second_disk(office, "probe")->made_from[0] != '\0');
+}
+
+static void test_a_vm_on_nfs_is_not_replicated(void **state)
+{
+    struct pair *pair = *state;
+    begin_in_pool(pair, POOL_KIND(NFS));
+    assert_null(standby_world_find(&pair->office, "web"));
+    assert_non_null(standby_vm_unfit(standby_world_record(&pair->office), web_vm(&pair->office)));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        PAIR_TEST(test_a_vm_from_ceph_fails_back_into_the_builtin_pool),
+        PAIR_TEST(test_a_recovery_point_in_ceph_is_sent_and_cloned_there),
+        PAIR_TEST(test_a_vm_on_nfs_is_not_replicated),
         PAIR_TEST(test_a_failover_task_outlives_each_leader),
         PAIR_TEST(test_a_failover_task_skips_what_is_refused),
         PAIR_TEST(test_a_switchover_task_obeys_cancellations),

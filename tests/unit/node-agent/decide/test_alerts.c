@@ -205,9 +205,41 @@ static void test_update_checks_that_fail_for_days_are_told_once(void **state)
     assert_told(f, "update.checks_work", "'h1'");
 }
 
+/* The message that is told, or 0. */
+static enum event_message look_with_pool(struct fixture *f, uint64_t percent)
+{
+    Drover__ClusterState *record = (Drover__ClusterState *)(uintptr_t)cluster_state_view(f->cluster.state);
+    const Drover__ClusterState before = *record;
+    char name[] = "nas";
+    Drover__SharedPool shared = {.size_bytes = 100, .used_bytes = percent};
+    Drover__PoolRecord pool = {.name = name, .shared = &shared}, *pools[] = {&pool};
+    record->pools = pools;
+    record->n_pools = 1;
+    bool found = look(f);
+    *record = before;
+    if (found) {
+        add(f);
+    }
+    return f->event.message;
+}
+
+static void test_a_filling_pool_is_told_twice(void **state)
+{
+    struct fixture *f = *state;
+    assert_int_equal(look_with_pool(f, 84), 0);
+    assert_int_equal(look_with_pool(f, 85), EVENT_POOL_NEARLY_FULL);
+    assert_int_equal(look_with_pool(f, 94), 0);
+    assert_int_equal(look_with_pool(f, 95), EVENT_POOL_NEARLY_FULL);
+    assert_int_equal(look_with_pool(f, 80), 0);
+    assert_int_equal(look_with_pool(f, 99), 0);
+    assert_int_equal(look_with_pool(f, 79), EVENT_POOL_SPACE_FREED);
+    assert_int_equal(look_with_pool(f, 79), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_filling_pool_is_told_twice, setup, teardown),
         cmocka_unit_test_setup_teardown(test_update_checks_that_fail_for_days_are_told_once, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_certificate_that_ends_is_told_once, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_backup_limit_is_announced, setup, teardown),
