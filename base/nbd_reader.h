@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The smallest NBD client that reads an export of qemu-storage-daemon. It runs inside the VMM's jail, and so uses only
- * poll, send and recv. The server is untrusted. Both functions block, and borrow the socket; one thread at a time.
+ * poll, send and recv. The server is untrusted. The functions block, and borrow the socket; one thread at a time.
  */
 #ifndef DROVER_BASE_NBD_READER_H
 #define DROVER_BASE_NBD_READER_H
@@ -16,5 +16,9 @@
 int nbd_reader_open(int socket, int wait_ms, uint64_t *ret_size_bytes);
 /* Waits as long as the socket's own timeout. -EIO: the server cannot read; other errors end the connection. */
 int nbd_reader_read(int socket, uint8_t *data, size_t size, uint64_t offset);
+
+typedef int (*nbd_reader_found)(void *owner, uint64_t begin, uint64_t end);
+/* On a connection of its own, instead of nbd_reader_open(): reports, in order, each range that may not read as zeros. */
+int nbd_reader_map(int socket, int wait_ms, uint64_t size_bytes, nbd_reader_found found, void *owner);
 
 #endif

@@ -106,6 +106,7 @@ cli_libcli_a_SOURCES = \
 	cli/storage/cmd_bin.c cli/storage/cmd_bin.h \
 	cli/storage/cmd_disk.c \
 	cli/storage/cmd_disk_import.c cli/storage/cmd_disk_import.h \
+	cli/storage/cmd_disk_move.c cli/storage/cmd_disk_move.h \
 	cli/storage/cmd_pool.c cli/storage/cmd_pool.h \
 	cli/storage/cmd_storage.c \
 	cli/storage/cmd_vm_snapshot.c \

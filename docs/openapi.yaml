@@ -2220,6 +2220,59 @@ paths:
         "200": {$ref: "#/components/responses/Disk"}
         4XX: {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
+  /disks/{name}/move-pool:
+    parameters: [{$ref: "#/components/parameters/Name"}]
+    post:
+      operationId: moveDiskToPool
+      x-role: operator
+      summary: Move a disk to another pool
+      description: Its VM may be running. The disk keeps its name, and gets a new ID. The UEFI variables follow a VM's first disk.
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [pool]
+              properties:
+                pool: {type: string, example: ssd}
+                leave_snapshots: {type: boolean, default: false, description: "Required if a disk has snapshots, which stay with the old disk in the recycle bin"}
+                copies: {type: integer, minimum: 1, maximum: 2, description: "Replicas in a replicated pool; by default, as many as before"}
+      responses:
+        "202":
+          description: The task
+          content: {application/json: {schema: {$ref: "#/components/schemas/Task"}}}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+  /vms/{name}/move-pool:
+    parameters: [{$ref: "#/components/parameters/Name"}]
+    post:
+      operationId: moveVmDisksToPool
+      x-role: operator
+      summary: Move a VM's disks to another pool
+      description: Includes the UEFI variables and writable path disks. A container must be stopped.
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [pool]
+              properties:
+                pool: {type: string, example: ssd}
+                leave_snapshots: {type: boolean, default: false, description: "Required if a disk has snapshots, which stay with the old disk in the recycle bin"}
+                copies: {type: integer, minimum: 1, maximum: 2, description: "Replicas in a replicated pool; by default, as many as before"}
+                path: {type: string, description: "Move only this path disk"}
+      responses:
+        "202":
+          description: The task
+          content: {application/json: {schema: {$ref: "#/components/schemas/Task"}}}
+        4XX: {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
   /disks/{name}/copies:
     parameters: [{$ref: "#/components/parameters/Name"}]
     post:
@@ -4414,7 +4467,7 @@ paths:
       summary: List active tasks, oldest first, then those that finished in the last 24 hours, newest first
       parameters:
         - {name: state, in: query, schema: {type: string, enum: [active, finished]}}
-        - {name: kind, in: query, schema: {type: string, enum: [migration, drain, backup, restore, import, resync, update, move, shutdown, restart, host_shutdown, cluster_shutdown, batch, recovery]}}
+        - {name: kind, in: query, schema: {type: string, enum: [migration, drain, backup, restore, import, resync, update, move, shutdown, restart, host_shutdown, cluster_shutdown, batch, recovery, disk_move]}}
         - {name: vm, in: query, schema: {$ref: "#/components/schemas/Name"}}
         - {name: limit, in: query, schema: {type: integer, minimum: 0, maximum: 500, default: 100}}
       responses:
@@ -5923,7 +5976,7 @@ components:
           nullable: true
           description: Task for which a host, rather than a VM, has the disk open
           properties:
-            kind: {type: string, enum: [import, export]}
+            kind: {type: string, enum: [import, export, restore, move]}
             host: {type: string, nullable: true}
             permille: {type: integer}
             error: {type: string}
@@ -6013,7 +6066,7 @@ components:
       required: [id, kind, title, state]
       properties:
         id: {type: string, example: backup-4181, description: Stable from start to finish}
-        kind: {type: string, enum: [migration, drain, backup, restore, import, resync, update, move, shutdown, restart, host_shutdown, cluster_shutdown, batch, recovery]}
+        kind: {type: string, enum: [migration, drain, backup, restore, import, resync, update, move, shutdown, restart, host_shutdown, cluster_shutdown, batch, recovery, disk_move]}
         title: {type: string, example: Back up web}
         state: {type: string, enum: [waiting, running, cancelling, completed, failed, cancelled]}
         target: {type: string, nullable: true, description: "Name of the VM, host or disk; null for the whole cluster"}

@@ -93,6 +93,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/agent/storage/agent_repairs.c node-agent/agent/storage/agent_repairs.h \
 	node-agent/agent/storage/agent_shared.c node-agent/agent/storage/agent_shared.h \
 	node-agent/agent/storage/repair_process.c node-agent/agent/storage/repair_process.h \
+	node-agent/agent/storage/agent_pool_moves.c node-agent/agent/storage/agent_pool_moves.h \
 	node-agent/agent/storage/agent_replica_moves.c node-agent/agent/storage/agent_replica_moves.h \
 	node-agent/agent/storage/agent_snapshot_schedule.c node-agent/agent/storage/agent_snapshot_schedule.h \
 	node-agent/agent/storage/agent_snapshots.c node-agent/agent/storage/agent_snapshots.h \
@@ -211,6 +212,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/api/storage/api_bin.c \
 	node-agent/api/storage/api_disk.c node-agent/api/storage/api_disk.h \
 	node-agent/api/storage/api_disk_import.c \
+	node-agent/api/storage/api_pool_move.c \
 	node-agent/api/storage/api_disk_vm.c \
 	node-agent/api/storage/api_snapshot.c \
 	node-agent/api/storage/api_storage.c \
@@ -338,6 +340,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/storage/pool_plan.c node-agent/decide/storage/pool_plan.h \
 	node-agent/decide/storage/repair_plan.c node-agent/decide/storage/repair_plan.h \
 	node-agent/decide/storage/move_transfer.c node-agent/decide/storage/move_transfer.h \
+	node-agent/decide/storage/pool_move_plan.c node-agent/decide/storage/pool_move_plan.h \
 	node-agent/decide/storage/resync_share.c node-agent/decide/storage/resync_share.h \
 	node-agent/decide/storage/shared_plan.c node-agent/decide/storage/shared_plan.h \
 	node-agent/decide/storage/shared_watch.c node-agent/decide/storage/shared_watch.h \

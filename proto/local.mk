@@ -20,7 +20,7 @@ proto_libproto_a_SOURCES = proto/frame.c proto/frame.h \
 	proto/backup_protocol.h proto/cpu_weight.h proto/io_limits.h proto/import_protocol.h proto/machine.h proto/old_vmm.h proto/standby_protocol.h \
 	proto/disk/cache_drain.h proto/legacy_texts.h proto/link_loss.h proto/vmm_end.h \
 	proto/container_exec.c proto/container_exec.h proto/container_spec.c proto/container_spec.h \
-	proto/control_call.c proto/control_call.h proto/disk/disk_cache.h proto/disk/disk_changes.h \
+	proto/control_call.c proto/control_call.h proto/disk/disk_cache.h proto/disk/disk_changes.h proto/disk/pool_copy.h \
 	proto/disk/disk_meter.c proto/disk/disk_meter.h \
 	proto/disk/disk_scsi.c proto/disk/disk_scsi.h \
 	proto/cpu_features.c proto/cpu_features.h proto/cpu_traits.c proto/cpu_traits.h \

@@ -7,6 +7,11 @@ standby_libstandby_a_SOURCES = \
 	standby/jobs.c standby/jobs.h \
 	standby/maintenance.c standby/maintenance.h \
 	standby/offline_seed.c standby/offline_seed.h \
+	standby/pool_move/copy_disk.c standby/pool_move/copy_disk.h \
+	standby/pool_move/copy_pace.c standby/pool_move/copy_pace.h \
+	standby/pool_move/copy_ranges.c standby/pool_move/copy_ranges.h \
+	standby/pool_move/copy_source.c standby/pool_move/copy_source.h \
+	standby/pool_move/copy_vmm.c standby/pool_move/copy_vmm.h \
 	standby/receive.c standby/receive.h \
 	standby/repair/repair.c standby/repair/repair.h \
 	standby/repair/repair_chunk.c standby/repair/repair_chunk.h \

@@ -9,10 +9,12 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "proto/disk/pool_copy.h"
 #include "proto/standby_protocol.h"
 #include "proto/standby_secrets.h"
 #include "standby/disk_receiver.h"
 #include "standby/offline_seed.h"
+#include "standby/pool_move/copy_disk.h"
 #include "standby/repair/repair.h"
 #include "standby/replica_move/seed.h"
 #include "standby/replica_move/seed_receive.h"
@@ -81,6 +83,9 @@ int main(int argc, char **argv)
     }
     if (argc >= 3 && strcmp(verb, "seed-tidy") == 0) {
         return seed_send_tidy(argv[2], argv + 3, (size_t)argc - 3);
+    }
+    if (argc == 2 + POOL_COPY_ARGUMENTS && strcmp(verb, POOL_COPY_VERB) == 0) {
+        return copy_disk_main(argv + 2);
     }
     /* Cells (sandbox.h), which may call nothing that an ordinary end needs. */
     if (argc == 2 && (strcmp(verb, "tls-dial") == 0 || strcmp(verb, "tls-accept") == 0)) {

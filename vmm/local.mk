@@ -9,6 +9,7 @@ vmm_libvmm_a_SOURCES = \
 	vmm/numa_host.c vmm/numa_host.h \
 	vmm/plug.c vmm/plug.h \
 	vmm/plug_order.c vmm/plug_order.h \
+	vmm/disk_move.c vmm/disk_move.h \
 	vmm/process.c vmm/process.h \
 	vmm/state.c vmm/state.h \
 	vmm/vm.c vmm/vm.h vmm/vm_internal.h \

@@ -66,6 +66,8 @@ const struct cli_noun *cli_ups_noun(void);
 const struct cli_noun *cli_import_noun(void);
 const struct cli_noun *cli_standby_noun(void);
 const struct cli_noun *cli_task_noun(void);
+/* As `drover task wait`, for a task that the command has begun. */
+int cli_task_follow(struct cli *cli, const char *id);
 /* `drover events` has no verb. */
 int cli_events(struct cli *cli, int argc, char **argv);
 extern const char cli_events_help[];

@@ -287,6 +287,17 @@ static int tell_result(const struct cli *cli, const json_t *task)
     return CLI_OK;
 }
 
+int cli_task_follow(struct cli *cli, const char *id)
+{
+    json_t *task = NULL;
+    task_wait_pause(id, 0);
+    int status = follow(cli, id, UINT64_MAX, &task);
+    task_wait_pause(NULL, 0);
+    status = status != CLI_OK ? status : tell_result(cli, task);
+    json_decref(task);
+    return status;
+}
+
 static int run_wait(struct cli *cli, int argc, char **argv)
 {
     static const struct option known[] = {{"timeout", required_argument, NULL, OPTION_TIMEOUT}, {NULL, 0, NULL, 0}};
@@ -313,7 +324,7 @@ static const struct cli_command commands[] = {
      "\n"
      "  --active     Omit finished tasks.\n"
      "  --kind KIND  migration, drain, backup, restore, import, resync, move, update, shutdown, restart,\n"
-     "               host_shutdown, cluster_shutdown, batch or recovery.\n"
+     "               host_shutdown, cluster_shutdown, batch, recovery or disk_move.\n"
      "  --vm VM      Only the tasks of this VM, even if it was deleted.\n"
      "  --limit N    Show up to N tasks (default 50, at most 500).\n"},
     {"show", run_show, "Show a task's progress or result", "usage: drover task show ID [--json]\n"},

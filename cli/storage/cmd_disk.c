@@ -10,6 +10,7 @@
 #include "cli/core/confirm.h"
 #include "cli/core/options.h"
 #include "cli/storage/cmd_bin.h"
+#include "cli/storage/cmd_disk_move.h"
 #include "cli/storage/lost_text.h"
 #include "cli/storage/snapshots.h"
 #include "cli/storage/cmd_disk_import.h"
@@ -19,7 +20,8 @@
 #include "cli/core/time_text.h"
 #include "cli/storage/move_text.h"
 
-enum { OPTION_COPIES = 1, OPTION_ON, OPTION_TO, OPTION_FROM, OPTION_COPY_OF, OPTION_HALF_FILLED, OPTION_CONTAINER, OPTION_ZEROS, OPTION_CACHE, OPTION_POOL, OPTION_YES };
+enum { OPTION_COPIES = 1, OPTION_ON, OPTION_TO, OPTION_FROM, OPTION_COPY_OF, OPTION_HALF_FILLED, OPTION_CONTAINER, OPTION_ZEROS, OPTION_CACHE, OPTION_POOL,
+       OPTION_ALL, OPTION_PATH, OPTION_LEAVE_SNAPSHOTS, OPTION_NO_WAIT, OPTION_YES };
 
 #define HOSTS_SIZE 200
 
@@ -342,6 +344,13 @@ static int change(struct cli *cli, int argc, char **argv, const struct option *k
     bool yes = false, moves = strcmp(argv[0], "move") == 0;
     (void)snprintf(verb, sizeof(verb), "disk %s", argv[0]);
     int status = read_options(verb, argc, argv, known, fields, body, &yes);
+    size_t hosts = (json_object_get(body, "to") != NULL) + (json_object_get(body, "from") != NULL);
+    if (status == CLI_OK && moves && (hosts == 0 || json_object_size(body) > hosts)) {
+        if (hosts == 0 && argc - optind == 1 && id_name_typed(argv[optind]) && json_object_get(body, "pool") != NULL) {
+            return cli_disk_move_to_pool(cli, argv[optind], body);
+        }
+        status = cli_usage(verb, "specify a disk and --to HOST, or a disk and --pool POOL with its options");
+    }
     if (status == CLI_OK && (argc - optind != 1 || !id_name_typed(argv[optind]) ||
                              json_object_get(body, fields[known[0].val]) == NULL)) {
         status = cli_usage(verb, "specify a disk and --%s %s", known[0].name,
@@ -366,9 +375,17 @@ static int run_move(struct cli *cli, int argc, char **argv)
 {
     static const struct option known[] = {{"to", required_argument, NULL, OPTION_TO},
                                           {"from", required_argument, NULL, OPTION_FROM},
+                                          {"pool", required_argument, NULL, OPTION_POOL},
+                                          {"all", no_argument, NULL, OPTION_ALL},
+                                          {"path", required_argument, NULL, OPTION_PATH},
+                                          {"copies", required_argument, NULL, OPTION_COPIES},
+                                          {"leave-snapshots", no_argument, NULL, OPTION_LEAVE_SNAPSHOTS},
+                                          {"no-wait", no_argument, NULL, OPTION_NO_WAIT},
                                           {"yes", no_argument, NULL, OPTION_YES},
                                           {NULL, 0, NULL, 0}};
-    static const char *const fields[] = {[OPTION_TO] = "to", [OPTION_FROM] = "from"};
+    static const char *const fields[] = {
+        [OPTION_TO] = "to", [OPTION_FROM] = "from", [OPTION_POOL] = "pool", [OPTION_ALL] = "all", [OPTION_PATH] = "path",
+        [OPTION_COPIES] = "copies", [OPTION_LEAVE_SNAPSHOTS] = "leave_snapshots", [OPTION_NO_WAIT] = "no_wait"};
     return change(cli, argc, argv, known, fields, "/move");
 }
 
@@ -510,10 +527,23 @@ static const struct cli_command commands[] = {
      "\n"
      "example: drover disk set web --cache writeback\n"},
     {"replicas", run_copies, "Show or set the number of replicas of a disk", "usage: drover disk replicas DISK [1|2]\n"},
-    {"move", run_move, "Move a replica to another host while the VM runs",
+    {"move", run_move, "Move a disk to another pool, or a replica to another host",
      "usage: drover disk move DISK --to HOST [--from HOST] [--yes]\n"
+     "       drover disk move DISK|VM --pool POOL [--all | --path PATH] [--copies N]\n"
+     "                        [--leave-snapshots] [--no-wait]\n"
      "\n"
-     "Moves the replicas of all disks of the VM, with their snapshots. By default, those on the host that\n"
+     "With --pool, copies the disk while its VM runs, and then puts the old one into the recycle bin. The\n"
+     "UEFI variables follow a VM's first disk. A container must be stopped.\n"
+     "\n"
+     "  --pool POOL        The pool that receives the disk.\n"
+     "  --all              Move all disks of the VM, including its writable path disks. Implied if no\n"
+     "                     disk has that name.\n"
+     "  --path PATH        Move this path disk of the VM. Its file is not deleted.\n"
+     "  --copies N         The number of replicas in a replicated pool (default: as before).\n"
+     "  --leave-snapshots  Accept that snapshots stay with the old disk. They cannot move.\n"
+     "  --no-wait          Return at once; `drover task list` shows the progress.\n"
+     "\n"
+     "--to moves the replicas of all disks of the VM, with snapshots. By default, those on the host that\n"
      "does not run the VM are moved. The old replica stays in sync while the data is copied, and is removed\n"
      "once the new one is verified. The command returns at once; `drover disk show` shows the progress.\n"
      "\n"

@@ -25,6 +25,7 @@
 #include "proto/unix_files.h"
 #include "vmm/control/control_cbw.h"
 #include "vmm/control/control_orders.h"
+#include "vmm/disk_move.h"
 #include "vmm/host/event_loop.h"
 #include "vmm/host/unix_socket.h"
 #include "vmm/jail/broker.h"
@@ -64,6 +65,7 @@ struct control {
     struct vm *vm;
     struct migrate *migrate;
     struct plug *plug;
+    struct disk_move move;
     int listen_fd;
     struct event_source *listen_source;
     struct event_source *tick;
@@ -296,6 +298,25 @@ static int descriptors_take(struct control_client *client, uint32_t count,
     return 0;
 }
 
+static int move_handle(struct control_client *client, const Drover__ControlMove *order, struct unix_files *files,
+                       bool *ret_waits, struct error *err)
+{
+    struct control *control = client->control;
+    struct plug_job *job = NULL;
+    int result = disk_move_order(&control->move, control->vm, order, files, &job, err);
+    if (job == NULL) {
+        return result;
+    }
+    job->answer = answered;
+    job->owner = client;
+    result = plug_run(control->plug, job, err);
+    if (result != 0) {
+        job->free(job);
+    }
+    *ret_waits = result == 0;
+    return result;
+}
+
 static void request_handle(struct control_client *client,
                            const Drover__ControlRequest *request)
 {
@@ -308,6 +329,9 @@ static void request_handle(struct control_client *client,
     if (result == 0) {
         result = control_order(control->vm, control->migrate, request, &files,
                                &client->keep, quiet_reached, client, &waits, &err);
+    }
+    if (result == 0 && request->order_case == DROVER__CONTROL_REQUEST__ORDER_MOVE) {
+        result = move_handle(client, request->move, &files, &waits, &err);
     }
     if (result == 0 && plug_order_is(request)) {
         result = plug_order(control->plug, request, &files, answered, client, &err);

@@ -358,7 +358,7 @@ static int limit_raise(pid_t pid, const struct control_request *request, struct 
 static bool adds_device(const struct control_request *request)
 {
     return request->message.order_case == DROVER__CONTROL_REQUEST__ORDER_ADD_DISK ||
-           request->message.order_case == DROVER__CONTROL_REQUEST__ORDER_ADD_NIC;
+           request->message.order_case == DROVER__CONTROL_REQUEST__ORDER_ADD_NIC || request->move.target != NULL;
 }
 
 /* A hot-plugged device gets the queues that a migration's target gives it from the same options. */
@@ -369,6 +369,10 @@ static int device_open(struct client *client, struct control_request *request, s
     int result = facts_ask(client, &facts, err);
     if (result < 0) {
         return result;
+    }
+    if (request->move.target != NULL) {
+        result = disk_handed_open_unlocked(&request->add_disk, request->disk_identity, &request->files, err);
+        return result < 0 ? result : limit_raise(facts.pid, request, err);
     }
     if (is_disk) {
         options_disk_queues_default(&request->new_disk, facts.machine, facts.cpus);

@@ -609,6 +609,7 @@ static int order_simple(struct vm *vm, struct migrate *migrate,
     case DROVER__CONTROL_REQUEST__ORDER_ADD_NIC:
     case DROVER__CONTROL_REQUEST__ORDER_REMOVE_DEVICE:
     case DROVER__CONTROL_REQUEST__ORDER_CHANGES:
+    case DROVER__CONTROL_REQUEST__ORDER_MOVE:
         return taken_judge(vm, VM_HOLD_HANDOVER | VM_HOLD_SNAPSHOT, err);
     case DROVER__CONTROL_REQUEST__ORDER_SNAPSHOT:
         return migrate_snapshot(migrate, files, err);

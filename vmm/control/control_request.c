@@ -49,6 +49,8 @@ static const char help[] =
     "                        address such as 00:05.0 (default: the next free one). N is the number\n"
     "                        of disks that follow it on a migration target's command line\n"
     "  check-disk FILE[,OPTION]...   Print the size and identity of a raw disk, or why it is unusable\n"
+    "  end-move ID FILE|none End a disk's move between pools, on its new device or the old one.\n"
+    "                        Only droverd knows which of them is valid\n"
     "  add-net tap=NAME[,OPTION]... [ADDRESS]\n"
     "                        Hot-plug a NIC, with the options of --net. vhost= takes effect after\n"
     "                        the next migration or start\n"
@@ -242,6 +244,26 @@ static int add_disk_parse(int count, char **words, struct control_request *reque
     return result;
 }
 
+static int end_move_parse(int count, char **words, struct control_request *request, struct error *err)
+{
+    uint32_t move_id = 0;
+    if (count != 2) {
+        return error_set(err, DROVER_EBADINPUT, "end-move needs the move's ID, and the new disk or none");
+    }
+    int result = number_parse("end-move", words[0], UINT32_MAX, &move_id, err);
+    drover__control_move__init(&request->move);
+    request->move.move_id = move_id;
+    request->move.step = DROVER__CONTROL_MOVE_STEP__CONTROL_MOVE_RELEASE;
+    if (result == 0 && strcmp(words[1], "none") != 0) {
+        result = add_disk_parse(1, words + 1, request, err);
+        request->move.step = DROVER__CONTROL_MOVE_STEP__CONTROL_MOVE_SWITCH;
+        request->move.target = &request->add_disk;
+    }
+    request->message.order_case = DROVER__CONTROL_REQUEST__ORDER_MOVE;
+    request->message.move = &request->move;
+    return result;
+}
+
 static int add_net_parse(int count, char **words, struct control_request *request,
                          struct error *err)
 {
@@ -373,6 +395,9 @@ int control_request_parse(int count, char **words, struct control_request *reque
     request->only_checks = strcmp(words[0], "check-disk") == 0;
     if (strcmp(words[0], "add-disk") == 0 || request->only_checks) {
         return add_disk_parse(count - 1, words + 1, request, err);
+    }
+    if (strcmp(words[0], "end-move") == 0) {
+        return end_move_parse(count - 1, words + 1, request, err);
     }
     if (strcmp(words[0], "add-net") == 0) {
         return add_net_parse(count - 1, words + 1, request, err);

@@ -25,6 +25,7 @@ struct control_request {
     struct options_disk new_disk; /* its words */
     bool only_checks;             /* that disk is not added */
     Drover__ControlAddNic add_nic;
+    Drover__ControlMove move;
     Drover__ControlRemoveDevice remove_device;
     Drover__ControlUsb usb;
     struct options_net new_nic; /* its words */

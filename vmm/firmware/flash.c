@@ -497,3 +497,9 @@ int flash_unlock(struct vm *vm, struct error *err)
     struct flash *flash = vm_flash(vm);
     return flash != NULL && flash->store.file != NULL ? vars_store_unlock(flash->store.file, err) : 0;
 }
+
+int flash_switch(struct vm *vm, struct block_disk *disk, struct error *err)
+{
+    struct flash *flash = vm_flash(vm);
+    return flash != NULL && flash->store.file != NULL ? vars_store_switch(flash->store.file, disk, err) : 0;
+}

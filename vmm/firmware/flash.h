@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct block_disk;
 struct error;
 struct flash;
 struct vars_store;
@@ -41,5 +42,7 @@ uint64_t flash_code_size(const struct flash *flash);
  */
 int flash_lock(struct vm *vm, struct error *err);
 int flash_unlock(struct vm *vm, struct error *err);
+/* vars_store_switch(), while no other thread uses the VM's devices. */
+int flash_switch(struct vm *vm, struct block_disk *disk, struct error *err);
 
 #endif

@@ -38,6 +38,7 @@ struct vars_store {
     struct block_disk disk;
     struct write_through writer;
     bool incoming; /* the guest brings its variables along, so a lost block must not stop its migration */
+    char path[LIMIT_PATH_SIZE]; /* after a switch */
 };
 
 static int content_judge(const char *path, const char *option, const uint8_t *data,
@@ -275,6 +276,21 @@ int vars_store_lock(struct vars_store *store, struct error *err)
                          store->disk.path);
     }
     return result;
+}
+
+int vars_store_switch(struct vars_store *store, struct block_disk *disk, struct error *err)
+{
+    if (disk->size_bytes < store->disk.size_bytes) {
+        return error_set(err, DROVER_EBADINPUT, "%s is smaller than --vars %s", disk->path, store->disk.path);
+    }
+    write_through_done(&store->writer);
+    block_disk_close(&store->disk);
+    (void)snprintf(store->path, sizeof(store->path), "%s", disk->path);
+    store->disk = *disk;
+    store->disk.path = store->path;
+    disk->fd = disk->lock_fd = -1;
+    write_through_init_known(&store->writer, store->disk.fd, store->disk.is_device ? FLASH_SECTOR_SIZE : 0);
+    return vars_store_lock(store, err);
 }
 
 int vars_store_broker_set(struct vars_store *store, struct broker *broker,

@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct block_disk;
 struct broker;
 struct error;
 struct vars_store;
@@ -32,6 +33,8 @@ int vars_store_read(struct vars_store *store, uint64_t size, uint8_t **ret_data,
                     struct error *err);
 void vars_store_close(struct vars_store *store);
 int vars_store_lock(struct vars_store *store, struct error *err);
+/* Continues on a copy, whose descriptor it takes. */
+int vars_store_switch(struct vars_store *store, struct block_disk *disk, struct error *err);
 /* As block_disk_broker_set(). */
 int vars_store_broker_set(struct vars_store *store, struct broker *broker,
                           struct error *err);

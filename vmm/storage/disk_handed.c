@@ -36,8 +36,8 @@ static int opened_judge(const struct block_disk *disk, const Drover__DiskSpec *s
     return 0;
 }
 
-int disk_handed_open(Drover__ControlAddDisk *message, char identity[DISK_IDENTITY_SIZE],
-                     struct unix_files *ret_files, struct error *err)
+static int open_for(Drover__ControlAddDisk *message, bool locks, char identity[DISK_IDENTITY_SIZE],
+                    struct unix_files *ret_files, struct error *err)
 {
     const Drover__DiskSpec *spec = message->disk;
     struct block_disk disk = {.fd = -1, .lock_fd = -1};
@@ -47,7 +47,7 @@ int disk_handed_open(Drover__ControlAddDisk *message, char identity[DISK_IDENTIT
         return result;
     }
     result = opened_judge(&disk, spec, err);
-    result = result < 0 ? result : block_disk_lock(&disk, err);
+    result = result < 0 || !locks ? result : block_disk_lock(&disk, err);
     CLEANUP(cleanup_fd) int reader = result < 0 ? -1 : open(spec->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (result == 0 && reader < 0) {
         result = error_set(err, -errno, "cannot read disk %s: %s", spec->path, err_text(-errno));
@@ -67,6 +67,18 @@ int disk_handed_open(Drover__ControlAddDisk *message, char identity[DISK_IDENTIT
     message->ruled = disk.ruled;
     *ret_files = (struct unix_files){.count = 2, .fds = {disk.fd, take_fd(&reader)}}; /* the lock is the file's */
     return 0;
+}
+
+int disk_handed_open(Drover__ControlAddDisk *message, char identity[DISK_IDENTITY_SIZE],
+                     struct unix_files *ret_files, struct error *err)
+{
+    return open_for(message, true, identity, ret_files, err);
+}
+
+int disk_handed_open_unlocked(Drover__ControlAddDisk *message, char identity[DISK_IDENTITY_SIZE],
+                              struct unix_files *ret_files, struct error *err)
+{
+    return open_for(message, false, identity, ret_files, err);
 }
 
 int disk_handed_check(const Drover__DiskSpec *spec, uint64_t *ret_size_bytes, char ret_identity[DISK_IDENTITY_SIZE],

@@ -23,6 +23,9 @@ int disk_handed_open(Drover__ControlAddDisk *message, char identity[DISK_IDENTIT
 /* Whether a VMM could start with the disk. It may wait for the disk, and leaves nothing open. An unknown identity is "". */
 int disk_handed_check(const Drover__DiskSpec *spec, uint64_t *ret_size_bytes, char ret_identity[DISK_IDENTITY_SIZE],
                       struct error *err);
+/* disk_handed_open() for a command that may be repeated after the VMM has taken the disk. The VMM locks it. */
+int disk_handed_open_unlocked(Drover__ControlAddDisk *message, char identity[DISK_IDENTITY_SIZE],
+                              struct unix_files *ret_files, struct error *err);
 /* Fills `ret_disk` but for its path, with the first of `files`. DROVER_EBADINPUT. */
 int disk_handed_take(const Drover__ControlAddDisk *message, struct unix_files *files,
                      struct block_disk *ret_disk, struct error *err);

@@ -455,3 +455,13 @@ int tpm_create(struct vm *vm, const struct tpm_config *config, struct error *err
     }
     return rv;
 }
+
+int tpm_switch(struct vm *vm, const struct block_disk *disk, struct error *err)
+{
+    struct device *device = vm_devices(vm);
+    while (device != NULL && device->ops != &tpm_device_ops) {
+        device = device->next;
+    }
+    struct tpm *tpm = (struct tpm *)device;
+    return tpm != NULL && tpm->store != NULL ? tpm_store_switch(tpm->store, disk, err) : 0;
+}

@@ -8,6 +8,7 @@
 
 #include <stdbool.h>
 
+struct block_disk;
 struct error;
 struct swtpm_config;
 struct vm;
@@ -21,5 +22,7 @@ struct tpm_config {
 
 /* Last of all devices. */
 int tpm_create(struct vm *vm, const struct tpm_config *config, struct error *err);
+/* tpm_store_switch(), if the VM has a TPM, while no other thread uses its devices. */
+int tpm_switch(struct vm *vm, const struct block_disk *disk, struct error *err);
 
 #endif

@@ -20,6 +20,7 @@
 #include "base/replica/lost_sector.h"
 #include "base/write_through.h"
 #include "proto/machine.h"
+#include "vmm/storage/block_disk.h"
 #include "vmm/storage/vars_device.h"
 
 #define MAGIC     "DroverTP"
@@ -203,6 +204,23 @@ int tpm_store_open(const char *vars, const char *id, struct tpm_store **ret_stor
         return rv;
     }
     *ret_store = store;
+    return 0;
+}
+
+int tpm_store_switch(struct tpm_store *store, const struct block_disk *disk, struct error *err)
+{
+    if (store->offset == 0) {
+        return error_set(err, DROVER_EBADINPUT, "the TPM state in %s is a file of its own, which cannot move", store->path);
+    }
+    int fd = dup(disk->fd);
+    if (fd < 0) {
+        return error_set(err, -errno, "cannot open the TPM state %s: %s", disk->path, err_text(-errno));
+    }
+    write_through_done(&store->writer);
+    cleanup_fd(&store->fd);
+    store->fd = fd;
+    write_through_init_known(&store->writer, fd, disk->is_device ? BLOCK_DISK_ALIGN_MAX : 0);
+    (void)snprintf(store->path, sizeof(store->path), "%s", disk->path);
     return 0;
 }
 

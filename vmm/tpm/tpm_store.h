@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct block_disk;
 struct buffer;
 struct error;
 struct tpm_store;
@@ -29,6 +30,8 @@ int tpm_store_open(const char *vars, const char *id, struct tpm_store **ret_stor
 int tpm_store_read(struct tpm_store *store, struct buffer *out, struct error *err);
 /* Durable when this returns. -errno; -EFBIG for more than a place holds. */
 int tpm_store_write(struct tpm_store *store, const uint8_t *data, size_t size);
+/* Continues on a copy of the variables' device. Borrows `disk`. */
+int tpm_store_switch(struct tpm_store *store, const struct block_disk *disk, struct error *err);
 const char *tpm_store_path(const struct tpm_store *store);
 void tpm_store_close(struct tpm_store *store); /* NULL is fine */
 

@@ -94,11 +94,24 @@ static void add(struct draft *draft, uint64_t source_id, char *path, char *name,
     item->size_bytes = (size_bytes + DISK_SIZE_STEP - 1) / DISK_SIZE_STEP * DISK_SIZE_STEP;
 }
 
+/* Otherwise the variables would tie the VM to the hosts of its old pool. */
+static bool follows_first_disk(const struct draft *draft, uint64_t disk_id)
+{
+    if (draft->vm == NULL || draft->vm->spec->vars_disk_id != disk_id || draft->count == 0) {
+        return false;
+    }
+    Drover__DiskSpec *const *first = draft->vm->spec->disks;
+    while ((*first)->cdrom) {
+        first++;
+    }
+    return strcmp((*first)->path, draft->items[0].path) == 0;
+}
+
 static int add_managed(struct apply_step *step, struct draft *draft, uint64_t disk_id, char *path)
 {
     const Drover__DiskRecord *disk = step_disk(step, disk_id);
     bool named = draft->order->disk_id != 0 ? draft->order->disk_id == disk_id : draft->order->path[0] == '\0';
-    if (!named || disk->pool_id == draft->pool->pool_id) {
+    if (!(named || follows_first_disk(draft, disk_id)) || disk->pool_id == draft->pool->pool_id) {
         draft->staying = disk_host_count(disk) > 1 ? disk : draft->staying;
         return 0;
     }

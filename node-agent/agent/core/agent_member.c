@@ -51,6 +51,7 @@
 #include "node-agent/agent/network/agent_reach.h"
 #include "node-agent/agent/standby/agent_standby.h"
 #include "node-agent/agent/storage/agent_ipsec.h"
+#include "node-agent/agent/storage/agent_pool_moves.h"
 #include "node-agent/agent/storage/agent_repairs.h"
 #include "node-agent/agent/storage/agent_replica_moves.h"
 #include "node-agent/agent/storage/agent_snapshot_schedule.h"
@@ -72,6 +73,7 @@ struct agent_member {
     struct agent_usb *usb;
     struct agent_repairs *repairs;
     struct agent_replica_moves *replica_moves;
+    struct agent_pool_moves *pool_moves;
     struct agent_health *health;
     struct agent_bridges *bridges;
     struct agent_reach *reach;
@@ -469,6 +471,13 @@ static int replica_moves_create(void *owner)
     return agent_replica_moves_create(&config, &member->replica_moves);
 }
 
+static int pool_moves_create(void *owner)
+{
+    struct agent_member *member = owner;
+    return agent_pool_moves_create(&member->context, agent_host_disks(member->parts.host), member->parts.propose,
+                                   &member->pool_moves);
+}
+
 static int health_create(void *owner)
 {
     struct agent_member *member = owner;
@@ -609,6 +618,7 @@ AGENT_PART_CLOSE(move_close, struct agent_member, move, agent_move_close)
 AGENT_PART_CLOSE(usb_close, struct agent_member, usb, agent_usb_close)
 AGENT_PART_CLOSE(repairs_close, struct agent_member, repairs, agent_repairs_close)
 AGENT_PART_CLOSE(replica_moves_close, struct agent_member, replica_moves, agent_replica_moves_close)
+AGENT_PART_CLOSE(pool_moves_close, struct agent_member, pool_moves, agent_pool_moves_close)
 AGENT_PART_CLOSE(health_close, struct agent_member, health, agent_health_close)
 AGENT_PART_CLOSE(bridges_close, struct agent_member, bridges, agent_bridges_close)
 AGENT_PART_CLOSE(reach_close, struct agent_member, reach, agent_reach_close)
@@ -643,6 +653,7 @@ AGENT_PART_FREE(move_free, struct agent_member, move, agent_move_free)
 AGENT_PART_FREE(usb_free, struct agent_member, usb, agent_usb_free)
 AGENT_PART_FREE(repairs_free, struct agent_member, repairs, agent_repairs_free)
 AGENT_PART_FREE(replica_moves_free, struct agent_member, replica_moves, agent_replica_moves_free)
+AGENT_PART_FREE(pool_moves_free, struct agent_member, pool_moves, agent_pool_moves_free)
 AGENT_PART_FREE(health_free, struct agent_member, health, agent_health_free)
 AGENT_PART_FREE(bridges_free, struct agent_member, bridges, agent_bridges_free)
 AGENT_PART_FREE(reach_free, struct agent_member, reach, agent_reach_free)
@@ -681,6 +692,7 @@ static const struct agent_part all_parts[] = {
     {usb_create, usb_start, usb_close, usb_free},
     {repairs_create, NULL, repairs_close, repairs_free},
     {replica_moves_create, NULL, replica_moves_close, replica_moves_free},
+    {pool_moves_create, NULL, pool_moves_close, pool_moves_free},
     {health_create, health_start, health_close, health_free},
     {bridges_create, bridges_start, bridges_close, bridges_free},
     {reach_create, reach_start, reach_close, reach_free},
@@ -817,6 +829,7 @@ uint32_t agent_member_tick(struct agent_member *member)
     wait_ms = agent_turn_sooner(wait_ms, agent_standby_tick(parts->standby, agent_leader_controller(parts->leader)));
     wait_ms = agent_turn_sooner(wait_ms, agent_repairs_tick(member->repairs));
     wait_ms = agent_turn_sooner(wait_ms, agent_replica_moves_tick(member->replica_moves));
+    wait_ms = agent_turn_sooner(wait_ms, agent_pool_moves_tick(member->pool_moves));
     wait_ms = agent_turn_sooner(wait_ms, agent_leader_decide(parts->leader));
     wait_ms = agent_turn_sooner(wait_ms, agent_metrics_tick(parts->figures));
     wait_ms = agent_turn_sooner(wait_ms, agent_history_tick(parts->history));

@@ -186,6 +186,8 @@ static const struct api_route routes[] = {
     {"POST", "disks/@/set", api_disk_set, .role = OPERATOR, .scope = API_SCOPE_DISK, .repeat = api_disk_answer,
      .audit = "disk.set"},
     {"POST", "disks/@/move", api_disk_move, .role = OPERATOR, .repeat = api_disk_answer, .audit = "disk.move"},
+    {"POST", "disks/@/move-pool", api_pool_move_disk, .role = OPERATOR, .repeat = api_task_begun, .audit = "disk.move"},
+    {"POST", "vms/@/move-pool", api_pool_move_vm, .role = OPERATOR, .repeat = api_task_begun, .audit = "vm.move-disks"},
     {"POST", "disks/@/copies", api_disk_copies, .role = OPERATOR, .repeat = api_disk_answer, .audit = "disk.replicas"},
     {"POST", "disks/@/use", api_disk_use, .role = ADMIN, .repeat = api_disk_answer, .audit = "disk.choose-replica"},
     {"POST", "disks/@/verify", api_disk_verify, .role = OPERATOR, .repeat = api_disk_answer, .audit = "disk.verify"},
@@ -348,7 +350,7 @@ static const struct api_route routes[] = {
     {"GET", "vms/@/screen", api_vm_screen, .role = OPERATOR, .scope = API_SCOPE_VM, .flags = API_ROUTE_LOCAL},
     {"GET", "tasks", api_task_list, .role = VIEWER, .scope = API_SCOPE_OWN,
      .query = "state=active|finished,kind=migration|drain|backup|restore|import|resync|update|move|shutdown|restart|"
-              "host_shutdown|cluster_shutdown|batch|recovery,vm,limit"},
+              "host_shutdown|cluster_shutdown|batch|recovery|disk_move,vm,limit"},
     {"POST", "tasks", api_task_batch, .role = OPERATOR, .scope = API_SCOPE_BODY, .repeat = api_task_begun,
      .audit = "task.batch"},
     {"GET", "tasks/@", api_task_show, .role = VIEWER, .scope = API_SCOPE_TASK},

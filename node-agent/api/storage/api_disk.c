@@ -185,8 +185,10 @@ static json_t *task_json(const struct api_call *call, const Drover__DiskRecord *
             ? core->backend->disk_observed(core->owner, disk->disk_id, task->host_id)
             : NULL;
     bool exports = task != NULL && task->kind == DROVER__DISK_TASK_KIND__DISK_TASK_KIND_EXPORT;
+    bool moves = disk->move_task_id != 0 || (task != NULL && task->kind == DROVER__DISK_TASK_KIND__DISK_TASK_KIND_MOVE);
     return json_pack("{s:s, s:s?, s:i, s:o}", "kind",
                      exports                ? "export"
+                     : moves                ? "move"
                      : disk->backup != NULL ? "restore"
                                             : "import",
                      "host", task != NULL ? json_host_name(api_state(call), task->host_id) : NULL, "permille",

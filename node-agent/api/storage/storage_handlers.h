@@ -24,6 +24,8 @@ void api_disk_deleted(struct api_call *call, uint64_t result_id);
 void api_disk_grow(struct api_call *call);
 void api_disk_set(struct api_call *call);
 void api_disk_move(struct api_call *call);
+void api_pool_move_disk(struct api_call *call);
+void api_pool_move_vm(struct api_call *call);
 void api_disk_copies(struct api_call *call);
 void api_disk_use(struct api_call *call);
 void api_disk_recover_blocks(struct api_call *call);

@@ -20,6 +20,8 @@ struct block_changes {
     char label[DISK_CHANGES_LABEL_SIZE];
     uint64_t size_bytes, written_bytes, marked_count;
     uint64_t hold_until_ns; /* 0: requests are not held */
+    uint64_t move_id;
+    bool sealed; /* requests are held without a limit */
     size_t group_count;
     size_t next_group; /* where the last search ended, so that a busy region starves no other */
     uint64_t *groups;  /* a bit for each word of `chunks` that is not zero */
@@ -32,9 +34,9 @@ struct reply {
     uint32_t chunks[DISK_CHANGES_TAKE_MAX];
 };
 
-void block_changes_mark(struct virtio_block *block, const struct block_request *request, int64_t result)
+static void mark(struct virtio_block *block, struct block_changes *changes, const struct block_request *request,
+                 int64_t result)
 {
-    struct block_changes *changes = block->changes;
     if (changes == NULL || request->kind == BLOCK_READ || request->kind == BLOCK_FLUSH) {
         return;
     }
@@ -51,9 +53,14 @@ void block_changes_mark(struct virtio_block *block, const struct block_request *
     }
 }
 
-bool block_changes_holds(struct virtio_block *block)
+void block_changes_mark(struct virtio_block *block, const struct block_request *request, int64_t result)
 {
-    struct block_changes *changes = block->changes;
+    mark(block, block->changes, request, result);
+    mark(block, block->move_changes, request, result);
+}
+
+static bool holds(struct virtio_block *block, struct block_changes *changes)
+{
     if (changes == NULL || changes->hold_until_ns == 0) {
         return false;
     }
@@ -64,8 +71,26 @@ bool block_changes_holds(struct virtio_block *block)
     return changes->hold_until_ns != 0;
 }
 
+bool block_changes_holds(struct virtio_block *block)
+{
+    return (block->move_changes != NULL && block->move_changes->sealed) || holds(block, block->changes) ||
+           holds(block, block->move_changes);
+}
+
+static bool is_busy(const struct virtio_block *block)
+{
+    return block->submitted_count > 0 || block_cache_is_dirty(block);
+}
+
+static void wake(struct virtio_block *block)
+{
+    if ((block->pending.first != NULL || block_cache_is_dirty(block)) && block->limit_timer != NULL) {
+        (void)event_loop_timer_set(block->limit_timer, 1); /* else they continue when the last hold expires */
+    }
+}
+
 /* The bitmap takes 2 MiB per TiB at most; its pages are allocated as they are marked. */
-static int restart(struct virtio_block *block, struct error *err)
+static int restart(struct virtio_block *block, struct block_changes **slot, struct error *err)
 {
     uint64_t size_bytes = block->disk.size_bytes;
     size_t group_count = (size_t)(size_bytes / DISK_CHANGES_CHUNK_BYTES / WORD_BITS / WORD_BITS) + 1;
@@ -76,8 +101,8 @@ static int restart(struct virtio_block *block, struct error *err)
     changes->size_bytes = size_bytes;
     changes->group_count = group_count;
     changes->groups = changes->chunks + group_count * WORD_BITS;
-    free(block->changes);
-    block->changes = changes;
+    free(*slot);
+    *slot = changes;
     return 0;
 }
 
@@ -103,11 +128,15 @@ static size_t take(struct block_changes *changes, size_t most, uint32_t *ret_chu
 static int execute(struct virtio_block *block, const Drover__ControlChanges *order, struct reply *reply,
                    struct error *err)
 {
-    if (block->vhost != NULL || block->disk.size_bytes / DISK_CHANGES_CHUNK_BYTES > UINT32_MAX) {
+    bool moves = order->move_id != 0;
+    if (moves && (order->restart || block->move_changes == NULL || block->move_changes->move_id != order->move_id)) {
+        return error_set(err, DROVER_ESTALEEPOCH, "this move of the disk has ended");
+    }
+    if ((block->vhost != NULL && !moves) || block->disk.size_bytes / DISK_CHANGES_CHUNK_BYTES > UINT32_MAX) {
         return error_set(err, DROVER_EBADINPUT, "only raw disks below 256 TiB can be tracked");
     }
-    int rv = order->restart ? restart(block, err) : 0;
-    struct block_changes *changes = block->changes;
+    int rv = order->restart ? restart(block, &block->changes, err) : 0;
+    struct block_changes *changes = moves ? block->move_changes : block->changes;
     if (rv != 0 || changes == NULL) {
         return rv;
     }
@@ -116,13 +145,11 @@ static int execute(struct virtio_block *block, const Drover__ControlChanges *ord
     }
     (void)snprintf(changes->label, sizeof(changes->label), "%s", order->label);
     changes->hold_until_ns = order->hold_ms != 0 ? clock_now_ns() + order->hold_ms * NS_PER_MS : 0;
-    if ((block->pending.first != NULL || block_cache_is_dirty(block)) && block->limit_timer != NULL) {
-        (void)event_loop_timer_set(block->limit_timer, 1); /* else they continue when the last hold expires */
-    }
+    wake(block);
     reply->message.n_chunks = take(changes, order->take, reply->chunks);
     reply->message.marked_count = changes->marked_count;
     reply->message.written_bytes = changes->written_bytes;
-    reply->message.busy = block->submitted_count > 0 || block_cache_is_dirty(block);
+    reply->message.busy = is_busy(block);
     return 0;
 }
 
@@ -156,4 +183,60 @@ int block_changes_order(struct vm *vm, const Drover__ControlChanges *order, Drov
     }
     *ret_reply = &reply->message;
     return 0;
+}
+
+/* ---- the marks of a move ---- */
+
+int block_changes_move_begin(struct vm *vm, const char *path, uint64_t move_id, struct error *err)
+{
+    struct virtio_block *block = NULL;
+    int rv = block_io_find(vm, path, &block, err);
+    if (rv != 0) {
+        return rv;
+    }
+    pthread_mutex_lock(&block->virtio.lock);
+    rv = restart(block, &block->move_changes, err);
+    if (rv == 0 && block->move_changes != NULL) {
+        block->move_changes->move_id = move_id;
+    }
+    pthread_mutex_unlock(&block->virtio.lock);
+    return rv;
+}
+
+struct virtio_block *block_changes_moving(struct vm *vm)
+{
+    struct virtio_block *block = NULL;
+    while ((block = virtio_block_next(vm_devices(vm), block)) != NULL && block->move_changes == NULL) {
+    }
+    return block;
+}
+
+int block_changes_move_seal(struct vm *vm, struct error *err)
+{
+    struct virtio_block *block = block_changes_moving(vm);
+    if (block == NULL) {
+        return error_set(err, DROVER_ENOTFOUND, "the disk was detached");
+    }
+    pthread_mutex_lock(&block->virtio.lock);
+    struct block_changes *changes = block->move_changes;
+    int rv = changes->size_bytes != block->disk.size_bytes
+                 ? error_set(err, DROVER_EWRONGSTATE, "the disk has grown meanwhile: move it again")
+             : changes->marked_count != 0 || is_busy(block) || block->keep != NULL
+                 ? error_set(err, DROVER_EINUSE, "the disk has changes that are not copied yet")
+                 : 0;
+    changes->sealed |= rv == 0;
+    pthread_mutex_unlock(&block->virtio.lock);
+    return rv;
+}
+
+void block_changes_move_end(struct vm *vm)
+{
+    struct virtio_block *block = block_changes_moving(vm);
+    if (block != NULL) {
+        pthread_mutex_lock(&block->virtio.lock);
+        free(block->move_changes);
+        block->move_changes = NULL;
+        wake(block);
+        pthread_mutex_unlock(&block->virtio.lock);
+    }
 }

@@ -445,7 +445,7 @@ int block_io_init(struct virtio_block *block, unsigned request_count, struct err
 {
     CHECK(request_count <= BLOCK_QUEUE_SIZE);
     /* So large that it is untouched memory: only what is in use at once is ever paid. */
-    block->requests = calloc(request_count + (block->disk.ruled ? BLOCK_WRITEBACKS : 0), sizeof(block->requests[0]));
+    block->requests = calloc(request_count + BLOCK_WRITEBACKS, sizeof(block->requests[0]));
     block->request_count = request_count;
     return block->requests == NULL
                ? error_set(err, -ENOMEM, "out of memory for disk %s", block->disk.path)
@@ -493,5 +493,6 @@ void block_io_done(struct virtio_block *block)
     block_cbw_done(block);
     block_cache_done(block);
     free(block->changes);
+    free(block->move_changes);
     free(block->requests);
 }

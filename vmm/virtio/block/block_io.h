@@ -226,6 +226,7 @@ struct virtio_block {
     struct rate_limit request_limit, byte_limit;
     struct block_keep *keep;   /* NULL: nobody reads it beside the guest */
     struct block_changes *changes; /* NULL: writes are not tracked */
+    struct block_changes *move_changes; /* the same for a move to other storage */
     struct event_source *limit_timer;
     struct event_source *room_timer;
     struct event_source *grown_timer; /* NULL: its size stays */
@@ -249,6 +250,8 @@ struct virtio_block {
 int block_uring_init(struct virtio_block *block, int lock_fd, struct error *err);
 /* Instead, inside the jail, where no ring can be made: threads. */
 int block_uring_init_threads(struct virtio_block *block, struct error *err);
+/* After `disk` was replaced, while no other thread uses the device. A storage daemon ends. May be repeated. */
+int block_uring_adopt(struct virtio_block *block, struct error *err);
 
 int block_io_init(struct virtio_block *block, unsigned request_count, struct error *err);
 void block_io_done(struct virtio_block *block);

@@ -252,7 +252,7 @@ static int bounces_init(struct virtio_block *block, struct error *err)
 {
     struct block_uring *uring = &block->uring;
 
-    if (!block->disk.direct) {
+    if (!block->disk.direct || uring->bounce_memory != NULL) {
         return 0;
     }
     /* Not touched before a guest needs them. */
@@ -276,7 +276,7 @@ int block_uring_init(struct virtio_block *block, int lock_fd, struct error *err)
     uring->done_fd = -1;
     block_threads_init(block);
     block->engine = &uring_engine;
-    ret = ring_open(&uring->ring, BLOCK_QUEUE_SIZE + (block->disk.ruled ? BLOCK_WRITEBACKS : 0));
+    ret = ring_open(&uring->ring, BLOCK_QUEUE_SIZE + BLOCK_WRITEBACKS); /* any disk may move into a pool */
     if (ret < 0) {
         return error_set(
             err, ret,
@@ -314,4 +314,21 @@ int block_uring_init_threads(struct virtio_block *block, struct error *err)
     ret = uring->done_fd < 0 ? -errno : block_threads_start(block, BLOCK_THREADS_MAX);
     return ret < 0 ? error_set(err, ret, "cannot start threads for disk %s: %s", block->disk.path, err_text(ret))
                    : bounces_init(block, err);
+}
+
+int block_uring_adopt(struct virtio_block *block, struct error *err)
+{
+    struct block_uring *uring = &block->uring;
+
+    if (!uring->ring_ready) {
+        block->engine->free(block);
+        memset(&block->threads, 0, sizeof(block->threads));
+        memset(uring, 0, sizeof(*uring));
+        int ret = block_uring_init_threads(block, err);
+
+        return ret < 0 || attach(block) == 0 ? ret : error_set(err, -ENOMEM, "out of memory for disk %s", block->path);
+    }
+    write_through_done(&block->threads.writer);
+    write_through_init_known(&block->threads.writer, block->disk.fd, block->disk.offset_align);
+    return bounces_init(block, err);
 }

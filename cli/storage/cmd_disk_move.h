@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `drover disk move --pool`. */
+#ifndef DROVER_CLI_STORAGE_CMD_DISK_MOVE_H
+#define DROVER_CLI_STORAGE_CMD_DISK_MOVE_H
+
+#include <jansson.h>
+
+struct cli;
+
+/* Takes `options`: the request's fields, and "all" and "no_wait". `name` is a disk's or a VM's. */
+int cli_disk_move_to_pool(struct cli *cli, const char *name, json_t *options);
+
+#endif
