@@ -94,6 +94,9 @@ check_PROGRAMS += tests/fuzz/fuzz_kernel_load
 tests_fuzz_fuzz_kernel_load_SOURCES = tests/fuzz/fuzz_kernel_load.c
 tests_fuzz_fuzz_kernel_load_LDADD = node-agent/libagent.a proto/libproto.a base/libbase.a $(PROTOBUF_C_LIBS)
 
+check_PROGRAMS += tests/fuzz/fuzz_ceph_answer
+tests_fuzz_fuzz_ceph_answer_SOURCES = tests/fuzz/fuzz_ceph_answer.c
+tests_fuzz_fuzz_ceph_answer_LDADD = storage/libstorage.a base/libbase.a $(JANSSON_LIBS)
 check_PROGRAMS += tests/fuzz/fuzz_health
 tests_fuzz_fuzz_health_SOURCES = tests/fuzz/fuzz_health.c
 tests_fuzz_fuzz_health_CPPFLAGS = $(AM_CPPFLAGS) $(JANSSON_CFLAGS)

@@ -46,3 +46,9 @@ tests_unit_storage_test_thin_map_SOURCES = tests/unit/storage/test_thin_map.c $(
 	tests/unit/support/unit.h
 tests_unit_storage_test_thin_map_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=read_ahead_fill
 tests_unit_storage_test_thin_map_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)
+
+check_PROGRAMS += tests/unit/storage/test_ceph_store
+tests_unit_storage_test_ceph_store_SOURCES = tests/unit/storage/test_ceph_store.c tests/unit/support/unit.h
+tests_unit_storage_test_ceph_store_LDADD = storage/libstorage.a proto/libproto.a base/libbase.a \
+	$(JANSSON_LIBS) $(PROTOBUF_C_LIBS) $(ZLIB_LIBS) $(UNIT_LIBS)
+EXTRA_DIST += tests/unit/storage/with-ceph

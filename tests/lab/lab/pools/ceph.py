@@ -14,6 +14,7 @@ import uuid
 from typing import TYPE_CHECKING, Any
 
 from lab import extra_packages, image, net, qemu
+from lab.paths import LabError
 from lab.scenario import Skipped
 
 if TYPE_CHECKING:
@@ -42,6 +43,8 @@ osd crush chooseleaf type = 0
 osd mclock skip benchmark = true
 bluestore block size = {size}
 paxos propose interval = 0.1
+mon tick interval = 1
+mgr stats period = 1
 [osd]
 public addr = {address}
 cluster addr = {address}
@@ -107,8 +110,11 @@ class Server:
                                               stderr=subprocess.DEVNULL))
 
     def run(self, program: str, *words: str) -> str:
-        return subprocess.run([program, "-c", self._config, *words], cwd=self.directory, stdout=subprocess.PIPE, text=True,
-                              check=True, timeout=180).stdout
+        done = subprocess.run([program, "-c", self._config, *words], cwd=self.directory, capture_output=True, text=True,
+                              check=False, timeout=180)
+        if done.returncode != 0:
+            raise LabError(f"{program} {' '.join(words)}: {done.stderr.strip()[-600:]}")
+        return done.stdout
 
     def ask(self, *words: str) -> Any:
         """`ceph WORDS`, as the administrator."""

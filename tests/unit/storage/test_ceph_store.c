@@ -1,0 +1,271 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* storage/ceph against a real Ceph cluster. The scenario pool-ceph covers the kernel client. */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "base/process_tool.h"
+#include "storage/ceph/ceph_fence.h"
+#include "storage/ceph/ceph_image.h"
+#include "storage/ceph/ceph_ranges.h"
+#include "storage/ceph/ceph_snapshot.h"
+#include "storage/ceph/ceph_store.h"
+#include "storage/shared/shared_snapshot.h"
+#include "tests/unit/support/unit.h"
+
+#define MIB        (UINT64_C(1) << 20)
+#define POOL_UID   "0123456789abcdef"
+#define WORD       "ceph-" POOL_UID
+#define UID_A      "000000000000000a"
+#define UID_B      "000000000000000b"
+#define IMAGE_A    "drover-" UID_A
+#define IMAGE_B    "drover-" UID_B
+#define TEXT(text) ((char *)(uintptr_t)(text))
+
+struct fixture {
+    char *monitor;
+    Drover__CephPool ceph;
+    Drover__PoolRecord pool;
+    Drover__ClusterState record;
+    struct store store;
+    struct store_space space;
+    struct ceph_client client;
+    struct error err;
+};
+
+/* With the administrator's key. */
+static void assert_prints(const char *command, const char *expected)
+{
+    const struct process_tool tool = {.arguments = (const char *const[]){"sh", "-ec", command, NULL},
+                                      .limit_ms = 4 * UNIT_WAIT_MS,
+                                      .variables = {"CEPH_CONF=/run/ceph.conf"}};
+    char text[1024];
+    struct error err = {0};
+    (void)process_tool_run(&tool, text, sizeof(text), &err);
+    assert_string_equal(err.text, "");
+    assert_string_equal(text, expected);
+}
+
+static void change(const char *image, const char *calls)
+{
+    char command[512];
+    (void)snprintf(command, sizeof(command),
+                   "/usr/bin/python3 -c 'import rados, rbd\nwith rados.Rados(conffile=\"\") as c, "
+                   "c.open_ioctx(\"vms\") as p, rbd.Image(p, \"%s\") as i: %s'",
+                   image, calls);
+    assert_prints(command, "");
+}
+
+/* `expected` is in KiB. */
+static void assert_ranges(const struct fixture *f, const char *name, const char *base, const char *expected)
+{
+    CLEANUP(byte_ranges_done) struct byte_ranges ranges = {0};
+    struct storage_name text = {0};
+    assert_int_equal(ceph_ranges_list(&f->client, name, base, &ranges), 0);
+    for (size_t i = 0; i < ranges.count; i++) {
+        text = name_format("%s%u+%u ", text.text, (unsigned)(ranges.at[i].begin >> 10),
+                           (unsigned)((ranges.at[i].end - ranges.at[i].begin) >> 10));
+    }
+    assert_string_equal(text.text, expected);
+}
+
+static void assert_empty(void)
+{
+    assert_prints("rados -p vms ls | grep '[.]' || true", "");
+}
+
+static int probe(struct fixture *f)
+{
+    return f->store.ops->probe(&f->store, &f->space, &f->err);
+}
+
+static void assert_probe_fails(struct fixture *f, const char *beginning)
+{
+    assert_int_not_equal(probe(f), 0);
+    f->err.text[strlen(beginning)] = '\0';
+    assert_string_equal(f->err.text, beginning);
+}
+
+static int set_up(void **state)
+{
+    struct fixture *f = *state = malloc(sizeof(*f));
+    struct ceph_access access;
+    *f = (struct fixture){.monitor = TEXT("127.0.0.1"),
+                          .ceph = DROVER__CEPH_POOL__INIT,
+                          .pool = DROVER__POOL_RECORD__INIT,
+                          .record = DROVER__CLUSTER_STATE__INIT,
+                          .store = {.ops = ceph_store_ops(), .record = &f->record, .pool = &f->pool}};
+    f->ceph.monitors = &f->monitor;
+    f->ceph.n_monitors = 1;
+    f->ceph.pool = TEXT("vms");
+    f->ceph.user = TEXT("drover");
+    f->ceph.key = getenv("TEST_CEPH_KEY");
+    f->pool.ceph = &f->ceph;
+    f->pool.uid = TEXT(POOL_UID);
+    (void)probe(f);
+    assert_string_equal(f->err.text, "");
+    assert_int_equal(ceph_access_load(WORD, &access, NULL), 0);
+    assert_string_equal(access.addresses, "127.0.0.1:3300");
+    return ceph_client_open(&f->client, &access, CEPH_SCOPE_IMAGES, NULL);
+}
+
+static int tear_down(void **state)
+{
+    struct fixture *f = *state;
+    ceph_client_close(&f->client);
+    free(f);
+    return 0;
+}
+
+static void test_each_wrong_setting_is_named(void **state)
+{
+    struct fixture *f = *state;
+    f->monitor = TEXT("127.0.0.1:6789");
+    f->ceph.pool = TEXT("other");
+    assert_probe_fails(f, "Ceph has no pool 'other'");
+    assert_prints("ceph osd pool create other 1", "");
+    assert_probe_fails(f, "cannot write to pool other in Ceph: its user needs the capabilities");
+    f->ceph.key = TEXT("AQAAAAAAAAAAABAAAAAAAAAAAAAAAAAAAAAAAA==");
+    assert_probe_fails(f, "Ceph rejects the key of user 'drover'");
+    f->monitor = TEXT("127.0.0.1");
+    assert_probe_fails(f, "Ceph rejects the key of user 'drover'");
+    f->monitor = TEXT("127.0.0.1:1");
+    assert_probe_fails(f, "no Ceph monitor answers at 127.0.0.1:1");
+    f->ceph.key = TEXT("abcd");
+    assert_probe_fails(f, "Ceph rejects the key of user 'drover'");
+}
+
+static void test_a_fence_lasts_and_blocks_only_one_client(void **state)
+{
+    struct fixture *f = *state;
+    assert_int_equal(ceph_fence_client(&f->client, "127.0.0.1:0/0", NULL), DROVER_EMALFORMED);
+    assert_int_equal(ceph_fence_client(&f->client, "127.0.0.1:0/1\"", NULL), DROVER_EMALFORMED);
+    assert_int_equal(ceph_fence_client(&f->client, "127.0.0.1:0/7", NULL), 0);
+    assert_int_equal(ceph_fence_client(&f->client, "127.0.0.1:0/7", NULL), 0);
+    assert_int_equal(ceph_fence_client(&f->client, "[::1]:0/4294967294", NULL), 0);
+    assert_prints("ceph osd blocklist add 127.0.0.1:0/8", "");
+    bool extends = ceph_fence_client(&f->client, "127.0.0.1:0/8", NULL) == 0; /* depends on Ceph's release */
+    assert_prints("ceph osd blocklist ls | awk -v year=$(date +%Y) '$2 + 0 > year + 5' | wc -l",
+                  extends ? "3\n" : "2\n");
+}
+
+static void test_ranges_include_discards_growth_and_ancestors(void **state)
+{
+    struct fixture *f = *state;
+    assert_int_equal(ceph_image_create(&f->client, IMAGE_A, 16 * MIB, NULL), 0);
+    change(IMAGE_A, "i.write(b\"a\", 0); i.write(b\"a\", 8 << 20)");
+    assert_int_equal(ceph_image_create(&f->client, IMAGE_A, MIB, NULL), 0);
+    assert_int_equal(ceph_snapshot_take(&f->client, IMAGE_A, "snap-1"), 0);
+    assert_int_equal(ceph_image_grow(&f->client, IMAGE_A, 4104 * MIB), 0);
+    change(IMAGE_A, "i.discard(8 << 20, 4 << 20); i.write(b\"b\", 4100 << 20)");
+    assert_int_equal(ceph_snapshot_take(&f->client, IMAGE_A, "snap-2"), 0);
+    change(IMAGE_A, "i.write(b\"c\", 0)");
+    assert_int_equal(ceph_snapshot_take(&f->client, IMAGE_A, "snap-3"), 0);
+    assert_ranges(f, "snap-1", NULL, "0+64 8192+64 ");
+    assert_ranges(f, "snap-2", "snap-1", "8192+64 4198400+64 ");
+    assert_ranges(f, "snap-1", "snap-2", "8192+64 4198400+64 ");
+    assert_ranges(f, "snap-2", "snap-3", "0+64 ");
+    assert_int_equal(ceph_image_create(&f->client, IMAGE_B, 16 * MIB, "snap-1"), 0);
+    assert_ranges(f, IMAGE_B, "snap-2", "0+64 8192+64 4198400+64 ");
+    assert_int_equal(ceph_image_remove(&f->client, IMAGE_A), 0);
+    assert_int_equal(ceph_snapshot_take(&f->client, IMAGE_B, "snap-4"), 0);
+    change(IMAGE_B, "i.write(b\"d\", 0)");
+    assert_ranges(f, "snap-4", NULL, "0+64 8192+64 ");
+    assert_ranges(f, IMAGE_B, "snap-4", "0+64 ");
+    assert_int_equal(ceph_image_remove(&f->client, IMAGE_B), 0);
+    assert_empty();
+}
+
+static void test_chains_of_clones_stay_short(void **state)
+{
+    struct fixture *f = *state;
+    struct storage_name image = {IMAGE_A};
+    assert_int_equal(ceph_image_create(&f->client, IMAGE_A, MIB, NULL), 0);
+    change(IMAGE_A, "i.write(b\"kept\", 0)");
+    assert_prints("rbd create --size 1 vms/" IMAGE_A ".new-interrupted", "");
+    for (unsigned i = 0; i <= CEPH_IMAGE_ANCESTORS_MAX; i++) {
+        const struct storage_name clone = name_format("drover-%016x", i);
+        assert_int_equal(ceph_snapshot_take(&f->client, image.text, "snap-1"), 0);
+        assert_int_equal(ceph_image_create(&f->client, clone.text, MIB, "snap-1"), 0);
+        assert_int_equal(ceph_image_remove(&f->client, image.text), 0);
+        image = clone;
+    }
+    assert_prints("rbd trash ls --all vms", "");
+    change(image.text, "assert i.read(0, 4) == b\"kept\"");
+    assert_int_equal(ceph_image_remove(&f->client, image.text), 0);
+    assert_int_equal(ceph_image_remove(&f->client, image.text), 0);
+    assert_empty();
+}
+
+static void test_a_rolled_back_image_goes_with_its_last_snapshot(void **state)
+{
+    static struct shared_snapshot taking;
+    static struct disk_snapshot_order order = {
+        .uid = POOL_UID, .count = 1, .volumes = {{.disk_uid = UID_A, .pool = {WORD}, .place = 1, .shared = true}}};
+    struct fixture *f = *state;
+    Drover__DiskRecord old = DROVER__DISK_RECORD__INIT, disk = old;
+    Drover__DiskSnapshot snapshot = DROVER__DISK_SNAPSHOT__INIT;
+    old.uid = snapshot.disk_uid = TEXT(UID_A);
+    snapshot.uid = order.uid;
+    snapshot.place = 1;
+    disk.uid = TEXT(UID_B);
+    disk.made_from = TEXT(POOL_UID "-1");
+    disk.snapshots = &(Drover__DiskSnapshot *){&snapshot};
+    f->record.disks = &(Drover__DiskRecord *){&disk};
+    f->record.n_disks = disk.n_snapshots = 1;
+    assert_int_equal(f->store.ops->create(&f->store, &old, NULL), 0);
+    assert_int_equal(shared_snapshot_prepare(&taking, &order, NULL), 0);
+    assert_int_equal(shared_snapshot_take(&taking, NULL), 0);
+    assert_int_equal(f->store.ops->remove(&f->store, &old, NULL), 0);
+    assert_int_equal(f->store.ops->create(&f->store, &disk, NULL), 0);
+    assert_prints("rbd ls vms", IMAGE_A "\n" IMAGE_B "\n");
+    assert_int_equal(ceph_store_remove_snapshot(&f->store, &snapshot, NULL), 0);
+    assert_int_equal(ceph_store_remove_snapshot(&f->store, &snapshot, NULL), 0);
+    assert_prints("rbd ls vms", IMAGE_B "\n");
+    f->record.n_disks = 0;
+    assert_int_equal(f->store.ops->remove(&f->store, &disk, NULL), 0);
+    assert_empty();
+}
+
+static void test_a_full_pool_is_reported_and_can_be_emptied(void **state)
+{
+    struct fixture *f = *state;
+    assert_int_equal(ceph_image_create(&f->client, IMAGE_A, 4 * MIB, NULL), 0);
+    change(IMAGE_A, "i.write(b\"a\" * (4 << 20), 0)");
+    assert_int_equal(ceph_snapshot_take(&f->client, IMAGE_A, "snap-1"), 0);
+    assert_prints("ceph osd pool set-quota vms max_bytes 1M", "");
+    assert_soon(probe(f) == 0 && f->space.full, (void)sleep(1));
+    assert_int_equal(f->space.size_bytes, MIB);
+    assert_int_equal(ceph_image_remove(&f->client, IMAGE_A), 0);
+    assert_soon(probe(f) == 0 && !f->space.full, (void)sleep(1));
+    assert_empty();
+}
+
+static void test_a_snapshot_that_is_being_read_stays(void **state)
+{
+    struct fixture *f = *state;
+    assert_int_equal(ceph_image_create(&f->client, IMAGE_A, MIB, NULL), 0);
+    assert_int_equal(ceph_snapshot_take(&f->client, IMAGE_A, "snap-1"), 0);
+    assert_int_equal(ceph_snapshot_pin(&f->client, "snap-1"), 0);
+    assert_int_equal(ceph_snapshot_pin(&f->client, "snap-1"), 0);
+    assert_int_equal(ceph_snapshot_remove(&f->client, IMAGE_A, "snap-1"), -EBUSY);
+}
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_each_wrong_setting_is_named, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_fence_lasts_and_blocks_only_one_client, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_ranges_include_discards_growth_and_ancestors, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_chains_of_clones_stay_short, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_rolled_back_image_goes_with_its_last_snapshot, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_full_pool_is_reported_and_can_be_emptied, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_snapshot_that_is_being_read_stays, set_up, tear_down),
+    };
+    if (getenv("TEST_CEPH_KEY") == NULL) {
+        (void)execl("/bin/sh", "sh", "-c", "exec \"${srcdir:-.}/tests/unit/storage/with-ceph\" \"$0\"", argv[0], NULL);
+        return 1;
+    }
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
