@@ -54,7 +54,7 @@ def migrate(s: Scenario, server: ceph.Server, guest: Guest) -> None:
     for target in (first, last) if guest.host is last else (last,):
         source = guest.host
         s.say(f"drover vm migrate {guest.name} --to {target.name}")
-        s.cluster.ask("vm", "migrate", guest.name, "--to", target.name)
+        s.cluster.ask("vm", "migrate", guest.name, "--to", target.name, *settings.pause(), timeout=300)
         s.check(guest.writer.wait_count(10, 60), "the migrated VM takes no records")
     until(s, "the source unmaps the disk", lambda: not source.run("ls /sys/bus/rbd/devices").out)
     s.check(server.run("ceph", "osd", "blocklist", "ls") == entries, "a migration has left a blocklist entry")

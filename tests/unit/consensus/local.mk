@@ -179,6 +179,7 @@ tests_unit_consensus_commands_test_disk_copies_LDADD = $(STATE_TEST_LIBS)
 
 check_PROGRAMS += tests/unit/consensus/commands/test_disk_snapshots
 tests_unit_consensus_commands_test_disk_snapshots_SOURCES = tests/unit/consensus/commands/test_disk_snapshots.c \
+	tests/unit/support/shared_world.c \
 	tests/unit/support/disk_world.c tests/unit/support/disk_world.h tests/unit/support/cluster_world.c \
 	tests/unit/support/cluster_world.h
 tests_unit_consensus_commands_test_disk_snapshots_LDADD = $(DECIDE_LIBS)

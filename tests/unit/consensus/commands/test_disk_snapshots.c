@@ -11,6 +11,7 @@
 #include "base/id.h"
 #include "node-agent/decide/storage/snapshot_plan.h"
 #include "tests/unit/support/disk_world.h"
+#include "tests/unit/support/shared_world.h"
 
 #define WEB 1u
 #define UID "00000000000000ab"
@@ -637,6 +638,114 @@ static void test_a_deleted_disk_takes_its_snapshots_along(void **state)
 
 #define STATE_TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
 
+/* ---- in a shared pool -------------------------------------------------------------- */
+
+static void report_grant(struct world *world, uint64_t disk_id, Drover__GrantStep step)
+{
+    const Drover__DiskRecord *disk = disk_world_disk(world, disk_id);
+    Drover__GrantReport order = DROVER__GRANT_REPORT__INIT;
+    order.disk_id = disk_id;
+    order.host_id = disk->shared->holder->host_id;
+    order.incarnation = text_of(run_of(world, order.host_id));
+    order.index = disk->shared->holder->index;
+    order.step = step;
+    order.generation = disk->shared->generation;
+    order.size_bytes = disk->size_bytes;
+    order.token = text_of("token");
+    assert_done(shared_world_grant_report(world, &order));
+}
+
+static void gone_from_pool(struct world *world, uint64_t snapshot_id, uint64_t disk_id)
+{
+    Drover__Command command = DROVER__COMMAND__INIT;
+    Drover__SnapshotGone order = DROVER__SNAPSHOT_GONE__INIT;
+    order.snapshot_id = snapshot_id;
+    order.disk_id = disk_id;
+    order.host_id = shared_disk_holder(disk_world_disk(world, disk_id));
+    order.incarnation = text_of(run_of(world, order.host_id));
+    command.what_case = DROVER__COMMAND__WHAT_SNAPSHOT_GONE;
+    command.snapshot_gone = &order;
+    assert_done(world_apply(world, &command));
+}
+
+/* VM 1 is stopped, and its disk is in Ceph. No host has storage. */
+static void shared_web(struct world *world)
+{
+    world_hosts(world, 3);
+    (void)shared_world_pool(world, POOL_KIND(CEPH), POOL_FENCING(WORKS));
+    assert_done(disk_world_vm(world, "web", (const char *[]){"web"}, (uint64_t[]){40 * GIB}, 1));
+    assert_refused(take(world, 1, 0, "early"), DROVER_EWRONGSTATE);
+    report_grant(world, WEB, GRANT_STEP(STORED));
+}
+
+static void test_a_shared_snapshot_waits_for_the_fence(void **state)
+{
+    struct world *world = *state;
+    shared_web(world);
+    assert_done(world_assign(world, 1, 2));
+    report_grant(world, WEB, GRANT_STEP(ATTACHED));
+    assert_done(world_stopped(world, 1, 1, 2, true));
+
+    assert_done(take(world, 1, 0, "monday"));
+    assert_int_equal(next_of(world, 1).kind, SNAPSHOT_TASK_NONE);
+    report_grant(world, WEB, GRANT_STEP(FENCED));
+    assert_int_equal(next_of(world, 1).kind, SNAPSHOT_TASK_TAKE);
+    assert_int_equal(next_of(world, 2).kind, SNAPSHOT_TASK_NONE);
+
+    Drover__PoolReport report = DROVER__POOL_REPORT__INIT;
+    report.pool_id = disk_world_disk(world, WEB)->pool_id;
+    report.host_id = 1;
+    report.incarnation = text_of(run_of(world, 1));
+    report.problem = text_of("no answer");
+    assert_done(shared_world_pool_report(world, &report));
+    assert_int_equal(next_of(world, 1).kind, SNAPSHOT_TASK_GIVE_UP);
+}
+
+static void test_a_shared_snapshot_outlives_its_host_and_awaits_its_clones(void **state)
+{
+    struct world *world = *state;
+    shared_web(world);
+    uint64_t snapshot_id = taken_web(world, 1, "monday");
+    assert_string_equal(world_event_text(world, "snapshot.taken"),
+                        "snapshot 'monday' of VM 'web' was created in pool 'shared'");
+    assert_done(world_host_dead(world, 1, DROVER__PROOF_KIND__PROOF_KIND_OPERATOR));
+    assert_true(snapshot_is_on(snapshot_of(world, WEB, snapshot_id), 3));
+
+    assert_done(clone(world, snapshot_id, "copy", "00000000000000c1"));
+    assert_done(back(world, 1, snapshot_id, "00000000000000c2"));
+    assert_string_equal(snapshot_of(world, WEB, snapshot_id)->disk_uid, disk_world_disk(world, 3)->uid);
+    report_grant(world, 3, GRANT_STEP(REMOVED));
+    assert_done(delete (world, snapshot_id));
+    for (uint64_t disk_id = 1; disk_id <= 2; disk_id++) {
+        assert_null(snapshot_next_removal(cluster_state_view(world->state), disk_world_disk(world, WEB)));
+        report_grant(world, disk_id, GRANT_STEP(STORED));
+    }
+    assert_non_null(snapshot_next_removal(cluster_state_view(world->state), disk_world_disk(world, WEB)));
+    gone_from_pool(world, snapshot_id, WEB);
+    assert_null(disk_world_disk(world, WEB)->shared->holder);
+}
+
+static void test_a_snapshot_across_pools_fails_whole_with_its_host(void **state)
+{
+    struct world *world = *state;
+    disk_world_hosts(world, 3);
+    assert_int_equal(disk_world_whole(world, "web"), WEB);
+    (void)shared_world_pool(world, POOL_KIND(CEPH), POOL_FENCING(WORKS));
+    assert_done(disk_world_vm(world, "web", (const char *[]){"web", "data"}, (uint64_t[]){0, GIB}, 2));
+    report_grant(world, 2, GRANT_STEP(STORED));
+    assert_done(take(world, 1, 0, "monday"));
+    const struct snapshot_task task = next_of(world, 1);
+    assert_true(task.host_count == 1 && !task.order.volumes[0].shared && task.order.volumes[1].shared);
+
+    assert_done(world_host_dead(world, 1, DROVER__PROOF_KIND__PROOF_KIND_OPERATOR));
+    assert_true(snapshot_is_removed(snapshot_of(world, WEB, task.snapshot_id)));
+    assert_int_equal(world_event_count(world, "snapshot.failed"), 1);
+    assert_done(gone(world, task.snapshot_id, 2));
+    assert_non_null(snapshot_of(world, 2, task.snapshot_id));
+    gone_from_pool(world, task.snapshot_id, 2);
+    assert_null(snapshot_of(world, 2, task.snapshot_id));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -662,6 +771,9 @@ int main(void)
         STATE_TEST(test_a_vm_whose_snapshot_is_deleted_meanwhile_runs_again),
         STATE_TEST(test_a_snapshot_stays_until_clones_are_made_of_it),
         STATE_TEST(test_a_deleted_disk_takes_its_snapshots_along),
+        STATE_TEST(test_a_shared_snapshot_waits_for_the_fence),
+        STATE_TEST(test_a_shared_snapshot_outlives_its_host_and_awaits_its_clones),
+        STATE_TEST(test_a_snapshot_across_pools_fails_whole_with_its_host),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
