@@ -708,7 +708,7 @@ static void test_a_shared_snapshot_outlives_its_host_and_awaits_its_clones(void 
     uint64_t snapshot_id = taken_web(world, 1, "monday");
     assert_string_equal(world_event_text(world, "snapshot.taken"),
                         "snapshot 'monday' of VM 'web' was created in pool 'shared'");
-    assert_done(world_host_dead(world, 1, DROVER__PROOF_KIND__PROOF_KIND_OPERATOR));
+    assert_done(world_host_dead(world, 1, DROVER__PROOF_KIND__PROOF_OPERATOR));
     assert_true(snapshot_is_on(snapshot_of(world, WEB, snapshot_id), 3));
 
     assert_done(clone(world, snapshot_id, "copy", "00000000000000c1"));
@@ -737,7 +737,7 @@ static void test_a_snapshot_across_pools_fails_whole_with_its_host(void **state)
     const struct snapshot_task task = next_of(world, 1);
     assert_true(task.host_count == 1 && !task.order.volumes[0].shared && task.order.volumes[1].shared);
 
-    assert_done(world_host_dead(world, 1, DROVER__PROOF_KIND__PROOF_KIND_OPERATOR));
+    assert_done(world_host_dead(world, 1, DROVER__PROOF_KIND__PROOF_OPERATOR));
     assert_true(snapshot_is_removed(snapshot_of(world, WEB, task.snapshot_id)));
     assert_int_equal(world_event_count(world, "snapshot.failed"), 1);
     assert_done(gone(world, task.snapshot_id, 2));
