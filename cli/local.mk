@@ -115,6 +115,7 @@ cli_libcli_a_SOURCES = \
 	cli/storage/move_text.c cli/storage/move_text.h \
 	cli/storage/snapshots.h \
 	cli/storage/storage_key.c cli/storage/storage_key.h \
+	cli/storage/storage_parts.c cli/storage/storage_parts.h \
 	cli/update/cmd_update.c \
 	cli/update/pending_updates.c cli/update/pending_updates.h \
 	cli/vm/boot_change.c cli/vm/boot_change.h \

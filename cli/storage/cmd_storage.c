@@ -8,8 +8,10 @@
 #include "base/clock.h"
 #include "base/id.h"
 #include "cli/core/cli.h"
+#include "cli/core/options.h"
 #include "cli/storage/storage_key.h"
 #include "cli/core/table.h"
+#include "cli/storage/storage_parts.h"
 #include "proto/disk/disk_cache.h"
 
 #define DEVICES_SIZE 2048
@@ -54,17 +56,19 @@ static const char *write_time_text(const json_t *storage, char ret_text[DEVICES_
 
 static int print_storage(const json_t *answer)
 {
-    static const char *const titles[] = {"HOST",    "SIZE",    "PROVISIONED", "USED",
-                                         "DEVICES", "LATENCY", "PROBLEM", NULL};
+    json_auto_t *parts = storage_parts_list(answer);
+    bool named = json_array_size(parts) > json_array_size(json_object_get(answer, "storage"));
+    const char *const titles[] = {"HOST", named ? "POOL" : "HOST", "SIZE", "PROVISIONED", "USED", "DEVICES", "LATENCY", "PROBLEM", NULL};
     size_t index;
     json_t *host;
-    struct table *table = table_create(titles);
+    struct table *table = table_create(named ? titles : titles + 1);
     int rv = table == NULL ? -1 : 0;
-    json_array_foreach(json_object_get(answer, "storage"), index, host)
+    json_array_foreach(parts, index, host)
     {
         static const char *const sizes[] = {"size_bytes", "given_bytes", "used_bytes"};
         char devices[DEVICES_SIZE], size[CLI_SIZE_SIZE];
         rv = rv != 0 ? rv : table_cell(table, "%s", cli_text(host, "node"));
+        rv = rv != 0 || !named ? rv : table_cell(table, "%s", cli_text(host, "pool"));
         for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
             uint64_t bytes = cli_number(host, sizes[i]);
             rv = rv != 0
@@ -78,12 +82,12 @@ static int print_storage(const json_t *answer)
     if (rv == 0) {
         table_print(table, stdout);
     }
-    json_array_foreach(json_object_get(answer, "storage"), index, host)
+    json_array_foreach(parts, index, host)
     {
         char day[DAY_SIZE];
         const char *full = rv == 0 ? full_text(host, day) : NULL;
         if (full != NULL) {
-            (void)printf("at last week's growth rate, the storage of %s will be full around %s\n", cli_text(host, "node"), full);
+            (void)printf("at last week's growth rate, the storage of %s will be full around %s\n", storage_parts_label(host).text, full);
         }
     }
     table_free(table);
@@ -96,17 +100,12 @@ static int run_list(struct cli *cli, int argc, char **argv)
     return cli_show(cli, &show, argc, argv);
 }
 
-/* Steals `storage`. */
-static int show(struct cli *cli, json_t *storage)
+static void print_part(const json_t *storage)
 {
     char text[DEVICES_SIZE], size[CLI_SIZE_SIZE];
-    if (cli->json) {
-        cli_print_json(storage);
-        json_decref(storage);
-        return CLI_OK;
+    if (storage_parts_pool(storage) != NULL) {
+        (void)printf("pool      %s\n", storage_parts_pool(storage));
     }
-    (void)printf("host      %s, replication address %s\n", cli_text(storage, "node"),
-                 cli_text(storage, "address"));
     (void)printf("devices   %s%s\n", devices_text(storage, text), encrypted_text(storage));
     (void)printf("size      %s", cli_size(cli_number(storage, "size_bytes"), size));
     (void)printf(", %s", cli_size(cli_number(storage, "given_bytes"), size));
@@ -139,6 +138,22 @@ static int show(struct cli *cli, json_t *storage)
     if (strcmp(cli_text(storage, "problem"), "-") != 0) {
         (void)printf("problem   %s\n", cli_text(storage, "problem"));
     }
+}
+
+/* Steals `storage`. */
+static int show(struct cli *cli, json_t *storage)
+{
+    const json_t *pools = storage_parts_pool(storage) == NULL ? json_object_get(storage, "pools") : NULL;
+    if (cli->json) {
+        cli_print_json(storage);
+    } else {
+        (void)printf("host      %s, replication address %s\n", cli_text(storage, "node"), cli_text(storage, "address"));
+        print_part(storage);
+    }
+    for (size_t i = 0; !cli->json && i < json_array_size(pools); i++) {
+        (void)putchar('\n');
+        print_part(json_array_get(pools, i));
+    }
     json_decref(storage);
     return CLI_OK;
 }
@@ -154,7 +169,26 @@ static int run_show(struct cli *cli, int argc, char **argv)
     return status != CLI_OK ? status : show(cli, storage);
 }
 
-static int change(struct cli *cli, int argc, char **argv, const char *action)
+/* Takes --pool out of the arguments. */
+static int take_pool(const char *verb, int *argc, char ***argv, const char **ret_pool)
+{
+    static const struct option known[] = {{"pool", required_argument, NULL, 'p'}, {NULL, 0, NULL, 0}};
+    optind = 0;
+    for (int option; (option = options_next(*argc, *argv, ":", known, NULL)) != -1;) {
+        if (option != 'p') {
+            return cli_bad_option(verb, *argv, option);
+        }
+        if (!id_name_typed(optarg)) {
+            return cli_usage(verb, "--pool takes the name of a pool (see `drover pool list`)");
+        }
+        *ret_pool = optarg;
+    }
+    *argc -= optind - 1;
+    *argv += optind - 1;
+    return CLI_OK;
+}
+
+static int change(struct cli *cli, int argc, char **argv, const char *pool, const char *action)
 {
     char devices[DEVICES_SIZE] = "";
     json_t *storage = NULL;
@@ -169,7 +203,7 @@ static int change(struct cli *cli, int argc, char **argv, const char *action)
                              "%s: specify the path of a device, such as /dev/sdb", argv[i]);
         }
     }
-    json_t *body = json_pack("{s:s}", "devices", devices);
+    json_t *body = json_pack("{s:s, s:s*}", "devices", devices, "pool", pool);
     int status =
         cli_call(cli, "POST", body, &storage, "/nodes/%s/storage%s", argv[1], action);
     return status != CLI_OK ? status : show(cli, storage);
@@ -177,26 +211,38 @@ static int change(struct cli *cli, int argc, char **argv, const char *action)
 
 static int run_add(struct cli *cli, int argc, char **argv)
 {
+    const char *pool = NULL;
+    if (take_pool("storage add", &argc, &argv, &pool) != CLI_OK) {
+        return CLI_USAGE;
+    }
     return argc >= 3 && id_name_typed(argv[1])
-               ? change(cli, argc, argv, "")
+               ? change(cli, argc, argv, pool, "")
                : cli_usage("storage add",
                            "specify a host and its devices, such as n1 /dev/sdb");
 }
 
 static int run_remove(struct cli *cli, int argc, char **argv)
 {
+    const char *pool = NULL;
+    if (take_pool("storage remove", &argc, &argv, &pool) != CLI_OK) {
+        return CLI_USAGE;
+    }
     return argc == 3 && id_name_typed(argv[1])
-               ? change(cli, argc, argv, "/remove")
+               ? change(cli, argc, argv, pool, "/remove")
                : cli_usage("storage remove", "specify a host and one of its devices");
 }
 
 static int run_recreate(struct cli *cli, int argc, char **argv)
 {
+    const char *pool = NULL;
+    if (take_pool("storage recreate", &argc, &argv, &pool) != CLI_OK) {
+        return CLI_USAGE;
+    }
     if (argc != 2 || !id_name_typed(argv[1])) {
         return cli_usage("storage recreate", "specify one host (see `drover node list`)");
     }
     json_t *storage = NULL;
-    int status = cli_call(cli, "POST", json_object(), &storage, "/nodes/%s/storage/recreate", argv[1]);
+    int status = cli_call(cli, "POST", json_pack("{s:s*}", "pool", pool), &storage, "/nodes/%s/storage/recreate", argv[1]);
     return status != CLI_OK ? status : show(cli, storage);
 }
 
@@ -214,22 +260,26 @@ static const struct cli_command commands[] = {
     {"show", run_show, "Show a host's storage pool",
      "usage: drover storage show HOST [--json]\n"},
     {"add", run_add, "Add devices to a host's storage pool",
-     "usage: drover storage add HOST DEVICE...\n"
+     "usage: drover storage add HOST DEVICE... [--pool POOL]\n"
      "\n"
      "A device that holds data is refused. A host without devices stores its disks in a file.\n"
      "\n"
+     "  --pool POOL  A replicated pool from `drover pool add` (default: main). Only main can be in a file.\n"
+     "\n"
      "example: drover storage add n1 /dev/sdb /dev/sdc\n"},
     {"remove", run_remove, "Evacuate a device and remove it from the pool",
-     "usage: drover storage remove HOST DEVICE|missing\n"
+     "usage: drover storage remove HOST DEVICE|missing [--pool POOL]\n"
      "\n"
      "Moves the device's data to the host's other devices while VMs run. A long evacuation continues in\n"
      "the background; `drover storage show HOST` shows its progress.\n"
      "\n"
      "Specify `missing` for a device that no longer exists. All replicas on the host are then discarded,\n"
      "and rebuilt from the replicas on other hosts. If the host has no device left, it stores the rebuilt\n"
-     "replicas in a file.\n"},
+     "replicas in a file.\n"
+     "\n"
+     "  --pool POOL  The pool whose device is missing (default: main).\n"},
     {"recreate", run_recreate, "Recreate an empty storage pool to reset its snapshot counter",
-     "usage: drover storage recreate HOST\n"
+     "usage: drover storage recreate HOST [--pool POOL]\n"
      "\n"
      "A pool can take 16.7 million snapshots in its lifetime, and each backup and recovery point takes one\n"
      "per disk. The last 5% are reserved for replica moves, rebuilds, DR failovers and clones of existing\n"
@@ -240,7 +290,9 @@ static const struct cli_command commands[] = {
      "\n"
      "With two hosts, run `drover disk replicas DISK 1` before the move, and set 2 again at the end. A\n"
      "single host needs a temporary second host. At a DR site, `drover standby disconnect` empties the\n"
-     "pool, and all data is transferred again when you reconnect.\n"},
+     "pool, and all data is transferred again when you reconnect.\n"
+     "\n"
+     "  --pool POOL  The replicated pool (default: main).\n"},
     {"encrypt", storage_key_encrypt, "Encrypt the hosts' storage",
      "usage: drover storage encrypt [HOST] [--key FILE|- | --ask]\n"
      "\n"

@@ -14,6 +14,7 @@
 #include "cli/core/cli.h"
 #include "cli/core/options.h"
 #include "cli/core/secret.h"
+#include "cli/storage/storage_parts.h"
 
 #define LINE_SIZE 512
 
@@ -119,8 +120,9 @@ static int make_key(const struct cli *cli, struct key *key)
 static int send_key(struct cli *cli, const json_t *host, const char *action, const struct key *key, json_t **ret_host)
 {
     json_t *answer = NULL;
-    int status = cli_call(cli, "POST", json_pack("{s:s}", "key", key->text), &answer, "/nodes/%s/storage/%s",
-                          cli_text(host, "node"), action);
+    const char *pool = strcmp(action, "encrypt") == 0 ? storage_parts_pool(host) : NULL;
+    int status = cli_call(cli, "POST", json_pack("{s:s, s:s*}", "key", key->text, "pool", pool), &answer,
+                          "/nodes/%s/storage/%s", cli_text(host, "node"), action);
     if (ret_host != NULL) {
         *ret_host = answer;
     } else {
@@ -130,13 +132,13 @@ static int send_key(struct cli *cli, const json_t *host, const char *action, con
 }
 
 /* The storage of all hosts. Those that the wish is about have "meant". */
-static int list_hosts(struct cli *cli, const struct wish *wish, json_t **ret_hosts)
+static int list_hosts(struct cli *cli, const struct wish *wish, bool by_pool, json_t **ret_hosts)
 {
     json_t *answer = NULL, *named = NULL, *host = NULL;
     size_t index = 0;
     int status = wish->node != NULL ? cli_call(cli, "GET", NULL, &named, "/nodes/%s/storage", wish->node) : CLI_OK;
     status = status != CLI_OK ? status : cli_call(cli, "GET", NULL, &answer, "/storage");
-    *ret_hosts = json_incref(json_object_get(answer, "storage"));
+    *ret_hosts = by_pool ? storage_parts_list(answer) : json_incref(json_object_get(answer, "storage"));
     json_array_foreach(*ret_hosts, index, host)
     {
         bool meant = named != NULL ? strcmp(cli_text(host, "node"), cli_text(named, "node")) == 0
@@ -201,7 +203,7 @@ static size_t count_hosts(const json_t *hosts, bool (*counts)(const json_t *host
 static int encrypt_hosts(struct cli *cli, const struct wish *wish, struct key *key, size_t *ret_due)
 {
     json_t *hosts = NULL;
-    int status = list_hosts(cli, wish, &hosts);
+    int status = list_hosts(cli, wish, true, &hosts);
     *ret_due = count_hosts(hosts, is_due);
     status = status != CLI_OK || *ret_due == 0 ? status : choose_key(cli, wish, hosts, key);
     bool has_key = status == CLI_OK;
@@ -214,7 +216,7 @@ static int encrypt_hosts(struct cli *cli, const struct wish *wish, struct key *k
             send_key(cli, host, "encrypt", key, NULL) != CLI_OK) {
             status = CLI_FAIL;
         } else if (!cli->json) {
-            (void)printf("the storage of %s is encrypted\n", cli_text(host, "node"));
+            (void)printf("the storage of %s is encrypted\n", storage_parts_label(host).text);
         }
     }
     json_decref(hosts);
@@ -290,7 +292,7 @@ int storage_key_unlock(struct cli *cli, int argc, char **argv)
     struct wish wish = {0};
     json_t *hosts = NULL, *answers = json_array();
     int status = read_wish("storage unlock", argc, argv, &wish);
-    status = status != CLI_OK ? status : list_hosts(cli, &wish, &hosts);
+    status = status != CLI_OK ? status : list_hosts(cli, &wish, false, &hosts);
     /* A host that has only just booted has not told yet that it is locked. */
     bool (*wanted)(const json_t *host) = wish.node != NULL                   ? is_meant
                                          : count_hosts(hosts, is_locked) > 0 ? is_locked

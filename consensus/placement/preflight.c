@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "consensus/placement/placement.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_health.h"
 
@@ -37,13 +38,26 @@ bool preflight_hosts(const struct cluster_state *state, const struct placement_v
     return true;
 }
 
-/* `one_pool`: a disk with a single replica needs no second one. */
-static bool disks_in_sync(const Drover__ClusterState *record, bool one_pool, char *ret_why)
+static bool is_on_one_host(const Drover__ClusterState *record, uint64_t pool_id)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < record->n_hosts; i++) {
+        const Drover__HostStorage *part = pool_on_host(record->hosts[i], pool_id);
+        count += part != NULL && part->pool_bytes != 0;
+    }
+    return count == 1;
+}
+
+/* `if_possible`: a disk needs no second replica if only one host has its pool. */
+static bool disks_in_sync(const Drover__ClusterState *record, bool if_possible, char *ret_why)
 {
     for (size_t i = 0; i < record->n_disks; i++) {
         const Drover__DiskRecord *disk = record->disks[i];
         const struct disk_redundancy redundancy = disk_health_redundancy(record, disk, 0);
-        unsigned usable = redundancy.available, wanted = one_pool && disk_host_count(disk) == 1 ? 1 : redundancy.wanted;
+        unsigned usable = redundancy.available,
+                 wanted = if_possible && disk_host_count(disk) == 1 && is_on_one_host(record, disk->pool_id)
+                              ? 1
+                              : redundancy.wanted;
         if (usable < wanted && !disk->removing && disk->bin_id == 0) {
             SAY(ret_why, "disk '%s' has %u of %u replicas in sync: see 'drover disk list'", disk->name, usable, wanted);
             return false;
@@ -59,10 +73,5 @@ bool preflight_disks(const struct cluster_state *state, char *ret_why)
 
 bool preflight_possible_replicas(const struct cluster_state *state, char *ret_why)
 {
-    const Drover__ClusterState *record = cluster_state_view(state);
-    size_t pools = 0;
-    for (size_t i = 0; i < record->n_hosts; i++) {
-        pools += record->hosts[i]->storage != NULL && record->hosts[i]->storage->pool_bytes != 0;
-    }
-    return disks_in_sync(record, pools == 1, ret_why);
+    return disks_in_sync(cluster_state_view(state), true, ret_why);
 }

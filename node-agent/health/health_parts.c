@@ -13,6 +13,7 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "base/process_tool.h"
+#include "base/replica/pool_word.h"
 #include "node-agent/config/link_speed.h"
 #include "node-agent/health/health_disks.h"
 #include "node-agent/health/health_files.h"
@@ -312,6 +313,23 @@ static void add_filesystems(const struct health_parts *parts, json_t *systems)
     }
 }
 
+/* The most worn pool stands for all. */
+static void add_named_wear(const char *root, json_t *facts)
+{
+    const struct storage_name pattern = pool_wear_path(&(struct storage_pool){.name = POOL_WORD_REPLICATED "*"});
+    size_t suffix = strlen(pattern.text) - strcspn(pattern.text, "*") - 1;
+    glob_t found;
+    for (size_t i = 0, count = health_files_find(root, pattern.text, &found); i < count; i++) {
+        const char *name = health_files_name(found.gl_pathv[i]) + strlen(POOL_WORD_REPLICATED);
+        json_int_t percent = health_files_number("", found.gl_pathv[i]);
+        if (percent > json_integer_value(json_object_get(json_object_get(facts, "pool"), "percent"))) {
+            json_t *part = health_files_text("the storage pool %.*s", (int)(strlen(name) - suffix), name);
+            (void)json_object_set_new(facts, "pool", json_pack("{s:o, s:I}", "part", part, "percent", percent));
+        }
+    }
+    globfree(&found);
+}
+
 static void add_storage(const char *root, json_t *facts)
 {
     char line[LINE];
@@ -325,6 +343,7 @@ static void add_storage(const char *root, json_t *facts)
                                   json_pack("{s:s, s:I}", "part", "the storage pool", "percent",
                                             health_files_number(root, pool_wear_path(pool_default()).text)));
     }
+    add_named_wear(root, facts);
 }
 
 bool health_parts_clock_is_set(void)

@@ -38,7 +38,8 @@ int repair_device_open(struct repair_device *device, const Drover__RepairView *v
     unsigned sector_bytes = 0;
     *device =
         (struct repair_device){.view = view, .live = view->snapshot_volume[0] == '\0', .lock = -1, .disk_lock = -1};
-    const struct storage_pool *pool = pool_default();
+    device->pool = pool_open(view->pool);
+    const struct storage_pool *pool = &device->pool;
     int rv = device->live
                  ? volume_open_active(pool, name_of_replica(view->uid).text, O_RDWR | O_DIRECT, &device->volume, err)
                  : volume_open(pool, view->snapshot_volume, O_RDWR | O_DIRECT, &device->volume, err);

@@ -12,6 +12,7 @@
 
 struct repair_device {
     const Drover__RepairView *view;
+    struct storage_pool pool;
     struct volume volume;
     struct repair_reader reader;
     uint32_t chunk_bytes;

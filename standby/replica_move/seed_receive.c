@@ -30,6 +30,7 @@
 
 struct target_disk {
     const Drover__SeedDisk *spec; /* of the first view */
+    struct storage_pool pool;
     struct disk_work_seed work;
     struct volume volume;
     struct extents_disk data;
@@ -39,7 +40,6 @@ struct target_disk {
 };
 
 struct receiver {
-    const struct storage_pool *pool;
     struct channel *channel;
     uint8_t *buffer; /* for batches, until the process ends */
     const char *view_path;
@@ -71,7 +71,7 @@ static void note_alive(void *owner)
 
 static int list_allocated(struct receiver *receiver, const struct target_disk *disk, struct byte_ranges *ranges)
 {
-    CLEANUP(cleanup_fd) int lock = seed_lock_pool(receiver->pool, note_alive, receiver);
+    CLEANUP(cleanup_fd) int lock = seed_lock_pool(&disk->pool, note_alive, receiver);
     return lock < 0 ? error_set(&receiver->err, -EIO, "cannot lock the storage pool: %s", strerror(-lock))
                     : volume_compare_locked(&disk->volume, NULL, 0, ranges, &receiver->err);
 }
@@ -96,8 +96,9 @@ static int wipe(struct receiver *receiver, struct target_disk *disk)
 
 static int open_disk(struct receiver *receiver, const Drover__SeedDisk *spec, struct target_disk *disk)
 {
-    const struct storage_pool *pool = receiver->pool;
+    const struct storage_pool *pool = &disk->pool;
     disk->spec = spec;
+    disk->pool = pool_open(spec->pool);
     disk->work = (struct disk_work_seed){pool, receiver->first->directory, spec->uid, spec->name, spec->slot};
     const struct storage_name name = name_of_replica(spec->uid);
     int rv =
@@ -117,7 +118,7 @@ static int open_disk(struct receiver *receiver, const Drover__SeedDisk *spec, st
 static int check_room(struct receiver *receiver)
 {
     struct error unused;
-    if (site_volume_check_room(receiver->pool, FULL_PERCENT, &unused) != DROVER_ENOSPACE) {
+    if (site_volume_check_room(&receiver->written->pool, FULL_PERCENT, &unused) != DROVER_ENOSPACE) {
         return 0;
     }
     receiver->fatal = true;
@@ -259,7 +260,7 @@ static bool is_missing(struct receiver *receiver, const struct target_disk *disk
 
 static int take_snapshot(struct receiver *receiver, struct target_disk *disk, const Drover__SeedSnapshot *snapshot)
 {
-    const struct storage_pool *pool = receiver->pool;
+    const struct storage_pool *pool = &disk->pool;
     char name[NAME_SIZE];
     uint64_t snapshot_id = snapshot->snapshot_id, bytes = volume_bytes_for_disk(snapshot->size_bytes);
     uint32_t id = 0;
@@ -369,7 +370,6 @@ static int receive(struct receiver *receiver)
 int seed_receive_run(struct channel *channel, const char *view_path)
 {
     static struct receiver receiver;
-    receiver.pool = pool_default();
     receiver.channel = channel;
     receiver.view_path = view_path;
     seed_process_start();

@@ -11,11 +11,13 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/limits.h"
 #include "proto/standby_protocol.h"
 #include "standby/repair/repair_chunk.h"
@@ -50,15 +52,22 @@ struct source_disk {
     struct byte_ranges ranges; /* in which the slots differ */
 };
 
+struct source_pool {
+    struct pool_word word;
+    struct storage_pool pool;
+    int lock; /* -1, but from just before a cut until its last comparison */
+};
+
 struct sender {
-    const struct storage_pool *pool;
+    struct source_pool pools[SEED_DISKS_MAX]; /* sorted, so that all senders lock them in the same order */
+    size_t pool_count;
+    const struct storage_pool *pool; /* of the disk that the target has asked for last */
     struct channel *channel;
     struct compression compression;
     uint8_t *buffer; /* for batches, until the process ends */
     const char *view_path;
     Drover__SeedView *view;
     struct source_disk disks[SEED_DISKS_MAX]; /* in the order of the view */
-    int pool_lock;                            /* -1, but from just before a cut until its last comparison */
     bool urgent;                              /* of the version that is being sent */
     uint64_t paced_ms;                        /* when its last batch began */
     uint64_t alive_ms;                        /* when the target last heard from this side, or asked */
@@ -72,6 +81,46 @@ struct sender {
 static struct storage_name slot_name(const char *uid, unsigned slot)
 {
     return name_format("seed-%.16s-%u", uid, slot);
+}
+
+/* ---- pools --------------------------------------------------------------------------- */
+
+/* NULL: not listed. */
+static const struct storage_pool *find_pool(const struct sender *sender, const Drover__SeedDisk *spec)
+{
+    for (size_t i = 0; i < sender->pool_count; i++) {
+        if (strcmp(sender->pools[i].word.text, spec->pool) == 0) {
+            return &sender->pools[i].pool;
+        }
+    }
+    return NULL;
+}
+
+static int compare_pools(const void *one, const void *other)
+{
+    return strcmp(((const struct source_pool *)one)->word.text, ((const struct source_pool *)other)->word.text);
+}
+
+static void list_pools(struct sender *sender)
+{
+    for (size_t i = 0; i < sender->view->n_disks; i++) {
+        if (find_pool(sender, sender->view->disks[i]) == NULL) {
+            struct pool_word *word = &sender->pools[sender->pool_count++].word;
+            (void)snprintf(word->text, sizeof(word->text), "%s", sender->view->disks[i]->pool);
+        }
+    }
+    qsort(sender->pools, sender->pool_count, sizeof(sender->pools[0]), compare_pools);
+    for (size_t i = 0; i < sender->pool_count; i++) {
+        sender->pools[i].pool = pool_open(sender->pools[i].word.text);
+        sender->pools[i].lock = -1;
+    }
+}
+
+/* The lock file of a disk's versions tells seed_send_tidy() their pool. */
+static int note_pool(int fd, const char *word)
+{
+    int rv = word[0] != '\0' ? file_write_at(fd, word, strlen(word), 0) : 0;
+    return rv != 0 || word[0] == '\0' || fsync(fd) == 0 ? rv : -errno;
 }
 
 /* ---- versions ------------------------------------------------------------------------ */
@@ -123,6 +172,7 @@ static int open_disk(struct sender *sender, const Drover__SeedDisk *spec, struct
                                  .slots = {{.volume = VOLUME_NONE}, {.volume = VOLUME_NONE}}};
     (void)snprintf(disk->uid, sizeof(disk->uid), "%s", spec->uid);
     int rv = seed_lock(sender->view->directory, SEED_VERSIONS_FILE, disk->uid, true); /* held until this process ends */
+    rv = rv < 0 ? rv : note_pool(rv, spec->pool);
     rv = rv < 0 ? rv : pool->ops->active_id(pool, name_of_replica(disk->uid).text, &disk->origin_id);
     if (rv != 0) {
         return error_set(&sender->err, -EIO, "the replica of disk '%s' is not active on the sending host", spec->name);
@@ -257,11 +307,11 @@ static void say_alive(void *owner)
 
 static uint64_t later_bytes(const struct sender *sender)
 {
-    const struct storage_pool *pool = sender->pool;
     uint64_t bytes = 0;
     for (size_t i = 0; i < sender->view->n_disks; i++) {
+        const struct storage_pool *pool = find_pool(sender, sender->view->disks[i]);
         uint64_t used_bytes = 0;
-        if (sender->disks[i].disk_id == 0 &&
+        if (sender->disks[i].disk_id == 0 && pool != NULL &&
             pool->ops->used_bytes(pool, name_of_replica(sender->view->disks[i]->uid).text, &used_bytes) == 0) {
             bytes += used_bytes;
         }
@@ -284,16 +334,24 @@ static uint64_t changed_since(const struct source_disk *disk, const struct slot 
     return bytes;
 }
 
-static void unlock_pool(struct sender *sender)
+static void unlock_pools(struct sender *sender)
 {
-    cleanup_fd(&sender->pool_lock);
-    sender->pool_lock = -1;
+    for (size_t i = 0; i < sender->pool_count; i++) {
+        cleanup_fd(&sender->pools[i].lock);
+        sender->pools[i].lock = -1;
+    }
 }
 
-static int lock_pool(struct sender *sender)
+static int lock_pools(struct sender *sender)
 {
-    sender->pool_lock = sender->pool_lock >= 0 ? sender->pool_lock : seed_lock_pool(sender->pool, say_alive, sender);
-    return sender->pool_lock >= 0 ? 0 : sender->pool_lock;
+    for (size_t i = 0; i < sender->pool_count; i++) {
+        struct source_pool *source = &sender->pools[i];
+        source->lock = source->lock >= 0 ? source->lock : seed_lock_pool(&source->pool, say_alive, sender);
+        if (source->lock < 0) {
+            return source->lock;
+        }
+    }
+    return 0;
 }
 
 /* A cut must wait neither for the older version to go, nor for a backup that reads the pool. */
@@ -301,7 +359,7 @@ static int prepare_cut(struct sender *sender, struct source_disk *disk, const st
 {
     int rv = empty_slot(disk, slot);
     rv = rv != 0 ? rv : close_slot(disk, (unsigned)(slot - disk->slots));
-    return rv != 0 || !last_disk ? rv : lock_pool(sender);
+    return rv != 0 || !last_disk ? rv : lock_pools(sender);
 }
 
 static int make_offer(struct sender *sender, const Drover__SeedAsk *ask, Drover__SeedOffer *offer,
@@ -311,7 +369,8 @@ static int make_offer(struct sender *sender, const Drover__SeedAsk *ask, Drover_
     while (at < sender->view->n_disks && sender->view->disks[at]->disk_id != ask->disk_id) {
         at++;
     }
-    if (at == sender->view->n_disks) {
+    sender->pool = at < sender->view->n_disks ? find_pool(sender, sender->view->disks[at]) : NULL;
+    if (sender->pool == NULL) {
         return error_set(&sender->err, DROVER_ENOTFOUND, "the disk is not part of the move");
     }
     struct source_disk *disk = &sender->disks[at];
@@ -332,13 +391,13 @@ static int make_offer(struct sender *sender, const Drover__SeedAsk *ask, Drover_
     byte_ranges_done(&disk->ranges);
     disk->ranges = (struct byte_ranges){.on_read = say_alive, .owner = sender};
     uint64_t size = disk->bytes - DISK_VOLUME_HEAD;
-    rv = rv != 0 ? rv : lock_pool(sender);
+    rv = rv != 0 ? rv : lock_pools(sender);
     rv = rv != 0 ? rv
                  : volume_compare_locked(&slot->volume, base != NULL ? &base->volume : NULL, size, &disk->ranges,
                                          &sender->err);
     offer->later_bytes = rv == 0 && ask->snapshot_id != 0 ? changed_since(disk, slot) : 0;
     if (ask->cut_index == 0 || last_disk) {
-        unlock_pool(sender);
+        unlock_pools(sender);
     }
     *ret_disk = (struct disk_sender_disk){.now = {slot->volume.fd, DISK_VOLUME_HEAD, size},
                                           .base = {base != NULL ? base->volume.fd : -1, DISK_VOLUME_HEAD, size},
@@ -407,7 +466,7 @@ static int send_version(struct sender *sender, const Drover__SeedAsk *ask, const
     uint64_t bytes = seed_batch_left(disk, ask->offset);
     sender->urgent = seed_round_is_urgent(sender->view, ask->cut_index, bytes);
     if (!sender->urgent) {
-        unlock_pool(sender);
+        unlock_pools(sender);
     }
     seed_process_yield(!sender->urgent && bytes >= SEED_LARGE_BYTES);
     int rv = seed_batch_send(&source, ask->offset, &sender->err);
@@ -421,7 +480,7 @@ static int answer(struct sender *sender, const Drover__SeedAsk *ask)
     struct disk_sender_disk disk = {0};
     seed_view_read(sender->view_path, &sender->view);
     if (ask->cut_index == 0) {
-        unlock_pool(sender);
+        unlock_pools(sender);
     }
     sender->alive_ms = clock_now_ms();
     int rv = make_offer(sender, ask, &offer, &disk);
@@ -438,15 +497,16 @@ static int answer(struct sender *sender, const Drover__SeedAsk *ask)
 int seed_send_run(struct channel *channel, const char *view_path)
 {
     static struct sender sender;
-    sender.pool = pool_default();
     sender.channel = channel;
     sender.view_path = view_path;
-    sender.pool_lock = -1;
     seed_process_start();
     seed_view_read(view_path, &sender.view);
     int rv = sender.view != NULL && sender.view->n_disks <= SEED_DISKS_MAX
                  ? 0
                  : error_set(&sender.err, -EINVAL, "cannot read %s", view_path);
+    if (rv == 0) {
+        list_pools(&sender);
+    }
     while (rv == 0) {
         CLEANUP(wan_link_free) Drover__SeedAsk *ask = NULL;
         if (channel_read(channel, &drover__seed_ask__descriptor, WAN_LINK_SMALL_BYTES, &ask) != 0) {
@@ -454,7 +514,7 @@ int seed_send_run(struct channel *channel, const char *view_path)
         }
         rv = answer(&sender, ask);
     }
-    unlock_pool(&sender);
+    unlock_pools(&sender);
     for (size_t i = 0; i < SEED_DISKS_MAX * SLOTS; i++) {
         if (sender.disks[i / SLOTS].disk_id != 0) {
             (void)close_slot(&sender.disks[i / SLOTS], i % SLOTS); /* else seed_send_tidy() does */
@@ -470,12 +530,14 @@ int seed_send_run(struct channel *channel, const char *view_path)
 
 static int tidy_disk(const char *directory, const char *path, const char *uid, struct error *err)
 {
-    const struct storage_pool *pool = pool_default();
+    struct pool_word word = {""};
     CLEANUP(cleanup_fd) int lock = seed_lock(directory, SEED_VERSIONS_FILE, uid, true);
+    (void)file_read_text(path, word.text, sizeof(word.text)); /* else the lock has failed too */
+    const struct storage_pool pool = pool_open(word.text);
     int rv = lock < 0 ? lock : 0;
     for (unsigned i = 0; rv == 0 && i < SLOTS; i++) {
-        rv = pool->ops->snapshot_unmap(pool, slot_name(uid, i).text);
-        rv = rv != 0 ? rv : pool->ops->remove(pool, slot_name(uid, i).text, name_of_replica(uid).text, err);
+        rv = pool.ops->snapshot_unmap(&pool, slot_name(uid, i).text);
+        rv = rv != 0 ? rv : pool.ops->remove(&pool, slot_name(uid, i).text, name_of_replica(uid).text, err);
     }
     return rv != 0 ? rv : unlink(path) != 0 ? -errno : 0;
 }

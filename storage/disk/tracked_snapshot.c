@@ -28,6 +28,7 @@ static_assert(DISK_SNAPSHOT_VOLUMES <= CHANGE_COPY_DISKS, "each volume may be tr
 struct tracker {
     const struct disk_snapshot_order *order;
     const struct disk_snapshot_volume *volumes[DISK_SNAPSHOT_VOLUMES]; /* of the copy's disks */
+    struct storage_pool pools[DISK_SNAPSHOT_VOLUMES];                  /* the same */
     struct control_call call;
     struct change_copy copy;
 };
@@ -86,6 +87,7 @@ static void tracker_init(struct tracker *tracker, const struct disk_snapshot_ord
     for (size_t i = 0; i < order->count; i++) {
         if (!order->volumes[i].untracked) {
             tracker->volumes[copy->count] = &order->volumes[i];
+            tracker->pools[copy->count] = pool_open(order->volumes[i].pool.text);
             copy->disks[copy->count++] =
                 (struct change_copy_disk){.source = -1, .target = -1, .size_bytes = order->volumes[i].size_bytes};
         }
@@ -99,10 +101,11 @@ static const char *copy_name(const struct disk_snapshot_order *order, const char
 }
 
 /* Also removes the volumes of an earlier attempt that was killed. */
-static void tracker_done(const struct storage_pool *pool, struct tracker *tracker, bool failed)
+static void tracker_done(struct tracker *tracker, bool failed)
 {
     control_call_done(&tracker->call);
     for (size_t i = 0; i < tracker->copy.count; i++) {
+        const struct storage_pool *pool = &tracker->pools[i];
         const struct storage_name name = name_of_snapshot(tracker->order->uid, tracker->volumes[i]->place);
         const struct storage_name base =
             name_of_snapshot(tracker->order->tracking.base_uid, tracker->volumes[i]->base_place);
@@ -140,9 +143,10 @@ static int open_volume(const struct storage_pool *pool, const char *name, int fl
 }
 
 /* The source is the thin volume: an open DRBD device could not be handed over when the VM stops or migrates. */
-static int open_disk(const struct storage_pool *pool, struct tracker *tracker, size_t index, struct error *err)
+static int open_disk(struct tracker *tracker, size_t index, struct error *err)
 {
     const struct disk_snapshot_volume *volume = tracker->volumes[index];
+    const struct storage_pool *pool = &tracker->pools[index];
     struct change_copy_disk *disk = &tracker->copy.disks[index];
     const struct storage_name name = name_of_snapshot(tracker->order->uid, volume->place);
     const struct storage_name base = name_of_snapshot(tracker->order->tracking.base_uid, volume->base_place);
@@ -152,12 +156,10 @@ static int open_disk(const struct storage_pool *pool, struct tracker *tracker, s
     return rv != 0 ? rv : open_volume(pool, name_of_replica(volume->disk_uid).text, O_RDONLY, &disk->source, err);
 }
 
-static int copy_ahead(struct tracker *tracker, const struct disk_work *work, struct disk_work_result *result)
+/* Lowers `*most_bytes` to what may be copied into the pool. */
+static int limit_copy(const struct storage_pool *pool, uint64_t *most_bytes, struct error *err)
 {
-    struct error *err = &result->error;
-    const struct storage_pool *pool = work->pool;
     struct pool_status space;
-    char name[NAME_SIZE];
     if (!pool_can(pool, POOL_CAN_LINK_CLONES)) {
         return error_set(err, -EOPNOTSUPP, "the pool has no linked clones");
     }
@@ -166,11 +168,25 @@ static int copy_ahead(struct tracker *tracker, const struct disk_work *work, str
     if (space.used_bytes >= full_bytes) {
         return error_set(err, DROVER_ENOSPACE, "the pool is over %u %% full", FULL_PERCENT);
     }
-    tracker->copy.most_bytes =
-        (full_bytes - space.used_bytes) / pool->ops->chunk_bytes(pool) * DISK_CHANGES_CHUNK_BYTES;
-    int rv = change_copy_begin(&tracker->copy, copy_name(tracker->order, tracker->order->tracking.base_uid, name), err);
+    uint64_t bytes = (full_bytes - space.used_bytes) / pool->ops->chunk_bytes(pool) * DISK_CHANGES_CHUNK_BYTES;
+    *most_bytes = bytes < *most_bytes ? bytes : *most_bytes;
+    return 0;
+}
+
+static int copy_ahead(struct tracker *tracker, const struct disk_work *work, struct disk_work_result *result)
+{
+    struct error *err = &result->error;
+    char name[NAME_SIZE];
+    int rv = 0;
+    tracker->copy.most_bytes = UINT64_MAX;
     for (size_t i = 0; rv == 0 && i < tracker->copy.count; i++) {
-        rv = open_disk(pool, tracker, i, err);
+        rv = limit_copy(&tracker->pools[i], &tracker->copy.most_bytes, err);
+    }
+    rv = rv != 0 ? rv
+                 : change_copy_begin(&tracker->copy, copy_name(tracker->order, tracker->order->tracking.base_uid, name),
+                                     err);
+    for (size_t i = 0; rv == 0 && i < tracker->copy.count; i++) {
+        rv = open_disk(tracker, i, err);
     }
     rv = rv != 0 ? rv : change_copy_converge(&tracker->copy, err);
     if (rv != 0) {
@@ -210,6 +226,6 @@ int tracked_snapshot_take(const struct disk_work *work, struct disk_work_result 
                  ? 0
                  : error_set(err, -errno, "cannot flush the snapshot: %s", strerror(errno));
     }
-    tracker_done(work->pool, &tracker, rv != 0);
+    tracker_done(&tracker, rv != 0);
     return rv;
 }

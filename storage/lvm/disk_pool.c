@@ -142,16 +142,17 @@ static int find_group(const struct storage_pool *pool, char *devices, size_t siz
     return found ? 0 : error_set(err, DROVER_ENOTFOUND, "this host has no storage pool yet");
 }
 
-static struct error torn(const struct storage_pool *pool)
+/* For the `drover storage` commands in messages. */
+static struct storage_name pool_option(const struct storage_pool *pool)
 {
-    struct error said = {0};
-    bool named = strncmp(pool->name, POOL_WORD_REPLICATED, strlen(POOL_WORD_REPLICATED)) == 0;
-    (void)error_set(&said, DROVER_EWRONGSTATE,
-                    "a storage device of the host is missing: bring it back, or discard its data (drover "
-                    "storage remove HOST " DISK_POOL_MISSING "%s%s)",
-                    named ? " --pool " : "", named ? pool->name + strlen(POOL_WORD_REPLICATED) : "");
-    return said;
+    size_t length = strlen(POOL_WORD_REPLICATED);
+    return strncmp(pool->name, POOL_WORD_REPLICATED, length) == 0 ? name_format(" --pool %s", pool->name + length)
+                                                                  : (struct storage_name){""};
 }
+
+#define TORN                                                                                                           \
+    "a storage device of the host is missing: bring it back, or discard its data (drover storage remove "              \
+    "HOST " DISK_POOL_MISSING "%s)"
 
 static bool lacks_device(const struct storage_pool *pool)
 {
@@ -733,7 +734,7 @@ int disk_pool_look(const struct disk_work *work, struct disk_work_result *result
     if (error != 0 && !lvm_is_active(pool) &&
         lacks_device(pool)) { /* its volumes can't be used, and count as not there */
         result->error = (struct error){0};
-        (void)snprintf(result->pool.problem, sizeof(result->pool.problem), "%s", torn(pool).text);
+        (void)snprintf(result->pool.problem, sizeof(result->pool.problem), TORN, pool_option(pool).text);
         result->pool.device_missing = true;
         return 0;
     }
@@ -799,7 +800,7 @@ static int add_devices(const struct disk_work *work, struct error *err)
         return group;
     }
     if (group == 0 && lacks_device(pool) && LVM(pool, err, "vgreduce", "-q", "--removemissing", pool->name) != 0) {
-        return error_set(err, DROVER_EWRONGSTATE, "%s", torn(pool).text);
+        return error_set(err, DROVER_EWRONGSTATE, TORN, pool_option(pool).text);
     }
     int error = 0;
     bool is_new = group == DROVER_ENOTFOUND;
@@ -861,7 +862,7 @@ int disk_pool_recreate(const struct disk_work *work, struct error *err)
     error = error != 0 ? error : find_group(pool, devices, sizeof(devices), err);
     if (error == 0 && !is_empty(pool)) {
         return lacks_device(pool)
-                   ? error_set(err, DROVER_EINUSE, "cannot recreate the pool: %s", torn(pool).text)
+                   ? error_set(err, DROVER_EINUSE, "cannot recreate the pool: " TORN, pool_option(pool).text)
                    : error_set(err, DROVER_EINUSE,
                                "cannot recreate the pool: it still holds volumes (lvs --foreign %s); delete the host's "
                                "snapshots and recovery points, or wait until they are removed",
@@ -917,8 +918,8 @@ int disk_pool_encrypt(const struct disk_work *work, struct disk_work_result *res
     return error_set(
         err, DROVER_EINUSE,
         "its pool holds disks and is not encrypted yet. New devices are now encrypted with the key: add one (drover "
-        "storage add HOST DEVICE), then move the data there while the VMs run (drover storage remove HOST %s)",
-        strcmp(plain, loop) == 0 ? path : plain);
+        "storage add HOST DEVICE%s), then move the data there while the VMs run (drover storage remove HOST %s)",
+        pool_option(pool).text, strcmp(plain, loop) == 0 ? path : plain);
 }
 
 int disk_pool_extend(const struct storage_pool *pool, struct error *err)
@@ -1134,6 +1135,7 @@ static int remove_from_empty(const struct disk_work *work, bool is_last, struct 
     if (error != 0) {
         return error;
     }
+    (void)unlink(pool_wear_path(pool).text); /* a new pool writes its own */
     error = is_last ? LVM(pool, err, "vgremove", "-q", pool->name)
                     : LVM(pool, err, "vgreduce", "-q", pool->name, pool_crypt_above(work->devices[0], above));
     error = error != 0 ? error : give_back_device(pool, work->folder, work->devices[0], err);

@@ -80,7 +80,7 @@ static bool see_to_snapshot(struct years *years, struct years_host *host)
     return years_apply(years, &command) == 0;
 }
 
-static uint64_t used_permille(const void *owner, uint64_t host_id)
+static uint64_t used_permille(const void *owner, uint64_t host_id, uint64_t pool_id)
 {
     const struct years *years = owner;
     return years->now_ms < years->pool_full_ms && years->pool_full_id == host_id ? 870 : 400;

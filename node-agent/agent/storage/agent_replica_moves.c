@@ -18,6 +18,7 @@
 #include "base/replica/replicated_device.h"
 #include "base/tls/tls_socket.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/move_progress.h"
 #include "consensus/state/storage/replica_move.h"
@@ -112,6 +113,7 @@ static void wake(struct agent_replica_moves *moves)
 
 struct view_disk {
     Drover__SeedDisk disk;
+    struct pool_word pool;
     Drover__SeedSnapshot snapshots[LIMIT_DISK_SNAPSHOTS], *list[LIMIT_DISK_SNAPSHOTS];
     char volumes[LIMIT_DISK_SNAPSHOTS][VOLUME_SIZE];
 };
@@ -186,6 +188,8 @@ static int write_view(struct transfer *transfer, const Drover__ReplicaMoveRecord
     char path[PATH_SIZE];
     for (size_t i = 0; i < disks->count; i++) {
         describe_disk(disks->at[i], &entries[i]);
+        entries[i].pool = pool_word(record_of(moves), disks->at[i]->pool_id);
+        entries[i].disk.pool = entries[i].pool.text;
         entries[i].disk.guest_sector_bytes = guest_sector_bytes(transfer, disks->at[i]);
         entries[i].disk.may_keep_bits = replica_move_may_keep_bits(record_of(moves), disks->at[i]);
         list[view.n_disks++] = &entries[i].disk;

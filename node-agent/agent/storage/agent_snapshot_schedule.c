@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/log.h"
+#include "consensus/state/pool/pool_condition.h"
 #include "node-agent/agent/cluster/agent_time.h"
 #include "node-agent/agent/core/agent_turn.h"
 #include "node-agent/agent/core/member_context.h"
@@ -31,9 +32,9 @@ struct agent_snapshot_schedule {
     uint64_t next_ms, last_vm_id;
 };
 
-static uint64_t used_permille(const void *owner, uint64_t host_id)
+static uint64_t used_permille(const void *owner, uint64_t host_id, uint64_t pool_id)
 {
-    const Drover__PoolStatus *pool = controller_pool_observed(owner, host_id);
+    const Drover__PoolStatus *pool = pool_condition_observed(controller_pool_observed(owner, host_id), pool_id);
     if (pool == NULL || pool->size_bytes == 0) {
         return SNAPSHOT_UNKNOWN;
     }

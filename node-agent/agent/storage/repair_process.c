@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/process.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/snapshot.h"
@@ -79,6 +80,8 @@ static int start(struct repair_process *process, const char *verb, Drover__Repai
     char program[PATH_SIZE], directory[PATH_SIZE], volume[VOLUME_SIZE] = "";
     process_beside(settings->vmm_path, STANDBY_PROGRAM, program, sizeof(program));
     (void)snprintf(directory, sizeof(directory), "%s/disks", settings->state_dir);
+    struct pool_word pool = pool_word(repair_process_volume(process).record, disk->pool_id);
+    view.pool = pool.text;
     view.directory = directory;
     view.uid = disk->uid;
     view.slot = disk->slot;

@@ -18,6 +18,7 @@
 #include "consensus/state/monitor/health.h"
 #include "consensus/state/monitor/mtu_events.h"
 #include "consensus/state/monitor/notify_events.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_location.h"
@@ -34,42 +35,46 @@
 #include "proto/legacy_texts.h"
 #include "proto/machine.h"
 
-static bool keeps_disks(const Drover__ClusterState *view, uint64_t host_id)
+static bool keeps_disks(const Drover__ClusterState *view, uint64_t host_id, uint64_t pool_id)
 {
     bool keeps = false;
     for (size_t i = 0; i < view->n_disks && !keeps; i++) {
-        keeps = disk_is_stored_on(view->disks[i], host_id);
+        keeps = view->disks[i]->pool_id == pool_id && disk_is_stored_on(view->disks[i], host_id);
     }
     return keeps;
 }
 
-static void add_storage(json_t *list, const Drover__ClusterState *view, const Drover__HostRecord *host)
+static void add_storage(json_t *list, const Drover__ClusterState *view, const Drover__HostRecord *host,
+                        const Drover__HostStorage *storage)
 {
-    const Drover__HostStorage *storage = host->storage;
-    if (storage != NULL && storage->locked) {
+    const struct pool_phrases pool = pool_phrases(view, storage->pool_id);
+    if (storage->locked && storage->pool_id != POOL_BUILTIN_ID) {
+        return; /* one key unlocks all pools */
+    }
+    if (storage->locked) {
         json_alert_add(list, JSON_ALERT(.area = "storage", .kind = "storage_locked", .node = host->name),
                        "the disk storage of host '%s' is locked after a reboot and needs its key", host->name);
         json_alert_advise(list, ": drover storage unlock %s", host->name);
-    } else if (storage != NULL && storage->problem[0] != '\0' && storage->problem_code != PROBLEM(POOL_CHECKING) &&
-               keeps_disks(view, host->host_id)) {
+    } else if (storage->problem[0] != '\0' && storage->problem_code != PROBLEM(POOL_CHECKING) &&
+               keeps_disks(view, host->host_id, storage->pool_id)) {
         json_alert_add(list, JSON_ALERT(.area = "storage", .kind = "storage_failed", .node = host->name),
-                       "the disk storage of host '%s' has failed: %s", host->name, storage->problem);
+                       "the disk storage of host '%s'%s has failed: %s", host->name, pool.in, storage->problem);
     }
-    if (storage != NULL && storage->full_in_days != 0 && storage->filled_percent == 0) {
+    if (storage->full_in_days != 0 && storage->filled_percent == 0) {
         json_alert_add(list, JSON_ALERT(.area = "storage", .kind = "storage_filling", .node = host->name),
-                       "the disk storage of host '%s' will be full in %u days at last week's growth rate", host->name,
+                       "the disk storage of host '%s'%s will be full in %u days at last week's growth rate", host->name, pool.in,
                        storage->full_in_days);
-        json_alert_advise(list, ": add a device (drover storage add %s DEVICE), or delete or move disks", host->name);
+        json_alert_advise(list, ": add a device (drover storage add %s DEVICE%s), or delete or move disks", host->name, pool.option);
     }
-    if (storage == NULL || storage->filled_percent == 0) {
+    if (storage->filled_percent == 0) {
         return;
     }
     json_alert_add(list, JSON_ALERT(.area = "storage", .kind = "storage_full", .node = host->name),
-                   "the disk storage of host '%s' is more than %u %% full%s%s", host->name, storage->filled_percent,
+                   "the disk storage of host '%s'%s is more than %u %% full%s%s", host->name, pool.in, storage->filled_percent,
                    storage->filled_metadata ? " (metadata)" : "",
                    storage->n_held_disk_ids > 0 ? ", and VMs are paused for lack of space" : "");
-    json_alert_advise(list, ": add a device (drover storage add %s DEVICE), %sdelete or move disks, or trim them in their guests (fstrim -a)",
-                      host->name, view->n_bin > 0 ? "empty the recycle bin (drover recycle-bin empty), " : "");
+    json_alert_advise(list, ": add a device (drover storage add %s DEVICE%s), %sdelete or move disks, or trim them in their guests (fstrim -a)",
+                      host->name, pool.option, view->n_bin > 0 ? "empty the recycle bin (drover recycle-bin empty), " : "");
 }
 
 static void add_backups(json_t *list, const Drover__ClusterState *view, uint64_t now_unix_ms)
@@ -364,7 +369,9 @@ json_t *api_alerts(const struct cluster_state *state, uint64_t now_unix_ms)
     const Drover__ClusterState *view = cluster_state_view(state);
     json_t *list = json_array();
     for (size_t i = 0; i < view->n_hosts; i++) {
-        add_storage(list, view, view->hosts[i]);
+        for (size_t k = 0; pool_on_host_at(view->hosts[i], k) != NULL; k++) {
+            add_storage(list, view, view->hosts[i], pool_on_host_at(view->hosts[i], k));
+        }
         add_processor(list, view, view->hosts[i]);
         add_packets(list, view, view->hosts[i]);
         add_clock(list, view, view->hosts[i]);

@@ -11,6 +11,7 @@
 #include "base/formats/smbios_lines.h"
 #include "consensus/events/reason.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool_condition.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/snapshot.h"
@@ -221,7 +222,8 @@ static int check_room(const struct api_call *call, const struct subject *subject
     for (size_t i = 0; i < subject->count && api_self_of(call).leads && core->backend->pool_observed != NULL; i++) {
         for (size_t k = 0; k < disk_host_count(subject->disks[i]); k++) {
             uint64_t host_id = disk_host_id(subject->disks[i], k);
-            const Drover__PoolStatus *pool = core->backend->pool_observed(core->owner, host_id);
+            const Drover__PoolStatus *pool =
+                pool_condition_observed(core->backend->pool_observed(core->owner, host_id), subject->disks[i]->pool_id);
             uint64_t used = pool == NULL || pool->size_bytes == 0 ? 0 : pool->used_bytes * 1000u / pool->size_bytes;
             used = pool != NULL && pool->metadata_permille > used ? pool->metadata_permille : used;
             if (used > FULL_PERMILLE) {

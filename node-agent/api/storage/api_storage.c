@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* /storage and /nodes/NAME/storage: what hosts keep the cluster's disks on. */
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -10,6 +12,7 @@
 #include "consensus/events/problem.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool_condition.h"
 #include "consensus/state/storage/disk.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_shared.h"
@@ -24,24 +27,24 @@
 #define DAY_MS       (MS_PER_S * 24 * 3600)
 
 /* What was given to disks, whether they fill it or not: those that are in use, or those in the bin. */
-static uint64_t given_bytes(const Drover__ClusterState *view, uint64_t host_id, bool in_bin)
+static uint64_t given_bytes(const Drover__ClusterState *view, uint64_t host_id, uint64_t pool_id, bool in_bin)
 {
     uint64_t bytes = 0;
     for (size_t i = 0; i < view->n_disks; i++) {
-        bytes += (view->disks[i]->bin_id != 0) == in_bin ? disk_space_on(view->disks[i], host_id) : 0;
+        bytes += view->disks[i]->pool_id == pool_id && (view->disks[i]->bin_id != 0) == in_bin ? disk_space_on(view->disks[i], host_id) : 0;
     }
     return bytes;
 }
 
-static json_t *storage_json(const struct api_call *call, const Drover__HostRecord *host)
+static json_t *part_json(const struct api_call *call, const Drover__HostRecord *host, uint64_t pool_id)
 {
     static const Drover__HostStorage nothing = DROVER__HOST_STORAGE__INIT;
     static const Drover__PoolStatus unseen = DROVER__POOL_STATUS__INIT;
     const struct api_core *core = call->core;
-    const Drover__HostStorage *storage = host->storage != NULL ? host->storage : &nothing;
+    const Drover__HostStorage *storage = pool_on_host(host, pool_id) != NULL ? pool_on_host(host, pool_id) : &nothing;
     const Drover__PoolStatus *seen =
         api_self_of(call).leads && core->backend->pool_observed != NULL
-            ? core->backend->pool_observed(core->owner, host->host_id)
+            ? pool_condition_observed(core->backend->pool_observed(core->owner, host->host_id), pool_id)
             : NULL;
     const Drover__PoolStatus *pool = seen != NULL ? seen : &unseen;
     const char *problem = pool->problem[0] != '\0' ? pool->problem : storage->problem;
@@ -66,10 +69,10 @@ static json_t *storage_json(const struct api_call *call, const Drover__HostRecor
     }
     uint32_t days = seen != NULL ? pool->full_in_days : storage->full_in_days;
     return json_pack(
-        "{s:s, s:s, s:o, s:I, s:I, s:I, s:I, s:I, s:i, s:I, s:i, s:b, s:o, s:o, s:i, s:o, s:b, s:b, s:s, s:I}", "node",
-        host->name, "address", storage->address, "devices", devices, "size_bytes", (json_int_t)storage->pool_bytes,
-        "given_bytes", (json_int_t)given_bytes(cluster_state_view(api_state(call)), host->host_id, false), "bin_bytes",
-        (json_int_t)given_bytes(cluster_state_view(api_state(call)), host->host_id, true), "promise_bytes",
+        "{s:s, s:s, s:o, s:I, s:I, s:I, s:I, s:I, s:i, s:I, s:i, s:b, s:o, s:o, s:i, s:o, s:b, s:b, s:s, s:I, s:s}", "node",
+        host->name, "address", host->storage != NULL ? host->storage->address : "", "devices", devices, "size_bytes", (json_int_t)storage->pool_bytes,
+        "given_bytes", (json_int_t)given_bytes(cluster_state_view(api_state(call)), host->host_id, pool_id, false), "bin_bytes",
+        (json_int_t)given_bytes(cluster_state_view(api_state(call)), host->host_id, pool_id, true), "promise_bytes",
         (json_int_t)disk_capacity_promise(cluster_state_view(api_state(call)), storage), "used_bytes",
         (json_int_t)pool->used_bytes, "full_in_days", (int)storage->full_in_days, "full_unix_ms",
         (json_int_t)(days == 0 ? 0 : api_now_ms(core) + days * DAY_MS), "metadata_permille",
@@ -77,7 +80,18 @@ static json_t *storage_json(const struct api_call *call, const Drover__HostRecor
         json_text(host->storage == NULL ? "the host has not reported its storage yet" : problem), "emptying",
         json_text(pool->emptying), "emptied_percent", (int)pool->emptied_permille / 10, "not_emptied",
         json_text(pool->not_emptied), "encrypted", storage->encrypted, "locked", storage->locked, "problem_kind", kind,
-        "sync_write_us", (json_int_t)storage->sync_write_us);
+        "sync_write_us", (json_int_t)storage->sync_write_us,
+        "pool", pool_find(cluster_state_view(api_state(call)), pool_id)->name);
+}
+
+static json_t *storage_json(const struct api_call *call, const Drover__HostRecord *host, uint64_t pool_id)
+{
+    json_t *object = part_json(call, host, pool_id), *pools = json_array();
+    for (size_t i = 1; pool_on_host_at(host, i) != NULL; i++) {
+        (void)json_array_append_new(pools, part_json(call, host, pool_on_host_at(host, i)->pool_id));
+    }
+    (void)json_object_set_new(object, "pools", pools);
+    return object;
 }
 
 void api_storage_list(struct api_call *call)
@@ -86,7 +100,7 @@ void api_storage_list(struct api_call *call)
     json_t *list = json_array();
     for (size_t i = 0; i < view->n_hosts; i++) {
         if (!view->hosts[i]->witness) {
-            (void)json_array_append_new(list, storage_json(call, view->hosts[i]));
+            (void)json_array_append_new(list, storage_json(call, view->hosts[i], POOL_BUILTIN_ID));
         }
     }
     api_finish(
@@ -98,7 +112,7 @@ void api_storage_show(struct api_call *call)
 {
     const Drover__HostRecord *host = api_node_named(call);
     if (host != NULL) {
-        api_finish(call, 200, storage_json(call, host));
+        api_finish(call, 200, storage_json(call, host, POOL_BUILTIN_ID));
     }
 }
 
@@ -110,10 +124,16 @@ void api_spare_devices(struct api_call *call)
     if (host == NULL) {
         return;
     }
-    static const Drover__HostStorage nothing = DROVER__HOST_STORAGE__INIT;
-    const Drover__HostStorage *storage = host->storage != NULL ? host->storage : &nothing;
+    const char *members[POOLS_REPLICATED_MAX * LIMIT_POOL_DEVICES];
+    const Drover__HostStorage *part;
+    size_t member_count = 0;
+    for (size_t i = 0; (part = pool_on_host_at(host, i)) != NULL; i++) {
+        for (size_t k = 0; k < part->n_devices && k < LIMIT_POOL_DEVICES; k++) {
+            members[member_count++] = part->devices[k];
+        }
+    }
     /* The pool takes a further device into use only when the others are full. */
-    size_t count = spare_devices_find("", (const char *const *)storage->devices, storage->n_devices, found, LIMIT_POOL_DEVICES);
+    size_t count = spare_devices_find("", members, member_count, found, LIMIT_POOL_DEVICES);
     json_t *devices = json_array();
     for (size_t i = 0; i < count; i++) {
         (void)json_array_append_new(devices, json_pack("{s:s, s:I, s:o, s:o}", "path", found[i].path, "size_bytes",
@@ -125,8 +145,55 @@ void api_spare_devices(struct api_call *call)
 
 static void changed(struct api_call *call, uint64_t result_id)
 {
+    const uint64_t *pool_id = call->context;
+    const Drover__HostRecord *host = api_node_named(call);
     (void)result_id;
-    api_storage_show(call);
+    if (host != NULL) {
+        bool exists = pool_find(cluster_state_view(api_state(call)), *pool_id) != NULL;
+        api_finish(call, 200, storage_json(call, host, exists ? *pool_id : POOL_BUILTIN_ID));
+    }
+}
+
+/* The part that has this device, also under another name; NULL: none. */
+static const Drover__HostStorage *find_holder(const Drover__HostRecord *host, const char *device)
+{
+    char real[PATH_MAX];
+    const char *other = strncmp(device, "/dev/", strlen("/dev/")) == 0 && realpath(device, real) != NULL ? real : device;
+    const Drover__HostStorage *part;
+    for (size_t i = 0; (part = pool_on_host_at(host, i)) != NULL; i++) {
+        for (size_t k = 0; k < part->n_devices; k++) {
+            if (strcmp(part->devices[k], device) == 0 || strcmp(part->devices[k], other) == 0) {
+                return part;
+            }
+        }
+    }
+    return NULL;
+}
+
+/* Without a name: the pool of the device that is removed, or else the built-in one. */
+static int choose_pool(const Drover__ClusterState *view, const Drover__HostRecord *host, const char *name,
+                       struct api_storage_order *order, struct error *err)
+{
+    const Drover__PoolRecord *pool = NULL;
+    if (pool_resolve(view, name[0] != '\0' ? name : POOL_BUILTIN_NAME, &pool, err) != 0) {
+        return err->code;
+    }
+    if (pool_is_shared(pool)) {
+        return error_refuse_field(err, DROVER_EBADINPUT, "pool_not_replicated", "pool",
+                                  "pool '%s{pool}' is on a server, and has no devices of hosts: choose a replicated pool", pool->name);
+    }
+    order->pool_id = pool->pool_id;
+    for (size_t i = 0; i < order->count; i++) {
+        const Drover__HostStorage *holder = find_holder(host, order->devices[i]);
+        if (holder != NULL && order->remove && name[0] == '\0') {
+            order->pool_id = holder->pool_id;
+        } else if (holder != NULL && holder->pool_id != pool->pool_id) {
+            return error_refuse_field(err, DROVER_EINUSE, "device_in_other_pool", "devices",
+                                      "%.100s belongs to pool '%s{pool}': see 'drover storage list'", order->devices[i],
+                                      pool_find(view, holder->pool_id)->name);
+        }
+    }
+    return 0;
 }
 
 /* "/dev/sdb,/dev/sdc", cut in place. */
@@ -155,12 +222,19 @@ static void wait_or_fail(struct api_call *call, int error, const struct error *e
 }
 
 /* True: the host is at it, and the call is answered later. */
-static bool give_order(struct api_call *call, const struct api_storage_order *order)
+static bool give_order(struct api_call *call, const char *pool, struct api_storage_order *order)
 {
     struct error err = {0};
-    if (api_node_named(call) == NULL) {
+    const Drover__HostRecord *host = api_node_named(call);
+    uint64_t *pool_id = host != NULL ? api_context(call, sizeof(*pool_id), NULL) : NULL;
+    if (pool_id == NULL) {
         return false;
     }
+    if (choose_pool(cluster_state_view(api_state(call)), host, pool, order, &err) != 0) {
+        api_fail_late(call, &err);
+        return false;
+    }
+    *pool_id = order->pool_id;
     call->then = changed;
     call->lent = true;
     const struct api_backend *backend = call->core->backend;
@@ -185,6 +259,7 @@ void api_storage_change(struct api_call *call)
     json_reader_require(&reader, "devices");
     int size =
         snprintf(text, sizeof(text), "%s", json_reader_text(&reader, "devices", ""));
+    const char *pool = json_reader_text(&reader, "pool", "");
     if (json_reader_end(&reader) != 0) {
         api_fail_err(call, &err);
         return;
@@ -198,7 +273,7 @@ void api_storage_change(struct api_call *call)
                                 : "devices: specify one or more, such as /dev/sdb,/dev/sdc");
         return;
     }
-    (void)give_order(call, &order);
+    (void)give_order(call, pool, &order);
 }
 
 /* As api_storage_change(). */
@@ -207,11 +282,12 @@ void api_storage_recreate(struct api_call *call)
     struct error err = {0};
     struct json_reader reader;
     api_reader_init(&reader, call, &err);
+    const char *pool = json_reader_text(&reader, "pool", "");
     if (json_reader_end(&reader) != 0) {
         api_fail_err(call, &err);
         return;
     }
-    (void)give_order(call, &(struct api_storage_order){.recreate = true});
+    (void)give_order(call, pool, &(struct api_storage_order){.recreate = true});
 }
 
 /* On the host that the path names. The cluster's state has only whether all of its storage is encrypted. */
@@ -235,13 +311,14 @@ void api_storage_key_give(struct api_call *call)
     struct error err = {0};
     struct json_reader reader;
     char key[KEY_TEXT_SIZE];
-    const struct api_storage_order order = {.key = key, .unlock = strcmp(call->segments[3], "unlock") == 0};
+    struct api_storage_order order = {.key = key, .unlock = strcmp(call->segments[3], "unlock") == 0};
     api_reader_init(&reader, call, &err);
     json_reader_require(&reader, "key");
     const char *text = json_reader_text(&reader, "key", "");
+    const char *pool = order.unlock ? "" : json_reader_text(&reader, "pool", "");
     if (json_reader_end(&reader) != 0 || (order.unlock ? key_text_read : key_text_read_new)(text, key, &err) != 0) {
         api_fail_err(call, &err);
-    } else if (give_order(call, &order)) {
+    } else if (give_order(call, pool, &order)) {
         explicit_bzero((char *)(uintptr_t)text, strlen(text)); /* the call's own, which nobody reads again */
         explicit_bzero(call->raw_body, call->raw_size);
     }

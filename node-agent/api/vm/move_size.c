@@ -28,7 +28,11 @@ static uint64_t pool_use(const struct api_call *call, uint64_t host_id)
     const Drover__PoolStatus *pool = api_self_of(call).leads && core->backend->pool_observed != NULL
                                          ? core->backend->pool_observed(core->owner, host_id)
                                          : NULL;
-    return pool != NULL ? pool->used_bytes : 0;
+    uint64_t bytes = pool != NULL ? pool->used_bytes : 0;
+    for (size_t i = 0; pool != NULL && i < pool->n_pools; i++) {
+        bytes += pool->pools[i]->used_bytes;
+    }
+    return bytes;
 }
 
 struct move_size move_size_estimate(const struct api_call *call, const Drover__VmRecord *vm)

@@ -18,8 +18,9 @@ static void look_at_shared(const Drover__ClusterState *record, const Drover__Dis
     const Drover__PoolRecord *pool = pool_of_disk(record, disk);
     const Drover__PoolReach *report = shared_pool_report(pool, host_id);
     if (report != NULL && (report->full || report->problem[0] != '\0')) {
-        (void)snprintf(lacks, ERROR_TEXT_SIZE, "pool %s is %s: the VM is waiting for disk %s. See 'drover pool show %s'",
-                       pool->name, report->full ? "full" : "unreachable", disk->name, pool->name);
+        (void)snprintf(lacks, ERROR_TEXT_SIZE,
+                       "pool %s is %s: the VM is waiting for disk %s. See 'drover pool show %s'", pool->name,
+                       report->full ? "full" : "unreachable", disk->name, pool->name);
     }
 }
 
@@ -33,11 +34,13 @@ static void look_at_disk(const struct host_core *core, uint64_t disk_id, char *l
         look_at_shared(record, disk, grant->host_id, lacks);
     }
     if (host != NULL) {
-        (void)snprintf(lacks, ERROR_TEXT_SIZE,
-                       "the storage of host %s is full: the VM is waiting for space for disk %s. Add a device (drover "
-                       "storage add %s DEVICE), %sdelete or move other disks there, or trim them in their guests",
-                       host->name, disk->name, host->name,
-                       record->n_bin > 0 ? "empty the recycle bin (drover recycle-bin empty), " : "");
+        const struct pool_phrases pool = pool_phrases(record, disk->pool_id);
+        (void)snprintf(
+            lacks, ERROR_TEXT_SIZE,
+            "the storage of host %s%s is full: the VM is waiting for space for disk %s. Add a device (drover "
+            "storage add %s DEVICE%s), %sdelete or move other disks there, or trim them in their guests",
+            host->name, pool.in, disk->name, host->name, pool.option,
+            record->n_bin > 0 ? "empty the recycle bin (drover recycle-bin empty), " : "");
     }
 }
 

@@ -113,10 +113,16 @@ static bool ends(const struct trouble *trouble, const char *kind)
     return false;
 }
 
-/* Of a VM if one of them is about one, else of the same host. */
+static const char *pool_of(const Drover__Event *event)
+{
+    return event->arguments != NULL ? event->arguments->pool : "";
+}
+
+/* Of a VM if one of them is about one, else of the same host and pool. */
 static bool is_same(const Drover__Event *one, const Drover__Event *other)
 {
-    return one->vm_id == other->vm_id && (one->vm_id != 0 || one->host_id == other->host_id);
+    return one->vm_id == other->vm_id &&
+           (one->vm_id != 0 || (one->host_id == other->host_id && strcmp(pool_of(one), pool_of(other)) == 0));
 }
 
 /* It has ended before anybody could be told. */

@@ -37,7 +37,7 @@ struct look {
     const struct daily_schedule_clock *clock;
     Drover__SnapshotTimes times;
     struct seat {
-        uint64_t host_id, used_permille;
+        uint64_t host_id;
         bool busy; /* it takes or removes a snapshot now */
     } hosts[LIMIT_HOSTS];
     /* The last days (or hours) in which any automatic snapshot was taken, each with the last of them; the latest first. */
@@ -75,7 +75,7 @@ static bool is_wanted(const struct look *look, const Drover__VmRecord *vm)
 
 static const struct seat *seat_of(const struct look *look, uint64_t host_id)
 {
-    static const struct seat gone = {.used_permille = SNAPSHOT_UNKNOWN, .busy = true};
+    static const struct seat gone = {.busy = true};
     for (size_t i = 0; i < look->record->n_hosts && i < LIMIT_HOSTS; i++) {
         if (look->hosts[i].host_id == host_id) {
             return &look->hosts[i];
@@ -101,11 +101,15 @@ static void look_at_hosts(struct look *look)
     for (size_t i = 0; i < look->record->n_hosts && i < LIMIT_HOSTS; i++) {
         struct seat *seat = &look->hosts[i];
         seat->host_id = look->record->hosts[i]->host_id;
-        seat->used_permille = look->seen->used_permille(look->seen->owner, seat->host_id);
         for (size_t k = 0; k < look->record->n_disks && !seat->busy; k++) {
             seat->busy = is_worked_on(look->record->disks[k], seat->host_id);
         }
     }
+}
+
+static uint64_t used_permille(const struct look *look, const Drover__DiskRecord *disk, uint64_t host_id)
+{
+    return look->seen->used_permille(look->seen->owner, host_id, disk->pool_id);
 }
 
 /* 0: not known, or the disk is replicated. */
@@ -132,7 +136,7 @@ static bool disk_is_free(const struct look *look, const Drover__DiskRecord *disk
         const Drover__DiskCopy *copy = disk->copies[i];
         if (copy->state == DROVER__COPY_STATE__COPY_STATE_MAKING || copy->state == DROVER__COPY_STATE__COPY_STATE_FILLING ||
             (disk_copy_usable(disk, copy->host_id) &&
-             (seat_of(look, copy->host_id)->busy || seat_of(look, copy->host_id)->used_permille > TAKE_PERMILLE))) {
+             (seat_of(look, copy->host_id)->busy || used_permille(look, disk, copy->host_id) > TAKE_PERMILLE))) {
             return false;
         }
     }
@@ -299,11 +303,12 @@ static bool is_abandoned(const struct look *look, const Drover__DiskSnapshot *sn
     return snapshot->temporary && snapshot->taken_unix_ms + TEMPORARY_MS <= look->clock->now_unix_ms;
 }
 
-static bool lacks_room(const struct look *look, const Drover__DiskSnapshot *snapshot)
+static bool lacks_room(const struct look *look, const Drover__DiskRecord *disk, const Drover__DiskSnapshot *snapshot)
 {
     for (size_t i = 0; i < snapshot->n_copies; i++) {
         const struct seat *seat = seat_of(look, snapshot->copies[i]->host_id);
-        if (seat->used_permille != SNAPSHOT_UNKNOWN && seat->used_permille > DROP_PERMILLE && !seat->busy) {
+        uint64_t used = seat->busy ? SNAPSHOT_UNKNOWN : used_permille(look, disk, seat->host_id);
+        if (used != SNAPSHOT_UNKNOWN && used > DROP_PERMILLE) {
             return true;
         }
     }
@@ -318,9 +323,9 @@ static bool drop(const struct look *look, struct snapshot_chore *chore)
         for (size_t k = 0; disk->bin_id == 0 /* it comes back with them */ && k < disk->n_snapshots; k++) {
             const Drover__DiskSnapshot *snapshot = disk->snapshots[k];
             if (snapshot_is_taken(snapshot) && (found == NULL || snapshot->snapshot_id < found->snapshot_id) &&
-                (snapshot->automatic ? is_over(look, disk, snapshot) || lacks_room(look, snapshot)
+                (snapshot->automatic ? is_over(look, disk, snapshot) || lacks_room(look, disk, snapshot)
                                      : is_left(look, disk, snapshot) || is_abandoned(look, snapshot)) &&
-                (lacks_room(look, snapshot) || !lost_blocks_need_snapshot(look->record, snapshot->snapshot_id))) {
+                (lacks_room(look, disk, snapshot) || !lost_blocks_need_snapshot(look->record, snapshot->snapshot_id))) {
                 found = snapshot;
             }
         }

@@ -20,7 +20,7 @@ struct daily_schedule_clock;
 
 /* What the hosts tell beside the log; SNAPSHOT_UNKNOWN: nothing yet. */
 struct snapshot_seen {
-    uint64_t (*used_permille)(const void *owner, uint64_t host_id);           /* of its storage for disks */
+    uint64_t (*used_permille)(const void *owner, uint64_t host_id, uint64_t pool_id);
     uint64_t (*written_bytes)(const void *owner, const Drover__VmRecord *vm); /* by the guest since it runs where it is */
     const void *owner;
 };

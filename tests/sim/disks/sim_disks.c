@@ -848,7 +848,7 @@ static bool is_hourly(const struct sim *sim)
     return sim->seed % (sim->seeding ? 45 : 3) == 0;
 }
 
-static uint64_t room_enough(const void *owner, uint64_t host_id)
+static uint64_t room_enough(const void *owner, uint64_t host_id, uint64_t pool_id)
 {
     (void)owner;
     (void)host_id;

@@ -336,7 +336,7 @@ static void test_a_snapshot_that_was_not_taken_ends_it(void **state)
 
 /* ---- left behind --------------------------------------------------------------------- */
 
-static uint64_t none_of_host(const void *owner, uint64_t host_id)
+static uint64_t none_of_host(const void *owner, uint64_t host_id, uint64_t pool_id)
 {
     (void)owner;
     (void)host_id;

@@ -816,7 +816,7 @@ static void test_restore_tests_include_containers(void **state)
     assert_done(world_apply(world, &command));
 }
 
-static uint64_t none_used(const void *owner, uint64_t host_id)
+static uint64_t none_used(const void *owner, uint64_t host_id, uint64_t pool_id)
 {
     return 0;
 }

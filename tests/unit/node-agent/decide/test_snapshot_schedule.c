@@ -23,7 +23,7 @@ struct hosts {
     bool idle, fails;
 };
 
-static uint64_t used_permille(const void *owner, uint64_t host_id)
+static uint64_t used_permille(const void *owner, uint64_t host_id, uint64_t pool_id)
 {
     const struct hosts *hosts = owner;
     return hosts->used_permille[host_id];
