@@ -333,6 +333,20 @@ static bool notice_loss(struct look *look)
     return lost && look->view->settled && say(look, DISK_WORD_BEHIND, look->other, "its data is inconsistent");
 }
 
+/*
+ * DRBD does not suspend writes if it knows that the lost peer is out of date, as after `drbdsetup down` there. The device stays
+ * primary until the log has that, because nothing else would show the missed writes.
+ */
+static bool notice_departure(struct look *look)
+{
+    const struct disk_seen *seen = look->seen;
+    bool writes_alone = seen->primary && !seen->suspended && seen->link != DISK_LINK_CONNECTED && seen->own == DISK_DATA_WHOLE;
+    if (!writes_alone || !is_source(look) || !is_current(look->other) || look->other->given_up) {
+        return false;
+    }
+    return look->view->settled ? say(look, DISK_WORD_BEHIND, look->other, "it was unreachable") : !look->entitled;
+}
+
 /* ---- the wrong peer ---------------------------------------------------------------- */
 
 static bool same_address(const char *a, const char *b)
@@ -777,7 +791,8 @@ void disk_plan_make(const struct cluster_state *state, const Drover__DiskRecord 
                          receives(vm->migration, look.other->host_id);
     }
     (void)(make_target(&look) || remove_copy(&look) || rest(&look) || give_up(&look) || leave_given_up(&look) || make_copy(&look) ||
-           release_writes(&look) || drop_wrong_peer(&look) || notice_loss(&look) || step_aside(&look) || settle_restart(&look) ||
+           release_writes(&look) || drop_wrong_peer(&look) || notice_loss(&look) || notice_departure(&look) ||
+           step_aside(&look) || settle_restart(&look) ||
            let_go(&look) || join(&look) || first_data(&look) || filled(&look) || open_device(&look) || grow(&look) || compare(&look));
 }
 

@@ -122,6 +122,23 @@ static void test_writes_go_on_only_once_the_other_copy_is_recorded_as_behind(voi
     assert_int_equal(plan_of(*state, 1, &seen).order.kind, DISK_ORDER_RESUME);
 }
 
+static void test_a_peer_that_left_without_suspending_writes_is_out_of_date(void **state)
+{
+    static const enum disk_link links[] = {DISK_LINK_OFF, DISK_LINK_WAITS, DISK_LINK_REFUSED};
+    struct disk_seen seen = writing();
+
+    run_web(*state);
+    for (size_t i = 0; i < sizeof(links) / sizeof(links[0]); i++) {
+        for (seen.other = DISK_DATA_UNKNOWN; seen.other < DISK_DATA_WHOLE; seen.other++) {
+            seen.link = links[i];
+            struct disk_plan plan = plan_of(*state, 1, &seen);
+            assert_int_equal(plan.word.kind, DISK_WORD_BEHIND);
+            assert_int_equal(plan.word.copy_host_id, 2);
+            assert_int_equal(plan_of(*state, 2, &seen).word.kind, DISK_WORD_NONE);
+        }
+    }
+}
+
 /* Host 2 is ready again before host 1 has seen it out of date. */
 static void assert_goes_on_in_lockstep(struct world *world, struct disk_seen seen, enum disk_order_kind kind)
 {
@@ -667,6 +684,7 @@ static void test_a_link_of_an_older_release_changes_only_its_options(void **stat
     assert_string_equal(plan.order.own_address, "10.9.9.8");
     assert_string_equal(plan.order.peer_address, "10.9.9.9");
     seen.link = DISK_LINK_OFF;
+    seen.primary = seen.held = false; /* a primary would first report its peer */
     assert_string_equal(plan_of(world, 1, &seen).order.peer_address, cluster_state_host(world->state, 2)->storage->address);
 }
 
@@ -762,6 +780,7 @@ int main(void)
         STATE_TEST(test_a_vm_starts_on_a_host_that_cannot_encrypt),
         STATE_TEST(test_only_a_resync_after_a_crash_compares_checksums),
         STATE_TEST(test_a_peer_that_is_ready_at_once_holds_up_no_write_and_no_start),
+        STATE_TEST(test_a_peer_that_left_without_suspending_writes_is_out_of_date),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
