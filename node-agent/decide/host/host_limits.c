@@ -15,14 +15,28 @@ static bool io_differs(const struct vm_limits_io *wanted, const Drover__IoLimits
     return false;
 }
 
+/*
+ * A quota covers the whole VMM, so it would also hold back the threads that migrate the VM, even during the downtime.
+ * A higher quota would not help, because a busy guest uses it up.
+ */
+static Drover__CpuLimits wanted_cpu(const Drover__VmRecord *record)
+{
+    Drover__CpuLimits cpu = vm_limits_cpu(record->spec);
+    if (!record->spec->container && (record->migration != NULL || record->dependence != NULL)) {
+        cpu.quota = 0;
+    }
+    return cpu;
+}
+
 void host_limits_reconcile(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm,
                            const Drover__VmRecord *record, uint64_t now_ms)
 {
     if (core->level < VM_LIMITS_LIVE_LEVEL) {
         return;
     }
-    if (vmm->status->cpu_limits != NULL && vm_limits_cpu_differs(record->spec, vmm->status->cpu_limits)) {
-        Drover__CpuLimits cpu = vm_limits_cpu(record->spec);
+    Drover__CpuLimits cpu = wanted_cpu(record);
+    const Drover__CpuLimits *reported = vmm->status->cpu_limits;
+    if (reported != NULL && (reported->weight != cpu.weight || reported->quota != cpu.quota)) {
         HOST_ORDER(core, vm, vmm, cpu_limits, CPU_LIMITS, &cpu, now_ms);
     }
     if (vmm->status->io_limits != NULL && host_vmm_state(vmm) != DROVER__VM_RUN_STATE__VM_RUN_INCOMING) {

@@ -333,21 +333,45 @@ static uint64_t target(struct host_fixture *f)
     return vm;
 }
 
-static void test_target_drops_a_cpu_limit_that_was_removed(void **state)
+/* The VM's limit is 10. Returns whether the host changes a VMM that has `quota`. */
+static bool changes_quota(struct host_fixture *f, uint64_t epoch, Drover__VmRunState run_state, uint32_t quota)
 {
-    struct host_fixture *f = *state;
+    Drover__VmRecord *record = f->cluster.state->record->vms[0];
     Drover__VmStatus status = DROVER__VM_STATUS__INIT;
     Drover__CpuLimits cpu = DROVER__CPU_LIMITS__INIT;
-    status.vm_id = target(f);
-    status.epoch = 2;
-    status.run_state = DROVER__VM_RUN_STATE__VM_RUN_INCOMING;
+    unsigned before = f->orders[DROVER__CONTROL_REQUEST__ORDER_CPU_LIMITS];
+    status.vm_id = record->vm_id;
+    status.epoch = epoch;
+    status.run_state = run_state;
+    status.late_writes = &(Drover__LateWrites)DROVER__LATE_WRITES__INIT;
     status.cpu_limits = &cpu;
     f->cluster.state->record->level = 4;
-    cpu.weight = 100 * f->cluster.state->record->vms[0]->spec->cpus;
-    cpu.quota = 10;
+    record->spec->cpu_quota = 10;
+    cpu.weight = 100 * record->spec->cpus;
+    cpu.quota = quota;
     host_core_vmm_status(f->core, &status, f->now_ms);
     renew(f, f->cluster.index);
-    assert_true(f->orders[DROVER__CONTROL_REQUEST__ORDER_CPU_LIMITS] > 0);
+    renew(f, f->cluster.index);
+    return f->orders[DROVER__CONTROL_REQUEST__ORDER_CPU_LIMITS] > before;
+}
+
+static void test_target_suspends_the_cpu_limit(void **state)
+{
+    struct host_fixture *f = *state;
+    (void)target(f);
+    assert_false(changes_quota(f, 2, DROVER__VM_RUN_STATE__VM_RUN_INCOMING, 0));
+    assert_true(changes_quota(f, 2, DROVER__VM_RUN_STATE__VM_RUN_INCOMING, 10));
+}
+
+static void test_source_suspends_the_cpu_limit_only_during_a_migration(void **state)
+{
+    struct host_fixture *f = *state;
+    uint64_t vm = running_vm(f);
+    assert_true(changes_quota(f, 1, DROVER__VM_RUN_STATE__VM_RUN_RUNNING, 0));
+    assert_false(changes_quota(f, 1, DROVER__VM_RUN_STATE__VM_RUN_RUNNING, 10));
+    small_cluster_migrate(&f->cluster, vm, 2);
+    assert_true(changes_quota(f, 1, DROVER__VM_RUN_STATE__VM_RUN_RUNNING, 10));
+    assert_false(changes_quota(f, 1, DROVER__VM_RUN_STATE__VM_RUN_RUNNING, 0));
 }
 
 static void test_target_states_a_short_migration_at_once_and_only_once(void **state)
@@ -607,7 +631,8 @@ int main(void)
         HOST_TEST(test_source_blames_the_rdma_address_for_a_failure_over_rdma),
         HOST_TEST(test_source_blames_its_route_after_a_fallback_from_rdma),
         HOST_TEST(test_source_blames_its_route_if_rdma_was_never_tried),
-        HOST_TEST(test_target_drops_a_cpu_limit_that_was_removed),
+        HOST_TEST(test_target_suspends_the_cpu_limit),
+        HOST_TEST(test_source_suspends_the_cpu_limit_only_during_a_migration),
         HOST_TEST(test_a_missed_downtime_limit_does_not_blame_the_target),
         HOST_TEST(test_source_tells_of_a_fallback_to_another_network),
         HOST_TEST(test_moves_share_the_bandwidth_of_their_host),
