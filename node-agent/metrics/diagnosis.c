@@ -11,6 +11,7 @@
 #define LIMITED_PERCENT   20
 #define FULL_PERCENT      90
 #define HOST_BUSY_PERCENT 85
+#define HOST_IDLE_PERCENT 50
 #define WAITING_CPUS      0.25 /* in all, and for each CPU in use: a large VM may have one busy vCPU */
 #define GUEST_LOW_PERCENT 10
 #define GUEST_OUT_PERCENT 3
@@ -120,10 +121,32 @@ static bool drive_delays(const struct analysis *a, const struct diagnosis_host *
     return serves_disk(a, host) && (drive_us >= DRIVE_SLOW_US || (own_us >= DISK_DELAYED_US && drive_us >= own_us / 4));
 }
 
+static bool is_migrating(const struct analysis *a)
+{
+    const Drover__VmRecord *vm = a->input->vm;
+    return (vm->migration != NULL && !vm->migration->predict_only) || vm->dependence != NULL;
+}
+
+static double neighbors_cpu(const struct analysis *a)
+{
+    double sum = 0;
+    for (size_t i = 0; i < a->input->neighbor_count; i++) {
+        sum += a->input->neighbors[i].host == a->input->own_host ? a->input->neighbors[i].cpu : 0;
+    }
+    return sum;
+}
+
+/* Its vCPUs then wait only for wake-ups and for the VM's own threads, as they would on any host. */
+static bool has_host_to_itself(const struct analysis *a)
+{
+    double busy = busy_percent(a->host);
+    return busy >= 0 && busy < HOST_IDLE_PERCENT && neighbors_cpu(a) < NEIGHBOR_CPU && a->spec->cpu_affinity[0] == '\0';
+}
+
 /* The time behind a quota counts as waiting, too. So does the time in which a container's processes wait for each other. */
 static bool cpu_is_contended(const struct analysis *a)
 {
-    if (a->recent[METRICS_CPU_LIMITED] >= LIMITED_PERCENT) {
+    if (a->recent[METRICS_CPU_LIMITED] >= LIMITED_PERCENT || has_host_to_itself(a)) {
         return false;
     }
     bool waits = a->recent[METRICS_CPU_WAIT] >= WAIT_PERCENT;
@@ -208,10 +231,7 @@ static void name_neighbors(const struct analysis *a, struct diagnosis_finding *f
 /* The CPUs that the host's own programs use, if that is at least a quarter of its load; otherwise 0. */
 static double host_programs_cpus(const struct analysis *a)
 {
-    double all = of_host(a->host, METRICS_CPU), rest = all - a->recent[METRICS_CPU];
-    for (size_t i = 0; i < a->input->neighbor_count; i++) {
-        rest -= a->input->neighbors[i].host == a->input->own_host ? a->input->neighbors[i].cpu : 0;
-    }
+    double all = of_host(a->host, METRICS_CPU), rest = all - a->recent[METRICS_CPU] - neighbors_cpu(a);
     return rest >= NEIGHBOR_CPU && rest >= all / 4 ? rest / 1000 : 0;
 }
 
@@ -319,6 +339,15 @@ static void advise_memory(const struct analysis *a, char *remedy)
     }
 }
 
+static void advise_migration(const struct analysis *a, char *remedy)
+{
+    if (is_migrating(a)) {
+        append(remedy, "Wait for its migration to finish");
+    } else {
+        append(remedy, "Migrate it with 'drover vm migrate %s'", a->spec->name);
+    }
+}
+
 static void check_memory_wait(struct analysis *a)
 {
     if (a->recent[METRICS_MEMORY_WAIT] < WAIT_PERCENT) {
@@ -338,9 +367,10 @@ static void check_memory_wait(struct analysis *a)
     if (a->input->sees_hosts && used >= 0) {
         append(found->measurement, " The memory of %s is %.0f%% full.", a->host->name, used);
     }
-    append(
-        found->remedy, "Migrate it with 'drover vm migrate %s', or free memory on %s.%s", a->spec->name, a->host->name,
-        a->spec->container ? "" : " If it has disks in files, their option 'direct' bypasses the host's page cache.");
+    advise_migration(a, found->remedy);
+    append(found->remedy, ", or free memory on %s.%s", a->host->name,
+           a->spec->container ? ""
+                              : " If it has disks in files, their option 'direct' bypasses the host's page cache.");
 }
 
 static void check_guest_memory(struct analysis *a)
@@ -360,8 +390,7 @@ static void check_guest_memory(struct analysis *a)
 
 static void check_migration(struct analysis *a)
 {
-    const Drover__VmRecord *vm = a->input->vm;
-    if ((vm->migration != NULL && !vm->migration->predict_only) || vm->dependence != NULL) {
+    if (is_migrating(a)) {
         struct diagnosis_finding *found = find(a, "migration", "A migration is in progress");
         append(found->measurement, "A migration slows a guest that uses its memory heavily.");
         append(found->remedy, "Wait for it to finish. 'drover vm show %s' shows its progress and any throttling.",
@@ -492,9 +521,8 @@ static void check_contention(struct analysis *a)
     if (a->spec->cpu_affinity[0] != '\0') {
         append(found->remedy, "Widen its CPU affinity, which is %s. ", a->spec->cpu_affinity);
     }
-    append(found->remedy,
-           "Migrate it with 'drover vm migrate %s', or raise its share with 'drover vm set %s --cpu-weight N'.",
-           a->spec->name, a->spec->name);
+    advise_migration(a, found->remedy);
+    append(found->remedy, ", or raise its share with 'drover vm set %s --cpu-weight N'.", a->spec->name);
 }
 
 static void check_unexplained(struct analysis *a)

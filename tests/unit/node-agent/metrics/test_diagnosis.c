@@ -8,7 +8,7 @@
 
 /* web runs on n1 with four vCPUs, and has its other replica on n2. */
 enum subject { END, VM, N1, N2, N3 };
-enum trait { LIMITS = 1, CONTAINER = 2, MIGRATES = 4, CRASHED = 8 };
+enum trait { LIMITS = 1, CONTAINER = 2, MIGRATES = 4, CRASHED = 8, ALONE = 16, PINNED = 32 };
 
 struct row {
     const char *expected; /* CAUSE@HOST of each finding, then ?WHAT of each gap */
@@ -42,6 +42,10 @@ static const struct row rows[] = {
     {"cpu_contention@n1", .changes = {{VM, METRICS_CPU_WAIT, 40}}},
     {"cpu_contention@n1", .changes = {{VM, METRICS_CPU_WAIT, 9}, {VM, METRICS_CPU, 600}}},
     {"", .changes = {{VM, METRICS_CPU_WAIT, 9}, {VM, METRICS_CPU, 3000}}},
+    {"", .changes = {{VM, METRICS_CPU_WAIT, 12}, {N1, METRICS_CPU, 2000}}, ALONE},
+    {"cpu_contention@n1", .changes = {{VM, METRICS_CPU_WAIT, 12}, {N1, METRICS_CPU, 2000}}, ALONE | PINNED},
+    {"cpu_contention@n1", .changes = {{VM, METRICS_CPU_WAIT, 12}, {N1, METRICS_CPU, 7000}}, ALONE},
+    {"cpu_contention@n1", .changes = {{VM, METRICS_CPU_WAIT, 12}, {N1, METRICS_CPU, -1}}, ALONE},
     {"cpu_limit@n1", .changes = {{VM, METRICS_CPU_WAIT, 80}, {VM, METRICS_CPU_LIMITED, 95}}, LIMITS},
     {"guest_cpu@n1", .changes = {{VM, METRICS_CPU, 3900}}},
     {"disk_limit@n1", .changes = {{VM, METRICS_DISK_LIMITED, 90}}, LIMITS},
@@ -116,6 +120,7 @@ static void diagnose(struct world *w, const struct row *row)
     w->spec.name = (char *)"web";
     w->spec.cpus = 4;
     w->spec.container = (row->traits & CONTAINER) != 0;
+    w->spec.cpu_affinity = (char *)((row->traits & PINNED) != 0 ? "0" : "");
     w->spec.disks = w->disks;
     w->spec.nics = w->nics;
     w->spec.n_disks = w->spec.n_nics = 1;
@@ -127,6 +132,9 @@ static void diagnose(struct world *w, const struct row *row)
                                         .fault = (row->traits & CRASHED) != 0 ? "a crash" : NULL,
                                         .neighbors = neighbors,
                                         .neighbor_count = sizeof(neighbors) / sizeof(neighbors[0])};
+    if ((row->traits & ALONE) != 0) {
+        w->input.neighbor_count = 1; /* the idle one */
+    }
     for (unsigned i = 0; i < 3; i++) {
         w->input.hosts[i] =
             (struct diagnosis_host){.name = names[i], .cpus = 8, .has_replica = i < 2, .metrics = healthy};
@@ -187,6 +195,20 @@ static void test_the_heaviest_visible_neighbors_are_named(void **state)
     assert_int_equal(drive->vm_count, 0);
 }
 
+static void test_a_migrating_vm_is_not_told_to_migrate(void **state)
+{
+    struct world w;
+    struct row row = {.changes = {{VM, METRICS_CPU_WAIT, 40}, {VM, METRICS_MEMORY_WAIT, 30}}};
+    diagnose(&w, &row);
+    assert_non_null(strstr(w.result.findings[0].remedy, "vm migrate"));
+    row.traits = MIGRATES;
+    diagnose(&w, &row);
+    assert_result(&w.result, "host_memory@n1 migration@n1 cpu_contention@n1");
+    for (size_t i = 0; i < w.result.finding_count; i++) {
+        assert_null(strstr(w.result.findings[i].remedy, "vm migrate"));
+    }
+}
+
 static void test_an_unreachable_or_older_host_is_not_healthy(void **state)
 {
     struct world w;
@@ -206,6 +228,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_situation_gets_its_causes_and_no_others),
         cmocka_unit_test(test_the_heaviest_visible_neighbors_are_named),
+        cmocka_unit_test(test_a_migrating_vm_is_not_told_to_migrate),
         cmocka_unit_test(test_an_unreachable_or_older_host_is_not_healthy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
