@@ -332,6 +332,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/storage/pool_plan.c node-agent/decide/storage/pool_plan.h \
 	node-agent/decide/storage/repair_plan.c node-agent/decide/storage/repair_plan.h \
 	node-agent/decide/storage/move_transfer.c node-agent/decide/storage/move_transfer.h \
+	node-agent/decide/storage/resync_rate.c node-agent/decide/storage/resync_rate.h \
 	node-agent/decide/storage/resync_share.c node-agent/decide/storage/resync_share.h \
 	node-agent/decide/storage/snapshot_plan.c node-agent/decide/storage/snapshot_plan.h \
 	node-agent/decide/storage/tracking_plan.c node-agent/decide/storage/tracking_plan.h \

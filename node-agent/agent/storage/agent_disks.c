@@ -36,6 +36,7 @@
 #include "node-agent/decide/storage/disk_loss.h"
 #include "node-agent/decide/storage/disk_plan.h"
 #include "node-agent/decide/storage/pool_plan.h"
+#include "node-agent/decide/storage/resync_rate.h"
 #include "node-agent/decide/storage/space_report.h"
 #include "node-agent/peers/propose.h"
 #include "node-agent/secret_ring.h"
@@ -49,7 +50,6 @@
 #define TOLD_MS           5000u /* for the cluster to learn of a changed pool */
 #define APART_LOOK_MS     1000u
 #define GUARD_LOOK_MS     250u
-#define RATE_MS           2000u
 #define REST_TIMES        4u /* as long as a piece was compared, before the next one */
 #define COMPARE_EACH_MS   (30ull * 24 * 3600 * 1000)
 #define LOST_MS           20000u /* then storage that does not answer counts as lost */
@@ -84,7 +84,7 @@ struct entry {
     bool ordered; /* and its end was not looked at yet */
     uint64_t lonely_ms, barred_ms, made_ms, linked_ms; /* `linked_ms`: when that was ordered last */
     char text[ERROR_TEXT_SIZE]; /* of the last failure; "" */
-    uint64_t behind_bytes, behind_ms, rate; /* how fast the copies come together */
+    struct resync_rate rate;
     struct pool_disk space;
     Drover__ReplicaSpace reported;
     uint64_t compare_ms, compare_again_ms; /* since when copies are compared; 0: they are not */
@@ -824,8 +824,9 @@ static void log_order(const struct agent_disks *disks, struct entry *entry, cons
     if (logged != entry->logged_order || now_ms >= entry->logged_ms + LOG_AGAIN_MS) {
         entry->logged_order = logged;
         entry->logged_ms = now_ms;
-        log_info(disks->context->log, "replica command disk=%s command=%s alone=%d two_writers=%d", order->name,
-                 name != NULL ? name : "other", order->alone, order->two_writers);
+        log_info(disks->context->log, "replica command disk=%s command=%s%s%s", order->name,
+                 name != NULL ? name : "other", order->alone ? " without_peer=yes" : "",
+                 order->two_writers ? " dual_primary=yes" : "");
     }
 }
 
@@ -1256,22 +1257,6 @@ static bool report_room(struct agent_disks *disks, size_t count)
     return true;
 }
 
-/* Looked at with each report; what the guest writes meanwhile counts against it. */
-static uint64_t fill_rate(struct entry *entry, uint64_t behind_bytes, uint64_t now_ms)
-{
-    if (behind_bytes == 0 || behind_bytes > entry->behind_bytes || entry->behind_ms == 0) {
-        entry->rate = 0;
-    } else if (now_ms - entry->behind_ms < RATE_MS) {
-        return entry->rate;
-    } else {
-        uint64_t now = (entry->behind_bytes - behind_bytes) * 1000u / (now_ms - entry->behind_ms);
-        entry->rate = entry->rate == 0 ? now : (3u * entry->rate + now) / 4u;
-    }
-    entry->behind_bytes = behind_bytes;
-    entry->behind_ms = now_ms;
-    return entry->rate;
-}
-
 static const char *status_text(const struct entry *entry, const struct disk_seen *seen, bool is_new)
 {
     return entry->text[0] != '\0'                ? entry->text
@@ -1305,7 +1290,7 @@ void agent_disks_report(struct agent_disks *disks, Drover__LeaseRequest *request
         drover__disk_status__init(status);
         status->disk_id = entry->disk_id;
         status->behind_bytes = seen.behind_bytes;
-        status->rate = fill_rate(entry, seen.behind_bytes, clock_now_ms());
+        status->rate = resync_rate_update(&entry->rate, seen.behind_bytes, clock_now_ms());
         status->used_bytes = seen.used_bytes;
         status->text = (char *)(uintptr_t)status_text(entry, &seen, replica_move_fills(disk, disks->context->self.host_id));
         if (disk->verify_index != 0 && seen.compare_index == disk->verify_index) {

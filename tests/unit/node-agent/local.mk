@@ -320,6 +320,10 @@ check_PROGRAMS += tests/unit/node-agent/decide/test_move_transfer
 tests_unit_node_agent_decide_test_move_transfer_SOURCES = tests/unit/node-agent/decide/test_move_transfer.c
 tests_unit_node_agent_decide_test_move_transfer_LDADD = $(DECIDE_LIBS)
 
+check_PROGRAMS += tests/unit/node-agent/decide/test_resync_rate
+tests_unit_node_agent_decide_test_resync_rate_SOURCES = tests/unit/node-agent/decide/test_resync_rate.c
+tests_unit_node_agent_decide_test_resync_rate_LDADD = $(DECIDE_LIBS)
+
 check_PROGRAMS += tests/unit/node-agent/decide/test_barrier_flush
 tests_unit_node_agent_decide_test_barrier_flush_SOURCES = tests/unit/node-agent/decide/test_barrier_flush.c
 tests_unit_node_agent_decide_test_barrier_flush_LDADD = $(DECIDE_LIBS)
