@@ -71,7 +71,7 @@ void vm_quit(struct vm *vm)
         vm_end_state(vm)->quit_ms = clock_now_ms();
     }
     vm_end_state(vm)->quit_wanted = true;
-    vm_end(vm, false, "stopped on request");
+    vm_end(vm, false, vm_handed_over(vm) ? "it was handed over to another host" : "stopped on request");
 }
 
 uint64_t vm_quit_age_ms(const struct vm *vm)

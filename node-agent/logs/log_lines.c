@@ -97,19 +97,25 @@ void log_lines_of_journal(const struct log_query *query, char *text, json_t *lin
     }
 }
 
+/* Takes `text`, which may be NULL. */
+static void add_vmm_text(const struct log_query *query, char *text, json_t *lines)
+{
+    if (text != NULL) {
+        log_text_drop_vm_names(text);
+        log_lines_of_text(query, text, lines);
+        free(text);
+    }
+}
+
 void log_lines_of_vm(const struct log_query *query, const char *run_directory, uint64_t vm_id, json_t *lines)
 {
     char pattern[LIMIT_PATH_SIZE + OPTION_SIZE];
     glob_t found = {0};
-    char *text = log_file_kept(run_directory, vm_id);
-    log_lines_of_text(query, text, lines);
-    free(text);
+    add_vmm_text(query, log_file_kept(run_directory, vm_id), lines);
     (void)snprintf(pattern, sizeof(pattern), "%s/vms/%" PRIu64 ".*/vmm.log", run_directory, vm_id);
     size_t count = glob(pattern, 0, NULL, &found) == 0 ? found.gl_pathc : 0;
     for (size_t i = 0; i < count; i++) {
-        text = log_file_tail(found.gl_pathv[i], VM_BYTES);
-        log_lines_of_text(query, text, lines);
-        free(text);
+        add_vmm_text(query, log_file_tail(found.gl_pathv[i], VM_BYTES), lines);
     }
     globfree(&found);
 }

@@ -48,3 +48,18 @@ void log_text_clean(char *text)
         at += length > 0 ? length : 1;
     }
 }
+
+void log_text_drop_vm_names(char *text)
+{
+    static const char field[] = " vm=";
+    char *to = text;
+    for (const char *at = text; *at != '\0';) {
+        if (strncmp(at, field, strlen(field)) == 0) {
+            at += strlen(field);
+            at += strspn(at, "abcdefghijklmnopqrstuvwxyz0123456789-");
+        } else {
+            *to++ = *at++;
+        }
+    }
+    *to = '\0';
+}

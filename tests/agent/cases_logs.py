@@ -24,7 +24,7 @@ def case_logs_follow_a_vm(c: Cluster) -> None:
     create(one, "db", "--no-start")
     one.ok("vm", "set", "web", "--hosts", "")
     for second, (source, target) in enumerate(((one, two), (two, one), (one, two))):
-        write_as_vmm(source, second, b"notice: mark %d" % second)
+        write_as_vmm(source, second, b"notice: mark vm=former-name %d" % second)
         one.ok("vm", "migrate", "web", "--to", target.name)
         until("the source's VMM has ended", lambda source=source: not source.vmms())
     write_as_vmm(two, 9, b"warn: mark \x1b[2J\xff\0\r" + b"x" * 5000)
@@ -45,6 +45,9 @@ def case_logs_follow_a_vm(c: Cluster) -> None:
     for who, path, status in ((carl, "vms/web", 200), (carl, "vms/db", 404), (vera, "vms/web", 403), (olga, "vms/web", 200), (olga, "nodes/n1", 403)):
         answer = api(three, who, "GET", f"/{path}/log")
         need(answer[0] == status and ("mark 1" in answer[1]) == (status == 200), f"{path}: {answer}")
+    write_as_vmm(two, 10, b"error: the disk is locked by VM 'db'")
+    for host in (two, three):
+        need(["'db'" in api(host, who, "GET", "/vms/web/log")[1] for who in (carl, olga)] == [False, True], "the wrong users see another VM's name")
     one.stop()
     need(three.ok("vm", "log", "web")["unreachable"] == ["n1"] and marked(three) == ["n2 mark 1", last], "a stopped host is not reported")
 

@@ -68,7 +68,7 @@ void migrate_log_round(struct vm *vm, const struct migration_round *round)
         return;
     }
     log_notice(vm_log(vm),
-               "a round vm=%s round=%u ms=%" PRIu64 " answered_ms=%" PRIu64
+               "migration round vm=%s round=%u ms=%" PRIu64 " answered_ms=%" PRIu64
                " limited_ms=%" PRIu64 " bytes=%" PRIu64 " pages=%" PRIu64
                " limit_bytes_per_s=%" PRIu64 " link_bytes_per_s=%" PRIu64
                " dirty_bytes_per_s=%" PRIu64 " left_bytes=%" PRIu64

@@ -488,12 +488,19 @@ static void on_met(void *owner, uint64_t host_id, const char *address, uint64_t 
     }
 }
 
+static const char *name_of(const struct agent_peers *peers, uint64_t host_id)
+{
+    const struct cluster_state *state = peers->context->state;
+    const Drover__HostRecord *host = state != NULL ? cluster_state_host(state, host_id) : NULL;
+    return host != NULL ? host->name : "unknown";
+}
+
 static void on_connected(void *owner, uint64_t host_id)
 {
     struct agent_peers *peers = owner;
     address_book_forgive(&peers->book, host_id);
     if (note_silent(peers, host_id, false)) {
-        log_info(peers->context->log, "reconnected host=%" PRIu64, host_id);
+        log_info(peers->context->log, "reconnected host=%" PRIu64 " name=%s", host_id, name_of(peers, host_id));
     }
     agent_turn_wake(peers->context->turn);
 }
@@ -505,7 +512,7 @@ static void on_lost(void *owner, uint64_t host_id, bool unsent, const char *text
     if (!unsent) {
         log_debug(log, "connection lost host=%" PRIu64 " err=%s", host_id, text);
     } else if (note_silent(peers, host_id, true)) {
-        log_info(log, "unreachable host=%" PRIu64 " err=%s", host_id, text);
+        log_info(log, "unreachable host=%" PRIu64 " name=%s err=%s", host_id, name_of(peers, host_id), text);
     }
     if (peers->context->active) {
         peers->ops->lost(peers->owner, host_id, unsent);

@@ -152,6 +152,18 @@ static void add_events(struct api_call *call)
     json_decref(lines);
 }
 
+static void hide_other_vms(const struct api_call *call, const json_t *lines)
+{
+    for (size_t i = 0; i < json_array_size(lines); i++) {
+        json_t *line = json_array_get(lines, i);
+        const char *text = json_string_value(json_object_get(line, "text"));
+        const char *shown = api_permissions_text(call, text);
+        if (shown != text && json_object_set_new(line, "text", json_string(shown)) != 0) {
+            (void)json_object_del(line, "text");
+        }
+    }
+}
+
 /* Worker thread. */
 static void read_lines(uv_work_t *work)
 {
@@ -172,6 +184,7 @@ static void on_read(uv_work_t *work, int status)
         api_fail_err(call, &reading->err);
         return;
     }
+    hide_other_vms(call, reading->lines);
     if (reading->vm_id != 0 && !call->forwarded && call->answer != NULL) {
         add_events(call);
         ask_hosts(call);
