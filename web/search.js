@@ -72,7 +72,7 @@ function itemsOfVm(vm) {
 }
 
 const itemsOfHost = (node) => [
-    may('operator') && node.state === 'up' && !node.draining && { title: `Enter maintenance mode: ${node.name}`, kind: `drover node drain ${node.name}`, more: 'drain evacuate', run: () => askDrain(node) },
+    may('operator') && node.state === 'up' && !node.draining && { title: `Enter maintenance mode: ${node.name}`, kind: `drover node maintenance ${node.name}`, more: 'drain evacuate', run: () => askDrain(node) },
     { title: `Fencing: ${node.name}`, kind: 'tab', more: 'fence ipmi watchdog', run: go(`hosts/${node.name}/fencing`) },
     { title: `Performance: ${node.name}`, kind: 'tab', more: 'graphs metrics', run: go(`hosts/${node.name}/performance`) }];
 

@@ -145,7 +145,9 @@ static void print_node(const json_t *node)
         }
     }
     const json_t *proof = json_object_get(node, "proof");
-    if (json_is_object(proof)) {
+    const char *state = cli_text(node, "state");
+    /* A host that is back keeps its last proof, which has no date. The events have that history. */
+    if (json_is_object(proof) && (strcmp(state, "dead") == 0 || strcmp(state, "off") == 0)) {
         (void)printf("fenced    %s: %s (confirmed by %s)\n", cli_text(proof, "kind"),
                      cli_text(proof, "detail"), cli_text(proof, "judged_by"));
     }

@@ -6,6 +6,7 @@
 #include "cli/core/cli.h"
 #include "cli/core/options.h"
 #include "cli/host/cmd_node.h"
+#include "cli/host/ha_preview.h"
 
 const char cli_node_reboot_help[] =
     "usage: drover node reboot HOST [--off] [--lose-majority]\n"
@@ -49,8 +50,13 @@ int cli_node_reboot(struct cli *cli, int argc, char **argv)
     json_t *answer = NULL, *body = json_pack("{s:b}", "off", (int)off);
     int status = lose_majority ? allow_quorum_loss(cli, body) : cli_node_check_quorum(cli, name);
     if (status == CLI_OK) {
+        json_t *preview = ha_preview_fetch(cli, name);
         cli_node_warn_of_quorum(cli, name);
         status = cli_call(cli, "POST", json_incref(body), &answer, "/nodes/%s/reboot", name);
+        if (status == CLI_OK) {
+            ha_preview_warn_of_reboot(preview, name);
+        }
+        json_decref(preview);
     }
     json_decref(body);
     const char *task = json_string_value(json_object_get(answer, "task"));

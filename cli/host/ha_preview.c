@@ -12,6 +12,7 @@
 #include "cli/core/client.h"
 
 #define PREVIEW_PATH "/nodes/%s/drain-preview"
+#define NO_HA_IF_OFF "While %s is powered off, no VM has HA: too few hosts are left for a failover.\n"
 #define ANSWER_MS    30000 /* a script may run on a terminal, too */
 
 /* Returns whether a replica move would keep HA for any of the VMs. */
@@ -52,7 +53,7 @@ static void print_cautions(FILE *out, const json_t *preview, const char *host)
                       inactive == 1 ? "" : "s");
     }
     if (json_is_true(json_object_get(preview, "power_off_ends_ha"))) {
-        (void)fprintf(out, "While %s is powered off, no VM has HA: too few hosts are left for a failover.\n", host);
+        (void)fprintf(out, NO_HA_IF_OFF, host);
     }
     json_array_foreach(json_object_get(preview, "blocked"), index, name)
     {
@@ -84,17 +85,46 @@ int ha_preview_show(struct cli *cli, const char *host, enum ha_preview_replicas 
     return status;
 }
 
-bool ha_preview_decide(const struct cli *cli, const char *host, enum ha_preview_replicas replicas)
+json_t *ha_preview_fetch(const struct cli *cli, const char *host)
 {
-    char path[sizeof(PREVIEW_PATH) + LIMIT_NAME_SIZE], answer[16] = "";
+    char path[sizeof(PREVIEW_PATH) + LIMIT_NAME_SIZE];
     json_t *preview = NULL;
     struct error err = {0};
     (void)snprintf(path, sizeof(path), PREVIEW_PATH, host);
-    /* An older leader has no preview, and the drain itself reports any other failure. */
+    /* An older leader has no preview, and the command itself reports any other failure. */
     if (cli->json || cli->quiet || client_call(cli->client, "GET", path, NULL, &preview, NULL, &err) != 0) {
-        return replicas == HA_PREVIEW_MOVE;
+        return NULL;
     }
     cli_texts_plain(preview);
+    return preview;
+}
+
+void ha_preview_warn_of_reboot(const json_t *preview, const char *host)
+{
+    const json_t *list = json_object_get(preview, "ha_lost");
+    uint64_t count = cli_number(preview, "ha_lost_count");
+    if (count > 0) {
+        (void)fprintf(stderr, "Until %s is back, %" PRIu64 " %s HA:\n", host, count,
+                      count == 1 ? "VM loses" : "VMs lose");
+    }
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        (void)fprintf(stderr, "  %s\n", cli_text(json_array_get(list, i), "vm"));
+    }
+    if (count > json_array_size(list)) {
+        (void)fprintf(stderr, "  and %" PRIu64 " more\n", count - json_array_size(list));
+    }
+    if (json_is_true(json_object_get(preview, "power_off_ends_ha"))) {
+        (void)fprintf(stderr, NO_HA_IF_OFF, host);
+    }
+}
+
+bool ha_preview_decide(const struct cli *cli, const char *host, enum ha_preview_replicas replicas)
+{
+    char answer[16] = "";
+    json_t *preview = ha_preview_fetch(cli, host);
+    if (preview == NULL) {
+        return replicas == HA_PREVIEW_MOVE;
+    }
     bool helps = print_losses(stderr, preview, host, replicas); /* without a leader, there are none */
     if (cli_number(preview, "ha_lost_count") > 0 || json_is_true(json_object_get(preview, "power_off_ends_ha"))) {
         print_cautions(stderr, preview, host);

@@ -163,6 +163,14 @@ static const struct option set_options[] = {
 static const struct option *const add_options = set_options + 1;
 static const struct option no_options[] = {{NULL, 0, NULL, 0}};
 
+/* "Office LAN" becomes office-lan, as in the web UI. The result is never longer. */
+static const char *tidy(char *typed)
+{
+    char name[LIMIT_NAME_SIZE + 1];
+    id_name_tidy(typed, name);
+    return memcpy(typed, name, strlen(name) + 1);
+}
+
 static int take_option(const char *verb, const struct option *option, json_t *body)
 {
     const char *field = option->name;
@@ -173,7 +181,7 @@ static int take_option(const char *verb, const struct option *option, json_t *bo
         field += off ? strlen("no-") : 0;
         value = json_boolean(!off);
     } else if (strcmp(field, "vlan") != 0) {
-        value = json_string(optarg);
+        value = json_string(strcmp(field, "name") == 0 ? tidy(optarg) : optarg);
     } else if (cli_parse_number(verb, "--vlan", optarg, 0, VLAN_MAX, &vlan) == CLI_OK) {
         value = json_integer((json_int_t)vlan);
     } else {
@@ -194,7 +202,7 @@ static int parse(const char *verb, const struct option *known, int argc, char **
             return status;
         }
     }
-    if (argc - optind != 1 || !id_name_typed(argv[optind])) {
+    if (argc - optind != 1 || !id_name_valid(tidy(argv[optind]))) {
         return cli_usage(verb, "specify the name of one network, in lowercase letters, digits and hyphens");
     }
     return CLI_OK;

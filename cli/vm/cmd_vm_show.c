@@ -174,7 +174,9 @@ static void print_spec(const json_t *vm, const json_t *spec)
     print_number(spec, ", at next start ", "next_cpus");
     print_text(strcmp(cli_text(vm, "cpu_model"), "host") != 0 && !container ? vm : spec, ", ", "cpu_model");
     print_number(spec, ", weight ", "cpu_weight");
-    print_number(spec, ", quota (percent) ", "cpu_quota");
+    if (cli_number(spec, "cpu_quota") != 0) {
+        (void)printf(", limit %" PRIu64 "%% of one CPU", cli_number(spec, "cpu_quota"));
+    }
     print_text(spec, ", pinned to CPUs ", "cpu_affinity");
     print_text(container ? NULL : vm, "\n          hidden for live migration: ", "cpu_hidden");
     (void)printf("\n");

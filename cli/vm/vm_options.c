@@ -454,10 +454,27 @@ static int use_virtio(const struct vm_options *options)
     return CLI_OK;
 }
 
+static int take_number(struct vm_options *options, const struct row *row, const char *option, const char *value)
+{
+    char percent[16];
+    uint64_t number = 0;
+    size_t digits = strspn(value, "0123456789");
+    if (strcmp(row->field, "cpu_quota") == 0 && digits > 0 && digits < sizeof(percent) &&
+        strcmp(value + digits, "%") == 0) {
+        (void)snprintf(percent, sizeof(percent), "%.*s", (int)digits, value);
+        value = percent;
+    }
+    if (range_of(row) != NULL && !is_number_up_to(value, row->most)) {
+        return cli_usage(options->verb, "%s \"%s\": specify %s", option, value, range_of(row));
+    }
+    return cli_parse_number(options->verb, option, value, options->set ? 0 : 1, row->most, &number) != CLI_OK
+               ? CLI_USAGE
+               : set(options, row, json_integer((json_int_t)number));
+}
+
 static int take(struct vm_options *options, const struct row *row, const char *value)
 {
     char option[32];
-    uint64_t number = 0;
     (void)snprintf(option, sizeof(option), "--%s", row->name);
     switch (row->kind) {
     case KIND_TEXT:
@@ -466,12 +483,7 @@ static int take(struct vm_options *options, const struct row *row, const char *v
         }
         return set(options, row, strcmp(row->field, "memory") == 0 ? vm_sizes_memory(value) : json_string(value));
     case KIND_NUMBER:
-        if (range_of(row) != NULL && !is_number_up_to(value, row->most)) {
-            return cli_usage(options->verb, "%s \"%s\": specify %s", option, value, range_of(row));
-        }
-        return cli_parse_number(options->verb, option, value, options->set ? 0 : 1, row->most, &number) != CLI_OK
-                   ? CLI_USAGE
-                   : set(options, row, json_integer((json_int_t)number));
+        return take_number(options, row, option, value);
     case KIND_TRUE:
     case KIND_FALSE:
         if (row->kind == KIND_FALSE && strcmp(row->field, "secure_boot") == 0) {

@@ -201,11 +201,16 @@ int vm_spec_cdrom(const char *text, json_t **ret_disk, struct error *err)
     return rv;
 }
 
-/* The first word names a network, unless it is an option. */
+/* The first word names a network, unless it is an option or looks like a device. "Office LAN" is office-lan. */
 static bool take_network(const struct grammar *grammar, const char *text, json_t *nic)
 {
-    CLEANUP(cleanup_free) char *name = strndup(text, strcspn(text, ","));
-    if (name == NULL || !id_name_valid(name) || strcmp(name, "none") == 0) {
+    CLEANUP(cleanup_free) char *typed = strndup(text, strcspn(text, ","));
+    char name[LIMIT_NAME_SIZE + 1];
+    if (typed == NULL || strpbrk(typed, "_.") != NULL) {
+        return false;
+    }
+    id_name_tidy(typed, name);
+    if (!id_name_valid(name) || strcmp(name, "none") == 0 || strcmp(name, "default") == 0) {
         return false;
     }
     return find_word(grammar, name) == NULL && json_object_set_new(nic, "network", json_string(name)) == 0;

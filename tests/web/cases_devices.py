@@ -121,7 +121,10 @@ def case_the_hardware_tab_edits_every_option(c: Cluster) -> None:
         of_containers = {"container", "init", "env", "host_paths", "devices", "no_restart"}
         need(shown == set(one.vm("web")["spec"]) - elsewhere - of_containers, f"{shown}")
         edit(page, "Performance")
-        page.fill("option-cpu_quota", "10")
+        page.fill("option-cpu_quota", "half")
+        page.press("Save")
+        page.shows("“half” is not a whole number")
+        page.fill("option-cpu_quota", "10%")
         page.shows("drover vm set web --cpu-quota 10")
         page.picture("cpu-options")
         save(page)

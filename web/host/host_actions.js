@@ -19,14 +19,14 @@ export const migratingOf = (node) => node.vms.length - containersOf(node);
 export const containerNote = (node) => (containersOf(node) > 0 ? 'Containers are shut down, and restarted on other hosts, where they stay. ' : '');
 
 const LOSSES_SHOWN = 6;
-function HaLosses({ preview }) {
+function HaLosses({ preview, reboots }) {
     if (!preview || preview.stale) return html`<p class="muted">The effect on HA could not be checked.</p>`;
     const { ha_lost: lost, ha_lost_count: total, ha_inactive_count: inactive, blocked } = preview;
-    const remarks = [inactive > 0 ? `HA is already inactive for ${count(inactive, 'VM')}.` : total === 0 && 'No VM loses HA while the host stays powered on.',
+    const remarks = [inactive > 0 ? `HA is already inactive for ${count(inactive, 'VM')}.` : total === 0 && !reboots && 'No VM loses HA while the host stays powered on.',
         preview.power_off_ends_ha && 'While the host is powered off, no VM has HA: too few hosts are left for a failover.'].filter(Boolean);
     return html`${blocked.length > 0 && html`<${Note} kind="warn"><b>Cannot migrate to any other host:</b> ${blocked.join(', ')}.<//>`}
-        ${total > 0 && html`<${Note} kind="warn"><b>${capital(count(total, 'VM'))} would lose HA during the maintenance.</b>
-            ${lost.slice(0, LOSSES_SHOWN).map(({ vm, why }) => html`<br/>${vm}: ${why}.`)}${total > LOSSES_SHOWN && html`<br/>And ${total - LOSSES_SHOWN} more.`}<//>`}
+        ${total > 0 && html`<${Note} kind="warn"><b>${capital(count(total, 'VM'))} would lose HA ${reboots ? 'until the host is back' : 'during the maintenance'}.</b>
+            ${lost.slice(0, LOSSES_SHOWN).map(({ vm, why }) => html`<br/>${reboots ? vm : `${vm}: ${why}.`}`)}${total > LOSSES_SHOWN && html`<br/>And ${total - LOSSES_SHOWN} more.`}<//>`}
         ${remarks.length > 0 && html`<p>${remarks.join(' ')}</p>`}`;
 }
 
@@ -39,7 +39,7 @@ export async function askDrain(node) {
     const helped = preview?.ha_lost.filter((one) => one.replica_move_helps).length ?? 0;
     const gain = helped > 0 ? `This restores HA for ${preview.ha_lost_count > preview.ha_lost.length ? 'at least ' : ''}${count(helped, 'VM')} while the host is on, and` : 'For long maintenance:';
     question({
-        title: `Put ${node.name} into maintenance mode?`, does: `Put ${node.name} into maintenance mode`, cmd: (form) => `drover node drain ${node.name}${form.get('replicas') ? ' --replicas' : ''}`,
+        title: `Put ${node.name} into maintenance mode?`, does: `Put ${node.name} into maintenance mode`, cmd: (form) => `drover node maintenance ${node.name}${form.get('replicas') ? ' --replicas' : ''}`,
         text: warned(quorumWarning(node), `${migratingOf(node) === 0 ? '' : `Live migration moves ${count(migratingOf(node), 'VM')} to other hosts and back afterwards. `}${containerNote(node)}The host runs no new VMs until you exit maintenance mode.`),
         fields: () => html`<${HaLosses} preview=${preview}/>
             ${preview?.replicas_movable !== false && html`<label class="tick"><input type="checkbox" name="replicas"/><span>Also move its replicas away<small>${gain} all disks stay redundant while the host is off.</small></span></label>`}`,
@@ -48,7 +48,7 @@ export async function askDrain(node) {
 }
 
 const askMoveReplicas = ({ name }) => question({
-    title: `Move the replicas of ${name} to other hosts?`, does: 'Move replicas', cmd: `drover node drain ${name} --replicas`,
+    title: `Move the replicas of ${name} to other hosts?`, does: 'Move replicas', cmd: `drover node maintenance ${name} --replicas`,
     text: `A VM cannot fail over to its replica on ${name} during the maintenance. The VMs keep running while their data is copied.`,
     run: () => order('POST', `nodes/${name}/drain`, { replicas: true }, `The replicas of ${name} are being moved.`),
 });
@@ -56,18 +56,25 @@ const askMoveReplicas = ({ name }) => question({
 function MoveReplicas({ node }) {
     const [preview, take] = useAnswer();
     useEffect(() => { take(previewOf(node)); }, [node.name, state.cluster.ha.on]);
-    return preview?.replicas_movable && html`<button class="btn" data-cmd=${`drover node drain ${node.name} --replicas`} onClick=${() => askMoveReplicas(node)}>Move replicas away…</button>`;
+    return preview?.replicas_movable && html`<button class="btn" data-cmd=${`drover node maintenance ${node.name} --replicas`} onClick=${() => askMoveReplicas(node)}>Move replicas away…</button>`;
 }
 
-const askReboot = (node) => question({
+const confirmReboot = (node, preview) => question({
     rests: true, title: `Reboot ${node.name}?`, harm: true, does: `Reboot ${node.name}`,
     text: warned(quorumWarning(node), node.vms.length === 0 ? 'The host runs no VMs.' : `${containerNote(node)}${migratingOf(node) === 0 ? ''
         : `${capital(count(migratingOf(node), 'VM'))} ${migratingOf(node) === 1 ? 'migrates' : 'migrate'} to other hosts first. VMs that cannot migrate are shut down and restarted.`}`),
     cmd: (form) => `drover node reboot ${node.name}${form.get('off') ? ' --off' : ''}${form.get('lose') ? ' --lose-majority' : ''}`,
-    fields: () => html`<label class="tick"><input type="checkbox" name="off"/><span>Power off instead of rebooting<small>The host must be powered on manually.</small></span></label>
+    fields: () => html`<${HaLosses} preview=${preview} reboots/>
+        <label class="tick"><input type="checkbox" name="off"/><span>Power off instead of rebooting<small>The host must be powered on manually.</small></span></label>
         ${quorumWarning(node) && html`<label class="tick"><input type="checkbox" name="lose" required/><span>Proceed although quorum is lost</span></label>`}`,
     run: (form) => order('POST', `nodes/${node.name}/reboot`, { off: Boolean(form.get('off')), ...(form.get('lose') && { lose_majority: true }) }, form.get('off') ? `${node.name} powers off after it is drained.` : `${node.name} reboots after it is drained.`),
 });
+
+async function askReboot(node) {
+    const stays = staying();
+    const preview = await previewOf(node);
+    if (stays()) confirmReboot(node, preview);
+}
 
 const askOff = (node) => question({
     title: `Confirm that ${node.name} is powered off`, harm: true, typed: node.name, does: `Fence ${node.name}`, cmd: `drover node fence ${node.name} --confirm-off`,
@@ -98,8 +105,8 @@ export function HostActions({ node }) {
     return html`${!node.witness && html`
         ${mayNeedFencing && may('admin') && html`<button class="btn risky" data-cmd=${`drover node fence ${name} --confirm-off`} onClick=${() => askOff(node)}>Confirm powered off…</button>`}
         ${node.draining && node.state === 'up' && may('operator') && html`<${MoveReplicas} node=${node}/>`}
-        ${node.draining ? html`<button class="btn primary" data-cmd=${`drover node undrain ${name}`} onClick=${undrain}>${vms.length > 0 ? 'Cancel maintenance mode' : 'Exit maintenance mode'}</button>`
-        : !['suspect', 'dead'].includes(node.state) && html`<button class="btn" data-cmd=${`drover node drain ${name}`} onClick=${() => askDrain(node)}>Enter maintenance mode…</button>`}
+        ${node.draining ? html`<button class="btn primary" data-cmd=${`drover node maintenance ${name} --off`} onClick=${undrain}>${vms.length > 0 ? 'Cancel maintenance mode' : 'Exit maintenance mode'}</button>`
+        : !['suspect', 'dead'].includes(node.state) && html`<button class="btn" data-cmd=${`drover node maintenance ${name}`} onClick=${() => askDrain(node)}>Enter maintenance mode…</button>`}
         ${may('admin') && node.state === 'up' && html`<button class="btn" data-cmd=${`drover node reboot ${name}`} onClick=${() => askReboot(node)}>Reboot…</button>`}`}
         ${may('admin') && html`<button class="btn risky" disabled=${isInUse} title=${isInUse ? 'Enter maintenance mode first' : undefined} data-cmd=${`drover cluster remove ${name}`} onClick=${() => askOut(node)}>Remove from cluster…</button>`}`;
 }

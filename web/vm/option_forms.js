@@ -41,7 +41,7 @@ function Control({ option, typed, ...common }) {
     }
     if (hasLines(option)) return html`<textarea ...${common} defaultValue=${typed} spellcheck="false"/>`;
     const list = choices.length > 0 ? `${common.id}-choices` : undefined;
-    return html`<input ...${common} defaultValue=${typed} list=${list} autocomplete="off" spellcheck="false" ...${option.type === 'number' && { inputmode: 'numeric', pattern: '[0-9]*', title: 'A whole number' }}/>
+    return html`<input ...${common} defaultValue=${typed} list=${list} autocomplete="off" spellcheck="false" ...${option.type === 'number' && { inputmode: 'numeric' }}/>
         ${list && html`<datalist id=${list}>${choices.map((choice) => html`<option value=${choice}/>`)}</datalist>`}`;
 }
 
@@ -53,10 +53,16 @@ function Field({ option, value, runs }) {
         : html`<div class="field"><label for=${id}>${titleOf(option)}</label><${Control} option=${option} typed=${typedOf(option, value)} ...${common}/>${hint}</div>`;
 }
 
+// The unit may follow, as the page shows it or cut short: "10% of one CPU", "10 %", "30s".
+function readNumber({ name }, typed) {
+    const [, digits, unit] = typed.trim().match(/^(\d*)\s*(.*)$/s), known = UNITS[name]?.trim() ?? '';
+    return !unit || (digits && known.startsWith(unit)) ? { value: Number(digits) } : { value: 'N', wrong: `“${typed.trim()}” is not a whole number.` };
+}
+
 // {value} as the API takes it, or {wrong}.
 function parse(option, typed) {
     if (option.type === 'flag') return { value: Boolean(typed) };
-    if (option.type === 'number') return { value: Number(typed) };
+    if (option.type === 'number') return readNumber(option, typed);
     if (option.type === 'text') return { value: option.cli_file ? typed : option.separator === ',' ? typed.trim().replace(/\s*,\s*/g, ',') : typed.trim() };
     if (/^\s*0?\s*$/.test(typed)) return { value: '' };
     const { text = 'SIZE', wrong = '' } = readSize(typed.replace(/\/s\s*$/, ''), 'B');
