@@ -54,7 +54,7 @@ from typing import Any
 from ansible_collections.drover.cluster.plugins.module_utils.api import path_of
 from ansible_collections.drover.cluster.plugins.module_utils.task import PRESENCE, Task, check_name, run
 
-SETTINGS = {"vlan": {"type": "int"}, "bridge": {"type": "str"}, "description": {"type": "str"}, "operators": {"type": "bool"}, "check": {"type": "bool"}}
+SETTINGS = ("vlan", "bridge", "description", "operators", "check")
 
 
 def work(task: Task) -> dict[str, Any]:
@@ -75,7 +75,15 @@ def work(task: Task) -> dict[str, Any]:
 
 
 def main() -> None:
-    run(work, {"name": {"type": "str", "required": True}, "state": PRESENCE, **SETTINGS})
+    run(work, {
+        "name": {"type": "str", "required": True},
+        "state": PRESENCE,
+        "vlan": {"type": "int"},
+        "bridge": {"type": "str"},
+        "description": {"type": "str"},
+        "operators": {"type": "bool"},
+        "check": {"type": "bool"},
+    })
 
 
 if __name__ == "__main__":
