@@ -38,8 +38,8 @@ EXCLUDED = {
     "needs a second site; sim_standby overlaps the operations of two sites with failures":
         "standby connect set sync inspect test failover switchover cancel-switchover resolve release seed-export seed-import forget "
         "disconnect",
-    "concerns only VMs on a named network, which the paired VMs do not use yet":
-        "network add set remove",
+    "creates a name that no VM uses yet":
+        "network add",
     "sends the same request as 'snapshot rollback'":
         "vm rollback",
 }

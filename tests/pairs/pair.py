@@ -42,7 +42,7 @@ class Pair:
     def __init__(self, name: str, work: str) -> None:
         first, second = name.split("+")
         self.long, self.second = LONG[first], SECOND[second]
-        self.world = World(work, "n3" if self.second.takes == "n2" else "n2", self.long.web_mib)
+        self.world = World(work, "n3" if self.second.takes == "n2" else "n2", self.long.web_mib, self.second.line.startswith("network "))
         self.runs: list[Run] = []
         self.undone = False
         self.failovers = 0

@@ -2,7 +2,8 @@
 """The cluster of one pair, in network, mount and PID namespaces of its own. droverd and the CLI are real. The VMM, the watchdog,
 HAProxy, apt and systemd are stand-ins.
 
-n1 has 1 GiB and runs `web`. n2 has 512 MiB and runs `app`. n3 has 512 MiB and leads. `idle` is stopped, and `old` is deleted."""
+n1 has 1 GiB and runs `web`. n2 has 512 MiB and runs `app`. n3 has 512 MiB and leads. `idle` is stopped, and `old` is deleted.
+If a pair changes a network, `web` has a NIC on `lan`."""
 import contextlib
 import glob
 import http.client
@@ -76,8 +77,8 @@ class Client(threading.Thread):
 
 
 class World:
-    def __init__(self, work: str, via: str, web_mib: int) -> None:
-        self.work, self.via, self.web_mib = Path(work), via, web_mib
+    def __init__(self, work: str, via: str, web_mib: int, has_network: bool) -> None:
+        self.work, self.via, self.web_mib, self.has_network = Path(work), via, web_mib, has_network
         self.began = time.monotonic()
         self.journal = Journal(f"{work}/journal")
         self.hosts = {name: Host(work, int(name[1:])) for name in HOSTS}
@@ -108,6 +109,8 @@ class World:
             until(f"{name} joins", lambda: self.join(name))
         until("the cluster forms", lambda: self.read("/cluster")["voters_up"] == 3 and
               all(node["state"] == "up" for node in self.read("/nodes")["nodes"]))
+        if self.has_network:
+            self.create_network()
         self.create_vms()
         threading.Thread(target=self.serve_reboots, daemon=True).start()
 
@@ -119,9 +122,15 @@ class World:
             need("already_member" in str(error), str(error))
         return True
 
+    def create_network(self) -> None:
+        for bridge in ("br-lan", "br-other"):
+            subprocess.run(["ip", "link", "add", bridge, "type", "bridge"], check=True)
+        until("lan exists", lambda: self.read("/networks")["networks"] or self.ask("POST", "/networks", {"name": "lan", "bridge": "br-lan"}))
+
     def spec(self, name: str) -> dict[str, Any]:
+        nics = {"nics": [{"network": "lan", "mac": "52:54:00:00:00:01"}]} if self.has_network and name == "web" else {}
         return {"name": name, "memory": f"{self.web_mib if name == 'web' else 64}M", "kernel": "/fake",
-                "cmdline": f"scene={self.work}", "stop_timeout": DEADLINE_S}
+                "cmdline": f"scene={self.work}", "stop_timeout": DEADLINE_S, **nics}
 
     def create_vms(self) -> None:
         """By the API, which takes a fraction of the CLI's CPU time. An election leaves the outcome of a request unknown."""
@@ -162,13 +171,14 @@ class World:
         return [task for task in self.read("/tasks")["tasks"] if task["ended_unix_ms"] is None]
 
     def facts(self) -> Facts:
-        """Those of the journal, and the API's: `web.state`, `web.ha`, `web.spec.FIELD` and `n1.FIELD`."""
+        """Those of the journal, and the API's: `web.state`, `web.ha`, `web.networks`, `web.spec.FIELD` and `n1.FIELD`."""
         facts: Facts = {}
         for vm in self.read("/vms")["vms"]:
             name = VMS[vm["id"] - 1]
             facts.update({f"{name}.spec.{field}": value for field, value in vm["spec"].items()})
             facts.update({f"{name}.{field}": vm[field] for field in ("state", "reason", "memory_wanted")})
             facts[f"{name}.ha"] = vm["ha"]["state"]
+            facts[f"{name}.networks"] = [nic["network"] for nic in vm["spec"]["nics"]]
         for node in self.read("/nodes")["nodes"]:
             facts.update({f"{node['name']}.{field}": node[field] for field in ("state", "draining", "leaving")})
         return {**facts, **{f"{name}.boots": count for name, count in self.boots.items()}, **self.journal.history()[-1]}
