@@ -341,6 +341,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/storage/repair_plan.c node-agent/decide/storage/repair_plan.h \
 	node-agent/decide/storage/move_transfer.c node-agent/decide/storage/move_transfer.h \
 	node-agent/decide/storage/pool_move_plan.c node-agent/decide/storage/pool_move_plan.h \
+	node-agent/decide/storage/resync_rate.c node-agent/decide/storage/resync_rate.h \
 	node-agent/decide/storage/resync_share.c node-agent/decide/storage/resync_share.h \
 	node-agent/decide/storage/shared_plan.c node-agent/decide/storage/shared_plan.h \
 	node-agent/decide/storage/shared_watch.c node-agent/decide/storage/shared_watch.h \
