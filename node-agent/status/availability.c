@@ -74,7 +74,8 @@ static const Drover__HostRecord *locked_owner(const struct cluster_state *state,
     const Drover__HostRecord *owner = cluster_state_host(state, vm->owner_host_id);
     bool locked = owner != NULL && owner->storage != NULL && owner->storage->locked;
     for (size_t i = 0; locked && i < vm->spec->n_disks; i++) {
-        if (disk_find(cluster_state_view(state), vm->spec->disks[i]->disk_id) != NULL) {
+        const Drover__DiskRecord *disk = disk_find(cluster_state_view(state), vm->spec->disks[i]->disk_id);
+        if (disk != NULL && disk->shared == NULL) {
             return owner;
         }
     }

@@ -114,6 +114,8 @@ static void detail_of_vm(const Drover__ClusterState *record, const Drover__VmRec
         (void)snprintf(ret_text, LIMIT_PATH_SIZE,
                        "disk %s has only one in-sync replica: the storage of %s is unavailable", disk->name,
                        failed->name);
+    } else if (disk != NULL && disk->shared != NULL) {
+        (void)snprintf(ret_text, LIMIT_PATH_SIZE, "no other host reaches the pool of disk %s", disk->name);
     } else if (disk != NULL) {
         (void)snprintf(ret_text, LIMIT_PATH_SIZE, "disk %s has only one in-sync replica", disk->name);
     } else if (device != NULL || cause == HA_CAUSE_LOCAL_DISK) {

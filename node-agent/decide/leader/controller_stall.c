@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "consensus/placement/placement.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/storage/disk.h"
 #include "consensus/state/vm/late_writes.h"
 #include "fencing/death.h"
 #include "fencing/power.h"
@@ -72,21 +73,22 @@ static bool can_start_elsewhere(const struct moment *at, const Drover__VmRecord 
     return placement_choose(at->state, &view, vm, host_id, &err) != 0;
 }
 
-static bool uses_pool(const Drover__VmRecord *vm)
+static bool uses_pool(const struct moment *at, const Drover__VmRecord *vm)
 {
     bool uses = false;
     for (size_t i = 0; i < vm->spec->n_disks && !uses; i++) {
-        uses = vm->spec->disks[i]->disk_id != 0;
+        const Drover__DiskRecord *disk = disk_find(cluster_state_view(at->state), vm->spec->disks[i]->disk_id);
+        uses = disk != NULL && disk->shared == NULL;
     }
     return uses;
 }
 
 /* A VM that does not need the host's storage pool works on, and would stop with the lease or with a reset. */
-static bool has_bystander(const struct cluster_vms *vms, const Drover__HostStall *stall)
+static bool has_bystander(const struct moment *at, const struct cluster_vms *vms, const Drover__HostStall *stall)
 {
     bool found = false;
     for (size_t i = 0; i < vms->count && !found; i++) {
-        found = is_wanted(vms->at[i]) && !uses_pool(vms->at[i]) && !is_affected(stall, vms->at[i]);
+        found = is_wanted(vms->at[i]) && !uses_pool(at, vms->at[i]) && !is_affected(stall, vms->at[i]);
     }
     return found;
 }
@@ -131,7 +133,7 @@ static enum controller_stall_verdict judge(const struct moment *at, const Drover
     if (stall->behind) {
         return CONTROLLER_STALL_WITHHELD; /* all its HA VMs are frozen already */
     }
-    if (has_bystander(vms, stall)) {
+    if (has_bystander(at, vms, stall)) {
         return CONTROLLER_STALL_BYSTANDERS;
     }
     return is_other_withheld(at, record->host_id) ? CONTROLLER_STALL_QUEUED : CONTROLLER_STALL_WITHHELD;
