@@ -15,6 +15,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/pool/pool_snapshot.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/disk.h"
 
 #define GIB     1073741824.0
 #define HOUR_MS UINT64_C(3600000)
@@ -126,17 +127,19 @@ static double cpu_limit(const Drover__VmSpec *spec)
 }
 
 /* Both replicas take each write, and shared storage is the same everywhere: only reads of replicas follow a VM. */
-static bool reads_locally(const Drover__VmSpec *spec)
+static bool reads_locally(const Drover__ClusterState *record, const Drover__VmSpec *spec)
 {
     bool local = spec->n_disks > 0;
     for (size_t i = 0; i < spec->n_disks; i++) {
-        local = local && spec->disks[i]->disk_id != 0;
+        const Drover__DiskRecord *disk = disk_find(record, spec->disks[i]->disk_id);
+        local = local && spec->disks[i]->disk_id != 0 && (disk == NULL || disk->shared == NULL);
     }
     return local;
 }
 
 /* On the host on which it was measured. */
-static double demand_of(const Drover__VmSpec *spec, const struct relief_vm *measured, enum relief_resource resource)
+static double demand_of(const struct model *model, const Drover__VmSpec *spec, const struct relief_vm *measured,
+                        enum relief_resource resource)
 {
     if (resource == RELIEF_CPU) {
         return most(measured->cpus, least(measured->cpus + measured->unmet_cpus, cpu_limit(spec)));
@@ -144,14 +147,14 @@ static double demand_of(const Drover__VmSpec *spec, const struct relief_vm *meas
     if (resource == RELIEF_MEMORY) {
         return spec->huge_pages ? 0 : (double)spec->memory_bytes; /* huge pages return to their pool */
     }
-    return reads_locally(spec) ? measured->read_bytes : 0;
+    return reads_locally(model->record, spec) ? measured->read_bytes : 0;
 }
 
 /* On another host, which may be slower. A faster one is not counted on. `from` is -1 for a VM that is down. */
 static double demand_at(const struct model *model, const Drover__VmSpec *spec, const struct relief_vm *measured,
                         long from, size_t to, enum relief_resource resource)
 {
-    double demand = demand_of(spec, measured, resource);
+    double demand = demand_of(model, spec, measured, resource);
     if (resource != RELIEF_CPU || from < 0) {
         return demand;
     }
@@ -190,7 +193,7 @@ static void shift_load(struct model *model, const Drover__VmRecord *vm, size_t t
     for (enum relief_resource resource = 0; resource < RELIEF_RESOURCES; resource++) {
         model->loads[to][resource] += demand_at(model, vm->spec, &measured, from, to, resource);
         if (from >= 0) {
-            model->loads[from][resource] -= demand_of(vm->spec, &measured, resource);
+            model->loads[from][resource] -= demand_of(model, vm->spec, &measured, resource);
             model->sheds[from] = true;
         }
     }
@@ -199,7 +202,7 @@ static void shift_load(struct model *model, const Drover__VmRecord *vm, size_t t
 static void add_measured(struct model *model, const Drover__VmRecord *vm, size_t at)
 {
     const struct relief_vm measured = measure(model, vm);
-    model->loads[at][RELIEF_CPU] += demand_of(vm->spec, &measured, RELIEF_CPU);
+    model->loads[at][RELIEF_CPU] += demand_of(model, vm->spec, &measured, RELIEF_CPU);
     model->loads[at][RELIEF_IO] += measured.read_bytes + measured.written_bytes;
     model->io_bytes[at] += measured.read_bytes + measured.written_bytes;
     for (enum relief_resource resource = 0; resource < RELIEF_RESOURCES; resource++) {
@@ -425,7 +428,7 @@ static bool add_member(const struct search *search, size_t position, struct cand
         would_restart_backup(model->record, vm)) {
         return false;
     }
-    double demand = demand_of(vm->spec, &measured, search->resource);
+    double demand = demand_of(model, vm->spec, &measured, search->resource);
     candidate->positions[candidate->count++] = position;
     candidate->demand += demand;
     candidate->total.memory_bytes += vm->spec->memory_bytes;

@@ -162,6 +162,13 @@ static int admit_shared(struct apply_step *step, const Drover__PoolRecord *pool,
                            "cannot create disk '%s{disk}': pool '%s{pool}' %s; see 'drover pool show %s'", name,
                            pool->name, problem, pool->name);
     }
+    bool inherits = order->from_disk_id != 0 || order->backup != NULL || order->import_place != 0;
+    if (!inherits && (order->copies != 0 || order->n_host_ids != 0)) {
+        return step_refuse(step, DROVER_EBADINPUT, "disk_not_replicated",
+                           "disks in the shared pool '%s{pool}' have no replicas: omit their number and hosts, or "
+                           "choose a replicated pool",
+                           pool->name);
+    }
     if (container && pool->kind == DROVER__POOL_KIND__POOL_KIND_NFS) {
         return step_refuse(step, DROVER_EBADINPUT, "pool_unsupported",
                            "the NFS pool '%s{pool}' cannot hold containers: choose a replicated or Ceph pool", pool->name);

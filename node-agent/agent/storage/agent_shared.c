@@ -22,9 +22,9 @@
 #define RETRY_MS          250u
 #define BACKOFF_DOUBLINGS 6u
 #define FAILURES_TO_TELL  3u
-/* Per pool. Jobs without a time limit leave room for a failover. */
-#define JOBS_MAX      12u
-#define LONG_JOBS_MAX 4u
+/* Per pool. Jobs that go through a disk's data count separately, so that they never delay a start. */
+#define SHORT_JOBS_MAX 8u
+#define LONG_JOBS_MAX  4u
 
 struct entry {
     struct entry *next;
@@ -37,7 +37,7 @@ struct entry {
     struct shared_job job;
     struct shared_plan plan; /* of the job */
     struct shared_call call;
-    bool reporting;
+    bool is_long, reporting;
     uint64_t reported_index; /* nothing is planned before this entry is applied here */
     unsigned failures;
     uint64_t retry_ms;
@@ -104,10 +104,11 @@ static void on_done(void *owner, const struct store_result *result)
 static int start_job(struct entry *entry, const struct store_work *work, uint32_t limit_ms)
 {
     unsigned running = 0;
+    entry->is_long = limit_ms == 0 || limit_ms > JOB_LIMIT_MS;
     for (const struct entry *other = entry->shared->first; other != NULL; other = other->next) {
-        running += other->pool_id == entry->pool_id && shared_job_is_busy(&other->job);
+        running += other->pool_id == entry->pool_id && other->is_long == entry->is_long && shared_job_is_busy(&other->job);
     }
-    return running >= (limit_ms == 0 || limit_ms > JOB_LIMIT_MS ? LONG_JOBS_MAX : JOBS_MAX)
+    return running >= (entry->is_long ? LONG_JOBS_MAX : SHORT_JOBS_MAX)
                ? -EBUSY
                : shared_job_start(&entry->job, entry->shared->context->loop, work, limit_ms);
 }
@@ -235,7 +236,7 @@ static void look_at(struct entry *entry, uint64_t now_ms)
                                     .disk = entry->disk,
                                     .use = grant != NULL ? grant->use : GRANT_USE(UPKEEP)};
     if (work.job != STORE_JOB_NONE) {
-        bool is_long = work.job == STORE_JOB_CREATE || work.job == STORE_JOB_REMOVE;
+        bool is_long = work.job == STORE_JOB_REMOVE || (work.disk != NULL && work.disk->made_from[0] != '\0');
         (void)start_job(entry, &work, is_long ? 0 : JOB_LIMIT_MS); /* the next look tries again */
     } else if (entry->plan.report.step != GRANT_STEP(UNSPECIFIED)) {
         send_report(entry, &entry->plan.report, now_ms);

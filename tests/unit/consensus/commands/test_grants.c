@@ -96,6 +96,7 @@ static void test_refusals_name_the_pool(void **state)
     struct error err = {0};
     assert_refused(disk_world_place(world, 1, 3, 0), DROVER_EWRONGSTATE);
     assert_string_equal(world->result.reason, "disk_not_replicated");
+    assert_refused(disk_world_create(world, "more", GIB, 2), DROVER_EBADINPUT);
     probe(world, 3, "no route", false);
     assert_int_equal(placement_check(world->state, &view, world_vm(world, 1), 1, &err), 0);
     assert_int_not_equal(placement_check(world->state, &view, world_vm(world, 1), 3, &err), 0);
