@@ -35,6 +35,7 @@ base_libbase_a_SOURCES = \
 	base/formats/http_response.c base/formats/http_response.h \
 	base/formats/key_text.c base/formats/key_text.h \
 	base/formats/loss_report.h \
+	base/formats/qcow2.c base/formats/qcow2.h \
 	base/formats/share.c base/formats/share.h \
 	base/formats/size.c base/formats/size.h \
 	base/formats/smbios_lines.c base/formats/smbios_lines.h \

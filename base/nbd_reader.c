@@ -9,6 +9,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/file.h"
+
 #define NBD_MAGIC          UINT64_C(0x4e42444d41474943)
 #define OPTION_MAGIC       UINT64_C(0x49484156454f5054)
 #define REQUEST_MAGIC      0x25609513u
@@ -205,4 +207,27 @@ int nbd_reader_map(int socket, int wait_ms, uint64_t size_bytes, nbd_reader_foun
         at += length;
     }
     return rv;
+}
+
+int nbd_request_send(int socket, const struct nbd_request *request)
+{
+    const struct request header = {.magic = htobe32(REQUEST_MAGIC),
+                                   .type = htobe16((uint16_t)request->command),
+                                   .cookie = request->cookie,
+                                   .offset = htobe64(request->offset),
+                                   .length = htobe32(request->size)};
+    int rv = file_write_all(socket, &header, sizeof(header));
+    return rv != 0 || request->command != NBD_COMMAND_WRITE ? rv : file_write_all(socket, request->data, request->size);
+}
+
+int nbd_reply_receive(int socket, uint64_t *ret_cookie, int *ret_result)
+{
+    struct reply reply = {0};
+    int rv = receive(socket, -1, &reply, sizeof(reply));
+    if (rv != 0 || be32toh(reply.magic) != REPLY_MAGIC) {
+        return rv != 0 ? rv : -EPROTO;
+    }
+    *ret_cookie = reply.cookie;
+    *ret_result = reply.error == 0 ? 0 : be32toh(reply.error) == ENOSPC ? -ENOSPC : -EIO;
+    return 0;
 }

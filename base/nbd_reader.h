@@ -21,4 +21,26 @@ typedef int (*nbd_reader_found)(void *owner, uint64_t begin, uint64_t end);
 /* On a connection of its own, instead of nbd_reader_open(): reports, in order, each range that may not read as zeros. */
 int nbd_reader_map(int socket, int wait_ms, uint64_t size_bytes, nbd_reader_found found, void *owner);
 
+/* ---- For a client that also writes, and has several requests in flight ---- */
+
+enum nbd_command {
+    NBD_COMMAND_READ,
+    NBD_COMMAND_WRITE,
+    NBD_COMMAND_DISCONNECT,
+    NBD_COMMAND_FLUSH,
+    NBD_COMMAND_ZEROES = 6
+};
+
+struct nbd_request {
+    enum nbd_command command;
+    uint32_t size;
+    uint64_t cookie, offset;
+    const void *data; /* of a write */
+};
+
+/* Errors of these two end the connection. The caller ignores SIGPIPE. */
+int nbd_request_send(int socket, const struct nbd_request *request);
+/* The result is 0, -ENOSPC or -EIO. The data of a successful read follows on the socket. */
+int nbd_reply_receive(int socket, uint64_t *ret_cookie, int *ret_result);
+
 #endif

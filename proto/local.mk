@@ -21,6 +21,8 @@ proto_libproto_a_SOURCES = proto/frame.c proto/frame.h \
 	proto/disk/cache_drain.h proto/legacy_texts.h proto/link_loss.h proto/vmm_end.h \
 	proto/container_exec.c proto/container_exec.h proto/container_spec.c proto/container_spec.h \
 	proto/control_call.c proto/control_call.h proto/disk/disk_cache.h proto/disk/disk_changes.h proto/disk/pool_copy.h \
+	proto/disk/chain_layers.c proto/disk/chain_layers.h \
+	proto/disk/chain_wire.c proto/disk/chain_wire.h \
 	proto/disk/disk_meter.c proto/disk/disk_meter.h \
 	proto/disk/disk_scsi.c proto/disk/disk_scsi.h \
 	proto/cpu_features.c proto/cpu_features.h proto/cpu_traits.c proto/cpu_traits.h \

@@ -42,6 +42,12 @@ storage_libstorage_a_SOURCES = \
 	storage/lvm/thin_metadata.c storage/lvm/thin_metadata.h \
 	storage/lvm/thin_snapshot.c storage/lvm/thin_snapshot.h \
 	storage/name.c storage/name.h \
+	storage/nfs/nfs_chain.c storage/nfs/nfs_chain.h \
+	storage/nfs/nfs_fence_test.c storage/nfs/nfs_fence_test.h \
+	storage/nfs/nfs_files.c storage/nfs/nfs_files.h \
+	storage/nfs/nfs_mount.c storage/nfs/nfs_mount.h \
+	storage/nfs/nfs_store.c storage/nfs/nfs_store.h \
+	storage/nfs/nfs_volume.c storage/nfs/nfs_volume.h \
 	storage/pool.c storage/pool.h \
 	storage/pool_forecast.c storage/pool_forecast.h \
 	storage/shared/shared_pause.c storage/shared/shared_pause.h \

@@ -9,6 +9,7 @@
 #include "storage/lvm/lvm_volume.h"
 #include "storage/lvm/pool_crypt.h"
 #include "storage/lvm/pool_speed.h"
+#include "storage/nfs/nfs_volume.h"
 
 const struct storage_pool *pool_default(void)
 {
@@ -18,6 +19,9 @@ const struct storage_pool *pool_default(void)
 
 struct storage_pool pool_open(const char *word)
 {
+    if (strncmp(word, NFS_WORD_PREFIX, strlen(NFS_WORD_PREFIX)) == 0) {
+        return (struct storage_pool){.ops = nfs_volume_ops(), .name = word};
+    }
     if (strncmp(word, CEPH_WORD_PREFIX, strlen(CEPH_WORD_PREFIX)) == 0) {
         return (struct storage_pool){.ops = ceph_volume_ops(), .name = word};
     }

@@ -3,6 +3,9 @@ noinst_LIBRARIES += vmm/libvmm.a
 vmm_libvmm_a_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS) $(URING_CFLAGS) $(JANSSON_CFLAGS)
 vmm_libvmm_a_SOURCES = \
 	vmm/cd_key.c vmm/cd_key.h \
+	vmm/chain/chain_daemon.c vmm/chain/chain_daemon.h \
+	vmm/chain/chain_file.c vmm/chain/chain_file.h \
+	vmm/chain/chain_server.c vmm/chain/chain_server.h \
 	vmm/device.h \
 	vmm/layout.h \
 	vmm/machine.c vmm/machine.h \

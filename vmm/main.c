@@ -24,9 +24,11 @@
 #include "base/err.h"
 #include "base/formats/file_check.h"
 #include "base/log.h"
+#include "proto/disk/chain_wire.h"
 #include "proto/legacy_texts.h"
 #include "proto/vmm_end.h"
 #include "vmm/cd_key.h"
+#include "vmm/chain/chain_server.h"
 #include "vmm/control/control.h"
 #include "vmm/control/control_client.h"
 #include "vmm/devices/ahci.h"
@@ -656,6 +658,9 @@ int main(int argc, char **argv)
     }
     if (argc > 1 && strcmp(argv[1], "image") == 0) {
         return image_tool_main(argc - 1, argv + 1);
+    }
+    if (argc > 1 && strcmp(argv[1], CHAIN_VERB) == 0) {
+        return chain_server_main(argc - 2, argv + 2);
     }
     if (argc > 1 && strcmp(argv[1], FILE_CHECK_VERB) == 0) {
         return check_files_main(argc - 2, argv + 2);

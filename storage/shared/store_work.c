@@ -7,6 +7,7 @@
 
 #include "base/cleanup.h"
 #include "storage/ceph/ceph_store.h"
+#include "storage/nfs/nfs_store.h"
 
 /* Where the server goes by the generation. */
 #define TOKEN_OPEN "-"
@@ -16,6 +17,8 @@ const struct store_ops *store_work_ops(Drover__PoolKind kind)
     switch (kind) {
     case DROVER__POOL_KIND__POOL_KIND_CEPH:
         return ceph_store_ops();
+    case DROVER__POOL_KIND__POOL_KIND_NFS:
+        return nfs_store_ops();
     default:
         return NULL;
     }

@@ -94,6 +94,10 @@ check_PROGRAMS += tests/fuzz/fuzz_kernel_load
 tests_fuzz_fuzz_kernel_load_SOURCES = tests/fuzz/fuzz_kernel_load.c
 tests_fuzz_fuzz_kernel_load_LDADD = node-agent/libagent.a proto/libproto.a base/libbase.a $(PROTOBUF_C_LIBS)
 
+check_PROGRAMS += tests/fuzz/fuzz_chain
+tests_fuzz_fuzz_chain_SOURCES = tests/fuzz/fuzz_chain.c
+tests_fuzz_fuzz_chain_LDADD = vmm/libvmm.a base/libbase.a
+
 check_PROGRAMS += tests/fuzz/fuzz_ceph_answer
 tests_fuzz_fuzz_ceph_answer_SOURCES = tests/fuzz/fuzz_ceph_answer.c
 tests_fuzz_fuzz_ceph_answer_LDADD = storage/libstorage.a base/libbase.a $(JANSSON_LIBS)

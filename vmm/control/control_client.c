@@ -378,6 +378,11 @@ static int device_open(struct client *client, struct control_request *request, s
         options_disk_queues_default(&request->new_disk, facts.machine, facts.cpus);
         result = disk_handed_open(&request->add_disk, request->disk_identity, &request->files, err);
         uint32_t sector = request->add_disk.disk->sector;
+        if (result == 0 && !facts.writes_whole_blocks && request->files.count > 2) {
+            return error_set(err, DROVER_EBADINPUT,
+                             "cannot hot-plug disk %s: the VM's older drover-vmm does not support NFS pools; "
+                             "migrate or restart the VM", request->add_disk.disk->path);
+        }
         if (result == 0 && !facts.writes_whole_blocks && sector != 0 && sector < request->add_disk.offset_align) {
             return error_set(err, DROVER_EBADINPUT,
                              "cannot hot-plug disk %s: the VM's older drover-vmm cannot emulate its sector size; "

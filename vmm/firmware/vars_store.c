@@ -288,7 +288,7 @@ int vars_store_switch(struct vars_store *store, struct block_disk *disk, struct 
     (void)snprintf(store->path, sizeof(store->path), "%s", disk->path);
     store->disk = *disk;
     store->disk.path = store->path;
-    disk->fd = disk->lock_fd = -1;
+    disk->fd = disk->lock_fd = disk->chain_fd = -1;
     write_through_init_known(&store->writer, store->disk.fd, store->disk.is_device ? FLASH_SECTOR_SIZE : 0);
     return vars_store_lock(store, err);
 }

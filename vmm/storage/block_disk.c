@@ -26,6 +26,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/replica/replicated_device.h"
+#include "proto/disk/chain_wire.h"
 #include "vmm/jail/broker.h"
 
 #define LOCK_DIRECTORY      "/run/lock"
@@ -265,6 +266,21 @@ int block_disk_open_as(struct block_disk *disk, const char *noun, const char *pa
     return ret;
 }
 
+int block_disk_connect(struct block_disk *disk, struct error *err)
+{
+    const char *dash = strrchr(disk->path, '-'); /* before its UID */
+    int ret = disk->ruled && !disk->read_only && dash != NULL ? chain_connect(dash + 1) : -ENOENT;
+
+    if (ret >= 0) {
+        disk->chain_fd = ret;
+        ret = chain_send(disk->chain_fd, &(struct chain_message){.kind = CHAIN_HELLO}, NULL);
+    }
+    return ret == 0 || ret == -ENOENT
+               ? 0
+               : error_set(err, ret, "cannot reach the process that serves disk %s: %s; stop and start the VM", disk->path,
+                           err_text(ret));
+}
+
 int block_disk_guard(struct block_disk *disk, const char *path, bool read_only,
                      struct error *err)
 {
@@ -348,9 +364,12 @@ void block_disk_close(struct block_disk *disk)
     if (disk->fd >= 0) {
         (void)close(disk->fd);
     }
+    if (disk->chain_fd > 0) {
+        (void)close(disk->chain_fd);
+    }
     free(disk->lock_path);
     disk->lock_path = NULL;
-    disk->fd = disk->lock_fd = -1;
+    disk->fd = disk->lock_fd = disk->chain_fd = -1;
     disk->locked = false;
 }
 

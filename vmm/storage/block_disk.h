@@ -27,6 +27,7 @@ struct block_disk {
     int fd;
     int lock_fd; /* fd itself, or the host's lock file for disks on network file systems
                   */
+    int chain_fd; /* > 0: a connection to its chain server (proto/disk/chain_wire.h) */
     char *lock_path; /* of the lock file, or NULL */
     struct broker *broker; /* opens the lock file, from a jail; NULL: this process does */
     unsigned broker_id;
@@ -54,6 +55,8 @@ int block_disk_open_as(struct block_disk *disk, const char *noun, const char *pa
  */
 int block_disk_guard(struct block_disk *disk, const char *path, bool read_only,
                      struct error *err);
+/* Sets `chain_fd`, if it is a writable disk in an NFS pool. Outside the jail. */
+int block_disk_connect(struct block_disk *disk, struct error *err);
 /* Before a jail is closed: lock files are the broker's from here on. */
 int block_disk_broker_set(struct block_disk *disk, struct broker *broker,
                           struct error *err);

@@ -48,6 +48,7 @@ static int open_for(Drover__ControlAddDisk *message, bool locks, char identity[D
     }
     result = opened_judge(&disk, spec, err);
     result = result < 0 || !locks ? result : block_disk_lock(&disk, err);
+    result = result < 0 ? result : block_disk_connect(&disk, err);
     CLEANUP(cleanup_fd) int reader = result < 0 ? -1 : open(spec->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (result == 0 && reader < 0) {
         result = error_set(err, -errno, "cannot read disk %s: %s", spec->path, err_text(-errno));
@@ -66,6 +67,9 @@ static int open_for(Drover__ControlAddDisk *message, bool locks, char identity[D
     message->discards = block_disk_discards(&disk);
     message->ruled = disk.ruled;
     *ret_files = (struct unix_files){.count = 2, .fds = {disk.fd, take_fd(&reader)}}; /* the lock is the file's */
+    if (disk.chain_fd > 0) {
+        ret_files->fds[ret_files->count++] = disk.chain_fd;
+    }
     return 0;
 }
 
@@ -108,7 +112,7 @@ int disk_handed_take(const Drover__ControlAddDisk *message, struct unix_files *f
                      struct block_disk *ret_disk, struct error *err)
 {
     struct stat status = {0};
-    bool is_open = files->count == 2 && fstat(files->fds[0], &status) == 0 &&
+    bool is_open = (files->count == 2 || files->count == 3) && fstat(files->fds[0], &status) == 0 &&
                    (S_ISREG(status.st_mode) || S_ISBLK(status.st_mode));
     if (!is_open || !is_alignment(message->offset_align) || !is_alignment(message->memory_align) ||
         message->offset_align < BLOCK_SECTOR_SIZE || message->size_bytes == 0 ||
@@ -121,6 +125,7 @@ int disk_handed_take(const Drover__ControlAddDisk *message, struct unix_files *f
     *ret_disk = (struct block_disk){
         .fd = fd,
         .lock_fd = fd,
+        .chain_fd = unix_files_take(files, 2),
         .read_only = message->disk->readonly,
         .direct = S_ISBLK(status.st_mode) || message->disk->direct,
         .is_device = S_ISBLK(status.st_mode),

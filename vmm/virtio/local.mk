@@ -13,6 +13,7 @@ vmm_libvmm_a_SOURCES += \
 	vmm/virtio/block/block_grown.c \
 	vmm/virtio/block/block_cbw.c vmm/virtio/block/block_cbw.h \
 	vmm/virtio/block/block_changes.c vmm/virtio/block/block_changes.h \
+	vmm/virtio/block/block_shortcut.c vmm/virtio/block/block_shortcut.h \
 	vmm/virtio/block/block_switch.c vmm/virtio/block/block_switch.h \
 	vmm/virtio/block/block_loop.c \
 	vmm/virtio/block/block_full.c \

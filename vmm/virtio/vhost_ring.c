@@ -36,8 +36,6 @@ static_assert((VHOST_RING_SEGMENTS_MAX + 3) * DESC_SIZE <= TABLE_SIZE, "so does 
 
 int vhost_ring_init(struct vhost_ring *ring)
 {
-    void *memory;
-
     *ring = (struct vhost_ring){.fd = -1};
     ring->fd = memfd_create("vhost-ring", MFD_CLOEXEC | MFD_ALLOW_SEALING);
     if (ring->fd < 0 || ftruncate(ring->fd, VHOST_RING_BYTES) < 0) {
@@ -47,6 +45,14 @@ int vhost_ring_init(struct vhost_ring *ring)
     if (fcntl(ring->fd, F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) < 0) {
         return -errno;
     }
+    return vhost_ring_adopt(ring, ring->fd);
+}
+
+int vhost_ring_adopt(struct vhost_ring *ring, int fd)
+{
+    void *memory;
+
+    *ring = (struct vhost_ring){.fd = fd};
     memory =
         mmap(NULL, VHOST_RING_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, ring->fd, 0);
     if (memory == MAP_FAILED) {

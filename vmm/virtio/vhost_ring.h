@@ -49,6 +49,8 @@ struct vhost_ring_request {
 };
 
 int vhost_ring_init(struct vhost_ring *ring);
+/* The same inside the jail. Takes the file of a ring that another process has made. */
+int vhost_ring_adopt(struct vhost_ring *ring, int fd);
 void vhost_ring_done(struct vhost_ring *ring); /* half-built is fine */
 /* All is empty again; no daemon has the ring now. */
 void vhost_ring_reset(struct vhost_ring *ring);

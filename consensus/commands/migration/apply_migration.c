@@ -24,6 +24,7 @@
 #include "consensus/spec/text.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/host_networks.h"
+#include "consensus/state/pool/shared.h"
 #include "consensus/state/record.h"
 #include "consensus/state/vm/device_checks.h"
 #include "consensus/state/vm/migration_defaults.h"
@@ -87,6 +88,10 @@ static int check_begin(struct apply_step *step, const Drover__MigrationBegin *or
     }
     if (step->record->level >= DEVICE_CHECKS_LEVEL && device_checks_due(vm) != NULL) {
         return step_refusal(step, REFUSAL(VM_DISK_UNCHECKED), name); /* the target would attach it */
+    }
+    const Drover__DiskRecord *changing = shared_disk_changing(step->record, vm);
+    if (changing != NULL) {
+        return step_refusal(step, REFUSAL(NFS_DISK_CHANGING), changing->name);
     }
     const Drover__HostRecord *source = step_host(step, vm->owner_host_id);
     if (source->state != DROVER__HOST_STATE__HOST_STATE_UP) {

@@ -26,6 +26,7 @@
 #include "consensus/events/legacy_record.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/pool/pool.h"
+#include "consensus/state/pool/shared.h"
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/storage/disk.h"
@@ -188,6 +189,10 @@ static int make_way(struct apply_step *step, const Drover__SnapshotTake *order, 
 static int check_disk(struct apply_step *step, const Drover__DiskRecord *disk, const Drover__SnapshotTake *order)
 {
     const char *name = order->name;
+    const Drover__PoolRecord *pool = pool_of_disk(step->record, disk);
+    if (shared_pool_fencing(pool) == POOL_FENCING(FAILS)) { /* nothing would stop the merge of a host that is cut off */
+        return step_refusal(step, REFUSAL(NFS_SNAPSHOT_UNFENCED), disk->name, pool->name);
+    }
     int rv = disk_check_no_task(step, disk);
     if (rv != 0) {
         return rv;

@@ -99,3 +99,22 @@ bool shared_disk_needs_upkeep(const Drover__DiskRecord *disk)
 {
     return disk->removing || disk->shared->stored_bytes < disk->size_bytes || snapshot_needs_holder(disk);
 }
+
+bool shared_disk_may_change(const Drover__DiskRecord *disk)
+{
+    const Drover__SharedDisk *shared = disk->shared;
+    return disk->pool_kind != DROVER__POOL_KIND__POOL_KIND_NFS || disk->removing ||
+           (shared->incoming == NULL && shared->holder != NULL && shared->holder->token[0] != '\0');
+}
+
+const Drover__DiskRecord *shared_disk_changing(const Drover__ClusterState *record, const Drover__VmRecord *vm)
+{
+    for (size_t i = 0; record->n_pools > 0 && i < record->n_disks; i++) {
+        const Drover__DiskRecord *disk = record->disks[i];
+        if (disk->vm_id == vm->vm_id && disk->pool_kind == DROVER__POOL_KIND__POOL_KIND_NFS &&
+            shared_disk_needs_upkeep(disk)) {
+            return disk;
+        }
+    }
+    return NULL;
+}

@@ -35,5 +35,9 @@ bool shared_disk_has_tokens(const Drover__DiskRecord *disk);
 void shared_disk_forget_grants(Drover__SharedDisk *shared);
 /* The disk needs a holder even without a VM or a task. */
 bool shared_disk_needs_upkeep(const Drover__DiskRecord *disk);
+/* Its holder may take and remove snapshots. On NFS, that needs the grant's own daemon, and no migration's target. */
+bool shared_disk_may_change(const Drover__DiskRecord *disk);
+/* A disk of the VM whose files on NFS are about to change, so that no migration may begin; NULL: none. */
+const Drover__DiskRecord *shared_disk_changing(const Drover__ClusterState *record, const Drover__VmRecord *vm);
 
 #endif

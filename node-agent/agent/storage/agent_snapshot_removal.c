@@ -13,6 +13,7 @@
 #include "node-agent/agent/storage/agent_shared.h"
 #include "node-agent/peers/propose.h"
 #include "storage/ceph/ceph_store.h"
+#include "storage/nfs/nfs_store.h"
 
 #define RETRY_MS 20000u
 
@@ -48,6 +49,10 @@ static int report(struct agent_snapshot_removal *removal)
 static void on_removed(void *owner, const struct error *result)
 {
     struct agent_snapshot_removal *removal = owner;
+    if (result->code == -EINPROGRESS) {
+        end(removal, 0); /* the next pass continues the merge */
+        return;
+    }
     if (result->code != 0 && result->code != -EBUSY && result->code != DROVER_ECANCELLED) {
         log_warn(removal->context->log, "cannot remove snapshot=%" PRIu64 " yet: %s", removal->snapshot_id,
                  result->text);
@@ -60,7 +65,8 @@ static void on_removed(void *owner, const struct error *result)
 
 static int run(const struct store *store, const Drover__DiskRecord *disk, const void *snapshot, struct error *err)
 {
-    return ceph_store_remove_snapshot(store, snapshot, err);
+    return disk->pool_kind == DROVER__POOL_KIND__POOL_KIND_NFS ? nfs_store_remove_snapshot(store, disk, snapshot, err)
+                                                               : ceph_store_remove_snapshot(store, snapshot, err);
 }
 
 /* Continues the pass, so that a snapshot that is in use holds up no other disk. */
@@ -69,8 +75,7 @@ static bool begin_next(struct agent_snapshot_removal *removal)
     const Drover__ClusterState *record = cluster_state_view(removal->context->state);
     for (size_t i = 0; record->n_pools > 0 && !removal->busy && i < record->n_disks; i++) {
         const Drover__DiskRecord *disk = record->disks[i];
-        bool is_own = disk->pool_kind == DROVER__POOL_KIND__POOL_KIND_CEPH &&
-                      shared_disk_holder(disk) == removal->context->self.host_id;
+        bool is_own = shared_disk_holder(disk) == removal->context->self.host_id && shared_disk_may_change(disk);
         const Drover__DiskSnapshot *snapshot =
             is_own && disk->disk_id > removal->disk_id ? snapshot_next_removal(record, disk) : NULL;
         const struct shared_call call = {.run = run, .context = snapshot, .done = on_removed, .owner = removal};

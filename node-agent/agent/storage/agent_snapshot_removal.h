@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Removes the deleted snapshots of the Ceph disks that this host holds, one at a time. Loop thread. */
+/* Removes the deleted snapshots of the shared disks that this host holds, one at a time. Loop thread. */
 #ifndef DROVER_NODE_AGENT_AGENT_STORAGE_AGENT_SNAPSHOT_REMOVAL_H
 #define DROVER_NODE_AGENT_AGENT_STORAGE_AGENT_SNAPSHOT_REMOVAL_H
 

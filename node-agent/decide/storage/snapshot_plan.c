@@ -176,7 +176,8 @@ static bool awaits_grants(const struct group *group, uint64_t host_id, struct sn
         }
         const Drover__PoolRecord *pool = pool_of_disk(group->record, disk);
         bool is_ready =
-            shared_disk_holder(disk) == host_id && disk->shared->stored_bytes >= task->order.volumes[i].size_bytes;
+            shared_disk_holder(disk) == host_id && shared_disk_may_change(disk) &&
+            disk->shared->stored_bytes >= task->order.volumes[i].size_bytes;
         task->pool_failed = !shared_pool_is_reached(pool, host_id) || shared_pool_is_full(group->record, pool) ||
                             (!is_ready && disk->shared->problem[0] != '\0');
         task->kind = task->pool_failed ? SNAPSHOT_TASK_GIVE_UP : SNAPSHOT_TASK_TAKE;

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "consensus/state/pool/shared.h"
 #include "node-agent/decide/storage/snapshot_schedule.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
@@ -122,6 +123,12 @@ static uint64_t shared_permille(const struct look *look, const Drover__DiskRecor
 static bool disk_is_free(const struct look *look, const Drover__DiskRecord *disk)
 {
     if (disk->removing || disk->task != NULL || disk_is_unfilled(disk) || disk->n_snapshots + FREE_PLACES > LIMIT_DISK_SNAPSHOTS) {
+        return false;
+    }
+    /* On NFS, each snapshot lengthens a chain and costs a merge, so only an explicit setting schedules them. */
+    if (disk->pool_kind == POOL_KIND(NFS) &&
+        (look->record->snapshot_times == DROVER__SNAPSHOT_TIMES__SNAPSHOT_TIMES_UNSPECIFIED ||
+         shared_pool_fencing(pool_of_disk(look->record, disk)) != POOL_FENCING(WORKS))) {
         return false;
     }
     if (shared_permille(look, disk) > TAKE_PERMILLE) {

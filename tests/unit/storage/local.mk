@@ -41,6 +41,12 @@ tests_unit_storage_test_storage_text_SOURCES = tests/unit/storage/test_storage_t
 	tests/unit/support/unit.h
 tests_unit_storage_test_storage_text_LDADD = storage/libstorage.a base/libbase.a $(UNIT_LIBS)
 
+check_PROGRAMS += tests/unit/storage/test_nfs_chain
+tests_unit_storage_test_nfs_chain_SOURCES = tests/unit/storage/test_nfs_chain.c tests/unit/storage/nfs_rig.c \
+	tests/unit/storage/nfs_rig.h tests/unit/support/unit.h
+tests_unit_storage_test_nfs_chain_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)
+EXTRA_tests_unit_storage_test_nfs_chain_DEPENDENCIES = drover-vmm$(EXEEXT)
+
 check_PROGRAMS += tests/unit/storage/test_thin_map
 tests_unit_storage_test_thin_map_SOURCES = tests/unit/storage/test_thin_map.c $(THIN_TEST_SOURCES) \
 	tests/unit/support/unit.h

@@ -288,6 +288,12 @@ tests_unit_vmm_virtio_test_block_cache_model_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=
 	-Wl,--wrap=block_align_claim,--wrap=vm_lease_deadline_ns,--wrap=block_cache_drained,--wrap=block_cache_written,--wrap=block_io_wake
 tests_unit_vmm_virtio_test_block_cache_model_LDADD = $(VIRTIO_TEST_LIBS)
 
+check_PROGRAMS += tests/unit/vmm/virtio/test_block_shortcut
+tests_unit_vmm_virtio_test_block_shortcut_SOURCES = tests/unit/vmm/virtio/test_block_shortcut.c \
+	tests/unit/storage/nfs_rig.c tests/unit/vmm/virtio/block_driver.c $(VIRTIO_TEST_SOURCES)
+tests_unit_vmm_virtio_test_block_shortcut_LDADD = storage/libstorage.a $(VIRTIO_TEST_LIBS)
+EXTRA_tests_unit_vmm_virtio_test_block_shortcut_DEPENDENCIES = drover-vmm$(EXEEXT)
+
 check_PROGRAMS += tests/unit/vmm/virtio/test_block_cbw
 tests_unit_vmm_virtio_test_block_cbw_SOURCES = tests/unit/vmm/virtio/test_block_cbw.c \
 	tests/unit/vmm/virtio/block_driver.c tests/unit/vmm/virtio/block_driver.h $(VIRTIO_TEST_SOURCES)

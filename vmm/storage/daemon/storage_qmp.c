@@ -89,7 +89,7 @@ static void event_note(struct storage_qmp *qmp, const json_t *object)
 }
 
 /* Events in between are noted. */
-static int answer_receive(struct storage_qmp *qmp, uint64_t deadline_ms, char *ret_reason)
+static int answer_receive(struct storage_qmp *qmp, uint64_t deadline_ms, char *ret_reason, json_t **ret_value)
 {
     for (unsigned lines = 0; lines < STORAGE_QMP_LINES; lines++) {
         CLEANUP(json_free_scope) json_t *object = NULL;
@@ -100,6 +100,9 @@ static int answer_receive(struct storage_qmp *qmp, uint64_t deadline_ms, char *r
             return ret;
         }
         if (json_object_get(object, "return") != NULL) {
+            if (ret_value != NULL) {
+                *ret_value = json_incref(json_object_get(object, "return"));
+            }
             return 0;
         }
         error = json_object_get(object, "error");
@@ -118,6 +121,12 @@ static int answer_receive(struct storage_qmp *qmp, uint64_t deadline_ms, char *r
 int storage_qmp_order(struct storage_qmp *qmp, const char *name, json_t *arguments,
                       uint64_t deadline_ms, char ret_reason[ERROR_TEXT_SIZE])
 {
+    return storage_qmp_query(qmp, name, arguments, deadline_ms, ret_reason, NULL);
+}
+
+int storage_qmp_query(struct storage_qmp *qmp, const char *name, json_t *arguments,
+                      uint64_t deadline_ms, char ret_reason[ERROR_TEXT_SIZE], json_t **ret_value)
+{
     CLEANUP(json_free_scope)
     json_t *order = arguments != NULL
                         ? json_pack("{s:s,s:o}", "execute", name, "arguments", arguments)
@@ -130,7 +139,7 @@ int storage_qmp_order(struct storage_qmp *qmp, const char *name, json_t *argumen
     if (text == NULL) {
         return -ENOMEM;
     }
-    int ret = qmp->overdue ? answer_receive(qmp, deadline_ms, ret_reason) : 0;
+    int ret = qmp->overdue ? answer_receive(qmp, deadline_ms, ret_reason, NULL) : 0;
     if (ret < 0 && ret != DROVER_EWRONGSTATE) {
         return ret;
     }
@@ -140,7 +149,7 @@ int storage_qmp_order(struct storage_qmp *qmp, const char *name, json_t *argumen
         send(qmp->fd, "\n", 1, MSG_NOSIGNAL | MSG_DONTWAIT) != 1) {
         return DROVER_ECLOSED;
     }
-    ret = answer_receive(qmp, deadline_ms, ret_reason);
+    ret = answer_receive(qmp, deadline_ms, ret_reason, ret_value);
     qmp->overdue = ret == DROVER_ETIMEDOUT2;
     return ret;
 }

@@ -33,6 +33,9 @@ void storage_qmp_close(struct storage_qmp *qmp);
  */
 int storage_qmp_order(struct storage_qmp *qmp, const char *name, json_t *arguments,
                       uint64_t deadline_ms, char ret_reason[ERROR_TEXT_SIZE]);
+/* The same. The caller frees the returned value, unless `ret_value` is NULL. */
+int storage_qmp_query(struct storage_qmp *qmp, const char *name, json_t *arguments,
+                      uint64_t deadline_ms, char ret_reason[ERROR_TEXT_SIZE], json_t **ret_value);
 /* Waits for the end of the export. */
 int storage_qmp_export_gone(struct storage_qmp *qmp, uint64_t deadline_ms);
 

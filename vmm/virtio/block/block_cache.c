@@ -24,6 +24,7 @@
 #include "base/log.h"
 #include "vmm/host/event_loop.h"
 #include "vmm/virtio/block/block_io.h"
+#include "vmm/virtio/block/block_shortcut.h"
 #include "vmm/virtio/block/cache_lines.h"
 #include "vmm/vm.h"
 
@@ -324,6 +325,13 @@ bool block_cache_is_failing(const struct virtio_block *block)
     return block->cache != NULL && atomic_load(&block->cache->failing);
 }
 
+bool block_cache_is_unused(const struct virtio_block *block)
+{
+    const struct block_cache *cache = block->cache;
+    return !atomic_load(&cache->enabled) && !atomic_load(&cache->bypassed) &&
+           atomic_load(&cache->settle_until_ns) == 0 && !block_cache_is_dirty(block);
+}
+
 bool block_cache_drained(struct virtio_block *block)
 {
     if (!block_cache_is_dirty(block) || block->cache->abandoned) {
@@ -409,7 +417,7 @@ uint64_t block_cache_bytes(struct device *devices)
 {
     uint64_t bytes = 0;
     for (struct virtio_block *block = NULL; (block = next_with_cache(devices, block)) != NULL;) {
-        bytes += atomic_load(&block->cache->bytes);
+        bytes += atomic_load(&block->cache->bytes) + block_shortcut_is_dirty(block);
     }
     return bytes;
 }

@@ -15,6 +15,7 @@
 #include "base/replica/lost_scan.h"
 #include "vmm/host/event_loop.h"
 #include "vmm/virtio/block/block_scsi.h"
+#include "vmm/virtio/block/block_shortcut.h"
 #include "vmm/vm.h"
 
 /* ---- submitting ----------------------------------------------------------- */
@@ -69,7 +70,7 @@ void block_io_count(struct virtio_block *block, const struct block_request *requ
 
 static void request_submit(struct virtio_block *block, struct block_request *request)
 {
-    if (block_cbw_takes(block, request)) {
+    if (block_cbw_takes(block, request) || block_shortcut_takes(block, request)) {
         return;
     }
     if (block->engine->prepare(block, request)) {
@@ -94,7 +95,7 @@ static void guest_submit(struct virtio_block *block)
     while (!is_held && (request = block->pending.first) != NULL && !block_changes_holds(block) && limits_allow(block, request)) {
         (void)block_list_take(&block->pending);
         disk_meter_begin(&block->meter, &request->ticket, clock_now_ns);
-        if (block_cache_takes(block, request)) {
+        if (block_cache_takes(block, request) || (request->kind == BLOCK_FLUSH && block_shortcut_takes(block, request))) {
             continue;
         }
         if (request->kind == BLOCK_FLUSH && block->disk.ruled) {
@@ -144,6 +145,7 @@ static void submit(struct virtio_block *block)
         guest_submit(block);
     } while (block_cache_seal(block));
     writebacks_submit(block);
+    block_shortcut_submit(block);
 }
 
 /* ---- completing ----------------------------------------------------------- */
@@ -479,6 +481,7 @@ int block_io_attach(struct virtio_block *block)
     ret = ret < 0 ? ret : block_full_attach(block);
     ret = ret < 0 ? ret : block_grown_attach(block);
     ret = ret < 0 ? ret : block_cache_attach(block);
+    ret = ret < 0 ? ret : block_shortcut_attach(block);
     return ret < 0 ? ret : block->engine->attach(block);
 }
 
@@ -490,6 +493,7 @@ void block_io_done(struct virtio_block *block)
     if (block->engine != NULL) {
         block->engine->free(block);
     }
+    block_shortcut_done(block);
     block_cbw_done(block);
     block_cache_done(block);
     free(block->changes);

@@ -215,6 +215,7 @@ struct virtio_block {
     struct block_threads threads;
     struct block_loop own;
     struct block_vhost *vhost; /* NULL: none */
+    struct block_shortcut *shortcut; /* NULL: it is not in an NFS pool, or read-only */
     struct block_cache *cache; /* NULL: it is not replicated, or read-only */
     bool cache_off;            /* by the guest */
     atomic_bool cache_changed; /* waiting requests must look again */
@@ -344,6 +345,8 @@ bool block_cache_drained(struct virtio_block *block);
 void block_cache_kick(struct virtio_block *block);
 bool block_cache_is_dirty(const struct virtio_block *block);
 bool block_cache_is_failing(const struct virtio_block *block);
+/* The cache is disabled and empty, and nobody waits for caches to drain. */
+bool block_cache_is_unused(const struct virtio_block *block);
 
 /* block_changes.c. A piece of a request is back, as for block_io_returned(). */
 void block_changes_mark(struct virtio_block *block, const struct block_request *request, int64_t result);

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/replica/replicated_device.h"
 #include "vmm/virtio/block/block_io.h"
+#include "vmm/virtio/block/block_shortcut.h"
 
 /* Completed pieces were copied. What a request has prepared for its next piece fits only the old storage. */
 static void rewind_requests(struct virtio_block *block)
@@ -26,7 +27,7 @@ static void replace_disk(struct virtio_block *block, struct block_disk *disk, ch
 {
     struct block_disk old = block->disk;
     block->disk = *disk;
-    disk->fd = disk->lock_fd = -1;
+    disk->fd = disk->lock_fd = disk->chain_fd = -1;
     block->unit_bytes = disk->ruled ? REPLICATED_BLOCK_BYTES : disk->offset_align;
     block->disk.memory_align = disk->ruled ? REPLICATED_BLOCK_BYTES : disk->memory_align;
     block->disk.offset_align = old.offset_align;
@@ -54,6 +55,7 @@ static int add_pool_parts(struct virtio_block *block, struct error *err)
             block->cache = NULL;
         }
     }
+    rv = rv != 0 ? rv : block_shortcut_attach(block);
     return rv == 0 ? 0 : error_set(err, rv, "cannot prepare disk %s: %s", block->path, err_text(rv));
 }
 
@@ -67,6 +69,7 @@ int block_switch(struct virtio_block *block, struct block_disk *disk, struct err
     if (path == NULL) {
         return error_set(err, -ENOMEM, "out of memory for disk %s", disk->path);
     }
+    block_shortcut_done(block);
     pthread_mutex_lock(&block->virtio.lock);
     rewind_requests(block);
     replace_disk(block, disk, path);

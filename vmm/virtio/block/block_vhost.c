@@ -22,7 +22,7 @@
 #include "vmm/vm.h"
 
 /* virtio 1.2, 5.2.6. */
-enum { TYPE_IN = 0, TYPE_OUT = 1, TYPE_FLUSH = 4, TYPE_DISCARD = 11, TYPE_ZEROES = 13 };
+enum { TYPE_IN = 0, TYPE_OUT = 1, TYPE_FLUSH = BLOCK_VHOST_FLUSH, TYPE_DISCARD = 11, TYPE_ZEROES = 13 };
 enum { RANGE_UNMAP = 1 };
 
 static void reopen_when_due(struct block_vhost *vhost);
@@ -35,7 +35,7 @@ static unsigned slot_of(const struct virtio_block *block,
     return (unsigned)(request - block->requests);
 }
 
-static void transfer_describe(struct virtio_block *block, struct block_request *request,
+static void transfer_describe(struct block_request *request,
                               struct virtqueue_segment *segments,
                               struct vhost_ring_request *out)
 {
@@ -56,13 +56,13 @@ static void transfer_describe(struct virtio_block *block, struct block_request *
 }
 
 /* False: the daemon has no such request. */
-static bool range_describe(const struct block_vhost *vhost, struct block_request *request,
+static bool range_describe(const struct vhost_user_disk *like, struct block_request *request,
                            struct vhost_ring_request *out)
 {
     bool discard = request->kind == BLOCK_DISCARD;
     uint64_t left = block_request_piece_bytes(request) / BLOCK_SECTOR_SIZE;
     uint32_t most =
-        discard ? vhost->like.discard_sectors_max : vhost->like.zeroes_sectors_max;
+        discard ? like->discard_sectors_max : like->zeroes_sectors_max;
 
     out->type = discard ? TYPE_DISCARD : TYPE_ZEROES;
     out->has_range = true;
@@ -73,6 +73,16 @@ static bool range_describe(const struct block_vhost *vhost, struct block_request
     return most != 0;
 }
 
+void block_vhost_describe(const struct vhost_user_disk *like, struct block_request *request,
+                          struct virtqueue_segment *segments, struct vhost_ring_request *out)
+{
+    if (request->kind == BLOCK_READ || request->kind == BLOCK_WRITE) {
+        transfer_describe(request, segments, out);
+    } else if (!range_describe(like, request, out)) {
+        *out = (struct vhost_ring_request){.type = UINT32_MAX}; /* it says so itself */
+    }
+}
+
 static bool prepare(struct virtio_block *block, struct block_request *request)
 {
     struct block_vhost *vhost = block->vhost;
@@ -81,10 +91,8 @@ static bool prepare(struct virtio_block *block, struct block_request *request)
 
     if (request->kind == BLOCK_FLUSH || request->flushing) {
         request->flush_mark = vhost->written;
-    } else if (request->kind == BLOCK_READ || request->kind == BLOCK_WRITE) {
-        transfer_describe(block, request, segments, &out);
-    } else if (!range_describe(vhost, request, &out)) {
-        out = (struct vhost_ring_request){.type = UINT32_MAX}; /* it says so itself */
+    } else {
+        block_vhost_describe(&vhost->like, request, segments, &out);
     }
     vhost_ring_add(&vhost->ring, slot_of(block, request), &out);
     return true;

@@ -102,6 +102,13 @@ int block_vhost_init(struct virtio_block *block, const struct block_vhost_config
 int block_vhost_claim(struct virtio_block *block, struct error *err);
 int block_vhost_release(struct virtio_block *block, struct error *err);
 
+/* ---- also for block_shortcut.c ------------------------------------------------- */
+
+#define BLOCK_VHOST_FLUSH 4 /* a type of request */
+/* Describes the next piece of any other request, with up to VHOST_RING_SEGMENTS_MAX segments. */
+void block_vhost_describe(const struct vhost_user_disk *like, struct block_request *request,
+                          struct virtqueue_segment *segments, struct vhost_ring_request *out);
+
 /* ---- between the two ----------------------------------------------------------- */
 
 const struct block_engine *block_vhost_engine(void);

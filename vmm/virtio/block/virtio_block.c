@@ -22,6 +22,7 @@
 #include "vmm/virtio/block/block_front.h"
 #include "vmm/virtio/block/block_io.h"
 #include "vmm/virtio/block/block_scsi.h"
+#include "vmm/virtio/block/block_shortcut.h"
 #include "vmm/virtio/block/block_vhost.h"
 #include "vmm/state.h"
 #include "vmm/virtio/virtio_state.h"
@@ -109,7 +110,7 @@ static bool idle(struct virtio_device *virtio)
 {
     struct virtio_block *block = from_virtio(virtio);
 
-    return block_cache_drained(block) && block->engine->idle(block);
+    return block_cache_drained(block) && block_shortcut_drained(block) && block->engine->idle(block);
 }
 
 static unsigned requests_out(const struct virtio_device *virtio)
@@ -388,22 +389,22 @@ static void block_free(struct device *device)
     free(block);
 }
 
+static bool io_cached(struct device *device)
+{
+    return block_cache_is_dirty(from_device(device)) || block_shortcut_is_dirty(from_device(device));
+}
+
 static void io_stop(struct device *device)
 {
     virtio_io_stop(device);
-    if (block_cache_is_dirty(from_device(device))) { /* a later write sees the stop by itself */
+    if (io_cached(device)) { /* a later write sees the stop by itself */
         block_cache_kick(from_device(device));
     }
 }
 
-static bool io_cached(struct device *device)
-{
-    return block_cache_is_dirty(from_device(device));
-}
-
 static bool io_apart(struct device *device)
 {
-    return from_device(device)->disk.ruled;
+    return from_device(device)->disk.ruled && !block_shortcut_is_unfenced(from_device(device));
 }
 
 static const struct device_ops block_device_ops = {
@@ -515,7 +516,7 @@ static int opened_start(struct virtio_block *block, const struct virtio_block_co
 
     block->disk = *config->opened;
     block->disk.path = block->path;
-    config->opened->fd = config->opened->lock_fd = -1;
+    config->opened->fd = config->opened->lock_fd = config->opened->chain_fd = -1;
     ret = block_uring_init_threads(block, err);
     return ret < 0 ? ret : block_io_init(block, BLOCK_QUEUE_SIZE, err);
 }
@@ -533,6 +534,7 @@ static int raw_start(struct virtio_block *block, const struct virtio_block_confi
     if (ret == 0 && !config->unlocked) {
         ret = block_disk_lock(&block->disk, err);
     }
+    ret = ret < 0 ? ret : block_disk_connect(&block->disk, err);
     ret = ret < 0 ? ret : block_uring_init(block, config->lock_fd, err);
     return ret < 0 ? ret : block_io_init(block, BLOCK_QUEUE_SIZE, err);
 }

@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "proto/disk/chain_layers.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/fsuid.h>
+#include <sys/stat.h>
+
+#include "base/check.h"
+#include "base/cleanup.h"
+#include "base/err.h"
+#include "base/formats/qcow2.h"
+
+#define BASE       "00000000-base.qcow2"
+#define TEMPORARY  "new-layer"
+#define DIGITS     8u
+#define NUMBER_MAX 99999999ul
+#define AFTER      "-after-"
+#define SUFFIX     ".qcow2"
+
+static bool is_layer(const char *name)
+{
+    if (strspn(name, "0123456789") != DIGITS || strncmp(name + DIGITS, AFTER, strlen(AFTER)) != 0) {
+        return strcmp(name, BASE) == 0;
+    }
+    return strlen(name) < CHAIN_LAYER_SIZE &&
+           strcmp(name + strspn(name, "-0123456789abcdefghijklmnopqrstuvwxyz"), SUFFIX) == 0;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+static int read_names(int directory_fd, struct chain_layers *layers)
+{
+    int fd = openat(directory_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *directory = fd < 0 ? NULL : fdopendir(fd);
+    if (directory == NULL) {
+        int rv = -errno;
+        cleanup_fd(&fd);
+        return rv;
+    }
+    const struct dirent *entry;
+    while (errno = 0, (entry = readdir(directory)) != NULL) {
+        if (is_layer(entry->d_name)) {
+            if (layers->count == CHAIN_LAYERS_MAX) {
+                break;
+            }
+            memcpy(layers->names[layers->count++], entry->d_name, strlen(entry->d_name) + 1);
+        }
+    }
+    int rv = entry != NULL ? DROVER_ELIMIT : -errno;
+    (void)closedir(directory); /* it was only read */
+    return rv;
+}
+
+int chain_layers_list(int directory_fd, const char *snapshot, struct chain_layers *ret_layers)
+{
+    ret_layers->count = 0;
+    int rv = read_names(directory_fd, ret_layers);
+    qsort(ret_layers->names, ret_layers->count, CHAIN_LAYER_SIZE, compare_names);
+    for (unsigned i = 1; rv == 0 && i < ret_layers->count; i++) {
+        rv = memcmp(ret_layers->names[i - 1], ret_layers->names[i], DIGITS) == 0 ? DROVER_EMALFORMED : 0;
+    }
+    if (snapshot[0] != '\0') {
+        ret_layers->count = chain_layers_find(ret_layers, snapshot);
+    }
+    return rv == 0 && (ret_layers->count == 0 || strcmp(ret_layers->names[0], BASE) != 0) ? -ENOENT : rv;
+}
+
+unsigned chain_layers_find(const struct chain_layers *layers, const char *snapshot)
+{
+    char rest[CHAIN_LAYER_SIZE];
+    (void)snprintf(rest, sizeof(rest), AFTER "%s" SUFFIX, snapshot); /* a cut one matches nothing */
+    for (unsigned i = 1; i < layers->count; i++) {
+        if (strcmp(layers->names[i] + DIGITS, rest) == 0) {
+            return i;
+        }
+    }
+    return 0;
+}
+
+int chain_layers_size(int directory_fd, const struct chain_layers *layers, uint64_t *ret_bytes)
+{
+    CLEANUP(qcow2_done) struct qcow2 image = {0};
+    CLEANUP(cleanup_fd)
+    int fd = openat(directory_fd, layers->names[layers->count - 1], O_RDONLY | O_DIRECT | O_NOFOLLOW | O_CLOEXEC);
+    int rv = fd < 0 ? -errno : qcow2_init(&image, fd);
+    if (rv == 0) {
+        *ret_bytes = image.size_bytes;
+    }
+    return rv;
+}
+
+/* The NFS client sends this thread's file system IDs with each request. */
+static void act_as(uid_t uid)
+{
+    (void)setfsgid(uid); /* these return the previous ID */
+    (void)setfsuid(uid);
+    CHECK((uid_t)setfsuid((uid_t)-1) == uid);
+}
+
+static int layer_create(int directory_fd, uid_t owner, const char *name, uint64_t size_bytes, const char *backing)
+{
+    act_as(owner);
+    (void)unlinkat(directory_fd, TEMPORARY, 0); /* if one stays, the next call fails */
+    int fd = openat(directory_fd, TEMPORARY, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int rv = fd < 0 ? -errno : qcow2_create(fd, size_bytes, backing);
+    cleanup_fd(&fd);
+    if (rv == 0 && (renameat(directory_fd, TEMPORARY, directory_fd, name) != 0 || fsync(directory_fd) != 0)) {
+        rv = -errno;
+    }
+    act_as(geteuid());
+    return rv;
+}
+
+int chain_layers_create(int directory_fd, uid_t owner, uint64_t size_bytes)
+{
+    return layer_create(directory_fd, owner, BASE, size_bytes, "");
+}
+
+int chain_layers_add(int directory_fd, uid_t owner, const char *snapshot)
+{
+    struct chain_layers layers;
+    char name[2 * CHAIN_LAYER_SIZE];
+    uint64_t size_bytes = 0;
+    int rv = chain_layers_list(directory_fd, "", &layers);
+    rv = rv != 0 ? rv : chain_layers_size(directory_fd, &layers, &size_bytes);
+    if (rv != 0 || chain_layers_find(&layers, snapshot) != 0) {
+        return rv != 0 ? rv : -EEXIST;
+    }
+    const char *top = layers.names[layers.count - 1];
+    unsigned long number = strtoul(top, NULL, 10) + 1;
+    if (layers.count == CHAIN_LAYERS_MAX || number > NUMBER_MAX) {
+        return DROVER_ELIMIT;
+    }
+    (void)snprintf(name, sizeof(name), "%08lu" AFTER "%s" SUFFIX, number, snapshot); /* a cut one is no layer */
+    return is_layer(name) ? layer_create(directory_fd, owner, name, size_bytes, top) : DROVER_EBADINPUT;
+}
+
+int chain_layers_drop(int directory_fd, uid_t owner, const struct chain_layers *layers, unsigned index)
+{
+    CHECK(index > 0 && index < layers->count);
+    int rv = 0;
+    act_as(owner);
+    if (index + 1 < layers->count) {
+        CLEANUP(cleanup_fd)
+        int fd = openat(directory_fd, layers->names[index + 1], O_RDWR | O_DIRECT | O_NOFOLLOW | O_CLOEXEC);
+        rv = fd < 0 ? -errno : qcow2_set_backing(fd, layers->names[index - 1]);
+    }
+    if (rv == 0 && (unlinkat(directory_fd, layers->names[index], 0) != 0 || fsync(directory_fd) != 0)) {
+        rv = -errno;
+    }
+    act_as(geteuid());
+    return rv;
+}

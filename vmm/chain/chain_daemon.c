@@ -1,0 +1,251 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "vmm/chain/chain_daemon.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "base/nbd_reader.h"
+#include "vmm/storage/daemon/storage_folder.h"
+#include "vmm/storage/daemon/storage_jail.h"
+#include "vmm/storage/daemon/storage_process.h"
+
+#define JOB            "merge"
+#define REPLY_MS       (UINT64_C(7) * 24 * 3600 * 1000) /* a kill would lose the guest's unflushed writes */
+#define FINISH_POLL_US 2000
+#define OUTRUN_BYTES   (UINT64_C(1) << 30)
+
+static json_t *node_name(unsigned index)
+{
+    return json_sprintf("layer%u", index);
+}
+
+static int query(struct chain_daemon *daemon, const char *name, json_t *arguments, json_t **ret_value,
+                 struct error *err)
+{
+    char reason[ERROR_TEXT_SIZE];
+    int rv = storage_qmp_query(&daemon->qmp, name, arguments, clock_now_ms() + REPLY_MS, reason, ret_value);
+    return rv == 0 ? 0
+                   : error_set(err, -EIO, "the storage daemon failed: %s",
+                               rv == DROVER_EWRONGSTATE ? reason : err_text(rv));
+}
+
+static int order(struct chain_daemon *daemon, const char *name, json_t *arguments, struct error *err)
+{
+    return query(daemon, name, arguments, NULL, err);
+}
+
+/* A link that the NFS server shows must not bring one of the host's files into the jail. */
+static int files_list(const struct chain_daemon_config *config, struct storage_chain *files, struct error *err)
+{
+    for (unsigned i = 0; i < config->layers->count; i++) {
+        struct storage_chain_file *file = &files->files[i];
+        struct stat status;
+        if (asprintf(&file->path, "%s/%s", config->directory, config->layers->names[i]) < 0) {
+            return error_set(err, -ENOMEM, "out of memory");
+        }
+        files->count++;
+        file->writable = !config->read_only && (i + 1 == config->layers->count || i + 1 == config->merge_index);
+        if (lstat(file->path, &status) != 0 || !S_ISREG(status.st_mode)) {
+            return error_set(err, -EIO, "%s is missing, or is no regular file", file->path);
+        }
+    }
+    return 0;
+}
+
+/* An explicit "backing" makes the daemon ignore the header's. A dead host's file lock would delay the failover. */
+static int layer_open(struct chain_daemon *daemon, const struct storage_chain_file *file, unsigned index,
+                      struct error *err)
+{
+    json_t *below =
+        json_pack("{s:s,s:s,s:s,s:s}", "driver", "file", "filename", file->path, "aio", "native", "locking", "off");
+    return order(daemon, "blockdev-add",
+                 json_pack("{s:s,s:o,s:b,s:s,s:{s:b},s:o,s:o}", "driver", "qcow2", "node-name", node_name(index),
+                           "read-only", !file->writable, "discard", "unmap", "cache", "direct", true, "file", below,
+                           "backing", index == 0 ? json_null() : node_name(index - 1)),
+                 err);
+}
+
+static int nbd_export(struct chain_daemon *daemon, unsigned index, bool writable, struct error *err)
+{
+    int rv = order(daemon, "nbd-server-start",
+                   json_pack("{s:{s:s,s:{s:s}}}", "addr", "type", "unix", "data", "path",
+                             STORAGE_JAIL_FOLDER "/" STORAGE_FOLDER_NBD),
+                   err);
+    json_t *arguments = rv != 0 ? NULL
+                                : json_pack("{s:s,s:o,s:o,s:s,s:b}", "type", "nbd", "id", node_name(index), "node-name",
+                                            node_name(index), "name", "", "writable", writable);
+    return rv != 0 ? rv : order(daemon, "block-export-add", arguments, err);
+}
+
+static int nbd_connect(const struct chain_daemon *daemon, int *ret_fd)
+{
+    uint64_t size_bytes;
+    int rv = storage_folder_connect(daemon->folder_fd, "", STORAGE_FOLDER_NBD, ret_fd);
+    return rv != 0 ? rv : nbd_reader_open(*ret_fd, -1, &size_bytes);
+}
+
+/* The exports precede the merge, whose filter then sees all their writes. */
+static int serve(struct chain_daemon *daemon, const struct chain_daemon_config *config, struct error *err)
+{
+    unsigned top = config->layers->count - 1;
+    int rv = 0;
+    if (config->grow_bytes != 0) {
+        rv = order(daemon, "block_resize",
+                   json_pack("{s:o,s:I}", "node-name", node_name(top), "size", (json_int_t)config->grow_bytes), err);
+    }
+    rv = rv != 0 ? rv : nbd_export(daemon, top, !config->read_only, err);
+    if (rv == 0 && !config->read_only) {
+        rv = order(daemon, "block-export-add",
+                   json_pack("{s:s,s:s,s:o,s:b,s:{s:s,s:s}}", "type", "vhost-user-blk", "id", "guest", "node-name",
+                             node_name(top), "writable", true, "addr", "type", "unix", "path",
+                             STORAGE_JAIL_FOLDER "/" STORAGE_FOLDER_SOCKET),
+                   err);
+    }
+    if (rv == 0 && config->merge_index != 0) {
+        rv = order(daemon, "block-commit",
+                   json_pack("{s:s,s:o,s:o,s:o,s:b,s:b}", "job-id", JOB, "device", node_name(top), "top-node",
+                             node_name(config->merge_index), "base-node", node_name(config->merge_index - 1),
+                             "auto-finalize", false, "auto-dismiss", false),
+                   err);
+    }
+    if (rv == 0 && (rv = nbd_connect(daemon, &daemon->nbd_fd)) != 0) {
+        return error_set(err, rv, "cannot reach the storage daemon: %s", err_text(rv));
+    }
+    return rv;
+}
+
+int chain_daemon_start(struct chain_daemon *daemon, const struct chain_daemon_config *config, struct error *err)
+{
+    const struct storage_disk disk = {.path = config->directory,
+                                      .lock_fd = config->lock_fd,
+                                      .jailed = true,
+                                      .jail_uid = config->uid,
+                                      .seccomp = SECCOMP_KILL};
+    CLEANUP(storage_chain_done) struct storage_chain files = {0};
+    struct storage_process process = {0};
+    int rv = files_list(config, &files, err);
+    rv = rv != 0 ? rv : storage_process_start(&disk, &files, &process, err);
+    if (rv != 0) {
+        return rv;
+    }
+    *daemon = (struct chain_daemon){
+        .pid = process.pid, .nbd_fd = -1, .merge_index = config->merge_index, .folder_fd = process.folder_fd};
+    rv = storage_qmp_open(&daemon->qmp, process.talk_fd, clock_now_ms() + REPLY_MS);
+    if (rv != 0) {
+        (void)error_set(err, rv, "the storage daemon does not start: %s", err_text(rv));
+    }
+    for (unsigned i = 0; rv == 0 && i < files.count; i++) {
+        rv = layer_open(daemon, &files.files[i], i, err);
+    }
+    rv = rv != 0 ? rv : serve(daemon, config, err);
+    if (rv != 0) {
+        chain_daemon_kill(daemon);
+    }
+    return rv;
+}
+
+void chain_daemon_kill(struct chain_daemon *daemon)
+{
+    if (daemon->pid == 0) {
+        return;
+    }
+    (void)kill(daemon->pid, SIGKILL); /* it is this process's child */
+    (void)TEMP_FAILURE_RETRY(waitpid(daemon->pid, NULL, 0));
+    storage_qmp_close(&daemon->qmp);
+    cleanup_fd(&daemon->nbd_fd);
+    cleanup_fd(&daemon->folder_fd);
+    *daemon = (struct chain_daemon){0};
+}
+
+int chain_daemon_connect(struct chain_daemon *daemon, int *ret_fd)
+{
+    return storage_folder_connect(daemon->folder_fd, "", STORAGE_FOLDER_SOCKET, ret_fd);
+}
+
+int chain_daemon_flush(struct chain_daemon *daemon)
+{
+    CLEANUP(cleanup_fd) int fd = -1;
+    uint64_t cookie;
+    int result = 0, rv = nbd_connect(daemon, &fd);
+    rv = rv != 0 ? rv : nbd_request_send(fd, &(struct nbd_request){.command = NBD_COMMAND_FLUSH});
+    rv = rv != 0 ? rv : nbd_reply_receive(fd, &cookie, &result);
+    rv = rv != 0 ? rv : nbd_request_send(fd, &(struct nbd_request){.command = NBD_COMMAND_DISCONNECT});
+    return rv != 0 ? rv : result;
+}
+
+struct job {
+    bool ready;   /* the top layer is mirrored into the one below */
+    bool pending; /* all is copied */
+    uint64_t done_bytes, total_bytes;
+};
+
+static int job_query(struct chain_daemon *daemon, struct job *ret_job, struct error *err)
+{
+    json_auto_t *jobs = NULL;
+    const char *status = "", *problem = NULL;
+    json_int_t done = 0, total = 0;
+    int rv = query(daemon, "query-jobs", NULL, &jobs, err);
+    if (rv != 0) {
+        return rv;
+    }
+    if (json_unpack(jobs, "[{s:s,s:I,s:I,s?s}]", "status", &status, "current-progress", &done, "total-progress", &total,
+                    "error", &problem) != 0 ||
+        problem != NULL || strcmp(status, "concluded") == 0) {
+        return error_set(err, -EIO, "%s", problem != NULL ? problem : "the storage daemon has dropped the job");
+    }
+    *ret_job =
+        (struct job){strcmp(status, "ready") == 0, strcmp(status, "pending") == 0, (uint64_t)done, (uint64_t)total};
+    return 0;
+}
+
+int chain_daemon_merge_poll(struct chain_daemon *daemon, struct error *err)
+{
+    struct job job = {0};
+    int rv = job_query(daemon, &job, err);
+    if (rv != 0 || job.ready || job.pending) {
+        return rv != 0 ? rv : CHAIN_MERGE_READY;
+    }
+    daemon->merge_bytes = daemon->merge_bytes != 0 ? daemon->merge_bytes : job.total_bytes;
+    return job.done_bytes > 2 * daemon->merge_bytes + OUTRUN_BYTES ? CHAIN_MERGE_OUTRUN : CHAIN_MERGE_COPYING;
+}
+
+/* The job's own completion would ignore a failed flush, and QMP has no command for one. */
+static int lower_flush(struct chain_daemon *daemon, struct error *err)
+{
+    int rv = order(daemon, "nbd-server-stop", NULL, err);
+    rv = rv != 0 ? rv : nbd_export(daemon, daemon->merge_index - 1, false, err);
+    if (rv == 0 && (rv = chain_daemon_flush(daemon)) != 0) {
+        return error_set(err, rv, "%s", err_text(rv));
+    }
+    return rv;
+}
+
+int chain_daemon_merge_finish(struct chain_daemon *daemon, struct error *err)
+{
+    struct job job = {0};
+    bool completing = false;
+    int rv = 0;
+    while (rv == 0 && (rv = job_query(daemon, &job, err)) == 0 && !job.pending) {
+        if (job.ready && !completing) {
+            completing = true;
+            rv = order(daemon, "job-complete", json_pack("{s:s}", "id", JOB), err);
+        }
+        (void)usleep(FINISH_POLL_US); /* a shorter sleep does no harm */
+    }
+    /* A mirror has flushed its target by now, or else failed. It keeps its nodes drained, so another flush could hang. */
+    return rv != 0 || completing ? rv : lower_flush(daemon, err);
+}
+
+void chain_daemon_merge_abandon(struct chain_daemon *daemon)
+{
+    if (daemon->merge_index != 0) {
+        (void)order(daemon, "job-pause", json_pack("{s:s}", "id", JOB), NULL); /* the chain is valid either way */
+        (void)lower_flush(daemon, NULL);
+    }
+}
