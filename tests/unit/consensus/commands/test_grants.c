@@ -134,6 +134,41 @@ static void test_a_pool_whose_server_is_gone_can_be_removed(void **state)
     assert_null(disk_world_disk(world, 1));
 }
 
+static int snapshot(struct world *world)
+{
+    Drover__Command command = DROVER__COMMAND__INIT;
+    Drover__SnapshotTake take = DROVER__SNAPSHOT_TAKE__INIT;
+    take.vm_id = 1;
+    take.name = (char *)"first";
+    take.uid = (char *)"00000000000000aa";
+    command.what_case = DROVER__COMMAND__WHAT_SNAPSHOT_TAKE;
+    command.snapshot_take = &take;
+    return world_apply(world, &command);
+}
+
+static void test_an_nfs_chain_never_changes_during_a_migration(void **state)
+{
+    struct world *world = assigned(state, POOL_KIND(NFS), POOL_FENCING(WORKS));
+    assert_done(report(world, shared_of(world)->holder, GRANT_STEP(FENCED), ""));
+    assert_done(report(world, shared_of(world)->holder, GRANT_STEP(ATTACHED), "-"));
+    assert_done(world_started(world, 1, 1, 2));
+    assert_done(world_begin(world, 1, 3));
+    assert_false(shared_disk_may_change(disk_world_disk(world, 1)));
+    assert_done(world_ready(world, 1));
+    assert_done(report(world, shared_of(world)->incoming, GRANT_STEP(ATTACHED), "-"));
+    assert_done(world_migrated(world, 1));
+    assert_true(shared_disk_may_change(disk_world_disk(world, 1)));
+    assert_done(snapshot(world));
+    assert_refused(world_begin(world, 1, 2), DROVER_EWRONGSTATE);
+}
+
+static void test_nfs_that_cannot_fence_takes_no_snapshot(void **state)
+{
+    struct world *world = assigned(state, POOL_KIND(NFS), POOL_FENCING(FAILS));
+    assert_done(world_started(world, 1, 1, 2));
+    assert_refused(snapshot(world), DROVER_EWRONGSTATE);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
 
 int main(void)
@@ -143,6 +178,8 @@ int main(void)
         TEST(test_a_token_of_an_earlier_boot_must_be_fenced),
         TEST(test_nfs_is_fenced_before_each_start),
         TEST(test_nfs_that_cannot_fence_is_not_asked_to),
+        TEST(test_an_nfs_chain_never_changes_during_a_migration),
+        TEST(test_nfs_that_cannot_fence_takes_no_snapshot),
         TEST(test_refusals_name_the_pool),
         TEST(test_a_pool_whose_server_is_gone_can_be_removed),
     };

@@ -1,0 +1,138 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The records server in a pool on NFS-Ganesha. It runs through a migration, merges, a reboot of the server, a full export, a
+partition that heals with a write pending, and a power cut. No acknowledged record is lost, and no late write lands."""
+from __future__ import annotations
+
+import glob
+import os
+import subprocess
+import time
+from typing import TYPE_CHECKING, Any
+
+from lab import own_disks, records, settings
+from lab.pools import nfs
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from lab.scenario import Guest, Scenario
+
+COVERS = ("storage/nfs", "storage/shared", "vmm/chain")
+LONG, FRESH, SPOILS = True, True, True
+SPARE_MIB = 600  # the records server does not write there
+
+
+def before() -> None:
+    nfs.before()
+
+
+def until(s: Scenario, what: str, holds: Callable[[], object]) -> None:
+    end = time.monotonic() + 120 * settings.slack()
+    while not holds():
+        s.check(time.monotonic() < end, f"not seen: {what}: {s.cluster.read('/pools/nas')}")
+        time.sleep(1)
+
+
+def wait_pool(s: Scenario, state: str) -> None:
+    until(s, f"the pool is {state}", lambda: s.cluster.read("/pools/nas")["state"] == state)
+
+
+def layers(server: nfs.Ganesha) -> list[str]:
+    return sorted(glob.glob(f"{server.export}/drover-*/disks/*/*.qcow2"))
+
+
+def write_spare(device: str, text: str) -> str:
+    return f"echo {text} | dd of={device} bs=4k seek={SPARE_MIB * 256} conv=sync oflag=direct"
+
+
+def add_pool(s: Scenario, server: nfs.Ganesha) -> None:
+    said = s.lab.hosts[0].run(f"drover pool add nas --nfs {server.address}:/other", timeout=120, check=False)
+    s.say(said.err.strip())
+    s.check(said.status != 0 and "does not export /other" in said.err, "a wrong path is not named")
+    nfs.add_pool(s, server.source)
+    wait_pool(s, "ready")
+
+
+def migrate_and_merge(s: Scenario, server: nfs.Ganesha, guest: Guest) -> None:
+    source = guest.host
+    for words in (("snapshot", "create", guest.name, "one"), ("vm", "migrate", guest.name, *settings.pause()), ("snapshot", "create", guest.name, "two"),
+                  ("snapshot", "delete", guest.name, "one"), ("snapshot", "delete", guest.name, "two")):
+        s.say("drover " + " ".join(words))
+        s.cluster.ask(*words, timeout=300)
+        s.check(guest.writer.wait_count(10, 60), "the VM takes no records")
+    until(s, "the layers are merged", lambda: len(layers(server)) == 1)
+    until(s, "the source closes the disk", lambda: not source.run("pgrep -x drover-chain", check=False).out)
+    until(s, "the VMM talks to the storage daemon", lambda: guest.host.run("grep -q guest-ram /proc/$(pgrep qemu-storage)/maps", check=False).status == 0)
+
+
+def outages(s: Scenario, server: nfs.Ganesha, guest: Guest) -> None:
+    after = s.cluster.last_event()
+    for state, begin, end in (("full", server.fill, server.empty), ("unavailable", server.stop, server.start)):
+        s.say(f"the pool becomes {state}")
+        begin()
+        wait_pool(s, state)
+        end()
+        wait_pool(s, "ready")
+        s.check(guest.writer.wait_count(10, 90), "the VM does not resume")
+    kinds = {event["kind"] for event in s.cluster.events(after)}
+    s.check(not kinds & {"vm.assigned", "vm.started", "host.dead"}, f"an outage of the pool has restarted the VM: {kinds}")
+
+
+def partition(s: Scenario, guest: Guest) -> None:
+    """The late write goes to a cluster that is allocated already, so it would show without any metadata."""
+    lost, device = guest.host, f"/dev/mapper/drover-{own_disks.disk(s, guest)['uid']}"
+    lost.run(write_spare(device, "good"))
+    s.say(f"link cut: {lost.name}")
+    fault = time.monotonic()
+    lost.link_cut()
+    late = lost.spawn(write_spare(device, "late"))
+    s.wait_moved(guest, fault, lost)
+    s.check(late.status is None, "the write is not pending")
+    lost.link_restore()
+    until(s, "the pending write ends", late.ended.is_set)
+    s.check_safety(late.status != 0, "the server has accepted a write of the fenced host")
+    s.cluster.wait_nodes_up(60 + 4 * s.lease_s)
+    until(s, "the fenced host closes the disk", lambda: not lost.run("pgrep -x drover-chain", check=False).out)
+    wait_pool(s, "ready")
+    s.check_no_resets()
+
+
+def check_layer(s: Scenario, layer: str, acknowledged: dict[Any, Any], spare: bytes) -> None:
+    """Reads it without Drover. A crash may leak clusters."""
+    path = f"{s.lab.run.disks}/raw"
+    s.check_safety(subprocess.run(["qemu-img", "check", "-q", layer], check=False).returncode in (0, 3), f"{layer} is damaged")
+    subprocess.run(["qemu-img", "convert", layer, path], check=True)
+    problems = records.check_disk(path, acknowledged, 0)
+    s.check_safety(not problems, f"{layer}: {'; '.join(problems)}")
+    with open(path, "rb") as file:
+        file.seek(SPARE_MIB << 20)
+        s.check_safety(file.read(4) == spare, f"a late write has landed in {layer}")
+    os.unlink(path)
+
+
+def run(s: Scenario) -> None:
+    with nfs.Ganesha(s.lab.run.disks) as server:
+        add_pool(s, server)
+        guest = own_disks.create_vm(s, size=f"{own_disks.SIZE},pool=nas")
+        migrate_and_merge(s, server, guest)
+        early = dict(guest.writer.acknowledged)
+        s.cluster.ask("snapshot", "create", guest.name, "early")
+        outages(s, server, guest)
+        partition(s, guest)
+        lost, fault = guest.host, time.monotonic()
+        s.say(f"power cut: {lost.name}")
+        lost.power_cut()
+        s.wait_moved(guest, fault, lost)
+        guest.writer.stop()
+        s.cluster.ask("vm", "kill", guest.name)
+        s.cluster.wait_vm(guest.name, lambda _: True, 90, state="stopped")
+        base, top = layers(server)
+        check_layer(s, base, early, bytes(4))
+        check_layer(s, top, guest.writer.acknowledged, b"good")
+        s.figure("records_acknowledged", len(guest.writer.acknowledged))
+        s.guests.remove(guest)
+        s.cluster.ask("vm", "delete", guest.name, "--disks")
+        s.cluster.ask("recycle-bin", "empty")
+        until(s, "the disk is removed", lambda: s.cluster.read("/pools/nas")["disks"] == 0)
+        s.cluster.ask("pool", "remove", "nas")
+        s.check(not layers(server), "files are left on the server")
