@@ -10,6 +10,8 @@
 #include "base/file.h"
 #include "storage/name.h"
 
+#define KEY_HEADER_BYTES 12u
+
 static struct storage_name path_of(const char *word)
 {
     return name_format("/run/drover-%s.key", word);
@@ -38,4 +40,22 @@ int ceph_access_load(const char *word, struct ceph_access *ret_access, struct er
 void ceph_access_remove(const char *word)
 {
     (void)unlink(path_of(word).text); /* it may never have been written */
+}
+
+/* A key's header has its type (2 bytes), the time of its creation (8) and its length (2, little-endian). */
+size_t ceph_access_decode_key(const struct ceph_access *access, uint8_t ret_key[CEPH_KEY_SIZE])
+{
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    size_t size = 0, length = strspn(access->key, digits);
+    unsigned bits = 0, bit_count = 0;
+    for (size_t i = 0; i < length; i++) {
+        bits = bits << 6 | (unsigned)(strchr(digits, access->key[i]) - digits);
+        bit_count += 6;
+        if (bit_count >= 8) {
+            bit_count -= 8;
+            ret_key[size++] = (uint8_t)(bits >> bit_count);
+        }
+    }
+    bool is_whole = size > KEY_HEADER_BYTES && size == KEY_HEADER_BYTES + ret_key[10] + 256u * ret_key[11];
+    return is_whole && strlen(access->key) == (size + 2) / 3 * 4 ? size : 0;
 }

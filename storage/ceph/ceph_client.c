@@ -11,6 +11,8 @@
 static int configure(const struct ceph_client *client, const struct ceph_access *access)
 {
     const char *const options[][2] = {
+        /* The log would show a malformed key. It follows only a change of this option, not its default. */
+        {"err_to_stderr", "true"},
         {"log_to_stderr", "false"},
         {"err_to_stderr", "false"},
         {"log_file", ""},
@@ -42,7 +44,8 @@ static int log_in(struct ceph_client *client, const struct ceph_access *access, 
     if (rv != 0) {
         return error_set(err, rv, "cannot set up the Ceph client: %s", strerror(-rv));
     }
-    rv = client->call.rados_connect(client->cluster);
+    uint8_t key[CEPH_KEY_SIZE];
+    rv = ceph_access_decode_key(access, key) != 0 ? client->call.rados_connect(client->cluster) : -EACCES;
     if (rv == -EACCES || rv == -EPERM || rv == -EIO) {
         return error_set(err, -EACCES,
                          "Ceph rejects the key of user '%s': compare it with 'ceph auth get-key client.%s'",

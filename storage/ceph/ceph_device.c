@@ -101,18 +101,8 @@ static int load_module(struct error *err)
 /* As an option, the key would stay visible in sysfs. */
 static int offer_key(const char *word, const struct ceph_access *access)
 {
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    uint8_t key[sizeof(access->key)];
-    size_t size = 0, length = strspn(access->key, digits);
-    unsigned bits = 0, bit_count = 0;
-    for (size_t i = 0; i < length; i++) {
-        bits = bits << 6 | (unsigned)(strchr(digits, access->key[i]) - digits);
-        bit_count += 6;
-        if (bit_count >= 8) {
-            bit_count -= 8;
-            key[size++] = (uint8_t)(bits >> bit_count);
-        }
-    }
+    uint8_t key[CEPH_KEY_SIZE];
+    size_t size = ceph_access_decode_key(access, key);
     return syscall(SYS_add_key, "ceph", word, key, size, KEY_SPEC_THREAD_KEYRING) < 0 ? -errno : 0;
 }
 
