@@ -94,12 +94,7 @@ static int nbd_connect(const struct chain_daemon *daemon, int *ret_fd)
 static int serve(struct chain_daemon *daemon, const struct chain_daemon_config *config, struct error *err)
 {
     unsigned top = config->layers->count - 1;
-    int rv = 0;
-    if (config->grow_bytes != 0) {
-        rv = order(daemon, "block_resize",
-                   json_pack("{s:o,s:I}", "node-name", node_name(top), "size", (json_int_t)config->grow_bytes), err);
-    }
-    rv = rv != 0 ? rv : nbd_export(daemon, top, !config->read_only, err);
+    int rv = nbd_export(daemon, top, !config->read_only, err);
     if (rv == 0 && !config->read_only) {
         rv = order(daemon, "block-export-add",
                    json_pack("{s:s,s:s,s:o,s:b,s:{s:s,s:s}}", "type", "vhost-user-blk", "id", "guest", "node-name",
@@ -142,6 +137,12 @@ int chain_daemon_start(struct chain_daemon *daemon, const struct chain_daemon_co
     }
     for (unsigned i = 0; rv == 0 && i < files.count; i++) {
         rv = layer_open(daemon, &files.files[i], i, err);
+        /* A job that has grown its target would not let it be exported for the flush. */
+        if (rv == 0 && config->grow_bytes != 0 &&
+            i + 1 == (config->merge_index != 0 ? config->merge_index : files.count)) {
+            rv = order(daemon, "block_resize",
+                       json_pack("{s:o,s:I}", "node-name", node_name(i), "size", (json_int_t)config->grow_bytes), err);
+        }
     }
     rv = rv != 0 ? rv : serve(daemon, config, err);
     if (rv != 0) {

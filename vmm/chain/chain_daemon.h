@@ -16,7 +16,7 @@ struct chain_daemon_config {
     int lock_fd; /* it holds this until it is gone; -1: none */
     bool read_only;
     unsigned merge_index; /* it copies this layer into the one below; 0: none */
-    uint64_t grow_bytes;  /* the disk's new size; 0: it stays */
+    uint64_t grow_bytes;  /* the new size of that lower layer, or else of the top one; 0: it stays */
 };
 
 /* Zeroed, there is none. */

@@ -293,8 +293,11 @@ static int merge(struct server *server, const char *snapshot, struct error *err)
         if (index == 0) {
             return rv;
         }
-        rv = chain_close(server, err);
-        rv = rv != 0 ? rv : daemon_start(server, index, 0, err);
+        uint64_t size_bytes = 0;
+        layers.count = index + 1;
+        rv = chain_layers_size(server->directory_fd, &layers, &size_bytes);
+        rv = rv != 0 ? rv : chain_close(server, err);
+        rv = rv != 0 ? rv : daemon_start(server, index, size_bytes, err);
         return rv != 0 ? rv : -EINPROGRESS;
     }
     int progress = chain_daemon_merge_poll(&server->daemon, err);
