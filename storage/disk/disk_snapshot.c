@@ -87,21 +87,23 @@ static int find_ids(const struct disk_work *work, struct disk_snapshot_order *or
     return 0;
 }
 
-/* A refused snapshot uses no thin IDs. */
-static int admit(const struct disk_work *work, const struct disk_snapshot_order *order, enum snapshot_use use,
-                 struct error *err)
+static int admit_in(const struct storage_pool *pool, enum snapshot_use use, struct error *err)
 {
+    /* The resync after a recovery snapshot begins only while the pool has its reserve. */
+    int error = use == SNAPSHOT_USE_RECOVERY ? 0 : check_room(pool, err);
+    return error != 0 ? error : pool->ops->snapshot_admit(pool, use, err);
+}
+
+/* A refused snapshot uses no thin IDs. */
+static int admit(const struct disk_work *work, enum snapshot_use use, struct error *err)
+{
+    const struct disk_snapshot_order *order = &work->snapshot;
     const char *admitted = "";
-    int error = 0;
+    int error = order->count == 0 ? admit_in(work->pool, use, err) : 0;
     for (size_t i = next_local(order, 0); error == 0 && i < order->count; i = next_local(order, i + 1)) {
         const struct storage_pool pool = pool_of(work, &order->volumes[i]);
-        if (strcmp(pool.name, admitted) != 0) {
-            error = order->recovery
-                        ? 0
-                        : check_room(&pool, err); /* its resync begins only while the pool has its reserve */
-            error = error != 0 ? error : pool.ops->snapshot_admit(&pool, use, err);
-            admitted = pool.name;
-        }
+        error = strcmp(pool.name, admitted) != 0 ? admit_in(&pool, use, err) : 0;
+        admitted = pool.name;
     }
     return error;
 }
@@ -109,7 +111,7 @@ static int admit(const struct disk_work *work, const struct disk_snapshot_order 
 static int prepare(const struct disk_work *work, struct disk_snapshot_order *order, struct error *err)
 {
     enum snapshot_use use = order->recovery ? SNAPSHOT_USE_RECOVERY : SNAPSHOT_USE_ROUTINE;
-    int error = admit(work, &work->snapshot, use, err);
+    int error = admit(work, use, err);
     for (size_t i = next_local(order, 0); error == 0 && i < order->count; i = next_local(order, i + 1)) {
         struct device_map_info info;
         const struct storage_pool pool = pool_of(work, &order->volumes[i]);

@@ -373,8 +373,10 @@ static void on_shared_done(void *owner, struct disk_job *job, const struct disk_
 
 static int pause_shared(struct agent_snapshots *snapshots)
 {
-    const struct disk_work work = {
-        .kind = DISK_WORK_SNAPSHOT, .folder = snapshots->context->config->run_dir, .snapshot = snapshots->task.order};
+    const struct disk_work work = {.kind = DISK_WORK_SNAPSHOT,
+                                   .pool = pool_default(),
+                                   .folder = snapshots->context->config->run_dir,
+                                   .snapshot = snapshots->task.order};
     struct disk_job *unused;
     int rv = snapshots->jobs == NULL ? disk_jobs_create(snapshots->context->loop, &snapshots->jobs) : 0;
     return rv != 0 ? rv : disk_job_start(snapshots->jobs, &work, release_at_once, on_shared_done, snapshots, &unused);
