@@ -20,6 +20,9 @@ struct image_receive {
     struct write_batch batch;
     char marker[PATH_MAX];
     bool marked;
+    /* A hung storage server must not occupy libuv's threads, which Raft needs. */
+    uv_thread_t thread;
+    uv_async_t ended;
     uv_work_t work;
     uint8_t *data; /* NULL: it is to be flushed */
     size_t size;
@@ -28,6 +31,8 @@ struct image_receive {
     image_receive_done done; /* NULL: nothing is under way */
     void *owner;
 };
+
+static void after_work(uv_async_t *ended);
 
 int image_receive_open(uv_loop_t *loop, const char *device, const char *marker, struct image_receive **ret_receive)
 {
@@ -50,6 +55,9 @@ int image_receive_open(uv_loop_t *loop, const char *device, const char *marker, 
     (void)snprintf(receive->marker, sizeof(receive->marker), "%s", marker);
     receive->batch.writer = &receive->writer;
     receive->loop = loop;
+    CHECK(uv_async_init(loop, &receive->ended, after_work) == 0); /* the loop has its eventfd already */
+    uv_unref((uv_handle_t *)&receive->ended);
+    receive->ended.data = receive;
     receive->fd = take_fd(&fd);
     *ret_receive = receive;
     return 0;
@@ -80,17 +88,19 @@ static int flush(struct image_receive *receive)
 }
 
 /* On another thread. */
-static void work(uv_work_t *request)
+static void work(void *owner)
 {
-    struct image_receive *receive = request->data;
+    struct image_receive *receive = owner;
     receive->error = receive->data == NULL ? flush(receive) : collect(receive);
+    CHECK(uv_async_send(&receive->ended) == 0);
 }
 
-static void after_work(uv_work_t *request, int status)
+static void after_work(uv_async_t *ended)
 {
-    struct image_receive *receive = request->data;
+    struct image_receive *receive = ended->data;
+    CHECK(uv_thread_join(&receive->thread) == 0);
+    uv_unref((uv_handle_t *)ended);
     image_receive_done done = TAKE(receive->done);
-    CHECK(status == 0); /* nobody cancels it */
     free(TAKE(receive->data));
     receive->size = 0;
     done(receive->owner, receive->error,
@@ -99,13 +109,14 @@ static void after_work(uv_work_t *request, int status)
 
 static int begin(struct image_receive *receive, image_receive_done done, void *owner)
 {
-    receive->work.data = receive;
     receive->done = done;
     receive->owner = owner;
-    int rv = uv_queue_work(receive->loop, &receive->work, work, after_work);
+    int rv = uv_thread_create(&receive->thread, work, receive);
     if (rv != 0) {
         receive->done = NULL;
         free(TAKE(receive->data));
+    } else {
+        uv_ref((uv_handle_t *)&receive->ended);
     }
     return rv;
 }
@@ -150,12 +161,18 @@ static void after_release(uv_work_t *request, int status)
     free(request->data);
 }
 
+static void on_closed(uv_handle_t *ended)
+{
+    struct image_receive *receive = ended->data;
+    receive->work.data = receive;
+    CHECK(uv_queue_work(receive->loop, &receive->work, release, after_release) == 0);
+}
+
 void image_receive_close(struct image_receive *receive)
 {
     if (receive != NULL) {
         CHECK(receive->done == NULL);
         cleanup_fd(&receive->fd); /* what counts was flushed */
-        receive->work.data = receive;
-        CHECK(uv_queue_work(receive->loop, &receive->work, release, after_release) == 0);
+        uv_close((uv_handle_t *)&receive->ended, on_closed);
     }
 }

@@ -14,6 +14,8 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
+#include "consensus/state/pool/shared.h"
 #include "consensus/state/storage/disk.h"
 #include "node-agent/agent/image/image_context.h"
 #include "node-agent/agent/storage/agent_disks.h"
@@ -278,6 +280,11 @@ int agent_image_tasks_receive(struct agent_image_tasks *tasks, const struct api_
     const Drover__ClusterState *record = cluster_state_view(tasks->images->member->state);
     const Drover__DiskRecord *disk = disk_find(record, work->disk_id);
     const Drover__HostRecord *full = disk != NULL ? disk_full_host(record, disk) : NULL;
+    const Drover__PoolRecord *pool = disk != NULL ? pool_of_disk(record, disk) : NULL;
+    if (pool != NULL && pool->pool_id != POOL_BUILTIN_ID && order->kind == API_UPLOAD_WRITE &&
+        (full != NULL || shared_pool_is_full(record, pool))) {
+        return error_set(err, DROVER_ENOSPACE, "pool '%s' is full: add space, or choose another pool", pool->name);
+    }
     if (full != NULL && order->kind == API_UPLOAD_WRITE) {
         return error_set(err, DROVER_ENOSPACE,
                          "the disk storage of host '%s' is full: add a device there (drover storage add %s DEVICE)",
