@@ -25,7 +25,7 @@ tests/guests/disks.elf: GUEST_DISKS = $(top_srcdir)/tests/guests/disk_sata.c $(t
 GUEST_DISK_PARTS = tests/guests/disk_driver.h tests/guests/disk_sata.c tests/guests/disk_virtio.c
 tests/guests/disks.elf: $(GUEST_DISK_PARTS)
 EXTRA_DIST += tests/guests/virtio.c tests/guests/virtio.h tests/guests/pci.h $(GUEST_DISK_PARTS)
-EXTRA_DIST += tests/kvm/cases_cdrom.py tests/kvm/cases_panic.py tests/kvm/cases_screen.py tests/kvm/viewer.py tests/kvm/cases_disk.py tests/kvm/cases_keep.py tests/kvm/cases_storage.py tests/kvm/test_vmm tests/kvm/process.py tests/kvm/cases_input.py tests/kvm/cases_lease.py tests/kvm/cases_limits.py \
+EXTRA_DIST += tests/kvm/cases_cdrom.py tests/kvm/cases_panic.py tests/kvm/cases_screen.py tests/kvm/viewer.py tests/kvm/cases_disk.py tests/kvm/cases_keep.py tests/kvm/cases_move.py tests/kvm/cases_storage.py tests/kvm/test_vmm tests/kvm/process.py tests/kvm/cases_input.py tests/kvm/cases_lease.py tests/kvm/cases_limits.py \
 	tests/kvm/suite.py tests/kvm/cases_machine.py tests/kvm/cases_generation.py tests/kvm/cases_plug.py
 EXTRA_DIST += tests/kvm/cases_cpu.py tests/kvm/cases_watchdog.py tests/kvm/late-writes tests/kvm/linux-guest
 

@@ -50,6 +50,10 @@ tests_sim_sim_health_SOURCES = tests/sim/sim_health.c tests/unit/support/failing
 tests_sim_sim_health_CFLAGS = $(AM_CFLAGS) $(PROTOBUF_C_CFLAGS) $(JANSSON_CFLAGS)
 tests_sim_sim_health_LDADD = node-agent/libagent.a consensus/libconsensus.a fencing/libfencing.a \
 	proto/libproto.a base/libbase.a $(PROTOBUF_C_LIBS) $(JANSSON_LIBS) $(ZLIB_LIBS) $(UNIT_LIBS)
+check_PROGRAMS += tests/sim/sim_pool_move
+tests_sim_sim_pool_move_SOURCES = tests/sim/sim_pool_move.c tests/unit/support/pool_move_world.c tests/unit/support/pool_move_world.h \
+	tests/unit/support/shared_world.c tests/unit/support/disk_world.c tests/unit/support/cluster_world.c
+tests_sim_sim_pool_move_LDADD = $(DECIDE_LIBS)
 check_PROGRAMS += tests/sim/sim_load
 tests_sim_sim_load_SOURCES = tests/sim/sim_load.c tests/unit/support/load_world.c tests/unit/support/load_world.h \
 	tests/unit/support/failing_world.c tests/unit/support/failing_world.h \

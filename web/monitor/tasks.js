@@ -23,6 +23,7 @@ const CONSEQUENCES = {
     migration: ifMigrationIsCancelled,
     drain: ({ host }) => `${host} leaves maintenance mode, and the VMs that have left it migrate back.`,
     move: () => 'The partial replica is removed, and the old one stays in use.',
+    disk_move: () => 'The partial disk is removed, and the old one stays in use. Disks that have moved stay in the new pool.',
     backup: () => 'The partial backup is removed. Earlier backups are kept. A scheduled backup is not repeated until the next day.',
     import: ({ vm }) => `${vm} and its copied disks are deleted from this cluster. The source VM is unchanged.`,
     update: () => 'A host that is installing or rebooting finishes that step. The remaining hosts are not updated.',

@@ -206,6 +206,12 @@ tests_unit_consensus_commands_test_grants_SOURCES = tests/unit/consensus/command
 	tests/unit/support/shared_world.c tests/unit/support/disk_world.c tests/unit/support/cluster_world.c
 tests_unit_consensus_commands_test_grants_LDADD = $(DECIDE_LIBS)
 
+check_PROGRAMS += tests/unit/consensus/commands/test_pool_move
+tests_unit_consensus_commands_test_pool_move_SOURCES = tests/unit/consensus/commands/test_pool_move.c \
+	tests/unit/support/pool_move_world.c tests/unit/support/pool_move_world.h \
+	tests/unit/support/shared_world.c tests/unit/support/disk_world.c tests/unit/support/cluster_world.c
+tests_unit_consensus_commands_test_pool_move_LDADD = $(DECIDE_LIBS)
+
 check_PROGRAMS += tests/unit/consensus/commands/test_images
 tests_unit_consensus_commands_test_images_SOURCES = tests/unit/consensus/commands/test_images.c \
 	tests/unit/support/disk_world.c tests/unit/support/disk_world.h tests/unit/support/cluster_world.c \

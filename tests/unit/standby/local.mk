@@ -28,3 +28,7 @@ tests_unit_standby_test_wan_link_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)
 check_PROGRAMS += tests/unit/standby/test_transfer
 tests_unit_standby_test_transfer_SOURCES = tests/unit/standby/test_transfer.c tests/unit/support/unit.h
 tests_unit_standby_test_transfer_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)
+
+check_PROGRAMS += tests/unit/standby/test_copy_pace
+tests_unit_standby_test_copy_pace_SOURCES = tests/unit/standby/test_copy_pace.c tests/unit/support/unit.h
+tests_unit_standby_test_copy_pace_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)
