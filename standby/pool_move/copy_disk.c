@@ -204,11 +204,6 @@ static int copy_in_use(struct copy *copy, struct error *err)
         rv = count_changes(copy, err);
         rv = rv != 0 ? rv : listen_to_agent(copy, IDLE_MS, err);
     }
-    /* A storage daemon that has died may have lost writes that were copied. */
-    if (rv == 0 && copy->source.is_image &&
-        copy_source_read(&copy->source, copy->ranges.memory, COPY_SOURCE_ALIGN, 0) != 0) {
-        return error_set(err, -EIO, "the disk's storage daemon has failed during the copy: try again");
-    }
     return rv;
 }
 

@@ -12,7 +12,7 @@ struct error;
 struct write_through;
 
 #define COPY_RANGES_THREADS      8u
-#define COPY_RANGES_PIECE_BYTES  (UINT64_C(1) << 20)
+#define COPY_RANGES_PIECE_BYTES  (UINT64_C(2) << 20)
 #define COPY_RANGES_MEMORY_BYTES (COPY_RANGES_THREADS * COPY_RANGES_PIECE_BYTES)
 
 struct copy_ranges {

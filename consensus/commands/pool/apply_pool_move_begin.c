@@ -19,6 +19,7 @@
 #include "consensus/state/pool/pool_move.h"
 #include "consensus/state/pool/shared.h"
 #include "consensus/state/record.h"
+#include "consensus/state/standby/standby.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/replica_move.h"
 
@@ -152,6 +153,13 @@ static int add_of_vm(struct apply_step *step, struct draft *draft)
     if (path[0] != '\0' && (named < 0 || spec->disks[named]->disk_id != 0)) {
         return step_refuse(step, DROVER_ENOTFOUND, "disk_not_found",
                            "VM '%s{vm}' has no path disk %.120s: see 'drover vm show %s'", spec->name, path, spec->name);
+    }
+    if (draft->pool->kind == DROVER__POOL_KIND__POOL_KIND_NFS && standby_vm_unfit(step->record, draft->vm) == NULL &&
+        standby_of_vm(step->record, draft->vm->vm_id) != NULL) {
+        return step_refuse(step, DROVER_EWRONGSTATE, "pool_unsupported",
+                           "VM '%s{vm}' is replicated to a DR site, which an NFS pool does not support: choose another "
+                           "pool, or run 'drover vm set %s --no-standby' first",
+                           spec->name, spec->name);
     }
     int rv = check_vm(step, draft->vm);
     for (size_t i = 0; rv == 0 && i < spec->n_disks; i++) {

@@ -11,6 +11,7 @@
 #include "proto/disk/disk_changes.h"
 #include "vmm/host/event_loop.h"
 #include "vmm/virtio/block/block_io.h"
+#include "vmm/virtio/block/block_shortcut.h"
 #include "vmm/vm.h"
 
 #define WORD_BITS 64u
@@ -22,6 +23,7 @@ struct block_changes {
     uint64_t hold_until_ns; /* 0: requests are not held */
     uint64_t move_id;
     bool sealed; /* requests are held without a limit */
+    bool spoiled;
     size_t group_count;
     size_t next_group; /* where the last search ended, so that a busy region starves no other */
     uint64_t *groups;  /* a bit for each word of `chunks` that is not zero */
@@ -79,12 +81,13 @@ bool block_changes_holds(struct virtio_block *block)
 
 static bool is_busy(const struct virtio_block *block)
 {
-    return block->submitted_count > 0 || block_cache_is_dirty(block);
+    return block->submitted_count > 0 || block_cache_is_dirty(block) || block_shortcut_is_dirty(block);
 }
 
 static void wake(struct virtio_block *block)
 {
-    if ((block->pending.first != NULL || block_cache_is_dirty(block)) && block->limit_timer != NULL) {
+    if ((block->pending.first != NULL || block_cache_is_dirty(block) || block_shortcut_is_dirty(block)) &&
+        block->limit_timer != NULL) {
         (void)event_loop_timer_set(block->limit_timer, 1); /* else they continue when the last hold expires */
     }
 }
@@ -219,14 +222,21 @@ int block_changes_move_seal(struct vm *vm, struct error *err)
     }
     pthread_mutex_lock(&block->virtio.lock);
     struct block_changes *changes = block->move_changes;
-    int rv = changes->size_bytes != block->disk.size_bytes
-                 ? error_set(err, DROVER_EWRONGSTATE, "the disk has grown meanwhile: move it again")
+    int rv = changes->size_bytes != block->disk.size_bytes || changes->spoiled
+                 ? error_set(err, DROVER_EWRONGSTATE, "the disk has grown, or its storage daemon has died: move it again")
              : changes->marked_count != 0 || is_busy(block) || block->keep != NULL
                  ? error_set(err, DROVER_EINUSE, "the disk has changes that are not copied yet")
                  : 0;
     changes->sealed |= rv == 0;
     pthread_mutex_unlock(&block->virtio.lock);
     return rv;
+}
+
+void block_changes_move_spoil(struct virtio_block *block)
+{
+    if (block->move_changes != NULL) {
+        block->move_changes->spoiled = true;
+    }
 }
 
 void block_changes_move_end(struct vm *vm)

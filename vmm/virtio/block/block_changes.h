@@ -23,5 +23,7 @@ struct virtio_block *block_changes_moving(struct vm *vm);
 /* Holds its requests until the end. DROVER_EINUSE: a chunk is marked, or a request may still change one. */
 int block_changes_move_seal(struct vm *vm, struct error *err);
 void block_changes_move_end(struct vm *vm);
+/* The disk has lost writes that may have been copied, so it cannot be sealed. Any thread, with the device's lock. */
+void block_changes_move_spoil(struct virtio_block *block);
 
 #endif

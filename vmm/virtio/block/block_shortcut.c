@@ -22,6 +22,7 @@
 #include "proto/disk/chain_wire.h"
 #include "vmm/host/event_loop.h"
 #include "vmm/memory/memory_failure.h"
+#include "vmm/virtio/block/block_changes.h"
 #include "vmm/virtio/block/block_vhost.h"
 #include "vmm/vm.h"
 
@@ -134,12 +135,12 @@ bool block_shortcut_takes(struct virtio_block *block, struct block_request *requ
     return true;
 }
 
-static bool flush_is_due(const struct virtio_block *block)
+static bool flush_is_due(struct virtio_block *block)
 {
     const struct block_shortcut *shortcut = block->shortcut;
     return shortcut->written != shortcut->flushed && !shortcut->ring.in_flight[FLUSH_SLOT] &&
            (shortcut->unflushed.first != NULL || shortcut->state == LEAVING || !virtio_running(&block->virtio) ||
-            !is_usable(block)) &&
+            !is_usable(block) || block_changes_holds(block)) &&
            (!shortcut->flush_failed || clock_now_ns() >= shortcut->retry_ns);
 }
 
@@ -246,6 +247,7 @@ static void daemon_gone(struct virtio_block *block, int result)
     if (shortcut->acknowledged > shortcut->flushed) {
         log_error(vm_log(block->virtio.vm),
                   "disk %s: its storage daemon died before it had flushed all writes: the guest is reset", block->path);
+        block_changes_move_spoil(block);
         vm_request_reset(block->virtio.vm);
     }
     for (unsigned slot = 0; slot < FLUSH_SLOT; slot++) {

@@ -19,6 +19,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "vmm/host/event_loop.h"
+#include "vmm/virtio/block/block_changes.h"
 #include "vmm/vm.h"
 
 /* virtio 1.2, 5.2.6. */
@@ -297,6 +298,7 @@ static void dead_handle(struct block_vhost *vhost)
                   "disk %s: its storage daemon died before it had flushed all writes: "
                   "the guest is reset",
                   block->disk.path);
+        block_changes_move_spoil(block);
         vm_request_reset(block->virtio.vm);
     }
 }
