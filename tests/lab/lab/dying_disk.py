@@ -26,11 +26,16 @@ def _below(host: Host, action: str, kind: str) -> None:
     host.run(f"modprobe dm_mod; DM_DISABLE_UDEV=1 dmsetup {action} below", stdin=f"0 {size} {target}\n".encode())
 
 
+def create(host: Host) -> str:
+    """Returns the path of a device that can die."""
+    _below(host, "create", "linear")
+    return "/dev/mapper/below"
+
+
 def give(s: Scenario) -> None:
     """The first two hosts keep disks on devices that can die. The third one has less room, in a file."""
     for host in s.lab.hosts[:2]:
-        _below(host, "create", "linear")
-        s.cluster.ask("storage", "add", host.name, "/dev/mapper/below", *([SECOND] if host.name == TWO else []))
+        s.cluster.ask("storage", "add", host.name, create(host), *([SECOND] if host.name == TWO else []))
 
 
 def die(host: Host) -> None:

@@ -17,6 +17,12 @@ tests_unit_consensus_commands_test_networks_SOURCES = tests/unit/consensus/comma
 	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h
 tests_unit_consensus_commands_test_networks_LDADD = $(DECIDE_LIBS)
 
+check_PROGRAMS += tests/unit/consensus/commands/test_pools
+tests_unit_consensus_commands_test_pools_SOURCES = tests/unit/consensus/commands/test_pools.c \
+	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h \
+	tests/unit/support/disk_world.c tests/unit/support/disk_world.h
+tests_unit_consensus_commands_test_pools_LDADD = $(DECIDE_LIBS)
+
 check_PROGRAMS += tests/unit/consensus/commands/test_ups
 tests_unit_consensus_commands_test_ups_SOURCES = tests/unit/consensus/commands/test_ups.c \
 	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h

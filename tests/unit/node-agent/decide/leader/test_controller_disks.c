@@ -29,6 +29,14 @@ static void storage_says(struct leader_fixture *f, uint64_t host_id, const char 
     storage.pool_bytes = problem[0] == '\0' ? 100 * GIB : 0;
     storage.problem = (char *)(uintptr_t)problem;
     storage.locked = strcmp(problem, "locked") == 0;
+    Drover__HostStorage part = storage, *parts[] = {&part};
+    part.pool_id = cluster_state_view(f->cluster.state)->default_pool_id;
+    if (part.pool_id != 0) { /* then only that pool has the problem */
+        storage.pools = parts;
+        storage.n_pools = 1;
+        storage.pool_bytes = 100 * GIB;
+        storage.problem = (char *)"";
+    }
     set.host_id = host_id;
     set.incarnation = run;
     set.storage = &storage;
@@ -137,6 +145,30 @@ static void test_a_copy_on_a_dead_device_is_rebuilt_unless_the_device_returns(vo
     storage(f, 3);
     leader_pass(f, MINUTE_MS, true, true);
     assert_int_equal(disk_of(f)->move->phase, REPLICA_MOVE_PHASE(CANCELLED));
+}
+
+static void test_only_the_replicas_in_a_failed_pool_are_rebuilt(void **state)
+{
+    struct leader_fixture *f = *state;
+    Drover__PoolRecord pool = DROVER__POOL_RECORD__INIT;
+    Drover__PoolAdd add = DROVER__POOL_ADD__INIT;
+    Drover__PoolSet set = DROVER__POOL_SET__INIT;
+    Drover__Command command = DROVER__COMMAND__INIT;
+    storage(f, 1);
+    storage(f, 3);
+    make_disk(f, 2);
+    pool.name = pool.uid = (char *)"0123456789abcdef";
+    add.pool = &pool;
+    command.what_case = DROVER__COMMAND__WHAT_POOL_ADD;
+    command.pool_add = &add;
+    apply(f, &command);
+    set.pool_id = cluster_state_view(f->cluster.state)->pools[0]->pool_id;
+    set.make_default = true;
+    command.what_case = DROVER__COMMAND__WHAT_POOL_SET;
+    command.pool_set = &set;
+    apply(f, &command);
+    test_a_copy_on_a_dead_device_is_rebuilt_unless_the_device_returns(state);
+    assert_null(cluster_state_view(f->cluster.state)->disks[0]->move);
 }
 
 static void test_a_locked_copy_is_not_given_up(void **state)
@@ -350,6 +382,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_at_level_3_no_resync_replaces_the_absent_replica, leader_setup,
                                         leader_teardown),
         cmocka_unit_test_setup_teardown(test_a_locked_copy_is_not_given_up, leader_setup, leader_teardown),
+        cmocka_unit_test_setup_teardown(test_only_the_replicas_in_a_failed_pool_are_rebuilt, leader_setup, leader_teardown),
         cmocka_unit_test_setup_teardown(test_a_missing_replica_joins_those_of_the_other_disks_when_their_host_returns,
                                         leader_setup, leader_teardown),
         cmocka_unit_test_setup_teardown(
