@@ -362,6 +362,9 @@ static const struct cli_command commands[] = {
      "  drover pool add ceph --ceph mon1,mon2,mon3 --ceph-pool vms --key-file drover.keyring\n"},
     {"set", run_set, "Choose the default pool, or change a Ceph pool's access",
      "usage: drover pool set POOL OPTION...\n"
+     "\n"
+     "With wrong monitors or a wrong key, the pool's VMs pause until you correct them. `drover pool show`\n"
+     "reports that within a minute.\n"
      "\n" SETTINGS_HELP},
     {"remove", run_remove, "Remove a pool that holds no disks",
      "usage: drover pool remove POOL\n"

@@ -55,6 +55,9 @@ def case_answers_are_as_described(c):
         wrong.extend(f"{method} {line}" for line in (described.differences(schema, said, path) if schema else []))
         return said
 
+    ask("POST", "/pools", {"name": "hdd"}, 201)
+    ask("PUT", "/pools/main", {"default": True})
+    ask("DELETE", "/pools/hdd")
     spec = {"name": "web", "memory": "64M", "kernel": "/fake", "start": False}
     revision = ask("POST", "/vms", spec, 201)["spec"]["revision"]
     ask("PUT", "/vms/web", {**spec, "cpus": 2, "revision": revision})

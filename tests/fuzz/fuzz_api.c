@@ -55,6 +55,11 @@ static const struct seed_request seeds[] = {
      "{\"target\":\"n3\",\"max_downtime_ms\":300,\"deadline_s\":9}"},
     {"POST", "/api/v1/vms/web1/cancel", ""},
     {"DELETE", "/api/v1/vms/web1", ""},
+    {"POST", "/api/v1/pools", "{\"name\":\"nas\",\"nfs\":{\"server\":\"[::1]\",\"path\":\"/a\",\"options\":\"vers=3,hard\"}}"},
+    {"POST", "/api/v1/pools",
+     "{\"name\":\"rbd\",\"ceph\":{\"monitors\":\"a:1,[::1]:2\",\"pool\":\"p\",\"key\":\"AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA==\"}}"},
+    {"PUT", "/api/v1/pools/rbd", "{\"ceph\":{\"monitors\":\"b,c:3300\"}}"},
+    {"DELETE", "/api/v1/pools/nas", ""},
     {"GET", "/api/v1/events?after=3&limit=5&vm=web1&node=n1", ""},
     {"GET", "/api/v1/events?before=9&text=was%20cre+%2f&by=anna&vm=gone", ""},
 };
