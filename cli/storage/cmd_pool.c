@@ -177,6 +177,7 @@ static const char *find_key(FILE *file, char line[LINE_SIZE])
         if (at > 0 || (i == 0 && line[0] != '[')) {
             return line + at;
         }
+        (void)!fscanf(file, " "); /* a keyring indents with tabs, which no secret may contain */
     }
     return NULL;
 }
