@@ -42,12 +42,12 @@ enum vm_hold {
     VM_HOLD_SHUTDOWN = 1 << 5, /* ended for good */
     VM_HOLD_RESET = 1 << 6,    /* between two lives of the guest */
     VM_HOLD_SNAPSHOT = 1 << 7,
-    VM_HOLD_STORAGE = 1 << 9, /* a disk's storage is full: see block_full.c */
-    VM_HOLD_ROOM = 1 << 10,   /* the cluster's storage of a disk is about to be full */
-    VM_HOLD_PANIC = 1 << 8, /* the guest has crashed, and shall stand still then */
+    VM_HOLD_STORAGE = 1 << 9,  /* a disk's storage is full: see block_full.c */
+    VM_HOLD_ROOM = 1 << 10,    /* the cluster's storage of a disk is about to be full */
+    VM_HOLD_PANIC = 1 << 8,    /* the guest has crashed, and shall stand still then */
     VM_HOLD_DEVICES = 1 << 11, /* devices come or go: see plug.h */
-    VM_HOLD_KEEP = 1 << 12, /* its disks have one moment: see block_cbw.h */
-    VM_HOLD_MOVE = 1 << 13, /* its variables move to other storage: see disk_move.h */
+    VM_HOLD_KEEP = 1 << 12,    /* its disks have one moment: see block_cbw.h */
+    VM_HOLD_MOVE = 1 << 13,    /* its variables move to other storage: see disk_move.h */
 };
 
 /* ---- for devices ----------------------------------------------------------------------
@@ -124,31 +124,31 @@ struct vm_config {
     uint64_t memory_bytes;
     bool huge_pages, mergeable, preallocated; /* vmm/memory/guest_ram.h */
     void (*preallocating)(void);              /* the same */
-    bool tpm;    /* ACPI tells of one */
-    bool watchdog; /* the same */
-    bool disk_threads; /* a busy disk gets an I/O thread of its own */
-    bool screen; /* a display takes LAYOUT_DISPLAY_BYTES of the memory */
+    bool tpm;                                 /* ACPI tells of one */
+    bool watchdog;                            /* the same */
+    bool disk_threads;                        /* a busy disk gets an I/O thread of its own */
+    bool screen;                              /* a display takes LAYOUT_DISPLAY_BYTES of the memory */
     unsigned cpus;
     unsigned numa_nodes; /* that the guest sees; 0: vm_create() decides by the host */
-    unsigned machine; /* machine.h; 0: the newest */
+    unsigned machine;    /* machine.h; 0: the newest */
     /* PCI slots of the devices that have none of their own, in the order of their making; those
      * beyond take the next free one. */
     const uint8_t *places;
     unsigned place_count;
     const uint16_t *acpi_slots; /* see struct acpi_machine; borrowed */
-    uint32_t new_slots;     /* a bit for each PCI slot whose device an incoming guest has not got yet, and */
-    uint32_t leaving_slots; /* for each whose device it has, and loses when it arrives */
+    uint32_t new_slots;         /* a bit for each PCI slot whose device an incoming guest has not got yet, and */
+    uint32_t leaving_slots;     /* for each whose device it has, and loses when it arrives */
     enum cpu_model cpu_model;
-    const struct cpu_traits *cpu_limit; /* NULL: none; borrowed */
-    bool hyperv;           /* the guest sees Hyper-V's interface, not KVM's */
-    bool no_invariant_tsc; /* the guest does not count time by its TSC alone */
+    const struct cpu_traits *cpu_limit;         /* NULL: none; borrowed */
+    bool hyperv;                                /* the guest sees Hyper-V's interface, not KVM's */
+    bool no_invariant_tsc;                      /* the guest does not count time by its TSC alone */
     const struct options_cpu_set *cpu_affinity; /* NULL or empty: any; borrowed */
     const char *kernel;                         /* bzImage, or ELF with a PVH note; NULL:
                                                  boots by firmware */
     const char *initrd;                         /* NULL: none */
     const char *cmdline;
     int64_t clock_offset_s; /* of the clock chip, ahead of UTC, until the guest sets it */
-    uint64_t vm_id; /* 0: not run by a cluster */
+    uint64_t vm_id;         /* 0: not run by a cluster */
     uint64_t epoch;
     bool ha;                   /* held by VM_HOLD_LEASE until vm_lease_set() */
     bool incoming;             /* VM_HOLD_INCOMING is set: nothing is put into memory */
@@ -163,8 +163,7 @@ struct vm_config {
  * VM's life, `log` too. VM_HOLD_START is set. Then the caller adds devices, then calls
  * vm_start().
  */
-int vm_create(const struct vm_config *config, const struct log *log, struct vm **ret_vm,
-              struct error *err);
+int vm_create(const struct vm_config *config, const struct log *log, struct vm **ret_vm, struct error *err);
 /* Puts the guest's kernel and tables into memory (unless incoming), starts the threads,
  * clears VM_HOLD_START. */
 int vm_start(struct vm *vm, struct error *err);
@@ -285,12 +284,12 @@ int vm_vcpu_throttle(struct vm *vm, unsigned vcpu, unsigned percent);
  * thread at a time.
  */
 struct vm_rehearsal {
-    uint64_t stop_ns; /* until a vCPU is out */
+    uint64_t stop_ns;  /* until a vCPU is out */
     uint64_t drain_ns; /* from then on, until whoever stopped them knows */
     uint64_t enter_ns; /* from the order to run until a vCPU that is parked has it; 0: none is */
     uint64_t early_ns; /* what each vCPU saves of itself meanwhile */
     uint64_t save_ns;  /* the rest, then */
-    uint64_t load_ns; /* 0: not tried */
+    uint64_t load_ns;  /* 0: not tried */
     uint64_t state_bytes;
 };
 int vm_rehearse(struct vm *vm, struct vm_rehearsal *ret_rehearsal);
@@ -307,15 +306,15 @@ int vm_rehearse_load(struct vm *vm, uint64_t *ret_load_ns);
  */
 int vm_dirty_log_start(struct vm *vm);
 int vm_dirty_log_stop(struct vm *vm);
-int vm_dirty_log_fetch(struct vm *vm, unsigned region_index, uint64_t *bitmap,
-                       uint64_t first_page, uint64_t page_count);
+int vm_dirty_log_fetch(struct vm *vm, unsigned region_index, uint64_t *bitmap, uint64_t first_page,
+                       uint64_t page_count);
 /*
  * Its two halves: `peek` overwrites `bitmap` with all of a region, which stays written;
  * `forget` forgets the pages that `bitmap` (bit 0 = first_page) holds, so that it can be
  * done shortly before they are read. Each may interrupt all vCPUs.
  */
 int vm_dirty_log_peek(struct vm *vm, unsigned region_index, uint64_t *bitmap);
-int vm_dirty_log_forget(struct vm *vm, unsigned region_index, const uint64_t *bitmap,
-                        uint64_t first_page, uint64_t page_count);
+int vm_dirty_log_forget(struct vm *vm, unsigned region_index, const uint64_t *bitmap, uint64_t first_page,
+                        uint64_t page_count);
 
 #endif

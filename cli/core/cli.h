@@ -85,16 +85,14 @@ extern const char cli_node_power_help[];
 int cli_node_power(struct cli *cli, int argc, char **argv);
 /* Waits until the host's fence agent has done what it was asked for; steals `node`, and gives
  * the host as it is then. */
-int cli_node_power_wait(struct cli *cli, const char *name, json_t *node,
-                        json_t **ret_node);
+int cli_node_power_wait(struct cli *cli, const char *name, json_t *node, json_t **ret_node);
 /* The lines of `drover node show`. */
 void cli_node_power_print(const json_t *node);
 
 /* "drover: TEXT" on stderr, one line; returns CLI_FAIL. */
 int cli_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* The same for wrong use, with where to find help; returns CLI_USAGE. `verb` is empty for drover itself. */
-int cli_usage(const char *verb, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
+int cli_usage(const char *verb, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Whether --help is among them. */
 bool cli_asks_help(int argc, char **argv);
 /* getopt_long() said '?' or ':'. Tells which option, returns CLI_USAGE. */
@@ -111,8 +109,8 @@ struct cli_show {
 int cli_show(struct cli *cli, const struct cli_show *show, int argc, char **argv);
 /* Calls the API; on failure the reason is on stderr and CLI_FAIL is returned. `path` is a
  * format. `body` is stolen (may be NULL). */
-int cli_call(struct cli *cli, const char *method, json_t *body, json_t **ret_answer,
-             const char *path, ...) __attribute__((format(printf, 5, 6)));
+int cli_call(struct cli *cli, const char *method, json_t *body, json_t **ret_answer, const char *path, ...)
+    __attribute__((format(printf, 5, 6)));
 /* What cli_call() does with a good answer, for a command that uses client_call() to look at refusals. */
 void cli_take_answer(const struct cli *cli, json_t *answer);
 /* Asks for what is sent back afterwards: its texts stay as they are, with their lines. */
@@ -133,8 +131,8 @@ const char *cli_size(uint64_t bytes, char text[CLI_SIZE_SIZE]);
 const char *cli_size_field(const json_t *object, const char *key, char text[CLI_SIZE_SIZE]);
 uint64_t cli_bytes_field(const json_t *object, const char *key); /* 0: there is none */
 /* A whole number in [least, most]; CLI_USAGE with the reason otherwise. */
-int cli_parse_number(const char *verb, const char *option, const char *text,
-                     uint64_t least, uint64_t most, uint64_t *ret_value);
+int cli_parse_number(const char *verb, const char *option, const char *text, uint64_t least, uint64_t most,
+                     uint64_t *ret_value);
 /* "500", "500ms" or "0.5s", from 1 to `most_ms`; CLI_USAGE with the reason otherwise. */
 int cli_parse_ms(const char *verb, const char *option, const char *text, uint64_t most_ms, uint64_t *ret_ms);
 /* From now on SIGINT does not end the program, but is told by cli_sleep_ms(). */

@@ -223,9 +223,10 @@ static int check_target(const struct copy *copy, int fd, const char *use, struct
                          copy->source.path);
     }
     if (strcmp(use, POOL_COPY_USE_NATIVE) == 0 && sector_bytes(fd) != sector_bytes(copy->source.fd)) {
-        return error_set(err, DROVER_EBADINPUT,
-                         "the pool has another sector size than the guest expects: set the disk's option sector=%d first",
-                         sector_bytes(copy->source.fd));
+        return error_set(
+            err, DROVER_EBADINPUT,
+            "the pool has another sector size than the guest expects: set the disk's option sector=%d first",
+            sector_bytes(copy->source.fd));
     }
     return 0;
 }

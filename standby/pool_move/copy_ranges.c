@@ -59,10 +59,10 @@ static void *work(void *argument)
         int rv = read_error != 0 ? read_error : write_piece(copy, data, size, piece.begin);
         pthread_mutex_lock(&run->lock);
         if (run->error.code == 0) {
-            run->error.code = rv == 0 ? copy->progress(copy->owner, size, &run->error)
-                                      : error_set(&run->error, rv, "cannot %s disk at offset %" PRIu64 ": %s",
-                                                  read_error != 0 ? "read the old" : "write to the new", piece.begin,
-                                                  err_text(rv));
+            run->error.code =
+                rv == 0 ? copy->progress(copy->owner, size, &run->error)
+                        : error_set(&run->error, rv, "cannot %s disk at offset %" PRIu64 ": %s",
+                                    read_error != 0 ? "read the old" : "write to the new", piece.begin, err_text(rv));
         }
     }
     pthread_mutex_unlock(&run->lock);

@@ -136,9 +136,9 @@ static int map_image(const struct copy_source *source, struct byte_ranges *range
 int copy_source_map(struct copy_source *source, struct byte_ranges *ret_ranges)
 {
     ret_ranges->gap_bytes = source->size_bytes / RANGES_MAX;
-    int rv = source->is_image          ? map_image(source, ret_ranges)
+    int rv = source->is_image         ? map_image(source, ret_ranges)
              : source->uid[0] != '\0' ? map_volume(source, ret_ranges)
-                                       : map_file(source, ret_ranges);
+                                      : map_file(source, ret_ranges);
     if (rv != 0) {
         ret_ranges->count = 0;
         rv = add_chunks(ret_ranges, 0, source->size_bytes);

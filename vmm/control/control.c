@@ -35,10 +35,9 @@
 #include "vmm/virtio/block/block_cache.h"
 #include "vmm/virtio/block/block_changes.h"
 
-#define READ_SIZE 16384
-#define LEASE_BYTES_MAX 64 /* of its message; larger ones may hold secrets, and are not copied */
-#define EVENT_BACKLOG_MAX                                                                \
-    65536 /* a client that does not read gets no more events than this */
+#define READ_SIZE         16384
+#define LEASE_BYTES_MAX   64    /* of its message; larger ones may hold secrets, and are not copied */
+#define EVENT_BACKLOG_MAX 65536 /* a client that does not read gets no more events than this */
 #define MIGRATION_TICK_NS (500 * NS_PER_MS)
 /* A vCPU or a device that waits for a page which may never come can't be stopped before:
  * so long who asked for that waits for its answer. */
@@ -114,8 +113,7 @@ static void client_close(struct control_client *client)
 static int out_flush(struct control_client *client)
 {
     while (client->out.size > 0) {
-        ssize_t sent = send(client->fd, client->out.data, client->out.size,
-                            MSG_NOSIGNAL | MSG_DONTWAIT);
+        ssize_t sent = send(client->fd, client->out.data, client->out.size, MSG_NOSIGNAL | MSG_DONTWAIT);
         if (sent < 0) {
             if (errno == EINTR) {
                 continue;
@@ -133,26 +131,24 @@ static void client_send(struct control_client *client)
     uint32_t events = client->waits && !client->reads_ahead ? 0 : EPOLLIN;
     int result = out_flush(client);
     if (result == 0) {
-        result = event_loop_modify(client->source,
-                                   client->out.size > 0 ? events | EPOLLOUT : events);
+        result = event_loop_modify(client->source, client->out.size > 0 ? events | EPOLLOUT : events);
     }
     if (result < 0) {
         client_close(client);
     }
 }
 
-static int message_append(struct control_client *client,
-                          const Drover__ControlMessage *message)
+static int message_append(struct control_client *client, const Drover__ControlMessage *message)
 {
     CLEANUP(buffer_done) struct buffer packed = {0};
     int result = state_pack(&message->base, &packed);
-    return result < 0 ? result
-                      : frame_encode(&client->out, FRAME_KIND_CONTROL, packed.data,
-                                     packed.size, LIMIT_CONTROL_FRAME_BYTES);
+    return result < 0
+               ? result
+               : frame_encode(&client->out, FRAME_KIND_CONTROL, packed.data, packed.size, LIMIT_CONTROL_FRAME_BYTES);
 }
 
-static void reply_send(struct control_client *client, uint64_t request_id, int error,
-                       const char *text, Drover__DiskChanges *changes)
+static void reply_send(struct control_client *client, uint64_t request_id, int error, const char *text,
+                       Drover__DiskChanges *changes)
 {
     struct control_status status = {0};
     control_status_fill(client->control->vm, client->control->migrate, &status);
@@ -220,8 +216,7 @@ static void events_send(struct control *control)
     struct control_status status = {0};
     control_status_fill(control->vm, control->migrate, &status);
     uint64_t next = work_runs(&status) ? clock_now_ns() + MIGRATION_TICK_NS : 0;
-    (void)event_loop_timer_set(control->tick,
-                               next); /* without it, changes still are told */
+    (void)event_loop_timer_set(control->tick, next); /* without it, changes still are told */
 }
 
 void control_vm_changed(struct control *control)
@@ -240,8 +235,7 @@ static void waits_look(struct control *control)
     }
     for (unsigned i = 0; i < LIMIT_CONTROL_CLIENTS; i++) {
         struct control_client *client = &control->clients[i];
-        if (client->fd >= 0 && client->waits &&
-            now_ns >= client->waits_since_ns + MISSING_WAIT_NS &&
+        if (client->fd >= 0 && client->waits && now_ns >= client->waits_since_ns + MISSING_WAIT_NS &&
             vm_hold_forget(control->vm, client)) {
             client->waits = false;
             keep_end(client);
@@ -282,12 +276,11 @@ static void quiet_reached(struct vm *vm, void *owner)
 }
 
 /* Those that the order says it brought. */
-static int descriptors_take(struct control_client *client, uint32_t count,
-                            struct unix_files *ret_files, struct error *err)
+static int descriptors_take(struct control_client *client, uint32_t count, struct unix_files *ret_files,
+                            struct error *err)
 {
     if (count > client->files.count) {
-        return error_set(err, DROVER_EBADINPUT,
-                         "the command declares %u file descriptors, but %u were passed", count,
+        return error_set(err, DROVER_EBADINPUT, "the command declares %u file descriptors, but %u were passed", count,
                          client->files.count);
     }
     struct unix_files *queue = &client->files;
@@ -317,8 +310,7 @@ static int move_handle(struct control_client *client, const Drover__ControlMove 
     return result;
 }
 
-static void request_handle(struct control_client *client,
-                           const Drover__ControlRequest *request)
+static void request_handle(struct control_client *client, const Drover__ControlRequest *request)
 {
     struct control *control = client->control;
     struct error err = {0};
@@ -327,8 +319,8 @@ static void request_handle(struct control_client *client,
     struct unix_files files = {0};
     int result = descriptors_take(client, request->descriptors, &files, &err);
     if (result == 0) {
-        result = control_order(control->vm, control->migrate, request, &files,
-                               &client->keep, quiet_reached, client, &waits, &err);
+        result = control_order(control->vm, control->migrate, request, &files, &client->keep, quiet_reached, client,
+                               &waits, &err);
     }
     if (result == 0 && request->order_case == DROVER__CONTROL_REQUEST__ORDER_MOVE) {
         result = move_handle(client, request->move, &files, &waits, &err);
@@ -348,7 +340,8 @@ static void request_handle(struct control_client *client,
     if (waits) {
         client->waits = true;
         char *cached[LIMIT_VM_DISKS];
-        client->reads_ahead = block_cache_paths(vm_devices(control->vm), cached) > 0 || block_cache_bytes(vm_devices(control->vm)) > 0;
+        client->reads_ahead =
+            block_cache_paths(vm_devices(control->vm), cached) > 0 || block_cache_bytes(vm_devices(control->vm)) > 0;
         client->waits_since_ns = clock_now_ns();
         client_send(client);
         return;
@@ -361,14 +354,11 @@ static void request_handle(struct control_client *client,
     free(changes);
 }
 
-static int frame_handle(struct control_client *client, const uint8_t *payload,
-                        size_t size)
+static int frame_handle(struct control_client *client, const uint8_t *payload, size_t size)
 {
-    Drover__ControlMessage *message =
-        drover__control_message__unpack(NULL, size, payload);
-    bool good = message != NULL &&
-                message->what_case == DROVER__CONTROL_MESSAGE__WHAT_REQUEST &&
-                message->request != NULL;
+    Drover__ControlMessage *message = drover__control_message__unpack(NULL, size, payload);
+    bool good =
+        message != NULL && message->what_case == DROVER__CONTROL_MESSAGE__WHAT_REQUEST && message->request != NULL;
     if (good) {
         request_handle(client, message->request);
     }
@@ -384,8 +374,7 @@ static void client_look(struct control_client *client)
         size_t size = 0;
         size_t frame_size = 0;
         int result =
-            frame_decode(&client->in, FRAME_KIND_CONTROL, LIMIT_CONTROL_FRAME_BYTES,
-                         &payload, &size, &frame_size);
+            frame_decode(&client->in, FRAME_KIND_CONTROL, LIMIT_CONTROL_FRAME_BYTES, &payload, &size, &frame_size);
         if (result == 0) {
             if (client->in.size == 0) {
                 unix_files_done(&client->files); /* no order wanted them */
@@ -396,8 +385,8 @@ static void client_look(struct control_client *client)
             result = frame_handle(client, payload, size);
         }
         if (result < 0) {
-            log_warn(vm_log(client->control->vm), "control client closed: %s vm=%s",
-                     err_text(result), vm_config(client->control->vm)->name);
+            log_warn(vm_log(client->control->vm), "control client closed: %s vm=%s", err_text(result),
+                     vm_config(client->control->vm)->name);
             client_close(client);
             return;
         }
@@ -414,8 +403,8 @@ static int client_read(struct control_client *client)
     if (result < 0) {
         return result;
     }
-    ssize_t got = unix_files_receive(client->fd, client->in.data + client->in.size,
-                                     READ_SIZE, &client->files, MSG_DONTWAIT);
+    ssize_t got =
+        unix_files_receive(client->fd, client->in.data + client->in.size, READ_SIZE, &client->files, MSG_DONTWAIT);
     if (got < 0) {
         return got == -EAGAIN || got == -EINTR ? 0 : (int)got;
     }
@@ -447,14 +436,16 @@ static void leases_read_ahead(struct control_client *client)
     size_t size = 0, frame_size = 0;
     for (; frame_decode(&rest, FRAME_KIND_CONTROL, LIMIT_CONTROL_FRAME_BYTES, &payload, &size, &frame_size) > 0;
          rest.data += frame_size, rest.size -= frame_size) {
-        Drover__ControlMessage *message = size <= LEASE_BYTES_MAX ? drover__control_message__unpack(NULL, size, payload) : NULL;
+        Drover__ControlMessage *message =
+            size <= LEASE_BYTES_MAX ? drover__control_message__unpack(NULL, size, payload) : NULL;
         const Drover__ControlRequest *request =
             message != NULL && message->what_case == DROVER__CONTROL_MESSAGE__WHAT_REQUEST ? message->request : NULL;
         if (request != NULL && request->order_case == DROVER__CONTROL_REQUEST__ORDER_LEASE &&
             request->lease->deadline_ns > vm_lease_deadline_ns(client->control->vm)) {
             struct error err = {0};
             bool waits = false;
-            (void)control_order(client->control->vm, client->control->migrate, request, NULL, NULL, NULL, NULL, &waits, &err);
+            (void)control_order(client->control->vm, client->control->migrate, request, NULL, NULL, NULL, NULL, &waits,
+                                &err);
         }
         drover__control_message__free_unpacked(message, NULL);
     }
@@ -506,16 +497,14 @@ static void client_arrived(void *owner, uint32_t epoll_events)
     }
     struct control_client *client = client_free_find(control);
     if (client == NULL) {
-        log_warn(vm_log(control->vm),
-                 "more than %d control clients: one was refused vm=%s",
-                 LIMIT_CONTROL_CLIENTS, vm_config(control->vm)->name);
+        log_warn(vm_log(control->vm), "more than %d control clients: one was refused vm=%s", LIMIT_CONTROL_CLIENTS,
+                 vm_config(control->vm)->name);
         return;
     }
     *client = (struct control_client){.control = control, .fd = -1};
     buffer_init(&client->in, LIMIT_CONTROL_FRAME_BYTES + FRAME_HEADER_SIZE + READ_SIZE);
     buffer_init(&client->out, LIMIT_CONTROL_FRAME_BYTES + FRAME_HEADER_SIZE);
-    if (event_loop_add(vm_main_loop(control->vm), fd, EPOLLIN, client_ready, client,
-                       &client->source) == 0) {
+    if (event_loop_add(vm_main_loop(control->vm), fd, EPOLLIN, client_ready, client, &client->source) == 0) {
         client->fd = take_fd(&fd);
     }
 }
@@ -546,11 +535,9 @@ int control_create(struct vm *vm, struct migrate *migrate, struct plug *plug, co
     /* The socket's file goes with the VM; without that it would only be stale. */
     unsigned id = 0;
     (void)broker_allow(vm_broker(vm), BROKER_REMOVE_AT_END, path, &id);
-    result = event_loop_add(vm_main_loop(vm), control->listen_fd, EPOLLIN, client_arrived,
-                            control, &control->listen_source);
-    result = result < 0 ? result
-                        : event_loop_timer_create(vm_main_loop(vm), ticked, control,
-                                                  &control->tick);
+    result =
+        event_loop_add(vm_main_loop(vm), control->listen_fd, EPOLLIN, client_arrived, control, &control->listen_source);
+    result = result < 0 ? result : event_loop_timer_create(vm_main_loop(vm), ticked, control, &control->tick);
     if (result < 0) {
         return error_set(err, result, "cannot serve %s: %s", path, err_text(result));
     }

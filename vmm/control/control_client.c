@@ -39,10 +39,10 @@
 struct client {
     int fd;
     struct buffer in;
-    bool is_terminal; /* progress goes to stderr */
+    bool is_terminal;       /* progress goes to stderr */
     const char *resume_uri; /* of a move; NULL: nothing is resumed */
     uint64_t resumed_ms;    /* when that was last tried */
-    bool predicts;    /* the order is to predict a move, not to make it */
+    bool predicts;          /* the order is to predict a move, not to make it */
 };
 
 static void client_done(struct client *client)
@@ -52,8 +52,8 @@ static void client_done(struct client *client)
 }
 
 /* `files` go with it (NULL: nothing), and stays the caller's. */
-static int request_send(struct client *client, Drover__ControlRequest *request,
-                        const struct unix_files *files, struct error *err)
+static int request_send(struct client *client, Drover__ControlRequest *request, const struct unix_files *files,
+                        struct error *err)
 {
     CLEANUP(buffer_done) struct buffer packed = {0};
     CLEANUP(buffer_done) struct buffer frame = {0};
@@ -62,40 +62,32 @@ static int request_send(struct client *client, Drover__ControlRequest *request,
     message.request = request;
     int result = state_pack(&message.base, &packed);
     result = result < 0 ? result
-                        : frame_encode(&frame, FRAME_KIND_CONTROL, packed.data,
-                                       packed.size, LIMIT_CONTROL_FRAME_BYTES);
+                        : frame_encode(&frame, FRAME_KIND_CONTROL, packed.data, packed.size, LIMIT_CONTROL_FRAME_BYTES);
     for (size_t sent = 0; result == 0 && sent < frame.size;) {
         const struct unix_files none = {0};
-        ssize_t count =
-            unix_files_send(client->fd, frame.data + sent, frame.size - sent,
-                            sent == 0 && files != NULL ? files : &none, MSG_NOSIGNAL);
+        ssize_t count = unix_files_send(client->fd, frame.data + sent, frame.size - sent,
+                                        sent == 0 && files != NULL ? files : &none, MSG_NOSIGNAL);
         if (count < 0 && count != -EINTR) {
             result = (int)count;
         }
         sent += count > 0 ? (size_t)count : 0;
     }
-    return result < 0
-               ? error_set(err, result, "cannot send the command: %s", err_text(result))
-               : 0;
+    return result < 0 ? error_set(err, result, "cannot send the command: %s", err_text(result)) : 0;
 }
 
 /* The next message; the caller frees it. */
-static int message_receive(struct client *client, Drover__ControlMessage **ret_message,
-                           struct error *err)
+static int message_receive(struct client *client, Drover__ControlMessage **ret_message, struct error *err)
 {
     for (;;) {
         const uint8_t *payload = NULL;
         size_t size = 0;
         size_t frame_size = 0;
         int result =
-            frame_decode(&client->in, FRAME_KIND_CONTROL, LIMIT_CONTROL_FRAME_BYTES,
-                         &payload, &size, &frame_size);
+            frame_decode(&client->in, FRAME_KIND_CONTROL, LIMIT_CONTROL_FRAME_BYTES, &payload, &size, &frame_size);
         if (result > 0) {
             *ret_message = drover__control_message__unpack(NULL, size, payload);
             buffer_consume(&client->in, frame_size);
-            return *ret_message != NULL
-                       ? 0
-                       : error_set(err, DROVER_EMALFORMED, "malformed reply");
+            return *ret_message != NULL ? 0 : error_set(err, DROVER_EMALFORMED, "malformed reply");
         }
         result = result < 0 ? result : buffer_reserve(&client->in, READ_SIZE);
         if (result < 0) {
@@ -129,8 +121,7 @@ static bool migration_final(Drover__VmMigrationState state)
            state == DROVER__VM_MIGRATION_STATE__VM_MIGRATION_UNKNOWN;
 }
 
-static void progress_show(const struct client *client,
-                          const Drover__VmMigrationStatus *migration)
+static void progress_show(const struct client *client, const Drover__VmMigrationStatus *migration)
 {
     if (!client->is_terminal) {
         return;
@@ -139,20 +130,17 @@ static void progress_show(const struct client *client,
         stderr,
         "\rround %u: %.1f MiB left of %.1f, %.1f MiB/s, dirtied %.1f MiB/s, throttled %u %%, predicted downtime "
         "%.1f ms   ",
-        migration->round, (double)migration->bytes_remaining / MIB,
-        (double)migration->bytes_total / MIB, (double)migration->bytes_per_second / MIB,
-        (double)migration->dirty_bytes_per_second / MIB, migration->throttle_percent,
-        migration->figures == NULL
-            ? 0
-            : (double)migration->figures->predicted_downtime_us / US_PER_MS);
+        migration->round, (double)migration->bytes_remaining / MIB, (double)migration->bytes_total / MIB,
+        (double)migration->bytes_per_second / MIB, (double)migration->dirty_bytes_per_second / MIB,
+        migration->throttle_percent,
+        migration->figures == NULL ? 0 : (double)migration->figures->predicted_downtime_us / US_PER_MS);
     if (migration_final(migration->state)) {
         (void)fputc('\n', stderr);
     }
 }
 
 /* True if it was the last word of a migration, which is printed then. */
-static bool migration_follow(const struct client *client,
-                             const Drover__VmMigrationStatus *migration, int *ret_result,
+static bool migration_follow(const struct client *client, const Drover__VmMigrationStatus *migration, int *ret_result,
                              struct error *err)
 {
     if (migration == NULL) {
@@ -163,22 +151,19 @@ static bool migration_follow(const struct client *client,
         return false;
     }
     json_print(control_json_migration(migration));
-    if (client->predicts &&
-        migration->state == DROVER__VM_MIGRATION_STATE__VM_MIGRATION_CANCELLED &&
+    if (client->predicts && migration->state == DROVER__VM_MIGRATION_STATE__VM_MIGRATION_CANCELLED &&
         migration->predicted_total_ms != 0) {
         *ret_result = 0;
         return true;
     }
     *ret_result = migration->state == DROVER__VM_MIGRATION_STATE__VM_MIGRATION_DONE
                       ? 0
-                      : error_set(err, DROVER_ECANCELLED, "the guest was not migrated: %s",
-                                  migration->error);
+                      : error_set(err, DROVER_ECANCELLED, "the guest was not migrated: %s", migration->error);
     return true;
 }
 
 /* True if it was the last word of a snapshot, which is printed then. */
-static bool snapshot_follow(const struct client *client,
-                            const Drover__VmSnapshotStatus *snapshot, int *ret_result,
+static bool snapshot_follow(const struct client *client, const Drover__VmSnapshotStatus *snapshot, int *ret_result,
                             struct error *err)
 {
     if (snapshot == NULL || snapshot->state == DROVER__VM_SNAPSHOT_STATE__VM_SNAPSHOT_NONE) {
@@ -186,8 +171,7 @@ static bool snapshot_follow(const struct client *client,
     }
     if (snapshot->state == DROVER__VM_SNAPSHOT_STATE__VM_SNAPSHOT_RUNS) {
         if (client->is_terminal) {
-            (void)fprintf(stderr, "\r%.1f MiB left of %.1f   ",
-                          (double)snapshot->bytes_remaining / MIB,
+            (void)fprintf(stderr, "\r%.1f MiB left of %.1f   ", (double)snapshot->bytes_remaining / MIB,
                           (double)snapshot->bytes_total / MIB);
         }
         return false;
@@ -195,8 +179,7 @@ static bool snapshot_follow(const struct client *client,
     if (snapshot->state == DROVER__VM_SNAPSHOT_STATE__VM_SNAPSHOT_DONE) {
         json_print(control_json_snapshot(snapshot));
     } else {
-        *ret_result = error_set(err, DROVER_ECANCELLED, "no snapshot was taken: %s",
-                                snapshot->error);
+        *ret_result = error_set(err, DROVER_ECANCELLED, "no snapshot was taken: %s", snapshot->error);
     }
     return true;
 }
@@ -208,24 +191,21 @@ enum follow {
 };
 
 /* True if it was the last word of what is followed. */
-static bool status_follow(const struct client *client, enum follow what,
-                          const Drover__VmStatus *status, int *ret_result,
-                          struct error *err)
+static bool status_follow(const struct client *client, enum follow what, const Drover__VmStatus *status,
+                          int *ret_result, struct error *err)
 {
     if (status == NULL) {
         return false;
     }
-    return what == FOLLOW_MIGRATION
-               ? migration_follow(client, status->migration, ret_result, err)
-               : snapshot_follow(client, status->snapshot, ret_result, err);
+    return what == FOLLOW_MIGRATION ? migration_follow(client, status->migration, ret_result, err)
+                                    : snapshot_follow(client, status->snapshot, ret_result, err);
 }
 
 /* A post-copy that lost its connection gets another from here, as it got the first. */
 static void migration_resume(struct client *client, const Drover__VmStatus *status)
 {
     uint64_t now_ms = clock_now_ms();
-    const Drover__VmMigrationStatus *migration =
-        status != NULL ? status->migration : NULL;
+    const Drover__VmMigrationStatus *migration = status != NULL ? status->migration : NULL;
     if (client->resume_uri == NULL || migration == NULL || !migration->interrupted ||
         migration->state != DROVER__VM_MIGRATION_STATE__VM_MIGRATION_POSTCOPY ||
         now_ms < client->resumed_ms + RESUME_EACH_MS) {
@@ -247,8 +227,7 @@ static void migration_resume(struct client *client, const Drover__VmStatus *stat
 }
 
 /* One answer to the request; then, for long work, events until its end. */
-static int answer_wait(struct client *client, uint64_t request_id, enum follow follows,
-                       struct error *err)
+static int answer_wait(struct client *client, uint64_t request_id, enum follow follows, struct error *err)
 {
     bool replied = false;
     int result = 0;
@@ -259,16 +238,14 @@ static int answer_wait(struct client *client, uint64_t request_id, enum follow f
         if (received < 0) {
             return received;
         }
-        if (message->what_case == DROVER__CONTROL_MESSAGE__WHAT_REPLY &&
-            message->reply->request_id == request_id) {
+        if (message->what_case == DROVER__CONTROL_MESSAGE__WHAT_REPLY && message->reply->request_id == request_id) {
             const Drover__ControlReply *reply = message->reply;
             replied = true;
             if (reply->error != 0) {
                 result = error_set(err, reply->error, "%s", reply->message);
                 over = true;
             } else if (follows == FOLLOW_NOTHING) {
-                json_print(reply->status != NULL ? control_json_status(reply->status)
-                                                 : NULL);
+                json_print(reply->status != NULL ? control_json_status(reply->status) : NULL);
                 over = true;
             } else {
                 over = status_follow(client, follows, reply->status, &result, err);
@@ -287,11 +264,11 @@ static int descriptors_open(struct control_request *request, struct error *err)
 {
     if (request->message.order_case == DROVER__CONTROL_REQUEST__ORDER_DISC) {
         int opened = request->disc.path[0] == '\0' ? 0 : disc_files_open(request->disc.path, &request->files);
-        return opened == -ENOENT ? error_set(err, opened, "CD-ROM image %s does not exist: correct the path",
-                                             request->disc.path)
-               : opened < 0      ? error_set(err, opened, "cannot open CD-ROM image %s: %s", request->disc.path,
-                                             err_text(opened))
-                                 : 0;
+        return opened == -ENOENT
+                   ? error_set(err, opened, "CD-ROM image %s does not exist: correct the path", request->disc.path)
+               : opened < 0
+                   ? error_set(err, opened, "cannot open CD-ROM image %s: %s", request->disc.path, err_text(opened))
+                   : 0;
     }
     if (request->message.order_case == DROVER__CONTROL_REQUEST__ORDER_USB) {
         return request->uri[0] == '\0' ? 0 : move_links_open(request->uri, false, 1, &request->files, err);
@@ -305,8 +282,7 @@ static int descriptors_open(struct control_request *request, struct error *err)
         return result;
     }
     request->migrate.uri = request->uri;
-    return move_links_open(request->migrate.uri, false, request->migrate.streams,
-                           &request->files, err);
+    return move_links_open(request->migrate.uri, false, request->migrate.streams, &request->files, err);
 }
 
 /* What the client must know of a VM before it adds a device. */
@@ -381,12 +357,14 @@ static int device_open(struct client *client, struct control_request *request, s
         if (result == 0 && !facts.writes_whole_blocks && request->files.count > 2) {
             return error_set(err, DROVER_EBADINPUT,
                              "cannot hot-plug disk %s: the VM's older drover-vmm does not support NFS pools; "
-                             "migrate or restart the VM", request->add_disk.disk->path);
+                             "migrate or restart the VM",
+                             request->add_disk.disk->path);
         }
         if (result == 0 && !facts.writes_whole_blocks && sector != 0 && sector < request->add_disk.offset_align) {
             return error_set(err, DROVER_EBADINPUT,
                              "cannot hot-plug disk %s: the VM's older drover-vmm cannot emulate its sector size; "
-                             "migrate or restart the VM", request->add_disk.disk->path);
+                             "migrate or restart the VM",
+                             request->add_disk.disk->path);
         }
         return result < 0 ? result : limit_raise(facts.pid, request, err);
     }
@@ -407,16 +385,14 @@ static enum follow follow_of(const struct control_request *request)
     }
 }
 
-static int client_run(const char *path, struct control_request *request,
-                      struct error *err)
+static int client_run(const char *path, struct control_request *request, struct error *err)
 {
     CLEANUP(client_done) struct client client = {.fd = -1};
     int result = unix_socket_connect(path, &client.fd, err);
     if (result < 0) {
         return result;
     }
-    if (request->message.order_case == DROVER__CONTROL_REQUEST__ORDER_MIGRATE &&
-        !request->migrate.predict_only) {
+    if (request->message.order_case == DROVER__CONTROL_REQUEST__ORDER_MIGRATE && !request->migrate.predict_only) {
         client.resume_uri = request->migrate.uri;
     }
     client.is_terminal = isatty(STDERR_FILENO) == 1;
@@ -435,20 +411,15 @@ static int client_run(const char *path, struct control_request *request,
     }
     request->message.request_id = 2;
     request->message.descriptors = request->files.count;
-    result = result < 0
-                 ? result
-                 : request_send(&client, &request->message, &request->files, err);
-    return result < 0 ? result
-                      : answer_wait(&client, request->message.request_id, follows, err);
+    result = result < 0 ? result : request_send(&client, &request->message, &request->files, err);
+    return result < 0 ? result : answer_wait(&client, request->message.request_id, follows, err);
 }
 
 /* The files are made by this process, for the VMM may be jailed. */
-static int snapshot_run(const char *path, struct control_request *request,
-                        struct error *err)
+static int snapshot_run(const char *path, struct control_request *request, struct error *err)
 {
     struct snapshot_folder folder;
-    int result =
-        snapshot_folder_make(&folder, request->snapshot.directory, &request->files, err);
+    int result = snapshot_folder_make(&folder, request->snapshot.directory, &request->files, err);
     if (result < 0) {
         return result;
     }
@@ -478,9 +449,7 @@ int control_client_main(int argc, char **argv)
         return 0;
     }
     if (argc < 3) {
-        (void)fputs(
-            "drover-vmm control: specify PATH and a command; see drover-vmm control --help\n",
-            stderr);
+        (void)fputs("drover-vmm control: specify PATH and a command; see drover-vmm control --help\n", stderr);
         return EXIT_USAGE;
     }
     struct error err = {0};

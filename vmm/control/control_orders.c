@@ -50,11 +50,10 @@ static Drover__VmRunState run_state(struct vm *vm, struct migrate *migrate)
     if (has_ended(vm)) {
         /* The watchdog is fed on this word: not before vCPUs are out and I/O is drained.
          */
-        bool failed = vm_failed(vm) &&
-                      (vm_config(vm)->vm_id == 0 || !migrate_guest_lost(migrate));
+        bool failed = vm_failed(vm) && (vm_config(vm)->vm_id == 0 || !migrate_guest_lost(migrate));
         return !vm_harmless(vm) ? DROVER__VM_RUN_STATE__VM_RUN_FREEZING
-               : failed      ? DROVER__VM_RUN_STATE__VM_RUN_FAILED
-                             : DROVER__VM_RUN_STATE__VM_RUN_STOPPED;
+               : failed         ? DROVER__VM_RUN_STATE__VM_RUN_FAILED
+                                : DROVER__VM_RUN_STATE__VM_RUN_STOPPED;
     }
     if (vm_handed_over(vm)) {
         return DROVER__VM_RUN_STATE__VM_RUN_HANDED_OVER;
@@ -65,25 +64,21 @@ static Drover__VmRunState run_state(struct vm *vm, struct migrate *migrate)
     bool lease_over = vm_config(vm)->ha && clock_now_ns() >= vm_lease_deadline_ns(vm);
     if (lease_over || (holds & VM_HOLD_LEASE) != 0) {
         bool frozen = (holds & VM_HOLD_LEASE) != 0 && vm_harmless(vm);
-        return frozen ? DROVER__VM_RUN_STATE__VM_RUN_FROZEN
-                      : DROVER__VM_RUN_STATE__VM_RUN_FREEZING;
+        return frozen ? DROVER__VM_RUN_STATE__VM_RUN_FROZEN : DROVER__VM_RUN_STATE__VM_RUN_FREEZING;
     }
-    if ((holds & (VM_HOLD_OPERATOR | VM_HOLD_PANIC | VM_HOLD_STORAGE |
-                  VM_HOLD_ROOM)) != 0) {
+    if ((holds & (VM_HOLD_OPERATOR | VM_HOLD_PANIC | VM_HOLD_STORAGE | VM_HOLD_ROOM)) != 0) {
         return DROVER__VM_RUN_STATE__VM_RUN_PAUSED;
     }
     return DROVER__VM_RUN_STATE__VM_RUN_RUNNING;
 }
 
-static void snapshot_fill(const struct snapshot_status *now,
-                          struct control_status *status)
+static void snapshot_fill(const struct snapshot_status *now, struct control_status *status)
 {
     drover__vm_snapshot_status__init(&status->snapshot);
     if (now->state == SNAPSHOT_STATE_NONE) {
         return;
     }
-    (void)snprintf(status->snapshot_error, sizeof(status->snapshot_error), "%s",
-                   now->error.text);
+    (void)snprintf(status->snapshot_error, sizeof(status->snapshot_error), "%s", now->error.text);
     /* The job's numbers are those of the message (vmm/migration/snapshot.h). */
     status->snapshot.state = (Drover__VmSnapshotState)now->state;
     status->snapshot.bytes_total = now->bytes_total;
@@ -145,8 +140,7 @@ static void migration_fill(struct migrate *migrate, struct control_status *statu
     drover__vm_migration_status__init(&status->migration);
     drover__migration_figures__init(&status->figures);
     (void)snprintf(status->uri, sizeof(status->uri), "%s", now.uri);
-    (void)snprintf(status->incoming_uri, sizeof(status->incoming_uri), "%s",
-                   now.incoming_uri);
+    (void)snprintf(status->incoming_uri, sizeof(status->incoming_uri), "%s", now.incoming_uri);
     (void)snprintf(status->error, sizeof(status->error), "%s", engine->error.text);
     (void)snprintf(status->notice, sizeof(status->notice), "%s", engine->notice);
     status->migration.notice = status->notice;
@@ -188,14 +182,12 @@ static void migration_fill(struct migrate *migrate, struct control_status *statu
     status->migration.error = status->error;
     status->status.migration = &status->migration;
     status->status.incoming_uri = status->incoming_uri;
-    (void)snprintf(status->incoming_rdma, sizeof(status->incoming_rdma), "%s",
-                   now.incoming_rdma);
+    (void)snprintf(status->incoming_rdma, sizeof(status->incoming_rdma), "%s", now.incoming_rdma);
     status->status.incoming_rdma = status->incoming_rdma;
     snapshot_fill(&now.snapshot, status);
 }
 
-static uint64_t stat(const struct virtio_balloon_status *balloon,
-                     enum virtio_balloon_stat which)
+static uint64_t stat(const struct virtio_balloon_status *balloon, enum virtio_balloon_stat which)
 {
     return (balloon->stats_known >> which & 1) != 0 ? balloon->stats[which] : 0;
 }
@@ -248,7 +240,8 @@ static void usb_fill(struct vm *vm, struct control_status *status)
     struct xhci *xhci = xhci_find_plugs(vm_devices(vm));
     for (unsigned i = 0; xhci != NULL && i < XHCI_PLUGS; i++) {
         drover__vm_usb_port__init(&status->usb[i]);
-        status->usb[i].state = (Drover__VmUsbState)xhci_plug_state(xhci, i, status->usb_names[i]); /* the same numbers */
+        status->usb[i].state =
+            (Drover__VmUsbState)xhci_plug_state(xhci, i, status->usb_names[i]); /* the same numbers */
         status->usb[i].name = status->usb_names[i];
         status->usb_pointers[i] = &status->usb[i];
     }
@@ -295,8 +288,7 @@ static uint64_t cpu_ns(void)
     return (uint64_t)used.tv_sec * NS_PER_S + (uint64_t)used.tv_nsec;
 }
 
-void control_status_fill(struct vm *vm, struct migrate *migrate,
-                         struct control_status *ret_status)
+void control_status_fill(struct vm *vm, struct migrate *migrate, struct control_status *ret_status)
 {
     const struct vm_config *config = vm_config(vm);
     Drover__VmStatus *status = &ret_status->status;
@@ -331,12 +323,9 @@ void control_status_fill(struct vm *vm, struct migrate *migrate,
     virtio_block_report(vm_devices(vm), &ret_status->disk_report);
     status->disk_counters = &ret_status->disk_report.counters;
     status->nic_limited_us = virtio_net_limited_us(vm_devices(vm)) + e1000e_limited_us(vm_devices(vm));
-    virtio_block_trouble(vm_devices(vm), ret_status->storage_trouble,
-                         sizeof(ret_status->storage_trouble));
+    virtio_block_trouble(vm_devices(vm), ret_status->storage_trouble, sizeof(ret_status->storage_trouble));
     status->room_lacks = vm_room_lacks(vm);
-    status->storage_trouble = ret_status->storage_trouble[0] != '\0'
-                                  ? ret_status->storage_trouble
-                                  : status->room_lacks;
+    status->storage_trouble = ret_status->storage_trouble[0] != '\0' ? ret_status->storage_trouble : status->room_lacks;
     ahci_notice(vm_devices(vm), ret_status->drive_notice, sizeof(ret_status->drive_notice));
     if (ret_status->drive_notice[0] == '\0' && (virtio_net_spoofs(vm_devices(vm)) || e1000e_spoofs(vm_devices(vm)))) {
         (void)snprintf(ret_status->drive_notice, sizeof(ret_status->drive_notice),
@@ -360,8 +349,7 @@ void control_status_fill(struct vm *vm, struct migrate *migrate,
     migrate_late_writes(migrate, &ret_status->late_writes);
     status->late_writes = &ret_status->late_writes;
     status->addresses = ret_status->addresses;
-    status->n_addresses =
-        virtio_net_addresses(vm_devices(vm), ret_status->addresses, CONTROL_ADDRESSES_MAX);
+    status->n_addresses = virtio_net_addresses(vm_devices(vm), ret_status->addresses, CONTROL_ADDRESSES_MAX);
     status->n_addresses += e1000e_addresses(vm_devices(vm), ret_status->addresses + status->n_addresses,
                                             CONTROL_ADDRESSES_MAX - status->n_addresses);
     status->agent_open = virtio_console_agent_open(vm_devices(vm));
@@ -379,18 +367,16 @@ void control_status_fill(struct vm *vm, struct migrate *migrate,
     migration_fill(migrate, ret_status);
 }
 
-static int addressee_judge(const struct vm_config *config,
-                           const Drover__ControlRequest *request, struct error *err)
+static int addressee_judge(const struct vm_config *config, const Drover__ControlRequest *request, struct error *err)
 {
     if (request->vm_id != 0 && request->vm_id != config->vm_id) {
-        return error_set(err, DROVER_ENOTFOUND,
-                         "the command is for VM %" PRIu64 ", but this is VM %" PRIu64,
+        return error_set(err, DROVER_ENOTFOUND, "the command is for VM %" PRIu64 ", but this is VM %" PRIu64,
                          request->vm_id, config->vm_id);
     }
     if (request->epoch != 0 && request->epoch != config->epoch) {
         return error_set(err, DROVER_ESTALEEPOCH,
-                         "the command has epoch %" PRIu64 ", but this VM runs in epoch %" PRIu64,
-                         request->epoch, config->epoch);
+                         "the command has epoch %" PRIu64 ", but this VM runs in epoch %" PRIu64, request->epoch,
+                         config->epoch);
     }
     return 0;
 }
@@ -402,9 +388,7 @@ static int alive_judge(struct vm *vm, struct error *err)
         return error_set(err, DROVER_EWRONGSTATE, "the VM has exited: start it again");
     }
     if (vm_handed_over(vm)) {
-        return error_set(
-            err, DROVER_EHANDEDOVER,
-            "the guest was handed over to another host: send the command there");
+        return error_set(err, DROVER_EHANDEDOVER, "the guest was handed over to another host: send the command there");
     }
     return 0;
 }
@@ -415,13 +399,10 @@ static int taken_judge(struct vm *vm, unsigned takers, struct error *err)
 {
     unsigned holds = vm_takers(vm) & takers;
     if ((holds & VM_HOLD_HANDOVER) != 0) {
-        return error_set(err, DROVER_EINUSE,
-                         "the guest is being handed over to another host: try again in a moment");
+        return error_set(err, DROVER_EINUSE, "the guest is being handed over to another host: try again in a moment");
     }
     if (holds != 0) {
-        return error_set(
-            err, DROVER_EINUSE,
-            "a snapshot of the guest is being taken: try again in a moment");
+        return error_set(err, DROVER_EINUSE, "a snapshot of the guest is being taken: try again in a moment");
     }
     return 0;
 }
@@ -429,9 +410,7 @@ static int taken_judge(struct vm *vm, unsigned takers, struct error *err)
 static int order_power_button(struct vm *vm, struct error *err)
 {
     if ((vm_holds(vm) & VM_HOLD_INCOMING) != 0) {
-        return error_set(
-            err, DROVER_EWRONGSTATE,
-            "the incoming guest has not arrived yet: try again once it has");
+        return error_set(err, DROVER_EWRONGSTATE, "the incoming guest has not arrived yet: try again once it has");
     }
     /* Not even in a snapshot: its processors are saved before its interrupt lines. */
     int result = taken_judge(vm, VM_HOLD_HANDOVER | VM_HOLD_SNAPSHOT, err);
@@ -451,8 +430,7 @@ static int order_resume(struct vm *vm, struct error *err)
     return result;
 }
 
-static int order_balloon(struct vm *vm, const Drover__ControlBalloon *order,
-                         struct error *err)
+static int order_balloon(struct vm *vm, const Drover__ControlBalloon *order, struct error *err)
 {
     int result = taken_judge(vm, VM_HOLD_HANDOVER, err);
     return result < 0 ? result : virtio_balloon_order(vm, order->memory_bytes, err);
@@ -481,14 +459,11 @@ static int order_room(struct vm *vm, const Drover__ControlRoom *order)
 static int order_disc(struct vm *vm, struct migrate *migrate, const Drover__ControlDisc *order,
                       struct unix_files *files, struct error *err)
 {
-    const struct ahci_disc disc = {
-        .drive = order->drive, .path = order->path, .or_empty = order->or_empty};
+    const struct ahci_disc disc = {.drive = order->drive, .path = order->path, .or_empty = order->or_empty};
     int result = taken_judge(vm, VM_HOLD_HANDOVER | VM_HOLD_SNAPSHOT, err);
     result = result < 0 ? result : migrate_disc_judge(migrate, err);
-    result = result < 0 ? result
-                        : ahci_disc_change(vm_devices(vm), &disc, unix_files_take(files, 0), err);
-    if (result == 0 &&
-        migrate_disc_change(migrate, disc.drive, disc.path, unix_files_take(files, 1)) < 0) {
+    result = result < 0 ? result : ahci_disc_change(vm_devices(vm), &disc, unix_files_take(files, 0), err);
+    if (result == 0 && migrate_disc_change(migrate, disc.drive, disc.path, unix_files_take(files, 1)) < 0) {
         result = error_set(err, -ENOMEM, "out of memory: try again");
     }
     return result;
@@ -511,8 +486,7 @@ static int order_usb(struct vm *vm, const Drover__ControlUsb *order, struct unix
     return result < 0 ? error_set(err, result, "out of memory: try again") : 0;
 }
 
-static int order_pause(struct vm *vm, vm_quiet_handler quiet, void *owner, bool *ret_wait,
-                       struct error *err)
+static int order_pause(struct vm *vm, vm_quiet_handler quiet, void *owner, bool *ret_wait, struct error *err)
 {
     int result = alive_judge(vm, err);
     result = result < 0 ? result : taken_judge(vm, VM_HOLD_HANDOVER, err);
@@ -521,15 +495,13 @@ static int order_pause(struct vm *vm, vm_quiet_handler quiet, void *owner, bool 
     }
     result = vm_hold_set(vm, VM_HOLD_OPERATOR, quiet, owner);
     if (result < 0) {
-        return error_set(err, result,
-                         "too many commands are waiting for this VM to stop: try again");
+        return error_set(err, result, "too many commands are waiting for this VM to stop: try again");
     }
     *ret_wait = true;
     return 0;
 }
 
-static int order_quit(struct vm *vm, struct migrate *migrate,
-                      const Drover__ControlQuit *order, vm_quiet_handler quiet,
+static int order_quit(struct vm *vm, struct migrate *migrate, const Drover__ControlQuit *order, vm_quiet_handler quiet,
                       void *owner, bool *ret_wait, struct error *err)
 {
     int rv = order->unless_arrived ? migrate_decline(migrate, err) : 0;
@@ -540,16 +512,14 @@ static int order_quit(struct vm *vm, struct migrate *migrate,
     vm_quit(vm);
     int result = vm_hold_set(vm, VM_HOLD_SHUTDOWN, quiet, owner);
     if (result < 0) {
-        return error_set(err, result,
-                         "too many commands are waiting for this VM to stop: it will exit");
+        return error_set(err, result, "too many commands are waiting for this VM to stop: it will exit");
     }
     *ret_wait = true;
     return 0;
 }
 
-static int order_migrate(struct vm *vm, struct migrate *migrate,
-                         const Drover__ControlMigrate *order, struct unix_files *files,
-                         struct error *err)
+static int order_migrate(struct vm *vm, struct migrate *migrate, const Drover__ControlMigrate *order,
+                         struct unix_files *files, struct error *err)
 {
     if (files->count == 0 && vm_config(vm)->seccomp != SECCOMP_OFF) {
         return error_set(
@@ -561,9 +531,8 @@ static int order_migrate(struct vm *vm, struct migrate *migrate,
     return migrate_leave(migrate, order, files, err);
 }
 
-static int order_simple(struct vm *vm, struct migrate *migrate,
-                        const Drover__ControlRequest *request, struct unix_files *files,
-                        struct error *err)
+static int order_simple(struct vm *vm, struct migrate *migrate, const Drover__ControlRequest *request,
+                        struct unix_files *files, struct error *err)
 {
     bool drains = request->order_case == DROVER__CONTROL_REQUEST__ORDER_LEASE && vm_ended(vm) && !has_ended(vm);
     int result = drains ? 0 : alive_judge(vm, err);
@@ -579,16 +548,13 @@ static int order_simple(struct vm *vm, struct migrate *migrate,
         return order_power_button(vm, err);
     case DROVER__CONTROL_REQUEST__ORDER_LEASE:
         result = vm_lease_set(vm, request->lease->deadline_ns);
-        return result == 0 ? 0
-                           : error_set(err, result,
-                                       "this VM is not bound to a lease: start it with --ha");
+        return result == 0 ? 0 : error_set(err, result, "this VM is not bound to a lease: start it with --ha");
     case DROVER__CONTROL_REQUEST__ORDER_MIGRATE:
         return order_migrate(vm, migrate, request->migrate, files, err);
     case DROVER__CONTROL_REQUEST__ORDER_MIGRATE_LINKS:
         return migrate_links(migrate, request->migrate_links, files, err);
     case DROVER__CONTROL_REQUEST__ORDER_MIGRATE_LIMIT:
-        return migrate_limit(migrate, request->migrate_limit->bandwidth_bytes_per_second,
-                             err);
+        return migrate_limit(migrate, request->migrate_limit->bandwidth_bytes_per_second, err);
     case DROVER__CONTROL_REQUEST__ORDER_MIGRATE_CANCEL:
         return migrate_cancel(migrate, err);
     case DROVER__CONTROL_REQUEST__ORDER_RECLAIM:
@@ -614,14 +580,12 @@ static int order_simple(struct vm *vm, struct migrate *migrate,
     case DROVER__CONTROL_REQUEST__ORDER_SNAPSHOT:
         return migrate_snapshot(migrate, files, err);
     default:
-        return error_set(err, DROVER_EBADINPUT,
-                         "this drover-vmm (%s) does not support the command",
-                         DROVER_VERSION);
+        return error_set(err, DROVER_EBADINPUT, "this drover-vmm (%s) does not support the command", DROVER_VERSION);
     }
 }
 
-static int order_keep(struct vm *vm, const Drover__ControlKeep *order, struct unix_files *files, struct control_cbw *keep,
-                      vm_quiet_handler quiet, void *owner, bool *ret_wait, struct error *err)
+static int order_keep(struct vm *vm, const Drover__ControlKeep *order, struct unix_files *files,
+                      struct control_cbw *keep, vm_quiet_handler quiet, void *owner, bool *ret_wait, struct error *err)
 {
     int result = alive_judge(vm, err);
     result = result < 0 ? result : taken_judge(vm, VM_HOLD_HANDOVER, err);
@@ -633,9 +597,9 @@ static int order_keep(struct vm *vm, const Drover__ControlKeep *order, struct un
     return result;
 }
 
-int control_order(struct vm *vm, struct migrate *migrate,
-                  const Drover__ControlRequest *request, struct unix_files *files,
-                  struct control_cbw *keep, vm_quiet_handler quiet, void *owner, bool *ret_wait, struct error *err)
+int control_order(struct vm *vm, struct migrate *migrate, const Drover__ControlRequest *request,
+                  struct unix_files *files, struct control_cbw *keep, vm_quiet_handler quiet, void *owner,
+                  bool *ret_wait, struct error *err)
 {
     int result = addressee_judge(vm_config(vm), request, err);
     if (result < 0) {

@@ -64,23 +64,20 @@ const char *control_request_help(void)
     return help;
 }
 
-static int number_parse(const char *option, const char *text, unsigned long most,
-                        uint32_t *ret_number, struct error *err)
+static int number_parse(const char *option, const char *text, unsigned long most, uint32_t *ret_number,
+                        struct error *err)
 {
     char *end = NULL;
     errno = 0;
     unsigned long number = text == NULL ? 0 : strtoul(text, &end, 10);
-    if (text == NULL || errno != 0 || end == text || *end != '\0' || number == 0 ||
-        number > most || text[0] == '-') {
-        return error_set(err, DROVER_EBADINPUT, "%s needs a number from 1 to %lu", option,
-                         most);
+    if (text == NULL || errno != 0 || end == text || *end != '\0' || number == 0 || number > most || text[0] == '-') {
+        return error_set(err, DROVER_EBADINPUT, "%s needs a number from 1 to %lu", option, most);
     }
     *ret_number = (uint32_t)number;
     return 0;
 }
 
-static int postcopy_parse(const char *text, Drover__MigratePostcopy *ret_postcopy,
-                          struct error *err)
+static int postcopy_parse(const char *text, Drover__MigratePostcopy *ret_postcopy, struct error *err)
 {
     static const char *const words[] = {
         [DROVER__MIGRATE_POSTCOPY__MIGRATE_POSTCOPY_AUTO] = "auto",
@@ -97,13 +94,10 @@ static int postcopy_parse(const char *text, Drover__MigratePostcopy *ret_postcop
 }
 
 /* A new connection for an interrupted post-copy. */
-static int resume_parse(int count, char **words, struct control_request *request,
-                        struct error *err)
+static int resume_parse(int count, char **words, struct control_request *request, struct error *err)
 {
     if (count != 1) {
-        return error_set(
-            err, DROVER_EBADINPUT,
-            "migrate-resume needs the migration's target: tcp:HOST:PORT");
+        return error_set(err, DROVER_EBADINPUT, "migrate-resume needs the migration's target: tcp:HOST:PORT");
     }
     request->migrate.uri = words[0];
     request->migrate.streams = 1;
@@ -112,8 +106,7 @@ static int resume_parse(int count, char **words, struct control_request *request
     return 0;
 }
 
-static int compress_parse(const char *text, Drover__MigrateCompress *ret_mode,
-                          struct error *err)
+static int compress_parse(const char *text, Drover__MigrateCompress *ret_mode, struct error *err)
 {
     static const char *const words[] = {"auto", "never", "always"}; /* by number */
     for (unsigned i = 0; text != NULL && i < sizeof(words) / sizeof(words[0]); i++) {
@@ -125,12 +118,10 @@ static int compress_parse(const char *text, Drover__MigrateCompress *ret_mode,
     return error_set(err, DROVER_EBADINPUT, "--compress needs auto, never or always");
 }
 
-static int migrate_parse(int count, char **words, struct control_request *request,
-                         struct error *err)
+static int migrate_parse(int count, char **words, struct control_request *request, struct error *err)
 {
     if (count < 1) {
-        return error_set(err, DROVER_EBADINPUT,
-                         "migrate needs a target: tcp:HOST:PORT or rdma:HOST:PORT");
+        return error_set(err, DROVER_EBADINPUT, "migrate needs a target: tcp:HOST:PORT or rdma:HOST:PORT");
     }
     request->migrate.uri = words[0];
     for (int i = 1; i < count; i += 2) {
@@ -142,30 +133,23 @@ static int migrate_parse(int count, char **words, struct control_request *reques
             continue;
         }
         if (strcmp(words[i], "--max-downtime") == 0) {
-            result = number_parse(words[i], value, UINT32_MAX,
-                                  &request->migrate.max_downtime_ms, err);
+            result = number_parse(words[i], value, UINT32_MAX, &request->migrate.max_downtime_ms, err);
         } else if (strcmp(words[i], "--deadline") == 0) {
-            result = number_parse(words[i], value, DEADLINE_MAX,
-                                  &request->migrate.deadline_s, err);
+            result = number_parse(words[i], value, DEADLINE_MAX, &request->migrate.deadline_s, err);
         } else if (strcmp(words[i], "--compress") == 0) {
             result = compress_parse(value, &request->migrate.compress, err);
         } else if (strcmp(words[i], "--bandwidth") == 0) {
-            result = value == NULL
-                         ? DROVER_EBADINPUT
-                         : options_size_parse(
-                               value, &request->migrate.bandwidth_bytes_per_second);
+            result = value == NULL ? DROVER_EBADINPUT
+                                   : options_size_parse(value, &request->migrate.bandwidth_bytes_per_second);
             if (result < 0) {
-                (void)error_set(err, result,
-                                "--bandwidth needs bytes per second, such as 100M");
+                (void)error_set(err, result, "--bandwidth needs bytes per second, such as 100M");
             }
         } else if (strcmp(words[i], "--post-copy") == 0) {
             result = postcopy_parse(value, &request->migrate.postcopy, err);
         } else if (strcmp(words[i], "--streams") == 0) {
-            result = number_parse(words[i], value, UNIX_FILES_MAX,
-                                  &request->migrate.streams, err);
+            result = number_parse(words[i], value, UNIX_FILES_MAX, &request->migrate.streams, err);
         } else {
-            (void)error_set(err, result,
-                            "unknown option %s; see drover-vmm control --help", words[i]);
+            (void)error_set(err, result, "unknown option %s; see drover-vmm control --help", words[i]);
         }
         if (result < 0) {
             return result;
@@ -176,14 +160,12 @@ static int migrate_parse(int count, char **words, struct control_request *reques
     return 0;
 }
 
-static int limit_parse(int count, char **words, struct control_request *request,
-                       struct error *err)
+static int limit_parse(int count, char **words, struct control_request *request, struct error *err)
 {
     uint64_t bytes = 0;
     bool none = count == 1 && strcmp(words[0], "none") == 0;
     if (count != 1 || (!none && options_size_parse(words[0], &bytes) < 0)) {
-        return error_set(err, DROVER_EBADINPUT,
-                         "migrate-limit needs bytes per second, such as 100M, or none");
+        return error_set(err, DROVER_EBADINPUT, "migrate-limit needs bytes per second, such as 100M, or none");
     }
     request->limit.bandwidth_bytes_per_second = bytes;
     request->message.order_case = DROVER__CONTROL_REQUEST__ORDER_MIGRATE_LIMIT;
@@ -191,13 +173,11 @@ static int limit_parse(int count, char **words, struct control_request *request,
     return 0;
 }
 
-static int balloon_parse(int count, char **words, struct control_request *request,
-                         struct error *err)
+static int balloon_parse(int count, char **words, struct control_request *request, struct error *err)
 {
     uint64_t bytes = 0;
     if (count != 1 || options_size_parse(words[0], &bytes) < 0) {
-        return error_set(err, DROVER_EBADINPUT,
-                         "balloon needs the guest's new memory size, such as 512M");
+        return error_set(err, DROVER_EBADINPUT, "balloon needs the guest's new memory size, such as 512M");
     }
     request->balloon.memory_bytes = bytes;
     request->message.order_case = DROVER__CONTROL_REQUEST__ORDER_BALLOON;
@@ -205,13 +185,11 @@ static int balloon_parse(int count, char **words, struct control_request *reques
     return 0;
 }
 
-static int cdrom_parse(int count, char **words, struct control_request *request,
-                       struct error *err)
+static int cdrom_parse(int count, char **words, struct control_request *request, struct error *err)
 {
     uint32_t drive = 1;
     if (count < 1 || count > 2 || words[0][0] == '\0') {
-        return error_set(err, DROVER_EBADINPUT,
-                         "cdrom needs an image or none, and optionally a drive number");
+        return error_set(err, DROVER_EBADINPUT, "cdrom needs an image or none, and optionally a drive number");
     }
     int result = count == 2 ? number_parse("cdrom FILE", words[1], LIMIT_VM_CDROMS, &drive, err) : 0;
     request->disc.drive = drive - 1;
@@ -221,8 +199,7 @@ static int cdrom_parse(int count, char **words, struct control_request *request,
     return result;
 }
 
-static int add_disk_parse(int count, char **words, struct control_request *request,
-                          struct error *err)
+static int add_disk_parse(int count, char **words, struct control_request *request, struct error *err)
 {
     if (count < 1 || count > 3) {
         return error_set(err, DROVER_EBADINPUT,
@@ -264,18 +241,20 @@ static int end_move_parse(int count, char **words, struct control_request *reque
     return result;
 }
 
-static int add_net_parse(int count, char **words, struct control_request *request,
-                         struct error *err)
+static int add_net_parse(int count, char **words, struct control_request *request, struct error *err)
 {
     struct options_net *net = &request->new_nic;
     Drover__ControlAddNic *add = &request->add_nic;
     if (count < 1 || count > 2) {
-        return error_set(err, DROVER_EBADINPUT,
-                         "add-net needs tap=NAME[,OPTION]... as for --net, and optionally a PCI address such as 00:05.0");
+        return error_set(
+            err, DROVER_EBADINPUT,
+            "add-net needs tap=NAME[,OPTION]... as for --net, and optionally a PCI address such as 00:05.0");
     }
     int result = options_net_parse(words[0], net, err);
     if (result == 0 && net->is_e1000e) {
-        return error_set(err, DROVER_EBADINPUT, "a NIC with model=e1000e cannot be hot-plugged: omit the model, or restart the VM with the NIC");
+        return error_set(
+            err, DROVER_EBADINPUT,
+            "a NIC with model=e1000e cannot be hot-plugged: omit the model, or restart the VM with the NIC");
     }
     add->tap = net->tap;
     add->mtu = net->mtu;
@@ -296,7 +275,8 @@ static int add_net_parse(int count, char **words, struct control_request *reques
 static int usb_parse(int count, char **words, struct control_request *request, struct error *err)
 {
     if (count != 2) {
-        return error_set(err, DROVER_EBADINPUT, "usb needs a port number, and the address of usbredirect (HOST:PORT) or none");
+        return error_set(err, DROVER_EBADINPUT,
+                         "usb needs a port number, and the address of usbredirect (HOST:PORT) or none");
     }
     int result = number_parse("usb", words[0], UINT8_MAX, &request->usb.number, err);
     if (result == 0 && strcmp(words[1], "none") != 0 &&
@@ -314,14 +294,10 @@ static const struct simple_order {
     const char *word;
     Drover__ControlRequest__OrderCase order_case;
 } simple_orders[] = {
-    {"status", DROVER__CONTROL_REQUEST__ORDER_STATUS},
-    {"pause", DROVER__CONTROL_REQUEST__ORDER_PAUSE},
-    {"resume", DROVER__CONTROL_REQUEST__ORDER_RESUME},
-    {"stop", DROVER__CONTROL_REQUEST__ORDER_POWER_BUTTON},
-    {"quit", DROVER__CONTROL_REQUEST__ORDER_QUIT},
-    {"cancel", DROVER__CONTROL_REQUEST__ORDER_MIGRATE_CANCEL},
-    {"reclaim", DROVER__CONTROL_REQUEST__ORDER_RECLAIM},
-    {"measure", DROVER__CONTROL_REQUEST__ORDER_MEASURE},
+    {"status", DROVER__CONTROL_REQUEST__ORDER_STATUS},   {"pause", DROVER__CONTROL_REQUEST__ORDER_PAUSE},
+    {"resume", DROVER__CONTROL_REQUEST__ORDER_RESUME},   {"stop", DROVER__CONTROL_REQUEST__ORDER_POWER_BUTTON},
+    {"quit", DROVER__CONTROL_REQUEST__ORDER_QUIT},       {"cancel", DROVER__CONTROL_REQUEST__ORDER_MIGRATE_CANCEL},
+    {"reclaim", DROVER__CONTROL_REQUEST__ORDER_RECLAIM}, {"measure", DROVER__CONTROL_REQUEST__ORDER_MEASURE},
 };
 
 static void simple_fill(Drover__ControlRequest *message)
@@ -362,8 +338,7 @@ static void simple_fill(Drover__ControlRequest *message)
     }
 }
 
-int control_request_parse(int count, char **words, struct control_request *request,
-                          struct error *err)
+int control_request_parse(int count, char **words, struct control_request *request, struct error *err)
 {
     *request = (struct control_request){0};
     drover__control_request__init(&request->message);
@@ -423,8 +398,7 @@ int control_request_parse(int count, char **words, struct control_request *reque
     for (unsigned i = 0; i < sizeof(simple_orders) / sizeof(simple_orders[0]); i++) {
         if (strcmp(words[0], simple_orders[i].word) == 0) {
             if (count > 1) {
-                return error_set(err, DROVER_EBADINPUT,
-                                 "%s: unexpected argument \"%s\"; see drover-vmm control --help",
+                return error_set(err, DROVER_EBADINPUT, "%s: unexpected argument \"%s\"; see drover-vmm control --help",
                                  words[0], words[1]);
             }
             request->message.order_case = simple_orders[i].order_case;
@@ -432,6 +406,5 @@ int control_request_parse(int count, char **words, struct control_request *reque
             return 0;
         }
     }
-    return error_set(err, DROVER_EBADINPUT,
-                     "unknown command \"%s\"; see drover-vmm control --help", words[0]);
+    return error_set(err, DROVER_EBADINPUT, "unknown command \"%s\"; see drover-vmm control --help", words[0]);
 }

@@ -38,7 +38,6 @@ struct control_request {
 const char *control_request_help(void);
 /* Fills `request` with the order's word and its arguments. It points to itself: it may
  * not be copied. DROVER_EBADINPUT with one line. */
-int control_request_parse(int count, char **words, struct control_request *request,
-                          struct error *err);
+int control_request_parse(int count, char **words, struct control_request *request, struct error *err);
 
 #endif

@@ -82,9 +82,9 @@ struct flash {
     uint8_t *variables;
     enum flash_mode mode;
     uint8_t status;
-    bool mapped;    /* the variables' part, for the guest to read */
-    unsigned reads; /* in a row, while it could be mapped */
-    bool flush_due; /* the timer is set */
+    bool mapped;         /* the variables' part, for the guest to read */
+    unsigned reads;      /* in a row, while it could be mapped */
+    bool flush_due;      /* the timer is set */
     atomic_bool running; /* since io_start: a guest that never ran here owns no file here */
     bool stop_due;       /* main's: io_stop has not had the lock yet */
 };
@@ -102,8 +102,7 @@ static void unlock(struct flash *flash)
 /* Under lock, and only while the VM may do I/O. Makes what was changed durable. */
 static void flush(struct flash *flash)
 {
-    if (flash_store_flush(&flash->store, flash->vm, flash->variables,
-                          flash->variables_bytes) < 0) {
+    if (flash_store_flush(&flash->store, flash->vm, flash->variables, flash->variables_bytes) < 0) {
         flash->status |= STATUS_PROGRAM_ERROR;
     }
 }
@@ -124,8 +123,7 @@ static void flush_timer_over(void *owner)
 static void flush_soon(struct flash *flash)
 {
     if (flash->flush_timer != NULL && !flash->flush_due) {
-        flash->flush_due = event_loop_timer_set(flash->flush_timer,
-                                                clock_now_ns() + FLUSH_DELAY_NS) == 0;
+        flash->flush_due = event_loop_timer_set(flash->flush_timer, clock_now_ns() + FLUSH_DELAY_NS) == 0;
     }
 }
 
@@ -134,8 +132,8 @@ static void map(struct flash *flash, bool wanted)
     if (flash->variables_bytes == 0 || flash->mapped == wanted) {
         return;
     }
-    int result = kvm_rom_set(flash->vm, KVM_ROM_VARIABLES, flash->variables_gpa,
-                             flash->variables, wanted ? flash->variables_bytes : 0);
+    int result = kvm_rom_set(flash->vm, KVM_ROM_VARIABLES, flash->variables_gpa, flash->variables,
+                             wanted ? flash->variables_bytes : 0);
     if (result < 0) {
         vm_end(flash->vm, true, "KVM refused the mapping of the flash");
         return;
@@ -152,8 +150,7 @@ static void mode_set(struct flash *flash, enum flash_mode mode)
     }
 }
 
-static void program(struct flash *flash, uint64_t offset, const uint8_t *data,
-                    unsigned size)
+static void program(struct flash *flash, uint64_t offset, const uint8_t *data, unsigned size)
 {
     memcpy(flash->variables + offset, data, size);
     flash_store_mark(&flash->store, offset, size);
@@ -169,8 +166,7 @@ static void erase(struct flash *flash, uint64_t offset, uint8_t confirmation)
         mode_set(flash, FLASH_ARRAY);
         return;
     }
-    memset(flash->variables + offset / FLASH_SECTOR_SIZE * FLASH_SECTOR_SIZE, 0xff,
-           FLASH_SECTOR_SIZE);
+    memset(flash->variables + offset / FLASH_SECTOR_SIZE * FLASH_SECTOR_SIZE, 0xff, FLASH_SECTOR_SIZE);
     flash_store_mark(&flash->store, offset, 1);
     flush_soon(flash);
     flash->status |= STATUS_READY;
@@ -311,8 +307,7 @@ static int flash_save(struct device *device, struct buffer *out)
     lock(flash);
     state.code_bytes = (uint32_t)flash->code_bytes;
     state.code_crc32 = flash->code_crc32;
-    state.variables =
-        (ProtobufCBinaryData){.len = flash->variables_bytes, .data = flash->variables};
+    state.variables = (ProtobufCBinaryData){.len = flash->variables_bytes, .data = flash->variables};
     state.mode = flash->mode;
     state.status = flash->status;
     int result = state_pack(&state.base, out);
@@ -320,16 +315,13 @@ static int flash_save(struct device *device, struct buffer *out)
     return result;
 }
 
-static int state_judge(const struct flash *flash, const Drover__FlashState *state,
-                       struct error *err)
+static int state_judge(const struct flash *flash, const Drover__FlashState *state, struct error *err)
 {
-    if (state->code_bytes != flash->code_bytes ||
-        state->variables.len != flash->variables_bytes) {
+    if (state->code_bytes != flash->code_bytes || state->variables.len != flash->variables_bytes) {
         return error_set(err, DROVER_EBADINPUT,
                          "the guest has firmware of %u bytes with %zu bytes of variables, this VM has %" PRIu64 " "
                          "and %" PRIu64 ": use the same --firmware",
-                         state->code_bytes, state->variables.len, flash->code_bytes,
-                         flash->variables_bytes);
+                         state->code_bytes, state->variables.len, flash->code_bytes, flash->variables_bytes);
     }
     if (state->mode >= FLASH_MODES || state->status > UINT8_MAX) {
         return error_set(err, DROVER_EMALFORMED, "the saved flash is malformed");
@@ -344,8 +336,7 @@ static int state_judge(const struct flash *flash, const Drover__FlashState *stat
     return 0;
 }
 
-static int flash_load(struct device *device, uint32_t version, const uint8_t *payload,
-                      size_t size, struct error *err)
+static int flash_load(struct device *device, uint32_t version, const uint8_t *payload, size_t size, struct error *err)
 {
     struct flash *flash = (struct flash *)device;
     (void)version; /* 1 is the first */
@@ -391,8 +382,7 @@ static void flash_free(struct device *device)
         bus_remove(vm_memory_bus(flash->vm), flash->variables_gpa);
         (void)kvm_rom_set(flash->vm, KVM_ROM_VARIABLES, flash->variables_gpa, NULL, 0);
     }
-    (void)kvm_rom_set(flash->vm, KVM_ROM_CODE, LAYOUT_FLASH_END - flash->code_bytes, NULL,
-                      0);
+    (void)kvm_rom_set(flash->vm, KVM_ROM_CODE, LAYOUT_FLASH_END - flash->code_bytes, NULL, 0);
     vm_flash_set(flash->vm, NULL);
     flash_done(flash);
 }
@@ -414,15 +404,13 @@ static int variables_init(struct flash *flash, const struct flash_config *config
     if (config->variables_bytes == 0) {
         return 0;
     }
-    void *memory = mmap(NULL, config->variables_bytes, PROT_READ | PROT_WRITE,
-                        MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    void *memory = mmap(NULL, config->variables_bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (memory == MAP_FAILED) {
         return -errno;
     }
     flash->variables = memory;
     flash->variables_bytes = config->variables_bytes;
-    flash->variables_gpa =
-        LAYOUT_FLASH_END - config->code_bytes - config->variables_bytes;
+    flash->variables_gpa = LAYOUT_FLASH_END - config->code_bytes - config->variables_bytes;
     memcpy(flash->variables, config->variables, config->variables_bytes);
     return 0;
 }
@@ -430,8 +418,7 @@ static int variables_init(struct flash *flash, const struct flash_config *config
 /* The image's pages are the host's page cache: any number of VMs share them. */
 static int code_init(struct flash *flash, const struct flash_config *config)
 {
-    void *memory =
-        mmap(NULL, config->code_bytes, PROT_READ, MAP_PRIVATE, config->code_fd, 0);
+    void *memory = mmap(NULL, config->code_bytes, PROT_READ, MAP_PRIVATE, config->code_fd, 0);
     if (memory == MAP_FAILED) {
         return -errno;
     }
@@ -443,21 +430,19 @@ static int code_init(struct flash *flash, const struct flash_config *config)
 
 static int guest_map(struct flash *flash)
 {
-    int result = kvm_rom_set(flash->vm, KVM_ROM_CODE, LAYOUT_FLASH_END - flash->code_bytes,
-                             flash->code, flash->code_bytes);
+    int result =
+        kvm_rom_set(flash->vm, KVM_ROM_CODE, LAYOUT_FLASH_END - flash->code_bytes, flash->code, flash->code_bytes);
     if (result < 0 || flash->variables_bytes == 0) {
         return result;
     }
-    result = kvm_rom_set(flash->vm, KVM_ROM_VARIABLES, flash->variables_gpa,
-                         flash->variables, flash->variables_bytes);
+    result = kvm_rom_set(flash->vm, KVM_ROM_VARIABLES, flash->variables_gpa, flash->variables, flash->variables_bytes);
     flash->mapped = result == 0;
-    return result < 0 ? result
-                      : bus_add(vm_memory_bus(flash->vm), flash->variables_gpa,
-                                flash->variables_bytes, &flash_bus_ops, flash);
+    return result < 0
+               ? result
+               : bus_add(vm_memory_bus(flash->vm), flash->variables_gpa, flash->variables_bytes, &flash_bus_ops, flash);
 }
 
-int flash_create(struct vm *vm, const struct flash_config *config,
-                 struct flash **ret_flash, struct error *err)
+int flash_create(struct vm *vm, const struct flash_config *config, struct flash **ret_flash, struct error *err)
 {
     CHECK(config->code_bytes + config->variables_bytes <= FLASH_SIZE_MAX);
     struct flash *flash = calloc(1, sizeof(*flash));
@@ -472,8 +457,7 @@ int flash_create(struct vm *vm, const struct flash_config *config,
     int result = code_init(flash, config);
     result = result < 0 ? result : variables_init(flash, config);
     if (result == 0 && flash->store.file != NULL) {
-        result = event_loop_timer_create(vm_io_loop(vm), flush_timer_over, flash,
-                                         &flash->flush_timer);
+        result = event_loop_timer_create(vm_io_loop(vm), flush_timer_over, flash, &flash->flush_timer);
     }
     result = result < 0 ? result : guest_map(flash);
     if (result < 0) {

@@ -30,8 +30,7 @@ struct flash_config {
 };
 
 /* Adds the device to the VM, which owns it. Takes `config->store`, also on failure. */
-int flash_create(struct vm *vm, const struct flash_config *config,
-                 struct flash **ret_flash, struct error *err);
+int flash_create(struct vm *vm, const struct flash_config *config, struct flash **ret_flash, struct error *err);
 /* Copies from the code; `offset` counts from its start. */
 void flash_code_read(const struct flash *flash, uint64_t offset, void *data, size_t size);
 uint64_t flash_code_size(const struct flash *flash);

@@ -30,19 +30,17 @@
 #define TEMPORARY_SUFFIX ".new"
 
 /* EFI_SYSTEM_NV_DATA_FV_GUID: a volume of variables. */
-static const uint8_t variables_guid[16] = {0x8d, 0x2b, 0xf1, 0xff, 0x96, 0x76,
-                                           0x8b, 0x4c, 0xa9, 0x85, 0x27, 0x47,
-                                           0x07, 0x5b, 0x4f, 0x50};
+static const uint8_t variables_guid[16] = {0x8d, 0x2b, 0xf1, 0xff, 0x96, 0x76, 0x8b, 0x4c,
+                                           0xa9, 0x85, 0x27, 0x47, 0x07, 0x5b, 0x4f, 0x50};
 
 struct vars_store {
     struct block_disk disk;
     struct write_through writer;
-    bool incoming; /* the guest brings its variables along, so a lost block must not stop its migration */
+    bool incoming;              /* the guest brings its variables along, so a lost block must not stop its migration */
     char path[LIMIT_PATH_SIZE]; /* after a switch */
 };
 
-static int content_judge(const char *path, const char *option, const uint8_t *data,
-                         struct error *err)
+static int content_judge(const char *path, const char *option, const uint8_t *data, struct error *err)
 {
     if (memcmp(data + VOLUME_SIGNATURE, "_FVH", 4) == 0 &&
         memcmp(data + VOLUME_GUID, variables_guid, sizeof(variables_guid)) == 0) {
@@ -53,16 +51,13 @@ static int content_judge(const char *path, const char *option, const uint8_t *da
                      option, path);
 }
 
-static int size_judge(const char *path, const char *option, const struct stat *status,
-                      struct error *err)
+static int size_judge(const char *path, const char *option, const struct stat *status, struct error *err)
 {
     if (!S_ISREG(status->st_mode)) {
-        return error_set(err, DROVER_EBADINPUT, "%s %s is not a regular file", option,
-                         path);
+        return error_set(err, DROVER_EBADINPUT, "%s %s is not a regular file", option, path);
     }
     uint64_t size = (uint64_t)status->st_size;
-    if (size < FLASH_SECTOR_SIZE || size > FLASH_SIZE_MAX ||
-        size % FLASH_SECTOR_SIZE != 0) {
+    if (size < FLASH_SECTOR_SIZE || size > FLASH_SIZE_MAX || size % FLASH_SECTOR_SIZE != 0) {
         return error_set(err, DROVER_EBADINPUT,
                          "%s %s has %" PRIu64 " bytes, which is invalid for a UEFI variable store: specify another "
                          "file, or remove it to have it recreated",
@@ -86,15 +81,13 @@ static int all_read(int fd, uint8_t *data, uint64_t size)
     return 0;
 }
 
-int vars_file_read(const char *path, const char *option, uint8_t **ret_data,
-                   uint64_t *ret_size, struct error *err)
+int vars_file_read(const char *path, const char *option, uint8_t **ret_data, uint64_t *ret_size, struct error *err)
 {
     CLEANUP(cleanup_fd) int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     struct stat status;
     if (fd < 0 || fstat(fd, &status) < 0) {
         int result = -errno;
-        return error_set(err, result, "cannot open %s %s: %s", option, path,
-                         err_text(result));
+        return error_set(err, result, "cannot open %s %s: %s", option, path, err_text(result));
     }
     int result = size_judge(path, option, &status, err);
     if (result < 0) {
@@ -107,8 +100,7 @@ int vars_file_read(const char *path, const char *option, uint8_t **ret_data,
     }
     result = all_read(fd, data, size);
     if (result < 0) {
-        return error_set(err, result, "cannot read %s %s: %s", option, path,
-                         err_text(result));
+        return error_set(err, result, "cannot read %s %s: %s", option, path, err_text(result));
     }
     result = content_judge(path, option, data, err);
     if (result == 0) {
@@ -149,8 +141,7 @@ static void store_close_scope(struct vars_store **store)
     vars_store_close(*store);
 }
 
-static int extent_judge(const struct vars_store *store, const struct stat *status,
-                        uint64_t size, struct error *err)
+static int extent_judge(const struct vars_store *store, const struct stat *status, uint64_t size, struct error *err)
 {
     if (vars_device_is(status)) {
         return store->disk.size_bytes >= size
@@ -169,8 +160,7 @@ static int extent_judge(const struct vars_store *store, const struct stat *statu
 }
 
 /* A new device, all zeros where the store begins, is a store that is not made yet. */
-static int device_make(struct vars_store *store, const uint8_t *initial, uint64_t size,
-                       struct error *err)
+static int device_make(struct vars_store *store, const uint8_t *initial, uint64_t size, struct error *err)
 {
     static const uint8_t nothing[VOLUME_SIGNATURE + 4];
     CLEANUP(cleanup_free) uint8_t *data = aligned_alloc(FLASH_SECTOR_SIZE, size);
@@ -183,13 +173,10 @@ static int device_make(struct vars_store *store, const uint8_t *initial, uint64_
         result = vars_store_write(store, 0, data, size);
         result = result == 0 ? vars_store_sync(store) : result;
     }
-    return result == 0 ? 0
-                       : error_set(err, result, "cannot create --vars %s: %s",
-                                   store->disk.path, err_text(result));
+    return result == 0 ? 0 : error_set(err, result, "cannot create --vars %s: %s", store->disk.path, err_text(result));
 }
 
-int vars_store_read(struct vars_store *store, uint64_t size, uint8_t **ret_data,
-                    struct error *err)
+int vars_store_read(struct vars_store *store, uint64_t size, uint8_t **ret_data, struct error *err)
 {
     CLEANUP(cleanup_free) uint8_t *data = aligned_alloc(FLASH_SECTOR_SIZE, size);
     if (data == NULL) {
@@ -197,8 +184,7 @@ int vars_store_read(struct vars_store *store, uint64_t size, uint8_t **ret_data,
     }
     int result = all_read(store->disk.fd, data, size);
     if (result < 0) {
-        return error_set(err, result, "cannot read --vars %s: %s", store->disk.path,
-                         err_text(result));
+        return error_set(err, result, "cannot read --vars %s: %s", store->disk.path, err_text(result));
     }
     uint64_t lost_at = lost_scan(data, size, 0);
     if (lost_at != LOST_SCAN_NONE && !store->incoming) {
@@ -214,8 +200,8 @@ int vars_store_read(struct vars_store *store, uint64_t size, uint8_t **ret_data,
     return result;
 }
 
-int vars_store_open(const char *path, const uint8_t *initial, uint64_t size,
-                    bool unlocked, struct vars_store **ret_store, struct error *err)
+int vars_store_open(const char *path, const uint8_t *initial, uint64_t size, bool unlocked,
+                    struct vars_store **ret_store, struct error *err)
 {
     struct stat status;
     if (strlen(path) >= LIMIT_PATH_SIZE) {
@@ -226,8 +212,7 @@ int vars_store_open(const char *path, const uint8_t *initial, uint64_t size,
         result = -errno;
     }
     if (result < 0) {
-        return error_set(err, result, "cannot create --vars %s: %s", path,
-                         err_text(result));
+        return error_set(err, result, "cannot create --vars %s: %s", path, err_text(result));
     }
     CLEANUP(store_close_scope) struct vars_store *store = calloc(1, sizeof(*store));
     if (store == NULL) {
@@ -271,8 +256,7 @@ int vars_store_lock(struct vars_store *store, struct error *err)
 {
     int result = block_disk_lock(&store->disk, err);
     if (result == DROVER_EINUSE) {
-        return error_set(err, result,
-                         "--vars %s is in use by another VM on this host: each VM needs its own file",
+        return error_set(err, result, "--vars %s is in use by another VM on this host: each VM needs its own file",
                          store->disk.path);
     }
     return result;
@@ -293,8 +277,7 @@ int vars_store_switch(struct vars_store *store, struct block_disk *disk, struct 
     return vars_store_lock(store, err);
 }
 
-int vars_store_broker_set(struct vars_store *store, struct broker *broker,
-                          struct error *err)
+int vars_store_broker_set(struct vars_store *store, struct broker *broker, struct error *err)
 {
     return block_disk_broker_set(&store->disk, broker, err);
 }
@@ -304,8 +287,7 @@ int vars_store_unlock(struct vars_store *store, struct error *err)
     return block_disk_unlock(&store->disk, err);
 }
 
-int vars_store_write(struct vars_store *store, uint64_t offset, const uint8_t *data,
-                     size_t size)
+int vars_store_write(struct vars_store *store, uint64_t offset, const uint8_t *data, size_t size)
 {
     CHECK(offset % FLASH_SECTOR_SIZE == 0 && size % FLASH_SECTOR_SIZE == 0);
     CHECK(offset + size <= store->disk.size_bytes);

@@ -210,7 +210,8 @@ int tpm_store_open(const char *vars, const char *id, struct tpm_store **ret_stor
 int tpm_store_switch(struct tpm_store *store, const struct block_disk *disk, struct error *err)
 {
     if (store->offset == 0) {
-        return error_set(err, DROVER_EBADINPUT, "the TPM state in %s is a file of its own, which cannot move", store->path);
+        return error_set(err, DROVER_EBADINPUT, "the TPM state in %s is a file of its own, which cannot move",
+                         store->path);
     }
     int fd = dup(disk->fd);
     if (fd < 0) {

@@ -162,7 +162,8 @@ static const Drover__VmRecord *vm_of(const struct apply_step *step, const Drover
 static bool runs_as_before(const Drover__VmRecord *vm, const Drover__TaskRecord *task)
 {
     uint64_t epoch = task->pool_move->epoch;
-    return vm != NULL && (epoch == 0 ? vm->owner_host_id == 0 : vm->owner_host_id == task->host_id && vm->epoch == epoch);
+    return vm != NULL &&
+           (epoch == 0 ? vm->owner_host_id == 0 : vm->owner_host_id == task->host_id && vm->epoch == epoch);
 }
 
 static bool source_is_unchanged(const struct apply_step *step, const Drover__TaskRecord *task,

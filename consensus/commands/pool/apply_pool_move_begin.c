@@ -137,9 +137,9 @@ static int add_path(struct apply_step *step, struct draft *draft, const Drover__
                            spec->path);
     }
     if (size_bytes == 0) {
-        return step_refuse(step, DROVER_EWRONGSTATE, "disk_not_movable",
-                           "cannot move %.120s: its size is not recorded; start the VM once, or use 'drover disk import'",
-                           spec->path);
+        return step_refuse(
+            step, DROVER_EWRONGSTATE, "disk_not_movable",
+            "cannot move %.120s: its size is not recorded; start the VM once, or use 'drover disk import'", spec->path);
     }
     add(draft, 0, spec->path, spec->path, size_bytes);
     return 0;
@@ -152,7 +152,8 @@ static int add_of_vm(struct apply_step *step, struct draft *draft)
     long named = pool_move_position(spec, path);
     if (path[0] != '\0' && (named < 0 || spec->disks[named]->disk_id != 0)) {
         return step_refuse(step, DROVER_ENOTFOUND, "disk_not_found",
-                           "VM '%s{vm}' has no path disk %.120s: see 'drover vm show %s'", spec->name, path, spec->name);
+                           "VM '%s{vm}' has no path disk %.120s: see 'drover vm show %s'", spec->name, path,
+                           spec->name);
     }
     if (draft->pool->kind == DROVER__POOL_KIND__POOL_KIND_NFS && standby_vm_unfit(step->record, draft->vm) == NULL &&
         standby_of_vm(step->record, draft->vm->vm_id) != NULL) {
@@ -281,7 +282,8 @@ static int create_target(struct apply_step *step, struct draft *draft, size_t in
         create.host_ids = host_ids;
         create.n_host_ids = create.copies != 1 && host_ids[1] != 0 ? DISK_COPIES_MAX : 1;
     }
-    int rv = apply_disk_make(step, &create, name, item->size_bytes, draft->vm != NULL ? draft->vm->spec : NULL, &target);
+    int rv =
+        apply_disk_make(step, &create, name, item->size_bytes, draft->vm != NULL ? draft->vm->spec : NULL, &target);
     if (rv == 0) {
         target->move_task_id = task_id;
         item->target_id = target->disk_id;

@@ -180,7 +180,8 @@ static void tell_vmm(struct work *work, const Drover__TaskRecord *task)
     const Drover__DiskSpec *spec = spec_of(work, task, work->device);
     char disk[DISK_DEVICE_SIZE + 32] = "none";
     if (task->pool_move->phase == POOL_MOVE_PHASE(SWITCH)) {
-        (void)snprintf(disk, sizeof(disk), "%s,format=raw%s", work->device, spec != NULL && spec->readonly ? ",ro" : "");
+        (void)snprintf(disk, sizeof(disk), "%s,format=raw%s", work->device,
+                       spec != NULL && spec->readonly ? ",ro" : "");
     }
     const char *const command[] = {
         context->config->vmm_path, "control", work->socket, "end-move", work->move_id, disk, NULL};

@@ -24,7 +24,7 @@ enum pool_move_copy {
 struct pool_move_seen {
     enum pool_move_copy copy;
     bool is_telling, vmm_told; /* the outcome */
-    uint64_t vmm_failed_ms; /* 0: it has not refused */
+    uint64_t vmm_failed_ms;    /* 0: it has not refused */
     bool report_in_flight;
     uint64_t reported_ms;
     Drover__PoolMovePhase reported_phase;

@@ -69,12 +69,11 @@ static void test_damaged_replies(void **state)
 
 /* A disk of 768 bytes, whose second third reads as zeros. */
 #define OPTION_REPLY "\0\3\xe8\x89\x04\x55\x65\xa9\0\0\0"
-static const char map_server[] =
-    "NBDMAGICIHAVEOPT\0\3" OPTION_REPLY "\10\0\0\0\1\0\0\0\0" OPTION_REPLY
-    "\12\0\0\0\4\0\0\0\23\0\0\0\0base:allocation" OPTION_REPLY "\12\0\0\0\1\0\0\0\0"
-    "\0\0\0\0\0\0\3\0\0\3"
-    "\x66\x8e\x33\xef\0\1\0\5\0\0\0\0\0\0\0\0\0\0\0\34\0\0\0\0"
-    "\0\0\1\0\0\0\0\0\0\0\1\0\0\0\0\3\0\0\1\0\0\0\0\1";
+static const char map_server[] = "NBDMAGICIHAVEOPT\0\3" OPTION_REPLY "\10\0\0\0\1\0\0\0\0" OPTION_REPLY
+                                 "\12\0\0\0\4\0\0\0\23\0\0\0\0base:allocation" OPTION_REPLY "\12\0\0\0\1\0\0\0\0"
+                                 "\0\0\0\0\0\0\3\0\0\3"
+                                 "\x66\x8e\x33\xef\0\1\0\5\0\0\0\0\0\0\0\0\0\0\0\34\0\0\0\0"
+                                 "\0\0\1\0\0\0\0\0\0\0\1\0\0\0\0\3\0\0\1\0\0\0\0\1";
 #define MAP_SIZE   (sizeof(map_server) - 1)
 #define DISK_BYTES 768u
 

@@ -222,11 +222,12 @@ int block_changes_move_seal(struct vm *vm, struct error *err)
     }
     pthread_mutex_lock(&block->virtio.lock);
     struct block_changes *changes = block->move_changes;
-    int rv = changes->size_bytes != block->disk.size_bytes || changes->spoiled
-                 ? error_set(err, DROVER_EWRONGSTATE, "the disk has grown, or its storage daemon has died: move it again")
-             : changes->marked_count != 0 || is_busy(block) || block->keep != NULL
-                 ? error_set(err, DROVER_EINUSE, "the disk has changes that are not copied yet")
-                 : 0;
+    int rv =
+        changes->size_bytes != block->disk.size_bytes || changes->spoiled
+            ? error_set(err, DROVER_EWRONGSTATE, "the disk has grown, or its storage daemon has died: move it again")
+        : changes->marked_count != 0 || is_busy(block) || block->keep != NULL
+            ? error_set(err, DROVER_EINUSE, "the disk has changes that are not copied yet")
+            : 0;
     changes->sealed |= rv == 0;
     pthread_mutex_unlock(&block->virtio.lock);
     return rv;

@@ -92,10 +92,12 @@ static void guest_submit(struct virtio_block *block)
     }
     bool is_held = block->scsi != NULL && block_scsi_control_holds(block);
 
-    while (!is_held && (request = block->pending.first) != NULL && !block_changes_holds(block) && limits_allow(block, request)) {
+    while (!is_held && (request = block->pending.first) != NULL && !block_changes_holds(block) &&
+           limits_allow(block, request)) {
         (void)block_list_take(&block->pending);
         disk_meter_begin(&block->meter, &request->ticket, clock_now_ns);
-        if (block_cache_takes(block, request) || (request->kind == BLOCK_FLUSH && block_shortcut_takes(block, request))) {
+        if (block_cache_takes(block, request) ||
+            (request->kind == BLOCK_FLUSH && block_shortcut_takes(block, request))) {
             continue;
         }
         if (request->kind == BLOCK_FLUSH && block->disk.ruled) {
@@ -181,8 +183,7 @@ static bool has_lost_sector(const struct block_request *request, size_t size)
                                     : lost_scan_vectors(request->transfer.vectors, size, offset)) != LOST_SCAN_NONE;
 }
 
-static void transfer_complete(struct virtio_block *block, struct block_request *request,
-                              int64_t ret)
+static void transfer_complete(struct virtio_block *block, struct block_request *request, int64_t ret)
 {
     if (ret > (int64_t)request->submitted_bytes || ret < 0 || ret == 0) {
         error_note(block, request, ret < 0 ? (int)ret : 0);
@@ -213,8 +214,7 @@ static void transfer_complete(struct virtio_block *block, struct block_request *
 
 /* Holes are a wish of the guest; zeroes are not: there the guest falls back to writing
  * them. */
-static void range_complete(struct virtio_block *block, struct block_request *request,
-                           int ret)
+static void range_complete(struct virtio_block *block, struct block_request *request, int ret)
 {
     bool unsupported = ret == -EOPNOTSUPP || ret == -ENOSYS || ret == -EINVAL;
 
@@ -250,8 +250,7 @@ static int64_t page_cache_judge(struct virtio_block *block, const struct block_r
     return is_flush && ret == 0 && atomic_load(&block->lost_writes) ? -EIO : ret;
 }
 
-void block_io_returned(struct virtio_block *block, struct block_request *request,
-                       int64_t ret)
+void block_io_returned(struct virtio_block *block, struct block_request *request, int64_t ret)
 {
     bool is_transfer = block_request_transfers(block, request);
 
@@ -264,8 +263,8 @@ void block_io_returned(struct virtio_block *block, struct block_request *request
     if (request->kind == BLOCK_READ) {
         /* What has come of it, also if it failed half way, was written behind our back.
          */
-        virtqueue_chain_mark_dirty(block_ring(block, request), &request->chain,
-                                   request->data_offset + request->done, request->submitted_bytes);
+        virtqueue_chain_mark_dirty(block_ring(block, request), &request->chain, request->data_offset + request->done,
+                                   request->submitted_bytes);
     }
     if ((ret == -EINTR || ret == -EAGAIN) && request->retries++ < BLOCK_RETRIES_MAX) {
         block_io_requeue(block, request);
@@ -324,14 +323,12 @@ static void taken_begin(struct virtio_block *block)
         if (request == NULL) {
             /* Another engine than where it comes from: the rest has its turn later. */
             block->taken_count -= i;
-            memmove(block->taken_heads, block->taken_heads + i,
-                    block->taken_count * sizeof(block->taken_heads[0]));
+            memmove(block->taken_heads, block->taken_heads + i, block->taken_count * sizeof(block->taken_heads[0]));
             block->starved = true;
             return;
         }
         request->queue_index = block->taken_heads[i] >> 16;
-        if (virtqueue_chain_load(block_ring(block, request),
-                                 (uint16_t)block->taken_heads[i], &request->chain) < 0) {
+        if (virtqueue_chain_load(block_ring(block, request), (uint16_t)block->taken_heads[i], &request->chain) < 0) {
             block_request_put(block, request);
             virtio_broken(&block->virtio, block_ring(block, request)->broken);
             break;
@@ -373,8 +370,7 @@ static bool queue_take(struct virtio_block *block, unsigned queue_index)
     }
     virtqueue_notify_enable(ring);
     block->starved = block->starved || !requests_left(block);
-    return requests_left(block) && virtio_running(&block->virtio) &&
-           virtqueue_pending(ring);
+    return requests_left(block) && virtio_running(&block->virtio) && virtqueue_pending(ring);
 }
 
 void block_io_take(struct virtio_block *block, unsigned queue_index)
@@ -410,8 +406,7 @@ void block_io_forget(struct virtio_block *block)
     block_cache_reset(block);
 }
 
-unsigned block_io_taken(const struct virtio_block *block,
-                        uint32_t ret_heads[BLOCK_QUEUE_SIZE])
+unsigned block_io_taken(const struct virtio_block *block, uint32_t ret_heads[BLOCK_QUEUE_SIZE])
 {
     const struct block_list *lists[] = {&block->pending, &block->waiting};
     unsigned count = 0;
@@ -420,8 +415,7 @@ unsigned block_io_taken(const struct virtio_block *block,
         ret_heads[count++] = block->taken_heads[i];
     }
     for (unsigned i = 0; i < 2; i++) {
-        for (const struct block_request *request = lists[i]->first; request != NULL;
-             request = request->next) {
+        for (const struct block_request *request = lists[i]->first; request != NULL; request = request->next) {
             CHECK(count < BLOCK_QUEUE_SIZE);
             ret_heads[count++] = request->queue_index << 16 | request->chain.head;
         }
@@ -449,9 +443,7 @@ int block_io_init(struct virtio_block *block, unsigned request_count, struct err
     /* So large that it is untouched memory: only what is in use at once is ever paid. */
     block->requests = calloc(request_count + BLOCK_WRITEBACKS, sizeof(block->requests[0]));
     block->request_count = request_count;
-    return block->requests == NULL
-               ? error_set(err, -ENOMEM, "out of memory for disk %s", block->disk.path)
-               : 0;
+    return block->requests == NULL ? error_set(err, -ENOMEM, "out of memory for disk %s", block->disk.path) : 0;
 }
 
 static void limit_over(void *owner)
@@ -475,8 +467,7 @@ void block_io_limit(struct virtio_block *block, uint64_t iops, uint64_t bytes_pe
 
 int block_io_attach(struct virtio_block *block)
 {
-    int ret = event_loop_timer_create(vm_io_loop(block->virtio.vm), limit_over, block,
-                                      &block->limit_timer);
+    int ret = event_loop_timer_create(vm_io_loop(block->virtio.vm), limit_over, block, &block->limit_timer);
 
     ret = ret < 0 ? ret : block_full_attach(block);
     ret = ret < 0 ? ret : block_grown_attach(block);

@@ -16,18 +16,17 @@
 #include "vmm/virtio/rate_limit.h"
 #include "vmm/virtio/virtio.h"
 
-#define BLOCK_QUEUE_SIZE 256
-#define BLOCK_SEGMENTS_MAX                                                               \
-    253 /* data segments of one request: header, range and status take one each */
-#define BLOCK_WRITEBACKS  256 /* requests of the write cache, beside the guest's */
-#define BLOCK_BOUNCES     8
-#define BLOCK_THREADS_MAX 4 /* requests at once of a disk without a ring */
-#define BLOCK_BOUNCE_SIZE (256u * 1024u)
-#define BLOCK_RETRIES_MAX 16
-#define BLOCK_FEW         8 /* segments of a small request, which touches less memory */
+#define BLOCK_QUEUE_SIZE   256
+#define BLOCK_SEGMENTS_MAX 253 /* data segments of one request: header, range and status take one each */
+#define BLOCK_WRITEBACKS   256 /* requests of the write cache, beside the guest's */
+#define BLOCK_BOUNCES      8
+#define BLOCK_THREADS_MAX  4 /* requests at once of a disk without a ring */
+#define BLOCK_BOUNCE_SIZE  (256u * 1024u)
+#define BLOCK_RETRIES_MAX  16
+#define BLOCK_FEW          8 /* segments of a small request, which touches less memory */
 /* What a guest asks for at once is cut, so that stopping never waits long for what is
  * under way. */
-#define BLOCK_SUBMIT_MAX    (4u * 1024u * 1024u)
+#define BLOCK_SUBMIT_MAX (4u * 1024u * 1024u)
 
 #define BLOCK_FEATURE_SEG_MAX      VIRTIO_FEATURE(2)
 #define BLOCK_FEATURE_RO           VIRTIO_FEATURE(5)
@@ -39,11 +38,7 @@
 #define BLOCK_FEATURE_DISCARD      VIRTIO_FEATURE(13)
 #define BLOCK_FEATURE_WRITE_ZEROES VIRTIO_FEATURE(14)
 
-enum block_status {
-    BLOCK_STATUS_OK = 0,
-    BLOCK_STATUS_IOERR = 1,
-    BLOCK_STATUS_UNSUPP = 2
-};
+enum block_status { BLOCK_STATUS_OK = 0, BLOCK_STATUS_IOERR = 1, BLOCK_STATUS_UNSUPP = 2 };
 
 enum block_kind {
     BLOCK_READ,
@@ -79,9 +74,9 @@ struct block_cache_passage {
 /* The SCSI command that a request serves: block_scsi.h. */
 struct block_scsi_task {
     bool is_active;
-    uint8_t response;       /* enum block_scsi_response; an active command that has one is aborted */
-    uint32_t out_at, in_at; /* of the data in the chain's readable and writable part */
-    uint32_t buffer_bytes;  /* that the guest has for data */
+    uint8_t response;                  /* enum block_scsi_response; an active command that has one is aborted */
+    uint32_t out_at, in_at;            /* of the data in the chain's readable and writable part */
+    uint32_t buffer_bytes;             /* that the guest has for data */
     unsigned range_index, range_count; /* of an UNMAP */
     uint64_t tag;
     struct scsi_command command;
@@ -99,28 +94,28 @@ struct block_scsi_task {
 struct block_request {
     struct block_request *next; /* in the list of free, pending or waiting ones */
     enum block_kind kind;
-    bool unmap;    /* of BLOCK_ZEROES */
-    bool fua;      /* of BLOCK_WRITE: it is durable when it ends */
-    bool charged;  /* against the limits */
-    bool flushing; /* a write whose data is with the daemon, and not stable yet */
+    bool unmap;     /* of BLOCK_ZEROES */
+    bool fua;       /* of BLOCK_WRITE: it is durable when it ends */
+    bool charged;   /* against the limits */
+    bool flushing;  /* a write whose data is with the daemon, and not stable yet */
     uint8_t period; /* in which it was taken: see virtio_block_stalled() */
     unsigned queue_index;
     unsigned retries;
     uint32_t data_offset; /* in the chain: in its readable part for a write, in its writable part for a read */
-    uint64_t offset; /* on the disk, bytes */
+    uint64_t offset;      /* on the disk, bytes */
     uint64_t size;
     uint64_t done;
     uint64_t flush_mark; /* of BLOCK_FLUSH: the writes that it covers */
     uint8_t *bounce;     /* NULL: none */
     size_t submitted_bytes;
-    int worked; /* what a thread has said */
+    int worked;                      /* what a thread has said */
     struct disk_meter_ticket ticket; /* open once it has passed the limits */
     struct block_transfer transfer;
     struct block_align align;
     struct block_cache_passage cache;
     struct block_scsi_task scsi;
-    uint8_t *writeback; /* the write cache's data; NULL: it is the guest's request, and has a chain */
-    struct block_keep *keep; /* while that keeps what this one overwrites; else NULL */
+    uint8_t *writeback;          /* the write cache's data; NULL: it is the guest's request, and has a chain */
+    struct block_keep *keep;     /* while that keeps what this one overwrites; else NULL */
     struct iovec few[BLOCK_FEW]; /* instead of `vectors` where they do */
     struct virtqueue_chain chain;
     struct iovec vectors[VIRTQUEUE_SEGMENTS_MAX];
@@ -172,11 +167,11 @@ struct block_uring {
 struct block_threads {
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    int done_fd;            /* eventfd of the engine, which then calls block_threads_return() */
-    bool ready;             /* the two above are made */
-    bool asked;             /* for a thread; I/O loop */
+    int done_fd;             /* eventfd of the engine, which then calls block_threads_return() */
+    bool ready;              /* the two above are made */
+    bool asked;              /* for a thread; I/O loop */
     struct block_list batch; /* write-backs until block_threads_submit(); I/O loop */
-    bool ending;            /* under lock, as the next */
+    bool ending;             /* under lock, as the next */
     struct block_list wanted, done;
     unsigned count; /* main, as the next */
     pthread_t threads[BLOCK_THREADS_MAX];
@@ -201,10 +196,10 @@ struct virtio_block {
     struct block_disk disk;
     char *path;
     const char *found_format; /* "": it was said */
-    uint32_t sector; /* that the guest was promised; 0: none, the device's own */
-    uint32_t unit_bytes; /* of transfers to the device; may exceed the guest's sector */
-    uint64_t known_bytes; /* the disk's size as an arriving guest knows it */
-    bool arrives_unflushed; /* its state is from a VMM that did not write through */
+    uint32_t sector;          /* that the guest was promised; 0: none, the device's own */
+    uint32_t unit_bytes;      /* of transfers to the device; may exceed the guest's sector */
+    uint64_t known_bytes;     /* the disk's size as an arriving guest knows it */
+    bool arrives_unflushed;   /* its state is from a VMM that did not write through */
     uint8_t serial[BLOCK_ID_SIZE];
     bool hidden; /* its requests come by block_front.h: the next two */
     void (*front_done)(void *owner, unsigned tag, bool good);
@@ -214,27 +209,27 @@ struct virtio_block {
     struct block_uring uring;
     struct block_threads threads;
     struct block_loop own;
-    struct block_vhost *vhost; /* NULL: none */
+    struct block_vhost *vhost;       /* NULL: none */
     struct block_shortcut *shortcut; /* NULL: it is not in an NFS pool, or read-only */
-    struct block_cache *cache; /* NULL: it is not replicated, or read-only */
-    bool cache_off;            /* by the guest */
-    atomic_bool cache_changed; /* waiting requests must look again */
+    struct block_cache *cache;       /* NULL: it is not replicated, or read-only */
+    bool cache_off;                  /* by the guest */
+    atomic_bool cache_changed;       /* waiting requests must look again */
     unsigned submitted_count;
     unsigned submitted_writebacks; /* of those */
     bool error_logged;
-    bool starved; /* a queue has more requests than there are structs for */
+    bool starved;         /* a queue has more requests than there are structs for */
     unsigned first_queue; /* that was served first when it was starved last */
     struct rate_limit request_limit, byte_limit;
-    struct block_keep *keep;   /* NULL: nobody reads it beside the guest */
-    struct block_changes *changes; /* NULL: writes are not tracked */
+    struct block_keep *keep;            /* NULL: nobody reads it beside the guest */
+    struct block_changes *changes;      /* NULL: writes are not tracked */
     struct block_changes *move_changes; /* the same for a move to other storage */
     struct event_source *limit_timer;
     struct event_source *room_timer;
-    struct event_source *grown_timer; /* NULL: its size stays */
-    atomic_bool lost_writes; /* in the host's page cache */
-    atomic_bool no_room; /* block_full.c */
+    struct event_source *grown_timer;                /* NULL: its size stays */
+    atomic_bool lost_writes;                         /* in the host's page cache */
+    atomic_bool no_room;                             /* block_full.c */
     atomic_uint_least64_t read_bytes, written_bytes; /* that the guest has asked for, and got */
-    atomic_uint period, unfinished[2]; /* requests by the period in which they were taken */
+    atomic_uint period, unfinished[2];               /* requests by the period in which they were taken */
     struct block_list pending, waiting;
     struct block_list pending_writebacks;
     struct block_request *free; /* used last, taken first */
@@ -276,13 +271,11 @@ void block_io_count(struct virtio_block *block, const struct block_request *requ
 void block_io_forget(struct virtio_block *block);
 /* The requests that have not been submitted, as queue << 16 | head; returns their number.
  */
-unsigned block_io_taken(const struct virtio_block *block,
-                        uint32_t ret_heads[BLOCK_QUEUE_SIZE]);
+unsigned block_io_taken(const struct virtio_block *block, uint32_t ret_heads[BLOCK_QUEUE_SIZE]);
 /* The disk with that path. Main thread. */
 int block_io_find(struct vm *vm, const char *path, struct virtio_block **ret_block, struct error *err);
 /* For engines: a piece is back, with its bytes or 0 (what is no transfer), or -errno. */
-void block_io_returned(struct virtio_block *block, struct block_request *request,
-                       int64_t ret);
+void block_io_returned(struct virtio_block *block, struct block_request *request, int64_t ret);
 
 void block_threads_init(struct virtio_block *block);
 void block_threads_done(struct virtio_block *block);
@@ -370,8 +363,7 @@ bool block_full_waits(struct virtio_block *block, struct block_request *request,
 /* The disk after `block` (NULL: the first) among `devices`; NULL: there is none. */
 struct virtio_block *virtio_block_next(struct device *devices, const struct virtio_block *block);
 
-static inline struct virtqueue *block_ring(struct virtio_block *block,
-                                           const struct block_request *request)
+static inline struct virtqueue *block_ring(struct virtio_block *block, const struct block_request *request)
 {
     return &block->virtio.queues[request->queue_index].ring;
 }
@@ -425,7 +417,6 @@ void block_request_put(struct virtio_block *block, struct block_request *request
  * `request`, which is in no list. */
 void block_request_begin(struct virtio_block *block, struct block_request *request);
 /* Gives a request back, unless the guest has given the device up; it is free then. */
-void block_request_end(struct virtio_block *block, struct block_request *request,
-                       enum block_status status);
+void block_request_end(struct virtio_block *block, struct block_request *request, enum block_status status);
 
 #endif

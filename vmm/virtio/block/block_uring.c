@@ -19,7 +19,7 @@
 #include "vmm/virtio/block/block_io.h"
 #include "vmm/vm.h"
 
-#define SUBMIT_TRIES_MAX                                                                 \
+#define SUBMIT_TRIES_MAX                                                                                               \
     100 /* a millisecond each: the host's kernel is out of memory                        \
          */
 
@@ -48,22 +48,25 @@ static bool transfer_prepare(struct virtio_block *block, struct block_request *r
     bool is_zeroes = request->kind == BLOCK_ZEROES;
     struct block_transfer *transfer = &request->transfer;
     bool is_small = request->writeback != NULL ||
-        (!is_zeroes && request->chain.readable_count + request->chain.writable_count <= BLOCK_FEW);
+                    (!is_zeroes && request->chain.readable_count + request->chain.writable_count <= BLOCK_FEW);
     struct iovec *vectors = is_small ? request->few : request->vectors;
     struct io_uring_sqe *sqe;
     int count;
 
-    request->submitted_bytes = request->cache.piece_bytes != 0 ? request->cache.piece_bytes : request->size - request->done;
+    request->submitted_bytes =
+        request->cache.piece_bytes != 0 ? request->cache.piece_bytes : request->size - request->done;
     if (request->submitted_bytes > BLOCK_SUBMIT_MAX) {
         request->submitted_bytes = BLOCK_SUBMIT_MAX;
     }
     if (request->writeback != NULL) {
-        vectors[0] = (struct iovec){.iov_base = request->writeback + request->done, .iov_len = request->submitted_bytes};
+        vectors[0] =
+            (struct iovec){.iov_base = request->writeback + request->done, .iov_len = request->submitted_bytes};
     }
-    count = request->writeback != NULL ? 1 : is_zeroes ? zeroes_point(vectors, request->submitted_bytes) :
-        virtqueue_chain_vectors(block_ring(block, request), &request->chain, !is_write,
-                                request->data_offset + request->done,
-                                request->submitted_bytes, vectors);
+    count = request->writeback != NULL ? 1
+            : is_zeroes
+                ? zeroes_point(vectors, request->submitted_bytes)
+                : virtqueue_chain_vectors(block_ring(block, request), &request->chain, !is_write,
+                                          request->data_offset + request->done, request->submitted_bytes, vectors);
     CHECK(count > 0);
     *transfer = (struct block_transfer){
         .vectors = vectors,
@@ -113,8 +116,7 @@ static bool request_prepare(struct virtio_block *block, struct block_request *re
         bool holes = request->kind == BLOCK_DISCARD || request->unmap;
 
         io_uring_prep_fallocate(sqe, block->disk.fd,
-                                FALLOC_FL_KEEP_SIZE |
-                                    (holes ? FALLOC_FL_PUNCH_HOLE : FALLOC_FL_ZERO_RANGE),
+                                FALLOC_FL_KEEP_SIZE | (holes ? FALLOC_FL_PUNCH_HOLE : FALLOC_FL_ZERO_RANGE),
                                 request->offset + request->done, block_request_piece_bytes(request));
         request->submitted_bytes = block_request_piece_bytes(request);
     }
@@ -132,8 +134,7 @@ static void ring_submit(struct virtio_block *block)
         }
         if (tries >= SUBMIT_TRIES_MAX) {
             /* They count as submitted, so that nobody takes the disk for quiet. */
-            (void)event_loop_timer_set(block->virtio.retry_timer,
-                                       clock_now_ns() + VIRTIO_RETRY_MS * NS_PER_MS);
+            (void)event_loop_timer_set(block->virtio.retry_timer, clock_now_ns() + VIRTIO_RETRY_MS * NS_PER_MS);
             return;
         }
         (void)nanosleep(&pause, NULL);
@@ -160,8 +161,7 @@ static void completed(void *owner, uint32_t epoll_events)
     uint64_t count;
 
     (void)epoll_events;
-    (void)!read(block->uring.done_fd, &count,
-                sizeof(count)); /* empty is fine: then it was spurious */
+    (void)!read(block->uring.done_fd, &count, sizeof(count)); /* empty is fine: then it was spurious */
     pthread_mutex_lock(&block->virtio.lock);
     while (block->uring.ring_ready && io_uring_peek_cqe(&block->uring.ring, &cqe) == 0) {
         struct block_request *request = io_uring_cqe_get_data(cqe);
@@ -179,8 +179,8 @@ static void completed(void *owner, uint32_t epoll_events)
 
 static int attach(struct virtio_block *block)
 {
-    return event_loop_add(vm_io_loop(block->virtio.vm), block->uring.done_fd, EPOLLIN,
-                          completed, block, &block->uring.done_source);
+    return event_loop_add(vm_io_loop(block->virtio.vm), block->uring.done_fd, EPOLLIN, completed, block,
+                          &block->uring.done_source);
 }
 
 static bool idle(struct virtio_block *block)
@@ -242,10 +242,9 @@ static int lock_keep(struct virtio_block *block, int lock_fd, struct error *err)
 {
     int ret = lock_fd > 0 ? io_uring_register_files(&block->uring.ring, &lock_fd, 1) : 0;
 
-    return ret < 0
-               ? error_set(err, ret, "the io_uring of disk %s cannot hold the VM's lock: %s",
-                           block->disk.path, err_text(ret))
-               : 0;
+    return ret < 0 ? error_set(err, ret, "the io_uring of disk %s cannot hold the VM's lock: %s", block->disk.path,
+                               err_text(ret))
+                   : 0;
 }
 
 static int bounces_init(struct virtio_block *block, struct error *err)
@@ -256,14 +255,12 @@ static int bounces_init(struct virtio_block *block, struct error *err)
         return 0;
     }
     /* Not touched before a guest needs them. */
-    uring->bounce_memory =
-        aligned_alloc(BLOCK_DISK_ALIGN_MAX, (size_t)BLOCK_BOUNCES * BLOCK_BOUNCE_SIZE);
+    uring->bounce_memory = aligned_alloc(BLOCK_DISK_ALIGN_MAX, (size_t)BLOCK_BOUNCES * BLOCK_BOUNCE_SIZE);
     if (uring->bounce_memory == NULL) {
         return error_set(err, -ENOMEM, "out of memory for disk %s", block->disk.path);
     }
     for (unsigned i = 0; i < BLOCK_BOUNCES; i++) {
-        uring->bounces[uring->bounce_free_count++] =
-            uring->bounce_memory + (size_t)i * BLOCK_BOUNCE_SIZE;
+        uring->bounces[uring->bounce_free_count++] = uring->bounce_memory + (size_t)i * BLOCK_BOUNCE_SIZE;
     }
     return 0;
 }
@@ -278,10 +275,9 @@ int block_uring_init(struct virtio_block *block, int lock_fd, struct error *err)
     block->engine = &uring_engine;
     ret = ring_open(&uring->ring, BLOCK_QUEUE_SIZE + BLOCK_WRITEBACKS); /* any disk may move into a pool */
     if (ret < 0) {
-        return error_set(
-            err, ret,
-            "cannot create an io_uring for disk %s: %s (sysctl kernel.io_uring_disabled must be 0)",
-            block->disk.path, err_text(ret));
+        return error_set(err, ret,
+                         "cannot create an io_uring for disk %s: %s (sysctl kernel.io_uring_disabled must be 0)",
+                         block->disk.path, err_text(ret));
     }
     uring->ring_ready = true;
     ret = lock_keep(block, lock_fd, err);
@@ -289,16 +285,13 @@ int block_uring_init(struct virtio_block *block, int lock_fd, struct error *err)
         return ret;
     }
     uring->done_fd = block->threads.done_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (uring->done_fd < 0 ||
-        io_uring_register_eventfd(&uring->ring, uring->done_fd) < 0) {
-        return error_set(err, -EMFILE,
-                         "cannot create an eventfd for disk %s: raise the open file limit",
+    if (uring->done_fd < 0 || io_uring_register_eventfd(&uring->ring, uring->done_fd) < 0) {
+        return error_set(err, -EMFILE, "cannot create an eventfd for disk %s: raise the open file limit",
                          block->disk.path);
     }
     ret = ring_seal(&uring->ring);
     if (ret < 0) {
-        return error_set(err, ret, "cannot restrict the io_uring of disk %s: %s",
-                         block->disk.path, err_text(ret));
+        return error_set(err, ret, "cannot restrict the io_uring of disk %s: %s", block->disk.path, err_text(ret));
     }
     return bounces_init(block, err);
 }

@@ -30,19 +30,18 @@ static void reopen_when_due(struct block_vhost *vhost);
 
 /* ---- requests ------------------------------------------------------------- */
 
-static unsigned slot_of(const struct virtio_block *block,
-                        const struct block_request *request)
+static unsigned slot_of(const struct virtio_block *block, const struct block_request *request)
 {
     return (unsigned)(request - block->requests);
 }
 
-static void transfer_describe(struct block_request *request,
-                              struct virtqueue_segment *segments,
+static void transfer_describe(struct block_request *request, struct virtqueue_segment *segments,
                               struct vhost_ring_request *out)
 {
     bool is_write = request->kind == BLOCK_WRITE;
     uint64_t left = request->size - request->done;
-    struct virtqueue_range range = {request->data_offset + request->done, left < BLOCK_SUBMIT_MAX ? left : BLOCK_SUBMIT_MAX};
+    struct virtqueue_range range = {request->data_offset + request->done,
+                                    left < BLOCK_SUBMIT_MAX ? left : BLOCK_SUBMIT_MAX};
 
     out->type = is_write ? TYPE_OUT : TYPE_IN;
     out->sector = (request->offset + request->done) / BLOCK_SECTOR_SIZE;
@@ -62,8 +61,7 @@ static bool range_describe(const struct vhost_user_disk *like, struct block_requ
 {
     bool discard = request->kind == BLOCK_DISCARD;
     uint64_t left = block_request_piece_bytes(request) / BLOCK_SECTOR_SIZE;
-    uint32_t most =
-        discard ? like->discard_sectors_max : like->zeroes_sectors_max;
+    uint32_t most = discard ? like->discard_sectors_max : like->zeroes_sectors_max;
 
     out->type = discard ? TYPE_DISCARD : TYPE_ZEROES;
     out->has_range = true;
@@ -133,22 +131,17 @@ static bool ready(struct virtio_block *block)
 
 /* Without flush there is no other time at which the guest could learn that it is stable.
  */
-static bool flush_follows(const struct virtio_block *block,
-                          const struct block_request *request)
+static bool flush_follows(const struct virtio_block *block, const struct block_request *request)
 {
-    return request->kind == BLOCK_WRITE && !request->flushing &&
-           (request->fua || !block_guest_flushes(block)) &&
+    return request->kind == BLOCK_WRITE && !request->flushing && (request->fua || !block_guest_flushes(block)) &&
            request->done + request->submitted_bytes == request->size;
 }
 
-static void answer_take(struct virtio_block *block, struct block_request *request,
-                        uint8_t status)
+static void answer_take(struct virtio_block *block, struct block_request *request, uint8_t status)
 {
     struct block_vhost *vhost = block->vhost;
     bool is_transfer = request->kind == BLOCK_READ || request->kind == BLOCK_WRITE;
-    int64_t ret = status == BLOCK_STATUS_OK       ? 0
-                  : status == BLOCK_STATUS_UNSUPP ? -EOPNOTSUPP
-                                                  : -EIO;
+    int64_t ret = status == BLOCK_STATUS_OK ? 0 : status == BLOCK_STATUS_UNSUPP ? -EOPNOTSUPP : -EIO;
 
     /* It says the same of a full and of a broken disk. */
     if (ret == -EIO && request->kind != BLOCK_READ && block_full_may_lack(block)) {
@@ -189,22 +182,17 @@ static void failure_count(struct block_vhost *vhost, const char *why)
     const struct log *log = vm_log(vhost->block->virtio.vm);
     const char *path = vhost->block->disk.path;
     uint64_t now_ms = clock_now_ms();
-    uint64_t *oldest =
-        &vhost->failures_ms[vhost->failure_count % BLOCK_VHOST_FAILURES_MAX];
-    bool often = vhost->failure_count >= BLOCK_VHOST_FAILURES_MAX &&
-                 now_ms - *oldest < BLOCK_VHOST_FAILURE_WINDOW_MS;
+    uint64_t *oldest = &vhost->failures_ms[vhost->failure_count % BLOCK_VHOST_FAILURES_MAX];
+    bool often = vhost->failure_count >= BLOCK_VHOST_FAILURES_MAX && now_ms - *oldest < BLOCK_VHOST_FAILURE_WINDOW_MS;
 
     *oldest = now_ms;
     vhost->failure_count++;
-    vhost->retry_at_ms =
-        now_ms + (often ? BLOCK_VHOST_RETRY_LONG_MS : BLOCK_VHOST_RETRY_MS);
+    vhost->retry_at_ms = now_ms + (often ? BLOCK_VHOST_RETRY_LONG_MS : BLOCK_VHOST_RETRY_MS);
     if (!often) {
-        log_warn(log, "disk %s: %s; resubmitting %u requests", path, why,
-                 vhost->ring.in_flight_count);
+        log_warn(log, "disk %s: %s; resubmitting %u requests", path, why, vhost->ring.in_flight_count);
     } else if (!vhost->trouble) {
-        log_error(log,
-                  "disk %s: I/O is stalled: %s, %d times within a minute (retrying every %u s)",
-                  path, why, BLOCK_VHOST_FAILURES_MAX, BLOCK_VHOST_RETRY_LONG_MS / 1000);
+        log_error(log, "disk %s: I/O is stalled: %s, %d times within a minute (retrying every %u s)", path, why,
+                  BLOCK_VHOST_FAILURES_MAX, BLOCK_VHOST_RETRY_LONG_MS / 1000);
         vhost->trouble = true;
         vm_state_changed(vhost->block->virtio.vm);
     }
@@ -265,14 +253,11 @@ static void reopen_when_due(struct block_vhost *vhost)
 {
     uint64_t now_ms = clock_now_ms();
 
-    if (!vhost->wanted || vhost->up || vhost->busy || vhost->next_fd >= 0 ||
-        vhost->ring.in_flight_count > 0) {
+    if (!vhost->wanted || vhost->up || vhost->busy || vhost->next_fd >= 0 || vhost->ring.in_flight_count > 0) {
         return;
     }
     if (now_ms < vhost->retry_at_ms) {
-        (void)event_loop_timer_set(vhost->retry_timer,
-                                   clock_now_ns() +
-                                       (vhost->retry_at_ms - now_ms) * NS_PER_MS);
+        (void)event_loop_timer_set(vhost->retry_timer, clock_now_ns() + (vhost->retry_at_ms - now_ms) * NS_PER_MS);
         return;
     }
     block_vhost_job_post(vhost, BLOCK_VHOST_JOB_OPEN);
@@ -311,8 +296,8 @@ static void connection_take(struct block_vhost *vhost)
     vhost->socket_fd = vhost->next_fd;
     vhost->next_fd = -1;
     vhost->up = vhost->wanted;
-    ret = event_loop_add(block_loop_current(vhost->block), vhost->socket_fd, EPOLLIN,
-                         socket_event, vhost, &vhost->socket_source);
+    ret = event_loop_add(block_loop_current(vhost->block), vhost->socket_fd, EPOLLIN, socket_event, vhost,
+                         &vhost->socket_source);
     if (ret < 0) {
         daemon_lost(vhost, "out of memory to watch its storage daemon");
         return;
@@ -394,8 +379,7 @@ static bool idle(struct virtio_block *block)
     if (block->submitted_count == 0 && !vhost->busy) {
         return true;
     }
-    if (vhost->up && !vhost->down_asked &&
-        block_vhost_lease_over(block, BLOCK_VHOST_DRAIN_MS * NS_PER_MS)) {
+    if (vhost->up && !vhost->down_asked && block_vhost_lease_over(block, BLOCK_VHOST_DRAIN_MS * NS_PER_MS)) {
         vhost->down_asked = true;
         block_vhost_loop_wake(vhost);
     }
@@ -410,12 +394,8 @@ static int attach(struct virtio_block *block)
     struct event_loop *loop = vm_io_loop(block->virtio.vm);
     int ret = event_loop_timer_create(loop, retry_due, vhost, &vhost->retry_timer);
 
-    ret = ret < 0 ? ret
-                  : event_loop_add(loop, vhost->call_fd, EPOLLIN, called, vhost,
-                                   &vhost->call_source);
-    return ret < 0 ? ret
-                   : event_loop_add(loop, vhost->worker_fd, EPOLLIN, worker_event, vhost,
-                                    &vhost->worker_source);
+    ret = ret < 0 ? ret : event_loop_add(loop, vhost->call_fd, EPOLLIN, called, vhost, &vhost->call_source);
+    return ret < 0 ? ret : event_loop_add(loop, vhost->worker_fd, EPOLLIN, worker_event, vhost, &vhost->worker_source);
 }
 
 static const struct block_engine vhost_engine = {

@@ -120,7 +120,8 @@ static void test_requests_that_would_break_a_move_are_refused(void **state)
     assert_reason(disk_world_grow(world, 1, 2 * GIB), "task_conflict");
     assert_reason(disk_world_delete(world, 2), "task_conflict");
     assert_reason(request_snapshot(world), "task_conflict");
-    assert_reason(disk_world_vm(world, "other", (const char *[]){"disk-move-1-1"}, (uint64_t[]){0}, 1), "task_conflict");
+    assert_reason(disk_world_vm(world, "other", (const char *[]){"disk-move-1-1"}, (uint64_t[]){0}, 1),
+                  "task_conflict");
     end_phase(world);
     assert_reason(world_begin(world, 1, 2), "task_conflict");
     assert_reason(pool_move_world_cancel(world), "task_not_cancellable");
