@@ -186,16 +186,35 @@ void id_uuid_make_text(const char *name, uint64_t number, char ret_text[ID_TEXT_
     id_uuid_text(uuid, ret_text);
 }
 
+/* The ASCII spelling of a Latin-1 letter in UTF-8, which is never longer. NULL: `text` begins with none. */
+static const char *latin_spelling(const char *text)
+{
+    static const char *const letters[] = {"a", "a",  "a",  "a", "ae", "aa", "ae", "c", "e",  "e", "e",
+                                          "e", "i",  "i",  "i", "i",  "d",  "n",  "o", "o",  "o", "o",
+                                          "oe", NULL, "oe", "u", "u",  "u",  "ue", "y", "th", "y"};
+    const unsigned char *bytes = (const unsigned char *)text;
+    if (bytes[0] != 0xc3 || (bytes[1] & 0xc0) != 0x80) {
+        return NULL;
+    }
+    return bytes[1] == 0x9f ? "ss" : letters[bytes[1] & 0x1f];
+}
+
 void id_name_tidy(const char *typed, char ret_name[LIMIT_NAME_SIZE + 1])
 {
-    static const char blanks[] = " \t\r\n", between[] = " \t\r\n_.";
+    static const char blanks[] = " \t\r\n()", between[] = " \t\r\n()_.";
     typed += strspn(typed, blanks);
     size_t size = strlen(typed), used = 0;
     while (size > 0 && strchr(blanks, typed[size - 1]) != NULL) {
         size--;
     }
     for (size_t i = 0; i < size && used < LIMIT_NAME_SIZE; i++) { /* one that is cut off is longer than all users' */
-        if (strchr(between, typed[i]) == NULL) {
+        const char *spelling = latin_spelling(typed + i);
+        if (spelling != NULL) {
+            while (*spelling != '\0' && used < LIMIT_NAME_SIZE) {
+                ret_name[used++] = *spelling++;
+            }
+            i++;
+        } else if (strchr(between, typed[i]) == NULL) {
             ret_name[used++] = (char)tolower((unsigned char)typed[i]);
         } else if (i == 0 || strchr(between, typed[i - 1]) == NULL) {
             ret_name[used++] = '-';
@@ -206,6 +225,12 @@ void id_name_tidy(const char *typed, char ret_name[LIMIT_NAME_SIZE + 1])
 
 bool id_name_typed(char *name)
 {
+    char tidy[LIMIT_NAME_SIZE + 1];
+    id_name_tidy(name, tidy);
+    if (strpbrk(name, "_.\t\r\n") == NULL && id_name_valid(tidy)) { /* not a file, an address or a list of names */
+        memcpy(name, tidy, strlen(tidy) + 1);
+        return true;
+    }
     for (char *at = name; *at != '\0'; at++) {
         *at = (char)(*at >= 'A' && *at <= 'Z' ? *at - 'A' + 'a' : *at);
     }

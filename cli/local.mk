@@ -49,6 +49,7 @@ cli_libcli_a_SOURCES = \
 	cli/core/suggest.c cli/core/suggest.h \
 	cli/core/table.c cli/core/table.h \
 	cli/core/task_wait.c cli/core/task_wait.h \
+	cli/core/typo.c cli/core/typo.h \
 	cli/core/time_text.c cli/core/time_text.h \
 	cli/formats/disk_chain.c cli/formats/disk_chain.h \
 	cli/formats/disk_header.c cli/formats/disk_header.h \
@@ -65,6 +66,7 @@ cli_libcli_a_SOURCES = \
 	cli/host/cmd_usb.c \
 	cli/host/cmd_ups.c \
 	cli/monitor/cmd_log.c cli/monitor/cmd_log.h \
+	cli/monitor/cmd_stats.c cli/monitor/cmd_stats.h \
 	cli/network/cmd_network.c cli/network/cmd_network.h \
 	cli/host/nut_config.c cli/host/nut_config.h \
 	cli/host/removed_passwords.c cli/host/removed_passwords.h \

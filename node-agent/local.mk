@@ -471,6 +471,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/proxy/proxy.c node-agent/proxy/proxy.h \
 	node-agent/proxy/proxy_config.c node-agent/proxy/proxy_config.h \
 	node-agent/report/report.c node-agent/report/report.h \
+	node-agent/logs/log_failover.c node-agent/logs/log_failover.h \
 	node-agent/logs/log_lines.c node-agent/logs/log_lines.h \
 	node-agent/logs/log_entry.c node-agent/logs/log_entry.h \
 	node-agent/logs/log_file.c node-agent/logs/log_file.h \

@@ -158,7 +158,7 @@ static const struct cli_command commands[] = {
      "                             --user NAME|--group NAME|--token NAME\n"
      "\n"
      "  viewer    Sees these VMs, with their events, metrics and backups.\n"
-     "  operator  Also starts and stops them, opens their consoles, and takes snapshots and backups.\n"
+     "  operator  Also starts and stops them, opens their consoles and logs, and takes snapshots and backups.\n"
      "\n"
      "A permission on one VM stays with that VM when it is renamed. It does not apply to a new VM of the\n"
      "same name.\n"

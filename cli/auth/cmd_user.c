@@ -102,7 +102,7 @@ static int run_user_role(struct cli *cli, int argc, char **argv)
     if (argc != 3) {
         return cli_usage("user role", "specify a user and viewer, operator, admin or none");
     }
-    int status = cli_call(cli, "PUT", json_pack("{s:s}", "role", argv[2]), &user, "/users/%s", tidied(argv[1]));
+    int status = cli_call(cli, "PUT", json_pack("{s:s}", "role", tidied(argv[2])), &user, "/users/%s", tidied(argv[1]));
     if (status == CLI_OK && cli->json) {
         cli_print_json(user);
     } else if (status == CLI_OK && strcmp(cli_text(user, "role"), "none") == 0) {

@@ -3,6 +3,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 
 static const struct alias groups[] = {
@@ -125,17 +126,32 @@ static const struct alias commands[] = {
     {"user 2fa", "user two-factor"},
     {"permission grant", "permission add"},
     {"permission revoke", "permission remove"},
+    {"permission modify", "permission add"},
+    {"permission set", "permission add"},
+    {"node syslog", "node log"},
+    {"node journal", "node log"},
+
+    /* Labels of the web UI. */
+    {"vm diagnosis", "vm diagnose"},
+    {"vm hardware", "vm show"},
+    {"vm summary", "vm show"},
+    {"node summary", "node show"},
+    {"network test", "network check"},
+    {"node enter-maintenance", "node maintenance"},
+    {"node maintenance-mode", "node maintenance"},
+    {"node exit-maintenance", "node undrain"},
     {NULL, NULL},
 };
 
 static const struct alias verbs[] = {
-    {"ls", "list"},       {"ls", "show"},     {"list", "show"},     {"rm", "delete"},   {"remove", "delete"},
-    {"del", "delete"},    {"rm", "remove"},   {"delete", "remove"}, {"del", "remove"},  {"rm", "revoke"},
-    {"delete", "revoke"}, {"del", "revoke"},  {"add", "create"},    {"new", "create"},  {"create", "add"},
-    {"new", "add"},       {"edit", "set"},    {"modify", "set"},    {"update", "set"},  {"config", "set"},
-    {"status *", "show"}, {"info *", "show"}, {"get *", "show"},    {"status", "list"}, {"info", "list"},
-    {"status", "show"},   {"info", "show"},   {"get", "show"},      {"show", "status"}, {"info", "status"},
-    {"logs", "log"},      {NULL, NULL},
+    {"ls", "list"},       {"ls", "show"},     {"list", "show"},     {"rm", "delete"},         {"remove", "delete"},
+    {"del", "delete"},    {"rm", "remove"},   {"delete", "remove"}, {"del", "remove"},        {"rm", "revoke"},
+    {"delete", "revoke"}, {"del", "revoke"},  {"add", "create"},    {"new", "create"},        {"create", "add"},
+    {"new", "add"},       {"edit", "set"},    {"modify", "set"},    {"update", "set"},        {"config", "set"},
+    {"status *", "show"}, {"info *", "show"}, {"get *", "show"},    {"status", "list"},       {"info", "list"},
+    {"status", "show"},   {"info", "show"},   {"get", "show"},      {"show", "status"},       {"info", "status"},
+    {"logs", "log"},      {"top", "stats"},   {"metrics", "stats"}, {"performance", "stats"}, {"perf", "stats"},
+    {"graphs", "stats"},  {NULL, NULL},
 };
 
 #define VM_DESTROY "use `drover vm kill VM` to power off a VM, or `drover vm delete VM` to delete it"
@@ -148,7 +164,14 @@ static const struct alias verbs[] = {
 #define SHELL       "use `drover vm console VM`, `drover vm exec CONTAINER`, or SSH (see `drover vm list`)"
 #define CDROM       "use `drover vm set VM --cdrom IMAGE` to insert an ISO, and --eject IMAGE to eject it"
 #define ALERTS      "`drover cluster status` shows alerts, and `drover notify set` sends them by email or webhook"
-#define METRICS     "the web UI has graphs (`drover web show`), and `drover node list` shows allocated memory"
+#define METRICS     "use `drover node stats` or `drover vm stats`; the web UI has graphs (`drover web show`)"
+#define CPU_LIMIT   "use --cpu-limit PERCENT, where 100 is one host CPU and 0 removes the limit"
+#define IO_LIMIT                                                                                                       \
+    "use --disk DISK,iops=N,bandwidth=SIZE or --net mac=MAC,bandwidth=SIZE; `drover vm show VM` lists the devices"
+#define LIMITS                                                                                                         \
+    "use `drover vm set VM` with --cpu-limit PERCENT, --disk DISK,iops=N,bandwidth=SIZE or --net "                     \
+    "mac=MAC,bandwidth=SIZE"
+#define CONNECT "`drover vm set VM --net NETWORK` adds a NIC, and --net NETWORK,mac=MAC changes the network of one"
 #define REPLICATION                                                                                                    \
     "`drover disk list` shows replicas within the cluster, and `drover standby list` replication to a DR site"
 
@@ -162,6 +185,20 @@ static const struct alias hints[] = {
     {"vm export", "use `drover disk export DISK FILE` for each disk of the VM"},
     {"vm backup", "use `drover backup run [VM]`"},
     {"vm tag", "use `drover vm set VM --add-tag TAG`"},
+    {"vm limit", LIMITS},
+    {"vm limits", LIMITS},
+    {"vm throttle", LIMITS},
+    {"disk limit", LIMITS},
+    {"vm nic", CONNECT},
+    {"vm network", CONNECT},
+    {"network attach", CONNECT},
+    {"network connect", CONNECT},
+    {"node diagnose", "use `drover node stats HOST` for its load, or `drover node health HOST` for faults"},
+    {"user set", "use `drover user role NAME ROLE` or `drover user groups NAME GROUP...`"},
+    {"user show", "`drover user list` shows roles, and `drover permission list` those on single VMs"},
+    {"vm events", "use `drover events --vm VM`"},
+    {"node events", "use `drover events --node HOST`"},
+    {"vm permissions", "use `drover permission list`"},
     {"vm shell", SHELL},
     {"vm ssh", SHELL},
     {"vm attach-disk", ADD_DISK},
@@ -208,6 +245,11 @@ static const struct alias hints[] = {
 };
 
 #define VM_SPEC         "vm create,vm set,vm clone,vm import"
+#define VM_SETTINGS     "vm create,vm set,vm import"
+#define LOGS            "vm log,node log"
+#define NETWORKS        "network add,network set"
+#define NO_FOLLOW       "a log cannot be followed here; the web UI's Log tab refreshes itself"
+#define VMS_OF_HOST     "`drover node show HOST` lists the VMs of a host"
 #define WITH_REPLICAS   "disk create,disk import"
 #define DISKS_ONLY      "snapshots hold disks only, not memory; omit the option"
 #define ONE_TARGET      "all backups go to the target set with `drover backup target`; omit the option"
@@ -232,10 +274,65 @@ static const struct option_alias options[] = {
     {VM_SPEC, "--gw", "--gateway", NULL},
     {VM_SPEC, "--nameserver", "--dns", NULL},
     {VM_SPEC, "--searchdomain", "--dns-search", NULL},
+    {VM_SETTINGS, "--cpu-limit", "--cpu-quota", NULL},
+    {VM_SETTINGS, "--cpuunits", "--cpu-weight", NULL},
+    {VM_SETTINGS, "--cpu-shares", "--cpu-weight", NULL},
+    {VM_SETTINGS, "--notes", "--description", NULL},
+    {VM_SETTINGS, "--comment", "--description", NULL},
+    {VM_SETTINGS, "--allowed-hosts", "--hosts", NULL},
+    {VM_SETTINGS, "--excluded-hosts", "--not-hosts", NULL},
+    {VM_SETTINGS, "--anti-affinity", "--apart-from", NULL},
+    {VM_SETTINGS, "--deletion-protection", "--protected", NULL},
+    {VM_SETTINGS, "--protection", "--protected", NULL},
+    {VM_SETTINGS, "--high-availability", "--ha", NULL},
+    {VM_SETTINGS, "--cpulimit", NULL, CPU_LIMIT},
+    {VM_SETTINGS, "--no-cpu-limit", NULL, CPU_LIMIT},
+    {VM_SETTINGS, "--no-cpu-quota", NULL, CPU_LIMIT},
+    {VM_SETTINGS, "--iops", NULL, IO_LIMIT},
+    {VM_SETTINGS, "--iops-limit", NULL, IO_LIMIT},
+    {VM_SETTINGS, "--disk-limit", NULL, IO_LIMIT},
+    {VM_SETTINGS, "--bandwidth", NULL, IO_LIMIT},
+    {VM_SETTINGS, "--bandwidth-limit", NULL, IO_LIMIT},
+    {VM_SETTINGS, "--net-limit", NULL, IO_LIMIT},
+    {VM_SETTINGS, "--rate", NULL, IO_LIMIT},
+    {"disk set", "--iops", NULL, LIMITS},
+    {"disk set", "--iops-limit", NULL, LIMITS},
+    {"disk set", "--bandwidth", NULL, LIMITS},
+    {"vm set", "--net0", NULL, CONNECT},
+    {"vm set", "--vlan", NULL, CONNECT},
+    {"vm set", "--name", NULL, "use `drover vm rename VM NAME`"},
+    {LOGS, "--lines", "--limit", NULL},
+    {LOGS, "--tail", "--limit", NULL},
+    {LOGS, "--priority", "--level", NULL},
+    {LOGS, "--severity", "--level", NULL},
+    {LOGS, "--grep", "--text", NULL},
+    {LOGS, "--filter", "--text", NULL},
+    {LOGS, "--search", "--text", NULL},
+    {LOGS, "-f", NULL, NO_FOLLOW},
+    {LOGS, "--follow", NULL, NO_FOLLOW},
+    {"events", "--grep", "--text", NULL},
+    {"events", "--filter", "--text", NULL},
+    {"events", "--search", "--text", NULL},
+    {NETWORKS, "--tag", "--vlan", NULL},
+    {NETWORKS, "--vlan-id", "--vlan", NULL},
+    {NETWORKS, "--comment", "--description", NULL},
+    {NETWORKS, "--notes", "--description", NULL},
+    {"vm stats,node stats", "--timeframe", "--last", NULL},
+    {"vm stats,node stats", "--range", "--last", NULL},
+    {"node maintenance", "--exit", "--off", NULL},
+    {"node maintenance", "--enter", "", NULL},
+    {"node maintenance,node drain", "--preview", "--dry-run", NULL},
+    {"node maintenance,node drain", "--move-replicas", "--replicas", NULL},
+    {"permission add,permission remove", "--users", "--user", NULL},
+    {"permission add,permission remove", "--groups", "--group", NULL},
+    {"permission add,permission remove", "--roles", "--role", NULL},
+    {"check", "--host", "--node", NULL},
     {"vm migrate", "--host", "--to", NULL},
     {"vm migrate", "--node", "--to", NULL},
     {"vm migrate", "--live", "", NULL},
     {"vm migrate", "--online", "", NULL},
+    {"vm list", "--host", NULL, VMS_OF_HOST},
+    {"vm list", "--node", NULL, VMS_OF_HOST},
     {"vm list", "--all", "", NULL},
     {"vm shutdown", "--force", NULL, HARD_STOP},
     {"vm shutdown", "--hard", NULL, HARD_STOP},
@@ -356,4 +453,26 @@ const struct option_alias *aliases_option(const char *command, const char *word)
         }
     }
     return NULL;
+}
+
+bool aliases_takes_names(const char *command, const char *word)
+{
+    static const struct {
+        const char *commands, *options;
+    } rows[] = {
+        {VM_SPEC, "--hosts,--not-hosts,--apart-from,--together-with,--snapshot,--pool"},
+        {WITH_REPLICAS ",disk move,disk choose-replica,disk recover-blocks", "--on,--to,--from,--copy-of,--pool"},
+        {"vm restore,vm undelete,disk undelete,standby inspect,standby failover", "--as,--pool"},
+        {"snapshot create,disk snapshot,import start", "--name,--delete,--pool"},
+        {"check", "--vm,--node"},
+        {"user add,token add", "--role"},
+    };
+    char option[32];
+    (void)snprintf(option, sizeof(option), "%.*s", (int)strcspn(word, "="), word);
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        if (list_has(rows[i].commands, command) && list_has(rows[i].options, option)) {
+            return true;
+        }
+    }
+    return false;
 }

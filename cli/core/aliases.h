@@ -7,6 +7,8 @@
 #ifndef DROVER_CLI_CORE_ALIASES_H
 #define DROVER_CLI_CORE_ALIASES_H
 
+#include <stdbool.h>
+
 /* A last word "*" in `typed` requires an argument that is not an option. */
 struct alias {
     const char *typed, *meaning;
@@ -33,5 +35,7 @@ struct option_alias {
 };
 /* The alias that `word` ("--cores" or "--cores=4") is for this command; NULL if it is none. */
 const struct option_alias *aliases_option(const char *command, const char *word);
+/* Whether the value of the option `word` is a name, or names with commas between them. */
+bool aliases_takes_names(const char *command, const char *word);
 
 #endif

@@ -69,6 +69,9 @@ int cli_bad_option(const char *verb, char **argv, int option)
     if (option == ':') {
         return cli_usage(verb, "%s needs a value", argv[optind - 1]);
     }
+    if (option == '?' && optopt == 0 && optarg != NULL) {
+        return cli_usage(verb, "unknown option %s: did you mean --%s?", argv[optind - 1], optarg);
+    }
     bool is_long = optopt == 0 || (strncmp(argv[optind - 1], "--", 2) == 0 && strchr(argv[optind - 1], '=') != NULL);
     return !is_long ? cli_usage(verb, "unknown option -%c; for a file whose name starts with a dash, write ./-NAME", optopt)
                     : cli_usage(verb, "unknown option %s", argv[optind - 1]);

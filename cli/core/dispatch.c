@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/id.h"
 #include "cli/core/aliases.h"
 #include "cli/core/commands.h"
 #include "cli/core/help.h"
@@ -34,6 +35,29 @@ static int respell(const char *name, int count, char **words, char **arguments, 
     return CLI_OK;
 }
 
+/* "Web Shop, DB" becomes "web-shop,db". */
+static void tidy_list(char *list)
+{
+    for (char *to = list; list != NULL;) {
+        char *item = strsep(&list, ",");
+        (void)id_name_typed(item); /* the command refuses what is no name */
+        size_t length = strlen(item);
+        memmove(to, item, length);
+        to += length;
+        *to++ = list != NULL ? ',' : '\0';
+    }
+}
+
+static void tidy_names(const char *command, char **arguments)
+{
+    for (char **at = arguments; *at != NULL; at++) {
+        if (aliases_takes_names(command, *at)) {
+            char *equals = strchr(*at, '=');
+            tidy_list(equals != NULL ? equals + 1 : at[1]);
+        }
+    }
+}
+
 /* `words[0]` is the last word of the command's name. */
 static int run_selected(struct cli *cli, const struct selection *selection, int count, char **words)
 {
@@ -51,6 +75,7 @@ static int run_selected(struct cli *cli, const struct selection *selection, int 
         kept++;
     }
     if (status == CLI_OK) {
+        tidy_names(name, arguments);
         status = cli_asks_help(kept, arguments) ? help_print_command(cli, selection->command)
                                                 : selection->command->run(cli, kept, arguments);
     }

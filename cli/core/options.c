@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cli/core/typo.h"
 
 #define KNOWN_MAX 128
 #define SELECTORS                                                                                                      \
@@ -45,6 +46,26 @@ static void find_repeated(int argc, char **argv, const char *letters, const stru
     optind = 0;
 }
 
+/* The option that `word` ("--memroy=1G", "--weight", "--vlan-tag") may mean, or NULL. */
+static const char *closest_option(const char *word, const struct option *known)
+{
+    char typed[64];
+    const char *closest = NULL;
+    unsigned least = TYPO_UNLIKE + 1;
+    word += strspn(word, "-");
+    (void)snprintf(typed, sizeof(typed), "%.*s", (int)strcspn(word, "="), word);
+    for (; known->name != NULL; known++) {
+        unsigned distance = typo_distance(typed, known->name);
+        bool overlaps = (strlen(typed) > 3 && strstr(known->name, typed) != NULL) ||
+                        (strlen(known->name) > 3 && strncmp(typed, known->name, strlen(known->name)) == 0);
+        if (distance < least && (distance < TYPO_UNLIKE || (overlaps && strncmp(known->name, "no-", 3) != 0))) {
+            least = distance;
+            closest = known->name;
+        }
+    }
+    return closest;
+}
+
 int options_next_of(int argc, char **argv, const char *letters, const struct option *known, int *ret_index,
                     const char *lists)
 {
@@ -64,7 +85,11 @@ int options_next_of(int argc, char **argv, const char *letters, const struct opt
         }
         (void)fprintf(stderr, "warning: --%s is repeated; only its last value is used\n", known[i].name);
     }
-    return getopt_long(argc, argv, letters, known, ret_index);
+    int option = getopt_long(argc, argv, letters, known, ret_index);
+    if (option == '?' && optopt == 0) {
+        optarg = (char *)(uintptr_t)closest_option(argv[optind - 1], known); /* cli_bad_option() prints it */
+    }
+    return option;
 }
 
 int options_next(int argc, char **argv, const char *letters, const struct option *known, int *ret_index)

@@ -1,17 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/core/suggest.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "cli/core/aliases.h"
 #include "cli/core/commands.h"
+#include "cli/core/typo.h"
 
-#define WORD_MAX        24u /* no name is longer */
 #define SUGGESTIONS_MAX 4u
-#define UNLIKE          3u /* edits; fewer make a typo */
 
 /* The names that are closest to what was typed. */
 struct closest {
@@ -19,49 +17,10 @@ struct closest {
     char names[SUGGESTIONS_MAX][COMMAND_NAME_SIZE];
 };
 
-static unsigned least(unsigned one, unsigned other)
-{
-    return one < other ? one : other;
-}
-
-/* The optimal string alignment distance: swapping two neighbouring letters is one edit. */
-static unsigned edits(const char *typed, const char *name, size_t rows, size_t columns)
-{
-    unsigned cost[WORD_MAX + 1][WORD_MAX + 1] = {{0}};
-    for (size_t i = 0; i <= rows; i++) {
-        for (size_t j = 0; j <= columns; j++) {
-            if (i == 0 || j == 0) {
-                cost[i][j] = (unsigned)(i + j);
-                continue;
-            }
-            unsigned differs = tolower((unsigned char)typed[i - 1]) != name[j - 1];
-            cost[i][j] = least(least(cost[i - 1][j], cost[i][j - 1]) + 1, cost[i - 1][j - 1] + differs);
-            if (i > 1 && j > 1 && typed[i - 1] == name[j - 2] && typed[i - 2] == name[j - 1]) {
-                cost[i][j] = least(cost[i][j], cost[i - 2][j - 2] + 1);
-            }
-        }
-    }
-    return cost[rows][columns];
-}
-
-/* An abbreviation counts as one edit. Short words must be closer than long ones. */
-static unsigned distance(const char *typed, const char *name)
-{
-    size_t rows = strlen(typed), columns = strlen(name);
-    if (rows > WORD_MAX || columns > WORD_MAX) {
-        return UNLIKE;
-    }
-    if (rows >= 3 && rows < columns && strncmp(typed, name, rows) == 0) {
-        return 1;
-    }
-    unsigned count = edits(typed, name, rows, columns);
-    return count <= (rows < 6 ? 1u : 2u) ? count : UNLIKE;
-}
-
 static void offer(struct closest *closest, unsigned how_far, const struct selection *selection)
 {
     char name[COMMAND_NAME_SIZE];
-    if (how_far >= UNLIKE || how_far > closest->distance || selection->group == NULL) {
+    if (how_far >= TYPO_UNLIKE || how_far > closest->distance || selection->group == NULL) {
         return;
     }
     closest->count = how_far < closest->distance ? 0 : closest->count;
@@ -92,11 +51,12 @@ static void offer_commands(struct closest *closest, const struct cli_noun *group
 {
     size_t length = strlen(group->name);
     for (const struct cli_command *command = group->commands; command->verb != NULL; command++) {
-        offer(closest, distance(typed, command->verb), &(struct selection){group, command, 0});
+        offer(closest, typo_distance(typed, command->verb), &(struct selection){group, command, 0});
     }
     for (const struct alias *alias = aliases_of_commands(); alias->typed != NULL; alias++) {
         if (strncmp(alias->typed, group->name, length) == 0 && alias->typed[length] == ' ') {
-            offer_words(closest, distance(typed, alias->typed + length + 1), group->name, alias->typed + length + 1);
+            offer_words(closest, typo_distance(typed, alias->typed + length + 1), group->name,
+                        alias->typed + length + 1);
         }
     }
 }
@@ -105,10 +65,10 @@ static void offer_groups(struct closest *closest, const char *typed, const char 
 {
     for (size_t i = 0; commands_group_at(i) != NULL; i++) {
         const char *name = commands_group_at(i)->name;
-        offer_words(closest, distance(typed, name), name, next);
+        offer_words(closest, typo_distance(typed, name), name, next);
     }
     for (const struct alias *alias = aliases_of_groups(); alias->typed != NULL; alias++) {
-        offer_words(closest, distance(typed, alias->typed), alias->typed, next);
+        offer_words(closest, typo_distance(typed, alias->typed), alias->typed, next);
     }
     offer_commands(closest, commands_ungrouped(), typed);
 }
@@ -119,10 +79,10 @@ static void offer_other_groups(struct closest *closest, const char *typed)
     char vm[] = "vm", verb[COMMAND_NAME_SIZE];
     (void)snprintf(verb, sizeof(verb), "%s", typed);
     struct selection selection = commands_select(2, (char *const[]){vm, verb});
-    offer(closest, selection.command != NULL ? 0 : UNLIKE, &selection);
+    offer(closest, selection.command != NULL ? 0 : TYPO_UNLIKE, &selection);
     for (size_t i = 0; commands_group_at(i) != NULL; i++) {
         selection = (struct selection){commands_group_at(i), commands_find(commands_group_at(i), typed), 0};
-        offer(closest, selection.command != NULL ? 0 : UNLIKE, &selection);
+        offer(closest, selection.command != NULL ? 0 : TYPO_UNLIKE, &selection);
     }
 }
 
@@ -134,7 +94,7 @@ static void append(char text[ERROR_TEXT_SIZE], const char *before, const char *n
 
 static void write_remedy(const struct cli_noun *group, int count, char *const *words, char text[ERROR_TEXT_SIZE])
 {
-    struct closest closest = {.distance = UNLIKE};
+    struct closest closest = {.distance = TYPO_UNLIKE};
     if (group != NULL) {
         offer_commands(&closest, group, words[1]);
     } else {

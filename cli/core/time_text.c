@@ -191,7 +191,9 @@ uint64_t time_text_next(const char *text)
 
 uint64_t time_text_read_start(const char *text)
 {
-    return read_time(text, 0) * MS_PER_S;
+    char span[32]; /* "--since 10m" */
+    (void)snprintf(span, sizeof(span), "%.24s ago", text + (text[0] == '-'));
+    return read_time(read_ago(span) != 0 ? span : text, 0) * MS_PER_S;
 }
 
 const char *time_text_duration(uint64_t ms, char text[TIME_TEXT_SIZE])

@@ -11,6 +11,7 @@
 #include "cli/core/state_names.h"
 #include "cli/core/table.h"
 #include "cli/monitor/cmd_log.h"
+#include "cli/monitor/cmd_stats.h"
 #include "cli/monitor/incidents.h"
 #include "cli/update/pending_updates.h"
 
@@ -190,6 +191,7 @@ static const struct cli_command commands[] = {
     {"bridge", cli_node_bridge, "Create a network bridge for VMs on this host", cli_node_bridge_help},
     {"check", cli_node_check, "Check that this server meets the host requirements", cli_node_check_help},
     {"health", cli_node_health, "Show hardware faults and warnings", cli_node_health_help},
+    {"stats", cli_node_stats, "Show or compare the performance of hosts", cli_node_stats_help},
     {"log", cli_node_log, "Show Drover's log of a host", cli_node_log_help},
     {"maintenance", cli_node_maintenance, "Enter or exit maintenance mode", cli_node_maintenance_help},
     {"drain", cli_node_drain, "Migrate all VMs off a host, and place no new ones there",

@@ -127,7 +127,7 @@ static int parse(int argc, char **argv, struct query *query)
         query->all = query->since_unix_ms != 0;
     }
     query->has_after |= query->since_unix_ms != 0; /* the first of that time, not the last */
-    return optind == argc ? CLI_OK : cli_usage("events", "unexpected argument %s", argv[optind]);
+    return optind == argc ? CLI_OK : cli_usage("events", "unexpected argument %s; use --vm or --node, or `drover vm log VM` or `drover node log HOST`", argv[optind]);
 }
 
 static void print_event(const struct cli *cli, const json_t *event)

@@ -16,6 +16,7 @@
 #define OPTIONS_HELP                                                                                                   \
     "  --limit N      Show the last N lines (default: 200, at most 1000).\n"                                           \
     "  --level LEVEL  Show only this level and more severe ones: error, warning, notice or info.\n"                    \
+    "  --text WORDS   Show only lines with this text, such as failover, among the last 1000.\n"                        \
     "  --since TIME   Show only lines from this time on, such as 14:00 or yesterday.\n"                                \
     "  --until TIME   Show only lines up to this time.\n"
 
@@ -34,6 +35,7 @@ const char cli_node_log_help[] = "usage: drover node log HOST [OPTION]... [--jso
 struct log_options {
     const char *verb;
     const char *level; /* "": all */
+    const char *text;  /* NULL: all */
     uint64_t limit, since_unix_ms, until_unix_ms;
 };
 
@@ -42,11 +44,14 @@ static int take_option(struct log_options *options, int option, char **argv)
     static const char *const levels[] = {"error", "warning", "notice", "info"};
     uint64_t unix_ms = 0;
     switch (option) {
+    case 't':
+        options->text = optarg;
+        return CLI_OK;
     case 'n':
         return cli_parse_number(options->verb, "--limit", optarg, 1, LINES_MAX, &options->limit);
     case 'l':
         for (size_t i = 0; i < sizeof(levels) / sizeof(levels[0]); i++) {
-            if (strcmp(optarg, levels[i]) == 0) {
+            if (strlen(optarg) >= 3 && strncasecmp(optarg, levels[i], strnlen(optarg, strlen(levels[i]))) == 0) {
                 options->level = levels[i];
                 return CLI_OK;
             }
@@ -89,14 +94,25 @@ static void print_lines(const json_t *answer, uint64_t limit)
     }
 }
 
+static void keep_matches(json_t *lines, const struct log_options *options)
+{
+    if (json_array_size(lines) == LINES_MAX) {
+        (void)fprintf(stderr, "only the last %u lines were searched: for earlier ones, use --until\n", LINES_MAX);
+    }
+    for (size_t i = json_array_size(lines); i-- > 0;) {
+        if (json_array_size(lines) - i > options->limit ||
+            strcasestr(cli_text(json_array_get(lines, i), "text"), options->text) == NULL) {
+            (void)json_array_remove(lines, i);
+        }
+    }
+}
+
 static int run(struct cli *cli, bool of_vm, int argc, char **argv)
 {
     static const struct option known[] = {
-        {"limit", required_argument, NULL, 'n'},
-        {"level", required_argument, NULL, 'l'},
-        {"since", required_argument, NULL, 's'},
-        {"until", required_argument, NULL, 'u'},
-        {NULL, 0, NULL, 0},
+        {"limit", required_argument, NULL, 'n'}, {"level", required_argument, NULL, 'l'},
+        {"text", required_argument, NULL, 't'},  {"since", required_argument, NULL, 's'},
+        {"until", required_argument, NULL, 'u'}, {NULL, 0, NULL, 0},
     };
     struct log_options options = {.verb = of_vm ? "vm log" : "node log", .level = "", .limit = LINES_DEFAULT};
     json_t *answer = NULL;
@@ -112,8 +128,12 @@ static int run(struct cli *cli, bool of_vm, int argc, char **argv)
     }
     int status = cli_call(cli, "GET", NULL, &answer,
                           "/%s/%s/log?limit=%" PRIu64 "&since_unix_ms=%" PRIu64 "&until_unix_ms=%" PRIu64 "%s%s",
-                          of_vm ? "vms" : "nodes", argv[optind], options.limit, options.since_unix_ms,
-                          options.until_unix_ms, options.level[0] != '\0' ? "&level=" : "", options.level);
+                          of_vm ? "vms" : "nodes", argv[optind], options.text != NULL ? LINES_MAX : options.limit,
+                          options.since_unix_ms, options.until_unix_ms, options.level[0] != '\0' ? "&level=" : "",
+                          options.level);
+    if (status == CLI_OK && options.text != NULL) {
+        keep_matches(json_object_get(answer, "lines"), &options);
+    }
     if (status == CLI_OK && cli->json) {
         cli_print_json(answer);
     } else if (status == CLI_OK) {

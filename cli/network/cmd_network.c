@@ -250,6 +250,16 @@ static int run_set(struct cli *cli, int argc, char **argv)
     return finish(cli, status, answer, print_network);
 }
 
+static int run_rename(struct cli *cli, int argc, char **argv)
+{
+    json_t *answer = NULL;
+    if (argc != 3 || !id_name_valid(tidy(argv[1])) || !id_name_valid(tidy(argv[2]))) {
+        return cli_usage("network rename", "specify the network and a new name of letters, digits and hyphens");
+    }
+    int status = cli_call(cli, "PUT", json_pack("{s:s}", "name", argv[2]), &answer, "/networks/%s", argv[1]);
+    return finish(cli, status, answer, print_network);
+}
+
 static int run_remove(struct cli *cli, int argc, char **argv)
 {
     json_t *answer = NULL;
@@ -323,13 +333,15 @@ static const struct cli_command commands[] = {
      "\n" SETTINGS_HELP "\n"
      "examples:\n"
      "  drover network add office --vlan 20\n"
-     "  drover vm set web --net office\n"},
+     "  drover vm set web --net office           # adds a NIC\n"
+     "  drover vm set web --net office,mac=MAC   # connects an existing NIC\n"},
     {"set", run_set, "Change or rename a network",
      "usage: drover network set NETWORK OPTION...\n"
      "\n"
      "The bridge and VLAN can change only while the VMs that name the network are stopped.\n"
      "\n"
      "  --name NAME         A new name.\n" SETTINGS_HELP},
+    {"rename", run_rename, "Rename a network", "usage: drover network rename NETWORK NAME\n"},
     {"check", run_check, "Check that the switches carry the networks to all hosts",
      "usage: drover network check [NETWORK] [--json]\n"
      "\n"

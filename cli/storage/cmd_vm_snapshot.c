@@ -161,6 +161,7 @@ int snapshots_run_take(struct cli *cli, const char *verb, const char *path, int 
     }
     if (argc - optind == 2 && gone == NULL && name[0] == '\0') {
         name = argv[--argc];
+        (void)id_name_typed(argv[argc]); /* checked below */
     }
     if (argc - optind != 1 || !id_name_typed(argv[optind]) || (gone != NULL && name[0] != '\0')) {
         return cli_usage(verb, "specify one %s and at most one snapshot name", strcmp(path, "vms") == 0 ? "VM" : "disk");
@@ -289,6 +290,9 @@ static bool tell_former(struct cli *cli, const struct snapshot_subject *vm, cons
 int snapshots_find(struct cli *cli, const struct snapshot_subject *subject, const char *text, json_t **ret_snapshot)
 {
     uint64_t unix_ms = time_text_read(text);
+    char name[LIMIT_PATH_SIZE];
+    (void)snprintf(name, sizeof(name), "%s", text);
+    text = unix_ms == 0 && id_name_typed(name) ? name : text;
     int status = find(cli, subject, has_name, text, ret_snapshot);
     if (status == CLI_OK && *ret_snapshot == NULL && unix_ms != 0) {
         status = find(cli, subject, is_before, &unix_ms, ret_snapshot);
@@ -339,6 +343,7 @@ static int run_delete(struct cli *cli, int argc, char **argv)
     if (argc != 3 || !id_name_typed(argv[1])) {
         return cli_usage("snapshot delete", "specify a VM and one of its snapshots (see `drover snapshot list VM`)");
     }
+    (void)id_name_typed(argv[2]); /* checked below */
     return delete_named(cli, "snapshot delete", &(struct snapshot_subject){"vms", argv[1]}, argv[2]);
 }
 

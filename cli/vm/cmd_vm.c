@@ -15,6 +15,7 @@
 #include "cli/core/table.h"
 #include "cli/core/task_wait.h"
 #include "cli/monitor/cmd_log.h"
+#include "cli/monitor/cmd_stats.h"
 #include "cli/monitor/incidents.h"
 #include "cli/storage/cmd_bin.h"
 #include "cli/vm/ip_options.h"
@@ -375,8 +376,10 @@ static int run_rename(struct cli *cli, int argc, char **argv)
         status = task_wait(cli, cli_text(vm, "task"), 0);
         status = status != CLI_OK ? status : vm_wait_state(cli, name, "running", CLI_WAIT_S_DEFAULT, &vm);
     }
-    if (status == CLI_OK) {
-        status = cli_vm_show_answer(cli, vm);
+    if (status == CLI_OK && cli->json) {
+        cli_print_json(vm);
+    } else if (status == CLI_OK) {
+        (void)printf("renamed %s to %s\n", argv[optind], name);
     }
     json_decref(vm);
     return status;
@@ -523,6 +526,7 @@ static const struct cli_command commands[] = {
      "is the maximum. The guest needs the virtio_balloon driver, and takes memory back if it runs short.\n"
      "`drover vm show VM` shows the current size.\n"},
     {"cancel", run_cancel, "Cancel a live migration", "usage: drover vm cancel VM\n"},
+    {"stats", cli_vm_stats, "Show or compare the performance of VMs", cli_vm_stats_help},
     {"log", cli_vm_log, "Show a VM's log from all hosts", cli_vm_log_help},
     {"console", cli_vm_console, "Connect to a VM's serial console",
      "usage: drover vm console [--lines N | --no-history] VM\n"

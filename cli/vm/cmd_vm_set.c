@@ -31,6 +31,8 @@ static const char set_rest[] =
     "  --disk DISK,iops=N,bandwidth=SIZE and --net mac=MAC,bandwidth=SIZE;\n"
     "  --disk DISK,no-backup to exclude a disk from backups, and --disk DISK,backup to include it again\n"
     "\n"
+    "  --cpu-limit PERCENT\n"
+    "          The same as --cpu-quota. 100 is one host CPU, so half of 4 vCPUs is 200. 0 removes it.\n"
     "  --add-tag TAG, --no-tag TAG\n"
     "          Add or remove one tag; --tags replaces the whole list.\n"
     "  --add-usb HOST:PORT, --no-usb HOST:PORT\n"

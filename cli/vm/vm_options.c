@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <strings.h>
 
 #include "base/buffer.h"
@@ -268,6 +269,9 @@ static int add_device(const struct vm_options *options, const struct row *row, c
         return cli_fail("--net: the NIC is on a named network; to leave it, specify both bridge= and vlan=, or begin "
                         "with `default,` for the default bridge");
     }
+    if (options->set && row->kind == KIND_NIC && at > 0 && json_object_get(device, "mac") == NULL && isatty(STDERR_FILENO) == 1) {
+        (void)fputs("note: --net adds another NIC; to change an existing one, add mac=MAC\n", stderr);
+    }
     rv = at < json_array_size(list) ? json_object_update(json_array_get(list, at), device)
                                     : json_array_append(list, device);
     json_decref(device);
@@ -462,9 +466,12 @@ static int take_number(struct vm_options *options, const struct row *row, const 
     uint64_t number = 0;
     size_t digits = strspn(value, "0123456789");
     if (strcmp(row->field, "cpu_quota") == 0 && digits > 0 && digits < sizeof(percent) &&
-        strcmp(value + digits, "%") == 0) {
+        strcmp(value + digits + (value[digits] == ' '), "%") == 0) {
         (void)snprintf(percent, sizeof(percent), "%.*s", (int)digits, value);
         value = percent;
+    }
+    if (strcmp(row->field, "cpu_quota") == 0 && vm_spec_is_no_limit(value)) {
+        value = "0";
     }
     if (range_of(row) != NULL && !is_number_up_to(value, row->most)) {
         return cli_usage(options->verb, "%s \"%s\": specify %s", option, value, range_of(row));
@@ -585,6 +592,9 @@ static int parse(struct vm_options *options, int argc, char **argv, bool describ
     }
     options->source = options->imports && optind + 1 < argc ? argv[optind + 1] : NULL;
     options->name = optind < argc ? argv[optind] : NULL;
+    if (options->name != NULL) {
+        (void)id_name_typed(options->name); /* the cluster says what is wrong with it */
+    }
     return CLI_OK;
 }
 

@@ -47,6 +47,25 @@ static bool is_text(const struct spec_field *field)
     return field->kind == SPEC_TEXT || field->kind == SPEC_SIZE;
 }
 
+bool vm_spec_is_no_limit(const char *value)
+{
+    return strcmp(value, "0") == 0 || strcmp(value, "none") == 0 || strcmp(value, "off") == 0 ||
+           strcmp(value, "unlimited") == 0;
+}
+
+/* The listed name of an option that was typed as the web UI or Proxmox VE calls it. */
+static const char *listed_word(const char *typed)
+{
+    static const char *const aliases[][2] = {
+        {"iops-limit", "iops"}, {"bandwidth-limit", "bandwidth"}, {"tag", "vlan"}, {"macaddr", "mac"}};
+    for (size_t i = 0; i < sizeof(aliases) / sizeof(aliases[0]); i++) {
+        if (strcmp(typed, aliases[i][0]) == 0) {
+            return aliases[i][1];
+        }
+    }
+    return typed;
+}
+
 static json_t *word_value(const struct spec_field *field, const char *value)
 {
     char *end = NULL;
@@ -56,8 +75,13 @@ static json_t *word_value(const struct spec_field *field, const char *value)
     if (value == NULL || value[0] == '\0') {
         return NULL;
     }
+    if (field->limit && vm_spec_is_no_limit(value)) {
+        return is_text(field) ? json_string("") : json_integer(0);
+    }
     if (is_text(field)) {
-        return json_string(field->limit && strcmp(value, "0") == 0 ? "" : value);
+        size_t length = strlen(value);
+        bool per_second = field->limit && length > 2 && strcmp(value + length - 2, "/s") == 0;
+        return json_stringn(value, per_second ? length - 2 : length);
     }
     errno = 0;
     long long number = strtoll(value, &end, 10);
@@ -72,7 +96,14 @@ static int take_word(const struct grammar *grammar, char *text, json_t *object,
     if (value != NULL) {
         *value++ = '\0';
     }
-    const struct spec_field *field = find_word(grammar, text);
+    const struct spec_field *field = find_word(grammar, listed_word(text));
+    if (field == NULL && (strcmp(text, "rate") == 0 || strncmp(text, "mbps", 4) == 0)) {
+        return error_set(err, DROVER_EBADINPUT, "%s: unknown option \"%s\"; use bandwidth=SIZE, in bytes per second",
+                         grammar->option, text);
+    }
+    if (value != NULL && (strcmp(text, "network") == 0 || strcmp(text, "pool") == 0)) {
+        (void)id_name_typed(value); /* the cluster says what is wrong with it */
+    }
     if (field == NULL) {
         return error_set(err, DROVER_EBADINPUT, "%s: unknown option \"%s\"; the syntax is %s",
                          grammar->option, text, grammar->usage);
@@ -158,6 +189,9 @@ static int read_disk(const struct grammar *grammar, const char *text, json_t **r
     }
     const char *path = strsep(&rest, ",");
     const char *field = what_is(grammar, path);
+    if (field == NULL && strchr(path, '=') != NULL) {
+        return error_set(err, DROVER_EBADINPUT, "--disk %s: begin with a size or the disk's name, as in --disk DISK,%s", text, text);
+    }
     if (field == NULL) {
         return error_set(err, DROVER_EBADINPUT,
                          "%s %s: specify %san absolute path that is the same on every host that may run the VM",

@@ -5,6 +5,7 @@
 #define DROVER_CLI_VM_VM_SPEC_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
 struct error;
 
@@ -14,5 +15,7 @@ int vm_spec_disk(const char *text, json_t **ret_disk, struct error *err);
 int vm_spec_cdrom(const char *text, json_t **ret_disk, struct error *err);
 /* "[bridge=NAME][,mac=MAC]..." or "default". */
 int vm_spec_nic(const char *text, json_t **ret_nic, struct error *err);
+/* Whether the value of a limit removes it: "0", "none", "off" or "unlimited". */
+bool vm_spec_is_no_limit(const char *value);
 
 #endif

@@ -15,6 +15,7 @@
 #include "node-agent/logs/log_entry.h"
 #include "node-agent/logs/log_file.h"
 #include "node-agent/logs/log_text.h"
+#include "proto/legacy_texts.h"
 
 #define VM_BYTES    (256u << 10)
 #define HOST_BYTES  (2u << 20)
@@ -59,6 +60,12 @@ void log_lines_of_text(const struct log_query *query, char *text, json_t *lines)
     while (text != NULL) {
         struct log_entry entry = log_entry_parse(strsep(&text, "\n"));
         entry.unix_ms = last_unix_ms = entry.unix_ms != 0 ? entry.unix_ms : last_unix_ms;
+        char ended[LOG_LINES_TEXT_SIZE];
+        if (strncmp(entry.text, OLD_TEXT_VMM_ENDED, strlen(OLD_TEXT_VMM_ENDED)) == 0) { /* it may run elsewhere */
+            (void)snprintf(ended, sizeof(ended), "the VM's process on %s has exited: %.900s", query->host,
+                           entry.text + strlen(OLD_TEXT_VMM_ENDED));
+            entry.text = ended;
+        }
         log_lines_add(query, &entry, lines);
     }
 }
@@ -182,6 +189,20 @@ int log_lines_of_host(const struct log_query *query, json_t *lines, struct error
 static json_int_t time_of(const json_t *line)
 {
     return json_integer_value(json_object_get(line, "unix_ms"));
+}
+
+void log_lines_sort(json_t *lines)
+{
+    for (size_t i = 1; i < json_array_size(lines); i++) {
+        json_t *line = json_array_get(lines, i);
+        size_t to = i;
+        while (to > 0 && time_of(json_array_get(lines, to - 1)) > time_of(line)) {
+            to--;
+        }
+        if (to < i && json_array_insert(lines, to, line) == 0) {
+            (void)json_array_remove(lines, i + 1);
+        }
+    }
 }
 
 json_t *log_lines_merge(const json_t *one, const json_t *other, size_t limit)

@@ -39,6 +39,8 @@ void log_lines_of_journal(const struct log_query *query, char *text, json_t *lin
 void log_lines_of_vm(const struct log_query *query, const char *run_directory, uint64_t vm_id, json_t *lines);
 int log_lines_of_host(const struct log_query *query, json_t *lines, struct error *err);
 
+/* Stable, by time. For lines that are nearly in order. */
+void log_lines_sort(json_t *lines);
 /* A new array with the last `limit` lines of both by time. Each keeps its own order. Pure. */
 json_t *log_lines_merge(const json_t *one, const json_t *other, size_t limit);
 

@@ -505,6 +505,7 @@ static void check_nics(struct analysis *a, size_t index)
 
 static void check_contention(struct analysis *a)
 {
+    a->result->waits_alone = a->recent[METRICS_CPU_WAIT] >= WAIT_PERCENT && has_host_to_itself(a);
     if (!cpu_is_contended(a)) {
         return;
     }

@@ -54,6 +54,7 @@ struct diagnosis_input {
 
 /* Borrows its names from the input. */
 struct diagnosis {
+    bool waits_alone; /* the CPU wait is above its threshold, but nothing competes with the VM */
     size_t finding_count, gap_count;
     struct diagnosis_finding {
         const char *cause, *title; /* the first is a stable code */

@@ -52,4 +52,24 @@ def case_logs_follow_a_vm(c: Cluster) -> None:
     need(three.ok("vm", "log", "web")["unreachable"] == ["n1"] and marked(three) == ["n2 mark 1", last], "a stopped host is not reported")
 
 
-CASES = [case_logs_follow_a_vm]
+def case_logs_name_failovers_and_limits(c: Cluster) -> None:
+    """One line has a failover's hosts and cause, and a later start is no failover. A changed limit is logged with its value."""
+    fakes(c)
+    leader, (source, _) = c.leader()
+    create(leader, "web", "--hosts", source.name)
+    leader.ok("vm", "set", "web", "--hosts", "")
+    write_as_vmm(source, 1, b"notice: the VM has ended: stopped on request")
+    need(f"process on {source.name} has exited" in leader.drover("vm", "log", "web").stdout, "the end of one process reads as the VM's")
+    source.kill()
+    until("the host is fenced", lambda: leader.drover("node", "fence", source.name, "--confirm-off", "--yes").returncode == 0, step=0.5)
+    until("the VM has failed over", lambda: leader.ok("vm", "log", "web", "--text", "failed over")["lines"], step=0.2)
+    target = leader.vm("web")["host"]
+    leader.ok("vm", "reset", "web")
+    texts = [line["text"] for line in leader.ok("vm", "log", "web", "--text", "Failover")["lines"]]
+    need(len(texts) == 2 and f"from {source.name} to {target}, because {source.name} " in texts[1] and "was fenced" in texts[1], f"{texts}")
+    create(leader, "db", "--no-start", "--disk", "/srv/db.img,iops=50")
+    leader.ok("vm", "set", "db", "--disk", "/srv/db.img,iops=80")
+    need("(limit 50 IOPS) to /srv/db.img (limit 80 IOPS)" in leader.drover("vm", "log", "db").stdout, "the limits are missing")
+
+
+CASES = [case_logs_follow_a_vm, case_logs_name_failovers_and_limits]

@@ -19,7 +19,7 @@ def case_slips_are_understood(c: Cluster) -> None:
     done = one.drover(*create)
     need(done.returncode == 0 and "does not start with '#cloud-config'" in done.stderr, f"{done}")
     need(one.vm("Typed")["spec"]["user_data"] == "#cloud-config\npackages: [nginx]\n", "it is mended")
-    one.refused("vm", "create", "Typed2", "--memory", "64M", "--kernel", "/k", "--no-start", says="a-z")
+    one.refused("vm", "create", "Typed/2", "--memory", "64M", "--kernel", "/k", "--no-start", says="a-z")
     need(one.ok("user", "add", "Vera.Mueller", "--role", "viewer")["name"] == "vera-mueller", "as the page has it")
     one.ok("user", "role", "vera.mueller", "operator")
     one.ok("user", "remove", "Vera-Mueller")

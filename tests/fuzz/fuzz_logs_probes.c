@@ -68,6 +68,9 @@ static void check_seed(json_t *lines)
         json_pack("[{s:n, s:s, s:s, s:s}, {s:i, s:s, s:s, s:s}]", "unix_ms", "node", "n1", "level", "notice", "text",
                   "old", "unix_ms", 1002, "node", "n1", "level", "warning", "text", "a?");
     CHECK(json_equal(lines, wanted));
+    CHECK(json_array_append(lines, json_array_get(lines, 0)) == 0 && json_array_remove(lines, 0) == 0);
+    log_lines_sort(lines);
+    CHECK(json_equal(lines, wanted));
     json_decref(wanted);
     json_decref(lines);
 }

@@ -15,7 +15,7 @@ EXCLUDED = {
         "status, events, check, report, version, help, cluster status links backup, node list show check, vm list show files screenshot, "
         "snapshot list, disk list show snapshots, storage list show, image list show, usb list, recycle-bin list, import list status, "
         "backup status list key, standby list show, task list show wait, notify show test, ups list, user list, token list, "
-        "permission list, directory show test, audit list, web show, network list show check, node log, vm diagnose log, "
+        "permission list, directory show test, audit list, web show, network list show check, node log stats, vm diagnose log stats, "
         "pool list show",
     "changes only access or alerts, which no running operation reads":
         "cluster token, standby token, notify set, user add role groups password two-factor remove, token add revoke, "
@@ -43,6 +43,8 @@ EXCLUDED = {
         "network add",
     "sends the same request as 'snapshot rollback'":
         "vm rollback",
+    "sends the same request as 'network set --name'":
+        "network rename",
 }
 
 

@@ -113,7 +113,8 @@ def case_a_slow_vm_shows_its_bottleneck(c: Cluster) -> None:
     """The panel names the cause and what was not measured, and the graphs have the latency."""
     fakes(c)
     one = c.hosts[0]
-    one.ok("vm", "create", "web", "--memory", "32M", "--kernel", "/fake", "--cmdline", "stops=5 slow-disk")
+    one.ok("vm", "create", "web", "--memory", "32M", "--kernel", "/fake", "--cmdline", "stops=5 slow-disk", "--cpu-limit", "90")
+    one.ok("vm", "set", "web", "--next-memory", "64M")
     with Page(one) as page:
         page.first_login(one.ok("user", "add", "vera", "--role", "viewer"))
         page.open("vms/web")
@@ -121,7 +122,17 @@ def case_a_slow_vm_shows_its_bottleneck(c: Cluster) -> None:
         shows_in(page, "#diagnosis", "Not measured")
         page.driver.refresh()
         page.shows("99th percentile 53")
+        shows_in(page, "#diagnosis", "median disk latency")
+        page.shows("Limit: 90% of one CPU")
         page.picture("diagnosis")
+        page.open("vms/web/log")
+        page.shows("needs the operator role")
+        page.open("vms")
+        page.shows("Pending changes")
+        page.open("hosts")
+        shows_in(page, "#host-comparison", "Dropped packets")
+        shows_in(page, "#host-comparison tbody", "n3")
+        page.picture("host-comparison")
         page.open("hosts/n1/performance")
         page.shows("Drive utilization")
         page.picture("host-performance")

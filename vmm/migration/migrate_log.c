@@ -48,14 +48,14 @@ void migrate_log_pause(struct vm *vm, const struct migration_status *status)
         return;
     }
     log_notice(vm_log(vm),
-               "downtime in us vm=%s last_pages=%" PRIu64 " drained=%" PRIu64 " pages=%" PRIu64 " saved=%" PRIu64 " "
+               "downtime in microseconds vm=%s last_pages=%" PRIu64 " drained=%" PRIu64 " pages=%" PRIu64 " saved=%" PRIu64 " "
                "released=%" PRIu64 " ready=%" PRIu64 " entered=%" PRIu64,
                name, figures->pause.last_pages, figures->pause.drained_us,
                figures->pause.pages_us, figures->pause.saved_us,
                figures->pause.released_us, figures->pause.ready_us,
                figures->pause.entered_us);
     log_notice(vm_log(vm),
-               "predicted downtime in us vm=%s last_pages=%" PRIu64 " drained=%" PRIu64 " fetched=%" PRIu64 " "
+               "predicted downtime in microseconds vm=%s last_pages=%" PRIu64 " drained=%" PRIu64 " fetched=%" PRIu64 " "
                "saved=%" PRIu64 " loaded=%" PRIu64 " trip=%" PRIu64,
                name, figures->foreseen.last_pages, figures->foreseen.drained_us,
                figures->foreseen.fetched_us, figures->foreseen.saved_us,

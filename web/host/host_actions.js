@@ -23,7 +23,7 @@ function HaLosses({ preview, reboots }) {
     if (!preview || preview.stale) return html`<p class="muted">The effect on HA could not be checked.</p>`;
     const { ha_lost: lost, ha_lost_count: total, ha_inactive_count: inactive, blocked } = preview;
     const remarks = [inactive > 0 ? `HA is already inactive for ${count(inactive, 'VM')}.` : total === 0 && !reboots && 'No VM loses HA while the host stays powered on.',
-        preview.power_off_ends_ha && 'While the host is powered off, no VM has HA: too few hosts are left for a failover.'].filter(Boolean);
+        preview.power_off_ends_ha && 'If you also power the host off, all VMs lose HA: too few hosts are left for a failover.'].filter(Boolean);
     return html`${blocked.length > 0 && html`<${Note} kind="warn"><b>Cannot migrate to any other host:</b> ${blocked.join(', ')}.<//>`}
         ${total > 0 && html`<${Note} kind="warn"><b>${capital(count(total, 'VM'))} would lose HA ${reboots ? 'until the host is back' : 'during the maintenance'}.</b>
             ${lost.slice(0, LOSSES_SHOWN).map(({ vm, why }) => html`<br/>${reboots ? vm : `${vm}: ${why}.`}`)}${total > LOSSES_SHOWN && html`<br/>And ${total - LOSSES_SHOWN} more.`}<//>`}
@@ -37,12 +37,12 @@ export async function askDrain(node) {
     const preview = await previewOf(node);
     if (!stays()) return;
     const helped = preview?.ha_lost.filter((one) => one.replica_move_helps).length ?? 0;
-    const gain = helped > 0 ? `This restores HA for ${preview.ha_lost_count > preview.ha_lost.length ? 'at least ' : ''}${count(helped, 'VM')} while the host is on, and` : 'For long maintenance:';
+    const gain = helped > 0 ? `This restores HA for ${preview.ha_lost_count > preview.ha_lost.length ? 'at least ' : ''}${count(helped, 'VM')}.` : 'For long maintenance.';
     question({
         title: `Put ${node.name} into maintenance mode?`, does: `Put ${node.name} into maintenance mode`, cmd: (form) => `drover node maintenance ${node.name}${form.get('replicas') ? ' --replicas' : ''}`,
         text: warned(quorumWarning(node), `${migratingOf(node) === 0 ? '' : `Live migration moves ${count(migratingOf(node), 'VM')} to other hosts and back afterwards. `}${containerNote(node)}The host runs no new VMs until you exit maintenance mode.`),
         fields: () => html`<${HaLosses} preview=${preview}/>
-            ${preview?.replicas_movable !== false && html`<label class="tick"><input type="checkbox" name="replicas"/><span>Also move its replicas away<small>${gain} all disks stay redundant while the host is off.</small></span></label>`}`,
+            ${preview?.replicas_movable !== false && html`<label class="tick"><input type="checkbox" name="replicas"/><span>Also move its replicas away<small>${gain} All disks stay redundant, even if you power the host off.</small></span></label>`}`,
         run: (form) => order('POST', `nodes/${node.name}/drain`, form.get('replicas') ? { replicas: true } : undefined, `Maintenance mode was requested for ${node.name}.`),
     });
 }

@@ -4,6 +4,7 @@ import { may, state } from '../api.js';
 import { Card, Cmd, Head, Icon, Note, areAllLeaving, capital, count, html, order, question, useCluster } from '../components.js';
 import { HostTable, countRunning, silence, stillRun, useStorage } from '../cluster/overview.js';
 import { Later } from '../lazy.js';
+import { HostComparison } from '../monitor/host_comparison.js';
 import { Upses } from './ups.js';
 
 // As docs/tutorial/first-cluster.md has it.
@@ -68,7 +69,7 @@ export function Hosts() {
     return html`<${Head} title="Hosts" note=${`${online}${drained.length > 0 ? `, in maintenance: ${drained.join(', ')}` : ''}`}>
             <a class="btn" href="#/print">Cluster report</a>${may('admin') && html`<button class="btn primary" data-cmd="drover cluster token" onClick=${addHost}><${Icon} name="plus"/>Add host…</button>`}<//>
         ${nodes.filter(silence).map((node) => html`<${Note} key=${node.name} kind="bad"><a href=${`#/hosts/${node.name}`}>${node.name}</a>: ${silence(node)}<//>`)}<${AllOff}/>
-        <div class="card"><${HostTable} nodes=${nodes} storage=${storage} technical=${true}/></div>
+        <div class="card"><${HostTable} nodes=${nodes} storage=${storage} technical=${true}/></div><${HostComparison} nodes=${nodes}/>
         <div class="grid two"><div class="stack"><${Later} name="Links"/><${Later} name="PendingUpdates"/><${Upses}/></div><div class="stack"><${Later} name="Balance"/><${Later} name="Selftest"/>
             ${may('admin') && !isOff && running > 0 && html`<${Card} title="Cluster shutdown"><p class="muted">Shuts down all VMs before a planned power outage. They start automatically when the hosts are powered on again.</p>
                 <div class="row"><button class="btn risky" data-cmd="drover cluster shutdown" onClick=${() => askAllOff(running)}>Shut down all VMs…</button></div><//>`}</div></div>`;

@@ -44,7 +44,7 @@ function Line({ values, top, isSecond }) {
 }
 
 // `lines`: [name, values in `unit`]. The legend has the current values, or those under the pointer.
-function Graph({ title, unit, lines, top = roundTop(peakOf(lines.flatMap(([, values]) => values))), format = short, times, span, isDown }) {
+function Graph({ title, unit, lines, top = roundTop(peakOf(lines.flatMap(([, values]) => values))), format = short, times, span, isDown, limits }) {
     const [pointed, setPointed] = useState(null);
     const [mark, tell] = SPANS[span], last = times.length - 1, at = pointed === null ? null : Math.round(pointed * last);
     const valueOf = (values) => (at === null ? values.slice(-RECENT).findLast((value) => value !== null) : values[at]) ?? null;
@@ -60,7 +60,8 @@ function Graph({ title, unit, lines, top = roundTop(peakOf(lines.flatMap(([, val
                 onPointerMove=${point} onPointerLeave=${() => setPointed(null)}><path class="rule" d=${QUARTERS.map((part) => `M0 ${100 * part}h100`).join('')}/>
                 ${lines.map(([, values], index) => html`<${Line} values=${values} top=${top} isSecond=${index > 0}/>`)}
                 ${at !== null && html`<path class="mark" d=${`M${100 * at / last} 0v100`}/>`}</svg>
-            <div class="x" aria-hidden="true">${QUARTERS.map((part) => html`<span>${mark(times[0] + part * (times[last] - times[0]))}</span>`)}</div></div><//>`;
+            <div class="x" aria-hidden="true">${QUARTERS.map((part) => html`<span>${mark(times[0] + part * (times[last] - times[0]))}</span>`)}</div></div>
+        ${limits[title] && html`<p class="muted">Limit: ${limits[title]}</p>`}<//>`;
 }
 
 const percent = (value) => `${Math.round(value)}%`;
@@ -77,16 +78,16 @@ const present = (...lines) => lines.filter(([, values]) => values).map(([name, v
 
 const DetailGraphs = ({ axis, past }) => [
     { title: 'Disk latency', unit: 'ms', lines: present(['Median', past.disk_latency_median_us, 1000], ['99th percentile', past.disk_latency_p99_us, 1000], ['Slowest drive', past.drive_latency_us, 1000]) },
-    { title: 'IOPS', unit: 'per second', lines: present(['Reads and writes', past.disk_iops]) },
+    { title: 'IOPS', unit: 'requests/s', lines: present(['Reads and writes', past.disk_iops]) },
     { title: 'Drive utilization', unit: '% of the time', top: 100, format: percent, lines: present(['Busiest drive', past.drive_busy_percent]) },
     { title: 'CPU wait', unit: '% of the time', top: 100, format: percent, lines: present(['Waiting', past.cpu_wait_percent]) },
     { title: 'Errors', unit: 'per minute', lines: present(['I/O', past.disk_errors_per_minute], ['NIC', past.nic_errors_per_minute], ['Dropped packets', past.dropped_packets_per_minute]) },
 ].filter(({ lines }) => lines.length > 0).map((graph) => html`<${Graph} key=${graph.title} ...${axis} ...${graph}/>`);
 
-function AllGraphs({ past, cpus, memory, isDown, hasDetails }) {
+function AllGraphs({ past, cpus, memory, isDown, hasDetails, limits }) {
     const { span, step_ms: step, until_unix_ms: until, cpu_percent: cpu } = past;
     const end = until - (SPANS[span][0] === clock ? 0 : until % step); // longer steps begin on the hour
-    const axis = { span, isDown, times: cpu.map((_, index) => end - (cpu.length - 1 - index) * step) }, unit = memory >= GIB ? GIB : MIB;
+    const axis = { span, isDown, limits, times: cpu.map((_, index) => end - (cpu.length - 1 - index) * step) }, unit = memory >= GIB ? GIB : MIB;
     return html`<${Graph} ...${axis} title="CPU" unit=${`% of ${count(cpus, 'CPU')}`} top=${100} format=${percent} lines=${[['Usage', scaled(cpu, cpus)]]}/>
         <${Graph} ...${axis} title="Memory" unit=${unit === GIB ? 'GiB' : 'MiB'} top=${memory >= 4 * unit ? 4 * Math.ceil(memory / unit / 4) : Math.ceil(memory / unit) || 1} format=${(value) => bytes(Math.round(value * unit))} lines=${[['Used', scaled(past.memory_bytes, unit)]]}/>
         ${past.sent_bytes_per_second && html`
@@ -96,10 +97,10 @@ function AllGraphs({ past, cpus, memory, isDown, hasDetails }) {
 }
 
 // `path` is that of the VM or host in the API. The host that serves the page has the metrics, so they outlast the failure of any other.
-export function Graphs({ path, cpus, memory, large = false, hasDetails = true, isDown = false }) {
+export function Graphs({ path, cpus, memory, large = false, hasDetails = true, isDown = false, limits = {} }) {
     const [span, setSpan] = useState('hour');
     const [past] = usePolled(async () => ({ ...await ask('GET', `${path}/stats?last=${span}`), span }), [path, span], () => (span === 'hour' ? HOUR_STEP_MS : LONGER_STEP_MS));
     return html`<div class="row"><h2>Performance</h2>${past && html`<small>Last ${past.span}</small>`}<div class="seg end" role="radiogroup" aria-label="Time range">${Object.keys(SPANS).map((one) => html`
             <label><input type="radio" name="span" checked=${span === one} onChange=${() => setSpan(one)}/>${capital(one)}</label>`)}</div></div>
-        ${past ? html`<div class=${large ? 'stack large' : 'grid two'}><${AllGraphs} past=${past} cpus=${cpus} memory=${memory} isDown=${isDown} hasDetails=${hasDetails}/></div>` : html`<p class="muted">${past === null ? 'No data.' : 'Loading…'}</p>`}`;
+        ${past ? html`<div class=${large ? 'stack large' : 'grid two'}><${AllGraphs} past=${past} cpus=${cpus} memory=${memory} isDown=${isDown} hasDetails=${hasDetails} limits=${limits}/></div>` : html`<p class="muted">${past === null ? 'No data.' : 'Loading…'}</p>`}`;
 }

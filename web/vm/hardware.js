@@ -25,6 +25,7 @@ const ELSEWHERE = {
     disk: ['path', 'disk', 'size', 'image', 'copies', 'pool', 'cache', 'cdrom', 'answers', 'bus', 'no_backup', 'boot', 'next_boot'],
     nic: ['network', 'bridge', 'vlan', 'boot', 'next_boot'],
 };
+const OF_FILES = ['format', 'key_file'];
 const IN_COLUMNS = ['mount', 'ip', 'ip6'];
 
 // The API leaves these out, which does not mean that they are unset.
@@ -38,6 +39,7 @@ const CHOSEN = {
     machine: ({ machine }) => machine,
     watchdog: (vm) => (vm.hang_detection?.watchdog === 'off' ? 'Off' : 'On'),
     hosts: () => 'All',
+    ha_priority: () => 'Same as the start order',
 };
 
 function Value({ vm, option }) {
@@ -70,7 +72,7 @@ function extrasOf(vm, all, deviceOf) {
         button: (values) => {
             const device = { ...deviceOf(values), values };
             return options.some((option) => mayEdit(option, vm)) && html`<button class="btn quiet" aria-label=${`Edit… ${device.title}`}
-                onClick=${() => askOptions(vm, `Limits and options of ${device.title}`, options, device)}>Edit…</button>`;
+                onClick=${() => askOptions(vm, `Limits and options of ${device.title}`, options.filter(({ name }) => !values.disk || !OF_FILES.includes(name)), device)}>Edit…</button>`;
         },
     };
 }

@@ -14,6 +14,7 @@ const TITLES = {
     readonly: 'Read-only', sector: 'Sector size', secure_boot: 'Secure Boot', secure_boot_keys: 'Secure Boot keys', together_with: 'Affinity', vars: 'UEFI variables',
 };
 const ACRONYMS = /\b(acpi|cid|cpu|ha|id|mtu|smbios|ssh|tpm|uuid|vlan|wwn)\b/g;
+const SOMETIMES_LIVE = ['ha', 'mac'];
 const UNITS = { bandwidth: '/s', cpu_quota: '% of one CPU', heartbeat: ' s', stop_timeout: ' s' };
 
 export const titleOf = ({ name }) => TITLES[name] ?? capital(name.replaceAll('_', ' ').replace(ACRONYMS, (word) => word.toUpperCase()));
@@ -47,7 +48,7 @@ function Control({ option, typed, ...common }) {
 
 function Field({ option, value, runs }) {
     const id = `option-${option.name}`, common = { id, name: option.name, 'aria-describedby': `${id}-hint` };
-    const hints = [option.help, option.details, option.example && `Example: ${option.example}`, option.default && `Default: ${option.default}`, runs && option.live && 'Needs no reboot'];
+    const hints = [option.help, option.details, option.example && `Example: ${option.example}`, option.default && `Default: ${option.default}`, runs && (option.live ? 'Needs no reboot' : !SOMETIMES_LIVE.includes(option.name) && 'Needs a reboot')];
     const hint = html`<small id=${`${id}-hint`}>${hints.map(sentence).join(' ').replaceAll('`', '')}</small>`;
     return option.type === 'flag' ? html`<div class="field"><label class="tick"><input type="checkbox" ...${common} defaultChecked=${Boolean(value)}/><span>${titleOf(option)}</span></label>${hint}</div>`
         : html`<div class="field"><label for=${id}>${titleOf(option)}</label><${Control} option=${option} typed=${typedOf(option, value)} ...${common}/>${hint}</div>`;

@@ -2,6 +2,7 @@
 // The first tab of a VM's page: performance, replicas, details, protection and recent events.
 import { ask, isLimited, may, state } from '../api.js';
 import { sizeRows } from './devices.js';
+import { limitsOf } from './limits.js';
 import { LastBackup, ReplicaStatus, hasClusterDisk, statusOfHa } from './protection.js';
 import { RestoreTest } from '../backup/vm_backups.js';
 import { IfStandby } from '../lazy.js';
@@ -37,6 +38,12 @@ function LastMigration({ migration, isRestart }) {
     return html`${isRestart && 'Restarted, '}${downtime}${migration.network_address && `, ${migration.network} network`}${details.filter(Boolean).map((text) => html`<div class="muted">${text}</div>`)}`;
 }
 
+function Limits({ vm }) {
+    const limits = Object.entries(limitsOf(vm.spec)).filter(([, text]) => text);
+    return html`${limits.length > 0 ? limits.map(([title, text]) => html`<div>${title}: ${text}</div>`) : html`<span class="muted">None </span>`}
+        ${vm.pending_limits?.length > 0 && html`<small class="tint warn">Pending restart</small>`}${may('operator', vm) && html`<a class="btn quiet" href=${`#/vms/${vm.name}/hardware`}>Set limits</a>`}`;
+}
+
 function Details({ vm }) {
     const { name, spec, host, last_migration: migration } = vm;
     const edit = (title, cmd) => may('operator', vm) && html`<a class="btn quiet" href=${`#/vms/${name}/settings`} data-cmd=${cmd}>${title}</a>`;
@@ -44,6 +51,7 @@ function Details({ vm }) {
         ['Host', !host ? 'None' : isLimited() ? host : html`<a href=${`#/hosts/${host}`}>${host}</a>`],
         vm.agent_answers && ['Guest OS', html`${vm.guest_system || 'Unknown'}${may('admin') && html` <button class="btn quiet" data-cmd=${`drover vm password ${name}`} onClick=${() => askPassword(name)}>Reset password…</button>`}`],
         ...sizeRows(vm),
+        ['Limits', html`<${Limits} vm=${vm}/>`],
         ['IP address', vm.addresses.join(', ') || html`<span class="muted">None detected</span>`],
         (spec.hosts || spec.not_hosts) && ['Allowed hosts', html`${spec.hosts ? spec.hosts.split(',').join(', ') : `all but ${spec.not_hosts.split(',').join(', ')}`}${host && !isAllowed(spec, host) && html`
             <small class="tint warn">Still on ${host}: migrate the VM.</small>`}`],
@@ -78,7 +86,7 @@ export function Summary({ vm, news, events, backups }) {
     const { name, spec } = vm, diskNews = state.events.filter((event) => event.kind.startsWith('disk.')).at(-1)?.index;
     const [disks] = usePolled(async () => (await ask('GET', `disks?vm=${name}`)).disks, [news, diskNews], (found) => (found?.some(isChanging) ? RESYNC_MS : DISKS_MS));
     return html`<div class="grid"><div class="span2 stack">${['running', 'migrating'].includes(vm.state) && html`<${Diagnosis} key=${name} vm=${vm}/>`}
-        <${Graphs} path=${`vms/${name}`} cpus=${spec.cpus} memory=${sizeOf(spec.memory)}/><${DisksAndReplicas} vm=${vm} disks=${disks}/></div>
+        <${Graphs} path=${`vms/${name}`} cpus=${spec.cpus} memory=${sizeOf(spec.memory)} limits=${limitsOf(spec)}/><${DisksAndReplicas} vm=${vm} disks=${disks}/></div>
         <div class="stack first"><${Details} vm=${vm}/><${Protection} vm=${vm} disks=${disks} backups=${backups}/>
             <${Card} title="Recent events" actions=${html`<a href=${`#/vms/${name}/events`}>View all events</a>`}>${events ? html`<${Log} events=${events.slice(0, RECENT)}/>` : html`<p class="muted">Loading…</p>`}<//></div></div>`;
 }

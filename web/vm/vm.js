@@ -17,6 +17,12 @@ const EVENTS = 200;
 const Events = ({ events }) => (!events ? html`<${Reading} title="Events"/>`
     : html`<${Card} title="Events" actions=${html`<a href="#/events">Search all events</a>`}><${Log} events=${events} dated/><//>`);
 
+const VmLog = ({ vm }) => (may('operator', vm) ? html`<${Later} name="LogTab" vm=${vm.name}/>`
+    : html`<${Card} title="Log"><p>Reading the log needs the operator role for this VM. Its <a href=${`#/vms/${vm.name}/events`}>events</a> show starts, failovers and changes.</p><//>`);
+
+// A host that was cut off reports its events late.
+const newestFirst = (one, other) => other.unix_ms - one.unix_ms;
+
 // `Body` gets the VM and what the page has read about it. `numberOf` counts what the tab lists.
 const TABS = [
     { key: '', title: 'Summary', Body: Summary },
@@ -25,7 +31,7 @@ const TABS = [
     { key: 'backups', title: 'Backups', Body: VmBackups, numberOf: ({ backups }) => backups?.good.length },
     { key: 'permissions', title: 'Permissions', Body: ({ vm }) => html`<${Later} name="VmPermissions" vm=${vm.name}/>`, role: 'admin' },
     { key: 'events', title: 'Events', Body: Events },
-    { key: 'log', title: 'Log', Body: ({ vm }) => html`<${Later} name="LogTab" vm=${vm.name}/>`, role: 'operator' },
+    { key: 'log', title: 'Log', Body: VmLog },
 ];
 
 const ActionButton = ({ action, vm }) => html`<button class=${['start', 'resume'].includes(action.verb) && !vm.host ? 'btn primary' : 'btn'} data-cmd=${commandOf(action, vm)} onClick=${() => action.run(vm)}>${action.title}</button>`;
@@ -102,7 +108,7 @@ const FailedStarts = ({ failures }) => html`<${Card} kind="warn" icon="warn" tit
 
 function Page({ vm, tab }) {
     const { name } = vm, news = state.events.filter((event) => event.vm === name).at(-1)?.index;
-    const [events] = useRead(async () => linesOf((await ask('GET', `events?limit=${EVENTS}&vm=${name}`)).events), [news]);
+    const [events] = useRead(async () => linesOf((await ask('GET', `events?limit=${EVENTS}&vm=${name}`)).events).sort(newestFirst), [news]);
     const [snapshots, readSnapshots] = useRead(async () => (await ask('GET', `vms/${name}/snapshots`)).snapshots, [news]);
     const [backups, readBackups] = useBackupsOf(name, news);
     const known = { vm, news, events, snapshots, readSnapshots, backups, readBackups };

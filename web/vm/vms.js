@@ -18,6 +18,7 @@ const isUnavailable = (vm) => statusOfVm(vm)[0] === 'crit';
 const isRunning = (vm) => ['running', 'migrating'].includes(vm.state) && !isUnavailable(vm);
 const isAtRisk = (vm, { disks, backups }) => disks?.get(vm.name)?.some((disk) => ['degraded', 'lost', 'failed'].includes(disk.state)) || isOverdue(vm, backups?.get(vm.id));
 const cannotFailOver = (vm) => vm.ha?.state === 'inactive' && state.nodes.length > 1;     // nobody expects HA of a single host
+const awaitsRestart = ({ host, spec, pending_limits: limits }) => Boolean(host && (spec.next_cpus || spec.next_memory || limits?.length));
 const FILTERS = [
     { title: 'All', fits: () => true },
     { title: 'Running', fits: isRunning },
@@ -144,7 +145,7 @@ function RowActions({ vm }) {
 function Row({ vm, rates, known: { disks, backups }, isChosen, choose }) {
     const { name, host } = vm, [kind, icon, ha, reason] = statusOfHa(vm), isOwn = may('operator', vm);
     return html`<tr><td class="tick-cell">${isOwn && html`<input type="checkbox" aria-label=${`Select ${name}`} checked=${isChosen} onChange=${(event) => choose([name], event.target.checked)}/>`}</td>
-        <td class="name cut"><a href=${`#/vms/${name}`} data-vm=${name} title=${name} onClick=${() => { left.opened = name; }}>${name}</a>${vm.spec.container && html` <span class="chip">Container</span>`}</td><td class="state"><${Is} vm=${vm}/></td>
+        <td class="name cut"><a href=${`#/vms/${name}`} data-vm=${name} title=${name} onClick=${() => { left.opened = name; }}>${name}</a>${vm.spec.container && html` <span class="chip">Container</span>`}</td><td class="state"><${Is} vm=${vm}/>${awaitsRestart(vm) && html` <span class="chip" title="Changes apply at the next start">Pending changes</span>`}</td>
         <td class="ha"><${Status} kind=${kind} icon=${icon}>${ha}<//>${reason && html`<small class="cut wide" title=${capital(reason)}>${capital(reason)}</small>`}</td>
         <td class="host wide">${host && !isLimited() ? html`<a href=${`#/hosts/${host}`}>${host}</a>` : host}</td><td class="from-l cut">${vm.addresses[0]}</td>
         <${Usage} vm=${vm} rates=${rates} kind="from-m"/>

@@ -79,6 +79,19 @@ static void append(struct changes *list, const char *name, const char *from, con
     list->count++;
 }
 
+static void append_limits(char name[DEVICES_SIZE], uint64_t iops, uint64_t bytes_per_second)
+{
+    char requests[48] = "", bandwidth[DISK_SIZE_TEXT_SIZE + 16] = "", size[DISK_SIZE_TEXT_SIZE], all[2 * DEVICES_SIZE];
+    if (iops != 0) {
+        (void)snprintf(requests, sizeof(requests), " (limit %" PRIu64 " IOPS)", iops);
+    }
+    if (bytes_per_second != 0) {
+        (void)snprintf(bandwidth, sizeof(bandwidth), " (limit %s/s)", disk_capacity_size_text(bytes_per_second, size));
+    }
+    (void)snprintf(all, sizeof(all), "%s%s%s", name, requests, bandwidth);
+    text_for_people(all, name, DEVICES_SIZE);
+}
+
 /* Writes the name of the device at `index`. False: there is none. */
 typedef bool (*device_namer)(const Drover__VmSpec *spec, size_t index, char name[DEVICES_SIZE]);
 
@@ -90,6 +103,7 @@ static bool name_disk(const Drover__VmSpec *spec, size_t index, char name[DEVICE
     const Drover__DiskSpec *disk = spec->disks[index];
     const char *source = disk->disk[0] != '\0' ? disk->disk : disk->path;
     text_for_people(source[0] != '\0' ? source : "empty drive", name, DEVICES_SIZE);
+    append_limits(name, disk->iops, disk->bandwidth);
     return true;
 }
 
@@ -103,8 +117,9 @@ static bool name_nic(const Drover__VmSpec *spec, size_t index, char name[DEVICES
     if (nic->vlan != 0) {
         (void)snprintf(vlan, sizeof(vlan), " VLAN %" PRIu32, nic->vlan);
     }
-    (void)snprintf(name, DEVICES_SIZE, "%.17s%s%.63s%s", nic->mac, nic->bridge[0] != '\0' ? " on " : "", nic->bridge,
-                   vlan);
+    const char *network = nic->network[0] != '\0' ? nic->network : nic->bridge;
+    (void)snprintf(name, DEVICES_SIZE, "%.17s%s%.63s%s", nic->mac, network[0] != '\0' ? " on " : "", network, vlan);
+    append_limits(name, 0, nic->bandwidth);
     return true;
 }
 

@@ -198,9 +198,12 @@ static json_t *summary_json(const struct diagnosis *diagnosis)
         return json_sprintf("Found %zu bottleneck%s.", diagnosis->finding_count,
                             diagnosis->finding_count == 1 ? "" : "s");
     }
-    return json_string(diagnosis->gap_count != 0
-                           ? "No bottleneck was found, but measurements are missing."
-                           : "No bottleneck on the host's side. If the guest is slow, look inside it.");
+    return json_sprintf(
+        "%s%s",
+        diagnosis->gap_count != 0 ? "No bottleneck was found, but measurements are missing."
+                                  : "No bottleneck on the host's side. If the guest is slow, look inside it.",
+        diagnosis->waits_alone ? " Its CPU wait is not contention: the host is mostly idle, and no other VM competes."
+                               : "");
 }
 
 void api_diagnosis_show(struct api_call *call)

@@ -15,14 +15,14 @@
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/monitor/monitor_handlers.h"
 #include "node-agent/logs/log_entry.h"
+#include "node-agent/logs/log_failover.h"
 #include "node-agent/logs/log_lines.h"
 
 #define LIMIT_DEFAULT 200u
 #define RETRY_MS      50u
 #define QUEUE_MS      15000u
-#define WARNING_KINDS                                                                                                  \
-    "vm.problem,vm.unable,vm.lost,vm.down,vm.frozen,vm.storage_trouble,vm.panicked,vm.hung,vm.hang_reset,migration."   \
-    "aborted,migration.lost"
+#define ERROR_KINDS   "vm.unable,vm.lost,vm.down,vm.frozen,vm.panicked,vm.hung,migration.lost"
+#define WARNING_KINDS "vm.problem,vm.waiting,vm.storage_trouble,vm.hang_reset,migration.aborted"
 
 struct asked_host {
     struct api_call *call;
@@ -123,6 +123,14 @@ static void ask_hosts(struct api_call *call)
 
 /* ---- this host ---- */
 
+static enum log_level level_of(const Drover__Event *event, bool is_failover)
+{
+    if (text_list_has(ERROR_KINDS, event->kind)) {
+        return LOG_LEVEL_ERROR;
+    }
+    return is_failover || text_list_has(WARNING_KINDS, event->kind) ? LOG_LEVEL_WARN : LOG_LEVEL_NOTICE;
+}
+
 /* Only events tell why a VMM has not started or was lost, and they survive the reboot of a host. */
 static void add_events(struct api_call *call)
 {
@@ -130,6 +138,7 @@ static void add_events(struct api_call *call)
     const Drover__ClusterState *view = cluster_state_view(api_state(call));
     struct log_query query = reading->query;
     json_t *lines = json_array();
+    query.limit = view->n_events;
     for (size_t i = 0; i < view->n_events; i++) {
         const Drover__Event *event = view->events[i];
         if (event->vm_id != reading->vm_id || access_audit_is_private(event->kind)) {
@@ -138,16 +147,19 @@ static void add_events(struct api_call *call)
         const char *host = json_host_name(api_state(call), event->host_id);
         json_t *object = json_event(event, api_state(call));
         api_permissions_hide_event(call, object, event);
+        char failover[LOG_LINES_TEXT_SIZE];
+        bool is_failover = log_failover_text(api_state(call), i, failover, sizeof(failover));
         const struct log_entry entry = {.unix_ms = event->unix_ms,
-                                        .level = text_list_has(WARNING_KINDS, event->kind) ? LOG_LEVEL_WARN
-                                                                                           : LOG_LEVEL_NOTICE,
-                                        .text = json_string_value(json_object_get(object, "text"))};
+                                        .level = level_of(event, is_failover),
+                                        .text = is_failover ? failover
+                                                            : json_string_value(json_object_get(object, "text"))};
         (void)snprintf(query.host, sizeof(query.host), "%s", host != NULL ? host : "");
         if (entry.text != NULL) {
             log_lines_add(&query, &entry, lines);
         }
         json_decref(object);
     }
+    log_lines_sort(lines); /* a host that was cut off reports its events late */
     merge(reading, lines);
     json_decref(lines);
 }

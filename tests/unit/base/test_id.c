@@ -104,6 +104,11 @@ static void test_names_are_understood_as_people_type_them(void **state)
     assert_true(id_name_typed(name));
     assert_string_equal(name, "web-1");
     assert_false(id_name_typed(wrong)); /* there may be a web-1, and this is not sure to mean it */
+    assert_false(id_name_typed((char[]){"web\ndb"}));
+    assert_false(id_name_typed((char[]){"web\xc3"}));
+    char spelled[] = "Große Übung (Café)";
+    assert_true(id_name_typed(spelled));
+    assert_string_equal(spelled, "grosse-uebung-cafe");
     id_name_tidy(" Anna.Schmidt ", tidy);
     assert_string_equal(tidy, "anna-schmidt");
     id_name_tidy("anna-schmidt", tidy);

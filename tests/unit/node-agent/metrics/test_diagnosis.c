@@ -195,6 +195,15 @@ static void test_the_heaviest_visible_neighbors_are_named(void **state)
     assert_int_equal(drive->vm_count, 0);
 }
 
+static void test_cpu_wait_without_contention_is_explained(void **state)
+{
+    struct world w;
+    diagnose(&w, &(struct row){.traits = ALONE, .changes = {{VM, METRICS_CPU_WAIT, 11}}});
+    assert_true(w.result.waits_alone && w.result.finding_count == 0);
+    diagnose(&w, &(struct row){.traits = ALONE});
+    assert_false(w.result.waits_alone);
+}
+
 static void test_a_migrating_vm_is_not_told_to_migrate(void **state)
 {
     struct world w;
@@ -228,6 +237,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_situation_gets_its_causes_and_no_others),
         cmocka_unit_test(test_the_heaviest_visible_neighbors_are_named),
+        cmocka_unit_test(test_cpu_wait_without_contention_is_explained),
         cmocka_unit_test(test_a_migrating_vm_is_not_told_to_migrate),
         cmocka_unit_test(test_an_unreachable_or_older_host_is_not_healthy),
     };

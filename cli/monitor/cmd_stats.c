@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/monitor/cmd_stats.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/id.h"
+#include "cli/core/cli.h"
+#include "cli/core/options.h"
+#include "cli/core/table.h"
+
+#define RECENT 3u /* samples: an older value is not the latest */
+#define RANGES "hour|day|week|month|year"
+#define DETAILS_HELP                                                                                                   \
+    "With a name, shows the latest value, the average and the peak of each metric. The default range is\n"             \
+    "the last hour. A CPU usage of 100% is one CPU.\n"
+
+const char cli_vm_stats_help[] =
+    "usage: drover vm stats [VM] [--last " RANGES "] [--json]\n"
+    "\n"
+    "Compares the averages of all VMs. To find a bottleneck, use `drover vm diagnose`.\n" DETAILS_HELP;
+
+const char cli_node_stats_help[] =
+    "usage: drover node stats [HOST] [--last " RANGES "] [--json]\n"
+    "\n"
+    "Compares the averages of all hosts. The latency is that of a host's slowest drive.\n" DETAILS_HELP;
+
+static const struct metric {
+    const char *field, *label;
+    const char *column; /* NULL: it is not compared */
+    const char *unit;
+    double divisor;
+    int digits;
+} metrics[] = {
+    {"cpu_percent", "CPU usage", "CPU", "%", 1, 0},
+    {"cpu_wait_percent", "CPU wait", "CPU WAIT", "%", 1, 0},
+    {"memory_bytes", "Memory", "MEMORY", " MiB", 1 << 20, 0},
+    {"disk_read_bytes_per_second", "Disk reads", NULL, " MiB/s", 1 << 20, 2},
+    {"disk_written_bytes_per_second", "Disk writes", NULL, " MiB/s", 1 << 20, 2},
+    {"disk_iops", "IOPS", "IOPS", "", 1, 0},
+    {"disk_latency_median_us", "Latency, median", "LATENCY", " ms", 1000, 2},
+    {"disk_latency_p99_us", "Latency, 99th percentile", NULL, " ms", 1000, 2},
+    {"drive_latency_us", "Drive latency", "LATENCY", " ms", 1000, 2},
+    {"drive_busy_percent", "Drive utilization", NULL, "%", 1, 0},
+    {"received_bytes_per_second", "Network in", "IN", " Mbit/s", 125000, 2},
+    {"sent_bytes_per_second", "Network out", "OUT", " Mbit/s", 125000, 2},
+    {"disk_errors_per_minute", "I/O errors", "I/O ERRORS", "/min", 1, 2},
+    {"nic_errors_per_minute", "NIC errors", "NIC ERRORS", "/min", 1, 2},
+    {"dropped_packets_per_minute", "Dropped packets", "DROPS", "/min", 1, 2},
+};
+#define METRIC_COUNT (sizeof(metrics) / sizeof(metrics[0]))
+
+/* Negative: no data. */
+struct summary {
+    double latest, average, peak;
+};
+
+static struct summary summary_of(const json_t *samples)
+{
+    struct summary summary = {-1, -1, -1};
+    double sum = 0;
+    for (size_t i = 0, count = 0; i < json_array_size(samples); i++) {
+        if (json_is_number(json_array_get(samples, i))) {
+            double value = json_number_value(json_array_get(samples, i));
+            sum += value;
+            summary.average = sum / (double)++count;
+            summary.peak = value > summary.peak ? value : summary.peak;
+            summary.latest = i + RECENT >= json_array_size(samples) ? value : -1;
+        }
+    }
+    return summary;
+}
+
+static int add_value(struct table *table, const struct metric *metric, double value)
+{
+    return value < 0 ? table_cell(table, "-")
+                     : table_cell(table, "%.*f%s", metric->digits, value / metric->divisor, metric->unit);
+}
+
+/* Takes `table`. */
+static int print_table(struct table *table, int failed)
+{
+    if (failed == 0) {
+        table_print(table, stdout);
+    }
+    table_free(table);
+    return failed == 0 ? CLI_OK : cli_fail("out of memory");
+}
+
+static int print_one(const json_t *past)
+{
+    static const char *const titles[] = {"METRIC", "LATEST", "AVERAGE", "PEAK", NULL};
+    struct table *table = table_create(titles);
+    int failed = table == NULL;
+    for (size_t i = 0; failed == 0 && i < METRIC_COUNT; i++) {
+        const json_t *samples = json_object_get(past, metrics[i].field);
+        if (samples != NULL) {
+            const struct summary summary = summary_of(samples);
+            failed |= table_cell(table, "%s", metrics[i].label);
+            failed |= add_value(table, &metrics[i], summary.latest);
+            failed |= add_value(table, &metrics[i], summary.average);
+            failed |= add_value(table, &metrics[i], summary.peak);
+        }
+    }
+    return print_table(table, failed);
+}
+
+/* Each of `rows` has a name and its averages. */
+static int print_all(const json_t *rows)
+{
+    const char *titles[METRIC_COUNT + 2] = {"NAME"};
+    const struct metric *shown[METRIC_COUNT];
+    size_t count = 0;
+    for (size_t i = 0; i < METRIC_COUNT; i++) {
+        if (metrics[i].column != NULL && json_object_get(json_array_get(rows, 0), metrics[i].field) != NULL) {
+            shown[count++] = &metrics[i];
+            titles[count] = metrics[i].column;
+        }
+    }
+    struct table *table = table_create(titles);
+    int failed = table == NULL;
+    for (size_t i = 0; failed == 0 && i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        failed |= table_cell(table, "%s", cli_text(row, "name"));
+        for (size_t k = 0; k < count; k++) {
+            const json_t *average = json_object_get(row, shown[k]->field);
+            failed |= add_value(table, shown[k], json_is_number(average) ? json_number_value(average) : -1);
+        }
+    }
+    return print_table(table, failed);
+}
+
+static json_t *averages_of(const json_t *past)
+{
+    json_t *row = json_pack("{s:s}", "name", cli_text(past, "name"));
+    for (size_t i = 0; i < METRIC_COUNT; i++) {
+        const json_t *samples = json_object_get(past, metrics[i].field);
+        if (samples != NULL) {
+            double average = summary_of(samples).average;
+            (void)json_object_set_new(row, metrics[i].field, average < 0 ? json_null() : json_real(average));
+        }
+    }
+    return row;
+}
+
+static int compare(struct cli *cli, const char *collection, const char *range)
+{
+    json_auto_t *list = NULL;
+    json_auto_t *answer = json_pack("{s:[]}", collection);
+    json_t *rows = json_object_get(answer, collection);
+    int status = cli_call(cli, "GET", NULL, &list, "/%s", collection);
+    const json_t *items = json_object_get(list, collection);
+    for (size_t i = 0; status == CLI_OK && i < json_array_size(items); i++) {
+        json_auto_t *past = NULL;
+        status = cli_call(cli, "GET", NULL, &past, "/%s/%s/stats?last=%s", collection,
+                          cli_text(json_array_get(items, i), "name"), range);
+        if (status == CLI_OK && json_array_append_new(rows, averages_of(past)) != 0) {
+            status = cli_fail("out of memory");
+        }
+    }
+    if (status == CLI_OK && cli->json) {
+        cli_print_json(answer);
+    } else if (status == CLI_OK) {
+        (void)printf("Averages of the last %s\n", range);
+        status = print_all(rows);
+    }
+    return status;
+}
+
+static bool is_range(const char *word)
+{
+    char delimited[16];
+    (void)snprintf(delimited, sizeof(delimited), "|%.8s|", word);
+    return strchr(word, '|') == NULL && strstr("|" RANGES "|", delimited) != NULL;
+}
+
+static int run(struct cli *cli, const char *verb, const char *collection, int argc, char **argv)
+{
+    static const struct option known[] = {{"last", required_argument, NULL, 'l'}, {NULL, 0, NULL, 0}};
+    const char *range = "hour";
+    optind = 0;
+    for (int option = 0; (option = options_next(argc, argv, ":", known, NULL)) != -1;) {
+        if (option != 'l') {
+            return cli_bad_option(verb, argv, option);
+        }
+        range = optarg;
+    }
+    if (!is_range(range)) {
+        return cli_usage(verb, "--last takes hour, day, week, month or year");
+    }
+    if (optind == argc) {
+        return compare(cli, collection, range);
+    }
+    if (argc - optind != 1 || !id_name_typed(argv[optind])) {
+        return cli_usage(verb, "specify one name, or none to compare all");
+    }
+    json_auto_t *past = NULL;
+    int status = cli_call(cli, "GET", NULL, &past, "/%s/%s/stats?last=%s", collection, argv[optind], range);
+    if (status == CLI_OK && cli->json) {
+        cli_print_json(past);
+    } else if (status == CLI_OK) {
+        (void)printf("%s, last %s\n", argv[optind], range);
+        status = print_one(past);
+    }
+    return status;
+}
+
+int cli_vm_stats(struct cli *cli, int argc, char **argv)
+{
+    return run(cli, "vm stats", "vms", argc, argv);
+}
+
+int cli_node_stats(struct cli *cli, int argc, char **argv)
+{
+    return run(cli, "node stats", "nodes", argc, argv);
+}
