@@ -32,8 +32,8 @@ export function HostComparison({ nodes }) {
         return found;
     };
     const [pasts] = usePolled(read, [names.join(), span], () => EACH_MS);
-    return html`<${Card} id="host-comparison" title="Performance" note="Averages" actions=${html`<select aria-label="Time range" data-cmd=${`drover node stats --last ${span}`} value=${span} onChange=${(event) => setSpan(event.target.value)}>
-            ${['hour', 'day', 'week', 'month', 'year'].map((one) => html`<option value=${one}>Last ${one}</option>`)}</select>`}>
+    return html`<${Card} id="host-comparison" title="Performance" note="Averages" actions=${html`<span class="end"><select aria-label="Time range" data-cmd=${`drover node stats --last ${span}`} value=${span} onChange=${(event) => setSpan(event.target.value)}>
+            ${['hour', 'day', 'week', 'month', 'year'].map((one) => html`<option value=${one}>Last ${one}</option>`)}</select></span>`}>
         <div class="scroll"><table><thead><tr><th>Host</th>${COLUMNS.map(({ title }) => html`<th class="num">${title}</th>`)}</tr></thead>
             <tbody>${names.map((name) => html`<tr key=${name}><td><a href=${`#/hosts/${name}/performance`}>${name}</a></td>${COLUMNS.map((column) => html`<${Average} past=${pasts?.get(name)} column=${column}/>`)}</tr>`)}</tbody></table></div><//>`;
 }
