@@ -164,9 +164,9 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/placement/replicas/placement_replicas.c consensus/placement/replicas/placement_replicas.h \
 	consensus/placement/placement_rules.c \
 	consensus/placement/preflight.c consensus/placement/preflight.h \
-	consensus/placement/restore_pool.c consensus/placement/restore_pool.h \
-	consensus/placement/restore_order.c consensus/placement/restore_order.h \
-	consensus/placement/restore_plan.c consensus/placement/restore_plan.h \
+	consensus/placement/restore/restore_pool.c consensus/placement/restore/restore_pool.h \
+	consensus/placement/restore/restore_order.c consensus/placement/restore/restore_order.h \
+	consensus/placement/restore/restore_plan.c consensus/placement/restore/restore_plan.h \
 	consensus/raft/raft_connect.c \
 	consensus/raft/raft_entry.c \
 	consensus/raft/raft_folder.c consensus/raft/raft_folder.h \

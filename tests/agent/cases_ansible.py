@@ -230,6 +230,9 @@ class Storage(http.server.BaseHTTPRequestHandler):
         if self.command == "POST" and verb in ("disks", "snapshots"):
             new = {"state": "making", "size": "1536M", "copies_wanted": body.get("copies")} if verb == "disks" else {"state": "taking"}
             answer = self.found[f"{path}/{body['name']}"] = {"name": body["name"], "reason": "", **new}
+        elif verb == "move-pool":
+            self.found[owner]["pool"] = body["pool"]
+            answer = self.found["/tasks/disk_move-1"] = {"id": "disk_move-1", "state": "running"}
         elif self.command == "POST":
             answer = self.found[owner]
             answer.update(body if verb in ("grow", "set") else {"copies_wanted": body["copies"]})
@@ -237,7 +240,7 @@ class Storage(http.server.BaseHTTPRequestHandler):
             answer = {"vms": []} if path.startswith("/vms?") else self.found.pop(path, None) if self.command == "DELETE" else self.found.get(path)
         data = json.dumps(answer or {"error": {"code": "not_found", "message": "no such object"}}).encode()
         if self.command == "GET" and answer and "state" in answer:
-            answer["state"] = {"making": "ready", "taking": "taken"}.get(answer["state"], answer["state"])
+            answer["state"] = {"making": "ready", "taking": "taken", "running": "completed"}.get(answer["state"], answer["state"])
         self.send_response(200 if answer else 404)
         self.send_header("Content-Length", str(len(data)))
         self.end_headers()
@@ -263,12 +266,12 @@ def case_ansible_manages_disks_and_snapshots(c):
         need("cannot shrink" in ansible.tasks("storage", status=2, size="1G", replicas=1)["Disk"], "a disk may shrink")
         ansible.changes("Disk", "storage", size="2G", replicas=1)
         for changed in ("Disk", ""):
-            ansible.changes(changed, "storage", size="2G", replicas=1, cache="writeback")
+            ansible.changes(changed, "storage", size="2G", replicas=1, cache="writeback", pool="hdd")
         ansible.tasks("storage", presence="absent")
         ansible.changes("", "storage", presence="absent")
     need(Storage.writes == [("POST", "/disks", {"name": "data", "size": "1.5G", "copies": 2}), ("POST", "/disks/data/snapshots", {"name": "before"}),
                             ("POST", "/disks/data/grow", {"size": "2G"}), ("POST", "/disks/data/copies", {"copies": 1}),
-                            ("POST", "/disks/data/set", {"cache": "writeback"}),
+                            ("POST", "/disks/data/move-pool", {"pool": "hdd", "copies": 1}), ("POST", "/disks/data/set", {"cache": "writeback"}),
                             ("DELETE", "/disks/data/snapshots/before", {}), ("DELETE", "/disks/data", {})], f"{Storage.writes}")
 
 

@@ -17,6 +17,7 @@
 #include "consensus/state/cluster_state_private.h"
 #include "consensus/state/network/network.h"
 #include "consensus/state/record.h"
+#include "consensus/state/standby/standby.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/write_cache.h"
 #include "consensus/state/vm/spec_conflicts.h"
@@ -258,10 +259,30 @@ static int check_plugged(struct apply_step *step, const Drover__VmRecord *before
     return 0;
 }
 
+/* A disk in an NFS pool would end the replication of all the VM's disks. */
+static int check_replicated(struct apply_step *step, const Drover__VmRecord *before, const Drover__VmSpec *spec)
+{
+    bool replicated = step->record->n_pools > 0 && !spec->no_standby &&
+                      standby_of_vm(step->record, before->vm_id) != NULL &&
+                      standby_vm_unfit(step->record, before) == NULL;
+    for (size_t i = 0; replicated && i < spec->n_disks; i++) {
+        const Drover__DiskRecord *disk = spec->disks[i]->disk_id != 0 ? step_disk(step, spec->disks[i]->disk_id) : NULL;
+        if (disk != NULL && disk->pool_kind == DROVER__POOL_KIND__POOL_KIND_NFS) {
+            return step_refuse(
+                step, DROVER_EWRONGSTATE, "pool_unsupported",
+                "VM '%s{vm}' is replicated to a DR site, which an NFS pool does not support: choose another "
+                "pool, or run 'drover vm set %s --no-standby' first",
+                spec->name, spec->name);
+        }
+    }
+    return 0;
+}
+
 static int follow_request(struct apply_step *step, const Drover__VmRecord *before, Drover__VmRecord *vm)
 {
     bool changed = vm_revision(target_spec(before)) != vm_revision(target_spec(vm));
     int rv = changed ? check_plugged(step, before, vm) : 0;
+    rv = rv != 0 || !changed ? rv : check_replicated(step, before, target_spec(vm));
     rv = rv != 0 ? rv : admit(step, before, vm, changed);
     if (rv != 0 || !changed) {
         return rv;

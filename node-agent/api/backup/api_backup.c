@@ -13,7 +13,7 @@
 #include "consensus/commands/vm/vm_gate.h"
 #include "consensus/events/reason.h"
 #include "consensus/placement/placement.h"
-#include "consensus/placement/restore_order.h"
+#include "consensus/placement/restore/restore_order.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/backup/offsite.h"
 #include "consensus/state/cluster_state.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
-#include "consensus/placement/restore_plan.h"
+#include "consensus/placement/restore/restore_plan.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/task/task_record.h"
 #include "node-agent/api/backup/api_excluded_disks.h"

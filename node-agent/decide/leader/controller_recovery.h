@@ -7,7 +7,7 @@
 
 #include "base/err.h"
 #include "base/id.h"
-#include "consensus/placement/restore_order.h"
+#include "consensus/placement/restore/restore_order.h"
 
 struct controller;
 

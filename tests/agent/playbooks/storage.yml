@@ -19,6 +19,7 @@
         name: data
         size: "{{ size }}"
         replicas: "{{ replicas }}"
+        pool: "{{ pool | default(omit) }}"
         cache: "{{ cache | default(omit) }}"
         state: "{{ presence }}"
     - name: Snapshot

@@ -162,20 +162,21 @@ def check_disaster_recovery(two: Sites, pool: str) -> None:
     """The sites are already paired. The VM returns into the built-in pool, and its former disk stays."""
     subject = Subject(two.s, pool)
 
-    def fetch() -> None:
+    def fetch(writes: int) -> None:
         version = two.fetch(NAME)
-        two.s.check(0 < version["changed_bytes"] <= 128 << 10, f"the recovery point is not incremental: {version}")
+        two.s.check(0 < version["changed_bytes"] <= writes * (68 << 10), f"the recovery point is not incremental: {version}")
         two.s.check_safety(two.sum_of(version, 0, SIZE_MIB).split()[0] == digest(subject.content), f"the recovery point has wrong data: {version}")
     two.first_copy(NAME)
     subject.ask("snapshot", "create", NAME, "first")
     saved = bytearray(subject.content)
+    subject.write(1)
     subject.write(5)
-    fetch()
+    fetch(2)
     subject.kill()
     subject.ask("snapshot", "rollback", NAME, "first")
     subject.content = saved
     subject.wait_in_sync()
-    fetch()
+    fetch(1)  # zeros do not count
     for site, target in ((two.office, "cellar"), (two.cellar, "office")):
         two.s.say(f"drover standby switchover {NAME} --to {target}")
         site.ask("standby", "switchover", NAME, "--to", target, timeout=COMMAND_S)

@@ -14,8 +14,8 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "consensus/placement/restore_order.h"
-#include "consensus/placement/restore_plan.h"
+#include "consensus/placement/restore/restore_order.h"
+#include "consensus/placement/restore/restore_plan.h"
 #include "node-agent/decide/backup/backup_plan.h"
 #include "node-agent/decide/backup/restore_test_plan.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
@@ -1169,7 +1169,7 @@ static void test_a_restore_chooses_the_pool_and_checks_its_space(void **state)
     assert_string_equal(restored_into(world, "copy", "other"), "pool_not_found");
     assert_true(plan_fits(world));
 
-    assert_int_equal(record_set_string(&backup->disks[0]->pool, "main"), 0);
+    assert_int_equal(record_set_string(&backup->disks[0]->pool, ""), 0); /* as before the first pool was added */
     assert_string_equal(restored_into(world, "copy", ""), "shared"); /* the other has no storage */
     assert_done(disk_world_storage(world, 1, 100 * GIB, ""));
     assert_string_equal(restored_into(world, "copy", ""), "main");

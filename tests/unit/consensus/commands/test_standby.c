@@ -1752,6 +1752,15 @@ static void test_a_recovery_point_in_ceph_is_sent_and_cloned_there(void **state)
     assert_true(second_disk(office, "probe")->shared != NULL && second_disk(office, "probe")->made_from[0] != '\0');
 }
 
+static void test_a_replicated_vm_gets_no_disk_on_nfs(void **state)
+{
+    struct pair *pair = *state;
+    begin(pair, 1, NULL);
+    (void)shared_world_pool(&pair->office, POOL_KIND(NFS), POOL_FENCING(WORKS));
+    assert_int_equal(standby_world_add_disk(&pair->office, web_vm(&pair->office)), DROVER_EWRONGSTATE);
+    assert_string_equal(pair->office.result.reason, "pool_unsupported");
+}
+
 static void test_a_vm_on_nfs_is_not_replicated(void **state)
 {
     struct pair *pair = *state;
@@ -1765,6 +1774,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         PAIR_TEST(test_a_vm_from_ceph_fails_back_into_the_builtin_pool),
         PAIR_TEST(test_a_recovery_point_in_ceph_is_sent_and_cloned_there),
+        PAIR_TEST(test_a_replicated_vm_gets_no_disk_on_nfs),
         PAIR_TEST(test_a_vm_on_nfs_is_not_replicated),
         PAIR_TEST(test_a_failover_task_outlives_each_leader),
         PAIR_TEST(test_a_failover_task_skips_what_is_refused),

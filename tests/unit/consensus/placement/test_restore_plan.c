@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "consensus/placement/restore_plan.h"
+#include "consensus/placement/restore/restore_plan.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
 #include "tests/unit/support/disk_world.h"

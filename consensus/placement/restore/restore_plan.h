@@ -5,8 +5,8 @@
  * With a time, all VMs become as they were in the last backup before. Without one, only those come back that are not there (any more).
  * What the plan was carried out of already is known by the disks (DiskRecord.restored_uid), so the same order again goes on.
  */
-#ifndef DROVER_CONSENSUS_PLACEMENT_RESTORE_PLAN_H
-#define DROVER_CONSENSUS_PLACEMENT_RESTORE_PLAN_H
+#ifndef DROVER_CONSENSUS_PLACEMENT_RESTORE_RESTORE_PLAN_H
+#define DROVER_CONSENSUS_PLACEMENT_RESTORE_RESTORE_PLAN_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "consensus/placement/restore_order.h"
+#include "consensus/placement/restore/restore_order.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -10,7 +10,7 @@
 #include "base/formats/smbios_lines.h"
 #include "base/id.h"
 #include "consensus/placement/disk_capacity.h"
-#include "consensus/placement/restore_plan.h"
+#include "consensus/placement/restore/restore_plan.h"
 #include "consensus/state/auth/role_binding.h"
 #include "consensus/state/backup/backup_excluded.h"
 #include "consensus/state/backup/backup_policy.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Chooses the pool of each disk that a restore creates. Pure. */
-#ifndef DROVER_CONSENSUS_PLACEMENT_RESTORE_POOL_H
-#define DROVER_CONSENSUS_PLACEMENT_RESTORE_POOL_H
+#ifndef DROVER_CONSENSUS_PLACEMENT_RESTORE_RESTORE_POOL_H
+#define DROVER_CONSENSUS_PLACEMENT_RESTORE_RESTORE_POOL_H
 
 #include <stdint.h>
 

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The one command that restores a VM from a backup, whether the VM is deleted, stopped or running. Pure. */
-#ifndef DROVER_CONSENSUS_PLACEMENT_RESTORE_ORDER_H
-#define DROVER_CONSENSUS_PLACEMENT_RESTORE_ORDER_H
+#ifndef DROVER_CONSENSUS_PLACEMENT_RESTORE_RESTORE_ORDER_H
+#define DROVER_CONSENSUS_PLACEMENT_RESTORE_RESTORE_ORDER_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "base/limits.h"
-#include "consensus/placement/restore_pool.h"
+#include "consensus/placement/restore/restore_pool.h"
 #include "proto/peer.pb-c.h"
 
 struct cluster_state;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "consensus/placement/restore_pool.h"
+#include "consensus/placement/restore/restore_pool.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/err.h"
 #include "consensus/placement/disk_capacity.h"
@@ -33,21 +34,39 @@ static uint64_t left_of(uint64_t size_bytes, uint64_t used_bytes)
     return size_bytes > used_bytes ? size_bytes - used_bytes : 0;
 }
 
-/* Of all hosts together, so an upper bound. False: the pool has no storage. */
-static bool free_space(const Drover__ClusterState *record, const Drover__PoolRecord *pool, uint64_t *ret_bytes)
+struct free_space {
+    bool exists;                  /* the pool has storage */
+    uint64_t vm_bytes, all_bytes; /* upper bounds for the data of one VM, and of all */
+};
+
+static struct free_space free_space_of(const Drover__ClusterState *record, const Drover__PoolRecord *pool)
 {
-    bool known = pool->shared != NULL && pool->shared->size_bytes != 0, any = false;
     if (pool_is_shared(pool)) {
-        *ret_bytes = known ? left_of(pool->shared->size_bytes, pool->shared->used_bytes) : UINT64_MAX;
-        return true;
+        bool known = pool->shared != NULL && pool->shared->size_bytes != 0;
+        uint64_t bytes = known ? left_of(pool->shared->size_bytes, pool->shared->used_bytes) : UINT64_MAX;
+        return (struct free_space){true, bytes, bytes};
     }
-    *ret_bytes = 0;
+    uint64_t most = 0, second = 0, sum = 0, count = 0;
     for (size_t i = 0; i < record->n_hosts; i++) {
         const Drover__HostStorage *part = pool_on_host(record->hosts[i], pool->pool_id);
-        any |= part != NULL && part->pool_bytes != 0;
-        *ret_bytes += part != NULL ? left_of(part->pool_bytes, part->used_bytes) : 0;
+        uint64_t bytes = part != NULL ? left_of(part->pool_bytes, part->used_bytes) : 0;
+        count += part != NULL && part->pool_bytes != 0;
+        second = MAX(second, MIN(most, bytes));
+        most = MAX(most, bytes);
+        sum += bytes;
     }
-    return any;
+    /* The two replicas are on different hosts. */
+    return count > 1 ? (struct free_space){true, second, MIN(sum / 2, sum - most)}
+                     : (struct free_space){count > 0, most, most};
+}
+
+/* A cluster with only the built-in pool records no names. */
+static const Drover__PoolRecord *saved_pool(const struct restore_target *target, const Drover__BackupDisk *entry)
+{
+    const Drover__VmSpec *spec = target->backup->spec;
+    bool managed =
+        entry->vm_disk != 0 && entry->vm_disk <= spec->n_disks && spec->disks[entry->vm_disk - 1]->disk_id != 0;
+    return pool_find_name(target->record, managed && entry->pool[0] == '\0' ? POOL_BUILTIN_NAME : entry->pool);
 }
 
 const Drover__PoolRecord *restore_pool_choose(const struct restore_target *target, uint32_t vm_disk)
@@ -68,8 +87,8 @@ const Drover__PoolRecord *restore_pool_choose(const struct restore_target *targe
     }
     for (size_t i = 0; i < backup->n_disks + backup->n_excluded; i++) {
         const Drover__BackupDisk *entry = entry_at(backup, i);
-        const Drover__PoolRecord *pool = entry->vm_disk == vm_disk ? pool_find_name(record, entry->pool) : NULL;
-        if (pool != NULL && free_space(record, pool, &(uint64_t){0})) {
+        const Drover__PoolRecord *pool = entry->vm_disk == vm_disk ? saved_pool(target, entry) : NULL;
+        if (pool != NULL && free_space_of(record, pool).exists) {
             return pool;
         }
     }
@@ -107,9 +126,8 @@ int restore_pool_reserve(const struct restore_target *target, uint64_t data_byte
     for (size_t i = 1; i < pool_count(target->record) && i < POOLS_MAX; i++) {
         const Drover__PoolRecord *pool = pool_at(target->record, i);
         char needs[DISK_SIZE_TEXT_SIZE], left[DISK_SIZE_TEXT_SIZE];
-        uint64_t free_bytes = 0;
-        (void)free_space(target->record, pool, &free_bytes); /* then none is free */
-        free_bytes = left_of(free_bytes, taken_bytes[i]);
+        const struct free_space space = free_space_of(target->record, pool);
+        uint64_t free_bytes = MIN(space.vm_bytes, left_of(space.all_bytes, taken_bytes[i]));
         needs_bytes[i] = restore_pool_data(target, pool->pool_id, data_bytes);
         if (needs_bytes[i] > free_bytes) {
             return error_refuse(err, DROVER_ENOSPACE, "storage_insufficient",

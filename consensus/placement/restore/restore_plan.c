@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "consensus/placement/restore_plan.h"
+#include "consensus/placement/restore/restore_plan.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 #include "consensus/placement/disk_capacity.h"
-#include "consensus/placement/restore_pool.h"
+#include "consensus/placement/restore/restore_pool.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/record.h"
