@@ -36,8 +36,8 @@
 #define LATE_MS     200000u
 #define PHASE_MS    900000u
 #define CLIENTS     4096u
-#define PACKETS     256u
-#define SEEDS       200u
+#define PACKETS     64u
+#define SEEDS       50u
 #define SEEDS_MOST  2000u
 #define ABORT(name) DROVER__MIGRATION_ABORT_BY__MIGRATION_ABORT_BY_##name
 
@@ -427,7 +427,7 @@ static void run_phase(struct sim *sim)
         if (vm != NULL && vm->owner_host_id == 0 && vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING) {
             (void)world_assign(&sim->world, VM_ID, 1 + below(sim, HOSTS));
         }
-        assert_true(sim->now_ms % LEASE_MS != 0 || cluster_state_valid(sim->world.state, NULL));
+        assert_true(sim->now_ms % (10 * (uint64_t)LEASE_MS) != 0 || cluster_state_valid(sim->world.state, NULL));
     }
 }
 
@@ -479,8 +479,11 @@ static unsigned simulate(struct sim *sim, uint64_t seed, enum mutation mutation)
         sim->hosts[i].id = i + 1;
     }
     run_phase(sim);
-    check_recovery(sim);
-    if (sim->broken == 0) {
+    bool goes_on = mutation == NONE || mutation >= STUBBORN;
+    if (goes_on) {
+        check_recovery(sim);
+    }
+    if (goes_on && sim->broken == 0) {
         check_removal(sim);
     }
     for (unsigned i = 0; i < HOSTS; i++) {

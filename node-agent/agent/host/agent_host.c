@@ -388,7 +388,8 @@ static bool op_disks_open(void *owner, const Drover__VmRecord *vm)
 static bool op_disks_lost(void *owner, const Drover__VmRecord *vm)
 {
     const struct agent_host *host = owner;
-    return agent_disks_lost(host->disks, vm, clock_now_ms()) || agent_shared_is_lost(host->shared, vm, clock_now_ms());
+    return agent_disks_lost(host->disks, vm, clock_now_ms()) ||
+           agent_shared_cannot_open(host->shared, vm, clock_now_ms());
 }
 
 static bool op_pool_lost(void *owner, const Drover__VmRecord *vm)

@@ -22,6 +22,7 @@
 #define RETRY_MS          250u
 #define BACKOFF_DOUBLINGS 6u
 #define FAILURES_TO_TELL  3u
+#define FAILURES_TO_YIELD 7u /* at least 30 s */
 /* Per pool. Jobs that go through a disk's data count separately, so that they never delay a start. */
 #define SHORT_JOBS_MAX 8u
 #define LONG_JOBS_MAX  4u
@@ -305,18 +306,34 @@ void agent_shared_written(struct agent_shared *shared, const Drover__DiskRecord 
     }
 }
 
+/* The variables disk follows the last one. NULL: this host has no grant for it. */
+static const struct entry *entry_at(const struct agent_shared *shared, const Drover__VmSpec *spec, size_t index)
+{
+    const Drover__DiskRecord *disk = disk_find(cluster_state_view(shared->context->state),
+                                               index < spec->n_disks ? spec->disks[index]->disk_id : spec->vars_disk_id);
+    return shared_plan_grant(disk, own_host(shared)) != NULL ? find(shared, disk->uid) : NULL;
+}
+
 bool agent_shared_is_lost(const struct agent_shared *shared, const Drover__VmRecord *vm, uint64_t now_ms)
 {
-    const Drover__VmSpec *spec = vm->spec;
-    for (size_t i = 0; shared->pools.first != NULL && i <= spec->n_disks; i++) {
-        const Drover__DiskRecord *disk = disk_find(cluster_state_view(shared->context->state),
-                                                   i < spec->n_disks ? spec->disks[i]->disk_id : spec->vars_disk_id);
-        if (disk != NULL && shared_disk_grant(disk, shared->context->self.host_id) != NULL &&
-            shared_watch_is_alone(shared_pools_watch(&shared->pools, disk->pool_id), now_ms)) {
+    for (size_t i = 0; shared->first != NULL && i <= vm->spec->n_disks; i++) {
+        const struct entry *entry = entry_at(shared, vm->spec, i);
+        if (entry != NULL && shared_watch_is_alone(shared_pools_watch(&shared->pools, entry->pool_id), now_ms)) {
             return true;
         }
     }
     return false;
+}
+
+bool agent_shared_cannot_open(const struct agent_shared *shared, const Drover__VmRecord *vm, uint64_t now_ms)
+{
+    for (size_t i = 0; shared->first != NULL && i <= vm->spec->n_disks; i++) {
+        const struct entry *entry = entry_at(shared, vm->spec, i);
+        if (entry != NULL && entry->failures >= FAILURES_TO_YIELD) {
+            return true;
+        }
+    }
+    return agent_shared_is_lost(shared, vm, now_ms);
 }
 
 bool agent_shared_is_idle(const struct agent_shared *shared, const Drover__DiskRecord *disk)

@@ -33,6 +33,8 @@ bool agent_shared_is_open(const struct agent_shared *shared, const Drover__DiskR
 void agent_shared_written(struct agent_shared *shared, const Drover__DiskRecord *disk);
 /* For long, a pool of the VM has been reached only by other hosts. */
 bool agent_shared_is_lost(const struct agent_shared *shared, const Drover__VmRecord *vm, uint64_t now_ms);
+/* The same, or the jobs on one of its disks keep failing: another host should try to start it. */
+bool agent_shared_cannot_open(const struct agent_shared *shared, const Drover__VmRecord *vm, uint64_t now_ms);
 /* This host is the disk's fenced holder, and the disk needs no job. */
 bool agent_shared_is_idle(const struct agent_shared *shared, const Drover__DiskRecord *disk);
 /* -EBUSY unless it is idle. */

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "consensus/state/cluster_state.h"
 #include "consensus/state/vm/guest_clock.h"
 #include "consensus/state/vm/stop_timeout.h"
 #include "consensus/state/vm/vm_hold.h"
@@ -314,7 +315,10 @@ static void without_vmm(struct host_core *core, struct host_vm *vm, const Drover
     if (!host_disks_open(core, record)) {
         if (core->ops->disks_lost != NULL && core->ops->disks_lost(core->owner, record)) {
             vm->gone = (struct host_gone){.epoch = record->epoch, .unable = true};
-            (void)snprintf(vm->gone.reason, sizeof(vm->gone.reason), "its disks are no longer on this host's storage");
+            (void)snprintf(vm->gone.reason, sizeof(vm->gone.reason), "%s",
+                           cluster_state_view(core->state)->n_pools > 0
+                               ? "the storage cannot open its disks on this host: see 'drover events'"
+                               : "its disks are no longer on this host's storage");
             core->hurry = true;
             host_wake_at(core, now_ms);
         }
