@@ -18,6 +18,8 @@
 
 #define STORE_TOKEN_SIZE 80u
 #define STORE_DISKS_MAX  1024u
+/* In a revoked grant after a cluster restore: every client that the server knows for the disk. */
+#define STORE_TOKEN_ALL "*"
 /* From `test_fence`: the test ran, and the server does not fence. */
 #define STORE_ENOFENCE (-ENOLCK)
 

@@ -499,7 +499,8 @@ static unsigned simulate(struct sim *sim, uint64_t seed, enum mutation mutation)
 int main(int argc, char **argv)
 {
     struct sim sim;
-    uint64_t first = argc == 3 ? strtoull(argv[1], NULL, 10) : 1, last = argc == 3 ? strtoull(argv[2], NULL, 10) : SEEDS;
+    uint64_t first = argc == 3 ? strtoull(argv[1], NULL, 10) : 1,
+             last = argc == 3 ? strtoull(argv[2], NULL, 10) : SEEDS;
     unsigned starts = 0, migrations = 0, rejected = 0;
     (void)setenv("CMOCKA_TEST_ABORT", "1", 1); /* outside a test, an assertion is otherwise silent */
     for (uint64_t seed = first; seed <= last; seed++) {

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "consensus/state/pool/shared.h"
 
-#include <stddef.h>
+#include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define GENERATIONS_SKIPPED 10000019u /* more log entries than follow a backup */
 
+#include "consensus/state/record.h"
 #include "consensus/state/storage/snapshot.h"
 
 Drover__PoolFencing shared_pool_fencing(const Drover__PoolRecord *pool)
@@ -87,12 +89,23 @@ bool shared_disk_has_tokens(const Drover__DiskRecord *disk)
     return disk->pool_kind == DROVER__POOL_KIND__POOL_KIND_CEPH;
 }
 
-void shared_disk_forget_grants(Drover__SharedDisk *shared)
+int shared_disk_forget_grants(Drover__SharedDisk *shared)
 {
+    char all[] = "*"; /* STORE_TOKEN_ALL */
+    Drover__DiskGrant unknown = DROVER__DISK_GRANT__INIT;
+    unknown.token = all;
+    Drover__DiskGrant **larger = realloc(shared->revoked, (shared->n_revoked + 1) * sizeof(Drover__DiskGrant *));
+    shared->revoked = larger != NULL ? larger : shared->revoked;
+    Drover__DiskGrant *grant = larger != NULL ? record_copy(&unknown) : NULL;
+    if (grant == NULL) {
+        return -ENOMEM;
+    }
+    shared->revoked[shared->n_revoked++] = grant;
     shared->generation += GENERATIONS_SKIPPED;
     if (shared->holder != NULL) {
         shared->holder->host_id = 0;
     }
+    return 0;
 }
 
 bool shared_disk_needs_upkeep(const Drover__DiskRecord *disk)

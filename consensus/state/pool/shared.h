@@ -31,8 +31,8 @@ const Drover__DiskGrant *shared_disk_grant(const Drover__DiskRecord *disk, uint6
 uint64_t shared_disk_holder(const Drover__DiskRecord *disk);
 /* The server tells writers apart by their tokens. Otherwise it goes by the generation, and a token only marks an open grant. */
 bool shared_disk_has_tokens(const Drover__DiskRecord *disk);
-/* For a cluster state from a backup: the next command revokes the grants, and no generation is used twice. */
-void shared_disk_forget_grants(Drover__SharedDisk *shared);
+/* For a cluster state from a backup: the next command revokes the grants, also those given since. -ENOMEM */
+int shared_disk_forget_grants(Drover__SharedDisk *shared);
 /* The disk needs a holder even without a VM or a task. */
 bool shared_disk_needs_upkeep(const Drover__DiskRecord *disk);
 /* Its holder may take and remove snapshots. On NFS, that needs the grant's own daemon, and no migration's target. */

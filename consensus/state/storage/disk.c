@@ -174,10 +174,6 @@ uint64_t disk_failover_host(const Drover__DiskRecord *disk, uint64_t host_id)
 
 void disk_forget_sync(Drover__DiskRecord *disk, uint64_t owner_id)
 {
-    if (disk->shared != NULL) {
-        shared_disk_forget_grants(disk->shared);
-        return;
-    }
     const Drover__DiskCopy *used = disk_copy(disk, owner_id);
     if (used != NULL && used->given_up) {
         return; /* its VM uses the other one */

@@ -25,7 +25,7 @@
 #define FAILURES_TO_YIELD 7u /* at least 30 s */
 /* Per pool. Jobs that go through a disk's data count separately, so that they never delay a start. */
 #define SHORT_JOBS_MAX 8u
-#define LONG_JOBS_MAX  4u
+#define LONG_JOBS_MAX  3u /* of each kind */
 
 struct entry {
     struct entry *next;
@@ -107,7 +107,8 @@ static int start_job(struct entry *entry, const struct store_work *work, uint32_
     unsigned running = 0;
     entry->is_long = limit_ms == 0 || limit_ms > JOB_LIMIT_MS;
     for (const struct entry *other = entry->shared->first; other != NULL; other = other->next) {
-        running += other->pool_id == entry->pool_id && other->is_long == entry->is_long && shared_job_is_busy(&other->job);
+        running += other->pool_id == entry->pool_id && other->is_long == entry->is_long &&
+                   (!entry->is_long || other->plan.job == work->job) && shared_job_is_busy(&other->job);
     }
     return running >= (entry->is_long ? LONG_JOBS_MAX : SHORT_JOBS_MAX)
                ? -EBUSY
@@ -259,7 +260,8 @@ static void look(struct agent_shared *shared, uint64_t now_ms)
     for (struct entry **at = &shared->first; *at != NULL;) {
         struct entry *entry = *at;
         look_at(entry, now_ms);
-        if (entry->disk != NULL || entry->seen.token[0] != '\0' || entry->reporting || shared_job_is_busy(&entry->job)) {
+        if (entry->disk != NULL || entry->seen.token[0] != '\0' || entry->reporting ||
+            shared_job_is_busy(&entry->job)) {
             entry->status.disk_id = entry->disk != NULL && entry->disk->task != NULL ? entry->disk->disk_id : 0;
             entry->disk = NULL;
             at = &entry->next;
@@ -309,8 +311,9 @@ void agent_shared_written(struct agent_shared *shared, const Drover__DiskRecord 
 /* The variables disk follows the last one. NULL: this host has no grant for it. */
 static const struct entry *entry_at(const struct agent_shared *shared, const Drover__VmSpec *spec, size_t index)
 {
-    const Drover__DiskRecord *disk = disk_find(cluster_state_view(shared->context->state),
-                                               index < spec->n_disks ? spec->disks[index]->disk_id : spec->vars_disk_id);
+    const Drover__DiskRecord *disk =
+        disk_find(cluster_state_view(shared->context->state),
+                  index < spec->n_disks ? spec->disks[index]->disk_id : spec->vars_disk_id);
     return shared_plan_grant(disk, own_host(shared)) != NULL ? find(shared, disk->uid) : NULL;
 }
 
@@ -341,7 +344,8 @@ bool agent_shared_is_idle(const struct agent_shared *shared, const Drover__DiskR
     const struct entry *entry = find(shared, disk->uid);
     if (entry == NULL || !shared->settled || shared_job_is_busy(&entry->job) ||
         !shared_pools_watch(&shared->pools, disk->pool_id)->reached ||
-        shared_disk_holder(disk) != shared->context->self.host_id || disk->shared->holder->index != entry->grant_index) {
+        shared_disk_holder(disk) != shared->context->self.host_id ||
+        disk->shared->holder->index != entry->grant_index) {
         return false;
     }
     const struct shared_plan plan = plan_of(entry, disk, clock_now_ms());

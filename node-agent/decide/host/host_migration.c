@@ -295,6 +295,9 @@ static const char *unwanted(const struct host_core *core, const struct host_vm *
     if (core->ops->disks_stand != NULL && core->ops->disks_stand(core->owner, record)) {
         return "the other replica of its disks is unreachable";
     }
+    if (core->ops->pool_lost != NULL && core->ops->pool_lost(core->owner, record)) {
+        return "its host cannot reach its storage pool";
+    }
     return NULL;
 }
 

@@ -14,7 +14,7 @@ struct cluster_state;
 #define SHARED_PROBE_MS       10000u
 #define SHARED_PROBE_LIMIT_MS 30000u
 /* Of failed probes, before a pool counts as lost. */
-#define SHARED_GRACE_MS 15000u
+#define SHARED_GRACE_MS 25000u
 /* Before VMs leave a host that alone has lost the pool. By then, every host has reported an outage that affects all. */
 #define SHARED_ALONE_MS 60000u
 

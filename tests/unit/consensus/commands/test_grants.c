@@ -4,6 +4,7 @@
 
 #include "consensus/placement/placement.h"
 #include "consensus/state/storage/disk.h"
+#include "node-agent/decide/storage/shared_watch.h"
 #include "tests/unit/support/shared_world.h"
 #include "tests/unit/support/unit.h"
 
@@ -108,6 +109,34 @@ static void test_refusals_name_the_pool(void **state)
     assert_non_null(strstr(world->result.text, "pool 'shared' is full"));
 }
 
+static void test_a_restored_state_fences_unknown_clients(void **state)
+{
+    struct world *world = assigned(state, POOL_KIND(CEPH), POOL_FENCING(WORKS));
+    assert_done(shared_disk_forget_grants(disk_world_disk(world, 1)->shared));
+    probe(world, 1, "", false);
+    assert_int_equal(shared_of(world)->holder->host_id, 2);
+    assert_false(shared_of(world)->fenced);
+    assert_string_equal(shared_of(world)->revoked[0]->token, STORE_TOKEN_ALL);
+}
+
+static void test_no_more_vms_are_given_up_than_can_restart(void **state)
+{
+    struct world *world = assigned(state, POOL_KIND(CEPH), POOL_FENCING(WORKS));
+    assert_done(disk_world_vm(world, "db", (const char *[]){"db"}, (uint64_t[]){GIB}, 1));
+    disk_world_disk(world, 2)->shared->stored_bytes = GIB;
+    assert_done(world_assign(world, 2, 2));
+    probe(world, 2, "no route", false);
+    probe(world, 3, "no route", false);
+    for (char name[] = "a"; name[0] < 'a' + 7; name[0]++) { /* host 1 has room for eight */
+        assert_true(shared_watch_can_abandon(world->state, world_vm(world, 2)));
+        (void)world_running_vm(world, name, 1, false);
+    }
+    assert_true(shared_watch_can_abandon(world->state, world_vm(world, 1)));
+    assert_false(shared_watch_can_abandon(world->state, world_vm(world, 2)));
+    assert_done(world_stopped(world, 1, 1, 2, false));
+    assert_false(shared_watch_can_abandon(world->state, world_vm(world, 2)));
+}
+
 static void test_a_pool_whose_server_is_gone_can_be_removed(void **state)
 {
     struct world *world = assigned(state, POOL_KIND(NFS), POOL_FENCING(WORKS));
@@ -181,6 +210,8 @@ int main(void)
         TEST(test_an_nfs_chain_never_changes_during_a_migration),
         TEST(test_nfs_that_cannot_fence_takes_no_snapshot),
         TEST(test_refusals_name_the_pool),
+        TEST(test_a_restored_state_fences_unknown_clients),
+        TEST(test_no_more_vms_are_given_up_than_can_restart),
         TEST(test_a_pool_whose_server_is_gone_can_be_removed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
