@@ -2,6 +2,7 @@
 #include "storage/ceph/ceph_access.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -17,12 +18,25 @@ static struct storage_name path_of(const char *word)
     return name_format("/run/drover-%s.key", word);
 }
 
+static const char *memory_path(const char *directory, const char *word, char ret_path[PATH_MAX])
+{
+    (void)snprintf(ret_path, PATH_MAX, "%s/%s.monitors", directory, word);
+    return ret_path;
+}
+
+static int update(const char *path, const char *text, enum file_lasts lasts)
+{
+    char present[sizeof(struct ceph_access) + 2];
+    (void)file_read_text(path, present, sizeof(present)); /* else it is empty */
+    return strcmp(present, text) == 0 ? 0 : file_replace(path, text, strlen(text), 0600, lasts);
+}
+
 int ceph_access_save(const char *word, const struct ceph_access *access, struct error *err)
 {
     char text[sizeof(*access) + 1];
     (void)snprintf(text, sizeof(text), "%s\n%s\n%s\n%s\n%s\n%s\n", access->monitors, access->pool, access->user,
                    access->key, access->addresses, access->mode);
-    int rv = file_replace(path_of(word).text, text, strlen(text), 0600, FILE_UNTIL_REBOOT);
+    int rv = update(path_of(word).text, text, FILE_UNTIL_REBOOT);
     return rv == 0 ? 0 : error_set(err, rv, "cannot write %s: %s", path_of(word).text, strerror(-rv));
 }
 
@@ -37,9 +51,27 @@ int ceph_access_load(const char *word, struct ceph_access *ret_access, struct er
                : error_set(err, -ENOTCONN, "this host has not reached the Ceph pool yet: see 'drover pool list'");
 }
 
-void ceph_access_remove(const char *word)
+void ceph_access_remove(const char *directory, const char *word)
 {
-    (void)unlink(path_of(word).text); /* it may never have been written */
+    char path[PATH_MAX];
+    (void)unlink(path_of(word).text); /* they may never have been written */
+    (void)unlink(memory_path(directory, word, path));
+}
+
+void ceph_access_remember(const char *directory, const char *word, const struct ceph_access *access)
+{
+    char path[PATH_MAX], text[sizeof(*access)];
+    (void)snprintf(text, sizeof(text), "%s\n%s\n", access->monitors, access->addresses);
+    (void)update(memory_path(directory, word, path), text, FILE_FOR_GOOD); /* the next probe tries again */
+}
+
+void ceph_access_recall(const char *directory, const char *word, struct ceph_access *access)
+{
+    char path[PATH_MAX], text[sizeof(*access)], monitors[CEPH_MONITORS_SIZE];
+    (void)file_read_text(memory_path(directory, word, path), text, sizeof(text)); /* else it is empty */
+    if (sscanf(text, "%2047s %2047s", monitors, access->addresses) != 2 || strcmp(monitors, access->monitors) != 0) {
+        access->addresses[0] = '\0';
+    }
 }
 
 /* A key's header has its type (2 bytes), the time of its creation (8) and its length (2, little-endian). */

@@ -22,7 +22,11 @@ struct ceph_access {
 /* `word` names the pool, as for pool_open(). Only root can read the file. */
 int ceph_access_save(const char *word, const struct ceph_access *access, struct error *err);
 int ceph_access_load(const char *word, struct ceph_access *ret_access, struct error *err);
-void ceph_access_remove(const char *word);
+void ceph_access_remove(const char *directory, const char *word);
+/* The monitors' last known addresses outlast a reboot, because the DNS server may be a guest in this pool. */
+void ceph_access_remember(const char *directory, const char *word, const struct ceph_access *access);
+/* Sets `addresses`, unless `monitors` has changed since. */
+void ceph_access_recall(const char *directory, const char *word, struct ceph_access *access);
 /* Returns its size; 0: it is malformed. */
 size_t ceph_access_decode_key(const struct ceph_access *access, uint8_t ret_key[CEPH_KEY_SIZE]);
 

@@ -2,14 +2,18 @@
 #include "storage/ceph/ceph_client.h"
 
 #include <errno.h>
+#include <netdb.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "base/err.h"
 
 /* No ceph.conf is read. These also override the cluster's own defaults for its clients. */
-static int configure(const struct ceph_client *client, const struct ceph_access *access)
+static int configure(const struct ceph_client *client, const struct ceph_access *access, const char *monitors)
 {
+    bool has_long_jobs = client->call.rbd_open != NULL; /* they must outlast the failure of an OSD */
     const char *const options[][2] = {
         /* The log would show a malformed key. It follows only a change of this option, not its default. */
         {"err_to_stderr", "true"},
@@ -18,12 +22,12 @@ static int configure(const struct ceph_client *client, const struct ceph_access 
         {"log_file", ""},
         {"admin_socket", ""},
         {"keyring", ""},
-        {"mon_host", access->monitors},
+        {"mon_host", monitors},
         {"key", access->key},
         {"ms_async_op_threads", "1"},
         {"client_mount_timeout", "8"},
         {"rados_mon_op_timeout", "20"},
-        {"rados_osd_op_timeout", "20"},
+        {"rados_osd_op_timeout", has_long_jobs ? "120" : "20"},
         {"rbd_cache", "false"},
         {"rbd_concurrent_management_ops", "32"},
         /* Ceph then keeps a removed snapshot or image until its last clone is removed. */
@@ -37,15 +41,53 @@ static int configure(const struct ceph_client *client, const struct ceph_access 
     return rv;
 }
 
+static int connect_to(struct ceph_client *client, const struct ceph_access *access, const char *monitors)
+{
+    uint8_t key[CEPH_KEY_SIZE];
+    if (ceph_access_decode_key(access, key) == 0) {
+        return -EACCES;
+    }
+    int rv = client->call.rados_create(&client->cluster, access->user);
+    rv = rv != 0 ? rv : configure(client, access, monitors);
+    rv = rv != 0 ? rv : client->call.rados_connect(client->cluster);
+    if (rv != 0 && client->cluster != NULL) {
+        client->call.rados_shutdown(TAKE(client->cluster));
+    }
+    return rv;
+}
+
+/* librados gives up on the whole list if one name does not resolve. */
+static void list_resolvable(const char *monitors, char ret_list[CEPH_MONITORS_SIZE])
+{
+    size_t used = 0;
+    ret_list[0] = '\0';
+    for (const char *at = monitors; *at != '\0'; at += strspn(at, ",")) {
+        char name[NI_MAXHOST];
+        struct addrinfo *found = NULL;
+        int length = (int)strcspn(at, ",");
+        (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(at, ":,"), at);
+        if (name[0] == '[' || getaddrinfo(name, NULL, NULL, &found) == 0) {
+            used +=
+                (size_t)snprintf(ret_list + used, CEPH_MONITORS_SIZE - used, "%s%.*s", used > 0 ? "," : "", length, at);
+        }
+        if (found != NULL) {
+            freeaddrinfo(found);
+        }
+        at += length;
+    }
+}
+
 static int log_in(struct ceph_client *client, const struct ceph_access *access, struct error *err)
 {
-    int rv = client->call.rados_create(&client->cluster, access->user);
-    rv = rv != 0 ? rv : configure(client, access);
+    int rv = access->addresses[0] != '\0' ? connect_to(client, access, access->addresses) : -ENOENT;
     if (rv != 0) {
-        return error_set(err, rv, "cannot set up the Ceph client: %s", strerror(-rv));
+        char monitors[CEPH_MONITORS_SIZE];
+        list_resolvable(access->monitors, monitors);
+        if (monitors[0] == '\0' && rv == -ENOENT) {
+            return error_set(err, rv, "cannot resolve %.160s: check the names of the Ceph monitors", access->monitors);
+        }
+        rv = monitors[0] != '\0' ? connect_to(client, access, monitors) : rv;
     }
-    uint8_t key[CEPH_KEY_SIZE];
-    rv = ceph_access_decode_key(access, key) != 0 ? client->call.rados_connect(client->cluster) : -EACCES;
     if (rv == -EACCES || rv == -EPERM || rv == -EIO) {
         return error_set(err, -EACCES,
                          "Ceph rejects the key of user '%s': compare it with 'ceph auth get-key client.%s'",

@@ -89,7 +89,7 @@ static int command(const char *verb, const char *text)
     return file_write_text(name_format(BUS "/%s%s", verb, suffix).text, text);
 }
 
-static int load_module(struct error *err)
+int ceph_device_load_module(struct error *err)
 {
     const struct process_tool tool = {.arguments = (const char *const[]){"modprobe", "rbd", NULL},
                                       .limit_ms = MODPROBE_MS};
@@ -113,7 +113,7 @@ int ceph_device_map(const char *word, const char *image, const char *snapshot, s
     struct ceph_access access;
     char request[sizeof(access)];
     int rv = ceph_access_load(word, &access, err);
-    rv = rv != 0 ? rv : load_module(err);
+    rv = rv != 0 ? rv : ceph_device_load_module(err);
     if (rv != 0) {
         return rv;
     }

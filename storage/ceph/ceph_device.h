@@ -21,6 +21,7 @@ int ceph_device_each(const char *word, int (*visit)(void *owner, const struct ce
 int ceph_device_find(const char *word, const char *volume, struct ceph_device *ret_device);
 struct storage_name ceph_device_path(const struct ceph_device *device);
 
+int ceph_device_load_module(struct error *err);
 /* Maps an image, or its `snapshot` if that is not NULL. Each device has a client of its own, so it can be fenced alone. */
 int ceph_device_map(const char *word, const char *image, const char *snapshot, struct ceph_device *ret_device,
                     struct error *err);

@@ -61,6 +61,7 @@ typedef int (*rbd_extent)(uint64_t offset, size_t length, int exists, void *owne
     X(int, rbd_resize2, struct rbd_image *, uint64_t, bool, rbd_progress, void *)                                      \
     X(int, rbd_flatten, struct rbd_image *)                                                                            \
     X(int, rbd_metadata_get, struct rbd_image *, const char *, char *, size_t *)                                       \
+    X(int, rbd_metadata_list, struct rbd_image *, const char *, uint64_t, char *, size_t *, char *, size_t *)          \
     X(int, rbd_metadata_set, struct rbd_image *, const char *, const char *)                                           \
     X(int, rbd_snap_create2, struct rbd_image *, const char *, uint32_t, rbd_progress, void *)                         \
     X(int, rbd_snap_remove, struct rbd_image *, const char *)                                                          \

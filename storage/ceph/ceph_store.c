@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "storage/ceph/ceph_store.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -18,6 +17,8 @@
 #include "storage/volume.h"
 
 #define SECTOR_BYTES 512u
+#define PROBE_COUNT  2u
+#define PROBE_BYTES  16384u /* more than a jumbo frame */
 #define PAUSE_MS     60000u
 #define ABANDONED_S  300 /* after which a mapped snapshot that nobody has open is unmapped */
 
@@ -38,13 +39,33 @@ static struct ceph_access access_of(const struct store *store)
     (void)snprintf(access.pool, sizeof(access.pool), "%s", ceph->pool);
     (void)snprintf(access.user, sizeof(access.user), "%s", ceph->user);
     (void)snprintf(access.key, sizeof(access.key), "%s", ceph->key);
+    ceph_access_recall(store->state_directory, word_of(store).text, &access);
     return access;
+}
+
+/* With another cluster's monitors, fences and removals would succeed without an effect. */
+static int check_identity(const struct store *store, const struct ceph_client *client, struct error *err)
+{
+    const Drover__PoolRecord *pool = store->pool;
+    const struct storage_name mark = name_format("drover.pool-%s", pool->uid);
+    if (pool->shared == NULL || pool->shared->fencing == DROVER__POOL_FENCING__POOL_FENCING_UNTESTED) {
+        return ceph_client_explain(client->call.rados_write_full(client->pool, mark.text, "", 0), "write to pool",
+                                   pool->ceph->pool, err);
+    }
+    int rv = client->call.rados_read(client->pool, mark.text, &(char){0}, 1, 0);
+    if (rv == -ENOENT) {
+        return error_set(
+            err, rv, "Ceph's pool '%s' is not the one that was added, as it lacks the object %s: check the monitors",
+            pool->ceph->pool, mark.text);
+    }
+    return ceph_client_explain(rv < 0 ? rv : 0, "read from pool", pool->ceph->pool, err);
 }
 
 static int connect_to(const struct store *store, enum ceph_scope scope, struct ceph_client *client, struct error *err)
 {
     const struct ceph_access access = access_of(store);
-    return ceph_client_open(client, &access, scope, err);
+    int rv = ceph_client_open(client, &access, scope, err);
+    return rv != 0 ? rv : check_identity(store, client, err);
 }
 
 /* ---- The pool ---- */
@@ -55,17 +76,28 @@ static int save_access(const struct store *store, const struct ceph_client *clie
     struct ceph_access access = access_of(store);
     int rv = ceph_client_command(client, "{\"prefix\":\"mon dump\",\"format\":\"json\"}", &answer);
     rv = rv != 0 ? rv : ceph_answer_monitors(answer, &access);
-    return rv != 0 ? ceph_client_explain(rv, "list", "the monitors", err)
-                   : ceph_access_save(word_of(store).text, &access, err);
+    if (rv != 0) {
+        return ceph_client_explain(rv, "list", "the monitors", err);
+    }
+    ceph_access_remember(store->state_directory, word_of(store).text, &access);
+    return ceph_access_save(word_of(store).text, &access, err);
 }
 
-/* A full pool refuses only writes that take more space, so the object does not stay. */
-static int test_write(const struct store *store, const struct ceph_client *client)
+/*
+ * All hosts use the same objects, so that an inactive placement group never looks like the fault of one host. The objects do not
+ * stay, because a full pool refuses only writes that take more space.
+ */
+static int test_write(const struct ceph_client *client)
 {
-    const struct storage_name object = name_format("drover.probe-%s-%" PRIu64, store->pool->uid, store->host_id);
-    int rv = client->call.rados_write_full(client->pool, object.text, "", 1);
-    rv = rv != 0 ? rv : client->call.rados_remove(client->pool, object.text);
-    return rv == -ENOENT ? 0 : rv;
+    static const char data[PROBE_BYTES];
+    int rv = 0;
+    for (unsigned i = 0; rv == 0 && i < PROBE_COUNT; i++) {
+        const struct storage_name object = name_format("drover.probe-%u", i);
+        rv = client->call.rados_write_full(client->pool, object.text, data, sizeof(data));
+        rv = rv != 0 ? rv : client->call.rados_remove(client->pool, object.text);
+        rv = rv == -ENOENT ? 0 : rv;
+    }
+    return rv;
 }
 
 static int tend_device(void *owner, const struct ceph_device *device)
@@ -94,11 +126,13 @@ static int probe(const struct store *store, struct store_space *ret_space, struc
     struct ceph_access saved;
     bool is_first = ceph_access_load(word.text, &saved, NULL) != 0; /* it also checks that librbd is installed */
     int rv = connect_to(store, is_first ? CEPH_SCOPE_IMAGES : CEPH_SCOPE_OBJECTS, &client, err);
+    rv = rv != 0 ? rv : ceph_device_load_module(err);
+    rv = rv != 0 ? rv : ceph_client_explain(ceph_device_each(word.text, tend_device, &client), "list", "devices", err);
     rv = rv != 0 ? rv : save_access(store, &client, err);
     if (rv != 0) {
         return rv;
     }
-    rv = test_write(store, &client);
+    rv = test_write(&client);
     *ret_space = (struct store_space){.full = rv == -ENOSPC || rv == -EDQUOT};
     if (rv != 0 && !ret_space->full) {
         return ceph_client_explain(rv, "write to pool", store->pool->ceph->pool, err);
@@ -106,7 +140,7 @@ static int probe(const struct store *store, struct store_space *ret_space, struc
     if (ceph_client_command(&client, "{\"prefix\":\"df\",\"detail\":\"detail\",\"format\":\"json\"}", &answer) == 0) {
         ceph_answer_space(answer, store->pool->ceph->pool, &ret_space->used_bytes, &ret_space->size_bytes);
     }
-    return ceph_client_explain(ceph_device_each(word.text, tend_device, &client), "list", "devices", err);
+    return 0;
 }
 
 static int test_fence(const struct store *store, struct error *err)
@@ -118,7 +152,7 @@ static int test_fence(const struct store *store, struct error *err)
 
 static int disconnect(const struct store *store, struct error *err)
 {
-    ceph_access_remove(word_of(store).text);
+    ceph_access_remove(store->state_directory, word_of(store).text);
     return 0;
 }
 
@@ -127,12 +161,14 @@ static int disconnect(const struct store *store, struct error *err)
 static int fence(const struct store *store, const Drover__DiskRecord *disk, struct error *err)
 {
     CLEANUP(ceph_client_close) struct ceph_client client = {0};
-    int rv = connect_to(store, CEPH_SCOPE_OBJECTS, &client, err);
+    bool is_unknown = disk->shared->n_revoked == 0;
+    int rv = connect_to(store, CEPH_SCOPE_IMAGES, &client, err);
     for (size_t i = 0; rv == 0 && i < disk->shared->n_revoked; i++) {
         const char *token = disk->shared->revoked[i]->token;
-        rv = token[0] != '\0' ? ceph_fence_client(&client, token, err) : 0;
+        is_unknown |= strcmp(token, "*") == 0;
+        rv = strcmp(token, "*") != 0 ? ceph_fence_client(&client, token, err) : 0;
     }
-    return rv;
+    return rv == 0 && is_unknown ? ceph_fence_recorded(&client, name_of_replica(disk->uid).text, err) : rv;
 }
 
 static int create(const struct store *store, const Drover__DiskRecord *disk, struct error *err)
@@ -217,13 +253,18 @@ static int close_disk(const struct store *store, const char *uid, struct error *
 static int attach(const struct store *store, const Drover__DiskRecord *disk, char ret_token[STORE_TOKEN_SIZE],
                   struct error *err)
 {
+    CLEANUP(ceph_client_close) struct ceph_client client = {0};
+    const struct storage_name image = name_of_replica(disk->uid);
     struct ceph_device device;
     int rv = close_disk(store, disk->uid, err); /* an earlier client may be fenced */
-    rv = rv != 0 ? rv : ceph_device_map(word_of(store).text, name_of_replica(disk->uid).text, NULL, &device, err);
-    if (rv == 0) {
-        (void)snprintf(ret_token, STORE_TOKEN_SIZE, "%s", device.client);
+    rv = rv != 0 ? rv : connect_to(store, CEPH_SCOPE_IMAGES, &client, err);
+    rv = rv != 0 ? rv : ceph_device_map(word_of(store).text, image.text, NULL, &device, err);
+    if (rv != 0) {
+        return rv;
     }
-    return rv;
+    (void)snprintf(ret_token, STORE_TOKEN_SIZE, "%s", device.client);
+    return ceph_client_explain(ceph_fence_record(&client, image.text, store->host_id, device.client), "write to",
+                               image.text, err);
 }
 
 static bool is_granted(const Drover__DiskGrant *grant, const struct ceph_device *device)
@@ -257,6 +298,12 @@ static int open_disk(const struct store *store, const Drover__DiskRecord *disk, 
     }
     CLEANUP(cleanup_fd) int lock = shared_pause_lock(disk->uid, PAUSE_MS);
     rv = lock < 0 ? lock : ceph_device_refresh(&device);
+    uint64_t bytes = device_map_bytes(device.major, device.minor);
+    if (rv == 0 && bytes > volume_bytes_for_disk(disk->size_bytes)) { /* the cluster state is from a backup */
+        return error_set(err, DROVER_ECONFLICT,
+                         "its image has grown beyond its recorded size: run 'drover disk resize %s %lluM'", disk->name,
+                         (bytes - DISK_VOLUME_HEAD) >> 20);
+    }
     rv = rv != 0 ? rv : open_top(disk->uid, &device, disk->shared->stored_bytes);
     return ceph_client_explain(rv, "open", image.text, err);
 }

@@ -29,6 +29,7 @@ struct store {
     const Drover__PoolRecord *pool;     /* with its secrets unsealed */
     uint64_t host_id;
     const char *run_directory; /* of droverd */
+    const char *state_directory;
 };
 
 struct store_space {

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "consensus/state/backup/backup.h"
 #include "consensus/state/pool/pool.h"
 #include "consensus/state/pool/shared.h"
 #include "consensus/state/storage/disk_copy.h"
@@ -78,7 +79,7 @@ uint64_t snapshot_coordinator(const Drover__DiskRecord *disk)
     return 0;
 }
 
-static bool awaits_clone(const Drover__ClusterState *record, const Drover__DiskSnapshot *snapshot)
+static bool has_reader(const Drover__ClusterState *record, const Drover__DiskSnapshot *snapshot)
 {
     char name[SNAPSHOT_VOLUME_SIZE];
     snapshot_volume(snapshot, name);
@@ -87,13 +88,14 @@ static bool awaits_clone(const Drover__ClusterState *record, const Drover__DiskS
             return true;
         }
     }
-    return false;
+    const Drover__BackupRecord *backup = backup_find(record, snapshot->snapshot_id);
+    return snapshot->taken_unix_ms != 0 && backup != NULL && backup_is_open(backup);
 }
 
 const Drover__DiskSnapshot *snapshot_next_removal(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
 {
     for (size_t i = 0; i < disk->n_snapshots; i++) {
-        if (snapshot_is_removed(disk->snapshots[i]) && !awaits_clone(record, disk->snapshots[i])) {
+        if (snapshot_is_removed(disk->snapshots[i]) && !has_reader(record, disk->snapshots[i])) {
             return disk->snapshots[i];
         }
     }

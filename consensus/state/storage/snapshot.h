@@ -30,7 +30,7 @@ bool snapshot_is_leaving(const Drover__DiskSnapshot *snapshot, uint64_t host_id)
 bool snapshot_is_shared(const Drover__DiskSnapshot *snapshot);
 /* The host that is to take a snapshot of this shared disk, and must therefore hold it; 0: none. */
 uint64_t snapshot_coordinator(const Drover__DiskRecord *disk);
-/* The first deleted snapshot of a shared disk from which no disk is still to be created; NULL: none. */
+/* The first deleted snapshot of a shared disk that no new disk and no backup still needs; NULL: none. */
 const Drover__DiskSnapshot *snapshot_next_removal(const Drover__ClusterState *record, const Drover__DiskRecord *disk);
 /* A snapshot of the shared disk is to be taken or removed. */
 bool snapshot_needs_holder(const Drover__DiskRecord *disk);

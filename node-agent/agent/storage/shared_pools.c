@@ -60,6 +60,7 @@ static const struct store *store_of(struct shared_pool *pool)
                                  .record = record,
                                  .pool = pool->unsealed,
                                  .host_id = context->self.host_id,
+                                 .state_directory = context->config->state_dir,
                                  .run_directory = context->config->run_dir};
     return pool->store.ops != NULL ? &pool->store : NULL;
 }

@@ -27,6 +27,7 @@ struct fixture {
     char *monitor;
     Drover__CephPool ceph;
     Drover__PoolRecord pool;
+    Drover__SharedPool shared;
     Drover__ClusterState record;
     struct store store;
     struct store_space space;
@@ -72,7 +73,7 @@ static void assert_ranges(const struct fixture *f, const char *name, const char 
 
 static void assert_empty(void)
 {
-    assert_prints("rados -p vms ls | grep '[.]' || true", "");
+    assert_prints("rados -p vms ls | grep '[.]'", "drover.pool-" POOL_UID "\n");
 }
 
 static int probe(struct fixture *f)
@@ -91,11 +92,12 @@ static int set_up(void **state)
 {
     struct fixture *f = *state = malloc(sizeof(*f));
     struct ceph_access access;
-    *f = (struct fixture){.monitor = TEXT("127.0.0.1"),
-                          .ceph = DROVER__CEPH_POOL__INIT,
-                          .pool = DROVER__POOL_RECORD__INIT,
-                          .record = DROVER__CLUSTER_STATE__INIT,
-                          .store = {.ops = ceph_store_ops(), .record = &f->record, .pool = &f->pool}};
+    *f = (struct fixture){
+        .monitor = TEXT("127.0.0.1"),
+        .ceph = DROVER__CEPH_POOL__INIT,
+        .pool = DROVER__POOL_RECORD__INIT,
+        .record = DROVER__CLUSTER_STATE__INIT,
+        .store = {.ops = ceph_store_ops(), .record = &f->record, .state_directory = "/run", .pool = &f->pool}};
     f->ceph.monitors = &f->monitor;
     f->ceph.n_monitors = 1;
     f->ceph.pool = TEXT("vms");
@@ -107,6 +109,9 @@ static int set_up(void **state)
     assert_string_equal(f->err.text, "");
     assert_int_equal(ceph_access_load(WORD, &access, NULL), 0);
     assert_string_equal(access.addresses, "127.0.0.1:3300");
+    drover__shared_pool__init(&f->shared);
+    f->shared.fencing = DROVER__POOL_FENCING__POOL_FENCING_WORKS;
+    f->pool.shared = &f->shared;
     return ceph_client_open(&f->client, &access, CEPH_SCOPE_IMAGES, NULL);
 }
 
@@ -121,11 +126,13 @@ static int tear_down(void **state)
 static void test_each_wrong_setting_is_named(void **state)
 {
     struct fixture *f = *state;
+    f->pool.uid = TEXT(UID_A);
+    assert_probe_fails(f, "Ceph's pool 'vms' is not the one that was added");
     f->monitor = TEXT("127.0.0.1:6789");
     f->ceph.pool = TEXT("other");
     assert_probe_fails(f, "Ceph has no pool 'other'");
     assert_prints("ceph osd pool create other 1", "");
-    assert_probe_fails(f, "cannot write to pool other in Ceph: its user needs the capabilities");
+    assert_probe_fails(f, "cannot read from pool other in Ceph: its user needs the capabilities");
     f->ceph.key = TEXT("AQAAAAAAAAAAABAAAAAAAAAAAAAAAAAAAAAAAA==");
     assert_probe_fails(f, "Ceph rejects the key of user 'drover'");
     f->monitor = TEXT("127.0.0.1");
@@ -134,6 +141,19 @@ static void test_each_wrong_setting_is_named(void **state)
     assert_probe_fails(f, "no Ceph monitor answers at 127.0.0.1:1");
     f->ceph.key = TEXT("abcd");
     assert_probe_fails(f, "Ceph rejects the key of user 'drover'");
+}
+
+static void test_a_known_pool_needs_no_dns(void **state)
+{
+    struct fixture *f = *state;
+    f->monitor = TEXT("mon.invalid,127.0.0.1");
+    assert_int_equal(probe(f), 0);
+    f->monitor = TEXT("mon.invalid");
+    assert_probe_fails(f, "cannot resolve mon.invalid");
+    assert_prints("echo 127.0.0.1 mon.invalid > /run/hosts; mount --bind /run/hosts /etc/hosts", "");
+    assert_int_equal(probe(f), 0);
+    assert_prints("umount /etc/hosts; rm /run/drover-" WORD ".key", "");
+    assert_int_equal(probe(f), 0);
 }
 
 static void test_a_fence_lasts_and_blocks_only_one_client(void **state)
@@ -148,6 +168,21 @@ static void test_a_fence_lasts_and_blocks_only_one_client(void **state)
     bool extends = ceph_fence_client(&f->client, "127.0.0.1:0/8", NULL) == 0; /* depends on Ceph's release */
     assert_prints("ceph osd blocklist ls | awk -v year=$(date +%Y) '$2 + 0 > year + 5' | wc -l",
                   extends ? "3\n" : "2\n");
+}
+
+static void test_clients_that_the_log_has_lost_are_fenced(void **state)
+{
+    struct fixture *f = *state;
+    assert_int_equal(ceph_image_create(&f->client, IMAGE_B, MIB, NULL), 0);
+    assert_int_equal(ceph_fence_record(&f->client, IMAGE_B, 3, "127.0.0.1:0/93"), 0);
+    assert_int_equal(ceph_snapshot_take(&f->client, IMAGE_B, "snap-1"), 0);
+    assert_int_equal(ceph_image_create(&f->client, IMAGE_A, MIB, "snap-1"), 0);
+    assert_int_equal(ceph_fence_record(&f->client, IMAGE_A, 1, "127.0.0.1:0/91"), 0);
+    assert_int_equal(ceph_fence_record(&f->client, IMAGE_A, 2, "127.0.0.1:0/92"), 0);
+    assert_int_equal(ceph_fence_recorded(&f->client, IMAGE_A, NULL), 0);
+    assert_prints("ceph osd blocklist ls | grep -o '/9. ' | sort", "/91 \n/92 \n");
+    assert_int_equal(ceph_image_remove(&f->client, IMAGE_A), 0);
+    assert_int_equal(ceph_image_remove(&f->client, IMAGE_B), 0);
 }
 
 static void test_ranges_include_discards_growth_and_ancestors(void **state)
@@ -256,7 +291,9 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_each_wrong_setting_is_named, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_known_pool_needs_no_dns, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_fence_lasts_and_blocks_only_one_client, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_clients_that_the_log_has_lost_are_fenced, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_ranges_include_discards_growth_and_ancestors, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_chains_of_clones_stay_short, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_rolled_back_image_goes_with_its_last_snapshot, set_up, tear_down),
