@@ -2,6 +2,7 @@
 #include "storage/ceph/ceph_client.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <netdb.h>
 #include <signal.h>
 #include <stdio.h>
@@ -15,8 +16,6 @@ static int configure(const struct ceph_client *client, const struct ceph_access 
 {
     bool has_long_jobs = client->call.rbd_open != NULL; /* they must outlast the failure of an OSD */
     const char *const options[][2] = {
-        /* The log would show a malformed key. It follows only a change of this option, not its default. */
-        {"err_to_stderr", "true"},
         {"log_to_stderr", "false"},
         {"err_to_stderr", "false"},
         {"log_file", ""},
@@ -107,6 +106,19 @@ static int log_in(struct ceph_client *client, const struct ceph_access *access, 
     return ceph_client_explain(rv, "open pool", access->pool, err);
 }
 
+/* Until it has logged in, librados ignores its log options, and prints a key that it cannot decode. */
+static int log_in_quietly(struct ceph_client *client, const struct ceph_access *access, struct error *err)
+{
+    CLEANUP(cleanup_fd) int log = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    CLEANUP(cleanup_fd) int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    bool is_quiet = log >= 0 && null >= 0 && dup2(null, STDERR_FILENO) >= 0;
+    int rv = log_in(client, access, err);
+    if (is_quiet) {
+        (void)dup2(log, STDERR_FILENO); /* both are open */
+    }
+    return rv;
+}
+
 int ceph_client_open(struct ceph_client *client, const struct ceph_access *access, enum ceph_scope scope,
                      struct error *err)
 {
@@ -114,7 +126,7 @@ int ceph_client_open(struct ceph_client *client, const struct ceph_access *acces
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before); /* Ceph's threads must not take the caller's signals */
     int rv = ceph_library_load(&client->call, scope, err);
-    rv = rv != 0 ? rv : log_in(client, access, err);
+    rv = rv != 0 ? rv : log_in_quietly(client, access, err);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     return rv;
 }

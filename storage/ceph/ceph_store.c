@@ -161,12 +161,12 @@ static int disconnect(const struct store *store, struct error *err)
 static int fence(const struct store *store, const Drover__DiskRecord *disk, struct error *err)
 {
     CLEANUP(ceph_client_close) struct ceph_client client = {0};
-    bool is_unknown = disk->shared->n_revoked == 0;
+    bool is_unknown = false;
     int rv = connect_to(store, CEPH_SCOPE_IMAGES, &client, err);
     for (size_t i = 0; rv == 0 && i < disk->shared->n_revoked; i++) {
         const char *token = disk->shared->revoked[i]->token;
-        is_unknown |= strcmp(token, "*") == 0;
-        rv = strcmp(token, "*") != 0 ? ceph_fence_client(&client, token, err) : 0;
+        is_unknown |= strcmp(token, STORE_TOKEN_ALL) == 0;
+        rv = strcmp(token, STORE_TOKEN_ALL) != 0 ? ceph_fence_client(&client, token, err) : 0;
     }
     return rv == 0 && is_unknown ? ceph_fence_recorded(&client, name_of_replica(disk->uid).text, err) : rv;
 }

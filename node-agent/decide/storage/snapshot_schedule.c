@@ -312,6 +312,10 @@ static bool is_abandoned(const struct look *look, const Drover__DiskSnapshot *sn
 
 static bool lacks_room(const struct look *look, const Drover__DiskRecord *disk, const Drover__DiskSnapshot *snapshot)
 {
+    if (disk->shared != NULL) { /* on NFS, a merge needs space first */
+        return disk->pool_kind == DROVER__POOL_KIND__POOL_KIND_CEPH && shared_permille(look, disk) > DROP_PERMILLE &&
+               !snapshot_needs_holder(disk) && last_taken(disk) != snapshot;
+    }
     for (size_t i = 0; i < snapshot->n_copies; i++) {
         const struct seat *seat = seat_of(look, snapshot->copies[i]->host_id);
         uint64_t used = seat->busy ? SNAPSHOT_UNKNOWN : used_permille(look, disk, seat->host_id);

@@ -71,8 +71,10 @@ static void assert_ranges(const struct fixture *f, const char *name, const char 
     assert_string_equal(text.text, expected);
 }
 
+/* The OSD trims the objects of removed snapshots in the background. */
 static void assert_empty(void)
 {
+    assert_prints("while rados -p vms ls | grep -q ^rbd_data; do sleep 1; done", "");
     assert_prints("rados -p vms ls | grep '[.]'", "drover.pool-" POOL_UID "\n");
 }
 
