@@ -98,6 +98,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/agent/storage/agent_snapshot_schedule.c node-agent/agent/storage/agent_snapshot_schedule.h \
 	node-agent/agent/storage/agent_snapshots.c node-agent/agent/storage/agent_snapshots.h \
 	node-agent/agent/storage/agent_snapshot_removal.c node-agent/agent/storage/agent_snapshot_removal.h \
+	node-agent/agent/storage/chain_list.c node-agent/agent/storage/chain_list.h \
 	node-agent/agent/storage/shared_job.c node-agent/agent/storage/shared_job.h \
 	node-agent/agent/storage/shared_pools.c node-agent/agent/storage/shared_pools.h \
 	node-agent/agent/update/agent_update_check.c node-agent/agent/update/agent_update_check.h \

@@ -8,18 +8,20 @@
 #include <string.h>
 #include <sys/fsuid.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include "base/check.h"
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "base/formats/qcow2.h"
 
-#define BASE       "00000000-base.qcow2"
-#define TEMPORARY  "new-layer"
-#define DIGITS     8u
-#define NUMBER_MAX 99999999ul
-#define AFTER      "-after-"
-#define SUFFIX     ".qcow2"
+#define BASE          "00000000-base.qcow2"
+#define TEMPORARY     "new-layer"
+#define DIGITS        8u
+#define NUMBER_MAX    99999999ul
+#define RESERVE_BYTES (UINT64_C(1) << 30)
+#define AFTER         "-after-"
+#define SUFFIX        ".qcow2"
 
 static bool is_layer(const char *name)
 {
@@ -58,7 +60,7 @@ static int read_names(int directory_fd, struct chain_layers *layers)
     return rv;
 }
 
-int chain_layers_list(int directory_fd, const char *snapshot, struct chain_layers *ret_layers)
+int chain_layers_scan(int directory_fd, struct chain_layers *ret_layers)
 {
     ret_layers->count = 0;
     int rv = read_names(directory_fd, ret_layers);
@@ -66,10 +68,73 @@ int chain_layers_list(int directory_fd, const char *snapshot, struct chain_layer
     for (unsigned i = 1; rv == 0 && i < ret_layers->count; i++) {
         rv = memcmp(ret_layers->names[i - 1], ret_layers->names[i], DIGITS) == 0 ? DROVER_EMALFORMED : 0;
     }
-    if (snapshot[0] != '\0') {
-        ret_layers->count = chain_layers_find(ret_layers, snapshot);
-    }
     return rv == 0 && (ret_layers->count == 0 || strcmp(ret_layers->names[0], BASE) != 0) ? -ENOENT : rv;
+}
+
+/* A restored cluster state lacks the later snapshots. Their layers hold the disk's data, and their links show that they are its. */
+static int unlisted_admit(int directory_fd, const char *layer, struct error *err)
+{
+    const char *snapshot = layer + DIGITS + strlen(AFTER);
+    for (unsigned i = 0; i < 2; i++) {
+        char link[2 * CHAIN_LAYER_SIZE];
+        struct stat status;
+        (void)snprintf(link, sizeof(link), CHAIN_LINKS "/%.*s%s", (int)strcspn(snapshot, "."), snapshot,
+                       i == 0 ? "" : CHAIN_MERGING); /* fits */
+        if (fstatat(directory_fd, link, &status, AT_SYMLINK_NOFOLLOW) == 0) {
+            return 0;
+        }
+    }
+    return error_set(err, DROVER_EMALFORMED, "the file %s is no layer of the disk: move it out of the disk's directory",
+                     layer);
+}
+
+/* Marks the files that the state names, up to the snapshot `last`. */
+static int listed_find(const struct chain_layers *files, const char *disk, const char *last, bool *ret_listed,
+                       struct error *err)
+{
+    char directory[CHAIN_LAYER_SIZE], snapshot[CHAIN_SNAPSHOT_SIZE], needed;
+    FILE *list = fopen(CHAIN_LIST, "re");
+    if (list == NULL) {
+        return errno == ENOENT && files->count == 1
+                   ? 0
+                   : error_set(err, -errno, "cannot read " CHAIN_LIST ": %s", err_text(-errno));
+    }
+    unsigned previous = 0;
+    bool ended = false;
+    int rv = 0;
+    while (rv == 0 && !ended && fscanf(list, "%63s %39s %c", directory, snapshot, &needed) == 3) {
+        unsigned index = strcmp(directory, disk) == 0 ? chain_layers_find(files, snapshot) : 0;
+        if (index > previous) {
+            ret_listed[index] = true;
+            previous = index;
+        } else if (strcmp(directory, disk) == 0 && (index != 0 || needed == '1')) {
+            rv = error_set(err, DROVER_EMALFORMED,
+                           "the layer *" AFTER "%s" SUFFIX " is missing or out of order: restore it on the NFS server, "
+                           "or delete that snapshot to use the disk without it",
+                           snapshot);
+        }
+        ended = strcmp(snapshot, last) == 0;
+    }
+    (void)fclose(list); /* it was only read */
+    return rv;
+}
+
+int chain_layers_list(int directory_fd, const char *disk, const char *snapshot, struct chain_layers *ret_layers,
+                      struct error *err)
+{
+    bool listed[CHAIN_LAYERS_MAX] = {true};
+    int rv = chain_layers_scan(directory_fd, ret_layers);
+    unsigned count = snapshot[0] != '\0' ? chain_layers_find(ret_layers, snapshot) : ret_layers->count;
+    rv = rv == 0 && count == 0 ? -ENOENT : rv;
+    if (rv != 0) {
+        return error_set(err, rv, "cannot list the disk's files on the NFS server: %s", err_text(rv));
+    }
+    rv = listed_find(ret_layers, disk, snapshot, listed, err);
+    for (unsigned i = 0; rv == 0 && i < count; i++) {
+        rv = listed[i] ? 0 : unlisted_admit(directory_fd, ret_layers->names[i], err);
+    }
+    ret_layers->count = count;
+    return rv;
 }
 
 unsigned chain_layers_find(const struct chain_layers *layers, const char *snapshot)
@@ -94,6 +159,16 @@ int chain_layers_size(int directory_fd, const struct chain_layers *layers, uint6
         *ret_bytes = image.size_bytes;
     }
     return rv;
+}
+
+bool chain_layers_fit(int directory_fd, uint64_t bytes)
+{
+    struct statvfs space;
+    if (fstatvfs(directory_fd, &space) != 0 || space.f_blocks == 0) {
+        return true; /* the writes will tell */
+    }
+    uint64_t reserve = space.f_blocks * space.f_frsize / 100;
+    return space.f_bavail * space.f_frsize >= bytes + (reserve < RESERVE_BYTES ? reserve : RESERVE_BYTES);
 }
 
 /* The NFS client sends this thread's file system IDs with each request. */
@@ -123,19 +198,17 @@ int chain_layers_create(int directory_fd, uid_t owner, uint64_t size_bytes)
     return layer_create(directory_fd, owner, BASE, size_bytes, "");
 }
 
-int chain_layers_add(int directory_fd, uid_t owner, const char *snapshot)
+int chain_layers_add(int directory_fd, uid_t owner, const struct chain_layers *layers, const char *snapshot)
 {
-    struct chain_layers layers;
     char name[2 * CHAIN_LAYER_SIZE];
     uint64_t size_bytes = 0;
-    int rv = chain_layers_list(directory_fd, "", &layers);
-    rv = rv != 0 ? rv : chain_layers_size(directory_fd, &layers, &size_bytes);
-    if (rv != 0 || chain_layers_find(&layers, snapshot) != 0) {
+    int rv = chain_layers_size(directory_fd, layers, &size_bytes);
+    if (rv != 0 || chain_layers_find(layers, snapshot) != 0) {
         return rv != 0 ? rv : -EEXIST;
     }
-    const char *top = layers.names[layers.count - 1];
+    const char *top = layers->names[layers->count - 1];
     unsigned long number = strtoul(top, NULL, 10) + 1;
-    if (layers.count == CHAIN_LAYERS_MAX || number > NUMBER_MAX) {
+    if (layers->count == CHAIN_LAYERS_MAX || number > NUMBER_MAX) {
         return DROVER_ELIMIT;
     }
     (void)snprintf(name, sizeof(name), "%08lu" AFTER "%s" SUFFIX, number, snapshot); /* a cut one is no layer */

@@ -81,18 +81,19 @@ static int directory_open(const struct nfs_chain *chain)
     return fd >= 0 ? fd : -errno;
 }
 
-int nfs_chain_list(const struct nfs_chain *chain, struct chain_layers *ret_layers)
+int nfs_chain_list(const struct nfs_chain *chain, struct chain_layers *ret_layers, struct error *err)
 {
     ret_layers->count = 0;
     CLEANUP(cleanup_fd) int fd = directory_open(chain);
-    int rv = fd < 0 ? fd : chain_layers_list(fd, chain->snapshot, ret_layers);
+    int rv = fd < 0 ? error_set(err, fd, "cannot open %s: %s", nfs_chain_path(chain).text, err_text(fd))
+                    : chain_layers_list(fd, chain->disk, chain->snapshot, ret_layers, err);
     return rv != 0 ? rv : take_fd(&fd);
 }
 
 int nfs_chain_size(const struct nfs_chain *chain, uint64_t *ret_bytes)
 {
     struct chain_layers layers;
-    CLEANUP(cleanup_fd) int fd = nfs_chain_list(chain, &layers);
+    CLEANUP(cleanup_fd) int fd = nfs_chain_list(chain, &layers, NULL);
     return fd < 0 ? fd : chain_layers_size(fd, &layers, ret_bytes);
 }
 
@@ -137,7 +138,7 @@ int nfs_chain_fence(const struct nfs_chain *chain, uint64_t since_ms)
     struct chain_layers layers = {0};
     CLEANUP(cleanup_fd) int fd = directory_open(chain);
     int rv = fd < 0 ? fd : give(fd, ".", chain->owner, &since_ms);
-    rv = rv != 0 ? rv : chain_layers_list(fd, "", &layers);
+    rv = rv != 0 ? rv : chain_layers_scan(fd, &layers);
     rv = rv == -ENOENT && fd >= 0 ? 0 : rv; /* a removal was interrupted */
     for (unsigned i = layers.count; rv == 0 && i > 0; i--) {
         rv = give(fd, layers.names[i - 1], chain->owner, &since_ms);
@@ -147,9 +148,10 @@ int nfs_chain_fence(const struct nfs_chain *chain, uint64_t since_ms)
 
 int nfs_chain_count_snapshots(const struct nfs_chain *chain)
 {
-    struct chain_layers layers;
-    CLEANUP(cleanup_fd) int fd = nfs_chain_list(chain, &layers);
-    int count = fd >= 0 || fd == -ENOENT ? 0 : fd;
+    struct chain_layers layers = {0};
+    CLEANUP(cleanup_fd) int fd = directory_open(chain);
+    int count = fd < 0 ? fd : chain_layers_scan(fd, &layers);
+    count = count == -ENOENT ? 0 : count;
     for (unsigned i = 1; count >= 0 && i < layers.count; i++) {
         char snapshot[CHAIN_SNAPSHOT_SIZE] = "";
         struct nfs_chain found = {0};
@@ -215,7 +217,7 @@ int nfs_chain_ranges(const struct nfs_chain *chain, const char *since, struct by
 {
     struct chain_layers layers;
     CLEANUP(images_done) struct images images = {0};
-    CLEANUP(cleanup_fd) int directory_fd = nfs_chain_list(chain, &layers);
+    CLEANUP(cleanup_fd) int directory_fd = nfs_chain_list(chain, &layers, NULL);
     unsigned first = directory_fd >= 0 && since != NULL ? chain_layers_find(&layers, since) : 0;
     int rv = directory_fd < 0 ? directory_fd : since != NULL && first == 0 ? -ENOENT : 0;
     uint64_t size_bytes = 0;

@@ -14,8 +14,6 @@
 #include "storage/byte_ranges.h"
 #include "storage/name.h"
 
-#define NFS_MERGING ".merging"
-
 /* A disk, or one of its snapshots. */
 struct nfs_chain {
     char pool[17];                      /* its UID */
@@ -38,7 +36,7 @@ struct storage_name nfs_link_path(const char *pool, const char *snapshot, const 
 /* Follows a snapshot's link with that suffix. */
 int nfs_snapshot_find(const char *pool, const char *snapshot, const char *suffix, struct nfs_chain *ret_chain);
 /* Returns a descriptor of the directory. */
-int nfs_chain_list(const struct nfs_chain *chain, struct chain_layers *ret_layers);
+int nfs_chain_list(const struct nfs_chain *chain, struct chain_layers *ret_layers, struct error *err);
 int nfs_chain_size(const struct nfs_chain *chain, uint64_t *ret_bytes);
 /* Creates the directory with a blank disk. -EPERM: the server does not let root give it away. */
 int nfs_chain_create(const struct nfs_chain *chain, uint64_t size_bytes);

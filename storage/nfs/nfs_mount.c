@@ -13,8 +13,11 @@
 #include <sys/time.h>
 
 #include "base/cleanup.h"
+#include "base/file.h"
 
 #define CONNECT_S    3
+#define AIO_LIMIT    "/proc/sys/fs/aio-max-nr"
+#define AIO_EVENTS   "2097152"
 #define NFS_PORT     2049
 #define PORTMAP_PORT 111
 /* Other hosts add and remove layers, so nothing is cached. The fence needs numeric UIDs. */
@@ -122,6 +125,15 @@ static bool is_mounted(const char *place)
                : errno != ENOENT;
 }
 
+/* Each storage daemon takes 1024 events, so the kernel's default suffices for only 64 disks. */
+static void aio_limit_raise(void)
+{
+    char line[32];
+    if (file_read_line(AIO_LIMIT, line, sizeof(line)) && strtoul(line, NULL, 10) < strtoul(AIO_EVENTS, NULL, 10)) {
+        (void)file_write_text(AIO_LIMIT, AIO_EVENTS); /* else a later daemon reports it */
+    }
+}
+
 int nfs_mount(const Drover__NfsPool *export, const char *place, struct error *err)
 {
     if (is_mounted(place)) {
@@ -134,6 +146,9 @@ int nfs_mount(const Drover__NfsPool *export, const char *place, struct error *er
         return rv;
     }
     rv = mkdir(place, 0700) != 0 && errno != EEXIST ? -errno : versions_try(export, place, &route);
+    if (rv == 0) {
+        aio_limit_raise();
+    }
     if (rv == -ENOENT || rv == -EACCES || rv == -EPERM) {
         return error_set(err, rv,
                          "the NFS server %s does not export %s to %s: check the path, and the export's list of clients",

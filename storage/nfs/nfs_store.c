@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
@@ -27,10 +28,14 @@
 
 static_assert(CHAIN_HEAD_BYTES == DISK_VOLUME_HEAD, "a chain's raw file is a volume");
 
+static bool fences(const Drover__PoolRecord *pool)
+{
+    return pool->shared != NULL && pool->shared->fencing == DROVER__POOL_FENCING__POOL_FENCING_WORKS;
+}
+
 static struct nfs_chain chain_of(const struct store *store, const Drover__DiskRecord *disk)
 {
-    bool fences = store->pool->shared->fencing == DROVER__POOL_FENCING__POOL_FENCING_WORKS;
-    return nfs_chain_of(store->pool->uid, disk->uid, fences ? nfs_owner(disk->shared->generation) : 0);
+    return nfs_chain_of(store->pool->uid, disk->uid, fences(store->pool) ? nfs_owner(disk->shared->generation) : 0);
 }
 
 static int explain(int rv, const char *verb, const Drover__DiskRecord *disk, struct error *err)
@@ -51,7 +56,7 @@ static int pool_reach(const struct store *store, struct error *err)
     int rv = nfs_mount(pool->nfs, nfs_mount_path(pool->uid).text, err);
     for (size_t i = 0; rv == 0 && i < sizeof(directories) / sizeof(directories[0]); i++) {
         const struct storage_name path = nfs_pool_path(pool->uid, directories[i]);
-        if ((is_new ? mkdir(path.text, 0700) : access(path.text, F_OK)) != 0 && errno != EEXIST) {
+        if ((is_new ? mkdir(path.text, 0711) : access(path.text, F_OK)) != 0 && errno != EEXIST) {
             rv = error_set(err, -errno, "cannot %s drover-%s in %s:%s: %s; %s", is_new ? "create" : "find", pool->uid,
                            pool->nfs->server, pool->nfs->path, err_text(-errno),
                            is_new ? "export it with rw and no_root_squash" : "restore the export");
@@ -78,6 +83,20 @@ static void held_disks_tend(const struct store *store)
     }
 }
 
+/* An export's rules differ between clients, and may have changed since the fence test. */
+static bool owners_count(int fd)
+{
+    if (fchown(fd, nfs_owner(0), nfs_owner(0)) != 0 || fchmod(fd, 0600) != 0) {
+        return errno != EPERM && errno != EINVAL;
+    }
+    const struct storage_name path = name_format("/proc/self/fd/%d", fd);
+    uid_t own = (uid_t)setfsuid(nfs_owner(1));
+    CLEANUP(cleanup_fd) int stranger = open(path.text, O_WRONLY | O_DSYNC | O_CLOEXEC);
+    bool rejected = stranger < 0 || file_write_at(stranger, "\n", 1, 0) != 0;
+    (void)setfsuid(own); /* it returns the previous ID */
+    return rejected;
+}
+
 static int probe(const struct store *store, struct store_space *ret_space, struct error *err)
 {
     if (access(DAEMON, X_OK) != 0) {
@@ -99,6 +118,11 @@ static int probe(const struct store *store, struct store_space *ret_space, struc
     if (rv != 0) {
         return error_set(err, rv, "cannot write to %s:%s: %s; check the export", store->pool->nfs->server,
                          store->pool->nfs->path, err_text(rv));
+    }
+    if (!full && fences(store->pool) && !owners_count(fd)) {
+        return error_set(err, -EPERM,
+                         "the NFS server maps this host's users, so it cannot fence: export with no_root_squash and "
+                         "numeric UIDs to all hosts");
     }
     uint64_t size_bytes = space.f_blocks * space.f_frsize, free_bytes = space.f_bavail * space.f_frsize;
     *ret_space = (struct store_space){size_bytes, size_bytes > free_bytes ? size_bytes - free_bytes : 0,
@@ -128,7 +152,8 @@ static int fence(const struct store *store, const Drover__DiskRecord *disk, stru
         return rv;
     }
     rv = nfs_chain_fence(&chain, begun_ms);
-    return explain(rv == -ENOENT && disk->removing ? 0 : rv, "fence", disk, err);
+    /* A full copy-on-write file system may refuse the change, and a removal is what frees it. */
+    return explain((rv == -ENOENT || rv == -ENOSPC || rv == -EDQUOT) && disk->removing ? 0 : rv, "fence", disk, err);
 }
 
 /* Removes what interrupted creations have left. One that is still running fails, and is repeated. */
@@ -237,7 +262,7 @@ int nfs_store_remove_snapshot(const struct store *store, const Drover__DiskRecor
 {
     const struct nfs_chain chain = chain_of(store, disk);
     const struct storage_name name = name_of_snapshot(snapshot->uid, snapshot->place);
-    const struct storage_name merging = nfs_link_path(chain.pool, name.text, NFS_MERGING);
+    const struct storage_name merging = nfs_link_path(chain.pool, name.text, CHAIN_MERGING);
     struct nfs_chain home = chain;
     uint64_t begun_ms = clock_now_ms();
     int rv = pool_reach(store, err);
@@ -246,7 +271,7 @@ int nfs_store_remove_snapshot(const struct store *store, const Drover__DiskRecor
     }
     rv = rename(nfs_link_path(chain.pool, name.text, "").text, merging.text) != 0 && errno != ENOENT
              ? -errno
-             : nfs_snapshot_find(chain.pool, name.text, NFS_MERGING, &home);
+             : nfs_snapshot_find(chain.pool, name.text, CHAIN_MERGING, &home);
     if (rv != 0 && rv != -ENOENT) {
         return explain(rv, "remove a snapshot of", disk, err);
     }
@@ -262,26 +287,6 @@ int nfs_store_remove_snapshot(const struct store *store, const Drover__DiskRecor
 }
 
 /* ---- A disk on this host ---- */
-
-/* Without one of its layers, the disk would silently show older data. */
-static int chain_verify(const struct nfs_chain *chain, const Drover__DiskRecord *disk, struct error *err)
-{
-    struct chain_layers layers;
-    CLEANUP(cleanup_fd) int fd = nfs_chain_list(chain, &layers);
-    for (size_t i = 0; fd >= 0 && i < disk->n_snapshots; i++) {
-        const Drover__DiskSnapshot *snapshot = disk->snapshots[i];
-        const struct storage_name name = name_of_snapshot(snapshot->uid, snapshot->place);
-        struct nfs_chain home;
-        if (snapshot->taken_unix_ms != 0 && chain_layers_find(&layers, name.text) == 0 &&
-            nfs_snapshot_find(chain->pool, name.text, "", &home) == 0 && strcmp(home.disk, chain->disk) == 0) {
-            return error_set(
-                err, -ENOENT,
-                "disk '%s' lacks its data since snapshot '%s': restore the file *-after-%s.qcow2 on the NFS server",
-                disk->name, snapshot->name, name.text);
-        }
-    }
-    return explain(fd < 0 ? fd : 0, "open", disk, err);
-}
 
 static int close_disk(const struct store *store, const char *uid, struct error *err)
 {
@@ -365,8 +370,9 @@ static int open_disk(const struct store *store, const Drover__DiskRecord *disk, 
     }
     int rv = pool_reach(store, err);
     rv = rv != 0 ? rv : close_disk(store, disk->uid, err);
-    rv = rv != 0 ? rv : chain_verify(&chain, disk, err);
-    return rv != 0 ? rv : device_create(&chain, disk, own, err);
+    struct chain_layers layers;
+    CLEANUP(cleanup_fd) int directory_fd = rv != 0 ? rv : nfs_chain_list(&chain, &layers, err);
+    return directory_fd < 0 ? directory_fd : device_create(&chain, disk, own, err);
 }
 
 /* A disk that is half closed has no grant file, so every pool lists it. None counts as open: open_disk() checks its grant. */

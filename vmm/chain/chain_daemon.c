@@ -58,15 +58,20 @@ static int files_list(const struct chain_daemon_config *config, struct storage_c
     return 0;
 }
 
-/* An explicit "backing" makes the daemon ignore the header's. A dead host's file lock would delay the failover. */
+/*
+ * An explicit "backing" makes the daemon ignore the header's. A dead host's file lock would delay the failover. Only native AIO
+ * keeps a killed daemon until its writes have ended, but it takes a partly failed read for the end of the file. A merge would write
+ * discarded space out as zeros.
+ */
 static int layer_open(struct chain_daemon *daemon, const struct storage_chain_file *file, unsigned index,
                       struct error *err)
 {
-    json_t *below =
-        json_pack("{s:s,s:s,s:s,s:s}", "driver", "file", "filename", file->path, "aio", "native", "locking", "off");
+    json_t *below = json_pack("{s:s,s:s,s:s,s:s}", "driver", "file", "filename", file->path, "aio",
+                              file->writable ? "native" : "threads", "locking", "off");
     return order(daemon, "blockdev-add",
-                 json_pack("{s:s,s:o,s:b,s:s,s:{s:b},s:o,s:o}", "driver", "qcow2", "node-name", node_name(index),
-                           "read-only", !file->writable, "discard", "unmap", "cache", "direct", true, "file", below,
+                 json_pack("{s:s,s:o,s:b,s:s,s:s,s:{s:b},s:o,s:o}", "driver", "qcow2", "node-name", node_name(index),
+                           "read-only", !file->writable, "discard", "unmap", "detect-zeroes",
+                           index + 1 == daemon->merge_index ? "unmap" : "off", "cache", "direct", true, "file", below,
                            "backing", index == 0 ? json_null() : node_name(index - 1)),
                  err);
 }

@@ -88,7 +88,8 @@ struct chain_file_status chain_file_status(const struct chain_file *file)
         status.queued += slot->state == QUEUED;
         status.sent += slot->state == SENT;
         status.writes |= slot->state != FREE && slot->request.command != NBD_COMMAND_READ;
-        status.failure = slot->state == FAILED && status.failure != -ENOSPC ? slot->failure : status.failure;
+        status.writes_fail |= slot->state == FAILED && slot->request.command != NBD_COMMAND_READ;
+        status.failure = slot->state == FAILED ? slot->failure : status.failure;
     }
     status.full = status.open == SLOTS;
     return status;

@@ -12,12 +12,13 @@
 struct chain_file;
 
 struct chain_file_status {
-    unsigned open;   /* requests in any state */
-    unsigned queued; /* for chain_file_send() */
-    unsigned sent;   /* for chain_file_take_reply() */
-    bool full;       /* no further request fits */
-    bool writes;     /* an open one does */
-    int failure;     /* of one that awaits chain_file_retry(); 0: none */
+    unsigned open;    /* requests in any state */
+    unsigned queued;  /* for chain_file_send() */
+    unsigned sent;    /* for chain_file_take_reply() */
+    bool full;        /* no further request fits */
+    bool writes;      /* an open one does */
+    bool writes_fail; /* a failed one does */
+    int failure;      /* of one that awaits chain_file_retry(); 0: none */
 };
 
 /* Borrows the non-blocking /dev/fuse descriptor. NULL: out of memory. */

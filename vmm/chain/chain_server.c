@@ -29,7 +29,7 @@
 #define LEAVE_MS     10000
 #define IDLE_MS      5000
 #define REPORT_MS    60000u
-#define DISK_TRIES   30 /* of a request that fails although the server responds and has space */
+#define DISK_TRIES   30 /* of a read that fails although the server responds */
 #define READER_TRIES 3
 
 enum { POLL_FUSE = CLIENTS, POLL_LISTENER, POLL_DAEMON, POLL_VHOST, POLL_COUNT };
@@ -38,7 +38,7 @@ struct server {
     const char *directory, *name;
     const char *snapshot; /* "": it serves the disk */
     uid_t owner;          /* 0: the pool cannot fence */
-    int directory_fd, fuse_fd, listener_fd, lock_fd;
+    int directory_fd, links_fd, fuse_fd, listener_fd, lock_fd;
     int clients[CLIENTS];
     int *guest;   /* the client whose ring the daemon has; NULL: none */
     int vhost_fd; /* its connection */
@@ -70,8 +70,7 @@ static void tell(int fd, enum chain_kind kind, int result)
 
 static int layers_list(const struct server *server, struct chain_layers *ret_layers, struct error *err)
 {
-    int rv = chain_layers_list(server->directory_fd, server->snapshot, ret_layers);
-    return rv == 0 ? 0 : error_set(err, rv, "cannot list the disk's files: %s", err_text(rv));
+    return chain_layers_list(server->directory_fd, server->name, server->snapshot, ret_layers, err);
 }
 
 static int daemon_start(struct server *server, unsigned merge_index, uint64_t grow_bytes, struct error *err)
@@ -111,10 +110,9 @@ static void daemon_lost(struct server *server)
 /* A merge overwrites a snapshot only after its link is gone, so what was read before this check is right. */
 static bool snapshot_is_intact(const struct server *server)
 {
-    char link[PATH_MAX];
     struct stat status;
-    (void)snprintf(link, sizeof(link), CHAIN_SNAPSHOT_LINK, server->snapshot); /* fits */
-    return server->snapshot[0] == '\0' || fstatat(server->directory_fd, link, &status, AT_SYMLINK_NOFOLLOW) == 0;
+    return server->snapshot[0] == '\0' ||
+           fstatat(server->links_fd, server->snapshot, &status, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
 static void reply_take(struct server *server)
@@ -251,7 +249,8 @@ static int chain_close(struct server *server, struct error *err)
 static int take(struct server *server, const char *snapshot, struct error *err)
 {
     int rv = chain_close(server, err);
-    return rv != 0 ? rv : chain_layers_add(server->directory_fd, server->owner, snapshot);
+    rv = rv != 0 ? rv : layers_list(server, &server->layers, err);
+    return rv != 0 ? rv : chain_layers_add(server->directory_fd, server->owner, &server->layers, snapshot);
 }
 
 static int grow(struct server *server, uint64_t size_bytes, struct error *err)
@@ -284,6 +283,13 @@ static int merge_finish(struct server *server, struct error *err)
     return rv != 0 ? rv : chain_layers_drop(server->directory_fd, server->owner, &server->layers, index);
 }
 
+/* A merge takes space before it frees any, and must leave some to the guests. */
+static int space_check(const struct server *server, struct error *err)
+{
+    return chain_layers_fit(server->directory_fd, 0) ? 0
+                                                     : error_set(err, -ENOSPC, "it is nearly full: free some space");
+}
+
 static int merge(struct server *server, const char *snapshot, struct error *err)
 {
     if (server->daemon.merge_index == 0) {
@@ -296,11 +302,13 @@ static int merge(struct server *server, const char *snapshot, struct error *err)
         uint64_t size_bytes = 0;
         layers.count = index + 1;
         rv = chain_layers_size(server->directory_fd, &layers, &size_bytes);
+        rv = rv != 0 ? rv : space_check(server, err);
         rv = rv != 0 ? rv : chain_close(server, err);
         rv = rv != 0 ? rv : daemon_start(server, index, size_bytes, err);
         return rv != 0 ? rv : -EINPROGRESS;
     }
     int progress = chain_daemon_merge_poll(&server->daemon, err);
+    progress = progress >= 0 && progress != CHAIN_MERGE_READY && space_check(server, err) != 0 ? -ENOSPC : progress;
     if (progress < 0) {
         (void)chain_close(server, NULL); /* else the next command reports the same failure */
         return progress;
@@ -361,8 +369,8 @@ static void client_serve(struct server *server, int *client, bool *is_vmm)
 
 /* ---- The raw file ---- */
 
-/* A guest waits for a server that is full or has lost the export. Once the disk is another host's, its VMM must be able to end. */
-static int tries_allowed(const struct server *server, int failure)
+/* A guest waits for a server that rejects writes, or has lost the export. Once the disk is another host's, its VMM must be able to end. */
+static int tries_allowed(const struct server *server)
 {
     char grant[PATH_MAX];
     struct stat status;
@@ -376,7 +384,25 @@ static int tries_allowed(const struct server *server, int failure)
     if (stat(server->directory, &status) != 0) {
         return -1;
     }
-    return server->owner != 0 && status.st_uid != server->owner ? 0 : failure == -ENOSPC ? -1 : DISK_TRIES;
+    if (server->owner != 0 && status.st_uid != server->owner) {
+        return 0;
+    }
+    return server->daemon.pid == 0 || chain_file_status(server->file).writes_fail ? -1 : DISK_TRIES;
+}
+
+/* A recreated export has other file handles. droverd mounts it again. */
+static void directory_renew(struct server *server)
+{
+    struct stat status;
+    int fd = fstat(server->directory_fd, &status) != 0 && errno == ESTALE
+                 ? open(server->directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
+                 : -1;
+    if (fd >= 0 && fstat(server->directory_fd, &status) != 0) { /* else the export was only absent */
+        daemon_kill(server, 0);
+        cleanup_fd(&server->directory_fd);
+        server->directory_fd = take_fd(&fd);
+    }
+    cleanup_fd(&fd);
 }
 
 static void failures_handle(struct server *server)
@@ -385,7 +411,8 @@ static void failures_handle(struct server *server)
     if (failure == 0 || clock_now_ms() < server->retry_at_ms) {
         return;
     }
-    int tries = tries_allowed(server, failure);
+    directory_renew(server);
+    int tries = tries_allowed(server);
     if (server->snapshot[0] != '\0') {
         daemon_kill(server, 0); /* a layer may have been merged away */
     } else if (server->listener_fd >= 0) {
@@ -445,6 +472,9 @@ static int events_wait(struct server *server, struct pollfd polled[POLL_COUNT])
     polled[POLL_VHOST].fd = server->vhost_fd;
     if (poll(polled, POLL_COUNT, status.failure != 0 ? (int)RETRY_MS / 10 : IDLE_MS) == 0) {
         chain_file_shrink(server->file);
+        if (server->guest != NULL) {
+            directory_renew(server); /* its flush may be failing unseen */
+        }
     }
     return unused;
 }
@@ -502,6 +532,7 @@ int chain_server_main(int argc, char **argv)
     server.snapshot = argv[3];
     server.arriving = server.listener_fd >= 0;
     server.directory_fd = open(server.directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    server.links_fd = openat(server.directory_fd, CHAIN_LINKS, O_PATH | O_DIRECTORY | O_CLOEXEC);
     server.file = server.directory_fd < 0
                       ? NULL
                       : chain_file_create(server.fuse_fd, strtoull(argv[2], NULL, 10), argv[3][0] != '\0');

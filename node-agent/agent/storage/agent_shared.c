@@ -12,6 +12,7 @@
 #include "consensus/state/storage/disk.h"
 #include "node-agent/agent/core/agent_turn.h"
 #include "node-agent/agent/core/member_context.h"
+#include "node-agent/agent/storage/chain_list.h"
 #include "node-agent/agent/storage/shared_job.h"
 #include "node-agent/agent/storage/shared_pools.h"
 #include "node-agent/decide/storage/shared_plan.h"
@@ -54,6 +55,7 @@ struct agent_shared {
     bool changed, settled, closed;
     uint64_t looked_index, wake_ms;
     Drover__DiskStatus **statuses;
+    char *chains; /* chain_list.h */
 };
 
 static const Drover__HostRecord *own_host(const struct agent_shared *shared)
@@ -250,6 +252,10 @@ static void look(struct agent_shared *shared, uint64_t now_ms)
     const Drover__ClusterState *record = cluster_state_view(shared->context->state);
     const Drover__HostRecord *host = own_host(shared);
     shared->wake_ms = shared_pools_look(&shared->pools, shared->settled ? host : NULL, now_ms);
+    int rv = shared->settled && shared->pools.first != NULL ? chain_list_update(record, &shared->chains) : 0;
+    if (rv != 0) {
+        log_warn(shared->context->log, "cannot list the chains of NFS disks in /run: %s", err_text(rv));
+    }
     for (size_t i = 0; shared->pools.first != NULL && i < record->n_disks; i++) {
         const Drover__DiskRecord *disk = record->disks[i];
         struct entry *entry = shared_plan_concerns(disk, host) ? find_or_add(shared, disk->pool_id, disk->uid) : NULL;
@@ -435,6 +441,7 @@ void agent_shared_free(struct agent_shared *shared)
         free(entry);
     }
     shared_pools_done(&shared->pools);
+    free(shared->chains);
     free(shared->statuses);
     free(shared);
 }

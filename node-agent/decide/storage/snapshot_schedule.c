@@ -128,6 +128,7 @@ static bool disk_is_free(const struct look *look, const Drover__DiskRecord *disk
     /* On NFS, each snapshot lengthens a chain and costs a merge, so only an explicit setting schedules them. */
     if (disk->pool_kind == POOL_KIND(NFS) &&
         (look->record->snapshot_times == DROVER__SNAPSHOT_TIMES__SNAPSHOT_TIMES_UNSPECIFIED ||
+         snapshot_needs_holder(disk) || /* it would restart a merge */
          shared_pool_fencing(pool_of_disk(look->record, disk)) != POOL_FENCING(WORKS))) {
         return false;
     }

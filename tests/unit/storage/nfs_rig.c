@@ -53,6 +53,8 @@ void nfs_rig_init(struct nfs_rig *rig, uint64_t size_bytes)
     assert_int_equal(mount(rig->directory, nfs_mount_path(NFS_RIG_POOL).text, NULL, MS_BIND, NULL), 0);
     assert_int_equal(rig->store.ops->probe(&rig->store, &space, NULL), 0);
     rig->shared_pool.fencing = DROVER__POOL_FENCING__POOL_FENCING_WORKS;
+    assert_int_equal(rig->store.ops->probe(&rig->store, &space, NULL), 0);
+    assert_int_equal(file_replace(CHAIN_LIST, "", 0, 0600, FILE_UNTIL_REBOOT), 0);
     assert_int_equal(rig->store.ops->create(&rig->store, &rig->disk, NULL), 0);
     nfs_rig_open(rig);
 }

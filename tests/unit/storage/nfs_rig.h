@@ -36,7 +36,7 @@ struct nfs_chain nfs_rig_chain(const struct nfs_rig *rig);
 void nfs_rig_open(struct nfs_rig *rig);
 /* Waits for the end of all servers. */
 void nfs_rig_close(struct nfs_rig *rig);
-/* Snapshots are numbered. */
+/* Snapshots are numbered. They are not in CHAIN_LIST, as after a cluster restore. */
 struct storage_name nfs_rig_snapshot(unsigned number);
 int nfs_rig_take(struct nfs_rig *rig, unsigned number);
 int nfs_rig_delete(struct nfs_rig *rig, unsigned number);

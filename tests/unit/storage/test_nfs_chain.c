@@ -131,7 +131,7 @@ static unsigned assert_disk(struct fixture *f, bool may_leak)
     struct chain_layers layers;
     struct storage_name top = {0};
     assert_content(f->rig.fd, CHAIN_HEAD_BYTES, &f->disk);
-    CLEANUP(cleanup_fd) int directory = nfs_chain_list(&chain, &layers);
+    CLEANUP(cleanup_fd) int directory = nfs_chain_list(&chain, &layers, NULL);
     assert_true(directory >= 0);
     for (unsigned i = 0; i < layers.count; i++) {
         top = name_format("%s/%s", nfs_chain_path(&chain).text, layers.names[i]);
@@ -142,6 +142,47 @@ static unsigned assert_disk(struct fixture *f, bool may_leak)
     CLEANUP(cleanup_fd) int raw = open("/run/raw", O_RDONLY | O_CLOEXEC);
     assert_content(raw, 0, &f->disk);
     return layers.count;
+}
+
+static void state_set(unsigned older, bool older_taken, unsigned newer, bool newer_taken)
+{
+    const struct storage_name lines =
+        name_format(CHAIN_LIST_LINE CHAIN_LIST_LINE, NFS_RIG_DISK, nfs_rig_snapshot(older).text, older_taken,
+                    NFS_RIG_DISK, nfs_rig_snapshot(newer).text, newer_taken);
+    assert_int_equal(file_replace(CHAIN_LIST, lines.text, strlen(lines.text), 0600, FILE_UNTIL_REBOOT), 0);
+}
+
+static void test_files_that_contradict_the_state_are_refused(void **state)
+{
+    struct fixture *f = *state;
+    const struct nfs_chain chain = nfs_rig_chain(&f->rig);
+    struct volume volume;
+    uint64_t bytes;
+    take(f, 1);
+    take(f, 2);
+    state_set(2, true, 1, true);
+    assert_int_equal(nfs_chain_size(&chain, &bytes), DROVER_EMALFORMED);
+    state_set(1, false, 2, true);
+    assert_int_equal(nfs_rig_delete(&f->rig, 1) | nfs_chain_size(&chain, &bytes), 0);
+    state_set(1, true, 2, true);
+    assert_int_equal(nfs_chain_size(&chain, &bytes), DROVER_EMALFORMED);
+    assert_int_equal(volume_open(&f->rig.volumes, nfs_rig_snapshot(2).text, O_RDONLY, &volume, NULL),
+                     DROVER_EMALFORMED);
+    state_set(8, false, 9, false);
+    assert_int_equal(unlink(nfs_link_path(NFS_RIG_POOL, nfs_rig_snapshot(2).text, "").text), 0);
+    assert_int_equal(nfs_chain_size(&chain, &bytes), DROVER_EMALFORMED);
+}
+
+static void test_a_merge_allocates_no_discarded_space(void **state)
+{
+    struct fixture *f = *state;
+    struct stat base;
+    take(f, 1);
+    discard(f, 0, BLOCKS);
+    take(f, 2);
+    assert_int_equal(nfs_rig_delete(&f->rig, 1), 0);
+    assert_int_equal(stat(nfs_pool_path(NFS_RIG_POOL, "disks/" NFS_RIG_DISK "/00000000-base.qcow2").text, &base), 0);
+    assert_true(base.st_size < 1 << 20);
 }
 
 static void test_merges_keep_the_disk_and_the_other_snapshots(void **state)
@@ -215,6 +256,7 @@ static void test_a_merged_layer_may_still_be_there(void **state)
         assert_int_equal(link(layer.text, kept.text), 0);
         assert_int_equal(nfs_rig_delete(&f->rig, number), 0);
         assert_int_equal(rename(kept.text, layer.text), 0);
+        state_set(number, false, 9, false);
         scribble(f);
         assert_int_equal(assert_disk(f, false), 4 - number);
         assert_int_equal(nfs_rig_delete(&f->rig, number), 0);
@@ -370,6 +412,8 @@ static void test_the_fence_test_fails_where_open_files_stay_writable(void **stat
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(test_files_that_contradict_the_state_are_refused),
+        TEST(test_a_merge_allocates_no_discarded_space),
         TEST(test_merges_keep_the_disk_and_the_other_snapshots),
         TEST(test_a_crash_during_a_merge_loses_nothing),
         TEST(test_a_merged_layer_may_still_be_there),

@@ -294,6 +294,7 @@ static void on_message(void *owner, uint32_t epoll_events)
     if (rv == 0) {
         message_take(block, &message, &files);
     } else if (rv != -EAGAIN) {
+        vm_end(block->virtio.vm, true, "drover-chain, which serves one of its disks, has died"); /* so has the device */
         message_take(block, &(struct chain_message){.kind = CHAIN_GONE}, &files);
         block->shortcut->state = CLOSED;
         event_loop_remove(TAKE(block->shortcut->socket_source));

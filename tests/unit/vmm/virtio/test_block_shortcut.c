@@ -156,6 +156,13 @@ static void test_lost_writes_reset_the_guest(void **state)
     assert_soon(f->guest.vm->reset_count == 1, fake_vm_run_ms(f->guest.vm, 5));
 }
 
+static void test_a_dead_server_ends_the_vm(void **state)
+{
+    struct fixture *f = start(state, BLOCK_FEATURE_FLUSH);
+    assert_int_equal(kill(nfs_rig_server(), SIGKILL), 0);
+    assert_soon(f->guest.vm->end_count == 1, fake_vm_run_ms(f->guest.vm, 5));
+}
+
 static void test_a_freeze_with_a_hung_server_is_harmless_and_drains_later(void **state)
 {
     struct fixture *f = start(state, BLOCK_FEATURE_FLUSH);
@@ -256,6 +263,7 @@ int main(void)
         TEST(test_zeros_and_discards_hide_the_data),
         TEST(test_a_guest_without_flushes_writes_through),
         TEST(test_lost_writes_reset_the_guest),
+        TEST(test_a_dead_server_ends_the_vm),
         TEST(test_a_freeze_with_a_hung_server_is_harmless_and_drains_later),
         TEST(test_a_bypass_and_missing_memory_close_the_shortcut),
         TEST(test_the_chain_changes_under_a_writing_guest),
