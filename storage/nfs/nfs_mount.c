@@ -98,7 +98,7 @@ static int version_try(const Drover__NfsPool *export, const char *place, const s
 /* Version 3 comes first: it has neither delegations nor a grace period, either of which can delay a fence by 90 s. */
 static int versions_try(const Drover__NfsPool *export, const char *place, const struct route *route)
 {
-    static const char *const later[] = {"4.2", "4.1", "4.0"};
+    static const char *const later[] = {"4.1", "4.0", "4.2"}; /* NFS-Ganesha before 6.2 fails the reads of 4.2 */
     const char *wanted = option_find(export->options, "vers=");
     wanted = wanted != NULL ? wanted : option_find(export->options, "nfsvers=");
     if (wanted != NULL) {
