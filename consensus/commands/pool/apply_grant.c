@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "consensus/commands/command_table.h"
@@ -195,6 +196,7 @@ static void make_change(struct apply_step *step, Drover__DiskRecord *disk, enum 
         apply_grant_initialize(step, disk);
         break;
     case CHANGE_GRANT:
+        CHECK(need->host != NULL);
         shared->holder = new_grant(step, need->host, need->use, 0);
         begin_generation(step, shared, need->host->incarnation);
         break;
@@ -208,6 +210,7 @@ static void make_change(struct apply_step *step, Drover__DiskRecord *disk, enum 
         revoke_all(step, shared);
         break;
     case CHANGE_GRANT_INCOMING:
+        CHECK(need->migration != NULL);
         shared->incoming = new_grant(step, step_host(step, need->migration->target_host_id), GRANT_USE(VM),
                                      need->migration->next_epoch);
         break;

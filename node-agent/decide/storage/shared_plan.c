@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "consensus/state/pool/pool.h"
 #include "consensus/state/pool/shared.h"
 #include "consensus/state/record.h"
@@ -47,6 +48,7 @@ static bool awaits_release(const Drover__DiskRecord *disk, const struct shared_v
 {
     for (size_t i = 0; view->granted_for_ms < SHARED_RELEASE_MS && i < disk->shared->n_revoked; i++) {
         const Drover__DiskGrant *grant = disk->shared->revoked[i];
+        CHECK(grant != NULL);
         long at = record_host_position(view->record, grant->host_id);
         if (at >= 0 && view->record->hosts[at]->state == DROVER__HOST_STATE__HOST_STATE_UP &&
             shared_grant_is_of(grant, view->record->hosts[at]) &&

@@ -17,11 +17,11 @@ tests_unit_consensus_commands_test_networks_SOURCES = tests/unit/consensus/comma
 	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h
 tests_unit_consensus_commands_test_networks_LDADD = $(DECIDE_LIBS)
 
-check_PROGRAMS += tests/unit/consensus/commands/test_pools
-tests_unit_consensus_commands_test_pools_SOURCES = tests/unit/consensus/commands/test_pools.c \
+check_PROGRAMS += tests/unit/consensus/commands/pool/test_pools
+tests_unit_consensus_commands_pool_test_pools_SOURCES = tests/unit/consensus/commands/pool/test_pools.c \
 	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h \
 	tests/unit/support/disk_world.c tests/unit/support/disk_world.h
-tests_unit_consensus_commands_test_pools_LDADD = $(DECIDE_LIBS)
+tests_unit_consensus_commands_pool_test_pools_LDADD = $(DECIDE_LIBS)
 
 check_PROGRAMS += tests/unit/consensus/commands/test_ups
 tests_unit_consensus_commands_test_ups_SOURCES = tests/unit/consensus/commands/test_ups.c \
@@ -207,16 +207,16 @@ tests_unit_consensus_commands_test_disk_verify_SOURCES = tests/unit/consensus/co
 	tests/unit/support/cluster_world.h
 tests_unit_consensus_commands_test_disk_verify_LDADD = $(DECIDE_LIBS)
 
-check_PROGRAMS += tests/unit/consensus/commands/test_grants
-tests_unit_consensus_commands_test_grants_SOURCES = tests/unit/consensus/commands/test_grants.c \
+check_PROGRAMS += tests/unit/consensus/commands/pool/test_grants
+tests_unit_consensus_commands_pool_test_grants_SOURCES = tests/unit/consensus/commands/pool/test_grants.c \
 	tests/unit/support/shared_world.c tests/unit/support/disk_world.c tests/unit/support/cluster_world.c
-tests_unit_consensus_commands_test_grants_LDADD = $(DECIDE_LIBS)
+tests_unit_consensus_commands_pool_test_grants_LDADD = $(DECIDE_LIBS)
 
-check_PROGRAMS += tests/unit/consensus/commands/test_pool_move
-tests_unit_consensus_commands_test_pool_move_SOURCES = tests/unit/consensus/commands/test_pool_move.c \
+check_PROGRAMS += tests/unit/consensus/commands/pool/test_pool_move
+tests_unit_consensus_commands_pool_test_pool_move_SOURCES = tests/unit/consensus/commands/pool/test_pool_move.c \
 	tests/unit/support/pool_move_world.c tests/unit/support/pool_move_world.h \
 	tests/unit/support/shared_world.c tests/unit/support/disk_world.c tests/unit/support/cluster_world.c
-tests_unit_consensus_commands_test_pool_move_LDADD = $(DECIDE_LIBS)
+tests_unit_consensus_commands_pool_test_pool_move_LDADD = $(DECIDE_LIBS)
 
 check_PROGRAMS += tests/unit/consensus/commands/test_images
 tests_unit_consensus_commands_test_images_SOURCES = tests/unit/consensus/commands/test_images.c \
