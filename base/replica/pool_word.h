@@ -4,7 +4,7 @@
 #define DROVER_BASE_REPLICA_POOL_WORD_H
 
 /* With a replicated pool's name appended: its word, and its volume group. */
-#define POOL_WORD_REPLICATED "drover-pool-"
+#define POOL_WORD_REPLICATED "drover-named-"
 
 /* "" for the built-in pool; "ceph-UID" and "nfs-UID" for shared ones. */
 struct pool_word {

@@ -31,7 +31,7 @@
 #define DEPTH_MAX   16u /* of stacked devices */
 #define UUID_PREFIX "DROVER-"
 /* POOL_WORD_REPLICATED, as LVM writes it in the names of devices. */
-#define NAMED_POOL_PREFIX "drover--pool--"
+#define NAMED_POOL_PREFIX "drover--named--"
 
 enum layer { LAYER_UNRELATED, LAYER_TOP, LAYER_DRBD, LAYER_OTHER, LAYER_UNLISTED };
 

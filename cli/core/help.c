@@ -43,7 +43,6 @@ void help_print_overview(FILE *out)
         count++;
     }
     (void)fputs("drover - manage a high-availability KVM cluster\n"
-                "\n"
                 "usage: drover [--json] [--url URL] [OPTION]... GROUP COMMAND [ARGUMENT]...\n"
                 "\n"
                 "Command groups:\n",

@@ -70,7 +70,7 @@ def snapshot_beside_full_pool(s: Scenario, guest: Guest) -> None:
     dying_disk.refused(s, "ballast", "pool", "remove", "tiny")
     s.cluster.ask("disk", "delete", "ballast")
     s.cluster.ask("recycle-bin", "empty")
-    until(s, "the disk is removed", lambda: len(s.cluster.read("/disks")["disks"]) == 2 and volumes(host, "drover-pool-tiny") == ["pool"])
+    until(s, "the disk is removed", lambda: len(s.cluster.read("/disks")["disks"]) == 2 and volumes(host, "drover-named-tiny") == ["pool"])
     dying_disk.refused(s, device, "pool", "remove", "tiny")
     s.cluster.ask("storage", "remove", host.name, device)
     s.cluster.ask("pool", "remove", "tiny")
@@ -85,7 +85,7 @@ def move(s: Scenario, guest: Guest, third: Host) -> None:
     s.cluster.ask(*words, timeout=300)
     wait_pair(s, guest.host, third)
     until(s, "each pool has one replica and its snapshot",
-          lambda: all(volumes(host, group) == ["drover", "pool", "snap"] for host in (guest.host, third) for group in ("drover", "drover-pool-hdd")))
+          lambda: all(volumes(host, group) == ["drover", "pool", "snap"] for host in (guest.host, third) for group in ("drover", "drover-named-hdd")))
 
 
 def power_cut(s: Scenario, guest: Guest) -> None:
