@@ -2238,6 +2238,7 @@ paths:
               required: [pool]
               properties:
                 pool: {type: string, example: ssd}
+                decrypt: {type: boolean, default: false, description: "Required if the disk leaves encrypted storage for a pool that Drover does not encrypt"}
                 leave_snapshots: {type: boolean, default: false, description: "Required if a disk has snapshots, which stay with the old disk in the recycle bin"}
                 copies: {type: integer, minimum: 1, maximum: 2, description: "Replicas in a replicated pool; by default, as many as before"}
       responses:
@@ -2264,6 +2265,7 @@ paths:
               required: [pool]
               properties:
                 pool: {type: string, example: ssd}
+                decrypt: {type: boolean, default: false, description: "Required if the disk leaves encrypted storage for a pool that Drover does not encrypt"}
                 leave_snapshots: {type: boolean, default: false, description: "Required if a disk has snapshots, which stay with the old disk in the recycle bin"}
                 copies: {type: integer, minimum: 1, maximum: 2, description: "Replicas in a replicated pool; by default, as many as before"}
                 path: {type: string, description: "Move only this path disk"}

@@ -21,7 +21,7 @@
 #include "cli/storage/move_text.h"
 
 enum { OPTION_COPIES = 1, OPTION_ON, OPTION_TO, OPTION_FROM, OPTION_COPY_OF, OPTION_HALF_FILLED, OPTION_CONTAINER, OPTION_ZEROS, OPTION_CACHE, OPTION_POOL,
-       OPTION_ALL, OPTION_PATH, OPTION_LEAVE_SNAPSHOTS, OPTION_NO_WAIT, OPTION_YES };
+       OPTION_ALL, OPTION_DECRYPT, OPTION_PATH, OPTION_LEAVE_SNAPSHOTS, OPTION_NO_WAIT, OPTION_YES };
 
 #define HOSTS_SIZE 200
 
@@ -377,6 +377,7 @@ static int run_move(struct cli *cli, int argc, char **argv)
                                           {"from", required_argument, NULL, OPTION_FROM},
                                           {"pool", required_argument, NULL, OPTION_POOL},
                                           {"all", no_argument, NULL, OPTION_ALL},
+                                          {"decrypt", no_argument, NULL, OPTION_DECRYPT},
                                           {"path", required_argument, NULL, OPTION_PATH},
                                           {"copies", required_argument, NULL, OPTION_COPIES},
                                           {"leave-snapshots", no_argument, NULL, OPTION_LEAVE_SNAPSHOTS},
@@ -385,7 +386,8 @@ static int run_move(struct cli *cli, int argc, char **argv)
                                           {NULL, 0, NULL, 0}};
     static const char *const fields[] = {
         [OPTION_TO] = "to", [OPTION_FROM] = "from", [OPTION_POOL] = "pool", [OPTION_ALL] = "all", [OPTION_PATH] = "path",
-        [OPTION_COPIES] = "copies", [OPTION_LEAVE_SNAPSHOTS] = "leave_snapshots", [OPTION_NO_WAIT] = "no_wait"};
+        [OPTION_COPIES] = "copies", [OPTION_LEAVE_SNAPSHOTS] = "leave_snapshots", [OPTION_NO_WAIT] = "no_wait",
+        [OPTION_DECRYPT] = "decrypt"};
     return change(cli, argc, argv, known, fields, "/move");
 }
 
@@ -530,7 +532,7 @@ static const struct cli_command commands[] = {
     {"move", run_move, "Move a disk to another pool, or a replica to another host",
      "usage: drover disk move DISK --to HOST [--from HOST] [--yes]\n"
      "       drover disk move DISK|VM --pool POOL [--all | --path PATH] [--copies N]\n"
-     "                        [--leave-snapshots] [--no-wait]\n"
+     "                        [--leave-snapshots] [--decrypt] [--no-wait]\n"
      "\n"
      "With --pool, copies the disk while its VM runs, and then puts the old one into the recycle bin. The\n"
      "UEFI variables follow a VM's first disk. A container must be stopped.\n"
@@ -541,6 +543,7 @@ static const struct cli_command commands[] = {
      "  --path PATH        Move this path disk of the VM. Its file is not deleted.\n"
      "  --copies N         The number of replicas in a replicated pool (default: as before).\n"
      "  --leave-snapshots  Accept that snapshots stay with the old disk. They cannot move.\n"
+     "  --decrypt          Accept that the disk leaves encrypted storage.\n"
      "  --no-wait          Return at once; `drover task list` shows the progress.\n"
      "\n"
      "--to moves the replicas of all disks of the VM, with snapshots. By default, those on the host that\n"

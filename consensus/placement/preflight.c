@@ -58,6 +58,10 @@ static bool disks_in_sync(const Drover__ClusterState *record, bool if_possible, 
                  wanted = if_possible && disk_host_count(disk) == 1 && is_on_one_host(record, disk->pool_id)
                               ? 1
                               : redundancy.wanted;
+        if (disk->move_task_id != 0 && !disk->removing) {
+            SAY(ret_why, "a disk is moving to another pool: see 'drover task list'");
+            return false;
+        }
         if (usable < wanted && !disk->removing && disk->bin_id == 0) {
             SAY(ret_why, "disk '%s' has %u of %u replicas in sync: see 'drover disk list'", disk->name, usable, wanted);
             return false;

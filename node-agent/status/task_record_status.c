@@ -8,6 +8,8 @@
 #include "consensus/events/reason.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/pool/pool_move.h"
+#include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_health.h"
 #include "consensus/state/task/task_record.h"
 #include "node-agent/status/task_status_types.h"
 
@@ -203,11 +205,23 @@ static void describe_disk_move(const Drover__TaskRecord *task, struct task_statu
     status->percent = disk_move_percent(task);
     status->waiting = move->phase == POOL_MOVE_PHASE(COPY) && move->converged;
     SAY(status->detail, "%.63s: %s%s%.170s", pool_move_item(task)->name,
-        status->waiting ? "waiting for a backup, snapshot or resync to finish" : phases[move->phase],
+        status->waiting ? "waiting for a backup or snapshot to finish" : phases[move->phase],
         problem[0] != '\0' ? ": " : "", problem);
     if (!move->converged && move->bytes_per_second != 0 && move->total_bytes > move->done_bytes) {
         status->bytes_per_second = move->bytes_per_second;
         status->left_ms = (move->total_bytes - move->done_bytes) * MS_PER_S / move->bytes_per_second;
+    }
+}
+
+static void note_lacking_replica(const struct cluster_state *state, const Drover__TaskRecord *task,
+                                 struct task_status *status)
+{
+    const Drover__DiskRecord *target = disk_find(cluster_state_view(state), pool_move_item(task)->target_id);
+    long at = status->waiting && target != NULL ? disk_health_of(cluster_state_view(state), target).lacking : -1;
+    const Drover__HostRecord *host = at >= 0 ? cluster_state_host(state, disk_host_id(target, (size_t)at)) : NULL;
+    if (host != NULL) {
+        SAY(status->detail, "waiting until the new replica on host %.63s is in sync; 'drover task cancel %s' gives up",
+            host->name, TASK_RECORD_ID(task));
     }
 }
 
@@ -224,6 +238,7 @@ void task_record_status(const struct cluster_state *state, const Drover__TaskRec
         describe_batch(state, task, status);
     } else if (task->type == TASK_TYPE(DISK_MOVE)) {
         describe_disk_move(task, status);
+        note_lacking_replica(state, task, status);
         note_silence(cluster_state_host(state, task->host_id), observer, status);
     } else if (task->type == TASK_TYPE(RECOVERY)) {
         describe_recovery(task, status);

@@ -234,6 +234,7 @@ static bool is_postponable(const struct apply_step *step, const Drover__TaskReco
     case DROVER__COMMAND__WHAT_DISK_DELETE:
     case DROVER__COMMAND__WHAT_DISK_TASK_BEGIN:
     case DROVER__COMMAND__WHAT_REPLICA_MOVE:
+    case DROVER__COMMAND__WHAT_VM_COPIES_MOVE:
     case DROVER__COMMAND__WHAT_SNAPSHOT_TAKE:
         return true;
     default:

@@ -22,6 +22,7 @@
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/replica_move.h"
+#include "consensus/state/storage/write_cache.h"
 
 /* Borrows from the state. */
 struct draft {
@@ -212,19 +213,23 @@ static bool has_pool(const struct draft *draft, const Drover__HostRecord *host)
                                         : pool_on_host(host, draft->pool->pool_id) != NULL);
 }
 
-/* A path may name another file on another host. */
+/* The VM must find all its disks there, also those that stay. A path may name another file on another host. */
 static bool has_sources(const struct apply_step *step, const struct draft *draft, uint64_t host_id)
 {
-    if (draft->vm != NULL && draft->vm->owner_host_id != 0) {
-        return draft->vm->owner_host_id == host_id;
+    const Drover__VmRecord *vm = draft->vm;
+    const Drover__DiskRecord *lacking = NULL;
+    if (vm == NULL) {
+        return disk_is_usable(step->record, step_disk(step, draft->items[0].source_id), host_id);
     }
-    bool has = draft->staying == NULL || disk_is_stored_on(draft->staying, host_id);
-    for (size_t i = 0; has && i < draft->count; i++) {
-        const Drover__DiskRecord *disk = step_disk(step, draft->items[i].source_id);
-        has = disk != NULL ? disk_is_usable(step->record, disk, host_id)
-                           : draft->vm != NULL && draft->vm->disks_host_id == host_id;
+    if (vm->owner_host_id != 0) {
+        return vm->owner_host_id == host_id;
     }
-    return has;
+    for (size_t i = 0; vm->disks_host_id != 0 && vm->disks_host_id != host_id && i < vm->spec->n_disks; i++) {
+        if (!vm->spec->disks[i]->cdrom && vm->spec->disks[i]->disk_id == 0) {
+            return false;
+        }
+    }
+    return disk_all_usable(step->record, vm->spec, host_id, &lacking);
 }
 
 static int choose_host(struct apply_step *step, struct draft *draft)
@@ -275,6 +280,7 @@ static int create_target(struct apply_step *step, struct draft *draft, size_t in
     create.size_bytes = item->size_bytes;
     create.container = source != NULL && source->container;
     create.copies = draft->order->copies;
+    create.cache = source != NULL && !source->writeback ? WRITE_CACHE_MODE(WRITETHROUGH) : WRITE_CACHE_MODE(AUTO);
     create.vm_disk = draft->vm != NULL ? (uint32_t)(pool_move_position(draft->vm->spec, item->path) + 1) : 0;
     if (!pool_is_shared(draft->pool)) {
         bool is_complete = source != NULL && disk_host_count(source) >= source->copies_wanted;
@@ -284,6 +290,11 @@ static int create_target(struct apply_step *step, struct draft *draft, size_t in
     }
     int rv =
         apply_disk_make(step, &create, name, item->size_bytes, draft->vm != NULL ? draft->vm->spec : NULL, &target);
+    if (rv == 0 && pool_move_lacks_space(step->record, target, 0)) {
+        return step_refuse(step, DROVER_ENOCAPACITY, "storage_insufficient",
+                           "cannot move '%.120s{disk}': pool '%s' is at least %u%% full; free space there first",
+                           item->name, draft->pool->name, POOL_MOVE_FULL_PERCENT);
+    }
     if (rv == 0) {
         target->move_task_id = task_id;
         item->target_id = target->disk_id;

@@ -14,6 +14,7 @@
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/snapshot.h"
+#include "consensus/state/vm/device_checks.h"
 
 static void name_after_vm(struct apply_step *step, const char *vm_name, Drover__DiskRecord *target)
 {
@@ -36,6 +37,24 @@ static void mark_partial(struct apply_step *step, const Drover__DiskRecord *sour
             disk->snapshots[k]->partial |= snapshot_find(source, disk->snapshots[k]->snapshot_id) != NULL;
         }
     }
+}
+
+/* An image's backing files and extents follow it in the list, and the specification names none of them. */
+static void forget_files(Drover__VmRecord *vm, const char *old_path)
+{
+    size_t kept = 0;
+    bool is_old = false;
+    for (size_t i = 0; i < vm->n_disks; i++) {
+        const char *path = vm->disks[i]->path;
+        bool is_named = device_checks_lookup(vm->spec, path).disk != NULL || strcmp(vm->spec->vars, path) == 0;
+        is_old = is_named ? strcmp(path, old_path) == 0 : is_old;
+        if (is_old) {
+            record_free(vm->disks[i]);
+        } else {
+            vm->disks[kept++] = vm->disks[i];
+        }
+    }
+    vm->n_disks = kept;
 }
 
 static void attach(struct apply_step *step, Drover__VmRecord *vm, const char *old_path, Drover__DiskRecord *target)
@@ -80,6 +99,7 @@ int pool_move_swap(struct apply_step *step, const Drover__TaskRecord *task)
         name_after_vm(step, task->name, target);
     }
     if (vm != NULL) {
+        forget_files(vm, item->path);
         attach(step, vm, item->path, target);
     }
     step_disk_event(step, EVENT_DISK_MOVED_TO_POOL, target, task->host_id, .disk = target->name,

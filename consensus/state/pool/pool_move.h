@@ -19,10 +19,11 @@
 #include "base/limits.h"
 #include "proto/cluster.pb-c.h"
 
-#define POOL_MOVE_PHASE(name) DROVER__POOL_MOVE_PHASE__POOL_MOVE_PHASE_##name
-#define POOL_MOVE_DISK_TASK   DROVER__DISK_TASK_KIND__DISK_TASK_KIND_MOVE
-#define POOL_MOVE_ITEMS_MAX   (LIMIT_VM_DISKS + 1u)
-#define POOL_MOVES_MAX        16u /* active in the cluster */
+#define POOL_MOVE_PHASE(name)  DROVER__POOL_MOVE_PHASE__POOL_MOVE_PHASE_##name
+#define POOL_MOVE_DISK_TASK    DROVER__DISK_TASK_KIND__DISK_TASK_KIND_MOVE
+#define POOL_MOVE_ITEMS_MAX    (LIMIT_VM_DISKS + 1u)
+#define POOL_MOVES_MAX         16u /* active in the cluster */
+#define POOL_MOVE_FULL_PERCENT 90u /* leaves the VMs in the target pool time until the next report of its usage */
 
 static inline bool pool_move_is_active(const Drover__TaskRecord *task)
 {
@@ -44,5 +45,10 @@ bool pool_move_bars_start(const Drover__ClusterState *record, uint64_t vm_id);
 long pool_move_position(const Drover__VmSpec *spec, const char *path);
 /* Of the snapshots that users can roll back to. `scheduled`: includes the automatic ones. */
 unsigned pool_move_snapshot_count(const Drover__DiskRecord *disk, bool scheduled);
+/* The target's pool is nearly full, or cannot take that much more. */
+bool pool_move_lacks_space(const Drover__ClusterState *record, const Drover__DiskRecord *target, uint64_t more_bytes);
+/* Drover encrypts the source's storage, but not all of that pool. */
+bool pool_move_decrypts(const Drover__ClusterState *record, const Drover__DiskRecord *source,
+                        const Drover__PoolRecord *pool);
 
 #endif

@@ -227,6 +227,19 @@ static void report(struct work *work, const Drover__TaskRecord *task, enum pool_
 
 /* ---- all moves ---- */
 
+/* A full pool would pause its other VMs. Only a pool's own list of ranges says how much data is still to come. */
+static void check_space(struct work *work)
+{
+    const Drover__ClusterState *record = cluster_state_view(work->moves->context->state);
+    const Drover__DiskRecord *target = disk_find(record, work->target_id);
+    bool is_known = target != NULL && work->trusts_map && work->total_bytes < target->size_bytes &&
+                    work->done_bytes < work->total_bytes / 2;
+    if (work->copy != NULL && target != NULL &&
+        pool_move_lacks_space(record, target, is_known ? work->total_bytes - work->done_bytes : 0)) {
+        fail_copy(work, "the new pool has too little free space: see 'drover pool list'");
+    }
+}
+
 static void observe(struct work *work, const Drover__TaskRecord *task, const Drover__DiskRecord *source)
 {
     struct agent_pool_moves *moves = work->moves;
@@ -248,6 +261,7 @@ static void steer(struct work *work, const Drover__TaskRecord *task, const Drove
     uint64_t now_ms = clock_now_ms();
     int rv = 0;
     observe(work, task, source);
+    check_space(work);
     enum pool_move_step step = pool_move_plan(task->pool_move, &work->seen, now_ms);
     if (step == POOL_MOVE_START_COPY) {
         rv = start_copy(work, task, source);

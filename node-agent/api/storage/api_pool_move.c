@@ -1,12 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests that move disks to another pool. */
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/pool/pool_move.h"
 #include "consensus/state/storage/disk.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/monitor/monitor_handlers.h"
 #include "node-agent/api/storage/api_disk.h"
 #include "node-agent/api/storage/storage_handlers.h"
+
+static int check_encryption(const Drover__ClusterState *record, const Drover__PoolMoveBegin *order, struct error *err)
+{
+    const Drover__PoolRecord *pool = pool_find_name(record, order->pool);
+    for (size_t i = 0; pool != NULL && order->path[0] == '\0' && i < record->n_disks; i++) {
+        const Drover__DiskRecord *disk = record->disks[i];
+        bool moves = order->vm_id != 0 ? disk->vm_id == order->vm_id : disk->disk_id == order->disk_id;
+        if (moves && pool_move_decrypts(record, disk, pool)) {
+            return error_refuse(err, DROVER_EWRONGSTATE, "pool_unencrypted",
+                                "disk '%s{disk}' is on encrypted storage, but pool '%s{pool}' is not encrypted: "
+                                "'drover disk move --decrypt' accepts that",
+                                disk->name, pool->name);
+        }
+    }
+    return 0;
+}
 
 /* `count`: the most disks that the request may move. */
 static void propose(struct api_call *call, Drover__PoolMoveBegin order, size_t count)
@@ -21,7 +38,9 @@ static void propose(struct api_call *call, Drover__PoolMoveBegin order, size_t c
     order.path = (char *)(uintptr_t)(order.vm_id != 0 ? json_reader_text(&reader, "path", "") : "");
     order.leave_snapshots = json_reader_bool(&reader, "leave_snapshots", false);
     order.copies = (uint32_t)json_reader_number(&reader, "copies", 1, DISK_COPIES_MAX, 0);
+    bool decrypts = json_reader_bool(&reader, "decrypt", false);
     int rv = json_reader_end(&reader);
+    rv = rv != 0 || decrypts ? rv : check_encryption(cluster_state_view(api_state(call)), &order, &err);
     if (rv == 0 && order.pool[0] == '\0') {
         rv = error_refuse_field(&err, DROVER_EBADINPUT, "pool_not_found", "pool",
                                 "pool: specify a name from 'drover pool list'");

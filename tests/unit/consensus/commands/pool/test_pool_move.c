@@ -178,6 +178,32 @@ static void test_a_path_disk_becomes_a_managed_disk(void **state)
     assert_done(world_begin(world, 1, 2));
 }
 
+static void test_a_nearly_full_pool_takes_no_move(void **state)
+{
+    struct world *world = running(state, 1);
+    const Drover__ClusterState *record = cluster_state_view(world->state);
+    assert_done(begin(world, 1, "shared", false));
+    finish(world, 3);
+    assert_done(begin(world, 2, "main", false));
+    assert_false(pool_move_lacks_space(record, disk_world_disk(world, 3), 99 * GIB));
+    assert_true(pool_move_lacks_space(record, disk_world_disk(world, 3), 101 * GIB));
+    assert_done(pool_move_world_cancel(world));
+    assert_done(disk_world_filled(world, 1, 92));
+    assert_int_equal(begin(world, 2, "main", false), DROVER_ENOCAPACITY);
+}
+
+static void test_a_disk_of_a_stopped_vm_joins_its_other_disks(void **state)
+{
+    struct world *world = *state;
+    pool_move_world_create(world, 2);
+    assert_done(begin(world, 2, "shared", false));
+    finish(world, 2);
+    assert_done(disk_world_place(world, 1, 0, 1));
+    assert_done(disk_world_gone(world, 1, 1));
+    assert_done(begin(world, 3, "main", false));
+    assert_int_equal(pool_move_world_task(world)->host_id, 2);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
 
 int main(void)
@@ -189,6 +215,8 @@ int main(void)
         TEST(test_requests_that_would_break_a_move_are_refused),
         TEST(test_snapshots_stay_behind_only_with_consent),
         TEST(test_a_path_disk_becomes_a_managed_disk),
+        TEST(test_a_nearly_full_pool_takes_no_move),
+        TEST(test_a_disk_of_a_stopped_vm_joins_its_other_disks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
