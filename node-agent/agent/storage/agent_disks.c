@@ -665,7 +665,7 @@ static const char *find_problem(struct agent_disks *disks, const struct part *pa
 {
     const struct member_context *context = disks->context;
     const struct pool_phrases phrases = pool_phrases(cluster_state_view(context->state), part->pool_id);
-    if (disks->engine == NULL) {
+    if (part->engine == NULL) {
         *ret_code = PROBLEM(DISKS_DISABLED);
         return "its droverd.conf says no-disks";
     }
