@@ -133,6 +133,6 @@ def run(s: Scenario) -> None:
         s.guests.remove(guest)
         s.cluster.ask("vm", "delete", guest.name, "--disks")
         s.cluster.ask("recycle-bin", "empty")
-        until(s, "the disk is removed", lambda: s.cluster.read("/pools/nas")["disks"] == 0)
+        until(s, "the disk is removed", lambda: not s.cluster.read("/disks")["disks"])
         s.cluster.ask("pool", "remove", "nas")
         s.check(not layers(server), "files are left on the server")
