@@ -1276,7 +1276,7 @@ int disk_engine_create(uv_loop_t *loop, const struct disk_engine_config *config,
 
 struct disk_engine *disk_engine_of_pool(struct disk_engine *first, const struct pool_word *word)
 {
-    struct disk_engine *found = first, **at = &found;
+    struct disk_engine **at = &first->next;
     while (*at != NULL && strcmp((*at)->word.text, word->text) != 0) {
         at = &(*at)->next;
     }

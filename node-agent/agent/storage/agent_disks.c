@@ -709,7 +709,7 @@ static void describe_part(struct agent_disks *disks, struct part *part, uint64_t
 {
     const struct member_context *context = disks->context;
     const Drover__HostRecord *host = cluster_state_host(context->state, context->self.host_id);
-    struct disk_pool pool = {0};
+    struct disk_pool pool = {.problem = ""};
     if (part->engine != NULL) {
         disk_engine_pool(part->engine, &pool);
     }
