@@ -12,7 +12,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/cleanup.h"
 #include "storage/ceph/ceph_answer.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -30,9 +29,10 @@ static bool is_understood(const char *text)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    CLEANUP(cleanup_free) char *text = strndup((const char *)data, size);
+    char *text = strndup((const char *)data, size);
     CHECK(text != NULL);
     (void)is_understood(text);
+    free(text);
     return 0;
 }
 
