@@ -24,9 +24,9 @@
 #define POOL_ENOVOLUME (-ENOMEDIUM)
 
 enum pool_capability {
-    POOL_CAN_LIST_RANGES = 1 << 0, /* `lock`, `changed`, `allocated` and `next_allocated` exist */
-    POOL_CAN_LINK_CLONES = 1 << 1, /* clones share blocks, and chains of them cost nothing */
-    POOL_CAN_RELOCATE = 1 << 2,    /* `relocate` exists */
+    POOL_CAN_LIST_RANGES = 1 << 0,   /* `lock`, `changed`, `allocated` and `next_allocated` exist */
+    POOL_CAN_LINK_CLONES = 1 << 1,   /* clones share blocks, and chains of them cost nothing */
+    POOL_CAN_RELOCATE = 1 << 2,      /* `relocate` exists */
     POOL_CAN_TAKE_PARALLEL = 1 << 3, /* several threads may call `snapshot_take` at once */
 };
 
