@@ -47,7 +47,7 @@ export const askMoveDisk = (disk, read, pools) => askMove(`Move ${disk.name} to 
 
 export function MoveDisks({ vm: { name, spec } }) {
     const pools = usePools();
-    const own = pools.length > 1 && spec.disks.some((disk) => disk.disk) ? [{ title: 'All cluster disks', kind: 'vms', name }] : [];
+    const own = pools.length > 1 && spec.disks.some((disk) => disk.disk) ? [{ title: 'All disks', kind: 'vms', name }] : [];
     const sources = [...own, ...spec.disks.filter((disk) => !disk.disk && !disk.cdrom).map(({ path }) => ({ title: path, kind: 'vms', name, path }))];
     return pools.length > 0 && sources.length > 0 && html`<button class="btn quiet" data-cmd=${`drover disk move ${name} --pool POOL`}
         onClick=${() => askMove(`Move disks of ${name} to a pool`, sources, pools, () => {})}>Move to pool…</button>`;
