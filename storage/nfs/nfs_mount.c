@@ -14,10 +14,12 @@
 
 #include "base/cleanup.h"
 #include "base/file.h"
+#include "base/process_tool.h"
 
 #define CONNECT_S    3
 #define AIO_LIMIT    "/proc/sys/fs/aio-max-nr"
 #define AIO_EVENTS   "2097152"
+#define MODPROBE_MS  20000u
 #define NFS_PORT     2049
 #define PORTMAP_PORT 111
 /* Other hosts add and remove layers, so nothing is cached. The fence needs numeric UIDs. */
@@ -134,6 +136,14 @@ static void aio_limit_raise(void)
     }
 }
 
+/* Without udev, their control devices do not exist before. */
+static void modules_load(void)
+{
+    const struct process_tool tool = {
+        .arguments = (const char *const[]){"modprobe", "-qa", "fuse", "loop", "dm-mod", NULL}, .limit_ms = MODPROBE_MS};
+    (void)process_tool_run(&tool, NULL, 0, NULL); /* else opening a disk names the missing one */
+}
+
 int nfs_mount(const Drover__NfsPool *export, const char *place, struct error *err)
 {
     if (is_mounted(place)) {
@@ -145,6 +155,7 @@ int nfs_mount(const Drover__NfsPool *export, const char *place, struct error *er
     if (rv != 0) {
         return rv;
     }
+    modules_load();
     rv = mkdir(place, 0700) != 0 && errno != EEXIST ? -errno : versions_try(export, place, &route);
     if (rv == 0) {
         aio_limit_raise();

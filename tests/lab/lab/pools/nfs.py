@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from lab.scenario import Scenario
 
 CONFIG = """NFS_CORE_PARAM {{ Protocols = 4; Enable_NLM = false; Enable_RQUOTA = false; }}
-NFSv4 {{ Lease_Lifetime = 5; Grace_Period = 6; Only_Numeric_Owners = true; RecoveryRoot = "{directory}"; }}
+NFSv4 {{ Lease_Lifetime = 20; Grace_Period = 20; Only_Numeric_Owners = true; RecoveryRoot = "{directory}"; }}
 NFS_KRB5 {{ Active_krb5 = false; }}
 EXPORT {{ Export_Id = 1; Path = "{directory}/export"; Pseudo = /vms; Access_Type = RW; Squash = No_Root_Squash; SecType = sys;
           FSAL {{ Name = VFS; }} }}
