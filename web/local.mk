@@ -32,7 +32,7 @@ WEB_FILES = web/download.js web/monitor/audit.js web/monitor/csv.js web/update/p
 	web/cluster/printable_report.js web/cluster/selftest.js web/cluster/settings.js web/cluster/status.js web/host/hosts.js web/host/ups.js \
 	web/host/fencing.js web/host/health.js web/host/host.js web/host/host_actions.js web/monitor/diagnosis.js web/monitor/graphs.js web/storage/replicas.js web/vm/protection.js web/vm/summary.js \
 	web/host/networks.js web/host/no_bridge.js web/image/images.js web/import/imports.js web/import/ova.js \
-	web/monitor/host_comparison.js web/monitor/log.js web/storage/pool_field.js web/storage/pools.js web/vm/limits.js web/vm/network_field.js \
+	web/monitor/host_comparison.js web/monitor/log.js web/storage/pool_field.js web/storage/pools.js web/vm/limits.js web/vm/limits_form.js web/vm/network_field.js \
 	web/import/reader.js web/monitor/events.js web/monitor/links.js web/monitor/metrics.js \
 	web/monitor/notify.js web/monitor/tasks.js web/standby/standby.js web/standby/standby_site.js web/standby/standby_status.js \
 	web/standby/standby_vm.js web/storage/bin.js web/storage/disk_actions.js web/storage/lost_blocks.js web/storage/snapshots.js \

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Sizes as people write them, for all fields: "64 MB", "1,5 GB", "2 g", "20GiB", and "20" in a field that says GiB.
 import { useState } from './vendor/hooks.js';
-import { html } from './components.js';
+import { html, size } from './components.js';
 
 const UNITS = 'BKMGT';
 // Groups of three digits with marks between them, a point, a unit: as in base/formats/size.c. tests/sizes.txt has the cases of both.
@@ -27,6 +27,19 @@ export function readSize(typed, unit) {
     const bytes = count * 1024 ** power;
     if (count === 0) return { wrong: 'The size must be greater than zero' };
     return bytes > Number.MAX_SAFE_INTEGER ? { wrong: `“${plain}” is too large` } : { text: `${count}${UNITS[power]}`, bytes };
+}
+
+// As readSize(), for bytes per second. Bits count in powers of 1000: "10 MB/s", "100 Mbit/s", "1 Gbps".
+export function readRate(typed) {
+    const [, count, letter] = /^(\d+(?:[.,]\d\d?)?)\s*([kKmMgG])(?:[bB]its?(?:\/s)?|bps|b\/s)$/.exec(typed.trim()) ?? [];
+    const { text, bytes, wrong } = readSize(count ? String(Math.round(Number(count.replace(',', '.')) * 1000 ** UNITS.indexOf(letter.toUpperCase()) / 8)) : typed.replace(/\/s\s*$/, ''), 'B');
+    return wrong || !/[a-z]/i.test(typed) ? { wrong: `“${typed.trim()}” is not a valid rate: use a form such as 10 MiB/s or 100 Mbit/s` } : { text, bytes };
+}
+
+// A rate of the API, in the unit in which it is a round number.
+export function rateText(value) {
+    const { bytes = 0 } = readSize(value, 'B');
+    return bytes % 125 === 0 && bytes % 1024 ** 2 !== 0 && (bytes % 1024 !== 0 || bytes % 125000 === 0) ? `${bytes / 125000} Mbit/s` : `${size(value)}/s`;
 }
 
 const hasUnit = (typed) => /[a-z]/i.test(typed);

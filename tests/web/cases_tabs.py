@@ -123,6 +123,7 @@ def case_a_slow_vm_shows_its_bottleneck(c: Cluster) -> None:
         page.driver.refresh()
         page.shows("99th percentile 53")
         shows_in(page, "#diagnosis", "median disk latency")
+        page.shows("Peak: ")
         page.shows("Limit: 90% of one CPU")
         page.picture("diagnosis")
         page.open("vms/web/log")

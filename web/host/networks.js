@@ -3,6 +3,7 @@
 import { useState } from '../vendor/hooks.js';
 import { ask, may, state } from '../api.js';
 import { Card, Head, Icon, Is, Note, Reading, Status, capital, count, html, order, question, quoted, sentence, tidyName, useCluster, usePolled } from '../components.js';
+import { rateText } from '../sizes.js';
 import { wiringOf } from '../vm/network_field.js';
 
 const FEW = 200; // rows of a network that are shown at once
@@ -75,7 +76,7 @@ function Addresses({ vm, nic }) {
 const Members = ({ cards }) => html`<div class="scroll"><table class="even">
     <thead><tr><th>VM</th><th>Status</th><th>IP address</th><th class="wide">MAC</th><th class="wide">Limit</th></tr></thead>
     <tbody>${cards.slice(0, FEW).map(({ vm, nic }) => html`<tr key=${nic.mac}><td><a href=${'#/vms/' + vm.name}><b>${vm.name}</b></a></td><td><${Is} vm=${vm}/></td>
-        <${Addresses} vm=${vm} nic=${nic}/><td class="wide muted"><code>${nic.mac}</code></td><td class="wide muted">${nic.bandwidth ? `${nic.bandwidth}B/s` : ''}</td></tr>`)}</tbody></table></div>
+        <${Addresses} vm=${vm} nic=${nic}/><td class="wide muted"><code>${nic.mac}</code></td><td class="wide muted">${nic.bandwidth ? rateText(nic.bandwidth) : ''}</td></tr>`)}</tbody></table></div>
     ${cards.length > FEW && html`<p class="muted">${cards.length - FEW} more not shown. Use the filter to narrow the list.</p>`}`;
 
 const Hosts = ({ hosts }) => html`<div class="row">${hosts.map(({ node, state: how }) => {

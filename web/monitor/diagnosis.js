@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // The bottlenecks of a running VM, as `drover vm diagnose` names them.
-import { ask, may } from '../api.js';
+import { ask } from '../api.js';
 import { Card, Status, html, usePolled } from '../components.js';
 import { actionsOf, commandOf } from '../vm/actions.js';
+import { SetLimits } from '../vm/limits_form.js';
 
 const EACH_MS = 5000;              // hosts measure as often
 
@@ -23,7 +24,7 @@ function Measured({ values }) {
 }
 
 function RemedyButton({ vm, cause }) {
-    if (cause.endsWith('_limit')) return may('operator', vm) && html`<a class="btn" href=${`#/vms/${vm.name}/hardware`}>Set limits</a>`;
+    if (cause.endsWith('_limit')) return html`<${SetLimits} vm=${vm}/>`;
     const action = ['cpu_contention', 'host_memory'].includes(cause) && actionsOf(vm).find(({ verb }) => verb === 'migrate');
     return action && html`<button class="btn" data-cmd=${commandOf(action, vm)} onClick=${() => action.run(vm)}>${action.title}</button>`;
 }

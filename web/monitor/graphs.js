@@ -52,6 +52,7 @@ function Graph({ title, unit, lines, top = roundTop(peakOf(lines.flatMap(([, val
         const { left, width } = currentTarget.getBoundingClientRect();
         setPointed(Math.min(1, Math.max(0, (clientX - left) / width)));
     };
+    const peaks = lines.filter(([, values]) => values.some((value) => value !== null)).map(([name, values]) => `${format(peakOf(values))}${lines.length > 1 ? ` (${name})` : ''}`);
     const legend = lines.every(([, values]) => valueOf(values) === null) ? html`<small class="key">No data</small>` : lines.map(([name, values], index) => html`<small class="key">
         <svg aria-hidden="true"><path class=${index > 0 ? 'line second' : 'line'} d="M0 5h16"/></svg><span>${name} <b>${valueOf(values) === null ? 'no data' : format(valueOf(values))}</b>${isDown && at === null && ' (last known)'}</span></small>`);
     return html`<${Card} title=${title} note=${at === null ? unit : tell(times[at])} kind="graph" actions=${html`<span class="end">${legend}</span>`}>
@@ -61,6 +62,7 @@ function Graph({ title, unit, lines, top = roundTop(peakOf(lines.flatMap(([, val
                 ${lines.map(([, values], index) => html`<${Line} values=${values} top=${top} isSecond=${index > 0}/>`)}
                 ${at !== null && html`<path class="mark" d=${`M${100 * at / last} 0v100`}/>`}</svg>
             <div class="x" aria-hidden="true">${QUARTERS.map((part) => html`<span>${mark(times[0] + part * (times[last] - times[0]))}</span>`)}</div></div>
+        ${peaks.length > 0 && html`<p class="muted"><small>Peak: ${peaks.join(', ')}</small></p>`}
         ${limits[title] && html`<p class="muted">Limit: ${limits[title]}</p>`}<//>`;
 }
 

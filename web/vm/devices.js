@@ -28,7 +28,7 @@ async function change(name, devices, done, adds = false) {
 }
 
 // The same for what a VM that runs takes only with a start: it is asked for first.
-export async function changeWithStart(name, devices, done, cmd) {
+export async function changeWithStart(name, devices, done, cmd, titles = []) {
     const { revision, ...spec } = withoutSizes(state.vms.get(name)?.spec ?? {});
     const wanted = { ...spec, ...devices(spec) };
     const compared = await order('POST', `vms/${name}/compare`, wanted);
@@ -36,7 +36,7 @@ export async function changeWithStart(name, devices, done, cmd) {
     if (!compared.restart) return change(name, devices, done);
     question({
         title: `Reboot ${name} to apply the change?`, harm: true, does: `Reboot ${name}`, cmd: cmd && `${cmd} --restart`,
-        text: `This change cannot be applied while ${name} is running. The VM shuts down and starts again.`,
+        text: `This change${titles.length > 0 ? ` (${titles.join(', ')})` : ''} cannot be applied while ${name} is running. The VM shuts down and starts again. If you cancel, nothing is saved.`,
         run: async () => {
             const { spec: now } = state.vms.get(name) ?? { spec }; // with its revision: somebody else may have changed it meanwhile
             const answer = await order('POST', `vms/${name}/restart`, { spec: withoutSizes({ ...now, ...devices(now) }) }, `${name} is rebooting. ${done}`);

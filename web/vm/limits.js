@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // A VM's configured limits in words.
-import { size } from '../components.js';
+import { rateText } from '../sizes.js';
 
 const ofDevices = (devices, field, text) => devices.filter((device) => device[field])
     .map((device) => `${text(device[field])}${devices.length > 1 ? ` (${device.disk || device.path || device.mac})` : ''}`).join(', ');
-const perSecond = (value) => `${size(value)}/s`;
 
 // By the title of the graph that each one limits. Empty: no limit.
 export const limitsOf = ({ cpu_quota: quota = 0, disks = [], nics = [] }) => ({
     CPU: quota > 0 ? `${quota}% of one CPU` : '', IOPS: ofDevices(disks, 'iops', String),
-    'Disk I/O': ofDevices(disks, 'bandwidth', perSecond), Network: ofDevices(nics, 'bandwidth', perSecond),
+    'Disk I/O': ofDevices(disks, 'bandwidth', rateText), Network: ofDevices(nics, 'bandwidth', rateText),
 });

@@ -3,7 +3,7 @@
 import { may, state } from '../api.js';
 import { changeWithStart } from './devices.js';
 import { capital, count, html, question, quoted, say, sentence, size } from '../components.js';
-import { readSize } from '../sizes.js';
+import { rateText, readRate, readSize } from '../sizes.js';
 
 const TITLES = {
     any_mac: 'Allow other MAC addresses', apart_from: 'Anti-affinity', bandwidth: 'Bandwidth limit', cmdline: 'Kernel arguments', cpu_quota: 'CPU limit', description: 'Notes',
@@ -13,9 +13,15 @@ const TITLES = {
     no_snapshots: 'Skip automatic snapshots', no_standby: 'Skip DR replication', not_hosts: 'Excluded hosts', place: 'PCI address', prealloc: 'Preallocation', protected: 'Deletion protection',
     readonly: 'Read-only', sector: 'Sector size', secure_boot: 'Secure Boot', secure_boot_keys: 'Secure Boot keys', together_with: 'Affinity', vars: 'UEFI variables',
 };
+// These replace help that is written for the API.
+const HINTS = {
+    bandwidth: 'Such as 10 MiB/s or 100 Mbit/s. Default: no limit',
+    ha_priority: '1 to 1000: if a failover or maintenance lacks capacity for all VMs, the lowest numbers get it. The start order decides which VM starts first, and is the default',
+    watchdog: 'Resets a guest that has armed it and then hangs, at most three times an hour. “default” is on, except for Windows and machine versions below 4',
+};
 const ACRONYMS = /\b(acpi|cid|cpu|ha|id|mtu|smbios|ssh|tpm|uuid|vlan|wwn)\b/g;
 const SOMETIMES_LIVE = ['ha', 'mac'];
-const UNITS = { bandwidth: '/s', cpu_quota: '% of one CPU', heartbeat: ' s', stop_timeout: ' s' };
+const UNITS = { cpu_quota: '% of one CPU', heartbeat: ' s', stop_timeout: ' s' };
 
 export const titleOf = ({ name }) => TITLES[name] ?? capital(name.replaceAll('_', ' ').replace(ACRONYMS, (word) => word.toUpperCase()));
 export const mayEdit = (option, vm) => may(option.role, option.by_permission && vm);
@@ -26,13 +32,14 @@ const hasLines = (option) => option.separator === '\n' || option.cli_file || opt
 // Of a flag, or of a value that is set. Texts that are long, or may hold passwords, appear only in the form.
 export function textOf(option, value) {
     if (option.type === 'flag') return value ? 'On' : 'Off';
+    if (option.name === 'bandwidth') return rateText(value);
     if (option.cli_file || option.name === 'env') return count(value.trimEnd().split('\n').length, 'line');
     return option.separator === ',' ? value.replaceAll(',', ', ') : withUnit(option, option.type === 'size' ? size(value) : String(value));
 }
 
 // ---- the form ----
 
-const typedOf = (option, value) => (option.type === 'flag' ? (value ? 'on' : '') : option.type === 'size' ? size(value ?? '') : String(value || ''));
+export const typedOf = (option, value) => (!value ? '' : option.type === 'flag' ? 'on' : option.type === 'size' ? textOf(option, value) : String(value));
 
 function Control({ option, typed, ...common }) {
     const alternatives = option.syntax?.includes('|') ? option.syntax.split('|') : [], choices = alternatives.filter((word) => !/^[A-Z]+$/.test(word));
@@ -48,7 +55,8 @@ function Control({ option, typed, ...common }) {
 
 function Field({ option, value, runs }) {
     const id = `option-${option.name}`, common = { id, name: option.name, 'aria-describedby': `${id}-hint` };
-    const hints = [option.help, option.details, option.example && `Example: ${option.example}`, option.default && `Default: ${option.default}`, runs && (option.live ? 'Needs no reboot' : !SOMETIMES_LIVE.includes(option.name) && 'Needs a reboot')];
+    const help = [option.help, option.details, option.example && !option.help.includes(option.example) && `Example: ${option.example}`, option.default && `Default: ${option.default}`];
+    const hints = [...(HINTS[option.name] ? [HINTS[option.name]] : help), runs && (option.live ? 'Needs no reboot' : !SOMETIMES_LIVE.includes(option.name) && 'Needs a reboot')];
     const hint = html`<small id=${`${id}-hint`}>${hints.map(sentence).join(' ').replaceAll('`', '')}</small>`;
     return option.type === 'flag' ? html`<div class="field"><label class="tick"><input type="checkbox" ...${common} defaultChecked=${Boolean(value)}/><span>${titleOf(option)}</span></label>${hint}</div>`
         : html`<div class="field"><label for=${id}>${titleOf(option)}</label><${Control} option=${option} typed=${typedOf(option, value)} ...${common}/>${hint}</div>`;
@@ -61,12 +69,12 @@ function readNumber({ name }, typed) {
 }
 
 // {value} as the API takes it, or {wrong}.
-function parse(option, typed) {
+export function parse(option, typed) {
     if (option.type === 'flag') return { value: Boolean(typed) };
     if (option.type === 'number') return readNumber(option, typed);
     if (option.type === 'text') return { value: option.cli_file ? typed : option.separator === ',' ? typed.trim().replace(/\s*,\s*/g, ',') : typed.trim() };
     if (/^\s*0?\s*$/.test(typed)) return { value: '' };
-    const { text = 'SIZE', wrong = '' } = readSize(typed.replace(/\/s\s*$/, ''), 'B');
+    const { text = 'SIZE', wrong = '' } = option.name === 'bandwidth' ? readRate(typed) : readSize(typed, 'B');
     return { value: text, wrong };
 }
 
@@ -109,7 +117,8 @@ export function askOptions(vm, title, all, device) {
             if (device && !state.vms.get(vm.name)?.spec[device.list].some(device.is)) { say(`Another user has removed ${device.title}: nothing was saved.`, true); return false; }
             const edited = (other) => (device.is(other) ? { ...other, ...(changed.mac && { place: '' }), ...changed } : other); // the old NIC still has its PCI address
             const merge = (spec) => (device ? { [device.list]: spec[device.list].map(edited) } : changed);
-            return changes.length === 0 || changeWithStart(vm.name, merge, `Settings of ${vm.name} saved.`, commandOf(vm, changes, device));
+            const offline = changes.filter(({ option }) => !option.live).map(({ option }) => titleOf(option));
+            return changes.length === 0 || changeWithStart(vm.name, merge, `Settings of ${vm.name} saved.`, commandOf(vm, changes, device), offline);
         },
     });
 }

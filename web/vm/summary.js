@@ -3,6 +3,7 @@
 import { ask, isLimited, may, state } from '../api.js';
 import { sizeRows } from './devices.js';
 import { limitsOf } from './limits.js';
+import { SetLimits } from './limits_form.js';
 import { LastBackup, ReplicaStatus, hasClusterDisk, statusOfHa } from './protection.js';
 import { RestoreTest } from '../backup/vm_backups.js';
 import { IfStandby } from '../lazy.js';
@@ -41,7 +42,7 @@ function LastMigration({ migration, isRestart }) {
 function Limits({ vm }) {
     const limits = Object.entries(limitsOf(vm.spec)).filter(([, text]) => text);
     return html`${limits.length > 0 ? limits.map(([title, text]) => html`<div>${title}: ${text}</div>`) : html`<span class="muted">None </span>`}
-        ${vm.pending_limits?.length > 0 && html`<small class="tint warn">Pending restart</small>`}${may('operator', vm) && html`<a class="btn quiet" href=${`#/vms/${vm.name}/hardware`}>Set limits</a>`}`;
+        ${vm.pending_limits?.length > 0 && html`<small class="tint warn">Pending restart</small>`}<${SetLimits} vm=${vm} quiet/>`;
 }
 
 function Details({ vm }) {
