@@ -21,6 +21,7 @@
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/storage/disk.h"
+#include "consensus/state/storage/disk_health.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/write_cache.h"
 
@@ -198,8 +199,8 @@ static int add_items(struct apply_step *step, struct draft *draft)
     }
     if (rv == 0 && draft->count == 0) {
         return step_refuse(step, DROVER_EEXISTS, "already_in_pool",
-                           "nothing of '%s' is outside pool '%s': see 'drover pool list' for the other pools",
-                           disk != NULL ? disk->name : draft->vm->spec->name, draft->pool->name);
+                           "nothing is left to move to pool '%s': see 'drover pool list' for the other pools",
+                           draft->pool->name);
     }
     return rv == 0 && order->n_new_disks < draft->count ? step_refusal(step, REFUSAL(DISK_IDENTITY_INVALID)) : rv;
 }
@@ -283,8 +284,9 @@ static int create_target(struct apply_step *step, struct draft *draft, size_t in
     create.cache = source != NULL && !source->writeback ? WRITE_CACHE_MODE(WRITETHROUGH) : WRITE_CACHE_MODE(AUTO);
     create.vm_disk = draft->vm != NULL ? (uint32_t)(pool_move_position(draft->vm->spec, item->path) + 1) : 0;
     if (!pool_is_shared(draft->pool)) {
-        bool is_complete = source != NULL && disk_host_count(source) >= source->copies_wanted;
-        create.copies = create.copies == 0 && is_complete ? source->copies_wanted : create.copies;
+        unsigned wanted = source != NULL ? disk_health_redundancy(step->record, source, 0).wanted : 0;
+        bool is_complete = source != NULL && disk_host_count(source) >= wanted;
+        create.copies = create.copies == 0 && is_complete ? wanted : create.copies;
         create.host_ids = host_ids;
         create.n_host_ids = create.copies != 1 && host_ids[1] != 0 ? DISK_COPIES_MAX : 1;
     }
