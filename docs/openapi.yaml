@@ -1376,6 +1376,16 @@ paths:
                   power_off_ends_ha: {type: boolean, description: "While the host is off, too few hosts are left for any failover"}
                   replicas_movable: {type: boolean, description: "The host has replicas, and a further host has storage"}
                   stale: {type: boolean, description: "The cluster has no leader, so there is no forecast"}
+                  migrations:
+                    type: array
+                    description: The VMs that would leave the host
+                    items:
+                      type: object
+                      properties:
+                        vm: {type: string}
+                        to: {type: string, description: The planned target host}
+                        restarts: {type: boolean, description: A container restarts on the target}
+                        moves_replicas: {type: boolean, description: Its replicas move to the target first}
         4XX: {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
   /nodes/{name}/drain:
@@ -1746,7 +1756,7 @@ paths:
     delete:
       operationId: removeNetwork
       x-role: admin
-      summary: Remove a network that no VM names
+      summary: Remove a network that no VM uses
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
       responses:
         "200": {$ref: "#/components/responses/Networks"}

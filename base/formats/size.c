@@ -196,9 +196,30 @@ int size_read_rate(const char *text, char unit, uint64_t *ret_bytes, struct erro
     if (size_read_bit_rate(text, ret_bytes)) {
         return 0;
     }
-    if (length < 3 || length >= sizeof(size) || strcmp(text + length - 3, "B/s") != 0) {
+    if (length < 3 || length >= sizeof(size) || text[length - 3] == 'b' || /* "mb/s" may mean bits or bytes */
+        strcmp(text + length - 2, "/s") != 0) {
         return size_read(text, unit, ret_bytes, err);
     }
     (void)snprintf(size, sizeof(size), "%.*s", (int)length - 2, text);
     return size_read(size, unit, ret_bytes, err);
+}
+
+int size_read_limit(const char *text, char unit, uint64_t *ret_bytes, struct error *err)
+{
+    return size_read(text, unit, ret_bytes, NULL) == 0 ? 0 : size_read_rate(text, unit, ret_bytes, err);
+}
+
+const char *size_rate_text(uint64_t bytes_per_second, bool in_bits, char ret_text[SIZE_RATE_TEXT_SIZE])
+{
+    static const char *const bit_units[] = {"kbit", "Mbit", "Gbit"}, *const byte_units[] = {"KiB", "MiB", "GiB"};
+    uint64_t step = in_bits ? 1000 : 1024, unit = in_bits ? 1000 / 8 : 1024;
+    size_t index = 0;
+    for (; index < 2 && bytes_per_second >= unit * step; index++) {
+        unit *= step;
+    }
+    uint64_t tenths = bytes_per_second / unit * 10 + (bytes_per_second % unit * 10 + unit / 2) / unit;
+    const char decimal[] = {'.', (char)('0' + tenths % 10), '\0'};
+    (void)snprintf(ret_text, SIZE_RATE_TEXT_SIZE, "%" PRIu64 "%s %s/s", tenths / 10, tenths % 10 != 0 ? decimal : "",
+                   in_bits ? bit_units[index] : byte_units[index]);
+    return ret_text;
 }

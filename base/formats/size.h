@@ -23,5 +23,11 @@ int size_read(const char *text, char unit, uint64_t *ret_bytes, struct error *er
 bool size_read_bit_rate(const char *text, uint64_t *ret_bytes);
 /* A bit rate, or as size_read() a size that "/s" may follow. */
 int size_read_rate(const char *text, char unit, uint64_t *ret_bytes, struct error *err);
+/* The same, but a text that is also a size ("100Mb") means bytes, as it does for these limits in release 0.2.0. */
+int size_read_limit(const char *text, char unit, uint64_t *ret_bytes, struct error *err);
+
+#define SIZE_RATE_TEXT_SIZE 32u
+/* "100 Mbit/s" or, unless `in_bits`, "12.5 MiB/s", rounded to one decimal. Returns `ret_text`. */
+const char *size_rate_text(uint64_t bytes_per_second, bool in_bits, char ret_text[SIZE_RATE_TEXT_SIZE]);
 
 #endif

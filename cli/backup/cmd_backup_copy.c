@@ -29,7 +29,7 @@ const char cli_backup_copy_help[] =
     "now and waits until the copy is complete. `remove` stops copying, and leaves the existing copies in\n"
     "place.\n"
     "\n"
-    "  --limit SIZE     Limit the bandwidth to this many bytes per second, such as 2M (default: none).\n"
+    "  --limit SIZE     Limit the bandwidth to this rate, such as 20Mbit/s or 2MB/s (default: none).\n"
     "  --days COUNT     Raise an alert after this many days without a copy (default: 2; USB disks: 14).\n"
     "  --password FILE  Read USER's password or the S3 secret key from the first line of FILE; - reads\n"
     "                   stdin (default: prompt).\n" TARGET_LOGIN_HELP

@@ -36,7 +36,7 @@ const char cli_node_drain_help[] =
     "                     is off.\n"
     "  --keep-replicas    Leave the replicas in place. Without either option, the command asks on a\n"
     "                     terminal if a VM would lose HA.\n"
-    "  --dry-run          Only list the VMs that would lose HA.\n"
+    "  --dry-run          Only list the planned migrations and the VMs that would lose HA.\n"
     "  --timeout SECONDS  Fail if no VM leaves the host and no data moves for this long (default: 900).\n"
     "                     The host keeps draining until you run `drover node undrain HOST`.\n";
 
@@ -52,7 +52,7 @@ const char cli_node_maintenance_help[] =
     "  --replicas         Also move the host's replicas away.\n"
     "  --keep-replicas    Leave the replicas in place. Without either option, the command asks on a\n"
     "                     terminal if a VM would lose HA.\n"
-    "  --dry-run          Only list the VMs that would lose HA.\n"
+    "  --dry-run          Only list the planned migrations and the VMs that would lose HA.\n"
     "  --timeout SECONDS  Fail if no VM leaves the host and no data moves for this long (default: 900).\n"
     "                     The host keeps draining after the timeout.\n";
 

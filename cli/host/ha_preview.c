@@ -62,6 +62,24 @@ static void print_cautions(FILE *out, const json_t *preview, const char *host)
     }
 }
 
+/* An older leader sends no list. */
+static void print_migrations(const json_t *list, const char *host)
+{
+    size_t index;
+    json_t *vm;
+    if (json_is_array(list)) {
+        (void)printf(json_array_size(list) == 0 ? "No VM would migrate from %s.\n" : "Planned migrations from %s:\n",
+                     host);
+    }
+    json_array_foreach(list, index, vm)
+    {
+        (void)printf("  %s: %s %s%s\n", cli_text(vm, "vm"),
+                     json_is_true(json_object_get(vm, "restarts")) ? "restart on" : "live migration to",
+                     cli_text(vm, "to"),
+                     json_is_true(json_object_get(vm, "moves_replicas")) ? ", after its replicas move there" : "");
+    }
+}
+
 int ha_preview_show(struct cli *cli, const char *host, enum ha_preview_replicas replicas)
 {
     json_t *preview = NULL;
@@ -74,12 +92,14 @@ int ha_preview_show(struct cli *cli, const char *host, enum ha_preview_replicas 
             cli_fail("cannot predict the drain of %s: the cluster has no leader; see 'drover cluster status'", host);
     } else if (cli->json) {
         cli_print_json(preview);
-    } else if (cli_number(preview, "ha_lost_count") == 0) {
-        (void)printf("With %s in maintenance mode, no VM would lose HA.\n", host);
-        print_cautions(stdout, preview, host);
     } else {
+        print_migrations(json_object_get(preview, "migrations"), host);
+        if (cli_number(preview, "ha_lost_count") == 0) {
+            (void)printf("With %s in maintenance mode, no VM would lose HA.\n", host);
+        }
         (void)print_losses(stdout, preview, host, replicas);
         print_cautions(stdout, preview, host);
+        (void)printf("Dry run: nothing was changed.\n");
     }
     json_decref(preview);
     return status;

@@ -67,9 +67,9 @@ static int read_at(const char *verb, const char *text, uint64_t *ret_unix_ms)
 static int read_limit(const char *verb, const char *text, uint64_t *ret_bytes)
 {
     *ret_bytes = 0;
-    return text == NULL || size_read(text, SIZE_OF_API, ret_bytes, NULL) == 0
+    return text == NULL || size_read_limit(text, SIZE_OF_API, ret_bytes, NULL) == 0
                ? CLI_OK
-               : cli_usage(verb, "--limit takes bytes per second, with a unit: 50M is about 400 Mbit/s");
+               : cli_usage(verb, "--limit takes a rate with a unit, such as 400Mbit/s or 50MB/s");
 }
 
 /* ---- list, start ----------------------------------------------------------------------- */
@@ -340,7 +340,7 @@ static int run_keep(struct cli *cli, int argc, char **argv)
 static const struct cli_command commands[] = {
     {"list", run_list, "List the VMs at a source and what blocks their import",
      "usage: drover import list SOURCE [--limit SIZE] [--login FILE]\n"
-     "\n" SOURCE_HELP "  --limit SIZE  Estimate copy times at this many bytes per second, such as 50M.\n"},
+     "\n" SOURCE_HELP "  --limit SIZE  Estimate copy times at this rate, such as 400Mbit/s or 50MB/s.\n"},
     {"start", run_start, "Start copying VMs while they run at the source",
      "usage: drover import start SOURCE VM... [--name NEW] [--at TIME] [--limit SIZE] [--login FILE]\n"
      "                           [--pool POOL]\n"
@@ -350,7 +350,7 @@ static const struct cli_command commands[] = {
      "\n" SOURCE_HELP "  --name NEW    Give the imported VM this name.\n"
      "  --pool POOL   Create the disks in this pool, instead of the default pool.\n"
      "  --at TIME     Start copying at this time, such as 22:00 or 'saturday 20:00'.\n"
-     "  --limit SIZE  Limit each copy to this many bytes per second, such as 50M.\n"
+     "  --limit SIZE  Limit each copy to this rate, such as 400Mbit/s or 50MB/s.\n"
      "\n"
      "example: drover import start esxi://10.0.0.5 web db1 --at 22:00\n"},
     {"status", run_status, "Show the progress of imports", "usage: drover import status [--json]\n"},

@@ -347,7 +347,7 @@ static const struct cli_command commands[] = {
      "\n"
      "Hosts probe each network continuously, and notice a change within about 20 seconds. This command waits\n"
      "for the first result of a new network, and exits with status 1 if a host has a problem.\n"},
-    {"remove", run_remove, "Remove a network that no VM names", "usage: drover network remove NETWORK\n"},
+    {"remove", run_remove, "Remove a network that no VM uses", "usage: drover network remove NETWORK\n"},
     {NULL, NULL, NULL, NULL},
 };
 

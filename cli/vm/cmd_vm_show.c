@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/formats/size.h"
 #include "cli/monitor/incidents.h"
 #include "cli/storage/move_text.h"
 #include "cli/vm/vm_options.h"
@@ -23,6 +24,15 @@ static void print_number(const json_t *object, const char *before, const char *f
 {
     if (cli_number(object, field) != 0) {
         (void)printf("%s%" PRIu64, before, cli_number(object, field));
+    }
+}
+
+static void print_bandwidth(const json_t *device, bool in_bits)
+{
+    char text[SIZE_RATE_TEXT_SIZE];
+    uint64_t bytes = 0;
+    if (size_read(cli_text(device, "bandwidth"), 'B', &bytes, NULL) == 0) {
+        (void)printf(", bandwidth limit %s", size_rate_text(bytes, in_bits, text));
     }
 }
 
@@ -85,7 +95,7 @@ static void print_disk(const json_t *disk)
     print_text(disk, ", WWN ", "wwn");
     print_number(disk, ", queues ", "queues");
     print_number(disk, ", IOPS limit ", "iops");
-    print_text(disk, ", bandwidth limit ", "bandwidth");
+    print_bandwidth(disk, false);
     print_number(disk, ", boot ", "boot");
     print_number(disk, ", boot order at next start ", "next_boot");
     print_text(disk, ", key in ", "key_file");
@@ -103,7 +113,7 @@ static void print_nic(const json_t *nic)
     print_number(nic, ", ACPI slot ", "acpi_slot");
     print_number(nic, ", queues ", "queues");
     print_number(nic, ", MTU ", "mtu");
-    print_text(nic, ", bandwidth limit ", "bandwidth");
+    print_bandwidth(nic, true);
     print_flag(nic, ", any MAC", "any_mac");
     print_number(nic, ", boot ", "boot");
     print_number(nic, ", boot order at next start ", "next_boot");

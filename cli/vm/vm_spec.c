@@ -80,7 +80,10 @@ static json_t *word_value(const struct spec_field *field, const char *value)
     }
     if (is_text(field)) {
         size_t length = strlen(value);
-        bool per_second = field->limit && length > 2 && strcmp(value + length - 2, "/s") == 0;
+        /* Older hosts take only sizes. "Mb/s" stays whole, or they would read it as bytes. */
+        uint64_t bytes = 0;
+        bool per_second =
+            field->limit && length > 2 && strcmp(value + length - 2, "/s") == 0 && !size_read_bit_rate(value, &bytes);
         return json_stringn(value, per_second ? length - 2 : length);
     }
     errno = 0;
@@ -98,7 +101,7 @@ static int take_word(const struct grammar *grammar, char *text, json_t *object,
     }
     const struct spec_field *field = find_word(grammar, listed_word(text));
     if (field == NULL && (strcmp(text, "rate") == 0 || strncmp(text, "mbps", 4) == 0)) {
-        return error_set(err, DROVER_EBADINPUT, "%s: unknown option \"%s\"; use bandwidth=SIZE, in bytes per second",
+        return error_set(err, DROVER_EBADINPUT, "%s: unknown option \"%s\"; use bandwidth=SIZE, such as 100Mbit/s or 10MB/s",
                          grammar->option, text);
     }
     if (value != NULL && (strcmp(text, "network") == 0 || strcmp(text, "pool") == 0)) {

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/formats/size.h"
+
 /* An unknown value is negative, and so reaches none of these thresholds. */
 #define WAIT_PERCENT      10
 #define LIMITED_PERCENT   20
@@ -91,6 +93,12 @@ static double busy_percent(const struct diagnosis_host *host)
     return host->cpus != 0 ? of_host(host, METRICS_CPU) / 10 / host->cpus : -1;
 }
 
+/* A CPU limit also stops the VMM's threads, which complete disk requests and deliver packets. */
+static bool vmm_is_throttled(const struct analysis *a)
+{
+    return !a->spec->container && a->recent[METRICS_CPU_LIMITED] >= LIMITED_PERCENT;
+}
+
 static bool disk_is_slower(const struct analysis *a, double mean_us)
 {
     return a->recent[METRICS_DISK_QUEUE] >= DISK_QUEUE &&
@@ -118,6 +126,9 @@ static bool serves_disk(const struct analysis *a, const struct diagnosis_host *h
 static bool drive_delays(const struct analysis *a, const struct diagnosis_host *host)
 {
     double drive_us = of_host(host, METRICS_POOL_LATENCY), own_us = a->recent[METRICS_LATENCY_MEAN];
+    if (vmm_is_throttled(a) && drive_us < own_us / 2) {
+        return false;
+    }
     return serves_disk(a, host) && (drive_us >= DRIVE_SLOW_US || (own_us >= DISK_DELAYED_US && drive_us >= own_us / 4));
 }
 
@@ -149,11 +160,12 @@ static bool cpu_is_contended(const struct analysis *a)
     if (a->recent[METRICS_CPU_LIMITED] >= LIMITED_PERCENT || has_host_to_itself(a)) {
         return false;
     }
-    bool waits = a->recent[METRICS_CPU_WAIT] >= WAIT_PERCENT;
+    double limited = a->recent[METRICS_CPU_LIMITED], wait = a->recent[METRICS_CPU_WAIT] - (limited > 0 ? limited : 0);
+    bool waits = wait >= WAIT_PERCENT;
     if (a->spec->container) {
         return waits && (busy_percent(a->host) >= HOST_BUSY_PERCENT || a->spec->cpu_affinity[0] != '\0');
     }
-    double waiting = a->recent[METRICS_CPU_WAIT] / 100 * a->spec->cpus;
+    double waiting = wait / 100 * a->spec->cpus;
     return waits || (waiting >= WAITING_CPUS && waiting >= WAITING_CPUS * a->recent[METRICS_CPU] / 1000);
 }
 
@@ -265,7 +277,7 @@ static void check_disk_faults(struct analysis *a)
 /* The time is a sum over the disks, so of several limits it is not known which one is reached. The same holds for NICs. */
 static void check_disk_limit(struct analysis *a)
 {
-    char limits[DIAGNOSIS_TEXT_SIZE] = "";
+    char limits[DIAGNOSIS_TEXT_SIZE] = "", rate[SIZE_RATE_TEXT_SIZE];
     const char *target = NULL;
     for (size_t i = 0; i < a->spec->n_disks; i++) {
         const Drover__DiskSpec *disk = a->spec->disks[i];
@@ -274,7 +286,7 @@ static void check_disk_limit(struct analysis *a)
             append(limits, " Disk %s is limited to %" PRIu64 " IOPS.", name, disk->iops);
         }
         if (disk->bandwidth != 0) {
-            append(limits, " Disk %s is limited to %.1f MiB/s.", name, (double)disk->bandwidth / MIB);
+            append(limits, " Disk %s is limited to %s.", name, size_rate_text(disk->bandwidth, false, rate));
         }
         if (disk->iops != 0 || disk->bandwidth != 0) {
             target = target == NULL ? name : "DISK";
@@ -287,17 +299,19 @@ static void check_disk_limit(struct analysis *a)
         append(found->remedy,
                "Raise the busy disk's limit, or remove it with 'drover vm set %s --disk %s,iops=0,bandwidth=0'.",
                a->spec->name, target);
+    } else {
+        append(a->result->limits, "%s", limits);
     }
 }
 
 static void check_nic_limit(struct analysis *a)
 {
-    char limits[DIAGNOSIS_TEXT_SIZE] = "";
+    char limits[DIAGNOSIS_TEXT_SIZE] = "", rate[SIZE_RATE_TEXT_SIZE];
     const char *target = NULL;
     for (size_t i = 0; i < a->spec->n_nics; i++) {
         const Drover__NicSpec *nic = a->spec->nics[i];
         if (nic->bandwidth != 0) {
-            append(limits, " NIC %s is limited to %.1f MiB/s.", nic->mac, (double)nic->bandwidth / MIB);
+            append(limits, " NIC %s is limited to %s.", nic->mac, size_rate_text(nic->bandwidth, true, rate));
             target = target == NULL ? nic->mac : "MAC";
         }
     }
@@ -308,6 +322,8 @@ static void check_nic_limit(struct analysis *a)
         append(found->remedy,
                "Raise the busy NIC's limit, or remove it with 'drover vm set %s --net mac=%s,bandwidth=0'.",
                a->spec->name, target);
+    } else {
+        append(a->result->limits, "%s", limits);
     }
 }
 
@@ -324,7 +340,19 @@ static void check_cpu_limit(struct analysis *a)
         append(found->measurement, "The limit is %" PRIu32 "%% of one CPU, and is reached %.0f%% of the time.",
                a->spec->cpu_quota, a->recent[METRICS_CPU_LIMITED]);
         append(found->remedy, "Raise the limit, or remove it with 'drover vm set %s --cpu-quota 0'.", a->spec->name);
+        if (vmm_is_throttled(a) && disk_is_slow(a)) {
+            append(found->measurement, " It also delays disk requests.");
+        }
+    } else if (has_own_quota(a->spec)) {
+        append(a->result->limits, " Its CPU limit is %" PRIu32 "%% of one CPU.", a->spec->cpu_quota);
     }
+}
+
+static void check_limits(struct analysis *a)
+{
+    check_cpu_limit(a);
+    check_disk_limit(a);
+    check_nic_limit(a);
 }
 
 static void advise_memory(const struct analysis *a, char *remedy)
@@ -481,7 +509,8 @@ static void check_nics(struct analysis *a, size_t index)
 {
     const struct diagnosis_host *host = &a->input->hosts[index];
     bool has_traffic = host == a->host && a->recent[METRICS_RECEIVED] + a->recent[METRICS_SENT] >= TRAFFIC_BYTES;
-    bool delays_disk = (serves_disk(a, host) || host == a->host) && disk_is_slower(a, DISK_DELAYED_US);
+    bool delays_disk =
+        (serves_disk(a, host) || host == a->host) && disk_is_slower(a, DISK_DELAYED_US) && !vmm_is_throttled(a);
     bool is_uplink = has_traffic && of_host(host, METRICS_UPLINK_USAGE) >= FULL_PERCENT;
     if (is_uplink || (delays_disk && of_host(host, METRICS_LINK_USAGE) >= FULL_PERCENT)) {
         struct diagnosis_finding *found = find(a, "network_saturated", "A host's NIC is saturated");
@@ -515,6 +544,10 @@ static void check_contention(struct analysis *a)
         append(found->measurement, " The CPUs of %s are %.0f%% busy.", a->host->name,
                busy_percent(a->host) < 100 ? busy_percent(a->host) : 100);
     }
+    if (a->input->sees_hosts && a->host->cpus != 0 && a->spec->cpus > a->host->cpus) {
+        append(found->measurement, " It has %" PRIu32 " vCPUs, but %s has only %u CPU%s.", a->spec->cpus, a->host->name,
+               a->host->cpus, a->host->cpus == 1 ? "" : "s");
+    }
     name_neighbors(a, found, CPU, a->input->own_host);
     if (a->input->sees_hosts && host_programs_cpus(a) > 0) {
         append(found->measurement, " The host's own programs use %.1f CPUs.", host_programs_cpus(a));
@@ -528,10 +561,13 @@ static void check_contention(struct analysis *a)
 
 static void check_unexplained(struct analysis *a)
 {
+    if (vmm_is_throttled(a)) {
+        return;
+    }
     if (!a->disk_is_explained && disk_is_slow(a)) {
         struct diagnosis_finding *found = find(a, "slow_storage", "Disk requests are slow");
         append_latency(a, found->measurement);
-        append(found->measurement, " On average, %.1f are in flight. No slow drive was found in a storage pool.",
+        append(found->measurement, " The average queue depth is %.1f. No slow drive was found in a storage pool.",
                a->recent[METRICS_DISK_QUEUE]);
         append(found->remedy,
                "Check the replication network with 'drover cluster links', or the storage that holds the disk.");
@@ -598,6 +634,9 @@ void diagnosis_make(const struct diagnosis_input *input, struct diagnosis *ret_d
     memset(ret_diagnosis, 0, sizeof(*ret_diagnosis));
     check_fault(&a);
     if (!input->metrics.has_rates || !input->metrics.has_gauges) {
+        static const struct metrics_latest unmeasured;
+        a.recent = unmeasured.recent;
+        check_limits(&a);
         check_migration(&a);
         append(gap(&a, "all"), "All metrics: %s %s", a.host->name,
                input->metrics.has_rates ? "runs an older release. Update it."
@@ -605,9 +644,7 @@ void diagnosis_make(const struct diagnosis_input *input, struct diagnosis *ret_d
         return;
     }
     check_disk_faults(&a);
-    check_cpu_limit(&a);
-    check_disk_limit(&a);
-    check_nic_limit(&a);
+    check_limits(&a);
     check_memory_wait(&a);
     check_guest_memory(&a);
     check_migration(&a);

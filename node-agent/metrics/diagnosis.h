@@ -55,6 +55,7 @@ struct diagnosis_input {
 /* Borrows its names from the input. */
 struct diagnosis {
     bool waits_alone; /* the CPU wait is above its threshold, but nothing competes with the VM */
+    char limits[DIAGNOSIS_TEXT_SIZE]; /* those configured that no finding names; a space precedes each sentence */
     size_t finding_count, gap_count;
     struct diagnosis_finding {
         const char *cause, *title; /* the first is a stable code */

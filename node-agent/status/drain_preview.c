@@ -54,7 +54,12 @@ static int drain(struct drained *drained, const struct cluster_state *state, str
             }
             continue;
         }
-        if (placement_replicas_are_missing(record, vm, request->host_id)) {
+        bool moves_replicas = placement_replicas_are_missing(record, vm, request->host_id);
+        if (vm->owner_host_id == drained->host_id && preview->migration_count < LIMIT_VMS) {
+            preview->migrations[preview->migration_count++] =
+                (struct drain_preview_migration){vm->vm_id, request->host_id, moves_replicas};
+        }
+        if (moves_replicas) {
             placement_replicas_suppose_moved(record, vm->vm_id, placement_replicas_source(record, vm),
                                              request->host_id);
         }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Which VMs would lose HA if a host entered maintenance mode. The drain is carried out on a copy of the state, which is
- * then judged as the real one is. Pure.
+ * Where VMs would migrate, and which would lose HA, if a host entered maintenance mode. The drain is carried out on a
+ * copy of the state, which is then judged as the real one is. Pure.
  */
 #ifndef DROVER_NODE_AGENT_STATUS_DRAIN_PREVIEW_H
 #define DROVER_NODE_AGENT_STATUS_DRAIN_PREVIEW_H
@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/limits.h"
 #include "node-agent/status/protection.h"
 
 #define DRAIN_PREVIEW_LISTED 32u /* finding a host for a VM's replicas takes a pass over all disks */
@@ -26,6 +27,11 @@ struct drain_preview {
         struct protection protection; /* after the drain */
         bool replica_move_helps;      /* the VM keeps HA if the host's replicas move away */
     } vms[DRAIN_PREVIEW_LISTED];
+    size_t migration_count;
+    struct drain_preview_migration {
+        uint64_t vm_id, target_id;
+        bool moves_replicas;
+    } migrations[LIMIT_VMS];
 };
 
 /* `forecast` is that of the present state. Returns 0 or -ENOMEM. */

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/formats/size.h"
 #include "base/limits.h"
 #include "vmm/options/options.h"
 
@@ -118,6 +119,12 @@ static int compress_parse(const char *text, Drover__MigrateCompress *ret_mode, s
     return error_set(err, DROVER_EBADINPUT, "--compress needs auto, never or always");
 }
 
+static int rate_parse(const char *text, uint64_t *ret_bytes)
+{
+    bool valid = size_read_limit(text, 'B', ret_bytes, NULL) == 0 && *ret_bytes != 0 && *ret_bytes <= INT64_MAX;
+    return valid ? 0 : DROVER_EBADINPUT;
+}
+
 static int migrate_parse(int count, char **words, struct control_request *request, struct error *err)
 {
     if (count < 1) {
@@ -139,8 +146,7 @@ static int migrate_parse(int count, char **words, struct control_request *reques
         } else if (strcmp(words[i], "--compress") == 0) {
             result = compress_parse(value, &request->migrate.compress, err);
         } else if (strcmp(words[i], "--bandwidth") == 0) {
-            result = value == NULL ? DROVER_EBADINPUT
-                                   : options_size_parse(value, &request->migrate.bandwidth_bytes_per_second);
+            result = value == NULL ? DROVER_EBADINPUT : rate_parse(value, &request->migrate.bandwidth_bytes_per_second);
             if (result < 0) {
                 (void)error_set(err, result, "--bandwidth needs bytes per second, such as 100M");
             }
@@ -164,7 +170,7 @@ static int limit_parse(int count, char **words, struct control_request *request,
 {
     uint64_t bytes = 0;
     bool none = count == 1 && strcmp(words[0], "none") == 0;
-    if (count != 1 || (!none && options_size_parse(words[0], &bytes) < 0)) {
+    if (count != 1 || (!none && rate_parse(words[0], &bytes) < 0)) {
         return error_set(err, DROVER_EBADINPUT, "migrate-limit needs bytes per second, such as 100M, or none");
     }
     request->limit.bandwidth_bytes_per_second = bytes;

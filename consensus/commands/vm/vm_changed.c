@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Names the fields that differ. Of texts only tags, rules and device names are quoted: others may hold passwords. */
+/* Names the fields that differ. Of texts only choices, tags, rules and device names are quoted: others may hold passwords. */
 #include "consensus/commands/vm/vm_changed.h"
 
 #include <inttypes.h>
@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/formats/size.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/placement/disk_capacity.h"
@@ -23,6 +24,7 @@ struct changes {
     char disks[2][DEVICES_SIZE], nics[2][DEVICES_SIZE];
     size_t count;
     const char *quoted; /* the names of the text fields whose values are told */
+    bool has_units;     /* from cluster level 4 */
 };
 
 static bool differs(const void *one, const void *other, const struct spec_field *field)
@@ -47,13 +49,21 @@ static void compare_device(const void *one, const void *other, struct spec_table
     }
 }
 
+static const char *unit_of(const struct spec_field *field)
+{
+    return strcmp(field->name, "cpu_quota") == 0                  ? "%"
+           : text_list_has("heartbeat,stop_timeout", field->name) ? " s"
+                                                                  : "";
+}
+
 /* NULL: it is not told. */
-static const char *value_of(const Drover__VmSpec *spec, const struct spec_field *field, const char *quoted,
+static const char *value_of(const Drover__VmSpec *spec, const struct spec_field *field, const struct changes *list,
                             char text[DISK_SIZE_TEXT_SIZE])
 {
     if (field->kind == SPEC_TEXT) {
         const char *value = spec_text(spec, field);
-        return !text_list_has(quoted, field->name) ? NULL : value[0] != '\0' ? value : "none";
+        const char *unset = text_list_has("on_panic,clock,screen,cpu_model", field->name) ? "default" : "none";
+        return !text_list_has(list->quoted, field->name) ? NULL : value[0] != '\0' ? value : unset;
     }
     uint64_t number = spec_number(spec, field);
     if (field->kind == SPEC_FLAG) {
@@ -62,7 +72,7 @@ static const char *value_of(const Drover__VmSpec *spec, const struct spec_field 
     if (number == 0) {
         return "none";
     }
-    (void)snprintf(text, DISK_SIZE_TEXT_SIZE, "%" PRIu64, number);
+    (void)snprintf(text, DISK_SIZE_TEXT_SIZE, "%" PRIu64 "%s", number, list->has_units ? unit_of(field) : "");
     return field->kind == SPEC_SIZE ? disk_capacity_size_text(number, text) : text;
 }
 
@@ -79,14 +89,14 @@ static void append(struct changes *list, const char *name, const char *from, con
     list->count++;
 }
 
-static void append_limits(char name[DEVICES_SIZE], uint64_t iops, uint64_t bytes_per_second)
+static void append_limits(char name[DEVICES_SIZE], uint64_t iops, uint64_t bytes_per_second, bool in_bits)
 {
-    char requests[48] = "", bandwidth[DISK_SIZE_TEXT_SIZE + 16] = "", size[DISK_SIZE_TEXT_SIZE], all[2 * DEVICES_SIZE];
+    char requests[48] = "", bandwidth[SIZE_RATE_TEXT_SIZE + 16] = "", rate[SIZE_RATE_TEXT_SIZE], all[2 * DEVICES_SIZE];
     if (iops != 0) {
         (void)snprintf(requests, sizeof(requests), " (limit %" PRIu64 " IOPS)", iops);
     }
     if (bytes_per_second != 0) {
-        (void)snprintf(bandwidth, sizeof(bandwidth), " (limit %s/s)", disk_capacity_size_text(bytes_per_second, size));
+        (void)snprintf(bandwidth, sizeof(bandwidth), " (limit %s)", size_rate_text(bytes_per_second, in_bits, rate));
     }
     (void)snprintf(all, sizeof(all), "%s%s%s", name, requests, bandwidth);
     text_for_people(all, name, DEVICES_SIZE);
@@ -103,7 +113,7 @@ static bool name_disk(const Drover__VmSpec *spec, size_t index, char name[DEVICE
     const Drover__DiskSpec *disk = spec->disks[index];
     const char *source = disk->disk[0] != '\0' ? disk->disk : disk->path;
     text_for_people(source[0] != '\0' ? source : "empty drive", name, DEVICES_SIZE);
-    append_limits(name, disk->iops, disk->bandwidth);
+    append_limits(name, disk->iops, disk->bandwidth, false);
     return true;
 }
 
@@ -119,7 +129,7 @@ static bool name_nic(const Drover__VmSpec *spec, size_t index, char name[DEVICES
     }
     const char *network = nic->network[0] != '\0' ? nic->network : nic->bridge;
     (void)snprintf(name, DEVICES_SIZE, "%.17s%s%.63s%s", nic->mac, network[0] != '\0' ? " on " : "", network, vlan);
-    append_limits(name, 0, nic->bandwidth);
+    append_limits(name, 0, nic->bandwidth, true);
     return true;
 }
 
@@ -134,15 +144,18 @@ static bool has_device(const Drover__VmSpec *spec, device_namer namer, const cha
     return false;
 }
 
-/* Those that `other` lacks come first, because a long list is cut. */
+/* In a list so long that it is cut, those that `other` lacks come first. */
 static void name_devices(const Drover__VmSpec *spec, const Drover__VmSpec *other, device_namer namer,
                          char text[DEVICES_SIZE])
 {
     char name[DEVICES_SIZE], all[3 * DEVICES_SIZE] = "none";
-    size_t length = 0;
+    size_t length = 0, whole = 0;
+    for (size_t i = 0; namer(spec, i, name); i++) {
+        whole += strlen(name) + strlen(", ");
+    }
     for (unsigned pass = 0; pass < 2; pass++) {
         for (size_t i = 0; length < DEVICES_SIZE && namer(spec, i, name); i++) {
-            if (has_device(other, namer, name) == (pass == 1)) {
+            if ((whole >= DEVICES_SIZE && has_device(other, namer, name)) == (pass == 1)) {
                 length += (size_t)snprintf(all + length, sizeof(all) - length, "%s%s", length > 0 ? ", " : "", name);
             }
         }
@@ -162,8 +175,7 @@ static void list_changes(const Drover__VmSpec *before, const Drover__VmSpec *spe
         const struct spec_field *field = &table.fields[i];
         char *from = list->values[list->count][0], *to = list->values[list->count][1];
         if (differs(before, spec, field)) {
-            append(list, field->name, value_of(before, field, list->quoted, from),
-                   value_of(spec, field, list->quoted, to));
+            append(list, field->name, value_of(before, field, list, from), value_of(spec, field, list, to));
         }
     }
     struct device_changes changes = {.disks = before->n_disks != spec->n_disks, .nics = before->n_nics != spec->n_nics};
@@ -190,7 +202,9 @@ void vm_changed_tell_as(struct apply_step *step, enum event_message message, con
     struct changes changes = {.quoted = "tags"};
     struct vm_affinity_view old_view, new_view;
     if (step->record->level >= 4) {
-        changes.quoted = "tags,hosts,not_hosts,apart_from,together_with,usb";
+        changes.quoted = "tags,hosts,not_hosts,apart_from,together_with,usb,watchdog,on_panic,clock,screen,cpu_model,"
+                         "cpu_affinity,secure_boot_keys,dns,dns_search";
+        changes.has_units = true;
         const Drover__VmSpec *sides[] = {vm_affinity_staying(before, &old_view),
                                          vm_affinity_staying(vm->spec, &new_view)};
         for (unsigned i = 0; i < 2; i++) {
@@ -215,7 +229,7 @@ void vm_changed_tell(struct apply_step *step, const Drover__VmRecord *vm, const 
 void vm_changed_tell_created(struct apply_step *step, const Drover__VmRecord *vm, const Drover__VmSpec *requested,
                              const char *action)
 {
-    struct changes changes = {.quoted = "tags,hosts,not_hosts,usb"};
+    struct changes changes = {.quoted = "tags,hosts,not_hosts,usb", .has_units = true};
     Drover__VmSpec nothing = DROVER__VM_SPEC__INIT;
     nothing.name = requested->name;
     if (step->record->level >= 4) {

@@ -205,6 +205,8 @@ static void change_voters(struct agent_voters *voters, uint64_t now_ms)
     look(voters, &seen);
     struct votes_change change = votes_decide(&voters->asked, &seen.view, now_ms);
     const Drover__HostRecord *missing = voter_to_add(voters, ids, count, &seen, &change);
+    const Drover__HostRecord *subject = cluster_state_host(context->state, change.host_id);
+    const char *name = subject != NULL ? subject->name : "?";
     if (voters->surplus_since_ms != 0) {
         missing = NULL; /* it may have the address of the one that goes */
     }
@@ -222,10 +224,12 @@ static void change_voters(struct agent_voters *voters, uint64_t now_ms)
         rv = raft_request_add_voter(node, missing->host_id, missing->address,
                                  on_voter_changed, voters);
     } else if (voters->surplus_since_ms == 0 && change.action == VOTES_TAKE) {
-        log_notice(context->log, "a host was shut down and gives up its vote host=%" PRIu64, change.host_id);
+        log_notice(context->log, "a host was shut down and gives up its vote host=%" PRIu64 " name=%s", change.host_id,
+                   name);
         rv = raft_request_take_vote(node, change.host_id, on_voter_changed, voters);
     } else if (voters->surplus_since_ms == 0 && change.action == VOTES_HAND_ON) {
-        log_notice(context->log, "this host is shutting down: transferring leadership host=%" PRIu64, change.host_id);
+        log_notice(context->log, "this host is shutting down: transferring leadership host=%" PRIu64 " name=%s",
+                   change.host_id, name);
         rv = raft_request_transfer(node, change.host_id, on_voter_changed, voters);
     } else {
         return;

@@ -229,10 +229,11 @@ static void log_leader(struct agent_leader *leader)
     leader->none_since_ms = clock_now_ms();
     agent_turn_changed(context->turn);
     if (leader_id == 0) {
-        log_notice(context->log, "the cluster has no leader");
+        log_notice(context->log, "the cluster has no leader: waiting for an election");
     } else {
-        log_notice(context->log, "the cluster leader is host=%" PRIu64 " term=%" PRIu64,
-                   leader_id, raft_status_term(agent_raft_node(leader->raft)));
+        const Drover__HostRecord *host = cluster_state_host(context->state, leader_id);
+        log_notice(context->log, "%s won the election and is the cluster leader host=%" PRIu64 " term=%" PRIu64,
+                   host != NULL ? host->name : "a host", leader_id, raft_status_term(agent_raft_node(leader->raft)));
     }
 }
 

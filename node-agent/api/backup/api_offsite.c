@@ -110,7 +110,7 @@ void api_offsite_set(struct api_call *call)
     order.host_key = json_reader_bool(&reader, "new_host_key", false) ? any : order.host_key;
     order.days = (uint32_t)json_reader_number(&reader, "days", 1, OFFSITE_DAYS_MAX, 0);
     order.limits = json_object_get(call->body, "limit") != NULL;
-    order.limit_kib = (uint32_t)(json_reader_size(&reader, "limit", true) / KIB);
+    order.limit_kib = (uint32_t)((json_reader_size(&reader, "limit", true) + KIB - 1) / KIB);
     if (json_reader_end(&reader) != 0) {
         api_fail_err(call, &err);
         return;

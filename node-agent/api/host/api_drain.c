@@ -205,6 +205,19 @@ json_t *api_drain_remaining_replicas(struct api_call *call, const Drover__HostRe
     return list;
 }
 
+static json_t *migrations_json(const struct cluster_state *state, const struct drain_preview *preview)
+{
+    json_t *list = json_array();
+    for (size_t i = 0; i < preview->migration_count; i++) {
+        const struct drain_preview_migration *one = &preview->migrations[i];
+        const Drover__VmSpec *spec = cluster_state_vm(state, one->vm_id)->spec;
+        (void)json_array_append_new(list, json_pack("{s:s, s:s, s:b, s:b}", "vm", spec->name, "to",
+                                                    json_host_name(state, one->target_id), "restarts", spec->container,
+                                                    "moves_replicas", one->moves_replicas));
+    }
+    return list;
+}
+
 void api_drain_preview(struct api_call *call)
 {
     struct drain_preview preview;
@@ -229,8 +242,9 @@ void api_drain_preview(struct api_call *call)
                                     json_string(cluster_state_vm(api_state(call), preview.blocked_ids[i])->spec->name));
     }
     api_finish(call, 200,
-               json_pack("{s:o, s:I, s:I, s:o, s:b, s:b, s:b}", "ha_lost", list, "ha_lost_count",
+               json_pack("{s:o, s:I, s:I, s:o, s:b, s:b, s:b, s:o}", "ha_lost", list, "ha_lost_count",
                          (json_int_t)preview.count, "ha_inactive_count", (json_int_t)preview.inactive_count, "blocked",
                          blocked, "power_off_ends_ha", preview.power_off_ends_ha, "replicas_movable",
-                         preview.replicas_movable, "stale", !api_self_of(call).leads));
+                         preview.replicas_movable, "stale", !api_self_of(call).leads, "migrations",
+                         migrations_json(api_state(call), &preview)));
 }

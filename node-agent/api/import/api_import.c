@@ -272,7 +272,7 @@ void api_import_begin(struct api_call *call)
     from.source_vm = (char *)(uintptr_t)json_reader_text(&reader, "id", "");
     from.user = (char *)(uintptr_t)json_reader_text(&reader, "user", "");
     from.password = (char *)(uintptr_t)json_reader_text(&reader, "password", "");
-    from.limit_kib = (uint32_t)(json_reader_size(&reader, "limit", true) / KIB);
+    from.limit_kib = (uint32_t)((json_reader_size(&reader, "limit", true) + KIB - 1) / KIB);
     from.begin_unix_ms = json_reader_number(&reader, "begin_unix_ms", 0, INT64_MAX, 0);
     from.one_step = json_reader_bool(&reader, "one_step", false);
     const char *host = json_reader_text(&reader, "node", "");

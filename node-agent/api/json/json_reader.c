@@ -125,6 +125,12 @@ uint64_t json_reader_number(struct json_reader *reader, const char *name, uint64
     return (uint64_t)number;
 }
 
+/* Throughout the API, a size with one of these names is per second. */
+static bool is_rate(const char *name)
+{
+    return strcmp(name, "bandwidth") == 0 || strcmp(name, "limit") == 0 || strcmp(name, "limit_night") == 0;
+}
+
 uint64_t json_reader_size(struct json_reader *reader, const char *name, bool or_none)
 {
     uint64_t bytes = 0;
@@ -135,9 +141,10 @@ uint64_t json_reader_size(struct json_reader *reader, const char *name, bool or_
         return 0;
     }
     if (!json_is_string(value) ||
-        size_read(json_string_value(value), SIZE_OF_API, &bytes, &err) != 0) {
+        (is_rate(name) ? size_read_limit : size_read)(json_string_value(value), SIZE_OF_API, &bytes, &err) != 0) {
         complain(reader, name,
                  err.text[0] != '\0' ? err.text
+                 : is_rate(name)     ? "must be a rate with a unit, such as \"100Mbit/s\" or \"10MB/s\""
                                      : "must be a size with a unit, as a string, such as \"512M\" or \"4G\"");
         return 0;
     }

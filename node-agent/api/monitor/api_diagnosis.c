@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* /vms/NAME/diagnosis: gathers the input of node-agent/metrics/diagnosis.h, and shows its result. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -194,16 +195,22 @@ static json_t *measurements_json(const struct metrics_latest *metrics)
 
 static json_t *summary_json(const struct diagnosis *diagnosis)
 {
+    char text[2 * DIAGNOSIS_TEXT_SIZE];
     if (diagnosis->finding_count != 0) {
-        return json_sprintf("Found %zu bottleneck%s.", diagnosis->finding_count,
-                            diagnosis->finding_count == 1 ? "" : "s");
+        (void)snprintf(text, sizeof(text), "Found %zu bottleneck%s.%s", diagnosis->finding_count,
+                       diagnosis->finding_count == 1 ? "" : "s", diagnosis->limits);
+        return json_text(text);
     }
-    return json_sprintf(
-        "%s%s",
-        diagnosis->gap_count != 0 ? "No bottleneck was found, but measurements are missing."
-                                  : "No bottleneck on the host's side. If the guest is slow, look inside it.",
-        diagnosis->waits_alone ? " Its CPU wait is not contention: the host is mostly idle, and no other VM competes."
-                               : "");
+    bool has_limits = diagnosis->limits[0] != '\0';
+    (void)snprintf(text, sizeof(text), "%s%s%s%s",
+                   diagnosis->gap_count != 0 ? "No bottleneck was found, but measurements are missing."
+                   : has_limits              ? "No bottleneck was measured, but limits are set."
+                                : "No bottleneck on the host's side. If the guest is slow, look inside it.",
+                   diagnosis->limits, has_limits ? " If a limit is new, try again in a minute." : "",
+                   diagnosis->waits_alone
+                       ? " Its CPU wait is not contention: the host is mostly idle, and no other VM competes."
+                       : "");
+    return json_text(text);
 }
 
 void api_diagnosis_show(struct api_call *call)

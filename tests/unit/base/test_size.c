@@ -112,6 +112,19 @@ static void test_a_rate_is_in_bits_or_in_bytes(void **state)
     }
 }
 
+static void test_a_rate_is_shown_as_it_was_typed(void **state)
+{
+    static const char *const cases[][2] = {
+        {"100Mbit", "100 Mbit/s"}, {"100Mbit/s", "100 Mbit/s"}, {"100Mbps", "100 Mbit/s"}, {"2.5Gbit", "2.5 Gbit/s"},
+        {"10MB/s", "10 MiB/s"},    {"10Mb", "10 MiB/s"},        {"12.5M/s", "12.5 MiB/s"}, {"64K", "64 KiB/s"}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        char text[SIZE_RATE_TEXT_SIZE];
+        uint64_t bytes = 0;
+        assert_int_equal(size_read_limit(cases[i][0], SIZE_OF_API, &bytes, NULL), 0);
+        assert_string_equal(size_rate_text(bytes, strstr(cases[i][1], "bit") != NULL, text), cases[i][1]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -120,6 +133,7 @@ int main(void)
         cmocka_unit_test(test_the_api_wants_a_unit_and_has_points_only_before_fractions),
         cmocka_unit_test(test_a_number_without_a_unit_may_be_bytes),
         cmocka_unit_test(test_a_rate_is_in_bits_or_in_bytes),
+        cmocka_unit_test(test_a_rate_is_shown_as_it_was_typed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

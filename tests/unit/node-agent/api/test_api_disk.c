@@ -198,6 +198,7 @@ static void test_a_drain_is_previewed_as_it_turns_out(void **state)
     (void)ask(f, "GET", "/nodes/n9/drain-preview", NULL, 404);
     assert_null(ha_loss(f, "n3"));
     assert_true(json_is_true(json_object_get(ha_loss(f, "n1"), "replica_move_helps"))); /* its own host */
+    assert_string_equal(text_of(json_array_get(json_object_get(f->body, "migrations"), 0), "to"), "n2");
     assert_true(json_is_true(json_object_get(f->body, "replicas_movable")));
     assert_true(json_is_true(json_object_get(f->body, "power_off_ends_ha")));
     assert_true(json_is_true(json_object_get(ha_loss(f, "n2"), "replica_move_helps")));

@@ -98,6 +98,8 @@ static void test_wrong_descriptions_are_refused_by_the_name_of_the_field(void **
     (void)state;
     assert_refused("", "not valid JSON");
     assert_refused("[]", "object");
+    assert_refused("{\"name\":\"a\",\"memory\":\"1Gbit\"}", "memory: must be a size");
+    assert_refused("{\"name\":\"a\",\"memory\":\"1G\",\"nics\":[{\"bandwidth\":\"100\"}]}", "must be a rate");
     assert_refused("{\"name\":\"a\",\"name\":\"b\"}", "not valid JSON");
     assert_refused("{\"memory\":\"1G\"}", "name: is required");
     assert_refused("{\"name\":\"a\"}", "memory: is required");
@@ -200,6 +202,7 @@ static void test_each_option_of_a_description_comes_back(void **state)
         "\"nics\":[{\"queues\":2}]",
         "\"nics\":[{\"mtu\":9000}]",
         "\"nics\":[{\"bandwidth\":\"8M\"}]",
+        "\"nics\":[{\"bandwidth\":\"100Mbit/s\"}]",
         "\"nics\":[{\"any_mac\":true}]",
         "\"nics\":[{\"boot\":2}]",
         "\"nics\":[{\"vhost\":\"off\"}]",

@@ -47,6 +47,10 @@ static const struct row rows[] = {
     {"cpu_contention@n1", .changes = {{VM, METRICS_CPU_WAIT, 12}, {N1, METRICS_CPU, 7000}}, ALONE},
     {"cpu_contention@n1", .changes = {{VM, METRICS_CPU_WAIT, 12}, {N1, METRICS_CPU, -1}}, ALONE},
     {"cpu_limit@n1", .changes = {{VM, METRICS_CPU_WAIT, 80}, {VM, METRICS_CPU_LIMITED, 95}}, LIMITS},
+    {"cpu_limit@n1", .changes = {SLOW_DISK, {VM, METRICS_CPU_LIMITED, 95}, {VM, METRICS_DROPPED, 1e6}}, LIMITS},
+    {"cpu_limit@n1", .changes = {SLOW_DISK, {VM, METRICS_CPU_LIMITED, 95}, {N1, METRICS_POOL_LATENCY, 11000}}, LIMITS},
+    {"cpu_limit@n1 slow_drive@n1", .changes = {SLOW_DISK, {VM, METRICS_CPU_LIMITED, 95}, {N1, METRICS_POOL_LATENCY, 7e4}}, LIMITS},
+    {"", .changes = {{VM, METRICS_CPU_WAIT, 15}, {VM, METRICS_CPU_LIMITED, 15}}, LIMITS},
     {"guest_cpu@n1", .changes = {{VM, METRICS_CPU, 3900}}},
     {"disk_limit@n1", .changes = {{VM, METRICS_DISK_LIMITED, 90}}, LIMITS},
     {"nic_limit@n1", .changes = {{VM, METRICS_NIC_LIMITED, 90}, {VM, METRICS_DROPPED, 1e6}}, LIMITS},
@@ -232,9 +236,24 @@ static void test_an_unreachable_or_older_host_is_not_healthy(void **state)
     }
 }
 
+static void test_limits_are_named_before_they_are_reached(void **state)
+{
+    struct world w;
+    diagnose(&w, &(struct row){0});
+    assert_string_equal(w.result.limits, "");
+    diagnose(&w, &(struct row){.traits = LIMITS});
+    assert_non_null(strstr(w.result.limits, "10% of one CPU"));
+    assert_non_null(strstr(w.result.limits, "10 IOPS"));
+    w.nic.bandwidth = 12500000;
+    w.input.metrics.has_rates = false;
+    diagnosis_make(&w.input, &w.result);
+    assert_non_null(strstr(w.result.limits, "100 Mbit/s"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_limits_are_named_before_they_are_reached),
         cmocka_unit_test(test_each_situation_gets_its_causes_and_no_others),
         cmocka_unit_test(test_the_heaviest_visible_neighbors_are_named),
         cmocka_unit_test(test_cpu_wait_without_contention_is_explained),
