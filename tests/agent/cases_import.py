@@ -33,7 +33,7 @@ def case_import_from_nowhere(c):
     two.refused("import", "list", "esxi://127.0.0.1:1", says="--login FILE")
     two.refused("import", "list", "hyperv://127.0.0.1", says="is not a valid source")
     two.refused("import", "start", "/nonexistent", says="a source and its VMs")
-    two.refused("import", "start", "/nonexistent", "web", "--limit", "400Mbit", says="bytes per second")
+    two.refused("import", "start", "/nonexistent", "web", "--limit", "400", says="a rate with a unit")
     need("no VM is ready" in one.drover("import", "undo", "--all").stdout, "it says nothing")
     for word in ("finish", "undo", "keep", "cancel"):
         one.refused("import", word, "web", says="no such VM")
