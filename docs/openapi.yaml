@@ -5506,6 +5506,12 @@ components:
                 x-default: 0
                 description: >-
                   number of replicas of a new disk, each on a different host. 0: two, if two hosts have disk storage
+              pool:
+                type: string
+                x-default: ""
+                description: >-
+                  storage pool of a new disk. `drover disk move` changes that of an existing one. Left out: the default
+                  pool
               readonly: {type: boolean, x-default: false, description: "read-only for the guest"}
               direct: {type: boolean, x-default: false, description: "bypass the host's page cache"}
               cache:
