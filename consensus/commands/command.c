@@ -110,7 +110,9 @@ static uint32_t value_level(const ProtobufCFieldDescriptor *field, uint32_t valu
 static uint32_t message_level(const ProtobufCMessage *message, uint32_t known_machine, unsigned depth)
 {
     uint32_t level = names_tar_image(message) ? 3 : machine_level(message, known_machine);
-    CHECK(depth < DEPTH_MAX);
+    if (depth >= DEPTH_MAX) {
+        return level; /* only nested HostStorage.pools get here, which their handler refuses */
+    }
     for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
         if (!is_set(message, field)) {

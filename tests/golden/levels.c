@@ -213,7 +213,9 @@ static void say_message(const struct place *place, const ProtobufCMessageDescrip
         for (unsigned j = i + 1; place->depth > 0 && j < kind->n_fields; j++) {
             say_both(place, &kind->fields[i], &kind->fields[j]);
         }
-        if (kind->fields[i].type == PROTOBUF_C_TYPE_MESSAGE) {
+        /* A message that contains its own kind is entered once. */
+        bool again = place->depth > 0 && place->fields[place->depth - 1] == &kind->fields[i];
+        if (kind->fields[i].type == PROTOBUF_C_TYPE_MESSAGE && !again) {
             say_inner(place, &kind->fields[i]);
         }
     }
