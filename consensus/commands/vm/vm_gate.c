@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "consensus/commands/step/step.h"
+#include "consensus/commands/storage/apply_disk.h"
 #include "consensus/commands/vm/vm_changed.h"
 #include "consensus/commands/vm/vm_copy.h"
 #include "consensus/commands/vm/vm_description.h"
@@ -259,6 +260,25 @@ static int check_plugged(struct apply_step *step, const Drover__VmRecord *before
     return 0;
 }
 
+/* The command's new disks have no record yet. */
+static bool creates_nfs_disk(struct apply_step *step, const Drover__VmSpec *spec)
+{
+    const Drover__Command *command = step->command;
+    bool updates = command->what_case == DROVER__COMMAND__WHAT_VM_UPDATE;
+    bool restarts = command->what_case == DROVER__COMMAND__WHAT_VM_RESTART;
+    size_t count = updates ? command->vm_update->n_new_disks : restarts ? command->vm_restart->n_new_disks : 0;
+    for (size_t i = 0; i < count; i++) {
+        const Drover__DiskCreate *order =
+            updates ? command->vm_update->new_disks[i] : command->vm_restart->new_disks[i];
+        const Drover__PoolRecord *pool = NULL;
+        if (order->vm_disk != 0 && apply_disk_find_pool(step, order, spec, &pool) == 0 &&
+            pool->kind == DROVER__POOL_KIND__POOL_KIND_NFS) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A disk in an NFS pool would end the replication of all the VM's disks. */
 static int check_replicated(struct apply_step *step, const Drover__VmRecord *before, const Drover__VmSpec *spec)
 {
@@ -267,7 +287,7 @@ static int check_replicated(struct apply_step *step, const Drover__VmRecord *bef
                       standby_vm_unfit(step->record, before) == NULL;
     for (size_t i = 0; replicated && i < spec->n_disks; i++) {
         const Drover__DiskRecord *disk = spec->disks[i]->disk_id != 0 ? step_disk(step, spec->disks[i]->disk_id) : NULL;
-        if (disk != NULL && disk->pool_kind == DROVER__POOL_KIND__POOL_KIND_NFS) {
+        if (disk != NULL ? disk->pool_kind == DROVER__POOL_KIND__POOL_KIND_NFS : creates_nfs_disk(step, spec)) {
             return step_refuse(
                 step, DROVER_EWRONGSTATE, "pool_unsupported",
                 "VM '%s{vm}' is replicated to a DR site, which an NFS pool does not support: choose another "

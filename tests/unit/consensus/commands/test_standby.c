@@ -1756,6 +1756,8 @@ static void test_a_replicated_vm_gets_no_disk_on_nfs(void **state)
 {
     struct pair *pair = *state;
     begin(pair, 1, NULL);
+    assert_done(world_wanted(&pair->office, web_vm(&pair->office)->vm_id, WANTED(STOPPED)));
+    settle(pair, 0);
     (void)shared_world_pool(&pair->office, POOL_KIND(NFS), POOL_FENCING(WORKS));
     assert_int_equal(standby_world_add_disk(&pair->office, web_vm(&pair->office)), DROVER_EWRONGSTATE);
     assert_string_equal(pair->office.result.reason, "pool_unsupported");
