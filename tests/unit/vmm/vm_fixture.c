@@ -20,6 +20,11 @@ static struct vm_fixture *fixture_of(struct vm *vm)
 /* ---- what is not under test ----------------------------------------------------------
  */
 
+bool vm_handed_over(const struct vm *vm)
+{
+    return atomic_load(&vm->handed_over);
+}
+
 void kvm_vcpus_kick(struct vm *vm)
 {
     (void)vm; /* the vCPU below looks all the time */
