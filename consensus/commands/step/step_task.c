@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/check.h"
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "consensus/commands/step/step.h"
@@ -54,7 +55,8 @@ bool step_tasks_reserve(const struct step_tasks *tasks, Drover__ClusterState *re
 static void drop_old(Drover__ClusterState *record)
 {
     uint64_t now_unix_ms = record->tasks[record->n_tasks - 1]->run->begun_unix_ms;
-    size_t ended[TASK_TYPE(RECOVERY) + 1] = {0}, kept = 0;
+    size_t ended[TASK_TYPE(DISK_MOVE) + 1] = {0}, kept = 0;
+    CHECK(drover__task_type__descriptor.n_values == sizeof(ended) / sizeof(ended[0]));
     for (size_t i = 0; i < record->n_tasks; i++) {
         ended[record->tasks[i]->type] += !task_record_is_active(record->tasks[i]);
     }
