@@ -118,7 +118,7 @@ def measure(pools: list[str], runs: int, say: Callable[[str], None]) -> dict[str
         result: dict[str, Any] = {}
         for ours, theirs in races:
             result |= compare.ratios(compare.interleave({compare.DROVER: ours, "peer": theirs}, runs, say, warm_up=runs > 1))
-        return result
+    return result
 
 
 def run(runs: int, say: Callable[[str], None]) -> dict[str, Any]:

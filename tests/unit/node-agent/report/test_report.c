@@ -39,6 +39,7 @@ static const char *const told[] = {
     "HostRecord.name",
     "HostRecord.version",
     "HostStorage.problem",
+    "PoolRecord.name",
     "Selftest.problem",
     "SelftestCheck.kernel",
     "SelftestCheck.reason",
