@@ -144,7 +144,9 @@ static int check(struct options *options)
     if (options->removes && (options->kind == NULL || options->sets)) {
         return cli_usage(VERB, "--remove needs --vm or --tag, and takes no other option");
     }
-    if (options->kind != NULL && !id_name_typed(options->name)) {
+    bool several_tags =
+        options->kind != NULL && strcmp(options->kind, "tag") == 0 && strchr(options->name, ' ') != NULL;
+    if (several_tags || (options->kind != NULL && !id_name_typed(options->name))) {
         return cli_usage(VERB, "--%s takes one name of a-z, 0-9 and '-'", options->kind);
     }
     if (options->kind != NULL && strcmp(options->kind, "tag") == 0 && !options->sets && !options->removes) {

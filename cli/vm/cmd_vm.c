@@ -104,7 +104,7 @@ static int run_list(struct cli *cli, int argc, char **argv)
         if (option != OPTION_TAG) {
             return cli_bad_option("vm list", argv, option);
         }
-        if (!id_name_typed(optarg) || strchr(path, '?') != NULL) {
+        if (strchr(optarg, ' ') != NULL || !id_name_typed(optarg) || strchr(path, '?') != NULL) {
             return cli_usage("vm list", "--tag takes one tag of lowercase letters, digits and hyphens");
         }
         (void)snprintf(path, sizeof(path), "/vms?tag=%s", optarg);
@@ -188,7 +188,7 @@ static int parse_options(const char *verb, int argc, char **argv, struct cli_vm_
         } else if (option == OPTION_ANYWAY) {
             ret_wait->anyway = true;
         } else if (option == OPTION_TAG && ret_tag != NULL) {
-            if (*ret_tag != NULL || !id_name_typed(optarg)) {
+            if (*ret_tag != NULL || strchr(optarg, ' ') != NULL || !id_name_typed(optarg)) {
                 return cli_usage(verb, "--tag takes one tag of lowercase letters, digits and hyphens");
             }
             *ret_tag = optarg;
