@@ -87,11 +87,11 @@ async function askDisk(name) {
             ${container && html`<div class="field"><label for="mount">Mount point</label><input id="mount" name="mount" required pattern="/.+" placeholder="/srv" autocomplete="off" spellcheck="false"/></div>`}`,
         run: (form) => {
             const given = readSize(form.get('size'), 'G');
-            if (!form.get('disk') && given.wrong) { say(given.wrong, true); return false; }
+            if (!form.get('disk') && given.wrong) { say(given.wrong, { field: 'size' }); return false; }
             const disk = form.get('disk') ? { disk: form.get('disk') } : { size: given.text, ...(poolFrom(form) && { pool: poolFrom(form) }) };
             const mount = container && { mount: form.get('mount').trim() };
-            const bus = busFrom(form), attach = bus ? changeWithStart : plug; // SATA needs a start, as does SCSI on an older machine version
-            return attach(name, (spec) => ({ disks: [...spec.disks, { ...disk, ...mount, ...(bus && { bus }) }] }), `The disk was added to ${name}.`, `drover vm set ${name} --disk ${wanted(form)}`, true);
+            const bus = busFrom(form), attach = (devices, done, cmd) => (bus ? changeWithStart(name, devices, done, cmd) : plug(name, devices, done, cmd, true)); // SATA needs a start, as does SCSI on an older machine version
+            return attach((spec) => ({ disks: [...spec.disks, { ...disk, ...mount, ...(bus && { bus }) }] }), `The disk was added to ${name}.`, `drover vm set ${name} --disk ${wanted(form)}`);
         },
     });
 }
