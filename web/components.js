@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Components that all pages share: cards, states, bars, commands, dialogs and messages.
 import { Component, h } from './vendor/preact.js';
-import { useEffect, useReducer, useRef, useState } from './vendor/hooks.js';
+import { useEffect, useLayoutEffect, useReducer, useRef, useState } from './vendor/hooks.js';
 import htm from './vendor/htm.js';
 import { AGAIN_MS, ask, isLimited, now, state } from './api.js';
 import { chapterOfRefusal } from './help.js';
@@ -231,10 +231,10 @@ const tell = () => floats.forEach((again) => again());
 let timer = 0;
 
 // `stays`: until something else is said, or its reader closes it.
-// `bad`: true, or the refusal that it is about.
+// `bad`: true, or the refusal that it is about. Its `field` is marked in an open dialog.
 export function say(text, /** @type {any} */ bad = false, stays = Boolean(bad)) {
     clearTimeout(timer);
-    floating.message = text && { text, bad: Boolean(bad), chapter: bad && chapterOfRefusal(bad) };
+    floating.message = text && { text, bad: Boolean(bad), field: bad?.field, chapter: bad && chapterOfRefusal(bad) };
     if (!stays) timer = setTimeout(() => { floating.message = null; tell(); }, 6000);
     tell();
 }
@@ -307,6 +307,20 @@ class Fields extends Component {
     render({ draw }) { return draw(); }
 }
 
+// Repeats an error at its field, or else scrolls to it. Returns the function that removes the mark.
+function showRefusal(form, { field, text }) {
+    const input = form.elements.namedItem(field?.split('.').at(-1) ?? ''), box = input?.closest?.('.field');
+    if (!box) { form.lastElementChild.scrollIntoView({ block: 'nearest' }); return undefined; }
+    const line = Object.assign(document.createElement('small'), { className: 'wrong', textContent: text });
+    const clear = () => { line.remove(); input.removeAttribute('aria-invalid'); };
+    box.append(line);
+    input.setAttribute('aria-invalid', 'true');
+    input.addEventListener('input', clear, { once: true });
+    input.focus();
+    box.scrollIntoView({ block: 'center' });
+    return clear;
+}
+
 function Question({ asked, refusal }) {
     const [typed, setTyped] = useState('');
     const [busy, setBusy] = useState(false);
@@ -321,6 +335,7 @@ function Question({ asked, refusal }) {
         dialog.current.showModal();
         setCmd(commandOf(dialog.current.firstElementChild));
     }, []);
+    useLayoutEffect(() => (refusal ? showRefusal(dialog.current.firstElementChild, refusal) : undefined), [refusal]);
     const isKept = Boolean(asked.once); // what is told only once stays until its reader has it: neither Escape nor "Back" ends that
     const close = () => {
         if (isKept) { dialog.current.showModal(); return; }
@@ -384,11 +399,14 @@ addEventListener('keydown', (event) => {
     menu.querySelector('summary').focus();
 });
 
+// For filters: every typed word occurs, in any order.
+export const matches = (text, typed) => typed.toLowerCase().split(/\s+/).every((word) => text.toLowerCase().includes(word));
+
 // Long tables show this many rows, and those that fit what is typed.
 export const ROWS = 300;
 export function useFilter(rows, textOf, hint) {
     const [text, setText] = useState('');
-    const found = rows.filter((row) => textOf(row).toLowerCase().includes(text.trim().toLowerCase()));
+    const found = rows.filter((row) => matches(textOf(row), text));
     return {
         shown: found.slice(0, ROWS),
         field: rows.length > 12 && html`<div class="tools"><label class="find"><${Icon} name="search"/><span class="sr">Filter</span>

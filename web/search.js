@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// Search: VMs, hosts, disks, actions, pages and chapters of the manual, by the beginnings of their words in any order.
+// Search: VMs, hosts, networks, disks, actions, pages and chapters of the manual, by the beginnings of their words in any order.
 import { useEffect, useRef, useState } from './vendor/hooks.js';
 import { actionsOf, actionsOfMany, commandOf } from './vm/actions.js';
 import { ask, isLimited, may, state } from './api.js';
 import { askDrain } from './host/host_actions.js';
 import { askBoot, hasBootOrder } from './vm/devices.js';
+import { hasMac, wiringOf } from './vm/network_field.js';
 import { later } from './lazy.js';
 import { Icon, html, statusOfHost, statusOfVm, useCluster } from './components.js';
 
@@ -12,6 +13,8 @@ const MOST = 12;                   // results
 const CHAPTERS = 3;                // of them are kept for the manual
 const CANDIDATES = 40;             // VMs whose actions are searched
 const REVEAL_MS = 5000;            // for a page to load
+
+const SETTINGS = 'options watchdog shutdown timeout start order priority deletion protection affinity pinning shares weight firmware uefi bios tpm mtu';
 
 // Title, route (with a heading to scroll to), other terms for it, and the required role.
 const PLACES = [
@@ -35,6 +38,9 @@ const PLACES = [
     ['Replace a failed storage device', 'storage', 'broken disk ssd add', 'admin'], ['Recycle bin', 'storage>Recycle bin', 'trash undelete deleted'],
     ['Snapshots: choose a VM', 'vms', 'snapshot rollback roll back revert undo checkpoint', 'operator'], ['Clone: choose a VM', 'vms', 'duplicate copy', 'operator'],
     ['Live migration: choose VMs', 'vms', 'migrate move vmotion', 'operator'], ['Maintenance mode: choose a host', 'hosts', 'drain evacuate reboot', 'operator'],
+    ['Logs of a VM: choose a VM', 'vms', 'download', 'operator'], ['Logs of a host: choose a host', 'hosts', 'download syslog journal', 'admin'],
+    ['Limits: choose a VM', 'vms', 'cpu disk nic iops bandwidth rate throttle quota qos', 'operator'], ['Rename: choose a VM', 'vms', 'name', 'operator'],
+    ['VM options: choose a VM, then Hardware', 'vms', SETTINGS], ['Compare hosts', 'hosts>Performance', 'busiest drive latency dropped packets'],
     ['Storage pools', 'storage>Pools', 'datastore ceph rbd nfs hdd'],
     ['Fencing: choose a host', 'hosts', 'fence ipmi idrac ilo bmc stonith watchdog'],
     ['Backup schedule and retention', 'backups', 'job policy prune keep'], ['Backup target', 'backups', 'repository nas nfs smb s3', 'admin'], ['Offsite copies', 'backups>Offsite', 'backup copy immutable', 'admin'],
@@ -68,19 +74,21 @@ function itemsOfVm(vm) {
         may('operator') && item('Rename', `drover vm rename ${name}`, '', () => later(() => import('./vm/rename.js'), 'askRename', vm)),
         may('operator', vm) && hasBootOrder(vm.spec) && item('Boot order', `drover vm set ${name}`, 'iso cd-rom pxe', () => askBoot(name, vm.spec)),
         may('admin') && item('Restore files', `drover vm files ${name}`, 'directory', go(`backups/${name}`)),
-        vm.state === 'running' && item('Diagnose', `drover vm diagnose ${name}`, 'slow bottleneck', go(`vms/${name}`)),
-        item('Hardware', 'tab', 'disks nics usb resize limits iops bandwidth quota', go(`vms/${name}/hardware`)), item('Snapshots', 'tab', 'revert rollback', go(`vms/${name}/snapshots`)), item('Backups', 'tab', 'restore', go(`vms/${name}/backups`))];
+        vm.state === 'running' && item('Diagnose', `drover vm diagnose ${name}`, 'slow bottleneck performance graphs', go(`vms/${name}`)),
+        may('operator', vm) && item('Log', 'tab', 'logs download', go(`vms/${name}/log`)), item('Events', 'tab', 'history', go(`vms/${name}/events`)),
+        item('Hardware', 'tab', `disks nics network vlan usb resize limits iops bandwidth quota ${SETTINGS}`, go(`vms/${name}/hardware`)), item('Snapshots', 'tab', 'revert rollback', go(`vms/${name}/snapshots`)), item('Backups', 'tab', 'restore', go(`vms/${name}/backups`))];
 }
 
 const itemsOfHost = (node) => [
     may('operator') && node.state === 'up' && !node.draining && { title: `Enter maintenance mode: ${node.name}`, kind: `drover node maintenance ${node.name}`, more: 'drain evacuate', run: () => askDrain(node) },
+    may('admin') && { title: `Log: ${node.name}`, kind: 'tab', more: 'logs download syslog journal', run: go(`hosts/${node.name}/log`) },
     { title: `Fencing: ${node.name}`, kind: 'tab', more: 'fence ipmi watchdog', run: go(`hosts/${node.name}/fencing`) },
     { title: `Performance: ${node.name}`, kind: 'tab', more: 'graphs metrics', run: go(`hosts/${node.name}/performance`) }];
 
 // Among equal matches this order holds. `isObject`: any part of a word matches, as "db" does in "maindb".
-function itemsOf(words, disks) {
+function itemsOf(words, { disks = [], networks = [] }) {
     const has = (text) => words.some((word) => text.toLowerCase().includes(word));
-    const aboutVm = ({ spec, addresses }) => `${spec.tags ?? ''} ${spec.description ?? ''} ${addresses.join(' ')}`;
+    const aboutVm = ({ spec, addresses }) => `${spec.tags ?? ''} ${spec.description ?? ''} ${addresses.join(' ')} ${spec.nics.some((nic) => hasMac(nic, words.join(''))) ? words.join(' ') : ''}`;
     const vms = [...state.vms.values()].filter((vm) => has(`${vm.name} ${aboutVm(vm)}`));
     const named = vms.map((vm) => ({ vm, hits: words.filter((word) => vm.name.includes(word)).length })).filter(({ hits }) => hits > 0).sort((a, b) => b.hits - a.hits || a.vm.name.length - b.vm.name.length);
     return [
@@ -88,6 +96,7 @@ function itemsOf(words, disks) {
         ...state.nodes.map((node) => ({ isObject: true, title: node.name, kind: `host, ${statusOfHost(node)[2].toLowerCase()}`, more: 'node server', run: go(`hosts/${node.name}`) })),
         ...PLACES.filter(([, place, , role]) => (isLimited() ? ['vms', 'tasks', 'events'].includes(place) : true) && (!role || may(role))).map(([title, place, more]) => ({ title, kind: 'page', more, run: go(place) })),
         ...named.slice(0, CANDIDATES).flatMap(({ vm }) => itemsOfVm(vm)), ...state.nodes.filter((node) => !node.witness && has(node.name)).flatMap(itemsOfHost),
+        ...networks.map((network) => ({ isObject: true, title: network.name, kind: 'network', more: `${wiringOf(network)} ${network.description}`, run: go(`networks>${network.name}`) })),
         ...disks.map((disk) => ({ isObject: true, title: disk.name, kind: disk.vm ? `disk of ${disk.vm}` : 'disk', more: '', run: go('storage>Disks') })),
     ].filter(Boolean);
 }
@@ -103,14 +112,14 @@ function best(items, words) {
     return items.map((item) => ({ item, rank: rank(item) })).filter(({ rank: one }) => one >= 0).sort((a, b) => a.rank - b.rank).map(({ item }) => item);
 }
 
-function look(text, disks, chapters) {
+function look(text, objects, chapters) {
     const words = wordsOf(text);
     if (words.length === 0) return [];
     const topics = [...best(TOPICS, words), ...best(chapters, words)].map((topic) => ({ kind: `manual: ${topic.page}`, ...topic, run: () => open(topic.place, '_blank') }));
-    return [...best(itemsOf(words, disks), words).slice(0, MOST - Math.min(CHAPTERS, topics.length)), ...topics].slice(0, MOST);
+    return [...best(itemsOf(words, objects), words).slice(0, MOST - Math.min(CHAPTERS, topics.length)), ...topics].slice(0, MOST);
 }
 
-const known = { disks: [], chapters: [] };
+const known = { disks: [], networks: [], chapters: [] };
 
 export function Find({ close }) {
     useCluster();
@@ -121,9 +130,10 @@ export function Find({ close }) {
     useEffect(() => {
         dialog.current.showModal();
         ask('GET', 'disks').then(({ disks }) => { known.disks = disks; setKnown(1); }, () => {});
+        if (!isLimited()) ask('GET', 'networks').then(({ networks }) => { known.networks = networks; setKnown(3); }, () => {});
         if (known.chapters.length === 0) fetch('manual/chapters.json').then((answer) => answer.json()).then((chapters) => { known.chapters = chapters; setKnown(2); }, () => {});
     }, []);
-    const lookFor = (typed) => look(typed, isLimited() ? [] : known.disks, known.chapters);
+    const lookFor = (typed) => look(typed, isLimited() ? {} : known, known.chapters);
     const found = lookFor(text);
     const chosen = Math.min(at, found.length - 1);
     const take = (item) => { dialog.current.close(); item.run(); };

@@ -45,9 +45,9 @@ export function rateText(value) {
 const hasUnit = (typed) => /[a-z]/i.test(typed);
 
 // The unit of a bare number stands in the field for as long as none is typed.
-export function SizeField({ id, title, typed, unit = 'G', hint, onType }) {
+export function SizeField({ id, title, typed, unit = 'G', hint, onType, read = readSize }) {
     const [left, setLeft] = useState(false);
-    const { wrong = '' } = readSize(typed, unit);
+    const { wrong = '' } = read(typed, unit);
     return html`<div class="field"><label for=${id}>${title}</label>
         <span class="sized"><input id=${id} name=${id} value=${typed} autocomplete="off" spellcheck="false" aria-describedby=${`${id}-hint`} aria-invalid=${left && wrong ? 'true' : undefined}
             ref=${(input) => input?.setCustomValidity(wrong)} onInput=${(event) => onType(event.target.value)} onBlur=${() => setLeft(true)}/>

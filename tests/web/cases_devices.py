@@ -95,6 +95,10 @@ def case_bus_and_smbios_strings(c: Cluster) -> None:
         until("the strings are replaced", lambda: one.vm("erp")["spec"]["smbios"] == "serial=42")
 
 
+ERROR_IN_SIGHT = """const line = document.querySelector('[aria-invalid] ~ .wrong'), box = line?.getBoundingClientRect();
+return line && document.elementFromPoint(box.x + 5, box.y + 5) === line && document.activeElement.id"""
+
+
 def edit(page: Page, title: str) -> None:
     page.until(f"{title} can be edited", lambda: page.driver.execute_script(
         "arguments[0].click(); return true", page.driver.find_element(By.CSS_SELECTOR, f"[aria-label='Edit… {title}']")))
@@ -123,13 +127,29 @@ def case_the_hardware_tab_edits_every_option(c: Cluster) -> None:
         edit(page, "Performance")
         page.fill("option-cpu_quota", "half")
         page.press("Save")
-        page.shows("“half” is not a whole number")
+        page.shows("“half” is unclear")
+        for typed, value in (("0.2", "20"), ("2", "N"), ("1,5 cores", "150"), ("12.5", "N"), ("2%", "2"), ("Unlimited", "0")):
+            page.fill("option-cpu_quota", typed)
+            page.shows(f"--cpu-quota {value}\n")
         page.fill("option-cpu_quota", "10%")
         page.shows("drover vm set web --cpu-quota 10")
         page.picture("cpu-options")
         save(page)
         page.shows("10% of one CPU")
+        edit(page, "Availability")
+        for typed in ("500 ms", "2 days"):  # the form refuses one, and the cluster the other
+            page.fill("option-stop_timeout", typed)
+            page.press("Save")
+            page.until("the error is in sight, at its field", lambda: page.driver.execute_script(ERROR_IN_SIGHT) == "option-stop_timeout")
+        page.picture("error-at-field")
+        page.fill("option-stop_timeout", "1h 5 min")
+        save(page)
+        page.shows("3900 s")
         edit(page, "/srv/web.img")
+        for typed, value in (("1,000", "1000"), ("2.5k IOPS", "2500")):
+            page.fill("option-iops", typed)
+            page.shows(f"iops={value}\n")
+        page.fill("option-iops", "")
         page.fill("option-bandwidth", "fast")
         page.press("Save")
         page.shows("“fast” is not a valid rate")
@@ -161,6 +181,17 @@ def case_the_hardware_tab_edits_every_option(c: Cluster) -> None:
         save(page)
         page.shows("Network: 100 Mbit/s")
         need(one.vm("db")["spec"]["cpu_quota"] == 50, f"{one.vm('db')}")
+        for name in ("db", "web"):
+            one.ok("vm", "set", name, "--protected")
+        page.shows("Deletion protection\nOn")
+        page.press("More")
+        page.press("Delete…")
+        page.shows("db is protected from deletion")
+        save(page, "Close")
+        page.open("vms/web")
+        page.shows("10% of one CPU")
+        page.press("More")
+        page.shows("Deletion protection is on")
         complaints = page.complaints()
         need(not complaints, f"the browser complains: {complaints}")
 
@@ -180,6 +211,8 @@ def case_a_new_option_appears_on_the_hardware_tab(c: Cluster) -> None:
         go(page, "vms/web/hardware")
         page.shows("Warp factor")
         page.press("Resize…")
+        page.fill("size", "+10")
+        page.shows("drover disk resize web 30G")
         page.fill("size", "50 GB")
         save(page, "Resize disk")
         edit(page, "Other")

@@ -1,10 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Networks page, the choice of a network, and the Log tabs."""
+"""The Networks page, the choice of a network, the Log tabs, and downloads."""
 import os
+import tempfile
+from pathlib import Path
 
 from selenium.webdriver.support.select import Select
 
+from cases_all_pages import find
 from page import By, Cluster, Page, fakes, need, until
+
+
+def download(page: Page, button: str, path: Path) -> list[str]:
+    page.press(button)
+    until(f"{path.name} is saved", lambda: path.exists() and path.stat().st_size > 0)
+    return path.read_text(encoding="utf-8").splitlines()
 
 
 def case_networks_and_logs(c: Cluster) -> None:
@@ -16,7 +25,7 @@ def case_networks_and_logs(c: Cluster) -> None:
         log.write("2030-01-01T00:00:00.000Z drover-vmm warn: <b>bold</b>\n")
     one.ok("vm", "stop", "web")
     user = one.ok("user", "add", "anna", "--role", "admin")
-    with Page(c.hosts[1]) as page:
+    with tempfile.TemporaryDirectory() as downloads, Page(c.hosts[1], downloads) as page:
         page.first_login(user)
         page.open("networks")
         page.press("Add network…")
@@ -40,8 +49,28 @@ def case_networks_and_logs(c: Cluster) -> None:
         page.press("Save network")
         until("the card has the new name", lambda: page.driver.find_elements(By.XPATH, f"//section[.//h2='staff'][.//code='{mac}']"))
         page.picture("networks")
-        page.open("vms/web/log")
+        for typed, found in (("vlan 20", "staff"), (mac.upper().replace(":", "-"), "web"), ("web logs", "Log: web")):
+            find(page, typed)
+            page.until(f"{typed!r} finds {found}", lambda found=found: page.driver.find_element(By.ID, "found-0").text.startswith(found))
+            page.driver.find_element(By.ID, "found-0").click()
+            page.until("the search is closed", lambda: not page.driver.find_elements(By.TAG_NAME, "dialog"))
         page.shows("<b>bold</b>")
+        page.fill("log-filter", "BOLD warning")
+        page.until("one line is left", lambda: len(page.driver.find_elements(By.CSS_SELECTOR, "td.wraps code")) == 1)
+        lines = download(page, "Download", Path(downloads, "web.log"))
+        need(len(lines) == 1 and lines[0].startswith("2030-01-01T00:00:00.000Z n1 warning: ") and "<b>bold</b>" in lines[0], f"{lines}")
+        page.driver.execute_script("const from = document.getElementById('log-from'); from.value = '2030-01-03';"
+                                   "from.dispatchEvent(new Event('change', { bubbles: true }))")
+        page.shows("No log lines found")
+        page.open("events")
+        page.shows("web was created")
+        lines = download(page, "Export", Path(downloads, "drover-events.csv"))
+        need(any('"vm.created","web"' in line for line in lines), f"{lines}")
+        page.open("hosts/n1")
+        page.until("the range is chosen", lambda: page.driver.find_element(By.XPATH, "//label[normalize-space()='10 minutes']").click() or True)
+        page.shows("Last 10 minutes")
+        lines = download(page, "Export CSV", Path(downloads, "n1-performance.csv"))
+        need(len(lines) == 31 and "cpu_percent" in lines[0], f"{lines}")
         page.open("hosts/n1/log")
         page.shows("Notice")
         page.picture("host-log")

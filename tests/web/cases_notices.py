@@ -2,6 +2,7 @@
 """Somebody who knows nothing but the page reads a notice, and mends what it is about: each step is on the page of the step before."""
 import os
 
+from cases_everyday import STAND_IN, go
 from page import BUILD, By, Cluster, Page, create, fakes, need, until
 
 # Hosts on the loopback have no replicas, and no SFTP server.
@@ -85,6 +86,13 @@ def case_a_host_that_quorum_needs_must_stay_on(c: Cluster) -> None:
         page.first_login(one.ok("user", "add", "anna", "--role", "admin"))
         need("quorum" not in one.drover("node", "drain", "n3").stderr, "it warns in a healthy cluster")
         page.open("hosts/n3")
+        page.shows("It can be powered off")
+        page.open("events")
+        page.shows("newest first")
+        page.driver.execute_script(STAND_IN, {"GET nodes/n3/drain-preview": {"stale": False, "ha_lost_count": 1, "power_off_ends_ha": True}})
+        go(page, "hosts/n3")
+        page.shows("1 VM has no HA during the maintenance. If you also power the host off, all VMs lose HA")
+        page.driver.refresh()
         page.shows("It can be powered off")
         two.kill()
         page.shows(warning)

@@ -5,11 +5,11 @@ import { Card, Facts, FencingStatus, Head, Is, IsHost, Log, ROWS, Status, Tabs, 
 import { ifSilent, silence } from '../cluster/overview.js';
 import { Later } from '../lazy.js';
 import { Graphs } from '../monitor/graphs.js';
-import { useFigures } from '../monitor/metrics.js';
+import { Megabytes, diskOf, networkOf, useFigures } from '../monitor/metrics.js';
 import { Usage } from '../vm/vms.js';
 import { Fencing } from './fencing.js';
 import { Grade, Health } from './health.js';
-import { HostActions, containerNote, migratingOf, quorumWarning } from './host_actions.js';
+import { HostActions, MaintenanceRisks, containerNote, migratingOf, quorumWarning } from './host_actions.js';
 
 const RECENT = 8;                  // events
 const EVENTS = 200;
@@ -34,7 +34,7 @@ function situationOf(node) {
 
 function Situation({ node }) {
     const [title, text] = situationOf(node) ?? [], [kind, icon] = statusOfHost(node);
-    return title && html`<${Card} kind=${kind === 'ok' ? 'busy' : kind} icon=${icon} title=${title}><p>${text}</p><//>`;
+    return title && html`<${Card} kind=${kind === 'ok' ? 'busy' : kind} icon=${icon} title=${title}><p>${text}</p>${node.draining && node.state === 'up' && may('operator') && html`<${MaintenanceRisks} node=${node}/>`}<//>`;
 }
 
 function OwnVms({ node }) {
@@ -42,9 +42,10 @@ function OwnVms({ node }) {
     const [details] = useRead(async () => node.draining && ask('GET', `nodes/${node.name}`), [node]); // only this answer has what holds up a drain
     const own = node.vms.map((name) => state.vms.get(name)).filter(Boolean), whyOf = (vm) => details?.remaining?.find((item) => item.vm === vm.name && !vm.migration)?.why;
     return html`<${Card} title="Virtual machines" actions=${html`<a href="#/vms">View all VMs</a>`}>${own.length === 0 ? html`<p class="muted">No VMs.</p>` : html`<div class="scroll"><table>
-        <thead><tr><th>Name</th><th>Status</th><th>CPU</th><th>Memory</th></tr></thead>
+        <thead><tr><th>Name</th><th>Status</th><th>CPU</th><th>Memory</th><th class="num wide">Disk, MiB/s</th><th class="num wide">Net, MiB/s</th></tr></thead>
         <tbody>${own.slice(0, ROWS).map((vm) => html`<tr key=${vm.name}><td class="cut"><a href=${`#/vms/${vm.name}`}>${vm.name}</a></td>
-            <td><${Is} vm=${vm}/>${whyOf(vm) && html`<small class="wraps">${capital(whyOf(vm))}</small>`}</td><${Usage} vm=${vm} rates=${figures.vm(vm.name)}/></tr>`)}</tbody></table></div>`}
+            <td><${Is} vm=${vm}/>${whyOf(vm) && html`<small class="wraps">${capital(whyOf(vm))}</small>`}</td><${Usage} vm=${vm} rates=${figures.vm(vm.name)}/>
+            ${[diskOf, networkOf].map((rateOf) => html`<td class="num wide">${figures.vm(vm.name) && html`<${Megabytes} of=${rateOf(figures.vm(vm.name))}/>`}</td>`)}</tr>`)}</tbody></table></div>`}
         ${own.length > ROWS && html`<p class="muted">${own.length - ROWS} more not shown.</p>`}<//>`;
 }
 
@@ -99,7 +100,7 @@ export function Host({ host: name, tab }) {
     const node = useCluster().nodes.find((one) => one.name === name);
     if (!node) return html`<${Head} title=${`Host “${name}” not found`}/><p><a href="#/hosts">All hosts</a></p>`;
     const tabs = TABS.filter(({ witness, role }) => (witness || !node.witness) && (!role || may(role))), { key, Body } = tabs.find((one) => one.key === tab) ?? tabs[0];
-    const facts = [node.address.replace(/:\d+$/, ''), ...(node.witness ? ['Witness'] : [count(node.cpus, 'CPU'), bytes(node.memory_bytes)])];
+    const facts = [node.address.replace(/:\d+$/, ''), ...(node.witness ? ['Witness'] : [count(node.cpus, 'CPU'), `${bytes(node.memory_bytes)} for VMs`])];
     return html`<${Head} title=${name} badges=${html`<${IsHost} node=${node} badge/>`} note=${facts.join(' · ')}>${may('operator') && html`<${HostActions} node=${node}/>`}<//>
         <${Tabs} base=${`#/hosts/${name}`} tabs=${tabs} current=${key}/><${Situation} node=${node}/><${Grade} node=${node}/><${Body} node=${node}/>`;
 }

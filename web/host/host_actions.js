@@ -18,12 +18,13 @@ const containersOf = ({ vms }) => vms.filter((name) => state.vms.get(name)?.spec
 export const migratingOf = (node) => node.vms.length - containersOf(node);
 export const containerNote = (node) => (containersOf(node) > 0 ? 'Containers are shut down, and restarted on other hosts, where they stay. ' : '');
 
+const POWER_OFF_ENDS_HA = 'If you also power the host off, all VMs lose HA: too few hosts are left for a failover.';
 const LOSSES_SHOWN = 6;
 function HaLosses({ preview, reboots }) {
     if (!preview || preview.stale) return html`<p class="muted">The effect on HA could not be checked.</p>`;
     const { ha_lost: lost, ha_lost_count: total, ha_inactive_count: inactive, blocked } = preview;
     const remarks = [inactive > 0 ? `HA is already inactive for ${count(inactive, 'VM')}.` : total === 0 && !reboots && 'No VM loses HA while the host stays powered on.',
-        preview.power_off_ends_ha && 'If you also power the host off, all VMs lose HA: too few hosts are left for a failover.'].filter(Boolean);
+        preview.power_off_ends_ha && POWER_OFF_ENDS_HA].filter(Boolean);
     return html`${blocked.length > 0 && html`<${Note} kind="warn"><b>Cannot migrate to any other host:</b> ${blocked.join(', ')}.<//>`}
         ${total > 0 && html`<${Note} kind="warn"><b>${capital(count(total, 'VM'))} would lose HA ${reboots ? 'until the host is back' : 'during the maintenance'}.</b>
             ${lost.slice(0, LOSSES_SHOWN).map(({ vm, why }) => html`<br/>${reboots ? vm : `${vm}: ${why}.`}`)}${total > LOSSES_SHOWN && html`<br/>And ${total - LOSSES_SHOWN} more.`}<//>`}
@@ -53,9 +54,20 @@ const askMoveReplicas = ({ name }) => question({
     run: () => order('POST', `nodes/${name}/drain`, { replicas: true }, `The replicas of ${name} are being moved.`),
 });
 
-function MoveReplicas({ node }) {
+function usePreview(node) {
     const [preview, take] = useAnswer();
-    useEffect(() => { take(previewOf(node)); }, [node.name, state.cluster.ha.on]);
+    useEffect(() => { take(previewOf(node)); }, [node.name, node.vms.length === 0, state.cluster.ha.on]);
+    return preview;
+}
+
+// Of a host that is in maintenance mode.
+export function MaintenanceRisks({ node }) {
+    const { stale = true, ha_lost_count: lost = 0, power_off_ends_ha: endsHa = false } = usePreview(node) ?? {};
+    return !stale && (lost > 0 || endsHa) && html`<p><b>${lost > 0 && `${count(lost, 'VM has', 'VMs have')} no HA during the maintenance. `}${endsHa && POWER_OFF_ENDS_HA}</b></p>`;
+}
+
+function MoveReplicas({ node }) {
+    const preview = usePreview(node);
     return preview?.replicas_movable && html`<button class="btn" data-cmd=${`drover node maintenance ${node.name} --replicas`} onClick=${() => askMoveReplicas(node)}>Move replicas away…</button>`;
 }
 

@@ -2,9 +2,9 @@
 // The Networks page: the named networks with their state on each host, and which VMs share a network.
 import { useState } from '../vendor/hooks.js';
 import { ask, may, state } from '../api.js';
-import { Card, Head, Icon, Is, Note, Reading, Status, capital, count, html, order, question, quoted, sentence, tidyName, useCluster, usePolled } from '../components.js';
+import { Card, Head, Icon, Is, Note, Reading, Status, capital, count, html, matches, order, question, quoted, sentence, tidyName, useCluster, usePolled } from '../components.js';
 import { rateText } from '../sizes.js';
-import { wiringOf } from '../vm/network_field.js';
+import { hasMac, wiringOf } from '../vm/network_field.js';
 
 const FEW = 200; // rows of a network that are shown at once
 const POLL_MS = 3000;
@@ -97,13 +97,13 @@ export function Networks() {
     const [answer] = usePolled(() => ask('GET', 'networks'), [state.events.filter((event) => event.kind.startsWith('network.')).at(-1)?.index], () => POLL_MS);
     const [text, setText] = useState('');
     const wanted = text.trim().toLowerCase(), groups = groupsOf(answer?.networks ?? [], vms);
-    const fits = ({ vm, nic }) => `${vm.name} ${nic.mac} ${nic.ip} ${nic.ip6} ${vm.addresses.join(' ')}`.toLowerCase().includes(wanted);
+    const fits = ({ vm, nic }) => hasMac(nic, wanted) || matches(`${vm.name} ${nic.mac} ${nic.ip} ${nic.ip6} ${vm.addresses.join(' ')}`, wanted);
     const apart = vms.filter((vm) => vm.spec.nics.length === 0).length;
     return html`<${Head} title="Networks" note=${apart > 0 && (apart === vms.length ? 'No VM has a NIC.' : `${count(apart, 'VM has', 'VMs have')} no NIC.`)}>${may('admin') && html`<button class="btn primary" onClick=${() => askAdd({})}>Add network…</button>`}<//>
         ${groups.length > 0 && html`<div class="tools"><label class="find"><${Icon} name="search"/><span class="sr">Filter</span>
-            <input type="search" placeholder="Network, VM, MAC or IP address" value=${text} onInput=${(event) => setText(event.target.value)}/></label></div>`}
+            <input type="search" placeholder="Network, VLAN, VM, MAC or IP" value=${text} onInput=${(event) => setText(event.target.value)}/></label></div>`}
         ${answer === undefined ? html`<${Reading} title="Named networks"/>` : groups.map(({ network, cards }) => {
-            const isWanted = network.name?.includes(wanted), shown = isWanted ? cards : cards.filter(fits);
+            const isWanted = matches(`${network.name ?? ''} ${wiringOf(network)} ${network.description ?? ''}`, wanted), shown = isWanted ? cards : cards.filter(fits);
             return (isWanted || shown.length > 0) && html`<${Group} key=${wiringOf(network)} network=${network} cards=${shown}/>`;
         })}
         ${answer?.networks.length === 0 && html`<${Card} title="No named networks"><p class="muted">Add a network to give a VLAN or bridge a name. The hosts then check that their switch ports carry it.</p><//>`}`;

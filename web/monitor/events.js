@@ -3,6 +3,8 @@
 import { useEffect, useRef, useState } from '../vendor/hooks.js';
 import { ask } from '../api.js';
 import { Cmd, Icon, Log, capital, count, html, linesOf, moveOf, nameFrom, quoted, useCluster } from '../components.js';
+import { saveFile } from '../download.js';
+import { csvField } from './csv.js';
 
 const PART = 200;
 const MOST = 1000;                 // as many as a host gives at once
@@ -84,6 +86,11 @@ function Steps({ event }) {
 
 // ---- the page ----
 
+function exportEvents(events) {
+    const rows = events.map(({ unix_ms: time, kind, vm, node, by, text }) => [new Date(time).toISOString(), kind, vm, node, by, text].map((value) => csvField(value ?? '')));
+    saveFile('drover-events.csv', new Blob([['time', 'kind', 'vm', 'host', 'user', 'text'], ...rows].map((row) => `${row.join(',')}\r\n`)));
+}
+
 export function Events() {
     const { events: latest } = useCluster();
     const [wanted, setWanted] = useState(NOTHING);
@@ -91,7 +98,8 @@ export function Events() {
     const { events, before, problem, busy, older } = useFound(query, latest.at(-1)?.index);
     const of = (name) => ({ id: `events-${name}`, value: wanted[name], autocomplete: 'off', spellcheck: false, onInput: ({ target }) => setWanted((old) => ({ ...old, [name]: target.value })) });
     const told = events.length === 0 ? '' : before ? `The latest ${count(events.length, query ? 'matching event' : 'event')}` : `${count(events.length, query ? 'matching event' : 'event')} in total`;
-    return html`<div class="head"><div><h1>Events</h1><p role="status">${told ? `${told}, newest first.` : 'Events of the last year.'}</p></div></div>
+    return html`<div class="head"><div><h1>Events</h1><p role="status">${told ? `${told}, newest first.` : 'Events of the last year.'}</p></div>
+        ${events.length > 0 && html`<div class="row"><button class="btn" onClick=${() => exportEvents(events)}>Export ${count(events.length, 'event')} as CSV</button></div>`}</div>
         <form class="tools looks-for" role="search" onSubmit=${(event) => event.preventDefault()}>
             <label class="find"><${Icon} name="search"/><span class="sr">Search</span><input type="search" placeholder="Search" maxlength="60" ...${of('text')}/></label>
             <label>VM <input maxlength="63" ...${of('vm')}/></label><label>User <input maxlength="63" ...${of('by')}/></label>

@@ -2,7 +2,7 @@
 // The performance of all hosts in one table, as `drover node stats` prints it.
 import { useState } from '../vendor/hooks.js';
 import { ask } from '../api.js';
-import { Card, html, usePolled } from '../components.js';
+import { Card, duration, html, usePolled } from '../components.js';
 
 const EACH_MS = 20000;             // one sample
 const MEGABIT = 1e6 / 8;
@@ -20,7 +20,7 @@ const COLUMNS = [
 function Average({ past, column: { field, unit, divisor = 1, digits = 2 } }) {
     const values = (past?.[field] ?? []).filter((value) => value !== null), shown = (value) => `${(value / divisor).toFixed(digits)}${unit}`;
     return values.length === 0 ? html`<td class="num muted">No data</td>`
-        : html`<td class="num" title=${`Peak: ${shown(Math.max(...values))}`}>${shown(values.reduce((sum, value) => sum + value) / values.length)}</td>`;
+        : html`<td class="num" title=${`Peak (${duration(past.step_ms)} average): ${shown(Math.max(...values))}`}>${shown(values.reduce((sum, value) => sum + value) / values.length)}</td>`;
 }
 
 export function HostComparison({ nodes }) {

@@ -10,16 +10,24 @@ import { SizeField, readSize } from '../sizes.js';
 
 const others = (disk) => state.nodes.filter((node) => !node.witness && node.state === 'up' && !disk.copies.some((copy) => copy.host === node.name));
 
-function Larger() {
+// "+10 GiB" adds to the disk's size.
+function readNewSize(disk, typed) {
+    const given = readSize(typed.replace(/^\s*\+/, ''), 'G');
+    if (given.wrong || !typed.includes('+')) return given;
+    const mib = Math.ceil((readSize(disk.size, 'B').bytes + given.bytes) / 1024 ** 2);
+    return mib % 1024 === 0 ? readSize(String(mib / 1024), 'G') : readSize(String(mib), 'M');
+}
+
+function Larger({ disk }) {
     const [typed, setTyped] = useState('');
-    return html`<${SizeField} id="size" title="New size" typed=${typed} hint="Thin provisioned" onType=${setTyped}/>`;
+    return html`<${SizeField} id="size" title="New size" typed=${typed} hint="The total, or an increase such as +10 GiB" read=${(text) => readNewSize(disk, text)} onType=${setTyped}/>`;
 }
 export const askResize = (disk, read) => question({
     title: `Resize ${disk.name}`, does: 'Resize disk', text: `The current size is ${size(disk.size)}. A disk cannot shrink. Extend the file system in the guest afterwards.`,
-    cmd: (form) => `drover disk resize ${disk.name} ${readSize(form.get('size') ?? '', 'G').text ?? 'SIZE'}`,
-    fields: () => html`<${Larger}/>`,
+    cmd: (form) => `drover disk resize ${disk.name} ${readNewSize(disk, form.get('size') ?? '').text ?? 'SIZE'}`,
+    fields: () => html`<${Larger} disk=${disk}/>`,
     run: async (form) => {
-        const { text } = readSize(form.get('size'), 'G');
+        const { text } = readNewSize(disk, form.get('size'));
         const done = await order('POST', `disks/${disk.name}/grow`, { size: text }, `${disk.name} was resized to ${size(text)}.`);
         read();
         return done;

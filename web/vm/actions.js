@@ -59,6 +59,10 @@ async function askMove(vm) {
 }
 
 function askDelete(vm) {
+    if (vm.spec.protected) {
+        question({ title: `${vm.name} is protected from deletion`, keep: 'Close', text: html`To delete it, first turn off deletion protection in its <a href=${`#/vms/${vm.name}/settings`}>settings</a>.` });
+        return;
+    }
     const own = vm.spec.disks.some((disk) => disk.disk);
     question({
         title: `Delete ${vm.name}?`, text: 'The VM stays in the recycle bin for a week. Its disks are kept unless you delete them too.', harm: true, typed: vm.name,

@@ -2,15 +2,14 @@
 // One dialog for the CPU, disk and NIC limits of a VM.
 import { may } from '../api.js';
 import { changeWithStart } from './devices.js';
-import { mayEdit, parse, titleOf, typedOf } from './option_forms.js';
+import { HINTS, LIMITS, mayEdit, parse, titleOf, typedOf } from './option_forms.js';
 import { html, lookUp, question, quoted, say } from '../components.js';
 
-const HINTS = { cpu_quota: 'In percent of one host CPU.', iops: 'Requests per second.', bandwidth: 'Such as 10 MiB/s or 100 Mbit/s.' };
 const keyOf = (device) => device.mac || device.disk || device.path;
 
 function fieldsOf(vm, tables) {
     const { spec } = vm, { disks = [], nics = [] } = spec;
-    const of = (kind, values, suffix, wordsOf) => tables[kind].filter((option) => option.name in HINTS && option[spec.container ? 'container' : 'vm'] && mayEdit(option, vm))
+    const of = (kind, values, suffix, wordsOf) => tables[kind].filter((option) => LIMITS.includes(option.name) && option[spec.container ? 'container' : 'vm'] && mayEdit(option, vm))
         .map((option) => ({ option, key: kind === 'vm' ? '' : keyOf(values), title: `${titleOf(option)}${suffix}`, typed: typedOf(option, values[option.name]), wordsOf }));
     return [
         ...of('vm', spec, '', (word, value) => `--${word} ${value}`),
@@ -31,7 +30,7 @@ async function askLimits(vm) {
             <input id=${id} name=${id} defaultValue=${typed} aria-describedby=${`${id}-hint`} autocomplete="off" spellcheck="false"/><small id=${`${id}-hint`}>${HINTS[option.name]}</small></div>`),
         run: (form) => {
             const changes = changesOf(form), bad = changes.find(({ wrong }) => wrong);
-            if (bad) { say(`${bad.title}: ${bad.wrong}`, true); return false; }
+            if (bad) { say(`${bad.title}: ${bad.wrong}`, { field: bad.id }); return false; }
             const changed = (wanted) => Object.fromEntries(changes.filter(({ key }) => key === wanted).map(({ option, value }) => [option.name, value]));
             const edited = (devices = []) => devices.map((device) => (device.cdrom ? device : { ...device, ...changed(keyOf(device)) }));
             return changes.length === 0 || changeWithStart(vm.name, ({ disks, nics }) => ({ ...changed(''), disks: edited(disks), nics: edited(nics) }), `Limits of ${vm.name} saved.`, '');

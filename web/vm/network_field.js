@@ -14,3 +14,9 @@ export function NetworkField({ value, own = '', onChange }) {
         <option value="">${may('admin') ? 'Bridge and VLAN, as below' : 'Default bridge'}</option>
         ${usable.map((network) => html`<option value=${network.name}>${network.name} (${wiringOf(network)})</option>`)}</select></div>`;
 }
+
+// Whether `typed` is the NIC's MAC address, or at least half of it, as Linux, Windows or a switch writes it.
+export function hasMac({ mac = '' }, typed) {
+    const digits = typed.toLowerCase().replace(/[\s:.-]/g, '');
+    return digits.length >= 6 && mac.replaceAll(':', '').includes(digits);
+}

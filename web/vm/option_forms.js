@@ -11,11 +11,14 @@ const TITLES = {
     host_paths: 'Host directories', hosts: 'Allowed hosts', hyperv: 'Hyper-V timers', iops: 'IOPS limit', ip: 'IPv4 address', ip6: 'IPv6 address', mac: 'MAC address',
     machine: 'Machine version', mergeable: 'Page sharing', mount: 'Mount point', no_backup: 'Skip nightly backups', no_balance: 'Skip load balancing', no_restart: 'Never migrate',
     no_snapshots: 'Skip automatic snapshots', no_standby: 'Skip DR replication', not_hosts: 'Excluded hosts', place: 'PCI address', prealloc: 'Preallocation', protected: 'Deletion protection',
-    readonly: 'Read-only', sector: 'Sector size', secure_boot: 'Secure Boot', secure_boot_keys: 'Secure Boot keys', together_with: 'Affinity', vars: 'UEFI variables',
+    readonly: 'Read-only', sector: 'Sector size', secure_boot: 'Secure Boot', secure_boot_keys: 'Secure Boot keys', stop_timeout: 'Shutdown timeout', together_with: 'Affinity', vars: 'UEFI variables',
 };
 // These replace help that is written for the API.
-const HINTS = {
+export const HINTS = {
     bandwidth: 'Such as 10 MiB/s or 100 Mbit/s. Default: no limit',
+    cpu_quota: 'In percent of one host CPU, or in CPUs, such as 50% or 1.5 CPUs. Default: no limit',
+    iops: 'Requests per second. Default: no limit',
+    stop_timeout: 'How long a shutdown may take before the VM is powered off, such as 90 s or 5 min, up to one day. If the guest never receives the request, the VM is powered off after a minute. Default: 10 min',
     ha_priority: '1 to 1000: if a failover or maintenance lacks capacity for all VMs, the lowest numbers get it. The start order decides which VM starts first, and is the default',
     watchdog: 'Resets a guest that has armed it and then hangs, at most three times an hour. “default” is on, except for Windows and machine versions below 4',
 };
@@ -49,29 +52,61 @@ function Control({ option, typed, ...common }) {
     }
     if (hasLines(option)) return html`<textarea ...${common} defaultValue=${typed} spellcheck="false"/>`;
     const list = choices.length > 0 ? `${common.id}-choices` : undefined;
-    return html`<input ...${common} defaultValue=${typed} list=${list} autocomplete="off" spellcheck="false" ...${option.type === 'number' && { inputmode: 'numeric' }}/>
+    return html`<input ...${common} defaultValue=${typed} list=${list} autocomplete="off" spellcheck="false" ...${option.type === 'number' && !UNITS[option.name] && { inputmode: 'numeric' }}/>
         ${list && html`<datalist id=${list}>${choices.map((choice) => html`<option value=${choice}/>`)}</datalist>`}`;
 }
 
 function Field({ option, value, runs }) {
     const id = `option-${option.name}`, common = { id, name: option.name, 'aria-describedby': `${id}-hint` };
     const help = [option.help, option.details, option.example && !option.help.includes(option.example) && `Example: ${option.example}`, option.default && `Default: ${option.default}`];
-    const hints = [...(HINTS[option.name] ? [HINTS[option.name]] : help), runs && (option.live ? 'Needs no reboot' : !SOMETIMES_LIVE.includes(option.name) && 'Needs a reboot')];
+    const hints = [...(HINTS[option.name] ? [HINTS[option.name]] : help), runs && (option.live ? 'Can change while the VM runs' : !SOMETIMES_LIVE.includes(option.name) && 'Needs a reboot')];
     const hint = html`<small id=${`${id}-hint`}>${hints.map(sentence).join(' ').replaceAll('`', '')}</small>`;
     return option.type === 'flag' ? html`<div class="field"><label class="tick"><input type="checkbox" ...${common} defaultChecked=${Boolean(value)}/><span>${titleOf(option)}</span></label>${hint}</div>`
         : html`<div class="field"><label for=${id}>${titleOf(option)}</label><${Control} option=${option} typed=${typedOf(option, value)} ...${common}/>${hint}</div>`;
 }
 
-// The unit may follow, as the page shows it or cut short: "10% of one CPU", "10 %", "30s".
-function readNumber({ name }, typed) {
-    const [, digits, unit] = typed.trim().match(/^(\d*)\s*(.*)$/s), known = UNITS[name]?.trim() ?? '';
-    return !unit || (digits && known.startsWith(unit)) ? { value: Number(digits) } : { value: 'N', wrong: `“${typed.trim()}” is not a whole number.` };
+// The readers below take trimmed text in lower case, and return NaN for what they do not understand.
+const decimal = (digits) => (/^\d*[.,]?\d\d?$/.test(digits) ? Number(digits.replace(',', '.')) : NaN); // "1,000" is ambiguous
+
+const SECONDS = { s: 1, m: 60, h: 3600, d: 86400 };
+const TIME_PART = /([\d.,]+)\s*(s(?:ec(?:ond)?s?)?|m(?:in(?:ute)?s?)?|h(?:(?:ou)?rs?)?|d(?:ays?)?)\s*/g;
+function readSeconds(text) {
+    if (text.replace(TIME_PART, '')) return decimal(text);
+    return Number([...text.matchAll(TIME_PART)].reduce((sum, [, digits, unit]) => sum + decimal(digits) * SECONDS[unit[0]], 0).toFixed(2));
 }
+
+// Proxmox VE counts this limit in CPUs. So a bare "0.5" is half a CPU, and a bare "2" or "12.5" could mean either.
+const FEW_CPUS = 8;
+function readCpuPercent(text) {
+    const [, digits = '', percent, cpus] = /^([\d.,]+)\s*(?:(%(?: of one cpu)?|percent)|(v?cpus?|cores?))?$/.exec(text) ?? [], number = decimal(digits);
+    if (percent || number === 0 || (!cpus && number > FEW_CPUS)) return number;
+    return cpus || /[.,]/.test(digits) ? Math.round(100 * number) : NaN;
+}
+
+const readCount = (text) => (/^(\d+|[1-9]\d{0,2}([ ,.']\d{3})+)$/.test(text) ? Number(text.replace(/\D/g, '')) : NaN);
+function readIops(text) {
+    const bare = text.replace(/\s*(iops|\/s)$/, '');
+    return bare.endsWith('k') ? Math.round(1000 * decimal(bare.slice(0, -1).trim())) : readCount(bare);
+}
+
+const DURATION = { read: readSeconds, problem: 'is not a valid duration: use a form such as 90 s or 5 min' };
+const NUMBERS = {
+    cpu_quota: { read: readCpuPercent, problem: 'is unclear: use a form such as 50% or 2 CPUs' },
+    iops: { read: readIops, problem: 'is not a number of requests per second, such as 500' }, heartbeat: DURATION, stop_timeout: DURATION,
+};
+function readNumber({ name }, typed) {
+    const { read = readCount, problem = 'is not a whole number' } = NUMBERS[name] ?? {}, value = typed ? read(typed.toLowerCase()) : 0;
+    return Number.isSafeInteger(value) ? { value } : { value: 'N', wrong: `“${typed}” ${problem}.` };
+}
+
+export const LIMITS = ['cpu_quota', 'iops', 'bandwidth'];
+const NO_LIMIT = /^\s*(none|off|never|unlimited|no limit|-1)\s*$/i;
 
 // {value} as the API takes it, or {wrong}.
 export function parse(option, typed) {
     if (option.type === 'flag') return { value: Boolean(typed) };
-    if (option.type === 'number') return readNumber(option, typed);
+    if ([...LIMITS, 'heartbeat'].includes(option.name) && NO_LIMIT.test(typed)) return parse(option, '');
+    if (option.type === 'number') return readNumber(option, typed.trim());
     if (option.type === 'text') return { value: option.cli_file ? typed : option.separator === ',' ? typed.trim().replace(/\s*,\s*/g, ',') : typed.trim() };
     if (/^\s*0?\s*$/.test(typed)) return { value: '' };
     const { text = 'SIZE', wrong = '' } = option.name === 'bandwidth' ? readRate(typed) : readSize(typed, 'B');
@@ -112,7 +147,7 @@ export function askOptions(vm, title, all, device) {
         fields: () => options.map((option) => html`<${Field} option=${option} value=${values[option.name]} runs=${Boolean(vm.host)}/>`),
         run: (form) => {
             const changes = changesOf(form, options, values), bad = changes.find(({ wrong }) => wrong);
-            if (bad) { say(`${titleOf(bad.option)}: ${bad.wrong}`, true); return false; }
+            if (bad) { say(`${titleOf(bad.option)}: ${bad.wrong}`, { field: bad.option.name }); return false; }
             const changed = Object.fromEntries(changes.map(({ option, value }) => [option.name, value]));
             if (device && !state.vms.get(vm.name)?.spec[device.list].some(device.is)) { say(`Another user has removed ${device.title}: nothing was saved.`, true); return false; }
             const edited = (other) => (device.is(other) ? { ...other, ...(changed.mac && { place: '' }), ...changed } : other); // the old NIC still has its PCI address

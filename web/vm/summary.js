@@ -66,6 +66,7 @@ function Protection({ vm, disks, backups }) {
     return html`<${Card} title="Protection"><${Facts} rows=${[
         ['High availability', html`<${Status} kind=${kind} icon=${icon}>${name}${reason && ` (${reason})`}<//>`],
         ['Replicas', html`<${ReplicaStatus} vm=${vm} disks=${disks}/>`],
+        ['Deletion protection', html`<${Status} kind=${vm.spec.protected ? 'ok' : 'off'}>${vm.spec.protected ? 'On' : 'Off'}<//>`],
         ['Last backup', backups && (backups.to || backups.good[0] ? html`<${LastBackup} vm=${vm} at=${backups.good[0]?.unix_ms}/>` : notSetUp('#/backups'))],
         backups?.good[0] && ['Restore test', html`<${RestoreTest} proof=${backups.good.find(({ proof }) => proof)?.proof}/>`],
         !isLimited() && ['DR site', html`<${IfStandby} name="VmStandby" vm=${vm} otherwise=${notSetUp('#/standby')}/>`],
@@ -87,7 +88,7 @@ export function Summary({ vm, news, events, backups }) {
     const { name, spec } = vm, diskNews = state.events.filter((event) => event.kind.startsWith('disk.')).at(-1)?.index;
     const [disks] = usePolled(async () => (await ask('GET', `disks?vm=${name}`)).disks, [news, diskNews], (found) => (found?.some(isChanging) ? RESYNC_MS : DISKS_MS));
     return html`<div class="grid"><div class="span2 stack">${['running', 'migrating'].includes(vm.state) && html`<${Diagnosis} key=${name} vm=${vm}/>`}
-        <${Graphs} path=${`vms/${name}`} cpus=${spec.cpus} memory=${sizeOf(spec.memory)} limits=${limitsOf(spec)}/><${DisksAndReplicas} vm=${vm} disks=${disks}/></div>
+        <${Graphs} path=${`vms/${name}`} cpus=${spec.cpus} memory=${sizeOf(spec.memory)} limits=${limitsOf(spec)} cpuLimit=${spec.cpu_quota}/><${DisksAndReplicas} vm=${vm} disks=${disks}/></div>
         <div class="stack first"><${Details} vm=${vm}/><${Protection} vm=${vm} disks=${disks} backups=${backups}/>
             <${Card} title="Recent events" actions=${html`<a href=${`#/vms/${name}/events`}>View all events</a>`}>${events ? html`<${Log} events=${events.slice(0, RECENT)}/>` : html`<p class="muted">Loading…</p>`}<//></div></div>`;
 }

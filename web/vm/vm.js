@@ -38,7 +38,7 @@ const ActionButton = ({ action, vm }) => html`<button class=${['start', 'resume'
 
 function Actions({ vm, readSnapshots }) {
     const { name } = vm, actions = actionsOf(vm), of = (...verbs) => actions.filter(({ verb }) => verbs.includes(verb));
-    const remove = of('delete').length > 0 ? itemsOf(of('delete'), vm) : [{ title: 'Delete…', whyNot: 'Shut down the VM first' }];
+    const remove = of('delete').length > 0 ? itemsOf(of('delete'), vm) : [{ title: 'Delete…', whyNot: vm.spec.protected ? 'Deletion protection is on' : 'Shut down the VM first' }];
     return html`${vm.host && html`<a class="btn primary" target="_blank" href=${`console.html#${name}`} data-cmd=${`drover vm console ${name}`}><${Icon} name="term"/>Open console</a>`}
         ${of('start', 'resume', 'migrate').map((action) => html`<${ActionButton} key=${action.verb} action=${action} vm=${vm}/>`)}
         ${hasClusterDisk(vm) && html`<button class="btn" data-cmd=${`drover snapshot create ${name}`} onClick=${() => askSnapshot(vm, readSnapshots)}>Take snapshot…</button>`}

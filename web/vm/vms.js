@@ -2,12 +2,14 @@
 // One table of all VMs, worst first.
 import { useEffect, useRef, useState } from '../vendor/hooks.js';
 import { actionsOf, actionsOfMany, commandOf, itemsOf, renameItem } from './actions.js';
+import { limitsOf } from './limits.js';
+import { hasMac } from './network_field.js';
 import { LastBackup, ReplicaStatus, hasClusterDisk, isOverdue, statusOfHa } from './protection.js';
 import { ask, isLimited, may, now, state } from '../api.js';
 import { Megabytes, diskOf, networkOf, sizeOf, useFigures } from '../monitor/metrics.js';
 import { AllOff } from '../host/hosts.js';
 import { isChanging } from '../storage/replicas.js';
-import { Bar, Head, Icon, Is, Menu, ROWS, Status, Use, bytes, capital, duration, html, size, statusOfVm, useCluster, usePolled, useRead, when } from '../components.js';
+import { Bar, Head, Icon, Is, Menu, ROWS, Status, Use, bytes, capital, duration, html, matches, size, statusOfVm, useCluster, usePolled, useRead, when } from '../components.js';
 
 const RANK = { failed: 0, unowned: 1, unknown: 2, frozen: 3, migrating: 4, starting: 5, stopping: 6, running: 7, paused: 8, stopped: 9 };
 const BACKUPS_MS = 60000;          // between two reads of the last backups
@@ -95,7 +97,8 @@ export const findTag = (tag) => Object.assign(left, { ...(left.of !== state.me.n
 function fitsText(typed) {
     const text = typed.trim().toLowerCase();
     if (text.startsWith('#')) return ({ spec }) => tagsOf(spec).some((tag) => tag.startsWith(text.slice(1)));
-    return ({ name, host, addresses, spec }) => `${name} ${host ?? ''} ${addresses.join(' ')} ${spec.tags ?? ''} ${spec.description ?? ''}`.toLowerCase().includes(text);
+    return ({ name, host, addresses, spec }) => spec.nics.some((nic) => hasMac(nic, text) || nic.network === text)
+        || matches(`${name} ${host ?? ''} ${addresses.join(' ')} ${spec.tags ?? ''} ${spec.description ?? ''}`, text);
 }
 
 // Rows keep their place while somebody points at one, or has the focus there.
@@ -142,10 +145,15 @@ function RowActions({ vm }) {
         <${Menu} label=${`More for ${vm.name}`} groups=${[[...group(false), ...(may('operator') ? [renameItem(vm)] : [])], group(true)]}/>`;
 }
 
+function LimitChip({ spec }) {
+    const limits = Object.entries(limitsOf(spec)).filter(([, text]) => text).map((limit) => limit.join(': '));
+    return limits.length > 0 && html` <span class="chip" title=${limits.join('; ')}>Limits</span>`;
+}
+
 function Row({ vm, rates, known: { disks, backups }, isChosen, choose }) {
     const { name, host } = vm, [kind, icon, ha, reason] = statusOfHa(vm), isOwn = may('operator', vm);
     return html`<tr><td class="tick-cell">${isOwn && html`<input type="checkbox" aria-label=${`Select ${name}`} checked=${isChosen} onChange=${(event) => choose([name], event.target.checked)}/>`}</td>
-        <td class="name cut"><a href=${`#/vms/${name}`} data-vm=${name} title=${name} onClick=${() => { left.opened = name; }}>${name}</a>${vm.spec.container && html` <span class="chip">Container</span>`}</td><td class="state"><${Is} vm=${vm}/>${awaitsRestart(vm) && html` <span class="chip" title="Changes apply at the next start">Pending changes</span>`}</td>
+        <td class="name cut"><a href=${`#/vms/${name}`} data-vm=${name} title=${name} onClick=${() => { left.opened = name; }}>${name}</a>${vm.spec.container && html` <span class="chip">Container</span>`}</td><td class="state"><${Is} vm=${vm}/>${awaitsRestart(vm) && html` <span class="chip" title="Changes apply at the next start">Pending changes</span>`}<${LimitChip} spec=${vm.spec}/></td>
         <td class="ha"><${Status} kind=${kind} icon=${icon}>${ha}<//>${reason && html`<small class="cut wide" title=${capital(reason)}>${capital(reason)}</small>`}</td>
         <td class="host wide">${host && !isLimited() ? html`<a href=${`#/hosts/${host}`}>${host}</a>` : host}</td><td class="from-l cut">${vm.addresses[0]}</td>
         <${Usage} vm=${vm} rates=${rates} kind="from-m"/>
