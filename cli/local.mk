@@ -50,6 +50,7 @@ cli_libcli_a_SOURCES = \
 	cli/core/table.c cli/core/table.h \
 	cli/core/task_wait.c cli/core/task_wait.h \
 	cli/core/typo.c cli/core/typo.h \
+	cli/core/quantity.c cli/core/quantity.h \
 	cli/core/time_text.c cli/core/time_text.h \
 	cli/formats/disk_chain.c cli/formats/disk_chain.h \
 	cli/formats/disk_header.c cli/formats/disk_header.h \

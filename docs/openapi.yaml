@@ -597,6 +597,7 @@ paths:
                   verdict: {type: string, enum: [bottleneck, none, incomplete, not_running], description: "`none` only if nothing is unmeasured"}
                   summary: {type: string}
                   window_ms: {type: integer, description: The longest period that the measurements cover}
+                  settles_in_ms: {type: integer, description: "Time until the measurements reflect the last start, migration or change of limits; 0 if they do"}
                   findings:
                     type: array
                     description: Causes that can explain others come first

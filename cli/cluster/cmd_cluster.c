@@ -9,6 +9,7 @@
 #include "base/formats/size.h"
 #include "cli/backup/cmd_backup_schedule.h"
 #include "cli/core/options.h"
+#include "cli/core/quantity.h"
 #include "cli/monitor/broken_paths.h"
 #include "cli/monitor/incidents.h"
 #include "cli/core/cli.h"
@@ -202,7 +203,7 @@ static int run_token(struct cli *cli, int argc, char **argv)
         if (option != OPTION_VALID) {
             return cli_bad_option("cluster token", argv, option);
         }
-        if (cli_parse_number("cluster token", "--valid", optarg, 60, 604800, &valid_s) !=
+        if (quantity_parse_seconds("cluster token", "--valid", optarg, 60, 604800, &valid_s) !=
             CLI_OK) {
             return CLI_USAGE;
         }

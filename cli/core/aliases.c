@@ -92,6 +92,8 @@ static const struct alias commands[] = {
     {"vm move", "vm migrate"},
     {"vm copy", "vm clone"},
     {"vm config", "vm show"},
+    {"vm pending", "vm show"},
+    {"tasks", "task list"},
     {"vm dominfo", "vm show"},
     {"vm terminal", "vm console"},
     {"vm vnc", "vm screen"},
@@ -171,7 +173,7 @@ static const struct alias verbs[] = {
 #define LIMITS                                                                                                         \
     "use `drover vm set VM` with --cpu-limit PERCENT, --disk DISK,iops=N,bandwidth=SIZE or --net "                     \
     "mac=MAC,bandwidth=SIZE"
-#define CONNECT "`drover vm set VM --net NETWORK` adds a NIC, and --net NETWORK,mac=MAC changes the network of one"
+#define CONNECT "`drover vm set VM --net NETWORK` adds a NIC, and --net0 NETWORK changes the network of the first"
 #define REPLICATION                                                                                                    \
     "`drover disk list` shows replicas within the cluster, and `drover standby list` replication to a DR site"
 
@@ -248,8 +250,7 @@ static const struct alias hints[] = {
 #define VM_SETTINGS     "vm create,vm set,vm import"
 #define LOGS            "vm log,node log"
 #define NETWORKS        "network add,network set"
-#define NO_FOLLOW       "a log cannot be followed here; the web UI's Log tab refreshes itself"
-#define VMS_OF_HOST     "`drover node show HOST` lists the VMs of a host"
+#define AUTOSTART       "VMs that were running start automatically; --start-order and --ready-port set the order"
 #define WITH_REPLICAS   "disk create,disk import"
 #define DISKS_ONLY      "snapshots hold disks only, not memory; omit the option"
 #define ONE_TARGET      "all backups go to the target set with `drover backup target`; omit the option"
@@ -285,7 +286,12 @@ static const struct option_alias options[] = {
     {VM_SETTINGS, "--deletion-protection", "--protected", NULL},
     {VM_SETTINGS, "--protection", "--protected", NULL},
     {VM_SETTINGS, "--high-availability", "--ha", NULL},
-    {VM_SETTINGS, "--cpulimit", NULL, CPU_LIMIT},
+    {VM_SETTINGS, "--cpulimit", "--cpu-quota=* CPUs", NULL},
+    {VM_SETTINGS, "--shutdown-timeout", "--stop-timeout", NULL},
+    {VM_SETTINGS, "--onboot", NULL, AUTOSTART},
+    {VM_SETTINGS, "--autostart", NULL, AUTOSTART},
+    {VM_SETTINGS, "--startup", NULL, AUTOSTART},
+    {VM_SETTINGS, "--start-delay", NULL, AUTOSTART},
     {VM_SETTINGS, "--no-cpu-limit", NULL, CPU_LIMIT},
     {VM_SETTINGS, "--no-cpu-quota", NULL, CPU_LIMIT},
     {VM_SETTINGS, "--iops", NULL, IO_LIMIT},
@@ -298,7 +304,14 @@ static const struct option_alias options[] = {
     {"disk set", "--iops", NULL, LIMITS},
     {"disk set", "--iops-limit", NULL, LIMITS},
     {"disk set", "--bandwidth", NULL, LIMITS},
-    {"vm set", "--net0", NULL, CONNECT},
+    {"vm set", "--net0", "--net=net0,*", NULL},
+    {"vm set", "--net1", "--net=net1,*", NULL},
+    {"vm set", "--net2", "--net=net2,*", NULL},
+    {"vm set", "--net3", "--net=net3,*", NULL},
+    {"vm set", "--remove-net", "--no-net", NULL},
+    {"vm set", "--remove-nic", "--no-net", NULL},
+    {"vm set", "--remove-tag", "--no-tag", NULL},
+    {"vm set", "--delete", NULL, "0 or '' resets a setting; --no-net net0 and --no-disk DISK remove devices"},
     {"vm set", "--vlan", NULL, CONNECT},
     {"vm set", "--name", NULL, "use `drover vm rename VM NAME`"},
     {LOGS, "--lines", "--limit", NULL},
@@ -308,8 +321,9 @@ static const struct option_alias options[] = {
     {LOGS, "--grep", "--text", NULL},
     {LOGS, "--filter", "--text", NULL},
     {LOGS, "--search", "--text", NULL},
-    {LOGS, "-f", NULL, NO_FOLLOW},
-    {LOGS, "--follow", NULL, NO_FOLLOW},
+    {LOGS, "-p", "--level", NULL},
+    {LOGS ",events", "-f", "--follow", NULL},
+    {"events", "--tail", "--limit", NULL},
     {"events", "--grep", "--text", NULL},
     {"events", "--filter", "--text", NULL},
     {"events", "--search", "--text", NULL},
@@ -319,6 +333,7 @@ static const struct option_alias options[] = {
     {NETWORKS, "--notes", "--description", NULL},
     {"vm stats,node stats", "--timeframe", "--last", NULL},
     {"vm stats,node stats", "--range", "--last", NULL},
+    {"vm stats,node stats", "--since", "--last", NULL},
     {"node maintenance", "--exit", "--off", NULL},
     {"node maintenance", "--enter", "", NULL},
     {"node maintenance,node drain", "--preview", "--dry-run", NULL},
@@ -331,8 +346,8 @@ static const struct option_alias options[] = {
     {"vm migrate", "--node", "--to", NULL},
     {"vm migrate", "--live", "", NULL},
     {"vm migrate", "--online", "", NULL},
-    {"vm list", "--host", NULL, VMS_OF_HOST},
-    {"vm list", "--node", NULL, VMS_OF_HOST},
+    {"vm list", "--host", "--node", NULL},
+    {"vm list,node list", "--sort", NULL, METRICS},
     {"vm list", "--all", "", NULL},
     {"vm shutdown", "--force", NULL, HARD_STOP},
     {"vm shutdown", "--hard", NULL, HARD_STOP},
@@ -450,6 +465,20 @@ const struct option_alias *aliases_option(const char *command, const char *word)
         if (is_word(word, dropped ? strlen(word) : strcspn(word, "="), alias->typed) &&
             (alias->commands == NULL || list_has(alias->commands, command))) {
             return alias;
+        }
+    }
+    return NULL;
+}
+
+const char *aliases_switch(const char *command, const char *option, const char *value)
+{
+    static const char *const pairs[][2] = {
+        {"--protected", "--unprotected"}, {"--ha", "--no-ha"}, {"--backup", "--no-backup"}};
+    for (size_t i = 0; list_has("vm create,vm set", command) && i < sizeof(pairs) / sizeof(pairs[0]); i++) {
+        if (strcmp(option, pairs[i][0]) == 0) {
+            return list_has("1,yes,on,true", value)    ? pairs[i][0]
+                   : list_has("0,no,off,false", value) ? pairs[i][1]
+                                                       : NULL;
         }
     }
     return NULL;

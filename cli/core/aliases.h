@@ -30,11 +30,13 @@ const char *aliases_hint(const char *first, int count, char *const *rest);
 struct option_alias {
     const char *commands; /* separated by commas; NULL: all */
     const char *typed;
-    const char *meaning; /* "": the option asks for the default, and is dropped */
+    const char *meaning; /* "": the option asks for the default, and is dropped. A "*" stands for its value. */
     const char *hint;    /* if set, the command is refused with this text */
 };
 /* The alias that `word` ("--cores" or "--cores=4") is for this command; NULL if it is none. */
 const struct option_alias *aliases_option(const char *command, const char *word);
+/* The flag that "--ha 0" or "--protected yes" means; NULL if the two words are no such pair. */
+const char *aliases_switch(const char *command, const char *option, const char *value);
 /* Whether the value of the option `word` is a name, or names with commas between them. */
 bool aliases_takes_names(const char *command, const char *word);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/core/dispatch.h"
 
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +12,18 @@
 #include "cli/core/help.h"
 #include "cli/core/suggest.h"
 
+/* The option at `*index` under its listed name. Advances `*index` if it takes the next word. NULL: out of memory. */
+static char *expand(const struct option_alias *alias, int count, char **words, int *index)
+{
+    const char *rest = words[*index] + strlen(alias->typed), *star = strchr(alias->meaning, '*');
+    char *word = NULL;
+    if (star == NULL || (rest[0] == '\0' && *index + 1 == count)) {
+        return asprintf(&word, "%.*s%s", (int)strcspn(alias->meaning, "="), alias->meaning, rest) < 0 ? NULL : word;
+    }
+    const char *value = rest[0] == '=' ? rest + 1 : words[++*index];
+    return asprintf(&word, "%.*s%s%s", (int)(star - alias->meaning), alias->meaning, value, star + 1) < 0 ? NULL : word;
+}
+
 /* `arguments` gets the words with each option under its listed name; `owned` those of them that were allocated. */
 static int respell(const char *name, int count, char **words, char **arguments, char **owned)
 {
@@ -19,17 +32,21 @@ static int respell(const char *name, int count, char **words, char **arguments, 
     for (int i = 1; i < count; i++) {
         options = options && strcmp(words[i], "--") != 0;
         const struct option_alias *alias = options ? aliases_option(name, words[i]) : NULL;
-        if (alias == NULL) {
+        /* Unless the VM is named first, "on" may be its name. */
+        const char *flag = words[1][0] != '-' ? aliases_switch(name, arguments[kept - 1], words[i]) : NULL;
+        if (flag != NULL) {
+            arguments[kept - 1] = (char *)(uintptr_t)flag; /* only read */
+        } else if (alias == NULL) {
             arguments[kept++] = words[i];
         } else if (alias->hint != NULL) {
             (void)cli_fail("%s: unknown option %s: %s", name, alias->typed, alias->hint);
             return CLI_USAGE;
         } else if (alias->meaning[0] != '\0') {
-            if (asprintf(&owned[i], "%s%s", alias->meaning, words[i] + strlen(alias->typed)) < 0) {
-                owned[i] = NULL;
+            char *word = expand(alias, count, words, &i);
+            if (word == NULL) {
                 return cli_fail("out of memory");
             }
-            arguments[kept++] = owned[i];
+            arguments[kept++] = owned[i] = word;
         }
     }
     return CLI_OK;

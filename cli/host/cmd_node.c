@@ -5,8 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/err.h"
 #include "base/id.h"
 #include "cli/core/cli.h"
+#include "cli/core/client.h"
 #include "cli/host/cmd_node.h"
 #include "cli/core/state_names.h"
 #include "cli/core/table.h"
@@ -32,7 +34,16 @@ static bool versions_differ(const json_t *nodes)
     return false;
 }
 
-static int table_nodes(const json_t *answer)
+static int cell_usage(struct table *table, const char *amount, const json_t *part, uint64_t whole)
+{
+    if (!json_is_number(part) || whole == 0) {
+        return table_cell(table, "%s", amount);
+    }
+    double percent = 100 * json_number_value(part) / (double)whole;
+    return table_cell(table, "%s (%.0f%% used)", amount, percent < 100 ? percent : 100);
+}
+
+static int table_nodes(const json_t *answer, const json_t *stats)
 {
     bool mixed = versions_differ(json_object_get(answer, "nodes"));
     const char *const titles[] = {"NAME",     "STATE",   "LEADER",  "VMS",   "CPUS", "MEMORY", "ALLOCATED",
@@ -46,14 +57,17 @@ static int table_nodes(const json_t *answer)
     int failed = 0;
     json_array_foreach(json_object_get(answer, "nodes"), index, node)
     {
-        char used[CLI_SIZE_SIZE], memory[CLI_SIZE_SIZE];
+        char used[CLI_SIZE_SIZE], memory[CLI_SIZE_SIZE], cpus[sizeof("18446744073709551615")];
+        const json_t *load = json_object_get(json_object_get(stats, "nodes"), cli_text(node, "name"));
+        (void)snprintf(cpus, sizeof(cpus), "%" PRIu64, cli_number(node, "cpus"));
         failed |= table_cell(table, "%s", cli_text(node, "name"));
         failed |= table_cell(table, "%s%s", state_name(STATE_OF_HOST, node), maintenance_note(node));
         failed |= table_cell(table, "%s",
                              json_is_true(json_object_get(node, "leader")) ? "yes" : "");
         failed |= table_cell(table, "%zu", json_array_size(json_object_get(node, "vms")));
-        failed |= table_cell(table, "%" PRIu64, cli_number(node, "cpus"));
-        failed |= table_cell(table, "%s", cli_size_field(node, "memory", memory));
+        failed |= cell_usage(table, cpus, json_object_get(load, "cpu_percent"), 100 * cli_number(node, "cpus"));
+        failed |= cell_usage(table, cli_size_field(node, "memory", memory), json_object_get(load, "memory_bytes"),
+                             cli_number(load, "memory_total_bytes"));
         failed |= table_cell(table, "%s",
                              cli_size(cli_number(node, "memory_used_bytes"), used));
         failed |=
@@ -74,11 +88,20 @@ static int table_nodes(const json_t *answer)
 
 static int run_list(struct cli *cli, int argc, char **argv)
 {
-    static const struct cli_show show = {"node list", "/nodes", table_nodes};
-    if (argc == 1) {
-        incidents_warn(cli);
+    json_auto_t *answer = NULL;
+    json_auto_t *stats = NULL;
+    if (argc > 1) {
+        return cli_usage("node list", "unexpected argument %s", argv[1]);
     }
-    return cli_show(cli, &show, argc, argv);
+    incidents_warn(cli);
+    int status = cli_call(cli, "GET", NULL, &answer, "/nodes");
+    if (status == CLI_OK && cli->json) {
+        cli_print_json(answer);
+    } else if (status == CLI_OK) {
+        (void)client_call(cli->client, "GET", "/stats", NULL, &stats, NULL, &(struct error){0}); /* the load is optional */
+        status = table_nodes(answer, stats);
+    }
+    return status;
 }
 
 static void print_migration_networks(const json_t *node)
@@ -182,7 +205,10 @@ static int run_show(struct cli *cli, int argc, char **argv)
 }
 
 static const struct cli_command commands[] = {
-    {"list", run_list, "List hosts", "usage: drover node list [--json]\n"},
+    {"list", run_list, "List hosts",
+     "usage: drover node list [--json]\n"
+     "\n"
+     "The percentages are the current usage of all of a host's CPUs and memory. See also `drover node stats`.\n"},
     {"fence-agent", cli_node_power, "Configure or test a host's fence agent (IPMI, Redfish)",
      cli_node_power_help},
     {"show", run_show, "Show a host's state and resources", "usage: drover node show HOST [--json]\n"},

@@ -8,6 +8,7 @@
 #include "base/id.h"
 #include "cli/core/cli.h"
 #include "cli/core/options.h"
+#include "cli/core/quantity.h"
 #include "cli/host/cmd_node.h"
 #include "cli/host/ha_preview.h"
 #include "cli/storage/disk_protection.h"
@@ -229,7 +230,7 @@ static int parse(const char *verb, const struct option *known, int argc, char **
             return cli_bad_option(verb, argv, option);
         }
         if (option == OPTION_TIMEOUT &&
-            cli_parse_number(verb, "--timeout", optarg, 1, 604800, &maintenance->timeout_s) != CLI_OK) {
+            quantity_parse_seconds(verb, "--timeout", optarg, 1, 604800, &maintenance->timeout_s) != CLI_OK) {
             return CLI_USAGE;
         }
         maintenance->no_return |= option == OPTION_NO_RETURN;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* drover vm migrate: what a move shall be like, and its report. */
 #include "cli/core/options.h"
+#include "cli/core/quantity.h"
 #include "cli/vm/cmd_vm.h"
 
 #include <inttypes.h>
@@ -106,7 +107,7 @@ static int parse_goal(const char *verb, int option, const char *text, json_t *bo
 {
     bool deadline = option == OPTION_DEADLINE;
     uint64_t number = 0;
-    int status = deadline ? cli_parse_number(verb, "--deadline", text, 1, UINT32_MAX, &number)
+    int status = deadline ? quantity_parse_seconds(verb, "--deadline", text, 1, UINT32_MAX, &number)
                           : cli_parse_ms(verb, "--max-downtime", text, UINT32_MAX, &number);
     if (status == CLI_OK &&
         json_object_set_new(body, deadline ? "deadline_s" : "max_downtime_ms",
@@ -159,8 +160,8 @@ static int parse_migrate(int argc, char **argv, struct migrate_options *options)
             options->wait = false;
             break;
         case OPTION_TIMEOUT:
-            status = cli_parse_number(verb, "--timeout", optarg, 1, 86400,
-                                      &options->timeout_s);
+            status = quantity_parse_seconds(verb, "--timeout", optarg, 1, 86400,
+                                            &options->timeout_s);
             break;
         default:
             return cli_bad_option(verb, argv, option);

@@ -2,11 +2,12 @@
 #include "cli/monitor/cmd_stats.h"
 
 #include <stdio.h>
-#include <string.h>
+#include <strings.h>
 
 #include "base/id.h"
 #include "cli/core/cli.h"
 #include "cli/core/options.h"
+#include "cli/core/quantity.h"
 #include "cli/core/table.h"
 
 #define RECENT 3u /* samples: an older value is not the latest */
@@ -15,15 +16,17 @@
     "With a name, shows the latest value, the average and the peak of each metric. The default range is\n"             \
     "the last hour. A CPU usage of 100% is one CPU.\n"
 
-const char cli_vm_stats_help[] =
-    "usage: drover vm stats [VM] [--last " RANGES "] [--json]\n"
-    "\n"
-    "Compares the averages of all VMs. To find a bottleneck, use `drover vm diagnose`.\n" DETAILS_HELP;
+const char cli_vm_stats_help[] = "usage: drover vm stats [VM] [--last " RANGES "] [--json]\n"
+                                 "\n"
+                                 "Compares the current load of all VMs, or with --last their averages.\n"
+                                 "To find a bottleneck, use `drover vm diagnose`.\n" DETAILS_HELP;
 
 const char cli_node_stats_help[] =
     "usage: drover node stats [HOST] [--last " RANGES "] [--json]\n"
     "\n"
-    "Compares the averages of all hosts. The latency is that of a host's slowest drive.\n" DETAILS_HELP;
+    "Compares the current load of all hosts, or with --last their averages. The latency is that of a\n"
+    "host's slowest drive. CPU wait (CPU ready) is that of its VMs, so a host without VMs may show "
+    "none.\n" DETAILS_HELP;
 
 static const struct metric {
     const char *field, *label;
@@ -105,7 +108,7 @@ static int print_one(const json_t *past)
     return print_table(table, failed);
 }
 
-/* Each of `rows` has a name and its averages. */
+/* Each of `rows` has a name and its values. */
 static int print_all(const json_t *rows)
 {
     const char *titles[METRIC_COUNT + 2] = {"NAME"};
@@ -123,26 +126,27 @@ static int print_all(const json_t *rows)
         const json_t *row = json_array_get(rows, i);
         failed |= table_cell(table, "%s", cli_text(row, "name"));
         for (size_t k = 0; k < count; k++) {
-            const json_t *average = json_object_get(row, shown[k]->field);
-            failed |= add_value(table, shown[k], json_is_number(average) ? json_number_value(average) : -1);
+            const json_t *value = json_object_get(row, shown[k]->field);
+            failed |= add_value(table, shown[k], json_is_number(value) ? json_number_value(value) : -1);
         }
     }
     return print_table(table, failed);
 }
 
-static json_t *averages_of(const json_t *past)
+static json_t *row_of(const json_t *past, bool is_current)
 {
     json_t *row = json_pack("{s:s}", "name", cli_text(past, "name"));
     for (size_t i = 0; i < METRIC_COUNT; i++) {
         const json_t *samples = json_object_get(past, metrics[i].field);
         if (samples != NULL) {
-            double average = summary_of(samples).average;
-            (void)json_object_set_new(row, metrics[i].field, average < 0 ? json_null() : json_real(average));
+            double value = is_current ? summary_of(samples).latest : summary_of(samples).average;
+            (void)json_object_set_new(row, metrics[i].field, value < 0 ? json_null() : json_real(value));
         }
     }
     return row;
 }
 
+/* Without a range, it compares the latest values. */
 static int compare(struct cli *cli, const char *collection, const char *range)
 {
     json_auto_t *list = NULL;
@@ -153,43 +157,55 @@ static int compare(struct cli *cli, const char *collection, const char *range)
     for (size_t i = 0; status == CLI_OK && i < json_array_size(items); i++) {
         json_auto_t *past = NULL;
         status = cli_call(cli, "GET", NULL, &past, "/%s/%s/stats?last=%s", collection,
-                          cli_text(json_array_get(items, i), "name"), range);
-        if (status == CLI_OK && json_array_append_new(rows, averages_of(past)) != 0) {
+                          cli_text(json_array_get(items, i), "name"), range != NULL ? range : "hour");
+        if (status == CLI_OK && json_array_append_new(rows, row_of(past, range == NULL)) != 0) {
             status = cli_fail("out of memory");
         }
     }
     if (status == CLI_OK && cli->json) {
         cli_print_json(answer);
     } else if (status == CLI_OK) {
-        (void)printf("Averages of the last %s\n", range);
+        (void)printf("%s%s (100%% is one CPU; - means no data)\n",
+                     range != NULL ? "Averages of the last " : "Current load", range != NULL ? range : "");
         status = print_all(rows);
     }
     return status;
 }
 
-static bool is_range(const char *word)
+/* "day", "24h" and "1d" are the same range. NULL: it is none. */
+static const char *range_of(const char *typed)
 {
-    char delimited[16];
-    (void)snprintf(delimited, sizeof(delimited), "|%.8s|", word);
-    return strchr(word, '|') == NULL && strstr("|" RANGES "|", delimited) != NULL;
+    static const struct {
+        const char *name;
+        uint64_t hours;
+    } ranges[] = {{"hour", 1}, {"day", 24}, {"week", 168}, {"month", 720}, {"year", 8760}};
+    uint64_t seconds = 0;
+    bool is_duration = quantity_read_seconds(typed, &seconds);
+    for (size_t i = 0; i < sizeof(ranges) / sizeof(ranges[0]); i++) {
+        if (is_duration ? seconds == ranges[i].hours * 3600 : strcasecmp(typed, ranges[i].name) == 0) {
+            return ranges[i].name;
+        }
+    }
+    return NULL;
 }
 
 static int run(struct cli *cli, const char *verb, const char *collection, int argc, char **argv)
 {
     static const struct option known[] = {{"last", required_argument, NULL, 'l'}, {NULL, 0, NULL, 0}};
-    const char *range = "hour";
+    const char *typed = NULL;
     optind = 0;
     for (int option = 0; (option = options_next(argc, argv, ":", known, NULL)) != -1;) {
         if (option != 'l') {
             return cli_bad_option(verb, argv, option);
         }
-        range = optarg;
+        typed = optarg;
     }
-    if (!is_range(range)) {
+    const char *range = typed != NULL ? range_of(typed) : "hour";
+    if (range == NULL) {
         return cli_usage(verb, "--last takes hour, day, week, month or year");
     }
     if (optind == argc) {
-        return compare(cli, collection, range);
+        return compare(cli, collection, typed != NULL ? range : NULL);
     }
     if (argc - optind != 1 || !id_name_typed(argv[optind])) {
         return cli_usage(verb, "specify one name, or none to compare all");

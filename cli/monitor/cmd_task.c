@@ -9,6 +9,7 @@
 #include "base/id.h"
 #include "cli/core/cli.h"
 #include "cli/core/options.h"
+#include "cli/core/quantity.h"
 #include "cli/core/table.h"
 #include "cli/core/task_wait.h"
 #include "cli/core/time_text.h"
@@ -305,7 +306,7 @@ static int run_wait(struct cli *cli, int argc, char **argv)
     int option, status = CLI_OK;
     while (status == CLI_OK && (option = options_next(argc, argv, ":", known, NULL)) != -1) {
         status = option == OPTION_TIMEOUT
-                     ? cli_parse_number("task wait", "--timeout", optarg, 0, TIMEOUT_MAX_S, &timeout_s)
+                     ? quantity_parse_seconds("task wait", "--timeout", optarg, 0, TIMEOUT_MAX_S, &timeout_s)
                      : cli_bad_option("task wait", argv, option);
     }
     json_t *task = NULL;

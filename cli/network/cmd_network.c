@@ -313,7 +313,7 @@ static int run_check(struct cli *cli, int argc, char **argv)
 }
 
 #define SETTINGS_HELP                                                                                                  \
-    "  --vlan N            The VLAN ID, 1 to 4094. With 0 (the default), NICs are trunks of the bridge.\n"             \
+    "  --vlan N            The VLAN ID, 1 to 4094. 0 (the default) is untagged, and passes the guest's own tags.\n"    \
     "  --bridge BRIDGE     The bridge on the hosts. With '' (the default), each host's default bridge.\n"              \
     "  --description TEXT  One line.\n"                                                                                \
     "  --operators, --no-operators\n"                                                                                  \

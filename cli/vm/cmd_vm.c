@@ -12,6 +12,7 @@
 #include "base/id.h"
 #include "cli/core/client.h"
 #include "cli/core/options.h"
+#include "cli/core/quantity.h"
 #include "cli/core/table.h"
 #include "cli/core/task_wait.h"
 #include "cli/monitor/cmd_log.h"
@@ -21,7 +22,7 @@
 #include "cli/vm/ip_options.h"
 #include "cli/vm/vm_wait.h"
 
-enum { OPTION_NO_WAIT = 1, OPTION_TIMEOUT, OPTION_ANYWAY, OPTION_TAG };
+enum { OPTION_NO_WAIT = 1, OPTION_TIMEOUT, OPTION_ANYWAY, OPTION_TAG, OPTION_NODE };
 
 /* Worst first. */
 static int cell_reasons(struct table *table, const json_t *vm)
@@ -95,12 +96,38 @@ static int table_vms(const json_t *answer)
     return failed == 0 ? CLI_OK : cli_fail("out of memory");
 }
 
+static int list_on_host(struct cli *cli, const char *path, const char *host)
+{
+    json_auto_t *answer = NULL;
+    int status = cli_call(cli, "GET", NULL, &answer, "%s", path);
+    json_t *vms = json_object_get(answer, "vms");
+    for (size_t i = json_array_size(vms); i-- > 0;) {
+        if (strcmp(cli_text(json_array_get(vms, i), "host"), host) != 0) {
+            (void)json_array_remove(vms, i);
+        }
+    }
+    if (status == CLI_OK && json_array_size(vms) == 0) { /* a mistyped host must not look empty */
+        json_auto_t *node = NULL;
+        status = cli_call(cli, "GET", NULL, &node, "/nodes/%s", host);
+    }
+    if (status == CLI_OK && cli->json) {
+        cli_print_json(answer);
+    }
+    return status != CLI_OK || cli->json ? status : table_vms(answer);
+}
+
 static int run_list(struct cli *cli, int argc, char **argv)
 {
-    static const struct option known[] = {{"tag", required_argument, NULL, OPTION_TAG}, {NULL, 0, NULL, 0}};
+    static const struct option known[] = {
+        {"tag", required_argument, NULL, OPTION_TAG}, {"node", required_argument, NULL, OPTION_NODE}, {NULL, 0, NULL, 0}};
+    char *host = NULL;
     char path[sizeof("/vms?tag=") + LIMIT_NAME_SIZE] = "/vms";
     int option;
     while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
+        if (option == OPTION_NODE) {
+            host = optarg;
+            continue;
+        }
         if (option != OPTION_TAG) {
             return cli_bad_option("vm list", argv, option);
         }
@@ -109,11 +136,14 @@ static int run_list(struct cli *cli, int argc, char **argv)
         }
         (void)snprintf(path, sizeof(path), "/vms?tag=%s", optarg);
     }
+    if (host != NULL && (optind != argc || !id_name_typed(host))) {
+        return cli_usage("vm list", "--node takes one host (see `drover node list`)");
+    }
     const struct cli_show show = {"vm list", path, table_vms};
     if (optind == argc) {
         incidents_warn(cli);
     }
-    return cli_show(cli, &show, argc - optind + 1, argv + optind - 1);
+    return host != NULL ? list_on_host(cli, path, host) : cli_show(cli, &show, argc - optind + 1, argv + optind - 1);
 }
 
 int cli_vm_check_name(const char *verb, int argc, char **argv, int index)
@@ -194,7 +224,7 @@ static int parse_options(const char *verb, int argc, char **argv, struct cli_vm_
             *ret_tag = optarg;
         } else if (option != OPTION_TIMEOUT) {
             return cli_bad_option(verb, argv, option);
-        } else if (cli_parse_number(verb, "--timeout", optarg, 1, 86400, &ret_wait->timeout_s) != CLI_OK) {
+        } else if (quantity_parse_seconds(verb, "--timeout", optarg, 1, 86400, &ret_wait->timeout_s) != CLI_OK) {
             return CLI_USAGE;
         }
     }
@@ -484,18 +514,21 @@ static const struct cli_command commands[] = {
      "\n"
      "  --restart  Shut down a running VM first, and start it again afterwards.\n"},
     {"list", run_list, "List VMs",
-     "usage: drover vm list [--tag TAG] [--json]\n"
+     "usage: drover vm list [--tag TAG] [--node HOST] [--json]\n"
      "\n"
-     "  --tag TAG  List only VMs with this tag (see `drover vm set VM --add-tag TAG`).\n"},
+     "  --node HOST  List only VMs on this host.\n"
+     "  --tag TAG    List only VMs with this tag (see `drover vm set VM --add-tag TAG`).\n"},
     {"show", run_show, "Show a VM's state and configuration",
      "usage: drover vm show [--why] VM [--json]\n"
      "\n"
      "  --why  Explain the last placement decision: the chosen host, and why the others were rejected.\n"},
     {"diagnose", cli_vm_diagnose, "Find out why a VM is slow",
-     "usage: drover vm diagnose VM [--json]\n"
+     "usage: drover vm diagnose VM [--no-wait] [--json]\n"
      "\n"
      "Names the bottlenecks of the last 20 seconds, each with its measurement and a remedy: CPU contention,\n"
-     "a configured limit, memory pressure, a slow drive, a resync or a backup. Run it while the VM is slow.\n"},
+     "a configured limit, memory pressure, a slow drive, a resync or a backup. Run it while the VM is slow.\n"
+     "\n"
+     "  --no-wait  Do not wait for new measurements after a start, migration or changed limit.\n"},
     {"start", run_start, "Start a VM",
      "usage: drover vm start VM...|--tag TAG [--anyway] [--no-wait] [--timeout SECONDS]\n"
      "\n"

@@ -8,6 +8,7 @@
 #include "base/id.h"
 #include "base/limits.h"
 #include "cli/core/options.h"
+#include "cli/core/quantity.h"
 #include "cli/vm/boot_change.h"
 #include "cli/core/client.h"
 #include "cli/vm/cmd_vm.h"
@@ -312,8 +313,8 @@ int cli_vm_apply(struct cli *cli, int argc, char **argv)
             apply.wait = false;
         } else if (option != OPTION_TIMEOUT) {
             return cli_bad_option("vm apply", argv, option);
-        } else if (cli_parse_number("vm apply", "--timeout", optarg, 1, 86400,
-                                    &apply.timeout_s) != CLI_OK) {
+        } else if (quantity_parse_seconds("vm apply", "--timeout", optarg, 1, 86400,
+                                          &apply.timeout_s) != CLI_OK) {
             return CLI_USAGE;
         }
     }

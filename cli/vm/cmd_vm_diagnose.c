@@ -2,9 +2,12 @@
 /* drover vm diagnose: why a VM is slow. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
+#include "cli/core/options.h"
 #include "cli/vm/cmd_vm.h"
+
+#define SPARE_MS  250u /* the clocks of hosts differ */
+#define WAITS_MAX 2u   /* a start or migration can complete during the first */
 
 static void print_measurements(const json_t *answer)
 {
@@ -50,17 +53,37 @@ static void print_diagnosis(const json_t *answer)
     {
         (void)printf("%s  %s\n", index == 0 ? "\nNot measured\n" : "", cli_text(item, "text"));
     }
-    if (strcmp(cli_text(answer, "verdict"), "not_running") != 0) {
+    if (json_is_number(json_object_get(json_object_get(answer, "measurements"), "cpu_percent"))) {
         print_measurements(answer);
     }
 }
 
 int cli_vm_diagnose(struct cli *cli, int argc, char **argv)
 {
+    static const struct option known[] = {{"no-wait", no_argument, NULL, 'w'}, {NULL, 0, NULL, 0}};
+    bool waits = true;
+    optind = 0;
+    for (int option = 0; (option = options_next(argc, argv, ":", known, NULL)) != -1;) {
+        if (option != 'w') {
+            return cli_bad_option("vm diagnose", argv, option);
+        }
+        waits = false;
+    }
     json_t *answer = NULL;
-    int status = cli_vm_check_name("vm diagnose", argc, argv, 1);
+    int status = cli_vm_check_name("vm diagnose", argc, argv, optind);
     if (status == CLI_OK) {
-        status = cli_call(cli, "GET", NULL, &answer, "/vms/%s/diagnosis", argv[1]);
+        status = cli_call(cli, "GET", NULL, &answer, "/vms/%s/diagnosis", argv[optind]);
+    }
+    for (unsigned i = 0; status == CLI_OK && waits && i < WAITS_MAX && cli_number(answer, "settles_in_ms") != 0; i++) {
+        unsigned wait_ms = (unsigned)cli_number(answer, "settles_in_ms");
+        if (i == 0 && !cli->json && !cli->quiet) {
+            (void)fprintf(stderr, "%s has just started, migrated or changed: measuring for %u s\n", argv[optind],
+                          (wait_ms + 999) / 1000);
+        }
+        (void)cli_sleep_ms(wait_ms + SPARE_MS); /* an interrupt is not caught */
+        json_decref(answer);
+        answer = NULL;
+        status = cli_call(cli, "GET", NULL, &answer, "/vms/%s/diagnosis", argv[optind]);
     }
     if (status == CLI_OK && cli->json) {
         cli_print_json(answer);

@@ -33,6 +33,7 @@ static const char set_rest[] =
     "\n"
     "  --cpu-limit PERCENT\n"
     "          The same as --cpu-quota. 100 is one host CPU, so half of 4 vCPUs is 200. 0 removes it.\n"
+    "          A number with a decimal point counts CPUs: 0.5 is 50.\n"
     "  --add-tag TAG, --no-tag TAG\n"
     "          Add or remove one tag; --tags replaces the whole list.\n"
     "  --add-usb HOST:PORT, --no-usb HOST:PORT\n"
@@ -52,12 +53,13 @@ static const char set_rest[] =
     "  --eject IMAGE        Eject a CD-ROM.\n"
     "  --cdrom IMAGE        Insert a CD-ROM into an empty drive. Adding a drive requires a restart.\n"
     "  --net default|OPTION[,OPTION]...\n"
-    "                       Add a NIC, or change the one selected by mac=MAC.\n"
+    "                       Add a NIC, or change the one selected by mac=MAC or by its position:\n"
+    "                       --net net0,bandwidth=100Mbit limits the first NIC.\n"
     "  --ip ADDRESS/PREFIX|dhcp, --gateway ADDRESS\n"
     "                       Change the first NIC's address. When a VM gets its first one, cloud-init\n"
     "                       creates new SSH host keys, locks the default user's password and runs the\n"
     "                       user data again. Removing the last one with --ip '' selects DHCP.\n"
-    "  --no-net MAC         Remove a NIC.\n"
+    "  --no-net MAC|netN    Remove a NIC.\n"
     "  --smbios KEY=VALUE   Set one SMBIOS string and keep the others. KEY= removes it, and '' removes all.\n"
     "  --virtio             Switch SATA disks and e1000e NICs to virtio, once the guest has the drivers.\n";
 
@@ -203,6 +205,19 @@ static void tell_pin(const struct vm_options *options, const json_t *before)
                   options->name);
 }
 
+/* Other settings have effects that the list of changes lacks: new devices, violated rules, or a pending restart. */
+static bool needs_details(const json_t *compared, const json_t *vm)
+{
+    const json_t *changes = json_object_get(compared, "changes");
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        if (!list_has("cpu_quota,cpu_weight,stop_timeout,protected,description",
+                      cli_text(json_array_get(changes, i), "field"))) {
+            return true;
+        }
+    }
+    return text_of(vm, "reason")[0] != '\0' || json_array_size(json_object_get(vm, "pending_limits")) > 0;
+}
+
 static int change(struct cli *cli, const struct vm_options *options, const json_t *compared, bool restart)
 {
     json_t *vm = NULL;
@@ -226,7 +241,9 @@ static int change(struct cli *cli, const struct vm_options *options, const json_
     if (options->wait && wanted && !stopping) {
         status = vm_wait_edit(cli, options->name, (unsigned)options->timeout_s, &vm);
     }
-    status = status != CLI_OK ? status : cli_vm_show_answer(cli, vm);
+    if (status == CLI_OK && (cli->json || needs_details(compared, vm))) {
+        status = cli_vm_show_answer(cli, vm);
+    }
     if (status == CLI_OK && !cli->json) {
         tell_wrong_host(vm);
     }
@@ -316,6 +333,7 @@ int cli_vm_set(struct cli *cli, int argc, char **argv)
     options.revision = json_string_value(revision);
     (void)json_object_del(options.body, "revision"); /* it goes beside it */
     json_t *before = json_deep_copy(options.body);
+    options.nics_before = json_object_get(before, "nics");
     status = vm_options_parse(&options, argc, argv);
     if (status == CLI_OK && vm_options_merge_smbios(before, options.body) != 0) {
         status = cli_fail("out of memory");

@@ -2,6 +2,7 @@
 #include "cli/vm/vm_options.h"
 
 #include <getopt.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +19,7 @@
 #include "cli/core/cli.h"
 #include "cli/core/file_text.h"
 #include "cli/core/options.h"
+#include "cli/core/quantity.h"
 #include "cli/image/image_described.h"
 #include "cli/vm/ip_options.h"
 #include "cli/vm/user_data.h"
@@ -64,20 +66,29 @@ struct row {
     bool adds; /* an earlier option has set its field */
 };
 
-/* For numbers whose bare limits would mislead; else NULL. */
-static const char *range_of(const struct row *row)
-{
-    if (strcmp(row->field, "heartbeat") == 0) {
-        return "30 to 3600 seconds, as a plain number";
-    }
-    return strcmp(row->field, "ha_priority") == 0 ? "1 (highest) to 1000 (lowest)" : NULL;
-}
-
-static bool is_number_up_to(const char *text, uint64_t most)
+static bool read_plain(const char *text, uint64_t *ret_number)
 {
     char *end = NULL;
-    return strtoull(text, &end, 10) <= most && end != text && *end == '\0';
+    *ret_number = strtoull(text, &end, 10);
+    return end != text && *end == '\0';
 }
+
+static bool read_cpu_limit(const char *text, uint64_t *ret_percent)
+{
+    return quantity_read_cpu(vm_spec_is_no_limit(text) ? "0" : text, ret_percent);
+}
+
+/* Numbers that have a unit, or whose bare limits would mislead. */
+static const struct {
+    const char *field;
+    bool (*read)(const char *text, uint64_t *ret_number);
+    const char *wanted;
+} numbers[] = {
+    {"cpu_quota", read_cpu_limit, "a whole percentage of one host CPU, such as 50%, or CPUs, such as 1.5"},
+    {"ha_priority", read_plain, "1 (highest) to 1000 (lowest)"},
+    {"heartbeat", quantity_read_seconds, "30 to 3600 seconds, such as 90 or 5min"},
+    {"stop_timeout", quantity_read_seconds, "up to 86400 seconds, such as 90 or 5min"},
+};
 
 /* Beside those of the rows in proto/spec_fields.c. */
 static const struct row others[] = {
@@ -270,7 +281,7 @@ static int add_device(const struct vm_options *options, const struct row *row, c
                         "with `default,` for the default bridge");
     }
     if (options->set && row->kind == KIND_NIC && at > 0 && json_object_get(device, "mac") == NULL && isatty(STDERR_FILENO) == 1) {
-        (void)fputs("note: --net adds another NIC; to change an existing one, add mac=MAC\n", stderr);
+        (void)fputs("note: --net adds another NIC; to change an existing one, use --net0 or add mac=MAC\n", stderr);
     }
     rv = at < json_array_size(list) ? json_object_update(json_array_get(list, at), device)
                                     : json_array_append(list, device);
@@ -290,6 +301,54 @@ static int remove_device(const struct vm_options *options, const struct row *row
                         row->kind == KIND_NO_NIC ? "NIC" : "disk", text, options->name);
     }
     return json_array_remove(list, at) == 0 ? CLI_OK : cli_fail("out of memory");
+}
+
+/* Whether `text` begins with "net0" to "net9", followed by `next`. */
+static bool is_nic_position(const char *text, char next)
+{
+    return strncmp(text, "net", 3) == 0 && text[3] >= '0' && text[3] <= '9' && text[4] == next;
+}
+
+/* NULL: the VM has no NIC at that position. */
+static const char *mac_at(const struct vm_options *options, const char *position)
+{
+    const json_t *nic = json_array_get(options->nics_before, (size_t)(position[3] - '0'));
+    return json_string_value(json_object_get(nic, "mac"));
+}
+
+/* NULL: the VM has none, or several. */
+static const char *only_disk(const struct vm_options *options)
+{
+    const char *name = NULL;
+    size_t index, count = 0;
+    json_t *disk;
+    json_array_foreach(list_of(options, "disks"), index, disk)
+    {
+        if (!json_is_true(json_object_get(disk, "cdrom"))) {
+            name = cli_text(disk, json_string_length(json_object_get(disk, "disk")) > 0 ? "disk" : "path");
+            count++;
+        }
+    }
+    return count == 1 ? name : NULL;
+}
+
+/* In `vm set`, "net0,OPTION" selects a NIC by its position, and a limit alone selects the only disk. */
+static int change_device(const struct vm_options *options, const struct row *row, const char *text)
+{
+    json_auto_t *whole = NULL;
+    bool is_limit = strncmp(text, "iops=", strlen("iops=")) == 0 || strncmp(text, "bandwidth=", strlen("bandwidth=")) == 0;
+    if (row->kind == KIND_NIC && is_nic_position(text, ',') && strstr(text, ",mac") == NULL) {
+        const char *mac = mac_at(options, text);
+        if (mac == NULL) {
+            return cli_fail("%s has no NIC %.4s (the first is net0); to add one, use --net network=NETWORK",
+                            options->name, text);
+        }
+        whole = json_sprintf("%s,mac=%s", text + strlen("net0,"), mac);
+    } else if (row->kind == KIND_DISK && is_limit) {
+        const char *disk = only_disk(options);
+        whole = disk != NULL ? json_sprintf("%s,%s", disk, text) : NULL;
+    }
+    return add_device(options, row, whole != NULL ? json_string_value(whole) : text);
 }
 
 static int eject(const struct vm_options *options, const struct row *row, const char *disc)
@@ -436,10 +495,11 @@ static int take_device(const struct vm_options *options, const struct row *row, 
         return eject(options, row, value);
     }
     if (row->kind == KIND_NO_DISK || row->kind == KIND_NO_NIC) {
-        return remove_device(options, row, value);
+        const char *mac = row->kind == KIND_NO_NIC && is_nic_position(value, '\0') ? mac_at(options, value) : NULL;
+        return remove_device(options, row, mac != NULL ? mac : value);
     }
     bool none = row->kind == KIND_NIC && strcmp(value, "none") == 0;
-    return none ? set(options, row, json_array()) : add_device(options, row, value);
+    return none ? set(options, row, json_array()) : (options->set ? change_device : add_device)(options, row, value);
 }
 
 /* After an import, or the setup of Windows: the guest has the drivers. Cards keep their addresses. */
@@ -462,19 +522,17 @@ static int use_virtio(const struct vm_options *options)
 
 static int take_number(struct vm_options *options, const struct row *row, const char *option, const char *value)
 {
-    char percent[16];
+    char digits[sizeof("18446744073709551615")];
     uint64_t number = 0;
-    size_t digits = strspn(value, "0123456789");
-    if (strcmp(row->field, "cpu_quota") == 0 && digits > 0 && digits < sizeof(percent) &&
-        strcmp(value + digits + (value[digits] == ' '), "%") == 0) {
-        (void)snprintf(percent, sizeof(percent), "%.*s", (int)digits, value);
-        value = percent;
-    }
-    if (strcmp(row->field, "cpu_quota") == 0 && vm_spec_is_no_limit(value)) {
-        value = "0";
-    }
-    if (range_of(row) != NULL && !is_number_up_to(value, row->most)) {
-        return cli_usage(options->verb, "%s \"%s\": specify %s", option, value, range_of(row));
+    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
+        if (strcmp(row->field, numbers[i].field) != 0) {
+            continue;
+        }
+        if (!numbers[i].read(value, &number) || number > row->most) {
+            return cli_usage(options->verb, "%s \"%s\": specify %s", option, value, numbers[i].wanted);
+        }
+        (void)snprintf(digits, sizeof(digits), "%" PRIu64, number);
+        value = digits;
     }
     return cli_parse_number(options->verb, option, value, options->set ? 0 : 1, row->most, &number) != CLI_OK
                ? CLI_USAGE
@@ -530,7 +588,7 @@ static int take(struct vm_options *options, const struct row *row, const char *v
     case KIND_VIRTIO:
         return use_virtio(options);
     case KIND_TIMEOUT:
-        return cli_parse_number(options->verb, option, value, 1, 86400, &options->timeout_s);
+        return quantity_parse_seconds(options->verb, option, value, 1, 86400, &options->timeout_s);
     default:
         return take_device(options, row, value);
     }

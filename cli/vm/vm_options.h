@@ -24,6 +24,7 @@ struct vm_options {
     bool windows;      /* --windows */
     const char *container; /* --container; NULL: not given */
     uint64_t timeout_s;
+    const json_t *nics_before; /* of `vm set`: "net1" keeps its meaning after --no-net net0 */
 };
 
 /* CLI_OK, or an exit status with the reason on stderr. */

@@ -57,7 +57,8 @@ bool vm_spec_is_no_limit(const char *value)
 static const char *listed_word(const char *typed)
 {
     static const char *const aliases[][2] = {
-        {"iops-limit", "iops"}, {"bandwidth-limit", "bandwidth"}, {"tag", "vlan"}, {"macaddr", "mac"}};
+        {"iops-limit", "iops"}, {"bandwidth-limit", "bandwidth"}, {"rate", "bandwidth"},
+        {"tag", "vlan"}, {"macaddr", "mac"}};
     for (size_t i = 0; i < sizeof(aliases) / sizeof(aliases[0]); i++) {
         if (strcmp(typed, aliases[i][0]) == 0) {
             return aliases[i][1];
@@ -100,7 +101,7 @@ static int take_word(const struct grammar *grammar, char *text, json_t *object,
         *value++ = '\0';
     }
     const struct spec_field *field = find_word(grammar, listed_word(text));
-    if (field == NULL && (strcmp(text, "rate") == 0 || strncmp(text, "mbps", 4) == 0)) {
+    if (field == NULL && strncmp(text, "mbps", 4) == 0) {
         return error_set(err, DROVER_EBADINPUT, "%s: unknown option \"%s\"; use bandwidth=SIZE, such as 100Mbit/s or 10MB/s",
                          grammar->option, text);
     }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/formats/size.h"
+#include "consensus/spec/text.h"
 
 /* An unknown value is negative, and so reaches none of these thresholds. */
 #define WAIT_PERCENT      10
@@ -32,6 +33,8 @@
 #define BYTES_PER_REQUEST 65536 /* by which throughput counts beside IOPS */
 #define MIB               1048576.0
 #define S_PER_HOUR        3600
+
+#define FIRST_REPORTS 3u /* of a new VMM; the first has no rates */
 
 struct analysis {
     const struct diagnosis_input *input;
@@ -339,7 +342,7 @@ static void check_cpu_limit(struct analysis *a)
         struct diagnosis_finding *found = find(a, "cpu_limit", "The CPU limit is reached");
         append(found->measurement, "The limit is %" PRIu32 "%% of one CPU, and is reached %.0f%% of the time.",
                a->spec->cpu_quota, a->recent[METRICS_CPU_LIMITED]);
-        append(found->remedy, "Raise the limit, or remove it with 'drover vm set %s --cpu-quota 0'.", a->spec->name);
+        append(found->remedy, "Raise the limit, or remove it with 'drover vm set %s --cpu-limit 0'.", a->spec->name);
         if (vmm_is_throttled(a) && disk_is_slow(a)) {
             append(found->measurement, " It also delays disk requests.");
         }
@@ -371,6 +374,8 @@ static void advise_migration(const struct analysis *a, char *remedy)
 {
     if (is_migrating(a)) {
         append(remedy, "Wait for its migration to finish");
+    } else if (!a->input->may_migrate) {
+        append(remedy, "Ask an administrator to migrate it");
     } else {
         append(remedy, "Migrate it with 'drover vm migrate %s'", a->spec->name);
     }
@@ -613,7 +618,8 @@ static void list_gaps(struct analysis *a)
     if (a->recent[METRICS_DISK_QUEUE] < 0) {
         append(gap(a, "devices"), "Disk latency and limits: %s",
                a->input->metrics.total.has_disk_counters ? "there are no new counters. Try again in a few seconds."
-                                                         : "it still runs on an older release. Migrate or restart it.");
+               : a->input->may_migrate                   ? "it still runs on an older release. Migrate or restart it."
+                                       : "it still runs on an older release. Ask an administrator to migrate it.");
     }
     for (size_t i = 0; i < a->input->host_count; i++) {
         const struct diagnosis_host *host = &a->input->hosts[i];
@@ -664,4 +670,60 @@ void diagnosis_make(const struct diagnosis_input *input, struct diagnosis *ret_d
 const char *diagnosis_verdict(const struct diagnosis *diagnosis)
 {
     return diagnosis->finding_count != 0 ? "bottleneck" : diagnosis->gap_count != 0 ? "incomplete" : "none";
+}
+
+void diagnosis_summary(const struct diagnosis *diagnosis, uint64_t settles_in_ms, char ret_text[DIAGNOSIS_TEXT_SIZE])
+{
+    ret_text[0] = '\0';
+    if (diagnosis->finding_count != 0) {
+        append(ret_text, "Found %zu bottleneck%s.%s", diagnosis->finding_count,
+               diagnosis->finding_count == 1 ? "" : "s", settles_in_ms != 0 ? " The result is preliminary." : "");
+        return;
+    }
+    if (settles_in_ms != 0) {
+        append(ret_text, "Still measuring after a start, migration or change of settings.");
+    } else if (diagnosis->gap_count != 0) {
+        append(ret_text, "%s",
+               strcmp(diagnosis->gaps[0].what, "all") == 0
+                   ? "It cannot be diagnosed, because there are no measurements."
+                   : "Some measurements are missing. The others show no bottleneck.");
+    } else {
+        append(ret_text, "%s",
+               diagnosis->limits[0] != '\0'
+                   ? "No bottleneck was measured, but limits are set."
+                   : "No bottleneck on the host's side. If the guest is slow, look inside it.");
+    }
+    if (diagnosis->waits_alone) {
+        append(ret_text, " Its CPU wait is not contention: the host is mostly idle, and no other VM competes.");
+    }
+    append(ret_text, "%s", diagnosis->limits);
+}
+
+/* A new VMM starts a new average. After a change, the earlier reports must leave the running one. */
+static uint64_t reports_to_settle(const Drover__Event *event)
+{
+    if (strcmp(event->kind, "vm.changed") != 0) {
+        return text_list_has("vm.assigned,vm.started,migration.done", event->kind) ? FIRST_REPORTS : 0;
+    }
+    for (size_t i = 0; event->arguments != NULL && i < event->arguments->n_changes; i++) {
+        if (text_list_has("cpu_quota,cpu_weight,disks,nics", event->arguments->changes[i]->field)) {
+            return METRICS_RECENT_REPORTS + 1;
+        }
+    }
+    return 0;
+}
+
+uint64_t diagnosis_settles_in_ms(const Drover__ClusterState *view, uint64_t vm_id, uint64_t now_unix_ms)
+{
+    for (size_t i = view->n_events; i-- > 0;) {
+        const Drover__Event *event = view->events[i];
+        uint64_t needed_ms = event->vm_id == vm_id ? reports_to_settle(event) * METRICS_TELL_MS : 0;
+        if (needed_ms != 0) {
+            /* The leader's clock may be ahead. */
+            uint64_t age_ms =
+                now_unix_ms > event->unix_ms ? now_unix_ms - event->unix_ms : event->unix_ms - now_unix_ms;
+            return age_ms < needed_ms ? needed_ms - age_ms : 0;
+        }
+    }
+    return 0;
 }

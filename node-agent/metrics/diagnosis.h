@@ -46,6 +46,7 @@ struct diagnosis_input {
     struct metrics_latest metrics; /* without rates, nothing is known */
     const char *fault;             /* a crash, a hang or a storage problem that its VMM reports; NULL: none */
     bool sees_hosts;               /* the user may see their metrics and devices */
+    bool may_migrate;              /* the user */
     struct diagnosis_host hosts[LIMIT_HOSTS];
     size_t host_count, own_host;
     const struct diagnosis_neighbor *neighbors;
@@ -54,7 +55,7 @@ struct diagnosis_input {
 
 /* Borrows its names from the input. */
 struct diagnosis {
-    bool waits_alone; /* the CPU wait is above its threshold, but nothing competes with the VM */
+    bool waits_alone;                 /* the CPU wait is above its threshold, but nothing competes with the VM */
     char limits[DIAGNOSIS_TEXT_SIZE]; /* those configured that no finding names; a space precedes each sentence */
     size_t finding_count, gap_count;
     struct diagnosis_finding {
@@ -73,5 +74,8 @@ struct diagnosis {
 void diagnosis_make(const struct diagnosis_input *input, struct diagnosis *ret_diagnosis);
 /* "bottleneck", "incomplete" or, only if everything was measured, "none". */
 const char *diagnosis_verdict(const struct diagnosis *diagnosis);
+void diagnosis_summary(const struct diagnosis *diagnosis, uint64_t settles_in_ms, char ret_text[DIAGNOSIS_TEXT_SIZE]);
+/* How long it takes until the metrics reflect the VM's last start, migration or change of limits; 0: they do. */
+uint64_t diagnosis_settles_in_ms(const Drover__ClusterState *view, uint64_t vm_id, uint64_t now_unix_ms);
 
 #endif

@@ -332,7 +332,8 @@ def case_the_rules_are_shown_and_nothing_back_is_a_failure(c):
     need("21:15 host time. Retention: 14 daily, 4 weekly, 6 monthly" in said, said)
     one.ok("vm", "create", "web", "--memory", "32M", "--kernel", "/fake", "--no-start")
     need("protected" not in one.drover("vm", "show", "web").stdout, "it is said to be protected")
-    need("protected yes" in one.drover("vm", "set", "web", "--protected").stdout, "its protection is not shown")
+    one.ok("vm", "set", "web", "--protected")
+    need("protected yes" in one.drover("vm", "show", "web").stdout, "its protection is not shown")
     for at in ("friday 18:00", "now"):
         one.refused("vm", "restore", "--all", "--at", at, "--yes", says=f"no VM can be restored as of {at}")
     need(one.drover("vm", "restore", "--all").returncode == 0, "no VM is missing, and that is a failure")

@@ -58,7 +58,7 @@ def case_only_new_vms_that_are_not_for_windows_get_a_watchdog(c: Cluster) -> Non
         host.ok("vm", "delete", "probe")
     host.refused("vm", "create", "probe", *HANG, "--watchdog", "yes", says="on or off")
     host.refused("vm", "create", "probe", *HANG, "--heartbeat", "5", says="30 to 3600")
-    host.refused("vm", "create", "probe", *HANG, "--heartbeat", "2m", says="30 to 3600")
+    host.refused("vm", "create", "probe", *HANG, "--heartbeat", "2h", says="30 to 3600")
     host.refused("vm", "create", "probe", *HANG, "--ha-priority", "high", says="1 (highest)")
     host.refused("vm", "create", "probe", *HANG, "--heartbeat", "60", "--machine", "3", says="use version 4")
 

@@ -70,6 +70,10 @@ def case_logs_name_failovers_and_limits(c: Cluster) -> None:
     create(leader, "db", "--no-start", "--disk", "/srv/db.img,iops=50")
     leader.ok("vm", "set", "db", "--disk", "/srv/db.img,iops=80")
     need("(limit 50 IOPS) to /srv/db.img (limit 80 IOPS)" in leader.drover("vm", "log", "db").stdout, "the limits are missing")
+    leader.ok("vm", "set", "db", "--stop-timeout", "5 min")
+    need("from 600 s to 300 s" in leader.drover("vm", "log", "db").stdout, "the default is missing")
+    source.start()
+    until("the host's warnings have its fencing", lambda: "offline (fenced)" in leader.drover("node", "log", source.name, "--level", "warning").stdout, step=0.5)
 
 
 CASES = [case_logs_follow_a_vm, case_logs_name_failovers_and_limits]

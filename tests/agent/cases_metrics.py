@@ -67,6 +67,7 @@ def case_a_slow_vm_is_diagnosed(c: Cluster) -> None:
     for name, cmdline in (("old", "stops=5"), ("web", "stops=5 slow-disk")):
         one.ok("vm", "create", name, "--memory", "32M", "--kernel", "/fake", "--cmdline", cmdline, "--hosts", "n2")
     token = {"Authorization": "Bearer " + one.ok("token", "add", "reports", "--role", "viewer")["token"]}
+    need(one.ok("vm", "diagnose", "web")["settles_in_ms"] == 0, "it does not wait for measurements")
     until("web has a bottleneck", lambda: one.ok("vm", "diagnose", "web")["verdict"] == "bottleneck")
     for host in c.hosts:
         found = host.ok("vm", "diagnose", "web")
@@ -81,6 +82,8 @@ def case_a_slow_vm_is_diagnosed(c: Cluster) -> None:
         need(set(ask(one, "GET", f"/api/v1/vms/old/{path}", headers=token)[1]["disk_iops"]) == {None}, "unknown IOPS are drawn")
     metrics = ask(one, "GET", "/metrics", headers=token)[1]
     need(b'drover_vm_disk_latency_p99_seconds{vm="web"} 0.05' in metrics and b'drover_vm_disk_reads_total{vm="old"}' not in metrics, f"{metrics!r}")
+    one.ok("vm", "set", "web", "--cpu-limit", "0.5")
+    need(one.ok("vm", "diagnose", "web", "--no-wait")["settles_in_ms"] > 0, "a new limit counts as measured")
     one.ok("vm", "stop", "web")
     need(one.ok("vm", "diagnose", "web")["verdict"] == "not_running", "a stopped VM is diagnosed")
 

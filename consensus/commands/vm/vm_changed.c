@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/formats/size.h"
+#include "base/limits.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/vm/vm_affinity.h"
 #include "consensus/placement/disk_capacity.h"
@@ -68,6 +69,9 @@ static const char *value_of(const Drover__VmSpec *spec, const struct spec_field 
     uint64_t number = spec_number(spec, field);
     if (field->kind == SPEC_FLAG) {
         return number != 0 ? "on" : "off";
+    }
+    if (number == 0 && list->has_units && strcmp(field->name, "stop_timeout") == 0) {
+        number = LIMIT_STOP_S;
     }
     if (number == 0) {
         return "none";

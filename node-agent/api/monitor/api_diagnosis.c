@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* /vms/NAME/diagnosis: gathers the input of node-agent/metrics/diagnosis.h, and shows its result. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -193,26 +192,6 @@ static json_t *measurements_json(const struct metrics_latest *metrics)
     return object;
 }
 
-static json_t *summary_json(const struct diagnosis *diagnosis)
-{
-    char text[2 * DIAGNOSIS_TEXT_SIZE];
-    if (diagnosis->finding_count != 0) {
-        (void)snprintf(text, sizeof(text), "Found %zu bottleneck%s.%s", diagnosis->finding_count,
-                       diagnosis->finding_count == 1 ? "" : "s", diagnosis->limits);
-        return json_text(text);
-    }
-    bool has_limits = diagnosis->limits[0] != '\0';
-    (void)snprintf(text, sizeof(text), "%s%s%s%s",
-                   diagnosis->gap_count != 0 ? "No bottleneck was found, but measurements are missing."
-                   : has_limits              ? "No bottleneck was measured, but limits are set."
-                                : "No bottleneck on the host's side. If the guest is slow, look inside it.",
-                   diagnosis->limits, has_limits ? " If a limit is new, try again in a minute." : "",
-                   diagnosis->waits_alone
-                       ? " Its CPU wait is not contention: the host is mostly idle, and no other VM competes."
-                       : "");
-    return json_text(text);
-}
-
 void api_diagnosis_show(struct api_call *call)
 {
     const struct cluster_state *state = api_state(call);
@@ -234,6 +213,8 @@ void api_diagnosis_show(struct api_call *call)
                                  strcmp(vm_state, "stopping") == 0);
     struct diagnosis_input input = {.vm = vm, .sees_hosts = !api_permissions_limited(call), .neighbors = neighbors};
     struct diagnosis diagnosis = {0};
+    char text[DIAGNOSIS_TEXT_SIZE] = "";
+    uint64_t settles_in_ms = 0;
     if (runs) {
         bool has_fault = vm->hung || (seen.status != NULL &&
                                       (seen.status->guest_panicked || seen.status->storage_trouble[0] != '\0'));
@@ -241,14 +222,18 @@ void api_diagnosis_show(struct api_call *call)
         input.metrics = latest_of_vm(call, vm);
         input.neighbor_count = neighbors_fill(call, vm, neighbors);
         hosts_fill(call, &input);
+        input.may_migrate = call->who.role >= DROVER__USER_ROLE__USER_ROLE_OPERATOR;
         diagnosis_make(&input, &diagnosis);
+        settles_in_ms = diagnosis_settles_in_ms(cluster_state_view(state), vm->vm_id, api_now_ms(call->core));
+        diagnosis_summary(&diagnosis, settles_in_ms, text);
     }
-    json_t *summary = runs ? summary_json(&diagnosis)
+    json_t *summary = runs ? json_text(text)
                            : json_sprintf("Its state is '%s', so nothing is measured. See 'drover vm show %s'.",
                                           vm_state, vm->spec->name);
     api_finish(call, 200,
-               json_pack("{s:s, s:s?, s:s, s:o, s:i, s:o, s:o, s:o}", "vm", vm->spec->name, "host", host, "verdict",
-                         runs ? diagnosis_verdict(&diagnosis) : "not_running", "summary", summary, "window_ms",
-                         (int)(METRICS_RECENT_REPORTS * METRICS_TELL_MS), "findings", findings_json(&diagnosis),
-                         "unmeasured", gaps_json(&diagnosis), "measurements", measurements_json(&input.metrics)));
+               json_pack("{s:s, s:s?, s:s, s:o, s:i, s:i, s:o, s:o, s:o}", "vm", vm->spec->name, "host", host,
+                         "verdict", runs ? diagnosis_verdict(&diagnosis) : "not_running", "summary", summary,
+                         "window_ms", (int)(METRICS_RECENT_REPORTS * METRICS_TELL_MS), "settles_in_ms",
+                         (int)settles_in_ms, "findings", findings_json(&diagnosis), "unmeasured", gaps_json(&diagnosis),
+                         "measurements", measurements_json(&input.metrics)));
 }

@@ -21,7 +21,8 @@
 #define LIMIT_DEFAULT 200u
 #define RETRY_MS      50u
 #define QUEUE_MS      15000u
-#define ERROR_KINDS   "vm.unable,vm.lost,vm.down,vm.frozen,vm.panicked,vm.hung,migration.lost"
+#define HOST_KINDS    "host.dead,host.fenced,vm.frozen"
+#define ERROR_KINDS   "host.dead,host.fenced,vm.unable,vm.lost,vm.down,vm.frozen,vm.panicked,vm.hung,migration.lost"
 #define WARNING_KINDS "vm.problem,vm.waiting,vm.storage_trouble,vm.hang_reset,migration.aborted"
 
 struct asked_host {
@@ -131,7 +132,14 @@ static enum log_level level_of(const Drover__Event *event, bool is_failover)
     return is_failover || text_list_has(WARNING_KINDS, event->kind) ? LOG_LEVEL_WARN : LOG_LEVEL_NOTICE;
 }
 
-/* Only events tell why a VMM has not started or was lost, and they survive the reboot of a host. */
+static bool is_in_log(const struct api_call *call, const Drover__Event *event)
+{
+    const struct reading *reading = call->context;
+    return reading->vm_id != 0 ? event->vm_id == reading->vm_id && !access_audit_is_private(event->kind)
+                               : event->host_id == api_self_of(call).host_id && text_list_has(HOST_KINDS, event->kind);
+}
+
+/* Only events tell why a VMM has not started or was lost, or that a host was fenced. They survive its reboot. */
 static void add_events(struct api_call *call)
 {
     struct reading *reading = call->context;
@@ -141,14 +149,14 @@ static void add_events(struct api_call *call)
     query.limit = view->n_events;
     for (size_t i = 0; i < view->n_events; i++) {
         const Drover__Event *event = view->events[i];
-        if (event->vm_id != reading->vm_id || access_audit_is_private(event->kind)) {
+        if (!is_in_log(call, event)) {
             continue;
         }
         const char *host = json_host_name(api_state(call), event->host_id);
         json_t *object = json_event(event, api_state(call));
         api_permissions_hide_event(call, object, event);
         char failover[LOG_LINES_TEXT_SIZE];
-        bool is_failover = log_failover_text(api_state(call), i, failover, sizeof(failover));
+        bool is_failover = reading->vm_id != 0 && log_failover_text(api_state(call), i, failover, sizeof(failover));
         const struct log_entry entry = {.unix_ms = event->unix_ms,
                                         .level = level_of(event, is_failover),
                                         .text = is_failover ? failover
@@ -197,7 +205,9 @@ static void on_read(uv_work_t *work, int status)
         return;
     }
     hide_other_vms(call, reading->lines);
-    if (reading->vm_id != 0 && !call->forwarded && call->answer != NULL) {
+    if (reading->vm_id == 0 && call->answer != NULL) {
+        add_events(call);
+    } else if (!call->forwarded && call->answer != NULL) {
         add_events(call);
         ask_hosts(call);
     }

@@ -65,7 +65,7 @@ class Expectations:
                 break
         else:
             self.wrong.append(f"expected {wanted}, found {answer}")
-        self.s.say(f"{cause}:\n" + self.s.lab.hosts[-1].run(f"drover vm diagnose {NAME}").out)
+        self.s.say(f"{cause}:\n" + self.s.lab.hosts[-1].run(f"drover vm diagnose {NAME} --no-wait").out)
 
 
 def check_cpu(s: Scenario, guest: ShellGuest, diagnosis: Expectations) -> None:

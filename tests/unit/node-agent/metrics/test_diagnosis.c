@@ -132,6 +132,7 @@ static void diagnose(struct world *w, const struct row *row)
     w->input = (struct diagnosis_input){.vm = &w->vm,
                                         .metrics = healthy,
                                         .sees_hosts = true,
+                                        .may_migrate = true,
                                         .host_count = 3,
                                         .fault = (row->traits & CRASHED) != 0 ? "a crash" : NULL,
                                         .neighbors = neighbors,
@@ -250,9 +251,56 @@ static void test_limits_are_named_before_they_are_reached(void **state)
     assert_non_null(strstr(w.result.limits, "100 Mbit/s"));
 }
 
+static void test_only_who_may_migrate_is_told_to(void **state)
+{
+    struct world w;
+    diagnose(&w, &(struct row){.changes = {{VM, METRICS_CPU_WAIT, 40}, {VM, METRICS_DISK_QUEUE, -1}}});
+    w.input.may_migrate = false;
+    w.input.metrics.total.has_disk_counters = false;
+    diagnosis_make(&w.input, &w.result);
+    assert_non_null(strstr(w.result.findings[0].remedy, "Ask an administrator to migrate it"));
+    assert_non_null(strstr(w.result.gaps[0].text, "Ask an administrator to migrate it"));
+}
+
+static void test_the_summary_claims_only_what_was_measured(void **state)
+{
+    struct world w;
+    char text[DIAGNOSIS_TEXT_SIZE];
+    diagnose(&w, &(struct row){.changes = {{VM, METRICS_CPU_LIMITED, 95}}, .traits = LIMITS});
+    diagnosis_summary(&w.result, 0, text);
+    assert_string_equal(text, "Found 1 bottleneck.");
+    w.input.metrics.has_rates = false;
+    diagnosis_make(&w.input, &w.result);
+    diagnosis_summary(&w.result, 0, text);
+    assert_non_null(strstr(text, "cannot be diagnosed"));
+    diagnosis_summary(&w.result, 1, text);
+    assert_non_null(strstr(text, "Still measuring"));
+}
+
+static void test_metrics_settle_after_a_migration_or_a_new_limit(void **state)
+{
+    char changed[] = "vm.changed", migrated[] = "migration.done", quota[] = "cpu_quota", tags[] = "tags";
+    Drover__EventChange change = {.field = quota}, *changes[] = {&change};
+    Drover__EventArguments arguments = {.n_changes = 1, .changes = changes};
+    Drover__Event event = {.kind = changed, .vm_id = 1, .unix_ms = 100000, .arguments = &arguments};
+    Drover__Event *events[] = {&event};
+    const Drover__ClusterState view = {.n_events = 1, .events = events};
+    assert_int_equal(diagnosis_settles_in_ms(&view, 1, 101000), 24000);
+    assert_int_equal(diagnosis_settles_in_ms(&view, 1, 126000), 0);
+    assert_int_equal(diagnosis_settles_in_ms(&view, 1, 1000), 0);
+    assert_int_equal(diagnosis_settles_in_ms(&view, 2, 101000), 0);
+    change.field = tags;
+    assert_int_equal(diagnosis_settles_in_ms(&view, 1, 101000), 0);
+    event.kind = migrated;
+    assert_int_equal(diagnosis_settles_in_ms(&view, 1, 101000), 14000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_only_who_may_migrate_is_told_to),
+        cmocka_unit_test(test_the_summary_claims_only_what_was_measured),
+        cmocka_unit_test(test_metrics_settle_after_a_migration_or_a_new_limit),
         cmocka_unit_test(test_limits_are_named_before_they_are_reached),
         cmocka_unit_test(test_each_situation_gets_its_causes_and_no_others),
         cmocka_unit_test(test_the_heaviest_visible_neighbors_are_named),
