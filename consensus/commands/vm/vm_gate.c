@@ -6,7 +6,6 @@
 
 #include "base/err.h"
 #include "consensus/commands/step/step.h"
-#include "consensus/commands/storage/apply_disk.h"
 #include "consensus/commands/vm/vm_changed.h"
 #include "consensus/commands/vm/vm_copy.h"
 #include "consensus/commands/vm/vm_description.h"
@@ -17,6 +16,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/cluster_state_private.h"
 #include "consensus/state/network/network.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/storage/disk.h"
@@ -261,7 +261,7 @@ static int check_plugged(struct apply_step *step, const Drover__VmRecord *before
 }
 
 /* The command's new disks have no record yet. */
-static bool creates_nfs_disk(struct apply_step *step, const Drover__VmSpec *spec)
+static bool creates_nfs_disk(struct apply_step *step)
 {
     const Drover__Command *command = step->command;
     bool updates = command->what_case == DROVER__COMMAND__WHAT_VM_UPDATE;
@@ -270,9 +270,11 @@ static bool creates_nfs_disk(struct apply_step *step, const Drover__VmSpec *spec
     for (size_t i = 0; i < count; i++) {
         const Drover__DiskCreate *order =
             updates ? command->vm_update->new_disks[i] : command->vm_restart->new_disks[i];
+        const Drover__DiskRecord *origin = disk_find(step->record, order->from_disk_id);
         const Drover__PoolRecord *pool = NULL;
-        if (order->vm_disk != 0 && apply_disk_find_pool(step, order, spec, &pool) == 0 &&
-            pool->kind == DROVER__POOL_KIND__POOL_KIND_NFS) {
+        struct error unused = {0};
+        if (order->vm_disk != 0 && pool_resolve(step->record, order->pool, &pool, &unused) == 0 &&
+            (origin != NULL ? origin->pool_kind : pool->kind) == DROVER__POOL_KIND__POOL_KIND_NFS) {
             return true;
         }
     }
@@ -287,7 +289,7 @@ static int check_replicated(struct apply_step *step, const Drover__VmRecord *bef
                       standby_vm_unfit(step->record, before) == NULL;
     for (size_t i = 0; replicated && i < spec->n_disks; i++) {
         const Drover__DiskRecord *disk = spec->disks[i]->disk_id != 0 ? step_disk(step, spec->disks[i]->disk_id) : NULL;
-        if (disk != NULL ? disk->pool_kind == DROVER__POOL_KIND__POOL_KIND_NFS : creates_nfs_disk(step, spec)) {
+        if (disk != NULL ? disk->pool_kind == DROVER__POOL_KIND__POOL_KIND_NFS : creates_nfs_disk(step)) {
             return step_refuse(
                 step, DROVER_EWRONGSTATE, "pool_unsupported",
                 "VM '%s{vm}' is replicated to a DR site, which an NFS pool does not support: choose another "
