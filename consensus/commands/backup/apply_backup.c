@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/formats/share.h"
 #include "base/limits.h"
@@ -327,6 +328,7 @@ static int add_pools(struct apply_step *step, Drover__BackupRecord *backup)
 {
     for (size_t i = 0; step->record->n_pools > 0 && i < backup->n_disks + backup->n_excluded; i++) {
         Drover__BackupDisk *entry = i < backup->n_disks ? backup->disks[i] : backup->excluded[i - backup->n_disks];
+        CHECK(entry != NULL);
         uint64_t disk_id = entry->vm_disk != 0 ? backup->spec->disks[entry->vm_disk - 1]->disk_id : 0;
         const Drover__DiskRecord *disk = disk_id != 0 ? step_disk(step, disk_id) : NULL;
         if (disk != NULL) {
