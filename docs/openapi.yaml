@@ -5834,7 +5834,7 @@ components:
           properties:
             monitors: {type: string, example: "mon1,mon2:3300"}
             pool: {type: string, description: The RBD pool}
-            user: {type: string, default: drover}
+            user: {type: string, x-default: drover}
             key: {type: string, description: "The user's key, which is never returned"}
         nfs:
           type: object
