@@ -6,12 +6,14 @@
 #include <ftw.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/process.h"
 #include "container/group.h"
 #include "container/runner/instance.h"
 #include "container/runner/runtime_config.h"
@@ -79,6 +81,24 @@ static int remove_one(const char *path, const struct stat *status, int kind, str
     return remove(path);
 }
 
+/* In a new session, whose end leaves the terminal without one. */
+static int take_terminal(const void *context)
+{
+    CLEANUP(cleanup_fd) int fd = ioctl(PROCESS_STDIO, TIOCGPTPEER, O_RDWR | O_NOCTTY);
+    return fd < 0 || ioctl(fd, TIOCSCTTY, 1) != 0;
+}
+
+/*
+ * crun makes the console the controlling terminal of PID 1. BusyBox's init never gives it up, and no process in a user
+ * namespace may take it away. Its getty would fail, and Ctrl-C would not reach its shell.
+ */
+static void release_console(int console_fd)
+{
+    const struct process_command command = {
+        .function = take_terminal, .fds = {[PROCESS_STDIO] = console_fd}, .flags = PROCESS_NEW_SESSION};
+    (void)process_run(&command, 0, NULL, NULL); /* the container runs without it */
+}
+
 int runtime_start(const struct instance *instance, pid_t *ret_pid, int *ret_console_fd, struct error *err)
 {
     CLEANUP(call_done) struct call call = {.listen_fd = -1};
@@ -93,6 +113,9 @@ int runtime_start(const struct instance *instance, pid_t *ret_pid, int *ret_cons
              ? rv
              : tool_run(&(struct tool){.words = create, .package = "crun", .group_fd = instance->root_group_fd}, err);
     rv = rv != 0 ? rv : call_results(&call, ret_pid, ret_console_fd, err);
+    if (rv == 0 && !instance->init.is_application) {
+        release_console(*ret_console_fd);
+    }
     return rv != 0 ? rv : tool_run(&(struct tool){.words = start, .package = "crun", .group_fd = -1}, err);
 }
 

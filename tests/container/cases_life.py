@@ -37,6 +37,18 @@ def test_it_boots_shuts_down_and_keeps_its_files(directory, root):
         assert container.sh("cat /note; ls /was-shut-down; stat -c %u:%g /note") == "kept\n/was-shut-down\n0:0"
 
 
+def test_ctrl_c_on_the_console_interrupts_a_command(directory, root):
+    for name, entry in (("shell", "::respawn:-/bin/sh"), ("getty", "tty1::respawn:/bin/busybox getty -n -l /bin/sh 0 tty1")):
+        disk = harness.make_disk(root, harness.busybox_archive(f"{directory}/{name}.tar", {"etc/inittab": f"{entry}\n"}))
+        with Container(f"{directory}/{name}", [disk]) as container, harness.connect(f"{container.wait_state('running').directory}/serial.sock") as console:
+            for typed, text in ((b"", b"# "), (b"(echo $((6 * 7))x; exec sleep 1000)\n", b"42x"), (b"\x03", b"# ")):
+                console.sendall(typed)
+                seen = b""
+                while text not in seen:
+                    seen += console.recv(4096)
+                    assert b"TIOCSCTTY" not in seen and b"job control" not in seen, seen
+
+
 def test_the_console_takes_input_and_lasts_through_a_reboot(directory, root):
     with started(directory, [root], nics=[NIC]) as container, harness.connect(f"{container.directory}/serial.sock") as console:
         def see(text):
