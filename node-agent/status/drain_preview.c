@@ -2,6 +2,7 @@
 #include "node-agent/status/drain_preview.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/cleanup.h"
@@ -87,6 +88,21 @@ static bool is_lost_to_maintenance(const struct cluster_state *state, const stru
            !placement_replicas_are_missing(cluster_state_view(state), vm, host_id);
 }
 
+/* The VM's status would say that the host is in maintenance mode, which it is not yet. */
+static void word_as_forecast(const struct drained *drained, uint64_t vm_id, struct protection *protection)
+{
+    const Drover__VmRecord *vm = cluster_state_vm(drained->state, vm_id);
+    const char *host = cluster_state_host(drained->state, drained->host_id)->name;
+    if (vm->owner_host_id == drained->host_id ||
+        !is_lost_to_maintenance(drained->state, &drained->forecast, vm, drained->host_id)) {
+        return;
+    }
+    (void)snprintf(protection->reason, sizeof(protection->reason), "%s %s, which takes no VMs during maintenance",
+                   placement_replicas_source(drained->record, vm) == drained->host_id ? "its second replica would be on"
+                                                                                      : "a failover would need",
+                   host);
+}
+
 static void list_losses(const struct drained *drained, const struct cluster_state *state,
                         const struct protection_forecast *forecast, struct drain_preview *preview)
 {
@@ -104,6 +120,9 @@ static void list_losses(const struct drained *drained, const struct cluster_stat
         preview->power_off_ends_ha |= had_ha && others < FAILOVER_HOSTS_MIN;
         preview->inactive_count += !had_ha && then.state == PROTECTION_INACTIVE;
         if (had_ha && then.state == PROTECTION_INACTIVE && preview->count++ < DRAIN_PREVIEW_LISTED) {
+            if (!cluster_state_host(state, drained->host_id)->draining) {
+                word_as_forecast(drained, vm->vm_id, &then);
+            }
             preview->vms[preview->listed++] = (struct drain_preview_vm){.vm_id = vm->vm_id, .protection = then};
         }
     }

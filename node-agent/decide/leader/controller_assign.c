@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "consensus/placement/placement.h"
+#include "consensus/spec/text.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/vm/vm_hold.h"
@@ -91,10 +92,26 @@ bool controller_wants_host(const Drover__VmRecord *vm)
            vm->wanted == DROVER__VM_WANTED__VM_WANTED_PAUSED;
 }
 
-/* Why it needs a host, for people. */
-static void tell_why(const Drover__VmRecord *vm, char ret_why[ERROR_TEXT_SIZE])
+/* The host that the VM fails over from. NULL: a user has started it since, or the events no longer tell. */
+static const Drover__HostRecord *failover_source(const struct cluster_state *state, const Drover__VmRecord *vm)
 {
-    if (vm->proof_index != 0) {
+    const Drover__ClusterState *view = cluster_state_view(state);
+    for (size_t i = view->n_events; i-- > 0 && view->events[i]->index >= vm->proof_index;) {
+        const Drover__Event *event = view->events[i];
+        if (event->vm_id == vm->vm_id && text_list_has("vm.taken,vm.started,vm.wanted", event->kind)) {
+            return strcmp(event->kind, "vm.taken") == 0 ? cluster_state_host(state, event->host_id) : NULL;
+        }
+    }
+    return NULL;
+}
+
+/* Why it needs a host, for people. */
+static void tell_why(const struct cluster_state *state, const Drover__VmRecord *vm, char ret_why[ERROR_TEXT_SIZE])
+{
+    const Drover__HostRecord *source = vm->proof_index != 0 ? failover_source(state, vm) : NULL;
+    if (source != NULL) {
+        (void)snprintf(ret_why, ERROR_TEXT_SIZE, "failover from %s, which went offline", source->name);
+    } else if (vm->proof_index != 0) {
         (void)snprintf(ret_why, ERROR_TEXT_SIZE, "its previous host is offline");
     } else if (vm->n_failures > 0 && vm->last_error[0] != '\0') {
         (void)snprintf(ret_why, ERROR_TEXT_SIZE, "another host could not start it");
@@ -129,7 +146,7 @@ static uint64_t propose(struct controller *controller, const struct cluster_stat
 {
     char why[ERROR_TEXT_SIZE];
     struct placement_record record;
-    tell_why(vm, why);
+    tell_why(state, vm, why);
     placement_record(choice, why, &record);
     Drover__Placement *placement =
         cluster_state_view(state)->level >= 1 ? &record.placement : NULL;

@@ -204,13 +204,13 @@ static void test_a_drain_is_previewed_as_it_turns_out(void **state)
     assert_true(json_is_true(json_object_get(ha_loss(f, "n2"), "replica_move_helps")));
     tell_storage(f, 3, "it gives errors");
     assert_true(json_is_false(json_object_get(ha_loss(f, "n2"), "replica_move_helps")));
-    (void)snprintf(why, sizeof(why), "%s", text_of(ha_loss(f, "n2"), "why"));
-    assert_non_null(strstr(why, "is on n2"));
+    assert_non_null(strstr(text_of(ha_loss(f, "n2"), "why"), "would be on n2"));
     (void)ask(f, "POST", "/nodes/n2/drain", NULL, 200);
     api_status_free(f->core->status); /* on a slow machine, it keeps its forecast for a moment */
     f->core->status = NULL;
-    assert_string_equal(text_of(json_object_get(ask(f, "GET", "/vms/web", NULL, 200), "ha"), "reason"), why);
-    assert_string_equal(text_of(ha_loss(f, "n2"), "why"), why); /* also once it is in maintenance mode */
+    (void)snprintf(why, sizeof(why), "%s", text_of(json_object_get(ask(f, "GET", "/vms/web", NULL, 200), "ha"), "reason"));
+    assert_non_null(strstr(why, "is on n2"));
+    assert_string_equal(text_of(ha_loss(f, "n2"), "why"), why); /* once it is in maintenance mode */
     assert_true(json_is_false(json_object_get(f->body, "replicas_movable")));
     assert_null(ha_loss(f, "n1"));
     assert_int_equal(json_integer_value(json_object_get(f->body, "ha_inactive_count")), 1);
