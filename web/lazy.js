@@ -11,7 +11,7 @@ const PARTS = {
     Balance: () => import('./cluster/balance.js'), Links: () => import('./monitor/links.js'), Updates: () => import('./update/updates.js'), Selftest: () => import('./cluster/selftest.js'),
     Standby: () => import('./standby/standby.js'), StandbyLine: () => import('./standby/standby_status.js'), VmStandby: () => import('./standby/standby_status.js'),
     VmAtOtherSite: () => import('./standby/standby_status.js'),
-    Events: () => import('./monitor/events.js'), LogTab: () => import('./monitor/log.js'),
+    HostNetworks: () => import('./host/networks.js'), Events: () => import('./monitor/events.js'), LogTab: () => import('./monitor/log.js'),
     Audit: () => import('./monitor/audit.js'), VmPermissions: () => import('./auth/role_bindings.js'),
     PendingUpdates: () => import('./update/pending.js'), HostUpdates: () => import('./update/pending.js'),
     Tasks: () => import('./monitor/tasks.js'), TaskPane: () => import('./monitor/tasks.js'), RunningTasks: () => import('./monitor/tasks.js'),

@@ -72,7 +72,7 @@ const Summary = ({ node }) => html`<div class="grid"><div class="span2 stack">${
 
 const UPLINKS = { up: ['ok', 'Up'], unstable: ['warn', 'Unstable'], down: ['crit', 'Down'] };
 const Network = ({ node }) => html`<div class="grid"><div class="span2 stack"><${Later} name="Links" node=${node.name}/>
-    ${!node.witness && html`<${Card} title="Uplinks">${!node.uplinks?.length ? html`<p class="muted">No VM on this host uses a bridge with an uplink.</p>` : html`<div class="scroll"><table>
+    ${!node.witness && html`<${Later} name="HostNetworks" node=${node.name}/><${Card} title="Uplinks">${!node.uplinks?.length ? html`<p class="muted">No VM on this host uses a bridge with an uplink.</p>` : html`<div class="scroll"><table>
         <thead><tr><th>NIC</th><th>Bridge</th><th>Status</th></tr></thead><tbody>${node.uplinks.map(({ port, bridge, state: how }) => html`
         <tr key=${`${bridge} ${port}`}><td><b>${port}</b></td><td>${bridge}</td><td><${Status} kind=${UPLINKS[how][0]}>${UPLINKS[how][1]}<//></td></tr>`)}</tbody></table></div>`}<//>`}</div>
     <div class="stack"><${Card} title="Addresses"><${Facts} rows=${[['Cluster network', node.address], ['Second network', node.address2 || 'None'], node.api_address && ['API', node.api_address]]}/><//></div></div>`;

@@ -20,12 +20,15 @@ export const containerNote = (node) => (containersOf(node) > 0 ? 'Containers are
 
 const POWER_OFF_ENDS_HA = 'If you also power the host off, all VMs lose HA: too few hosts are left for a failover.';
 const LOSSES_SHOWN = 6;
+const Migrations = ({ list = [] }) => list.length > 0 && html`<p><b>Planned:</b> ${list.slice(0, LOSSES_SHOWN).map(({ vm, to }) => `${vm} to ${to}`).join(', ')}${
+    list.length > LOSSES_SHOWN && `, and ${list.length - LOSSES_SHOWN} more`}.</p>`;
+
 function HaLosses({ preview, reboots }) {
     if (!preview || preview.stale) return html`<p class="muted">The effect on HA could not be checked.</p>`;
     const { ha_lost: lost, ha_lost_count: total, ha_inactive_count: inactive, blocked } = preview;
     const remarks = [inactive > 0 ? `HA is already inactive for ${count(inactive, 'VM')}.` : total === 0 && !reboots && 'No VM loses HA while the host stays powered on.',
         preview.power_off_ends_ha && POWER_OFF_ENDS_HA].filter(Boolean);
-    return html`${blocked.length > 0 && html`<${Note} kind="warn"><b>Cannot migrate to any other host:</b> ${blocked.join(', ')}.<//>`}
+    return html`<${Migrations} list=${preview.migrations}/>${blocked.length > 0 && html`<${Note} kind="warn"><b>Cannot migrate to any other host:</b> ${blocked.join(', ')}.<//>`}
         ${total > 0 && html`<${Note} kind="warn"><b>${capital(count(total, 'VM'))} would lose HA ${reboots ? 'until the host is back' : 'during the maintenance'}.</b>
             ${lost.slice(0, LOSSES_SHOWN).map(({ vm, why }) => html`<br/>${reboots ? vm : `${vm}: ${why}.`}`)}${total > LOSSES_SHOWN && html`<br/>And ${total - LOSSES_SHOWN} more.`}<//>`}
         ${remarks.length > 0 && html`<p>${remarks.join(' ')}</p>`}`;

@@ -2,7 +2,7 @@
 // The Networks page: the named networks with their state on each host, and which VMs share a network.
 import { useState } from '../vendor/hooks.js';
 import { ask, may, state } from '../api.js';
-import { Card, Head, Icon, Is, Note, Reading, Status, capital, count, html, matches, order, question, quoted, sentence, tidyName, useCluster, usePolled } from '../components.js';
+import { Card, Facts, Head, Icon, Is, Note, Reading, Status, capital, count, html, matches, order, question, quoted, sentence, tidyName, useCluster, usePolled } from '../components.js';
 import { rateText } from '../sizes.js';
 import { hasMac, wiringOf } from '../vm/network_field.js';
 
@@ -89,7 +89,15 @@ function Group({ network, cards }) {
     if (!network.name) return html`<${Card} title=${capital(wiringOf(network))} note="Unnamed, not checked" actions=${action('Name network…', askAdd)}><${Members} cards=${cards}/><//>`;
     return html`<${Card} title=${network.name} note=${`${capital(wiringOf(network))}${network.operators ? ', open to operators' : ''}`} actions=${html`${action('Edit…', askChange)}${action('Remove…', askRemove)}`}>
         ${network.description && html`<p class="wraps">${network.description}</p>`}<${Hosts} hosts=${network.hosts}/>
+        ${network.check && html`<p class="muted"><small>Checked continuously: the hosts exchange test frames on this network, and report a fault within about 20 seconds.</small></p>`}
         ${cards.length > 0 ? html`<${Members} cards=${cards}/>` : html`<p class="muted">No VMs. Connect one on its Hardware tab.</p>`}<//>`;
+}
+
+// The named networks as one host has them.
+export function HostNetworks({ node }) {
+    const [answer] = usePolled(() => ask('GET', 'networks'), [], () => POLL_MS);
+    return answer?.networks.length > 0 && html`<${Card} title="Named networks" actions=${html`<a href="#/networks">Manage networks</a>`}><${Facts} rows=${answer.networks.map((network) => [
+        network.name, html`${capital(wiringOf(network))}<${Hosts} hosts=${network.hosts.filter((host) => host.node === node)}/>`])}/><//>`;
 }
 
 export function Networks() {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The bottlenecks of a running VM, as `drover vm diagnose` names them.
-import { ask } from '../api.js';
+import { ask, now } from '../api.js';
 import { Card, Status, html, usePolled } from '../components.js';
+import { saveFile } from '../download.js';
 import { actionsOf, commandOf } from '../vm/actions.js';
 import { SetLimits } from '../vm/limits_form.js';
 
@@ -18,8 +19,16 @@ const FIGURES = {
     dropped_packets_per_minute: (value) => `${Math.round(value)} dropped packets per minute`,
 };
 
+const figuresOf = (values) => Object.entries(FIGURES).filter(([field]) => Number.isFinite(values[field])).map(([field, text]) => text(values[field]));
+
+function download({ name, host }, { summary, findings, unmeasured, measurements }) {
+    const parts = [[`${name} on ${host}, ${new Date(now()).toISOString()}`, summary], ...findings.map(({ title, measurement, remedy }) => [title, measurement, remedy]),
+        [...figuresOf(measurements), ...unmeasured.map(({ text }) => text)]];
+    saveFile(`${name}-diagnosis.txt`, new Blob(parts.map((lines) => `${lines.join('\n')}\n\n`)));
+}
+
 function Measured({ values }) {
-    const texts = Object.entries(FIGURES).filter(([field]) => Number.isFinite(values[field])).map(([field, text]) => text(values[field]));
+    const texts = figuresOf(values);
     return texts.length > 0 && html`<p class="muted">Measured: ${texts.join(', ')}. <a href="manual/slow-vm.html#causes-and-remedies" target="_blank">Thresholds</a></p>`;
 }
 
@@ -39,7 +48,8 @@ export function Diagnosis({ vm }) {
     const [answer] = usePolled(() => read(vm.name), [vm.name, vm.host], () => EACH_MS);
     const { verdict = '', summary = 'Loading…', findings = [], unmeasured = [], measurements = {}, window_ms: windowMs = 0 } = answer ?? {};
     return html`<${Card} id="diagnosis" title="Performance diagnosis" kind=${findings.length > 0 ? 'warn' : ''} note=${windowMs > 0 && `Last ${windowMs / 1000} seconds`}
-        actions=${html`<a href="manual/slow-vm.html" target="_blank" data-cmd=${`drover vm diagnose ${vm.name}`}>Why is a VM slow?</a>`}>
+        actions=${html`${verdict && html`<button class="btn quiet" onClick=${() => download(vm, { summary, findings, unmeasured, measurements })}>Download</button>`}
+            <a href="manual/slow-vm.html" target="_blank" data-cmd=${`drover vm diagnose ${vm.name}`}>Why is a VM slow?</a>`}>
         ${findings.length > 0 ? html`<ul>${findings.map((finding) => html`<${Finding} key=${finding.cause + finding.host} vm=${vm} finding=${finding}/>`)}</ul>`
         : html`<p>${verdict === 'none' && html`<${Status} kind="ok"/>`}${withCommands(summary)}</p>`}
         <${Measured} values=${measurements}/>

@@ -8,6 +8,7 @@ import { saveFile } from '../download.js';
 const LINES = 500;
 const POLL_MS = 5000;
 const LEVELS = [['', 'All levels'], ['warning', 'Warnings and errors'], ['error', 'Errors']];
+const PERIODS = [[0, 'Any time'], [10, 'Last 10 minutes'], [60, 'Last hour'], [1440, 'Last day']]; // in minutes
 const KINDS = { error: 'crit', warning: 'warn' };
 
 // The next request waits for the last one, and a failure keeps the lines that are shown.
@@ -60,8 +61,10 @@ export function LogTab({ vm, host }) {
     };
     const changeRange = ({ currentTarget, target }) => {
         if (!target.name) return;
-        const form = new FormData(currentTarget);
-        setRange({ from: boundOf(form, 'log-from', false), to: boundOf(form, 'log-until', true) });
+        const isPeriod = target.name === 'period';
+        for (const field of currentTarget.querySelectorAll(isPeriod ? 'input[name]' : '[name=period]')) field.value = isPeriod ? '' : '0';
+        const form = new FormData(currentTarget), minutes = Number(form.get('period'));
+        setRange({ from: minutes > 0 ? Math.round(now() - 60000 * minutes) : boundOf(form, 'log-from', false), to: boundOf(form, 'log-until', true) });
         setOlder(0);
     };
     return html`<${Card} title="Log" note=${until ? `Up to ${exact(until)}` : 'Newest first, updated automatically'} actions=${html`${older > 0 && html`<button class="btn quiet" onClick=${() => setOlder(0)}>Show newest</button>`}
@@ -69,6 +72,7 @@ export function LogTab({ vm, host }) {
         <button class="btn quiet" disabled=${!shown?.length} onClick=${download}>Download</button>`}>
         <form class="tools" onSubmit=${(event) => event.preventDefault()} onChange=${changeRange}><label class="find"><${Icon} name="search"/><span class="sr">Filter</span><input id="log-filter" type="search" placeholder="Filter" value=${text} onInput=${(event) => setText(event.target.value)}/></label>
             <select aria-label="Level" value=${level} onChange=${(event) => setLevel(event.target.value)}>${LEVELS.map(([value, title]) => html`<option value=${value}>${title}</option>`)}</select>
+            <select name="period" aria-label="Time range">${PERIODS.map(([value, title]) => html`<option value=${value}>${title}</option>`)}</select>
             <${Bound} title="From" id="log-from"/><${Bound} title="Until" id="log-until"/></form>
         ${error && html`<${Note} kind="warn">${sentence(error)}<//>`}
         ${unreachable.length > 0 && html`<${Note} kind="warn">Lines are missing from hosts that are unreachable or run an older release: ${unreachable.join(', ')}.<//>`}

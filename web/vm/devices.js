@@ -246,7 +246,7 @@ function askNetwork(name, card) {
         return `drover vm set ${name}${card.bridge && !bridge && !network ? ` --no-net ${card.mac}` : ''} --net ${card.network && !network && !bridge ? 'default,' : ''}${[`mac=${card.mac}`, ...wordsOf({ network, bridge, vlan: String(vlan) })].join(',')}`;
     };
     question({
-        title: `Change the network of ${name}`, text: `The NIC keeps its MAC address, ${card.mac}.`, does: 'Connect NIC', cmd: command, fields: () => networkFields(card),
+        title: `Change the network of ${name}`, text: `The NIC keeps its MAC address, ${card.mac}.${state.vms.get(name)?.host ? ' Another bridge or VLAN needs a reboot.' : ''}`, does: 'Connect NIC', cmd: command, fields: () => networkFields(card),
         run: (form) => changeWithStart(name, ({ nics }) => ({ nics: nics.map((nic) => (nic.mac === card.mac ? { ...nic, ...networkFrom(form) } : nic)) }),
             `The NIC is connected to ${networkOf(networkFrom(form))}.`, command(form)),
     });

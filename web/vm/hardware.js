@@ -2,6 +2,7 @@
 // The Hardware tab of a VM: its devices, and every option that the cluster knows.
 import { ask, isLimited, may } from '../api.js';
 import { Disks, Nics, Usb, sizeRows } from './devices.js';
+import { SetLimits } from './limits_form.js';
 import { askOptions, defaultOf, mayEdit, textOf, titleOf } from './option_forms.js';
 import { Card, Facts, Note, Reading, html, useRead } from '../components.js';
 
@@ -51,7 +52,7 @@ function Value({ vm, option }) {
 function Group({ vm, title, options }) {
     const edit = options.some((option) => mayEdit(option, vm)) && html`<button class="btn quiet" aria-label=${`Edit… ${title}`} data-cmd=${`drover vm set ${vm.name}`}
         onClick=${() => askOptions(vm, `${title} settings of ${vm.name}`, options)}>Edit…</button>`;
-    return options.length > 0 && html`<${Card} title=${title} actions=${edit}><${Facts} rows=${options.map((option) => [titleOf(option), html`<${Value} vm=${vm} option=${option}/>`])}/><//>`;
+    return options.length > 0 && html`<${Card} title=${title} actions=${html`${title === 'Performance' && html`<${SetLimits} vm=${vm} quiet/>`}${edit}`}><${Facts} rows=${options.map((option) => [titleOf(option), html`<${Value} vm=${vm} option=${option}/>`])}/><//>`;
 }
 
 const diskOf = (disk) => ({
@@ -59,7 +60,7 @@ const diskOf = (disk) => ({
     list: 'disks', is: (other) => !other.cdrom && other.path === disk.path,
 });
 const nicOf = ({ mac }) => ({
-    title: `NIC ${mac}`, cli: '--net', selector: `mac=${mac}`, note: 'With another MAC address, the guest sees a new NIC in place of this one.',
+    title: `NIC ${mac}`, cli: '--net', selector: `mac=${mac}`, note: 'For its network or VLAN, use “Network…”. With another MAC address, the guest sees a new NIC in place of this one.',
     list: 'nics', is: (other) => other.mac === mac,
 });
 

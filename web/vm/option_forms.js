@@ -17,6 +17,7 @@ const TITLES = {
 export const HINTS = {
     bandwidth: 'Such as 10 MiB/s or 100 Mbit/s. Default: no limit',
     cpu_quota: 'In percent of one host CPU, or in CPUs, such as 50% or 1.5 CPUs. Default: no limit',
+    cpu_weight: 'CPU shares, 1 to 10000: on a busy host, a VM with 200 gets twice the CPU time of one with 100. Default: 100',
     iops: 'Requests per second. Default: no limit',
     stop_timeout: 'How long a shutdown may take before the VM is powered off, such as 90 s or 5 min, up to one day. If the guest never receives the request, the VM is powered off after a minute. Default: 10 min',
     ha_priority: '1 to 1000: if a failover or maintenance lacks capacity for all VMs, the lowest numbers get it. The start order decides which VM starts first, and is the default',
