@@ -31,13 +31,12 @@ static bool is_for_vm(const json_t *right)
 }
 
 /* Into `body`, whose fields are named as the options are, except for --user. */
-static int parse(const char *verb, bool gives, int argc, char **argv, json_t *body)
+static int parse_options(const char *verb, int argc, char **argv, json_t *body)
 {
     static const struct option known[] = {
         {"user", required_argument, NULL, OPTION_PERSON}, {"group", required_argument, NULL, OPTION_GROUP},
         {"token", required_argument, NULL, OPTION_TOKEN}, {"role", required_argument, NULL, OPTION_ROLE},
         {"vm", required_argument, NULL, OPTION_VM},       {NULL, 0, NULL, 0}};
-    unsigned holders = 0;
     int option;
     while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         char name[LIMIT_NAME_SIZE + 1];
@@ -45,12 +44,25 @@ static int parse(const char *verb, bool gives, int argc, char **argv, json_t *bo
             return cli_bad_option(verb, argv, option);
         }
         id_name_tidy(optarg, name);
-        holders += option < OPTION_ROLE;
+        if (option == OPTION_PERSON && json_object_get(body, "person") != NULL) {
+            return cli_usage(verb, "specify only one of --user, --group and --token");
+        }
         if (json_object_set_new(body, option == OPTION_PERSON ? "person" : known[option - OPTION_PERSON].name,
                                 json_string(option == OPTION_GROUP ? optarg : name)) != 0) {
             return cli_usage(verb, "names must be valid UTF-8");
         }
     }
+    return CLI_OK;
+}
+
+static int parse(const char *verb, bool gives, int argc, char **argv, json_t *body)
+{
+    int status = parse_options(verb, argc, argv, body);
+    if (status != CLI_OK) {
+        return status;
+    }
+    int holders = (json_object_get(body, "person") != NULL) + (json_object_get(body, "group") != NULL) +
+                  (json_object_get(body, "token") != NULL);
     if (argc - optind == 1 && argv[optind][0] == '/') {
         return cli_usage(verb, "permissions apply to VMs and tags, not paths; specify --vm NAME or a tag");
     }
@@ -146,10 +158,59 @@ static int print_rights(const json_t *answer)
     return whole ? CLI_OK : cli_fail("out of memory");
 }
 
+static bool has_tag(const json_t *vm, const char *tag)
+{
+    const char *tags = json_string_value(json_object_get(json_object_get(vm, "spec"), "tags"));
+    for (const char *at = tags != NULL ? tags : ""; *at != '\0'; at += *at == ',') {
+        size_t length = strcspn(at, ",");
+        if (length == strlen(tag) && strncmp(at, tag, length) == 0) {
+            return true;
+        }
+        at += length;
+    }
+    return false;
+}
+
+/* `vm` is the one that `filter` names. */
+static bool fits(const json_t *right, json_t *filter, const json_t *vm)
+{
+    const char *field;
+    json_t *wanted;
+    json_object_foreach(filter, field, wanted)
+    {
+        if (strcasecmp(cli_text(right, field), json_string_value(wanted)) != 0 &&
+            (strcmp(field, "vm") != 0 || !has_tag(vm, cli_text(right, "tag")))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static int run_list(struct cli *cli, int argc, char **argv)
 {
-    static const struct cli_show show = {"permission list", "/rights", print_rights};
-    return cli_show(cli, &show, argc, argv);
+    json_auto_t *filter = json_object();
+    json_auto_t *answer = NULL;
+    json_auto_t *vm = NULL;
+    int status = parse_options("permission list", argc, argv, filter);
+    if (status == CLI_OK && optind != argc) {
+        return cli_usage("permission list", "unexpected argument %s", argv[optind]);
+    }
+    if (status == CLI_OK && is_for_vm(filter)) {
+        status = id_name_valid(cli_text(filter, "vm"))
+                     ? cli_call(cli, "GET", NULL, &vm, "/vms/%s", cli_text(filter, "vm"))
+                     : cli_usage("permission list", "--vm takes one VM (see `drover vm list`)");
+    }
+    status = status != CLI_OK ? status : cli_call(cli, "GET", NULL, &answer, "/rights");
+    json_t *rights = json_object_get(answer, "rights");
+    for (size_t i = json_array_size(rights); i-- > 0;) {
+        if (!fits(json_array_get(rights, i), filter, vm)) {
+            (void)json_array_remove(rights, i);
+        }
+    }
+    if (status == CLI_OK && cli->json) {
+        cli_print_json(answer);
+    }
+    return status != CLI_OK || cli->json ? status : print_rights(answer);
 }
 
 static const struct cli_command commands[] = {
@@ -175,7 +236,11 @@ static const struct cli_command commands[] = {
      "  drover permission add --vm web --role operator --user anna\n"
      "  drover vm set erp --add-tag accounting\n"
      "  drover permission add accounting --role operator --user anna\n"},
-    {"list", run_list, "List permissions", "usage: drover permission list [--json]\n"},
+    {"list", run_list, "List permissions",
+     "usage: drover permission list [--vm NAME] [--user NAME|--group NAME|--token NAME] [--role ROLE] [--json]\n"
+     "\n"
+     "--vm includes the permissions on that VM's tags. --user omits those of the user's groups.\n"
+     "For cluster-wide roles, see `drover user list`.\n"},
     {"remove", run_remove, "Remove a permission and close consoles that depend on it",
      "usage: drover permission remove TAG|--vm NAME --user NAME|--group NAME|--token NAME\n"},
     {NULL, NULL, NULL, NULL},

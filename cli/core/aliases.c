@@ -94,6 +94,14 @@ static const struct alias commands[] = {
     {"vm config", "vm show"},
     {"vm pending", "vm show"},
     {"tasks", "task list"},
+    {"alerts", "cluster status"},
+    {"alarms", "cluster status"},
+    {"health", "cluster status"},
+    {"cluster log", "events"},
+    {"cluster events", "events"},
+    {"cluster tasks", "task list"},
+    {"cluster stats", "node stats"},
+    {"support-bundle", "report"},
     {"vm dominfo", "vm show"},
     {"vm terminal", "vm console"},
     {"vm vnc", "vm screen"},
@@ -142,6 +150,24 @@ static const struct alias commands[] = {
     {"node enter-maintenance", "node maintenance"},
     {"node maintenance-mode", "node maintenance"},
     {"node exit-maintenance", "node undrain"},
+    {NULL, NULL},
+};
+
+static const struct alias phrases[] = {
+    {"vm events *", "events --vm *"},
+    {"vm history *", "events --vm *"},
+    {"vm tasks *", "task list --vm *"},
+    {"vm permissions *", "permission list --vm *"},
+    {"user permissions *", "permission list --user *"},
+    {"node events *", "events --node *"},
+    {"node vms *", "vm list --node *"},
+    {"vm list --sort *", "vm stats --sort *"},
+    {"node list --sort *", "node stats --sort *"},
+    {"vm set * --name *", "vm rename * *"},
+    {"vm set * --delete cpulimit", "vm set * --cpu-quota 0"},
+    {"vm set * --delete cpuunits", "vm set * --cpu-weight 0"},
+    {"vm set * --no-cpu-limit", "vm set * --cpu-quota 0"},
+    {"top", "vm stats --sort cpu"},
     {NULL, NULL},
 };
 
@@ -200,7 +226,7 @@ static const struct alias hints[] = {
     {"user show", "`drover user list` shows roles, and `drover permission list` those on single VMs"},
     {"vm events", "use `drover events --vm VM`"},
     {"node events", "use `drover events --node HOST`"},
-    {"vm permissions", "use `drover permission list`"},
+    {"vm permissions", "use `drover permission list --vm VM`"},
     {"vm shell", SHELL},
     {"vm ssh", SHELL},
     {"vm attach-disk", ADD_DISK},
@@ -239,10 +265,8 @@ static const struct alias hints[] = {
     {"template", "any stopped VM serves as a template: use `drover vm clone VM NEW`"},
     {"replication", REPLICATION},
     {"alert", ALERTS},
-    {"alerts", ALERTS},
     {"metrics", METRICS},
     {"stats", METRICS},
-    {"top", METRICS},
     {NULL, NULL},
 };
 
@@ -294,6 +318,10 @@ static const struct option_alias options[] = {
     {VM_SETTINGS, "--start-delay", NULL, AUTOSTART},
     {VM_SETTINGS, "--no-cpu-limit", NULL, CPU_LIMIT},
     {VM_SETTINGS, "--no-cpu-quota", NULL, CPU_LIMIT},
+    {"vm set", "--iops", "--disk=iops=*", NULL},
+    {"vm set", "--iops-limit", "--disk=iops=*", NULL},
+    {"vm set", "--disk-iops", "--disk=iops=*", NULL},
+    {"vm set", "--disk-bandwidth", "--disk=bandwidth=*", NULL},
     {VM_SETTINGS, "--iops", NULL, IO_LIMIT},
     {VM_SETTINGS, "--iops-limit", NULL, IO_LIMIT},
     {VM_SETTINGS, "--disk-limit", NULL, IO_LIMIT},
@@ -314,7 +342,8 @@ static const struct option_alias options[] = {
     {"vm set", "--delete", NULL, "0 or '' resets a setting; --no-net net0 and --no-disk DISK remove devices"},
     {"vm set", "--vlan", NULL, CONNECT},
     {"vm set", "--name", NULL, "use `drover vm rename VM NAME`"},
-    {LOGS, "--lines", "--limit", NULL},
+    {LOGS ",events,audit list", "--last", "--since", NULL},
+    {LOGS ",events", "--lines", "--limit", NULL},
     {LOGS, "--tail", "--limit", NULL},
     {LOGS, "--priority", "--level", NULL},
     {LOGS, "--severity", "--level", NULL},
@@ -323,6 +352,8 @@ static const struct option_alias options[] = {
     {LOGS, "--search", "--text", NULL},
     {LOGS, "-p", "--level", NULL},
     {LOGS ",events", "-f", "--follow", NULL},
+    {"events,audit list,task list", "-n", "--limit", NULL},
+    {"audit list", "--vm", "--object=vm/*", NULL},
     {"events", "--tail", "--limit", NULL},
     {"events", "--grep", "--text", NULL},
     {"events", "--filter", "--text", NULL},
@@ -348,6 +379,9 @@ static const struct option_alias options[] = {
     {"vm migrate", "--online", "", NULL},
     {"vm list", "--host", "--node", NULL},
     {"vm list,node list", "--sort", NULL, METRICS},
+    {"vm list", "--status", "--state", NULL},
+    {"vm stats,node stats", "--sort-by", "--sort", NULL},
+    {"vm migrate", "--dry-run", "--predict", NULL},
     {"vm list", "--all", "", NULL},
     {"vm shutdown", "--force", NULL, HARD_STOP},
     {"vm shutdown", "--hard", NULL, HARD_STOP},
@@ -397,6 +431,11 @@ const struct alias *aliases_of_commands(void)
 const struct alias *aliases_of_verbs(void)
 {
     return verbs;
+}
+
+const struct alias *aliases_of_phrases(void)
+{
+    return phrases;
 }
 
 static bool is_word(const char *text, size_t length, const char *word)

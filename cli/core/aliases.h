@@ -19,6 +19,8 @@ const struct alias *aliases_of_groups(void);
 const struct alias *aliases_of_commands(void);
 /* Verbs that are accepted in every group that has a command named `meaning`. */
 const struct alias *aliases_of_verbs(void);
+/* Phrases that stand for a command with options. Each "*" is an argument, and appears in the meaning in that order. */
+const struct alias *aliases_of_phrases(void);
 
 /* How many words of `first`, `rest`... the phrase `typed` takes; 0 if it does not match. */
 int aliases_match(const char *typed, const char *first, int count, char *const *rest);

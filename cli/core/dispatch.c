@@ -12,6 +12,9 @@
 #include "cli/core/help.h"
 #include "cli/core/suggest.h"
 
+#define PHRASE_SIZE      64u
+#define PHRASE_WORDS_MAX 8u
+
 /* The option at `*index` under its listed name. Advances `*index` if it takes the next word. NULL: out of memory. */
 static char *expand(const struct option_alias *alias, int count, char **words, int *index)
 {
@@ -103,7 +106,7 @@ static int run_selected(struct cli *cli, const struct selection *selection, int 
     return status;
 }
 
-int dispatch_run(struct cli *cli, int count, char **words)
+static int run_words(struct cli *cli, int count, char **words)
 {
     struct selection selection = commands_select(count, words);
     if (selection.command != NULL) {
@@ -119,4 +122,56 @@ int dispatch_run(struct cli *cli, int count, char **words)
         return cli_help(cli, count, words);
     }
     return suggest_refuse(selection.group, count, words);
+}
+
+/* How many words the phrase takes; 0 if it does not match. `ret_arguments` gets those in the place of a "*". */
+static int match_phrase(const char *typed, int count, char **words, char *ret_arguments[PHRASE_WORDS_MAX])
+{
+    char text[PHRASE_SIZE];
+    int used = 0;
+    (void)snprintf(text, sizeof(text), "%s", typed);
+    for (char *rest = text; rest != NULL; used++) {
+        const char *wanted = strsep(&rest, " ");
+        if (used == count) {
+            return 0;
+        }
+        if (wanted[0] == '*' && words[used][0] != '-') {
+            *ret_arguments++ = words[used];
+        } else if (strcmp(wanted, used == 0 ? aliases_group(words[0]) : words[used]) != 0) {
+            return 0;
+        }
+    }
+    return used;
+}
+
+/* `words` follow the phrase. */
+static int run_phrase(struct cli *cli, const char *meaning, char *const *arguments, int count, char **words)
+{
+    char text[PHRASE_SIZE];
+    char **all = (char **)calloc(PHRASE_WORDS_MAX + (size_t)count + 1, sizeof(*all));
+    int used = 0;
+    if (all == NULL) {
+        return cli_fail("out of memory");
+    }
+    (void)snprintf(text, sizeof(text), "%s", meaning);
+    for (char *rest = text; rest != NULL; used++) {
+        char *word = strsep(&rest, " ");
+        all[used] = word[0] == '*' ? *arguments++ : word;
+    }
+    memcpy((void *)(all + used), (const void *)words, (size_t)count * sizeof(*all));
+    int status = run_words(cli, used + count, all);
+    free((void *)all);
+    return status;
+}
+
+int dispatch_run(struct cli *cli, int count, char **words)
+{
+    for (const struct alias *phrase = aliases_of_phrases(); phrase->typed != NULL; phrase++) {
+        char *arguments[PHRASE_WORDS_MAX] = {0};
+        int used = match_phrase(phrase->typed, count, words, arguments);
+        if (used > 0) {
+            return run_phrase(cli, phrase->meaning, arguments, count - used, words + used);
+        }
+    }
+    return run_words(cli, count, words);
 }

@@ -9,12 +9,13 @@
 #include "cli/host/ha_preview.h"
 
 const char cli_node_reboot_help[] =
-    "usage: drover node reboot HOST [--off] [--lose-majority]\n"
+    "usage: drover node reboot HOST [--off] [--lose-majority] [--dry-run]\n"
     "\n"
     "Has the same effect as `systemctl reboot` on the host: its VMs migrate to other hosts first, and\n"
     "migrate back afterwards.\n"
     "\n"
     "  --off            Power off the host instead.\n"
+    "  --dry-run        Only list the planned migrations and the VMs that would lose HA.\n"
     "  --lose-majority  Proceed even if quorum is lost.\n";
 
 /* Below cluster level 4, only this program checks the quorum, and the host may not know the field. */
@@ -31,21 +32,26 @@ static int allow_quorum_loss(struct cli *cli, json_t *body)
 
 int cli_node_reboot(struct cli *cli, int argc, char **argv)
 {
-    enum { OPTION_OFF = 1, OPTION_LOSE_MAJORITY };
+    enum { OPTION_OFF = 1, OPTION_LOSE_MAJORITY, OPTION_DRY_RUN };
     static const struct option known[] = {{"off", no_argument, NULL, OPTION_OFF},
                                           {"lose-majority", no_argument, NULL, OPTION_LOSE_MAJORITY},
+                                          {"dry-run", no_argument, NULL, OPTION_DRY_RUN},
                                           {NULL, 0, NULL, 0}};
-    bool off = false, lose_majority = false;
+    bool off = false, lose_majority = false, dry_run = false;
     int option;
     while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
-        if (option != OPTION_OFF && option != OPTION_LOSE_MAJORITY) {
+        if (option != OPTION_OFF && option != OPTION_LOSE_MAJORITY && option != OPTION_DRY_RUN) {
             return cli_bad_option("node reboot", argv, option);
         }
-        *(option == OPTION_OFF ? &off : &lose_majority) = true;
+        *(option == OPTION_OFF ? &off : option == OPTION_DRY_RUN ? &dry_run : &lose_majority) = true;
     }
     char *name = argv[optind];
     if (argc - optind != 1 || !id_name_typed(name)) {
         return cli_usage("node reboot", "specify one host (see `drover node list`)");
+    }
+    if (dry_run) {
+        cli_node_warn_of_quorum(cli, name);
+        return ha_preview_show(cli, name, HA_PREVIEW_KEEP);
     }
     json_t *answer = NULL, *body = json_pack("{s:b}", "off", (int)off);
     int status = lose_majority ? allow_quorum_loss(cli, body) : cli_node_check_quorum(cli, name);

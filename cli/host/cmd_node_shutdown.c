@@ -15,6 +15,7 @@
 #include "cli/core/options.h"
 #include "cli/core/task_wait.h"
 #include "cli/host/cmd_node.h"
+#include "cli/host/ha_preview.h"
 #include "cli/host/shutdown_judge.h"
 
 #define POLL_MS 500u
@@ -424,6 +425,11 @@ int cli_node_shutdown(struct cli *cli, int argc, char **argv)
     status = check_majority(&shutdown);
     if (status != CLI_OK) {
         return status;
+    }
+    if (!shutdown.final) { /* nothing may delay a system that is going down */
+        json_t *preview = ha_preview_fetch(cli, shutdown.name);
+        ha_preview_warn_of_reboot(preview, shutdown.name);
+        json_decref(preview);
     }
     if (!shutdown.tasks) {
         wait_for_disks(&shutdown);

@@ -37,7 +37,7 @@ static bool print_losses(FILE *out, const json_t *preview, const char *host, enu
         (void)fprintf(out, "  and %" PRIu64 " more\n", count - json_array_size(list));
     }
     if (helped > 0 && replicas != HA_PREVIEW_MOVE) {
-        (void)fprintf(out, "Moving the replicas of %s to other hosts (--replicas) restores HA for %s%zu VM%s.\n", host,
+        (void)fprintf(out, "Moving the replicas of %s to other hosts (node maintenance --replicas) restores HA for %s%zu VM%s.\n", host,
                       count > json_array_size(list) ? "at least " : "", helped, helped == 1 ? "" : "s");
     }
     return helped > 0;

@@ -333,8 +333,8 @@ static const struct cli_command commands[] = {
      "\n" SETTINGS_HELP "\n"
      "examples:\n"
      "  drover network add office --vlan 20\n"
-     "  drover vm set web --net office           # adds a NIC\n"
-     "  drover vm set web --net office,mac=MAC   # connects an existing NIC\n"},
+     "  drover vm set web --net office                  # adds a NIC\n"
+     "  drover vm set web --net net0,office --restart   # connects the first NIC\n"},
     {"set", run_set, "Change or rename a network",
      "usage: drover network set NETWORK OPTION...\n"
      "\n"

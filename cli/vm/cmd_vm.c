@@ -22,7 +22,7 @@
 #include "cli/vm/ip_options.h"
 #include "cli/vm/vm_wait.h"
 
-enum { OPTION_NO_WAIT = 1, OPTION_TIMEOUT, OPTION_ANYWAY, OPTION_TAG, OPTION_NODE };
+enum { OPTION_NO_WAIT = 1, OPTION_TIMEOUT, OPTION_ANYWAY, OPTION_TAG, OPTION_NODE, OPTION_NETWORK, OPTION_STATE };
 
 /* Worst first. */
 static int cell_reasons(struct table *table, const json_t *vm)
@@ -96,19 +96,40 @@ static int table_vms(const json_t *answer)
     return failed == 0 ? CLI_OK : cli_fail("out of memory");
 }
 
-static int list_on_host(struct cli *cli, const char *path, const char *host)
+/* NULL: any. */
+struct filter {
+    char *host, *network, *state;
+};
+
+static bool fits(const json_t *vm, const struct filter *filter, const json_t *members)
+{
+    bool is_member = filter->network == NULL;
+    for (size_t i = 0; !is_member && i < json_array_size(members); i++) {
+        is_member = json_equal(json_array_get(members, i), json_object_get(vm, "name"));
+    }
+    return is_member && (filter->host == NULL || strcmp(cli_text(vm, "host"), filter->host) == 0) &&
+           (filter->state == NULL || strcasecmp(incidents_vm_state(vm), filter->state) == 0 ||
+            strcasecmp(cli_text(vm, "state"), filter->state) == 0);
+}
+
+static int list_filtered(struct cli *cli, const char *path, const struct filter *filter)
 {
     json_auto_t *answer = NULL;
-    int status = cli_call(cli, "GET", NULL, &answer, "%s", path);
+    json_auto_t *network = NULL;
+    int status = filter->network != NULL ? cli_call(cli, "GET", NULL, &network, "/networks/%s", filter->network) : CLI_OK;
+    status = status != CLI_OK ? status : cli_call(cli, "GET", NULL, &answer, "%s", path);
     json_t *vms = json_object_get(answer, "vms");
     for (size_t i = json_array_size(vms); i-- > 0;) {
-        if (strcmp(cli_text(json_array_get(vms, i), "host"), host) != 0) {
+        if (!fits(json_array_get(vms, i), filter, json_object_get(network, "vms"))) {
             (void)json_array_remove(vms, i);
         }
     }
-    if (status == CLI_OK && json_array_size(vms) == 0) { /* a mistyped host must not look empty */
+    if (status == CLI_OK && json_array_size(vms) == 0 && filter->host != NULL) { /* a mistyped host must not look empty */
         json_auto_t *node = NULL;
-        status = cli_call(cli, "GET", NULL, &node, "/nodes/%s", host);
+        status = cli_call(cli, "GET", NULL, &node, "/nodes/%s", filter->host);
+    }
+    if (status == CLI_OK && json_array_size(vms) == 0 && filter->state != NULL && !cli->json) {
+        (void)fprintf(stderr, "no VM matches; `drover vm list` shows their states\n");
     }
     if (status == CLI_OK && cli->json) {
         cli_print_json(answer);
@@ -119,13 +140,15 @@ static int list_on_host(struct cli *cli, const char *path, const char *host)
 static int run_list(struct cli *cli, int argc, char **argv)
 {
     static const struct option known[] = {
-        {"tag", required_argument, NULL, OPTION_TAG}, {"node", required_argument, NULL, OPTION_NODE}, {NULL, 0, NULL, 0}};
-    char *host = NULL;
+        {"tag", required_argument, NULL, OPTION_TAG}, {"node", required_argument, NULL, OPTION_NODE},
+        {"network", required_argument, NULL, OPTION_NETWORK}, {"state", required_argument, NULL, OPTION_STATE},
+        {NULL, 0, NULL, 0}};
+    struct filter filter = {0};
     char path[sizeof("/vms?tag=") + LIMIT_NAME_SIZE] = "/vms";
     int option;
     while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
-        if (option == OPTION_NODE) {
-            host = optarg;
+        if (option == OPTION_NODE || option == OPTION_NETWORK || option == OPTION_STATE) {
+            *(option == OPTION_NODE ? &filter.host : option == OPTION_STATE ? &filter.state : &filter.network) = optarg;
             continue;
         }
         if (option != OPTION_TAG) {
@@ -136,14 +159,14 @@ static int run_list(struct cli *cli, int argc, char **argv)
         }
         (void)snprintf(path, sizeof(path), "/vms?tag=%s", optarg);
     }
-    if (host != NULL && (optind != argc || !id_name_typed(host))) {
-        return cli_usage("vm list", "--node takes one host (see `drover node list`)");
+    if (optind != argc) {
+        return cli_usage("vm list", "unexpected argument %s", argv[optind]);
     }
-    const struct cli_show show = {"vm list", path, table_vms};
-    if (optind == argc) {
-        incidents_warn(cli);
+    if ((filter.host != NULL && !id_name_typed(filter.host)) || (filter.network != NULL && !id_name_typed(filter.network))) {
+        return cli_usage("vm list", "--node and --network take one name (see `drover node list`, `drover network list`)");
     }
-    return host != NULL ? list_on_host(cli, path, host) : cli_show(cli, &show, argc - optind + 1, argv + optind - 1);
+    incidents_warn(cli);
+    return list_filtered(cli, path, &filter);
 }
 
 int cli_vm_check_name(const char *verb, int argc, char **argv, int index)
@@ -514,10 +537,12 @@ static const struct cli_command commands[] = {
      "\n"
      "  --restart  Shut down a running VM first, and start it again afterwards.\n"},
     {"list", run_list, "List VMs",
-     "usage: drover vm list [--tag TAG] [--node HOST] [--json]\n"
+     "usage: drover vm list [--tag TAG] [--node HOST] [--network NAME] [--state STATE] [--json]\n"
      "\n"
-     "  --node HOST  List only VMs on this host.\n"
-     "  --tag TAG    List only VMs with this tag (see `drover vm set VM --add-tag TAG`).\n"},
+     "  --node HOST     List only VMs on this host.\n"
+     "  --network NAME  List only VMs on this named network.\n"
+     "  --state STATE   List only VMs in this state, such as running or stopped.\n"
+     "  --tag TAG       List only VMs with this tag (see `drover vm set VM --add-tag TAG`).\n"},
     {"show", run_show, "Show a VM's state and configuration",
      "usage: drover vm show [--why] VM [--json]\n"
      "\n"

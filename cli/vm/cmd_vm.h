@@ -60,6 +60,8 @@ int cli_vm_check_name(const char *verb, int argc, char **argv, int index);
 /* Prints what another description changes: the API's answer to /vms/NAME/compare. */
 void cli_vm_print_changes(const json_t *compared);
 void cli_vm_show_warnings(const json_t *vm);
+/* What a list of changes does not tell: the resulting sizes and devices, pending limits, and problems. */
+void cli_vm_show_effects(const json_t *vm, const json_t *changes);
 /* Prints a VM, as JSON or for people. Borrows `vm`. Returns CLI_OK. */
 int cli_vm_show_answer(struct cli *cli, const json_t *vm);
 /* Prints the result of the VM's last migration, each line after `title`. */

@@ -205,19 +205,6 @@ static void tell_pin(const struct vm_options *options, const json_t *before)
                   options->name);
 }
 
-/* Other settings have effects that the list of changes lacks: new devices, violated rules, or a pending restart. */
-static bool needs_details(const json_t *compared, const json_t *vm)
-{
-    const json_t *changes = json_object_get(compared, "changes");
-    for (size_t i = 0; i < json_array_size(changes); i++) {
-        if (!list_has("cpu_quota,cpu_weight,stop_timeout,protected,description",
-                      cli_text(json_array_get(changes, i), "field"))) {
-            return true;
-        }
-    }
-    return text_of(vm, "reason")[0] != '\0' || json_array_size(json_object_get(vm, "pending_limits")) > 0;
-}
-
 static int change(struct cli *cli, const struct vm_options *options, const json_t *compared, bool restart)
 {
     json_t *vm = NULL;
@@ -241,10 +228,10 @@ static int change(struct cli *cli, const struct vm_options *options, const json_
     if (options->wait && wanted && !stopping) {
         status = vm_wait_edit(cli, options->name, (unsigned)options->timeout_s, &vm);
     }
-    if (status == CLI_OK && (cli->json || needs_details(compared, vm))) {
-        status = cli_vm_show_answer(cli, vm);
-    }
-    if (status == CLI_OK && !cli->json) {
+    if (status == CLI_OK && cli->json) {
+        cli_print_json(vm);
+    } else if (status == CLI_OK) {
+        cli_vm_show_effects(vm, json_object_get(compared, "changes"));
         tell_wrong_host(vm);
     }
     json_decref(vm);

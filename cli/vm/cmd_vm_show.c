@@ -105,7 +105,7 @@ static void print_disk(const json_t *disk)
 static void print_nic(const json_t *nic)
 {
     const char *bridge = cli_text(nic, "bridge");
-    const char *network = strcmp(cli_text(nic, "network"), "-") != 0 ? cli_text(nic, "network") : "the host's bridge";
+    const char *network = strcmp(cli_text(nic, "network"), "-") != 0 ? cli_text(nic, "network") : "default bridge";
     (void)printf("network   %s%s, %s", strcmp(bridge, "-") == 0 ? "" : "bridge ",
                  strcmp(bridge, "-") == 0 ? network : bridge, cli_text(nic, "mac"));
     (void)printf("%s", strcmp(cli_text(nic, "model"), "e1000e") == 0 ? ", Intel e1000e" : "");
@@ -165,11 +165,9 @@ static void print_hang_detection(const json_t *vm, const json_t *spec)
     }
 }
 
-/* `vm`: what its processor is where its description names none. */
-static void print_spec(const json_t *vm, const json_t *spec)
+/* `vm`: what its processor is where its description names none. Leaves the last line open. */
+static void print_sizes(const json_t *vm, const json_t *spec)
 {
-    size_t index;
-    json_t *item;
     char memory[CLI_SIZE_SIZE];
     bool container = cli_vm_is_container(vm);
     (void)printf("memory    %s", cli_size_field(spec, "memory", memory));
@@ -188,6 +186,14 @@ static void print_spec(const json_t *vm, const json_t *spec)
         (void)printf(", limit %" PRIu64 "%% of one CPU", cli_number(spec, "cpu_quota"));
     }
     print_text(spec, ", pinned to CPUs ", "cpu_affinity");
+}
+
+static void print_spec(const json_t *vm, const json_t *spec)
+{
+    size_t index;
+    json_t *item;
+    bool container = cli_vm_is_container(vm);
+    print_sizes(vm, spec);
     print_text(container ? NULL : vm, "\n          hidden for live migration: ", "cpu_hidden");
     (void)printf("\n");
     print_flag(spec, "balancing none: the VM is excluded\n", "no_balance");
@@ -419,6 +425,42 @@ static void print_pending_limits(const json_t *kinds)
         (void)printf("%s%s", i == 0 ? "limits    pending restart or migration: " : ", ", kind != NULL ? kind : "?");
     }
     (void)fputs(json_array_size(kinds) > 0 ? "\n" : "", stdout);
+}
+
+static bool has_changed(const json_t *changes, const char *part)
+{
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        if (strstr(cli_text(json_array_get(changes, i), "field"), part) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void cli_vm_show_effects(const json_t *vm, const json_t *changes)
+{
+    const json_t *spec = json_object_get(vm, "spec");
+    const json_t *disks = has_changed(changes, "disks") ? json_object_get(spec, "disks") : NULL;
+    const json_t *nics = has_changed(changes, "nics") ? json_object_get(spec, "nics") : NULL;
+    if (has_changed(changes, "cpu") || has_changed(changes, "memory")) {
+        print_sizes(vm, spec);
+        (void)putchar('\n');
+    }
+    for (size_t i = 0; i < json_array_size(disks); i++) {
+        print_disk(json_array_get(disks, i));
+    }
+    for (size_t i = 0; i < json_array_size(nics); i++) {
+        print_nic(json_array_get(nics, i));
+    }
+    if (has_changed(changes, "usb")) {
+        print_usb(vm);
+    }
+    if (incidents_vm_ha_reason(vm)[0] != '\0') {
+        (void)printf("HA        %s: %s\n", incidents_vm_ha(vm), incidents_vm_ha_reason(vm));
+    }
+    print_line(vm, "reason    ", "reason");
+    print_pending_limits(json_object_get(vm, "pending_limits"));
+    cli_vm_show_warnings(vm);
 }
 
 int cli_vm_show_answer(struct cli *cli, const json_t *vm)

@@ -332,22 +332,40 @@ static const char *only_disk(const struct vm_options *options)
     return count == 1 ? name : NULL;
 }
 
-/* In `vm set`, "net0,OPTION" selects a NIC by its position, and a limit alone selects the only disk. */
+static bool begins_with_limit(const char *text)
+{
+    static const char *const words[] = {"iops=", "bandwidth=", "mbps=", "rate="};
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        if (strncmp(text, words[i], strlen(words[i])) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* "net0,OPTION" selects a NIC by its position. The first free position adds one, and a model may come first. */
+static int change_nic_at(const struct vm_options *options, const struct row *row, const char *text)
+{
+    const char *mac = mac_at(options, text), *rest = text + strlen("net0,");
+    bool is_next = (size_t)(text[3] - '0') == json_array_size(options->nics_before);
+    if (mac == NULL && (!is_next || begins_with_limit(rest))) {
+        return cli_fail("%s has no NIC %.4s (the first is net0); to add one, use --net network=NETWORK", options->name,
+                        text);
+    }
+    bool has_model = strncmp(rest, "virtio,", strlen("virtio,")) == 0 || strncmp(rest, "e1000e,", strlen("e1000e,")) == 0;
+    json_auto_t *whole =
+        json_sprintf("%s%s%s%s", has_model ? "model=" : "", rest, mac != NULL ? ",mac=" : "", mac != NULL ? mac : "");
+    return add_device(options, row, whole != NULL ? json_string_value(whole) : text);
+}
+
+/* In `vm set`, a limit alone selects the only disk. */
 static int change_device(const struct vm_options *options, const struct row *row, const char *text)
 {
-    json_auto_t *whole = NULL;
-    bool is_limit = strncmp(text, "iops=", strlen("iops=")) == 0 || strncmp(text, "bandwidth=", strlen("bandwidth=")) == 0;
     if (row->kind == KIND_NIC && is_nic_position(text, ',') && strstr(text, ",mac") == NULL) {
-        const char *mac = mac_at(options, text);
-        if (mac == NULL) {
-            return cli_fail("%s has no NIC %.4s (the first is net0); to add one, use --net network=NETWORK",
-                            options->name, text);
-        }
-        whole = json_sprintf("%s,mac=%s", text + strlen("net0,"), mac);
-    } else if (row->kind == KIND_DISK && is_limit) {
-        const char *disk = only_disk(options);
-        whole = disk != NULL ? json_sprintf("%s,%s", disk, text) : NULL;
+        return change_nic_at(options, row, text);
     }
+    const char *disk = row->kind == KIND_DISK && begins_with_limit(text) ? only_disk(options) : NULL;
+    json_auto_t *whole = disk != NULL ? json_sprintf("%s,%s", disk, text) : NULL;
     return add_device(options, row, whole != NULL ? json_string_value(whole) : text);
 }
 

@@ -89,6 +89,10 @@ static json_t *word_value(const struct spec_field *field, const char *value)
     }
     errno = 0;
     long long number = strtoll(value, &end, 10);
+    if (field->limit && number > 0 && number <= INT32_MAX && (*end == 'k' || *end == 'K')) {
+        number *= 1000;
+        end++;
+    }
     bool fine = errno == 0 && value[0] >= '0' && value[0] <= '9' && *end == '\0';
     return fine ? json_integer(number) : NULL;
 }
@@ -100,7 +104,21 @@ static int take_word(const struct grammar *grammar, char *text, json_t *object,
     if (value != NULL) {
         *value++ = '\0';
     }
-    const struct spec_field *field = find_word(grammar, listed_word(text));
+    /* Proxmox VE counts these in MiB/s. For a NIC, "mbps" would mean bits. */
+    char rate[32];
+    bool is_mib = value != NULL && strtod(value, NULL) > 0 && strlen(value) < sizeof(rate) - 1 &&
+                  value[strspn(value, "0123456789.")] == '\0' &&
+                  strcmp(text, strcmp(grammar->option, "--net") == 0 ? "rate" : "mbps") == 0;
+    if (is_mib) {
+        (void)snprintf(rate, sizeof(rate), "%sM", value);
+        value = rate;
+    }
+    if (strcmp(text, "link_down") == 0 || strcmp(text, "link") == 0 || strcmp(text, "connected") == 0) {
+        return error_set(err, DROVER_EBADINPUT,
+                         "%s: a link cannot be disconnected; remove the NIC with --no-net, and add it again with its mac=",
+                         grammar->option);
+    }
+    const struct spec_field *field = find_word(grammar, is_mib ? "bandwidth" : listed_word(text));
     if (field == NULL && strncmp(text, "mbps", 4) == 0) {
         return error_set(err, DROVER_EBADINPUT, "%s: unknown option \"%s\"; use bandwidth=SIZE, such as 100Mbit/s or 10MB/s",
                          grammar->option, text);

@@ -120,6 +120,8 @@ def case_what_a_vm_is_for(c):
     host.ok("vm", "create", "db", *WEB, "--tags", "shop-2")
     before = host.vm("web")
     shown = host.drover("vm", "set", "web", "--start-order", "3")  # not as JSON: what is shown is made fit for a terminal, what is sent back is not
+    need(shown.returncode == 0 and "web: start_order: - -> 3" in shown.stdout and "memory" not in shown.stdout, f"{shown}")
+    shown = host.drover("vm", "show", "web")
     need(shown.returncode == 0 and "notes     Shop of Müller\n           Ask <b>Anna</b>" in shown.stdout and "tags      shop,customer-a" in shown.stdout, f"{shown}")
     after = host.vm("web")
     need(after["spec"] == {**before["spec"], "start_order": 3, "revision": after["spec"]["revision"]} and after["epoch"] == before["epoch"], f"{after}")

@@ -66,7 +66,9 @@ def case_logs_name_failovers_and_limits(c: Cluster) -> None:
     target = leader.vm("web")["host"]
     leader.ok("vm", "reset", "web")
     texts = [line["text"] for line in leader.ok("vm", "log", "web", "--text", "Failover")["lines"]]
-    need(len(texts) == 2 and f"from {source.name} to {target}, because {source.name} " in texts[1] and "was fenced" in texts[1], f"{texts}")
+    need(len(texts) == 3 and f"from {source.name} to {target}, because {source.name} " in texts[2] and "was fenced" in texts[2], f"{texts}")
+    events = leader.drover("vm", "events", "web", "--text", "failover", "--last", "1h", "-n", "5").stdout
+    need(events.count("\n") == 1 and f"on host '{target}': failover from {source.name}," in events, events)
     create(leader, "db", "--no-start", "--disk", "/srv/db.img,iops=50")
     leader.ok("vm", "set", "db", "--disk", "/srv/db.img,iops=80")
     need("(limit 50 IOPS) to /srv/db.img (limit 80 IOPS)" in leader.drover("vm", "log", "db").stdout, "the limits are missing")
