@@ -47,12 +47,13 @@ tests/guests/first.rom: tests/guests/first.S
 	    -Wl,--build-id=none -Wl,-Ttext=0 -Wl,--oformat=binary -Wl,-e,0 -o $@ $(top_srcdir)/tests/guests/first.S
 
 # A UEFI application.
-noinst_DATA += tests/guests/sealed.efi
-CLEANFILES += tests/guests/sealed.efi tests/guests/sealed.o
+noinst_DATA += tests/guests/sealed.efi tests/guests/sealed-on.efi
+CLEANFILES += tests/guests/sealed.efi tests/guests/sealed.o tests/guests/sealed-on.efi tests/guests/sealed-on.o
 EXTRA_DIST += tests/guests/sealed.c
-tests/guests/sealed.efi: tests/guests/sealed.c
-	$(AM_V_CC)$(MKDIR_P) tests/guests && $(CC) $(GUEST_CFLAGS) -fpie -fno-ident -c -o tests/guests/sealed.o $< && \
-	    ld -m i386pep --subsystem 10 --image-base 0x1000000 --no-insert-timestamp -s -e efi_main -o $@ tests/guests/sealed.o
+tests/guests/sealed-on.efi: SEALED_FLAGS = -DSTAYS_ON
+tests/guests/sealed.efi tests/guests/sealed-on.efi: tests/guests/sealed.c
+	$(AM_V_CC)$(MKDIR_P) tests/guests && $(CC) $(GUEST_CFLAGS) -fpie -fno-ident $(SEALED_FLAGS) -c -o $(@:.efi=.o) $< && \
+	    ld -m i386pep --subsystem 10 --image-base 0x1000000 --no-insert-timestamp -s -e efi_main -o $@ $(@:.efi=.o)
 
 # A guest in the place of the firmware, for the comparison with QEMU.
 noinst_DATA += tests/guests/inventory.rom

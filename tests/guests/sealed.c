@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A UEFI application. At its first boot it stores a secret in the TPM, under a policy on PCRs 0, 2, 4 and 7: those of BitLocker
- * with and without Secure Boot. At every boot it prints the secret or "locked", and powers off. Commands: TPM 2.0 Library, part 3.
+ * with and without Secure Boot. At every boot it prints the secret or "locked", and powers off unless STAYS_ON is defined.
+ * Commands: TPM 2.0 Library, part 3.
  */
 #include <stdint.h>
 
@@ -92,5 +93,11 @@ void efi_main(void)
         print(code == POLICY_FAILED ? "locked" : "failed", 6);
     }
     print("\n", 1);
+#ifdef STAYS_ON
+    for (;;) {
+        __asm__ volatile("cli; hlt");
+    }
+#else
     __asm__ volatile("outw %w0, %w1" : : "a"(0x3400), "d"(0x604));
+#endif
 }

@@ -7,7 +7,7 @@ import os
 import subprocess
 from typing import TYPE_CHECKING
 
-from . import drover, image
+from . import drover, image, paths
 
 if TYPE_CHECKING:
     from .cluster import Lab
@@ -33,6 +33,15 @@ def packages(name: str, wanted: str) -> str:
 
 def ensure() -> str:
     return packages("signed-boot", PACKAGES)
+
+
+def with_application(lab: Lab, name: str) -> str:
+    """A raw disk that boots one of tests/guests/*.efi."""
+    disk = f"{lab.run.disks}/{name}.img"
+    for tool, *words in (("mformat", "-C", "-f", "1440", "::"), ("mmd", "::EFI", "::EFI/BOOT"),
+                         ("mcopy", f"{paths.build_dir()}/tests/guests/{name}.efi", "::EFI/BOOT/BOOTX64.EFI")):
+        subprocess.run([tool, "-i", disk, *words], check=True)
+    return disk
 
 
 def write(lab: Lab, work: str, archive: Archive, signed: bool, more: dict[str, str] | None = None, grub_cfg: str = START) -> str:

@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A secret that a guest has sealed to PCRs 0, 2, 4 and 7 under the last release opens under this one, although Debian's firmware has
 changed. It is locked while the user has switched the VM to Debian's firmware, and opens again afterwards."""
-import subprocess
-
-from lab import old_release, paths, settings
+from lab import old_release, settings, uefi_disk
 from lab.scenario import Scenario
 
 COVERS = ("vmm/tpm", "vmm/firmware", "deploy/get-firmware")
@@ -29,10 +27,7 @@ def boot(s: Scenario, program: str, firmware: str, secret: str) -> None:
 
 
 def run(s: Scenario) -> None:
-    host, disk = s.lab.hosts[0], f"{s.lab.run.disks}/sealed.img"
-    for tool, *words in (("mformat", "-C", "-f", "1440", "::"), ("mmd", "::EFI", "::EFI/BOOT"),
-                         ("mcopy", f"{paths.build_dir()}/tests/guests/sealed.efi", "::EFI/BOOT/BOOTX64.EFI")):
-        subprocess.run([tool, "-i", disk, *words], check=True)
+    host, disk = s.lab.hosts[0], uefi_disk.with_application(s.lab, "sealed")
     host.run(f"rm -rf {WORK} && mkdir -p {WORK}")
     host.put(disk, f"{WORK}/disk")
     host.put(f"{old_release.folder(OLD_RELEASE)}/drover-vmm", "/opt/old-vmm")

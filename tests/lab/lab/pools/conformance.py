@@ -6,7 +6,7 @@ import hashlib
 import time
 from typing import TYPE_CHECKING, Any
 
-from lab import nas, own_disks, settings
+from lab import alone, nas, own_disks, settings, uefi_disk
 from lab.caching.shell_guest import ShellGuest
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ class Subject(ShellGuest):
     """A guest on an imported disk in the pool. `content` is what that disk must hold."""
 
     def __init__(self, s: Scenario, pool: str) -> None:
-        self.pool, self.content, self.saved, self.writes = pool, bytearray(SIZE_MIB * MIB), b"", 0
+        self.pool, self.content, self.saved, self.writes = pool, bytearray(), b"", 0
         super().__init__(s, NAME, SIZE_MIB, NUMBER)
         self.check_guest()
 
@@ -55,11 +55,17 @@ class Subject(ShellGuest):
     def write(self, at_mib: int) -> None:
         self.run(self.next_write("/dev/vda", at_mib))
 
+    def new_image(self) -> str:
+        """Resets the model, and returns the command that writes it to IMAGE."""
+        self.content = bytearray(SIZE_MIB * MIB)
+        return f"rm -f {IMAGE} && truncate -s {SIZE_MIB}M {IMAGE} && {self.next_write(IMAGE, 1)} && {self.next_write(IMAGE, 9)}"
+
     def create_disk(self, name: str, size_mib: int) -> None:
         self.s.say(f"drover disk import {name} … --pool {self.pool}")
-        steps = [f"truncate -s {size_mib}M {IMAGE}", self.next_write(IMAGE, 1), self.next_write(IMAGE, 9),
-                 f"drover disk import {name} {IMAGE} --pool {self.pool}", f"rm {IMAGE}"]
-        self.first_host().run(" && ".join(steps), timeout=COMMAND_S)
+        self.first_host().run(f"{self.new_image()} && drover disk import {name} {IMAGE} --pool {self.pool}", timeout=COMMAND_S)
+
+    def disks(self) -> list[dict[str, Any]]:
+        return [disk for disk in self.s.cluster.read("/disks")["disks"] if disk["name"].startswith(NAME)]
 
     def first_host(self) -> Any:
         return next(host for host in self.s.lab.hosts if host.is_on)
@@ -126,36 +132,91 @@ def check_rollback(subject: Subject) -> None:
     subject.check_stopped(NAME, subject.saved)
 
 
-def check_recycle_bin(subject: Subject) -> None:
-    """The clone also outlives the disk from which it was made."""
+def delete_origin(subject: Subject) -> None:
+    """Other checks run during the removal, which on Ceph waits until the last backup's pin expires."""
     subject.ask("vm", "delete", "model-clone", "--disks")
     subject.ask("disk", "delete", NAME)
     subject.ask("recycle-bin", "empty", NAME)
-    subject.until("the first disk is removed", lambda: all(disk["name"] != NAME for disk in subject.s.cluster.read("/disks")["disks"]))
+
+
+def check_recycle_bin(subject: Subject) -> None:
+    """The clone also outlives the disk from which it was made."""
+    subject.until("the first disk is removed", lambda: all(disk["name"] != NAME for disk in subject.disks()))
     subject.ask("vm", "undelete", "model-clone")
     subject.check_stopped("model-clone", subject.saved)
 
 
 def check_firmware(subject: Subject) -> None:
-    subject.ask("vm", "create", "model-efi", "--memory", "128M", "--firmware", "uefi", "--tpm", "--disk", f"8M,pool={subject.pool}")
-    subject.kill("model-efi")
-    store = subject.wait_in_sync("model-efi-uefi")
-    blank = digest(bytes(int(store["size"].removesuffix("M")) * MIB))
-    subject.s.check(subject.exported(store) != blank, "the store of UEFI variables and TPM state is blank")
+    """The guest seals a secret in its TPM, whose state is stored with the UEFI variables. An archive is uploaded directly to its disk."""
+    s, host, vm = subject.s, subject.first_host(), "model-efi"
+
+    def expect(secret: str) -> None:
+        console = alone.Console(host, vm, ["drover", "vm", "console", vm])
+        console.wait("secret: .*\n", 180 * settings.slack())
+        console.close()
+        s.check(f"secret: {secret}" in console.text, f"the TPM's secret is not '{secret}': {console.text[-300:]!r}")
+        pools = [disk["pool"] for disk in subject.disks() if disk["vm"] == vm]
+        s.check(pools == [subject.pool] * 2, f"the disk and the variable store are in the pools {pools}")
+    host.put(uefi_disk.with_application(s.lab, "sealed-on"), f"{IMAGE}.img")
+    host.run(f"tar -cf {IMAGE}.tar {IMAGE}.img && drover disk import {vm} {IMAGE}.tar --pool {subject.pool}", timeout=COMMAND_S)
+    subject.ask("vm", "create", vm, "--memory", "256M", "--cpus", "1", "--firmware", "uefi", "--tpm", "--disk", f"{vm},boot=1")
+    expect("new sesame")
+    if len(s.lab.hosts) > 1:
+        subject.ask("vm", "migrate", vm, *settings.pause())
+    subject.ask("backup", "run", vm)
+    subject.kill(vm)
+    subject.ask("vm", "restore", vm)
+    expect("sesame")
+    subject.kill(vm)
 
 
-def check(s: Scenario, pool: str) -> None:
+def check_vm_import(subject: Subject) -> None:
+    vm, directory = "model-old", f"{IMAGE}.d"
+
+    def wait(state: str) -> None:
+        subject.until(f"the import is '{state}'", lambda: subject.s.cluster.read("/imports")["imports"][0]["state"] == state)
+    subject.first_host().run(f"mkdir {directory} && {subject.new_image()} && qemu-img convert -O vmdk {IMAGE} {directory}/{vm}.vmdk && "
+                             f"drover import start {directory} {vm} --pool {subject.pool}", timeout=COMMAND_S)
+    subject.ask("vm", "set", vm, "--memory", "64M", "--cpus", "1")
+    wait("copied")
+    subject.first_host().run(f"drover import cutover {vm}", timeout=COMMAND_S)
+    wait("here")
+    subject.s.cluster.wait_vm(vm, lambda _: True, 90)
+    subject.first_host().run(f"drover import commit {vm}", timeout=COMMAND_S)
+    subject.kill(vm)
+    subject.check_stopped(vm, subject.content)
+
+
+def ensure_backup_target(s: Scenario) -> None:
     """Without a backup target, the last host becomes one. The scenario must have SPOILS."""
     if not s.cluster.read("/backups")["to"]:
         nas.serve(s.lab.hosts[-1])
         s.cluster.ask("backup", "target", f"nfs://{s.lab.hosts[-1].address}/")
+
+
+def check(s: Scenario, pool: str) -> None:
+    ensure_backup_target(s)
     subject = Subject(s, pool)
-    for step in (check_growth, check_clone, check_backups, check_rollback, check_recycle_bin, check_firmware):
+    for step in (check_growth, check_clone, check_backups, check_rollback, delete_origin, check_firmware, check_vm_import, check_recycle_bin):
         step(subject)
-    for vm in (NAME, "model-clone", "model-restored", "model-efi"):
+    for disk in subject.disks():
+        if not disk["vm"] and disk["state"] != "removing":  # replaced by a restore
+            subject.ask("disk", "delete", disk["name"])
+    for vm in (NAME, "model-clone", "model-restored", "model-efi", "model-old"):
         subject.ask("vm", "delete", vm, "--disks")
     subject.ask("recycle-bin", "empty")
-    subject.until("the deleted disks are removed", lambda: not any(disk["name"].startswith(NAME) for disk in s.cluster.read("/disks")["disks"]))
+    subject.until("the deleted disks are removed", lambda: not subject.disks())
+
+
+def check_without_snapshots(s: Scenario, pool: str) -> None:
+    """For a pool that cannot fence: a backup reads the running VM's own disk."""
+    ensure_backup_target(s)
+    subject = Subject(s, pool)
+    check_growth(subject)
+    subject.ask("backup", "run", NAME)
+    subject.kill()
+    subject.ask("vm", "restore", NAME, "--no-start")
+    subject.check_stopped(NAME, subject.content)
 
 
 def check_disaster_recovery(two: Sites, pool: str) -> None:
