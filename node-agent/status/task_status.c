@@ -13,6 +13,7 @@
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/import/import.h"
+#include "consensus/state/pool/pool_usage.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_location.h"
 #include "consensus/state/storage/move_progress.h"
@@ -258,6 +259,9 @@ static void describe_restore(const struct subject *subject, struct task_status *
     }
     set_detail(status, "writing on %s%s", or_unknown(host_name(subject, disk->task->host_id)),
                disk->task->live ? "; the disk is already usable" : "");
+    if (pool_usage_holds_copy(cluster_state_view(subject->state), disk)) {
+        wait_for(status, "space in its pool");
+    }
     (void)waits_for_host(subject, status, disk->task->host_id);
 }
 
@@ -287,6 +291,9 @@ static void describe_import(const struct subject *subject, struct task_status *s
     if (import_is_held(record, import)) {
         extrapolate(subject, status, import->permille, import->task_unix_ms, subject->now_unix_ms);
         set_detail(status, "%s", import_step(import->phase));
+        if (import_uses_disks(import->phase) && import_disks_full(record, import->vm_id)) {
+            wait_for(status, "space in its pool");
+        }
         (void)waits_for_host(subject, status, import->host_id);
     } else if (import->problem[0] != '\0') {
         status->waiting = true;

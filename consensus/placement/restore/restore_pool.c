@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "consensus/placement/disk_capacity.h"
 #include "consensus/state/backup/backup_excluded.h"
+#include "consensus/state/pool/pool_usage.h"
 #include "consensus/state/storage/disk.h"
 
 const Drover__DiskSpec *restore_pool_replaced(const Drover__VmSpec *current, const Drover__VmSpec *spec,
@@ -42,8 +43,7 @@ struct free_space {
 static struct free_space free_space_of(const Drover__ClusterState *record, const Drover__PoolRecord *pool)
 {
     if (pool_is_shared(pool)) {
-        bool known = pool->shared != NULL && pool->shared->size_bytes != 0;
-        uint64_t bytes = known ? left_of(pool->shared->size_bytes, pool->shared->used_bytes) : UINT64_MAX;
+        uint64_t bytes = pool_usage_spare_bytes(record, pool);
         return (struct free_space){true, bytes, bytes};
     }
     uint64_t most = 0, second = 0, sum = 0, count = 0;
@@ -131,7 +131,7 @@ int restore_pool_reserve(const struct restore_target *target, uint64_t data_byte
         needs_bytes[i] = restore_pool_data(target, pool->pool_id, data_bytes);
         if (needs_bytes[i] > free_bytes) {
             return error_refuse(err, DROVER_ENOSPACE, "storage_insufficient",
-                                "the backup needs %s in pool '%s', which has %s free: add space, or choose another "
+                                "the backup needs %s in pool '%s', which can spare %s: add space, or choose another "
                                 "pool (--pool)",
                                 disk_capacity_size_text(needs_bytes[i], needs), pool->name,
                                 disk_capacity_size_text(free_bytes, left));

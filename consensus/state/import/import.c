@@ -3,6 +3,9 @@
 
 #include <string.h>
 
+#include "consensus/state/pool/pool.h"
+#include "consensus/state/pool/pool_usage.h"
+#include "consensus/state/pool/shared.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
 
@@ -83,12 +86,21 @@ bool import_is_stalled(const Drover__ClusterState *record, const Drover__ImportR
            (import->phase != DROVER__IMPORT_PHASE__IMPORT_PHASE_STOPPING && import_disks_full(record, import->vm_id));
 }
 
+/* While the source VM is down, the import may use a shared pool's reserve. */
+static bool lacks_space(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
+{
+    const Drover__ImportRecord *import = import_find(record, disk->vm_id);
+    bool urgent =
+        import != NULL && (import->stops_source || import->phase > DROVER__IMPORT_PHASE__IMPORT_PHASE_STOPPING);
+    return urgent && disk->shared != NULL ? shared_pool_is_full(record, pool_of_disk(record, disk))
+                                          : pool_usage_holds_copy(record, disk);
+}
+
 bool import_disks_full(const Drover__ClusterState *record, uint64_t vm_id)
 {
     for (size_t i = 0; i < record->n_disks; i++) {
         const Drover__DiskRecord *disk = record->disks[i];
-        if (disk->vm_id == vm_id && disk->import_place != 0 && !disk->removing &&
-            disk_full_host(record, disk) != NULL) {
+        if (disk->vm_id == vm_id && disk->import_place != 0 && !disk->removing && lacks_space(record, disk)) {
             return true;
         }
     }

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool_usage.h"
 #include "consensus/state/storage/disk.h"
 #include "node-agent/agent/backup/agent_backups.h"
 #include "node-agent/agent/core/agent_turn.h"
@@ -129,7 +130,7 @@ static bool goes_live(const struct fill *fill, const Drover__DiskRecord *disk)
     const struct cluster_state *state = fill->disks->context->state;
     const Drover__VmRecord *vm = disk->vm_id != 0 ? cluster_state_vm(state, disk->vm_id) : NULL;
     bool runs = vm != NULL && (vm->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING || vm->next_start != NULL);
-    runs &= disk->shared == NULL; /* a shared disk has no space for the bitmap of restored blocks */
+    runs &= disk->shared == NULL; /* the bitmap of restored blocks is on the DRBD device */
     return disk->backup->used || fill->said ||
            (runs && !fill->whole && disk->size_bytes >= LIVE_MIN && cluster_state_view(state)->level >= 2);
 }
@@ -317,7 +318,7 @@ uint32_t agent_backup_restore_tick(struct agent_backup_restore *disks)
         }
         fill->met = true;
         /* As a VM, it must not write to a pool that is full. */
-        hold(fill, disk_full_host(record, disk) != NULL);
+        hold(fill, pool_usage_holds_copy(record, disk));
         bool may = !fill->held || disk->backup->used; /* what its VM reads is there all the same */
         if (!fill->over && fill->run == NULL && may && now_ms >= fill->begin_ms &&
             agent_disks_disk_open(disks->disks, disk->disk_id) && !lets_go(fill, disk)) {

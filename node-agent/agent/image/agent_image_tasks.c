@@ -15,7 +15,7 @@
 #include "base/err.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/pool/pool.h"
-#include "consensus/state/pool/shared.h"
+#include "consensus/state/pool/pool_usage.h"
 #include "consensus/state/storage/disk.h"
 #include "node-agent/agent/image/image_context.h"
 #include "node-agent/agent/storage/agent_disks.h"
@@ -282,8 +282,9 @@ int agent_image_tasks_receive(struct agent_image_tasks *tasks, const struct api_
     const Drover__HostRecord *full = disk != NULL ? disk_full_host(record, disk) : NULL;
     const Drover__PoolRecord *pool = disk != NULL ? pool_of_disk(record, disk) : NULL;
     if (pool != NULL && pool->pool_id != POOL_BUILTIN_ID && order->kind == API_UPLOAD_WRITE &&
-        (full != NULL || shared_pool_is_full(record, pool))) {
-        return error_set(err, DROVER_ENOSPACE, "pool '%s' is full: add space, or choose another pool", pool->name);
+        pool_usage_holds_copy(record, disk)) {
+        return error_set(err, DROVER_ENOSPACE, "pool '%s' is nearly full: add space, or choose another pool",
+                         pool->name);
     }
     if (full != NULL && order->kind == API_UPLOAD_WRITE) {
         return error_set(err, DROVER_ENOSPACE,
@@ -376,7 +377,7 @@ static void go_on(struct work *work, const Drover__DiskRecord *disk, uint64_t no
     struct agent_image_tasks *tasks = work->tasks;
     const Drover__ImageRecord *image = image_find(cluster_state_view(tasks->images->member->state), disk->image_id);
     /* As a VM, it must not write to a pool that is full. An export only reads. */
-    bool held = !work->exports && disk_full_host(cluster_state_view(tasks->images->member->state), disk) != NULL;
+    bool held = !work->exports && pool_usage_holds_copy(cluster_state_view(tasks->images->member->state), disk);
     if (work->over) {
         tell_over(work, now_ms);
     } else if (work->receives) {

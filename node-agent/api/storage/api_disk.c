@@ -12,6 +12,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/pool/pool.h"
+#include "consensus/state/pool/pool_usage.h"
 #include "consensus/state/pool/shared.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_health.h"
@@ -30,12 +31,26 @@
 
 /* ---- shown ------------------------------------------------------------------------- */
 
+/* For an added pool. False: the copy does not wait for space there. */
+static bool tell_no_space(const Drover__ClusterState *record, const Drover__DiskRecord *disk, char ret_why[ERROR_TEXT_SIZE])
+{
+    bool waits = disk->pool_id != POOL_BUILTIN_ID && pool_usage_holds_copy(record, disk);
+    if (waits) {
+        (void)snprintf(ret_why, ERROR_TEXT_SIZE, "waiting for space in pool '%s': add space, or delete or move other disks there",
+                       pool_of_disk(record, disk)->name);
+    }
+    return waits;
+}
+
 /* Why it goes on no further; "": it does. */
 static void tell_import(const struct cluster_state *state, const Drover__DiskRecord *disk, char ret_why[ERROR_TEXT_SIZE])
 {
     const Drover__ClusterState *record = cluster_state_view(state);
     const Drover__ImageRecord *image = image_find(record, disk->image_id);
     const Drover__HostRecord *full = disk_full_host(record, disk);
+    if (tell_no_space(record, disk, ret_why)) {
+        return;
+    }
     if (full != NULL) {
         (void)snprintf(ret_why, ERROR_TEXT_SIZE,
                        "the storage of host %s is full: the import is waiting for space. Add a device (drover storage "
@@ -82,6 +97,7 @@ static const char *disk_text(const struct cluster_state *state, const Drover__Di
         return "failed";
     }
     if (disk->backup != NULL && !lost) {
+        (void)tell_no_space(cluster_state_view(state), disk, ret_why); /* the state is the same */
         return "restoring";
     }
     if (disk->importing && !lost) {
@@ -433,6 +449,10 @@ void api_disk_room(struct api_call *call)
     (void)disk_capacity_size_text(bytes, size);
     disk_capacity_init(&room, cluster_state_view(api_state(call)));
     room.pool_id = pool->pool_id;
+    if (pool_usage_spare_bytes(room.record, pool) == 0) {
+        rv = error_refuse(&err, DROVER_ENOCAPACITY, "storage_insufficient",
+                          "pool '%s' is nearly full: add space, or choose another pool", pool->name);
+    }
     for (size_t i = 0; rv == 0 && !pool_is_shared(pool) && i < count; i++) {
         if (!disk_capacity_fits(&room, host_ids[i], bytes, why, sizeof(why))) {
             rv = error_refuse(&err, DROVER_ENOCAPACITY, "host_unfit_for_disk",

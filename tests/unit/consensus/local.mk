@@ -226,6 +226,7 @@ tests_unit_consensus_commands_test_images_LDADD = $(DECIDE_LIBS) $(JANSSON_LIBS)
 
 check_PROGRAMS += tests/unit/consensus/commands/test_imports
 tests_unit_consensus_commands_test_imports_SOURCES = tests/unit/consensus/commands/test_imports.c \
+	tests/unit/support/shared_world.c tests/unit/support/shared_world.h \
 	tests/unit/support/import_world.c tests/unit/support/import_world.h tests/unit/support/disk_world.c \
 	tests/unit/support/disk_world.h tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h
 tests_unit_consensus_commands_test_imports_LDADD = $(DECIDE_LIBS) $(JANSSON_LIBS)

@@ -34,6 +34,9 @@ void import_world_hosts(struct world *world, unsigned count)
 
 static void make_disk(struct world *world, uint64_t disk_id)
 {
+    if (disk_world_disk(world, disk_id)->shared != NULL) {
+        return; /* see shared_world_tend() */
+    }
     uint64_t host_ids[2] = {disk_world_disk(world, disk_id)->copies[0]->host_id,
                             disk_world_disk(world, disk_id)->copies[1]->host_id};
     assert_done(disk_world_made(world, disk_id, host_ids[0]));

@@ -16,6 +16,7 @@
 #include "base/cleanup.h"
 #include "consensus/placement/restore/restore_order.h"
 #include "consensus/placement/restore/restore_plan.h"
+#include "consensus/state/pool/pool_usage.h"
 #include "node-agent/decide/backup/backup_plan.h"
 #include "node-agent/decide/backup/restore_test_plan.h"
 #include "node-agent/decide/cluster/daily_schedule.h"
@@ -1175,15 +1176,37 @@ static void test_a_restore_chooses_the_pool_and_checks_its_space(void **state)
     assert_string_equal(restored_into(world, "copy", ""), "main");
     assert_string_equal(restored_into(world, "web", ""), "shared"); /* a move is not undone */
 
-    report_pool(world, 1, "", GIB / 4);
+    report_pool(world, 1, "", GIB + GIB / 4);
+    backup->data_bytes = GIB / 8;
+    assert_string_equal(restored_into(world, "web", ""), "shared");
     backup->data_bytes = GIB / 2;
     assert_string_equal(restored_into(world, "web", ""), "storage_insufficient");
     assert_false(plan_fits(world));
 }
 
+static void test_a_copy_leaves_a_reserve_in_a_shared_pool(void **state)
+{
+    struct world *world = *state;
+    (void)shared_web(world, POOL_KIND(CEPH), POOL_FENCING(WORKS));
+    report_pool(world, 1, "", GIB - 4096);
+    assert_true(pool_usage_holds_copy(view(world), disk_world_disk(world, WEB)));
+    report_pool(world, 1, "", GIB + 4096);
+    assert_false(pool_usage_holds_copy(view(world), disk_world_disk(world, WEB)));
+
+    const Drover__PoolRecord *pool = view(world)->pools[0];
+    pool->shared->size_bytes = 10000 * GIB;
+    pool->shared->used_bytes = 9700 * GIB;
+    assert_int_equal(pool_usage_spare_bytes(view(world), pool), 68 * GIB);
+    pool->shared->size_bytes = 0;
+    assert_int_equal(pool_usage_spare_bytes(view(world), pool), UINT64_MAX);
+    pool->shared->hosts[0]->full = true;
+    assert_int_equal(pool_usage_spare_bytes(view(world), pool), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_copy_leaves_a_reserve_in_a_shared_pool, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_host_that_reaches_the_pool_saves_incrementally, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_pool_without_snapshots_is_read_like_a_path, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_restore_chooses_the_pool_and_checks_its_space, world_setup, world_teardown),

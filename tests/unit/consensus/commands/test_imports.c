@@ -16,6 +16,7 @@
 #include "node-agent/decide/import/import_plan.h"
 #include "tests/unit/support/disk_world.h"
 #include "tests/unit/support/import_world.h"
+#include "tests/unit/support/shared_world.h"
 
 #define HOUR_MS  UINT64_C(3600000)
 #define STALL_MS (IMPORT_STALL_MINUTES * UINT64_C(60000))
@@ -735,6 +736,29 @@ static void test_a_vm_that_no_host_can_start_is_rolled_back(void **state)
 
 #define STATE_TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
 
+static void test_only_a_cutover_uses_the_reserve_of_a_shared_pool(void **state)
+{
+    struct world *world = *state;
+    import_world_hosts(world, 3);
+    (void)shared_world_pool(world, POOL_KIND(CEPH), POOL_FENCING(WORKS));
+    uint64_t vm_id = import_world_vm(world, "web", false);
+    assert_true(shared_world_tend(world));
+    assert_done(take(world, vm_id, 1));
+    const Drover__ClusterState *record = cluster_state_view(world->state);
+    Drover__SharedPool *pool = record->pools[0]->shared;
+    pool->size_bytes = 100 * GIB;
+    pool->used_bytes = 89 * GIB;
+    assert_false(import_disks_full(record, vm_id));
+    pool->used_bytes = 91 * GIB;
+    assert_true(import_disks_full(record, vm_id));
+    record->imports[0]->phase = STOPPING;
+    assert_true(import_disks_full(record, vm_id));
+    record->imports[0]->phase = LAST;
+    assert_false(import_disks_full(record, vm_id));
+    pool->hosts[0]->full = true;
+    assert_true(import_disks_full(record, vm_id));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -761,6 +785,7 @@ int main(void)
         STATE_TEST(test_a_switchover_without_progress_is_rolled_back),
         STATE_TEST(test_only_a_vm_that_never_ran_is_rolled_back),
         STATE_TEST(test_a_vm_that_no_host_can_start_is_rolled_back),
+        STATE_TEST(test_only_a_cutover_uses_the_reserve_of_a_shared_pool),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
