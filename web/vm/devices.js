@@ -215,7 +215,7 @@ export function Disks({ vm, extras }) {
         ${orderWaits(spec) && html`<p class="tint warn wraps">From its next start it boots from ${bootOrder(spec, 'next_boot').map(({ title }) => title).join(', then ')}.</p>`}</section>`;
 }
 
-const networkOf = (nic) => nic.network || `${nic.bridge || 'default bridge'}${nic.vlan ? `, VLAN ${nic.vlan}` : ''}`;
+export const networkOf = (nic) => nic.network || `${nic.bridge || 'default bridge'}${nic.vlan ? `, VLAN ${nic.vlan}` : ''}`;
 
 // Bridges and VLANs of hosts are an administrator's to name. Those that VMs use are proposed.
 function wiringFields({ bridge = '', vlan = 0 }) {

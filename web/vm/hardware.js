@@ -49,10 +49,14 @@ function Value({ vm, option }) {
     return html`<div class=${isSet ? '' : 'muted'} data-option=${option.name}>${text.split('\n').map((line) => html`<div>${line}</div>`)}</div>`;
 }
 
+// Other products have an option for this.
+const FIXED = { Availability: [['Start at boot', html`<span class="muted">Automatic, if it was running</span>`]] };
+
 function Group({ vm, title, options }) {
     const edit = options.some((option) => mayEdit(option, vm)) && html`<button class="btn quiet" aria-label=${`Edit… ${title}`} data-cmd=${`drover vm set ${vm.name}`}
         onClick=${() => askOptions(vm, `${title} settings of ${vm.name}`, options)}>Edit…</button>`;
-    return options.length > 0 && html`<${Card} title=${title} actions=${html`${title === 'Performance' && html`<${SetLimits} vm=${vm} quiet/>`}${edit}`}><${Facts} rows=${options.map((option) => [titleOf(option), html`<${Value} vm=${vm} option=${option}/>`])}/><//>`;
+    return options.length > 0 && html`<${Card} title=${title} actions=${html`${title === 'Performance' && html`<${SetLimits} vm=${vm} quiet/>`}${edit}`}><${Facts} rows=${[
+        ...FIXED[title] ?? [], ...options.map((option) => [titleOf(option), html`<${Value} vm=${vm} option=${option}/>`])]}/><//>`;
 }
 
 const diskOf = (disk) => ({

@@ -6,7 +6,7 @@ import { capital, count, html, question, quoted, say, sentence, size } from '../
 import { rateText, readRate, readSize } from '../sizes.js';
 
 const TITLES = {
-    any_mac: 'Allow other MAC addresses', apart_from: 'Anti-affinity', bandwidth: 'Bandwidth limit', cmdline: 'Kernel arguments', cpu_quota: 'CPU limit', description: 'Notes',
+    any_mac: 'Allow other MAC addresses', apart_from: 'Anti-affinity', bandwidth: 'Bandwidth limit', cmdline: 'Kernel arguments', cpu_quota: 'CPU limit', cpu_weight: 'CPU weight (shares)', description: 'Notes',
     devices: 'Host devices', direct: 'Direct I/O', dns: 'DNS servers', dns_search: 'Search domains', env: 'Environment', gateway6: 'IPv6 gateway', ha: 'High availability',
     host_paths: 'Host directories', hosts: 'Allowed hosts', hyperv: 'Hyper-V timers', iops: 'IOPS limit', ip: 'IPv4 address', ip6: 'IPv6 address', mac: 'MAC address',
     machine: 'Machine version', mergeable: 'Page sharing', mount: 'Mount point', no_backup: 'Skip nightly backups', no_balance: 'Skip load balancing', no_restart: 'Never migrate',
@@ -20,6 +20,8 @@ export const HINTS = {
     cpu_weight: 'CPU shares, 1 to 10000: on a busy host, a VM with 200 gets twice the CPU time of one with 100. Default: 100',
     iops: 'Requests per second. Default: no limit',
     stop_timeout: 'How long a shutdown may take before the VM is powered off, such as 90 s or 5 min, up to one day. If the guest never receives the request, the VM is powered off after a minute. Default: 10 min',
+    on_panic: 'After a guest kernel panic, “stop” powers the VM off and starts it again, “reset” reboots it at once, “pause” keeps its memory for analysis, and “ignore” only logs an event. Default: stop',
+    start_order: '1 to 1000: when several VMs start together, the lowest number starts first. The next ones wait up to five minutes for its ready port or guest agent. Default: after all others',
     ha_priority: '1 to 1000: if a failover or maintenance lacks capacity for all VMs, the lowest numbers get it. The start order decides which VM starts first, and is the default',
     watchdog: 'Resets a guest that has armed it and then hangs, at most three times an hour. “default” is on, except for Windows and machine versions below 4',
 };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The first tab of a VM's page: performance, replicas, details, protection and recent events.
 import { ask, isLimited, may, state } from '../api.js';
-import { sizeRows } from './devices.js';
+import { networkOf, sizeRows } from './devices.js';
 import { limitsOf } from './limits.js';
 import { SetLimits } from './limits_form.js';
 import { LastBackup, ReplicaStatus, hasClusterDisk, statusOfHa } from './protection.js';
@@ -53,6 +53,7 @@ function Details({ vm }) {
         vm.agent_answers && ['Guest OS', html`${vm.guest_system || 'Unknown'}${may('admin') && html` <button class="btn quiet" data-cmd=${`drover vm password ${name}`} onClick=${() => askPassword(name)}>Reset password…</button>`}`],
         ...sizeRows(vm),
         ['Limits', html`<${Limits} vm=${vm}/>`],
+        spec.nics.length > 0 && ['Network', html`<a href=${`#/vms/${name}/hardware`}>${spec.nics.map(networkOf).join('; ')}</a>`],
         ['IP address', vm.addresses.join(', ') || html`<span class="muted">None detected</span>`],
         (spec.hosts || spec.not_hosts) && ['Allowed hosts', html`${spec.hosts ? spec.hosts.split(',').join(', ') : `all but ${spec.not_hosts.split(',').join(', ')}`}${host && !isAllowed(spec, host) && html`
             <small class="tint warn">Still on ${host}: migrate the VM.</small>`}`],
