@@ -9,6 +9,7 @@ storage_libstorage_a_SOURCES = \
 	storage/ceph/ceph_fence.c storage/ceph/ceph_fence.h \
 	storage/ceph/ceph_image.c storage/ceph/ceph_image.h \
 	storage/ceph/ceph_library.c storage/ceph/ceph_library.h \
+	storage/ceph/ceph_objects.c storage/ceph/ceph_objects.h \
 	storage/ceph/ceph_ranges.c storage/ceph/ceph_ranges.h \
 	storage/ceph/ceph_snapshot.c storage/ceph/ceph_snapshot.h \
 	storage/ceph/ceph_store.c storage/ceph/ceph_store.h \

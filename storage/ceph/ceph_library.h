@@ -38,6 +38,11 @@ typedef int (*rbd_extent)(uint64_t offset, size_t length, int exists, void *owne
     X(int, rados_ioctx_create, struct rados_cluster *, const char *, struct rados_pool **)                             \
     X(void, rados_ioctx_destroy, struct rados_pool *)                                                                  \
     X(void, rados_set_pool_full_try, struct rados_pool *)                                                              \
+    X(int, rados_nobjects_list_open, struct rados_pool *, void **)                                                     \
+    X(int, rados_nobjects_list_next, void *, const char **, const char **, const char **)                              \
+    X(void, rados_nobjects_list_close, void *)                                                                         \
+    X(int, rados_exec, struct rados_pool *, const char *, const char *, const char *, const char *, size_t, char *,    \
+      size_t)                                                                                                          \
     X(int, rados_write_full, struct rados_pool *, const char *, const char *, size_t)                                  \
     X(int, rados_read, struct rados_pool *, const char *, char *, size_t, uint64_t)                                    \
     X(int, rados_remove, struct rados_pool *, const char *)                                                            \

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/cleanup.h"
 #include "storage/ceph/ceph_device.h"
+#include "storage/ceph/ceph_objects.h"
 #include "storage/ceph/ceph_ranges.h"
 #include "storage/ceph/ceph_snapshot.h"
 
@@ -178,10 +179,20 @@ static int changed(const struct storage_pool *pool, uint32_t id, uint32_t base_i
     return base != NULL ? list_ranges(pool, id, base->name.text, ranges) : -ENXIO;
 }
 
+static int list_objects(const struct storage_pool *pool, uint32_t id, struct byte_ranges *ranges)
+{
+    CLEANUP(ceph_client_close) struct ceph_client client = {0};
+    const struct known *volume = known_by_id(id);
+    bool is_image = volume != NULL && name_replica_uid(volume->name.text) != NULL;
+    int rv = is_image ? connect_to(pool, CEPH_SCOPE_OBJECTS, &client, NULL) : -EOPNOTSUPP;
+    return rv != 0 ? rv : ceph_objects_list(&client, volume->name.text, ranges);
+}
+
 static int allocated(const struct storage_pool *pool, uint32_t id, enum pool_precision precision,
                      struct byte_ranges *ranges)
 {
-    return list_ranges(pool, id, NULL, ranges);
+    int rv = precision == POOL_PRECISION_COARSE ? list_objects(pool, id, ranges) : -EOPNOTSUPP;
+    return rv == 0 || rv == -ENOMEM ? rv : list_ranges(pool, id, NULL, ranges);
 }
 
 const struct pool_ops *ceph_volume_ops(void)

@@ -8,6 +8,7 @@
 #include "base/process_tool.h"
 #include "storage/ceph/ceph_fence.h"
 #include "storage/ceph/ceph_image.h"
+#include "storage/ceph/ceph_objects.h"
 #include "storage/ceph/ceph_ranges.h"
 #include "storage/ceph/ceph_snapshot.h"
 #include "storage/ceph/ceph_store.h"
@@ -214,6 +215,31 @@ static void test_ranges_include_discards_growth_and_ancestors(void **state)
     assert_empty();
 }
 
+static void test_objects_are_listed_only_if_they_have_all_data(void **state)
+{
+    struct fixture *f = *state;
+    CLEANUP(byte_ranges_done) struct byte_ranges ranges = {0};
+    const struct byte_range expected[] = {{0, 8 * MIB}, {104 * MIB, 108 * MIB}};
+    assert_int_equal(ceph_image_create(&f->client, IMAGE_A, 105 * MIB, NULL), 0);
+    change(IMAGE_A, "i.write(b\"ab\", (4 << 20) - 1); i.write(b\"c\", 104 << 20)");
+    assert_int_equal(ceph_snapshot_take(&f->client, IMAGE_A, "snap-1"), 0);
+    assert_int_equal(ceph_image_create(&f->client, IMAGE_B, MIB, "snap-1"), 0);
+    change(IMAGE_B, "[i.write(b\"d\", n << 22) for n in range(27)]");
+    assert_int_equal(ceph_objects_list(&f->client, IMAGE_A, &ranges), 0);
+    assert_int_equal(ceph_objects_list(&f->client, IMAGE_B, &ranges), -EOPNOTSUPP);
+    assert_prints("ceph osd pool create second 1; rbd create -s 1 --image-feature layering vms/small;"
+                  "rbd create -s 1 --image-feature layering --data-pool second vms/apart",
+                  "");
+    assert_int_equal(ceph_objects_list(&f->client, "small", &ranges), -E2BIG);
+    assert_int_equal(ceph_objects_list(&f->client, "apart", &ranges), -EOPNOTSUPP);
+    assert_prints("rbd rm vms/small; rbd rm vms/apart; ceph osd pool create tier 1; ceph osd tier add second tier", "");
+    assert_int_equal(ceph_objects_list(&f->client, IMAGE_A, &ranges), -EOPNOTSUPP);
+    assert_int_equal(ranges.count, 2);
+    assert_memory_equal(ranges.at, expected, sizeof(expected));
+    assert_int_equal(ceph_image_remove(&f->client, IMAGE_B), 0);
+    assert_int_equal(ceph_image_remove(&f->client, IMAGE_A), 0);
+}
+
 static void test_chains_of_clones_stay_short(void **state)
 {
     struct fixture *f = *state;
@@ -297,6 +323,7 @@ int main(int argc, char **argv)
         cmocka_unit_test_setup_teardown(test_a_fence_lasts_and_blocks_only_one_client, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_clients_that_the_log_has_lost_are_fenced, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_ranges_include_discards_growth_and_ancestors, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_objects_are_listed_only_if_they_have_all_data, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_chains_of_clones_stay_short, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_rolled_back_image_goes_with_its_last_snapshot, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_full_pool_is_reported_and_can_be_emptied, set_up, tear_down),
