@@ -10,6 +10,7 @@ standby_libstandby_a_SOURCES = \
 	standby/pool_move/copy_disk.c standby/pool_move/copy_disk.h \
 	standby/pool_move/copy_pace.c standby/pool_move/copy_pace.h \
 	standby/pool_move/copy_ranges.c standby/pool_move/copy_ranges.h \
+	standby/pool_move/copy_shortcut.c standby/pool_move/copy_shortcut.h \
 	standby/pool_move/copy_source.c standby/pool_move/copy_source.h \
 	standby/pool_move/copy_vmm.c standby/pool_move/copy_vmm.h \
 	standby/receive.c standby/receive.h \
@@ -35,7 +36,8 @@ standby_libstandby_a_SOURCES = \
 	standby/transfer/pipeline.c standby/transfer/pipeline.h \
 	standby/transfer/scan.c standby/transfer/scan.h \
 	standby/tunnel.c standby/tunnel.h \
-	standby/wan_link.c standby/wan_link.h
+	standby/wan_link.c standby/wan_link.h \
+	vmm/virtio/vhost_ring.c vmm/virtio/vhost_user.c
 standby_libstandby_a_CFLAGS = $(AM_CFLAGS) $(OPENSSL_CFLAGS) $(PROTOBUF_C_CFLAGS) $(ZSTD_CFLAGS) $(SECCOMP_CFLAGS)
 STANDBY_LIBS = standby/libstandby.a storage/libstorage.a migration/libmigration.a proto/libproto.a base/libbase.a \
 	$(OPENSSL_LIBS) $(PROTOBUF_C_LIBS) $(ZSTD_LIBS) $(SECCOMP_LIBS) $(ZLIB_LIBS) $(MNL_LIBS)

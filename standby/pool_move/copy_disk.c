@@ -20,6 +20,7 @@
 #include "proto/disk/pool_copy.h"
 #include "standby/pool_move/copy_pace.h"
 #include "standby/pool_move/copy_ranges.h"
+#include "standby/pool_move/copy_shortcut.h"
 #include "standby/pool_move/copy_source.h"
 #include "standby/pool_move/copy_vmm.h"
 
@@ -233,14 +234,18 @@ static int check_target(const struct copy *copy, int fd, const char *use, struct
 
 static int copy_to(struct copy *copy, const char *path, const char *use, struct error *err)
 {
-    CLEANUP(cleanup_free) uint8_t *memory = aligned_alloc(COPY_SOURCE_ALIGN, COPY_RANGES_MEMORY_BYTES);
+    CLEANUP(copy_memory_done) struct copy_memory memory;
+    int rv = copy_memory_init(&memory, COPY_RANGES_MEMORY_BYTES);
     CLEANUP(cleanup_fd) int fd = open(path, O_RDWR | O_CLOEXEC);
     /* The guest would wait for write_through_done(), which ends the AIO contexts one by one. The exit ends all at once. */
-    int rv = fd < 0 ? -errno : memory == NULL ? -ENOMEM : write_through_init(&copy->target, fd);
+    rv = rv != 0 ? rv : fd < 0 ? -errno : write_through_init(&copy->target, fd);
     if (rv != 0) {
         return error_set(err, rv, "cannot open %s: %s", path, err_text(rv));
     }
-    copy->ranges = (struct copy_ranges){&copy->source, &copy->target, memory, true, on_progress, copy};
+    const char *dash = strrchr(path, '-'); /* before its UID */
+    struct copy_shortcut *shortcut = dash != NULL ? copy_shortcut_open(dash + 1, &memory) : NULL;
+    copy->source.shortcut = copy->source.uid[0] != '\0' ? copy_shortcut_open(copy->source.uid, &memory) : NULL;
+    copy->ranges = (struct copy_ranges){&copy->source, &copy->target, shortcut, memory.data, true, on_progress, copy};
     rv = check_target(copy, fd, use, err);
     rv = rv != 0                     ? rv
          : copy->source.vmm == NULL  ? copy_unused(copy, err)
@@ -249,6 +254,8 @@ static int copy_to(struct copy *copy, const char *path, const char *use, struct 
     if (rv == 0 && (rv = write_through_sync(&copy->target)) != 0) {
         (void)error_set(err, rv, "cannot flush %s: %s", path, err_text(rv));
     }
+    copy_shortcut_close(TAKE(copy->source.shortcut));
+    copy_shortcut_close(shortcut);
     return rv;
 }
 

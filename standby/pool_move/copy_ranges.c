@@ -8,6 +8,7 @@
 #include "base/file.h"
 #include "base/write_through.h"
 #include "proto/disk/disk_changes.h"
+#include "standby/pool_move/copy_shortcut.h"
 #include "standby/pool_move/copy_source.h"
 
 #define CHUNK DISK_CHANGES_CHUNK_BYTES
@@ -21,8 +22,26 @@ struct run {
     struct error error;
 };
 
+static int write_by_shortcut(const struct copy_ranges *copy, const uint8_t *data, size_t size, uint64_t offset)
+{
+    int rv = 0;
+    for (size_t at = 0, end = 0; rv == 0 && at < size; at = end) {
+        bool is_zero = file_is_zero(data + at, CHUNK);
+        for (end = at + CHUNK; end < size && file_is_zero(data + end, CHUNK) == is_zero; end += CHUNK) {
+        }
+        if (!is_zero || !copy->is_blank) {
+            rv =
+                copy_shortcut_run(copy->shortcut, is_zero ? COPY_ZEROES : COPY_WRITE, data + at, end - at, offset + at);
+        }
+    }
+    return rv;
+}
+
 static int write_piece(const struct copy_ranges *copy, const uint8_t *data, size_t size, uint64_t offset)
 {
+    if (copy->shortcut != NULL) {
+        return write_by_shortcut(copy, data, size, offset);
+    }
     int rv = write_through_sparse(copy->target, data, size, offset);
     for (size_t at = 0, end = 0; rv == 0 && !copy->is_blank && at < size; at = end + CHUNK) {
         for (end = at; end < size && file_is_zero(data + end, CHUNK); end += CHUNK) {
@@ -45,6 +64,12 @@ static struct byte_range take_piece(struct run *run)
     return piece;
 }
 
+static int refuse_write(int code, struct error *err)
+{
+    return error_set(err, code, "cannot write to the new disk: %s; check its pool with 'drover pool list'",
+                     err_text(code));
+}
+
 static void *work(void *argument)
 {
     struct run *run = argument;
@@ -59,10 +84,11 @@ static void *work(void *argument)
         int rv = read_error != 0 ? read_error : write_piece(copy, data, size, piece.begin);
         pthread_mutex_lock(&run->lock);
         if (run->error.code == 0) {
-            run->error.code =
-                rv == 0 ? copy->progress(copy->owner, size, &run->error)
-                        : error_set(&run->error, rv, "cannot %s disk at offset %" PRIu64 ": %s",
-                                    read_error != 0 ? "read the old" : "write to the new", piece.begin, err_text(rv));
+            run->error.code = rv == 0 ? copy->progress(copy->owner, size, &run->error)
+                              : read_error == 0
+                                  ? refuse_write(rv, &run->error)
+                                  : error_set(&run->error, rv, "cannot read the old disk at offset %" PRIu64 ": %s",
+                                              piece.begin, err_text(rv));
         }
     }
     pthread_mutex_unlock(&run->lock);
@@ -84,5 +110,9 @@ int copy_ranges_run(const struct copy_ranges *copy, const struct byte_range *ran
     while (started > 0) {
         (void)pthread_join(threads[--started], NULL); /* it is joinable */
     }
-    return run.error.code == 0 ? 0 : error_set(err, run.error.code, "%s", run.error.text);
+    if (run.error.code != 0) {
+        return error_set(err, run.error.code, "%s", run.error.text);
+    }
+    int rv = copy->shortcut != NULL ? copy_shortcut_run(copy->shortcut, COPY_FLUSH, NULL, 0, 0) : 0;
+    return rv == 0 ? 0 : refuse_write(rv, err);
 }

@@ -7,6 +7,7 @@
 
 #include "storage/byte_ranges.h"
 
+struct copy_shortcut;
 struct copy_source;
 struct error;
 struct write_through;
@@ -18,14 +19,15 @@ struct write_through;
 struct copy_ranges {
     struct copy_source *source;
     struct write_through *target;
-    uint8_t *memory; /* COPY_RANGES_MEMORY_BYTES, aligned for direct I/O */
-    bool is_blank;   /* the target has only zeros in these ranges */
+    struct copy_shortcut *shortcut; /* to the target; NULL: none */
+    uint8_t *memory;                /* COPY_RANGES_MEMORY_BYTES, aligned for direct I/O */
+    bool is_blank;                  /* the target has only zeros in these ranges */
     /* After each piece, by one thread at a time. An error ends the copy. */
     int (*progress)(void *owner, uint64_t bytes, struct error *err);
     void *owner;
 };
 
-/* The ranges are whole chunks (disk_changes.h) that begin within the source. */
+/* The ranges are whole chunks (disk_changes.h) that begin within the source. They are durable on a device afterwards. */
 int copy_ranges_run(const struct copy_ranges *copy, const struct byte_range *ranges, size_t count, struct error *err);
 
 #endif

@@ -14,6 +14,7 @@
 #include "base/process.h"
 #include "proto/disk/disk_changes.h"
 #include "proto/unix_files.h"
+#include "standby/pool_move/copy_shortcut.h"
 #include "standby/pool_move/copy_vmm.h"
 #include "storage/volume.h"
 
@@ -152,6 +153,10 @@ int copy_source_read(struct copy_source *source, uint8_t *data, size_t size, uin
 {
     size_t wanted = source->size_bytes - offset < size ? (size_t)(source->size_bytes - offset) : size;
     int rv = 0;
+    /* A snapshot or merge ends the shortcut. The device then starts another daemon, and it repeats failed reads. */
+    if (source->shortcut != NULL && copy_shortcut_run(source->shortcut, COPY_READ, data, size, offset) == 0) {
+        return 0;
+    }
     if (source->is_image) {
         pthread_mutex_lock(&source->lock);
         rv = nbd_reader_read(source->fd, data, wanted, offset);

@@ -8,6 +8,7 @@
 
 #include "storage/byte_ranges.h"
 
+struct copy_shortcut;
 struct copy_vmm;
 struct error;
 
@@ -16,8 +17,9 @@ struct error;
 struct copy_source {
     /* Set by the caller, and borrowed: */
     const char *path, *format;
-    const char *pool, *uid; /* as in pool_copy.h */
-    struct copy_vmm *vmm;   /* NULL: no guest uses it */
+    const char *pool, *uid;         /* as in pool_copy.h */
+    struct copy_vmm *vmm;           /* NULL: no guest uses it */
+    struct copy_shortcut *shortcut; /* NULL: none */
     /* Set by copy_source_open(): */
     uint64_t size_bytes;
     int fd, channel;

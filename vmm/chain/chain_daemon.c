@@ -15,6 +15,7 @@
 #include "vmm/storage/daemon/storage_jail.h"
 #include "vmm/storage/daemon/storage_process.h"
 
+#define MOVE_SOCKET    "move.sock"
 #define JOB            "merge"
 #define REPLY_MS       (UINT64_C(7) * 24 * 3600 * 1000) /* a kill would lose the guest's unflushed writes */
 #define FINISH_POLL_US 2000
@@ -88,6 +89,15 @@ static int nbd_export(struct chain_daemon *daemon, unsigned index, bool writable
     return rv != 0 ? rv : order(daemon, "block-export-add", arguments, err);
 }
 
+static int vhost_export(struct chain_daemon *daemon, unsigned index, const char *socket_name, struct error *err)
+{
+    return order(daemon, "block-export-add",
+                 json_pack("{s:s,s:s,s:o,s:b,s:{s:s,s:s+}}", "type", "vhost-user-blk", "id", socket_name, "node-name",
+                           node_name(index), "writable", true, "addr", "type", "unix", "path", STORAGE_JAIL_FOLDER "/",
+                           socket_name),
+                 err);
+}
+
 static int nbd_connect(const struct chain_daemon *daemon, int *ret_fd)
 {
     uint64_t size_bytes;
@@ -101,11 +111,8 @@ static int serve(struct chain_daemon *daemon, const struct chain_daemon_config *
     unsigned top = config->layers->count - 1;
     int rv = nbd_export(daemon, top, !config->read_only, err);
     if (rv == 0 && !config->read_only) {
-        rv = order(daemon, "block-export-add",
-                   json_pack("{s:s,s:s,s:o,s:b,s:{s:s,s:s}}", "type", "vhost-user-blk", "id", "guest", "node-name",
-                             node_name(top), "writable", true, "addr", "type", "unix", "path",
-                             STORAGE_JAIL_FOLDER "/" STORAGE_FOLDER_SOCKET),
-                   err);
+        rv = vhost_export(daemon, top, STORAGE_FOLDER_SOCKET, err);
+        rv = rv != 0 ? rv : vhost_export(daemon, top, MOVE_SOCKET, err);
     }
     if (rv == 0 && config->merge_index != 0) {
         rv = order(daemon, "block-commit",
@@ -172,6 +179,11 @@ void chain_daemon_kill(struct chain_daemon *daemon)
 int chain_daemon_connect(struct chain_daemon *daemon, int *ret_fd)
 {
     return storage_folder_connect(daemon->folder_fd, "", STORAGE_FOLDER_SOCKET, ret_fd);
+}
+
+int chain_daemon_connect_move(struct chain_daemon *daemon, int *ret_fd)
+{
+    return storage_folder_connect(daemon->folder_fd, "", MOVE_SOCKET, ret_fd);
 }
 
 int chain_daemon_flush(struct chain_daemon *daemon)

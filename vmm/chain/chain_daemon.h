@@ -41,6 +41,8 @@ int chain_daemon_start(struct chain_daemon *daemon, const struct chain_daemon_co
 void chain_daemon_kill(struct chain_daemon *daemon);
 /* The vhost-user connection. Once per daemon. */
 int chain_daemon_connect(struct chain_daemon *daemon, int *ret_fd);
+/* The same for a move, beside the guest. */
+int chain_daemon_connect_move(struct chain_daemon *daemon, int *ret_fd);
 int chain_daemon_flush(struct chain_daemon *daemon);
 /* Returns an enum chain_merge, or an error. */
 int chain_daemon_merge_poll(struct chain_daemon *daemon, struct error *err);

@@ -338,6 +338,17 @@ static int execute(struct server *server, const struct chain_message *message, s
     }
 }
 
+static void lend(struct server *server, int client)
+{
+    CLEANUP(unix_files_done) struct unix_files files = {0};
+    arrive(server);
+    int rv = daemon_start(server, 0, 0, NULL);
+    rv = rv != 0 ? rv : chain_daemon_connect_move(&server->daemon, &files.fds[0]);
+    files.count = rv == 0;
+    const struct chain_message reply = {.kind = CHAIN_LEND, .result = rv};
+    (void)chain_send(client, &reply, &files); /* poll() reports its end */
+}
+
 /* Whoever connects for a VMM sends HELLO before the jail gets the socket. That socket takes no commands. */
 static void client_serve(struct server *server, int *client, bool *is_vmm)
 {
@@ -352,6 +363,8 @@ static void client_serve(struct server *server, int *client, bool *is_vmm)
     } else if (message.kind == CHAIN_HELLO && !*is_vmm) {
         *is_vmm = true;
         guest_welcome(server, *client);
+    } else if (message.kind == CHAIN_LEND && !*is_vmm) {
+        lend(server, *client);
     } else if (!*is_vmm) {
         struct error err = {0};
         message.result = execute(server, &message, &err);

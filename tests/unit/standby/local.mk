@@ -32,3 +32,8 @@ tests_unit_standby_test_transfer_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)
 check_PROGRAMS += tests/unit/standby/test_copy_pace
 tests_unit_standby_test_copy_pace_SOURCES = tests/unit/standby/test_copy_pace.c tests/unit/support/unit.h
 tests_unit_standby_test_copy_pace_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)
+
+check_PROGRAMS += tests/unit/standby/test_copy_shortcut
+tests_unit_standby_test_copy_shortcut_SOURCES = tests/unit/standby/test_copy_shortcut.c tests/unit/storage/nfs_rig.c
+tests_unit_standby_test_copy_shortcut_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)
+EXTRA_tests_unit_standby_test_copy_shortcut_DEPENDENCIES = drover-vmm$(EXEEXT)
