@@ -281,7 +281,7 @@ static int create_target(struct apply_step *step, struct draft *draft, size_t in
     create.size_bytes = item->size_bytes;
     create.container = source != NULL && source->container;
     create.copies = draft->order->copies;
-    create.cache = source != NULL && !source->writeback ? WRITE_CACHE_MODE(WRITETHROUGH) : WRITE_CACHE_MODE(AUTO);
+    create.cache = WRITE_CACHE_MODE(WRITETHROUGH); /* it gets the source's mode at the commit */
     create.vm_disk = draft->vm != NULL ? (uint32_t)(pool_move_position(draft->vm->spec, item->path) + 1) : 0;
     if (!pool_is_shared(draft->pool)) {
         unsigned wanted = source != NULL ? disk_health_redundancy(step->record, source, 0).wanted : 0;

@@ -93,6 +93,7 @@ int pool_move_swap(struct apply_step *step, const Drover__TaskRecord *task)
     target->move_task_id = 0;
     if (source != NULL) {
         step_set_string(step, &target->name, source->name);
+        target->writeback = source->writeback;
         mark_partial(step, source);
         apply_bin_disk(step, source);
     } else {

@@ -6,6 +6,7 @@
 #include "node-agent/decide/storage/disk_plan.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/pool/pool.h"
+#include "consensus/state/pool/pool_move.h"
 #include "consensus/state/storage/lost_blocks.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/replica_takeover.h"
@@ -779,7 +780,9 @@ void disk_plan_make(const struct cluster_state *state, const Drover__DiskRecord 
     if (host == NULL || strcmp(host->incarnation, view->incarnation) != 0) {
         return;
     }
-    look.entitled = look.entitled && !is_left(host, vm, seen);
+    /* A VMM that has yet to switch to its moved disk does not hold it, and cannot migrate without it. */
+    look.entitled = look.entitled &&
+                    (!is_left(host, vm, seen) || pool_move_of_vm(cluster_state_view(state), disk->vm_id) != NULL);
     if (look.own == NULL || seen->busy) {
         return; /* nothing that is here without a record is touched: the state may be an old one */
     }

@@ -3,7 +3,7 @@
  * What the files of sim_pairs share. The API, the replicated state and the decisions of the leader and the hosts are the
  * product's. VMMs, DRBD, transfers and restic are models, and all hosts see each log entry at once.
  *
- * Hosts 1 to 3 have storage. Host 4 has none, and leads. The VM "web" begins on host 1, with replicas on hosts 1 and 2.
+ * Hosts 1 to 3 have the pools "main" and "hdd". Host 4 has none, and leads. The VM "web" begins on host 1, with replicas on hosts 1 and 2.
  */
 #ifndef DROVER_TESTS_SIM_PAIRS_PAIRS_H
 #define DROVER_TESTS_SIM_PAIRS_PAIRS_H
@@ -15,6 +15,7 @@
 #include "base/buffer.h"
 #include "consensus/state/storage/disk.h"
 #include "fencing/timing.h"
+#include "node-agent/decide/storage/pool_move_plan.h"
 #include "proto/pci_place.h"
 #include "proto/peer.pb-c.h"
 #include "tests/sim/disks/disk_model.h"
@@ -47,6 +48,7 @@ struct pairs_vmm {
     Drover__VmRunState state;
     Drover__VmMigrationState migration;
     bool paused, shuts_down, quits, has_run;
+    uint64_t sealed_disk_id; /* for a move between pools; 0: none */
     uint32_t cpus;
     unsigned place_count;
     char places[PAIRS_PLACES][PCI_PLACE_TEXT_SIZE];
@@ -61,6 +63,8 @@ struct pairs_host {
     struct host_core *core; /* NULL: it is off */
     char boot[24], run[24];
     struct pairs_vmm vmms[PAIRS_VMMS];
+    uint64_t move_target_id;
+    struct pool_move_seen move;
     bool has_reply;
     Drover__LeaseReply reply;
 };
@@ -137,6 +141,8 @@ void pairs_start(struct pairs_host *host);
 void pairs_vmm_start(void *owner, const Drover__VmRecord *vm, uint64_t epoch, bool incoming);
 void pairs_vmm_order(void *owner, uint64_t vm_id, uint64_t epoch, const Drover__ControlRequest *request);
 void pairs_vmm_turn(struct pairs_host *host);
+/* Does what the phase of a move between pools asks of its VMM. False: that has ended. */
+bool pairs_vmm_move(struct pairs_host *host, const Drover__TaskRecord *task);
 /* A guest has the disk without a write cache. */
 bool pairs_vmm_writes_through(const struct pairs *sim, uint64_t disk_id);
 bool pairs_vmm_has_disk(const struct pairs_vmm *vmm, uint64_t disk_id);

@@ -149,6 +149,7 @@ void pairs_start(struct pairs_host *host)
         sim->disks[d].views[host->id - 1] = (struct disk_view){
             .host_id = host->id, .incarnation = host->run, .has_pool = true, .patience_ms = sim->timing.lease_ms};
     }
+    host->move_target_id = 0;
     host_core_free(host->core);
     CHECK(host_core_create(&sim->timing, &identity, &ops, host, &host->core) == 0);
     pairs_vmm_turn(host);
@@ -217,11 +218,17 @@ void pairs_init(struct pairs *sim)
         pairs_start(&sim->hosts[id]);
     }
     pairs_tick(sim);
+    json_decref(pairs_ask(sim, "POST /pools {'name':'hdd'}"));
+    uint64_t pool_id = sim->world.result.result_id;
     for (unsigned id = 1; id <= MODEL_HOSTS; id++) {
         Drover__HostStorage storage = DROVER__HOST_STORAGE__INIT;
         Drover__HostStorageSet set = DROVER__HOST_STORAGE_SET__INIT;
         storage.address = (char *)(uintptr_t)model_address((int)id - 1);
         storage.pool_bytes = 100 * GIB;
+        Drover__HostStorage part = storage, *parts[] = {&part};
+        part.pool_id = pool_id;
+        storage.pools = parts;
+        storage.n_pools = 1;
         set.storage = &storage;
         PAIRS_REPORT(&sim->hosts[id], host_storage_set, HOST_STORAGE_SET, &set);
     }

@@ -98,6 +98,7 @@ EFFECT(is_unplugged, !has_disk(sim, DATA))
 EFFECT(is_deleted, world_vm(&sim->world, PAIRS_WEB) == NULL)
 EFFECT(is_moved, disk_copy_usable(root(sim), 3) ||
                  (disk_find(view(sim), ROOT) != NULL && disk_copy_usable(disk_find(view(sim), ROOT), 3)))
+EFFECT(is_in_hdd, root(sim)->pool_id != 0 && has_disk(sim, root(sim)->disk_id))
 EFFECT(is_evacuated, !disk_copy_usable(root(sim), 2))
 EFFECT(is_single, root(sim)->copies_wanted <= 1) /* every run checks that disks have the replicas that they want */
 EFFECT(is_grown, root(sim)->size_bytes == 2 * GIB)
@@ -209,6 +210,10 @@ static const struct pairs_operation operations[] = {
      .restarts = true, .effect = is_rolled_back, .lasts = true, .replaces = true},
     {"prune", .command = "snapshot delete", "DELETE /vms/web/snapshots/early", .is_long = true, .effect = is_pruned, .lasts = true},
     {"move", .command = "disk move", "POST /disks/$D/move {'from':'host2','to':'host3'}", .is_long = true, .effect = is_moved},
+    {"pool_move", .command = "disk move", "POST /disks/$D/move-pool {'pool':'hdd','leave_snapshots':true}", .is_long = true,
+     .effect = is_in_hdd, .lasts = true},
+    {"pool_move_off", .command = "disk move", "POST /vms/web/move-pool {'pool':'hdd','leave_snapshots':true}", .is_long = true,
+     .needs_off = true, .restarts = true, .effect = is_in_hdd, .lasts = true},
     {"one_replica", .command = "disk replicas", "POST /disks/$D/copies {'copies':1}", .effect = is_single},
     {"resize", .command = "disk resize", "POST /disks/$D/grow {'size':'2G'}", .effect = is_grown, .lasts = true},
     {"cache", .command = "disk set", "POST /disks/$D/set {'cache':'writeback'}", .effect = is_cached, .lasts = true},

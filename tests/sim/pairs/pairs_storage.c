@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "consensus/state/pool/pool_move.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/replica_move.h"
 #include "consensus/state/storage/snapshot.h"
@@ -223,14 +224,57 @@ static void work_on_backup(struct pairs_host *host)
     }
 }
 
+static void report_pool_move(struct pairs_host *host, const Drover__TaskRecord *task, bool done)
+{
+    char problem[] = "the VMM has ended";
+    Drover__PoolMoveReport report = DROVER__POOL_MOVE_REPORT__INIT;
+    report.task_id = task->task_id;
+    report.target_id = host->move_target_id;
+    report.phase = task->pool_move->phase;
+    report.done = done;
+    report.problem = done ? report.problem : problem;
+    PAIRS_REPORT(host, pool_move_report, POOL_MOVE_REPORT, &report);
+}
+
+static void work_on_pool_move(struct pairs_host *host, const Drover__TaskRecord *task)
+{
+    struct pairs *sim = host->sim;
+    struct pool_move_seen *seen = &host->move;
+    const Drover__DiskRecord *source = disk_world_disk(&sim->world, pool_move_item(task)->source_id);
+    const Drover__DiskRecord *target = disk_world_disk(&sim->world, pool_move_item(task)->target_id);
+    if (host->move_target_id != pool_move_item(task)->target_id) {
+        host->move_target_id = pool_move_item(task)->target_id;
+        *seen = (struct pool_move_seen){0};
+    }
+    seen->source_open = source != NULL && is_open(host, source);
+    seen->target_open = target != NULL && is_open(host, target);
+    enum pool_move_step step = pool_move_plan(task->pool_move, seen, sim->now_ms);
+    if (step == POOL_MOVE_START_COPY) {
+        CHECK(source != NULL && target != NULL);
+        seen->copy = POOL_MOVE_COPY_CONVERGED;
+        sim->disks[target->slot].origin = sim->disks[source->slot].origin;
+    } else if (step == POOL_MOVE_ALLOW_CUTOVER || step == POOL_MOVE_STOP_COPY) {
+        bool seals = step == POOL_MOVE_ALLOW_CUTOVER && pairs_vmm_move(host, task);
+        seen->copy = seals ? POOL_MOVE_COPY_COMPLETE : POOL_MOVE_COPY_FAILED;
+    } else if (step == POOL_MOVE_TELL_VMM) {
+        seen->vmm_told = pairs_vmm_move(host, task);
+    } else if (step != POOL_MOVE_WAIT) {
+        report_pool_move(host, task, step == POOL_MOVE_REPORT_DONE);
+    }
+}
+
 static void work(struct pairs_host *host)
 {
+    const Drover__TaskRecord *move = pool_move_of_vm(cluster_state_view(host->sim->world.state), PAIRS_WEB);
+    if (move != NULL && move->host_id == host->id) {
+        work_on_pool_move(host, move);
+    }
     work_on_backup(host);
     work_on_snapshot(host);
     for (unsigned d = 1; d < PAIRS_DISKS; d++) {
         const Drover__DiskRecord *disk = disk_world_disk(&host->sim->world, d);
-        if (disk != NULL && disk->task != NULL && strcmp(disk->task->incarnation, host->run) == 0 &&
-            is_open(host, disk)) {
+        if (disk != NULL && disk->task != NULL && disk->task->kind != POOL_MOVE_DISK_TASK &&
+            strcmp(disk->task->incarnation, host->run) == 0 && is_open(host, disk)) {
             restore(host, disk);
         } else if (disk != NULL && replica_move_transfers(disk->move) && disk->move->to_host_id == host->id) {
             receive(host, disk->move);

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "consensus/state/pool/pool_move.h"
 #include "node-agent/decide/host/host_core.h"
 #include "tests/sim/pairs/pairs.h"
 
@@ -162,6 +163,25 @@ void pairs_vmm_order(void *owner, uint64_t vm_id, uint64_t epoch, const Drover__
     default:
         break;
     }
+}
+
+bool pairs_vmm_move(struct pairs_host *host, const Drover__TaskRecord *task)
+{
+    struct pairs_vmm *vmm = find(host, task->vm_id, task->pool_move->epoch);
+    const Drover__PoolMoveItem *item = pool_move_item(task);
+    if (vmm == NULL) {
+        return task->pool_move->epoch == 0;
+    }
+    for (unsigned i = 0; task->pool_move->phase == POOL_MOVE_PHASE(SWITCH) && i < vmm->place_count; i++) {
+        if (vmm->disk_ids[i] == item->source_id) {
+            CHECK(vmm->sealed_disk_id == item->source_id); /* else writes are lost */
+            vmm->disk_ids[i] = item->target_id;
+            (void)snprintf(vmm->paths[i], DISK_DEVICE_SIZE, DISK_DEVICE_PREFIX "%.16s",
+                           disk_world_disk(&host->sim->world, item->target_id)->uid);
+        }
+    }
+    vmm->sealed_disk_id = task->pool_move->phase == POOL_MOVE_PHASE(CUTOVER) ? item->source_id : 0;
+    return true;
 }
 
 static void migrate(struct pairs *sim, struct pairs_vmm *vmm)

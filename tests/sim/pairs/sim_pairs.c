@@ -247,6 +247,10 @@ static void check_tasks(struct run *run)
     if (id[0] != '\0') {
         FAIL(run, "task: %s does not end", id);
     }
+    const struct pairs_vmm *vmm = pairs_vmm_of_web(&run->sim, NULL);
+    if (vmm != NULL && vmm->sealed_disk_id != 0) {
+        FAIL(run, "down: a disk of web stays sealed");
+    }
     for (size_t i = 0; i < view(run)->n_disks; i++) {
         if (view(run)->disks[i]->writeback && pairs_vmm_writes_through(&run->sim, view(run)->disks[i]->disk_id)) {
             FAIL(run, "effect: disk %s never gets its write cache", view(run)->disks[i]->name);
