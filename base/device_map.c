@@ -16,8 +16,10 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/device_sever.h"
 #include "base/file.h"
 
+#define SEVERED    "severed-%s"
 #define DATA_SIZE  4096u
 #define NAMES_SIZE (4u << 20) /* of all devices of the host */
 
@@ -275,6 +277,37 @@ int device_map_remove(const char *name)
     }
     link_path(name, path, sizeof(path));
     return unlink(path) == 0 || errno == ENOENT ? 0 : -errno;
+}
+
+int device_sever_begin(const char *name)
+{
+    struct request request;
+    struct cookie cookie;
+    fill(&request, name);
+    (void)snprintf(request.data, DM_NAME_LEN, SEVERED, name);
+    cookie_make(&cookie);
+    request.head.event_nr = cookie.event;
+    int error = ask(DM_DEV_RENAME, &request);
+    cookie_wait(&cookie, error == 0 && (request.head.flags & DM_UEVENT_GENERATED_FLAG) != 0);
+    return error != 0 ? error : device_map_remove(name); /* only its link is left */
+}
+
+int device_sever_finish(const char *name)
+{
+    char severed[DM_NAME_LEN];
+    struct device_map_info info;
+    struct request request;
+    (void)snprintf(severed, sizeof(severed), SEVERED, name);
+    int error = device_map_info(severed, &info);
+    if (error == 0) {
+        const struct device_map_table table = {
+            .target = "error", .parameters = "", .sectors = device_map_bytes(info.major, info.minor) / 512u};
+        error = device_map_change(severed, &table, true);
+    }
+    fill(&request, severed);
+    request.head.flags = DM_DEFERRED_REMOVE;
+    error = error != 0 ? error : ask(DM_DEV_REMOVE, &request);
+    return error == -ENXIO ? 0 : error;
 }
 
 static int read_target(const char *name, uint32_t flags, char *text, size_t size)

@@ -57,10 +57,10 @@ groups:
         annotations:
           summary: "Pool {{ $labels.pool }} is {{ $value | humanizePercentage }} full"
       - alert: DroverPoolUnreachable
-        expr: max without (instance) (drover_pool_reachable) == 0
+        expr: count without (host) (max without (instance) (drover_pool_reachable) == 0)
         for: 1m
         annotations:
-          summary: "Host {{ $labels.host }} does not reach pool {{ $labels.pool }}"
+          summary: "Pool {{ $labels.pool }} is unreachable from {{ $value }} of the hosts"
       - alert: DroverStorageFullSoon
         expr: >
           predict_linear((max without (instance) (drover_storage_used_bytes))[6h:5m], 4 * 86400) > max without (instance) (drover_storage_size_bytes)

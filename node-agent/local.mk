@@ -344,6 +344,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/storage/pool_move_plan.c node-agent/decide/storage/pool_move_plan.h \
 	node-agent/decide/storage/resync_rate.c node-agent/decide/storage/resync_rate.h \
 	node-agent/decide/storage/resync_share.c node-agent/decide/storage/resync_share.h \
+	node-agent/decide/storage/shared_loss.c node-agent/decide/storage/shared_loss.h \
 	node-agent/decide/storage/shared_plan.c node-agent/decide/storage/shared_plan.h \
 	node-agent/decide/storage/shared_watch.c node-agent/decide/storage/shared_watch.h \
 	node-agent/decide/storage/snapshot_plan.c node-agent/decide/storage/snapshot_plan.h \

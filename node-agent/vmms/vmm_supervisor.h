@@ -132,5 +132,10 @@ int vmm_supervisor_ask_guest(struct vmm_supervisor *supervisor, uint64_t vm_id, 
 int vmm_supervisor_agent_path(const struct vmm_supervisor *supervisor, uint64_t vm_id, uint64_t epoch,
                               char *ret_path, size_t size);/* Asks a running VMM for its status, unless the last such request is unanswered. */
 void vmm_supervisor_refresh(struct vmm_supervisor *supervisor, uint64_t vm_id, uint64_t epoch);
+/*
+ * If the VMM has been killed and still hangs in I/O, it counts as gone, also for the watchdog daemon and the next droverd.
+ * Only for a VMM whose pending writes are fenced before its VM runs again.
+ */
+void vmm_supervisor_disown(struct vmm_supervisor *supervisor, uint64_t vm_id, uint64_t epoch);
 
 #endif

@@ -55,6 +55,7 @@ struct vmm {
     const char *kill_why;
     bool quits;          /* was told to */
     int64_t progress_ns; /* what vmm_folder_progress() said last */
+    uint64_t killed_ms; /* when it got its first SIGKILL; 0: never */
     bool refreshes; /* vmm_supervisor_refresh() awaits a status */
     Drover__VmStatus *status; /* last one; NULL: none */
     unsigned tap_count;

@@ -19,6 +19,7 @@
 #include "proto/legacy_texts.h"
 
 #define LOCK_POLL_MS  50
+#define DYING_MS      1000u
 
 static const struct state_row vmm_rows[] = {
     [VMM_STATE_STARTING] = {"starting", STATE_BIT(VMM_STATE_RUNNING) |
@@ -371,8 +372,22 @@ static void kill_now(struct vmm *vmm)
         (void)snprintf(vmm->reason, sizeof(vmm->reason), "%s was killed: %s", program_name(vmm),
                        vmm->kill_why);
         vmm_process_kill(vmm->pidfd);
+        vmm->killed_ms = vmm->killed_ms != 0 ? vmm->killed_ms : clock_now_ms();
     }
     on_note(vmm, vmm->pidfd >= 0 ? vmm->reason : vmm->kill_why);
+}
+
+void vmm_supervisor_disown(struct vmm_supervisor *supervisor, uint64_t vm_id, uint64_t epoch)
+{
+    struct vmm *vmm = supervisor->closed == NULL ? vmm_supervisor_find(supervisor, vm_id, epoch) : NULL;
+    if (vmm == NULL ||
+        (vmm->state != VMM_STATE_ENDING && (vmm->killed_ms == 0 || clock_now_ms() - vmm->killed_ms < DYING_MS))) {
+        return;
+    }
+    vmm_folder_remove(supervisor->run_directory, vm_id, epoch); /* with the lock for which on_timer() waits */
+    if (vmm->state != VMM_STATE_ENDING) {
+        vmm_ended(vmm);
+    }
 }
 
 /* A VMM answers once its disks are open, and tells until then that it goes on. */

@@ -29,7 +29,7 @@ enum disk_order_kind {
     DISK_ORDER_FLUSH,
     /* Resumes writes without the peer, which is recorded as out of date. */
     DISK_ORDER_RESUME,
-    /* Flushes, and then demotes. `alone`: skips the flush, which would wait for the peer. */
+    /* Flushes, and then demotes. `alone`: skips the flush, which would wait for the peer. `forget`: severs an open device. */
     DISK_ORDER_DEMOTE,
     /* Removes all devices above the volume. */
     DISK_ORDER_DETACH,

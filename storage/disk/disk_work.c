@@ -26,6 +26,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/device_map.h"
+#include "base/device_sever.h"
 #include "base/file.h"
 #include "base/replica/replicated_device.h"
 #include "base/write_through.h"
@@ -389,7 +390,8 @@ static int open_top(struct step *step)
     slice_table(&below, 0, wanted != 0 && wanted < most ? wanted : most, text,
                 sizeof(text), &table);
     (void)snprintf(uuid, sizeof(uuid), "DROVER-%s", step->order->uid);
-    int error = device_map_create(step->names.resource.text, uuid, &table, &top);
+    int error = device_sever_finish(step->names.resource.text); /* of an interrupted demotion */
+    error = error != 0 ? error : device_map_create(step->names.resource.text, uuid, &table, &top);
     return error != 0 ? map_error(step, step->names.resource.text, error) : 0;
 }
 
@@ -900,10 +902,13 @@ static int flush(struct step *step)
 static int demote(struct step *step)
 {
     struct device_map_info top;
-    if (device_map_info(step->names.resource.text, &top) == 0 && top.open_count > 0) {
+    bool held = device_map_info(step->names.resource.text, &top) == 0 && top.open_count > 0;
+    if (held && !step->order->forget) {
         return fail(step, DRBD_HELD_OPEN, "it is still in use");
     }
-    int error = open_drbd(step);
+    int error = held ? device_sever_begin(step->names.resource.text) : 0;
+    error = error != 0 ? error : device_sever_finish(step->names.resource.text);
+    error = error != 0 ? map_error(step, step->names.resource.text, error) : open_drbd(step);
     if (error != 0) {
         return error;
     }

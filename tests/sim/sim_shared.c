@@ -10,6 +10,10 @@
  *  4. An outage that affects all hosts causes no failover.
  *  5. The VM runs again if any host reaches the pool.
  *  6. A deleted disk leaves no data, attachment or record.
+ *  7. Failing probes neither pause nor restart a guest whose writes complete.
+ *  8. No running guest loses its replicated disk.
+ *
+ * With some seeds, the VM also has a model of a replicated disk. It cannot start while a hung VMM holds that open.
  *
  * usage: sim_shared [FIRST LAST]       without seeds: some seeds, and then each mutation, which must be noticed
  */
@@ -22,6 +26,7 @@
 #include "consensus/commands/cluster_state_valid.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
+#include "node-agent/decide/storage/shared_loss.h"
 #include "node-agent/decide/storage/shared_plan.h"
 #include "node-agent/decide/storage/shared_watch.h"
 #include "tests/unit/support/shared_world.h"
@@ -41,7 +46,20 @@
 #define SEEDS_MOST  2000u
 #define ABORT(name) DROVER__MIGRATION_ABORT_BY__MIGRATION_ABORT_BY_##name
 
-enum mutation { NONE, NO_FENCE, UNLOGGED_TOKEN, FORCED_CLOSE, SECOND_ATTEMPT, FENCE_AGAIN, HASTY, STUBBORN, NO_CLOSE };
+enum mutation {
+    NONE,
+    NO_FENCE,
+    UNLOGGED_TOKEN,
+    FORCED_CLOSE,
+    SECOND_ATTEMPT,
+    FENCE_AGAIN,
+    HASTY,
+    PROBES_ONLY,
+    EARLY_SEVER,
+    STUBBORN,
+    NO_SEVER,
+    NO_CLOSE
+};
 
 static const struct {
     const char *name;
@@ -53,6 +71,9 @@ static const struct {
     [SECOND_ATTEMPT] = {"a fence is repeated in the same generation", 2},
     [FENCE_AGAIN] = {"a migration's target fences its source", 3},
     [HASTY] = {"a VM leaves as soon as its host has lost the pool", 4},
+    [PROBES_ONLY] = {"only the probes decide that a VM has lost its pool", 7},
+    [EARLY_SEVER] = {"a replicated disk is severed before its VM is given up", 8},
+    [NO_SEVER] = {"a hung VMM keeps its replicated disk", 5},
     [STUBBORN] = {"a VM never leaves a host that has lost the pool", 5},
     [NO_CLOSE] = {"a new agent does not list the attachments", 6},
 };
@@ -67,11 +88,14 @@ struct packet {
 struct host {
     uint64_t id;
     unsigned boot, run;
-    uint64_t off_until_ms, cut_until_ms, pool_cut_until_ms, heard_ms;
+    uint64_t off_until_ms, cut_until_ms, pool_cut_until_ms, bad_key_until_ms, heard_ms;
+    Drover__VmStatus status;
+    Drover__VmDiskCounters counters;
     Drover__ClusterState *stale; /* while it is cut off */
     struct kernel {
         unsigned client, guest;
-        uint64_t generation, open_bytes, epoch, sent_epoch;
+        uint64_t generation, open_bytes, epoch, sent_epoch, write_ms;
+        bool holds_replica;
     } kernel;
     struct agent {
         bool registered;
@@ -85,7 +109,7 @@ struct sim {
     struct world world;
     uint64_t random, now_ms, pool_id;
     enum mutation mutation;
-    bool ceph, faults, outages_only;
+    bool ceph, mixed, faults, outages_only;
     struct host hosts[HOSTS];
     struct packet packets[PACKETS];
     /* The server: */
@@ -124,7 +148,7 @@ static void send_packet(struct sim *sim, struct packet packet, bool late)
         at++;
     }
     assert_int_equal(sim->packets[at].kind, FREE);
-    packet.at_ms = sim->now_ms + (late ? below(sim, LATE_MS) : 0);
+    packet.at_ms = (packet.at_ms > sim->now_ms ? packet.at_ms : sim->now_ms) + (late ? below(sim, LATE_MS) : 0);
     sim->packets[at] = packet;
 }
 
@@ -240,7 +264,8 @@ static void probe(struct sim *sim, struct host *host)
     static const struct store_space space = {.size_bytes = 100 * GIB};
     struct agent *agent = &host->agent;
     if (sim->now_ms >= agent->probe_ms + (reaches(sim, host) ? 0 : SHARED_PROBE_LIMIT_MS)) {
-        const struct error result = {.code = reaches(sim, host) ? 0 : -ETIMEDOUT, .text = "it is not responding"};
+        bool works = reaches(sim, host) && sim->now_ms >= host->bad_key_until_ms;
+        const struct error result = {.code = works ? 0 : -ETIMEDOUT, .text = "it is not responding"};
         shared_watch_probed(&agent->watch, &result, &space, agent->probe_ms, sim->now_ms);
         agent->probe_ms = sim->now_ms + below(sim, SHARED_PROBE_MS);
     }
@@ -266,7 +291,7 @@ static void follow_plan(struct sim *sim, struct host *host)
         agent->seen.tried_generation = 0;
     }
     const struct shared_view view = {record, record->hosts[host->id - 1], agent->watch.reached,
-                                     sim->now_ms - agent->granted_ms};
+                                     sim->now_ms - agent->granted_ms, false};
     struct shared_plan plan = shared_plan_make(disk, &agent->seen, &view);
     if (plan.job != STORE_JOB_NONE) {
         char token[STORE_TOKEN_SIZE];
@@ -289,6 +314,38 @@ static bool is_open(const struct sim *sim, const struct host *host)
 
 /* ---- the VM ---- */
 
+static const Drover__VmStatus *status_of(const void *owner, const Drover__VmRecord *vm)
+{
+    const struct host *host = owner;
+    return &host->status;
+}
+
+static void watch_vmm(struct sim *sim, struct host *host, const Drover__VmRecord *vm)
+{
+    const Drover__ClusterState *record = cluster_state_view(sim->world.state);
+    struct kernel *kernel = &host->kernel;
+    bool pending = has_pending(sim, host);
+    host->counters.stalled_ms = pending ? sim->now_ms - kernel->write_ms : 0;
+    host->status.disk_counters = sim->mutation != PROBES_ONLY ? &host->counters : NULL;
+    bool pauses = shared_loss_pauses(shared_pool_report(pool_find(record, sim->pool_id), host->id), &host->status);
+    require(sim, kernel->guest == 0 || pending || !pauses, 7);
+    bool severs = sim->mixed && sim->mutation != NO_SEVER &&
+                  (sim->mutation == EARLY_SEVER ? shared_loss_affects : shared_loss_strands_vmm)(record, vm, host->id);
+    require(sim, kernel->guest == 0 || !severs, 8);
+    kernel->holds_replica = sim->mixed && !severs && (kernel->guest != 0 || (kernel->holds_replica && pending));
+}
+
+/* The replica of a host that is cut off is left behind. */
+static bool is_replica_free(const struct sim *sim)
+{
+    for (unsigned i = 0; i < HOSTS; i++) {
+        if (sim->hosts[i].kernel.holds_replica && sim->hosts[i].stale == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void act_as_source(struct sim *sim, struct host *host, const Drover__Migration *migration)
 {
     struct host *target = &sim->hosts[migration->target_host_id - 1];
@@ -296,7 +353,9 @@ static void act_as_source(struct sim *sim, struct host *host, const Drover__Migr
         if (migration->target_dead) {
             (void)world_abort(&sim->world, VM_ID, ABORT(SOURCE_AFTER_TARGET_DIED));
         }
-    } else if (migration->target_dead || below(sim, 30) == 0) {
+    } else if (migration->target_dead || below(sim, 30) == 0 ||
+               shared_loss_ends_migration(cluster_state_view(sim->world.state), world_vm(&sim->world, VM_ID),
+                                          &host->status) != NULL) {
         (void)world_abort(&sim->world, VM_ID, ABORT(SOURCE));
     } else if (migration->phase == DROVER__MIGRATION_PHASE__MIGRATION_PHASE_READY && !has_pending(sim, host) &&
                target->kernel.epoch == migration->next_epoch) {
@@ -321,15 +380,17 @@ static void act_as_target(struct sim *sim, struct host *host, const Drover__Migr
 static void act_as_owner(struct sim *sim, struct host *host, const Drover__VmRecord *vm)
 {
     uint64_t now_ms = sim->now_ms + (sim->mutation == HASTY ? SHARED_ALONE_MS : 0);
+    const struct shared_loss_view view = {sim->world.state, status_of, host};
     bool leaves = sim->mutation != STUBBORN && shared_watch_is_alone(&host->agent.watch, now_ms) &&
-                  shared_watch_can_abandon(sim->world.state, vm);
+                  (host->kernel.guest == 0 || shared_loss_restarts(&view, vm));
+    require(sim, !leaves || host->kernel.guest == 0 || has_pending(sim, host), 7);
     /* After a late fence on NFS, the administrator has to restart the VM. */
     bool locked_out = !sim->faults && sim->owner_is_late && host->kernel.guest != 0;
     require(sim, !leaves || !sim->outages_only || !sim->faults, 4);
     if (leaves || locked_out || vm->wanted != DROVER__VM_WANTED__VM_WANTED_RUNNING || fault(sim, 150)) {
         host->kernel.guest = 0;
         assert_done(world_stopped(&sim->world, VM_ID, vm->epoch, host->id, false));
-    } else if (host->kernel.guest == 0 && is_open(sim, host)) {
+    } else if (host->kernel.guest == 0 && is_open(sim, host) && is_replica_free(sim)) {
         host->kernel.guest = ++sim->guests;
         host->kernel.epoch = vm->epoch;
         assert_done(world_started(&sim->world, VM_ID, vm->epoch, host->id));
@@ -346,6 +407,9 @@ static void steer_vm(struct sim *sim, struct host *host)
     bool receives = migration != NULL && migration->target_host_id == host->id && !migration->target_dead;
     if (host->kernel.epoch != (owns ? vm->epoch : receives ? migration->next_epoch : 0)) {
         host->kernel.guest = 0;
+    }
+    if (vm != NULL) {
+        watch_vmm(sim, host, vm);
     }
     if (receives) {
         act_as_target(sim, host, migration);
@@ -372,6 +436,8 @@ static void inject(struct sim *sim, struct host *host)
         host->stale = record_copy(cluster_state_view(sim->world.state));
     } else if (fault(sim, 1500)) {
         host->pool_cut_until_ms = sim->now_ms + below(sim, LATE_MS);
+    } else if (fault(sim, 1500)) {
+        host->bad_key_until_ms = sim->now_ms + below(sim, LATE_MS);
     }
 }
 
@@ -402,9 +468,11 @@ static void tick_host(struct sim *sim, struct host *host)
     }
     if (host->kernel.guest != 0 && !has_pending(sim, host)) {
         const struct packet packet = {.kind = WRITE,
+                                      .at_ms = host->pool_cut_until_ms,
                                       .generation = host->kernel.generation,
                                       .client = host->kernel.client,
                                       .guest = host->kernel.guest};
+        host->kernel.write_ms = sim->now_ms;
         send_packet(sim, packet, !reaches(sim, host) || host->stale != NULL || fault(sim, 60));
     }
 }
@@ -468,6 +536,7 @@ static unsigned simulate(struct sim *sim, uint64_t seed, enum mutation mutation)
                         .now_ms = TICK_MS,
                         .mutation = mutation,
                         .ceph = seed % 2 == 0,
+                        .mixed = seed % 3 == 0,
                         .faults = true,
                         .outages_only = seed % 7 == 0};
     world_init(&sim->world);

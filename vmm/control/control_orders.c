@@ -322,6 +322,9 @@ void control_status_fill(struct vm *vm, struct migrate *migrate, struct control_
     virtio_block_bytes(vm_devices(vm), &status->disk_read_bytes, &status->disk_written_bytes);
     virtio_block_report(vm_devices(vm), &ret_status->disk_report);
     status->disk_counters = &ret_status->disk_report.counters;
+    if ((vm_holds(vm) & VM_HOLD_ROOM) != 0 && vm_quiet(vm)) {
+        status->disk_counters->stalled_ms = 0; /* its requests wait only for the pause, which a stall would prolong */
+    }
     status->nic_limited_us = virtio_net_limited_us(vm_devices(vm)) + e1000e_limited_us(vm_devices(vm));
     virtio_block_trouble(vm_devices(vm), ret_status->storage_trouble, sizeof(ret_status->storage_trouble));
     status->room_lacks = vm_room_lacks(vm);

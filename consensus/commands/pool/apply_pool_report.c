@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the hosts' probes of a shared pool have found. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/err.h"
@@ -45,8 +46,14 @@ static void add_events(struct apply_step *step, const Drover__PoolRecord *before
         shared_pool_report(before, order->host_id) != NULL && !shared_pool_is_reached(before, order->host_id);
     bool lost = !shared_pool_is_reached(pool, order->host_id), full = shared_pool_is_full(step->record, pool);
     if (lost != was_lost) {
-        step_event(step, lost ? EVENT_POOL_UNREACHABLE : EVENT_POOL_REACHABLE, STEP_SUBJECT(.host_id = order->host_id),
-                   .pool = pool->name, .host = step_host_name_of(step, order->host_id), .reason = order->problem);
+        /* The last host to lose the pool, and the first to reach it again, speak for the cluster. */
+        bool is_common = shared_pool_first_host(step->record, pool, order->host_id) == 0;
+        char reason[ERROR_TEXT_SIZE];
+        (void)snprintf(reason, sizeof(reason), "%s%s", lost && is_common ? "no other host reaches it either: " : "",
+                       order->problem);
+        step_event(step, lost ? EVENT_POOL_UNREACHABLE : EVENT_POOL_REACHABLE,
+                   STEP_SUBJECT(.host_id = is_common ? 0 : order->host_id), .pool = pool->name,
+                   .host = step_host_name_of(step, order->host_id), .reason = reason);
     }
     if (full != shared_pool_is_full(step->record, before)) {
         step_event(step, full ? EVENT_POOL_EXHAUSTED : EVENT_POOL_WRITABLE, STEP_CLUSTER, .pool = pool->name);

@@ -17,6 +17,7 @@
 #include "base/id.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "fencing/keeper_policy.h"
 #include "node-agent/agent/auth/agent_session_key.h"
 #include "node-agent/agent/backup/agent_backup_files.h"
 #include "node-agent/agent/backup/agent_backup_restore.h"
@@ -53,7 +54,7 @@
 #include "node-agent/decide/host/host_clock.h"
 #include "node-agent/decide/host/host_core.h"
 #include "node-agent/decide/host/migration_budget.h"
-#include "node-agent/decide/storage/shared_watch.h"
+#include "node-agent/decide/storage/shared_loss.h"
 #include "node-agent/guests/port_probe.h"
 #include "node-agent/metrics/metrics_read.h"
 #include "node-agent/peers/propose.h"
@@ -392,10 +393,33 @@ static bool op_disks_lost(void *owner, const Drover__VmRecord *vm)
            agent_shared_cannot_open(host->shared, vm, clock_now_ms());
 }
 
+static const Drover__VmStatus *status_of_vm(const void *owner, const Drover__VmRecord *vm)
+{
+    const struct agent_host *host = owner;
+    return vmm_supervisor_status(host->supervisor, vm->vm_id, vm->epoch);
+}
+
 static bool op_pool_lost(void *owner, const Drover__VmRecord *vm)
 {
     const struct agent_host *host = owner;
-    return agent_shared_is_lost(host->shared, vm, clock_now_ms()) && shared_watch_can_abandon(host->context->state, vm);
+    const struct shared_loss_view view = {host->context->state, status_of_vm, host};
+    return agent_shared_is_lost(host->shared, vm, clock_now_ms()) && shared_loss_restarts(&view, vm);
+}
+
+static uint32_t look_after_shared(struct agent_host *host, bool settled)
+{
+    const Drover__ClusterState *record = cluster_state_view(host->context->state);
+    const Drover__VmStatus *status = NULL;
+    for (size_t i = 0; record->n_pools > 0 && host_core_vmm_at(host->core, i, &status); i++) {
+        bool is_still = status != NULL && status->run_state != DROVER__VM_RUN_STATE__VM_RUN_RUNNING &&
+                        keeper_policy_vm_is_still(status);
+        const Drover__VmRecord *vm = is_still ? cluster_state_vm(host->context->state, status->vm_id) : NULL;
+        if (vm != NULL && shared_loss_strands_vmm(record, vm, host->context->self.host_id)) {
+            vmm_supervisor_disown(host->supervisor, status->vm_id, status->epoch);
+        }
+    }
+    bool vacated = host_core_is_leaving(host->core) && !host_core_vmm_at(host->core, 0, &status);
+    return agent_shared_tick(host->shared, settled, vacated);
 }
 
 static bool op_disks_stand(void *owner, const Drover__VmRecord *vm)
@@ -407,7 +431,7 @@ static bool op_disks_stand(void *owner, const Drover__VmRecord *vm)
 static bool op_disks_closed(void *owner)
 {
     const struct agent_host *host = owner;
-    return agent_disks_closed(host->disks);
+    return agent_disks_closed(host->disks) && agent_shared_is_vacated(host->shared);
 }
 
 static bool op_port_answers(void *owner, const Drover__VmRecord *vm)
@@ -745,7 +769,7 @@ uint32_t agent_host_tick(struct agent_host *host)
     wait_ms = agent_turn_sooner(wait_ms, host_core_tick(host->core, host->context->state, clock_now_ms()));
     bool settled = host_core_settled(host->core, clock_now_ms());
     wait_ms = agent_turn_sooner(wait_ms, agent_disks_tick(host->disks, settled, agent_host_lease_deadline_ms(host)));
-    wait_ms = agent_turn_sooner(wait_ms, agent_shared_tick(host->shared, settled));
+    wait_ms = agent_turn_sooner(wait_ms, look_after_shared(host, settled));
     if (agent_disks_want_lease(host->disks)) {
         agent_host_renew(host);
     }

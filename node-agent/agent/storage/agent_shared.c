@@ -42,7 +42,7 @@ struct entry {
     bool is_long, reporting;
     uint64_t reported_index; /* nothing is planned before this entry is applied here */
     unsigned failures;
-    uint64_t retry_ms;
+    uint64_t started_ms, retry_ms;
     char problem[ERROR_TEXT_SIZE];
     Drover__DiskStatus status;
 };
@@ -52,7 +52,7 @@ struct agent_shared {
     struct propose *propose;
     struct shared_pools pools;
     struct entry *first;
-    bool changed, settled, closed;
+    bool changed, settled, vacated, closed;
     uint64_t looked_index, wake_ms;
     Drover__DiskStatus **statuses;
     char *chains; /* chain_list.h */
@@ -80,6 +80,11 @@ static void on_idle(void *owner)
     on_changed(entry->shared);
 }
 
+static bool is_overdue(const struct entry *entry, uint64_t now_ms)
+{
+    return !entry->is_long && now_ms >= entry->started_ms + JOB_LIMIT_MS;
+}
+
 static void on_done(void *owner, const struct store_result *result)
 {
     struct entry *entry = owner;
@@ -93,6 +98,9 @@ static void on_done(void *owner, const struct store_result *result)
         return; /* each failed attachment is followed by a close */
     }
     entry->failures = error != 0 ? entry->failures + 1 : 0;
+    if (error != 0 && entry->failures < FAILURES_TO_YIELD && is_overdue(entry, clock_now_ms())) {
+        entry->failures = FAILURES_TO_YIELD;
+    }
     entry->seen.failing = entry->failures >= FAILURES_TO_TELL;
     if (error != 0) {
         unsigned doublings = entry->failures < BACKOFF_DOUBLINGS ? entry->failures : BACKOFF_DOUBLINGS;
@@ -107,6 +115,7 @@ static void on_done(void *owner, const struct store_result *result)
 static int start_job(struct entry *entry, const struct store_work *work, uint32_t limit_ms)
 {
     unsigned running = 0;
+    entry->started_ms = clock_now_ms();
     entry->is_long = limit_ms == 0 || limit_ms > JOB_LIMIT_MS;
     for (const struct entry *other = entry->shared->first; other != NULL; other = other->next) {
         running += other->pool_id == entry->pool_id && other->is_long == entry->is_long &&
@@ -200,7 +209,8 @@ static struct shared_plan plan_of(const struct entry *entry, const Drover__DiskR
     const struct shared_view view = {.record = cluster_state_view(shared->context->state),
                                      .host = own_host(shared),
                                      .reached = shared_pools_watch(&shared->pools, entry->pool_id)->reached,
-                                     .granted_for_ms = now_ms - entry->granted_ms};
+                                     .granted_for_ms = now_ms - entry->granted_ms,
+                                     .vacated = shared->vacated};
     return shared_plan_make(disk, &entry->seen, &view);
 }
 
@@ -229,9 +239,12 @@ static void look_at(struct entry *entry, uint64_t now_ms)
         shared->wake_ms = entry->retry_ms < shared->wake_ms ? entry->retry_ms : shared->wake_ms;
         return;
     }
-    if (!shared->settled || store == NULL || shared_job_is_busy(&entry->job) || entry->reporting ||
+    if (store == NULL || shared_job_is_busy(&entry->job) || entry->reporting ||
         shared->looked_index < entry->reported_index) {
         return;
+    }
+    if (!shared->settled && (!shared->vacated || plan_of(entry, entry->disk, now_ms).job != STORE_JOB_CLOSE)) {
+        return; /* the last hosts of a cluster shut down without a quorum */
     }
     entry->plan = plan_of(entry, entry->disk, now_ms);
     const struct store_work work = {.job = entry->plan.job,
@@ -278,12 +291,14 @@ static void look(struct agent_shared *shared, uint64_t now_ms)
     }
 }
 
-uint32_t agent_shared_tick(struct agent_shared *shared, bool settled)
+uint32_t agent_shared_tick(struct agent_shared *shared, bool settled, bool vacated)
 {
     uint64_t now_ms = clock_now_ms(), index = cluster_state_applied_index(shared->context->state);
     if (!shared->context->active || shared->context->identity->witness || shared->closed) {
         return UINT32_MAX;
     }
+    shared->changed |= vacated != shared->vacated;
+    shared->vacated = vacated;
     if (shared->changed || settled != shared->settled || index != shared->looked_index || now_ms >= shared->wake_ms) {
         shared->changed = false;
         shared->settled = settled;
@@ -299,7 +314,20 @@ bool agent_shared_is_open(const struct agent_shared *shared, const Drover__DiskR
 {
     const struct entry *entry = find(shared, disk->uid);
     return entry != NULL && shared_pools_watch(&shared->pools, disk->pool_id)->reached &&
+           (entry->plan.job != STORE_JOB_CLOSE || !shared_job_is_busy(&entry->job)) &&
            shared_plan_is_open(disk, &entry->seen, own_host(shared));
+}
+
+bool agent_shared_is_vacated(const struct agent_shared *shared)
+{
+    for (const struct entry *entry = shared->first; entry != NULL; entry = entry->next) {
+        bool is_closing = !shared->vacated || entry->reporting || entry->plan.job == STORE_JOB_CLOSE;
+        const struct shared_watch *watch = shared_pools_watch(&shared->pools, entry->pool_id);
+        if (is_closing && !entry->seen.failing && watch->reached && !watch->space.full) {
+            return false;
+        }
+    }
+    return true;
 }
 
 void agent_shared_written(struct agent_shared *shared, const Drover__DiskRecord *disk)
@@ -338,7 +366,8 @@ bool agent_shared_cannot_open(const struct agent_shared *shared, const Drover__V
 {
     for (size_t i = 0; shared->first != NULL && i <= vm->spec->n_disks; i++) {
         const struct entry *entry = entry_at(shared, vm->spec, i);
-        if (entry != NULL && entry->failures >= FAILURES_TO_YIELD) {
+        if (entry != NULL &&
+            (entry->failures >= FAILURES_TO_YIELD || (shared_job_is_busy(&entry->job) && is_overdue(entry, now_ms)))) {
             return true;
         }
     }

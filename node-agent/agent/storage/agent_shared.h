@@ -25,8 +25,10 @@ struct shared_call {
 
 int agent_shared_create(const struct member_context *context, struct propose *propose,
                         struct agent_shared **ret_shared);
-/* `settled`: the lease is in force. Returns the ms until the next call. */
-uint32_t agent_shared_tick(struct agent_shared *shared, bool settled);
+/* `settled`: the lease is in force. `vacated`: as in shared_view. Returns the ms until the next call. */
+uint32_t agent_shared_tick(struct agent_shared *shared, bool settled, bool vacated);
+/* The VMs' disks are closed and released, as far as their pools allow, so the host may be switched off. */
+bool agent_shared_is_vacated(const struct agent_shared *shared);
 /* A VM or a task may open the disk here. */
 bool agent_shared_is_open(const struct agent_shared *shared, const Drover__DiskRecord *disk);
 /* A task has written to the disk, which counts as open again after a flush. */

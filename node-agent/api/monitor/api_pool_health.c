@@ -32,6 +32,7 @@ static void add_reach(json_t *alerts, const Drover__ClusterState *record, const 
         }
         json_alert_add(alerts, JSON_ALERT(.area = "storage", .kind = "pool_unreachable", .node = host->name),
                        "host '%s' does not reach pool '%s': %s", host->name, pool->name, report->problem);
+        json_alert_advise(alerts, ". To restart a waiting VM elsewhere, run 'drover vm kill VM && drover vm start VM'");
     }
 }
 

@@ -55,6 +55,7 @@ struct host_vmm {
     bool got_go;                           /* an incoming one: it has the guest */
     bool failed;                           /* said so itself: it will never have it */
     bool abandoned;                        /* frozen for good, because its pool is lost */
+    uint64_t ended_ms;                     /* since when it lingers without a guest on such a pool; 0: it does not */
     uint64_t lease_ms;                     /* last deadline sent; 0: none */
     uint64_t ordered_ms[HOST_ORDER_COUNT]; /* when last; 0: never */
     uint64_t unheard_ms;      /* when the first of these was given; 0: none */

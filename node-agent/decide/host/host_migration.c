@@ -30,6 +30,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/vm/migration_rdma.h"
 #include "node-agent/decide/host/host_core_private.h"
+#include "node-agent/decide/storage/shared_loss.h"
 #include "proto/legacy_texts.h"
 #include "proto/link_loss.h"
 #include "proto/old_vmm.h"
@@ -268,7 +269,7 @@ static void order_cancel(struct host_core *core, struct host_vm *vm, struct host
 }
 
 /* Why this migration shall end; NULL: it shall go on. */
-static const char *unwanted(const struct host_core *core, const struct host_vm *vm,
+static const char *unwanted(const struct host_core *core, const struct host_vm *vm, const struct host_vmm *vmm,
                             const Drover__VmRecord *record, uint64_t now_ms)
 {
     const Drover__Migration *migration = record->migration;
@@ -295,10 +296,7 @@ static const char *unwanted(const struct host_core *core, const struct host_vm *
     if (core->ops->disks_stand != NULL && core->ops->disks_stand(core->owner, record)) {
         return "the other replica of its disks is unreachable";
     }
-    if (core->ops->pool_lost != NULL && core->ops->pool_lost(core->owner, record)) {
-        return "its host cannot reach its storage pool";
-    }
-    return NULL;
+    return shared_loss_ends_migration(cluster_state_view(core->state), record, vmm->status);
 }
 
 /* What a failed or unwanted migration is said to have ended by: the VMM knows best, but not
@@ -308,7 +306,7 @@ static const char *end_reason(const struct host_core *core, const struct host_vm
                               const char *otherwise, uint64_t now_ms)
 {
     const Drover__VmMigrationStatus *report = report_of(vmm, record->migration);
-    const char *why = unwanted(core, vm, record, now_ms);
+    const char *why = unwanted(core, vm, vmm, record, now_ms);
     bool told = report != NULL &&
                 report->state == DROVER__VM_MIGRATION_STATE__VM_MIGRATION_CANCELLED &&
                 why != NULL;
@@ -370,7 +368,7 @@ static void source_with_guest(struct host_core *core, struct host_vm *vm,
 {
     const Drover__Migration *migration = record->migration;
     const Drover__VmMigrationStatus *report = report_of(vmm, migration);
-    const char *why = unwanted(core, vm, record, now_ms);
+    const char *why = unwanted(core, vm, vmm, record, now_ms);
     if (report != NULL && has_failed(report)) {
         abort_by_source(
             core, vm, vmm, record,
@@ -442,7 +440,9 @@ void host_source_reconcile(struct host_core *core, struct host_vm *vm,
     if (vmm->status == NULL) {
         return;
     }
-    if (host_vmm_state(vmm) != DROVER__VM_RUN_STATE__VM_RUN_HANDED_OVER) {
+    /* Otherwise a drain's repeated attempts would keep a VM from leaving a host that has lost its pool. */
+    bool expires = core->ops->pool_lost != NULL && core->ops->pool_lost(core->owner, record);
+    if (host_vmm_state(vmm) != DROVER__VM_RUN_STATE__VM_RUN_HANDED_OVER && !expires) {
         host_extend(core, vm, vmm, record, now_ms); /* what is handed over takes none */
     }
     if (vm->never_sends >= migration->next_epoch) {

@@ -15,6 +15,7 @@
 #include "consensus/state/vm/stop_timeout.h"
 #include "consensus/state/vm/vm_hold.h"
 #include "node-agent/decide/host/host_core_private.h"
+#include "node-agent/decide/storage/shared_loss.h"
 #include "proto/disk/cache_drain.h"
 
 /* A lease that did not reach its VMM is sent again after this part of its time. */
@@ -26,6 +27,8 @@
 #define SILENT_ORDERS 6u
 /* Of the power button, in the grace that a guest has to stop. */
 #define PRESSES 6u
+/* For a VMM to exit after its guest has stopped. */
+#define EXIT_MS 5000u
 
 /* ---- orders --------------------------------------------------------------------------
  */
@@ -471,31 +474,44 @@ static void steer(struct host_core *core, struct host_vm *vm, struct host_vmm *v
     }
 }
 
+/* Its guest has stopped for good, and it waits for a pool that is unreachable or full. */
+static bool cannot_exit(const struct host_core *core, struct host_vmm *vmm, const Drover__VmRecord *record,
+                        uint64_t now_ms)
+{
+    Drover__VmRunState state = host_vmm_state(vmm);
+    if ((state != DROVER__VM_RUN_STATE__VM_RUN_STOPPED && state != DROVER__VM_RUN_STATE__VM_RUN_FAILED) ||
+        !shared_loss_affects(cluster_state_view(core->state), record, core->identity.host_id)) {
+        return false;
+    }
+    vmm->ended_ms = vmm->ended_ms != 0 ? vmm->ended_ms : now_ms;
+    return now_ms - vmm->ended_ms >= EXIT_MS;
+}
+
 /*
- * A VMM may not exit while its writes wait for a lost pool. Its lease is therefore left to expire, and the VM is given up once the
- * guest is frozen. The next owner fences the pending writes. True while the VMM gets no lease.
+ * A VMM may not exit while its writes wait for a lost pool. The VM is therefore given up once its guest has stopped, or has
+ * frozen because its lease was left to expire. The next owner fences the pending writes. True while the VMM gets no lease.
  */
 static bool abandon(struct host_core *core, struct host_vm *vm, struct host_vmm *vmm, const Drover__VmRecord *record,
                     uint64_t now_ms)
 {
-    if (!vmm->abandoned) {
+    if (!vmm->abandoned && !cannot_exit(core, vmm, record, now_ms)) {
         if (vmm->status->lease_deadline_ns == 0 || core->ops->pool_lost == NULL ||
             !core->ops->pool_lost(core->owner, record)) {
             return false;
         }
         /* An earlier report of a freeze may predate the last lease. */
-        Drover__VmRunState state = host_vmm_state(vmm);
         if (now_ms <= vmm->ordered_ms[HOST_ORDER_LEASE] + 2 * (uint64_t)core->timing.lease_ms ||
-            (state != DROVER__VM_RUN_STATE__VM_RUN_FROZEN && state != DROVER__VM_RUN_STATE__VM_RUN_STOPPED)) {
+            host_vmm_state(vmm) != DROVER__VM_RUN_STATE__VM_RUN_FROZEN) {
             return true;
         }
-        vmm->abandoned = true;
-        vm->given_up_epoch = vm->given_up_epoch > record->epoch ? vm->given_up_epoch : record->epoch;
     }
-    char reason[] = "its host cannot reach its storage pool";
+    vmm->abandoned = true;
+    vm->given_up_epoch = vm->given_up_epoch > record->epoch ? vm->given_up_epoch : record->epoch;
+    char reason[] = "its host cannot write to its storage pool";
     Drover__VmStopped stopped = DROVER__VM_STOPPED__INIT;
     stopped.epoch = record->epoch;
     stopped.reason = reason;
+    stopped.guest_powered_off = vmm->status->guest_powered_off && vmm->pressed_ms == 0;
     host_order_quit(core, vm, vmm, now_ms);
     HOST_STATE(core, vm, vm_stopped, VM_STOPPED, &stopped, now_ms);
     return true;

@@ -14,6 +14,8 @@
 #define AGAIN_MS        30000u
 #define AGAIN_DOUBLINGS 5u /* up to 16 minutes */
 
+#define COMMON_OUTAGE_MS 60000u /* within which all hosts report it */
+
 #define ENDS_MAX    3
 #define SUBJECT_MAX 100u
 
@@ -162,6 +164,25 @@ static bool is_of_drill(const Drover__ClusterState *record, size_t position)
     return false;
 }
 
+/* One host has lost a pool, and an event soon afterwards says that all have. */
+static bool is_of_common_outage(const Drover__ClusterState *record, size_t position)
+{
+    const Drover__Event *event = record->events[position];
+    bool is_loss = event->host_id != 0 && strcmp(event->kind, "pool.unreachable") == 0;
+    for (size_t i = position + 1; is_loss && i < record->n_events; i++) {
+        const Drover__Event *later = record->events[i];
+        if (later->host_id == 0 && strcmp(later->kind, event->kind) == 0 && strcmp(pool_of(later), pool_of(event)) == 0) {
+            return later->unix_ms <= event->unix_ms + COMMON_OUTAGE_MS;
+        }
+    }
+    return false;
+}
+
+static bool is_muted(const Drover__ClusterState *record, size_t position)
+{
+    return is_of_drill(record, position) || is_of_common_outage(record, position);
+}
+
 /* NULL: nobody is told of it. */
 static const struct trouble *find(const char *kind)
 {
@@ -205,7 +226,7 @@ static bool is_end(const Drover__ClusterState *record, size_t position, const st
                 break; /* it had ended before */
             }
             if (is_same(earlier, event) && strcmp(earlier->kind, troubles[t].kind) == 0) {
-                return (earlier->index <= since->told_index || !troubles[t].brief) && !is_of_drill(record, i - 1);
+                return (earlier->index <= since->told_index || !troubles[t].brief) && !is_muted(record, i - 1);
             }
         }
     }
@@ -251,7 +272,7 @@ bool notify_plan(const Drover__ClusterState *record, enum notify_way way, uint64
         if (trouble != NULL) {
             since.happened[trouble - troubles] = true;
         }
-        if (event->index > since.told_index && (trouble != NULL ? !is_over(record, i, trouble) && !is_of_drill(record, i) : stalls_resync(event) || is_end(record, i, &since))) {
+        if (event->index > since.told_index && (trouble != NULL ? !is_over(record, i, trouble) && !is_muted(record, i) : stalls_resync(event) || is_end(record, i, &since))) {
             if (news.count < NOTIFY_EVENTS) {
                 news.events[news.count] = event;
             }

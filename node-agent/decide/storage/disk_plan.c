@@ -18,6 +18,7 @@
 #include "base/check.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_copy.h"
+#include "node-agent/decide/storage/shared_loss.h"
 
 /* For a new disk's other host to make its copy, in terms of the patience with one that has it. */
 #define FIRST_PATIENCE 10u
@@ -496,7 +497,10 @@ static bool let_go(struct look *look)
         return order(look, DISK_ORDER_DISCONNECT);
     }
     if ((seen->primary || seen->leads) && !look->entitled) {
-        return seen->held ? true : order(look, DISK_ORDER_DEMOTE);
+        const Drover__VmRecord *vm = cluster_state_vm(look->state, look->disk->vm_id);
+        look->plan->order.forget = seen->held && look->view->settled && vm != NULL &&
+                                   shared_loss_strands_vmm(cluster_state_view(look->state), vm, look->own->host_id);
+        return (seen->held && !look->plan->order.forget) || order(look, DISK_ORDER_DEMOTE);
     }
     if (is(look->own, DROVER__COPY_STATE__COPY_STATE_BEHIND)) {
         CHECK(!seen->primary || look->entitled);

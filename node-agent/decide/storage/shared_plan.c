@@ -123,6 +123,9 @@ struct shared_plan shared_plan_make(const Drover__DiskRecord *disk, const struct
     const Drover__DiskGrant *grant = shared_plan_grant(disk, view->host);
     const Drover__DiskGrant *logged = grant != NULL && grant->token[0] != '\0' ? grant : own_revoked(disk, view->host);
     bool attached = seen->token[0] != '\0';
+    if (view->vacated && grant != NULL && grant->use == GRANT_USE(VM)) {
+        grant = NULL; /* a VM without HA keeps its host, but its disk must be closed before the network is */
+    }
     plan.report.disk_id = disk != NULL ? disk->disk_id : 0;
     plan.report.host_id = view->host->host_id;
     plan.report.incarnation = view->host->incarnation;

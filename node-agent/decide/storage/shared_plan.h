@@ -32,6 +32,7 @@ struct shared_view {
     const Drover__HostRecord *host; /* this one, as of this run of its agent */
     bool reached;                   /* this run has probed the pool successfully, and has not lost it */
     uint64_t granted_for_ms;        /* since this run first saw its present grant */
+    bool vacated;                   /* it is shutting down, and has no VMM left */
 };
 
 struct shared_plan {

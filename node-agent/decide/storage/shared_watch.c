@@ -5,12 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "consensus/placement/placement.h"
-#include "consensus/state/cluster_state.h"
-#include "consensus/state/pool/pool.h"
 #include "consensus/state/pool/shared.h"
 #include "consensus/state/record.h"
-#include "consensus/state/storage/disk.h"
 
 /* The grace is the same on all hosts, so their reports differ by one probe at most. */
 static_assert(SHARED_ALONE_MS > SHARED_PROBE_MS + SHARED_PROBE_LIMIT_MS, "a common outage must not cause a failover");
@@ -103,68 +99,4 @@ bool shared_watch_look(struct shared_watch *watch, const Drover__ClusterState *r
 bool shared_watch_is_alone(const struct shared_watch *watch, uint64_t now_ms)
 {
     return !watch->reached && watch->alone_ms != 0 && now_ms - watch->alone_ms >= SHARED_ALONE_MS;
-}
-
-static bool can_fence(const Drover__ClusterState *record, uint64_t disk_id)
-{
-    const Drover__DiskRecord *disk = disk_find(record, disk_id);
-    return disk != NULL && shared_pool_fencing(pool_of_disk(record, disk)) == POOL_FENCING(WORKS);
-}
-
-static bool any_host(const void *owner, uint64_t host_id)
-{
-    return true;
-}
-
-static bool can_fence_all(const Drover__ClusterState *record, const Drover__VmSpec *spec)
-{
-    bool can = spec->vars[0] == '\0' || can_fence(record, spec->vars_disk_id);
-    for (size_t i = 0; can && i < spec->n_disks; i++) {
-        const Drover__DiskSpec *disk = spec->disks[i];
-        can = disk->disk_id != 0 ? can_fence(record, disk->disk_id) : disk->readonly || disk->cdrom;
-    }
-    return can;
-}
-
-/* It waits for a host already, or its host gives it up at the same time. */
-static bool goes_first(const Drover__ClusterState *record, const Drover__VmRecord *other, const Drover__VmRecord *vm)
-{
-    const Drover__DiskRecord *lacking = NULL;
-    return other->wanted == DROVER__VM_WANTED__VM_WANTED_RUNNING &&
-           (other->owner_host_id == 0 ||
-            (other->vm_id < vm->vm_id && other->spec->ha && can_fence_all(record, other->spec) &&
-             !disk_all_usable(record, other->spec, other->owner_host_id, &lacking)));
-}
-
-/* On the host with the most free memory. False: it does not fit. */
-static bool reserve(struct placement_choice *choice, uint64_t bytes)
-{
-    struct placement_verdict *best = NULL;
-    for (struct placement_verdict *at = choice->verdicts; at < choice->verdicts + choice->count; at++) {
-        if (at->refusal == DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_NONE &&
-            at->left_bytes >= (best != NULL ? best->left_bytes : bytes)) {
-            best = at;
-        }
-    }
-    if (best != NULL) {
-        best->left_bytes -= bytes;
-    }
-    return best != NULL;
-}
-
-bool shared_watch_can_abandon(const struct cluster_state *state, const Drover__VmRecord *vm)
-{
-    static const struct placement_view view = {.usable = any_host};
-    const Drover__ClusterState *record = cluster_state_view(state);
-    struct placement_choice choice;
-    if (!vm->spec->ha || !can_fence_all(record, vm->spec)) {
-        return false;
-    }
-    placement_judge(state, &view, vm, vm->owner_host_id, &choice);
-    for (size_t i = 0; choice.host_id != 0 && i < record->n_vms; i++) {
-        if (goes_first(record, record->vms[i], vm)) {
-            (void)reserve(&choice, record->vms[i]->spec->memory_bytes); /* one that does not fit takes nothing */
-        }
-    }
-    return reserve(&choice, vm->spec->memory_bytes);
 }

@@ -9,8 +9,6 @@
 #include "proto/cluster.pb-c.h"
 #include "storage/shared/store.h"
 
-struct cluster_state;
-
 #define SHARED_PROBE_MS       10000u
 #define SHARED_PROBE_LIMIT_MS 30000u
 /* Of failed probes, before a pool counts as lost. */
@@ -40,7 +38,5 @@ void shared_watch_tested(struct shared_watch *watch, const struct error *result)
 bool shared_watch_look(struct shared_watch *watch, const Drover__ClusterState *record, const Drover__PoolRecord *pool,
                        const Drover__HostRecord *host, uint64_t now_ms, Drover__PoolReport *ret_report);
 bool shared_watch_is_alone(const struct shared_watch *watch, uint64_t now_ms);
-/* Another host can start the VM while its VMM still has writes pending here. */
-bool shared_watch_can_abandon(const struct cluster_state *state, const Drover__VmRecord *vm);
 
 #endif

@@ -381,6 +381,7 @@ tests_unit_node_agent_decide_host_test_host_clock_LDADD = $(DECIDE_LIBS)
 
 check_PROGRAMS += tests/unit/node-agent/decide/host/test_host_core
 tests_unit_node_agent_decide_host_test_host_core_SOURCES = tests/unit/node-agent/decide/host/test_host_core.c \
+	tests/unit/support/shared_world.c tests/unit/support/disk_world.c tests/unit/support/cluster_world.c \
 	$(HOST_TEST_SOURCES)
 tests_unit_node_agent_decide_host_test_host_core_LDADD = $(DECIDE_LIBS)
 

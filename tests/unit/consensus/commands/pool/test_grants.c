@@ -4,7 +4,10 @@
 
 #include "consensus/placement/placement.h"
 #include "consensus/state/storage/disk.h"
-#include "node-agent/decide/storage/shared_watch.h"
+#include "node-agent/decide/monitor/notify_plan.h"
+#include "node-agent/decide/storage/disk_plan.h"
+#include "node-agent/decide/storage/shared_loss.h"
+#include "node-agent/decide/storage/shared_plan.h"
 #include "tests/unit/support/shared_world.h"
 #include "tests/unit/support/unit.h"
 
@@ -30,7 +33,7 @@ static int report(struct world *world, const Drover__DiskGrant *grant, Drover__G
 static void probe(struct world *world, uint64_t host_id, const char *problem, bool full)
 {
     Drover__PoolReport order = DROVER__POOL_REPORT__INIT;
-    order.pool_id = disk_world_disk(world, 1)->pool_id;
+    order.pool_id = cluster_state_view(world->state)->pools[0]->pool_id;
     order.host_id = host_id;
     order.incarnation = world_host(world, host_id)->incarnation;
     order.problem = (char *)(uintptr_t)problem;
@@ -119,6 +122,127 @@ static void test_a_restored_state_fences_unknown_clients(void **state)
     assert_string_equal(shared_of(world)->revoked[0]->token, STORE_TOKEN_ALL);
 }
 
+static const Drover__VmStatus *status_of(const void *owner, const Drover__VmRecord *vm)
+{
+    return owner;
+}
+
+static bool restarts(const struct world *world, uint64_t vm_id, uint64_t stalled_ms)
+{
+    Drover__VmDiskCounters counters = {.stalled_ms = stalled_ms};
+    const Drover__VmStatus status = {.disk_counters = &counters};
+    return shared_loss_restarts(&(struct shared_loss_view){world->state, status_of, &status}, world_vm(world, vm_id));
+}
+
+static void test_failing_probes_count_only_against_a_vm_that_stalls(void **state)
+{
+    struct world *world = assigned(state, POOL_KIND(CEPH), POOL_FENCING(WORKS));
+    Drover__VmDiskCounters counters = {.stalled_ms = SHARED_STALL_MS - 1};
+    const Drover__VmStatus status = {.disk_counters = &counters};
+    assert_done(world_started(world, 1, 1, 2));
+    probe(world, 2, "wrong key", false);
+    assert_false(restarts(world, 1, SHARED_LONG_STALL_MS - 1));
+    assert_done(world_begin(world, 1, 3));
+    const Drover__ClusterState *record = cluster_state_view(world->state);
+    assert_false(shared_loss_pauses(shared_pool_report(record->pools[0], 2), &status));
+    assert_null(shared_loss_ends_migration(record, world_vm(world, 1), &status));
+    counters.stalled_ms++;
+    assert_true(shared_loss_pauses(shared_pool_report(record->pools[0], 2), &status));
+    assert_non_null(shared_loss_ends_migration(record, world_vm(world, 1), &status));
+    probe(world, 2, "", false);
+    assert_null(shared_loss_ends_migration(record, world_vm(world, 1), &status));
+    probe(world, 3, "no route", false);
+    assert_non_null(shared_loss_ends_migration(record, world_vm(world, 1), &status));
+}
+
+static struct disk_order order_for_held_replica(const struct world *world)
+{
+    const Drover__DiskRecord *disk = disk_world_disk(world, 1);
+    const struct disk_view view = {.host_id = 1, .incarnation = world_host(world, 1)->incarnation, .settled = true};
+    const struct disk_seen seen = {.made = true,
+                                   .attached = true,
+                                   .primary = true,
+                                   .held = true,
+                                   .link = DISK_LINK_CONNECTED,
+                                   .own = DISK_DATA_WHOLE,
+                                   .other = DISK_DATA_WHOLE,
+                                   .size_bytes = disk->size_bytes,
+                                   .pair_index = disk->pair_index,
+                                   .flushes = 1};
+    struct disk_plan plan;
+    disk_plan_make(world->state, disk, &seen, &view, &plan);
+    return plan.order;
+}
+
+static void test_a_vm_with_a_replicated_disk_restarts_at_the_other_replica(void **state)
+{
+    struct world *world = *state;
+    disk_world_hosts(world, 3);
+    assert_int_equal(disk_world_whole(world, "web"), 1);
+    (void)shared_world_pool(world, POOL_KIND(CEPH), POOL_FENCING(WORKS));
+    assert_done(disk_world_vm(world, "web", (const char *[]){"web", "data"}, (uint64_t[]){0, GIB}, 2));
+    assert_true(shared_world_tend(world));
+    assert_done(world_assign(world, 1, 1));
+    probe(world, 1, "no route", false);
+    assert_true(restarts(world, 1, SHARED_LONG_STALL_MS));
+    probe(world, 2, "no route", false);
+    assert_false(restarts(world, 1, SHARED_LONG_STALL_MS));
+    assert_int_equal(order_for_held_replica(world).kind, DISK_ORDER_NONE);
+    assert_done(world_stopped(world, 1, 1, 1, false));
+    assert_int_equal(order_for_held_replica(world).kind, DISK_ORDER_DEMOTE);
+    assert_true(order_for_held_replica(world).forget);
+    probe(world, 1, "", false);
+    assert_int_equal(order_for_held_replica(world).kind, DISK_ORDER_NONE);
+}
+
+static void test_a_vm_with_late_writes_or_without_ha_waits(void **state)
+{
+    struct world *world = assigned(state, POOL_KIND(CEPH), POOL_FENCING(WORKS));
+    const struct shared_loss_view view = {world->state, status_of, &(Drover__VmStatus)DROVER__VM_STATUS__INIT};
+    probe(world, 2, "no route", false);
+    Drover__VmRecord vm = *world_vm(world, 1);
+    assert_true(shared_loss_restarts(&view, &vm));
+    vm.late_writes = &(Drover__LateWrites){0};
+    assert_false(shared_loss_restarts(&view, &vm));
+    vm.spec->ha = false;
+    assert_false(restarts(world, 1, SHARED_LONG_STALL_MS));
+}
+
+static void test_a_host_that_shuts_down_releases_the_disks_of_its_vms(void **state)
+{
+    struct world *world = assigned(state, POOL_KIND(CEPH), POOL_FENCING(WORKS));
+    assert_done(report(world, shared_of(world)->holder, GRANT_STEP(ATTACHED), "a"));
+    struct shared_view view = {cluster_state_view(world->state), world_host(world, 2), true, 0, true};
+    struct shared_seen seen = {.token = "a", .open_bytes = GIB};
+    struct shared_plan plan = shared_plan_make(disk_world_disk(world, 1), &seen, &view);
+    assert_int_equal(plan.job, STORE_JOB_CLOSE);
+    shared_plan_ended(&seen, &plan, 0, "");
+    plan = shared_plan_make(disk_world_disk(world, 1), &seen, &view);
+    assert_done(shared_world_grant_report(world, &plan.report));
+    assert_string_equal(shared_of(world)->holder->token, "");
+    view.host = world_host(world, 2);
+    assert_int_equal(shared_plan_make(disk_world_disk(world, 1), &seen, &view).job, STORE_JOB_NONE);
+    view.vacated = false;
+    assert_int_equal(shared_plan_make(disk_world_disk(world, 1), &seen, &view).job, STORE_JOB_ATTACH);
+}
+
+static void test_a_common_outage_is_one_notification(void **state)
+{
+    struct world *world = assigned(state, POOL_KIND(CEPH), POOL_FENCING(WORKS));
+    Drover__NotifyTarget target = DROVER__NOTIFY_TARGET__INIT;
+    struct notify_news news;
+    target.mail_to = (char *)"admin@example.org";
+    target.since_index = cluster_state_applied_index(world->state);
+    for (uint64_t host_id = 1; host_id <= 3; host_id++) {
+        probe(world, host_id, "no route", false);
+        Drover__ClusterState record = *cluster_state_view(world->state);
+        record.notify = &target;
+        assert_true(notify_plan(&record, NOTIFY_MAIL, world->now_unix_ms, &news));
+        assert_int_equal(news.count, host_id < 3 ? host_id : 1);
+    }
+    assert_non_null(strstr(news.events[0]->arguments->reason, "no other host reaches it"));
+}
+
 static void test_no_more_vms_are_given_up_than_can_restart(void **state)
 {
     struct world *world = assigned(state, POOL_KIND(CEPH), POOL_FENCING(WORKS));
@@ -128,13 +252,13 @@ static void test_no_more_vms_are_given_up_than_can_restart(void **state)
     probe(world, 2, "no route", false);
     probe(world, 3, "no route", false);
     for (char name[] = "a"; name[0] < 'a' + 7; name[0]++) { /* host 1 has room for eight */
-        assert_true(shared_watch_can_abandon(world->state, world_vm(world, 2)));
+        assert_true(restarts(world, 2, SHARED_LONG_STALL_MS));
         (void)world_running_vm(world, name, 1, false);
     }
-    assert_true(shared_watch_can_abandon(world->state, world_vm(world, 1)));
-    assert_false(shared_watch_can_abandon(world->state, world_vm(world, 2)));
+    assert_true(restarts(world, 1, SHARED_LONG_STALL_MS));
+    assert_false(restarts(world, 2, SHARED_LONG_STALL_MS));
     assert_done(world_stopped(world, 1, 1, 2, false));
-    assert_false(shared_watch_can_abandon(world->state, world_vm(world, 2)));
+    assert_false(restarts(world, 2, SHARED_LONG_STALL_MS));
 }
 
 static void test_a_pool_whose_server_is_gone_can_be_removed(void **state)
@@ -211,6 +335,11 @@ int main(void)
         TEST(test_nfs_that_cannot_fence_takes_no_snapshot),
         TEST(test_refusals_name_the_pool),
         TEST(test_a_restored_state_fences_unknown_clients),
+        TEST(test_failing_probes_count_only_against_a_vm_that_stalls),
+        TEST(test_a_vm_with_a_replicated_disk_restarts_at_the_other_replica),
+        TEST(test_a_vm_with_late_writes_or_without_ha_waits),
+        TEST(test_a_host_that_shuts_down_releases_the_disks_of_its_vms),
+        TEST(test_a_common_outage_is_one_notification),
         TEST(test_no_more_vms_are_given_up_than_can_restart),
         TEST(test_a_pool_whose_server_is_gone_can_be_removed),
     };

@@ -10,6 +10,7 @@
 #include "consensus/state/record.h"
 #include "proto/machine.h"
 #include "tests/unit/node-agent/decide/host/host_fixture.h"
+#include "tests/unit/support/shared_world.h"
 #include "tests/unit/support/unit.h"
 
 #include <stdlib.h>
@@ -659,6 +660,29 @@ static void test_a_vm_that_has_lost_its_pool_is_given_up_only_once_it_is_frozen(
     assert_int_equal(pass_leases(f, vm, DROVER__VM_RUN_STATE__VM_RUN_FROZEN, 3000), 0);
 }
 
+static void test_a_vm_can_be_killed_while_its_vmm_waits_for_a_lost_pool(void **state)
+{
+    struct host_fixture *f = *state;
+    struct world world = {.state = f->cluster.state, .index = f->cluster.index};
+    Drover__PoolReport report = DROVER__POOL_REPORT__INIT;
+    report.pool_id = shared_world_pool(&world, POOL_KIND(CEPH), POOL_FENCING(WORKS));
+    assert_done(disk_world_vm(&world, "web", (const char *[]){"web"}, (uint64_t[]){GIB}, 1));
+    assert_true(shared_world_tend(&world));
+    assert_done(world_assign(&world, 1, HOST_SELF));
+    settle(f);
+    assert_done(world_wanted(&world, 1, DROVER__VM_WANTED__VM_WANTED_KILLED));
+    (void)pass_leases(f, 1, DROVER__VM_RUN_STATE__VM_RUN_STOPPED, 10000); /* with its pool, it must exit */
+    says(f, 1, 1, DROVER__VM_RUN_STATE__VM_RUN_FREEZING);
+    report.host_id = HOST_SELF;
+    report.incarnation = world_host(&world, HOST_SELF)->incarnation;
+    report.problem = (char *)"no route";
+    assert_done(shared_world_pool_report(&world, &report));
+    (void)pass_leases(f, 1, DROVER__VM_RUN_STATE__VM_RUN_FREEZING, 10000); /* a path disk has writes pending */
+    assert_int_not_equal(f->proposed, DROVER__COMMAND__WHAT_VM_STOPPED);
+    (void)pass_leases(f, 1, DROVER__VM_RUN_STATE__VM_RUN_STOPPED, 7000);
+    assert_int_equal(f->proposed, DROVER__COMMAND__WHAT_VM_STOPPED);
+}
+
 static void test_a_vm_whose_disks_are_lost_here_is_left_to_another_host(void **state)
 {
     struct host_fixture *f = *state;
@@ -980,6 +1004,7 @@ int main(void)
         HOST_TEST(test_another_disc_is_ordered_until_the_vmm_has_it),
         HOST_TEST(test_answers_for_windows_go_once_its_agent_speaks),
         HOST_TEST(test_a_vm_that_has_lost_its_pool_is_given_up_only_once_it_is_frozen),
+        HOST_TEST(test_a_vm_can_be_killed_while_its_vmm_waits_for_a_lost_pool),
         HOST_TEST(test_a_vm_whose_disks_are_lost_here_is_left_to_another_host),
         HOST_TEST(test_a_new_disk_is_ordered_until_the_vmm_has_it_and_told_then),
         HOST_TEST(test_a_device_that_nobody_wants_any_more_is_taken_away),
