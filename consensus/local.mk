@@ -240,6 +240,7 @@ consensus_libconsensus_a_SOURCES = \
 	consensus/state/pool/shared.c consensus/state/pool/shared.h \
 	consensus/state/pool/pool_move.c consensus/state/pool/pool_move.h \
 	consensus/state/standby/standby.c consensus/state/standby/standby.h \
+	consensus/state/standby/standby_pool.c consensus/state/standby/standby_pool.h \
 	consensus/state/standby/standby_spec.c consensus/state/standby/standby_spec.h \
 	consensus/state/standby/standby_start.c consensus/state/standby/standby_start.h \
 	consensus/state/standby/standby_status.c consensus/state/standby/standby_status.h \

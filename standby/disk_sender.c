@@ -23,6 +23,7 @@ struct sending {
     int line;
     const struct disk_sender_disk *disk;
     const Drover__StandbyRead *read;
+    struct error *err; /* may stay empty after a failure */
     ZSTD_CCtx *packer;
     uint64_t sent_ms;
     struct extents runs;
@@ -45,6 +46,10 @@ int disk_sender_refuse(int line, bool no_base, const char *format, ...)
 static int flush(struct sending *sending, uint64_t end)
 {
     Drover__StandbyPiece piece = DROVER__STANDBY_PIECE__INIT;
+    const struct disk_sender_disk *disk = sending->disk;
+    if (disk->confirm_reads != NULL && disk->confirm_reads(disk->owner, sending->err) != 0) {
+        return -EIO;
+    }
     piece.end = end;
     piece.data.data = sending->packed;
     if (sending->runs.size > 0) {
@@ -170,6 +175,7 @@ int disk_sender_answer(int line, const struct disk_sender_disk *disk, const Drov
           read->sums.len != (read->end - read->offset + EXTENTS_SUMMED - 1) / EXTENTS_SUMMED * EXTENTS_SUM_SIZE))) {
         return disk_sender_refuse(line, false, "the requested range is outside the disk");
     }
+    struct error err = {0};
     struct sending *sending = malloc(sizeof(*sending));
     ZSTD_CCtx *packer = ZSTD_createCCtx();
     int rv = sending != NULL && packer != NULL ? 0 : -ENOMEM;
@@ -177,6 +183,7 @@ int disk_sender_answer(int line, const struct disk_sender_disk *disk, const Drov
         sending->line = line;
         sending->disk = disk;
         sending->read = read;
+        sending->err = &err;
         sending->packer = packer;
         sending->sent_ms = clock_now_ms();
         sending->runs.size = 0;
@@ -190,6 +197,7 @@ int disk_sender_answer(int line, const struct disk_sender_disk *disk, const Drov
     if (rv == DROVER_ECONFLICT) {
         return disk_sender_refuse(line, false, "a block was lost during the transfer, which must be retried");
     }
-    return rv == 0 || rv == DROVER_ECLOSED ? rv
-                                           : disk_sender_refuse(line, false, "cannot read the disk: %s", err_text(rv));
+    return rv == 0 || rv == DROVER_ECLOSED
+               ? rv
+               : disk_sender_refuse(line, false, "cannot read the disk: %s", err.code != 0 ? err.text : err_text(rv));
 }

@@ -7,12 +7,16 @@
 #include "standby/extents.h"
 #include "storage/byte_ranges.h"
 
+struct error;
+
 struct disk_sender_disk {
     struct extents_disk now, base;
     /* Nowhere else do the two differ; counted from the beginning of their volumes. */
     const struct byte_ranges *ranges;
     /* Asked after the marker of a lost sector was read. False ends the answer with a refusal. NULL: all are sent. */
     bool (*may_send_marker)(const void *owner, const Drover__StandbyRead *read, uint64_t offset);
+    /* Asked before each piece, because the receiver keeps it. An error ends the answer with a refusal. May be NULL. */
+    int (*confirm_reads)(const void *owner, struct error *err);
     const void *owner;
 };
 

@@ -14,6 +14,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "proto/frame.h"
+#include "storage/name.h"
 
 static bool has_read(const struct jobs *view, const struct stat *file)
 {
@@ -81,6 +82,22 @@ static const Drover__SiteView *latest_site(const struct jobs_task *task)
 const Drover__StandbyJob *jobs_latest(const struct jobs_task *task)
 {
     return jobs_job(latest_site(task), task->job->work, task->job->key, task->job->version->id);
+}
+
+const char *jobs_pool_word(const Drover__StandbyJob *job, const Drover__StandbyVersion *version, uint32_t place)
+{
+    for (size_t i = 0; i < job->n_pools; i++) {
+        if (strcmp(job->pools[i]->volume, name_format("%s-%u", version->uid, place).text) == 0) {
+            return job->pools[i]->pool;
+        }
+    }
+    return "";
+}
+
+bool jobs_share_pool(const Drover__StandbyJob *job, uint32_t place, const Drover__StandbyVersion *other,
+                     uint32_t other_place)
+{
+    return strcmp(jobs_pool_word(job, job->version, place), jobs_pool_word(job, other, other_place)) == 0;
 }
 
 size_t jobs_lost_bounds(const Drover__LostBlocks *lost, uint64_t ret_bounds[DISK_RECEIVER_BOUNDS_MAX])

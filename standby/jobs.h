@@ -37,6 +37,11 @@ struct jobs_task {
 };
 /* The job as droverd describes it now, valid until the next call or jobs_wants(). NULL: it has ended. */
 const Drover__StandbyJob *jobs_latest(const struct jobs_task *task);
+/* For pool_open(): where that disk of one of the job's versions is. */
+const char *jobs_pool_word(const Drover__StandbyJob *job, const Drover__StandbyVersion *version, uint32_t place);
+/* A disk of the job's own version is in the same pool as a disk of another one. */
+bool jobs_share_pool(const Drover__StandbyJob *job, uint32_t place, const Drover__StandbyVersion *other,
+                     uint32_t other_place);
 /* Lists a disk's lost ranges (NULL: none) as in StandbyRead. Returns the number of bounds. */
 size_t jobs_lost_bounds(const Drover__LostBlocks *lost, uint64_t ret_bounds[DISK_RECEIVER_BOUNDS_MAX]);
 /* Whether droverd still wants it, and in the same way. */

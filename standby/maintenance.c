@@ -24,7 +24,6 @@
 
 int maintenance_remove(const struct jobs_task *task)
 {
-    const struct storage_pool *pool = pool_default();
     const Drover__StandbyVersion *version = task->job->version,
                                  *near = task->job->n_others > 0 ? task->job->others[0] : NULL;
     Drover__StandbyWord word = DROVER__STANDBY_WORD__INIT;
@@ -38,8 +37,12 @@ int maintenance_remove(const struct jobs_task *task)
     int rv = 0;
     for (size_t i = 0; rv == 0 && i < version->n_disks; i++) {
         uint32_t place = version->disks[i]->place;
-        rv = pool->ops->remove(pool, name_of_snapshot(version->uid, place).text,
-                               near != NULL ? name_of_snapshot(near->uid, place).text : "", &err);
+        const struct storage_pool pool = pool_open(jobs_pool_word(task->job, version, place));
+        if (version->disks[i]->pool[0] != '\0' && pool_is_builtin(&pool)) {
+            continue; /* its pool has been removed */
+        }
+        rv = pool.ops->remove(&pool, name_of_snapshot(version->uid, place).text,
+                              near != NULL ? name_of_snapshot(near->uid, place).text : "", &err);
     }
     if (rv == 0) {
         receive_forget(task->view, version);

@@ -49,6 +49,7 @@ struct receiving {
     struct disk_receiver_order *order;
     int order_fd;
     Drover__StandbyWord word;
+    struct storage_pool pool; /* of the disk that is being received, or was last */
     uint64_t all_bytes, done_bytes, told_ms;
     bool moved; /* something has come */
     struct error err;
@@ -100,7 +101,7 @@ static void forget_others(const struct jobs_task *task)
 
 static int check_room(struct receiving *receiving)
 {
-    const struct storage_pool *pool = pool_default();
+    const struct storage_pool *pool = &receiving->pool;
     bool second = receiving->task->site->dials;
     int rv = site_volume_check_room(pool, second ? FULL_PERCENT : FIRST_FULL_PERCENT, &receiving->err);
     for (uint64_t until_ms = clock_now_ms() + POOL_MS;
@@ -209,13 +210,14 @@ static int take(struct receiving *receiving, struct item *item, int disk)
 /* ---- disks --------------------------------------------------------------------------- */
 
 /* The same disk of an earlier version, as far as that can be told. Any other one would only take longer. NULL: none. */
-static const Drover__BackupDisk *disk_before(const Drover__StandbyVersion *before, const Drover__BackupDisk *disk)
+static const Drover__BackupDisk *disk_before(const Drover__StandbyJob *job, const Drover__StandbyVersion *before,
+                                             const Drover__BackupDisk *disk)
 {
     const Drover__BackupDisk *best = NULL;
     unsigned most = 0;
     for (size_t i = 0; i < before->n_disks; i++) {
         const Drover__BackupDisk *then = before->disks[i];
-        unsigned worth = then->size_bytes > disk->size_bytes
+        unsigned worth = then->size_bytes > disk->size_bytes || !jobs_share_pool(job, disk->place, before, then->place)
                              ? 0
                              : 2u * (then->size_bytes == disk->size_bytes) + (then->vm_disk == disk->vm_disk);
         best = worth > most ? then : best;
@@ -228,12 +230,12 @@ static int begin_disk(struct receiving *receiving, const Drover__BackupDisk *dis
 {
     const Drover__StandbyJob *job = receiving->task->job;
     const Drover__StandbyVersion *before = job->n_others > 0 ? job->others[0] : NULL;
-    const Drover__BackupDisk *then = before != NULL ? disk_before(before, disk) : NULL;
+    const Drover__BackupDisk *then = before != NULL ? disk_before(job, before, disk) : NULL;
     item->way = (char)(then == NULL ? WAY_WHOLE : job->version->compared ? WAY_SUMS : WAY_BASE);
     item->base_place = then != NULL ? then->place : 0;
     item->done = item->changed_bytes = item->sent_bytes = 0;
     (void)snprintf(item->base_id, sizeof(item->base_id), "%s", then != NULL ? before->id : "-");
-    int rv = site_volume_make(pool_default(), name, disk->size_bytes,
+    int rv = site_volume_make(&receiving->pool, name, disk->size_bytes,
                               then != NULL ? name_of_snapshot(before->uid, then->place).text : NULL,
                               then != NULL ? then->size_bytes : 0, SNAPSHOT_USE_ROUTINE, &receiving->err);
     if (rv == DROVER_ENOTFOUND && then != NULL) {
@@ -250,19 +252,25 @@ static int receive_disk(struct receiving *receiving, const Drover__BackupDisk *d
     const Drover__StandbyVersion *version = task->job->version;
     struct item item = {
         .what = {task->site, task->site->carried_folder, version->id, disk->place, disk->size_bytes, disk->lost}};
-    CLEANUP(volume_close) struct volume volume = VOLUME_NONE;
+    struct volume volume = VOLUME_NONE;
     jobs_path(task->view, item.note, "disk-%s-%" PRIu32, version->uid, disk->place);
     const struct storage_name name = name_of_snapshot(version->uid, disk->place);
+    const struct storage_pool *pool = &receiving->pool;
+    receiving->pool = pool_open(jobs_pool_word(task->job, version, disk->place));
     bool begun = read_note(&item);
     int rv = 0;
     if (!begun || item.done < disk->size_bytes) {
         rv = check_room(receiving);
         rv = rv != 0 || begun ? rv : begin_disk(receiving, disk, name.text, &item);
-        rv = rv != 0 ? rv : volume_open(pool_default(), name.text, O_RDWR, &volume, &receiving->err);
-        if (rv == POOL_ENOVOLUME && begun) {
-            (void)unlink(item.note); /* the pool was made anew meanwhile */
-        }
+        rv = rv != 0 ? rv : volume_open(pool, name.text, O_RDWR, &volume, &receiving->err);
         rv = rv != 0 ? rv : take(receiving, &item, volume.fd);
+        volume_close(&volume);
+    }
+    if (rv == 0 && pool->ops->snapshot_seal != NULL) {
+        rv = pool->ops->snapshot_seal(pool, name.text, &receiving->err);
+    }
+    if (rv == POOL_ENOVOLUME && begun) {
+        (void)unlink(item.note); /* the pool was made anew meanwhile */
     }
     receiving->done_bytes += disk->size_bytes;
     receiving->word.changed_bytes += item.changed_bytes;
@@ -329,8 +337,10 @@ static int receive_image(struct receiving *receiving, const Drover__StandbyImage
 int receive_version(const struct jobs_task *task, const struct wan_link *line)
 {
     const Drover__StandbyJob *job = task->job;
-    struct receiving receiving = {
-        .task = task, .line = line != NULL ? *line : WAN_LINK_NONE, .word = DROVER__STANDBY_WORD__INIT};
+    struct receiving receiving = {.task = task,
+                                  .pool = *pool_default(),
+                                  .line = line != NULL ? *line : WAN_LINK_NONE,
+                                  .word = DROVER__STANDBY_WORD__INIT};
     const Drover__StandbyRead all = DROVER__STANDBY_READ__INIT;
     CLEANUP(cleanup_fd) int lock = jobs_lock(task->view, job->key, line == NULL);
     receiving.order = sandbox_share(sizeof(*receiving.order), &receiving.order_fd);

@@ -15,7 +15,7 @@
 /* The disk that was asked for last: sums ask for it again and again. */
 struct opened {
     uint32_t place; /* 0: none */
-    struct storage_name pool_word;
+    const struct jobs_task *task;
     struct storage_pool pool;
     struct volume now, base;
     struct byte_ranges ranges;
@@ -35,16 +35,6 @@ static const Drover__BackupDisk *disk_of(const Drover__StandbyVersion *version, 
     return version != NULL && place >= 1 && place <= version->n_disks ? version->disks[place - 1] : NULL;
 }
 
-static const char *pool_word_of(const Drover__StandbyJob *job, const Drover__StandbyVersion *version, uint32_t place)
-{
-    for (size_t i = 0; i < job->n_pools; i++) {
-        if (strcmp(job->pools[i]->volume, name_format("%s-%u", version->uid, place).text) == 0) {
-            return job->pools[i]->pool;
-        }
-    }
-    return "";
-}
-
 static int open_disk(const Drover__StandbyJob *job, const Drover__StandbyRead *read, struct opened *opened,
                      struct error *err)
 {
@@ -58,9 +48,8 @@ static int open_disk(const Drover__StandbyJob *job, const Drover__StandbyRead *r
         return error_set(err, DROVER_EBADINPUT, "the recovery point has no such disk");
     }
     close_disk(opened);
-    opened->pool_word = name_format("%s", pool_word_of(job, job->version, disk->place));
-    opened->pool = pool_open(opened->pool_word.text);
-    if (then != NULL && strcmp(pool_word_of(job, base, then->place), opened->pool_word.text) != 0) {
+    opened->pool = pool_open(jobs_pool_word(job, job->version, disk->place));
+    if (then != NULL && !jobs_share_pool(job, disk->place, base, then->place)) {
         return error_set(err, DROVER_ESTALEEPOCH, "the previous recovery point is in another pool");
     }
     if (read->base_id[0] != '\0' && (then == NULL || volume_open(pool, name_of_snapshot(base->uid, then->place).text,
@@ -111,9 +100,18 @@ static bool may_send_marker(const void *owner, const Drover__StandbyRead *read, 
     if (covers(read->lost_bounds, read->n_lost_bounds, offset)) {
         return true;
     }
-    const Drover__StandbyJob *job = jobs_latest(owner);
+    const struct opened *opened = owner;
+    const Drover__StandbyJob *job = jobs_latest(opened->task);
     const Drover__BackupDisk *disk = job != NULL ? disk_of(job->version, read->place) : NULL;
     return disk != NULL && !covers(bounds, jobs_lost_bounds(disk->lost, bounds), offset);
+}
+
+/* The base counts too: wherever it wrongly reads as zeros, new zeros would not be sent. */
+static int confirm_reads(const void *owner, struct error *err)
+{
+    const struct opened *opened = owner;
+    int rv = pool_confirm_reads(&opened->pool, opened->now.name.text, err);
+    return rv != 0 || opened->base.fd < 0 ? rv : pool_confirm_reads(&opened->pool, opened->base.name.text, err);
 }
 
 static int send_disk(const struct jobs_task *task, const Drover__StandbyRead *read, struct opened *opened, int line)
@@ -121,7 +119,8 @@ static int send_disk(const struct jobs_task *task, const Drover__StandbyRead *re
     struct error err = {0};
     int rv = opened->place == read->place && read->base_id[0] == '\0' ? 0 : open_disk(task->job, read, opened, &err);
     opened->disk.may_send_marker = may_send_marker;
-    opened->disk.owner = task;
+    opened->disk.confirm_reads = confirm_reads;
+    opened->disk.owner = opened;
     return rv == 0 ? answer_gently(line, &opened->disk, read)
                    : disk_sender_refuse(line, rv == DROVER_ESTALEEPOCH, "%s", err.text);
 }
@@ -147,7 +146,7 @@ static int send_image(const struct jobs_task *task, const Drover__StandbyRead *r
 
 int send_version(const struct jobs_task *task, int line)
 {
-    CLEANUP(close_disk) struct opened opened = {.now = VOLUME_NONE, .base = VOLUME_NONE};
+    CLEANUP(close_disk) struct opened opened = {.task = task, .now = VOLUME_NONE, .base = VOLUME_NONE};
     int rv = 0;
     while (rv == 0) {
         CLEANUP(wan_link_free) Drover__StandbyRead *read = NULL;

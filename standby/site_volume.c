@@ -39,7 +39,7 @@ int site_volume_make(const struct storage_pool *pool, const char *name, uint64_t
                             : pool->ops->create(pool, name, DISK_VOLUME_HEAD + size + DISK_VOLUME_TAIL, err);
     }
     if (rv != 0 && from != NULL && site_volume_check_room(pool, 100, &why) == 0 &&
-        pool->ops->find(pool, from, &id, &why) == POOL_ENOVOLUME) {
+        (rv == POOL_ENOVOLUME || pool->ops->find(pool, from, &id, &why) == POOL_ENOVOLUME)) {
         return error_set(err, DROVER_ENOTFOUND, "the volume %s no longer exists", from);
     }
     rv = rv == 0 && from != NULL && size > from_size ? grow(pool, name, size, from_size, err) : rv;
@@ -49,6 +49,9 @@ int site_volume_make(const struct storage_pool *pool, const char *name, uint64_t
 int site_volume_check_room(const struct storage_pool *pool, unsigned percent, struct error *err)
 {
     struct pool_status space;
+    if (pool->ops->space == NULL) {
+        return 0; /* droverd watches a shared pool, and withdraws the job */
+    }
     pool->ops->space(pool, &space);
     if (!space.ready) {
         return error_set(

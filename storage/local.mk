@@ -10,8 +10,10 @@ storage_libstorage_a_SOURCES = \
 	storage/ceph/ceph_image.c storage/ceph/ceph_image.h \
 	storage/ceph/ceph_library.c storage/ceph/ceph_library.h \
 	storage/ceph/ceph_objects.c storage/ceph/ceph_objects.h \
+	storage/ceph/ceph_point.c storage/ceph/ceph_point.h \
 	storage/ceph/ceph_ranges.c storage/ceph/ceph_ranges.h \
 	storage/ceph/ceph_snapshot.c storage/ceph/ceph_snapshot.h \
+	storage/ceph/ceph_stall.c storage/ceph/ceph_stall.h \
 	storage/ceph/ceph_store.c storage/ceph/ceph_store.h \
 	storage/ceph/ceph_volume.c storage/ceph/ceph_volume.h \
 	storage/dead_device.c storage/dead_device.h \

@@ -51,6 +51,11 @@ int pool_lock_ranges(const struct storage_pool *pool)
     return pool_can(pool, POOL_CAN_LIST_RANGES) ? pool->ops->lock(pool) : -EOPNOTSUPP;
 }
 
+int pool_confirm_reads(const struct storage_pool *pool, const char *name, struct error *err)
+{
+    return pool->ops->snapshot_confirm != NULL ? pool->ops->snapshot_confirm(pool, name, err) : 0;
+}
+
 struct storage_name pool_wear_path(const struct storage_pool *pool)
 {
     return name_format("/run/%s-pool-counter", pool->name);

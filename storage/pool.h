@@ -106,6 +106,10 @@ struct pool_ops {
     int (*snapshot_map)(const struct storage_pool *pool, const char *name, uint32_t id, uint64_t bytes);
     /* After that descriptor is closed, and also after a failure. It need not be mapped. */
     int (*snapshot_unmap)(const struct storage_pool *pool, const char *name);
+    /* Makes a closed volume from `create` or `clone` a read-only snapshot. NULL: it can be used as one without that. */
+    int (*snapshot_seal)(const struct storage_pool *pool, const char *name, struct error *err);
+    /* Use pool_confirm_reads(). NULL: an open snapshot cannot lose its data unnoticed. */
+    int (*snapshot_confirm)(const struct storage_pool *pool, const char *name, struct error *err);
 
     /* ---- Ranges. After an error, the list is incomplete and must not be used. ---- */
 
@@ -141,6 +145,8 @@ struct pool_directory pool_directory(const struct storage_pool *pool, const char
 bool pool_can(const struct storage_pool *pool, enum pool_capability capability);
 /* Waits until no other process lists ranges, or for a signal. Returns a descriptor that holds the lock. -EOPNOTSUPP */
 int pool_lock_ranges(const struct storage_pool *pool);
+/* Success proves that all reads so far have returned the open snapshot's data. Call it before those are relied on. */
+int pool_confirm_reads(const struct storage_pool *pool, const char *name, struct error *err);
 /* The file with the pool's wear in percent. The health check reads it, because a hanging pool must not block that. */
 struct storage_name pool_wear_path(const struct storage_pool *pool);
 /* Whether the pool with this state directory encrypts its devices. */

@@ -288,6 +288,16 @@ static int remove_cancelled(const struct save_order *order, struct error *err)
     return error_refuse(err, DROVER_ECANCELLED, FAILURE_CLEANED, "the backup was cancelled");
 }
 
+static int confirm_reads(const struct disks *disks, struct error *err)
+{
+    int rv = 0;
+    for (size_t i = 0; rv == 0 && disks->volumes && i < disks->count; i++) {
+        const struct storage_pool pool = pool_open(disks->list[i].pool);
+        rv = pool_confirm_reads(&pool, disks->list[i].device, err);
+    }
+    return rv;
+}
+
 int save_disks(struct save_order *order, struct error *err)
 {
     struct disks *disks = order->disks;
@@ -323,6 +333,10 @@ int save_disks(struct save_order *order, struct error *err)
     rv = rv != 0 ? rv : save_with_room(order, parent, view, err);
     bool incomplete = view != NULL && chunk_view_failure(view) != 0;
     chunk_view_close(view);
+    if (rv == 0) {
+        rv = confirm_reads(disks, err);
+        incomplete = rv != 0;
+    }
     if (cancel_end()) { /* later it is too late: older backups are removed next */
         return remove_cancelled(order, err);
     }

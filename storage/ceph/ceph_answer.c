@@ -68,6 +68,30 @@ void ceph_answer_space(const char *text, const char *pool, uint64_t *ret_used_by
     *ret_used_bytes = used < *ret_size_bytes ? used : *ret_size_bytes;
 }
 
+static bool takes_requests(const char *state)
+{
+    static const char *const blocked[] = {"stale", "laggy", "+wait", "unfound", "premerge"};
+    bool takes = strncmp(state, "active", strlen("active")) == 0;
+    for (size_t i = 0; i < sizeof(blocked) / sizeof(blocked[0]); i++) {
+        takes &= strstr(state, blocked[i]) == NULL;
+    }
+    return takes;
+}
+
+bool ceph_answer_is_serving(const char *text)
+{
+    json_auto_t *answer = json_loads(text, 0, NULL);
+    const json_t *checks = json_object_get(json_object_get(answer, "health"), "checks");
+    const json_t *states = json_object_get(json_object_get(answer, "pgmap"), "pgs_by_state");
+    bool is_current = json_is_true(json_object_get(json_object_get(answer, "mgrmap"), "available"));
+    bool serves = is_current && json_array_size(states) > 0 && json_object_get(checks, "SLOW_OPS") == NULL &&
+                  json_object_get(checks, "POOL_FULL") == NULL;
+    for (size_t i = 0; i < json_array_size(states); i++) {
+        serves &= takes_requests(text_of(json_array_get(states, i), "state_name"));
+    }
+    return serves;
+}
+
 long ceph_answer_blocked_until(const char *text, const char *client)
 {
     json_auto_t *answer = json_loads(text, JSON_DISABLE_EOF_CHECK, NULL); /* a second list has the address ranges */

@@ -88,7 +88,7 @@ int ceph_image_grow(const struct ceph_client *client, const char *name, uint64_t
     return rv;
 }
 
-static int remove_snapshots(const struct ceph_client *client, const char *name)
+int ceph_image_each_snapshot(const struct ceph_client *client, const char *name, ceph_image_visit visit)
 {
     struct rbd_snapshot_entry entries[SNAPSHOTS_MAX];
     struct rbd_image *image;
@@ -102,7 +102,7 @@ static int remove_snapshots(const struct ceph_client *client, const char *name)
         return count;
     }
     for (int i = 0; rv == 0 && i < count; i++) {
-        rv = ceph_snapshot_remove(client, name, entries[i].name);
+        rv = visit(client, name, entries[i].name);
     }
     client->call.rbd_snap_list_end(entries);
     return rv;
@@ -110,7 +110,7 @@ static int remove_snapshots(const struct ceph_client *client, const char *name)
 
 static int remove_one(const struct ceph_client *client, const char *name)
 {
-    int rv = remove_snapshots(client, name);
+    int rv = ceph_image_each_snapshot(client, name, ceph_snapshot_remove);
     rv = rv != 0 && rv != -ENOENT ? rv : client->call.rbd_remove(client->pool, name);
     return rv == -ENOENT ? 0 : rv;
 }

@@ -12,6 +12,9 @@
 int ceph_image_create(const struct ceph_client *client, const char *name, uint64_t bytes, const char *snapshot);
 /* Never shrinks it. */
 int ceph_image_grow(const struct ceph_client *client, const char *name, uint64_t bytes);
+/* Stops at a result other than 0, and returns it. A removed snapshot that has clones is listed under a UUID. */
+typedef int (*ceph_image_visit)(const struct ceph_client *client, const char *image_name, const char *snapshot);
+int ceph_image_each_snapshot(const struct ceph_client *client, const char *name, ceph_image_visit visit);
 /* Also removes its snapshots, and what interrupted attempts to create it have left. Its clones keep their data. */
 int ceph_image_remove(const struct ceph_client *client, const char *name);
 

@@ -11,7 +11,11 @@
 
 #define CEPH_SNAPSHOT_PIN_S 60
 
+/* Success proves that its removal has not begun. */
 int ceph_snapshot_find(const struct ceph_client *client, const char *name, struct storage_name *ret_image);
+/* These write and remove only that object. */
+int ceph_snapshot_note(const struct ceph_client *client, const char *name, const char *image_name);
+int ceph_snapshot_forget(const struct ceph_client *client, const char *name);
 /* Prevents its removal for CEPH_SNAPSHOT_PIN_S, because a mapped snapshot reads as zeros once it is removed. */
 int ceph_snapshot_pin(const struct ceph_client *client, const char *name);
 

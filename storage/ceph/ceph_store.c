@@ -7,11 +7,13 @@
 #include <time.h>
 
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "storage/ceph/ceph_answer.h"
 #include "storage/ceph/ceph_device.h"
 #include "storage/ceph/ceph_fence.h"
 #include "storage/ceph/ceph_image.h"
 #include "storage/ceph/ceph_snapshot.h"
+#include "storage/ceph/ceph_stall.h"
 #include "storage/ceph/ceph_volume.h"
 #include "storage/shared/shared_pause.h"
 #include "storage/volume.h"
@@ -140,7 +142,7 @@ static int probe(const struct store *store, struct store_space *ret_space, struc
     if (ceph_client_command(&client, "{\"prefix\":\"df\",\"detail\":\"detail\",\"format\":\"json\"}", &answer) == 0) {
         ceph_answer_space(answer, store->pool->ceph->pool, &ret_space->used_bytes, &ret_space->size_bytes);
     }
-    return 0;
+    return ret_space->full ? 0 : ceph_stall_check(&client, word.text, clock_now_ms(), err);
 }
 
 static int test_fence(const struct store *store, struct error *err)
@@ -152,6 +154,7 @@ static int test_fence(const struct store *store, struct error *err)
 
 static int disconnect(const struct store *store, struct error *err)
 {
+    ceph_stall_forget(word_of(store).text);
     ceph_access_remove(store->state_directory, word_of(store).text);
     return 0;
 }

@@ -15,10 +15,7 @@ static int prepare_part(const struct shared_snapshot_part *part, const char *sna
     if (shared_pause_lock(volume->disk_uid, SHARED_SNAPSHOT_LIMIT_MS) < 0) {
         return error_set(err, -EBUSY, "its disks are busy: try again");
     }
-    int rv = pool->ops->create != NULL
-                 ? pool->ops->create(pool, name.text, volume_bytes_for_disk(volume->size_bytes), err)
-                 : 0;
-    rv = rv != 0 ? rv : pool->ops->find(pool, name.text, &volume->volume_id, err);
+    int rv = pool->ops->find(pool, name.text, &volume->volume_id, err);
     rv = rv != 0 ? rv : pool->ops->find(pool, name_of_replica(volume->disk_uid).text, &volume->origin_id, err);
     return rv != 0 ? rv : pool->ops->snapshot_prepare(pool, volume->volume_id, SNAPSHOT_USE_ROUTINE, err);
 }

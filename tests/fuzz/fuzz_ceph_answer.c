@@ -24,7 +24,8 @@ static bool is_understood(const char *text)
     CHECK(!has_monitors || strpbrk(access.addresses, " \n=") == NULL);
     ceph_answer_space(text, "vms", &used_bytes, &size_bytes);
     CHECK(used_bytes <= size_bytes);
-    return ceph_answer_blocked_until(text, "[::1]:0/7") != 0 || has_monitors || size_bytes != 0;
+    return ceph_answer_blocked_until(text, "[::1]:0/7") != 0 || has_monitors || size_bytes != 0 ||
+           ceph_answer_is_serving(text);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -45,6 +46,7 @@ int main(int argc, char **argv)
         "{\"pools\":[{\"name\":\"vms\",\"stats\":{\"stored\":190,\"max_avail\":9223372036854775807,\"quota_bytes\":100}"
         "}]}",
         "[{\"addr\":\"[::1]:0/7\",\"until\":\"2036-12-29T13:39:34.344117+0000\"}][]",
+        "{\"mgrmap\":{\"available\":true},\"pgmap\":{\"pgs_by_state\":[{\"state_name\":\"active+backfill_wait\"}]}}",
     };
     static const char bytes[] = "0123456789-.e\"\\ ,:[]{}n=\xc3";
     unsigned long count = argc > 1 ? strtoul(argv[1], NULL, 10) : 20000;

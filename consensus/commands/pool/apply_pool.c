@@ -9,6 +9,7 @@
 #include "consensus/state/pool/pool_check.h"
 #include "consensus/state/pool/shared.h"
 #include "consensus/state/record.h"
+#include "consensus/state/standby/standby_pool.h"
 
 int apply_pool_add(struct apply_step *step, const Drover__PoolAdd *order)
 {
@@ -113,6 +114,20 @@ static int leave_disks(struct apply_step *step, const Drover__PoolRecord *pool)
     return 0;
 }
 
+static int check_recovery_points(struct apply_step *step, const Drover__PoolRecord *pool)
+{
+    for (size_t i = 0; shared_pool_first_host(step->record, pool, 0) != 0 && i < step->record->n_standbys; i++) {
+        const Drover__Standby *standby = step->record->standbys[i];
+        if (standby_pool_is_used(step->record, standby, pool)) {
+            return step_refuse(step, DROVER_EINUSE, "pool_in_use",
+                               "cannot remove pool '%s{pool}', which holds recovery points of VM '%s{vm}': fail back, "
+                               "and wait for its next recovery point",
+                               pool->name, standby->name);
+        }
+    }
+    return 0;
+}
+
 /* An offline host keeps its volume group, which a new pool of the same name adopts. */
 static int leave_host(struct apply_step *step, const Drover__HostRecord *before, const Drover__PoolRecord *pool)
 {
@@ -159,6 +174,7 @@ int apply_pool_remove(struct apply_step *step, const Drover__PoolRemove *order)
                            pool->name);
     }
     int rv = leave_disks(step, pool);
+    rv = rv != 0 ? rv : check_recovery_points(step, pool);
     for (size_t i = 0; rv == 0 && i < step->record->n_hosts; i++) {
         rv = leave_host(step, step->record->hosts[i], pool);
     }

@@ -15,8 +15,10 @@
 #include "consensus/spec/vm_spec.h"
 #include "consensus/spec/vm_spec_hardware.h"
 #include "consensus/state/image/image.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby.h"
+#include "consensus/state/standby/standby_pool.h"
 #include "consensus/state/storage/snapshot.h"
 #include "proto/machine.h"
 
@@ -341,6 +343,18 @@ static size_t count_volumes(const Drover__ClusterState *record)
     return count;
 }
 
+static void choose_pools(const struct turn *turn, const Drover__StandbyVersion *incoming)
+{
+    const Drover__ClusterState *record = turn->step->record;
+    for (size_t i = 0; i < incoming->n_disks; i++) {
+        const Drover__PoolRecord *pool =
+            standby_pool_choose(record, turn->standby, incoming->disks[i], standby_host(record, turn->standby));
+        if (pool->pool_id != POOL_BUILTIN_ID) {
+            step_set_string(turn->step, &incoming->disks[i]->pool, pool->name);
+        }
+    }
+}
+
 static int receive(const struct turn *turn)
 {
     Drover__Standby *standby = turn->standby;
@@ -363,6 +377,7 @@ static int receive(const struct turn *turn)
     standby_id_make(turn->step->record, standby->key, turn->step->index, uid);
     step_set_string(turn->step, &incoming->uid, uid);
     step_set_string(turn->step, &standby->host, turn->order->host);
+    choose_pools(turn, incoming);
     step_standby_problem(turn->step, standby, NULL);
     /* Whatever the other site says of its age: it is not older than the question, and one that nobody asked for is of now. */
     uint64_t least_ms = newest == NULL ? 0 : standby->awaits ? standby->asked_unix_ms : turn->now_ms;
@@ -415,6 +430,12 @@ static int keep(const struct turn *turn)
 static int host_lost(const struct turn *turn)
 {
     Drover__Standby *standby = turn->standby;
+    const Drover__HostRecord *heir = standby_pool_heir(turn->step->record, standby);
+    if (heir != NULL) {
+        step_standby_abandon(turn->step, standby); /* the removed host may still write to that one */
+        step_set_string(turn->step, &standby->host, heir->name);
+        return 0;
+    }
     int rv = 0;
     for (size_t i = standby->n_versions; rv == 0 && i > 0; i--) {
         rv = standby->versions[i - 1]->snapshot_id == 0
@@ -447,6 +468,14 @@ static int test(const struct turn *turn)
             turn->step, DROVER_EWRONGSTATE, "recovery_point_missing",
             "no recovery point of VM '%s{vm}' has arrived from site '%s{site}' since the VM last ran here",
             standby->name, turn->site->name);
+    }
+    for (size_t i = 0; i < newest->n_disks; i++) {
+        if (newest->disks[i]->pool[0] != '\0') {
+            return step_refuse(
+                turn->step, DROVER_EWRONGSTATE, "pool_unsupported",
+                "cannot test VM '%s{vm}' automatically in pool '%s{pool}': use 'drover standby inspect %s'",
+                standby->name, newest->disks[i]->pool, standby->name);
+        }
     }
     if (standby_version_machine(standby, newest)->spec->container) {
         return step_refuse(

@@ -14,9 +14,9 @@
 #include "consensus/commands/vm/vm_hardware.h"
 #include "consensus/spec/text.h"
 #include "consensus/state/pool/pool.h"
-#include "consensus/state/pool/pool_snapshot.h"
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby.h"
+#include "consensus/state/standby/standby_pool.h"
 
 int apply_standby_start_check(struct apply_step *step, const Drover__VmRecord *vm)
 {
@@ -41,6 +41,7 @@ int apply_standby_start_check(struct apply_step *step, const Drover__VmRecord *v
 struct source {
     const Drover__Standby *standby;
     const Drover__StandbyVersion *version;
+    const Drover__PoolRecord *pool;
     Drover__DiskSnapshot snapshot;
     Drover__SnapshotCopy copies[DISK_COPIES_MAX], *list[DISK_COPIES_MAX];
 };
@@ -62,6 +63,11 @@ static int find_version(struct apply_step *step, struct source *ret_source)
     return 0;
 }
 
+static const Drover__PoolRecord *pool_named(const struct apply_step *step, const Drover__DiskCreate *order)
+{
+    return pool_find_name(step->record, order->pool[0] != '\0' ? order->pool : POOL_BUILTIN_NAME);
+}
+
 static int find_source(struct apply_step *step, const Drover__DiskCreate *order, struct source *source)
 {
     int rv = find_version(step, source);
@@ -71,9 +77,10 @@ static int find_source(struct apply_step *step, const Drover__DiskCreate *order,
     const Drover__StandbyVersion *version = source->version;
     Drover__DiskSnapshot *snapshot = &source->snapshot;
     drover__disk_snapshot__init(snapshot);
-    if (order->version_place == 0 || order->version_place > version->n_disks ||
+    source->pool = pool_named(step, order);
+    if (source->pool == NULL || order->version_place == 0 || order->version_place > version->n_disks ||
         version->disks[order->version_place - 1]->size_bytes != order->size_bytes ||
-        pool_snapshot_elsewhere(step->record, version->snapshot_id, order->version_place) != NULL) {
+        standby_pool_of(step->record, version, version->disks[order->version_place - 1]) != source->pool) {
         return step_refuse(step, DROVER_EBADINPUT, "recovery_point_disk_not_found",
                            "the recovery point has no such disk");
     }
@@ -86,6 +93,10 @@ static int find_source(struct apply_step *step, const Drover__DiskCreate *order,
     snapshot->uid = version->uid;
     snapshot->place = order->version_place;
     snapshot->size_bytes = order->size_bytes;
+    if (pool_is_shared(source->pool)) {
+        snapshot->disk_uid = version->uid; /* any UID marks it as shared */
+        return 0;
+    }
     snapshot->copies = source->list;
     for (size_t i = 0; i < step->record->n_hosts && snapshot->n_copies < DISK_COPIES_MAX; i++) {
         const Drover__HostRecord *host = step->record->hosts[i];
@@ -183,8 +194,8 @@ static int renew_disks(struct apply_step *step, Drover__VmRecord *vm, const Drov
                            : at == 0              ? vm->spec->vars_disk_id
                                                   : vm->spec->disks[at - 1]->disk_id;
         const Drover__DiskRecord *disk = disk_id != 0 ? step_disk(step, disk_id) : NULL;
-        if (disk == NULL || disk->vm_id != vm->vm_id || disk->task != NULL || disk->pool_id != POOL_BUILTIN_ID ||
-            (seen >> at & 1) != 0) {
+        if (disk == NULL || disk->vm_id != vm->vm_id || disk->task != NULL ||
+            pool_of_disk(step->record, disk) != pool_named(step, names) || (seen >> at & 1) != 0) {
             return step_refuse(step, DROVER_ECONFLICT, "disks_changed",
                                "the disks of VM '%s{vm}' have changed or are in use: try again", vm->spec->name);
         }

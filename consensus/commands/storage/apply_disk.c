@@ -173,7 +173,9 @@ static int admit_shared(struct apply_step *step, const Drover__PoolRecord *pool,
         return step_refuse(step, DROVER_EBADINPUT, "pool_unsupported",
                            "the NFS pool '%s{pool}' cannot hold containers: choose a replicated or Ceph pool", pool->name);
     }
-    int rv = order->from_disk_id != 0 ? apply_snapshot_hosts_for(step, order, unused, ret_from) : 0;
+    int rv = order->version_place != 0  ? apply_standby_start_hosts(step, order, unused, ret_from)
+             : order->from_disk_id != 0 ? apply_snapshot_hosts_for(step, order, unused, ret_from)
+                                        : 0;
     return rv < 0 ? rv : 0;
 }
 
@@ -197,7 +199,7 @@ int apply_disk_find_pool(struct apply_step *step, const Drover__DiskCreate *orde
                          const Drover__PoolRecord **ret_pool)
 {
     struct error err = {0};
-    if (pool_resolve(step->record, order->version_place != 0 ? POOL_BUILTIN_NAME : order->pool, ret_pool, &err) != 0) {
+    if (pool_resolve(step->record, order->version_place != 0 && order->pool[0] == '\0' ? POOL_BUILTIN_NAME : order->pool, ret_pool, &err) != 0) {
         return step_refuse_error(step, &err);
     }
     const Drover__DiskRecord *model = order->from_disk_id != 0 ? step_disk(step, order->from_disk_id) : NULL;

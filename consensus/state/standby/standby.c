@@ -10,8 +10,10 @@
 #include "consensus/events/reason.h"
 #include "consensus/spec/vm_revision.h"
 #include "consensus/state/image/image.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/pool/pool_snapshot.h"
 #include "consensus/state/record.h"
+#include "consensus/state/standby/standby_pool.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/replica_discard.h"
 #include "consensus/state/storage/snapshot.h"
@@ -19,6 +21,7 @@
 #define SILENT_MS     (2 * STANDBY_MINUTE_MS) /* a call is recorded once a minute */
 #define LATE_LEAST_MS (10 * STANDBY_MINUTE_MS)
 #define FIRST_COPY_MS (7 * STANDBY_DAY_MS)
+#define FAILING_TEXT  "pool '%s' of the primary site is nearly full or unreachable: see 'drover pool list' there"
 #define LOCKED_TEXT   "the storage of the DR site is locked after a reboot: run 'drover storage unlock' there"
 
 const Drover__Site *standby_site(const Drover__ClusterState *record, uint64_t site_id)
@@ -91,7 +94,9 @@ bool standby_host_keeps(const Drover__ClusterState *record, uint64_t host_id)
 {
     long at = record_host_position(record, host_id);
     for (size_t i = 0; at >= 0 && i < record->n_standbys; i++) {
-        if (strcmp(record->standbys[i]->host, record->hosts[at]->name) == 0) {
+        const Drover__Standby *standby = record->standbys[i];
+        if (strcmp(standby->host, record->hosts[at]->name) == 0 &&
+            (record->n_pools == 0 || standby_pool_is_used(record, standby, pool_find(record, POOL_BUILTIN_ID)))) {
             return true;
         }
     }
@@ -122,6 +127,11 @@ const char *standby_trouble(const Drover__ClusterState *record, const Drover__St
     }
     if (!standby->ours && standby_is_locked(record, standby)) {
         return LOCKED_TEXT;
+    }
+    const Drover__PoolRecord *failing = standby->incoming != NULL ? standby_pool_failing(record, standby) : NULL;
+    if (failing != NULL) {
+        (void)snprintf(buffer, ERROR_TEXT_SIZE, FAILING_TEXT, failing->name);
+        return buffer;
     }
     *ret_code = standby->problem_code;
     return reason_text(REASON_OF(standby, problem), buffer);
@@ -279,6 +289,10 @@ bool standby_can_take(const Drover__ClusterState *record, const Drover__Standby 
     if (standby_is_locked(record, standby)) {
         return error_set(err, DROVER_EWRONGSTATE, LOCKED_TEXT) == 0;
     }
+    const Drover__PoolRecord *failing = standby_pool_failing(record, standby);
+    if (failing != NULL) {
+        return error_set(err, DROVER_ENOCAPACITY, FAILING_TEXT, failing->name) == 0;
+    }
     if (standby->full) {
         return error_set(err, DROVER_ENOCAPACITY, "the storage there is full") == 0;
     }
@@ -338,7 +352,8 @@ enum standby_version_state standby_version_state(const Drover__ClusterState *rec
                                                  const Drover__StandbyVersion *version)
 {
     bool taking = false;
-    if (version->snapshot_id != 0 && count_disks(record, version, NULL, &taking) != version->n_disks) {
+    if (version->snapshot_id != 0 ? count_disks(record, version, NULL, &taking) != version->n_disks
+                                  : standby_pool_holds(record, version, NULL)) {
         return STANDBY_VERSION_LOST;
     }
     return taking ? STANDBY_VERSION_TAKING : STANDBY_VERSION_THERE;

@@ -7,9 +7,9 @@
 
 #include "base/err.h"
 #include "consensus/state/pool/pool.h"
-#include "consensus/state/pool/pool_snapshot.h"
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby.h"
+#include "consensus/state/standby/standby_pool.h"
 #include "consensus/state/standby/standby_spec.h"
 #include "consensus/state/storage/disk.h"
 
@@ -80,10 +80,10 @@ static const char *disk_here(const Drover__VmSpec *here, const Drover__VmSpec *s
     return name;
 }
 
-/* A recovery point replaces a disk's data only within the built-in pool. Any other disk is detached instead. */
-static bool is_builtin(const Drover__DiskRecord *disk)
+/* A recovery point replaces a disk's data only within one pool. Any other disk is detached instead. */
+static bool is_in_pool(const Drover__DiskRecord *disk, const Drover__PoolRecord *pool)
 {
-    return disk == NULL || disk->pool_id == POOL_BUILTIN_ID;
+    return disk == NULL || (pool != NULL && disk->pool_id == pool->pool_id);
 }
 
 static int add_disks(const Drover__ClusterState *record, const struct standby_start_order *order,
@@ -108,15 +108,11 @@ static int add_disks(const Drover__ClusterState *record, const struct standby_st
         disk->vm_disk = from->vm_disk;
         disk->version_place = from->place;
         disk->size_bytes = from->size_bytes;
-        const Drover__DiskRecord *origin = pool_snapshot_elsewhere(record, order->version->snapshot_id, from->place);
+        const Drover__PoolRecord *pool = standby_pool_of(record, order->version, from);
+        disk->pool = pool != NULL && pool->pool_id != POOL_BUILTIN_ID ? pool->name : disk->pool;
         uint64_t vars_id = described == NULL && here != NULL ? here->vars_disk_id : 0;
-        if (origin != NULL) { /* this site's own snapshot, of which an ordinary clone is made */
-            disk->version_place = 0;
-            disk->from_disk_id = origin->disk_id;
-            disk->from_snapshot_id = order->version->snapshot_id;
-        }
-        if (origin == NULL && (name != NULL || vars_id != 0) &&
-            is_builtin(name != NULL ? disk_find_name(record, name) : disk_find(record, vars_id))) {
+        if ((name != NULL || vars_id != 0) &&
+            is_in_pool(name != NULL ? disk_find_name(record, name) : disk_find(record, vars_id), pool)) {
             start->renewed[start->start.n_renewed++] = disk;
             rv = name != NULL ? record_set_string(&described->disk, name) : 0;
         } else {

@@ -136,8 +136,13 @@ static void add_offer(const Drover__ClusterState *record, const Drover__Standby 
     offer->id = newest->id;
     offer->unix_ms = newest->unix_ms;
     offer->stopped = newest->stopped;
-    offer->disks = newest->disks;
-    offer->n_disks = newest->n_disks;
+    offer->disks = arena_get(arena, newest->n_disks * sizeof(Drover__BackupDisk *));
+    Drover__BackupDisk *disks = arena_get(arena, newest->n_disks * sizeof(*disks));
+    for (size_t i = 0; offer->disks != NULL && disks != NULL && i < newest->n_disks; i++) {
+        disks[i] = *newest->disks[i];
+        disks[i].pool = arena_printf(arena, "%s", ""); /* an older site does not know that field */
+        offer->disks[offer->n_disks++] = &disks[i];
+    }
     offer->machine =
         (Drover__StandbyMachine *)(uintptr_t)standby_version_machine(standby, newest); /* only packed from */
     news->offer = offer;

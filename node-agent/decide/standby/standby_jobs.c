@@ -7,8 +7,8 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/pool/pool.h"
-#include "consensus/state/pool/pool_snapshot.h"
 #include "consensus/state/standby/standby.h"
+#include "consensus/state/standby/standby_pool.h"
 #include "consensus/state/standby/standby_spec.h"
 #include "consensus/state/standby/standby_status.h"
 #include "node-agent/decide/standby/standby_plan.h"
@@ -68,17 +68,22 @@ static void add_other(const struct maker *maker, Drover__StandbyJob *job, const 
     }
 }
 
-static void add_pools(const struct maker *maker, Drover__StandbyJob *job, const Drover__StandbyVersion *version)
+/* After the job's other versions have been added. */
+static void add_pools(const struct maker *maker, Drover__StandbyJob *job)
 {
-    for (size_t i = 0; job->pools != NULL && i < version->n_disks; i++) {
-        uint32_t place = version->disks[i]->place;
-        const Drover__DiskRecord *disk = pool_snapshot_elsewhere(maker->record, version->snapshot_id, place);
-        Drover__VolumePool *entry = disk != NULL ? arena_get(maker->arena, sizeof(*entry)) : NULL;
-        if (entry != NULL) {
-            drover__volume_pool__init(entry);
-            entry->volume = arena_printf(maker->arena, "%s-%u", version->uid, place);
-            entry->pool = arena_printf(maker->arena, "%s", pool_word(maker->record, disk->pool_id).text);
-            job->pools[job->n_pools++] = entry;
+    job->pools = arena_get(maker->arena, (job->n_others + 1) * (LIMIT_VM_DISKS + 1) * sizeof(Drover__VolumePool *));
+    for (size_t i = 0; !maker->arena->failed && i <= job->n_others; i++) {
+        const Drover__StandbyVersion *version = i == 0 ? job->version : job->others[i - 1];
+        for (size_t k = 0; k < version->n_disks; k++) {
+            const Drover__PoolRecord *pool = standby_pool_of(maker->record, version, version->disks[k]);
+            Drover__VolumePool *entry =
+                pool != NULL && pool->pool_id != POOL_BUILTIN_ID ? arena_get(maker->arena, sizeof(*entry)) : NULL;
+            if (entry != NULL) {
+                drover__volume_pool__init(entry);
+                entry->volume = arena_printf(maker->arena, "%s-%u", version->uid, version->disks[k]->place);
+                entry->pool = arena_printf(maker->arena, "%s", pool_word(maker->record, pool->pool_id).text);
+                job->pools[job->n_pools++] = entry;
+            }
         }
     }
 }
@@ -98,15 +103,10 @@ static void add_send(const struct maker *maker, const Drover__Standby *standby)
     job->images = standby_version_machine(standby, newest)->images;
     job->n_images = standby_version_machine(standby, newest)->n_images;
     job->first = news->has[0] == '\0';
-    if (maker->record->n_pools > 0) {
-        job->pools = arena_get(maker->arena, standby->n_versions * (LIMIT_VM_DISKS + 1) * sizeof(Drover__VolumePool *));
-        add_pools(maker, job, newest);
-    }
     for (size_t i = 0; i < standby->n_versions; i++) {
         if (standby->versions[i] != newest &&
             standby_version_is_on(maker->record, standby, standby->versions[i], maker->host)) {
             add_other(maker, job, standby->versions[i]);
-            add_pools(maker, job, standby->versions[i]);
         }
     }
 }
@@ -136,10 +136,18 @@ static void add_images(const struct maker *maker, const Drover__StandbyMachine *
     }
 }
 
-/*
- * It begins with the newest version that both sites have; else with the newest here, and sums tell what differs. That version is
- * cloned, so it must be in the built-in pool.
- */
+/* A disk is cloned within its pool. */
+static bool can_clone(const Drover__ClusterState *record, const Drover__StandbyVersion *version,
+                      const Drover__StandbyVersion *incoming)
+{
+    bool can = false;
+    for (size_t i = 0; !can && i < incoming->n_disks; i++) {
+        can = standby_pool_holds(record, version, standby_pool_of(record, incoming, incoming->disks[i]));
+    }
+    return can;
+}
+
+/* It begins with the newest version that both sites have; else with the newest here, and sums tell what differs. */
 static void add_receive(const struct maker *maker, const Drover__Standby *standby)
 {
     Drover__StandbyJob *job =
@@ -152,7 +160,7 @@ static void add_receive(const struct maker *maker, const Drover__Standby *standb
         for (size_t i = standby->n_versions; i > 0 && job->n_others < OTHERS_MAX; i--) {
             const Drover__StandbyVersion *version = standby->versions[i - 1];
             if (is_base(standby_heard(standby), version) == (round == 0) &&
-                pool_snapshot_elsewhere(maker->record, version->snapshot_id, 0) == NULL &&
+                can_clone(maker->record, version, standby->incoming) &&
                 standby_version_is_on(maker->record, standby, version, maker->host)) {
                 add_other(maker, job, version);
             }
@@ -194,7 +202,8 @@ static void add_jobs(const struct maker *maker, const Drover__Standby *standby)
     const Drover__StandbyVersion *tested = open ? standby_version_by_uid(standby, standby->test->uid) : NULL;
     if (standby->ours && !standby->leaves) {
         add_send(maker, standby);
-    } else if (standby->incoming != NULL) {
+    } else if (standby->incoming != NULL && !standby_pool_holds(maker->record, standby->incoming, NULL) &&
+               standby_pool_failing(maker->record, standby) == NULL) {
         add_receive(maker, standby);
     }
     add_remove(maker, standby);
@@ -259,5 +268,8 @@ void standby_jobs_make(const struct cluster_state *state, const Drover__Site *si
         if (maker.record->standbys[i]->site_id == site->site_id) {
             add_jobs(&maker, maker.record->standbys[i]);
         }
+    }
+    for (size_t i = 0; maker.record->n_pools > 0 && i < ret_view->n_jobs; i++) {
+        add_pools(&maker, ret_view->jobs[i]);
     }
 }

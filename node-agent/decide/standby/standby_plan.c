@@ -10,6 +10,7 @@
 #include "consensus/state/pool/pool.h"
 #include "consensus/state/pool/pool_snapshot.h"
 #include "consensus/state/standby/standby.h"
+#include "consensus/state/standby/standby_pool.h"
 #include "consensus/state/standby/standby_status.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/storage/disk_location.h"
@@ -275,6 +276,7 @@ static const Drover__HostRecord *choose_host(const struct look *look)
     const Drover__HostRecord *best = NULL;
     const Drover__StandbyVersion *anchor = standby_version_anchor(look->record, standby, look->newest);
     uint64_t most = 0;
+    enum standby_pool_fit best_fit = STANDBY_POOL_FIT_FALLBACK;
     bool bound = standby->n_gone > 0;
     for (size_t i = 0; i < standby->n_versions; i++) {
         bound |= standby->versions[i]->snapshot_id == 0;
@@ -282,10 +284,12 @@ static const Drover__HostRecord *choose_host(const struct look *look)
     for (size_t i = 0; !bound && i < look->record->n_hosts; i++) {
         const Drover__HostRecord *host = look->record->hosts[i];
         uint64_t used = 0, size = 0;
-        if (host->state != DROVER__HOST_STATE__HOST_STATE_UP || host->storage == NULL ||
-            host->storage->pool_bytes == 0) {
+        enum standby_pool_fit fit = standby_pool_fit(look->record, standby, host);
+        if (host->state != DROVER__HOST_STATE__HOST_STATE_UP || fit < best_fit) {
             continue;
         }
+        most = fit > best_fit ? 0 : most;
+        best_fit = fit;
         bool known = look->facts->room(look->facts->owner, host->host_id, &used, &size) && used < size;
         bool near = look->newest != NULL ? standby_version_is_on(look->record, standby, look->newest, host)
                                          : strcmp(look->site->carried_host, host->name) == 0;
@@ -304,7 +308,8 @@ static void count_busy(const struct look *look, unsigned *ret_copies, unsigned *
     for (size_t i = 0; i < look->record->n_standbys; i++) {
         const Drover__Standby *other = look->record->standbys[i];
         const Drover__HostRecord *host = standby_host(look->record, other);
-        bool stands = other->problem[0] != '\0' || (host != NULL && host->state != DROVER__HOST_STATE__HOST_STATE_UP);
+        bool stands = other->problem[0] != '\0' || (host != NULL && host->state != DROVER__HOST_STATE__HOST_STATE_UP) ||
+                      (other->incoming != NULL && standby_pool_failing(look->record, other) != NULL);
         if (other->site_id == look->site->site_id && !stands &&
             (other->n_versions == 0) == (look->standby->n_versions == 0)) {
             *ret_copies += other->incoming != NULL && standby_heard(other)->offer != NULL;
@@ -326,7 +331,9 @@ static bool ask_again(const struct look *look)
 
 static bool fetch(const struct look *look)
 {
-    static const char no_host[] = "no host at the DR site can store disks: see 'drover storage list' there";
+    const char *no_host = look->site->dials || look->record->n_pools == 0
+                              ? "no host at the DR site can store disks: see 'drover storage list' there"
+                              : "no host at the primary site can use the VM's pools: see 'drover pool list' there";
     const Drover__Standby *standby = look->standby;
     const Drover__StandbyNews *news = look->news;
     bool answered = standby->awaits && news->answered == standby->asked, moves = news->move != STANDBY_MOVE(NONE);
@@ -357,8 +364,9 @@ static bool as_follower(const struct look *look)
         return true;
     }
     if (standby->incoming != NULL) {
-        return strcmp(look->news->has, standby->incoming->id) != 0 ? order(look, STANDBY_STEP(ABANDON))
-                                                                   : ask_again(look);
+        bool has_lost_pool = standby_pool_holds(look->record, standby->incoming, NULL);
+        return has_lost_pool || strcmp(look->news->has, standby->incoming->id) != 0 ? order(look, STANDBY_STEP(ABANDON))
+                                                                                    : ask_again(look);
     }
     const Drover__StandbyVersion *spare = standby_retention_spare(standby);
     if (spare != NULL) {

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The records server in a Ceph pool. It migrates to a host without storage, and survives a reboot of Ceph, a full pool, a partition
-that heals with a write pending, and a power cut. No acknowledged record is lost, and no late write lands."""
+that heals with a write pending, a power cut, and stalled connections. No acknowledged record is lost, and no late write lands."""
 from __future__ import annotations
 
 import os
@@ -110,6 +110,23 @@ def power_cut(s: Scenario, guest: Guest) -> None:
     check_fenced(s, after)
 
 
+def stall(s: Scenario, server: ceph.Server, guest: Guest) -> None:
+    """Only established connections stop, as behind a firewall that has lost its state, so the probes' own writes succeed."""
+    lost, after, fault = guest.host, s.cluster.last_event(), time.monotonic()
+    s.say(f"the disk's connections stall: {lost.name}")
+    connections = lost.run(f"ss -Htn state established dst {server.address} dport ge 6800 dport le 7300").out.splitlines()
+    rules = [f"to {server.address} sport {line.split()[2].rpartition(':')[2]} blackhole" for line in connections]
+    s.check(rules, "the host has no connection to the OSD")
+    lost.run(" && ".join(f"ip rule add {rule}" for rule in rules))
+    s.cluster.wait_vm(guest.name, lambda vm: vm["host"] != lost.name, 300)
+    s.check("get no answer" in str(s.cluster.read("/pools/ceph")), "the pool does not name the stalled disk")
+    lost.run(" && ".join(f"ip rule del {rule}" for rule in rules))
+    s.check(guest.writer.wait_count(10, 90), "the restarted VM takes no records")
+    s.figure("stall_to_answer_s", time.monotonic() - fault)
+    check_fenced(s, after)
+    until(s, "the stalled host unmaps the disk", lambda: not lost.run("ls /sys/bus/rbd/devices").out)
+
+
 def check_export(s: Scenario, server: ceph.Server, source: str, acknowledged: dict[Any, Any]) -> None:
     """Reads the image or snapshot without Drover."""
     path = f"{server.directory}/export"
@@ -133,6 +150,7 @@ def run(s: Scenario) -> None:
         outages(s, server, guest)
         partition(s, guest, image)
         power_cut(s, guest)
+        stall(s, server, guest)
         guest.writer.stop()
         s.cluster.ask("vm", "kill", guest.name)
         s.cluster.wait_vm(guest.name, lambda _: True, 90, state="stopped")

@@ -108,6 +108,37 @@ static void test_by_a_base_only_blocks_that_differ_are_sent(void **state)
     assert_in_range(sites.order.sent_bytes, 4 * BLOCK, 4 * BLOCK + 100);
 }
 
+/* The snapshot is removed after the first piece, and reads as zeros from then on. */
+static int confirm_once(const void *owner, struct error *err)
+{
+    static bool is_removed;
+    const struct extents_disk *disk = owner;
+    if (is_removed) {
+        return error_set(err, POOL_ENOVOLUME, "it is gone");
+    }
+    is_removed = true;
+    return extents_zero(disk, 0, disk->size);
+}
+
+static void test_nothing_of_a_removed_snapshot_arrives(void **state)
+{
+    for (enum way way = WHOLE; way <= BY_SUMS; way++) {
+        CLEANUP(sites_done) struct sites sites;
+        sites_init(&sites, way, 8 * MIB, 8 * MIB);
+        change(&sites, 0, 8 * MIB);
+        sites.disk.now = standby_disk_copy(&sites.now, sites.now.size);
+        sites.disk.confirm_reads = confirm_once;
+        sites.disk.owner = &sites.disk.now;
+        take(&sites, standby_sender(&sites.disk));
+        assert_non_null(strstr(sites.order.problem, "it is gone"));
+        assert_true(sites.order.done < sites.now.size);
+        cleanup_fd(&sites.disk.now.fd);
+        sites.disk.now = sites.now;
+        sites.disk.confirm_reads = NULL;
+        assert_arrives(&sites);
+    }
+}
+
 static void test_a_disk_that_nobody_wrote_to_costs_nothing(void **state)
 {
     for (enum way way = BY_BASE; way <= BY_SUMS; way++) {
@@ -445,6 +476,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_by_a_base_only_blocks_that_differ_are_sent),
+        cmocka_unit_test(test_nothing_of_a_removed_snapshot_arrives),
         cmocka_unit_test(test_a_disk_that_nobody_wrote_to_costs_nothing),
         cmocka_unit_test(test_a_whole_disk_arrives_without_its_zeros),
         cmocka_unit_test(test_sums_find_what_differs_at_either_site),

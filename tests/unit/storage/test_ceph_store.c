@@ -9,8 +9,10 @@
 #include "storage/ceph/ceph_fence.h"
 #include "storage/ceph/ceph_image.h"
 #include "storage/ceph/ceph_objects.h"
+#include "storage/ceph/ceph_point.h"
 #include "storage/ceph/ceph_ranges.h"
 #include "storage/ceph/ceph_snapshot.h"
+#include "storage/ceph/ceph_stall.h"
 #include "storage/ceph/ceph_store.h"
 #include "storage/shared/shared_snapshot.h"
 #include "tests/unit/support/unit.h"
@@ -291,6 +293,86 @@ static void test_a_rolled_back_image_goes_with_its_last_snapshot(void **state)
     assert_empty();
 }
 
+static void test_reads_of_a_removed_snapshot_are_not_confirmed(void **state)
+{
+    struct fixture *f = *state;
+    const struct storage_pool pool = pool_open(WORD);
+    assert_int_equal(ceph_image_create(&f->client, IMAGE_A, MIB, NULL), 0);
+    assert_int_equal(ceph_snapshot_take(&f->client, IMAGE_A, "snap-1"), 0);
+    assert_int_equal(pool_confirm_reads(&pool, "snap-1", &f->err), 0);
+    assert_int_equal(ceph_snapshot_remove(&f->client, IMAGE_A, "snap-1"), 0);
+    assert_int_equal(ceph_snapshot_pin(&f->client, "snap-1"), -ENOENT);
+    assert_int_equal(pool_confirm_reads(&pool, "snap-1", &f->err), POOL_ENOVOLUME);
+    assert_int_equal(ceph_image_remove(&f->client, IMAGE_A), 0);
+    assert_empty();
+}
+
+static void begin_point(struct fixture *f, const char *name, const char *origin, const char *calls)
+{
+    struct storage_name image;
+    assert_int_equal(ceph_point_begin(&f->client, name, MIB, origin), 0);
+    assert_int_equal(ceph_point_find(&f->client, name, &image), 0);
+    change(image.text, calls);
+}
+
+static void test_recovery_points_share_an_image_until_one_is_abandoned(void **state)
+{
+    struct fixture *f = *state;
+    const struct storage_pool pool = pool_open(WORD);
+    begin_point(f, "snap-1", NULL, "i.write(b\"a\", 0)");
+    assert_int_equal(pool.ops->clone(&pool, "snap-2", "snap-1", SNAPSHOT_USE_ROUTINE, NULL), POOL_ENOVOLUME);
+    assert_int_equal(pool.ops->snapshot_seal(&pool, "snap-1", NULL), 0);
+    assert_int_equal(pool.ops->snapshot_seal(&pool, "snap-1", NULL), 0);
+    begin_point(f, "snap-2", "snap-1", "i.write(b\"b\", 1)");
+    assert_int_equal(ceph_point_remove(&f->client, "snap-1"), 0);
+    assert_int_equal(ceph_point_seal(&f->client, "snap-2"), 0);
+    begin_point(f, "snap-3", "snap-2", "i.write(b\"XXX\", 0)");
+    assert_prints("rbd ls vms", "drover-point-snap-1\n");
+    assert_int_equal(ceph_point_begin(&f->client, "snap-3", MIB, "snap-2"), -EEXIST);
+    assert_int_equal(pool.ops->remove(&pool, "snap-3", "", NULL), 0);
+    begin_point(f, "snap-3", "snap-2", "i.write(b\"c\", 2)");
+    assert_int_equal(ceph_point_seal(&f->client, "snap-3"), 0);
+    assert_int_equal(ceph_image_create(&f->client, IMAGE_A, MIB, "snap-3"), 0);
+    assert_int_equal(ceph_point_remove(&f->client, "snap-2"), 0);
+    assert_int_equal(ceph_point_remove(&f->client, "snap-3"), 0);
+    assert_int_equal(pool.ops->remove(&pool, "snap-3", "", NULL), 0);
+    assert_prints("rbd ls vms", IMAGE_A "\n");
+    change(IMAGE_A, "assert i.read(0, 3) == b\"abc\"");
+    assert_int_equal(ceph_image_remove(&f->client, IMAGE_A), 0);
+    assert_empty();
+}
+
+/* Checks every 10 s, and returns the last result. */
+static int watch_stalls(struct fixture *f, uint64_t *now_ms, uint64_t span_ms)
+{
+    int rv = 0;
+    for (uint64_t end_ms = *now_ms + span_ms; *now_ms < end_ms;) {
+        rv = ceph_stall_check(&f->client, WORD, *now_ms += 10000, &f->err);
+    }
+    return rv;
+}
+
+static void test_a_stalled_disk_counts_only_while_ceph_serves(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t now_ms = 0;
+    assert_prints("mount -t tmpfs tmpfs /sys/block; mkdir -p /sys/block/rbd0 /sys/bus/rbd/devices/0; "
+                  "cd /sys/bus/rbd/devices/0; echo ,key=" WORD ", > config_info; echo - > current_snap; "
+                  "echo " IMAGE_A " > name; echo 127.0.0.1:0/5 > client_addr; "
+                  "echo 1 0 0 0 0 0 0 0 1 > /sys/block/rbd0/stat",
+                  "");
+    assert_soon(watch_stalls(f, &now_ms, CEPH_STALL_MS) == -ETIMEDOUT, (void)sleep(1));
+    assert_non_null(strstr(f->err.text, IMAGE_A));
+    assert_prints("echo 2 0 0 0 0 0 0 0 1 > /sys/block/rbd0/stat", "");
+    assert_int_equal(watch_stalls(f, &now_ms, CEPH_STALL_MS), 0);
+    assert_int_equal(watch_stalls(f, &now_ms, 1), -ETIMEDOUT);
+    now_ms += CEPH_STALL_MS; /* of failed probes */
+    assert_int_equal(watch_stalls(f, &now_ms, CEPH_STALL_MS), 0);
+    assert_prints("ceph osd pool create inactive 1 --size 3", "");
+    assert_soon(watch_stalls(f, &now_ms, 2 * (uint64_t)CEPH_STALL_MS) == 0, (void)sleep(1));
+    assert_prints("umount /sys/block; rm -r /sys/bus/rbd/devices", "");
+}
+
 static void test_a_full_pool_is_reported_and_can_be_emptied(void **state)
 {
     struct fixture *f = *state;
@@ -326,6 +408,9 @@ int main(int argc, char **argv)
         cmocka_unit_test_setup_teardown(test_objects_are_listed_only_if_they_have_all_data, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_chains_of_clones_stay_short, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_rolled_back_image_goes_with_its_last_snapshot, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_reads_of_a_removed_snapshot_are_not_confirmed, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_recovery_points_share_an_image_until_one_is_abandoned, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_stalled_disk_counts_only_while_ceph_serves, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_full_pool_is_reported_and_can_be_emptied, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_snapshot_that_is_being_read_stays, set_up, tear_down),
     };

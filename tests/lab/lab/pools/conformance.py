@@ -12,6 +12,7 @@ from lab.caching.shell_guest import ShellGuest
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from lab.drover import Cluster
     from lab.scenario import Scenario
     from lab.sites import Sites
 
@@ -219,14 +220,24 @@ def check_without_snapshots(s: Scenario, pool: str) -> None:
     subject.check_stopped(NAME, subject.content)
 
 
+def switch_over(subject: Subject, target: Cluster, name: str) -> None:
+    """The VM is stopped, and runs afterwards."""
+    subject.ask("standby", "switchover", NAME, "--to", name)
+    subject.s.cluster = target
+    subject.disk_of(NAME)
+    subject.ask("vm", "start", NAME)
+    subject.wait_boot()
+    subject.check_guest()
+
+
 def check_disaster_recovery(two: Sites, pool: str) -> None:
-    """The sites are already paired. The VM returns into the built-in pool, and its former disk stays."""
+    """The sites are already paired. The VM writes and grows at the DR site, and returns into its pool."""
     subject = Subject(two.s, pool)
 
     def fetch(writes: int) -> None:
         version = two.fetch(NAME)
         two.s.check(0 < version["changed_bytes"] <= writes * (68 << 10), f"the recovery point is not incremental: {version}")
-        two.s.check_safety(two.sum_of(version, 0, SIZE_MIB).split()[0] == digest(subject.content), f"the recovery point has wrong data: {version}")
+        two.s.check_safety(two.sum_of(version, 0, len(subject.content) // MIB).split()[0] == digest(subject.content), f"the recovery point has wrong data: {version}")
     two.first_copy(NAME)
     subject.ask("snapshot", "create", NAME, "first")
     saved = bytearray(subject.content)
@@ -238,9 +249,16 @@ def check_disaster_recovery(two: Sites, pool: str) -> None:
     subject.content = saved
     subject.wait_in_sync()
     fetch(1)  # zeros do not count
-    for site, target in ((two.office, "cellar"), (two.cellar, "office")):
-        two.s.say(f"drover standby switchover {NAME} --to {target}")
-        site.ask("standby", "switchover", NAME, "--to", target, timeout=COMMAND_S)
-    two.s.check(two.office.read(f"/disks/{NAME}")["pool"] == pool, "the VM's former disk is gone")
-    subject.pool = "main"
-    subject.check_stopped(NAME, saved)
+    switch_over(subject, two.cellar, "cellar")
+    subject.write(9)
+    version = two.office.ask("standby", "now", NAME, timeout=COMMAND_S)["versions"][-1]
+    two.s.check(0 < version["changed_bytes"] <= 68 << 10, f"the failback is not incremental: {version}")
+    subject.run("dd if=/dev/zero of=/dev/vda bs=1M seek=1 count=1 conv=fsync")
+    subject.content[MIB:2 * MIB] = bytes(MIB)
+    check_growth(subject)
+    subject.kill()
+    switch_over(subject, two.office, "office")
+    disk = subject.disk_of(NAME)
+    two.s.check((disk["name"], disk["pool"]) == (NAME, pool), f"the VM has not returned to its disk: {disk}")
+    subject.write(5)
+    fetch(1)

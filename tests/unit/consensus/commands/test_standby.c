@@ -1719,21 +1719,125 @@ static void begin_in_pool(struct pair *pair, Drover__PoolKind kind)
     begin(pair, 2, &like);
 }
 
-static void test_a_vm_from_ceph_fails_back_into_the_builtin_pool(void **state)
+static void assert_fails_back_in_place(struct pair *pair)
+{
+    struct world *office = &pair->office;
+    CLEANUP(arena_done) struct arena arena = {0};
+    Drover__SiteView view;
+    uint64_t disk_id = second_disk(office, "web")->disk_id, pool_id = second_disk(office, "web")->pool_id;
+    assert_int_not_equal(pool_id, POOL_BUILTIN_ID);
+    move(pair, office);
+    assert_true(runs_at(&pair->cellar, "web"));
+    pair->full = true; /* the transfer waits */
+    settle(pair, HOUR_MS);
+    standby_jobs_make(office->state, standby_world_site(office), world_host(office, 1), 0, &arena, &view);
+    assert_true(view.n_jobs == 1 && view.jobs[0]->n_others > 0);
+    assert_int_equal(view.jobs[0]->n_pools, (view.jobs[0]->n_others + 1) * view.jobs[0]->version->n_disks);
+    assert_false(standby_host_keeps(standby_world_record(office), 1));
+    pair->full = false;
+    settle(pair, 0);
+    assert_says(office, standby_world_turn(office, web(office), STANDBY_STEP(TEST)), DROVER_EWRONGSTATE, "in pool");
+    assert_done(start(office, STANDBY_WHY(TRY), "probe"));
+    assert_int_equal(second_disk(office, "probe")->pool_id, pool_id);
+    assert_memory_equal(second_disk(office, "probe")->made_from,
+                        standby_latest(standby_world_record(office), web(office))->uid, 16);
+    move(pair, &pair->cellar);
+    assert_true(runs_at(office, "web"));
+    assert_int_equal(second_disk(office, "web")->disk_id, disk_id);
+    for (size_t i = 0; i < standby_world_record(office)->n_disks; i++) {
+        assert_int_equal(standby_world_record(office)->disks[i]->pool_id, pool_id);
+    }
+}
+
+static void test_a_vm_fails_back_into_ceph_without_a_builtin_pool(void **state)
+{
+    struct pair *pair = *state;
+    assert_done(disk_world_storage(&pair->office, 1, 0, ""));
+    begin_in_pool(pair, POOL_KIND(CEPH));
+    assert_fails_back_in_place(pair);
+}
+
+static void set_default_pool(struct world *world, uint64_t pool_id)
+{
+    Drover__PoolSet set = DROVER__POOL_SET__INIT;
+    set.pool_id = pool_id;
+    set.make_default = true;
+    COMMAND(pool_set, POOL_SET, &set);
+    assert_done(world_apply(world, &command));
+}
+
+static uint64_t add_replicated_pool(struct world *world)
+{
+    Drover__PoolRecord pool = DROVER__POOL_RECORD__INIT;
+    Drover__PoolAdd add = DROVER__POOL_ADD__INIT;
+    pool.name = TEXT("hdd");
+    pool.uid = TEXT("0123456789abcdef");
+    add.pool = &pool;
+    COMMAND(pool_add, POOL_ADD, &add);
+    assert_done(world_apply(world, &command));
+    return world->result.result_id;
+}
+
+static void test_a_vm_fails_back_into_its_replicated_pool(void **state)
 {
     struct pair *pair = *state;
     struct world *office = &pair->office;
-    begin_in_pool(pair, POOL_KIND(CEPH));
-    uint64_t old_id = second_disk(office, "web")->disk_id;
+    uint64_t pool_id = add_replicated_pool(office);
+    Drover__HostStorage storage = *world_host(office, 1)->storage, part = storage;
+    Drover__HostStorageSet report = DROVER__HOST_STORAGE_SET__INIT;
+    part.pool_id = pool_id;
+    storage.pools = (Drover__HostStorage *[]){&part};
+    storage.n_pools = report.host_id = 1;
+    report.incarnation = world_host(office, 1)->incarnation;
+    report.storage = &storage;
+    COMMAND(host_storage_set, HOST_STORAGE_SET, &report);
+    assert_done(world_apply(office, &command));
+    set_default_pool(office, pool_id);
+    begin(pair, 2, NULL);
+    set_default_pool(office, POOL_BUILTIN_ID);
+    assert_fails_back_in_place(pair);
+}
+
+static void test_a_failback_waits_for_its_pool_and_outlives_it(void **state)
+{
+    struct pair *pair = *state;
+    struct world *office = &pair->office;
+    Drover__PoolRemove removal = DROVER__POOL_REMOVE__INIT;
+    Drover__PoolReport report = DROVER__POOL_REPORT__INIT;
+    COMMAND(pool_remove, POOL_REMOVE, &removal);
+    begin(pair, 2, NULL);
     move(pair, office);
-    assert_true(runs_at(&pair->cellar, "web"));
-    assert_done(start(office, STANDBY_WHY(TRY), "probe"));
+    assert_done(standby_world_delete(office, web_vm(office)->vm_id));
+    removal.pool_id = report.pool_id = shared_world_pool(office, POOL_KIND(CEPH), POOL_FENCING(WORKS));
+    settle(pair, HOUR_MS);
+    set_default_pool(office, POOL_BUILTIN_ID);
+    assert_says(office, world_apply(office, &command), DROVER_EINUSE, "holds recovery points");
+    assert_done(standby_world_turn(office, web(office), STANDBY_STEP(HOST_LOST)));
+    assert_string_equal(standby_latest(standby_world_record(office), web(office))->disks[0]->pool, "shared");
+    report.host_id = 1;
+    report.incarnation = world_host(office, 1)->incarnation;
+    pair->full = true; /* the transfer waits */
+    set_default_pool(office, report.pool_id);
+    settle(pair, HOUR_MS);
+    report.size_bytes = 100 * GIB;
+    for (unsigned percent = 89; percent <= 91; percent += 2) {
+        CLEANUP(arena_done) struct arena arena = {0};
+        Drover__SiteView view;
+        report.used_bytes = percent * GIB;
+        assert_done(shared_world_pool_report(office, &report));
+        standby_jobs_make(office->state, standby_world_site(office), world_host(office, 1), 0, &arena, &view);
+        assert_int_equal(view.n_jobs, percent < 90);
+    }
+    set_default_pool(office, POOL_BUILTIN_ID);
+    pair->full = false;
+    report.problem = TEXT("gone");
+    assert_done(shared_world_pool_report(office, &report));
+    settle(pair, 0);
+    assert_says(&pair->cellar, standby_world_turn(&pair->cellar, web(&pair->cellar), STANDBY_STEP(MOVE)),
+                DROVER_EWRONGSTATE, "unreachable");
+    assert_done(world_apply(office, &command));
     move(pair, &pair->cellar);
     assert_true(runs_at(office, "web"));
-    assert_int_equal(second_disk(office, "web")->pool_id, POOL_BUILTIN_ID);
-    assert_int_equal(disk_world_disk(office, web_vm(office)->spec->vars_disk_id)->pool_id, POOL_BUILTIN_ID);
-    const Drover__DiskRecord *old = disk_world_disk(office, old_id);
-    assert_true(old->shared != NULL && old->vm_id == 0 && !old->removing);
 }
 
 static void test_a_recovery_point_in_ceph_is_sent_and_cloned_there(void **state)
@@ -1774,7 +1878,9 @@ static void test_a_vm_on_nfs_is_not_replicated(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        PAIR_TEST(test_a_vm_from_ceph_fails_back_into_the_builtin_pool),
+        PAIR_TEST(test_a_vm_fails_back_into_ceph_without_a_builtin_pool),
+        PAIR_TEST(test_a_vm_fails_back_into_its_replicated_pool),
+        PAIR_TEST(test_a_failback_waits_for_its_pool_and_outlives_it),
         PAIR_TEST(test_a_recovery_point_in_ceph_is_sent_and_cloned_there),
         PAIR_TEST(test_a_replicated_vm_gets_no_disk_on_nfs),
         PAIR_TEST(test_a_vm_on_nfs_is_not_replicated),
