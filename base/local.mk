@@ -31,6 +31,7 @@ base_libbase_a_SOURCES = \
 	base/write_through.c base/write_through.h \
 	base/formats/disk_label.c base/formats/disk_label.h \
 	base/formats/encoding.c base/formats/encoding.h \
+	base/formats/protobuf_depth.c base/formats/protobuf_depth.h \
 	base/formats/file_check.h \
 	base/formats/http_response.c base/formats/http_response.h \
 	base/formats/key_text.c base/formats/key_text.h \

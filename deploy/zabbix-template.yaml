@@ -16,7 +16,7 @@ zabbix_export:
         - {macro: '{$DROVER.INTERVAL}', value: 1m, description: 'Polling interval.'}
         - {macro: '{$DROVER.NODATA}', value: 5m, description: 'Time without a response that raises a problem.'}
         - {macro: '{$DROVER.IGNORE}', description: 'Kinds of incidents and alerts to ignore, such as host_maintenance,ha_inactive.'}
-        - {macro: '{$DROVER.STORAGE.MAX}', value: '95', description: 'Used storage in percent that raises a problem. The context is the host name.'}
+        - {macro: '{$DROVER.STORAGE.MAX}', value: '95', description: 'Used storage in percent that raises a problem. The context is the name of a host, or of an added pool.'}
         - {macro: '{$DROVER.VM.MATCHES}', value: '.*', description: 'Regular expression for the names of the VMs to discover.'}
       items:
         - uuid: c85c0cbfdda7430cb4ed4695ddc058e8
@@ -128,7 +128,7 @@ zabbix_export:
               parameters:
                 - |
                   var ignored = '{$DROVER.IGNORE}'.split(/[ ,]+/);
-                  var critical = ['ransomware_suspected', 'split_brain', 'storage_failed', 'storage_locked']; // as in 'drover check'
+                  var critical = ['pool_full', 'pool_unavailable', 'ransomware_suspected', 'split_brain', 'storage_failed', 'storage_locked']; // as in 'drover check'
                   var cluster = JSON.parse(value), entries = cluster.incidents.concat(cluster.alerts), texts = {};
                   ['critical', 'warning', 'alert'].forEach(function (level) {
                       entries.forEach(function (entry) {
@@ -141,6 +141,29 @@ zabbix_export:
                   });
                   return JSON.stringify(Object.keys(texts).map(function (id) {
                       return {id: id, text: texts[id]};
+                  }));
+        - uuid: 13d8218190ed49c8b9fdaab6631e932d
+          name: Pools
+          key: drover.pools
+          description: 'One entry for each Ceph or NFS pool, and for each host of an added replicated pool.'
+          type: DEPENDENT
+          master_item: {key: drover.metrics}
+          delay: '0'
+          value_type: TEXT
+          history: '0'
+          trends: '0'
+          preprocessing:
+            - type: JAVASCRIPT
+              parameters:
+                - |
+                  var line = /^drover_pool_(size|used)_bytes\{pool="([^"]+)"(?:,host="([^"]+)")?\} (\d+)$/gm, parts = Object.create(null), found;
+                  while ((found = line.exec(value))) {
+                      var id = found[2] + (found[3] ? ' on ' + found[3] : '');
+                      parts[id] = parts[id] || {id: id, pool: found[2]};
+                      parts[id][found[1]] = found[4];
+                  }
+                  return JSON.stringify(Object.keys(parts).map(function (id) {
+                      return parts[id];
                   }));
       discovery_rules:
         - uuid: ca3234fc7d7d4e9bb05e2a1c0fcf3ff2
@@ -286,6 +309,41 @@ zabbix_export:
               expression: '100*last(/Drover by HTTP/drover.host.storage.used[{#NODE}])/last(/Drover by HTTP/drover.host.storage.size[{#NODE}])>{$DROVER.STORAGE.MAX:"{#NODE}"}'
               priority: HIGH
               description: 'Add a device with ''drover storage add'', or delete or move disks.'
+        - uuid: 9f2893f86e7141f5a297f615a101a6e9
+          name: Pools
+          key: drover.pools.discovery
+          type: DEPENDENT
+          master_item: {key: drover.pools}
+          delay: '0'
+          lifetime: 7d
+          preprocessing:
+            - {type: DISCARD_UNCHANGED_HEARTBEAT, parameters: ['1h']}
+          lld_macro_paths: [{lld_macro: '{#PART}', path: $.id}, {lld_macro: '{#POOL}', path: $.pool}]
+          item_prototypes:
+            - uuid: 608142d760624207b76cf6473a34e359
+              name: 'Pool {#PART}: size'
+              key: 'drover.pool.size[{#PART}]'
+              type: DEPENDENT
+              master_item: {key: drover.pools}
+              delay: '0'
+              units: 'B'
+              preprocessing:
+                - {type: JSONPATH, parameters: ['$[?(@.id == "{#PART}")].size.first()'], error_handler: DISCARD_VALUE}
+            - uuid: 3737df69ea1445f5afd97fef518957c8
+              name: 'Pool {#PART}: used'
+              key: 'drover.pool.used[{#PART}]'
+              type: DEPENDENT
+              master_item: {key: drover.pools}
+              delay: '0'
+              units: 'B'
+              preprocessing:
+                - {type: JSONPATH, parameters: ['$[?(@.id == "{#PART}")].used.first()'], error_handler: DISCARD_VALUE}
+          trigger_prototypes:
+            - uuid: 6eda23507b704deb91325b0edbc6602b
+              name: 'Drover: pool {#PART} is nearly full'
+              expression: '100*last(/Drover by HTTP/drover.pool.used[{#PART}])/last(/Drover by HTTP/drover.pool.size[{#PART}])>{$DROVER.STORAGE.MAX:"{#POOL}"}'
+              priority: HIGH
+              description: 'Add space to the pool, or delete or move disks.'
         - uuid: 7bf8da70d317411fbd9b5872892262ed
           name: VMs
           key: drover.vms

@@ -4217,6 +4217,7 @@ paths:
                         host: {type: string}
                         refusal: {type: string, enum: [none, has_it, witness, rule, not_up, draining, no_lease, machine, memory, disk, processor, bridge, network, other]}
                         text: {type: string}
+                        unreached_pool: {type: string, description: A Ceph or NFS pool of the VM that the host does not reach}
                         memory_left_bytes: {type: integer, format: int64}
                         replica_move:
                           type: object
@@ -5832,10 +5833,10 @@ components:
           additionalProperties: false
           required: [monitors, pool, key]
           properties:
-            monitors: {type: string, example: "mon1,mon2:3300"}
+            monitors: {type: string, example: "mon1,mon2:3300", description: "A list, or `mon_host` of ceph.conf"}
             pool: {type: string, description: The RBD pool}
-            user: {type: string, x-default: drover}
-            key: {type: string, description: "The user's key, which is never returned"}
+            user: {type: string, description: "By default the user of a keyring with one key, or else `drover`"}
+            key: {type: string, description: "The user's key or keyring, which is never returned"}
         nfs:
           type: object
           additionalProperties: false

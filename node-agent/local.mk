@@ -200,6 +200,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/api/network/api_network.c node-agent/api/network/api_network.h \
 	node-agent/api/network/nic_network.c node-agent/api/network/nic_network.h \
 	node-agent/api/pool/api_pool.c node-agent/api/pool/api_pool.h \
+	node-agent/api/pool/pool_input.c node-agent/api/pool/pool_input.h \
 	node-agent/api/monitor/api_pool_health.c node-agent/api/monitor/api_pool_health.h \
 	node-agent/api/monitor/api_query_text.c node-agent/api/monitor/api_query_text.h \
 	node-agent/api/monitor/api_stats.c \

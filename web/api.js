@@ -311,6 +311,7 @@ async function followEvents(isOver) {
                 await readAll();
             }
             const news = await nextEvents(after);
+            if (isOver()) return; // the next session's loop gets the same events
             behind = news.events.length < 500 ? 0 : behind + news.events.length;
             if (news.oldest_index > after || behind > 4000) { // this page was not looked at for long
                 after = 0;

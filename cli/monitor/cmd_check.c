@@ -16,6 +16,7 @@
 #include "cli/core/client.h"
 #include "cli/core/options.h"
 #include "cli/monitor/plugin_output.h"
+#include "cli/storage/storage_parts.h"
 
 #define TIMEOUT_S       10u
 #define TIMEOUT_MAX_S   90u /* of one request */
@@ -30,8 +31,8 @@ const char cmd_check_help[] =
     "\n"
     "  --node HOST           Check only this host.\n"
     "  --vm VM               Check only this VM. A stopped or paused VM is a warning.\n"
-    "  -w, --warning RANGE   Warn if the used percentage of a host's storage is outside this range, such\n"
-    "                        as 70 or 10:70. Drover's own storage alerts apply in any case.\n"
+    "  -w, --warning RANGE   Warn if the used percentage of a pool, or of a host's part of it, is outside this\n"
+    "                        range, such as 70 or 10:70. Drover's own storage alerts apply in any case.\n"
     "  -c, --critical RANGE  The same for a critical state (default: " CRITICAL_RANGE ").\n"
     "  --ignore KIND,...     Ignore these kinds of problem, such as host_maintenance. The output shows\n"
     "                        each problem's kind in parentheses.\n"
@@ -158,19 +159,28 @@ static void judge_problems(struct check *check, const json_t *cluster)
     judge_paths(check, json_object_get(cluster, "paths"));
 }
 
-static void judge_pool(struct check *check, const json_t *pool)
+/* `name` is NULL for the built-in pool, and `host` for a shared one. */
+static void judge_pool(struct check *check, const json_t *pool, const char *name, const char *host)
 {
-    char text[PLUGIN_TEXT_SIZE];
+    char text[PLUGIN_TEXT_SIZE], label[LIMIT_NAME_SIZE] = "storage";
+    if (name != NULL) {
+        (void)snprintf(label, sizeof(label), "pool_%s", name);
+    }
     double percent = 100.0 * (double)cli_number(pool, "used_bytes") / (double)cli_number(pool, "size_bytes");
-    plugin_output_metric(&check->output,
-                         &(struct plugin_metric){.label = "storage",
-                                                 .host = check->node == NULL ? cli_text(pool, "node") : NULL,
-                                                 .value = percent,
-                                                 .unit = "%",
-                                                 .warning = &check->warning,
-                                                 .critical = &check->critical,
-                                                 .maximum = 100});
-    (void)snprintf(text, sizeof(text), "the storage of host '%s' is %.1f %% full", cli_text(pool, "node"), percent);
+    plugin_output_metric(&check->output, &(struct plugin_metric){.label = label,
+                                                                 .host = check->node == NULL ? host : NULL,
+                                                                 .value = percent,
+                                                                 .unit = "%",
+                                                                 .warning = &check->warning,
+                                                                 .critical = &check->critical,
+                                                                 .maximum = 100});
+    if (name == NULL) {
+        (void)snprintf(text, sizeof(text), "the storage of host '%s' is %.1f %% full", host, percent);
+    } else if (host == NULL) {
+        (void)snprintf(text, sizeof(text), "pool '%s' is %.1f %% full", name, percent);
+    } else {
+        (void)snprintf(text, sizeof(text), "pool '%s' on host '%s' is %.1f %% full", name, host, percent);
+    }
     if (plugin_range_alerts(&check->critical, percent)) {
         report(check, PLUGIN_CRITICAL, "storage_threshold", text);
     } else if (plugin_range_alerts(&check->warning, percent)) {
@@ -178,16 +188,32 @@ static void judge_pool(struct check *check, const json_t *pool)
     }
 }
 
+static void judge_shared_pools(struct check *check)
+{
+    CLEANUP(release) json_t *answer = get(check, "/pools", "");
+    const json_t *pools = json_object_get(answer, "pools");
+    for (size_t i = 0; i < json_array_size(pools); i++) {
+        const json_t *pool = json_array_get(pools, i);
+        if (!is(pool, "kind", "replicated") && !is(pool, "state", "unavailable") &&
+            cli_number(pool, "size_bytes") > 0) {
+            judge_pool(check, pool, cli_text(pool, "name"), NULL);
+        }
+    }
+}
+
 static void judge_storage(struct check *check)
 {
     CLEANUP(release) json_t *answer = get(check, "/storage", "");
-    const json_t *pools = json_object_get(answer, "storage");
+    CLEANUP(release) json_t *pools = storage_parts_list(answer);
     for (size_t i = 0; i < json_array_size(pools); i++) {
         const json_t *pool = json_array_get(pools, i);
         if (concerns(check, pool) && json_is_true(json_object_get(pool, "seen")) &&
             cli_number(pool, "size_bytes") > 0) {
-            judge_pool(check, pool);
+            judge_pool(check, pool, storage_parts_pool(pool), cli_text(pool, "node"));
         }
+    }
+    if (check->node == NULL && json_object_get(json_array_get(pools, 0), "pools") != NULL) { /* 0.2.0 has none */
+        judge_shared_pools(check);
     }
 }
 

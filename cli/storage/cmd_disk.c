@@ -618,6 +618,6 @@ static const struct cli_command commands[] = {
 
 const struct cli_noun *cli_disk_noun(void)
 {
-    static const struct cli_noun noun = {"disk", "Replicated disks", commands};
+    static const struct cli_noun noun = {"disk", "Cluster disks", commands};
     return &noun;
 }

@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/storage/cmd_pool.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/buffer.h"
+#include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/err.h"
+#include "base/file.h"
+#include "base/formats/encoding.h"
 #include "base/id.h"
 #include "cli/core/cli.h"
 #include "cli/core/options.h"
@@ -17,7 +21,8 @@
 #define TEST_WAIT_MS  300000u /* longer than the hosts take to give up */
 #define POLL_MS       250u
 #define LINE_SIZE     512u
-#define KEYRING_LINES 16u
+#define KEYRING_BYTES 32768u
+#define NFS_SCHEME    "nfs://"
 
 /* ---- output ---- */
 
@@ -121,6 +126,26 @@ static int print_pool(const json_t *pool)
     return CLI_OK;
 }
 
+static int print_added(const json_t *pool)
+{
+    const char *name = cli_text(pool, "name");
+    int status = print_pool(pool);
+    if (!json_is_true(json_object_get(pool, "default"))) {
+        (void)printf("\nUse it with `--disk SIZE,pool=%s`, or for all new disks: drover pool set %s --default\n", name,
+                     name);
+    }
+    return status;
+}
+
+static void warn_of_default(const json_t *pool)
+{
+    if (is(pool, "kind", "nfs")) {
+        (void)fputs("warning: VMs with a disk on NFS get no DR replication and no default snapshots, and containers "
+                    "need another pool\n",
+                    stderr);
+    }
+}
+
 static int finish(const struct cli *cli, int status, const json_t *answer, int (*print)(const json_t *answer))
 {
     if (status == CLI_OK && cli->json) {
@@ -160,6 +185,9 @@ static int parse(const char *verb, int first, int argc, char **argv, const char 
         }
         ret_words[option] = option == DEFAULT ? "yes" : optarg;
     }
+    if (argc - optind > 1 && ret_words[CEPH] != NULL) {
+        return cli_usage(verb, "specify the name of one pool, and put a list of monitors with spaces in quotes");
+    }
     if (argc - optind != 1 || !id_name_typed(argv[optind])) {
         return cli_usage(verb, "specify the name of one pool, in lowercase letters, digits and hyphens");
     }
@@ -167,40 +195,48 @@ static int parse(const char *verb, int first, int argc, char **argv, const char 
     return CLI_OK;
 }
 
-/* The first line, or the first key of a keyring; NULL: there is none. */
-static const char *find_key(FILE *file, char line[LINE_SIZE])
+static void wipe(struct buffer *buffer)
 {
-    struct secret_mark mark = {0};
-    for (unsigned i = 0; i < KEYRING_LINES && secret_read_next(file, &mark, line, LINE_SIZE); i++) {
-        int at = 0;
-        (void)sscanf(line, " key = %n", &at);
-        if (at > 0 || (i == 0 && line[0] != '[')) {
-            return line + at;
-        }
-        (void)!fscanf(file, " "); /* a keyring indents with tabs, which no secret may contain */
+    if (buffer->data != NULL) {
+        explicit_bzero(buffer->data, buffer->size);
     }
-    return NULL;
+    buffer_done(buffer);
 }
 
-static int read_key(const char *path, json_t *ceph)
+static int set_key(json_t *ceph, const void *text, size_t size)
+{
+    bool is_text = size > 0 && memchr(text, '\0', size) == NULL;
+    return is_text && json_object_set_new(ceph, "key", json_stringn(text, size)) == 0
+               ? CLI_OK
+               : cli_fail("no key was found: use the user's keyring, or the output of `ceph auth get-key client.USER`");
+}
+
+static int ask_key(json_t *ceph)
 {
     char line[LINE_SIZE] = "";
+    int status = set_key(ceph, line, secret_ask("Ceph key", line, sizeof(line)) ? strlen(line) : 0);
+    explicit_bzero(line, sizeof(line));
+    return status;
+}
+
+/* The API finds the key in a keyring. */
+static int read_key(const char *path, json_t *ceph)
+{
     bool is_input = path == NULL || strcmp(path, "-") == 0;
-    bool typed = is_input && isatty(STDIN_FILENO);
-    if (path == NULL && !typed) {
+    if (is_input && isatty(STDIN_FILENO)) {
+        return ask_key(ceph);
+    }
+    if (path == NULL) {
         return cli_usage("pool add", "specify the Ceph user's key with --key-file FILE, or - for stdin");
     }
-    FILE *file = is_input ? stdin : fopen(path, "re");
-    if (file == NULL) { /* its name may be the key, so it is not printed */
-        return cli_fail("--key-file takes a file or -, and the file cannot be read: %s", strerror(errno));
+    CLEANUP(wipe) struct buffer raw = {.limit_bytes = KEYRING_BYTES};
+    CLEANUP(wipe) struct buffer text = {0};
+    int rv = is_input ? file_read_rest(STDIN_FILENO, &raw) : file_load(path, &raw);
+    if (rv != 0 && rv != DROVER_ELIMIT) { /* its name may be the key, so it is not printed */
+        return cli_fail("--key-file takes a file or -, and the file cannot be read: %s", err_text(rv));
     }
-    const char *key = !typed ? find_key(file, line) : secret_ask("Ceph key", line, sizeof(line)) ? line : NULL;
-    bool found = key != NULL && key[0] != '\0' && json_object_set_new(ceph, "key", json_string(key)) == 0;
-    explicit_bzero(line, sizeof(line));
-    if (!is_input) {
-        (void)fclose(file); /* only read */
-    }
-    return found ? CLI_OK : cli_fail("no key was found: use the output of `ceph auth get-key client.USER`");
+    bool decoded = rv == 0 && raw.size > 0 && encoding_to_utf8(raw.data, raw.size, &text) == 0;
+    return set_key(ceph, text.data, decoded ? text.size : 0);
 }
 
 static int add_ceph(const char *const words[WORD_COUNT], bool with_key, json_t *body)
@@ -215,14 +251,13 @@ static int add_ceph(const char *const words[WORD_COUNT], bool with_key, json_t *
 
 static int add_nfs(const char *export, const char *mount_options, json_t *body)
 {
-    const char *colon = strstr(export, ":/");
-    if (colon == NULL || colon[2] == '/') {
+    const char *server = export + (strncmp(export, NFS_SCHEME, strlen(NFS_SCHEME)) == 0 ? strlen(NFS_SCHEME) : 0);
+    const char *path = strchr(server, '/');
+    if (path == NULL || path == server || path[1] == '/') {
         return cli_usage("pool add", "--nfs takes SERVER:/PATH, such as nas:/volume1/vms");
     }
-    size_t length = strlen(colon + 1);
-    length -= length > 1 && colon[length] == '/';
-    json_t *nfs = json_pack("{s:s%, s:s%, s:s*}", "server", export, (size_t)(colon - export), "path", colon + 1, length,
-                            "options", mount_options);
+    size_t length = (size_t)(path - server) - (path[-1] == ':');
+    json_t *nfs = json_pack("{s:s%, s:s, s:s*}", "server", server, length, "path", path, "options", mount_options);
     return json_object_set_new(body, "nfs", nfs) == 0 ? CLI_OK : cli_fail("out of memory");
 }
 
@@ -250,6 +285,17 @@ static int call(struct cli *cli, const char *method, const char *name, json_t *b
     json_decref(*answer);
     *answer = NULL;
     return cli_call(cli, method, body, answer, "/pools/%s", name);
+}
+
+/* As call(). */
+static int change(struct cli *cli, const char *name, json_t *body, json_t **pool)
+{
+    bool makes_default = json_object_get(body, "default") != NULL;
+    int status = call(cli, "PUT", name, body, pool);
+    if (status == CLI_OK && makes_default) {
+        warn_of_default(*pool);
+    }
+    return status;
 }
 
 /* A pool that fails its test is removed again, so that the corrected command can be repeated. */
@@ -286,9 +332,9 @@ static int run_add(struct cli *cli, int argc, char **argv)
         status = await_test(cli, words[NAME], &pool);
     }
     if (status == CLI_OK && words[DEFAULT] != NULL) {
-        status = call(cli, "PUT", words[NAME], json_pack("{s:b}", "default", true), &pool);
+        status = change(cli, words[NAME], json_pack("{s:b}", "default", true), &pool);
     }
-    return finish(cli, status, pool, print_pool);
+    return finish(cli, status, pool, print_added);
 }
 
 static int run_set(struct cli *cli, int argc, char **argv)
@@ -303,7 +349,7 @@ static int run_set(struct cli *cli, int argc, char **argv)
     if (status == CLI_OK && json_object_size(body) == 0) {
         status = cli_usage("pool set", "specify what to change, such as --default");
     }
-    status = status != CLI_OK ? status : call(cli, "PUT", words[NAME], json_incref(body), &pool);
+    status = status != CLI_OK ? status : change(cli, words[NAME], json_incref(body), &pool);
     return finish(cli, status, pool, print_pool);
 }
 
@@ -333,7 +379,7 @@ static int run_remove(struct cli *cli, int argc, char **argv)
 
 #define SETTINGS_HELP                                                                                                  \
     "  --default           New disks go to this pool, unless they name another.\n"                                     \
-    "  --ceph MONITORS     Comma-separated Ceph monitors, as HOST or HOST:PORT.\n"                                     \
+    "  --ceph MONITORS     Comma-separated Ceph monitors, as HOST or HOST:PORT, or mon_host of ceph.conf.\n"           \
     "  --key-file FILE     Read the Ceph user's key or keyring from FILE; - reads stdin.\n"
 
 static const struct cli_command commands[] = {
@@ -353,7 +399,7 @@ static const struct cli_command commands[] = {
      "add` then puts into it. Otherwise the command connects all hosts to the server, and tests whether it\n"
      "can fence a failed host. An NFS server that cannot do so gets the rules of path disks.\n"
      "\n" SETTINGS_HELP "  --ceph-pool POOL    The RBD pool in Ceph.\n"
-     "  --user USER         The Ceph user (default: drover).\n"
+     "  --user USER         The Ceph user (default: that of the keyring, or else drover).\n"
      "  --nfs SERVER:/PATH  An export with the options rw, sync and no_root_squash.\n"
      "  --options OPTIONS   Comma-separated NFS mount options, such as vers=4.1,nconnect=4.\n"
      "\n"

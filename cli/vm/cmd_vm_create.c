@@ -58,8 +58,8 @@ static int print_help(void)
                      "existing container disk. Defaults: a 4G disk, " CONTAINER_MEMORY " of memory and one NIC");
     spec_help_vm(&help, NULL, "vars");
     spec_help_option(&help, "--disk SIZE[,copies=1|2]",
-                     "create an empty disk, such as 40G, with replicas on two hosts");
-    spec_help_option(&help, "--disk image=IMAGE|FILE|URL[,size=SIZE]", "create a replicated disk from an image");
+                     "create an empty disk, such as 40G, in the default pool");
+    spec_help_option(&help, "--disk image=IMAGE|FILE|URL[,size=SIZE]", "create a cluster disk from an image");
     spec_help_option(&help, "--disk DISK", "attach an existing disk by name");
     spec_help_words(&help, "--disk PATH[,OPTION]...",
         "attach an image file, a block device or nbd://HOST:PORT/NAME. Options of all forms of --disk:", spec_disk());

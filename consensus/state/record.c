@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/formats/protobuf_depth.h"
 
 /* Ours, not the library's own allocator: running short must not look like malformed
  * bytes, and tests can make it fail. */
@@ -24,7 +25,7 @@ static void release(void *allocator_data, void *pointer)
     free(pointer);
 }
 
-int record_unpack(const ProtobufCMessageDescriptor *descriptor, const void *data, size_t size, void *ret_message)
+static int unpack(const ProtobufCMessageDescriptor *descriptor, const void *data, size_t size, void *ret_message)
 {
     static const uint8_t empty[1];
     bool no_memory = false;
@@ -37,6 +38,12 @@ int record_unpack(const ProtobufCMessageDescriptor *descriptor, const void *data
     return 0;
 }
 
+int record_unpack(const ProtobufCMessageDescriptor *descriptor, const void *data, size_t size, void *ret_message)
+{
+    return protobuf_depth_valid(descriptor, data, size) ? unpack(descriptor, data, size, ret_message)
+                                                        : DROVER_EMALFORMED;
+}
+
 void *record_copy(const void *message)
 {
     const ProtobufCMessage *from = message;
@@ -47,7 +54,7 @@ void *record_copy(const void *message)
     }
     CHECK(protobuf_c_message_pack(from, packed) == size);
     void *copy = NULL;
-    int rv = record_unpack(from->descriptor, packed, size, &copy);
+    int rv = unpack(from->descriptor, packed, size, &copy);
     free(packed);
     CHECK(rv == 0 || rv == -ENOMEM);
     return copy;

@@ -16,6 +16,7 @@
 #include "base/check.h"
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/formats/protobuf_depth.h"
 #include "node-agent/peers/tls/pki.h"
 #include "node-agent/peers/tls/tls_stream.h"
 #include "proto/frame.h"
@@ -56,6 +57,9 @@ int peer_message_decode(struct buffer *in, size_t limit_bytes,
     int rv = frame_decode(in, FRAME_KIND_PEER, limit_bytes, &payload, &size, &frame_size);
     if (rv != 1) {
         return rv;
+    }
+    if (!protobuf_depth_valid(&drover__peer_message__descriptor, payload, size)) {
+        return DROVER_EMALFORMED;
     }
     Drover__PeerMessage *message = drover__peer_message__unpack(NULL, size, payload);
     if (message == NULL) {

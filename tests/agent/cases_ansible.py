@@ -230,6 +230,9 @@ class Storage(http.server.BaseHTTPRequestHandler):
         if self.command == "POST" and verb in ("disks", "snapshots"):
             new = {"state": "making", "size": "1536M", "copies_wanted": body.get("copies")} if verb == "disks" else {"state": "taking"}
             answer = self.found[f"{path}/{body['name']}"] = {"name": body["name"], "reason": "", **new}
+        elif verb == "storage":
+            answer = self.found[f"/pools/{body['pool']}"]["hosts"][0]
+            answer["devices"] += body["devices"].split(",")
         elif verb == "move-pool":
             self.found[owner]["pool"] = body["pool"]
             answer = self.found["/tasks/disk_move-1"] = {"id": "disk_move-1", "state": "running"}
@@ -266,13 +269,19 @@ def case_ansible_manages_disks_and_snapshots(c):
         need("cannot shrink" in ansible.tasks("storage", status=2, size="1G", replicas=1)["Disk"], "a disk may shrink")
         ansible.changes("Disk", "storage", size="2G", replicas=1)
         for changed in ("Disk", ""):
-            ansible.changes(changed, "storage", size="2G", replicas=1, cache="writeback", pool="hdd")
+            ansible.changes(changed, "storage", size="2G", replicas=1, cache="writeback", pool="hdd", decrypt=True)
         ansible.tasks("storage", presence="absent")
         ansible.changes("", "storage", presence="absent")
+        Storage.found["/pools/hdd"] = {"kind": "replicated", "default": False, "hosts": [{"node": "n1", "devices": ["/dev/sdb"]}]}
+        Storage.found["/pools/nas"] = {"kind": "nfs", "default": False, "nfs": {"server": "[::1]", "path": "/vms", "options": "vers=3,nconnect=4"}}
+        for changed in ("Devices", ""):
+            ansible.changes(changed, "pools")
     need(Storage.writes == [("POST", "/disks", {"name": "data", "size": "1.5G", "copies": 2}), ("POST", "/disks/data/snapshots", {"name": "before"}),
                             ("POST", "/disks/data/grow", {"size": "2G"}), ("POST", "/disks/data/copies", {"copies": 1}),
-                            ("POST", "/disks/data/move-pool", {"pool": "hdd", "copies": 1}), ("POST", "/disks/data/set", {"cache": "writeback"}),
-                            ("DELETE", "/disks/data/snapshots/before", {}), ("DELETE", "/disks/data", {})], f"{Storage.writes}")
+                            ("POST", "/disks/data/move-pool", {"pool": "hdd", "copies": 1, "decrypt": True}),
+                            ("POST", "/disks/data/set", {"cache": "writeback"}),
+                            ("DELETE", "/disks/data/snapshots/before", {}), ("DELETE", "/disks/data", {}),
+                            ("POST", "/nodes/n1/storage", {"pool": "hdd", "devices": "/dev/sdc"})], f"{Storage.writes}")
 
 
 def integer_fields(schema):

@@ -22,14 +22,17 @@ def case_pools_are_named(c: Cluster) -> None:
     ceph = ("pool", "add", "ceph", "--ceph", CLOSED)
     for says, words in (
             ("pool 'hdd'", ("disk", "create", "data", "1G")),
-            ("no-disks", ("disk", "create", "data", "1G", "--pool", "main")),
+            ("pool 'main' has no devices", ("disk", "create", "data", "1G", "--pool", "main")),
+            ("drover pool set POOL --default", ("vm", "create", "web", "--memory", "64M", "--firmware", "bios", "--disk", "1G")),
             ("drover pool list", ("vm", "create", "web", "--memory", "64M", "--firmware", "bios", "--disk", "1G,pool=ssd")),
             ("omit pool", ("vm", "create", "web", "--memory", "64M", "--firmware", "bios", "--disk", "/none.raw,pool=hdd")),
             ("drover pool list", ("storage", "add", "--pool", "ssd", one.name, "/dev/none")),
             ("already exists", ("pool", "add", "main")),
             ("16", ("pool", "add", "x" * 17)),
-            ("SERVER:/PATH", ("pool", "add", "nas", "--nfs", "nfs://127.0.0.1/vms")),
-            ("hard", ("pool", "add", "nas", "--nfs", "127.0.0.1:/vms", "--options", "vers=3,soft")),
+            ("SERVER:/PATH", ("pool", "add", "nas", "--nfs", "//127.0.0.1/vms")),
+            ("without a port", ("pool", "add", "nas", "--nfs", "nfs://127.0.0.1:1/vms")),
+            ("in quotes", (*ceph, CLOSED)),
+            ("hard", ("pool", "add", "nas", "--nfs", "nfs://127.0.0.1/vms/", "--options", "vers=3,soft")),
             ("--ceph-pool", ceph),
             ("--key-file", (*ceph, "--ceph-pool", "vms")),
             ("no key", (*ceph, "--ceph-pool", "vms", "--key-file", "-")),
@@ -48,8 +51,10 @@ def case_unreachable_pool_is_not_kept(c: Cluster) -> None:
     one = c.hosts[0]
     folder = pathlib.Path(one.log_path).parent
     keyring = folder / "keyring"
-    keyring.write_text(f"[client.drover]\n\tkey = {KEY}\n")
-    one.refused("pool", "add", "ceph", "--ceph", CLOSED, "--ceph-pool", "vms", "--key-file", str(keyring), says="cannot add pool ceph: host")
+    keyring.write_text(f"# from Windows\r\n\r\n[client.admin]\r\n\tkey = {KEY}\r\n", encoding="utf-16")
+    words = ("pool", "add", "Ceph", "--ceph", f"mon_host = [v2:{CLOSED}/0,v1:127.0.0.1:2/0]", "--ceph-pool", "vms", "--key-file", str(keyring))
+    one.refused(*words, "--user", "drover", says="no key of client.drover")
+    one.refused(*words, says="cannot add pool ceph: host")
     keyring.unlink()
     need(pools(one) == {"main": True}, f"{pools(one)}")
     leaks = [path for path in folder.rglob("*") if path.is_file() and KEY.encode() in path.read_bytes()]

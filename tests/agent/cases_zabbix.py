@@ -18,7 +18,7 @@ from services import add_token, require, service, use_fake_vms
 SQL = "/usr/share/zabbix-server-pgsql"
 # Of the initial data. The rest is Zabbix's own templates, which take long to load.
 TABLES = ("role", "users", "hstgrp", "usrgrp", "users_groups", "config", "role_rule", "config_autoreg_tls")
-WITHOUT_HISTORY = ("drover.cluster", "drover.metrics", "drover.metrics.current", "drover.problems")
+WITHOUT_HISTORY = ("drover.cluster", "drover.metrics", "drover.metrics.current", "drover.pools", "drover.problems")
 FRONTEND = """<?php
 $DB = ['TYPE' => 'POSTGRESQL', 'SERVER' => '127.0.0.1', 'PORT' => '5432', 'DATABASE' => 'postgres', 'USER' => 'postgres', 'PASSWORD' => '',
        'SCHEMA' => '', 'ENCRYPTION' => false, 'DOUBLE_IEEE754' => true];
@@ -122,7 +122,7 @@ def zabbix(c):
 
 
 def check_later_alerts_are_not_hidden(c, api, templates):
-    """A file stands in for the cluster's status, because these alerts need real storage."""
+    """Files stand in for the cluster's status and metrics, because these alerts need real storage."""
     os.makedirs(f"{c.work}/status/api/v1")
 
     def set_alerts(*kinds):
@@ -138,6 +138,12 @@ def check_later_alerts_are_not_hidden(c, api, templates):
                               "alert: guest_hung of db", "alert: guest_hung of web")
         set_alerts()
         api.wait_for_problems(host)
+        usage = (("storage", 'host="n1"', 96), ("pool", 'pool="nas"', 96), ("pool", 'pool="hdd",host="n1"', 95), ("pool", 'pool="hdd",host="n2"', 96))
+        write(f"{c.work}/status/api/v1/metrics", "".join(f"drover_{kind}_size_bytes{{{labels}}} {100 << 40}\n"
+                                                         f"drover_{kind}_used_bytes{{{labels}}} {used << 40}\n" for kind, labels, used in usage))
+        set_alerts("pool_full")
+        api.wait_for_problems(host, "service is affected: pool_full", "storage of host n1 is nearly full", "pool nas is nearly full",
+                              "pool hdd on n2 is nearly full")
 
 
 def case_zabbix_imports_the_template_and_fires_triggers(c):

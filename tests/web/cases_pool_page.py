@@ -4,9 +4,16 @@ from selenium.webdriver.support.select import Select
 
 from page import By, Cluster, Page, need, until
 
-# These hosts store no disks, so the page gets one, and its move is recorded.
+# These hosts store no disks, so the page gets one, an NFS pool and encrypted storage. A move is recorded.
 SHARED_DISK = """const real = window.fetch; window.fetch = async (path, given = {}) => {
     if (String(path).endsWith('/move-pool')) { window.moved = [String(path).split('/v1/')[1], JSON.parse(given.body)]; return Response.json({}); }
+    if (/v1.(pools|storage)$/.test(path) && given.method !== 'POST') {
+        const answer = await (await real(path, given)).json();
+        answer.storage?.forEach((host) => { host.encrypted = true; });
+        answer.pools?.push({ name: 'nas', id: 99, kind: 'nfs', state: 'ready', size_bytes: 2 ** 42, used_bytes: 2 ** 40, disks: 1, hosts: [],
+                             nfs: { server: 'nas', path: '/vms' } });
+        return Response.json(answer);
+    }
     return String(path).endsWith('/disks')
         ? Response.json({ disks: [{ name: 'data', size: '1G', state: 'ready', pool: 'nas', copies: [], copies_wanted: 0 }] }) : real(path, given);
 };"""
@@ -33,8 +40,12 @@ def case_pools(c: Cluster) -> None:
         choose(page, "kind", "ceph")
         for field, text in (("key", "secret"), ("monitors", "127.0.0.9"), ("ceph-pool", "vms")):
             page.fill(field, text)
-        page.shows("drover pool add hdd --ceph 127.0.0.9 --ceph-pool vms --user drover --key-file FILE")
+        page.shows("drover pool add hdd --ceph 127.0.0.9 --ceph-pool vms --key-file FILE")
         page.picture("pool-add")
+        choose(page, "kind", "nfs")
+        page.fill("server", "127.0.0.9:/volume1/vms")
+        page.fill("options", "vers=3")
+        page.shows("--nfs 127.0.0.9:/volume1/vms --options")
         choose(page, "kind", "replicated")
         page.press("Create pool")
         page.shows("hdd was added")
@@ -45,14 +56,25 @@ def case_pools(c: Cluster) -> None:
         need("Move replica" not in page.text(), "a shared disk has actions for replicas")
         page.press("Move to pool…")
         choose(page, "pool", "hdd")
-        page.shows("drover disk move data --pool hdd")
+        until("decryption is offered", lambda: page.driver.find_elements(By.NAME, "decrypt"))[0].click()
+        page.shows("drover disk move data --pool hdd --decrypt")
+        page.picture("pool-move")
         page.press("Start move")
         moved = until("the move is requested", lambda: page.driver.execute_script("return window.moved"))
-        need(moved == ["disks/data/move-pool", {"pool": "hdd", "leave_snapshots": False}], f"{moved}")
+        need(moved == ["disks/data/move-pool", {"pool": "hdd", "leave_snapshots": False, "decrypt": True}], f"{moved}")
         page.open("new")
         choose(page, "pool", "hdd")
         page.shows("--disk 20G,pool=hdd")
+        page.picture("pool-create")
+        page.open("")
+        page.shows("Pool nas")
+        page.shows("3 TiB free")
+        page.picture("pool-overview")
         page.open("storage")
+        open_menu(page, "pool nas")
+        page.press("Make default…")
+        page.shows("no DR replication")
+        page.press("Cancel")
         open_menu(page, "pool hdd")
         page.press("Remove pool…")
         page.press("Remove hdd")

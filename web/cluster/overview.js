@@ -9,7 +9,7 @@ import { Capacity, Incident, Strip, incidents, isCritical, placeOf } from './sta
 
 // An alert leads to the page of its area, which replaces the advice for the command line.
 const PAGES = { host: ['#/hosts', 'Hosts'], update: ['#/updates', 'Updates'], storage: ['#/storage', 'Storage'], backup: ['#/backups', 'Backups'], standby: ['#/standby', 'Disaster recovery'], notify: ['#/settings', 'Settings'] };
-const URGENT = ['split_brain', 'ransomware_suspected'];
+const URGENT = ['split_brain', 'ransomware_suspected', 'pool_full', 'pool_unavailable'];
 function needOf({ area = '', kind = '', summary = '', text }) {
     const [href = '', place] = PAGES[area] ?? [];
     return { bad: URGENT.includes(kind), names: [], href, place, text: sentence(href ? summary : text), more: '' };
@@ -60,22 +60,28 @@ function IfItFails({ node }) {
 }
 
 const STORAGE_MS = 60000;
-export function useStorage() {
-    const [{ storage }, take] = useAnswer({ storage: [] });
+// `list`: "storage" for the hosts' own, or "pools".
+export function useStorage(list = 'storage') {
+    const [answer, take] = useAnswer({ [list]: [] });
     useEffect(() => {
-        const read = () => document.hidden || take(ask('GET', 'storage')).catch(() => {});
+        const read = () => document.hidden || take(ask('GET', list)).catch(() => {});
         read();
         const timer = setInterval(read, STORAGE_MS);
         return () => clearInterval(timer);
     }, []);
-    return storage;
+    return answer[list];
+}
+
+function freeOn(host) {
+    const parts = [host, ...host.pools ?? []].filter((part) => part.size_bytes > 0);
+    return parts.length > 0 ? bytes(parts.reduce((sum, part) => sum + Math.max(0, part.size_bytes - part.used_bytes), 0)) : html`<span class="muted">No local storage</span>`;
 }
 
 // `technical`: with what each host is, in place of what becomes of its VMs.
 export function HostTable({ nodes, storage, technical = false }) {
     const figures = useFigures();
     const busy = (node) => { const rates = node.state === 'up' && figures.node(node.name); return rates && node.cpus > 0 ? html`<${Use} percent=${rates.cpu_percent / node.cpus}/>` : html`<span class="muted">No data</span>`; };
-    const free = (node) => { const room = storage.find((one) => one.node === node.name); return room?.size_bytes > 0 ? bytes(Math.max(0, room.size_bytes - room.used_bytes)) : room && html`<span class="muted">No storage</span>`; };
+    const free = (node) => { const room = storage.find((one) => one.node === node.name); return room && freeOn(room); };
     return html`<div class="scroll"><table>
     <thead><tr><th>Host</th><th>Status</th><th class="num">VMs</th><th>CPU</th><th>Memory<span class="wide"> allocated</span></th><th class="num wide">Disk free</th>
         ${technical ? html`<th class="num wide">CPUs</th><th class="wide">Fencing</th><th class="wide">Version</th>` : html`<th class="wide">Failure impact</th>`}</tr></thead>
@@ -116,14 +122,14 @@ export function Overview() {
     const { cluster, nodes, vms, reading, events } = useCluster();
     const urgent = needs();
     const banners = incidents().filter((incident, index) => index === 0 || isCritical(incident)).slice(0, FEW); // Alerts has the rest
-    const storage = useStorage();
+    const storage = useStorage(), pools = useStorage('pools');
     const figures = useFigures();
     const [standby] = useRead(() => ask('GET', 'standby'), [events.filter((event) => event.kind.startsWith('standby.')).at(-1)?.index]);
     const bound = cluster.ha.not_for.filter(({ vm }) => vm);
     const shutdown = areAllLeaving() && (countRunning() > 0 ? `All VMs are being shut down: ${stillRun(countRunning())}.` : 'All VMs are shut down.');
     return html`<${Head} title="Overview" note=${shutdown}>${may('operator') && html`<a class="btn primary" href="#/new" data-cmd="drover vm create"><${Icon} name="plus"/>Create VM…</a>`}<//>
         <${Strip} sites=${standby?.sites}/>${banners.map((incident) => html`<${Incident} incident=${incident}/>`)}
-        <div class="grid"><div class="span2 stack"><${Capacity} figures=${figures} storage=${storage}/><${Later} name="RunningTasks" quiet/>
+        <div class="grid"><div class="span2 stack"><${Capacity} figures=${figures} storage=${storage} pools=${pools}/><${Later} name="RunningTasks" quiet/>
             <${Card} title="Hosts"><${HostTable} nodes=${nodes} storage=${storage}/><//><${Busiest} vms=${vms}/></div>
         <div class="stack"><${Card} title="Alerts">${urgent.length === 0 ? html`<p class="muted">${reading ? 'Loading…' : 'No alerts.'}</p>` : html`<ul class="list need">
             ${urgent.slice(0, MOST).map((need) => html`<li key=${`${need.href} ${need.key ?? need.text}`} class=${need.bad ? 'crit' : 'warn'}><${Icon} name=${need.bad ? 'crit' : 'warn'}/>

@@ -130,12 +130,21 @@ function Row({ title, hosts, sizeOf, usedOf, unit }) {
         <div>${unit(used)} of ${unit(total)}<small>${unit(Math.max(0, total - used - apart))} free${apart > 0 && `, ${unit(apart)} ${lost ? 'unavailable' : 'reserve'}`}</small></div></div>`;
 }
 
-export function Capacity({ figures, storage }) {
+// A shared pool counts as one host that is always online, so it has no reserve.
+function PoolRow({ pool, hosts }) {
+    const isShared = pool.kind !== 'replicated', partOn = (node) => (isShared ? pool : pool.hosts.find((part) => part.node === node.name));
+    return html`<${Row} title=${`Pool ${pool.name}`} hosts=${isShared ? [{ state: pool.state === 'unavailable' ? 'dead' : 'up' }] : hosts.filter(partOn)}
+        sizeOf=${(node) => partOn(node).size_bytes} usedOf=${(node) => partOn(node).used_bytes} unit=${bytes}/>`;
+}
+const isInUse = (pool) => pool.default || pool.disks > 0 || pool.kind !== 'replicated' || pool.hosts.some((part) => part.devices.length > 0);
+
+export function Capacity({ figures, storage, pools }) {
     const hosts = state.nodes.filter((node) => !node.witness), pool = (node) => storage.find((one) => one.node === node.name);
     const isWhole = hosts.every((node) => node.state === 'up' && !node.draining);
     const key = (percent, text, kind = '') => html`<small class="key"><${Bar} percent=${percent}>${kind && html`<rect class=${kind} width="100%" height="100%"/>`}<//>${text}</small>`;
     return html`<${Card} title="Capacity" actions=${html`<span class="end">${key(0, 'Used', 'used')}${key(0, 'Free')}${hosts.length > 1 && (isWhole ? key(0, 'Failover reserve', 'reserve') : key(0, 'Unavailable', 'lost'))}</span>`}>
         <${Row} title="CPU" hosts=${hosts} sizeOf=${(node) => node.cpus} usedOf=${(node) => figures.node(node.name) && figures.node(node.name).cpu_percent / 100} unit=${(cpus) => Number(cpus.toFixed(1))}/>
         <${Row} title="Memory" hosts=${hosts} sizeOf=${(node) => node.memory_bytes} usedOf=${(node) => node.memory_used_bytes} unit=${bytes}/>
-        <${Row} title="Storage" hosts=${hosts} sizeOf=${(node) => pool(node)?.size_bytes} usedOf=${(node) => pool(node)?.used_bytes} unit=${bytes}/><//>`;
+        ${pools.length > 1 ? pools.filter(isInUse).map((one) => html`<${PoolRow} key=${one.name} pool=${one} hosts=${hosts}/>`)
+            : html`<${Row} title="Storage" hosts=${hosts} sizeOf=${(node) => pool(node)?.size_bytes} usedOf=${(node) => pool(node)?.used_bytes} unit=${bytes}/>`}<//>`;
 }

@@ -23,7 +23,7 @@ function addHost() {
             <div class="field"><span class="label">2. Install the packages on the new host, as root</span><${Cmd} text=${INSTALL}/></div>
             <div class="field"><span class="label">3. Check the new host’s hardware and its network path</span><${Cmd} text=${`drover node check --with ${address}`}/></div>
             <div class="field"><span class="label">4. Run the join command on the new host</span><small>The command is valid once, for one hour</small></div>
-            <div class="field"><span class="label">5. Add storage to the new host, on the Storage page</span><small>Until then it cannot hold replicas, or run VMs that have cluster disks</small></div>`,
+            <div class="field"><span class="label">5. Add storage to the new host, on the Storage page</span><small>Until then it cannot hold replicas, or run VMs that have replicated disks. Ceph and NFS pools need no devices</small></div>`,
         run: async () => {
             const made = await order('POST', 'cluster/tokens', {});
             if (!made) return false;

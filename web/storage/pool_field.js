@@ -13,7 +13,8 @@ export const readPools = () => (isLimited() ? Promise.resolve([]) : ask('GET', '
 export const usePools = () => useRead(readPools, [])[0] ?? [];
 export const poolOption = (pool) => (pool ? ` --pool ${pool}` : '');
 
-const optionOf = (pool) => html`<option value=${pool.name}>${pool.name} (${KINDS[pool.kind]}${pool.size_bytes > 0 && `, ${bytes(Math.max(0, pool.size_bytes - pool.used_bytes))} free`})</option>`;
+const UNUSABLE = { empty: ', no devices', unavailable: ', unavailable' };
+const optionOf = (pool) => html`<option value=${pool.name}>${pool.name} (${KINDS[pool.kind]}${pool.size_bytes > 0 && `, ${bytes(Math.max(0, pool.size_bytes - pool.used_bytes))} free`}${UNUSABLE[pool.state]})</option>`;
 
 // It is left out while there is only one pool. `unset` names the empty choice.
 export function PoolField({ value = undefined, unset = '', disabled = false, onChange = undefined }) {
@@ -22,21 +23,27 @@ export function PoolField({ value = undefined, unset = '', disabled = false, onC
         <option value="">${unset || `Default (${pools.find((pool) => pool.default).name})`}</option>${pools.map(optionOf)}</select></div>`;
 }
 
+function Decrypt() {
+    const [answer] = useRead(() => ask('GET', 'storage'), []);
+    return answer?.storage.some((host) => [host, ...host.pools].some((part) => part.encrypted)) && html`<label class="tick"><input type="checkbox" name="decrypt"/>
+        <span>Allow an unencrypted pool<small>Data from encrypted storage is then stored without encryption. Drover does not encrypt Ceph or NFS.</small></span></label>`;
+}
+
 // `sources`: [{title, kind, name, path}], where `kind` is "disks" or "vms", and `path` names a path disk of that VM.
 function askMove(title, sources, pools, read) {
     const sourceOf = (form) => sources[Number(form.get('source') ?? 0)];
     question({
         title, does: 'Start move', text: 'A VM keeps running; a container must be stopped. The old cluster disk stays in the recycle bin.',
         cmd: (form) => {
-            const { name, path } = sourceOf(form);
-            return `drover disk move ${name}${poolOption(form.get('pool'))}${path ? ` --path ${quoted(path)}` : ''}${form.get('leave') ? ' --leave-snapshots' : ''}`;
+            const { kind, name, path } = sourceOf(form);
+            return `drover disk move ${name}${poolOption(form.get('pool'))}${path ? ` --path ${quoted(path)}` : kind === 'vms' ? ' --all' : ''}${form.get('leave') ? ' --leave-snapshots' : ''}${form.get('decrypt') ? ' --decrypt' : ''}`;
         },
         fields: () => html`${sources.length > 1 && html`<div class="field"><label for="source">Disk</label><select id="source" name="source">${sources.map((source, at) => html`<option value=${at}>${source.title}</option>`)}</select></div>`}
             <div class="field"><label for="pool">To pool</label><select id="pool" name="pool">${pools.map(optionOf)}</select></div>
-            <label class="tick"><input type="checkbox" name="leave"/><span>Leave snapshots behind<small>Snapshots cannot move. They are deleted with the old disk.</small></span></label>`,
+            <label class="tick"><input type="checkbox" name="leave"/><span>Leave snapshots behind<small>Snapshots cannot move. They are deleted with the old disk.</small></span></label><${Decrypt}/>`,
         run: async (form) => {
             const { kind, name, path } = sourceOf(form), pool = form.get('pool');
-            const done = await order('POST', `${kind}/${name}/move-pool`, { pool, path, leave_snapshots: form.has('leave') }, `The move to ${pool} has started. Follow or cancel it under Tasks.`);
+            const done = await order('POST', `${kind}/${name}/move-pool`, { pool, path, leave_snapshots: form.has('leave'), decrypt: form.has('decrypt') }, `The move to ${pool} has started. Follow or cancel it under Tasks.`);
             read();
             return done;
         },
@@ -47,7 +54,8 @@ export const askMoveDisk = (disk, read, pools) => askMove(`Move ${disk.name} to 
 
 export function MoveDisks({ vm: { name, spec } }) {
     const pools = usePools();
-    const own = pools.length > 1 && spec.disks.some((disk) => disk.disk) ? [{ title: 'All disks', kind: 'vms', name }] : [];
+    const each = pools.length > 1 ? spec.disks.filter(({ disk }) => disk).map(({ disk }) => ({ title: disk, kind: 'disks', name: disk })) : [];
+    const own = each.length > 0 ? [{ title: 'All disks', kind: 'vms', name }, ...(spec.disks.filter((disk) => !disk.cdrom).length > 1 ? each : [])] : [];
     const sources = [...own, ...spec.disks.filter((disk) => !disk.disk && !disk.cdrom).map(({ path }) => ({ title: path, kind: 'vms', name, path }))];
     return pools.length > 0 && sources.length > 0 && html`<button class="btn quiet" data-cmd=${`drover disk move ${name} --pool POOL`}
         onClick=${() => askMove(`Move disks of ${name} to a pool`, sources, pools, () => {})}>Move to pool…</button>`;

@@ -11,9 +11,18 @@ const STATES = { ready: ['ok', 'Ready'], testing: ['busy', 'Testing'], degraded:
 
 const field = (id, title, attributes, hint = '') => html`<div class="field" key=${id}><label for=${id}>${title}</label>
     <input id=${id} name=${id} required autocomplete="off" spellcheck="false" ...${attributes}/>${hint && html`<small>${hint}</small>`}</div>`;
-const monitorsField = (defaultValue) => field('monitors', 'Monitors', { defaultValue, placeholder: '10.0.0.11,10.0.0.12' });
-const keyField = (required, hint) => field('key', 'Key', { required, type: 'password', autocomplete: 'new-password' }, hint);
+const monitorsField = (defaultValue) => field('monitors', 'Monitors', { defaultValue, placeholder: '10.0.0.11,10.0.0.12' }, 'Names or addresses, or mon_host from ceph.conf');
+const keyField = (required, hint) => field('key', 'Key or keyring', { required, type: 'password', autocomplete: 'new-password' }, hint);
 const textOf = (form, name) => (form.get(name) ?? '').trim();
+
+// Either field takes SERVER:/PATH, or a URL.
+function splitExport({ target }) {
+    const [, server, path] = /^(?:nfs:\/\/)?([^/]+?):?(\/(?!\/).*)$/.exec(target.value.trim()) ?? [];
+    if (!server || (target.name === 'path' && !target.value.includes(':/'))) return;
+    target.form.elements.server.value = server;
+    target.form.elements.path.value = path;
+    target.dispatchEvent(new Event('input', { bubbles: true })); // the command names both
+}
 
 const SETTINGS = {
     replicated: {
@@ -22,12 +31,12 @@ const SETTINGS = {
         options: () => '',
     },
     ceph: {
-        fields: () => html`${monitorsField('')}<div class="pair">${field('ceph-pool', 'Pool in Ceph', {})}${field('user', 'User', { defaultValue: 'drover' })}</div>${keyField(true, 'Each host needs the package librbd1')}`,
+        fields: () => html`${monitorsField('')}<div class="pair">${field('ceph-pool', 'Pool in Ceph', {})}${field('user', 'User', { required: false, placeholder: 'From the keyring, or drover' })}</div>${keyField(true, 'Each host needs the package librbd1')}`,
         read: (form) => ({ monitors: textOf(form, 'monitors'), pool: textOf(form, 'ceph-pool'), user: textOf(form, 'user'), key: textOf(form, 'key') }),
-        options: ({ monitors, pool, user }) => ` --ceph ${quoted(monitors || 'MONITORS')} --ceph-pool ${quoted(pool || 'POOL')} --user ${quoted(user || 'USER')} --key-file FILE`,
+        options: ({ monitors, pool, user }) => ` --ceph ${quoted(monitors || 'MONITORS')} --ceph-pool ${quoted(pool || 'POOL')}${user && ` --user ${quoted(user)}`} --key-file FILE`,
     },
     nfs: {
-        fields: () => html`${field('server', 'Server', {})}${field('path', 'Export', { pattern: '/.*', placeholder: '/srv/vms' }, 'Export it with rw, sync and no_root_squash')}
+        fields: () => html`${field('server', 'Server', { placeholder: 'nas.example.org', onChange: splitExport })}${field('path', 'Export', { pattern: '/.*', title: 'An absolute path, such as /srv/vms', placeholder: '/srv/vms', onChange: splitExport }, 'Export it with rw, sync and no_root_squash')}
             ${field('options', 'Mount options', { required: false, placeholder: 'vers=4.1' })}`,
         read: (form) => ({ server: textOf(form, 'server'), path: textOf(form, 'path'), options: textOf(form, 'options') }),
         options: ({ server, path, options }) => ` --nfs ${quoted(`${server || 'SERVER'}:${path || '/PATH'}`)}${options && ` --options ${quoted(options)}`}`,
@@ -77,8 +86,14 @@ const askRemove = ({ name }, read) => question({
     run: () => order('DELETE', `pools/${name}`, undefined, `${name} was removed.`).finally(read),
 });
 
+const makeDefault = ({ name }, read) => order('PUT', `pools/${name}`, { default: true }, `New disks go to ${name}.`).finally(read);
+const askNfsDefault = (pool, read) => question({
+    title: `Put new disks into ${pool.name}?`, does: 'Change default pool', cmd: `drover pool set ${pool.name} --default`, run: () => makeDefault(pool, read),
+    text: 'VMs with a disk on NFS get no DR replication and no default snapshots, and containers need another pool.',
+});
+
 const actionsOf = (pool, read) => [
-    !pool.default && { title: 'Make default', cmd: `drover pool set ${pool.name} --default`, run: () => order('PUT', `pools/${pool.name}`, { default: true }, `New disks go to ${pool.name}.`).finally(read) },
+    !pool.default && { title: pool.nfs ? 'Make default…' : 'Make default', cmd: `drover pool set ${pool.name} --default`, run: () => (pool.nfs ? askNfsDefault : makeDefault)(pool, read) },
     pool.ceph && { title: 'Edit connection…', cmd: `drover pool set ${pool.name}`, run: () => askConnection(pool, read) },
     pool.id !== 0 && { title: 'Remove pool…', cmd: `drover pool remove ${pool.name}`, harm: true, run: () => askRemove(pool, read) },
 ].filter(Boolean);

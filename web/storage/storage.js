@@ -84,7 +84,7 @@ const askDevice = (storage, pools, read) => question({
     title: 'Add a storage device', does: 'Add to pool',
     text: 'The whole device is added to the host’s storage pool, and replaces a failed one. A device that holds data is refused.', cmd: (form) => `drover storage add ${form.get('host') ?? 'HOST'} ${deviceOf(form) || 'DEVICE'}${poolOption(form.get('pool'))}`,
     fields: () => html`<${Device} hosts=${storage.map((host) => host.node).sort((a, b) => Number(b === bereft.node) - Number(a === bereft.node))}/>
-        ${pools.length > 1 && html`<div class="field"><label for="pool">Pool</label><select id="pool" name="pool">${pools.map(({ name }) => html`<option selected=${name === bereft.pool}>${name}</option>`)}</select></div>`}`,
+        ${pools.length > 1 && html`<div class="field"><label for="pool">Pool</label><select id="pool" name="pool" required><option value="">Select a pool</option>${pools.map(({ name }) => html`<option selected=${name === bereft.pool}>${name}</option>`)}</select></div>`}`,
     run: async (form) => {
         const done = await order('POST', `nodes/${form.get('host')}/storage`, { devices: deviceOf(form), pool: form.get('pool') ?? undefined }, `The device was added to ${form.get('host')}.`);
         read();

@@ -32,7 +32,7 @@ export async function whereTo(vm) {
     const judged = await ask('GET', `vms/${vm.name}/placement?now=yes`).catch(() => ({ hosts: [] })); // an older leader knows no such question
     return places(vm).map((node) => {
         const verdict = judged.hosts.find(({ host }) => host === node.name);
-        const move = verdict?.replica_move, whyNot = !move ? REFUSALS[verdict?.refusal] ?? '' : move.problem ? `cannot take it: ${move.problem}` : '';
+        const move = verdict?.replica_move, whyNot = verdict?.unreached_pool ? verdict.text : !move ? REFUSALS[verdict?.refusal] ?? '' : move.problem ? `cannot take it: ${move.problem}` : '';
         return { node, whyNot, move, free: verdict?.memory_left_bytes ?? node.memory_bytes - node.memory_used_bytes };
     });
 }

@@ -111,6 +111,12 @@ static void add_ring(struct apply_step *step, Drover__Selftest *test, const stru
     }
 }
 
+/* The test's disk would create the built-in pool in a large file, although the cluster's disks go elsewhere. */
+static bool needs_no_builtin_pool(const Drover__ClusterState *record, const Drover__HostRecord *host)
+{
+    return record->default_pool_id != POOL_BUILTIN_ID && (host->storage == NULL || host->storage->n_devices == 0);
+}
+
 static void add_disk(struct apply_step *step, Drover__Selftest *test, const struct hosts *hosts)
 {
     struct disk_capacity room;
@@ -122,7 +128,9 @@ static void add_disk(struct apply_step *step, Drover__Selftest *test, const stru
     room.stored = true;
     for (size_t i = 0; i < hosts->count; i++) {
         const Drover__HostRecord *host = hosts->at[i];
-        if (disk_capacity_fits(&room, host->host_id, SELFTEST_DISK_BYTES, why, sizeof(why))) {
+        if (needs_no_builtin_pool(step->record, host)) {
+            reason = unusable ? reason : *REASON_WITH(SELFTEST_NO_STORAGE, host->name, "has no device in pool 'main'");
+        } else if (disk_capacity_fits(&room, host->host_id, SELFTEST_DISK_BYTES, why, sizeof(why))) {
             fit.at[fit.count++] = host;
         } else if (!unusable) {
             unusable = host->storage != NULL && host->storage->pool_bytes != 0;

@@ -28,6 +28,7 @@
 #include "consensus/placement/replicas/replica_space.h"
 #include "consensus/state/backup/backup.h"
 #include "consensus/state/image/image.h"
+#include "consensus/state/pool/pool_condition.h"
 #include "consensus/state/pool/shared.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
@@ -95,6 +96,10 @@ static int choose_hosts(struct apply_step *step, uint64_t pool_id, const Drover_
 {
     struct disk_capacity room;
     char why[WHY_SIZE], host_name[STEP_NAME_SIZE], size[DISK_SIZE_TEXT_SIZE];
+    struct error err = {0};
+    if (pool_condition_check_devices(step->record, pool_find(step->record, pool_id), &err) != 0) {
+        return step_refuse_error(step, &err);
+    }
     step_disk_room(step, &room);
     disk_capacity_weigh_pairs(&room);
     room.spec = spec;

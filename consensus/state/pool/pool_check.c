@@ -31,7 +31,7 @@ static bool consists_of(const char *text, const char *characters, size_t least, 
 static const char *skip_host(const char *text)
 {
     if (text[0] != '[') {
-        size_t length = strspn(text, ALPHANUMERIC ".-");
+        size_t length = strspn(text, ALPHANUMERIC "._-");
         return strspn(text, ALPHANUMERIC) > 0 && length <= TEXT_MAX ? text + length : NULL;
     }
     char address[INET6_ADDRSTRLEN] = "";
@@ -64,8 +64,9 @@ int pool_check_key(const char *key, struct error *err)
     if (consists_of(key, ALPHANUMERIC "+/=", KEY_LEAST, POOL_KEY_SIZE - 1) && strlen(key) % 4 == 0) {
         return 0;
     }
-    return error_refuse_field(err, DROVER_EBADINPUT, "pool_key_invalid", "ceph.key",
-                              "that is not a Ceph key: use the output of 'ceph auth get-key client.USER'");
+    return error_refuse_field(
+        err, DROVER_EBADINPUT, "pool_key_invalid", "ceph.key",
+        "that is not a Ceph key: use the user's keyring, or the output of 'ceph auth get-key client.USER'");
 }
 
 static int check_ceph(const Drover__CephPool *ceph, struct error *err)
@@ -114,12 +115,14 @@ static int check_nfs(const Drover__NfsPool *nfs, struct error *err)
             "specify the NFS server as a name or an address without a port, with an IPv6 address in brackets");
     }
     if ((strcmp(nfs->path, "/") != 0 && !text_path_valid(nfs->path)) || strlen(nfs->path) > TEXT_MAX) {
-        return error_refuse_field(err, DROVER_EBADINPUT, "pool_path_invalid", "nfs.path",
-                                  "specify the export as an absolute path without '.', '..' or a final '/'");
+        return error_refuse_field(
+            err, DROVER_EBADINPUT, "pool_path_invalid", "nfs.path",
+            "specify the export as an absolute path, such as /volume1/vms, without '.', '..' or '//'");
     }
     if (!are_options(nfs->options)) {
         return error_refuse_field(err, DROVER_EBADINPUT, "pool_options_invalid", "nfs.options",
-                                  "a pool is always mounted hard and writable: use only the options " NFS_OPTIONS);
+                                  "a pool is always mounted hard and writable, and export options belong on the "
+                                  "server: use only the mount options " NFS_OPTIONS);
     }
     return 0;
 }

@@ -71,6 +71,20 @@ struct pool_condition pool_condition_of(const Drover__ClusterState *record, cons
     return found;
 }
 
+int pool_condition_check_devices(const Drover__ClusterState *record, const Drover__PoolRecord *pool, struct error *err)
+{
+    const struct tally tally = count_hosts(record, pool);
+    if (record->n_pools == 0 || pool_is_shared(pool) || tally.working > 0 || tally.failing != NULL) {
+        return 0;
+    }
+    return error_refuse(
+        err, DROVER_ENOCAPACITY, "storage_insufficient",
+        "pool '%s{pool}' has no devices: choose another pool ('%s'), or add devices ('drover storage "
+        "add HOST DEVICE%s')",
+        pool->name, record->default_pool_id == pool->pool_id ? "drover pool set POOL --default" : "drover pool list",
+        pool_phrases(record, pool->pool_id).option);
+}
+
 const Drover__PoolStatus *pool_condition_observed(const Drover__PoolStatus *report, uint64_t pool_id)
 {
     for (size_t i = 0; report != NULL && i < report->n_pools; i++) {
@@ -78,5 +92,6 @@ const Drover__PoolStatus *pool_condition_observed(const Drover__PoolStatus *repo
             return report->pools[i];
         }
     }
-    return pool_id == POOL_BUILTIN_ID ? report : NULL;
+    bool only_carries = report != NULL && report->size_bytes == 0 && report->n_pools > 0;
+    return pool_id == POOL_BUILTIN_ID && !only_carries ? report : NULL;
 }

@@ -1456,8 +1456,12 @@ void agent_disks_report(struct agent_disks *disks, Drover__LeaseRequest *request
     request->disks = disks->report_list;
     request->n_disks = count;
     request->pool = report_part(&disks->parts[0]);
-    for (size_t i = 1; request->pool != NULL && i < disks->part_count; i++) {
+    for (size_t i = 1; i < disks->part_count; i++) {
         Drover__PoolStatus *status = disks->parts[i].has_pool ? report_part(&disks->parts[i]) : NULL;
+        if (status != NULL && request->pool == NULL) { /* an empty status carries those of the other pools */
+            request->pool = &disks->parts[0].pool;
+            drover__pool_status__init(request->pool);
+        }
         if (status != NULL) {
             request->pool->pools = disks->pool_list;
             request->pool->pools[request->pool->n_pools++] = status;

@@ -12,9 +12,9 @@
 #include "consensus/state/storage/disk.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_shared.h"
+#include "node-agent/api/pool/pool_input.h"
 
-#define MONITORS_SIZE 4096u /* more than all valid ones have, so a list that is cut is refused */
-#define USER_PREFIX   "client."
+#define MONITORS_SIZE 4096u /* more than all valid ones have */
 
 static const Drover__ClusterState *view_of(const struct api_call *call)
 {
@@ -145,7 +145,15 @@ void api_pool_show(struct api_call *call)
 
 struct ceph_request {
     Drover__CephPool ceph;
-    char text[MONITORS_SIZE], *monitors[POOL_MONITORS_MAX + 1];
+    struct pool_monitors monitors;
+    char *list[POOL_MONITORS_MAX + 1];
+    struct pool_login login;
+    struct pool_text pool;
+};
+
+struct nfs_request {
+    Drover__NfsPool nfs;
+    struct pool_text server, path, options;
 };
 
 static char *read_text(struct json_reader *reader, const char *name, const char *fallback)
@@ -153,37 +161,43 @@ static char *read_text(struct json_reader *reader, const char *name, const char 
     return (char *)(uintptr_t)json_reader_text(reader, name, fallback); /* only packed from */
 }
 
-/* The key is checked here, because the log has it sealed. */
-static int read_ceph(const json_t *object, bool is_new, struct ceph_request *request, struct error *err)
+/* The key is checked here, because the log has it sealed. `before` is NULL for a new pool. */
+static int read_ceph(const json_t *object, const Drover__PoolRecord *before, struct ceph_request *request,
+                     struct error *err)
 {
     struct json_reader reader;
     Drover__CephPool *ceph = &request->ceph;
-    drover__ceph_pool__init(ceph);
+    *request = (struct ceph_request){.ceph = DROVER__CEPH_POOL__INIT};
+    ceph->monitors = request->list;
+    ceph->pool = request->pool.text;
+    ceph->user = request->login.user.text;
+    ceph->key = request->login.key.text;
     json_reader_init(&reader, object, "ceph.", err);
-    (void)snprintf(request->text, sizeof(request->text), "%s", read_text(&reader, "monitors", ""));
-    ceph->monitors = request->monitors;
-    for (char *rest = request->text[0] != '\0' ? request->text : NULL;
-         rest != NULL && ceph->n_monitors <= POOL_MONITORS_MAX;) {
-        rest += strspn(rest, " ");
-        ceph->monitors[ceph->n_monitors++] = strsep(&rest, ",");
-    }
-    ceph->key = read_text(&reader, "key", "");
-    if (is_new) {
-        ceph->pool = read_text(&reader, "pool", "");
-        ceph->user = read_text(&reader, "user", "drover");
-        ceph->user += strncmp(ceph->user, USER_PREFIX, strlen(USER_PREFIX)) == 0 ? strlen(USER_PREFIX) : 0;
+    const char *monitors = read_text(&reader, "monitors", ""), *keyring = read_text(&reader, "key", "");
+    const char *user = before == NULL ? read_text(&reader, "user", "") : before->ceph != NULL ? before->ceph->user : "";
+    request->pool = pool_input_word(before == NULL ? read_text(&reader, "pool", "") : "");
+    pool_input_monitors(monitors, &request->monitors);
+    /* A list of only separators must be refused, whereas no list changes nothing. */
+    ceph->n_monitors = request->monitors.count == 0 && monitors[0] != '\0' ? 1 : request->monitors.count;
+    for (size_t i = 0; i < ceph->n_monitors; i++) {
+        request->list[i] = request->monitors.at[i].text;
     }
     int rv = json_reader_end(&reader);
-    return rv != 0 || ceph->key[0] == '\0' ? rv : pool_check_key(ceph->key, err);
+    bool has_login = keyring[0] != '\0' || (object != NULL && before == NULL);
+    return rv != 0 || !has_login ? rv : pool_input_login(keyring, user, &request->login, err);
 }
 
-static int read_nfs(const json_t *object, Drover__NfsPool *nfs, struct error *err)
+static int read_nfs(const json_t *object, struct nfs_request *request, struct error *err)
 {
     struct json_reader reader;
     json_reader_init(&reader, object, "nfs.", err);
-    nfs->server = read_text(&reader, "server", "");
-    nfs->path = read_text(&reader, "path", "");
-    nfs->options = read_text(&reader, "options", "");
+    request->server = pool_input_server(read_text(&reader, "server", ""));
+    request->path = pool_input_path(read_text(&reader, "path", ""));
+    request->options = pool_input_options(read_text(&reader, "options", ""));
+    drover__nfs_pool__init(&request->nfs);
+    request->nfs.server = request->server.text;
+    request->nfs.path = request->path.text;
+    request->nfs.options = request->options.text;
     return json_reader_end(&reader);
 }
 
@@ -193,18 +207,18 @@ void api_pool_add(struct api_call *call)
     struct json_reader reader;
     struct ceph_request request;
     char uid[ID_TEXT_SIZE];
-    Drover__NfsPool nfs = DROVER__NFS_POOL__INIT;
+    struct nfs_request export;
     Drover__PoolRecord pool = DROVER__POOL_RECORD__INIT;
     api_reader_init(&reader, call, &err);
     json_reader_require(&reader, "name");
     pool.name = read_text(&reader, "name", "");
     const json_t *ceph_object = json_reader_object(&reader, "ceph"), *nfs_object = json_reader_object(&reader, "nfs");
     pool.ceph = ceph_object != NULL ? &request.ceph : NULL;
-    pool.nfs = nfs_object != NULL ? &nfs : NULL;
+    pool.nfs = nfs_object != NULL ? &export.nfs : NULL;
     pool.kind = pool.ceph != NULL ? POOL_KIND(CEPH) : pool.nfs != NULL ? POOL_KIND(NFS) : POOL_KIND(REPLICATED);
     const char *kind = read_text(&reader, "kind", pool_kind_name(pool.kind));
-    if (json_reader_end(&reader) != 0 || read_ceph(ceph_object, true, &request, &err) != 0 ||
-        read_nfs(nfs_object, &nfs, &err) != 0) {
+    if (json_reader_end(&reader) != 0 || read_ceph(ceph_object, NULL, &request, &err) != 0 ||
+        read_nfs(nfs_object, &export, &err) != 0) {
         api_fail_err(call, &err);
         return;
     }
@@ -240,7 +254,7 @@ void api_pool_set(struct api_call *call)
     api_reader_init(&reader, call, &err);
     bool wanted = json_reader_bool(&reader, "default", is_default);
     const json_t *ceph_object = json_reader_object(&reader, "ceph");
-    if (json_reader_end(&reader) != 0 || read_ceph(ceph_object, false, &request, &err) != 0) {
+    if (json_reader_end(&reader) != 0 || read_ceph(ceph_object, pool, &request, &err) != 0) {
         api_fail_err(call, &err);
         return;
     }

@@ -12,6 +12,7 @@
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/image/image.h"
 #include "consensus/state/pool/pool.h"
+#include "consensus/state/pool/pool_condition.h"
 #include "consensus/state/pool/pool_usage.h"
 #include "consensus/state/pool/shared.h"
 #include "consensus/state/storage/disk.h"
@@ -442,6 +443,7 @@ void api_disk_room(struct api_call *call)
     const Drover__PoolRecord *pool = NULL;
     (void)api_query_get(call, "pool", pool_name, sizeof(pool_name));
     rv = rv != 0 ? rv : pool_resolve(cluster_state_view(api_state(call)), pool_name, &pool, &err);
+    rv = rv != 0 ? rv : pool_condition_check_devices(cluster_state_view(api_state(call)), pool, &err);
     if (rv != 0 || !read_hosts(call, names, host_ids, &count, &err)) {
         api_fail_err(call, &err);
         return;

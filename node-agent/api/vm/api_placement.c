@@ -7,7 +7,10 @@
 #include "consensus/placement/replicas/placement_replicas.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/monitor/host_grade.h"
+#include "consensus/state/pool/pool.h"
+#include "consensus/state/pool/shared.h"
 #include "consensus/state/record.h"
+#include "consensus/state/storage/disk.h"
 #include "node-agent/api/core/api_call.h"
 #include "node-agent/api/core/api_route.h"
 #include "node-agent/api/core/api_shared.h"
@@ -82,6 +85,22 @@ static const char *refusal_text(Drover__PlacementRefusal refusal)
     }
 }
 
+/* A shared pool of the VM that explains the verdict, because the host does not reach it; NULL: none. */
+static const char *unreached_pool(const struct cluster_state *state, const Drover__VmRecord *vm,
+                                  const Drover__PlacementVerdict *verdict)
+{
+    const Drover__ClusterState *record = cluster_state_view(state);
+    bool lacks_disk = verdict->refusal == DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_DISK;
+    for (size_t i = 0; lacks_disk && i < vm->spec->n_disks; i++) {
+        const Drover__DiskRecord *disk = disk_find(record, vm->spec->disks[i]->disk_id);
+        const Drover__PoolRecord *pool = disk != NULL ? pool_of_disk(record, disk) : NULL;
+        if (pool != NULL && pool_is_shared(pool) && !shared_pool_is_reached(pool, verdict->host_id)) {
+            return pool->name;
+        }
+    }
+    return NULL;
+}
+
 /* What spoke against a host that could have taken the VM, in the order in which it counts. */
 static void describe(const struct cluster_state *state, const Drover__VmRecord *vm,
                      const Drover__PlacementVerdict *verdict, bool chosen,
@@ -90,7 +109,10 @@ static void describe(const struct cluster_state *state, const Drover__VmRecord *
     const Drover__VmRecord *other = cluster_state_vm(state, verdict->unmet_vm_id);
     const char *word = chosen ? "chosen" : "was eligible";
     const Drover__VmFailure *failure = record_failure(vm, verdict->host_id);
-    if (verdict->refusal != DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_NONE) {
+    const char *pool = unreached_pool(state, vm, verdict);
+    if (pool != NULL) {
+        (void)snprintf(ret_text, TEXT_SIZE, "does not reach pool '%s'", pool);
+    } else if (verdict->refusal != DROVER__PLACEMENT_REFUSAL__PLACEMENT_REFUSAL_NONE) {
         (void)snprintf(ret_text, TEXT_SIZE, "%s", refusal_text(verdict->refusal));
     } else if (verdict->failures != 0 || (failure != NULL && chosen)) {
         (void)snprintf(ret_text, TEXT_SIZE, "%s, but failed: %s", word,
@@ -116,9 +138,10 @@ static json_t *json_hosts(const struct cluster_state *state, const Drover__VmRec
         if (host != NULL) { /* else it was removed since */
             describe(state, vm, verdict, verdict->host_id == placement->host_id, text);
             (void)json_array_append_new(
-                list, json_pack("{s:s, s:s, s:s, s:I}", "host", host, "refusal",
+                list, json_pack("{s:s, s:s, s:s, s:I, s:s*}", "host", host, "refusal",
                                 refusal_word(verdict->refusal), "text", text,
-                                "memory_left_bytes", (json_int_t)verdict->left_bytes));
+                                "memory_left_bytes", (json_int_t)verdict->left_bytes,
+                                "unreached_pool", unreached_pool(state, vm, verdict)));
         }
     }
     return list;

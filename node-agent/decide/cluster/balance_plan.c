@@ -8,6 +8,7 @@
 #include "consensus/placement/preflight.h"
 #include "consensus/state/cluster/selftest.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/storage/disk_health.h"
 #include "consensus/state/update/update.h"
 #include "node-agent/decide/backup/backup_schedule.h"
@@ -56,8 +57,8 @@ static bool is_ready(const Drover__ClusterState *record, const Drover__HostRecor
             host->name, host->name);
         return false;
     }
-    if (record->n_disks == 0) {
-        return true; /* VMs have theirs on shared storage */
+    if (pool_disk_count(record, POOL_BUILTIN_ID) == 0) {
+        return true; /* no replica would move */
     }
     if (host->storage == NULL || host->storage->problem[0] != '\0') {
         SAY(ret_why, "host '%s' cannot store disks yet: see 'drover storage show %s'", host->name, host->name);

@@ -20,6 +20,7 @@
         size: "{{ size }}"
         replicas: "{{ replicas }}"
         pool: "{{ pool | default(omit) }}"
+        decrypt: "{{ decrypt | default(omit) }}"
         cache: "{{ cache | default(omit) }}"
         state: "{{ presence }}"
     - name: Snapshot

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A named replicated pool is encrypted with the host's key, is unlocked after a boot, and passes the conformance suite."""
+"""A named replicated pool is encrypted with the host's key, is unlocked after a boot, and passes the conformance suite.
+A VM pauses while its pool is full."""
 from __future__ import annotations
 
 import time
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from lab import cryptsetup, dying_disk, settings
+from lab import cryptsetup, dying_disk, own_disks, settings
+from lab.caching.shell_guest import ShellGuest
 from lab.pools import conformance
 
 if TYPE_CHECKING:
@@ -20,6 +22,35 @@ def wait_part(s: Scenario, **wanted: object) -> None:
     while not wanted.items() <= (found := s.cluster.read("/nodes/h1/storage")["pools"][0]).items():
         s.check(time.monotonic() < end, f"the pool is not {wanted}: {found}")
         time.sleep(0.5)
+
+
+class Filler(ShellGuest):
+    def create_disk(self, name: str, size_mib: int) -> None:
+        self.s.cluster.ask("disk", "create", name, f"{size_mib}M", "--pool", "tiny", "--copies", "1")
+
+    def wait_in_sync(self, name: str | None = None) -> dict[str, Any]:
+        return own_disks.wait(self.s, name or self.name, "the disk is not ready", lambda disk: disk["state"] == "ready", 180)
+
+
+def add_tiny_device(s: Scenario, name: str) -> int:
+    """Returns the pool's size in MiB."""
+    device = s.lab.hosts[0].run(f"truncate -s 96M /var/lib/drover/{name} && losetup --find --show /var/lib/drover/{name}").out.strip()
+    return int(s.cluster.ask("storage", "add", "h1", device, "--pool", "tiny", timeout=180)["size_bytes"]) >> 20
+
+
+def check_pause(s: Scenario) -> None:
+    s.say("a guest fills the pool tiny")
+    s.cluster.ask("pool", "add", "tiny")
+    size_mib = add_tiny_device(s, "first") + 4
+    guest = Filler(s, "filler", size_mib)
+    with guest.spawn(f"yes | head -c {1 << 20} > /block; for at in $(seq 0 {size_mib - 1}); do "
+                     "dd if=/block of=/dev/vda bs=1M seek=$at conv=fsync 2> /dev/null; sleep 0.2; done", 300) as link, link.makefile() as stream:
+        s.say(s.cluster.wait_vm(guest.name, lambda vm: "in pool 'tiny' is full" in (vm["reason"] or ""), 120, state="paused")["reason"])
+        add_tiny_device(s, "second")
+        said = stream.read()
+    s.check_safety(said.endswith("exit 0\n"), f"a write has failed: {said}")
+    seen = guest.run("dd if=/dev/vda bs=1M iflag=direct 2> /dev/null | md5sum").split()[0]
+    s.check_safety(seen == conformance.digest(b"y\n" * (size_mib << 19)), "the guest reads wrong data")
 
 
 def run(s: Scenario) -> None:
@@ -38,5 +69,6 @@ def run(s: Scenario) -> None:
         wait_part(s, locked=False, encrypted=True, problem="")
         conformance.check(s, "hdd")
         s.check(not s.cluster.read("/nodes/h1/storage")["devices"], "a disk was created in the built-in pool")
+        check_pause(s)
     finally:
         dying_disk.wipe(s.lab)

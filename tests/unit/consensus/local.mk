@@ -293,6 +293,7 @@ tests_unit_consensus_events_test_legacy_wording_LDADD = $(STATE_TEST_LIBS)
 
 check_PROGRAMS += tests/unit/consensus/placement/test_balance
 tests_unit_consensus_placement_test_balance_SOURCES = tests/unit/consensus/placement/test_balance.c \
+	tests/unit/support/shared_world.c tests/unit/support/shared_world.h \
 	tests/unit/support/move_world.c tests/unit/support/move_world.h \
 	tests/unit/support/disk_world.c tests/unit/support/disk_world.h tests/unit/support/cluster_world.c \
 	tests/unit/support/cluster_world.h

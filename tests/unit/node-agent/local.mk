@@ -145,6 +145,14 @@ tests_unit_node_agent_api_test_api_disk_SOURCES = tests/unit/node-agent/api/test
 tests_unit_node_agent_api_test_api_disk_CPPFLAGS = $(AM_CPPFLAGS) $(JANSSON_CFLAGS)
 tests_unit_node_agent_api_test_api_disk_LDADD = $(API_TEST_LIBS)
 
+check_PROGRAMS += tests/unit/node-agent/api/test_api_pool
+tests_unit_node_agent_api_test_api_pool_SOURCES = tests/unit/node-agent/api/test_api_pool.c tests/unit/support/unit.h
+tests_unit_node_agent_api_test_api_pool_LDADD = $(API_TEST_LIBS)
+
+check_PROGRAMS += tests/unit/node-agent/peers/test_message_depth
+tests_unit_node_agent_peers_test_message_depth_SOURCES = tests/unit/node-agent/peers/test_message_depth.c tests/unit/support/unit.h
+tests_unit_node_agent_peers_test_message_depth_LDADD = $(API_TEST_LIBS)
+
 check_PROGRAMS += tests/unit/node-agent/api/test_api_gzip
 tests_unit_node_agent_api_test_api_gzip_SOURCES = tests/unit/node-agent/api/test_api_gzip.c tests/unit/support/unit.h
 tests_unit_node_agent_api_test_api_gzip_LDADD = $(API_TEST_LIBS)
@@ -342,7 +350,7 @@ tests_unit_node_agent_decide_test_pool_plan_LDADD = $(DECIDE_LIBS)
 
 check_PROGRAMS += tests/unit/node-agent/decide/test_selftest_plan
 tests_unit_node_agent_decide_test_selftest_plan_SOURCES = tests/unit/node-agent/decide/test_selftest_plan.c \
-	tests/unit/support/disk_world.c tests/unit/support/cluster_world.c
+	tests/unit/support/shared_world.c tests/unit/support/disk_world.c tests/unit/support/cluster_world.c
 tests_unit_node_agent_decide_test_selftest_plan_LDADD = $(DECIDE_LIBS) $(JANSSON_LIBS)
 
 check_PROGRAMS += tests/unit/node-agent/decide/test_snapshot_schedule

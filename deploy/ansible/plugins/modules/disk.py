@@ -28,6 +28,10 @@ options:
     description: Move a disk although its snapshots stay with the old disk, which goes to the recycle bin.
     type: bool
     default: false
+  decrypt:
+    description: Move a disk from encrypted storage although the new pool is not encrypted.
+    type: bool
+    default: false
   replicas:
     description: Number of replicas. By default, a new disk has two if two hosts have storage. The module does not wait for a resync.
     type: int
@@ -100,12 +104,14 @@ def create(task: Task, path: str) -> Any:
 
 
 def move(task: Task, path: str) -> Any:
-    fields = {"pool": task.params["pool"], "leave_snapshots": task.params["leave_snapshots"], "copies": task.params["replicas"]}
+    fields = {"copies": task.params["replicas"], **{option: task.params[option] for option in ("pool", "leave_snapshots", "decrypt")}}
     try:
         begun = task.api.call("POST", path + "/move-pool", {field: value for field, value in fields.items() if value})
     except DroverError as error:
         if error.reason == "snapshots_left_behind":
             raise DroverError(f"the snapshots of disk '{task.params['name']}' cannot move with it: delete them, or set leave_snapshots") from error
+        if error.reason == "pool_unencrypted":
+            raise DroverError(f"disk '{task.params['name']}' is encrypted, but pool '{fields['pool']}' is not: set decrypt to accept that") from error
         raise
     task.wait_for_result(begun["id"])
     return task.api.call("GET", path)
@@ -151,6 +157,7 @@ def main() -> None:
         "size": {"type": "str"},
         "pool": {"type": "str"},
         "leave_snapshots": {"type": "bool", "default": False},
+        "decrypt": {"type": "bool", "default": False},
         "replicas": {"type": "int", "choices": [1, 2]},
         "cache": {"type": "str", "choices": ["writeback", "writethrough"]},
         "image": {"type": "str"},

@@ -31,7 +31,7 @@ options:
     type: dict
     suboptions:
       monitors:
-        description: Addresses of the monitors.
+        description: The monitors, each as HOST or HOST:PORT.
         type: list
         elements: str
         required: true
@@ -40,10 +40,10 @@ options:
         type: str
         required: true
       user:
-        description: Ceph user. For a new pool, the default is C(drover).
+        description: Ceph user. For a new pool, the default is that of the keyring, or else C(drover).
         type: str
       key:
-        description: That user's key. Drover never shows it, so an existing pool gets it only with I(replace_key).
+        description: That user's key or keyring. Drover never shows it, so an existing pool gets it only with I(replace_key).
         type: str
   replace_key:
     description: Store the key of an existing pool again. The task then always reports a change.
@@ -86,18 +86,36 @@ pool:
   type: dict
 """
 
+import re
 from typing import Any
 
 from ansible_collections.drover.cluster.plugins.module_utils.api import DroverError, path_of
 from ansible_collections.drover.cluster.plugins.module_utils.task import PRESENCE, Task, check_name, run
 
 
+def bracketed(address: str) -> str:
+    return f"[{address}]" if address.count(":") > 1 and not address.startswith("[") else address
+
+
+def monitor_list(monitors: list[str]) -> str:
+    """The API also takes the forms of ceph.conf, but each run would then report a change."""
+    words = re.findall(r"[^\s,;]+", " ".join(monitors))
+    if any(re.search(r"^\[?v[12]:|[/=]", word) for word in words):
+        raise DroverError("ceph: specify each monitor as HOST or HOST:PORT, without a protocol such as 'v2:' or a final '/0'")
+    return ",".join(map(bracketed, words))
+
+
 def connection(task: Task) -> tuple[str, dict[str, str]]:
     """The kind, and its settings as the API shows them."""
     kind = next((kind for kind in ("ceph", "nfs") if task.params[kind]), "replicated")
-    settings = {field: value for field, value in (task.params.get(kind) or {}).items() if value is not None and field != "key"}
+    settings = {field: value.strip() if isinstance(value, str) else value
+                for field, value in (task.params.get(kind) or {}).items() if value is not None and field != "key"}
     if kind == "ceph":
-        settings["monitors"] = ",".join(monitor.strip() for monitor in settings["monitors"])
+        settings["monitors"] = monitor_list(settings["monitors"])
+    if kind == "nfs":
+        settings.update(server=bracketed(settings["server"]), path=settings["path"][:1] + settings["path"][1:].rstrip("/"))
+    if "options" in settings:
+        settings["options"] = ",".join(re.findall(r"[^\s,]+", settings["options"]))
     if "user" in settings:
         settings["user"] = settings["user"].removeprefix("client.")
     return kind, settings
@@ -166,8 +184,11 @@ def work(task: Task) -> dict[str, Any]:
     else:
         update(task, path, pool)
     add_devices(task, pool)
-    if task.change("default", bool(pool and pool["default"]), task.params["default"] or None) and task.acts:
-        task.api.call("PUT", path, {"default": True})
+    if task.change("default", bool(pool and pool["default"]), task.params["default"] or None):
+        if task.params["nfs"] or (pool or {}).get("nfs"):
+            task.module.warn("VMs with a disk on NFS get no DR replication and no default snapshots, and containers need another pool")
+        if task.acts:
+            task.api.call("PUT", path, {"default": True})
     return {} if pool is None else {"pool": task.api.find(path)}
 
 

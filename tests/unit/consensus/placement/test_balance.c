@@ -2,6 +2,7 @@
 /* A new host gets its share, and VMs leave busy hosts. The test is the leader's clock and all hosts: what is ordered, they do. */
 #include "consensus/placement/balance.h"
 #include "consensus/placement/failover.h"
+#include "tests/unit/support/shared_world.h"
 #include "tests/unit/support/unit.h"
 
 #include <stdio.h>
@@ -235,6 +236,27 @@ static void test_a_fourth_host_gets_its_share_at_night(void **state)
     assert_in_range(office.copied, 6, 7);
     assert_int_equal(world_event_count(office.world, "host.filled"), 1);
     assert_false(balance_plan_may_act(record_of(&office)));
+}
+
+static void test_a_host_without_storage_gets_vms_of_a_shared_pool(void **state)
+{
+    struct office office = office_of(state, 0);
+    add_vm(&office, true, 2); /* a host that joins an empty cluster is not filled */
+    join(&office);
+    assert_done(disk_world_storage(office.world, 4, 0, "its droverd.conf says no-disks"));
+    (void)shared_world_pool(office.world, POOL_KIND(CEPH), POOL_FENCING(WORKS));
+    for (uint64_t vm_id = 2; vm_id <= 5; vm_id++) {
+        const char name[] = {(char)('a' + vm_id), '\0'};
+        assert_done(disk_world_vm(office.world, name, (const char *const[]){""}, (const uint64_t[]){GIB}, 1));
+        while (shared_world_tend(office.world)) {
+        }
+        start(&office, vm_id, 1);
+    }
+    while (shared_world_tend(office.world)) {
+    }
+    ask_now(&office);
+    assert_true(look(&office));
+    assert_int_equal(office.turn.advice.change.to_host_id, 4);
 }
 
 /* The state of the replica that the first move of load balancing replaces, just after its order. */
@@ -556,6 +578,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_fourth_host_gets_its_share_at_night, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_a_host_without_storage_gets_vms_of_a_shared_pool, world_setup,
+                                        world_teardown),
         cmocka_unit_test_setup_teardown(test_a_replica_stays_in_sync_while_its_successor_is_copied, world_setup,
                                         world_teardown),
         cmocka_unit_test_setup_teardown(test_excluded_vms_and_their_replicas_do_not_fill_a_new_host, world_setup,

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The self-test's plan and commands, with simulated hosts: each run must end with the right result and leave nothing. */
+#include "tests/unit/support/shared_world.h"
 #include "tests/unit/support/unit.h"
 
 #include <stdio.h>
@@ -246,6 +247,19 @@ static void test_checks_that_do_not_apply_are_skipped(void **state)
     assert_clean(world, 0);
 }
 
+static void test_an_unused_builtin_pool_is_not_created(void **state)
+{
+    struct world *world = *state;
+    add_hosts(world, 2);
+    (void)shared_world_pool(world, POOL_KIND(CEPH), POOL_FENCING(WORKS));
+    run(world, (struct hosts){0});
+    assert_checks(world, SELFTEST_STATE_PASSED, "b1+ b2+ m21+ m12+ d12+ d21+");
+    Drover__HostStorage *storage = edit_host(world, 2)->storage;
+    record_clear_string(&storage->devices[--storage->n_devices]);
+    run(world, (struct hosts){0});
+    assert_checks(world, SELFTEST_STATE_PASSED, "b1+ b2+ m21+ m12+ d0s");
+}
+
 static void test_each_cpu_vendor_has_its_own_ring(void **state)
 {
     struct world *world = *state;
@@ -408,6 +422,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STATE_TEST(test_three_hosts_pass_and_nothing_is_left),
         STATE_TEST(test_checks_that_do_not_apply_are_skipped),
+        STATE_TEST(test_an_unused_builtin_pool_is_not_created),
         STATE_TEST(test_each_cpu_vendor_has_its_own_ring),
         STATE_TEST(test_drained_full_and_offline_hosts_make_the_run_incomplete),
         STATE_TEST(test_a_failure_does_not_stop_the_other_checks),
