@@ -16,8 +16,8 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/device_sever.h"
 #include "base/file.h"
+#include "base/replica/device_sever.h"
 
 #define SEVERED    "severed-%s"
 #define DATA_SIZE  4096u

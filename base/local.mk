@@ -7,7 +7,7 @@ base_libbase_a_SOURCES = \
 	base/check.c base/check.h \
 	base/cleanup.h \
 	base/clock.c base/clock.h \
-	base/device_map.c base/device_map.h base/device_sever.h \
+	base/device_map.c base/device_map.h base/replica/device_sever.h \
 	base/ebpf.c base/ebpf.h \
 	base/err.c base/err.h \
 	base/file.c base/file.h \

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Takes a device of device_map.h away from a process that cannot close it. Blocking. */
-#ifndef DROVER_BASE_DEVICE_SEVER_H
-#define DROVER_BASE_DEVICE_SEVER_H
+/* Takes a device of base/device_map.h away from a process that cannot close it. Blocking. */
+#ifndef DROVER_BASE_REPLICA_DEVICE_SEVER_H
+#define DROVER_BASE_REPLICA_DEVICE_SEVER_H
 
 /* Frees its name, so that nobody finds it any more. Its UUID stays in use until it is closed. */
 int device_sever_begin(const char *name);
