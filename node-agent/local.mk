@@ -201,6 +201,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/api/network/nic_network.c node-agent/api/network/nic_network.h \
 	node-agent/api/pool/api_pool.c node-agent/api/pool/api_pool.h \
 	node-agent/api/pool/pool_input.c node-agent/api/pool/pool_input.h \
+	node-agent/api/pool/api_rollback_room.c node-agent/api/pool/api_rollback_room.h \
 	node-agent/api/monitor/api_pool_health.c node-agent/api/monitor/api_pool_health.h \
 	node-agent/api/monitor/api_query_text.c node-agent/api/monitor/api_query_text.h \
 	node-agent/api/monitor/api_stats.c \
@@ -346,6 +347,7 @@ node_agent_libagent_a_SOURCES = \
 	node-agent/decide/storage/resync_rate.c node-agent/decide/storage/resync_rate.h \
 	node-agent/decide/storage/resync_share.c node-agent/decide/storage/resync_share.h \
 	node-agent/decide/storage/shared_loss.c node-agent/decide/storage/shared_loss.h \
+	node-agent/decide/storage/removal_plan.c node-agent/decide/storage/removal_plan.h \
 	node-agent/decide/storage/shared_plan.c node-agent/decide/storage/shared_plan.h \
 	node-agent/decide/storage/shared_watch.c node-agent/decide/storage/shared_watch.h \
 	node-agent/decide/storage/snapshot_plan.c node-agent/decide/storage/snapshot_plan.h \

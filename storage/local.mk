@@ -49,6 +49,8 @@ storage_libstorage_a_SOURCES = \
 	storage/nfs/nfs_fence_test.c storage/nfs/nfs_fence_test.h \
 	storage/nfs/nfs_files.c storage/nfs/nfs_files.h \
 	storage/nfs/nfs_mount.c storage/nfs/nfs_mount.h \
+	storage/nfs/nfs_orphans.c storage/nfs/nfs_orphans.h \
+	storage/nfs/nfs_room.c storage/nfs/nfs_room.h \
 	storage/nfs/nfs_store.c storage/nfs/nfs_store.h \
 	storage/nfs/nfs_volume.c storage/nfs/nfs_volume.h \
 	storage/pool.c storage/pool.h \

@@ -5,6 +5,7 @@ vmm_libvmm_a_SOURCES = \
 	vmm/cd_key.c vmm/cd_key.h \
 	vmm/chain/chain_daemon.c vmm/chain/chain_daemon.h \
 	vmm/chain/chain_file.c vmm/chain/chain_file.h \
+	vmm/chain/chain_pace.c vmm/chain/chain_pace.h \
 	vmm/chain/chain_server.c vmm/chain/chain_server.h \
 	vmm/device.h \
 	vmm/layout.h \

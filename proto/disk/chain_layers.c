@@ -17,6 +17,7 @@
 
 #define BASE          "00000000-base.qcow2"
 #define TEMPORARY     "new-layer"
+#define MERGED        "merged" /* lists the snapshots whose layers were merged away */
 #define DIGITS        8u
 #define NUMBER_MAX    99999999ul
 #define RESERVE_BYTES (UINT64_C(1) << 30)
@@ -88,9 +89,27 @@ static int unlisted_admit(int directory_fd, const char *layer, struct error *err
                      layer);
 }
 
+/* A restored cluster state also has the snapshots that were deleted since. */
+static bool was_merged(int directory_fd, const char *snapshot)
+{
+    char word[CHAIN_SNAPSHOT_SIZE];
+    int fd = openat(directory_fd, MERGED, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    FILE *list = fd < 0 ? NULL : fdopen(fd, "r");
+    if (list == NULL) {
+        cleanup_fd(&fd);
+        return false;
+    }
+    bool found = false;
+    while (!found && fscanf(list, "%39s", word) == 1) {
+        found = strcmp(word, snapshot) == 0;
+    }
+    (void)fclose(list); /* it was only read */
+    return found;
+}
+
 /* Marks the files that the state names, up to the snapshot `last`. */
-static int listed_find(const struct chain_layers *files, const char *disk, const char *last, bool *ret_listed,
-                       struct error *err)
+static int listed_find(int directory_fd, const struct chain_layers *files, const char *disk, const char *last,
+                       bool *ret_listed, struct error *err)
 {
     char directory[CHAIN_LAYER_SIZE], snapshot[CHAIN_SNAPSHOT_SIZE], needed;
     FILE *list = fopen(CHAIN_LIST, "re");
@@ -107,7 +126,8 @@ static int listed_find(const struct chain_layers *files, const char *disk, const
         if (index > previous) {
             ret_listed[index] = true;
             previous = index;
-        } else if (strcmp(directory, disk) == 0 && (index != 0 || needed == '1')) {
+        } else if (strcmp(directory, disk) == 0 &&
+                   (index != 0 || (needed == '1' && !was_merged(directory_fd, snapshot)))) {
             rv = error_set(err, DROVER_EMALFORMED,
                            "the layer *" AFTER "%s" SUFFIX " is missing or out of order: restore it on the NFS server, "
                            "or delete that snapshot to use the disk without it",
@@ -129,7 +149,7 @@ int chain_layers_list(int directory_fd, const char *disk, const char *snapshot, 
     if (rv != 0) {
         return error_set(err, rv, "cannot list the disk's files on the NFS server: %s", err_text(rv));
     }
-    rv = listed_find(ret_layers, disk, snapshot, listed, err);
+    rv = listed_find(directory_fd, ret_layers, disk, snapshot, listed, err);
     for (unsigned i = 0; rv == 0 && i < count; i++) {
         rv = listed[i] ? 0 : unlisted_admit(directory_fd, ret_layers->names[i], err);
     }
@@ -147,6 +167,25 @@ unsigned chain_layers_find(const struct chain_layers *layers, const char *snapsh
         }
     }
     return 0;
+}
+
+void chain_layers_snapshot(const struct chain_layers *layers, unsigned index, char ret_snapshot[CHAIN_SNAPSHOT_SIZE])
+{
+    const char *rest = layers->names[index] + DIGITS + strlen(AFTER);
+    (void)snprintf(ret_snapshot, CHAIN_SNAPSHOT_SIZE, "%.*s", (int)strcspn(rest, "."), rest); /* Drover's names fit */
+}
+
+/* Linux begins a buffered read of an NFS file only after all its direct I/O. */
+void chain_layers_settle(int directory_fd, const struct chain_layers *layers)
+{
+    for (unsigned i = 0; i < layers->count; i++) {
+        char byte;
+        CLEANUP(cleanup_fd)
+        int fd = openat(directory_fd, layers->names[i], O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+        if (fd >= 0) {
+            (void)!read(fd, &byte, 1); /* it waits even if it fails */
+        }
+    }
 }
 
 int chain_layers_size(int directory_fd, const struct chain_layers *layers, uint64_t *ret_bytes)
@@ -179,12 +218,20 @@ static void act_as(uid_t uid)
     CHECK((uid_t)setfsuid((uid_t)-1) == uid);
 }
 
+int chain_layers_set_group(int directory_fd, uid_t owner, const char *name)
+{
+    act_as(owner);
+    int rv = fchownat(directory_fd, name, (uid_t)-1, owner, AT_SYMLINK_NOFOLLOW) == 0 ? 0 : -errno;
+    act_as(geteuid());
+    return rv;
+}
+
 static int layer_create(int directory_fd, uid_t owner, const char *name, uint64_t size_bytes, const char *backing)
 {
     act_as(owner);
     (void)unlinkat(directory_fd, TEMPORARY, 0); /* if one stays, the next call fails */
     int fd = openat(directory_fd, TEMPORARY, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    int rv = fd < 0 ? -errno : qcow2_create(fd, size_bytes, backing);
+    int rv = fd < 0 || (owner != 0 && fchmod(fd, CHAIN_LAYER_MODE) != 0) ? -errno : qcow2_create(fd, size_bytes, backing);
     cleanup_fd(&fd);
     if (rv == 0 && (renameat(directory_fd, TEMPORARY, directory_fd, name) != 0 || fsync(directory_fd) != 0)) {
         rv = -errno;
@@ -215,10 +262,23 @@ int chain_layers_add(int directory_fd, uid_t owner, const struct chain_layers *l
     return is_layer(name) ? layer_create(directory_fd, owner, name, size_bytes, top) : DROVER_EBADINPUT;
 }
 
+static void merged_note(int directory_fd, const struct chain_layers *layers, unsigned index)
+{
+    char snapshot[CHAIN_SNAPSHOT_SIZE];
+    chain_layers_snapshot(layers, index, snapshot);
+    CLEANUP(cleanup_fd)
+    int fd = openat(directory_fd, MERGED, O_WRONLY | O_CREAT | O_APPEND | O_DSYNC | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC,
+                    0600);
+    if (fd >= 0) {
+        (void)dprintf(fd, "%s\n", snapshot); /* only a cluster restore needs it, and a full server needs the merge */
+    }
+}
+
 int chain_layers_drop(int directory_fd, uid_t owner, const struct chain_layers *layers, unsigned index)
 {
     CHECK(index > 0 && index < layers->count);
     int rv = 0;
+    merged_note(directory_fd, layers, index);
     act_as(owner);
     if (index + 1 < layers->count) {
         CLEANUP(cleanup_fd)

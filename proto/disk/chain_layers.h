@@ -29,6 +29,10 @@
 #define CHAIN_LIST      "/run/drover-nfs-chains"
 #define CHAIN_LIST_LINE "%s %s %d\n"
 
+/* Of a directory and its layers in a pool that fences. The group keeps a holder's access after a late change of owner. */
+#define CHAIN_DIRECTORY_MODE 0770
+#define CHAIN_LAYER_MODE     0660
+
 struct error;
 
 struct chain_layers {
@@ -43,6 +47,12 @@ int chain_layers_list(int directory_fd, const char *disk, const char *snapshot, 
                       struct error *err);
 /* The index of the layer that follows the snapshot; 0: none. */
 unsigned chain_layers_find(const struct chain_layers *layers, const char *snapshot);
+/* The reverse; `index` is not 0. */
+void chain_layers_snapshot(const struct chain_layers *layers, unsigned index, char ret_snapshot[CHAIN_SNAPSHOT_SIZE]);
+/* Waits for the requests that a killed daemon has left in this host's NFS client. */
+void chain_layers_settle(int directory_fd, const struct chain_layers *layers);
+/* As `owner`, gives the file to the group of that number. -EPERM: it has another owner. */
+int chain_layers_set_group(int directory_fd, uid_t owner, const char *name);
 /* The size of the disk that the layers hold. */
 int chain_layers_size(int directory_fd, const struct chain_layers *layers, uint64_t *ret_bytes);
 /* Whether so many more bytes leave the guests a reserve: 1 % of the export, up to 1 GiB. */

@@ -206,20 +206,11 @@ int nfs_chain_command(const struct nfs_chain *chain, enum chain_kind kind, const
     static const char *const verbs[] = {[CHAIN_TAKE] = "create the snapshot",
                                         [CHAIN_MERGE] = "merge a deleted snapshot",
                                         [CHAIN_GROW] = "grow the disk",
-                                        [CHAIN_FLUSH] = "flush the disk"};
+                                        [CHAIN_FLUSH] = "flush the disk",
+                                        [CHAIN_HALT] = "interrupt a merge"};
     return rv == 0 ? 0
                    : error_set(err, rv, "cannot %s on the NFS server: %s", verbs[kind],
                                reply.text[0] != '\0' ? reply.text : err_text(rv));
-}
-
-static bool copy_fits(const struct nfs_chain *to, const struct byte_ranges *ranges)
-{
-    CLEANUP(cleanup_fd) int fd = open(nfs_chain_path(to).text, O_PATH | O_CLOEXEC);
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < ranges->count; i++) {
-        bytes += ranges->at[i].end - ranges->at[i].begin;
-    }
-    return chain_layers_fit(fd, bytes);
 }
 
 int nfs_chain_copy(const struct nfs_chain *from, const struct nfs_chain *to, uint64_t size_bytes, struct error *err)
@@ -232,7 +223,6 @@ int nfs_chain_copy(const struct nfs_chain *from, const struct nfs_chain *to, uin
     CLEANUP(byte_ranges_done) struct byte_ranges ranges = {0};
     CLEANUP(cleanup_free) uint8_t *data = aligned_alloc(4096, COPY_BYTES);
     int rv = data == NULL ? -ENOMEM : nfs_chain_ranges(from, NULL, &ranges);
-    rv = rv == 0 && !copy_fits(to, &ranges) ? -ENOSPC : rv;
     for (size_t i = 0; rv == 0 && i < ranges.count; i++) {
         uint64_t end =
             ranges.at[i].end < CHAIN_HEAD_BYTES + size_bytes ? ranges.at[i].end : CHAIN_HEAD_BYTES + size_bytes;

@@ -26,7 +26,7 @@ static int write_twice(struct nfs_chain chain, struct error *err)
     }
     int rv = file_write_at(writer, memset(block, 1, sizeof(block)), sizeof(block), CHAIN_HEAD_BYTES);
     chain.owner++;
-    rv = rv != 0 ? rv : nfs_chain_fence(&chain, clock_now_ms());
+    rv = rv != 0 ? rv : nfs_chain_fence(&chain, NFS_FENCE_FORCE, clock_now_ms());
     if (rv != 0) {
         return error_set(err, -EIO, "cannot write to a test disk on the NFS server: %s; see droverd's log",
                          err_text(rv));

@@ -25,7 +25,8 @@ uid_t nfs_owner(uint64_t generation)
     return OWNER_FIRST + (uid_t)(generation % OWNER_COUNT);
 }
 
-bool nfs_owner_is_later(uid_t owner, uid_t other)
+/* Whether both are from nfs_owner(), and the first is of a later generation. */
+static bool is_later(uid_t owner, uid_t other)
 {
     return owner - OWNER_FIRST < OWNER_COUNT && other - OWNER_FIRST < OWNER_COUNT && owner != other &&
            (owner + OWNER_COUNT - other) % OWNER_COUNT < OWNER_COUNT / 2;
@@ -97,69 +98,97 @@ int nfs_chain_size(const struct nfs_chain *chain, uint64_t *ret_bytes)
     return fd < 0 ? fd : chain_layers_size(fd, &layers, ret_bytes);
 }
 
-/*
- * A job that the server has kept waiting may belong to a former holder by now. Its change would readmit no writer, but would lock
- * out the present one. The mode is set too, because an inherited ACL or an administrator may have widened it.
- */
-static int give(int directory_fd, const char *name, uid_t owner, uint64_t *since_ms)
+struct fence {
+    uid_t owner;
+    enum nfs_fence_mode mode;
+    uint64_t since_ms;
+};
+
+/* A job that the server has kept waiting may belong to a former holder by now. */
+static int status_read(struct fence *fence, int directory_fd, const char *name, struct stat *ret_status)
 {
-    struct stat status;
-    if (fstatat(directory_fd, name, &status, AT_SYMLINK_NOFOLLOW) != 0) {
+    if (fstatat(directory_fd, name, ret_status, AT_SYMLINK_NOFOLLOW) != 0) {
         return -errno;
     }
-    uint64_t now_ms = clock_now_ms();
-    if (now_ms - *since_ms > FENCE_STEP_MS) {
-        return -ETIMEDOUT;
+    uint64_t before_ms = fence->since_ms;
+    fence->since_ms = clock_now_ms();
+    return fence->since_ms - before_ms > FENCE_STEP_MS ? -ETIMEDOUT : 0;
+}
+
+static int owner_set(struct fence *fence, int directory_fd, const char *name, struct stat *status)
+{
+    gid_t group = status->st_gid;
+    if (fence->mode == NFS_FENCE_YIELD &&
+        (is_later(status->st_uid, fence->owner) || is_later(group, fence->owner))) {
+        return DROVER_EINUSE;
     }
-    *since_ms = now_ms;
-    if (fchownat(directory_fd, name, owner, owner, AT_SYMLINK_NOFOLLOW) != 0 ||
-        ((status.st_mode & 077) != 0 &&
-         fchmodat(directory_fd, name, status.st_mode & 0700, AT_SYMLINK_NOFOLLOW) != 0) ||
-        fstatat(directory_fd, name, &status, AT_SYMLINK_NOFOLLOW) != 0) {
-        return errno == EINVAL || errno == EACCES ? -EPERM : -errno;
+    int rv = fchownat(directory_fd, name, fence->owner, (gid_t)-1, AT_SYMLINK_NOFOLLOW) != 0
+                 ? -errno
+                 : status_read(fence, directory_fd, name, status);
+    return rv == 0 && status->st_gid != group ? DROVER_EINUSE : rv;
+}
+
+/*
+ * Either change may reach the server after a later holder's fence. A late owner leaves that holder the group's access, and a late
+ * group is refused, because its sender no longer owns the file. An inherited ACL or an administrator may have changed the mode.
+ */
+static int give(struct fence *fence, int directory_fd, const char *name, mode_t mode)
+{
+    struct stat status = {0};
+    int rv = status_read(fence, directory_fd, name, &status);
+    if (rv == 0 && (status.st_uid != fence->owner || status.st_gid != fence->owner)) {
+        rv = owner_set(fence, directory_fd, name, &status);
+        rv = rv != 0 ? rv : chain_layers_set_group(directory_fd, fence->owner, name);
+        rv = rv != 0 ? rv : status_read(fence, directory_fd, name, &status);
     }
-    return status.st_uid == owner ? 0 : -EPERM;
+    if (rv == 0 && (status.st_uid != fence->owner || status.st_gid != fence->owner)) {
+        return -EPERM;
+    }
+    if (rv == 0 && (status.st_mode & 0777) != mode && fchmodat(directory_fd, name, mode, AT_SYMLINK_NOFOLLOW) != 0) {
+        rv = -errno;
+    }
+    return rv == -EINVAL || rv == -EACCES ? -EPERM : rv;
 }
 
 int nfs_chain_create(const struct nfs_chain *chain, uint64_t size_bytes)
 {
     CLEANUP(cleanup_fd) int fd = mkdir(nfs_chain_path(chain).text, 0700) != 0 ? -errno : directory_open(chain);
-    uint64_t since_ms = clock_now_ms();
-    int rv = fd < 0 ? fd : chain->owner != 0 ? give(fd, ".", chain->owner, &since_ms) : 0;
+    struct fence fence = {chain->owner, NFS_FENCE_FORCE, clock_now_ms()};
+    int rv = fd < 0 ? fd : chain->owner != 0 ? give(&fence, fd, ".", CHAIN_DIRECTORY_MODE) : 0;
     return rv != 0 ? rv : chain_layers_create(fd, chain->owner, size_bytes);
 }
 
 /* The directory comes first, so that no layer appears or disappears after the listing. */
-int nfs_chain_fence(const struct nfs_chain *chain, uint64_t since_ms)
+int nfs_chain_fence(const struct nfs_chain *chain, enum nfs_fence_mode mode, uint64_t since_ms)
 {
     if (chain->owner == 0) {
         return 0;
     }
     struct chain_layers layers = {0};
     CLEANUP(cleanup_fd) int fd = directory_open(chain);
-    int rv = fd < 0 ? fd : give(fd, ".", chain->owner, &since_ms);
+    struct fence fence = {chain->owner, mode, since_ms};
+    int rv = fd < 0 ? fd : give(&fence, fd, ".", CHAIN_DIRECTORY_MODE);
     rv = rv != 0 ? rv : chain_layers_scan(fd, &layers);
     rv = rv == -ENOENT && fd >= 0 ? 0 : rv; /* a removal was interrupted */
     for (unsigned i = layers.count; rv == 0 && i > 0; i--) {
-        rv = give(fd, layers.names[i - 1], chain->owner, &since_ms);
+        rv = give(&fence, fd, layers.names[i - 1], CHAIN_LAYER_MODE);
     }
     return rv;
 }
 
-int nfs_chain_count_snapshots(const struct nfs_chain *chain)
+/* Those of snapshots that a restored cluster state lacks are still there. */
+static void links_remove(const struct nfs_chain *chain, int directory_fd)
 {
-    struct chain_layers layers = {0};
-    CLEANUP(cleanup_fd) int fd = directory_open(chain);
-    int count = fd < 0 ? fd : chain_layers_scan(fd, &layers);
-    count = count == -ENOENT ? 0 : count;
-    for (unsigned i = 1; count >= 0 && i < layers.count; i++) {
-        char snapshot[CHAIN_SNAPSHOT_SIZE] = "";
+    struct chain_layers layers;
+    int rv = chain_layers_scan(directory_fd, &layers);
+    for (unsigned i = 1; rv == 0 && i < layers.count; i++) {
+        char snapshot[CHAIN_SNAPSHOT_SIZE];
         struct nfs_chain found = {0};
-        (void)sscanf(layers.names[i], "%*8c-after-%39[^.]", snapshot); /* it was listed for this form */
-        int rv = nfs_snapshot_find(chain->pool, snapshot, "", &found);
-        count = rv != 0 && rv != -ENOENT ? rv : count + (strcmp(found.disk, chain->disk) == 0);
+        chain_layers_snapshot(&layers, i, snapshot);
+        if (nfs_snapshot_find(chain->pool, snapshot, "", &found) == 0 && strcmp(found.disk, chain->disk) == 0) {
+            (void)unlink(nfs_link_path(chain->pool, snapshot, "").text); /* a leftover does no harm */
+        }
     }
-    return count;
 }
 
 int nfs_chain_remove(const struct nfs_chain *chain)
@@ -169,6 +198,7 @@ int nfs_chain_remove(const struct nfs_chain *chain)
     if (fd < 0) {
         return fd == -ENOENT ? 0 : fd;
     }
+    links_remove(chain, fd);
     /* The base goes first, so that the rest is never taken for a disk. */
     int count = scandirat(fd, ".", &entries, NULL, alphasort);
     for (int i = 0; i < count; i++) {

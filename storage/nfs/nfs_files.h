@@ -22,10 +22,14 @@ struct nfs_chain {
     uid_t owner;                        /* that writes; 0: root, which no fence stops */
 };
 
+/* What a fence does with the files of a later generation. */
+enum nfs_fence_mode {
+    NFS_FENCE_YIELD, /* DROVER_EINUSE */
+    NFS_FENCE_FORCE,
+};
+
 /* The UID that writes in a generation. */
 uid_t nfs_owner(uint64_t generation);
-/* Whether both are from nfs_owner(), and the first is of a later generation. */
-bool nfs_owner_is_later(uid_t owner, uid_t other);
 struct nfs_chain nfs_chain_of(const char *pool, const char *disk, uid_t owner);
 
 struct storage_name nfs_mount_path(const char *pool);
@@ -41,9 +45,7 @@ int nfs_chain_size(const struct nfs_chain *chain, uint64_t *ret_bytes);
 /* Creates the directory with a blank disk. -EPERM: the server does not let root give it away. */
 int nfs_chain_create(const struct nfs_chain *chain, uint64_t size_bytes);
 /* Gives the directory and its layers to `owner`, so that the server rejects all other writers. `since_ms`: when this host last knew that it holds the disk. */
-int nfs_chain_fence(const struct nfs_chain *chain, uint64_t since_ms);
-/* Returns the number of intact snapshots that need the directory. */
-int nfs_chain_count_snapshots(const struct nfs_chain *chain);
+int nfs_chain_fence(const struct nfs_chain *chain, enum nfs_fence_mode mode, uint64_t since_ms);
 /* It may be gone already. */
 int nfs_chain_remove(const struct nfs_chain *chain);
 /* Lists where it has data, or where it was written since its snapshot `since`, in the offsets of its raw file. */

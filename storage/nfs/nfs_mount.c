@@ -13,12 +13,9 @@
 #include <sys/time.h>
 
 #include "base/cleanup.h"
-#include "base/file.h"
 #include "base/process_tool.h"
 
 #define CONNECT_S    3
-#define AIO_LIMIT    "/proc/sys/fs/aio-max-nr"
-#define AIO_EVENTS   "2097152"
 #define MODPROBE_MS  20000u
 #define NFS_PORT     2049
 #define PORTMAP_PORT 111
@@ -127,15 +124,6 @@ static bool is_mounted(const char *place)
                : errno != ENOENT;
 }
 
-/* Each storage daemon takes 1024 events, so the kernel's default suffices for only 64 disks. */
-static void aio_limit_raise(void)
-{
-    char line[32];
-    if (file_read_line(AIO_LIMIT, line, sizeof(line)) && strtoul(line, NULL, 10) < strtoul(AIO_EVENTS, NULL, 10)) {
-        (void)file_write_text(AIO_LIMIT, AIO_EVENTS); /* else a later daemon reports it */
-    }
-}
-
 /* Without udev, their control devices do not exist before. */
 static void modules_load(void)
 {
@@ -157,9 +145,6 @@ int nfs_mount(const Drover__NfsPool *export, const char *place, struct error *er
     }
     modules_load();
     rv = mkdir(place, 0700) != 0 && errno != EEXIST ? -errno : versions_try(export, place, &route);
-    if (rv == 0) {
-        aio_limit_raise();
-    }
     if (rv == -ENOENT || rv == -EACCES || rv == -EPERM) {
         return error_set(err, rv,
                          "the NFS server %s does not export %s to %s: check the path, and the export's list of clients",

@@ -18,6 +18,8 @@
 #include "storage/nfs/nfs_chain.h"
 #include "storage/nfs/nfs_fence_test.h"
 #include "storage/nfs/nfs_mount.h"
+#include "storage/nfs/nfs_orphans.h"
+#include "storage/nfs/nfs_room.h"
 #include "storage/shared/shared_pause.h"
 #include "storage/volume.h"
 
@@ -143,6 +145,12 @@ static int disconnect(const struct store *store, struct error *err)
 
 /* ---- A disk on the server ---- */
 
+/* A former holder cannot report a problem. So that generation is not a successor's, but from before a cluster restore. */
+static enum nfs_fence_mode fence_mode(const Drover__DiskRecord *disk)
+{
+    return disk->shared->problem[0] != '\0' ? NFS_FENCE_FORCE : NFS_FENCE_YIELD;
+}
+
 static int fence(const struct store *store, const Drover__DiskRecord *disk, struct error *err)
 {
     const struct nfs_chain chain = chain_of(store, disk);
@@ -151,7 +159,7 @@ static int fence(const struct store *store, const Drover__DiskRecord *disk, stru
     if (rv != 0) {
         return rv;
     }
-    rv = nfs_chain_fence(&chain, begun_ms);
+    rv = nfs_chain_fence(&chain, fence_mode(disk), begun_ms);
     /* A full copy-on-write file system may refuse the change, and a removal is what frees it. */
     return explain((rv == -ENOENT || rv == -ENOSPC || rv == -EDQUOT) && disk->removing ? 0 : rv, "fence", disk, err);
 }
@@ -180,8 +188,10 @@ static int draft_publish(const struct nfs_chain *chain, const Drover__DiskRecord
     uint64_t origin_bytes = 0;
     int rv = 0;
     if (disk->made_from[0] != '\0') {
-        rv = nfs_snapshot_find(chain->pool, name_format("snap-%s", disk->made_from).text, "", &origin);
+        const struct storage_name snapshot = name_format("snap-%s", disk->made_from);
+        rv = nfs_snapshot_find(chain->pool, snapshot.text, "", &origin);
         rv = explain(rv != 0 ? rv : nfs_chain_size(&origin, &origin_bytes), "find the snapshot for", disk, err);
+        rv = rv != 0 ? rv : explain(nfs_room_check(chain->pool, &snapshot, 1), "create", disk, err);
     }
     rv = rv != 0 ? rv : explain(nfs_chain_create(&draft, disk->size_bytes), "create", disk, err);
     if (rv == 0 && origin_bytes != 0) {
@@ -215,8 +225,24 @@ static int create(const struct store *store, const Drover__DiskRecord *disk, str
         return errno == ENOENT ? draft_publish(&chain, disk, err) : explain(-errno, "create", disk, err);
     }
     /* An earlier holder has created it without reporting that, or else this job is that holder's. */
-    rv = nfs_owner_is_later(status.st_uid, chain.owner) ? DROVER_EINUSE : nfs_chain_fence(&chain, begun_ms);
+    rv = nfs_chain_fence(&chain, fence_mode(disk), begun_ms);
     return rv != 0 ? explain(rv, "create", disk, err) : grow(store, disk, err);
+}
+
+/* Whether the cluster state has a snapshot in that directory, other than `except`. */
+static bool has_snapshots(const struct store *store, const char *directory, const char *except)
+{
+    for (size_t i = 0; i < store->record->n_disks; i++) {
+        const Drover__DiskRecord *disk = store->record->disks[i];
+        for (size_t k = 0; k < disk->n_snapshots; k++) {
+            const Drover__DiskSnapshot *snapshot = disk->snapshots[k];
+            if (strcmp(snapshot->disk_uid, directory) == 0 &&
+                strcmp(name_of_snapshot(snapshot->uid, snapshot->place).text, except) != 0) {
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 /* After a rollback, the disk's successor has the snapshots, and the directory goes with the last of them. */
@@ -228,8 +254,7 @@ static int remove_disk(const struct store *store, const Drover__DiskRecord *disk
         return rv;
     }
     drafts_remove(&chain);
-    rv = nfs_chain_count_snapshots(&chain);
-    return explain(rv == 0 ? nfs_chain_remove(&chain) : rv < 0 ? rv : 0, "remove", disk, err);
+    return has_snapshots(store, disk->uid, "") ? 0 : explain(nfs_chain_remove(&chain), "remove", disk, err);
 }
 
 static bool has_record(const struct store *store, const char *uid)
@@ -249,41 +274,76 @@ static int former_merge(const struct store *store, const Drover__DiskRecord *dis
     if (has_record(store, chain->disk)) {
         return error_set(err, -EBUSY, "the rollback of disk '%s' is not complete", disk->name);
     }
-    int rv = nfs_chain_count_snapshots(chain);
-    if (rv <= 0 || disk->removing) {
-        return explain(rv == 0 ? nfs_chain_remove(chain) : rv < 0 ? rv : 0, "remove a snapshot of", disk, err);
+    if (!has_snapshots(store, chain->disk, snapshot)) {
+        return explain(nfs_chain_remove(chain), "remove a snapshot of", disk, err);
     }
-    rv = explain(nfs_chain_fence(chain, begun_ms), "fence", disk, err);
+    if (disk->removing || (access(nfs_chain_path(chain).text, F_OK) != 0 && errno == ENOENT)) {
+        return 0;
+    }
+    int rv = explain(nfs_chain_fence(chain, NFS_FENCE_FORCE, begun_ms), "fence", disk, err);
     return rv != 0 ? rv : nfs_chain_command(chain, CHAIN_MERGE, snapshot, 0, err);
 }
 
-int nfs_store_remove_snapshot(const struct store *store, const Drover__DiskRecord *disk,
-                              const Drover__DiskSnapshot *snapshot, struct error *err)
+static int snapshot_remove(const struct store *store, const Drover__DiskRecord *disk, const char *directory,
+                           const char *snapshot, struct error *err)
 {
-    const struct nfs_chain chain = chain_of(store, disk);
-    const struct storage_name name = name_of_snapshot(snapshot->uid, snapshot->place);
-    const struct storage_name merging = nfs_link_path(chain.pool, name.text, CHAIN_MERGING);
-    struct nfs_chain home = chain;
+    const struct nfs_chain chain = nfs_chain_of(store->pool->uid, directory, chain_of(store, disk).owner);
+    const struct storage_name merging = nfs_link_path(chain.pool, snapshot, CHAIN_MERGING);
     uint64_t begun_ms = clock_now_ms();
     int rv = pool_reach(store, err);
     if (rv != 0) {
         return rv;
     }
-    rv = rename(nfs_link_path(chain.pool, name.text, "").text, merging.text) != 0 && errno != ENOENT
-             ? -errno
-             : nfs_snapshot_find(chain.pool, name.text, CHAIN_MERGING, &home);
-    if (rv != 0 && rv != -ENOENT) {
-        return explain(rv, "remove a snapshot of", disk, err);
+    if (rename(nfs_link_path(chain.pool, snapshot, "").text, merging.text) != 0 && errno != ENOENT && !disk->removing) {
+        return explain(-errno, "remove a snapshot of", disk, err);
     }
-    if (strcmp(home.disk, chain.disk) != 0) {
-        const struct nfs_chain former = nfs_chain_of(chain.pool, home.disk, chain.owner);
-        rv = former_merge(store, disk, &former, name.text, begun_ms, err);
+    if (strcmp(directory, disk->uid) != 0) {
+        rv = former_merge(store, disk, &chain, snapshot, begun_ms, err);
     } else {
-        rv = disk->removing ? 0 : nfs_chain_command(&chain, CHAIN_MERGE, name.text, 0, err);
+        rv = disk->removing ? 0 : nfs_chain_command(&chain, CHAIN_MERGE, snapshot, 0, err);
     }
     return rv != 0
                ? rv
                : explain(unlink(merging.text) != 0 && errno != ENOENT ? -errno : 0, "remove a snapshot of", disk, err);
+}
+
+int nfs_store_remove_snapshot(const struct store *store, const Drover__DiskRecord *disk,
+                              const Drover__DiskSnapshot *snapshot, struct error *err)
+{
+    return snapshot_remove(store, disk, snapshot->disk_uid, name_of_snapshot(snapshot->uid, snapshot->place).text, err);
+}
+
+int nfs_store_merge_orphans(const struct store *store, const Drover__DiskRecord *disk, struct error *err)
+{
+    const struct nfs_chain chain = chain_of(store, disk);
+    char snapshots[CHAIN_LAYERS_MAX][CHAIN_SNAPSHOT_SIZE];
+    unsigned count = nfs_orphans_list(disk, snapshots);
+    struct stat status;
+    /* A host that is cut off may have noted its successor's snapshots. */
+    int rv = stat(nfs_chain_path(&chain).text, &status) != 0 ? -errno : status.st_gid != chain.owner ? -EBUSY : 0;
+    rv = explain(rv, "merge the layers of", disk, err);
+    for (unsigned i = 0; rv == 0 && i < count; i++) {
+        rv = snapshot_remove(store, disk, disk->uid, snapshots[i], err);
+    }
+    if (rv == 0) {
+        nfs_orphans_forget(disk->uid);
+    }
+    return rv;
+}
+
+/* The server of a directory from before a rollback ends by itself, since its job is cancelled. */
+static int halt(const struct store *store, const Drover__DiskRecord *disk, struct error *err)
+{
+    const struct nfs_chain chain = chain_of(store, disk);
+    for (size_t i = 0; i < disk->n_snapshots; i++) {
+        if (strcmp(disk->snapshots[i]->disk_uid, disk->uid) != 0) {
+            CLEANUP(cleanup_fd) int lock = nfs_chain_lock(disk->snapshots[i]->disk_uid, LOCK_MS);
+            if (lock < 0) {
+                return explain(lock, "interrupt a merge of", disk, err);
+            }
+        }
+    }
+    return nfs_chain_command(&chain, CHAIN_HALT, "", 0, err);
 }
 
 /* ---- A disk on this host ---- */
@@ -299,6 +359,7 @@ static int close_disk(const struct store *store, const char *uid, struct error *
     }
     (void)unlink(name_format(CHAIN_SOCKET, uid).text); /* the next open replaces these */
     (void)unlink(name_format(CHAIN_ARRIVING, uid).text);
+    nfs_orphans_forget(uid);
     return 0;
 }
 
@@ -372,7 +433,12 @@ static int open_disk(const struct store *store, const Drover__DiskRecord *disk, 
     rv = rv != 0 ? rv : close_disk(store, disk->uid, err);
     struct chain_layers layers;
     CLEANUP(cleanup_fd) int directory_fd = rv != 0 ? rv : nfs_chain_list(&chain, &layers, err);
-    return directory_fd < 0 ? directory_fd : device_create(&chain, disk, own, err);
+    if (directory_fd < 0) {
+        return directory_fd;
+    }
+    chain_layers_settle(directory_fd, &layers);
+    (void)nfs_orphans_note(disk, &layers); /* else the next holder does */
+    return device_create(&chain, disk, own, err);
 }
 
 /* A disk that is half closed has no grant file, so every pool lists it. None counts as open: open_disk() checks its grant. */
@@ -400,6 +466,7 @@ const struct store_ops *nfs_store_ops(void)
                                          .create = create,
                                          .grow = grow,
                                          .remove = remove_disk,
+                                         .halt = halt,
                                          .open = open_disk,
                                          .close = close_disk,
                                          .list = list};

@@ -12,5 +12,7 @@ const struct store_ops *nfs_store_ops(void);
  */
 int nfs_store_remove_snapshot(const struct store *store, const Drover__DiskRecord *disk,
                               const Drover__DiskSnapshot *snapshot, struct error *err);
+/* The same for the orphans that were noted when the disk was opened (nfs_orphans.h). */
+int nfs_store_merge_orphans(const struct store *store, const Drover__DiskRecord *disk, struct error *err);
 
 #endif

@@ -7,7 +7,38 @@
 #include "storage/shared/shared_pause.h"
 #include "storage/volume.h"
 
-static int prepare_part(const struct shared_snapshot_part *part, const char *snapshot_uid, struct error *err)
+static struct timespec deadline_from_now(void)
+{
+    struct timespec deadline = {0};
+    (void)clock_gettime(CLOCK_MONOTONIC, &deadline); /* always there */
+    deadline.tv_sec += SHARED_SNAPSHOT_LIMIT_MS / 1000u;
+    return deadline;
+}
+
+static int start_part(struct shared_snapshot_part *part, void *(*function)(void *part), struct error *err)
+{
+    int rv = pthread_create(&part->thread, NULL, function, part);
+    return rv == 0 ? 0 : error_set(err, -rv, "cannot start a thread: %s", strerror(rv));
+}
+
+static int await_part(const struct shared_snapshot_part *part, const struct timespec *deadline, struct error *err)
+{
+    if (pthread_clockjoin_np(part->thread, NULL, CLOCK_MONOTONIC, deadline) != 0) {
+        return error_set(err, -ETIMEDOUT, "the server of its pool did not answer in time: try again");
+    }
+    return part->result == 0 ? 0 : error_set(err, part->result, "%s", part->error.text);
+}
+
+static void *prepare_on_server(void *argument)
+{
+    struct shared_snapshot_part *part = argument;
+    part->result =
+        part->pool.ops->snapshot_prepare(&part->pool, part->volume->volume_id, SNAPSHOT_USE_ROUTINE, &part->error);
+    return NULL;
+}
+
+/* A host takes one snapshot at a time, so a hung server must not keep it. */
+static int prepare_part(struct shared_snapshot_part *part, const char *snapshot_uid, struct error *err)
 {
     const struct storage_pool *pool = &part->pool;
     struct disk_snapshot_volume *volume = part->volume;
@@ -17,7 +48,9 @@ static int prepare_part(const struct shared_snapshot_part *part, const char *sna
     }
     int rv = pool->ops->find(pool, name.text, &volume->volume_id, err);
     rv = rv != 0 ? rv : pool->ops->find(pool, name_of_replica(volume->disk_uid).text, &volume->origin_id, err);
-    return rv != 0 ? rv : pool->ops->snapshot_prepare(pool, volume->volume_id, SNAPSHOT_USE_ROUTINE, err);
+    rv = rv != 0 ? rv : start_part(part, prepare_on_server, err);
+    const struct timespec deadline = deadline_from_now();
+    return rv != 0 ? rv : await_part(part, &deadline, err);
 }
 
 int shared_snapshot_prepare(struct shared_snapshot *snapshot, struct disk_snapshot_order *order, struct error *err)
@@ -44,26 +77,13 @@ static void *take_part(void *argument)
     return NULL;
 }
 
-static int await_part(const struct shared_snapshot_part *part, const struct timespec *deadline, struct error *err)
-{
-    if (pthread_clockjoin_np(part->thread, NULL, CLOCK_MONOTONIC, deadline) != 0) {
-        return error_set(err, -ETIMEDOUT, "the server of its pool did not answer in time: try again");
-    }
-    return part->result == 0 ? 0 : error_set(err, part->result, "%s", part->error.text);
-}
-
 int shared_snapshot_take(struct shared_snapshot *snapshot, struct error *err)
 {
-    struct timespec deadline = {0};
-    (void)clock_gettime(CLOCK_MONOTONIC, &deadline); /* always there */
-    deadline.tv_sec += SHARED_SNAPSHOT_LIMIT_MS / 1000u;
+    const struct timespec deadline = deadline_from_now();
     int rv = 0;
     for (size_t started = 0, ended = 0; rv == 0 && started < snapshot->count;) {
         struct shared_snapshot_part *part = &snapshot->parts[started++];
-        rv = pthread_create(&part->thread, NULL, take_part, part);
-        if (rv != 0) {
-            return error_set(err, -rv, "cannot start a thread: %s", strerror(rv));
-        }
+        rv = start_part(part, take_part, err);
         bool waits = started == snapshot->count || !pool_can(&part->pool, POOL_CAN_TAKE_PARALLEL);
         while (rv == 0 && waits && ended < started) {
             rv = await_part(&snapshot->parts[ended++], &deadline, err);

@@ -64,6 +64,8 @@ struct store_ops {
     int (*grow)(const struct store *store, const Drover__DiskRecord *disk, struct error *err);
     /* With all its snapshots. It is closed on this host. */
     int (*remove)(const struct store *store, const Drover__DiskRecord *disk, struct error *err);
+    /* Stops its merges, before a migration's target opens it. Only for NFS. */
+    int (*halt)(const struct store *store, const Drover__DiskRecord *disk, struct error *err);
 
     /* ---- A disk on this host ---- */
 

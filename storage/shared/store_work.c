@@ -62,6 +62,8 @@ static int run(const struct store_work *work, struct store_result *result, struc
         return store->ops->grow(store, work->disk, err);
     case STORE_JOB_REMOVE:
         return store->ops->remove(store, work->disk, err);
+    case STORE_JOB_HALT:
+        return store->ops->halt(store, work->disk, err);
     case STORE_JOB_ATTACH:
         (void)snprintf(result->token, sizeof(result->token), TOKEN_OPEN);
         return store->ops->attach != NULL ? store->ops->attach(store, work->disk, result->token, err) : 0;

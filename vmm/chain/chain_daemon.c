@@ -19,7 +19,9 @@
 #define JOB            "merge"
 #define REPLY_MS       (UINT64_C(7) * 24 * 3600 * 1000) /* a kill would lose the guest's unflushed writes */
 #define FINISH_POLL_US 2000
-#define OUTRUN_BYTES   (UINT64_C(1) << 30)
+/* 1 MiB of metadata maps 8 GiB. The base and the top have a cache of this size each, and the other layers share a third. */
+#define CACHE_BYTES       (32u << 20)
+#define CACHE_ENTRY_BYTES 4096 /* what a miss reads, and a flush writes */
 
 static json_t *node_name(unsigned index)
 {
@@ -60,20 +62,21 @@ static int files_list(const struct chain_daemon_config *config, struct storage_c
 }
 
 /*
- * An explicit "backing" makes the daemon ignore the header's. A dead host's file lock would delay the failover. Only native AIO
- * keeps a killed daemon until its writes have ended, but it takes a partly failed read for the end of the file. A merge would write
- * discarded space out as zeros.
+ * An explicit "backing" makes the daemon ignore the header's. A dead host's file lock would delay the failover. Native AIO would
+ * take a partly failed read for the end of the file, and return zeros. A merge would write discarded space out as zeros.
  */
-static int layer_open(struct chain_daemon *daemon, const struct storage_chain_file *file, unsigned index,
-                      struct error *err)
+static int layer_open(struct chain_daemon *daemon, const struct storage_chain *files, unsigned index, struct error *err)
 {
-    json_t *below = json_pack("{s:s,s:s,s:s,s:s}", "driver", "file", "filename", file->path, "aio",
-                              file->writable ? "native" : "threads", "locking", "off");
+    const struct storage_chain_file *file = &files->files[index];
+    json_int_t cache_bytes = index == 0 || index + 1 == files->count ? CACHE_BYTES : CACHE_BYTES / (files->count - 2);
+    json_t *below =
+        json_pack("{s:s,s:s,s:s,s:s}", "driver", "file", "filename", file->path, "aio", "threads", "locking", "off");
     return order(daemon, "blockdev-add",
-                 json_pack("{s:s,s:o,s:b,s:s,s:s,s:{s:b},s:o,s:o}", "driver", "qcow2", "node-name", node_name(index),
-                           "read-only", !file->writable, "discard", "unmap", "detect-zeroes",
-                           index + 1 == daemon->merge_index ? "unmap" : "off", "cache", "direct", true, "file", below,
-                           "backing", index == 0 ? json_null() : node_name(index - 1)),
+                 json_pack("{s:s,s:o,s:b,s:s,s:s,s:I,s:i,s:{s:b},s:o,s:o}", "driver", "qcow2", "node-name",
+                           node_name(index), "read-only", !file->writable, "discard", "unmap", "detect-zeroes",
+                           index + 1 == daemon->merge_index ? "unmap" : "off", "l2-cache-size", cache_bytes,
+                           "l2-cache-entry-size", CACHE_ENTRY_BYTES, "cache", "direct", true, "file", below, "backing",
+                           index == 0 ? json_null() : node_name(index - 1)),
                  err);
 }
 
@@ -148,7 +151,7 @@ int chain_daemon_start(struct chain_daemon *daemon, const struct chain_daemon_co
         (void)error_set(err, rv, "the storage daemon does not start: %s", err_text(rv));
     }
     for (unsigned i = 0; rv == 0 && i < files.count; i++) {
-        rv = layer_open(daemon, &files.files[i], i, err);
+        rv = layer_open(daemon, &files, i, err);
         /* A job that has grown its target would not let it be exported for the flush. */
         if (rv == 0 && config->grow_bytes != 0 &&
             i + 1 == (config->merge_index != 0 ? config->merge_index : files.count)) {
@@ -156,24 +159,25 @@ int chain_daemon_start(struct chain_daemon *daemon, const struct chain_daemon_co
                        json_pack("{s:o,s:I}", "node-name", node_name(i), "size", (json_int_t)config->grow_bytes), err);
         }
     }
-    rv = rv != 0 ? rv : serve(daemon, config, err);
-    if (rv != 0) {
-        chain_daemon_kill(daemon);
-    }
-    return rv;
+    return rv != 0 ? rv : serve(daemon, config, err);
 }
 
-void chain_daemon_kill(struct chain_daemon *daemon)
+/* A kill ends a thread's wait for the NFS server, but not its request. A stop takes effect only after that wait. */
+bool chain_daemon_kill(struct chain_daemon *daemon)
 {
+    siginfo_t change = {0};
     if (daemon->pid == 0) {
-        return;
+        return true;
     }
-    (void)kill(daemon->pid, SIGKILL); /* it is this process's child */
+    (void)kill(daemon->pid, SIGSTOP); /* it is this process's child */
+    (void)TEMP_FAILURE_RETRY(waitid(P_PID, (id_t)daemon->pid, &change, WSTOPPED | WEXITED | WNOWAIT));
+    (void)kill(daemon->pid, SIGKILL);
     (void)TEMP_FAILURE_RETRY(waitpid(daemon->pid, NULL, 0));
     storage_qmp_close(&daemon->qmp);
     cleanup_fd(&daemon->nbd_fd);
     cleanup_fd(&daemon->folder_fd);
     *daemon = (struct chain_daemon){0};
+    return change.si_code == CLD_STOPPED;
 }
 
 int chain_daemon_connect(struct chain_daemon *daemon, int *ret_fd)
@@ -229,8 +233,7 @@ int chain_daemon_merge_poll(struct chain_daemon *daemon, struct error *err)
     if (rv != 0 || job.ready || job.pending) {
         return rv != 0 ? rv : CHAIN_MERGE_READY;
     }
-    daemon->merge_bytes = daemon->merge_bytes != 0 ? daemon->merge_bytes : job.total_bytes;
-    return job.done_bytes > 2 * daemon->merge_bytes + OUTRUN_BYTES ? CHAIN_MERGE_OUTRUN : CHAIN_MERGE_COPYING;
+    return (int)chain_pace_judge(&daemon->pace, job.done_bytes, job.total_bytes);
 }
 
 /* The job's own completion would ignore a failed flush, and QMP has no command for one. */

@@ -7,6 +7,7 @@
 #define DROVER_VMM_CHAIN_CHAIN_DAEMON_H
 
 #include "proto/disk/chain_layers.h"
+#include "vmm/chain/chain_pace.h"
 #include "vmm/storage/daemon/storage_qmp.h"
 
 struct chain_daemon_config {
@@ -26,19 +27,14 @@ struct chain_daemon {
     unsigned merge_index;
     /* Private: */
     int folder_fd;
-    uint64_t merge_bytes; /* the first estimate */
+    struct chain_pace pace;
     struct storage_qmp qmp;
 };
 
-enum chain_merge {
-    CHAIN_MERGE_COPYING,
-    CHAIN_MERGE_OUTRUN, /* the guest writes faster than that */
-    CHAIN_MERGE_READY,  /* for chain_daemon_merge_finish() */
-};
-
+/* After a failure, too, it needs chain_daemon_kill(). */
 int chain_daemon_start(struct chain_daemon *daemon, const struct chain_daemon_config *config, struct error *err);
-/* Returns when it is gone, with all its I/O. */
-void chain_daemon_kill(struct chain_daemon *daemon);
+/* Returns when it is gone, with all its I/O. False: it had died, so that needs chain_layers_settle(). */
+bool chain_daemon_kill(struct chain_daemon *daemon);
 /* The vhost-user connection. Once per daemon. */
 int chain_daemon_connect(struct chain_daemon *daemon, int *ret_fd);
 /* The same for a move, beside the guest. */

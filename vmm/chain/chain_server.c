@@ -26,6 +26,7 @@
 
 #define CLIENTS      8
 #define RETRY_MS     1000u
+#define HOLD_MS      500u /* unless the next poll of the merge renews it */
 #define LEAVE_MS     10000
 #define IDLE_MS      5000
 #define REPORT_MS    60000u
@@ -46,7 +47,7 @@ struct server {
     bool arriving;  /* another host may be writing, so no daemon outlasts its reads */
     bool throttled; /* so that a merge catches up */
     bool ended;
-    uint64_t retry_at_ms, report_at_ms;
+    uint64_t retry_at_ms, report_at_ms, hold_until_ms;
     struct chain_file *file;
     struct chain_layers layers; /* of the daemon */
     struct chain_daemon daemon;
@@ -73,6 +74,13 @@ static int layers_list(const struct server *server, struct chain_layers *ret_lay
     return chain_layers_list(server->directory_fd, server->name, server->snapshot, ret_layers, err);
 }
 
+static void daemon_reap(struct server *server)
+{
+    if (!chain_daemon_kill(&server->daemon)) {
+        chain_layers_settle(server->directory_fd, &server->layers);
+    }
+}
+
 static int daemon_start(struct server *server, unsigned merge_index, uint64_t grow_bytes, struct error *err)
 {
     const struct chain_daemon_config config = {.directory = server->directory,
@@ -86,12 +94,16 @@ static int daemon_start(struct server *server, unsigned merge_index, uint64_t gr
         return 0;
     }
     int rv = layers_list(server, &server->layers, err);
-    return rv != 0 ? rv : chain_daemon_start(&server->daemon, &config, err);
+    rv = rv != 0 ? rv : chain_daemon_start(&server->daemon, &config, err);
+    if (rv != 0) {
+        daemon_reap(server);
+    }
+    return rv;
 }
 
 static void daemon_kill(struct server *server, int failure)
 {
-    chain_daemon_kill(&server->daemon);
+    daemon_reap(server);
     chain_file_reset(server->file, failure);
     if (server->guest != NULL) {
         tell(*TAKE(server->guest), CHAIN_GONE, failure);
@@ -313,7 +325,8 @@ static int merge(struct server *server, const char *snapshot, struct error *err)
         (void)chain_close(server, NULL); /* else the next command reports the same failure */
         return progress;
     }
-    if (progress == CHAIN_MERGE_OUTRUN) {
+    if (progress == CHAIN_MERGE_OUTRUN || progress == CHAIN_MERGE_BEHIND) {
+        server->hold_until_ms = progress == CHAIN_MERGE_BEHIND ? clock_now_ms() + HOLD_MS : 0;
         server->throttled = true;
         guest_ask(server);
     }
@@ -333,6 +346,8 @@ static int execute(struct server *server, const struct chain_message *message, s
         return grow(server, message->size_bytes, err);
     case CHAIN_FLUSH:
         return server->daemon.pid != 0 ? chain_daemon_flush(&server->daemon) : 0;
+    case CHAIN_HALT:
+        return server->daemon.merge_index != 0 ? chain_close(server, err) : 0;
     default:
         return -EOPNOTSUPP;
     }
@@ -397,7 +412,7 @@ static int tries_allowed(const struct server *server)
     if (stat(server->directory, &status) != 0) {
         return -1;
     }
-    if (server->owner != 0 && status.st_uid != server->owner) {
+    if (server->owner != 0 && status.st_gid != server->owner) {
         return 0;
     }
     return server->daemon.pid == 0 || chain_file_status(server->file).writes_fail ? -1 : DISK_TRIES;
@@ -479,11 +494,12 @@ static int events_wait(struct server *server, struct pollfd polled[POLL_COUNT])
         polled[i] = (struct pollfd){.fd = i < CLIENTS ? server->clients[i] : -1, .events = POLLIN};
         unused = i < CLIENTS && server->clients[i] < 0 ? i : unused;
     }
-    polled[POLL_FUSE].fd = status.full || (server->throttled && status.open > 0) ? -1 : server->fuse_fd;
+    bool held = server->throttled && (status.open > 0 || clock_now_ms() < server->hold_until_ms);
+    polled[POLL_FUSE].fd = status.full || held ? -1 : server->fuse_fd;
     polled[POLL_LISTENER].fd = unused >= 0 ? server->listener_fd : -1;
     polled[POLL_DAEMON].fd = server->daemon.pid != 0 ? server->daemon.nbd_fd : -1;
     polled[POLL_VHOST].fd = server->vhost_fd;
-    if (poll(polled, POLL_COUNT, status.failure != 0 ? (int)RETRY_MS / 10 : IDLE_MS) == 0) {
+    if (poll(polled, POLL_COUNT, status.failure != 0 || held ? (int)RETRY_MS / 10 : IDLE_MS) == 0) {
         chain_file_shrink(server->file);
         if (server->guest != NULL) {
             directory_renew(server); /* its flush may be failing unseen */

@@ -331,6 +331,16 @@ static bool take_size(struct apply_step *step, Drover__DiskRecord *disk, uint64_
     return true;
 }
 
+/* A FENCED report from a fenced holder: it has stopped its merges for the migration whose epoch is in `size_bytes`. */
+static bool take_halt(Drover__SharedDisk *shared, const Drover__GrantReport *order)
+{
+    if (shared->incoming == NULL || shared->incoming->epoch != order->size_bytes) {
+        return false;
+    }
+    shared->holder->epoch = shared->incoming->epoch;
+    return true;
+}
+
 static bool take_from_holder(struct apply_step *step, Drover__DiskRecord *disk, const Drover__GrantReport *order)
 {
     if (order->step == GRANT_STEP(PROBLEM)) {
@@ -343,6 +353,9 @@ static bool take_from_holder(struct apply_step *step, Drover__DiskRecord *disk, 
     }
     if (!disk->shared->fenced) {
         return take_fence(step, disk, order);
+    }
+    if (order->step == GRANT_STEP(FENCED)) {
+        return take_halt(disk->shared, order);
     }
     if (order->step == GRANT_STEP(REMOVED) && disk->removing && disk->n_snapshots == 0) {
         record_free(TAKE(disk->shared));

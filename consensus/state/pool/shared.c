@@ -124,8 +124,8 @@ const Drover__DiskRecord *shared_disk_changing(const Drover__ClusterState *recor
 {
     for (size_t i = 0; record->n_pools > 0 && i < record->n_disks; i++) {
         const Drover__DiskRecord *disk = record->disks[i];
-        if (disk->vm_id == vm->vm_id && disk->pool_kind == DROVER__POOL_KIND__POOL_KIND_NFS &&
-            shared_disk_needs_upkeep(disk)) {
+        if (disk->vm_id == vm->vm_id && disk->pool_kind == DROVER__POOL_KIND__POOL_KIND_NFS && !disk->removing &&
+            (disk->shared->stored_bytes < disk->size_bytes || snapshot_coordinator(disk) != 0)) {
             return disk;
         }
     }

@@ -235,6 +235,9 @@ static void look_at(struct entry *entry, uint64_t now_ms)
     const struct store *store = shared_pools_store(&shared->pools, entry->pool_id);
     follow_grant(entry, grant != NULL ? grant->index : 0, now_ms);
     shared_job_check(&entry->job, now_ms);
+    if (entry->plan.job == STORE_JOB_CALL && shared_plan_awaits_halt(entry->disk)) {
+        shared_job_cancel(&entry->job);
+    }
     if (now_ms < entry->retry_ms) {
         shared->wake_ms = entry->retry_ms < shared->wake_ms ? entry->retry_ms : shared->wake_ms;
         return;

@@ -21,6 +21,7 @@
 #include "node-agent/api/core/api_error.h"
 #include "node-agent/api/core/api_shared.h"
 #include "node-agent/api/json/json_reader.h"
+#include "node-agent/api/pool/api_rollback_room.h"
 #include "node-agent/api/storage/api_disk.h"
 #include "node-agent/api/storage/storage_handlers.h"
 #include "node-agent/api/vm/api_describe.h"
@@ -405,7 +406,7 @@ void api_vm_back(struct api_call *call)
         return;
     }
     const Drover__DiskSnapshot *snapshot = find_subject(call, &subject) ? find_named(call, &subject, to) : NULL;
-    if (snapshot == NULL) {
+    if (snapshot == NULL || !api_rollback_room_check(call, snapshot->snapshot_id)) {
         return;
     }
     if (save && check_room(call, &subject, &err) != 0) {

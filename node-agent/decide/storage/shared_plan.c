@@ -73,6 +73,29 @@ static void plan_fence(const Drover__DiskRecord *disk, const struct shared_seen 
     }
 }
 
+bool shared_plan_awaits_halt(const Drover__DiskRecord *disk)
+{
+    const Drover__SharedDisk *shared = disk != NULL ? disk->shared : NULL;
+    return shared != NULL && !shared_disk_has_tokens(disk) && shared->incoming != NULL &&
+           shared->holder->epoch != shared->incoming->epoch;
+}
+
+/* Both hosts of a migration have one UID, so the server would not stop the source's merge. */
+static void plan_halt(const Drover__DiskRecord *disk, const Drover__DiskGrant *grant, const struct shared_seen *seen,
+                      struct shared_plan *plan)
+{
+    if (grant != disk->shared->holder) {
+        return;
+    }
+    plan->report.generation = disk->shared->generation;
+    plan->report.size_bytes = disk->shared->incoming->epoch;
+    if (seen->halted_epoch == disk->shared->incoming->epoch) {
+        plan->report.step = GRANT_STEP(FENCED);
+    } else {
+        plan->job = STORE_JOB_HALT;
+    }
+}
+
 /* False: it is open. */
 static bool plan_open(const Drover__DiskRecord *disk, const Drover__DiskGrant *grant, const struct shared_seen *seen,
                       struct shared_plan *plan)
@@ -138,6 +161,8 @@ struct shared_plan shared_plan_make(const Drover__DiskRecord *disk, const struct
         plan.report.step = GRANT_STEP(RELEASED);
         plan.report.index = logged->index;
         plan.report.token = logged->token;
+    } else if (grant != NULL && shared_plan_awaits_halt(disk)) {
+        plan_halt(disk, grant, seen, &plan);
     } else if (grant != NULL && view->reached && !disk->shared->fenced) {
         plan_fence(disk, seen, view, &plan);
     } else if (grant != NULL && view->reached) {
@@ -159,6 +184,9 @@ void shared_plan_ended(struct shared_seen *seen, const struct shared_plan *plan,
         break;
     case STORE_JOB_REMOVE:
         seen->removed = error == 0;
+        break;
+    case STORE_JOB_HALT:
+        seen->halted_epoch = error == 0 ? plan->report.size_bytes : 0;
         break;
     case STORE_JOB_ATTACH:
         (void)snprintf(seen->token, sizeof(seen->token), "%s", error == 0 ? token : TOKEN_UNKNOWN);

@@ -22,6 +22,7 @@ struct shared_seen {
     uint64_t open_bytes;
     bool written; /* by a task, and not flushed */
     uint64_t tried_generation, fenced_generation;
+    uint64_t halted_epoch; /* of the migration for which its merges were stopped */
     uint64_t stored_bytes;
     bool removed;
     bool failing; /* its jobs fail repeatedly */
@@ -44,6 +45,8 @@ struct shared_plan {
 const Drover__DiskGrant *shared_plan_grant(const Drover__DiskRecord *disk, const Drover__HostRecord *host);
 /* The host has a grant, or has one to release. */
 bool shared_plan_concerns(const Drover__DiskRecord *disk, const Drover__HostRecord *host);
+/* A migration's target waits until the holder has stopped its merges. */
+bool shared_plan_awaits_halt(const Drover__DiskRecord *disk);
 struct shared_plan shared_plan_make(const Drover__DiskRecord *disk, const struct shared_seen *seen,
                                     const struct shared_view *view);
 /* The plan's job has ended. After an error, any part of it may have been done. `token` is the result of an attachment. */

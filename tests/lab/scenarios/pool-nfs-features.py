@@ -12,8 +12,6 @@ if TYPE_CHECKING:
 
 COVERS = ("storage/nfs", "storage/shared", "vmm/chain", "backup")
 LONG, FRESH, SPOILS, PATIENT, HOSTS = True, True, True, True, 2
-ROUND_TRIP = """cd /var/lib/drover && yes | head -c 4M > plain.in && drover disk import plain $PWD/plain.in --pool squashed &&
-drover disk export plain $PWD/plain.raw && cmp plain.in plain.raw"""
 
 
 def run(s: Scenario) -> None:
@@ -22,6 +20,6 @@ def run(s: Scenario) -> None:
     s.check("vers=3" in server.run("grep drover-nfs /proc/mounts").out, "the pool is not mounted with NFSv3")
     nfs.add_pool(s, f"{server.address}:{nfs.SQUASHED_EXPORT}", "squashed", fences=False)
     conformance.check(s, "nas")
-    server.run(ROUND_TRIP, timeout=240)
-    said = server.run("drover disk snapshot plain first", check=False)
+    conformance.check_without_snapshots(s, "squashed")
+    said = server.run(f"drover disk snapshot {conformance.NAME} first", check=False)
     s.check(said.status != 0 and "cannot fence" in said.err, f"a pool without a fence takes a snapshot: {said.err}")

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The records server in a pool on NFS-Ganesha. It runs through a migration, merges, a reboot of the server, a full export, a
-partition that heals with a write pending, and a power cut. No acknowledged record is lost, and no late write lands."""
+"""The records server in a pool on NFS-Ganesha. It runs through a migration during a merge, a late fence, a reboot of the server,
+a full export, a partition that heals with a write pending, and a power cut. No acknowledged record is lost, and no late write lands."""
 from __future__ import annotations
 
 import glob
@@ -15,11 +15,13 @@ from lab.pools import nfs
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from lab.host import Host
     from lab.scenario import Guest, Scenario
 
 COVERS = ("storage/nfs", "storage/shared", "vmm/chain")
 LONG, FRESH, SPOILS = True, True, True
 SPARE_MIB = 600  # the records server does not write there
+FILLER_MIB = 64  # just below that
 
 
 def before() -> None:
@@ -30,7 +32,7 @@ def until(s: Scenario, what: str, holds: Callable[[], object]) -> None:
     end = time.monotonic() + 120 * settings.slack()
     while not holds():
         s.check(time.monotonic() < end, f"not seen: {what}: {s.cluster.read('/pools/nas')}")
-        time.sleep(1)
+        time.sleep(0.3)
 
 
 def wait_pool(s: Scenario, state: str) -> None:
@@ -54,15 +56,50 @@ def add_pool(s: Scenario, server: nfs.Ganesha) -> None:
 
 
 def migrate_and_merge(s: Scenario, server: nfs.Ganesha, guest: Guest) -> None:
-    source = guest.host
-    for words in (("snapshot", "create", guest.name, "one"), ("vm", "migrate", guest.name, *settings.pause()), ("snapshot", "create", guest.name, "two"),
-                  ("snapshot", "delete", guest.name, "one"), ("snapshot", "delete", guest.name, "two")):
+    source, uid = guest.host, own_disks.disk(s, guest)["uid"]
+    s.cluster.ask("snapshot", "create", guest.name, "one", timeout=300)
+    source.run(f"yes | dd of=/dev/mapper/drover-{uid} bs=8M seek={(SPARE_MIB - FILLER_MIB) // 8} count={FILLER_MIB // 8} "
+               "iflag=fullblock oflag=direct", timeout=300)
+    s.say("a migration interrupts a merge")
+    base_bytes = os.path.getsize(layers(server)[0])
+    s.cluster.ask("snapshot", "delete", guest.name, "one")
+    until(s, "the merge begins", lambda: os.path.getsize(layers(server)[0]) > base_bytes)
+    s.figure("layers_at_migration", len(layers(server)))
+    for words in (("vm", "migrate", guest.name, *settings.pause()), ("snapshot", "create", guest.name, "two"), ("snapshot", "delete", guest.name, "two")):
         s.say("drover " + " ".join(words))
         s.cluster.ask(*words, timeout=300)
         s.check(guest.writer.wait_count(10, 60), "the VM takes no records")
     until(s, "the layers are merged", lambda: len(layers(server)) == 1)
     until(s, "the source closes the disk", lambda: not source.run("pgrep -x drover-chain", check=False).out)
     until(s, "the VMM talks to the storage daemon", lambda: guest.host.run("grep -q guest-ram /proc/$(pgrep qemu-storage)/maps", check=False).status == 0)
+
+
+def late_fence(s: Scenario, server: nfs.Ganesha, guest: Guest) -> None:
+    s.say("an earlier generation's change of owner arrives")
+    other = next(host for host in s.lab.hosts if host is not guest.host)
+    other.run(f"chown -R {os.stat(layers(server)[0]).st_uid - 1} /run/drover-nfs/*/drover-*/disks/*")
+    s.check(guest.writer.wait_count(10, 60), "a late fence has locked the VM out")
+
+
+def refuse_rollback(s: Scenario, server: nfs.Ganesha, guest: Guest) -> None:
+    server.fill(spare_mib=FILLER_MIB)
+    said = guest.host.run(f"drover snapshot rollback {guest.name} early --restart", timeout=120, check=False)
+    server.empty()
+    s.say(said.err.strip())
+    s.check(said.status != 0 and "lacks the space" in said.err, "a rollback that does not fit is not refused")
+
+
+def merge_orphan(s: Scenario, server: nfs.Ganesha, host: Host, vm: str) -> None:
+    """The files are those of a snapshot that a restored cluster state lacks."""
+    s.say("a layer without a snapshot is merged")
+    chain, snapshot = layers(server), f"snap-{'0' * 16}-1"
+    disk, top = chain[-1].split("/")[-2:]
+    host.run(f"cd /run/drover-nfs/*/drover-*/disks/{disk} && ln -s ../disks/{disk} ../../snapshots/{snapshot} && "
+             f"qemu-img create -f qcow2 -F qcow2 -u -b {top} 00000099-after-{snapshot}.qcow2 {own_disks.SIZE}", timeout=120)
+    s.cluster.ask("vm", "start", vm, timeout=300)
+    until(s, "the orphan is merged", lambda: layers(server) == chain)
+    s.cluster.ask("vm", "kill", vm)
+    s.cluster.wait_vm(vm, lambda _: True, 90, state="stopped")
 
 
 def outages(s: Scenario, server: nfs.Ganesha, guest: Guest) -> None:
@@ -115,8 +152,10 @@ def run(s: Scenario) -> None:
         add_pool(s, server)
         guest = own_disks.create_vm(s, size=f"{own_disks.SIZE},pool=nas")
         migrate_and_merge(s, server, guest)
+        late_fence(s, server, guest)
         early = dict(guest.writer.acknowledged)
         s.cluster.ask("snapshot", "create", guest.name, "early")
+        refuse_rollback(s, server, guest)
         outages(s, server, guest)
         partition(s, guest)
         lost, fault = guest.host, time.monotonic()
@@ -131,6 +170,7 @@ def run(s: Scenario) -> None:
         check_layer(s, top, guest.writer.acknowledged, b"good")
         s.figure("records_acknowledged", len(guest.writer.acknowledged))
         s.guests.remove(guest)
+        merge_orphan(s, server, next(host for host in s.lab.hosts if host.is_on), guest.name)
         s.cluster.ask("vm", "delete", guest.name, "--disks")
         s.cluster.ask("recycle-bin", "empty")
         until(s, "the disk is removed", lambda: not s.cluster.read("/disks")["disks"])

@@ -43,6 +43,7 @@ tests_unit_storage_test_storage_text_LDADD = storage/libstorage.a base/libbase.a
 
 check_PROGRAMS += tests/unit/storage/test_nfs_chain
 tests_unit_storage_test_nfs_chain_SOURCES = tests/unit/storage/test_nfs_chain.c tests/unit/storage/nfs_rig.c \
+	tests/unit/storage/bad_file.c tests/unit/storage/bad_file.h \
 	tests/unit/storage/nfs_rig.h tests/unit/support/unit.h
 tests_unit_storage_test_nfs_chain_LDADD = $(STANDBY_LIBS) $(UNIT_LIBS)
 EXTRA_tests_unit_storage_test_nfs_chain_DEPENDENCIES = drover-vmm$(EXEEXT)

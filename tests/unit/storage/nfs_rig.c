@@ -38,7 +38,7 @@ void nfs_rig_init(struct nfs_rig *rig, uint64_t size_bytes)
         .directory = "/var/tmp/test-nfs-XXXXXX",
         .export = DROVER__NFS_POOL__INIT,
         .pool = {.uid = (char *)NFS_RIG_POOL, .nfs = &rig->export, .shared = &rig->shared_pool},
-        .shared_disk = {.generation = 1},
+        .shared_disk = {.generation = 1, .problem = (char *)""},
         .disk = {.name = (char *)"web",
                  .uid = (char *)NFS_RIG_DISK,
                  .made_from = (char *)"",
@@ -97,6 +97,11 @@ struct storage_name nfs_rig_snapshot(unsigned number)
     return name_of_snapshot(NFS_RIG_POOL, number);
 }
 
+Drover__DiskSnapshot nfs_rig_record(unsigned number)
+{
+    return (Drover__DiskSnapshot){.uid = (char *)NFS_RIG_POOL, .place = number, .disk_uid = (char *)NFS_RIG_DISK};
+}
+
 int nfs_rig_take(struct nfs_rig *rig, unsigned number)
 {
     const struct storage_pool *pool = &rig->volumes;
@@ -109,7 +114,7 @@ int nfs_rig_take(struct nfs_rig *rig, unsigned number)
 
 int nfs_rig_delete(struct nfs_rig *rig, unsigned number)
 {
-    const Drover__DiskSnapshot snapshot = {.uid = (char *)NFS_RIG_POOL, .place = number};
+    const Drover__DiskSnapshot snapshot = nfs_rig_record(number);
     struct error err = {0};
     int rv;
     while ((rv = nfs_store_remove_snapshot(&rig->store, &rig->disk, &snapshot, &err)) == -EINPROGRESS) {

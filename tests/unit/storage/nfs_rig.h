@@ -38,6 +38,7 @@ void nfs_rig_open(struct nfs_rig *rig);
 void nfs_rig_close(struct nfs_rig *rig);
 /* Snapshots are numbered. They are not in CHAIN_LIST, as after a cluster restore. */
 struct storage_name nfs_rig_snapshot(unsigned number);
+Drover__DiskSnapshot nfs_rig_record(unsigned number);
 int nfs_rig_take(struct nfs_rig *rig, unsigned number);
 int nfs_rig_delete(struct nfs_rig *rig, unsigned number);
 /* The oldest live server, and its daemon. */

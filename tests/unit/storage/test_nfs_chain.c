@@ -1,23 +1,34 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Chains, merges and crashes. A model has one byte for each block of the disk, which is filled with that byte. */
 #include <fcntl.h>
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/fsuid.h>
+#include <sys/mount.h>
+#include <sys/ptrace.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
 
 #include "base/cleanup.h"
 #include "base/file.h"
 #include "base/process.h"
+#include "storage/nfs/nfs_orphans.h"
+#include "storage/nfs/nfs_room.h"
 #include "storage/volume.h"
+#include "tests/unit/storage/bad_file.h"
 #include "tests/unit/storage/nfs_rig.h"
 #include "tests/unit/support/unit.h"
 
 #define BLOCK_BYTES UINT64_C(32768) /* half a cluster */
 #define BLOCKS      512u
 #define CRASHES     20u
+#define DIRECTORY   CHAIN_RUN "/" NFS_RIG_POOL "/drover-" NFS_RIG_POOL "/disks/" NFS_RIG_DISK
+#define BASE        DIRECTORY "/00000000-base.qcow2"
 
 struct model {
     uint8_t blocks[BLOCKS];
@@ -163,7 +174,8 @@ static void test_files_that_contradict_the_state_are_refused(void **state)
     state_set(2, true, 1, true);
     assert_int_equal(nfs_chain_size(&chain, &bytes), DROVER_EMALFORMED);
     state_set(1, false, 2, true);
-    assert_int_equal(nfs_rig_delete(&f->rig, 1) | nfs_chain_size(&chain, &bytes), 0);
+    assert_int_equal(unlink(DIRECTORY "/00000001-after-snap-" NFS_RIG_POOL "-1.qcow2"), 0);
+    assert_int_equal(nfs_chain_size(&chain, &bytes), 0);
     state_set(1, true, 2, true);
     assert_int_equal(nfs_chain_size(&chain, &bytes), DROVER_EMALFORMED);
     assert_int_equal(volume_open(&f->rig.volumes, nfs_rig_snapshot(2).text, O_RDONLY, &volume, NULL),
@@ -181,7 +193,7 @@ static void test_a_merge_allocates_no_discarded_space(void **state)
     discard(f, 0, BLOCKS);
     take(f, 2);
     assert_int_equal(nfs_rig_delete(&f->rig, 1), 0);
-    assert_int_equal(stat(nfs_pool_path(NFS_RIG_POOL, "disks/" NFS_RIG_DISK "/00000000-base.qcow2").text, &base), 0);
+    assert_int_equal(stat(BASE, &base), 0);
     assert_true(base.st_size < 1 << 20);
 }
 
@@ -210,32 +222,99 @@ static void *delete_doomed(void *owner)
     return NULL;
 }
 
-/* The server dies at ever later points of a merge, under writes. Odd rounds merge the layer that is being written. */
+/* Kills the server during a merge under writes, when `await` returns. Returns its result. */
+static bool crash(struct fixture *f, unsigned doomed, bool (*await)(pid_t server, unsigned point), unsigned point)
+{
+    pthread_t writer, merger;
+    take(f, 1);
+    scribble(f);
+    take(f, 2);
+    scribble(f);
+    f->doomed = doomed;
+    pid_t server = nfs_rig_server();
+    assert_int_equal(ptrace(PTRACE_SEIZE, server, 0L, (long)PTRACE_O_TRACESYSGOOD), 0);
+    assert_int_equal(ptrace(PTRACE_INTERRUPT, server, 0L, 0L), 0);
+    assert_int_equal(waitpid(server, NULL, 0), server);
+    assert_int_equal(pthread_create(&writer, NULL, write_on, f) | pthread_create(&merger, NULL, delete_doomed, f), 0);
+    bool result = await(server, point);
+    assert_int_equal(kill(server, SIGKILL), 0);
+    assert_int_equal(pthread_join(writer, NULL) | pthread_join(merger, NULL), 0);
+    nfs_rig_close(&f->rig);
+    f->rig.shared_disk.generation++;
+    assert_int_equal(f->rig.store.ops->fence(&f->rig.store, &f->rig.disk, NULL), 0);
+    nfs_rig_open(&f->rig);
+    assert_int_equal(put(f, f->pending_block, 1), 0); /* its last write was not acknowledged */
+    (void)assert_disk(f, true);
+    assert_int_equal(nfs_rig_delete(&f->rig, doomed), 0);
+    assert_snapshot(f, 3 - doomed);
+    assert_int_equal(nfs_rig_delete(&f->rig, 3 - doomed), 0);
+    return result;
+}
+
+static bool await_time(pid_t server, unsigned point)
+{
+    return ptrace(PTRACE_DETACH, server, 0L, 0L) == 0 && usleep(point * 15000) == 0;
+}
+
+/* Odd rounds merge the layer that is being written. */
 static void test_a_crash_during_a_merge_loses_nothing(void **state)
 {
-    struct fixture *f = *state;
     for (unsigned round = 0; round < CRASHES; round++) {
-        pthread_t writer, merger;
-        take(f, 1);
-        scribble(f);
-        take(f, 2);
-        f->doomed = 1 + round % 2;
-        pid_t server = nfs_rig_server();
-        assert_int_equal(pthread_create(&writer, NULL, write_on, f) | pthread_create(&merger, NULL, delete_doomed, f),
-                         0);
-        (void)usleep(round * 15000);
-        assert_int_equal(kill(server, SIGKILL), 0);
-        assert_int_equal(pthread_join(writer, NULL) | pthread_join(merger, NULL), 0);
-        nfs_rig_close(&f->rig);
-        f->rig.shared_disk.generation++;
-        assert_int_equal(f->rig.store.ops->fence(&f->rig.store, &f->rig.disk, NULL), 0);
-        nfs_rig_open(&f->rig);
-        assert_int_equal(put(f, f->pending_block, 1), 0); /* its last write was not acknowledged */
-        (void)assert_disk(f, true);
-        assert_int_equal(nfs_rig_delete(&f->rig, f->doomed), 0);
-        assert_snapshot(f, 3 - f->doomed);
-        assert_int_equal(nfs_rig_delete(&f->rig, 3 - f->doomed), 0);
+        assert_true(crash(*state, 1 + round % 2, await_time, round));
     }
+    assert_int_equal(assert_disk(*state, true), 1);
+}
+
+/* A step is a call that flushes, connects to or ends a daemon, or changes a file. False: the layer is gone by then. */
+static bool await_step(pid_t server, unsigned point)
+{
+    for (bool unlinked = false;;) {
+        struct __ptrace_syscall_info call = {0};
+        assert_int_equal(ptrace(PTRACE_SYSCALL, server, 0L, 0L), 0);
+        assert_int_equal(waitpid(server, NULL, 0), server);
+        assert_true(ptrace(PTRACE_GET_SYSCALL_INFO, server, sizeof(call), &call) > 0);
+        uint64_t number = call.op == PTRACE_SYSCALL_INFO_ENTRY ? call.entry.nr : UINT64_MAX;
+        bool is_step = number == SYS_connect || number == SYS_kill || number == SYS_pwrite64 || number == SYS_fsync ||
+                       number == SYS_fdatasync || number == SYS_unlinkat;
+        if (is_step && (unlinked || point-- == 0)) {
+            return !unlinked;
+        }
+        unlinked |= number == SYS_unlinkat;
+    }
+}
+
+static void test_a_crash_at_each_step_of_a_merge_loses_nothing(void **state)
+{
+    for (unsigned doomed = 1; doomed <= 2; doomed++) {
+        unsigned step = 0;
+        while (crash(*state, doomed, await_step, step)) {
+            step++;
+        }
+        assert_in_range(step, 7, 20);
+    }
+    assert_int_equal(assert_disk(*state, true), 1);
+}
+
+/* The merge of a top layer copies each new write down, until its next command. */
+static void test_a_halted_merge_writes_nothing_and_can_resume(void **state)
+{
+    struct fixture *f = *state;
+    struct chain_message message = {.kind = CHAIN_MERGE, .text = "snap-" NFS_RIG_POOL "-1"};
+    CLEANUP(unix_files_done) struct unix_files files = {0};
+    take(f, 1);
+    scribble(f);
+    CLEANUP(cleanup_fd) int fd = chain_connect(NFS_RIG_DISK);
+    assert_int_equal(chain_send(fd, &message, NULL), 0);
+    assert_int_equal(poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, UNIT_WAIT_MS), 1);
+    assert_int_equal(chain_receive(fd, &message, &files), 0);
+    assert_int_equal(message.result, -EINPROGRESS);
+    assert_int_equal(f->rig.store.ops->halt(&f->rig.store, &f->rig.disk, NULL), 0);
+    assert_int_equal(run((const char *[]){"cp", BASE, "/run/base", NULL}), 0);
+    scribble(f);
+    (void)usleep(300000);
+    assert_int_equal(assert_disk(f, true), 2);
+    assert_int_equal(run((const char *[]){"cmp", BASE, "/run/base", NULL}), 0);
+    assert_int_equal(nfs_rig_delete(&f->rig, 1), 0);
     assert_int_equal(assert_disk(f, true), 1);
 }
 
@@ -343,6 +422,10 @@ static void test_a_rollback_keeps_the_old_files_until_their_last_snapshot_goes(v
     struct fixture *f = *state;
     const struct store *store = &f->rig.store;
     const struct nfs_chain former = nfs_rig_chain(&f->rig);
+    Drover__DiskSnapshot last = nfs_rig_record(2);
+    f->rig.disk.snapshots = (Drover__DiskSnapshot *[]){&last};
+    f->rig.record.disks = (Drover__DiskRecord *[]){&f->rig.disk};
+    f->rig.disk.n_snapshots = f->rig.record.n_disks = 1;
     for (unsigned number = 1; number <= 2; number++) {
         scribble(f);
         take(f, number);
@@ -407,12 +490,130 @@ static void test_the_fence_test_fails_where_open_files_stay_writable(void **stat
     assert_int_equal(store->ops->test_fence(store, NULL), STORE_ENOFENCE);
 }
 
+static void test_a_restored_state_may_have_snapshots_that_were_merged(void **state)
+{
+    struct fixture *f = *state;
+    const struct storage_name gone = nfs_rig_snapshot(1);
+    take(f, 1);
+    scribble(f);
+    take(f, 2);
+    assert_int_equal(nfs_rig_delete(&f->rig, 1), 0);
+    state_set(1, true, 2, true);
+    assert_int_equal(assert_disk(f, false), 2);
+    assert_int_equal(nfs_room_check(NFS_RIG_POOL, &gone, 1), -ENOENT);
+    assert_int_equal(nfs_rig_delete(&f->rig, 1), 0);
+}
+
+static void test_orphans_are_merged_but_a_new_snapshot_is_none(void **state)
+{
+    struct fixture *f = *state;
+    const struct nfs_chain chain = nfs_rig_chain(&f->rig);
+    Drover__DiskSnapshot old = nfs_rig_record(1), new = nfs_rig_record(4);
+    struct chain_layers layers;
+    int rv;
+    for (unsigned number = 1; number <= 4; number++) {
+        take(f, number);
+        scribble(f);
+    }
+    CLEANUP(cleanup_fd) int directory = nfs_chain_list(&chain, &layers, NULL);
+    assert_true(directory >= 0);
+    f->rig.disk.snapshots = (Drover__DiskSnapshot *[]){&old, &new};
+    f->rig.disk.n_snapshots = 1;
+    assert_int_equal(nfs_orphans_note(&f->rig.disk, &layers), 0);
+    f->rig.shared_disk.generation--;
+    assert_int_equal(nfs_store_merge_orphans(&f->rig.store, &f->rig.disk, NULL), -EBUSY);
+    f->rig.shared_disk.generation++;
+    f->rig.disk.n_snapshots = 2;
+    while ((rv = nfs_store_merge_orphans(&f->rig.store, &f->rig.disk, NULL)) == -EINPROGRESS) {
+    }
+    assert_int_equal(rv, 0);
+    assert_false(nfs_orphans_noted(NFS_RIG_DISK));
+    assert_int_equal(assert_disk(f, false), 3);
+    assert_snapshot(f, 1);
+    assert_snapshot(f, 4);
+}
+
+/* The file ends with the only cluster of data. */
+static void test_a_partly_failed_read_returns_no_zeros(void **state)
+{
+    struct fixture *f = *state;
+    struct stat base;
+    assert_int_equal(put(f, 0, 1) | put(f, 1, 2), 0);
+    nfs_rig_close(&f->rig);
+    assert_int_equal(stat(BASE, &base), 0);
+    struct bad_file file = {.offset = (uint64_t)base.st_size - 4096, .failures = 1};
+    bad_file_cover(&file, BASE);
+    nfs_rig_open(&f->rig);
+    assert_content(f->rig.fd, CHAIN_HEAD_BYTES, &f->disk);
+    assert_int_equal(file.failures, 0);
+    nfs_rig_close(&f->rig);
+    bad_file_done(&file);
+}
+
+static bool may_write(int directory, uint64_t generation)
+{
+    (void)setfsgid(nfs_owner(generation));
+    (void)setfsuid(nfs_owner(generation));
+    CLEANUP(cleanup_fd) int fd = openat(directory, strrchr(BASE, '/') + 1, O_RDWR | O_CLOEXEC);
+    (void)setfsuid(0);
+    (void)setfsgid(0);
+    return fd >= 0;
+}
+
+/* Generation 3 overtakes the fence of 2: as a whole, before its second change, and before its first. */
+static void test_a_late_fence_leaves_the_holder_its_access(void **state)
+{
+    struct fixture *f = *state;
+    const struct store *store = &f->rig.store;
+    CLEANUP(cleanup_fd) int directory = open(DIRECTORY, O_RDONLY | O_CLOEXEC);
+    nfs_rig_close(&f->rig);
+    f->rig.shared_disk.generation = 3;
+    assert_int_equal(store->ops->fence(store, &f->rig.disk, NULL), 0);
+    nfs_rig_open(&f->rig);
+    f->rig.shared_disk.generation = 2;
+    assert_int_equal(store->ops->fence(store, &f->rig.disk, NULL), DROVER_EINUSE);
+    assert_int_equal(chain_layers_set_group(directory, nfs_owner(2), "."), -EACCES);
+    assert_int_equal(chown(DIRECTORY, nfs_owner(2), (gid_t)-1) | chown(BASE, nfs_owner(2), (gid_t)-1), 0);
+    assert_true(may_write(directory, 3) && !may_write(directory, 1));
+    take(f, 1);
+    f->rig.shared_disk.problem = (char *)"it is the holder after a cluster restore";
+    assert_int_equal(store->ops->fence(store, &f->rig.disk, NULL), 0);
+    assert_true(may_write(directory, 2) && !may_write(directory, 3));
+}
+
+/* The pool's top directory, whose free space counts, becomes a file system of 3 MiB. */
+static void test_only_the_data_of_snapshots_must_fit(void **state)
+{
+    struct fixture *f = *state;
+    const struct storage_name twice[] = {nfs_rig_snapshot(1), nfs_rig_snapshot(1)};
+    static const char *const directories[] = {"disks", "snapshots"};
+    for (unsigned block = 0; block < 64; block += 2) {
+        assert_int_equal(put(f, block, 1), 0);
+    }
+    take(f, 1);
+    assert_int_equal(mount("small", nfs_pool_path(NFS_RIG_POOL, "").text, "tmpfs", 0, "size=3m"), 0);
+    for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(symlink(name_format("%s/drover-" NFS_RIG_POOL "/%s", f->rig.directory, directories[i]).text,
+                                 nfs_pool_path(NFS_RIG_POOL, directories[i]).text),
+                         0);
+    }
+    assert_int_equal(nfs_room_check(NFS_RIG_POOL, twice, 1), 0);
+    assert_int_equal(nfs_room_check(NFS_RIG_POOL, twice, 2), -ENOSPC);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_files_that_contradict_the_state_are_refused),
+        TEST(test_a_restored_state_may_have_snapshots_that_were_merged),
+        TEST(test_orphans_are_merged_but_a_new_snapshot_is_none),
+        TEST(test_a_crash_at_each_step_of_a_merge_loses_nothing),
+        TEST(test_a_halted_merge_writes_nothing_and_can_resume),
+        TEST(test_a_partly_failed_read_returns_no_zeros),
+        TEST(test_a_late_fence_leaves_the_holder_its_access),
+        TEST(test_only_the_data_of_snapshots_must_fit),
         TEST(test_a_merge_allocates_no_discarded_space),
         TEST(test_merges_keep_the_disk_and_the_other_snapshots),
         TEST(test_a_crash_during_a_merge_loses_nothing),

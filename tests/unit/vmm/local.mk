@@ -288,6 +288,10 @@ tests_unit_vmm_virtio_test_block_cache_model_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=
 	-Wl,--wrap=block_align_claim,--wrap=vm_lease_deadline_ns,--wrap=block_cache_drained,--wrap=block_cache_written,--wrap=block_io_wake
 tests_unit_vmm_virtio_test_block_cache_model_LDADD = $(VIRTIO_TEST_LIBS)
 
+check_PROGRAMS += tests/unit/vmm/storage/test_chain_pace
+tests_unit_vmm_storage_test_chain_pace_SOURCES = tests/unit/vmm/storage/test_chain_pace.c
+tests_unit_vmm_storage_test_chain_pace_LDADD = vmm/libvmm.a base/libbase.a $(UNIT_LIBS)
+
 check_PROGRAMS += tests/unit/vmm/virtio/test_block_shortcut
 tests_unit_vmm_virtio_test_block_shortcut_SOURCES = tests/unit/vmm/virtio/test_block_shortcut.c \
 	tests/unit/storage/nfs_rig.c tests/unit/vmm/virtio/block_driver.c $(VIRTIO_TEST_SOURCES)

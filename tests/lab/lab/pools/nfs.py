@@ -78,9 +78,10 @@ class Ganesha:
             self._daemon.kill()
             self._daemon.wait()
 
-    def fill(self) -> None:
+    def fill(self, spare_mib: int = 0) -> None:
         """The allocation takes all that is free before it fails."""
         subprocess.run(["fallocate", "-l", self._size, f"{self.export}/ballast"], check=False, stderr=subprocess.DEVNULL)
+        subprocess.run(["truncate", "-s", f"-{spare_mib}M", f"{self.export}/ballast"], check=True)
 
     def empty(self) -> None:
         os.unlink(f"{self.export}/ballast")
@@ -90,6 +91,10 @@ def serve_by_kernel(host: Host) -> str:
     """Returns the source for add_pool(). The scenario must have SPOILS."""
     host.run(KERNEL_SERVE, timeout=120)
     return f"{host.address}:{KERNEL_EXPORT}"
+
+
+def export_again(host: Host, options: str) -> None:
+    host.run(f"exportfs -o sync,no_root_squash,no_subtree_check,{options} 10.77.0.0/24:{KERNEL_EXPORT}")
 
 
 def add_pool(s: Scenario, source: str, name: str = "nas", fences: bool = True) -> None:

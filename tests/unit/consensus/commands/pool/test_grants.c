@@ -6,6 +6,7 @@
 #include "consensus/state/storage/disk.h"
 #include "node-agent/decide/monitor/notify_plan.h"
 #include "node-agent/decide/storage/disk_plan.h"
+#include "node-agent/decide/storage/removal_plan.h"
 #include "node-agent/decide/storage/shared_loss.h"
 #include "node-agent/decide/storage/shared_plan.h"
 #include "tests/unit/support/shared_world.h"
@@ -315,6 +316,59 @@ static void test_an_nfs_chain_never_changes_during_a_migration(void **state)
     assert_refused(world_begin(world, 1, 2), DROVER_EWRONGSTATE);
 }
 
+static struct world *running_on_nfs(void **state)
+{
+    struct world *world = assigned(state, POOL_KIND(NFS), POOL_FENCING(WORKS));
+    assert_done(report(world, shared_of(world)->holder, GRANT_STEP(FENCED), ""));
+    assert_done(report(world, shared_of(world)->holder, GRANT_STEP(ATTACHED), "-"));
+    assert_done(world_started(world, 1, 1, 2));
+    return world;
+}
+
+static struct shared_plan plan_on(const struct world *world, uint64_t host_id, const struct shared_seen *seen)
+{
+    const struct shared_view view = {
+        .record = cluster_state_view(world->state), .host = world_host(world, host_id), .reached = true};
+    return shared_plan_make(disk_world_disk(world, 1), seen, &view);
+}
+
+static void test_a_migration_halts_a_merge_before_its_target_opens(void **state)
+{
+    struct world *world = running_on_nfs(state);
+    struct shared_seen source = {.token = "-", .open_bytes = GIB}, target = {0};
+    Drover__Command command = DROVER__COMMAND__INIT;
+    Drover__SnapshotDelete deletion = DROVER__SNAPSHOT_DELETE__INIT;
+    assert_done(snapshot(world));
+    deletion.snapshot_id = disk_world_disk(world, 1)->snapshots[0]->snapshot_id;
+    command.what_case = DROVER__COMMAND__WHAT_SNAPSHOT_DELETE;
+    command.snapshot_delete = &deletion;
+    assert_done(world_apply(world, &command));
+    assert_true(shared_disk_needs_upkeep(disk_world_disk(world, 1)));
+    assert_done(world_begin(world, 1, 3));
+    assert_refused(report(world, shared_of(world)->holder, GRANT_STEP(FENCED), ""), DROVER_ECONFLICT);
+    struct shared_plan plan = plan_on(world, 2, &source);
+    shared_plan_ended(&source, &plan, -EBUSY, "");
+    assert_int_equal(plan_on(world, 2, &source).job, STORE_JOB_HALT);
+    shared_plan_ended(&source, &plan, 0, "");
+    assert_int_equal(plan_on(world, 3, &target).job, STORE_JOB_NONE);
+    plan = plan_on(world, 2, &source);
+    assert_done(shared_world_grant_report(world, &plan.report));
+    assert_int_equal(plan_on(world, 3, &target).job, STORE_JOB_ATTACH);
+}
+
+static void test_a_pool_has_two_merges_of_its_own(void **state)
+{
+    Drover__DiskRecord disk = *disk_world_disk(running_on_nfs(state), 1);
+    const struct removal_pool other = {.pool_id = disk.pool_id + 1}, merging = {disk.pool_id, {1}};
+    const struct removal_pool hung = {disk.pool_id, {7}};
+    assert_false(removal_plan_admits(&other, 0, &disk, 2));
+    assert_true(removal_plan_admits(&merging, 0, &disk, 2) && !removal_plan_admits(&merging, 1, &disk, 2));
+    assert_true(removal_plan_admits(&hung, 1, &disk, 2) && !removal_plan_admits(&hung, 1, &disk, 3));
+    assert_false(removal_plan_admits(&hung, 0, &disk, 2) || removal_plan_admits(&hung, 2, &disk, 2));
+    disk.removing = true;
+    assert_true(removal_plan_admits(&hung, 2, &disk, 2));
+}
+
 static void test_nfs_that_cannot_fence_takes_no_snapshot(void **state)
 {
     struct world *world = assigned(state, POOL_KIND(NFS), POOL_FENCING(FAILS));
@@ -332,6 +386,8 @@ int main(void)
         TEST(test_nfs_is_fenced_before_each_start),
         TEST(test_nfs_that_cannot_fence_is_not_asked_to),
         TEST(test_an_nfs_chain_never_changes_during_a_migration),
+        TEST(test_a_migration_halts_a_merge_before_its_target_opens),
+        TEST(test_a_pool_has_two_merges_of_its_own),
         TEST(test_nfs_that_cannot_fence_takes_no_snapshot),
         TEST(test_refusals_name_the_pool),
         TEST(test_a_restored_state_fences_unknown_clients),
