@@ -231,7 +231,8 @@ static int layer_create(int directory_fd, uid_t owner, const char *name, uint64_
     act_as(owner);
     (void)unlinkat(directory_fd, TEMPORARY, 0); /* if one stays, the next call fails */
     int fd = openat(directory_fd, TEMPORARY, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    int rv = fd < 0 || (owner != 0 && fchmod(fd, CHAIN_LAYER_MODE) != 0) ? -errno : qcow2_create(fd, size_bytes, backing);
+    int rv =
+        fd < 0 || (owner != 0 && fchmod(fd, CHAIN_LAYER_MODE) != 0) ? -errno : qcow2_create(fd, size_bytes, backing);
     cleanup_fd(&fd);
     if (rv == 0 && (renameat(directory_fd, TEMPORARY, directory_fd, name) != 0 || fsync(directory_fd) != 0)) {
         rv = -errno;

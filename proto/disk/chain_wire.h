@@ -33,7 +33,7 @@ enum chain_kind {
     CHAIN_GROW,     /* to `size_bytes` */
     CHAIN_FLUSH,
     CHAIN_LEND = 8, /* a vhost-user connection to the daemon, for a move; it comes with the reply */
-    CHAIN_HALT, /* a merge, until the next CHAIN_MERGE */
+    CHAIN_HALT,     /* a merge, until the next CHAIN_MERGE */
     /* A VMM's shortcut (vmm/virtio/block/block_shortcut.c). The first three come from the VMM. */
     CHAIN_HELLO = 16,
     CHAIN_JOIN,    /* with `regions`, and descriptors: the ring, the guest's memory, kick, call */

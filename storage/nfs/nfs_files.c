@@ -118,8 +118,7 @@ static int status_read(struct fence *fence, int directory_fd, const char *name, 
 static int owner_set(struct fence *fence, int directory_fd, const char *name, struct stat *status)
 {
     gid_t group = status->st_gid;
-    if (fence->mode == NFS_FENCE_YIELD &&
-        (is_later(status->st_uid, fence->owner) || is_later(group, fence->owner))) {
+    if (fence->mode == NFS_FENCE_YIELD && (is_later(status->st_uid, fence->owner) || is_later(group, fence->owner))) {
         return DROVER_EINUSE;
     }
     int rv = fchownat(directory_fd, name, fence->owner, (gid_t)-1, AT_SYMLINK_NOFOLLOW) != 0

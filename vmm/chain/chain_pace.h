@@ -14,7 +14,7 @@ enum chain_merge {
 
 /* Zeroed at the start of a merge. */
 struct chain_pace {
-    uint64_t first_bytes;              /* the first estimate */
+    uint64_t first_bytes;             /* the first estimate */
     uint64_t done_bytes, total_bytes; /* when the guest had outrun it; 0: it has not */
 };
 

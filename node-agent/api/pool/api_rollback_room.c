@@ -90,9 +90,10 @@ static void check_begin(const struct api_call *call, struct check *check, const 
 static void refuse(struct api_call *call, int verdict, const char *pool)
 {
     if (verdict == TOO_LARGE) {
-        api_refuse(call, DROVER_ENOSPACE, "storage_insufficient",
-                   "a rollback on NFS copies the snapshot, but pool '%s{pool}' lacks the space: free some on its server",
-                   pool);
+        api_refuse(
+            call, DROVER_ENOSPACE, "storage_insufficient",
+            "a rollback on NFS copies the snapshot, but pool '%s{pool}' lacks the space: free some on its server",
+            pool);
     } else if (verdict == GONE) {
         api_refuse(call, DROVER_ENOTFOUND, "snapshot_not_found",
                    "the snapshot's files are no longer in pool '%s{pool}': choose another snapshot", pool);

@@ -47,7 +47,8 @@ static void *serve(void *owner)
     struct fuse_init_out version = {.major = FUSE_KERNEL_VERSION, .minor = 31};
     struct fuse_open_out opened = {.open_flags = FOPEN_DIRECT_IO};
     struct fuse_attr_out status = {
-        .attr = {.ino = FUSE_ROOT_ID, .size = (uint64_t)lseek(file->fd, 0, SEEK_END), .mode = S_IFREG | 0666, .nlink = 1}};
+        .attr = {
+            .ino = FUSE_ROOT_ID, .size = (uint64_t)lseek(file->fd, 0, SEEK_END), .mode = S_IFREG | 0666, .nlink = 1}};
     struct fuse_statfs_out space = {0};
     while (read(file->fuse_fd, &request, sizeof(request)) > 0) {
         if (request.header.opcode == FUSE_INIT) {

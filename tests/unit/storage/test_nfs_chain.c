@@ -295,6 +295,32 @@ static void test_a_crash_at_each_step_of_a_merge_loses_nothing(void **state)
     assert_int_equal(assert_disk(*state, true), 1);
 }
 
+static void *rewrite_all(void *owner)
+{
+    struct fixture *f = owner;
+    static _Alignas(4096) uint8_t data[BLOCKS * BLOCK_BYTES];
+    for (uint8_t value = 1; !f->stop; value++) {
+        memset(f->disk.blocks, value, BLOCKS);
+        assert_int_equal(file_write_at(f->rig.fd, memset(data, value, sizeof(data)), sizeof(data), CHAIN_HEAD_BYTES),
+                         0);
+        f->writes++;
+    }
+    return NULL;
+}
+
+static void test_a_merge_ends_under_ceaseless_writes(void **state)
+{
+    struct fixture *f = *state;
+    pthread_t writer;
+    take(f, 1);
+    assert_int_equal(pthread_create(&writer, NULL, rewrite_all, f), 0);
+    assert_soon(f->writes > 0, (void)usleep(1000));
+    assert_int_equal(nfs_rig_delete(&f->rig, 1), 0);
+    f->stop = true;
+    assert_int_equal(pthread_join(writer, NULL), 0);
+    assert_int_equal(assert_disk(f, false), 1);
+}
+
 /* The merge of a top layer copies each new write down, until its next command. */
 static void test_a_halted_merge_writes_nothing_and_can_resume(void **state)
 {
@@ -610,6 +636,7 @@ int main(void)
         TEST(test_a_restored_state_may_have_snapshots_that_were_merged),
         TEST(test_orphans_are_merged_but_a_new_snapshot_is_none),
         TEST(test_a_crash_at_each_step_of_a_merge_loses_nothing),
+        TEST(test_a_merge_ends_under_ceaseless_writes),
         TEST(test_a_halted_merge_writes_nothing_and_can_resume),
         TEST(test_a_partly_failed_read_returns_no_zeros),
         TEST(test_a_late_fence_leaves_the_holder_its_access),
