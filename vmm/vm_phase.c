@@ -129,7 +129,7 @@ static bool end_stopping(struct vm *vm)
             state->harmless_told = true;
             vm_state_changed(vm);
         }
-        bool frozen = state->harmless_told && vm_lease_over(vm);
+        bool frozen = state->harmless_told && (vm_lease_over(vm) || (vm_holds(vm) & VM_HOLD_ROOM) != 0);
         (void)event_loop_timer_set(state->poll_timer, clock_now_ns() + (frozen ? FROZEN_POLL_NS : DRAIN_POLL_NS));
         return false;
     }

@@ -215,7 +215,9 @@ static void events_send(struct control *control)
     }
     struct control_status status = {0};
     control_status_fill(control->vm, control->migrate, &status);
-    uint64_t next = work_runs(&status) ? clock_now_ns() + MIGRATION_TICK_NS : 0;
+    /* The time limit for its write caches changes the state of a VM that cannot exit. */
+    bool drains = vm_quit_wanted(control->vm) && status.status.cached_bytes != 0;
+    uint64_t next = work_runs(&status) || drains ? clock_now_ns() + MIGRATION_TICK_NS : 0;
     (void)event_loop_timer_set(control->tick, next); /* without it, changes still are told */
 }
 

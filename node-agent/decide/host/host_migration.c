@@ -200,8 +200,9 @@ static void abort_by_source(struct host_core *core, struct host_vm *vm,
         vm->never_sends = record->migration->next_epoch;
         vm->unsent_reason[0] = '\0';
     }
+    bool has_pools = !shared_loss_affects(cluster_state_view(core->state), record, core->identity.host_id);
     state_abort(core, vm, record, DROVER__MIGRATION_ABORT_BY__MIGRATION_ABORT_BY_SOURCE,
-                blames_target(vmm, record), reason, now_ms);
+                has_pools && blames_target(vmm, record), reason, now_ms);
 }
 
 /* Migrations have begun or ended since. A new limit is no repetition of the last order, so it is sent at once. */
