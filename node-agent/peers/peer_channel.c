@@ -232,7 +232,7 @@ static void on_received(void *owner, struct tls_stream *stream, const uint8_t *d
     struct peer_channel *channel = owner;
     Drover__PeerMessage *message = NULL;
     int rv = buffer_append(&channel->in, data, size);
-    rv = rv != 0
+    rv = rv < 0
              ? rv
              : peer_message_decode(&channel->in, PEER_CHANNEL_HELLO_BYTES_MAX, &message);
     if (rv == 0) {
