@@ -75,9 +75,9 @@ def measure(words, kinds):
     return figures
 
 
-def arguments(kinds):
+def arguments(kinds, span_mib=SPAN_MIB):
     return " ".join(f"{key}{number or ''}={value}" for number, kind in enumerate(kinds.values())
-                    for key, value in (kind | {"span": SPAN_MIB}).items())
+                    for key, value in (kind | {"span": span_mib}).items())
 
 
 def drover(disks):

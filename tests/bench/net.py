@@ -20,7 +20,7 @@ SECONDS = 4
 GUEST, HOST = "10.99.0.2", "10.99.0.1"
 KERNEL = "/opt/drover/guest/vmlinuz"
 CMDLINE = f"console=ttyS0 quiet panic=-1 lab.address={GUEST}/24"
-FIRMWARE = ("bios-256k.bin", "bios-microvm.bin", "qboot.rom", "linuxboot_dma.bin", "kvmvapic.bin")
+FIRMWARE = ("bios-256k.bin", "bios-microvm.bin", "qboot.rom", "linuxboot_dma.bin", "kvmvapic.bin", "pvh.bin")
 MAC = "52:54:00:00:09:09"
 INIT = """#!/bin/sh
 /bin/busybox mount -t proc proc /proc

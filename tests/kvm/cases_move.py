@@ -5,7 +5,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from cases_disk import BLOCKS, acked, assert_disk_holds, assert_no_wrong, disk_make
+from cases_disk import BLOCK, BLOCKS, acked, assert_disk_holds, assert_no_wrong, disk_make
 from process import BUILD, Vmm, guest, wait_until
 
 
@@ -22,6 +22,10 @@ def copy(source: str, target: str, form: str = "raw", vm: Vmm | None = None, mov
                               timeout=180, check=False)
     assert done.returncode == 0, done.stderr
     return done.stdout
+
+
+def count_changed(old: bytes, new: bytes) -> int:
+    return sum(old[at:at + BLOCK] != new[at:at + BLOCK] for at in range(0, len(old), BLOCK))
 
 
 def assert_guest_continues(vm: Vmm) -> None:
@@ -86,3 +90,18 @@ def test_a_move_reads_only_the_data_of_an_unused_disk(folder: str) -> None:
         subprocess.run(["qemu-io", "-f", form, "-c", "write -q -P 7 5G 3M", "-c", f"write -q -P 8 {size - 1024} 512", source], check=True)
         assert int(copy(source, target, form, size=size).split()[2]) < 8 << 20
         subprocess.run(["qemu-img", "compare", "-q", "-f", form, "-F", "raw", source, target], check=True)
+
+
+def test_disks_on_each_bus_and_with_a_limit_move_under_constant_writes(folder: str) -> None:
+    size = 8 << 20
+    for option in ("bus=scsi", "bus=sata", "iops=50"):
+        source, target = Path(disk_make(folder, size)), Path(folder, "target")
+        with Vmm(folder, guest("disks"), "--disk", f"{source},format=raw,{option}", "--cmdline",
+                 "count=1000000000 warm=64 write=1 random=1 depth=8 span=8", memory="64M") as vm:
+            vm.wait_text("begin")
+            copy(str(source), str(target), vm=vm, size=size)
+            sealed = source.read_bytes()
+            assert sealed == target.read_bytes(), option
+            vm.command("end-move", "1", str(target))
+            wait_until(lambda old=sealed, new=target: count_changed(old, new.read_bytes()) > 64, 60, f"writes after the move with {option}", 0.3)
+            assert sealed == source.read_bytes() and "FAILED" not in vm.text(), option
