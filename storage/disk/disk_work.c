@@ -410,8 +410,10 @@ static int run_metadata(struct step *step, unsigned device, const char *command,
     char minor[16], path[32];
     (void)snprintf(minor, sizeof(minor), "%" PRIu32, step->names.minor);
     (void)snprintf(path, sizeof(path), "/dev/dm-%u", device);
+    /* Until it has met a peer, DRBD would split all requests into 4 KiB. Every peer takes 1 MiB. */
+    const char *limit = strcmp(command, "create-md") == 0 ? "--peer-max-bio-size=1048576" : NULL;
     return tool_run((const char *const[]){"drbdmeta", "--force", minor, "v08", path,
-                                          "flex-external", command, option, NULL},
+                                          "flex-external", command, option, limit, NULL},
                     TOOL_MS, NULL, 0, step->err);
 }
 

@@ -16,6 +16,7 @@ enum superblock_word {
     WORD_LOG_EXTENTS,
     WORD_BITMAP_SECTOR,
     WORD_BYTES_PER_BIT,
+    WORD_PEER_REQUEST_BYTES,
 };
 
 #define SECTOR          512u
@@ -44,6 +45,7 @@ static void create_superblock(struct drbd_metadata *metadata, const struct drbd_
     words[WORD_LOG_EXTENTS] = htobe32(LOG_EXTENTS);
     words[WORD_BITMAP_SECTOR] = htobe32(sizeof(*metadata) / SECTOR);
     words[WORD_BYTES_PER_BIT] = htobe32(DRBD_METADATA_BITMAP_RATIO / 8);
+    words[WORD_PEER_REQUEST_BYTES] = htobe32(1u << 20);
 }
 
 bool drbd_metadata_rebuild(struct drbd_metadata *metadata, const struct drbd_metadata_facts *facts)
