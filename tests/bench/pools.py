@@ -23,7 +23,8 @@ from lab.pools import ceph, nfs
 from lab.scenario import Scenario, Skipped
 
 DATA_MIB = 64
-SPARSE_SIZES = {"main": "8G", "ceph": "256G", "nas": "256G"}  # of a second disk with the same data
+POOLS = ("nas", "ceph", "main")
+SPARSE_GIB = 16  # of a second disk with the same data
 KINDS = {
     "read_4k_us": {"count": 500, "random": 1, "depth": 8},
     "write_4k_us": {"count": 400, "random": 1, "depth": 8, "write": 1, "sync": 1},
@@ -44,7 +45,7 @@ Figures = dict[str, float]
 
 
 class Bench:
-    """Its disks are `home` in the pool main, and POOL and POOL-sparse in each pool."""
+    """Its disks are `home` and `sink` in the pool main, and POOL and POOL-sparse in each pool."""
 
     def __init__(self, s: Scenario, pools: list[str]) -> None:
         self.host = s.lab.hosts[0]
@@ -52,9 +53,9 @@ class Bench:
         net.qemu_archive(archive)
         self.host.put(archive, "/tmp/qemu.tar")
         self.host.run(PREPARE)
-        sizes = {"home": f"{DATA_MIB}M"}
+        sizes = {"home": f"{DATA_MIB}M", "sink": f"{SPARSE_GIB}G"}
         for pool in pools:
-            sizes |= {pool: f"{DATA_MIB}M,pool={pool}", f"{pool}-sparse": f"{SPARSE_SIZES[pool]},pool={pool}"}
+            sizes |= {pool: f"{DATA_MIB}M,pool={pool}", f"{pool}-sparse": f"{SPARSE_GIB}G,pool={pool}"}
         s.cluster.ask("vm", "create", "holder", "--memory", "64M", "--cpus", "1", "--kernel", GUEST, "--cmdline", "count=1",
                       *(word for size in sizes.values() for word in ("--disk", f"{size},ro")), timeout=300)
         s.cluster.ask("vm", "pause", "holder")
@@ -110,19 +111,19 @@ class Bench:
         return {f"{pool}_{name}": 1e6 * (end - begin) / kind["count"] for (name, kind), begin, end in zip(KINDS.items(), times[::2], times[1::2])}
 
     def ours(self, pool: str) -> Figures:
-        return {f"to_{pool}_s": self.move("home", pool), f"from_{pool}_s": self.move(pool, "home")} | self.guest(
+        return {f"to_{pool}_s": self.move("home", pool), f"from_{pool}_s": self.move(pool, "sink")} | self.guest(
             pool, f"drover-vmm --name bench --memory 64M --cpus 1 --kernel {GUEST} --cmdline '{block.arguments(KINDS, DATA_MIB)}' "
                   f"--control /run/bench.control --disk {self.device(pool)},format=raw")
 
     def theirs(self, pool: str) -> Figures:
         path, form = self.peer_disk(pool)
-        return {f"to_{pool}_s": self.convert("home", pool), f"from_{pool}_s": self.convert(pool, "home")} | self.guest(
+        return {f"to_{pool}_s": self.convert("home", pool), f"from_{pool}_s": self.convert(pool, "sink")} | self.guest(
             pool, f"{QEMU} -kernel {GUEST} -append '{block.arguments(KINDS, DATA_MIB)}' "
-                  f"-drive file={path},format={form},if=none,id=d,cache=none,aio={'native' if pool == 'nas' else 'io_uring'}")
+                  f"-drive file={path},format={form},if=none,id=d,cache=none,aio=io_uring")
 
     def race(self, pool: str, runs: int, say: Callable[[str], None]) -> dict[str, Any]:
         table = compare.interleave({compare.DROVER: functools.partial(self.ours, pool), "peer": functools.partial(self.theirs, pool),
-                                    "sparse": lambda: {"move_s": self.move(f"{pool}-sparse", "home")}}, runs, say, warm_up=False)
+                                    "sparse": lambda: {"move_s": self.move(f"{pool}-sparse", "sink")}}, runs, say, warm_up=False)
         return {**compare.ratios(table), f"sparse_{pool}_s": compare.triple(table["sparse"]["move_s"], table[compare.DROVER][f"from_{pool}_s"])}
 
 
@@ -133,7 +134,7 @@ def measure(pools: list[str], runs: int, say: Callable[[str], None]) -> dict[str
         s.cluster.form()
         s.cluster.wait_nodes_up()
         s.cluster.ask("cluster", "set", "disk-promise", "1000")
-        s.cluster.ask("storage", "add", lab.hosts[0].name, "/dev/disk/by-id/virtio-shared1")
+        s.cluster.ask("storage", "add", lab.hosts[0].name, *(f"/dev/disk/by-id/virtio-shared{number}" for number in range(3)))
         if "ceph" in pools:
             ceph.install_libraries(s)
             ceph.add_pool(s, servers.enter_context(ceph.Server(lab.run.disks)))
@@ -145,7 +146,7 @@ def measure(pools: list[str], runs: int, say: Callable[[str], None]) -> dict[str
 
 
 def run(runs: int, say: Callable[[str], None]) -> dict[str, Any]:
-    pools = [pool for pool in SPARSE_SIZES if pool in compare.selected_cases(list(SPARSE_SIZES))]
+    pools = [pool for pool in POOLS if pool in compare.selected_cases(list(POOLS))]
     try:
         for module in (module for pool, module in (("ceph", ceph), ("nas", nfs)) if pool in pools):
             module.before()

@@ -73,6 +73,8 @@ def move_replicated(s: Scenario, guest: Guest) -> None:
     s.cluster.ask("snapshot", "create", guest.name, "before")
     dying_disk.refused(s, "--leave-snapshots", "disk", "move", guest.name, "--pool", "hdd")
     move(s, guest, "hdd", "--leave-snapshots", "--copies", "1")
+    limits = host.run("cat /sys/block/drbd*/queue/max_hw_sectors_kb").out.split()
+    s.check("4" not in limits, f"DRBD splits the requests of a disk with one replica into 4 KiB: {limits}")
 
 
 def move_to_full(s: Scenario, guest: Guest, nas: nfs.Ganesha) -> None:
