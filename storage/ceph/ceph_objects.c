@@ -102,12 +102,13 @@ int ceph_objects_list(const struct ceph_client *client, const char *image, struc
     if (rv != 0) {
         return rv;
     }
-    CLEANUP(cleanup_free) uint8_t *marks = calloc(layout.object_count / 8 + 1, 1);
+    uint8_t *marks = calloc(layout.object_count / 8 + 1, 1);
     rv = marks != NULL ? mark_objects(client, &layout, marks) : -ENOMEM;
     for (uint64_t number = 0; rv == 0 && number < layout.object_count; number++) {
         if ((marks[number / 8] & 1u << number % 8) != 0) {
             rv = byte_ranges_add(ranges, number << OBJECT_ORDER, (number + 1) << OBJECT_ORDER);
         }
     }
+    free(marks);
     return rv;
 }

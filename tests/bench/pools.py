@@ -142,7 +142,8 @@ def measure(pools: list[str], runs: int, say: Callable[[str], None]) -> dict[str
             nfs.add_pool(s, servers.enter_context(nfs.Ganesha(lab.run.disks)).source)
         bench = Bench(s, pools)
         bench.fill(pools)
-        return {name: figure for pool in pools for name, figure in bench.race(pool, runs, say).items()}
+        result = {name: figure for pool in pools for name, figure in bench.race(pool, runs, say).items()}
+    return result
 
 
 def run(runs: int, say: Callable[[str], None]) -> dict[str, Any]:

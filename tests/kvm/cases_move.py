@@ -96,8 +96,8 @@ def test_disks_on_each_bus_and_with_a_limit_move_under_constant_writes(folder: s
     size = 8 << 20
     for option in ("bus=scsi", "bus=sata", "iops=50"):
         source, target = Path(disk_make(folder, size)), Path(folder, "target")
-        with Vmm(folder, guest("disks"), "--disk", f"{source},format=raw,{option}", "--cmdline",
-                 "count=1000000000 warm=64 write=1 random=1 depth=8 span=8", memory="64M") as vm:
+        with Vmm(folder, guest("disks"), "--disk", f"{source},format=raw,{option}",
+                 cmdline="count=1000000000 warm=64 write=1 random=1 depth=8 span=8") as vm:
             vm.wait_text("begin")
             copy(str(source), str(target), vm=vm, size=size)
             sealed = source.read_bytes()
