@@ -39,6 +39,8 @@
 #include "vmm/devices/serial.h"
 #include "vmm/display/screen.h"
 #include "vmm/firmware/firmware.h"
+#include "vmm/firmware/flash.h"
+#include "vmm/firmware/vars_store.h"
 #include "vmm/host/event_loop.h"
 #include "vmm/host/serial_host.h"
 #include "vmm/input/xhci.h"
@@ -72,6 +74,7 @@
 #define EXIT_USAGE 2
 /* Once the VM has ended, so that whoever watches the control socket reads how. */
 #define FAREWELL_NS (200 * NS_PER_MS)
+#define TPM_POLL_NS (20 * NS_PER_MS)
 #define LARGE_BYTES 16384 /* of memory that has pages of its own */
 #define ARENAS_MAX  8     /* of malloc; further threads share them */
 
@@ -101,7 +104,12 @@ struct program {
 static void farewell_over(void *owner)
 {
     struct program *program = owner;
-    event_loop_stop(vm_main_loop(program->vm));
+    bool migrates = (vm_holds(program->vm) & (VM_HOLD_HANDOVER | VM_HOLD_SNAPSHOT)) != 0 ||
+                    migrate_memory_missing(program->migrate);
+    if (migrates || tpm_finish(program->vm) ||
+        event_loop_timer_set(program->farewell, clock_now_ns() + TPM_POLL_NS) < 0) {
+        event_loop_stop(vm_main_loop(program->vm));
+    }
 }
 
 static void end_record_write(const struct program *program, const char *reason)
@@ -370,7 +378,8 @@ static int tpm_add(struct program *program, struct error *err)
         .lock_fd = program->process.has_lock ? PROCESS_LOCK_FD : 0,
     };
     const struct tpm_config config = {.swtpm = &swtpm, .vars = options->vars, .id = options->tpm_id,
-                                      .incoming = options->incoming != NULL};
+                                      .incoming = options->incoming != NULL,
+                                      .variables = vars_store_disk(flash_variables(program->vm))};
     return tpm_create(program->vm, &config, err);
 }
 

@@ -7,12 +7,14 @@
 #include "vmm/devices/watchdog.h"
 #include "vmm/kvm/vcpu.h"
 #include "vmm/memory/guest_ram.h"
+#include "vmm/storage/vars_writer.h"
 #include "vmm/virtio/block/virtio_block.h"
 #include "vmm/virtio/net/virtio_net.h"
 #include "vmm/virtio/virtio_console.h"
 #include "vmm/vm.h"
 
 #define PINGS_PER_HEARTBEAT 4u
+#define VARS_STALL_MS       1000u
 
 static bool is_throttled(struct vm *vm)
 {
@@ -30,6 +32,7 @@ static void sample(struct vm *vm, uint32_t heartbeat_s, struct watchdog_sample *
     struct virtio_console_agent agent = virtio_console_agent_state(devices);
     bool memory_missing = vm_memory_missing(vm) || guest_ram_is_filling(vm_ram(vm));
     bool disk_stalled = virtio_block_stalled(devices), disc_stalled = ahci_disc_stalled(devices);
+    disk_stalled |= vars_writer_stalled_ms(vm) >= VARS_STALL_MS;
     ret_sample->held_up = disk_stalled || disc_stalled || memory_missing || agent.frozen || is_throttled(vm);
     ret_sample->agent_open = agent.open;
     ret_sample->agent_replies = agent.replies;

@@ -28,6 +28,7 @@
 #include "vmm/memory/guest_ram.h"
 #include "vmm/memory/memory_failure.h"
 #include "vmm/migration/migrate.h"
+#include "vmm/storage/vars_writer.h"
 #include "vmm/virtio/block/block_cache.h"
 #include "vmm/virtio/block/virtio_block.h"
 #include "vmm/virtio/net/virtio_net.h"
@@ -288,6 +289,15 @@ static uint64_t cpu_ns(void)
     return (uint64_t)used.tv_sec * NS_PER_S + (uint64_t)used.tv_nsec;
 }
 
+static uint64_t stalled_ms(struct vm *vm, uint64_t disks_ms)
+{
+    if ((vm_holds(vm) & VM_HOLD_ROOM) != 0 && vm_quiet(vm)) {
+        return 0; /* its requests wait only for the pause, which a stall would prolong */
+    }
+    uint64_t vars_ms = vars_writer_stalled_ms(vm);
+    return vars_ms > disks_ms ? vars_ms : disks_ms;
+}
+
 void control_status_fill(struct vm *vm, struct migrate *migrate, struct control_status *ret_status)
 {
     const struct vm_config *config = vm_config(vm);
@@ -322,9 +332,7 @@ void control_status_fill(struct vm *vm, struct migrate *migrate, struct control_
     virtio_block_bytes(vm_devices(vm), &status->disk_read_bytes, &status->disk_written_bytes);
     virtio_block_report(vm_devices(vm), &ret_status->disk_report);
     status->disk_counters = &ret_status->disk_report.counters;
-    if ((vm_holds(vm) & VM_HOLD_ROOM) != 0 && vm_quiet(vm)) {
-        status->disk_counters->stalled_ms = 0; /* its requests wait only for the pause, which a stall would prolong */
-    }
+    status->disk_counters->stalled_ms = stalled_ms(vm, status->disk_counters->stalled_ms);
     status->nic_limited_us = virtio_net_limited_us(vm_devices(vm)) + e1000e_limited_us(vm_devices(vm));
     virtio_block_trouble(vm_devices(vm), ret_status->storage_trouble, sizeof(ret_status->storage_trouble));
     status->room_lacks = vm_room_lacks(vm);

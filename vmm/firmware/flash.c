@@ -15,7 +15,7 @@
  *
  * What was changed is written by the I/O loop soon after (FLUSH_DELAY_NS), and before the
  * VM stands still for whatever reason but a lease that is over: then it stays marked, and
- * is written when the VM goes on.
+ * is written when the VM goes on. A disk in a pool is written by a thread (vars_writer.h).
  */
 #include "vmm/firmware/flash.h"
 
@@ -42,6 +42,8 @@
 #include "vmm/kvm/kvm.h"
 #include "vmm/layout.h"
 #include "vmm/state.h"
+#include "vmm/storage/vars_device.h"
+#include "vmm/storage/vars_writer.h"
 #include "vmm/vm.h"
 
 #define COMMAND_PROGRAM       0x10
@@ -76,6 +78,8 @@ struct flash {
     uint32_t code_crc32;
     uint64_t variables_gpa;
     uint64_t variables_bytes;
+    struct vars_writer writer;
+    uint8_t *copy;                    /* the writer's, of the sectors that it writes */
     struct event_source *flush_timer; /* on the I/O loop; NULL: no store */
     pthread_mutex_t lock;             /* of all below */
     struct flash_store store;
@@ -99,10 +103,31 @@ static void unlock(struct flash *flash)
     CHECK(pthread_mutex_unlock(&flash->lock) == 0);
 }
 
-/* Under lock, and only while the VM may do I/O. Makes what was changed durable. */
+/* On the writer's thread. */
+static void flush_apart(void *owner)
+{
+    struct flash *flash = owner;
+    struct flash_store batch;
+    lock(flash);
+    flash_store_take(&flash->store, flash->variables, &batch, flash->copy);
+    unlock(flash);
+    int result = flash_store_flush(&batch, flash->vm, flash->copy, flash->variables_bytes);
+    lock(flash);
+    flash_store_return(&flash->store, &batch);
+    if (result < 0) {
+        flash->status |= STATUS_PROGRAM_ERROR;
+    }
+    unlock(flash);
+}
+
+static const struct vars_writer_ops writer_ops = {flush_apart, vm_thread_confine, vm_io_allowed, vm_device_drained};
+
+/* Under lock, and only while the VM may do I/O. What was changed is durable once the writer is idle. */
 static void flush(struct flash *flash)
 {
-    if (flash_store_flush(&flash->store, flash->vm, flash->variables, flash->variables_bytes) < 0) {
+    bool is_due = flash_store_is_dirty(&flash->store) || vars_writer_is_busy(&flash->writer); /* which may fail */
+    if (is_due && !vars_writer_wake(&flash->writer) &&
+        flash_store_flush(&flash->store, flash->vm, flash->variables, flash->variables_bytes) < 0) {
         flash->status |= STATUS_PROGRAM_ERROR;
     }
 }
@@ -202,6 +227,7 @@ static void command(struct flash *flash, uint8_t value)
 static void flash_write(void *owner, uint64_t offset, const uint8_t *data, unsigned size)
 {
     struct flash *flash = owner;
+    vars_writer_wait(&flash->writer); /* so that the guest gets no further ahead of its disk */
     lock(flash);
     switch (flash->mode) {
     case FLASH_PROGRAM:
@@ -259,14 +285,19 @@ static bool flash_io_drained(struct device *device)
 {
     struct flash *flash = (struct flash *)device;
     if (!flash->stop_due || pthread_mutex_trylock(&flash->lock) != 0) {
-        return !flash->stop_due;
+        return !flash->stop_due && !vars_writer_is_busy(&flash->writer);
     }
     if (atomic_exchange(&flash->running, false)) {
         flush(flash);
     }
     flash->stop_due = false;
     unlock(flash);
-    return true;
+    return !vars_writer_is_busy(&flash->writer);
+}
+
+static bool flash_io_apart(struct device *device)
+{
+    return vars_device_is_fenced(vars_store_disk(((struct flash *)device)->store.file));
 }
 
 /*
@@ -285,6 +316,9 @@ static void flash_io_start(struct device *device)
     struct flash *flash = (struct flash *)device;
     flash->stop_due = false;
     atomic_store(&flash->running, true);
+    if (vars_device_is_pooled(vars_store_disk(flash->store.file))) {
+        vars_writer_start(&flash->writer, flash->vm, &writer_ops, flash);
+    }
     if (flash->flush_timer != NULL) {
         (void)event_loop_timer_set(flash->flush_timer, clock_now_ns() + FLUSH_DELAY_NS);
     }
@@ -363,6 +397,8 @@ static int flash_load(struct device *device, uint32_t version, const uint8_t *pa
 
 static void flash_done(struct flash *flash)
 {
+    vars_writer_done(&flash->writer);
+    free(flash->copy);
     if (flash->code != NULL) {
         (void)munmap(flash->code, flash->code_bytes); /* fails only if not mapped */
     }
@@ -392,6 +428,7 @@ static const struct device_ops flash_device_ops = {
     .version = 1,
     .io_stop = flash_io_stop,
     .io_drained = flash_io_drained,
+    .io_apart = flash_io_apart,
     .io_start = flash_io_start,
     .save = flash_save,
     .load = flash_load,
@@ -412,7 +449,8 @@ static int variables_init(struct flash *flash, const struct flash_config *config
     flash->variables_bytes = config->variables_bytes;
     flash->variables_gpa = LAYOUT_FLASH_END - config->code_bytes - config->variables_bytes;
     memcpy(flash->variables, config->variables, config->variables_bytes);
-    return 0;
+    flash->copy = aligned_alloc(FLASH_SECTOR_SIZE, config->variables_bytes);
+    return flash->copy != NULL ? 0 : -ENOMEM;
 }
 
 /* The image's pages are the host's page cache: any number of VMs share them. */
@@ -468,6 +506,11 @@ int flash_create(struct vm *vm, const struct flash_config *config, struct flash 
     vm_device_add(vm, &flash->device);
     *ret_flash = flash;
     return 0;
+}
+
+struct vars_store *flash_variables(struct vm *vm)
+{
+    return vm_flash(vm) != NULL ? vm_flash(vm)->store.file : NULL;
 }
 
 int flash_lock(struct vm *vm, struct error *err)

@@ -43,5 +43,7 @@ int flash_lock(struct vm *vm, struct error *err);
 int flash_unlock(struct vm *vm, struct error *err);
 /* vars_store_switch(), while no other thread uses the VM's devices. */
 int flash_switch(struct vm *vm, struct block_disk *disk, struct error *err);
+/* NULL: the VM has none. */
+struct vars_store *flash_variables(struct vm *vm);
 
 #endif

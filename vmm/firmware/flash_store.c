@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "vmm/firmware/vars_store.h"
 #include "vmm/vm.h"
@@ -21,6 +22,30 @@ void flash_store_mark(struct flash_store *store, uint64_t offset, uint64_t size)
 static bool sector_dirty(const struct flash_store *store, uint64_t sector)
 {
     return (store->dirty[sector / 8] >> sector % 8 & 1) != 0;
+}
+
+bool flash_store_is_dirty(const struct flash_store *store)
+{
+    return !file_is_zero(store->dirty, sizeof(store->dirty));
+}
+
+void flash_store_take(struct flash_store *store, const uint8_t *variables, struct flash_store *ret_batch, uint8_t *copy)
+{
+    for (uint64_t offset = 0; offset < FLASH_SIZE_MAX; offset += FLASH_SECTOR_SIZE) {
+        if (sector_dirty(store, offset / FLASH_SECTOR_SIZE)) {
+            memcpy(copy + offset, variables + offset, FLASH_SECTOR_SIZE);
+        }
+    }
+    *ret_batch = *store;
+    memset(store->dirty, 0, sizeof(store->dirty));
+}
+
+void flash_store_return(struct flash_store *store, const struct flash_store *batch)
+{
+    for (size_t i = 0; i < sizeof(store->dirty); i++) {
+        store->dirty[i] |= batch->dirty[i];
+    }
+    store->failure_logged = batch->failure_logged;
 }
 
 /* One run of sectors; returns the sector behind it, or -errno. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What a guest has changed in its flash, and the way of it into the file. For flash.c
- * only, under its lock. */
+ * only. */
 #ifndef DROVER_VMM_FIRMWARE_FLASH_STORE_H
 #define DROVER_VMM_FIRMWARE_FLASH_STORE_H
 
@@ -18,6 +18,11 @@ struct flash_store {
 
 /* Bytes were changed, or may have been. */
 void flash_store_mark(struct flash_store *store, uint64_t offset, uint64_t size);
+bool flash_store_is_dirty(const struct flash_store *store);
+/* Moves the marks to `ret_batch` and copies their sectors, so that these can be flushed without the flash's lock. */
+void flash_store_take(struct flash_store *store, const uint8_t *variables, struct flash_store *ret_batch, uint8_t *copy);
+/* Takes back the marks that the flush has left. */
+void flash_store_return(struct flash_store *store, const struct flash_store *batch);
 /*
  * Makes what was changed durable, but for what is left when a lease is over: that stays
  * marked, as does what could not be written (-errno; the first time, the log says so).

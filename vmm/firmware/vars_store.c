@@ -230,6 +230,7 @@ int vars_store_open(const char *path, const uint8_t *initial, uint64_t size, boo
     }
     write_through_init_known(&store->writer, store->disk.fd, store->disk.is_device ? FLASH_SECTOR_SIZE : 0);
     result = extent_judge(store, &status, size, err);
+    result = result < 0 ? result : block_disk_connect(&store->disk, err);
     if (result == 0 && !unlocked) {
         result = vars_store_lock(store, err);
     }
@@ -297,6 +298,11 @@ int vars_store_write(struct vars_store *store, uint64_t offset, const uint8_t *d
 int vars_store_sync(struct vars_store *store)
 {
     return write_through_sync(&store->writer);
+}
+
+const struct block_disk *vars_store_disk(const struct vars_store *store)
+{
+    return store != NULL ? &store->disk : NULL;
 }
 
 const char *vars_store_path(const struct vars_store *store)

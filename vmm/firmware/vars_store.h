@@ -40,6 +40,8 @@ int vars_store_unlock(struct vars_store *store, struct error *err);
  * vars_store_sync(). -errno. */
 int vars_store_write(struct vars_store *store, uint64_t offset, const uint8_t *data, size_t size);
 int vars_store_sync(struct vars_store *store);
+/* Stays valid after a switch. NULL gives NULL. */
+const struct block_disk *vars_store_disk(const struct vars_store *store);
 const char *vars_store_path(const struct vars_store *store);
 
 #endif

@@ -3,6 +3,7 @@
 vmm_libvmm_a_SOURCES += \
 	vmm/storage/block_disk.c vmm/storage/block_disk.h \
 	vmm/storage/vars_device.c vmm/storage/vars_device.h \
+	vmm/storage/vars_writer.c vmm/storage/vars_writer.h \
 	vmm/storage/disk_handed.c vmm/storage/disk_handed.h \
 	vmm/storage/disk_identity.c vmm/storage/disk_identity.h \
 	vmm/storage/disk_challenge.c vmm/storage/disk_challenge.h \

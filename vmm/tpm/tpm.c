@@ -7,6 +7,7 @@
  *                                the lease is over '--> ANSWERED ---' what it changed is durable
  *
  * I/O is drained in all of these but WORKS. A guest that moves takes a command that is DUE along, or an answer.
+ * A disk in a pool is written by a thread (vars_writer.h). Meanwhile the command is ANSWERED, and I/O is not drained.
  */
 #include "vmm/tpm/tpm.h"
 
@@ -30,6 +31,8 @@
 #include "vmm/host/event_loop.h"
 #include "vmm/layout.h"
 #include "vmm/state.h"
+#include "vmm/storage/vars_device.h"
+#include "vmm/storage/vars_writer.h"
 #include "vmm/tpm/crb.h"
 #include "vmm/tpm/swtpm.h"
 #include "vmm/tpm/tpm_store.h"
@@ -46,14 +49,17 @@ struct tpm {
     struct device device;
     struct vm *vm;
     struct swtpm *swtpm;
+    const struct block_disk *variables;
+    struct vars_writer writer;
     struct tpm_store *store;       /* NULL: what it keeps ends with this process */
     struct event_source *answered; /* on the I/O loop */
     atomic_bool stopped;           /* main's */
-    pthread_mutex_t lock;          /* of all below. Held while a disk writes: main only tries */
+    pthread_mutex_t lock;          /* of all below. Held while a path is written: main only tries */
     struct crb crb;
     enum phase phase;
     struct buffer answer;
     struct buffer kept; /* the permanent state that is durable */
+    bool keeping;       /* the writer owns `store` and `kept`, and no command begins */
     bool cancelled;     /* because the guest is to stand still: the command is given again */
     bool failed;        /* told once */
     bool unwarned;      /* its guest has not told it that power goes */
@@ -118,7 +124,14 @@ static int keep(struct tpm *tpm)
     if (!may_write(tpm)) {
         return -EAGAIN;
     }
+    bool is_apart = tpm->keeping;
+    if (is_apart) {
+        unlock(tpm);
+    }
     rv = tpm_store_write(tpm->store, state.data, state.size);
+    if (is_apart) {
+        lock(tpm);
+    }
     if (rv == 0) {
         struct buffer older = tpm->kept;
         tpm->kept = state;
@@ -139,11 +152,28 @@ static void answer(struct tpm *tpm)
     }
 }
 
+static void settle(struct tpm *tpm)
+{
+    if (tpm->phase == PHASE_ANSWERED) {
+        answer(tpm);
+    } else {
+        (void)keep(tpm); /* else after the next command that changes it */
+    }
+}
+
+static void settle_soon(struct tpm *tpm)
+{
+    tpm->keeping = tpm->keeping || vars_writer_wake(&tpm->writer);
+    if (!tpm->keeping) {
+        settle(tpm);
+    }
+}
+
 /* A command that is due goes to the program, if the VM may do I/O. */
 static void go(struct tpm *tpm)
 {
     size_t size = crb_command_size(&tpm->crb);
-    if (tpm->phase != PHASE_DUE || tpm->stopped || !vm_io_allowed(tpm->vm)) {
+    if (tpm->phase != PHASE_DUE || tpm->keeping || tpm->stopped || !vm_io_allowed(tpm->vm)) {
         return;
     }
     tpm->answer.size = 0;
@@ -213,7 +243,8 @@ static void on_answer(void *owner, uint32_t epoll_events)
             tpm->phase = PHASE_NONE;
             crb_answer(&tpm->crb, tpm->answer.data, tpm->answer.size);
         } else {
-            answer(tpm);
+            tpm->phase = PHASE_ANSWERED;
+            settle_soon(tpm);
         }
         go(tpm); /* the VM may go on meanwhile */
     }
@@ -229,20 +260,33 @@ static void on_start(void *owner)
 {
     struct tpm *tpm = owner;
     lock(tpm);
-    if (tpm->phase == PHASE_ANSWERED && !tpm->stopped) {
-        answer(tpm);
-    } else if (tpm->phase == PHASE_NONE && !tpm->stopped && tpm->kept.size == 0) {
-        (void)keep(tpm); /* a new one; else after its first command that changes it */
+    bool is_new = tpm->phase == PHASE_NONE && tpm->kept.size == 0;
+    if (!tpm->stopped && (tpm->phase == PHASE_ANSWERED || is_new)) {
+        settle_soon(tpm);
     }
     go(tpm);
     unlock(tpm);
 }
+
+/* On the writer's thread. */
+static void settle_apart(void *owner)
+{
+    struct tpm *tpm = owner;
+    lock(tpm);
+    settle(tpm);
+    tpm->keeping = false;
+    go(tpm);
+    unlock(tpm);
+}
+
+static const struct vars_writer_ops writer_ops = {settle_apart, vm_thread_confine, vm_io_allowed, vm_device_drained};
 
 /* ---- of the machine ---------------------------------------------------------------- */
 
 static void tpm_read(void *owner, uint64_t offset, uint8_t *data, unsigned size)
 {
     struct tpm *tpm = owner;
+    vars_writer_wait(&tpm->writer); /* a driver that polled would time out on a slow disk */
     lock(tpm);
     crb_read(&tpm->crb, offset, data, size);
     unlock(tpm);
@@ -251,6 +295,7 @@ static void tpm_read(void *owner, uint64_t offset, uint8_t *data, unsigned size)
 static void tpm_write(void *owner, uint64_t offset, const uint8_t *data, unsigned size)
 {
     struct tpm *tpm = owner;
+    vars_writer_wait(&tpm->writer);
     lock(tpm);
     enum crb_order order = crb_write(&tpm->crb, offset, data, size);
     if (order == CRB_START) {
@@ -281,14 +326,22 @@ static bool tpm_io_drained(struct device *device)
     if (pthread_mutex_trylock(&tpm->lock) != 0) {
         return false;
     }
-    bool drained = tpm->phase != PHASE_WORKS;
+    bool drained = tpm->phase != PHASE_WORKS && !tpm->keeping;
     unlock(tpm);
     return drained;
+}
+
+static bool tpm_io_apart(struct device *device)
+{
+    return vars_device_is_fenced(((struct tpm *)device)->variables);
 }
 
 static void tpm_io_start(struct device *device)
 {
     struct tpm *tpm = (struct tpm *)device;
+    if (vars_device_is_pooled(tpm->variables)) {
+        vars_writer_start(&tpm->writer, tpm->vm, &writer_ops, tpm);
+    }
     tpm->stopped = false;
     tpm->has_run = true;
     (void)event_loop_post(vm_io_loop(tpm->vm), on_start,
@@ -380,7 +433,8 @@ static void last_keep(struct tpm *tpm)
 {
     if (tpm->has_run && tpm->unwarned && tpm->phase == PHASE_NONE && !tpm->failed && !vm_handed_over(tpm->vm) &&
         may_write(tpm) && swtpm_power_warn(tpm->swtpm) == 0) {
-        (void)keep(tpm); /* without it, the next start counts as an attempt at a password */
+        tpm->unwarned = false;
+        settle_soon(tpm); /* without it, the next start counts as an attempt at a password */
     }
 }
 
@@ -389,6 +443,7 @@ static void tpm_free(struct device *device)
     struct tpm *tpm = (struct tpm *)device;
     bus_remove(vm_memory_bus(tpm->vm), LAYOUT_TPM);
     event_loop_remove(tpm->answered);
+    vars_writer_done(&tpm->writer);
     last_keep(tpm);
     swtpm_free(tpm->swtpm);
     tpm_store_close(tpm->store);
@@ -405,6 +460,7 @@ static const struct device_ops tpm_device_ops = {
     .version = 1,
     .io_stop = tpm_io_stop,
     .io_drained = tpm_io_drained,
+    .io_apart = tpm_io_apart,
     .io_start = tpm_io_start,
     .save = tpm_save,
     .load = tpm_load,
@@ -432,6 +488,7 @@ int tpm_create(struct vm *vm, const struct tpm_config *config, struct error *err
     }
     tpm->device.ops = &tpm_device_ops;
     tpm->vm = vm;
+    tpm->variables = config->variables;
     tpm->stopped = true;
     crb_reset(&tpm->crb);
     CHECK(pthread_mutex_init(&tpm->lock, NULL) == 0);
@@ -456,12 +513,31 @@ int tpm_create(struct vm *vm, const struct tpm_config *config, struct error *err
     return rv;
 }
 
-int tpm_switch(struct vm *vm, const struct block_disk *disk, struct error *err)
+static struct tpm *find(struct vm *vm)
 {
     struct device *device = vm_devices(vm);
     while (device != NULL && device->ops != &tpm_device_ops) {
         device = device->next;
     }
-    struct tpm *tpm = (struct tpm *)device;
+    return (struct tpm *)device;
+}
+
+bool tpm_finish(struct vm *vm)
+{
+    struct tpm *tpm = find(vm);
+    if (tpm == NULL || !vars_device_is_fenced(tpm->variables)) {
+        return true;
+    }
+    if (!vars_writer_is_busy(&tpm->writer)) {
+        lock(tpm);
+        last_keep(tpm);
+        unlock(tpm);
+    }
+    return !vars_writer_is_busy(&tpm->writer);
+}
+
+int tpm_switch(struct vm *vm, const struct block_disk *disk, struct error *err)
+{
+    struct tpm *tpm = find(vm);
     return tpm != NULL && tpm->store != NULL ? tpm_store_switch(tpm->store, disk, err) : 0;
 }

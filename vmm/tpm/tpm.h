@@ -18,11 +18,18 @@ struct tpm_config {
     const char *vars; /* of the UEFI variables, where its state is too; NULL: in memory only */
     const char *id;   /* tpm_store_open() */
     bool incoming;    /* the state comes with the guest */
+    /* `vars` as the flash has opened it, or NULL. Borrowed until the VM is freed. */
+    const struct block_disk *variables;
 };
 
 /* Last of all devices. */
 int tpm_create(struct vm *vm, const struct tpm_config *config, struct error *err);
 /* tpm_store_switch(), if the VM has a TPM, while no other thread uses its devices. */
 int tpm_switch(struct vm *vm, const struct block_disk *disk, struct error *err);
+/*
+ * For a VM that has ended and is quiet: begins the TPM's last write, if it goes to a pool that fences. False while that
+ * is pending. Otherwise vm_free() writes, when the VMM can no longer report its state.
+ */
+bool tpm_finish(struct vm *vm);
 
 #endif

@@ -147,6 +147,7 @@ tests_unit_vmm_display_test_screen_LDADD = $(VIRTIO_TEST_LIBS)
 
 check_PROGRAMS += tests/unit/vmm/firmware/test_firmware
 tests_unit_vmm_firmware_test_firmware_SOURCES = tests/unit/vmm/firmware/test_firmware.c tests/unit/vmm/fake_vm.c \
+	tests/unit/vmm/hung_vars.c tests/unit/vmm/hung_vars.h \
 	tests/unit/vmm/fake_vm.h tests/unit/support/unit.h
 tests_unit_vmm_firmware_test_firmware_LDADD = $(VIRTIO_TEST_LIBS)
 
@@ -265,7 +266,8 @@ tests_unit_vmm_storage_test_lost_stores_SOURCES = tests/unit/vmm/storage/test_lo
 tests_unit_vmm_storage_test_lost_stores_LDADD = $(VIRTIO_TEST_LIBS)
 
 check_PROGRAMS += tests/unit/vmm/tpm/test_tpm
-tests_unit_vmm_tpm_test_tpm_SOURCES = tests/unit/vmm/tpm/test_tpm.c tests/unit/vmm/fake_vm.c tests/unit/vmm/fake_vm.h \
+tests_unit_vmm_tpm_test_tpm_SOURCES = tests/unit/vmm/tpm/test_tpm.c tests/unit/vmm/fake_vm.c \
+	tests/unit/vmm/hung_vars.c tests/unit/vmm/hung_vars.h tests/unit/vmm/fake_vm.h \
 	tests/unit/support/unit.h
 tests_unit_vmm_tpm_test_tpm_LDADD = $(VIRTIO_TEST_LIBS)
 

@@ -17,6 +17,7 @@
 #include "vmm/input/xhci.h"
 #include "vmm/memory/guest_ram.h"
 #include "vmm/migration/migrate.h"
+#include "vmm/storage/vars_writer.h"
 #include "vmm/virtio/block/block_cache.h"
 #include "vmm/virtio/block/virtio_block.h"
 #include "vmm/virtio/net/virtio_net.h"
@@ -29,6 +30,7 @@ struct vm {
     struct vm_config config;
     unsigned holds;
     bool quiet, harmless, ended, failed, handed_over, quit_wanted;
+    uint64_t vars_ms;
     uint64_t quit_age_ms;
     uint64_t deadline_ns;
     unsigned takers;
@@ -194,6 +196,12 @@ uint64_t e1000e_limited_us(struct device *devices)
 
 void virtio_block_report(struct device *devices, struct disk_meter_report *ret_report)
 {
+    ret_report->counters.stalled_ms = 1;
+}
+
+uint64_t vars_writer_stalled_ms(const struct vm *vm)
+{
+    return vm->vars_ms;
 }
 
 uint64_t virtio_net_limited_us(struct device *devices)
@@ -680,11 +688,23 @@ static void test_guest_that_powers_off_keeps_its_lease_until_its_cache_is_empty(
     }
 }
 
+static void test_the_longest_stall_includes_the_variables_and_the_tpm(void **state)
+{
+    static const uint64_t rows[][2] = {{0, 1}, {7000, 7000}};
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        struct vm vm = {.holds = VM_HOLD_ROOM, .vars_ms = rows[i][0]};
+        struct control_status status = {0};
+        control_status_fill(&vm, NULL, &status);
+        assert_int_equal(status.status.disk_counters->stalled_ms, rows[i][1]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_ended_vm_is_not_stopped_before_its_io_is_drained),
         cmocka_unit_test(test_guest_that_powers_off_keeps_its_lease_until_its_cache_is_empty),
+        cmocka_unit_test(test_the_longest_stall_includes_the_variables_and_the_tpm),
         cmocka_unit_test(test_a_vm_without_room_stands_and_says_why),
         cmocka_unit_test(test_failed_vm_is_not_failed_before_its_other_vcpus_are_out),
         cmocka_unit_test(test_guest_lost_in_postcopy_has_stopped_in_a_cluster),

@@ -7,12 +7,15 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <unistd.h>
 #include <zlib.h>
 
 #include "base/buffer.h"
 #include "base/err.h"
+#include "proto/disk/chain_wire.h"
 #include "tests/unit/vmm/fake_vm.h"
+#include "tests/unit/vmm/hung_vars.h"
 #include "vmm/boot/acpi.h"
 #include "vmm/bus/bus.h"
 #include "vmm/bus/pci.h"
@@ -24,6 +27,7 @@
 #include "vmm/kvm/kvm.h"
 #include "vmm/layout.h"
 #include "vmm/options/options.h"
+#include "vmm/storage/vars_writer.h"
 
 #define CODE_BYTES      65536u
 #define VARIABLES_BYTES 32768u
@@ -330,6 +334,57 @@ static void test_nothing_is_written_without_a_lease(void **state)
     chip_free(&chip);
 }
 
+static void test_the_vm_freezes_while_a_write_to_a_pool_hangs(void **state)
+{
+    struct chip chip;
+    chip_make(&chip);
+    const struct device_ops *ops = chip.device->ops;
+    hung_vars_adopt(flash_variables(chip.vm), chip.path, 0);
+    ops->io_start(chip.device);
+    hung_vars_lost = true;
+    byte_program(&chip, 100, 0x42);
+    assert_soon(hung_vars_waiting, fake_vm_run_ms(chip.vm, 1));
+    hung_vars_expire(chip.vm, VARIABLES_GPA);
+    byte_program(&chip, 101, 0x43);
+    ops->io_stop(chip.device);
+    assert_true(!ops->io_drained(chip.device) && ops->io_apart(chip.device));
+    assert_true(vars_writer_stalled_ms(chip.vm) >= 50);
+
+    hung_vars_lost = false;
+    assert_soon(ops->io_drained(chip.device), fake_vm_run_ms(chip.vm, 1));
+    assert_int_equal(vars_writer_stalled_ms(chip.vm), 0);
+    assert_int_equal(file_byte(&chip, 100), 0x42);
+    assert_int_equal(file_byte(&chip, 101), 0); /* not without a lease */
+
+    chip.vm->lease_deadline_ns = UINT64_MAX;
+    hung_vars_lost = true;
+    ops->io_start(chip.device);
+    ops->io_stop(chip.device); /* a pause writes it, but not on the main thread */
+    assert_false(ops->io_drained(chip.device));
+    hung_vars_lost = false;
+    assert_soon(ops->io_drained(chip.device), fake_vm_run_ms(chip.vm, 1));
+    assert_int_equal(file_byte(&chip, 101), 0x43);
+    chip_free(&chip);
+}
+
+static void test_pending_writes_are_harmless_only_with_a_fence(void **state)
+{
+    struct chip chip;
+    chip_make(&chip);
+    assert_false(chip.device->ops->io_apart(chip.device));
+    for (unsigned pool = 0; pool < 2; pool++) {
+        int ends[2];
+        assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends), 0);
+        hung_vars_adopt(flash_variables(chip.vm), chip.path, ends[1]);
+        assert_false(chip.device->ops->io_apart(chip.device));
+        assert_int_equal(chain_send(ends[0], &(struct chain_message){.kind = CHAIN_WELCOME}, NULL), 0);
+        assert_true(chip.device->ops->io_apart(chip.device));
+        (void)close(ends[0]);
+        assert_true(chip.device->ops->io_apart(chip.device));
+    }
+    chip_free(&chip);
+}
+
 /* A backup's file of the device that has them where the VM runs. */
 static void test_an_image_of_a_device_holds_them(void **state)
 {
@@ -458,6 +513,8 @@ int main(void)
         cmocka_unit_test(test_smbios_has_each_socket_and_memory_range),
         cmocka_unit_test(test_variables_reach_their_file),
         cmocka_unit_test(test_nothing_is_written_without_a_lease),
+        cmocka_unit_test(test_the_vm_freezes_while_a_write_to_a_pool_hangs),
+        cmocka_unit_test(test_pending_writes_are_harmless_only_with_a_fence),
         cmocka_unit_test(test_an_image_of_a_device_holds_them),
         cmocka_unit_test(test_variables_move_and_are_written_where_the_guest_goes_on),
         cmocka_unit_test(test_smbios_has_the_strings_that_are_set),

@@ -13,9 +13,12 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "tests/unit/vmm/fake_vm.h"
+#include "tests/unit/vmm/hung_vars.h"
 #include "vmm/bus/bus.h"
 #include "vmm/device.h"
+#include "vmm/firmware/vars_store.h"
 #include "vmm/layout.h"
+#include "vmm/storage/vars_writer.h"
 #include "vmm/tpm/crb.h"
 #include "vmm/tpm/swtpm.h"
 #include "vmm/tpm/tpm.h"
@@ -111,6 +114,7 @@ static void test_nonsense_does_no_harm(void **state)
 
 struct place {
     char vars[64], file[80];
+    struct vars_store *variables;
 };
 
 static struct place place_make(void)
@@ -125,6 +129,7 @@ static struct place place_make(void)
 
 static void place_remove(const struct place *place)
 {
+    vars_store_close(place->variables);
     (void)unlink(place->vars);
     (void)unlink(place->file);
 }
@@ -238,7 +243,8 @@ static struct vm *machine(const struct place *place, bool incoming)
 {
     struct error err = {0};
     const struct swtpm_config swtpm = {0};
-    const struct tpm_config config = {.swtpm = &swtpm, .vars = place->vars, .incoming = incoming};
+    const struct tpm_config config = {
+        .swtpm = &swtpm, .vars = place->vars, .incoming = incoming, .variables = vars_store_disk(place->variables)};
     struct vm *vm = fake_vm_create(1 << 20);
     vm->config.name = "web";
     vm->io_allowed = true;
@@ -421,6 +427,66 @@ static void test_nothing_is_written_after_the_lease(void **state)
     place_remove(&place);
 }
 
+static struct place place_in_pool(void)
+{
+    struct error err = {0};
+    struct place place = place_make();
+    assert_int_equal(truncate(place.vars, 4 << 20), 0);
+    assert_int_equal(vars_store_open(place.vars, NULL, 0, true, &place.variables, &err), 0);
+    hung_vars_adopt(place.variables, place.vars, 0);
+    return place;
+}
+
+static void test_the_vm_freezes_while_a_write_to_a_pool_hangs(void **state)
+{
+    skip_without_swtpm();
+    struct place place = place_in_pool();
+    struct vm *vm = machine(&place, false);
+    struct device *device = vm_devices(vm);
+    assert_int_equal(ask(vm, STARTUP), 0);
+    hung_vars_lost = true;
+    begin(vm, DEFINE);
+    assert_soon(hung_vars_waiting, fake_vm_run_ms(vm, 1));
+    hung_vars_expire(vm, LAYOUT_TPM + CRB_BUFFER);
+    device->ops->io_stop(device);
+    assert_true(!device->ops->io_drained(device) && device->ops->io_apart(device));
+    assert_true(vars_writer_stalled_ms(vm) >= 50);
+    assert_int_equal(look(vm, 0x4c), 1); /* no answer before it is durable */
+    hung_vars_lost = false;
+    assert_soon(device->ops->io_drained(device), fake_vm_run_ms(vm, 1));
+    assert_int_equal(result(vm), 0);
+    fake_vm_free(vm); /* without a lease, so it writes no more */
+    vm = machine(&place, false);
+    assert_int_equal(ask(vm, STARTUP), 0);
+    assert_int_equal(ask(vm, DEFINE), RC_DEFINED);
+    fake_vm_free(vm);
+    place_remove(&place);
+}
+
+static void test_the_last_write_to_a_pool_does_not_block_the_main_thread(void **state)
+{
+    skip_without_swtpm();
+    struct place place = place_in_pool();
+    struct vm *vm = machine(&place, false);
+    assert_int_equal(ask(vm, STARTUP), 0);
+    assert_int_equal(ask(vm, DEFINE), 0);
+    use_password(vm);
+    vm_devices(vm)->ops->io_stop(vm_devices(vm));
+    hung_vars_lost = true;
+    assert_false(tpm_finish(vm));
+    assert_soon(hung_vars_waiting, fake_vm_run_ms(vm, 1));
+    assert_false(tpm_finish(vm));
+    hung_vars_lost = false;
+    assert_soon(tpm_finish(vm), fake_vm_run_ms(vm, 1));
+    fake_vm_free(vm);
+    vm = machine(&place, false);
+    assert_int_equal(ask(vm, STARTUP), 0);
+    assert_int_equal(ask(vm, LOCKOUT_COUNTER), 0);
+    assert_int_equal(look(vm, CRB_BUFFER + 23), 0);
+    fake_vm_free(vm);
+    place_remove(&place);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -435,6 +501,8 @@ int main(void)
         cmocka_unit_test(test_a_reset_is_no_attempt_at_a_password),
         cmocka_unit_test(test_it_goes_on_where_the_guest_migrates_to),
         cmocka_unit_test(test_nothing_is_written_after_the_lease),
+        cmocka_unit_test(test_the_vm_freezes_while_a_write_to_a_pool_hangs),
+        cmocka_unit_test(test_the_last_write_to_a_pool_does_not_block_the_main_thread),
     };
     return cmocka_run_group_tests_name("tpm", tests, NULL, NULL);
 }
