@@ -13,6 +13,7 @@
 #include "consensus/placement/restore/restore_plan.h"
 #include "consensus/state/auth/role_binding.h"
 #include "consensus/state/backup/backup_excluded.h"
+#include "consensus/state/backup/backup_lost.h"
 #include "consensus/state/backup/backup_policy.h"
 #include "consensus/state/cluster_state.h"
 #include "consensus/state/image/image.h"
@@ -315,6 +316,13 @@ int restore_order_make(const struct cluster_state *state, const struct restore_r
     int rv = vm != NULL ? check_vm(request, vm, err) : 0;
     if (rv == 0 && request->pool != NULL && request->pool[0] != '\0') {
         rv = pool_resolve(record, request->pool, &ret_order->target.pool, err);
+    }
+    const Drover__PoolRecord *pool = ret_order->target.pool;
+    if (rv == 0 && pool != NULL && pool_is_shared(pool) && backup_lost_bytes(backup) != 0) {
+        return error_refuse(err, DROVER_EBADINPUT, "pool_unsupported",
+                            "this backup has lost blocks, which pool '%s{pool}' cannot repair: choose a replicated "
+                            "pool, or an earlier backup",
+                            pool->name);
     }
     rv = rv != 0 ? rv : check_room(state, request, &ret_order->target, err);
     if (rv != 0) {

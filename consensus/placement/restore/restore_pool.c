@@ -69,7 +69,7 @@ static const Drover__PoolRecord *saved_pool(const struct restore_target *target,
     return pool_find_name(target->record, managed && entry->pool[0] == '\0' ? POOL_BUILTIN_NAME : entry->pool);
 }
 
-const Drover__PoolRecord *restore_pool_choose(const struct restore_target *target, uint32_t vm_disk)
+static const Drover__PoolRecord *preferred_pool(const struct restore_target *target, uint32_t vm_disk)
 {
     const Drover__ClusterState *record = target->record;
     const Drover__BackupRecord *backup = target->backup;
@@ -93,6 +93,17 @@ const Drover__PoolRecord *restore_pool_choose(const struct restore_target *targe
         }
     }
     return pool_find(record, record->default_pool_id);
+}
+
+const Drover__PoolRecord *restore_pool_choose(const struct restore_target *target, uint32_t vm_disk)
+{
+    const Drover__PoolRecord *pool = preferred_pool(target, vm_disk);
+    for (size_t i = 0; pool_is_shared(pool) && i < target->backup->n_disks; i++) {
+        if (target->backup->disks[i]->vm_disk == vm_disk && target->backup->disks[i]->lost != NULL) {
+            return pool_find(target->record, POOL_BUILTIN_ID);
+        }
+    }
+    return pool;
 }
 
 uint64_t restore_pool_size(const struct restore_target *target, uint64_t pool_id)

@@ -19,7 +19,7 @@ const Drover__DiskSpec *restore_pool_replaced(const Drover__VmSpec *current, con
                                               size_t position);
 /*
  * The named pool; else that of the replaced disk; else the one at the time of the backup, if it has storage; else the default.
- * `vm_disk` as in BackupDisk.
+ * A disk with lost blocks gets the built-in pool instead of a shared one, which cannot repair them. `vm_disk` as in BackupDisk.
  */
 const Drover__PoolRecord *restore_pool_choose(const struct restore_target *target, uint32_t vm_disk);
 /* The size of the new disks in that pool. Excluded ones are created empty, unless the VM still has them. */

@@ -57,7 +57,7 @@ def check_reserve(s: Scenario, server: ceph.Server) -> None:
     while (pool := s.cluster.read("/pools/ceph"))["state"] == "full" or not 0.91 < pool["used_bytes"] / pool["size_bytes"] < 0.96:
         s.check(time.monotonic() < end, f"the pool is not nearly full: {pool}")
         stored = next(one["stats"]["stored"] for one in server.ask("df")["pools"] if one["name"] == ceph.POOL)
-        server.ask("osd", "pool", "set-quota", ceph.POOL, "max_bytes", str(int(stored / 0.93)))
+        server.ask("osd", "pool", "set-quota", ceph.POOL, "max_bytes", str(int(max(stored, 256 << 20) / 0.93)))
         time.sleep(5)
     containers.refused(s, "nearly full", "disk", "import", "small", path, "--pool", "ceph")
     containers.refused(s, "can spare", "vm", "restore", NAME, "--no-start")

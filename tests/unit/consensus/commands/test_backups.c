@@ -1176,6 +1176,12 @@ static void test_a_restore_chooses_the_pool_and_checks_its_space(void **state)
     assert_string_equal(restored_into(world, "copy", ""), "main");
     assert_string_equal(restored_into(world, "web", ""), "shared"); /* a move is not undone */
 
+    Drover__LostRange *range = &(Drover__LostRange){.bytes = 4096};
+    backup->disks[0]->lost = &(Drover__LostBlocks){.n_ranges = 1, .ranges = &range};
+    assert_string_equal(restored_into(world, "web", ""), "main");
+    assert_string_equal(restored_into(world, "web", "shared"), "pool_unsupported");
+    backup->disks[0]->lost = NULL;
+
     report_pool(world, 1, "", GIB + GIB / 4);
     backup->data_bytes = GIB / 8;
     assert_string_equal(restored_into(world, "web", ""), "shared");
