@@ -482,6 +482,10 @@ static void report_drive(struct analysis *a, size_t index)
         append(found->measurement, " %s itself causes %.0f IOPS and %.1f MiB/s.", a->spec->name,
                a->recent[METRICS_IOPS], (a->recent[METRICS_DISK_READ] + a->recent[METRICS_DISK_WRITTEN]) / MIB);
     }
+    if (of_host(host, METRICS_POOL_LATENCY) < a->recent[METRICS_LATENCY_MEAN] / 4) {
+        append(found->measurement, " The drive may explain only a part of the latency.");
+        append(found->remedy, "First check the replication network with 'drover cluster links'. ");
+    }
     name_neighbors(a, found, DRIVES, index);
     append(found->remedy,
            "%s the drive with 'drover node health %s', or move the replica with 'drover disk move DISK --from %s --to "
@@ -564,6 +568,21 @@ static void check_contention(struct analysis *a)
     append(found->remedy, ", or raise its share with 'drover vm set %s --cpu-weight N'.", a->spec->name);
 }
 
+/* With its figure, a drive near the threshold does not seem cleared in one result and blamed in the next. */
+static void append_slowest_drive(const struct analysis *a, char *text)
+{
+    double slowest_us = 0;
+    for (size_t i = 0; i < a->input->host_count; i++) {
+        double drive_us = of_host(&a->input->hosts[i], METRICS_POOL_LATENCY);
+        slowest_us = serves_disk(a, &a->input->hosts[i]) && drive_us > slowest_us ? drive_us : slowest_us;
+    }
+    if (a->input->sees_hosts && slowest_us > 0) {
+        append(text, " Its slowest drive takes %.1f ms, which explains only a part of the latency.", slowest_us / 1000);
+    } else {
+        append(text, " No drive of a storage pool explains the latency.");
+    }
+}
+
 static void check_unexplained(struct analysis *a)
 {
     if (vmm_is_throttled(a)) {
@@ -572,8 +591,8 @@ static void check_unexplained(struct analysis *a)
     if (!a->disk_is_explained && disk_is_slow(a)) {
         struct diagnosis_finding *found = find(a, "slow_storage", "Disk requests are slow");
         append_latency(a, found->measurement);
-        append(found->measurement, " The average queue depth is %.1f. No slow drive was found in a storage pool.",
-               a->recent[METRICS_DISK_QUEUE]);
+        append(found->measurement, " The average queue depth is %.1f.", a->recent[METRICS_DISK_QUEUE]);
+        append_slowest_drive(a, found->measurement);
         append(found->remedy,
                "Check the replication network with 'drover cluster links', or the storage that holds the disk.");
     }
@@ -677,7 +696,8 @@ void diagnosis_summary(const struct diagnosis *diagnosis, uint64_t settles_in_ms
     ret_text[0] = '\0';
     if (diagnosis->finding_count != 0) {
         append(ret_text, "Found %zu bottleneck%s.%s", diagnosis->finding_count,
-               diagnosis->finding_count == 1 ? "" : "s", settles_in_ms != 0 ? " The result is preliminary." : "");
+               diagnosis->finding_count == 1 ? "" : "s",
+               settles_in_ms != 0 ? " The result is preliminary: the VM has just started, migrated or changed." : "");
         return;
     }
     if (settles_in_ms != 0) {

@@ -512,7 +512,7 @@ static void on_lost(void *owner, uint64_t host_id, bool unsent, const char *text
     if (!unsent) {
         log_debug(log, "connection lost host=%" PRIu64 " err=%s", host_id, text);
     } else if (note_silent(peers, host_id, true)) {
-        log_info(log, "unreachable host=%" PRIu64 " name=%s err=%s", host_id, name_of(peers, host_id), text);
+        log_warn(log, "unreachable host=%" PRIu64 " name=%s err=%s", host_id, name_of(peers, host_id), text);
     }
     if (peers->context->active) {
         peers->ops->lost(peers->owner, host_id, unsent);

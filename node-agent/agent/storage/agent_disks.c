@@ -228,7 +228,7 @@ static void word_end(struct word *word, int error, const char *text)
     uint64_t again_ms = clock_now_ms() + (error != 0 ? disks->context->timing.retry_ms : 0);
     struct entry *entry = word->disk_id != 0 ? entry_find(disks, word->disk_id) : NULL;
     if (error != 0) {
-        log_info(disks->context->log, "the cluster rejected a report about disk=%" PRIu64 " err=%s",
+        log_info(disks->context->log, "the cluster rejected a status report disk=%" PRIu64 " err=%s",
                  word->disk_id, text);
     }
     if (entry != NULL) {

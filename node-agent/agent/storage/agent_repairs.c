@@ -204,7 +204,7 @@ static void on_answer(void *owner, const struct propose_answer *answer)
         return;
     }
     if (answer->error != 0) {
-        log_info(repair->process.context->log, "the cluster rejected a report about disk=%" PRIu64 " err=%s",
+        log_info(repair->process.context->log, "the cluster rejected a status report disk=%" PRIu64 " err=%s",
                  repair->process.disk_id, answer->text);
         repair->unfinished = true;
         repair->repeats = false;

@@ -130,7 +130,7 @@ static void on_answer(void *owner, const struct propose_answer *answer)
     struct agent_snapshots *snapshots = owner;
     bool over = answer->error == 0 || answer->error == DROVER_ENOTFOUND;
     if (answer->error != 0) {
-        log_info(snapshots->context->log, "the cluster rejected a report about snapshot=%" PRIu64 " err=%s",
+        log_info(snapshots->context->log, "the cluster rejected a status report snapshot=%" PRIu64 " err=%s",
                  snapshots->task.snapshot_id, answer->text);
     }
     snapshots->told_index = answer->index > snapshots->told_index ? answer->index : snapshots->told_index;

@@ -295,9 +295,21 @@ static void test_metrics_settle_after_a_migration_or_a_new_limit(void **state)
     assert_int_equal(diagnosis_settles_in_ms(&view, 1, 101000), 14000);
 }
 
+static void test_the_advice_is_the_same_on_both_sides_of_the_drive_threshold(void **state)
+{
+    struct world w;
+    for (unsigned drive_us = 9000; drive_us <= 12000; drive_us += 3000) {
+        diagnose(&w, &(struct row){.changes = {SLOW_DISK, {N1, METRICS_POOL_LATENCY, drive_us}}});
+        assert_result(&w.result, drive_us == 9000 ? "slow_storage@n1" : "slow_drive@n1");
+        assert_non_null(strstr(w.result.findings[0].measurement, "only a part"));
+        assert_non_null(strstr(w.result.findings[0].remedy, "cluster links"));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_advice_is_the_same_on_both_sides_of_the_drive_threshold),
         cmocka_unit_test(test_only_who_may_migrate_is_told_to),
         cmocka_unit_test(test_the_summary_claims_only_what_was_measured),
         cmocka_unit_test(test_metrics_settle_after_a_migration_or_a_new_limit),
