@@ -437,6 +437,7 @@ for (const kind of ['focusout', 'keydown']) addEventListener(kind, endName);
 // In the web UI a VM's description is a note on its purpose, so the event of a changed spec is put together from its arguments.
 function changeOf({ field, from, to }) {
     const name = field.replace(/^next_/, '').replace('cpu_quota', 'CPU limit').replace('cpus', 'CPUs').replace('nics', 'NICs').replaceAll('_', ' ');
+    if (from && ['disks', 'nics'].includes(field)) return `${name} now ${to} (before: ${from})`;
     if (!field.startsWith('next_')) return from ? `${name} from ${from} to ${to}` : name;
     return to === 'none' ? `${name} no longer waits for its next start` : `${name}${to ? ` ${to}` : ''} from its next start`;
 }

@@ -42,6 +42,9 @@ export function rateText(value) {
     return bytes % 125 === 0 && bytes % 1024 ** 2 !== 0 && (bytes % 1024 !== 0 || bytes % 125000 === 0) ? `${bytes / 125000} Mbit/s` : `${size(value)}/s`;
 }
 
+// The same for a command line.
+export const rateWord = (value) => (rateText(value).endsWith('bit/s') ? rateText(value).replace(' ', '') : value);
+
 const hasUnit = (typed) => /[a-z]/i.test(typed);
 
 // The unit of a bare number stands in the field for as long as none is typed.

@@ -18,7 +18,7 @@ const containersOf = ({ vms }) => vms.filter((name) => state.vms.get(name)?.spec
 export const migratingOf = (node) => node.vms.length - containersOf(node);
 export const containerNote = (node) => (containersOf(node) > 0 ? 'Containers are shut down, and restarted on other hosts, where they stay. ' : '');
 
-const POWER_OFF_ENDS_HA = 'If you also power the host off, all VMs lose HA: too few hosts are left for a failover.';
+const POWER_OFF_ENDS_HA = 'If you also power the host off, all VMs lose HA, wherever their replicas are: another failure would lose quorum.';
 const LOSSES_SHOWN = 6;
 const Migrations = ({ list = [] }) => list.length > 0 && html`<p><b>Planned:</b> ${list.slice(0, LOSSES_SHOWN).map(({ vm, to }) => `${vm} to ${to}`).join(', ')}${
     list.length > LOSSES_SHOWN && `, and ${list.length - LOSSES_SHOWN} more`}.</p>`;

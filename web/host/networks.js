@@ -18,7 +18,7 @@ const input = (id, title, attributes, hint = '') => html`<div class="field"><lab
     <input id=${id} name=${id} autocomplete="off" spellcheck="false" ...${attributes}/>${hint && html`<small>${hint}</small>`}</div>`;
 const tick = (id, title, isOn, hint) => html`<label class="tick"><input type="checkbox" id=${id} name=${id} defaultChecked=${isOn}/><span>${title}<small>${hint}</small></span></label>`;
 const fieldsOf = (network) => html`${input('name', 'Name', { defaultValue: network.name, required: true, maxlength: 32, onInput: tidyName })}
-    <div class="pair">${input('vlan', 'VLAN', { defaultValue: network.vlan || '', inputmode: 'numeric', pattern: '[0-9]*', title: 'A VLAN ID, for example 20' }, 'VLAN ID. Leave empty for untagged')}
+    <div class="pair">${input('vlan', 'VLAN', { defaultValue: network.vlan || '', inputmode: 'numeric', pattern: '[0-9]*', title: 'A VLAN ID, for example 20' }, 'VLAN ID. Leave empty for untagged, which also passes the guest’s own tags')}
         ${input('bridge', 'Bridge', { defaultValue: network.bridge }, 'Leave empty for the default bridge')}</div>
     ${input('description', 'Description', { defaultValue: network.description, maxlength: 200 })}
     ${tick('operators', 'Open to operators', network.operators, 'Otherwise only administrators can connect VMs to it')}

@@ -105,7 +105,7 @@ const DetailGraphs = ({ axis, past }) => [
     { title: 'IOPS', unit: 'requests/s', lines: present(['Reads and writes', past.disk_iops]) },
     { title: 'Drive utilization', unit: '% of the time', top: 100, format: percent, lines: present(['Busiest drive', past.drive_busy_percent]) },
     { title: 'CPU wait', unit: '% of the time (CPU ready)', top: 100, format: percent, lines: present(['Waiting', past.cpu_wait_percent]) },
-    { title: 'Errors', unit: 'per minute', lines: present(['I/O', past.disk_errors_per_minute], ['NIC', past.nic_errors_per_minute], ['Dropped packets', past.dropped_packets_per_minute]) },
+    { title: 'Errors', unit: 'per minute', lines: present(['I/O errors', past.disk_errors_per_minute], ['NIC errors', past.nic_errors_per_minute], ['Dropped packets', past.dropped_packets_per_minute]) },
 ].filter(({ lines }) => lines.length > 0).map((graph) => html`<${Graph} key=${graph.title} ...${axis} ...${graph}/>`);
 
 function timesOf({ span, step_ms: step, until_unix_ms: until, cpu_percent: cpu }) {
@@ -123,7 +123,8 @@ async function readPast(path, span) {
 
 function exportPast(path, past) {
     const fields = seriesOf(past), rows = timesOf(past).map((time, at) => [new Date(time).toISOString(), ...fields.map((field) => past[field][at])]);
-    saveFile(`${path.split('/')[1]}-performance.csv`, new Blob([['time', ...fields], ...rows].map((row) => `${row.join(',')}\r\n`)));
+    const titles = fields.map((field) => (field === 'cpu_percent' ? 'cpu_percent_of_one_cpu' : field)), first = rows.findIndex(([, ...values]) => values.some((value) => value !== null));
+    saveFile(`${path.split('/')[1]}-performance.csv`, new Blob([['time', ...titles], ...rows.slice(Math.max(0, first))].map((row) => `${row.join(',')}\r\n`)));
 }
 
 function AllGraphs({ past, cpus, memory, isDown, hasDetails, limits, cpuLimit }) {

@@ -2,7 +2,7 @@
 // The Log tab of a VM or host.
 import { useEffect, useState } from '../vendor/hooks.js';
 import { ask, now } from '../api.js';
-import { Card, Cmd, Icon, Note, Status, capital, exact, html, matches, say, sentence } from '../components.js';
+import { Card, Cmd, Icon, Note, Status, capital, exact, html, matches, quoted, say, sentence } from '../components.js';
 import { saveFile } from '../download.js';
 
 const LINES = 500;
@@ -45,6 +45,9 @@ function boundOf(form, id, isEnd) {
     return date || time ? Math.max(1, new Date(date ? `${date}T00:00` : now()).setHours(hour, minute, 0, isEnd ? 59999 : 0) || 1) : 0;
 }
 
+const timeOf = (ms) => ms > 0 && new Date(ms).toISOString();
+const optionsOf = (values) => Object.entries(values).filter(([, value]) => value).map(([name, value]) => ` --${name} ${quoted(value)}`).join('');
+
 // Either `vm` or `host` is a name.
 export function LogTab({ vm, host }) {
     const [level, setLevel] = useState('');
@@ -79,5 +82,5 @@ export function LogTab({ vm, host }) {
         ${shown?.length > 0 ? html`<${Lines} lines=${shown} hasHosts=${Boolean(vm)}/>` : !error && html`<p class="muted">${shown ? 'No log lines found.' : 'Loading…'}</p>`}
         ${isCut && html`<p class="muted">Only ${LINES} lines are loaded and filtered at a time. “Show older” loads earlier ones.</p>`}
         <p class="muted">To report a problem, <a href="manual/troubleshooting.html#collect-a-support-bundle" target="_blank">collect a support bundle</a>.</p>
-        <${Cmd} text=${vm ? `drover vm log ${vm}` : `drover node log ${host}`}/><//>`;
+        <${Cmd} text=${`drover ${vm ? 'vm' : 'node'} log ${vm ?? host}${optionsOf({ level, text: text.trim(), since: timeOf(range.from), until: timeOf(until) })}`}/><//>`;
 }

@@ -7,6 +7,7 @@ import { sizeOf } from '../monitor/metrics.js';
 import { AddFile, Adding, isContainerArchive, useAdding, whenAdded } from '../image/images.js';
 import { Cmd, NAME_PATTERN, Note, bytes, capital, html, nameFrom, plain, quoted, say, size, useAnswer } from '../components.js';
 import { NoBridge } from '../host/no_bridge.js';
+import { cpusWarning } from './limits.js';
 import { NetworkField } from './network_field.js';
 import { PoolField } from '../storage/pool_field.js';
 import { SizeField, readSize } from '../sizes.js';
@@ -189,7 +190,7 @@ export function Create() {
                 ? 'The VirtIO driver ISO is attached, and Setup loads the drivers automatically.' : html`For better performance, add the VirtIO drivers: <code class="wraps">drover image add ${DRIVERS_URL}</code>`)}</small></span></label>
                 ${chosen.windows && driversOf(images)?.warning && html`<p class="tint warn wraps">${driversOf(images).warning}.</p>`}`}
         </fieldset>
-        ${form.from !== 'vm' && html`<fieldset><legend class="sr">Size</legend><div class="pair">${field('cpus', 'CPUs', { inputmode: 'numeric', pattern: '[0-9]+' })}
+        ${form.from !== 'vm' && html`<fieldset><legend class="sr">Size</legend><div class="pair">${field('cpus', 'CPUs', { inputmode: 'numeric', pattern: '[0-9]+' }, cpusWarning(form.cpus, state.nodes))}
             ${sizeField('memory', 'Memory', 'A unit is optional, for example 512 MiB')}${form.from !== 'disk' && sizeField('size', 'Disk', 'Thin provisioned')}</div>
             ${form.from !== 'disk' && html`<${PoolField} value=${form.pool} onChange=${set('pool')}/>`}
             ${largest > 0 && sizeOf(spec.memory ?? '') > largest && html`<${Note} kind="warn">No host has ${size(spec.memory)} of memory: the largest has ${bytes(largest)}. The VM will not be able to start.<//>`}</fieldset>
@@ -197,7 +198,7 @@ export function Create() {
             <label class="tick"><input type="checkbox" checked=${form.net} onChange=${set('net')}/><span>Connect to the network<small>Uses the host’s bridge.${form.from === 'installer' && ' For a static IP address, use the installer’s network settings.'}</small></span></label>
             ${form.net && html`<${NetworkField} value=${form.network} onChange=${set('network')}/>`}
             ${form.net && !form.network && !form.bridge && html`<${NoBridge}/>`}
-            ${form.net && !form.network && may('admin') && html`<div class="pair">${field('bridge', 'Bridge', { required: false }, 'Leave empty for the default bridge')}${field('vlan', 'VLAN', { required: false, inputmode: 'numeric', pattern: '[0-9]*', title: 'A VLAN ID, for example 20' }, 'VLAN ID. Leave empty for untagged')}</div>`}
+            ${form.net && !form.network && may('admin') && html`<div class="pair">${field('bridge', 'Bridge', { required: false }, 'Leave empty for the default bridge')}${field('vlan', 'VLAN', { required: false, inputmode: 'numeric', pattern: '[0-9]*', title: 'A VLAN ID, for example 20' }, 'VLAN ID. Leave empty for untagged, which also passes the guest’s own tags')}</div>`}
             ${offersIp(form) && ipFields}
             <label class="tick"><input type="checkbox" checked=${form.ha} onChange=${set('ha')}/><span>High availability</span></label>
             ${!container && html`<div class="field"><label for="firmware">Firmware</label><select id="firmware" value=${form.firmware} onChange=${set('firmware')}><option value="uefi">UEFI</option><option value="bios">BIOS (legacy)</option></select></div>`}</fieldset>`}

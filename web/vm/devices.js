@@ -222,7 +222,7 @@ function wiringFields({ bridge = '', vlan = 0 }) {
     const known = [...new Set([...state.vms.values()].flatMap(({ spec }) => spec.nics.map((nic) => nic.bridge)))].filter(Boolean).sort();
     return may('admin') && html`<div class="pair"><div class="field"><label for="bridge">Bridge</label><input id="bridge" name="bridge" list="bridges" defaultValue=${bridge} autocomplete="off" spellcheck="false"/>
             <datalist id="bridges">${known.map((one) => html`<option value=${one}/>`)}</datalist><small>Leave empty for the default bridge</small></div>
-        <div class="field"><label for="vlan">VLAN</label><input id="vlan" name="vlan" defaultValue=${vlan || ''} inputmode="numeric" pattern="[0-9]*" title="A VLAN ID, for example 20" autocomplete="off"/><small>VLAN ID. Leave empty for untagged</small></div></div>`;
+        <div class="field"><label for="vlan">VLAN</label><input id="vlan" name="vlan" defaultValue=${vlan || ''} inputmode="numeric" pattern="[0-9]*" title="A VLAN ID, for example 20" autocomplete="off"/><small>VLAN ID. Leave empty for untagged, which also passes the guest’s own tags</small></div></div>`;
 }
 function NetworkFields({ nic }) {
     const [network, setNetwork] = useState(nic.network ?? '');

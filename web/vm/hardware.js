@@ -39,6 +39,7 @@ const CHOSEN = {
     cpu_model: ({ cpu_model: model }) => `Cluster default: ${model === 'host' ? 'the features that all hosts share' : model}`,
     machine: ({ machine }) => machine,
     watchdog: (vm) => (vm.hang_detection?.watchdog === 'off' ? 'Off' : 'On'),
+    secure_boot_keys: ({ spec }) => (spec.secure_boot ? undefined : 'None'),
     hosts: () => 'All',
     ha_priority: () => 'Same as the start order',
 };

@@ -2,7 +2,7 @@
 // One dialog for the CPU, disk and NIC limits of a VM.
 import { may } from '../api.js';
 import { changeWithStart } from './devices.js';
-import { HINTS, LIMITS, mayEdit, parse, titleOf, typedOf } from './option_forms.js';
+import { HINTS, LIMITS, commandValue, mayEdit, parse, titleOf, typedOf } from './option_forms.js';
 import { html, lookUp, question, quoted, say } from '../components.js';
 
 const keyOf = (device) => device.mac || device.disk || device.path;
@@ -23,7 +23,7 @@ async function askLimits(vm) {
     if (!tables) return;
     const fields = fieldsOf(vm, tables);
     const changesOf = (form) => fields.filter(({ id, typed }) => form.get(id) !== typed).map((field) => ({ ...field, ...parse(field.option, form.get(field.id) ?? '') }));
-    const cmd = (form) => changesOf(form).map(({ option, value, wordsOf }) => `drover vm set ${vm.name} ${wordsOf(option.cli, value || 0)}`).join(' && ');
+    const cmd = (form) => changesOf(form).map((change) => `drover vm set ${vm.name} ${change.wordsOf(change.option.cli, commandValue(change))}`).join(' && ');
     question({
         title: `Limits of ${vm.name}`, text: 'An empty field means no limit.', does: 'Save', cmd,
         fields: () => fields.map(({ id, title, typed, option }) => html`<div class="field"><label for=${id}>${title}</label>

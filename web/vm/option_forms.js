@@ -3,7 +3,7 @@
 import { may, state } from '../api.js';
 import { changeWithStart } from './devices.js';
 import { capital, count, html, question, quoted, say, sentence, size } from '../components.js';
-import { rateText, readRate, readSize } from '../sizes.js';
+import { rateText, rateWord, readRate, readSize } from '../sizes.js';
 
 const TITLES = {
     any_mac: 'Allow other MAC addresses', apart_from: 'Anti-affinity', bandwidth: 'Bandwidth limit', cmdline: 'Kernel arguments', cpu_quota: 'CPU limit', cpu_weight: 'CPU weight (shares)', description: 'Notes',
@@ -15,7 +15,7 @@ const TITLES = {
 };
 // These replace help that is written for the API.
 export const HINTS = {
-    bandwidth: 'Such as 10 MiB/s or 100 Mbit/s. Default: no limit',
+    bandwidth: 'Such as 10 MiB/s or 100 Mbit/s; 10M means 10 MiB/s. Default: no limit',
     cpu_quota: 'In percent of one host CPU, or in CPUs, such as 50% or 1.5 CPUs. Default: no limit',
     cpu_weight: 'CPU shares, 1 to 10000: on a busy host, a VM with 200 gets twice the CPU time of one with 100. Default: 100',
     iops: 'Requests per second. Default: no limit',
@@ -127,6 +127,8 @@ export function smbiosOptions(value, before) {
     return [...lines, ...removed].map((line) => `--smbios ${quoted(line)}`).join(' ');
 }
 
+export const commandValue = ({ option, value, wrong = '' }) => (option.name === 'bandwidth' && value && !wrong ? rateWord(value) : value || 0);
+
 // Empty if `drover vm set` cannot express one of the changes.
 function commandOf({ name, spec }, changes, device) {
     const wordOf = ({ option, value }) => (value === false ? option.cli_off : !(device && option.type === 'text' && (!value || option.name === 'mac')) && option.cli);
@@ -134,7 +136,7 @@ function commandOf({ name, spec }, changes, device) {
     const words = changes.map((change) => {
         const { option, value } = change, word = wordOf(change);
         if (option.type === 'flag') return device ? word : `--${word}`;
-        if (device) return `${word}=${value || 0}`;
+        if (device) return `${word}=${commandValue(change)}`;
         if (option.name === 'smbios') return smbiosOptions(value, spec.smbios ?? '');
         const items = option.cli_file && value ? ['FILE'] : option.separator === '\n' ? value.split('\n') : [String(value)];
         return items.map((item) => `--${word} ${quoted(item)}`).join(' ');

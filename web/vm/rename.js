@@ -49,21 +49,22 @@ const askRestart = (vm, name) => question({
     },
 });
 
+export async function rename(vm, name) {
+    if (name === vm.name) return true;
+    if (state.vms.has(name)) {
+        say(`VM ${name} already exists: choose another name.`, true);
+        return false;
+    }
+    const answer = await order('POST', `vms/${vm.name}/rename`, { name }, '', ({ reason }) => reason === 'vm_running' && askRestart(vm, name));
+    if (answer) await follow(vm, name);
+    return Boolean(answer);
+}
+
 export const askRename = (vm) => question({
     title: `Rename ${vm.name}`, does: 'Rename VM', cmd: (form) => `drover vm rename ${vm.name} ${form.get('name') || 'NAME'}`,
     text: `The VM keeps ${vm.host ? 'running, with ' : ''}its disks, snapshots, backups and events. ${
         vm.spec.instance_id || vm.spec.container ? `The guest receives the new name as its host name at its next start${vm.spec.container ? ', migration' : ''} or failover.` : 'The host name in the guest does not change.'}`,
     fields: () => html`<div class="field"><label for="name">New name</label><input id="name" name="name" defaultValue=${vm.name} required pattern=${NAME_PATTERN}
         onFocus=${(event) => event.target.select()} onInput=${tidyName} autocomplete="off" spellcheck="false"/></div>`,
-    run: async (form) => {
-        const name = form.get('name');
-        if (name === vm.name) return true;
-        if (state.vms.has(name)) {
-            say(`VM ${name} already exists: choose another name.`, true);
-            return false;
-        }
-        const answer = await order('POST', `vms/${vm.name}/rename`, { name }, '', ({ reason }) => reason === 'vm_running' && askRestart(vm, name));
-        if (answer) await follow(vm, name);
-        return Boolean(answer);
-    },
+    run: (form) => rename(vm, form.get('name')),
 });

@@ -2,9 +2,11 @@
 // A VM's settings, to be changed. What somebody else changes meanwhile is shown, and nothing typed is lost.
 import { useEffect, useRef, useState } from '../vendor/hooks.js';
 import { ask, may, readVm, withoutSizes } from '../api.js';
+import { cpusWarning } from './limits.js';
 import { smbiosOptions } from './option_forms.js';
+import { rename } from './rename.js';
 import { watchRestart } from './restart.js';
-import { Cmd, Note, capital, count, html, nameFrom, quoted, say, size, staying, useCluster } from '../components.js';
+import { Cmd, NAME_PATTERN, Note, capital, count, html, nameFrom, quoted, say, size, staying, useCluster } from '../components.js';
 import { SizeField, readSize } from '../sizes.js';
 
 // What the form has of a description: the names of its fields, how people call them, and as an option of `drover vm set`.
@@ -73,6 +75,7 @@ export function VmSettings({ vm: name }) {
     const planned = vm && asPlanned(vm.spec);
     const [base, setBase] = useState(planned);           // the version that the form is based on
     const [typed, setTyped] = useState({});
+    const [newName, setNewName] = useState(name);
     const [trouble, setTrouble] = useState('');
     const [busy, setBusy] = useState(false);
     const first = useRef(null);
@@ -101,8 +104,15 @@ export function VmSettings({ vm: name }) {
     const later = !restart && compared?.runs === true && Object.keys(SIZES).some((field) => !isSame(field, wanted[field], vm.spec[field]));
     const command = (isLater) => `drover vm set ${name}${names.map((field) => ` ${(isLater && SIZES[field] ? '--next-' : '') + FIELDS[field].option(given[field], valueOf(base, field)).slice(isLater && SIZES[field] ? 2 : 0)}`).join('')}`;
 
+    const renames = newName !== name, changeCount = names.length + Number(renames);
+    const leave = async (isHere) => {
+        if (isHere) location.hash = `#/vms/${name}`;
+        await rename(vm, newName);
+    };
     const save = async (event) => {
         event.preventDefault();
+        if (renames && vms.has(newName)) { setTrouble(`VM ${newName} already exists: choose another name.`); return; }
+        if (names.length === 0) { await leave(true); return; }
         const isNow = restart || event.submitter?.value === 'restart';
         const stays = staying();
         setBusy(true);
@@ -115,7 +125,7 @@ export function VmSettings({ vm: name }) {
             await readVm(name).catch(() => {});
             say(isNow && runs ? `${name} is rebooting with the new settings.` : `Settings of ${name} saved${later ? ' for its next start' : ''}.`);
             if (isNow && runs) watchRestart(answer);
-            if (stays()) location.hash = `#/vms/${name}`;
+            await leave(stays());
         } catch (error) {
             await readVm(name).catch(() => {});
             setTrouble(error.message);
@@ -123,16 +133,19 @@ export function VmSettings({ vm: name }) {
         }
     };
     const hintOf = (field) => (vm.spec[SIZES[field]] ? `Applies at the next start; currently ${field === 'memory' ? size(vm.spec.memory) : vm.spec.cpus}` : 'Applies at the next start');
+    const tooMany = cpusWarning(value('cpus'), nodes);
     const goOn = () => { setBase(planned); setTrouble(''); };
     return html`<div class="head"><div><h1>Settings of ${name}</h1><p><a href=${`#/vms/${name}`}>Back to ${name}</a>. Limits and all other settings are on the <a href=${`#/vms/${name}/hardware`}>Hardware tab</a>.</p></div></div>
         <div class="grid"><form class="card form span2" onSubmit=${save}>
-            <fieldset><legend class="sr">Notes</legend>
+            <fieldset><legend class="sr">Name and notes</legend>
+                ${may('operator') && html`<div class="field"><label for="vm-name">Name</label><input id="vm-name" value=${newName} required pattern=${NAME_PATTERN}
+                    onInput=${(event) => setNewName(nameFrom(event.target.value))} autocomplete="off" spellcheck="false"/></div>`}
                 <div class="field"><label for="description">${FIELDS.description.title}</label><textarea id="description" ref=${first} value=${value('description')} maxlength="2000"
                     onInput=${(event) => set('description', event.target.value)}/><small>For example the purpose and owner. The VM list’s filter searches these notes</small></div>
                 ${may('operator') && input('tags', 'Comma-separated, for example office,customer-a', { onInput: (event) => set('tags', tagsFrom(event.target.value)) })}</fieldset>
             <fieldset><legend class="sr">Size</legend><div class="pair">
                 <div class="field"><label for="cpus">CPUs</label><input id="cpus" value=${value('cpus')} inputmode="numeric" pattern="[0-9]+" required
-                    onInput=${(event) => set('cpus', event.target.value)}/><small>${hintOf('cpus')}</small></div>
+                    onInput=${(event) => set('cpus', event.target.value)}/><small>${hintOf('cpus')}</small>${tooMany && html`<small class="tint warn">${tooMany}</small>`}</div>
                 <${SizeField} id="memory" title=${FIELDS.memory.title} typed=${typed.memory ?? size(base.memory)} hint=${hintOf('memory')} onType=${(text) => set('memory', text)}/></div></fieldset>
             ${may('operator') && html`<fieldset><legend class="sr">Options</legend>
                 <label class="tick"><input id="ha" type="checkbox" checked=${value('ha')} onChange=${(event) => set('ha', event.target.checked)}/><span>High availability</span></label>
@@ -152,11 +165,12 @@ export function VmSettings({ vm: name }) {
             ${others.length === 0 && vm.spec.revision !== revision && html`<${Note} kind="warn"><b>Another user has changed ${name}</b> in settings outside this
                 form. Your input is kept. <button type="button" class="btn" onClick=${goOn}>Continue with latest version</button><//>`}
             ${(trouble || compared?.wrong) && html`<${Note} kind="bad">${capital(trouble || compared.wrong)}<//>`}
-            <div class="row"><button class=${restart ? 'btn danger' : 'btn primary'} disabled=${busy || names.length === 0 || !may('operator', vm)} aria-busy=${busy}>
-                ${restart ? `Save and reboot ${name}` : `Save ${names.length === 0 ? 'changes' : count(names.length, 'change')}${later ? ' for its next start' : ''}`}</button>
+            <div class="row"><button class=${restart ? 'btn danger' : 'btn primary'} disabled=${busy || changeCount === 0 || !may('operator', vm)} aria-busy=${busy}>
+                ${restart ? `Save and reboot ${name}` : `Save ${changeCount === 0 ? 'changes' : count(changeCount, 'change')}${later ? ' for its next start' : ''}`}</button>
                 ${later && html`<button class="btn" value="restart" disabled=${busy}>Save and reboot ${name}</button>`}
                 <a class="btn quiet" href=${`#/vms/${name}`}>Cancel</a></div>
-        </form><aside class="card beside"><header><h2>CLI command</h2></header>${names.length === 0 ? html`<p class="muted">No changes yet.</p>` : html`<${Cmd} text=${command(later) + (restart ? ' --restart' : '')}/>`}
+        </form><aside class="card beside"><header><h2>CLI command</h2></header>${names.length === 0 ? !renames && html`<p class="muted">No changes yet.</p>` : html`<${Cmd} text=${command(later) + (restart ? ' --restart' : '')}/>`}
+            ${renames && html`<${Cmd} text=${`drover vm rename ${name} ${newName || 'NAME'}`}/>`}
             ${later && html`<p>${name} is running, so this applies at its next start. To apply it now:</p><${Cmd} text=${`${command(false)} --restart`}/>`}
             ${restart && html`<p><b>${name} must reboot to apply this change.</b> It shuts down and starts again with the new settings.</p>`}</aside></div>`;
 }
