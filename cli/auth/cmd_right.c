@@ -5,6 +5,7 @@
 
 #include "base/id.h"
 #include "base/limits.h"
+#include "cli/core/aliases.h"
 #include "cli/core/cli.h"
 #include "cli/core/options.h"
 #include "cli/core/table.h"
@@ -48,7 +49,9 @@ static int parse_options(const char *verb, int argc, char **argv, json_t *body)
             return cli_usage(verb, "specify only one of --user, --group and --token");
         }
         if (json_object_set_new(body, option == OPTION_PERSON ? "person" : known[option - OPTION_PERSON].name,
-                                json_string(option == OPTION_GROUP ? optarg : name)) != 0) {
+                                json_string(option == OPTION_GROUP  ? optarg
+                                            : option == OPTION_ROLE ? aliases_role(name)
+                                                                    : name)) != 0) {
             return cli_usage(verb, "names must be valid UTF-8");
         }
     }

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/limits.h"
+#include "cli/core/aliases.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
 #include "cli/auth/cmd_user.h"
@@ -61,7 +62,7 @@ static int parse_role(const char *verb, const struct option *known, int argc, ch
     int option;
     while ((option = options_next(argc, argv, ":", known, NULL)) != -1) {
         if (option == OPTION_ROLE) {
-            *ret_role = optarg;
+            *ret_role = aliases_role(optarg);
         } else if (option != OPTION_VALID_DAYS) {
             return cli_bad_option(verb, argv, option);
         } else if (cli_parse_number(verb, "--valid-days", optarg, 0, DAYS_MOST, ret_days) != CLI_OK) {
@@ -102,7 +103,7 @@ static int run_user_role(struct cli *cli, int argc, char **argv)
     if (argc != 3) {
         return cli_usage("user role", "specify a user and viewer, operator, admin or none");
     }
-    int status = cli_call(cli, "PUT", json_pack("{s:s}", "role", tidied(argv[2])), &user, "/users/%s", tidied(argv[1]));
+    int status = cli_call(cli, "PUT", json_pack("{s:s}", "role", aliases_role(tidied(argv[2]))), &user, "/users/%s", tidied(argv[1]));
     if (status == CLI_OK && cli->json) {
         cli_print_json(user);
     } else if (status == CLI_OK && strcmp(cli_text(user, "role"), "none") == 0) {

@@ -509,6 +509,13 @@ const struct option_alias *aliases_option(const char *command, const char *word)
     return NULL;
 }
 
+const char *aliases_role(const char *word)
+{
+    return list_has("read-only,readonly,pveauditor", word) ? "viewer"
+           : strcmp(word, "administrator") == 0            ? "admin"
+                                                           : word;
+}
+
 const char *aliases_switch(const char *command, const char *option, const char *value)
 {
     static const char *const pairs[][2] = {

@@ -26,6 +26,8 @@ const struct alias *aliases_of_phrases(void);
 int aliases_match(const char *typed, const char *first, int count, char *const *rest);
 /* The listed name of a group; any other word is returned unchanged. */
 const char *aliases_group(const char *word);
+/* The listed name of a role, which is in lower case; any other word is returned unchanged. */
+const char *aliases_role(const char *word);
 /* What to use instead of words that name no command; NULL if there is no hint. */
 const char *aliases_hint(const char *first, int count, char *const *rest);
 

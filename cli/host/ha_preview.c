@@ -31,14 +31,16 @@ static bool print_losses(FILE *out, const json_t *preview, const char *host, enu
         bool helps = json_is_true(json_object_get(vm, "replica_move_helps"));
         helped += helps;
         (void)fprintf(out, "  %s: %s\n", cli_text(vm, "vm"),
-                      helps && replicas == HA_PREVIEW_MOVE ? "only until its replica has moved" : cli_text(vm, "why"));
+                      helps && replicas == HA_PREVIEW_MOVE ? "HA returns once its replica has moved to another host"
+                                                           : cli_text(vm, "why"));
     }
     if (count > json_array_size(list)) {
         (void)fprintf(out, "  and %" PRIu64 " more\n", count - json_array_size(list));
     }
     if (helped > 0 && replicas != HA_PREVIEW_MOVE) {
-        (void)fprintf(out, "Moving the replicas of %s to other hosts (node maintenance --replicas) restores HA for %s%zu VM%s.\n", host,
-                      count > json_array_size(list) ? "at least " : "", helped, helped == 1 ? "" : "s");
+        (void)fprintf(
+            out, "Moving the replicas of %s to other hosts (node maintenance --replicas) restores HA for %s%zu VM%s.\n",
+            host, count > json_array_size(list) ? "at least " : "", helped, helped == 1 ? "" : "s");
     }
     return helped > 0;
 }
@@ -99,6 +101,9 @@ int ha_preview_show(struct cli *cli, const char *host, enum ha_preview_replicas 
         }
         (void)print_losses(stdout, preview, host, replicas);
         print_cautions(stdout, preview, host);
+        if (replicas == HA_PREVIEW_MOVE && json_is_true(json_object_get(preview, "power_off_ends_ha"))) {
+            (void)puts("While the host is off, --replicas keeps the disks redundant, but does not restore HA.");
+        }
         (void)printf("Dry run: nothing was changed.\n");
     }
     json_decref(preview);

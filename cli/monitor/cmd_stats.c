@@ -11,14 +11,15 @@
 #include "cli/core/options.h"
 #include "cli/core/quantity.h"
 #include "cli/core/table.h"
+#include "cli/core/time_text.h"
 
 #define RECENT 3u /* samples: an older value is not the latest */
 #define KEYS   "name, cpu, cpu-wait, memory, iops, latency, in, out or drops"
 #define DETAILS_HELP                                                                                                   \
     "With a name, shows the latest value, the average and the peak of each metric. The default range is\n"             \
-    "the last hour. A CPU usage of 100% is one CPU.\n" \
-    "\n" \
-    "  --last RANGE   hour, day, week, month, year, or a duration such as 10min.\n" \
+    "the last hour. A CPU usage of 100% is one CPU.\n"                                                                 \
+    "\n"                                                                                                               \
+    "  --last RANGE   hour, day, week, month, year, or a duration such as 10min.\n"                                    \
     "  --sort COLUMN  " KEYS ". The busiest comes first.\n"
 
 const char cli_vm_stats_help[] = "usage: drover vm stats [VM] [--last RANGE] [--sort COLUMN] [--json]\n"
@@ -101,6 +102,21 @@ static int print_table(struct table *table, int failed)
     }
     table_free(table);
     return failed == 0 ? CLI_OK : cli_fail("out of memory");
+}
+
+/* A host that was reset has lost the recent samples, which the other hosts still have. */
+static void print_coverage(const json_t *past)
+{
+    const json_t *samples = json_object_get(past, "cpu_percent");
+    char text[TIME_TEXT_SIZE];
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(samples); i++) {
+        count += json_is_number(json_array_get(samples, i));
+    }
+    if (count > 0 && count + RECENT < json_array_size(samples)) {
+        (void)printf("The responding host has data for only %s of this range.\n",
+                     time_text_duration(count * cli_number(past, "step_ms"), text));
+    }
 }
 
 static int print_one(const json_t *past)
@@ -251,8 +267,8 @@ static bool read_range(const char *typed, struct query *query)
 static bool read_column(const char *typed, struct query *query)
 {
     static const char *const keys[][2] = {
-        {"name", NULL},    {"cpu", "CPU"},    {"load", "CPU"},  {"cpu-wait", "CPU WAIT"}, {"memory", "MEMORY"},
-        {"mem", "MEMORY"}, {"ram", "MEMORY"}, {"iops", "IOPS"}, {"disk", "IOPS"},         {"latency", "LATENCY"},
+        {"name", NULL},    {"cpu", "CPU"},    {"load", "CPU"},   {"cpu-wait", "CPU WAIT"}, {"memory", "MEMORY"},
+        {"mem", "MEMORY"}, {"ram", "MEMORY"}, {"iops", "IOPS"},  {"disk", "IOPS"},         {"latency", "LATENCY"},
         {"in", "IN"},      {"out", "OUT"},    {"drops", "DROPS"}};
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
         if (strcasecmp(typed, keys[i][0]) == 0) {
@@ -291,7 +307,8 @@ static int run(struct cli *cli, const char *verb, const char *collection, int ar
     if (status == CLI_OK && cli->json) {
         cli_print_json(past);
     } else if (status == CLI_OK) {
-        (void)printf("%s, last %s\n", argv[optind], query.last != NULL ? query.last : query.range);
+        (void)printf("%s, last %s (100%% is one CPU)\n", argv[optind], query.last != NULL ? query.last : query.range);
+        print_coverage(past);
         status = print_one(past);
     }
     return status;
