@@ -82,5 +82,5 @@ export function LogTab({ vm, host }) {
         ${shown?.length > 0 ? html`<${Lines} lines=${shown} hasHosts=${Boolean(vm)}/>` : !error && html`<p class="muted">${shown ? 'No log lines found.' : 'Loading…'}</p>`}
         ${isCut && html`<p class="muted">Only ${LINES} lines are loaded and filtered at a time. “Show older” loads earlier ones.</p>`}
         <p class="muted">To report a problem, <a href="manual/troubleshooting.html#collect-a-support-bundle" target="_blank">collect a support bundle</a>.</p>
-        <${Cmd} text=${`drover ${vm ? 'vm' : 'node'} log ${vm ?? host}${optionsOf({ level, text: text.trim(), since: timeOf(range.from), until: timeOf(until) })}`}/><//>`;
+        <${Cmd} text=${`${vm ? `drover vm log ${vm}` : `drover node log ${host}`}${optionsOf({ level, text: text.trim(), since: timeOf(range.from), until: timeOf(until) })}`}/><//>`;
 }
