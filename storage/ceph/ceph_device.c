@@ -91,11 +91,13 @@ static int command(const char *verb, const char *text)
 
 int ceph_device_load_module(struct error *err)
 {
-    const struct process_tool tool = {.arguments = (const char *const[]){"modprobe", "rbd", NULL},
+    const struct process_tool tool = {.arguments = (const char *const[]){"modprobe", "-a", "rbd", "dm-mod", NULL},
                                       .limit_ms = MODPROBE_MS};
-    return access(BUS "/add", F_OK) == 0 || process_tool_run(&tool, NULL, 0, err) == 0
+    bool is_loaded = access(BUS "/add", F_OK) == 0 && access("/sys/module/dm_mod", F_OK) == 0;
+    return is_loaded || process_tool_run(&tool, NULL, 0, err) == 0
                ? 0
-               : error_set(err, -ENODEV, "cannot load the kernel module rbd: install Debian's standard kernel");
+               : error_set(err, -ENODEV,
+                           "cannot load the kernel modules rbd and dm-mod: install Debian's standard kernel");
 }
 
 /* As an option, the key would stay visible in sysfs. */
