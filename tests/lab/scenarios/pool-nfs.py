@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 COVERS = ("storage/nfs", "storage/shared", "vmm/chain")
 LONG, FRESH, SPOILS = True, True, True
 SPARE_MIB = 600  # the records server does not write there
-FILLER_MIB = 64  # just below that
+FILLER_AT_MIB, FILLER_MIB = 320, 64  # its search for the last record and heartbeat does not read there
 
 
 def before() -> None:
@@ -58,7 +58,7 @@ def add_pool(s: Scenario, server: nfs.Ganesha) -> None:
 def migrate_and_merge(s: Scenario, server: nfs.Ganesha, guest: Guest) -> None:
     source, uid = guest.host, own_disks.disk(s, guest)["uid"]
     s.cluster.ask("snapshot", "create", guest.name, "one", timeout=300)
-    source.run(f"yes | dd of=/dev/mapper/drover-{uid} bs=8M seek={(SPARE_MIB - FILLER_MIB) // 8} count={FILLER_MIB // 8} "
+    source.run(f"yes | dd of=/dev/mapper/drover-{uid} bs=8M seek={FILLER_AT_MIB // 8} count={FILLER_MIB // 8} "
                "iflag=fullblock oflag=direct", timeout=300)
     s.say("a migration interrupts a merge")
     base_bytes = os.path.getsize(layers(server)[0])
