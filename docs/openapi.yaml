@@ -6522,6 +6522,8 @@ components:
           properties:
             watchdog: {type: string, enum: ["off", unknown, waiting, armed]}
             heartbeat: {type: string, enum: ["off", unknown, waiting, armed]}
+        disk_pools: {type: array, items: {type: object, properties: {disk: {type: string}, pool: {type: string}}}, description: Absent while the cluster has only one pool}
+        pool_warning: {type: string, description: The protection that the VM lacks because of a pool}
         hang_resets: {type: integer, format: int64, description: Number of resets by the watchdog or the heartbeat}
         failures:
           type: array

@@ -356,6 +356,7 @@ static int change(struct cli *cli, int argc, char **argv, const struct option *k
         status = cli_usage(verb, "specify a disk and --%s %s", known[0].name,
                            known[0].val == OPTION_CACHE ? "writeback|writethrough|auto" : "HOST");
     }
+    status = status == CLI_OK && moves ? cli_disk_move_check_host(cli, cli_text(body, "to")) : status;
     status = status == CLI_OK && moves ? disk_protection_ask(cli, argv[optind], yes) : status;
     if (status != CLI_OK) {
         json_decref(body);

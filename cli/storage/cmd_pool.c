@@ -108,6 +108,9 @@ static int print_pool(const json_t *pool)
     char size[CLI_SIZE_SIZE], given[CLI_SIZE_SIZE], used[CLI_SIZE_SIZE];
     (void)printf("name      %s%s\nkind      %s\nstate     %s\n", cli_text(pool, "name"), default_mark(pool),
                  cli_text(pool, "kind"), cli_text(pool, "state"));
+    if (is(pool, "state", "ready") && !is(pool, "problem", "-")) {
+        (void)printf("warning   %s\n", cli_text(pool, "problem"));
+    }
     if (!is(pool, "kind", "replicated")) {
         print_server(pool);
     }
@@ -130,6 +133,7 @@ static int print_added(const json_t *pool)
 {
     const char *name = cli_text(pool, "name");
     int status = print_pool(pool);
+    (void)puts("\nAdded pools are a preview: keep production data in the pool main.");
     if (!json_is_true(json_object_get(pool, "default"))) {
         (void)printf("\nUse it with `--disk SIZE,pool=%s`, or for all new disks: drover pool set %s --default\n", name,
                      name);
@@ -374,6 +378,10 @@ static int run_remove(struct cli *cli, int argc, char **argv)
     json_auto_t *pools = NULL;
     int status = parse("pool remove", WORD_COUNT, argc, argv, words);
     status = status != CLI_OK ? status : call(cli, "DELETE", words[NAME], NULL, &pools);
+    if (status == CLI_OK && !cli->json) {
+        (void)printf("pool %s was removed\n", words[NAME]);
+        return CLI_OK;
+    }
     return finish(cli, status, pools, print_list);
 }
 

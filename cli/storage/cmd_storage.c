@@ -109,11 +109,11 @@ static void print_part(const json_t *storage)
     (void)printf("devices   %s%s\n", devices_text(storage, text), encrypted_text(storage));
     (void)printf("size      %s", cli_size(cli_number(storage, "size_bytes"), size));
     (void)printf(", %s", cli_size(cli_number(storage, "given_bytes"), size));
-    (void)printf(" of %s provisioned", cli_size(cli_number(storage, "promise_bytes"), size));
+    (void)printf(" provisioned (overcommit limit %s)", cli_size(cli_number(storage, "promise_bytes"), size));
     if (cli_number(storage, "bin_bytes") != 0) {
         (void)printf(" (plus %s in the recycle bin)", cli_size(cli_number(storage, "bin_bytes"), size));
     }
-    if (json_is_true(json_object_get(storage, "seen"))) {
+    if (json_is_true(json_object_get(storage, "seen")) && cli_number(storage, "size_bytes") != 0) {
         (void)printf(", %s used", cli_size(cli_number(storage, "used_bytes"), size));
         (void)printf("; metadata usage %" PRIu64 " %%",
                      cli_number(storage, "metadata_permille") / 10);
@@ -124,9 +124,9 @@ static void print_part(const json_t *storage)
     }
     const char *full = full_text(storage, text);
     if (full != NULL) {
-        (void)printf("full      around %s, at last week's growth rate\n", full);
+        (void)printf("forecast  full around %s, at last week's growth rate\n", full);
     } else if (cli_number(storage, "size_bytes") != 0) {
-        (void)printf("full      no forecast: not within a year, or less than a week of metrics\n");
+        (void)printf("forecast  none: not full within a year, or less than a week of metrics\n");
     }
     if (cli_text(storage, "emptying")[0] == '/') {
         (void)printf("removing  %s, %" PRIu64 " %% evacuated\n", cli_text(storage, "emptying"),

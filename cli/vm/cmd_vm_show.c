@@ -74,7 +74,20 @@ static void print_smbios(const json_t *spec)
     }
 }
 
-static void print_disk(const json_t *disk)
+/* A cluster disk's format depends on its pool. */
+static void print_pool_or_format(const json_t *vm, const json_t *disk)
+{
+    const json_t *pools = json_object_get(vm, "disk_pools");
+    for (size_t i = 0; i < json_array_size(pools); i++) {
+        if (strcmp(cli_text(json_array_get(pools, i), "disk"), cli_text(disk, "disk")) == 0) {
+            print_text(json_array_get(pools, i), ", pool ", "pool");
+            return;
+        }
+    }
+    print_text(disk, ", ", "format");
+}
+
+static void print_disk(const json_t *vm, const json_t *disk)
 {
     bool cdrom = json_is_true(json_object_get(disk, "cdrom"));
     bool own = json_string_length(json_object_get(disk, "disk")) > 0;
@@ -83,7 +96,7 @@ static void print_disk(const json_t *disk)
                  answers ? VM_OPTIONS_ANSWERS ", for Windows Setup" : cli_text(disk, own ? "disk" : "path"));
     print_text(disk, ", ", "size");
     print_text(disk, ", mounted at ", "mount");
-    print_text(disk, ", ", "format");
+    print_pool_or_format(vm, disk);
     (void)printf("%s", strcmp(cli_text(disk, "bus"), "sata") == 0 ? ", SATA" : "");
     (void)printf("%s", strcmp(cli_text(disk, "bus"), "scsi") == 0 ? ", SCSI" : "");
     print_flag(disk, ", read-only", "readonly");
@@ -228,7 +241,7 @@ static void print_spec(const json_t *vm, const json_t *spec)
     }
     json_array_foreach(json_object_get(spec, "disks"), index, item)
     {
-        print_disk(item);
+        print_disk(vm, item);
     }
     json_array_foreach(json_object_get(spec, "nics"), index, item)
     {
@@ -447,7 +460,10 @@ void cli_vm_show_effects(const json_t *vm, const json_t *changes)
         (void)putchar('\n');
     }
     for (size_t i = 0; i < json_array_size(disks); i++) {
-        print_disk(json_array_get(disks, i));
+        print_disk(vm, json_array_get(disks, i));
+    }
+    if (disks != NULL) {
+        print_line(vm, "warning   ", "pool_warning");
     }
     for (size_t i = 0; i < json_array_size(nics); i++) {
         print_nic(json_array_get(nics, i));
@@ -503,6 +519,7 @@ int cli_vm_show_answer(struct cli *cli, const json_t *vm)
         (void)printf("hangs     %" PRIu64 ", each followed by a reset\n", cli_number(vm, "hang_resets"));
     }
     print_spec(vm, json_object_get(vm, "spec"));
+    print_line(vm, "warning   ", "pool_warning");
     print_place(json_object_get(vm, "spec"));
     print_guest_memory(vm);
     char moved[MOVE_TEXT_SIZE];

@@ -114,6 +114,8 @@ static void detail_of_vm(const Drover__ClusterState *record, const Drover__VmRec
         (void)snprintf(ret_text, LIMIT_PATH_SIZE,
                        "disk %s has only one in-sync replica: the storage of %s is unavailable", disk->name,
                        failed->name);
+    } else if (disk != NULL && disk->shared != NULL && disk->shared->stored_bytes == 0) {
+        (void)snprintf(ret_text, LIMIT_PATH_SIZE, "disk %s is still being created", disk->name);
     } else if (disk != NULL && disk->shared != NULL) {
         (void)snprintf(ret_text, LIMIT_PATH_SIZE, "no other host reaches the pool of disk %s", disk->name);
     } else if (disk != NULL) {

@@ -37,6 +37,7 @@ def case_pools_are_named(c: Cluster) -> None:
             ("--key-file", (*ceph, "--ceph-pool", "vms")),
             ("no key", (*ceph, "--ceph-pool", "vms", "--key-file", "-")),
             ("not a Ceph pool", ("pool", "set", "hdd", "--ceph", CLOSED)),
+            ("use --pool hdd", ("disk", "move", "data", "--to", "hdd")),
             ("built-in", ("pool", "remove", "main")),
             ("--default", ("pool", "remove", "hdd"))):
         one.refused(*words, says=says)

@@ -10,8 +10,8 @@ SHARED_DISK = """const real = window.fetch; window.fetch = async (path, given = 
     if (/v1.(pools|storage)$/.test(path) && given.method !== 'POST') {
         const answer = await (await real(path, given)).json();
         answer.storage?.forEach((host) => { host.encrypted = true; });
-        answer.pools?.push({ name: 'nas', id: 99, kind: 'nfs', state: 'ready', size_bytes: 2 ** 42, used_bytes: 2 ** 40, disks: 1, hosts: [],
-                             nfs: { server: 'nas', path: '/vms' } });
+        answer.pools?.push({ name: 'nas', id: 99, kind: 'nfs', state: 'ready', size_bytes: 2 ** 42, used_bytes: 2 ** 40, disks: 1,
+                             hosts: [{ node: 'n1', ready: true }], nfs: { server: 'nas', path: '/vms' } });
         return Response.json(answer);
     }
     return String(path).endsWith('/disks')
@@ -47,9 +47,10 @@ def case_pools(c: Cluster) -> None:
         page.fill("options", "vers=3")
         page.shows("--nfs 127.0.0.9:/volume1/vms --options")
         choose(page, "kind", "replicated")
-        page.press("Create pool")
+        page.press("Add this pool")
         page.shows("hdd was added")
         page.shows("Shared pool nas")
+        page.shows("1 of 1 host ready")
         page.picture("pools")
         open_menu(page, "data")
         page.shows("Move to pool…")

@@ -29,5 +29,6 @@ export function Bin({ bin, read }) {
         <thead><tr><th>Item</th><th>Deleted</th><th>Expires in</th><th class="num">Size</th><th class="wide">User</th><th><span class="sr">Actions</span></th></tr></thead><tbody>${[...bin].reverse().map((item) => html`<tr key=${item.id}>
             <td>${KINDS[item.kind]} <b>${item.name}</b></td><td class="muted">${when(item.deleted_unix_ms)}</td><td>${duration(Math.max(0, item.goes_unix_ms - now()))}</td>
             <td class="num">${item.used_bytes > 0 && bytes(item.used_bytes)}</td><td class="wide muted">${item.by}</td>
-            <td class="same">${may('operator') && html`<button class="btn quiet" data-cmd=${`drover ${item.kind} undelete ${item.name}`} onClick=${() => askBack(item, read)}>Restore…</button>`}</td></tr>`)}</tbody></table></div>`}</section>`;
+            <td class="same">${may('operator') && html`<button class="btn quiet" data-cmd=${`drover ${item.kind} undelete ${item.name}`} onClick=${() => askBack(item, read)}>Restore…</button>`}</td></tr>`)}</tbody></table></div>`}
+        ${bin.some((item) => item.kind === 'disk' && !item.by) && html`<p class="small muted">A move to another pool leaves the old disk here, without a user. The moved disk is not affected.</p>`}</section>`;
 }

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // The pools on the Storage page.
 import { useEffect, useState } from '../vendor/hooks.js';
-import { ask, may, pause } from '../api.js';
-import { Card, Menu, NAME_PATTERN, Status, Use, bytes, capital, html, order, question, quoted, say, sentence, tidyName } from '../components.js';
+import { ask, may, pause, state } from '../api.js';
+import { Card, Menu, NAME_PATTERN, Status, Use, bytes, capital, count, html, order, question, quoted, say, sentence, tidyName } from '../components.js';
 import { KINDS } from './pool_field.js';
 
 const POLL_MS = 1000;
+const VMS_SHOWN = 30;
 const TEST_MS = 300000;
 const STATES = { ready: ['ok', 'Ready'], testing: ['busy', 'Testing'], degraded: ['warn', 'Degraded'], full: ['crit', 'Low on space'], unavailable: ['crit', 'Unavailable'], empty: ['off', 'No devices'] };
 
@@ -37,7 +38,7 @@ const SETTINGS = {
     },
     nfs: {
         fields: () => html`${field('server', 'Server', { placeholder: 'nas.example.org', onChange: splitExport })}${field('path', 'Export', { pattern: '/.*', title: 'An absolute path, such as /srv/vms', placeholder: '/srv/vms', onChange: splitExport }, 'Export it with rw, sync and no_root_squash')}
-            ${field('options', 'Mount options', { required: false, placeholder: 'vers=4.1' })}`,
+            ${field('options', 'Mount options', { required: false, placeholder: 'nconnect=4' })}`,
         read: (form) => ({ server: textOf(form, 'server'), path: textOf(form, 'path'), options: textOf(form, 'options') }),
         options: ({ server, path, options }) => ` --nfs ${quoted(`${server || 'SERVER'}:${path || '/PATH'}`)}${options && ` --options ${quoted(options)}`}`,
     },
@@ -60,7 +61,7 @@ async function add(body) {
     }
     if (pool?.state === 'unavailable') {
         await ask('DELETE', path).catch(() => {}); // the list shows it then
-        say(sentence(pool.problem), true);
+        say(sentence(pool.problem), { path });
         return false;
     }
     if (pool) say(`${pool.name} ${pool.state === 'testing' ? 'is still being tested' : 'was added'}.`);
@@ -68,7 +69,7 @@ async function add(body) {
 }
 
 const askAdd = (read) => question({
-    title: 'Add a storage pool', does: 'Create pool',
+    title: 'Add a storage pool', does: 'Add this pool', text: 'Added pools are a preview: keep production data in the pool main.',
     cmd: (form) => { const kind = SETTINGS[form.get('kind')]; return `drover pool add ${form.get('name') || 'NAME'}${kind.options(kind.read(form))}`; },
     fields: () => html`${field('name', 'Name', { pattern: NAME_PATTERN, maxlength: 16, onInput: tidyName }, 'Lowercase letters, digits and “-”')}<${Kind}/>`,
     run: (form) => { const kind = form.get('kind'); return add({ name: form.get('name'), kind, [kind]: SETTINGS[kind].read(form) }).finally(read); },
@@ -98,12 +99,19 @@ const actionsOf = (pool, read) => [
     pool.id !== 0 && { title: 'Remove pool…', cmd: `drover pool remove ${pool.name}`, harm: true, run: () => askRemove(pool, read) },
 ].filter(Boolean);
 
+function Members({ pool }) {
+    const vms = [...state.vms.values()].filter((vm) => vm.disk_pools?.some((disk) => disk.pool === pool.name));
+    return pool.hosts.length > 0 && html`<details><summary>${pool.hosts.filter((host) => host.ready).length} of ${count(pool.hosts.length, 'host')} ready${vms.length > 0 && `, ${count(vms.length, 'VM')}`}</summary>
+        ${pool.hosts.map((host) => html`<div><${Status} kind=${host.ready ? 'ok' : 'crit'}>${host.node}: ${host.problem || 'ready'}<//></div>`)}
+        ${vms.slice(0, VMS_SHOWN).map(({ name }, at) => html`${at > 0 && ', '}<a href=${`#/vms/${name}`}>${name}</a>`)}${vms.length > VMS_SHOWN && ' and more: filter the VM list by the pool’s name'}</details>`;
+}
+
 function Pool({ pool, read }) {
     const [kind, title] = STATES[pool.state] ?? ['warn', pool.state], { ceph, nfs } = pool;
     return html`<tr><td><b>${pool.name}</b>${pool.default && html` <span class="chip">default</span>`}</td>
         <td class="wraps">${KINDS[pool.kind]}${(ceph || nfs) && html`<div><small>${ceph ? `${ceph.pool} at ${ceph.monitors}` : `${nfs.server}:${nfs.path}`}</small></div>`}</td>
         <td class="wraps"><${Status} kind=${kind}>${title}<//>${pool.problem && html`<small>${capital(pool.problem)}</small>`}
-            ${nfs && pool.fencing_problem && pool.state !== 'unavailable' && html`<div><${Status} kind="warn">No fencing<//><small>${sentence(pool.fencing_problem)} The rules of path disks apply.</small></div>`}</td>
+            ${nfs && pool.fencing_problem && pool.state !== 'unavailable' && html`<div><${Status} kind="warn">No fencing<//><small>${sentence(pool.fencing_problem)} The rules of path disks apply.</small></div>`}<${Members} pool=${pool}/></td>
         <td class="num">${pool.size_bytes > 0 && html`${bytes(pool.used_bytes)} <span class="muted">of ${bytes(pool.size_bytes)}</span>`}</td>
         <td>${pool.size_bytes > 0 && html`<${Use} percent=${100 * pool.used_bytes / pool.size_bytes}/>`}</td><td class="num wide">${pool.disks}</td>
         <td class="same">${may('admin') && html`<${Menu} label=${`More for pool ${pool.name}`} groups=${[actionsOf(pool, read)]}/>`}</td></tr>`;

@@ -53,6 +53,7 @@ async function askMove(vm) {
             <label><input type="radio" name="target" value="" checked/><b>Automatic</b><span class="muted">Host with the most free memory, preferably one with a replica</span><span></span></label>
             ${all.map(({ node, whyNot, free, move }) => html`<label><input type="radio" name="target" value=${node.name} disabled=${whyNot !== ''}/><b>${node.name}</b>
                 <span class="muted">${whyNot || `${bytes(Math.max(0, free))} of memory free${move ? `. About ${bytes(move.bytes)} of disk data moves there from ${move.from} first.` : ''}`}</span><span></span></label>`)}</fieldset>
+            ${vm.disk_pools && html`<p class="muted">To change only the storage, use “Move to pool…” under <a href=${`#/vms/${vm.name}/hardware`} onClick=${() => question(null)}>Hardware</a>.</p>`}
             ${lacksCopy && html`<p class="muted">${COPY_FIRST} under <a href="#/storage">Storage</a>.</p>`}`,
         run: (form) => simple(vm, 'migrate', `Migration of ${vm.name} started.`, form.get('target') ? { target: form.get('target') } : {}),
     });

@@ -7,7 +7,7 @@ import { watchRestart } from './restart.js';
 import { Status, bytes, capital, html, lookUp, order, question, quoted, say, size } from '../components.js';
 import { readSize } from '../sizes.js';
 import { askResize } from '../storage/disk_actions.js';
-import { MoveDisks, PoolField } from '../storage/pool_field.js';
+import { MoveDisks, PoolField, poolOfDisk } from '../storage/pool_field.js';
 
 const nameOf = (disk) => disk.disk || disk.path || (disk.answers && 'Windows Setup answers') || (disk.cdrom ? 'Empty' : '');
 
@@ -208,7 +208,7 @@ export function Disks({ vm, extras }) {
     const action = (title, run, isOwn) => may('operator', isOwn && vm) && html`<button class="btn quiet" onClick=${run}>${title}</button>`;
     return html`<section class="card"><header><h2>Disks</h2><div class="row">${hasBootOrder(spec) && action('Boot order…', () => askBoot(name, spec), true)}${!spec.container && action('Add CD-ROM drive…', () => askDrive(name))}${may('operator') && html`<${MoveDisks} vm=${vm}/>`}${action('Add disk…', () => askDisk(name))}</div></header>${spec.disks.length === 0 ? html`<p class="muted">No disks.</p>` : html`<div class="scroll"><table>
         <thead><tr><th>Disk</th><th>Type</th><th class="num">Size</th><th class="wide">${spec.container ? 'Mount point' : 'Boot order'}</th><th><span class="sr">Actions</span></th></tr></thead>
-        <tbody>${spec.disks.map((disk, place) => html`<tr key=${place}><td><b>${nameOf(disk)}</b>${extras.summary(disk)}</td><td class="muted">${disk.cdrom ? 'CD-ROM' : disk.disk ? 'Cluster disk' : 'File or device'}${busOf(disk) !== 'virtio' && `, ${BUSES[disk.bus]}`}${disk.no_backup && ', excluded from backups'}</td>
+        <tbody>${spec.disks.map((disk, place) => html`<tr key=${place}><td><b>${nameOf(disk)}</b>${extras.summary(disk)}</td><td class="muted">${disk.cdrom ? 'CD-ROM' : poolOfDisk(vm, disk.disk) ? `Pool ${poolOfDisk(vm, disk.disk)}` : disk.disk ? 'Cluster disk' : 'File or device'}${busOf(disk) !== 'virtio' && `, ${BUSES[disk.bus]}`}${disk.no_backup && ', excluded from backups'}</td>
             <td class="num">${disk.size ? size(disk.size) : ''}</td><td class="wide muted">${spec.container ? disk.mount || '/' : turn(place) || ''}</td>
             <td class="same">${!disk.cdrom && extras.button(disk)}${disk.disk && disk.size && action('Resize…', () => askResize({ name: disk.disk, size: disk.size }, () => readVm(name).catch(() => {})))}
                 ${!disk.cdrom && !spec.container && action('Bus…', () => askBus(vm, disk))}${!disk.cdrom && action('Backup…', () => askBackup(name, disk))}${disk.cdrom ? action('Change…', () => askDisc(name, place)) || (disk.path && action('Eject…', () => askEject(name, place, disk), true)) : !(spec.container && place === 0) && action('Detach…', () => askNoDisk(name, disk))}</td></tr>`)}</tbody></table></div>`}

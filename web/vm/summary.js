@@ -67,6 +67,7 @@ function Protection({ vm, disks, backups }) {
     return html`<${Card} title="Protection"><${Facts} rows=${[
         ['High availability', html`<${Status} kind=${kind} icon=${icon}>${name}${reason && ` (${reason})`}<//>`],
         ['Replicas', html`<${ReplicaStatus} vm=${vm} disks=${disks}/>`],
+        vm.pool_warning && ['Pool', html`<span class="tint warn">${sentence(vm.pool_warning)}</span>`],
         ['Deletion protection', html`<${Status} kind=${vm.spec.protected ? 'ok' : 'off'}>${vm.spec.protected ? 'On' : 'Off'}<//>`],
         ['Last backup', backups && (backups.to || backups.good[0] ? html`<${LastBackup} vm=${vm} at=${backups.good[0]?.unix_ms}/>` : notSetUp('#/backups'))],
         backups?.good[0] && ['Restore test', html`<${RestoreTest} proof=${backups.good.find(({ proof }) => proof)?.proof}/>`],

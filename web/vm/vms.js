@@ -97,7 +97,7 @@ export const findTag = (tag) => Object.assign(left, { ...(left.of !== state.me.n
 function fitsText(typed) {
     const text = typed.trim().toLowerCase();
     if (text.startsWith('#')) return ({ spec }) => tagsOf(spec).some((tag) => tag.startsWith(text.slice(1)));
-    return ({ name, host, addresses, spec }) => spec.nics.some((nic) => hasMac(nic, text) || nic.network === text)
+    return ({ name, host, addresses, spec, disk_pools: pools = [] }) => pools.some(({ pool }) => pool === text) || spec.nics.some((nic) => hasMac(nic, text) || nic.network === text)
         || matches(`${name} ${host ?? ''} ${addresses.join(' ')} ${spec.tags ?? ''} ${spec.description ?? ''}`, text);
 }
 

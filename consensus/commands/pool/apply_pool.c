@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Pools are added, changed and removed. */
 #include <errno.h>
+#include <stdio.h>
 
 #include "base/cleanup.h"
 #include "base/err.h"
@@ -10,6 +11,7 @@
 #include "consensus/state/pool/shared.h"
 #include "consensus/state/record.h"
 #include "consensus/state/standby/standby_pool.h"
+#include "consensus/state/storage/bin.h"
 
 int apply_pool_add(struct apply_step *step, const Drover__PoolAdd *order)
 {
@@ -96,6 +98,27 @@ static void forget_disk(struct apply_step *step, uint64_t disk_id)
     }
 }
 
+static int refuse_in_use(struct apply_step *step, const Drover__PoolRecord *pool, const Drover__DiskRecord *disk)
+{
+    const Drover__BinItem *item = disk->removing ? NULL : bin_find(step->record, disk->bin_id);
+    size_t count = pool_disk_count(step->record, pool->pool_id);
+    char others[sizeof(" and 18446744073709551615 more")] = "";
+    if (count > 1) {
+        (void)snprintf(others, sizeof(others), " and %zu more", count - 1);
+    }
+    if (item != NULL) {
+        return step_refuse(step, DROVER_EINUSE, "pool_in_use",
+                           "cannot remove pool '%s{pool}', which holds the deleted disk '%s{disk}'%s: remove it "
+                           "permanently ('drover recycle-bin empty %s')",
+                           pool->name, disk->name, others, bin_name(step->record, item));
+    }
+    return step_refuse(step, DROVER_EINUSE, "pool_in_use",
+                       "cannot remove pool '%s{pool}', which holds disk '%s{disk}'%s: %s", pool->name, disk->name,
+                       others,
+                       disk->removing ? "wait until its deletion has ended"
+                                      : "delete or move the pool's disks, which 'drover disk list' shows");
+}
+
 static int leave_disks(struct apply_step *step, const Drover__PoolRecord *pool)
 {
     bool unreachable = pool_is_shared(pool) && shared_pool_first_host(step->record, pool, 0) == 0;
@@ -104,11 +127,7 @@ static int leave_disks(struct apply_step *step, const Drover__PoolRecord *pool)
         if (disk->pool_id == pool->pool_id && disk->removing && unreachable) {
             forget_disk(step, disk->disk_id);
         } else if (disk->pool_id == pool->pool_id) {
-            return step_refuse(step, DROVER_EINUSE, "pool_in_use",
-                               "cannot remove pool '%s{pool}', which holds disk '%s{disk}': %s", pool->name, disk->name,
-                               disk->removing      ? "wait until its deletion has ended"
-                               : disk->bin_id != 0 ? "empty the recycle bin ('drover recycle-bin empty')"
-                                                   : "delete it, or move it ('drover disk move DISK --pool POOL')");
+            return refuse_in_use(step, pool, disk);
         }
     }
     return 0;

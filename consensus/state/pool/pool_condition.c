@@ -67,6 +67,9 @@ struct pool_condition pool_condition_of(const Drover__ClusterState *record, cons
         found = (struct pool_condition){"full", "the server has no free space"};
     } else if (tally.working == 0) {
         found.state = pool_is_shared(pool) ? "unavailable" : "empty";
+    } else if (tally.working == 1 && tally.unreported > 0 && !pool_is_shared(pool) &&
+               pool->pool_id != POOL_BUILTIN_ID) {
+        found = (struct pool_condition){"ready", "only one host has devices, so its disks have one replica and no HA"};
     }
     return found;
 }

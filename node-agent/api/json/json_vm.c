@@ -11,6 +11,7 @@
 #include "consensus/state/image/image.h"
 #include "consensus/state/import/import.h"
 #include "consensus/state/monitor/host_networks.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/standby/standby.h"
 #include "consensus/state/storage/disk.h"
 
@@ -555,6 +556,30 @@ static bool fills_disk(const Drover__VmRecord *vm, const struct cluster_state *s
                                     (disk->backup != NULL || disk->image_id != 0));
 }
 
+static void add_pools(json_t *object, const Drover__VmSpec *spec, const Drover__ClusterState *record)
+{
+    if (record->n_pools == 0) {
+        return;
+    }
+    json_t *pools = json_array();
+    bool on_nfs = false, scheduled = record->snapshot_times != DROVER__SNAPSHOT_TIMES__SNAPSHOT_TIMES_UNSPECIFIED;
+    for (size_t i = 0; i < spec->n_disks; i++) {
+        const Drover__DiskRecord *disk = disk_find(record, spec->disks[i]->disk_id);
+        if (disk != NULL) {
+            on_nfs |= disk->pool_kind == POOL_KIND(NFS);
+            (void)json_array_append_new(
+                pools, json_pack("{s:s, s:s}", "disk", disk->name, "pool", pool_of_disk(record, disk)->name));
+        }
+    }
+    (void)json_object_set_new(object, "disk_pools", pools);
+    if (on_nfs) {
+        (void)json_object_set_new(
+            object, "pool_warning",
+            json_sprintf("a disk is on NFS, so the VM gets no DR replication%s",
+                         scheduled ? "" : ", and no automatic snapshots until you run 'drover cluster set snapshots nightly'"));
+    }
+}
+
 json_t *json_vm(const Drover__VmRecord *vm, const struct cluster_state *state, const struct json_vm_seen *seen)
 {
     char reason[400];
@@ -589,6 +614,7 @@ json_t *json_vm(const Drover__VmRecord *vm, const struct cluster_state *state, c
         current && old_vmm_needs_restart(seen->status), "hang_detection",
         json_hang_detection(vm, state, current ? seen->status : NULL), "replica_move",
         json_move(json_move_disk(vm, state), state), "fills_disk", fills_disk(vm, state, seen));
+    add_pools(object, vm->spec, cluster_state_view(state));
     (void)json_object_set_new(object, "pending_limits", json_pending_limits(vm, current ? seen->status : NULL));
     const Drover__TaskRecord *task = task_record_find(cluster_state_view(state), vm->task_id);
     (void)json_object_set_new(object, "task", task != NULL ? json_string(TASK_RECORD_ID(task)) : json_null());
