@@ -1034,7 +1034,7 @@ static int grow_layers(struct step *step)
 
 static int grow_drbd(struct step *step)
 {
-    return drbd_grow(&step->control, step->names.minor);
+    return drbd_grow(&step->control, step->names.minor, step->order->kind == DISK_ORDER_GROW && step->order->alone);
 }
 
 static int grow(struct step *step)

@@ -693,12 +693,13 @@ int drbd_compare(struct drbd_control *control, uint32_t minor, uint64_t start_by
     return ask(control, &message);
 }
 
-int drbd_grow(struct drbd_control *control, uint32_t minor)
+int drbd_grow(struct drbd_control *control, uint32_t minor, bool alone)
 {
     struct netlink_request message;
     begin(&message, control->family, COMMAND_RESIZE, minor);
     struct nlattr *part = netlink_nest_start(&message, PART_RESIZE);
-    netlink_put_u8(&message, 3, true); /* no resync */
+    /* "Force", or "no resync". DRBD refuses the latter until it has met a peer. */
+    netlink_put_u8(&message, alone ? 2 : 3, true);
     netlink_nest_end(&message, part);
     return ask(control, &message);
 }

@@ -119,8 +119,8 @@ int drbd_resume(struct drbd_control *control, uint32_t minor);
 int drbd_outdate(struct drbd_control *control, uint32_t minor);
 /* Starts an online verification, which marks differences in the bitmap. `end_bytes` 0: to the end. */
 int drbd_compare(struct drbd_control *control, uint32_t minor, uint64_t start_bytes, uint64_t end_bytes);
-/* Grows to the size that both replicas allow. The new space counts as in sync. */
-int drbd_grow(struct drbd_control *control, uint32_t minor);
+/* Grows to the size that both replicas allow. The new space counts as in sync, unless this replica grows `alone`. */
+int drbd_grow(struct drbd_control *control, uint32_t minor, bool alone);
 /* Removes the resource with its device and link. */
 int drbd_remove(struct drbd_control *control, const char *resource);
 

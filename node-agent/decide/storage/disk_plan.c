@@ -677,8 +677,11 @@ static bool open_device(struct look *look)
 
 static bool grow(struct look *look)
 {
-    return look->seen->size_bytes < look->disk->size_bytes && !look->own->given_up && !look->seen->failing &&
-           order(look, DISK_ORDER_GROW);
+    if (look->seen->size_bytes >= look->disk->size_bytes || look->own->given_up || look->seen->failing) {
+        return false;
+    }
+    look->plan->order.alone = look->disk->n_copies == 1 && look->disk->move_source == NULL; /* a smaller replica could not connect */
+    return order(look, DISK_ORDER_GROW);
 }
 
 /* ---- are they alike? --------------------------------------------------------------- */

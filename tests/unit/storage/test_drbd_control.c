@@ -176,7 +176,7 @@ static void test_every_request_keeps_its_bytes(void **state)
     assert_int_equal(drbd_secondary(&control, 1003), 0);
     assert_int_equal(drbd_resume(&control, 1003), 0);
     assert_int_equal(drbd_outdate(&control, 1003), 0);
-    assert_int_equal(drbd_grow(&control, 1003), 0);
+    assert_int_equal(drbd_grow(&control, 1003, false), 0);
     (void)add_reply(NLMSG_DONE, 0, &(int){0}, sizeof(int));
     assert_int_equal(drbd_devices(&control, on_device, &found), 0);
     drbd_control_close(&control);
