@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/device_map.h"
+#include "base/replica/device_sever.h"
 
 #define POOL_SECTORS         2097152u
 #define LVM_MODEL_UUID_PLAIN "Gqv5EFmEceT397eDJ29JN2g4x9N3u2oX"
@@ -175,6 +176,19 @@ int device_map_remove(const char *name)
         return 0;
     }
     return info.open_count > 0 ? -EBUSY : unlink(device_path(name, path)) == 0 ? 0 : -errno;
+}
+
+/* Nobody finds a severed device, so the model forgets it at once. */
+int device_sever_begin(const char *name)
+{
+    char path[LVM_MODEL_PATH_SIZE];
+    return unlink(device_path(name, path)) == 0 ? 0 : -errno;
+}
+
+int device_sever_finish(const char *name)
+{
+    (void)name;
+    return 0;
 }
 
 int device_map_status(const char *name, char *text, size_t size)
