@@ -85,7 +85,7 @@ static const struct cli_report_part parts[] = {
      "storage.sync_write_us"},
     {"pools", "/pools",
      "stale pools.name pools.kind pools.default pools.state pools.problem pools.size_bytes pools.used_bytes "
-     "pools.given_bytes pools.disks pools.fencing pools.fencing_problem pools.nfs.options pools.hosts.node "
+     "pools.given_bytes pools.disks pools.fencing pools.hosts.node "
      "pools.hosts.problem pools.hosts.size_bytes pools.hosts.used_bytes pools.hosts.devices"},
     {"backups", "/backups",
      "stale backups.id backups.vm backups.state backups.unix_ms backups.ended_unix_ms backups.host backups.percent "
