@@ -12,6 +12,8 @@
 #include "base/limits.h"
 
 #define RETRY_MS 50u /* a leader that says it is none, or can't be reached */
+#define KEEPALIVE_MS 300u /* `peer_idle_ms` is at least 800 */
+#define WORKING_MS 30000u /* how far replies to keepalives extend a request's time limit */
 
 /*
  *   WAITING --sent--> SENT --answer, time-out, lost--> (done)
@@ -24,7 +26,8 @@ struct pending {
     struct pending *next;
     uint64_t request_id;
     uint64_t sent_to; /* 0: WAITING */
-    uint64_t deadline_ms, retry_at_ms;
+    uint64_t deadline_ms, retry_at_ms, keepalive_at_ms, began_ms;
+    uint32_t limit_ms;
     bool repeatable, was_sent;
     Drover__PeerMessage *message; /* owned */
     propose_done done;
@@ -122,7 +125,7 @@ static bool is_repeatable(const Drover__PeerMessage *message)
 }
 
 static int submit(struct propose *propose, const Drover__PeerMessage *message,
-                  uint64_t request_id, uint64_t deadline_ms, propose_done done,
+                  uint64_t request_id, uint64_t now_ms, uint32_t limit_ms, propose_done done,
                   void *owner)
 {
     if (propose->count >= PROPOSE_COUNT_MAX ||
@@ -134,7 +137,9 @@ static int submit(struct propose *propose, const Drover__PeerMessage *message,
         return -ENOMEM;
     }
     *pending = (struct pending){.request_id = request_id,
-                                .deadline_ms = deadline_ms,
+                                .deadline_ms = now_ms + limit_ms,
+                                .began_ms = now_ms,
+                                .limit_ms = limit_ms,
                                 .repeatable = is_repeatable(message),
                                 .message = message_copy(message),
                                 .done = done,
@@ -158,7 +163,7 @@ int propose_command(struct propose *propose, const Drover__Command *command,
     Drover__PeerMessage message = DROVER__PEER_MESSAGE__INIT;
     message.what_case = DROVER__PEER_MESSAGE__WHAT_PROPOSE;
     message.propose = &request;
-    return submit(propose, &message, request.request_id, now_ms + limit_ms, done, owner);
+    return submit(propose, &message, request.request_id, now_ms, limit_ms, done, owner);
 }
 
 int propose_forward(struct propose *propose, const Drover__ApiForward *api,
@@ -169,7 +174,7 @@ int propose_forward(struct propose *propose, const Drover__ApiForward *api,
     Drover__PeerMessage message = DROVER__PEER_MESSAGE__INIT;
     message.what_case = DROVER__PEER_MESSAGE__WHAT_API_FORWARD;
     message.api_forward = &request;
-    return submit(propose, &message, request.request_id, now_ms + limit_ms, done, owner);
+    return submit(propose, &message, request.request_id, now_ms, limit_ms, done, owner);
 }
 
 /* ---- answers ---- */
@@ -193,11 +198,34 @@ static void wait_again(struct pending *pending, uint64_t now_ms)
     pending->retry_at_ms = now_ms + RETRY_MS;
 }
 
+/* Who answers it. */
+static uint64_t answerer(const struct pending *pending, uint64_t leader)
+{
+    bool api = pending->message->what_case == DROVER__PEER_MESSAGE__WHAT_API_FORWARD;
+    return api && pending->message->api_forward->host_id != 0
+               ? pending->message->api_forward->host_id
+               : leader;
+}
+
+/* No other host can answer what is addressed to this one, so a late answer is better than none. */
+static void keepalive_received(struct propose *propose, uint64_t host_id, uint64_t now_ms)
+{
+    for (struct pending *pending = propose->first; pending != NULL; pending = pending->next) {
+        if (answerer(pending, 0) == host_id && now_ms + pending->limit_ms <= pending->began_ms + WORKING_MS) {
+            pending->deadline_ms = now_ms + pending->limit_ms;
+        }
+    }
+}
+
 void propose_received(struct propose *propose, uint64_t host_id,
                       const Drover__PeerMessage *message, uint64_t now_ms)
 {
     if (message->what_case == DROVER__PEER_MESSAGE__WHAT_PROPOSE_REPLY) {
         const Drover__ProposeReply *reply = message->propose_reply;
+        if (reply->request_id == 0) {
+            keepalive_received(propose, host_id, now_ms);
+            return;
+        }
         struct pending *pending =
             find(propose, reply->request_id, host_id, DROVER__PEER_MESSAGE__WHAT_PROPOSE);
         if (pending == NULL) {
@@ -273,13 +301,19 @@ static void try_send(struct propose *propose, struct pending *pending, uint64_t 
     }
 }
 
-/* Who answers it. */
-static uint64_t answerer(const struct pending *pending, uint64_t leader)
+/* Followers exchange nothing else, and idle connections close. Every release replies to an empty proposal. */
+static void keep_alive(struct propose *propose, uint64_t host_id, uint64_t now_ms)
 {
-    bool api = pending->message->what_case == DROVER__PEER_MESSAGE__WHAT_API_FORWARD;
-    return api && pending->message->api_forward->host_id != 0
-               ? pending->message->api_forward->host_id
-               : leader;
+    Drover__Propose request = DROVER__PROPOSE__INIT;
+    Drover__PeerMessage message = DROVER__PEER_MESSAGE__INIT;
+    message.what_case = DROVER__PEER_MESSAGE__WHAT_PROPOSE;
+    message.propose = &request;
+    (void)propose->ops->send(propose->owner, host_id, &message); /* propose_lost() follows a failure */
+    for (struct pending *pending = propose->first; pending != NULL; pending = pending->next) {
+        if (pending->sent_to == host_id) {
+            pending->keepalive_at_ms = now_ms + KEEPALIVE_MS;
+        }
+    }
 }
 
 uint32_t propose_tick(struct propose *propose, uint64_t now_ms)
@@ -303,6 +337,12 @@ uint32_t propose_tick(struct propose *propose, uint64_t now_ms)
         }
         if (pending->sent_to == 0 && leader != 0 && now_ms >= pending->retry_at_ms) {
             try_send(propose, pending, leader, now_ms);
+        }
+        if (pending->sent_to != 0 && pending->sent_to == answerer(pending, 0)) {
+            if (now_ms >= pending->keepalive_at_ms) {
+                keep_alive(propose, leader, now_ms);
+            }
+            wait_ms = sooner(wait_ms, pending->keepalive_at_ms, now_ms);
         }
         wait_ms = sooner(wait_ms, pending->deadline_ms, now_ms);
         if (pending->sent_to == 0 && leader != 0) {

@@ -6,9 +6,10 @@ import os
 import re
 import tarfile
 from typing import Any
+from unittest import mock
 
 from cases_reboot import FAKE, restart
-from loopback import BUILD, Host, need, until
+from loopback import BUILD, LEASE_MS, Host, need, until
 
 MARK = "s3cret"
 
@@ -95,4 +96,23 @@ def case_report_has_no_secret(c: Any) -> str:
         c.whole()
 
 
-CASES = [case_report_has_no_secret]
+def case_report_waits_for_a_slow_follower(c: Any) -> str:
+    """Two followers have no other traffic, and their connection must outlast its idle timeout."""
+    programs, calls = os.path.join(c.work, "slow"), os.path.join(c.work, "slow", "calls")
+    os.makedirs(programs)
+    with open(os.path.join(programs, "journalctl"), "w", encoding="ascii") as file:
+        file.write(f"#!/bin/sh\necho >>{calls}; sleep {LEASE_MS / 1000}; echo late\n")
+    os.chmod(file.name, 0o755)
+    with mock.patch.dict(os.environ, PATH=f"{programs}:{os.environ['PATH']}"):
+        restart(c)
+    try:
+        files = report_of(c.leader()[1][0], c)
+    finally:
+        restart(c)
+    journals = {name: data for name, data in files.items() if name.endswith("/journal.txt")}
+    need(sum(b"late" in data for data in journals.values()) == 2, f"{journals} {files['README.txt']!r}")  # the CLI reads its own
+    need(os.path.getsize(calls) == 2, "a request was repeated")
+    return "all hosts are in it"
+
+
+CASES = [case_report_has_no_secret, case_report_waits_for_a_slow_follower]

@@ -256,6 +256,34 @@ static void test_a_request_may_be_for_one_host(void **state)
     assert_int_equal(fixture->sent_to, 3);
 }
 
+static void test_requests_to_a_follower_share_keepalives(void **state)
+{
+    struct fixture *fixture = *state;
+    Drover__ApiForward request = DROVER__API_FORWARD__INIT;
+    request.host_id = 3;
+    fixture->leader = 2;
+    for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(propose_forward(fixture->propose, &request, 0, 1000, done, fixture), 0);
+    }
+    assert_int_equal(propose_tick(fixture->propose, 0), 300);
+    fixture->sent_count = 0;
+    assert_int_equal(propose_tick(fixture->propose, 300), 300);
+    assert_int_equal(fixture->sent_count, 1);
+    assert_int_equal(fixture->sent_to, 3);
+    reply(fixture, 3, DROVER_EMALFORMED, 301);
+    (void)propose_tick(fixture->propose, 1300);
+    assert_int_equal(fixture->done_count, 0);
+    assert_int_equal(propose_tick(fixture->propose, 1301), UINT32_MAX);
+    assert_int_equal(fixture->done_count, 2);
+
+    uint64_t now_ms = 2000;
+    assert_int_equal(propose_forward(fixture->propose, &request, now_ms, 1000, done, fixture), 0);
+    for (; now_ms < 60000 && propose_tick(fixture->propose, now_ms) != UINT32_MAX; now_ms += 500) {
+        reply(fixture, 3, DROVER_EMALFORMED, now_ms);
+    }
+    assert_int_equal(now_ms, 32000);
+}
+
 static void test_too_many_are_refused_and_the_end_ends_all(void **state)
 {
     struct fixture *fixture = *state;
@@ -289,6 +317,7 @@ int main(void)
         TEST(test_time_limit_tells_sent_from_unsent),
         TEST(test_forwarded_request_is_answered_once),
         TEST(test_a_request_may_be_for_one_host),
+        TEST(test_requests_to_a_follower_share_keepalives),
         TEST(test_too_many_are_refused_and_the_end_ends_all),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
