@@ -62,6 +62,8 @@ int state_restore_load(const void *data, size_t size, struct cluster_state **ret
     for (size_t i = 0; i < record->n_disks; i++) {
         const Drover__VmRecord *vm = cluster_state_vm(state, record->disks[i]->vm_id);
         disk_forget_sync(record->disks[i], vm != NULL ? vm->owner_host_id : 0);
+        /* Its move may have completed since, so the move must neither overwrite nor delete it. */
+        record->disks[i]->move_task_id = 0;
         if (record->disks[i]->shared != NULL && shared_disk_forget_grants(record->disks[i]->shared) != 0) {
             cluster_state_free(state);
             return error_set(err, -ENOMEM, "cannot restore the cluster state: out of memory");

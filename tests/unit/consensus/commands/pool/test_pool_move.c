@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The rules of moves between pools. sim_pool_move covers failures. */
+#include "base/buffer.h"
+#include "base/cleanup.h"
+#include "base/err.h"
+#include "consensus/raft/state_restore.h"
+#include "consensus/state/cluster_state.h"
 #include "consensus/state/storage/disk.h"
 #include "tests/unit/support/pool_move_world.h"
 #include "tests/unit/support/unit.h"
@@ -111,6 +116,22 @@ static void test_a_cancellation_removes_the_targets_and_frees_the_source(void **
     pool_move_world_start(world, 1);
 }
 
+static void test_a_cluster_restore_ends_a_move_and_keeps_both_disks(void **state)
+{
+    struct world *world = running(state, 1);
+    struct error err = {0};
+    CLEANUP(buffer_done) struct buffer saved = {0};
+    assert_done(begin(world, 1, "shared", false));
+    pool_move_world_tend(world);
+    assert_int_equal(cluster_state_save(world->state, &saved), 0);
+    cluster_state_free(TAKE(world->state));
+    assert_int_equal(state_restore_load(saved.data, saved.size, &world->state, &err), 0);
+    assert_done(world_host_dead(world, 1, DROVER__PROOF_KIND__PROOF_OPERATOR));
+    assert_int_equal(pool_move_world_task(world)->outcome, TASK_OUTCOME(FAILED));
+    assert_false(disk_world_disk(world, 1)->removing || disk_world_disk(world, 2)->removing);
+    assert_done(disk_world_vm(world, "other", (const char *[]){"disk-move-1-1"}, (uint64_t[]){0}, 1));
+}
+
 static void test_requests_that_would_break_a_move_are_refused(void **state)
 {
     struct world *world = running(state, 1);
@@ -212,6 +233,7 @@ int main(void)
         TEST(test_all_disks_move_and_keep_their_names_and_grants),
         TEST(test_a_stopped_vm_waits_for_its_move),
         TEST(test_a_cancellation_removes_the_targets_and_frees_the_source),
+        TEST(test_a_cluster_restore_ends_a_move_and_keeps_both_disks),
         TEST(test_requests_that_would_break_a_move_are_refused),
         TEST(test_snapshots_stay_behind_only_with_consent),
         TEST(test_a_path_disk_becomes_a_managed_disk),
