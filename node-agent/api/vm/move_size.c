@@ -46,7 +46,7 @@ struct move_size move_size_estimate(const struct api_call *call, const Drover__V
         unsigned count = snapshot_count_on(disk, vm->owner_host_id);
         rest -= used < rest ? used : rest;
         all_weight += (double)used * count;
-        if (disk->vm_id == vm->vm_id && !disk->removing) {
+        if (disk->vm_id == vm->vm_id && !disk->removing && disk->shared == NULL) {
             bytes += used != 0 ? used : disk->size_bytes;
             most += disk->size_bytes * count;
             own_weight += (double)used * count;
