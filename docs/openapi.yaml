@@ -4791,6 +4791,7 @@ components:
         size_bytes: {type: integer, format: int64, description: Size of the disks or the image}
         used_bytes: {type: integer, format: int64, description: "Space used on all hosts together; 0 if unknown"}
         disks: {type: array, items: {type: string}, description: Disks that were deleted with the VM}
+        pools: {type: array, items: {type: string}, description: Pools that hold the disks of the item}
         by: {type: string, nullable: true, description: User or API token that deleted the item}
     Site:
       type: object

@@ -4,9 +4,13 @@ from selenium.webdriver.support.select import Select
 
 from page import By, Cluster, Page, need, until
 
-# These hosts store no disks, so the page gets one, an NFS pool and encrypted storage. A move is recorded.
+# These hosts store no disks, so the page gets one, an NFS pool, encrypted storage and deleted disks. Moves and purges are recorded.
 SHARED_DISK = """const real = window.fetch; window.fetch = async (path, given = {}) => {
     if (String(path).endsWith('/move-pool')) { window.moved = [String(path).split('/v1/')[1], JSON.parse(given.body)]; return Response.json({}); }
+    if (/v1.bin/.test(path)) {
+        if (given.method === 'DELETE') (window.purged ??= []).push(String(path).split('/v1/')[1]);
+        return Response.json({ bin: ['main', 'nas'].map((pool, id) => ({ id, kind: 'disk', name: 'old', pools: [pool], deleted_unix_ms: 1, goes_unix_ms: 1 })) });
+    }
     if (/v1.(pools|storage)$/.test(path) && given.method !== 'POST') {
         const answer = await (await real(path, given)).json();
         answer.storage?.forEach((host) => { host.encrypted = true; });
@@ -25,6 +29,16 @@ def choose(page: Page, field: str, value: str) -> None:
 
 def open_menu(page: Page, name: str) -> None:
     until(f"{name} has a menu", lambda: page.driver.find_elements(By.CSS_SELECTOR, f"summary[aria-label='More for {name}']"))[0].click()
+
+
+def empty_one_pool(page: Page) -> None:
+    page.shows("disk old in nas")
+    page.press("Empty recycle bin")
+    choose(page, "pool", "nas")
+    page.shows("drover recycle-bin empty --pool nas")
+    page.press("Delete permanently")
+    page.shows("The items from pool nas were deleted")
+    need(page.driver.execute_script("return window.purged") == ["bin/1"], "other items were deleted")
 
 
 def case_pools(c: Cluster) -> None:
@@ -72,6 +86,7 @@ def case_pools(c: Cluster) -> None:
         page.shows("3 TiB free")
         page.picture("pool-overview")
         page.open("storage")
+        empty_one_pool(page)
         open_menu(page, "pool nas")
         page.press("Make default…")
         page.shows("no DR replication")

@@ -109,8 +109,8 @@ static int refuse_in_use(struct apply_step *step, const Drover__PoolRecord *pool
     if (item != NULL) {
         return step_refuse(step, DROVER_EINUSE, "pool_in_use",
                            "cannot remove pool '%s{pool}', which holds the deleted disk '%s{disk}'%s: remove it "
-                           "permanently ('drover recycle-bin empty %s')",
-                           pool->name, disk->name, others, bin_name(step->record, item));
+                           "permanently ('drover recycle-bin empty %s --pool %s')",
+                           pool->name, disk->name, others, bin_name(step->record, item), pool->name);
     }
     return step_refuse(step, DROVER_EINUSE, "pool_in_use",
                        "cannot remove pool '%s{pool}', which holds disk '%s{disk}'%s: %s", pool->name, disk->name,

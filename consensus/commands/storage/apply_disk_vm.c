@@ -719,8 +719,8 @@ int apply_disk_vm_check_removal(struct apply_step *step, const Drover__HostRecor
             return step_refuse(
                 step, DROVER_EINUSE, "last_current_replica",
                 "only host '%s{host}' has the data of disk '%s{disk}', which is in the recycle bin: delete it "
-                "permanently first ('drover recycle-bin empty %s')",
-                host->name, disk->name, bin_name(step->record, item));
+                "permanently first ('drover recycle-bin empty %s%s')",
+                host->name, disk->name, bin_name(step->record, item), pool_phrases(step->record, disk->pool_id).option);
         }
         if (dead) {
             return step_refuse(step, DROVER_EINUSE, "last_current_replica",

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What an administrator should do something about: lines of `GET /cluster`. */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -73,8 +74,10 @@ static void add_storage(json_t *list, const Drover__ClusterState *view, const Dr
                    "the disk storage of host '%s'%s is more than %u %% full%s%s", host->name, pool.in, storage->filled_percent,
                    storage->filled_metadata ? " (metadata)" : "",
                    storage->n_held_disk_ids > 0 ? ", and VMs are paused for lack of space" : "");
+    char empty[sizeof(pool.option) + 64];
+    (void)snprintf(empty, sizeof(empty), "empty the recycle bin (drover recycle-bin empty%s), ", pool.option);
     json_alert_advise(list, ": add a device (drover storage add %s DEVICE%s), %sdelete or move disks, or trim them in their guests (fstrim -a)",
-                      host->name, pool.option, view->n_bin > 0 ? "empty the recycle bin (drover recycle-bin empty), " : "");
+                      host->name, pool.option, view->n_bin > 0 ? empty : "");
 }
 
 static void add_backups(json_t *list, const Drover__ClusterState *view, uint64_t now_unix_ms)

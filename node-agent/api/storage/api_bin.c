@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/storage/bin.h"
 #include "consensus/state/storage/disk.h"
 #include "node-agent/api/core/api_call.h"
@@ -57,6 +58,23 @@ static json_t *disks_json(const struct api_call *call, uint64_t bin_id, struct s
     return names;
 }
 
+/* In the order of the pools, so that equal sets are equal lists. */
+static json_t *pools_json(const Drover__ClusterState *view, uint64_t bin_id)
+{
+    json_t *names = json_array();
+    for (size_t at = 0; at < pool_count(view); at++) {
+        const Drover__PoolRecord *pool = pool_at(view, at);
+        for (size_t i = 0; i < view->n_disks; i++) {
+            const Drover__DiskRecord *disk = view->disks[i];
+            if (disk->bin_id == bin_id && !disk->removing && disk->pool_id == pool->pool_id) {
+                (void)json_array_append_new(names, json_string(pool->name));
+                break;
+            }
+        }
+    }
+    return names;
+}
+
 static json_t *item_json(const struct api_call *call, const Drover__BinItem *item)
 {
     const Drover__ClusterState *view = cluster_state_view(api_state(call));
@@ -64,11 +82,11 @@ static json_t *item_json(const struct api_call *call, const Drover__BinItem *ite
     json_t *disks = disks_json(call, item->bin_id, &size);
     const char *kind = bin_kind(view, item);
     uint64_t goes_unix_ms = clock_wall_ms() + bin_left_ms(item);
-    return json_pack("{s:I, s:s, s:s, s:I, s:I, s:I, s:I, s:o, s:o}", "id", (json_int_t)item->bin_id, "kind",
+    return json_pack("{s:I, s:s, s:s, s:I, s:I, s:I, s:I, s:o, s:o, s:o}", "id", (json_int_t)item->bin_id, "kind",
                      strcmp(kind, "VM") == 0 ? "vm" : kind, "name", bin_name(view, item), "deleted_unix_ms",
                      (json_int_t)item->unix_ms, "goes_unix_ms", (json_int_t)goes_unix_ms, "size_bytes",
                      (json_int_t)size.size_bytes, "used_bytes", (json_int_t)size.used_bytes, "disks", disks, "by",
-                     json_text(item->by));
+                     json_text(item->by), "pools", pools_json(view, item->bin_id));
 }
 
 void api_bin_list(struct api_call *call)

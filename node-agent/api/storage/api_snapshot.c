@@ -11,6 +11,7 @@
 #include "base/formats/smbios_lines.h"
 #include "consensus/events/reason.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/pool/pool_condition.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/disk.h"
@@ -228,15 +229,18 @@ static int check_room(const struct api_call *call, const struct subject *subject
             uint64_t used = pool == NULL || pool->size_bytes == 0 ? 0 : pool->used_bytes * 1000u / pool->size_bytes;
             used = pool != NULL && pool->metadata_permille > used ? pool->metadata_permille : used;
             if (used > FULL_PERMILLE) {
+                const Drover__ClusterState *record = cluster_state_view(api_state(call));
+                const struct pool_phrases phrases = pool_phrases(record, subject->disks[i]->pool_id);
+                char empty[sizeof(phrases.option) + 64];
+                (void)snprintf(empty, sizeof(empty), ", and empty the recycle bin (drover recycle-bin empty%s)",
+                               phrases.option);
                 return error_refuse(
                     err, DROVER_ENOSPACE, "storage_insufficient",
-                    "host '%s{host}' has %llu %% free storage, but snapshots need 15 %%: add storage there, "
+                    "host '%s{host}' has %llu %% free storage%s, but snapshots need 15 %%: add storage there, "
                     "or delete disks or snapshots%s",
                     json_host_name(api_state(call), host_id),
-                    (unsigned long long)(used < 1000u ? (1000u - used) / 10u : 0),
-                    cluster_state_view(api_state(call))->n_bin > 0
-                        ? ", and empty the recycle bin (drover recycle-bin empty)"
-                        : "");
+                    (unsigned long long)(used < 1000u ? (1000u - used) / 10u : 0), phrases.in,
+                    record->n_bin > 0 ? empty : "");
             }
         }
     }

@@ -45,12 +45,13 @@ static void look_at_disk(const struct host_core *core, const Drover__VmRecord *v
     }
     if (host != NULL) {
         const struct pool_phrases pool = pool_phrases(record, disk->pool_id);
+        char empty[POOL_NAME_SIZE + 60];
+        (void)snprintf(empty, sizeof(empty), "empty the recycle bin (drover recycle-bin empty%.24s), ", pool.option);
         (void)snprintf(
             lacks, ERROR_TEXT_SIZE,
             "the storage of host %s%s is full: the VM is waiting for space for disk %s. Add a device (drover "
             "storage add %s DEVICE%s), %sdelete or move other disks there, or trim them in their guests",
-            host->name, pool.in, disk->name, host->name, pool.option,
-            record->n_bin > 0 ? "empty the recycle bin (drover recycle-bin empty), " : "");
+            host->name, pool.in, disk->name, host->name, pool.option, record->n_bin > 0 ? empty : "");
     }
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node-agent/decide/storage/disk_loss.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/storage/lost_blocks.h"
 
 #include "base/err.h"
@@ -41,8 +42,8 @@ int disk_loss_check(const struct cluster_state *state, const Drover__DiskRecord 
     if (disk->bin_id != 0) {
         return error_set(err, DROVER_EWRONGSTATE,
                          "disk '%s', which is in the recycle bin, has its only good replica there: reconnect the "
-                         "device, or empty the recycle bin first ('drover recycle-bin empty')",
-                         disk->name);
+                         "device, or empty the recycle bin first ('drover recycle-bin empty%s')",
+                         disk->name, pool_phrases(cluster_state_view(state), disk->pool_id).option);
     }
     const Drover__HostRecord *older = has_older(other) ? cluster_state_host(state, other->host_id) : NULL;
     return older == NULL

@@ -671,6 +671,46 @@ static void test_what_was_deleted_is_listed_and_comes_back(void **state)
     (void)ask(f, "POST", path, "{}", 404);
 }
 
+static void tell_pool(struct fixture *f, uint64_t host_id, const char *problem)
+{
+    Drover__Command command = DROVER__COMMAND__INIT;
+    Drover__PoolReport report = DROVER__POOL_REPORT__INIT;
+    report.pool_id = cluster_state_view(f->backend.state)->pools[0]->pool_id;
+    report.host_id = host_id;
+    report.incarnation = run_of(f, host_id);
+    report.fencing = DROVER__POOL_FENCING__POOL_FENCING_WORKS;
+    report.problem = (char *)(uintptr_t)problem;
+    command.what_case = DROVER__COMMAND__WHAT_POOL_REPORT;
+    command.pool_report = &report;
+    apply(f, &command);
+}
+
+static void assert_field(const json_t *object, const char *name, const char *expected)
+{
+    char text[256] = "";
+    (void)json_dumpb(json_object_get(object, name), text, sizeof(text) - 1, JSON_COMPACT);
+    assert_string_equal(text, expected);
+}
+
+static void test_vms_placements_and_the_bin_name_their_pools(void **state)
+{
+    struct fixture *f = *state;
+    assert_null(json_object_get(ask(f, "POST", "/vms", VM_WITH("db", "{\"size\":\"1G\"}"), 201), "disk_pools"));
+    (void)ask(f, "POST", "/pools", "{\"name\":\"nas\",\"kind\":\"nfs\",\"nfs\":{\"server\":\"nas\",\"path\":\"/v\"}}", 201);
+    tell_pool(f, 1, "");
+    tell_pool(f, 2, "");
+    tell_pool(f, 3, "no route");
+    assert_null(json_object_get(ask(f, "GET", "/vms/db", NULL, 200), "pool_warning"));
+    (void)ask(f, "POST", "/vms", VM_WITH("web", "{\"size\":\"1G\",\"pool\":\"nas\"},{\"size\":\"1G\"}"), 201);
+    assert_field(f->body, "disk_pools", "[{\"disk\":\"web\",\"pool\":\"nas\"},{\"disk\":\"web-2\",\"pool\":\"main\"}]");
+    assert_non_null(strstr(text_of(f->body, "pool_warning"), "no DR replication, and no automatic snapshots"));
+    const json_t *hosts = json_object_get(ask(f, "GET", "/vms/web/placement?now=yes", NULL, 200), "hosts");
+    assert_null(json_object_get(json_array_get(hosts, 1), "unreached_pool"));
+    assert_string_equal(text_of(json_array_get(hosts, 2), "unreached_pool"), "nas");
+    (void)ask(f, "DELETE", "/vms/web?disks=1", NULL, 200);
+    assert_field(first_in_bin(f), "pools", "[\"main\",\"nas\"]");
+}
+
 static void test_who_takes_room_from_the_bin_is_told(void **state)
 {
     struct fixture *f = *state;
@@ -1111,6 +1151,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_cdrom_drive_does_not_shift_a_disk_of_a_size, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_vm_is_created_with_a_disk_of_a_size, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_what_is_asked_for_wrongly_is_told, setup_storage, teardown),
+        cmocka_unit_test_setup_teardown(test_vms_placements_and_the_bin_name_their_pools, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_who_takes_room_from_the_bin_is_told, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_disk_waits_for_the_data_that_are_sent_to_it, setup_storage, teardown),
         cmocka_unit_test_setup_teardown(test_a_vm_that_runs_goes_back_by_one_request, setup_storage, teardown),
