@@ -2,6 +2,7 @@
 #include "consensus/placement/replicas/replica_change.h"
 
 #include "base/err.h"
+#include "base/limits.h"
 #include "consensus/placement/replicas/replica_move_check.h"
 #include "consensus/placement/replicas/replica_space.h"
 #include "consensus/state/cluster_state.h"
@@ -111,11 +112,43 @@ unsigned replica_change_count(const Drover__DiskRecord *disk)
     return count;
 }
 
+/* What a host has of the VM's other replicated disks. The VM can fail over only to one that gets them all. */
+enum host_match { MATCH_NONE, MATCH_POOLS, MATCH_REPLICA };
+
+static enum host_match match_host(const Drover__ClusterState *record, const Drover__DiskRecord *disk,
+                                  const Drover__HostRecord *host)
+{
+    bool has_pools = true, has_replica = false;
+    for (size_t i = 0; disk->vm_id != 0 && i < record->n_disks; i++) {
+        const Drover__DiskRecord *other = record->disks[i];
+        if (other != disk && other->vm_id == disk->vm_id && other->shared == NULL) {
+            const Drover__DiskCopy *copy = disk_copy(other, host->host_id);
+            has_pools &= pool_works_on(host, other->pool_id);
+            has_replica |= copy != NULL && copy->state != COPY_STATE(REMOVING);
+        }
+    }
+    return has_replica ? MATCH_REPLICA : has_pools ? MATCH_POOLS : MATCH_NONE;
+}
+
 uint64_t replica_change_new_host(const Drover__ClusterState *record, const Drover__DiskRecord *disk)
 {
     uint64_t source_id = 0, host_ids[DISK_COPIES_MAX];
     for (size_t i = 0; i < disk->n_copies; i++) {
         source_id = disk->copies[i]->state != COPY_STATE(REMOVING) ? disk->copies[i]->host_id : source_id;
     }
-    return replica_space_choose_hosts(record, disk, 1, source_id, host_ids) > 0 ? host_ids[0] : 0;
+    for (int least = MATCH_REPLICA; least >= MATCH_NONE; least--) {
+        Drover__HostRecord *hosts[LIMIT_HOSTS];
+        Drover__ClusterState matching = *record;
+        matching.hosts = hosts;
+        matching.n_hosts = 0;
+        for (size_t i = 0; i < record->n_hosts; i++) {
+            if (record->hosts[i]->host_id == source_id || (int)match_host(record, disk, record->hosts[i]) >= least) {
+                hosts[matching.n_hosts++] = record->hosts[i];
+            }
+        }
+        if (replica_space_choose_hosts(&matching, disk, 1, source_id, host_ids) > 0) {
+            return host_ids[0];
+        }
+    }
+    return 0;
 }

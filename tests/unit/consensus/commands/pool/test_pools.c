@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "consensus/placement/replicas/replica_change.h"
 #include "consensus/placement/replicas/replica_move_check.h"
 #include "consensus/placement/replicas/replica_space.h"
 #include "consensus/state/pool/pool_check.h"
@@ -134,6 +135,20 @@ static void test_a_vm_stays_on_hosts_that_have_all_its_pools(void **state)
     assert_done(disk_world_grow(world, 1, 100 * GIB));
 }
 
+static void test_a_second_replica_goes_where_its_vm_can_fail_over(void **state)
+{
+    struct world *world = *state;
+    (void)with_hdd(world);
+    create_mixed_vm(world);
+    for (uint64_t disk_id = 1; disk_id <= 2; disk_id++) { /* host 4 has the other disk, and then only its pool */
+        assert_done(disk_world_place(world, disk_id, 0, 4));
+        assert_done(disk_world_gone(world, disk_id, 4));
+        assert_int_equal(replica_change_new_host(RECORD, disk_world_disk(world, 1)), 4);
+    }
+    assert_done(world_host_dead(world, 4, DROVER__PROOF_KIND__PROOF_OPERATOR));
+    assert_in_range(replica_change_new_host(RECORD, disk_world_disk(world, 1)), 1, 2);
+}
+
 static void test_a_full_or_failed_pool_affects_only_its_disks(void **state)
 {
     struct world *world = *state;
@@ -180,6 +195,7 @@ static void test_only_an_unused_pool_is_removed(void **state)
     make_default(world, POOL_BUILTIN_ID);
     assert_refused(remove_pool(world, hdd), DROVER_EINUSE);
     assert_string_equal(world->result.reason, "pool_in_use");
+    assert_non_null(strstr(world->result.text, "recycle-bin empty old --pool hdd"));
     assert_done(disk_world_empty_bin(world));
     assert_done(disk_world_gone(world, 1, 3));
     assert_done(disk_world_gone(world, 1, 4));
@@ -256,6 +272,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_a_vm_stays_on_hosts_that_have_all_its_pools),
+        TEST(test_a_second_replica_goes_where_its_vm_can_fail_over),
         TEST(test_a_full_or_failed_pool_affects_only_its_disks),
         TEST(test_the_recycle_bin_frees_space_only_in_the_pool_that_needs_it),
         TEST(test_only_an_unused_pool_is_removed),
