@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A named replicated pool is encrypted with the host's key, is unlocked after a boot, and passes the conformance suite.
-A VM pauses while its pool is full."""
+A VM pauses while its pool is full, and its disk leaves encrypted storage only with --decrypt."""
 from __future__ import annotations
 
 import time
@@ -8,13 +8,17 @@ from typing import TYPE_CHECKING, Any
 
 from lab import cryptsetup, dying_disk, own_disks, settings
 from lab.caching.shell_guest import ShellGuest
-from lab.pools import conformance
+from lab.pools import conformance, nfs
 
 if TYPE_CHECKING:
     from lab.scenario import Scenario
 
 COVERS = ("storage", "node-agent/storage", "backup")
 LONG, FRESH, SPOILS, PATIENT, HOSTS = True, True, True, True, 1
+
+
+def before() -> None:
+    nfs.before()
 
 
 def wait_part(s: Scenario, **wanted: object) -> None:
@@ -26,10 +30,15 @@ def wait_part(s: Scenario, **wanted: object) -> None:
 
 class Filler(ShellGuest):
     def create_disk(self, name: str, size_mib: int) -> None:
+        self.size_mib = size_mib
         self.s.cluster.ask("disk", "create", name, f"{size_mib}M", "--pool", "tiny", "--copies", "1")
 
     def wait_in_sync(self, name: str | None = None) -> dict[str, Any]:
         return own_disks.wait(self.s, name or self.name, "the disk is not ready", lambda disk: disk["state"] == "ready", 180)
+
+    def check_data(self) -> None:
+        seen = self.run("dd if=/dev/vda bs=1M iflag=direct 2> /dev/null | md5sum").split()[0]
+        self.s.check_safety(seen == conformance.digest(b"y\n" * (self.size_mib << 19)), "the guest reads wrong data")
 
 
 def add_tiny_device(s: Scenario, name: str) -> int:
@@ -38,7 +47,7 @@ def add_tiny_device(s: Scenario, name: str) -> int:
     return int(s.cluster.ask("storage", "add", "h1", device, "--pool", "tiny", timeout=180)["size_bytes"]) >> 20
 
 
-def check_pause(s: Scenario) -> None:
+def check_pause(s: Scenario) -> Filler:
     s.say("a guest fills the pool tiny")
     s.cluster.ask("pool", "add", "tiny")
     size_mib = add_tiny_device(s, "first") + 4
@@ -49,8 +58,21 @@ def check_pause(s: Scenario) -> None:
         add_tiny_device(s, "second")
         said = stream.read()
     s.check_safety(said.endswith("exit 0\n"), f"a write has failed: {said}")
-    seen = guest.run("dd if=/dev/vda bs=1M iflag=direct 2> /dev/null | md5sum").split()[0]
-    s.check_safety(seen == conformance.digest(b"y\n" * (size_mib << 19)), "the guest reads wrong data")
+    guest.check_data()
+    return guest
+
+
+def check_decrypt(s: Scenario, guest: Filler) -> None:
+    words = ("disk", "move", guest.name, "--pool")
+    s.say("the disk moves to another encrypted pool")
+    s.cluster.ask(*words, "hdd", timeout=conformance.COMMAND_S)
+    with nfs.Ganesha(s.lab.run.disks) as nas:
+        nfs.add_pool(s, nas.source)
+        dying_disk.refused(s, "--decrypt", *words, "nas")
+        s.cluster.ask(*words, "nas", "--decrypt", timeout=conformance.COMMAND_S)
+        s.check(guest.wait_in_sync()["pool"] == "nas", "the disk has not moved")
+        guest.check_data()
+        s.cluster.ask("vm", "kill", guest.name)
 
 
 def run(s: Scenario) -> None:
@@ -69,6 +91,6 @@ def run(s: Scenario) -> None:
         wait_part(s, locked=False, encrypted=True, problem="")
         conformance.check(s, "hdd")
         s.check(not s.cluster.read("/nodes/h1/storage")["devices"], "a disk was created in the built-in pool")
-        check_pause(s)
+        check_decrypt(s, check_pause(s))
     finally:
         dying_disk.wipe(s.lab)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The records server with disks in two replicated pools: placement, a snapshot, a replica move, a power cut and a dead device.
-A full or failed pool leaves the host's other pools alone."""
+"""The records server with disks in two replicated pools: placement, growth with one replica, a snapshot, a replica move, a power cut
+and a dead device. A full or failed pool leaves the host's other pools alone."""
 from __future__ import annotations
 
 import time
@@ -49,10 +49,24 @@ def create(s: Scenario) -> Guest:
     for number, host in enumerate((first, second), 1):
         s.cluster.ask("storage", "add", host.name, DEVICE.format(number), "--pool", "hdd")
     dying_disk.refused(s, "pool 'hdd'", "storage", "add", first.name, DEVICE.format(1))
-    guest = own_disks.create_vm(s, size=f"{own_disks.SIZE},pool=hdd", options=("--disk", "8M"))
+    guest = own_disks.create_vm(s, size=f"{own_disks.SIZE},pool=hdd", options=("--disk", "8M,copies=1"))
     guest.writer.pause_s = 0.2
-    wait_pair(s, first, second)
     return guest
+
+
+def grow_alone(s: Scenario, guest: Guest, size_mib: int) -> None:
+    """The second disk grows with one replica, and then gets another. The guest does not use it, so its host writes."""
+    s.say(f"a disk with one replica grows to {size_mib}M, and gets a second one")
+    disk = own_disks.wait(s, "own-2", "the disk has two replicas", lambda disk: len(disk["copies"]) == 1)
+    device, pair = f"/dev/mapper/drover-{disk['uid']}", s.lab.hosts[:2]
+    s.cluster.ask("disk", "resize", "own-2", f"{size_mib}M")
+    until(s, "the device grows", lambda: int(guest.host.run(f"blockdev --getsize64 {device}").out) == size_mib << 20)
+    written = guest.host.run(f"yes {size_mib} | head -c {size_mib}M > /run/data && dd if=/run/data of={device} bs=1M oflag=direct && md5sum < /run/data").out
+    s.cluster.ask("disk", "replicas", "own-2", "2")
+    wait_pair(s, *pair)
+    for host in pair:
+        read = host.run(f"dd if={device}-data bs=1M count={size_mib} iflag=direct status=none | md5sum").out
+        s.check_safety(read == written, f"the replica on {host.name} has wrong data")
 
 
 def snapshot_beside_full_pool(s: Scenario, guest: Guest) -> None:
@@ -113,6 +127,9 @@ def dead_device(s: Scenario, guest: Guest) -> None:
 def run(s: Scenario) -> None:
     try:
         guest = create(s)
+        grow_alone(s, guest, 12)
+        s.cluster.ask("disk", "replicas", "own-2", "1")  # DRBD now remembers a peer and its size
+        grow_alone(s, guest, 16)
         snapshot_beside_full_pool(s, guest)
         move(s, guest, s.lab.hosts[2])
         power_cut(s, guest)
