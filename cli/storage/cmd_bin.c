@@ -137,7 +137,7 @@ static int empty_matching(struct cli *cli, const char *name, const char *pool)
     size_t count = 0;
     int status = cli_call(cli, "GET", NULL, &answer, "/bin");
     const json_t *items = json_object_get(answer, "bin");
-    if (pool == NULL && is_ambiguous(items, name)) {
+    if (name != NULL && pool == NULL && is_ambiguous(items, name)) {
         return cli_fail("items named %s are in different pools: add --pool POOL (see `drover recycle-bin list`)", name);
     }
     for (size_t i = 0; status == CLI_OK && i < json_array_size(items); i++) {

@@ -185,8 +185,8 @@ static bool source_is_unchanged(const struct apply_step *step, const Drover__Tas
 static bool target_is_unchanged(const Drover__DiskRecord *target, const Drover__PoolMoveItem *item)
 {
     return target != NULL && !target->removing && target->bin_id == 0 && target->vm_id == 0 && target->lost == NULL &&
-           target->size_bytes == item->size_bytes && replica_move_of_disk(target) == NULL && target->move_task_id != 0 &&
-           (target->task == NULL || is_taken(target));
+           target->size_bytes == item->size_bytes && replica_move_of_disk(target) == NULL &&
+           target->move_task_id != 0 && (target->task == NULL || is_taken(target));
 }
 
 /* The tasks of disks end with the run of their host's agent. */
