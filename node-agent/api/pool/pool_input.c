@@ -86,15 +86,27 @@ static struct pool_text read_address(const char *text, bool *ret_closes)
     return pool_input_server(address);
 }
 
+/* `ceph mon dump` has a line "RANK: ADDRESSES mon.NAME" for each monitor. Returns the next one's addresses, or "". */
+static const char *skip_rank(const char *at)
+{
+    for (; *(at += strspn(at, LIST_MARKS)) != '\0'; at += strcspn(at, LIST_MARKS)) {
+        size_t digits = strspn(at, "0123456789");
+        if (digits > 0 && at[digits] == ':' && at[digits + 1] == ' ') {
+            return at + digits + 1;
+        }
+    }
+    return at;
+}
+
 void pool_input_monitors(const char *text, struct pool_monitors *ret_monitors)
 {
     int label = 0;
-    bool grouped = false;
+    bool grouped = false, is_dump = skip_rank(text)[0] != '\0';
     size_t count = 0;
     (void)sscanf(text, " mon%*1[ _-]host =%n", &label);
     (void)sscanf(text, " monhost%*[ \t]%n", &label); /* storage.cfg of Proxmox VE */
-    for (const char *at = text + label; count <= POOL_MONITORS_MAX && *(at += strspn(at, LIST_MARKS)) != '\0';
-         at += strcspn(at, LIST_MARKS)) {
+    const char *at = is_dump ? skip_rank(text) : text + label;
+    while (count <= POOL_MONITORS_MAX && *(at += strspn(at, LIST_MARKS)) != '\0') {
         bool opens = at[0] == '[' && at[1] == 'v', closes = false;
         const struct pool_text address = read_address(at + opens, &closes);
         if (opens || !grouped) {
@@ -103,6 +115,8 @@ void pool_input_monitors(const char *text, struct pool_monitors *ret_monitors)
             ret_monitors->at[count - 1] = address;
         }
         grouped = (grouped || opens) && !closes;
+        at += strcspn(at, LIST_MARKS);
+        at = is_dump && !grouped ? skip_rank(at) : at;
     }
     ret_monitors->count = count;
 }

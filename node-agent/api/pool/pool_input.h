@@ -23,7 +23,7 @@ struct pool_login {
     struct pool_text user, key;
 };
 
-/* A list with any separators, or the line mon_host of ceph.conf. Of a monitor's addresses, that of v2 is taken. */
+/* A list with any separators, mon_host of ceph.conf, or `ceph mon dump`. Of a monitor's addresses, that of v2 is taken. */
 void pool_input_monitors(const char *text, struct pool_monitors *ret_monitors);
 /* `keyring` may also be a bare key. `user` "": the user of its only key, or else "drover". */
 int pool_input_login(const char *keyring, const char *user, struct pool_login *ret_login, struct error *err);

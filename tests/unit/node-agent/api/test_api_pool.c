@@ -43,6 +43,11 @@ static void test_monitors_are_read_as_ceph_writes_them(void **state)
     assert_monitors("mon-host1,mon-host2", "mon-host1|mon-host2");
     assert_monitors("[v2:a:3300/0,v1:a:6789/0] [v1:b:6789, v2:b:3300],[v1:c],d:6789/0", "a:3300|b:3300|c|d:6789");
     assert_monitors("[v2:[fd00::1],v1:[fd00::1]] v2:[fd00::2]:3300/0 fd00::3", "[fd00::1]|[fd00::2]:3300|[fd00::3]");
+    assert_monitors("epoch 1\ncreated 2027-01-01T21:38:06.693022+0000\nelection_strategy: 1\n"
+                    "0: [v2:[::1]:3300/0,v1:[::1]:6789/0] mon.a; crush_location {room=1}\n"
+                    "1: v2:[::1]:3301/0 mon.b 2: 192.0.2.3:6789/0 mon.c\ndumped monmap epoch 1",
+                    "[::1]:3300|[::1]:3301|192.0.2.3:6789");
+    assert_monitors("2001:db8:: 0:", "[2001:db8::]|0:");
     assert_monitors("192.0.2.1/24 v2: [v", "192.0.2.1/24||v");
     assert_monitors("a b c d e f g h i j k", "a|b|c|d|e|f|g|h|i|j");
 }
