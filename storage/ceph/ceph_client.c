@@ -24,6 +24,7 @@ static int configure(const struct ceph_client *client, const struct ceph_access 
         {"mon_host", monitors},
         {"key", access->key},
         {"ms_async_op_threads", "1"},
+        {"mon_client_hunt_parallel", "0"}, /* all addresses at once, as several may belong to a monitor that is down */
         {"client_mount_timeout", "8"},
         {"rados_mon_op_timeout", "20"},
         {"rados_osd_op_timeout", has_long_jobs ? "120" : "20"},
@@ -92,8 +93,10 @@ static int log_in(struct ceph_client *client, const struct ceph_access *access, 
                          "Ceph rejects the key of user '%s': compare it with 'ceph auth get-key client.%s'",
                          access->user, access->user);
     }
-    if (rv != 0) {
-        return error_set(err, rv, "no Ceph monitor answers at %.160s: check the addresses and the firewall",
+    if (rv != 0) { /* librados reports a rejected key only once every address has rejected it */
+        return error_set(err, rv,
+                         "no Ceph monitor answers at %.120s: check the addresses, the firewall and 'ceph status'. "
+                         "If some monitors work, check the key",
                          access->monitors);
     }
     rv = client->call.rados_ioctx_create(client->cluster, access->pool, &client->pool);

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A container in a Ceph pool grows, and keeps its files through a migration, a rollback and a restore.
-Imports and restores leave the pool's reserve alone."""
+Imports and restores leave the pool's reserve alone. The first of three monitors hangs throughout."""
 from __future__ import annotations
 
 import time
@@ -62,7 +62,7 @@ def check_reserve(s: Scenario, server: ceph.Server) -> None:
     containers.refused(s, "nearly full", "disk", "import", "small", path, "--pool", "ceph")
     containers.refused(s, "can spare", "vm", "restore", NAME, "--no-start")
     s.cluster.ask("vm", "create", "small", "--memory", "64M", "--firmware", "bios", "--disk", "image=small,pool=ceph", "--no-start", "--no-wait")
-    own_disks.wait(s, "small", "the copy has no host", lambda disk: bool(disk.get("task")))
+    own_disks.wait(s, "small", "the copy has no host", lambda disk: disk["state"] == "importing" and bool(disk["task"]["host"]))
     time.sleep(10)
     own_disks.wait(s, "small", "the copy does not wait", lambda disk: "waiting for space" in str(disk["reason"]), 0)
     server.ask("osd", "pool", "set-quota", ceph.POOL, "max_bytes", "0")
@@ -70,7 +70,8 @@ def check_reserve(s: Scenario, server: ceph.Server) -> None:
 
 
 def run(s: Scenario) -> None:
-    with ceph.Server(s.lab.run.disks) as server:
+    with ceph.Server(s.lab.run.disks, monitors=3) as server:
+        server.hang_first_monitor()
         ceph.install_libraries(s)
         ceph.add_pool(s, server)
         conformance.ensure_backup_target(s)

@@ -58,4 +58,7 @@ check_PROGRAMS += tests/unit/storage/test_ceph_store
 tests_unit_storage_test_ceph_store_SOURCES = tests/unit/storage/test_ceph_store.c tests/unit/support/unit.h
 tests_unit_storage_test_ceph_store_LDADD = storage/libstorage.a proto/libproto.a base/libbase.a \
 	$(JANSSON_LIBS) $(PROTOBUF_C_LIBS) $(ZLIB_LIBS) $(UNIT_LIBS)
+check_PROGRAMS += tests/unit/storage/test_ceph_monitors
+tests_unit_storage_test_ceph_monitors_SOURCES = tests/unit/storage/test_ceph_monitors.c tests/unit/support/unit.h
+tests_unit_storage_test_ceph_monitors_LDADD = $(tests_unit_storage_test_ceph_store_LDADD)
 EXTRA_DIST += tests/unit/storage/with-ceph

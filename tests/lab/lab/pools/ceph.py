@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A Ceph cluster of one monitor, manager and OSD on this machine, and Ceph's libraries for lab hosts."""
+"""A Ceph cluster with one manager and OSD on this machine, and Ceph's libraries for lab hosts."""
 from __future__ import annotations
 
 import base64
 import json
 import os
 import shutil
+import signal
 import struct
 import subprocess
 import tempfile
@@ -24,14 +25,16 @@ POOL, USER = "vms", "drover"
 OSD_BYTES = 16 << 30
 CONFIG = """[global]
 fsid = {fsid}
-mon host = [v2:{address}:3300,v1:{address}:6789]
+mon host = {monitors}
+ms bind ipv4 = {ipv4}
+ms bind ipv6 = {ipv6}
 keyring = {directory}/keyring
 run dir = {directory}
 crash dir = {directory}
 admin socket =
 log file = {directory}/$name.log
 mon cluster log to file = false
-mon data = {directory}/mon
+mon data = {directory}/$name
 mgr data = {directory}
 osd data = {directory}/osd
 mon data avail crit = 1
@@ -66,13 +69,15 @@ def new_key() -> str:
 
 
 class Server:
-    """A context manager. It uses Ceph's standard ports, so it needs a network namespace of its own."""
+    """A context manager. It uses Ceph's standard ports, so it needs a network namespace of its own.
+    Further monitors get the next ports. An IPv6 address is in brackets."""
 
-    def __init__(self, parent: str, address: str = net.ADDRESS) -> None:
+    def __init__(self, parent: str, address: str = net.ADDRESS, monitors: int = 1) -> None:
         self.address, self.key = address, new_key()
+        self.monitors = {chr(ord("a") + i): f"[v2:{address}:{3300 + i},v1:{address}:{6789 + i}]" for i in range(monitors)}
         self.directory = tempfile.mkdtemp(prefix="ceph-", dir=parent)
         self._config = f"{self.directory}/ceph.conf"
-        self._daemons: list[subprocess.Popen[bytes]] = []
+        self._daemons: dict[str, subprocess.Popen[bytes]] = {}
 
     def __enter__(self) -> Server:
         try:
@@ -87,17 +92,20 @@ class Server:
 
     def _create(self) -> None:
         fsid, osd = str(uuid.uuid4()), str(uuid.uuid4())
-        for name in ("mon", "osd", "modules"):
+        ipv6 = self.address.startswith("[")
+        for name in ("osd", "modules"):
             os.mkdir(f"{self.directory}/{name}")
         with open(self._config, "w", encoding="ascii") as file:
-            file.write(CONFIG.format(fsid=fsid, address=self.address, directory=self.directory, size=OSD_BYTES))
+            file.write(CONFIG.format(fsid=fsid, address=self.address, directory=self.directory, size=OSD_BYTES,
+                                     monitors=" ".join(self.monitors.values()), ipv4=not ipv6, ipv6=ipv6))
         with open(f"{self.directory}/keyring", "w", encoding="ascii") as file:
             for name in ("mon.", "client.admin", "mgr.a", "osd.0"):
                 file.write(f"[{name}]\nkey = {new_key()}\n" + "".join(f'caps {kind} = "allow *"\n' for kind in ("mon", "mgr", "osd")))
             file.write(f'[client.{USER}]\nkey = {self.key}\ncaps mon = "profile rbd"\ncaps osd = "profile rbd pool={POOL}"\n')
-        self.run("monmaptool", "--create", "--fsid", fsid, "--addv", "a", f"[v2:{self.address}:3300,v1:{self.address}:6789]", "monmap")
-        self.run("ceph-mon", "-i", "a", "--mkfs", "--monmap", "monmap")
-        self._spawn("mon", "a")
+        self.run("monmaptool", "--create", "--fsid", fsid, *(word for one in self.monitors.items() for word in ("--addv", *one)), "monmap")
+        for name in self.monitors:
+            self.run("ceph-mon", "-i", name, "--mkfs", "--monmap", "monmap")
+            self._spawn("mon", name)
         self.ask("osd", "create", osd)
         self._spawn("mgr", "a")
         self.run("ceph-osd", "-i", "0", "--mkfs", "--osd-uuid", osd, "--no-mon-config")
@@ -106,8 +114,14 @@ class Server:
         self.run("rbd", "pool", "init", POOL)
 
     def _spawn(self, kind: str, name: str) -> None:
-        self._daemons.append(subprocess.Popen([f"ceph-{kind}", "-c", self._config, "-f", "-i", name], stdout=subprocess.DEVNULL,
-                                              stderr=subprocess.DEVNULL))
+        self._daemons[f"{kind}.{name}"] = subprocess.Popen([f"ceph-{kind}", "-c", self._config, "-f", "-i", name],
+                                                           stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+    def hang_first_monitor(self) -> None:
+        """Returns once the others have a quorum without it."""
+        self._daemons["mon.a"].send_signal(signal.SIGSTOP)
+        while "a" in self.ask("quorum_status")["quorum_names"]:
+            time.sleep(1)
 
     def run(self, program: str, *words: str) -> str:
         done = subprocess.run([program, "-c", self._config, *words], cwd=self.directory, capture_output=True, text=True,
@@ -127,13 +141,13 @@ class Server:
     def stop(self) -> None:
         """Kills all daemons."""
         while self._daemons:
-            daemon = self._daemons.pop()
+            _, daemon = self._daemons.popitem()
             daemon.kill()
             daemon.wait()
 
     def start(self) -> None:
         """After stop()."""
-        for kind, name in (("mon", "a"), ("mgr", "a"), ("osd", "0")):
+        for kind, name in (*(("mon", name) for name in self.monitors), ("mgr", "a"), ("osd", "0")):
             self._spawn(kind, name)
 
 
@@ -156,6 +170,7 @@ def install_libraries(s: Scenario) -> None:
 
 def add_pool(s: Scenario, server: Server, name: str = "ceph") -> None:
     """After install_libraries()."""
-    s.say(f"drover pool add {name} --ceph {server.address} …")
-    s.lab.hosts[0].run(f"drover pool add {name} --ceph {server.address} --ceph-pool {POOL} --key-file -", timeout=240,
+    monitors = " ".join(server.monitors.values())
+    s.say(f"drover pool add {name} --ceph '{monitors}' …")
+    s.lab.hosts[0].run(f"drover pool add {name} --ceph '{monitors}' --ceph-pool {POOL} --key-file -", timeout=240,
                        stdin=server.key.encode())
