@@ -544,14 +544,14 @@ static void fill_uids(void *owner, struct disk_work_result *result)
     result->count = engine->disk_count;
 }
 
-/* Little is left, or will be before the next look. */
-static bool fills(const struct pool_status *before, const struct pool_status *now)
+/* Little is left, or will be before the next look. `pause_ms` lies between the two looks. */
+static bool fills(const struct pool_status *before, const struct pool_status *now, unsigned pause_ms)
 {
     uint64_t bytes = now->size_bytes + now->spare_bytes;
     uint64_t left = bytes > now->used_bytes ? bytes - now->used_bytes : 0;
     uint64_t growth =
         now->used_bytes > before->used_bytes ? now->used_bytes - before->used_bytes : 0;
-    return left < bytes / 5u || left < 4u * growth || now->metadata_permille >= 800u;
+    return left < bytes / 5u || left < 4u * growth * (SPACE_MS / pause_ms) || now->metadata_permille >= 800u;
 }
 
 static void on_extended(void *owner, struct disk_job *job,
@@ -595,7 +595,7 @@ static void on_space(void *owner, struct disk_job *job,
               before.used_bytes != engine->pool.used_bytes ||
               before.size_bytes != engine->pool.size_bytes ||
               before.metadata_permille != engine->pool.metadata_permille || before.full_in_days != engine->pool.full_in_days;
-    engine->fills = engine->pool_missed || fills(&before, &engine->pool);
+    engine->fills = engine->pool_missed || fills(&before, &engine->pool, engine->fills ? SPACE_SOON_MS : SPACE_MS);
     engine->space_looks++;
     if (engine->pool.spare_bytes > 0 && !engine->pool_busy &&
         engine->pool.used_bytes > engine->pool.size_bytes / 10u * 8u) {
