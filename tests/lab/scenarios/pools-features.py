@@ -43,7 +43,7 @@ class Filler(ShellGuest):
 
 def add_tiny_device(s: Scenario, name: str) -> int:
     """Returns the pool's size in MiB."""
-    device = s.lab.hosts[0].run(f"truncate -s 96M /var/lib/drover/{name} && losetup --find --show /var/lib/drover/{name}").out.strip()
+    device = s.lab.hosts[0].run(f"modprobe loop && truncate -s 96M /var/lib/drover/{name} && losetup --find --show /var/lib/drover/{name}").out.strip()
     return int(s.cluster.ask("storage", "add", "h1", device, "--pool", "tiny", timeout=180)["size_bytes"]) >> 20
 
 
@@ -62,6 +62,20 @@ def check_pause(s: Scenario) -> Filler:
     return guest
 
 
+def remove_nas(s: Scenario, name: str) -> None:
+    """Each pool has an item of that name in the recycle bin."""
+    dying_disk.refused(s, "--pool", "recycle-bin", "empty", name)
+    s.cluster.ask("recycle-bin", "empty", name, "--pool", "nas")
+    left = [item["pools"] for item in s.cluster.read("/bin")["bin"]]
+    s.check_safety(left == [["tiny"], ["hdd"]], f"the recycle bin has items in {left}")
+    s.cluster.ask("recycle-bin", "empty")
+    end = time.monotonic() + 90 * settings.slack()
+    while disks := s.cluster.read("/disks")["disks"]:
+        s.check(time.monotonic() < end, f"the disks are not removed: {disks}")
+        time.sleep(0.5)
+    s.cluster.ask("pool", "remove", "nas")
+
+
 def check_decrypt(s: Scenario, guest: Filler) -> None:
     words = ("disk", "move", guest.name, "--pool")
     s.say("the disk moves to another encrypted pool")
@@ -73,6 +87,9 @@ def check_decrypt(s: Scenario, guest: Filler) -> None:
         s.check(guest.wait_in_sync()["pool"] == "nas", "the disk has not moved")
         guest.check_data()
         s.cluster.ask("vm", "kill", guest.name)
+        s.cluster.wait_vm(guest.name, lambda _: True, 90, state="stopped")
+        s.cluster.ask("vm", "delete", guest.name, "--disks")
+        remove_nas(s, guest.name)
 
 
 def run(s: Scenario) -> None:
@@ -89,8 +106,8 @@ def run(s: Scenario) -> None:
         wait_part(s, locked=True, devices=devices)
         host.run("drover storage unlock --key -", stdin=f"{key}\n".encode(), timeout=150)
         wait_part(s, locked=False, encrypted=True, problem="")
+        check_decrypt(s, check_pause(s))
         conformance.check(s, "hdd")
         s.check(not s.cluster.read("/nodes/h1/storage")["devices"], "a disk was created in the built-in pool")
-        check_decrypt(s, check_pause(s))
     finally:
         dying_disk.wipe(s.lab)

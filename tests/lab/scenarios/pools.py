@@ -64,6 +64,7 @@ def grow_alone(s: Scenario, guest: Guest, size_mib: int) -> None:
     written = guest.host.run(f"yes {size_mib} | head -c {size_mib}M > /run/data && dd if=/run/data of={device} bs=1M oflag=direct && md5sum < /run/data").out
     s.cluster.ask("disk", "replicas", "own-2", "2")
     wait_pair(s, *pair)
+    s.cluster.wait_vm(guest.name, lambda vm: vm["replica_move"] is None, 60)
     for host in pair:
         read = host.run(f"dd if={device}-data bs=1M count={size_mib} iflag=direct status=none | md5sum").out
         s.check_safety(read == written, f"the replica on {host.name} has wrong data")
