@@ -133,7 +133,6 @@ static int print_added(const json_t *pool)
 {
     const char *name = cli_text(pool, "name");
     int status = print_pool(pool);
-    (void)puts("\nAdded pools are a preview: keep production data in the pool main.");
     if (!json_is_true(json_object_get(pool, "default"))) {
         (void)printf("\nUse it with `--disk SIZE,pool=%s`, or for all new disks: drover pool set %s --default\n", name,
                      name);

@@ -69,7 +69,7 @@ async function add(body) {
 }
 
 const askAdd = (read) => question({
-    title: 'Add a storage pool', does: 'Add this pool', text: 'Added pools are a preview: keep production data in the pool main.',
+    title: 'Add a storage pool', does: 'Add this pool',
     cmd: (form) => { const kind = SETTINGS[form.get('kind')]; return `drover pool add ${form.get('name') || 'NAME'}${kind.options(kind.read(form))}`; },
     fields: () => html`${field('name', 'Name', { pattern: NAME_PATTERN, maxlength: 16, onInput: tidyName }, 'Lowercase letters, digits and “-”')}<${Kind}/>`,
     run: (form) => { const kind = form.get('kind'); return add({ name: form.get('name'), kind, [kind]: SETTINGS[kind].read(form) }).finally(read); },
