@@ -14,6 +14,7 @@
 #define FEATURES      (1u << 0 | 1u << 5)
 #define OBJECT_ORDER  22
 #define ANCESTORS_KEY "drover.ancestors"
+#define SIZE_KEY      "drover.size.%s" /* with the image's name, which sets a clone's apart */
 #define DRAFT_INFIX   ".new-"
 #define SNAPSHOTS_MAX 1024
 #define IMAGES_MAX    (1u << 20)
@@ -85,6 +86,37 @@ int ceph_image_grow(const struct ceph_client *client, const char *name, uint64_t
         rv = client->call.rbd_resize2(image, bytes, false, ceph_client_ignore_progress, NULL);
     }
     (void)client->call.rbd_close(image); /* it has written no data */
+    return rv;
+}
+
+int ceph_image_noted_size(const struct ceph_client *client, const char *name, uint64_t *ret_disk_bytes)
+{
+    struct rbd_image *image;
+    char text[24] = "0";
+    int rv = client->call.rbd_open_read_only(client->pool, name, &image, NULL);
+    if (rv != 0) {
+        return rv;
+    }
+    rv = client->call.rbd_metadata_get(image, name_format(SIZE_KEY, name).text, text, &(size_t){sizeof(text)});
+    (void)client->call.rbd_close(image); /* it was only read */
+    *ret_disk_bytes = strtoull(text, NULL, 10);
+    return rv == -ENOENT ? 0 : rv;
+}
+
+int ceph_image_note_size(const struct ceph_client *client, const char *name, uint64_t disk_bytes)
+{
+    struct rbd_image *image;
+    uint64_t noted_bytes = 0;
+    int rv = ceph_image_noted_size(client, name, &noted_bytes);
+    if (rv != 0 || noted_bytes >= disk_bytes) {
+        return rv;
+    }
+    rv = client->call.rbd_open(client->pool, name, &image, NULL);
+    if (rv == 0) {
+        const struct storage_name text = name_format("%" PRIu64, disk_bytes);
+        rv = client->call.rbd_metadata_set(image, name_format(SIZE_KEY, name).text, text.text);
+        (void)client->call.rbd_close(image); /* it has written no data */
+    }
     return rv;
 }
 

@@ -12,6 +12,9 @@
 int ceph_image_create(const struct ceph_client *client, const char *name, uint64_t bytes, const char *snapshot);
 /* Never shrinks it. */
 int ceph_image_grow(const struct ceph_client *client, const char *name, uint64_t bytes);
+/* The size of a grown disk, which that of its image rounds up. The note never decreases. 0: there is none. */
+int ceph_image_note_size(const struct ceph_client *client, const char *name, uint64_t disk_bytes);
+int ceph_image_noted_size(const struct ceph_client *client, const char *name, uint64_t *ret_disk_bytes);
 /* Stops at a result other than 0, and returns it. A removed snapshot that has clones is listed under a UUID. */
 typedef int (*ceph_image_visit)(const struct ceph_client *client, const char *image_name, const char *snapshot);
 int ceph_image_each_snapshot(const struct ceph_client *client, const char *name, ceph_image_visit visit);

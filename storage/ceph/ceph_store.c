@@ -174,6 +174,17 @@ static int fence(const struct store *store, const Drover__DiskRecord *disk, stru
     return rv == 0 && is_unknown ? ceph_fence_recorded(&client, name_of_replica(disk->uid).text, err) : rv;
 }
 
+static int measure(const struct store *store, const Drover__DiskRecord *disk, uint64_t *ret_bytes, struct error *err)
+{
+    CLEANUP(ceph_client_close) struct ceph_client client = {0};
+    const struct storage_name image = name_of_replica(disk->uid);
+    int rv = connect_to(store, CEPH_SCOPE_IMAGES, &client, err);
+    if (rv != 0) {
+        return rv;
+    }
+    return ceph_client_explain(ceph_image_noted_size(&client, image.text, ret_bytes), "open", image.text, err);
+}
+
 static int create(const struct store *store, const Drover__DiskRecord *disk, struct error *err)
 {
     CLEANUP(ceph_client_close) struct ceph_client client = {0};
@@ -195,7 +206,8 @@ static int grow(const struct store *store, const Drover__DiskRecord *disk, struc
     if (rv != 0) {
         return rv;
     }
-    rv = ceph_image_grow(&client, image.text, volume_bytes_for_disk(disk->size_bytes));
+    rv = ceph_image_note_size(&client, image.text, disk->size_bytes);
+    rv = rv != 0 ? rv : ceph_image_grow(&client, image.text, volume_bytes_for_disk(disk->size_bytes));
     return ceph_client_explain(rv, "grow", image.text, err);
 }
 
@@ -302,7 +314,7 @@ static int open_disk(const struct store *store, const Drover__DiskRecord *disk, 
     CLEANUP(cleanup_fd) int lock = shared_pause_lock(disk->uid, PAUSE_MS);
     rv = lock < 0 ? lock : ceph_device_refresh(&device);
     uint64_t bytes = device_map_bytes(device.major, device.minor);
-    if (rv == 0 && bytes > volume_bytes_for_disk(disk->size_bytes)) { /* the cluster state is from a backup */
+    if (rv == 0 && bytes > volume_bytes_for_disk(disk->size_bytes)) { /* `measure` misses a growth by `rbd resize` */
         return error_set(err, DROVER_ECONFLICT,
                          "its image has grown beyond its recorded size: run 'drover disk resize %s %lluM'", disk->name,
                          (bytes - DISK_VOLUME_HEAD) >> 20);
@@ -346,6 +358,7 @@ const struct store_ops *ceph_store_ops(void)
         .test_fence = test_fence,
         .disconnect = disconnect,
         .fence = fence,
+        .measure = measure,
         .create = create,
         .grow = grow,
         .remove = remove_disk,

@@ -164,6 +164,16 @@ static int fence(const struct store *store, const Drover__DiskRecord *disk, stru
     return explain((rv == -ENOENT || rv == -ENOSPC || rv == -EDQUOT) && disk->removing ? 0 : rv, "fence", disk, err);
 }
 
+/* It reads only the top layer, so that the holder can still delete a snapshot whose layer is missing. */
+static int measure(const struct store *store, const Drover__DiskRecord *disk, uint64_t *ret_bytes, struct error *err)
+{
+    const struct nfs_chain chain = chain_of(store, disk);
+    struct chain_layers layers = {0};
+    CLEANUP(cleanup_fd) int fd = open(nfs_chain_path(&chain).text, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    int rv = fd < 0 ? -errno : chain_layers_scan(fd, &layers);
+    return explain(rv != 0 ? rv : chain_layers_size(fd, &layers, ret_bytes), "read the size of", disk, err);
+}
+
 /* Removes what interrupted creations have left. One that is still running fails, and is repeated. */
 static void drafts_remove(const struct nfs_chain *chain)
 {
@@ -463,6 +473,7 @@ const struct store_ops *nfs_store_ops(void)
                                          .test_fence = test_fence,
                                          .disconnect = disconnect,
                                          .fence = fence,
+                                         .measure = measure,
                                          .create = create,
                                          .grow = grow,
                                          .remove = remove_disk,

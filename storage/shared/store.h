@@ -58,6 +58,8 @@ struct store_ops {
 
     /* The server rejects the writes of all revoked grants, and of all generations but the disk's. The data may be gone. */
     int (*fence)(const struct store *store, const Drover__DiskRecord *disk, struct error *err);
+    /* The size to which it has grown; may be 0 if it never has. */
+    int (*measure)(const struct store *store, const Drover__DiskRecord *disk, uint64_t *ret_bytes, struct error *err);
     /* Creates it with `size_bytes`, blank or from `made_from`. Existing data is never replaced. */
     int (*create)(const struct store *store, const Drover__DiskRecord *disk, struct error *err);
     /* To `size_bytes`; it never shrinks. The holder's grant tells whether a VM may be using it. */

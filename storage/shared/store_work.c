@@ -34,6 +34,13 @@ static int list(const struct store *store, struct store_result *result, struct e
     return count < 0 ? count : 0;
 }
 
+static int fence(const struct store_work *work, struct store_result *result, struct error *err)
+{
+    const struct store *store = work->store;
+    int rv = store->ops->fence(store, work->disk, err);
+    return rv == 0 && work->measures ? store->ops->measure(store, work->disk, &result->measured_bytes, err) : rv;
+}
+
 static int flush(const char *uid, struct error *err)
 {
     char path[64];
@@ -55,7 +62,7 @@ static int run(const struct store_work *work, struct store_result *result, struc
     case STORE_JOB_DISCONNECT:
         return store->ops->disconnect(store, err);
     case STORE_JOB_FENCE:
-        return store->ops->fence(store, work->disk, err);
+        return fence(work, result, err);
     case STORE_JOB_CREATE:
         return store->ops->create(store, work->disk, err);
     case STORE_JOB_GROW:

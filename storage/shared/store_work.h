@@ -32,6 +32,7 @@ struct store_work {
     const char *uid;
     const Drover__DiskRecord *disk; /* may be NULL for CLOSE */
     Drover__GrantUse use;           /* OPEN */
+    bool measures;                  /* FENCE */
     store_function function;        /* CALL */
     const void *context;
 };
@@ -40,6 +41,7 @@ struct store_result {
     struct error error;
     struct store_space space;
     char token[STORE_TOKEN_SIZE];
+    uint64_t measured_bytes;
     size_t count;
     struct store_attachment attachments[STORE_DISKS_MAX];
 };

@@ -12,6 +12,7 @@
 #include "consensus/commands/host/host_check.h"
 #include "consensus/commands/step/step.h"
 #include "consensus/commands/step/step_pool.h"
+#include "consensus/placement/disk_capacity.h"
 #include "consensus/state/pool/shared.h"
 #include "consensus/state/record.h"
 #include "consensus/state/storage/snapshot.h"
@@ -74,13 +75,18 @@ static struct need need_of(const struct apply_step *step, const Drover__DiskReco
     return (struct need){.host = shared_disk_needs_upkeep(disk) ? upkeep_host(step, disk) : NULL};
 }
 
+static bool can_fence(const struct apply_step *step, const Drover__DiskRecord *disk)
+{
+    return shared_pool_fencing(step_pool(step, disk->pool_id)) == POOL_FENCING(WORKS);
+}
+
+/* The job also measures an outdated disk, so that one needs it in any pool. */
 static bool needs_fence(const struct apply_step *step, const Drover__DiskRecord *disk)
 {
     if (shared_disk_has_tokens(disk)) {
         return disk->shared->n_revoked > 0;
     }
-    return disk->shared->stored_bytes != 0 &&
-           shared_pool_fencing(step_pool(step, disk->pool_id)) == POOL_FENCING(WORKS);
+    return disk->shared->stored_bytes != 0 && (can_fence(step, disk) || shared_disk_is_outdated(disk));
 }
 
 /* Only one side of a migration writes at a time, so its end needs no fence, unless the guest is lost. */
@@ -296,6 +302,17 @@ static bool take_release(Drover__SharedDisk *shared, const Drover__GrantReport *
     return false;
 }
 
+/* A disk that has grown since the backup of a restored state would lose its end. */
+static void adopt_size(struct apply_step *step, Drover__DiskRecord *disk, uint64_t measured_bytes)
+{
+    uint64_t size_bytes = measured_bytes - measured_bytes % DISK_SIZE_STEP;
+    if (shared_disk_is_outdated(disk) && size_bytes > disk->size_bytes) {
+        step_disk_event(step, EVENT_DISK_GROWN, disk, 0, .disk = disk->name, .previous_bytes = disk->size_bytes,
+                        .bytes = size_bytes);
+        disk->size_bytes = size_bytes;
+    }
+}
+
 static bool take_fence(struct apply_step *step, Drover__DiskRecord *disk, const Drover__GrantReport *order)
 {
     Drover__SharedDisk *shared = disk->shared;
@@ -309,11 +326,12 @@ static bool take_fence(struct apply_step *step, Drover__DiskRecord *disk, const 
     if (order->step != GRANT_STEP(FENCED)) {
         return false;
     }
-    for (size_t i = 0; i < shared->n_revoked; i++) {
+    for (size_t i = 0; can_fence(step, disk) && i < shared->n_revoked; i++) {
         uint64_t host_id = shared->revoked[i]->host_id;
         step_disk_event(step, EVENT_DISK_FENCED, disk, host_id, .disk = disk->name,
                         .host = step_host_name_of(step, host_id), .pool = step_pool(step, disk->pool_id)->name);
     }
+    adopt_size(step, disk, order->size_bytes);
     set_fenced(shared);
     return true;
 }

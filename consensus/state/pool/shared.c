@@ -6,6 +6,7 @@
 #include <string.h>
 
 #define GENERATIONS_SKIPPED 10000019u /* more log entries than follow a backup */
+#define TOKEN_ALL           "*"       /* STORE_TOKEN_ALL */
 
 #include "consensus/state/record.h"
 #include "consensus/state/storage/snapshot.h"
@@ -91,7 +92,7 @@ bool shared_disk_has_tokens(const Drover__DiskRecord *disk)
 
 int shared_disk_forget_grants(Drover__SharedDisk *shared)
 {
-    char all[] = "*"; /* STORE_TOKEN_ALL */
+    char all[] = TOKEN_ALL;
     Drover__DiskGrant unknown = DROVER__DISK_GRANT__INIT;
     unknown.token = all;
     Drover__DiskGrant **larger = realloc(shared->revoked, (shared->n_revoked + 1) * sizeof(Drover__DiskGrant *));
@@ -108,9 +109,20 @@ int shared_disk_forget_grants(Drover__SharedDisk *shared)
     return 0;
 }
 
+bool shared_disk_is_outdated(const Drover__DiskRecord *disk)
+{
+    for (size_t i = 0; i < disk->shared->n_revoked; i++) {
+        if (strcmp(disk->shared->revoked[i]->token, TOKEN_ALL) == 0) {
+            return !disk->removing && disk->bin_id == 0 && disk->shared->stored_bytes != 0;
+        }
+    }
+    return false;
+}
+
 bool shared_disk_needs_upkeep(const Drover__DiskRecord *disk)
 {
-    return disk->removing || disk->shared->stored_bytes < disk->size_bytes || snapshot_needs_holder(disk);
+    return disk->removing || disk->shared->stored_bytes < disk->size_bytes || snapshot_needs_holder(disk) ||
+           shared_disk_is_outdated(disk);
 }
 
 bool shared_disk_may_change(const Drover__DiskRecord *disk)

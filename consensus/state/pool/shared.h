@@ -33,6 +33,8 @@ uint64_t shared_disk_holder(const Drover__DiskRecord *disk);
 bool shared_disk_has_tokens(const Drover__DiskRecord *disk);
 /* For a cluster state from a backup: the next command revokes the grants, also those given since. -ENOMEM */
 int shared_disk_forget_grants(Drover__SharedDisk *shared);
+/* It has not been fenced since then, and may be larger than its record says. False for a deleted disk. */
+bool shared_disk_is_outdated(const Drover__DiskRecord *disk);
 /* The disk needs a holder even without a VM or a task. */
 bool shared_disk_needs_upkeep(const Drover__DiskRecord *disk);
 /* Its holder may take and remove snapshots. On NFS, that needs the grant's own daemon, and no migration's target. */

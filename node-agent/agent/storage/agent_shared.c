@@ -93,6 +93,9 @@ static void on_done(void *owner, const struct store_result *result)
         entry->call.done(entry->call.owner, &result->error);
         return;
     }
+    if (entry->plan.job == STORE_JOB_FENCE) {
+        entry->seen.measured_bytes = result->measured_bytes;
+    }
     shared_plan_ended(&entry->seen, &entry->plan, error, result->token);
     if (error == DROVER_ECANCELLED || (error == 0 && entry->plan.job == STORE_JOB_CLOSE)) {
         return; /* each failed attachment is followed by a close */
@@ -254,6 +257,7 @@ static void look_at(struct entry *entry, uint64_t now_ms)
                                     .store = store,
                                     .uid = entry->uid,
                                     .disk = entry->disk,
+                                    .measures = grant != NULL && shared_disk_is_outdated(entry->disk),
                                     .use = grant != NULL ? grant->use : GRANT_USE(UPKEEP)};
     if (work.job != STORE_JOB_NONE) {
         bool is_long = work.job == STORE_JOB_REMOVE || (work.disk != NULL && work.disk->made_from[0] != '\0');

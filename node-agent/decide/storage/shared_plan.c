@@ -66,6 +66,7 @@ static void plan_fence(const Drover__DiskRecord *disk, const struct shared_seen 
     uint64_t generation = plan->report.generation = disk->shared->generation;
     if (seen->fenced_generation == generation) {
         plan->report.step = GRANT_STEP(FENCED);
+        plan->report.size_bytes = seen->measured_bytes;
     } else if (seen->tried_generation == generation || strcmp(disk->shared->fencer, view->host->incarnation) != 0) {
         plan->report.step = GRANT_STEP(RETRY);
     } else if (!awaits_release(disk, view)) {

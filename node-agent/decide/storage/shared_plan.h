@@ -22,7 +22,8 @@ struct shared_seen {
     uint64_t open_bytes;
     bool written; /* by a task, and not flushed */
     uint64_t tried_generation, fenced_generation;
-    uint64_t halted_epoch; /* of the migration for which its merges were stopped */
+    uint64_t measured_bytes; /* by that fence, if the disk was outdated */
+    uint64_t halted_epoch;   /* of the migration for which its merges were stopped */
     uint64_t stored_bytes;
     bool removed;
     bool failing; /* its jobs fail repeatedly */

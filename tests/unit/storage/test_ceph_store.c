@@ -190,6 +190,23 @@ static void test_clients_that_the_log_has_lost_are_fenced(void **state)
     assert_int_equal(ceph_image_remove(&f->client, IMAGE_B), 0);
 }
 
+static void test_a_growth_is_measured_exactly(void **state)
+{
+    struct fixture *f = *state;
+    Drover__DiskRecord disk = DROVER__DISK_RECORD__INIT;
+    uint64_t bytes = 1;
+    disk.uid = TEXT(UID_A);
+    assert_int_equal(ceph_image_create(&f->client, IMAGE_A, MIB, NULL), 0);
+    assert_int_equal(f->store.ops->measure(&f->store, &disk, &bytes, NULL), 0);
+    assert_int_equal(bytes, 0);
+    for (disk.size_bytes = 6 * MIB; disk.size_bytes >= 5 * MIB; disk.size_bytes -= MIB) {
+        assert_int_equal(f->store.ops->grow(&f->store, &disk, NULL), 0);
+    }
+    assert_int_equal(f->store.ops->measure(&f->store, &disk, &bytes, NULL), 0);
+    assert_int_equal(bytes, 6 * MIB);
+    assert_int_equal(ceph_image_remove(&f->client, IMAGE_A), 0);
+}
+
 static void test_ranges_include_discards_growth_and_ancestors(void **state)
 {
     struct fixture *f = *state;
@@ -404,6 +421,7 @@ int main(int argc, char **argv)
         cmocka_unit_test_setup_teardown(test_a_known_pool_needs_no_dns, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_fence_lasts_and_blocks_only_one_client, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_clients_that_the_log_has_lost_are_fenced, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_growth_is_measured_exactly, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_ranges_include_discards_growth_and_ancestors, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_objects_are_listed_only_if_they_have_all_data, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_chains_of_clones_stay_short, set_up, tear_down),

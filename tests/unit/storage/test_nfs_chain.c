@@ -436,6 +436,9 @@ static void test_a_grown_disk_merges_into_its_smaller_base(void **state)
     f->rig.disk.size_bytes *= 80;
     assert_int_equal(f->rig.store.ops->grow(&f->rig.store, &f->rig.disk, NULL), 0);
     assert_int_equal(put(f, 70 * BLOCKS, 7), 0);
+    uint64_t bytes = 0;
+    assert_int_equal(f->rig.store.ops->measure(&f->rig.store, &f->rig.disk, &bytes, NULL), 0);
+    assert_int_equal(bytes, f->rig.disk.size_bytes);
     take(f, 2);
     assert_int_equal(nfs_rig_delete(&f->rig, 1) | nfs_rig_delete(&f->rig, 2), 0);
     assert_int_equal(file_read_at(f->rig.fd, data, sizeof(data), CHAIN_HEAD_BYTES + BLOCK_BYTES * 70 * BLOCKS), 0);

@@ -123,6 +123,22 @@ static void test_a_restored_state_fences_unknown_clients(void **state)
     assert_string_equal(shared_of(world)->revoked[0]->token, STORE_TOKEN_ALL);
 }
 
+static void test_a_restored_state_learns_the_size_of_an_unused_disk(void **state)
+{
+    struct world *world = assigned(state, POOL_KIND(NFS), POOL_FENCING(FAILS));
+    assert_done(world_stopped(world, 1, 1, 2, false));
+    assert_null(shared_of(world)->holder);
+    assert_done(shared_disk_forget_grants(disk_world_disk(world, 1)->shared));
+    probe(world, 1, "", false);
+    const struct shared_view view = {cluster_state_view(world->state), world_host(world, 1), true, 0, false};
+    const struct shared_seen seen = {.fenced_generation = shared_of(world)->generation, .measured_bytes = 2 * GIB};
+    struct shared_plan plan = shared_plan_make(disk_world_disk(world, 1), &seen, &view);
+    assert_done(shared_world_grant_report(world, &plan.report));
+    assert_int_equal(disk_world_disk(world, 1)->size_bytes, 2 * GIB);
+    assert_false(shared_disk_is_outdated(disk_world_disk(world, 1)));
+    assert_int_equal(world_event_count(world, "disk.fenced"), 0);
+}
+
 static const Drover__VmStatus *status_of(const void *owner, const Drover__VmRecord *vm)
 {
     return owner;
@@ -391,6 +407,7 @@ int main(void)
         TEST(test_nfs_that_cannot_fence_takes_no_snapshot),
         TEST(test_refusals_name_the_pool),
         TEST(test_a_restored_state_fences_unknown_clients),
+        TEST(test_a_restored_state_learns_the_size_of_an_unused_disk),
         TEST(test_failing_probes_count_only_against_a_vm_that_stalls),
         TEST(test_a_vm_with_a_replicated_disk_restarts_at_the_other_replica),
         TEST(test_a_vm_with_late_writes_or_without_ha_waits),
