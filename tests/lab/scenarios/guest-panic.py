@@ -10,7 +10,8 @@ INITRD = "/run/guest-panic.initrd"
 # What the stock guest lacks: the panic device's driver, and somebody who types the crash. Archives add up in an initramfs.
 MAKE_INITRD = f"""set -e
 rm -rf /run/panic; mkdir -p /run/panic/modules; cd /run/panic
-cp $(find /lib/modules -name 'pvpanic.ko') $(find /lib/modules -name 'pvpanic-mmio.ko') modules/
+cp $(modinfo -n pvpanic pvpanic-mmio) modules/
+find modules -name '*.xz' | xargs -r busybox unxz
 cat > crash <<'END'
 #!/bin/busybox sh
 /bin/busybox mkdir -p /dev; /bin/busybox mount -t devtmpfs dev /dev

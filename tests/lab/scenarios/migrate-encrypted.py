@@ -12,7 +12,7 @@ VMM = "/usr/bin/drover-vmm"
 # In each Linux kernel's memory, so in the guest's; the hosts send theirs once, to see that it would be found.
 TEXT = "debian-kernel@lists.debian.org"
 AGENT_PORT = 7400
-HIDDEN = "/run/lab-tls.ko"
+HIDDEN = "/run/lab-tls"
 UNIT_CASES = ["test_bytes_arrive_both_ways_through_the_kernel", "test_kernel_and_relay_understand_each_other",
               "test_kernel_and_vmm_understand_each_other"]
 
@@ -32,11 +32,11 @@ def use_new_vmm(host: Host) -> None:
 
 def hide_module(host: Host) -> None:
     """As a kernel that was built without it."""
-    host.run(f"modprobe -r tls; mv $(modinfo -n tls) {HIDDEN}")
+    host.run(f"modprobe -r tls; mkdir {HIDDEN} && mv $(modinfo -n tls) {HIDDEN}")
 
 
 def show_module(host: Host) -> None:
-    host.run(f"[ ! -e {HIDDEN} ] || mv {HIDDEN} /lib/modules/$(uname -r)/kernel/net/tls/tls.ko")
+    host.run(f"[ ! -e {HIDDEN} ] || (mv {HIDDEN}/* /lib/modules/$(uname -r)/kernel/net/tls/ && rmdir {HIDDEN})")
 
 
 def used(host: Host, since: int) -> tuple[list[str], int]:
