@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 
 COVERS = ("backup", "node-agent/agent", "node-agent/api", "cli")
 FRESH = True  # the NAS of a scenario before is gone with all backups, which the cluster would miss
+SPOILS = True  # its backup target stays set
 MEMORY_MIB = 2048
 FIRST = 1 << 20  # byte of the partition
 # The lab's hosts have the kernel that runs there elsewhere.
@@ -65,7 +66,3 @@ def run(s: Scenario) -> None:
     said = files(s, host, "missing", "/none")
     s.check("the backup has no /none" in said, f"what is not there: {said!r}")
     s.cluster.ask("vm", "delete", "files", "--disks")
-
-
-def end(s: Scenario) -> None:
-    nas.stop(s.lab.hosts[0])

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from lab.scenario import Scenario
 
 COVERS = ("vmm/devices", "node-agent/decide", "node-agent/images", "consensus", "cli")
+SPOILS = True  # its disks and images stay
 NUMBER, BLOCK, BLOCKS = 13, 2048, 512
 DISK = "/dev/disk/by-id/virtio-shared1"
 MAC = "52:54:00:77:02:13"
@@ -159,8 +160,3 @@ def run(s: Scenario) -> None:
     lose_host(s, last)
     s.vm.kill()
     s.check_no_resets()
-
-
-def end(s: Scenario) -> None:
-    if hasattr(s, "vm"):
-        s.vm.end()

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from lab.scenario import Scenario
 
 COVERS = ("importer", "node-agent/agent", "vmm/devices")
-FRESH = True
+FRESH = SPOILS = True
 LONG = True
 HOSTS = 1
 FOLDER, SOURCE, ROOM = "/run/old", 4, ("/dev/disk/by-id/virtio-shared5", "/dev/disk/by-id/virtio-shared6")
@@ -82,8 +82,3 @@ def run(s: Scenario) -> None:
     s.say(str(wait(s, "here", COPY_S)))
     s.check(records.wait_answer(foreign_disk.ADDRESS, BOOT_S) is not None, f"it does not answer at its address: {s.cluster.vm('old')}")
     s.figure("finish_to_answer_s", time.monotonic() - began)
-
-
-def end(s: Scenario) -> None:
-    s.lab.hosts[0].run(f"drover vm kill old; drover import cancel old; umount {FOLDER}", check=False)
-    s.lab.wipe_shared_disk(SOURCE)

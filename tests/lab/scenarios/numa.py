@@ -156,17 +156,16 @@ def large_vm(s: Scenario, two: Host, one: Host) -> None:
 def run(s: Scenario) -> None:
     two, one = s.lab.hosts
     s.machines = []
-    two.memory_mib = 2 * NODE_MIB
-    two.split_into_nodes(2)
-    for host in s.lab.hosts:
-        host.put(os.path.join(paths.build_dir(), "tests/guests/checker.elf"), CHECKER)
-        host.run(MAKE_INITRD)
-    start_together(s, two)
-    small_vms(s, two, one)
-    large_vm(s, two, one)
-    s.check_no_resets()
-
-
-def end(s: Scenario) -> None:
-    for vm in getattr(s, "machines", []):
-        vm.end()
+    hardware = two.cpus, two.memory_mib, list(two.devices)
+    try:
+        two.memory_mib = 2 * NODE_MIB
+        two.split_into_nodes(2)
+        for host in s.lab.hosts:
+            host.put(os.path.join(paths.build_dir(), "tests/guests/checker.elf"), CHECKER)
+            host.run(MAKE_INITRD)
+        start_together(s, two)
+        small_vms(s, two, one)
+        large_vm(s, two, one)
+        s.check_no_resets()
+    finally:
+        two.cpus, two.memory_mib, two.devices = hardware  # new hosts would inherit it
