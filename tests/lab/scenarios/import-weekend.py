@@ -69,6 +69,7 @@ def run(s: Scenario) -> None:
     refused(s, "vm start web", "drover import cutover web")
     describe(s, "web")
     while not any(one["working"] for one in imports(s).values()):
+        s.check(time.monotonic() < began + 300 * settings.slack(), f"no copy was seen in progress: {imports(s)}")
         time.sleep(0.2)
     host.run("systemctl restart droverd", timeout=120)
     for name in NAMES:
