@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from lab.scenario import Scenario
 
 COVERS = ("backup", "node-agent/agent", "node-agent/decide", "consensus")
-FRESH = LONG = True
+FRESH = SPOILS = LONG = True
 
 
 def run(s: Scenario) -> None:

@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from lab.scenario import Guest, Scenario
 
 COVERS = ("node-agent/decide", "node-agent/agent")
+FRESH = SPOILS = True  # it reads all events, and leaves the cluster's clock a day ahead
 HOUR_S = 3600
 
 

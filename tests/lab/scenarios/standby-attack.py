@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 COVERS = ("standby", "consensus")
 CLUSTER = False
-SPOILS = True
+FRESH = SPOILS = True
 HOSTS = 2
 LONG = True
 

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 COVERS = ("standby", "consensus")
 CLUSTER = False
-SPOILS = True
+FRESH = SPOILS = True
 HOSTS = 2
 LONG = True
 FOLDER, MARK = "/var/lib/drover/carried", "what-the-guest-wrote"

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 COVERS = ("standby", "storage", "consensus")
 CLUSTER = False
-SPOILS = True
+FRESH = SPOILS = True
 HOSTS = 2
 LONG = True
 CUTS, MIB = 20, 96

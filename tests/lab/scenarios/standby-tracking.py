@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 COVERS = ("standby", "storage", "node-agent/storage", "node-agent/agent/storage", "vmm/virtio/block")
 CLUSTER = False
-LONG = SPOILS = True
+FRESH = LONG = SPOILS = True
 HOSTS = 4
 NAME, SIZE_MIB = "writer", 64
 OLD_RELEASE, OLD_MACHINE = "1c5d3d25", "3"  # the last one without tracking

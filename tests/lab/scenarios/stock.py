@@ -14,6 +14,7 @@ if TYPE_CHECKING:
 
 COVERS = ("deploy/debian", "deploy/systemd", "deploy/udev", "storage", "node-agent/storage", "node-agent/network")
 STOCK = True
+SPOILS = True  # its storage stays on the hosts
 
 
 def check_left_alone(s: Scenario, host: Host) -> None:

@@ -10,7 +10,7 @@ from lab.scenario import Failed, Scenario
 
 COVERS = ("fencing", "node-agent/watchdog", "deploy")
 CLUSTER = False
-SPOILS = True  # its cluster of one stays on the host
+FRESH = SPOILS = True  # its cluster of one stays on the host
 LEASE_MS, WANTED_MS = 5000, 2000
 SYS = "/sys/class/watchdog/watchdog0"
 
