@@ -8,11 +8,14 @@ from typing import TYPE_CHECKING, Any
 from lab import nas, own_disks, settings
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from lab.scenario import Scenario
 
 COVERS = ("backup", "node-agent/agent", "node-agent/decide")
 FRESH = True  # the NAS of a scenario before is gone with all backups, which the cluster would miss
-DAY_S, MORNING_S = 86400, 5 * 3600 + 1800
+# From now. The backup window begins at EVENING_S and lasts five hours. The restore test follows it.
+EVENING_S, NIGHT_S, MORNING_S = 2 * 3600, 5 * 3600, 8 * 3600
 
 
 def turn_clocks(s: Scenario, ahead_s: float) -> None:
@@ -20,11 +23,21 @@ def turn_clocks(s: Scenario, ahead_s: float) -> None:
         host.run(f"date -s @{time.time() + ahead_s:.0f}")
 
 
+def wait_last(s: Scenario, problem: str, holds: Callable[[dict[str, Any]], object]) -> dict[str, Any]:
+    """Returns the latest backup once it meets the condition."""
+    deadline = time.monotonic() + 600 * settings.slack()
+    while not holds(last := s.cluster.read("/backups")["backups"][-1]):
+        s.check(last["state"] != "failed" and time.monotonic() < deadline, f"{problem}: {last}")
+        time.sleep(2)
+    return dict(last)
+
+
 def run(s: Scenario) -> None:
     server = s.lab.hosts[0]
     nas.serve(server)
     guest = own_disks.create_vm(s)
     own_disks.wait_copies(s, guest, 60)
+    s.cluster.ask("cluster", "set", "backup-time", time.strftime("%H:%M", time.gmtime(time.time() + EVENING_S)))
     s.cluster.ask("backup", "to", f"nfs://{server.address}/")
     s.cluster.ask("backup", "now", guest.name, timeout=600)
     began = time.monotonic()
@@ -35,13 +48,11 @@ def run(s: Scenario) -> None:
     s.check(proof["state"] == "done", f"it did not come up: {proof}")
     s.check(guest.writer.wait_count(10, 60), "the VM that runs was disturbed")
 
-    turn_clocks(s, DAY_S - time.time() % DAY_S + MORNING_S)
-    last: dict[str, Any] = {}
-    end = time.monotonic() + 600 * settings.slack()
-    while last.get("proof") is None or last["proof"]["state"] == "running":
-        s.check(time.monotonic() < end, f"no backup of the night was tried: {s.cluster.read('/backups')}")
-        time.sleep(2)
-        last = s.cluster.read("/backups")["backups"][-1]
+    manual_id = s.cluster.read("/backups")["backups"][-1]["id"]
+    turn_clocks(s, NIGHT_S)
+    wait_last(s, "no nightly backup is done", lambda backup: backup["id"] != manual_id and backup["state"] == "done")
+    turn_clocks(s, MORNING_S)
+    last = wait_last(s, "the nightly backup is not tested", lambda backup: backup.get("proof") and backup["proof"]["state"] != "running")
     s.check(last["proof"]["state"] == "done" and last["proof"]["store_checked"], f"it did not come up: {last}")
     s.figure("spoke_after_s", last["proof"]["took_ms"] / 1000)
     said = server.run(["drover", "backup", "status"])
