@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from lab.scenario import Guest, Scenario
 
 COVERS = ("backup", "node-agent/agent", "node-agent/decide")
-FRESH = True  # the NAS of a scenario before is gone with all backups, which the cluster would miss
+FRESH = SPOILS = True  # a cluster keeps its backup target after the NAS is gone
 STORE_MIB, NEW_MIB = 160, 24
 # The NAS's own disk can stand still.
 MAKE = """set -e

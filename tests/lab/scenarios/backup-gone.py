@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 COVERS = ("backup", "node-agent/agent")
 LONG = True
-FRESH = True  # the NAS of a scenario before is gone with all backups, which the cluster would miss
+FRESH = SPOILS = True  # a cluster keeps its backup target after the NAS is gone
 GONE_S = 400  # after five minutes it is given up
 SIZE = 9_000_000  # two parts and a piece
 

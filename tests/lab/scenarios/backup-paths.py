@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from lab.scenario import Scenario
 
 COVERS = ("backup", "node-agent/agent", "vmm/storage")
-FRESH = True  # the NAS of a scenario before is gone with all backups, which the cluster would miss
+FRESH = SPOILS = True  # a cluster keeps its backup target after the NAS is gone
 LUN, SECTORS = "/dev/mapper/lun", 1310720
 MAKE = f"DM_DISABLE_UDEV=1 dmsetup create lun --table '0 {SECTORS} linear /dev/disk/by-id/virtio-shared1 0'; dmsetup mknodes"
 

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from lab.scenario import Scenario
 
 COVERS = ("backup", "node-agent/agent", "node-agent/decide")
-FRESH = True  # the NAS of a scenario before is gone with all backups, which the cluster would miss
+FRESH = SPOILS = True  # a cluster keeps its backup target after the NAS is gone
 # From now. The backup window begins at EVENING_S and lasts five hours. The restore test follows it.
 EVENING_S, NIGHT_S, MORNING_S = 2 * 3600, 5 * 3600, 8 * 3600
 

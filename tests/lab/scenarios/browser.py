@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from lab.scenario import Scenario
 
 COVERS = ("web", "node-agent/api", "vmm/control")
+FRESH = SPOILS = True  # the form must offer no other ISO, and this one stays
 NAME, ISO = "web", "small.iso"
 GRUB = """serial --unit=0
 terminal_output serial

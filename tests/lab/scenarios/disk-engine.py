@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 
 COVERS = ("storage", "node-agent/storage")
 CLUSTER = False
+FRESH = SPOILS = True  # it creates both pools itself, one of them on a shared disk
 UID, SIZE = "00000000000000aa", 128 << 20
 TOOL, FOLDER = "/run/disk_tool", "/var/lib/drover/disks"
 DEVICE = f"/dev/mapper/drover-{UID}"

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from lab.scenario import Scenario
 
 COVERS = ("vmm/storage", "vmm/options", "vmm/firmware", "consensus")
-FOLDER = "/var/lib/drover/images"
+FOLDER = "/var/lib/drover/disk-formats"
 WORDS = b"this disk boots\r\n"
 # cli; cld; ds = 0; writes what follows to the serial port; sti; halts. SeaBIOS flushes its own serial output in the timer interrupt.
 CODE = b"\xfa\xfc\x31\xc0\x8e\xd8\xbe\x18\x7c\xba\xf8\x03\xac\x84\xc0\x74\x03\xee\xeb\xf8\xfb\xf4\xeb\xfd"

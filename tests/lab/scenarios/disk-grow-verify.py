@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from lab.scenario import Scenario
 
 COVERS = ("storage", "node-agent/storage", "vmm/virtio", "node-agent/decide", "consensus")
+FRESH = True  # the pools must hold no other disk
 NAME, NUMBER = "grows", 6
 BOOT_S = 120
 SIZE_MIB = 128
