@@ -51,6 +51,13 @@ def pin_disk_cache(host: Host) -> None:
         command(host, "cluster", "set", "disk-cache", mode)
 
 
+def postpone_nightly_jobs(host: Host) -> None:
+    """In the host's cluster, so that results do not depend on the time of day. The oldest releases lack these jobs."""
+    if "backup_minute" in host.api("/cluster").get("settings", {}):
+        command(host, "cluster", "set", "backup-time", time.strftime("%H:00", time.gmtime(time.time() + 12 * 3600)))
+        command(host, "cluster", "set", "snapshots", "off")
+
+
 def create_words(name, number, cpus=2, more=""):
     """`drover vm create` for the lab's guest on shared disk `number` (from 1): its words, and
     the guest's address. `more`: of the kernel's command line."""

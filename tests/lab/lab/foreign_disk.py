@@ -44,7 +44,7 @@ def _add_drivers(disk: str, root: str) -> None:
     _debugfs(disk, *(f"dump {there}/{name} {folder}/{name}" for name in ("modules.dep", "modules.dep.bin")))
     with open(f"{folder}/modules.dep", encoding="ascii") as file:
         needs = [line.replace(":", "").split() for line in file]
-    for path in {path for paths in needs if os.path.basename(paths[0]).removesuffix(".ko") in MODULES.split() for path in paths}:
+    for path in {path for paths in needs if os.path.basename(paths[0]).partition(".ko")[0] in MODULES.split() for path in paths}:
         os.makedirs(os.path.dirname(f"{folder}/{path}"), exist_ok=True)
         _debugfs(disk, f"dump {there}/{path} {folder}/{path}")
 
@@ -54,7 +54,7 @@ def _without_virtio(disk: str, initrd: str, work: str, log: str) -> str:
     root, new = os.path.join(work, "root"), os.path.join(work, "initrd.new")
     os.mkdir(root)
     image.run(["sh", "-ec", f"zstd -dcq {initrd} | cpio -idm --quiet -D {root}"], log)
-    for path in glob.glob(f"{root}/usr/lib/modules/**/*virtio*.ko", recursive=True):
+    for path in glob.glob(f"{root}/usr/lib/modules/**/*virtio*.ko*", recursive=True):
         os.unlink(path)
     _add_drivers(disk, root)
     with open(f"{root}/conf/modules", "w", encoding="ascii") as file:

@@ -33,6 +33,8 @@ class Sites:
         s.cluster = self.office
         self.office.form()
         self.cellar.form()
+        for site in (self.office, self.cellar):
+            drover.postpone_nightly_jobs(site.lab.hosts[0])
 
     def token(self, *words: str) -> str:
         token = str(self.office.ask("standby", "token", "--name", "cellar", *words)["token"])

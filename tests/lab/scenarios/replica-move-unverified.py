@@ -17,7 +17,6 @@ SWITCH_HELD_S = 15
 
 
 def run(s: Scenario) -> None:
-    s.cluster.ask("cluster", "set", "snapshots", "off")  # snapshot_sum() needs a single snapshot
     guest = own_disks.create_vm(s, more=replica_moves.FEW_HEARTBEATS)
     replica_moves.calm(s, guest)
     disk, source = own_disks.wait_copies(s, guest, 60), guest.host

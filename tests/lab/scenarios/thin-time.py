@@ -123,7 +123,6 @@ def check_removal(s: Scenario) -> None:
 
 def run(s: Scenario) -> None:
     try:
-        s.cluster.ask("cluster", "set", "snapshots", "off")
         device = create_vm(s, "web", s.lab.hosts[:2])
         dying_disk.wait_warning(s, "'h3': Linux 6.1.170 has a known bug")
         check_refusal(s)
