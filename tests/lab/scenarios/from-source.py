@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Drover is built as docs/how-to/install.md says, from a `git clone` of this checkout's last commit and from that clone's `make dist` archive.
-Each build is installed on one bare host, and a VM migrates between them."""
+Each build is installed on one bare host, and a VM migrates from each to the other."""
 from __future__ import annotations
 
 import functools
@@ -66,5 +66,7 @@ def run(s: scenario.Scenario) -> None:
     for host, source in zip(s.lab.hosts, SOURCES, strict=True):
         host.put(f"{builds()}/{source}.tar", "/run/drover.tar")
         host.run(INSTALL, timeout=180)
-    s.check_records(bare_hosts.first_migration(s))
+    guest = bare_hosts.first_migration(s)
+    bare_hosts.migrate(s, guest)
+    s.check_records(guest)
     s.check_no_resets()

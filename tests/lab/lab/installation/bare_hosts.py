@@ -29,6 +29,11 @@ def first_migration(s: Scenario) -> Guest:
     s.cluster.form(lambda host, words: s.say(f"{host.name}: drover {' '.join(words[:2])}"))
     s.cluster.wait_nodes_up()
     guest = s.create_vm()
+    migrate(s, guest)
+    return guest
+
+
+def migrate(s: Scenario, guest: Guest) -> None:
     target = next(host for host in s.lab.hosts if host is not guest.host)
     s.say(f"drover vm migrate {guest.name} --to {target.name}")
     s.cluster.ask("vm", "migrate", guest.name, "--to", target.name, *settings.pause(), timeout=300)
@@ -36,4 +41,3 @@ def first_migration(s: Scenario) -> Guest:
     s.check(guest.writer.wait_count(20, 60) and guest.writer.connections == 1, "the migration has interrupted the writes")
     program = target.run("readlink /proc/$(pgrep -f '[d]rover-vmm.*--name' | head -n 1)/exe").out.strip()
     s.check(program == "/usr/bin/drover-vmm", f"the VM runs {program}")
-    return guest
