@@ -17,6 +17,10 @@ if TYPE_CHECKING:
 
 FOLDER = "/srv/newer"
 CONTROL = "Package: {name}\nVersion: {version}\nArchitecture: all\nMaintainer: lab <root@localhost>\nDescription: something to update\n"
+DOWNLOAD = """cd "$0" && mkdir -p lists/partial && : > status && echo "$2" > sources &&
+own_apt() { apt-get -qy -o Dir::Etc::sourcelist="$0/sources" -o Dir::Etc::sourceparts=- -o Dir::State::Lists="$0/lists" \\
+    -o Dir::State::status="$0/status" -o Dir::Cache="$0" "$@"; } &&
+own_apt update && own_apt download "$1" && mv "$1"_*.deb "$1.deb" && rm -rf lists ./*.bin"""
 
 
 def _write(root: str, path: str, text: str, mode: int = 0o644) -> None:
@@ -58,6 +62,14 @@ def make_drover(folder: str) -> tuple[str, list[str]]:
         _write(root, "DEBIAN/control", control.replace(old, version))
         packages.append(_build(root, os.path.join(folder, f"{name}_newer_amd64.deb")))
     return version, packages
+
+
+def download(name: str) -> str:
+    """Debian's file of one package for stock hosts. The first call needs the network: make it in `before()`."""
+    def fetch(work: str, log: str) -> None:
+        image.run(["sh", "-c", DOWNLOAD, work, name, "\n".join(image.sources(image.stock_release()))], log)
+
+    return f"{image.cached(name, f'the package {name}', image.stock_release(), fetch)}/{name}.deb"
 
 
 def index_entry(package: str) -> str:
