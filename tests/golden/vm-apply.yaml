@@ -28,6 +28,11 @@ disks:
     key_file: /srv/applied.key
   - path: /srv/applied.iso
     cdrom: true
+  - path: /srv/applied.raw
+    bus: scsi
+    vendor: GOLDEN
+    product: DISK
+    wwn: "0x5000c50015ea71ad"
 nics:
   - bridge: br1
     mac: 52:54:00:ab:cd:ef
@@ -37,4 +42,8 @@ nics:
     any_mac: true
     boot: 0
     vhost: "on"
+  - network: office
+    mac: 52:54:00:ab:cd:f0
+    acpi_slot: 19
 ha: true
+no_balance: true

@@ -35,8 +35,10 @@ def recorded(release, of_processor=None):
 
 
 def before_and_go(data):
+    """From protocol 3 on, forwarded network frames follow the go, and stay with it."""
     at = data.rindex(MAGIC)
-    assert struct.unpack(">H", data[at + HEADER:at + HEADER + 2])[0] == GO, "the last message is not the go"
+    while struct.unpack(">H", data[at + HEADER:at + HEADER + 2])[0] != GO:
+        at = data.rindex(MAGIC, 0, at)
     return data[:at], data[at:]
 
 
@@ -82,7 +84,7 @@ class Taps:
     """Of nobody, for guests that have a network."""
 
     def __init__(self, *names):
-        self.names = names or ("golden0",)
+        self.names = names or ("golden0", "golden0e")
 
     def __enter__(self):
         for name in self.names:
@@ -172,7 +174,8 @@ MACHINES = {"5823d9b": 2, "95c0ca87": 3, "1c5d3d25": 3, "0.2.0": 4, "2114098e": 
 
 
 def uefi_machine(machine: int) -> list[str]:
-    return ["--machine", str(machine), "--cpu", "x86-64-v2", "--firmware", "uefi"]
+    strings = ["--smbios", "serial=golden", "--smbios", "oem=first"] if machine >= 5 else []
+    return ["--machine", str(machine), "--cpu", "x86-64-v2", "--firmware", "uefi", *strings]
 
 
 def whole_machine(machine: int, folder: str, kernel: str, *options: str, name: str = "golden", tap: str = "golden0") -> Vmm:
@@ -193,6 +196,11 @@ def whole_machine(machine: int, folder: str, kernel: str, *options: str, name: s
                    *options)
     if machine >= 4:
         options = ("--watchdog", "on", *options)
+    if machine >= 5:
+        with open(path("scsi.raw"), "ab") as file:
+            file.truncate(1 << 20)
+        options = ("--disk", path("scsi.raw") + ",bus=scsi,serial=scsi,vendor=GOLDEN,product=DISK,wwn=0x5000c50015ea71ac",
+                   "--net", f"tap={tap}e,mac=02:00:00:00:00:02,model=e1000e,acpi-slot=18", *options)
     cmdline = {"checker": "used=4 hot=1 rate=300 khz=2000000", "block": "blocks=64"}[kernel]
     return Vmm(folder, guest(kernel), "--machine", str(machine), "--cpu", "x86-64-v2", "--disk", path("disk.raw") + ",serial=golden,queues=2,iops=5000,bps=50M",
                "--disk", path("disk.qcow2") + ",format=qcow2", "--cdrom", path("image.iso"),
