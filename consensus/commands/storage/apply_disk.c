@@ -38,17 +38,35 @@
 #include "consensus/state/storage/snapshot.h"
 #include "consensus/state/storage/write_cache.h"
 
-#define SIZE_BYTES_MAX    (UINT64_C(1) << 48)
-#define WHY_SIZE          240
-#define HOSTS_TEXT_SIZE   (DISK_COPIES_MAX * (STEP_NAME_SIZE + 8))
+#define SIZE_BYTES_MAX       (UINT64_C(1) << 48)
+#define REPLICATED_BYTES_MAX (UINT64_C(16) << 40) /* limited by the space for DRBD's metadata (storage/volume.h) */
+#define NFS_BYTES_MAX        (UINT64_C(64) << 40) /* QCOW2_SIZE_MAX */
+#define WHY_SIZE             240
+#define HOSTS_TEXT_SIZE      (DISK_COPIES_MAX * (STEP_NAME_SIZE + 8))
 
 int apply_disk_check_size(struct apply_step *step, const char *name, uint64_t size_bytes)
 {
-    if (size_bytes != 0 && size_bytes <= SIZE_BYTES_MAX &&
-        size_bytes % DISK_SIZE_STEP == 0) {
+    if (size_bytes != 0 && size_bytes <= SIZE_BYTES_MAX && size_bytes % DISK_SIZE_STEP == 0) {
         return 0;
     }
     return step_refusal(step, REFUSAL(DISK_SIZE_INVALID), name, (unsigned long long)size_bytes);
+}
+
+/* Below POOL_LEVEL, the log must replay as in the releases without this check. */
+static int check_pool_limit(struct apply_step *step, const Drover__PoolRecord *pool, const char *name,
+                            uint64_t size_bytes)
+{
+    char limit[DISK_SIZE_TEXT_SIZE];
+    uint64_t limit_bytes = !pool_is_shared(pool)          ? REPLICATED_BYTES_MAX
+                           : pool->kind == POOL_KIND(NFS) ? NFS_BYTES_MAX
+                                                          : SIZE_BYTES_MAX;
+    if (size_bytes <= limit_bytes || step->record->level < POOL_LEVEL) {
+        return 0;
+    }
+    return step_refuse_field(
+        step, DROVER_EBADINPUT, "disk_size_invalid", "size,disks[].size",
+        "disk '%s{disk}' is too large for pool '%s{pool}': specify at most %s, or use several disks", name, pool->name,
+        disk_capacity_size_text(limit_bytes, limit));
 }
 
 static int check_cache(struct apply_step *step, const char *name, Drover__DiskCacheMode mode, bool possible)
@@ -68,8 +86,7 @@ static int check_cache(struct apply_step *step, const char *name, Drover__DiskCa
 
 /* ---- new ones ---------------------------------------------------------------------- */
 
-static int check_new(struct apply_step *step, const Drover__DiskCreate *order,
-                     const char *name)
+static int check_new(struct apply_step *step, const Drover__DiskCreate *order, const char *name)
 {
     if (!id_name_valid(name)) {
         return step_refusal(step, REFUSAL(NAME_INVALID_2), name);
@@ -89,10 +106,8 @@ static int check_new(struct apply_step *step, const Drover__DiskCreate *order,
 
 /* Those that are named first, then as disk_capacity_choose(). Returns how many, or the
  * refusal. */
-static int choose_hosts(struct apply_step *step, uint64_t pool_id, const Drover__DiskCreate *order,
-                        const char *name, uint64_t total_bytes,
-                        const Drover__VmSpec *spec,
-                        uint64_t ret_host_ids[DISK_COPIES_MAX])
+static int choose_hosts(struct apply_step *step, uint64_t pool_id, const Drover__DiskCreate *order, const char *name,
+                        uint64_t total_bytes, const Drover__VmSpec *spec, uint64_t ret_host_ids[DISK_COPIES_MAX])
 {
     struct disk_capacity room;
     char why[WHY_SIZE], host_name[STEP_NAME_SIZE], size[DISK_SIZE_TEXT_SIZE];
@@ -128,7 +143,8 @@ static int choose_hosts(struct apply_step *step, uint64_t pool_id, const Drover_
 }
 
 /* One that begins as a snapshot is on hosts that have it, and shares its data there until either is written to. */
-static int choose_among(struct apply_step *step, uint64_t pool_id, const char *name, uint64_t size_bytes, int count, uint64_t host_ids[DISK_COPIES_MAX])
+static int choose_among(struct apply_step *step, uint64_t pool_id, const char *name, uint64_t size_bytes, int count,
+                        uint64_t host_ids[DISK_COPIES_MAX])
 {
     struct disk_capacity room;
     char host_name[STEP_NAME_SIZE], size[DISK_SIZE_TEXT_SIZE], left[DISK_SIZE_TEXT_SIZE];
@@ -176,7 +192,8 @@ static int admit_shared(struct apply_step *step, const Drover__PoolRecord *pool,
     }
     if (container && pool->kind == DROVER__POOL_KIND__POOL_KIND_NFS) {
         return step_refuse(step, DROVER_EBADINPUT, "pool_unsupported",
-                           "the NFS pool '%s{pool}' cannot hold containers: choose a replicated or Ceph pool", pool->name);
+                           "the NFS pool '%s{pool}' cannot hold containers: choose a replicated or Ceph pool",
+                           pool->name);
     }
     int rv = order->version_place != 0  ? apply_standby_start_hosts(step, order, unused, ret_from)
              : order->from_disk_id != 0 ? apply_snapshot_hosts_for(step, order, unused, ret_from)
@@ -204,7 +221,9 @@ int apply_disk_find_pool(struct apply_step *step, const Drover__DiskCreate *orde
                          const Drover__PoolRecord **ret_pool)
 {
     struct error err = {0};
-    if (pool_resolve(step->record, order->version_place != 0 && order->pool[0] == '\0' ? POOL_BUILTIN_NAME : order->pool, ret_pool, &err) != 0) {
+    if (pool_resolve(step->record,
+                     order->version_place != 0 && order->pool[0] == '\0' ? POOL_BUILTIN_NAME : order->pool, ret_pool,
+                     &err) != 0) {
         return step_refuse_error(step, &err);
     }
     const Drover__DiskRecord *model = order->from_disk_id != 0 ? step_disk(step, order->from_disk_id) : NULL;
@@ -221,9 +240,8 @@ int apply_disk_find_pool(struct apply_step *step, const Drover__DiskCreate *orde
     return 0;
 }
 
-int apply_disk_make(struct apply_step *step, const Drover__DiskCreate *order, const char *name,
-              uint64_t total_bytes, const Drover__VmSpec *spec,
-              Drover__DiskRecord **ret_disk)
+int apply_disk_make(struct apply_step *step, const Drover__DiskCreate *order, const char *name, uint64_t total_bytes,
+                    const Drover__VmSpec *spec, Drover__DiskRecord **ret_disk)
 {
     uint64_t host_ids[DISK_COPIES_MAX] = {0};
     uint32_t slot = 0;
@@ -232,6 +250,7 @@ int apply_disk_make(struct apply_step *step, const Drover__DiskCreate *order, co
     const Drover__PoolRecord *pool = NULL;
     int rv = check_new(step, order, name);
     rv = rv != 0 ? rv : apply_disk_find_pool(step, order, spec, &pool);
+    rv = rv != 0 ? rv : check_pool_limit(step, pool, name, order->size_bytes);
     rv = rv != 0 ? rv : disk_container_check_new(step, order, spec, &container);
     bool can_cache = !container && (spec == NULL || order->vm_disk != 0);
     rv = rv != 0 ? rv : check_cache(step, name, order->cache, can_cache);
@@ -240,11 +259,13 @@ int apply_disk_make(struct apply_step *step, const Drover__DiskCreate *order, co
     if (rv != 0) {
         return rv;
     }
-    int count = pool_is_shared(pool) ? admit_shared(step, pool, order, name, container, from)
-                : order->version_place != 0 ? choose_among(step, pool->pool_id, name, total_bytes, apply_standby_start_hosts(step, order, host_ids, from), host_ids)
-                : order->from_disk_id != 0
-                    ? choose_among(step, pool->pool_id, name, total_bytes, apply_snapshot_hosts_for(step, order, host_ids, from), host_ids)
-                    : choose_hosts(step, pool->pool_id, order, name, total_bytes, spec, host_ids);
+    int count =
+        pool_is_shared(pool)        ? admit_shared(step, pool, order, name, container, from)
+        : order->version_place != 0 ? choose_among(step, pool->pool_id, name, total_bytes,
+                                                   apply_standby_start_hosts(step, order, host_ids, from), host_ids)
+        : order->from_disk_id != 0  ? choose_among(step, pool->pool_id, name, total_bytes,
+                                                   apply_snapshot_hosts_for(step, order, host_ids, from), host_ids)
+                                    : choose_hosts(step, pool->pool_id, order, name, total_bytes, spec, host_ids);
     if (count < 0) {
         return count;
     }
@@ -292,8 +313,7 @@ int apply_disk_create(struct apply_step *step, const Drover__DiskCreate *order)
     Drover__DiskRecord *disk = NULL;
     if (order->receive &&
         (step->record->level < 2 || order->image[0] != '\0' || order->backup != NULL || order->from_disk_id != 0)) {
-        return step_refuse(step, DROVER_EWRONGSTATE,
-                           step->record->level < 2 ? "level_too_low" : "disk_not_empty",
+        return step_refuse(step, DROVER_EWRONGSTATE, step->record->level < 2 ? "level_too_low" : "disk_not_empty",
                            step->record->level < 2
                                ? "the hosts are being updated: until that is done, create the disk from an image"
                                : "a disk that receives uploaded data must start empty");
@@ -395,6 +415,10 @@ int apply_disk_grow(struct apply_step *step, const Drover__DiskGrow *order)
         return step_refuse_field(step, DROVER_EBADINPUT, "disk_cannot_shrink", "size",
                                  "disk '%s{disk}' has %s and cannot shrink: specify a larger size", before->name, now);
     }
+    rv = check_pool_limit(step, pool_of_disk(step->record, before), before->name, order->size_bytes);
+    if (rv != 0) {
+        return rv;
+    }
     struct disk_capacity room;
     step_disk_room(step, &room);
     room.pool_id = before->pool_id;
@@ -456,8 +480,7 @@ static unsigned count_copies(const Drover__DiskRecord *disk)
     return count;
 }
 
-static int check_drop(struct apply_step *step, const Drover__DiskRecord *disk,
-                      uint64_t host_id, bool moves)
+static int check_drop(struct apply_step *step, const Drover__DiskRecord *disk, uint64_t host_id, bool moves)
 {
     char name[STEP_NAME_SIZE];
     const Drover__DiskCopy *copy = disk_copy(disk, host_id);
@@ -472,8 +495,7 @@ static int check_drop(struct apply_step *step, const Drover__DiskRecord *disk,
     }
     const Drover__VmRecord *vm = step_disk_user(step, disk);
     if (vm != NULL &&
-        (vm->owner_host_id == host_id ||
-         (vm->migration != NULL && vm->migration->target_host_id == host_id))) {
+        (vm->owner_host_id == host_id || (vm->migration != NULL && vm->migration->target_host_id == host_id))) {
         return step_refuse(
             step, DROVER_EINUSE, "replica_in_use",
             "VM '%s{vm}' is using the replica of disk '%s{disk}' on host %s: migrate it first ('drover vm migrate %s')",
@@ -492,8 +514,7 @@ static int check_drop(struct apply_step *step, const Drover__DiskRecord *disk,
     return 0;
 }
 
-static int check_add(struct apply_step *step, const Drover__DiskRecord *disk,
-                     uint64_t host_id, unsigned count)
+static int check_add(struct apply_step *step, const Drover__DiskRecord *disk, uint64_t host_id, unsigned count)
 {
     char name[STEP_NAME_SIZE], why[WHY_SIZE], size[DISK_SIZE_TEXT_SIZE];
     const Drover__DiskCopy *copy = disk_copy(disk, host_id);
@@ -554,13 +575,11 @@ static void drop_replica(struct apply_step *step, Drover__DiskCopy *copy, bool r
     copy->half_filled = copy->kept && half_filled;
 }
 
-static int place(struct apply_step *step, Drover__DiskRecord *disk,
-                 const Drover__DiskPlace *order)
+static int place(struct apply_step *step, Drover__DiskRecord *disk, const Drover__DiskPlace *order)
 {
     char from[STEP_NAME_SIZE];
     (void)step_host_name(step, order->drop_host_id, from);
-    bool waits =
-        order->add_host_id != 0 && order->drop_host_id != 0 && count_copies(disk) == 1;
+    bool waits = order->add_host_id != 0 && order->drop_host_id != 0 && count_copies(disk) == 1;
     if (waits) {
         disk->leaving_host_id = order->drop_host_id;
     } else if (order->drop_host_id != 0) {
@@ -607,8 +626,7 @@ int apply_disk_place(struct apply_step *step, const Drover__DiskPlace *order)
     }
     if (rv == 0 && order->add_host_id != 0) {
         bool goes = order->drop_host_id != 0 && count_copies(before) > 1;
-        rv = check_add(step, before, order->add_host_id,
-                       count_copies(before) + 1 - (goes ? 1 : 0));
+        rv = check_add(step, before, order->add_host_id, count_copies(before) + 1 - (goes ? 1 : 0));
     }
     if (rv != 0) {
         return rv;
@@ -627,15 +645,13 @@ static bool is_retired(const Drover__DiskRecord *disk, const Drover__DiskCopy *c
            (copy->kept && step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING));
 }
 
-static int check_use(struct apply_step *step, const Drover__DiskRecord *disk,
-                     uint64_t host_id, bool half_filled)
+static int check_use(struct apply_step *step, const Drover__DiskRecord *disk, uint64_t host_id, bool half_filled)
 {
     char name[STEP_NAME_SIZE];
     const Drover__DiskCopy *copy = disk_copy(disk, host_id);
     const Drover__VmRecord *vm = step_disk_user(step, disk);
     (void)step_host_name(step, host_id, name);
-    if (copy == NULL ||
-        (step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING) && !is_retired(disk, copy)) ||
+    if (copy == NULL || (step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_REMOVING) && !is_retired(disk, copy)) ||
         step_disk_copy_is(copy, DROVER__COPY_STATE__COPY_STATE_MAKING)) {
         return step_refuse(step, DROVER_ENOTFOUND, "replica_has_no_data",
                            "host %s has no data of disk '%s{disk}': see 'drover disk show %s'", name, disk->name,

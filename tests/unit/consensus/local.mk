@@ -19,7 +19,7 @@ tests_unit_consensus_commands_test_networks_LDADD = $(DECIDE_LIBS)
 
 check_PROGRAMS += tests/unit/consensus/commands/pool/test_pools
 tests_unit_consensus_commands_pool_test_pools_SOURCES = tests/unit/consensus/commands/pool/test_pools.c \
-	tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h \
+	tests/unit/support/shared_world.c tests/unit/support/cluster_world.c tests/unit/support/cluster_world.h \
 	tests/unit/support/disk_world.c tests/unit/support/disk_world.h
 tests_unit_consensus_commands_pool_test_pools_LDADD = $(DECIDE_LIBS)
 

@@ -9,7 +9,7 @@
 #include "consensus/state/pool/pool_check.h"
 #include "consensus/state/pool/pool_condition.h"
 #include "consensus/state/storage/disk.h"
-#include "tests/unit/support/disk_world.h"
+#include "tests/unit/support/shared_world.h"
 #include "tests/unit/support/unit.h"
 
 #define TEXT(text) ((char *)(uintptr_t)(text))
@@ -266,6 +266,22 @@ static void test_addresses_and_mount_options_are_checked(void **state)
     }
 }
 
+static void test_a_disk_cannot_exceed_its_pools_limit(void **state)
+{
+    struct world *world = *state;
+    const uint64_t tib = 1024 * GIB;
+    disk_world_hosts(world, 2);
+    assert_done(disk_world_storage(world, 1, 100 * tib, ""));
+    assert_done(disk_world_storage(world, 2, 100 * tib, ""));
+    uint64_t disk_id = disk_world_whole(world, "web");
+    assert_refused(disk_world_create(world, "large", 16 * tib + MIB, 0), DROVER_EBADINPUT);
+    assert_refused(disk_world_grow(world, disk_id, 16 * tib + MIB), DROVER_EBADINPUT);
+    assert_done(disk_world_grow(world, disk_id, 16 * tib));
+    (void)shared_world_pool(world, POOL_KIND(NFS), DROVER__POOL_FENCING__POOL_FENCING_WORKS);
+    assert_refused(disk_world_create(world, "large", 64 * tib + MIB, 0), DROVER_EBADINPUT);
+    assert_done(disk_world_create(world, "large", 64 * tib, 0));
+}
+
 #define TEST(function) cmocka_unit_test_setup_teardown(function, world_setup, world_teardown)
 
 int main(void)
@@ -277,6 +293,7 @@ int main(void)
         TEST(test_the_recycle_bin_frees_space_only_in_the_pool_that_needs_it),
         TEST(test_only_an_unused_pool_is_removed),
         TEST(test_replicated_pools_are_limited),
+        TEST(test_a_disk_cannot_exceed_its_pools_limit),
         TEST(test_pools_need_level_4),
         cmocka_unit_test(test_addresses_and_mount_options_are_checked),
     };
