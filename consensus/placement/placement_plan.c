@@ -278,10 +278,10 @@ static void describe_vm(const struct builder *builder, const struct placement_re
     struct placement_map map = builder->map;
     map.moved_replicas = find_replica_targets(builder, request, &vm);
     placement_map_judge(&map, &vm, vm.owner_host_id, &choice);
-    /* The planner takes a VM's whole size from one pool, and caches need no huge pages. */
-    uint64_t cache_bytes = vm.spec->huge_pages ? 0 : write_cache_memory_bytes(builder->record, vm.spec);
+    uint64_t cache_bytes = write_cache_memory_bytes(builder->record, vm.spec);
     *ret_vm = (struct planner_vm){
         .memory_bytes = vm.spec->memory_bytes + cache_bytes,
+        .unpooled_bytes = vm.spec->huge_pages ? cache_bytes : 0,
         .pool = vm.spec->huge_pages ? PLANNER_POOL_HUGE : PLANNER_POOL_ORDINARY,
         .priority = request->rank,
         .current = may_stay(request) ? (int)record_host_position(builder->record, vm.owner_host_id) : PLANNER_NO_HOST,

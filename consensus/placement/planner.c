@@ -70,10 +70,16 @@ static uint64_t bytes_on(const struct item *item, int host)
     return host == item->vm->current ? 0 : item->vm->memory_bytes;
 }
 
+static uint64_t pool_bytes_on(const struct item *item, int host)
+{
+    return host == item->vm->current ? 0 : item->vm->memory_bytes - item->vm->unpooled_bytes;
+}
+
 static uint64_t room_on(const struct solver *solver, const struct item *item, int host)
 {
-    uint64_t pool_bytes = solver->pool_bytes[item->vm->pool][host];
-    return pool_bytes < solver->free_bytes[host] ? pool_bytes : solver->free_bytes[host];
+    uint64_t pool_bytes = solver->pool_bytes[item->vm->pool][host], free_bytes = solver->free_bytes[host];
+    bool pool_binds = pool_bytes < free_bytes && free_bytes - pool_bytes > item->vm->unpooled_bytes;
+    return pool_binds ? pool_bytes + item->vm->unpooled_bytes : free_bytes;
 }
 
 static void free_all(struct solver *solver)
@@ -92,11 +98,11 @@ static void put(struct solver *solver, struct item *item, int host)
 {
     if (item->host != PLANNER_NO_HOST) {
         solver->free_bytes[item->host] += bytes_on(item, item->host);
-        solver->pool_bytes[item->vm->pool][item->host] += bytes_on(item, item->host);
+        solver->pool_bytes[item->vm->pool][item->host] += pool_bytes_on(item, item->host);
     }
     if (host != PLANNER_NO_HOST) {
         CHECK(bytes_on(item, host) <= room_on(solver, item, host));
-        solver->pool_bytes[item->vm->pool][host] -= bytes_on(item, host);
+        solver->pool_bytes[item->vm->pool][host] -= pool_bytes_on(item, host);
         solver->free_bytes[host] -= bytes_on(item, host);
     }
     item->host = host;
@@ -268,9 +274,13 @@ static void exchange(struct solver *solver, struct item *item, size_t count)
             continue;
         }
         put(solver, other, PLANNER_NO_HOST);
-        put(solver, item, other_host);
-        put(solver, other, host);
-        return;
+        put(solver, item, PLANNER_NO_HOST);
+        bool both_fit = fits(solver, item, other_host) && fits(solver, other, host); /* unpooled_bytes may differ */
+        put(solver, item, both_fit ? other_host : host);
+        put(solver, other, both_fit ? host : other_host);
+        if (both_fit) {
+            return;
+        }
     }
 }
 

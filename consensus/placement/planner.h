@@ -29,6 +29,7 @@ enum planner_pool { PLANNER_POOL_NONE, PLANNER_POOL_ORDINARY, PLANNER_POOL_HUGE,
 
 struct planner_vm {
     uint64_t memory_bytes;
+    uint64_t unpooled_bytes; /* the part of memory_bytes that does not come from the pool */
     enum planner_pool pool;
     uint32_t priority; /* lower is more important */
     /*

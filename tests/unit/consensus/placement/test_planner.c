@@ -61,7 +61,7 @@ static void add_rule(struct fixture *f, size_t vm, size_t other, bool together)
 /* False: the plan overcommits a host, or uses one that is excluded. */
 static bool score_plan(const struct planner_problem *problem, struct score *ret_score)
 {
-    uint64_t used[LIMIT_HOSTS] = {0};
+    uint64_t used[LIMIT_HOSTS] = {0}, huge[LIMIT_HOSTS] = {0};
     *ret_score = (struct score){0};
     for (size_t i = 0; i < problem->vm_count; i++) {
         const struct planner_vm *vm = &problem->vms[i];
@@ -70,7 +70,11 @@ static bool score_plan(const struct planner_problem *problem, struct score *ret_
             continue;
         }
         used[vm->host] += vm->host != vm->current ? vm->memory_bytes : 0;
-        if (vm->cost[vm->host] == PLANNER_NEVER || used[vm->host] > problem->free_bytes[vm->host]) {
+        if (vm->host != vm->current && vm->pool == PLANNER_POOL_HUGE) {
+            huge[vm->host] += vm->memory_bytes - vm->unpooled_bytes;
+        }
+        if (vm->cost[vm->host] == PLANNER_NEVER || used[vm->host] > problem->free_bytes[vm->host] ||
+            huge[vm->host] > problem->pool_bytes[PLANNER_POOL_HUGE][vm->host]) {
             return false;
         }
         ret_score->cost += vm->cost[vm->host];
@@ -157,6 +161,23 @@ static void test_small_problems_get_the_best_plan_of_an_exhaustive_search(void *
     assert_in_range(scarce, 600, 2400); /* both kinds of problems occur */
 }
 
+static void test_caches_need_free_memory_but_no_huge_pages(void **state)
+{
+    struct fixture *f = *state;
+    for (uint64_t seed = 0; seed < 3000; seed++) {
+        make_random_problem(f, seed);
+        for (unsigned host = 0; host < f->problem.host_count; host++) {
+            f->problem.pool_bytes[PLANNER_POOL_HUGE][host] = below(f, 14);
+        }
+        for (size_t i = 0; i < f->problem.vm_count; i++) {
+            f->vms[i].pool = PLANNER_POOL_HUGE;
+            f->vms[i].unpooled_bytes = below(f, (unsigned)f->vms[i].memory_bytes);
+        }
+        struct score best = best_score(&f->problem), found = solve(f);
+        assert_false(is_better(&best, &found));
+    }
+}
+
 /* VMs of common sizes fill every host, but for `spare_percent`. One in three can use only two hosts. */
 static void make_packing(struct fixture *f, unsigned host_count, unsigned vms_per_host, unsigned spare_percent,
                          uint64_t seed)
@@ -236,6 +257,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_small_problems_get_the_best_plan_of_an_exhaustive_search),
+        cmocka_unit_test(test_caches_need_free_memory_but_no_huge_pages),
         cmocka_unit_test(test_a_fit_is_found_where_five_percent_are_spare),
         cmocka_unit_test(test_the_largest_cluster_keeps_its_rules),
         cmocka_unit_test(test_scarce_memory_goes_by_priority_in_the_largest_cluster),
