@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "consensus/placement/placement.h"
 #include "consensus/state/cluster_state.h"
+#include "consensus/state/pool/pool.h"
 #include "consensus/state/storage/disk.h"
 #include "consensus/state/vm/late_writes.h"
 #include "fencing/death.h"
@@ -73,22 +74,55 @@ static bool can_start_elsewhere(const struct moment *at, const Drover__VmRecord 
     return placement_choose(at->state, &view, vm, host_id, &err) != 0;
 }
 
-static bool uses_pool(const struct moment *at, const Drover__VmRecord *vm)
+static bool can_fail_over(const struct moment *at, const Drover__VmRecord *vm, const Drover__HostRecord *host)
 {
-    bool uses = false;
-    for (size_t i = 0; i < vm->spec->n_disks && !uses; i++) {
-        const Drover__DiskRecord *disk = disk_find(cluster_state_view(at->state), vm->spec->disks[i]->disk_id);
-        uses = disk != NULL && disk->shared == NULL;
-    }
-    return uses;
+    return vm->spec->ha && (power_proven(host) || !late_writes_from(vm, host->host_id)) &&
+           can_start_elsewhere(at, vm, host->host_id);
 }
 
-/* A VM that does not need the host's storage pool works on, and would stop with the lease or with a reset. */
-static bool has_bystander(const struct moment *at, const struct cluster_vms *vms, const Drover__HostStall *stall)
+/* The replicated pools of the VM's disks, with one bit for each pool_slot(). */
+static unsigned pools_of(const Drover__ClusterState *record, const Drover__VmRecord *vm)
 {
+    unsigned pools = 0;
+    for (size_t i = 0; i < vm->spec->n_disks; i++) {
+        const Drover__DiskRecord *disk = disk_find(record, vm->spec->disks[i]->disk_id);
+        pools |= disk != NULL && disk->shared == NULL ? 1u << pool_slot(record, disk->pool_id) : 0;
+    }
+    return pools;
+}
+
+/* The pools that report a problem. If none of them explains the stall, also all pools of the stranded VMs. */
+static unsigned failed_pools(const Drover__ClusterState *record, const Drover__HostRecord *host,
+                             const struct cluster_vms *vms, const Drover__HostStall *stall)
+{
+    unsigned reported = 0, stranded = 0;
+    for (size_t i = 0; i < pool_count(record); i++) {
+        const Drover__PoolRecord *pool = pool_at(record, i);
+        if (!pool_is_shared(pool) && !pool_works_on(host, pool->pool_id)) {
+            reported |= 1u << pool_slot(record, pool->pool_id);
+        }
+    }
+    for (size_t i = 0; i < vms->count; i++) {
+        stranded |= is_affected(stall, vms->at[i]) ? pools_of(record, vms->at[i]) : 0;
+    }
+    return (reported & stranded) != 0 ? reported : reported | stranded;
+}
+
+/*
+ * A VM that does not need a failed pool keeps working, and would stop with the lease or with a reset. That is accepted only
+ * for one in another replicated pool that fails over too.
+ */
+static bool has_bystander(const struct moment *at, const Drover__HostRecord *host, const struct cluster_vms *vms,
+                          const Drover__HostStall *stall)
+{
+    const Drover__ClusterState *record = cluster_state_view(at->state);
+    unsigned failed = failed_pools(record, host, vms, stall);
     bool found = false;
     for (size_t i = 0; i < vms->count && !found; i++) {
-        found = is_wanted(vms->at[i]) && !uses_pool(at, vms->at[i]) && !is_affected(stall, vms->at[i]);
+        const Drover__VmRecord *vm = vms->at[i];
+        unsigned pools = pools_of(record, vm);
+        bool works = is_wanted(vm) && (pools & failed) == 0 && !is_affected(stall, vm);
+        found = works && (pools == 0 || !can_fail_over(at, vm, host));
     }
     return found;
 }
@@ -117,8 +151,7 @@ static enum controller_stall_verdict judge(const struct moment *at, const Drover
     for (size_t i = 0; i < vms->count && !movable; i++) {
         if (is_affected(stall, vms->at[i])) {
             affected = true;
-            movable = (power_proven(record) || !late_writes_from(vms->at[i], record->host_id)) &&
-                      can_start_elsewhere(at, vms->at[i], record->host_id);
+            movable = can_fail_over(at, vms->at[i], record);
         }
     }
     if (!affected) {
@@ -133,7 +166,7 @@ static enum controller_stall_verdict judge(const struct moment *at, const Drover
     if (stall->behind) {
         return CONTROLLER_STALL_WITHHELD; /* all its HA VMs are frozen already */
     }
-    if (has_bystander(at, vms, stall)) {
+    if (has_bystander(at, record, vms, stall)) {
         return CONTROLLER_STALL_BYSTANDERS;
     }
     return is_other_withheld(at, record->host_id) ? CONTROLLER_STALL_QUEUED : CONTROLLER_STALL_WITHHELD;

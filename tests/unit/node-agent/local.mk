@@ -494,7 +494,7 @@ tests_unit_node_agent_decide_leader_test_controller_power_SOURCES = \
 tests_unit_node_agent_decide_leader_test_controller_power_LDADD = $(DECIDE_LIBS)
 
 check_PROGRAMS += tests/unit/node-agent/decide/leader/test_controller_stall
-tests_unit_node_agent_decide_leader_test_controller_stall_SOURCES = \
+tests_unit_node_agent_decide_leader_test_controller_stall_SOURCES = tests/unit/support/cluster_world.c tests/unit/support/disk_world.c \
 	tests/unit/node-agent/decide/leader/test_controller_stall.c tests/unit/node-agent/decide/leader/leader_fixture.c \
 	tests/unit/node-agent/decide/leader/leader_fixture.h tests/unit/support/small_cluster.c \
 	tests/unit/support/small_cluster.h tests/unit/support/unit.h

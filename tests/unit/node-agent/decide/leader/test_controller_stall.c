@@ -5,9 +5,15 @@
 #include "base/err.h"
 #include "consensus/state/cluster_state.h"
 #include "tests/unit/node-agent/decide/leader/leader_fixture.h"
+#include "tests/unit/support/disk_world.h"
 #include "tests/unit/support/unit.h"
 
-#define FULL "/var/lib/drover/raft is full"
+#define FULL       "/var/lib/drover/raft is full"
+#define TEXT(text) ((char *)(uintptr_t)(text))
+#define APPLY(member, WHAT, order)                                                                                     \
+    assert_done(                                                                                                       \
+        world_apply(world, &(Drover__Command){PROTOBUF_C_MESSAGE_INIT(&drover__command__descriptor), .by = TEXT(""),   \
+                                              .what_case = DROVER__COMMAND__WHAT_##WHAT, .member = (order)}))
 
 static Drover__HostStall stalls[4];
 static uint64_t vm_ids[4];
@@ -148,6 +154,101 @@ static void test_a_stranded_vm_does_not_stop_one_that_works(void **state)
     assert_keeps_lease(f, "still work there");
 }
 
+/* The host has the built-in pool with this problem, and a working part of the other pool. */
+static void report_pools(struct world *world, uint64_t host_id, const char *problem)
+{
+    assert_done(disk_world_storage(world, host_id, 100 * GIB, problem));
+    Drover__HostStorage storage = *world_host(world, host_id)->storage, part = storage, *parts[] = {&part};
+    Drover__HostStorageSet order = DROVER__HOST_STORAGE_SET__INIT;
+    part.pool_id = cluster_state_view(world->state)->pools[0]->pool_id;
+    part.problem = TEXT("");
+    storage.pools = parts;
+    storage.n_pools = 1;
+    order.host_id = host_id;
+    order.incarnation = world_host(world, host_id)->incarnation;
+    order.storage = &storage;
+    APPLY(host_storage_set, HOST_STORAGE_SET, &order);
+}
+
+struct pool_vm {
+    const char *pool;
+    uint32_t replicas;
+    bool ha;
+};
+
+/* On h3. Its name is its disk's UID. */
+static uint64_t run_in_pool(struct world *world, const char *uid, struct pool_vm vm)
+{
+    Drover__DiskSpec disk_spec = DROVER__DISK_SPEC__INIT;
+    Drover__DiskCreate disk = DROVER__DISK_CREATE__INIT;
+    Drover__VmSpec spec = DROVER__VM_SPEC__INIT;
+    Drover__VmCreate order = DROVER__VM_CREATE__INIT;
+    disk.uid = spec.name = TEXT(uid);
+    disk.secret = TEXT("0123456789abcdef0123456789abcdef");
+    disk.pool = TEXT(vm.pool);
+    disk.size_bytes = spec.memory_bytes = GIB;
+    disk.vm_disk = spec.cpus = 1;
+    disk.host_ids = (uint64_t[]){3, 2};
+    disk.n_host_ids = disk.copies = vm.replicas;
+    spec.kernel = TEXT("/boot/kernel");
+    spec.ha = vm.ha;
+    spec.disks = (Drover__DiskSpec *[]){&disk_spec};
+    order.new_disks = (Drover__DiskCreate *[]){&disk};
+    order.n_new_disks = spec.n_disks = 1;
+    order.spec = &spec;
+    order.wanted = DROVER__VM_WANTED__VM_WANTED_RUNNING;
+    APPLY(vm_create, VM_CREATE, &order);
+    uint64_t vm_id = world->result.result_id, disk_id = world_vm(world, vm_id)->spec->disks[0]->disk_id;
+    for (size_t i = 0; i < disk.n_host_ids; i++) {
+        assert_done(disk_world_made(world, disk_id, disk.host_ids[i]));
+    }
+    if (disk_world_state(world, disk_id, 3) != CURRENT) {
+        assert_done(disk_world_current(world, disk_id, 3, 0));
+    }
+    assert_done(world_assign(world, vm_id, 3));
+    return vm_id;
+}
+
+/* The built-in pool of h3 hangs below an HA VM, while another VM runs there. */
+static bool is_fenced_beside(struct pool_vm other, const char *problem)
+{
+    void *state = NULL;
+    assert_int_equal(leader_setup(&state), 0);
+    struct leader_fixture *f = state;
+    struct world *world = &(struct world){.state = f->cluster.state, .index = f->cluster.index};
+    Drover__PoolRecord pool = DROVER__POOL_RECORD__INIT;
+    Drover__PoolAdd order = DROVER__POOL_ADD__INIT;
+    pool.name = TEXT("hdd");
+    pool.uid = TEXT("0123456789abcdef");
+    order.pool = &pool;
+    APPLY(pool_add, POOL_ADD, &order);
+    report_pools(world, 2, "");
+    report_pools(world, 3, "");
+    vm_ids[3] = run_in_pool(world, "aaaaaaaaaaaaaaaa", (struct pool_vm){"main", 2, true});
+    (void)run_in_pool(world, "bbbbbbbbbbbbbbbb", other);
+    report_pools(world, 3, problem);
+    f->cluster.index = world->index;
+    pass_s(f, 3);
+    strand_vm(f, 3);
+    pass_s(f, 3);
+    bool fenced = f->refused[3] > 0;
+    assert_says(f, 3, fenced ? "gets no lease" : "still work there");
+    assert_int_equal(leader_teardown(&state), 0);
+    return fenced;
+}
+
+static void test_a_hanging_pool_leaves_no_vm_of_another_pool_down(void **state)
+{
+    (void)state;
+    for (int reported = 0; reported <= 1; reported++) {
+        const char *problem = reported ? "it does not respond" : "";
+        assert_true(is_fenced_beside((struct pool_vm){"main", 1, false}, problem));
+        assert_true(is_fenced_beside((struct pool_vm){"hdd", 2, true}, problem));
+        assert_false(is_fenced_beside((struct pool_vm){"hdd", 2, false}, problem));
+        assert_false(is_fenced_beside((struct pool_vm){"hdd", 1, true}, problem));
+    }
+}
+
 static void test_stalled_pools_fail_over_one_host_at_a_time(void **state)
 {
     struct leader_fixture *f = *state;
@@ -199,6 +300,7 @@ int main(void)
         TEST(test_a_host_whose_vms_could_start_nowhere_keeps_its_lease),
         TEST(test_no_lease_is_withheld_while_no_quorum_can_write),
         TEST(test_a_stranded_vm_does_not_stop_one_that_works),
+        cmocka_unit_test(test_a_hanging_pool_leaves_no_vm_of_another_pool_down),
         TEST(test_stalled_pools_fail_over_one_host_at_a_time),
         TEST(test_pools_that_all_stall_stop_no_host),
         TEST(test_a_stalled_leader_wants_a_successor),
