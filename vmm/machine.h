@@ -15,7 +15,7 @@
  *     4   and: Hyper-V's hypercalls and crash registers; more complete ACPI and SMBIOS tables
  *         a queue per vCPU for disks and NICs; NUMA nodes, and APIC IDs with gaps for them
  *         a watchdog and a heartbeat if asked for
- *     5   open until the next release: what it adds may still change
+ *     5   and:
  *         a guest can turn a disk's write cache off
  *         virtio-scsi disks if asked for; a discard granularity of 64 KiB, and longer discards
  *         SATA disks queue commands; ACPI has the legacy devices below the LPC bridge;
