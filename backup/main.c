@@ -42,6 +42,7 @@
 
 #define NICE        10
 #define TRY_WAIT_S  600u
+#define LOCK_TRIES  3u
 #define LOCK_WAIT_S 2400u /* for another host that removes or checks backups; if it was lost, its lock counts for 30 minutes */
 
 static const char help[] =
@@ -228,6 +229,37 @@ static int check_store(const struct order *order, struct error *err)
     return rv;
 }
 
+static int restore(const struct order *order, struct error *err)
+{
+    return restore_disk(&order->repository, order->id, &order->disks, err);
+}
+
+static bool is_locked_out(int rv, const struct error *err)
+{
+    return rv != 0 && failure_exit_status(err) == BACKUP_EXIT_BUSY;
+}
+
+/* Another process can take the exclusive lock at any time after the wait for it. */
+static int retry_if_locked(int (*action)(const struct order *, struct error *), const struct order *order, struct error *err)
+{
+    int rv = action(order, err);
+    for (unsigned tries = 1; tries < LOCK_TRIES && is_locked_out(rv, err); tries++) {
+        locks_clear(&order->repository.restic, LOCK_WAIT_S);
+        *err = (struct error){0};
+        rv = action(order, err);
+    }
+    return rv;
+}
+
+/* A repository that is busy, or a bucket, which the test VM's network cannot reach, is left to the daily check. */
+static int check_after_test(const struct order *order, struct error *err)
+{
+    bool reachable = order->repository.restic.login == NULL;
+    int rv = reachable ? retry_if_locked(check_store, order, err) : 0;
+    (void)printf(BACKUP_PROTOCOL_CHECKED "%d\n", reachable && rv == 0);
+    return is_locked_out(rv, err) ? 0 : rv;
+}
+
 static int try(const struct order *order, struct error *err)
 {
     char name[REPOSITORY_NAME_SIZE];
@@ -235,11 +267,7 @@ static int try(const struct order *order, struct error *err)
                               .scratch = order->scratch, .words = order->vmm, .wait_s = TRY_WAIT_S};
     int rv = repository_find(&order->repository, order->id, name, err);
     rv = rv != 0 ? rv : restore_test_start(&start, err);
-    if (rv == 0 && order->check != NULL) {
-        rv = check_store(order, err);
-        (void)printf(BACKUP_PROTOCOL_CHECKED "%d\n", rv == 0);
-    }
-    return rv;
+    return rv != 0 || order->check == NULL ? rv : check_after_test(order, err);
 }
 
 static int files(const struct order *order, struct error *err)
@@ -274,7 +302,7 @@ static int work(enum verb verb, const struct order *order, struct save_order *sa
     case VERB_SAVE:
         return save_disks(save, err);
     case VERB_RESTORE:
-        return restore_disk(&order->repository, order->id, &order->disks, err);
+        return retry_if_locked(restore, order, err);
     case VERB_FORGET:
         return repository_forget(&order->repository, order->forget, order->forget_count, err);
     case VERB_CHECK:

@@ -210,7 +210,9 @@ int repository_find(const struct repository *repository, const char *id, char re
         return error_set(err, DROVER_ENOTFOUND, "%s does not exist: mount the same share as on the other hosts",
                          repository->named);
     }
-    int rv = find_all(repository, &id, 1, &found, err);
+    struct repository unlocked = *repository; /* a check may hold the exclusive lock */
+    unlocked.restic.no_lock = true;
+    int rv = find_all(&unlocked, &id, 1, &found, err);
     if (rv == 0 && found.count == 0) {
         return error_set(err, DROVER_ENOTFOUND, "the backup no longer exists in %s", repository->named);
     }

@@ -117,9 +117,9 @@ int restore_disk(const struct repository *repository, const char *id, const stru
     write_batch_done(&target.batch);
     write_through_done(&target.writer);
     int ended = restic_end(&run, &said);
-    if (rv == 1) {
-        return ended != 0 ? error_set(err, ended, "%s", said.text)
-                          : error_set(err, DROVER_EMALFORMED, "the backup does not contain the whole disk");
+    if (rv == 1 && ended != 0) {
+        *err = said;
+        return ended;
     }
-    return rv;
+    return rv == 1 ? error_set(err, DROVER_EMALFORMED, "the backup does not contain the whole disk") : rv;
 }

@@ -13,6 +13,14 @@ BLOCK = 65536  # of the pool
 PROGRAM = "tests/unit/backup/file_pool"  # drover-backup for such a pool, in the build directory
 THIN_RESTORE = "/usr/sbin/thin_restore"
 Blocks = tuple[int, int]  # the first one, and how many
+# The guest of a restore test: it opens its tap (TUNSETIFF, with the VMM's flags) and sends frames.
+FAKE_VMM = ["/usr/bin/python3", "-c", """
+import fcntl, os, struct, time
+tap = os.open("/dev/net/tun", os.O_RDWR)
+fcntl.ioctl(tap, 0x400454CA, struct.pack("16sH22x", b"test0", 0x5102))
+while os.write(tap, bytes(80)):
+    time.sleep(0.1)
+""", "--net", "tap=test0"]
 
 
 def missing() -> str:
@@ -23,6 +31,10 @@ def missing() -> str:
         return "thin-provisioning-tools is missing"
     mounts = subprocess.run(["unshare", "-m", "mount", "-t", "tmpfs", "tmpfs", "/mnt"], check=False, capture_output=True).returncode == 0
     return "" if mounts and os.access("/dev/fuse", os.W_OK) else "nothing can be mounted here"
+
+
+def missing_for_restore_test() -> str:
+    return "" if os.access("/dev/net/tun", os.W_OK) and shutil.which("fusermount3") else "/dev/net/tun or fuse3 is missing"
 
 
 class Pool:
