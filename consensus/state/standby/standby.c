@@ -225,8 +225,8 @@ const char *standby_vm_unfit(const Drover__ClusterState *record, const Drover__V
         path |= spec->disks[i]->disk_id == 0 && !spec->disks[i]->cdrom;
     }
     return spec->no_standby ? "it is excluded from replication"
-           : path ? "one of its disks is specified by path: convert it to a cluster disk with 'drover disk import'"
-           : !any ? "it has no disk"
+           : path           ? "one of its disks is specified by path: move it into a pool with 'drover disk move'"
+           : !any           ? "it has no disk"
            : uses_nfs(record, spec) ? "one of its disks is in an NFS pool, where frequent snapshots cost too much: "
                                       "move it with 'drover disk move'"
                                     : NULL;
